@@ -230,6 +230,7 @@ func TestRestartAfterARestart(t *testing.T) {
 // A list that takes long is cut short, and answered all the same.
 func TestListsDuringAHandover(t *testing.T) {
 	g := start(t)
+	g.dir.mu.Lock()
 	g.dir.onList = func(directory.Query) error {
 		until(t, "the list is cut short", func() bool {
 			g.handing.mu.Lock()
@@ -238,6 +239,7 @@ func TestListsDuringAHandover(t *testing.T) {
 		})
 		return nil
 	}
+	g.dir.mu.Unlock()
 	p := g.connect()
 	p.send(wire.List{Ref: 1, Kind: "chat", Most: 5})
 	until(t, "the hosts are asked", func() bool { return len(g.dir.listed()) == 1 })

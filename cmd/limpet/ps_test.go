@@ -32,9 +32,10 @@ func TestPsBeginsWithWhatIsWrong(t *testing.T) {
 	const token = "operators-token-for-tests"
 	answers := map[string]string{"/v1/cluster": overview, "/v1/health": health}
 	var rooms atomic.Value
+	var older atomic.Bool // the node is of the first release, which gives no verdict
 	ops := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer := answers[r.URL.Path]
-		if answer == "" || !daemon.BearerIs(r, []byte(token)) {
+		if answer == "" || answer == health && older.Load() || !daemon.BearerIs(r, []byte(token)) {
 			daemon.WriteError(w, http.StatusUnauthorized, "no")
 			return
 		}
@@ -84,7 +85,7 @@ func TestPsBeginsWithWhatIsWrong(t *testing.T) {
 		t.Errorf("without a token: status %d, says %s", status, errOut)
 	}
 
-	answers["/v1/health"] = "" // as a node of the first release
+	older.Store(true)
 	status, out, _ = say(ask...)
 	if status != 3 || !strings.Contains(out, "Nodes do not answer\n  host-2: connection refused") || !strings.Contains(out, "host-2  no answer") {
 		t.Errorf("without a verdict: status %d,\n%s", status, out)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,8 +25,8 @@ const slow = "LimpetRoomsLate|LimpetTicksLeftOut|LimpetRoomStuck|LimpetLeaseLost
 // TestRealClusters has the rules judge one cluster that is well and three that were broken, side by side.
 func TestRealClusters(t *testing.T) {
 	t.Parallel()
-	states := []func(context.Context, *testing.T, []string) trial{deployed, withoutStore, withoutKeys, wornOut}
-	trials, metrics := make([]trial, len(states)), used(t)
+	states := []func(context.Context, *testing.T, []string) []trial{deployed, withoutStore, withoutKeys, wornOut}
+	trials, metrics := make([][]trial, len(states)), used(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	t.Run("clusters", func(t *testing.T) {
@@ -37,7 +38,7 @@ func TestRealClusters(t *testing.T) {
 		}
 	})
 	if !t.Failed() {
-		judge(t, trials...)
+		judge(t, slices.Concat(trials...)...)
 	}
 }
 
@@ -88,7 +89,7 @@ func until(ctx context.Context, t *testing.T, c *cluster.Cluster, metrics []stri
 
 // deployed drains and restarts a host, restarts the other one in place, and restarts the gateway, as docs/operations.md
 // says. No alert may fire.
-func deployed(ctx context.Context, t *testing.T, metrics []string) trial {
+func deployed(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
 	play(ctx, t, c, "ledger")
 	all := []scrape{look(ctx, c, metrics)}
@@ -113,11 +114,11 @@ func deployed(ctx context.Context, t *testing.T, metrics []string) trial {
 	again(gateway)
 	must(t, c.Met(ctx))
 	snap()
-	return trial{name: "a deploy", step: step, series: stretch(t, false, all...), may: slow}
+	return []trial{{name: "a deploy", step: step, series: stretch(t, false, all...), may: slow}}
 }
 
 // withoutStore kills Redis and a host, after a room's code has failed.
-func withoutStore(ctx context.Context, t *testing.T, metrics []string) trial {
+func withoutStore(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
 	rooms := append(play(ctx, t, c, "ledger"), play(ctx, t, c, "ledger-journal")...)
 	before := look(ctx, c, metrics)
@@ -153,14 +154,14 @@ func withoutStore(ctx context.Context, t *testing.T, metrics []string) trial {
 			s.sum("limpet_problems", `"store_`) > 0 && s.sum("limpet_checkpoint_unsaved_seconds") > 0 && failed > 7
 	})
 	must(t, cluster.Sleep(ctx, 2*time.Second))
-	return trial{name: "no store, and a host less", step: step, series: stretch(t, true, before, failed, broken, look(ctx, c, metrics)),
+	return []trial{{name: "no store, and a host less", step: step, series: stretch(t, true, before, failed, broken, look(ctx, c, metrics)),
 		fires: []string{"LimpetNodeDown page", "LimpetStoreDoesNotAnswer page", "LimpetHostWithoutLease page", "LimpetUnsavedChangesOld page",
 			"LimpetJournalFrozen page", "LimpetPlayersWithoutRoom page", "LimpetJoinsFail page", "LimpetRoomsFail ticket"},
-		may: slow + "|LimpetViewsDisagree|LimpetLinksBreak|LimpetNotReady"}
+		may: slow + "|LimpetViewsDisagree|LimpetLinksBreak|LimpetNotReady"}}
 }
 
 // withoutKeys has players come with tokens that the gateway refuses, spoils its key file, and kills the only host.
-func withoutKeys(ctx context.Context, t *testing.T, metrics []string) trial {
+func withoutKeys(ctx context.Context, t *testing.T, metrics []string) []trial {
 	keys := filepath.Join(t.TempDir(), "players.key")
 	must(t, os.WriteFile(keys, []byte(strings.Repeat("k", 40)), 0o600))
 	c := start(ctx, t, 1, func(cfg *cluster.Config) { cfg.Edge = []string{"--auth-keys", "HS256:" + keys, "--auth-refresh", "1s"} })
@@ -176,14 +177,14 @@ func withoutKeys(ctx context.Context, t *testing.T, metrics []string) trial {
 	broken := until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_keys_current", `"players"`) == 0 && s.sum("limpet_members_hosts") == 0
 	})
-	return trial{name: "no keys, and no host", step: step, series: stretch(t, false, before, broken),
+	return []trial{{name: "no keys, and no host", step: step, series: stretch(t, false, before, broken),
 		fires: []string{"LimpetLoginsRefused page", "LimpetKeysNotLoaded ticket", "LimpetNodeDown page", "LimpetNoHost page"},
-		may:   slow + "|LimpetNotReady"}
+		may:   slow + "|LimpetNotReady"}}
 }
 
 // wornOut drains a host and forgets it, so that the other one is full. There it has a room fail until it is broken, stops
 // the process for longer than its lease, and empties Redis.
-func wornOut(ctx context.Context, t *testing.T, metrics []string) trial {
+func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, func(cfg *cluster.Config) { cfg.Host = []string{"--max-rooms", "6"} })
 	rooms := play(ctx, t, c, "ledger")
 	before := look(ctx, c, metrics)
@@ -200,6 +201,10 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) trial {
 	t.Cleanup(p.Close)
 	_, err = p.Join(ctx, wire.ModeJoinOrCreate, "ledger", "in-its-place", nil)
 	must(t, err)
+	worn := until(ctx, t, c, metrics, func(s scrape) bool {
+		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1 &&
+			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0
+	})
 	other := c.Hosts[1]
 	must(t, other.Pause(ctx))
 	must(t, cluster.Sleep(ctx, 4*time.Second)) // two leases
@@ -210,11 +215,17 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) trial {
 	if out, err := exec.CommandContext(ctx, "redis-cli", "-u", c.RedisURL(), "flushall").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	broken := until(ctx, t, c, metrics, func(s scrape) bool {
-		return s.sum("limpet_host_store_losses_total") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1
-	})
-	return trial{name: "a forgotten drain, a full host, a lost store", step: step, series: stretch(t, false, before, broken),
+	lost := until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_host_store_losses_total") > 0 })
+	return []trial{{
+		name: "a forgotten drain, a full host, a broken room", step: step, series: stretch(t, false, before, worn),
 		fires: []string{"LimpetDrainLasts ticket", "LimpetNodeFull ticket", "LimpetNoHost page", "LimpetRoomsFail ticket",
-			"LimpetRoomsBroken page", "LimpetPlayersWithoutRoom page", "LimpetLeaseLost ticket", "LimpetStoreLostData page"},
-		may: strings.Replace(slow, "LimpetLeaseLost|", "", 1) + "|LimpetNotReady"}
+			"LimpetRoomsBroken page", "LimpetPlayersWithoutRoom page"},
+		may: slow + "|LimpetNotReady",
+	}, {
+		name: "then a lost lease, and a lost store", step: step, series: stretch(t, false, before, lost),
+		fires: []string{"LimpetDrainLasts ticket", "LimpetRoomsFail ticket", "LimpetLeaseLost ticket", "LimpetStoreLostData page"},
+		// The broken room goes with the store, sooner or later.
+		may: strings.Replace(slow, "LimpetLeaseLost|", "", 1) +
+			"|LimpetNotReady|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom",
+	}}
 }
