@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -73,6 +74,7 @@ func TestGatewayRestartsInPlace(t *testing.T) {
 		}
 	}
 	h.nobodyAway(ctx, t)
+	h.refusedWithoutSecret(ctx, t)
 
 	if err := os.WriteFile(h.program+".new", []byte("no program"), 0o755); err != nil {
 		t.Fatal(err)
@@ -86,6 +88,25 @@ func TestGatewayRestartsInPlace(t *testing.T) {
 	h.finish(ctx, t)
 	if h.rec.drops == 0 || h.rec.rewinds+h.rec.gaps != 0 {
 		t.Errorf("after a program that dies: %s", h.rec.summary())
+	}
+}
+
+// refusedWithoutSecret takes the file with the cluster's secret away. Processes go on with the one that they have, and
+// must not become one that would end at once.
+func (h *handover) refusedWithoutSecret(ctx context.Context, t *testing.T) {
+	t.Helper()
+	key := filepath.Join(filepath.Dir(h.program), "cluster.key")
+	if err := os.Rename(key, key+".away"); err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range []*cluster.Process{h.gateway, h.Hosts[0]} {
+		err := p.Admin(ctx, "/v1/restart", map[string]any{"host": p.Name}, nil)
+		if err == nil || !strings.Contains(err.Error(), "would not start: --cluster-key-file") {
+			t.Errorf("restart of %s without its secret: %v", p.Name, err)
+		}
+	}
+	if err := os.Rename(key+".away", key); err != nil {
+		t.Fatal(err)
 	}
 }
 

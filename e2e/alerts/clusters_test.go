@@ -173,6 +173,10 @@ func withoutKeys(ctx context.Context, t *testing.T, metrics []string) []trial {
 		}
 	}
 	must(t, os.WriteFile(keys, []byte("short"), 0o600))
+	g := c.Gateways[0]
+	if err := g.Admin(ctx, "/v1/restart", map[string]any{"host": g.Name}, nil); err == nil || !strings.Contains(err.Error(), "--auth-keys") {
+		t.Fatalf("a restart in place, which would end the gateway: %v", err)
+	}
 	c.Hosts[0].Signal(syscall.SIGKILL)
 	broken := until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_keys_current", `"players"`) == 0 && s.sum("limpet_members_hosts") == 0

@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/rs/zerolog"
 )
 
 // describeWithin bounds the run in which the next program describes itself.
@@ -18,9 +21,21 @@ const describeWithin = 5 * time.Second
 // maxDescription bounds what that prints, in bytes.
 const maxDescription = 1 << 20
 
+// CheckBeforeRestart adds a check that reads files as the next program will when it starts. A process goes on with the
+// keys and certificates that it has while their files are spoilt, but the next would end. What the check logs or
+// registers with trial is dropped. Call it while wiring.
+func (w *Wiring) CheckBeforeRestart(check func(trial *Wiring) error) {
+	w.checks = append(w.checks, check)
+}
+
 // DescribeNext has the program in this process's file, which may have been replaced since the process started, describe
-// itself, and returns what it prints. A program that does not answer is not to be run.
-func DescribeNext(ctx context.Context, args ...string) ([]byte, error) {
+// itself, and returns what it prints. A program that does not answer, or would not start, is not to be run.
+func (w *Wiring) DescribeNext(ctx context.Context, args ...string) ([]byte, error) {
+	for _, check := range w.checks {
+		if err := check(&Wiring{Log: zerolog.Nop(), Metrics: prometheus.NewRegistry()}); err != nil {
+			return nil, fmt.Errorf("the next process would not start: %w", err)
+		}
+	}
 	path, err := Program()
 	if err != nil {
 		return nil, fmt.Errorf("find the program to run: %w", err)

@@ -44,7 +44,8 @@ type Wiring struct {
 	opsListener net.Listener
 	opsAddr     string
 	closers     []func() error
-	hurry       chan struct{} // nil: no part heeds it
+	checks      []func(trial *Wiring) error // before a restart in place
+	hurry       chan struct{}               // nil: no part heeds it
 	hurried     bool
 	stops       *stops
 	restarts    chan struct{} // capacity 1
@@ -82,6 +83,13 @@ func (w *Wiring) Defer(close func() error) { w.closers = append(w.closers, close
 // OpenCluster opens this process's place in its cluster.
 func (w *Wiring) OpenCluster(flags ClusterFlags, self Self) (*Cluster, error) {
 	self.Ops, self.Inherited, self.Log, self.Metrics, self.Alarms = w.opsAddr, w.Inherited, w.Log, w.Metrics, w.Alarms
+	w.CheckBeforeRestart(func(trial *Wiring) error {
+		keys, err := flags.keys(trial.Log)
+		if err == nil {
+			_, err = flags.identity(keys, Self{Role: self.Role, Log: trial.Log, Metrics: trial.Metrics})
+		}
+		return err
+	})
 	return OpenCluster(flags, self)
 }
 
@@ -132,6 +140,10 @@ func (w *Wiring) prepare(p Process) (err error) {
 	if w.Ops, err = NewOps(p.Ops, w.Log, w.Metrics); err != nil {
 		return BadSetting(err)
 	}
+	w.CheckBeforeRestart(func(trial *Wiring) error {
+		_, err := NewOps(p.Ops, trial.Log, trial.Metrics)
+		return err
+	})
 	w.level.serve(w.Ops)
 	if w.Inherited, err = inherit(); err != nil {
 		return err

@@ -59,7 +59,7 @@ func (r *restarter) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-r.wiring.Restarts():
-			_, err := nextProgram(ctx)
+			_, err := r.nextProgram(ctx)
 			r.restart(ctx, err)
 		case <-r.orders:
 			time.Sleep(answerFirst)
@@ -120,7 +120,7 @@ func (r *restarter) Restart(ctx context.Context, o admin.RestartOrder) (admin.Re
 	if err != nil {
 		return s, err
 	}
-	next, err := nextProgram(ctx)
+	next, err := r.nextProgram(ctx)
 	if err != nil {
 		return s, wire.Refuse(wire.CodeUnavailable, err.Error())
 	}
@@ -200,8 +200,8 @@ func describe(out io.Writer) int {
 }
 
 // nextProgram has the program in this process's file check the settings and describe itself.
-func nextProgram(ctx context.Context) (d description, err error) {
-	raw, err := daemon.DescribeNext(ctx, os.Args[1+len(daemon.Words(os.Args[1:])):]...)
+func (r *restarter) nextProgram(ctx context.Context) (d description, err error) {
+	raw, err := r.wiring.DescribeNext(ctx, os.Args[1+len(daemon.Words(os.Args[1:])):]...)
 	if err != nil {
 		return d, fmt.Errorf("the program can't take players over: %w", err)
 	}

@@ -146,6 +146,11 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	if err != nil {
 		return daemon.BadSetting(err)
 	}
+	p.CheckBeforeRestart(func(trial *daemon.Wiring) error {
+		_, keys := s.auth.open(trial)
+		_, certificate := s.tls.open(s.listen, trial)
+		return errors.Join(keys, certificate)
+	})
 	last, err := inherited(p)
 	if err != nil {
 		return err

@@ -102,8 +102,8 @@ func describe(program string, args []string, out, errOut io.Writer, kinds map[st
 
 // nextProgram asks the program in this process's file what it serves. The file may have been replaced since this
 // process started. A program that does not answer is not run.
-func nextProgram(ctx context.Context) (d description, err error) {
-	raw, err := daemon.DescribeNext(ctx)
+func nextProgram(ctx context.Context, w *daemon.Wiring) (d description, err error) {
+	raw, err := w.DescribeNext(ctx)
 	if err == nil {
 		err = json.Unmarshal(raw, &d)
 	}

@@ -105,7 +105,7 @@ func (r *restarter) restart(ctx context.Context, gone []string) error {
 // check says what a restart would run, or why there can't be one.
 func (r *restarter) check(ctx context.Context) (RestartState, error) {
 	s := r.state()
-	next, err := nextProgram(ctx)
+	next, err := nextProgram(ctx, r.wiring)
 	if err != nil {
 		return s, wire.Refuse(wire.CodeUnavailable, err.Error())
 	}

@@ -100,6 +100,11 @@ func (s *storeFlags) open(p *daemon.Wiring) (snapshot.Store, error) {
 	if store, err = s.sealed(store); err != nil {
 		return nil, daemon.BadSetting(err)
 	}
+	p.CheckBeforeRestart(func(trial *daemon.Wiring) error {
+		_, keys := s.sealed(store)
+		_, certificates := s.redisTLS.open(certs.Watch{Log: trial.Log, What: "redis"})
+		return errors.Join(keys, certificates)
+	})
 	return store, nil
 }
 

@@ -36,14 +36,19 @@ func (r *redisTLS) check(url string) error {
 	return nil
 }
 
+// open reads the certificates. It returns nil if there are none.
+func (r redisTLS) open(w certs.Watch) (func() *tls.Config, error) {
+	if r == (redisTLS{}) {
+		return nil, nil
+	}
+	return certs.Client(r.ca, r.cert, r.key, w)
+}
+
 // openRedis makes a client. It does not connect yet.
 func (s *storeFlags) openRedis(w certs.Watch, allowEviction bool) (*redisstore.Store, error) {
-	var settings func() *tls.Config
-	if r := s.redisTLS; r != (redisTLS{}) {
-		var err error
-		if settings, err = certs.Client(r.ca, r.cert, r.key, w); err != nil {
-			return nil, err
-		}
+	settings, err := s.redisTLS.open(w)
+	if err != nil {
+		return nil, err
 	}
 	return redisstore.New(s.redis, redisstore.Config{MaxBytes: s.maxBytes, AllowEviction: allowEviction, TLS: settings})
 }
