@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/netip"
 	"os"
 	"time"
@@ -35,8 +36,8 @@ func (g *Gateway) Handed() Handed {
 	return g.handed
 }
 
-// inherit takes up the connections that the last process has left. An error says that some or all are lost: their
-// sockets are closed, or will be with the process.
+// inherit takes up the connections that the last process has left. An error says that all are lost: their sockets
+// will close with the process.
 func (g *Gateway) inherit(l *Legacy) error {
 	f := os.NewFile(uintptr(l.File), "players")
 	if f == nil {
@@ -46,7 +47,12 @@ func (g *Gateway) inherit(l *Legacy) error {
 	if _, err := f.Seek(0, 0); err != nil {
 		return fmt.Errorf("players of the last process: %w", err)
 	}
-	from := cbor.NewDecoder(bufio.NewReaderSize(f, 256<<10))
+	// What players bring, such as the data of a join, need not be text.
+	decoding, err := cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid, MaxArrayElements: math.MaxInt32}.DecMode()
+	if err != nil {
+		return err
+	}
+	from := decoding.NewDecoder(bufio.NewReaderSize(f, 256<<10))
 	var all leftGateway
 	if err := from.Decode(&all); err != nil {
 		return fmt.Errorf("players of the last process: %w", err)
@@ -71,14 +77,7 @@ func (g *Gateway) inherit(l *Legacy) error {
 			c.gone = append(c.gone, peer.Who(w))
 		}
 	}
-	now := time.Now()
-	for range all.Conns {
-		var c leftConn
-		if err := from.Decode(&c); err != nil {
-			return fmt.Errorf("players of the last process: %w", err)
-		}
-		g.inheritConn(now, &c)
-	}
+	g.inheritConns(from, all.Sockets)
 	for _, r := range g.routes() { // some may have had only members whose connections did not pass on
 		r.mu.Lock()
 		r.retireIfEmptyLocked()
@@ -97,17 +96,33 @@ func (g *Gateway) inheritRoom(l *leftRoom) {
 	g.metrics.routes.Inc()
 }
 
+// inheritConns takes up connections, and closes those whose records can't be read: their clients resume.
+func (g *Gateway) inheritConns(from *cbor.Decoder, sockets []int) {
+	now := time.Now()
+	for _, socket := range sockets {
+		c := leftConn{socket: socket}
+		if err := from.Decode(&c); err != nil {
+			g.sampledLog.Warn().Err(err).Msg("a connection of the last process is closed")
+			unix.Close(socket)
+			g.handed.Parted++
+			clear(g.continues) // hosts can't be told which members are gone, so the others are attached anew
+			continue
+		}
+		g.inheritConn(now, &c)
+	}
+}
+
 func (g *Gateway) inheritConn(now time.Time, l *leftConn) {
-	unix.CloseOnExec(l.Socket)
+	unix.CloseOnExec(l.socket)
 	if l.New {
-		g.serveAccepted(uintptr(l.Socket), l.From.addr())
+		g.serveAccepted(uintptr(l.socket), l.From.addr())
 		return
 	}
 	c := &conn{
 		g: g, number: l.Number, from: l.From, id: &anonymous, loop: g.nextLoop(), instance: l.Instance, minor: l.Minor,
 		reads: l.Spent[0].take(now), bytes: l.Spent[1].take(now), frames: l.Spent[2].take(now), joins: l.Spent[3].take(now),
 	}
-	c.out.own(c, uintptr(l.Socket))
+	c.out.own(c, uintptr(l.socket))
 	c.heard.Store(l.Heard)
 	g.addresses.keepWebSocket(c.from.addr())
 	g.mu.Lock()

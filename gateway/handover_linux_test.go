@@ -2,11 +2,14 @@ package gateway
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"golang.org/x/sys/unix"
 
 	"github.com/limpet-games/limpet/directory"
@@ -58,7 +61,7 @@ func (n *node) passOn(change ...func(*Config)) *node {
 		n.t.Fatal(err)
 	}
 	n.die()
-	return start(n.t, append(change, func(c *Config) { c.Legacy, c.Directory = &Legacy{File: fd}, n.dir })...)
+	return start(n.t, slices.Insert(change, 0, func(c *Config) { c.Legacy, c.Directory = &Legacy{File: fd}, n.dir })...)
 }
 
 // onLoops counts the connections that loops read.
@@ -365,4 +368,57 @@ func TestPlayersOverTLSAreToldToResume(t *testing.T) {
 	}
 	back.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
 	back.next(wire.TypeWelcome)
+}
+
+// What players bring need not be text.
+func TestAnyBytesPassOn(t *testing.T) {
+	const odd = "\xff\x00\xc3"
+	users := func(c *Config) {
+		c.Authenticate = func(context.Context, []byte) (Identity, error) {
+			return Identity{User: "ann", Kinds: []string{"chat", odd}}, nil
+		}
+	}
+	g, h := start(t, users), startHost(t, "host#1")
+	g.dir.put(h.at(room, 5))
+	p := g.connect()
+	p.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1", Data: []byte(odd)})
+	h.nextAttach().accept(1, 5, wire.HowJoined, 0)
+	p.nextJoined()
+	g.passOn(users)
+	if a := h.nextAttach(); string(a.Data) != odd || a.User != "ann" {
+		t.Errorf("attached again as %+v", a.Attach)
+	}
+}
+
+// A connection whose record can't be read is closed, so that its client resumes. It costs the others nothing.
+func TestUnreadableConnectionIsClosedAlone(t *testing.T) {
+	g := start(t)
+	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true}
+	h.open("127.0.0.1:0")
+	g.dir.put(h.at(room, 5))
+	stays, lost := g.connect(), g.connect()
+	_, first := stays.join(h, 5)
+	lost.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1", Data: []byte("12345678")})
+	h.nextAttach().accept(1, 5, wire.HowJoined, 0)
+	lost.nextJoined()
+	next := g.passOn(func(c *Config) {
+		all := make([]byte, 4<<10)
+		unix.Pread(c.Legacy.File, all, 0)
+		const number = 0x1b // of eight bytes, in CBOR
+		if _, err := unix.Pwrite(c.Legacy.File, []byte{number}, int64(bytes.Index(all, []byte("12345678"))-1)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if _, err := lost.read(); !websocket.IsCloseError(err, websocket.CloseAbnormalClosure) {
+		t.Errorf("the lost connection reads %v, want its end", err)
+	}
+	again := h.nextAttach()
+	if again.Member != first.Member {
+		t.Errorf("attached member %d again, want %d", again.Member, first.Member)
+	}
+	again.accept(1, 5, wire.HowResumed, 0)
+	stays.nextAttached()
+	if got := next.Handed(); got.Connections != 1 || got.Parted != 1 {
+		t.Errorf("handed over: %+v", got)
+	}
 }

@@ -29,7 +29,7 @@ type leftGateway struct {
 	Key        []byte      `cbor:"5,keyasint,omitempty"` // of resume tokens, if the gateway has drawn its own
 	LastHandle wire.Handle `cbor:"6,keyasint"`
 	Rooms      int         `cbor:"7,keyasint"`
-	Conns      int         `cbor:"8,keyasint"`
+	Sockets    []int       `cbor:"8,keyasint"`           // of the leftConns, to be closed if those can't be read
 	Gone       []leftWho   `cbor:"9,keyasint,omitempty"` // members whose connections did not pass on
 }
 
@@ -43,7 +43,7 @@ type leftRoom struct {
 
 // leftConn is a connection. Its times count from leftGateway.Since.
 type leftConn struct {
-	Socket   int           `cbor:"1,keyasint"`
+	socket   int
 	From     address       `cbor:"2,keyasint"`
 	New      bool          `cbor:"3,keyasint,omitempty"` // nothing has been read of it: the rest is unset
 	Number   peer.ConnID   `cbor:"4,keyasint"`
@@ -124,7 +124,9 @@ func (g *Gateway) leave(parted int) (*Legacy, error) {
 func (g *Gateway) writeLegacy(to *cbor.Encoder, parted int) error {
 	now := time.Now()
 	conns, gone := g.leaveConns(now)
+	sockets := make([]int, len(conns))
 	for i := range conns {
+		sockets[i] = conns[i].socket
 		if !conns[i].New {
 			parted--
 		}
@@ -140,7 +142,7 @@ func (g *Gateway) writeLegacy(to *cbor.Encoder, parted int) error {
 	g.mu.RLock()
 	all := leftGateway{
 		Since: g.start.UnixNano(), At: now.UnixNano(), Restarts: g.handed.Restarts + 1, Parted: parted + len(g.conns),
-		Key: g.tokens.drawn, LastHandle: g.lastHandle, Rooms: len(rooms), Conns: len(conns), Gone: gone,
+		Key: g.tokens.drawn, LastHandle: g.lastHandle, Rooms: len(rooms), Sockets: sockets, Gone: gone,
 	}
 	g.mu.RUnlock()
 	if err := to.Encode(all); err != nil {
@@ -163,8 +165,9 @@ func (g *Gateway) writeLegacy(to *cbor.Encoder, parted int) error {
 // the others.
 func (g *Gateway) leaveConns(now time.Time) (all []leftConn, gone []leftWho) {
 	standing := g.standing()
+	all = make([]leftConn, 0, len(standing))
 	for c := range standing {
-		l := leftConn{Socket: int(c.out.fd), From: c.from}
+		l := leftConn{socket: int(c.out.fd), From: c.from}
 		if k := c.pending; k != nil && !k.upgraded {
 			l.New = true
 			if k.tls != nil || k.headerRead { // the next process would wait for what has been read
@@ -174,7 +177,7 @@ func (g *Gateway) leaveConns(now time.Time) (all []leftConn, gone []leftWho) {
 			delete(standing, c)
 			continue
 		}
-		if _, err := unix.FcntlInt(uintptr(l.Socket), unix.F_SETFD, 0); err == nil {
+		if _, err := unix.FcntlInt(uintptr(l.socket), unix.F_SETFD, 0); err == nil {
 			all = append(all, l)
 		}
 	}
