@@ -2,6 +2,7 @@ package directory
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/quiet"
 	"github.com/limpet-games/limpet/internal/recent"
 )
 
@@ -285,10 +287,7 @@ func (m *Members) Linger() { m.lingers.Store(true) }
 // Run gossips until ctx is done, then leaves the cluster. It returns an error
 // if the gossip address can't be bound.
 func (m *Members) Run(ctx context.Context) error {
-	cfg := m.cfg.gossip(m.self)
-	cfg.Keyring, cfg.LogOutput = m.keys, newGossipLog(m.cfg.Log, m.metrics.stranger)
-	cfg.Delegate, cfg.Events = delegate{m}, delegate{m}
-	g, err := memberlist.Create(cfg)
+	g, err := m.startGossip()
 	if err != nil {
 		return fmt.Errorf("gossip on %s: %w", net.JoinHostPort(m.cfg.BindAddr, strconv.Itoa(m.cfg.BindPort)), err)
 	}
@@ -310,6 +309,25 @@ func (m *Members) Run(ctx context.Context) error {
 		return fmt.Errorf("shut gossip: %w", err)
 	}
 	return nil
+}
+
+func (m *Members) startGossip() (*memberlist.Memberlist, error) {
+	cfg := m.cfg.gossip(m.self)
+	cfg.Keyring, cfg.LogOutput = m.keys, newGossipLog(m.cfg.Log, m.metrics.stranger)
+	cfg.Delegate, cfg.Events = delegate{m}, delegate{m}
+	if cfg.Transport != nil {
+		return memberlist.Create(cfg)
+	}
+	t, err := listenForGossip(cfg.BindAddr, cfg.BindPort, quiet.Log(m.cfg.Log, 1, 10*time.Second))
+	if err != nil {
+		return nil, err
+	}
+	cfg.Transport, cfg.BindPort = t, t.bound().Port
+	g, err := memberlist.Create(cfg)
+	if err != nil {
+		return nil, errors.Join(err, t.Shutdown())
+	}
+	return g, nil
 }
 
 // bound takes in this node's own address, which Create has put in the mailbox.
