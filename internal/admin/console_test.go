@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/metric"
 	"github.com/limpet-games/limpet/web"
 )
 
@@ -26,7 +26,7 @@ func TestConsoleIsOpenAndWhatItShowsIsNot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	Serve(Node{Parts: &daemon.Parts{}, Cluster: c, Ops: ops, Metrics: prometheus.NewRegistry()})
+	Serve(Node{Parts: &daemon.Parts{}, Cluster: c, Ops: ops, Metrics: metric.NewRegistry()})
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

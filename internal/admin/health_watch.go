@@ -97,7 +97,7 @@ type sighting struct {
 }
 
 func newWatch(n Node) *watch {
-	w := &watch{Node: n, name: n.Cluster.ID.Name(), meter: meter{from: n.Metrics},
+	w := &watch{Node: n, name: n.Cluster.ID.Name(), meter: meter{from: n.Metrics.Subset(judged...)},
 		last: NodeHealth{Status: StatusStarting, Problems: []Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
 			Help: "1 for what is wrong with this process, by its code and severity; else 0."}, []string{"problem", "severity"})}

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/metric"
 	"github.com/limpet-games/limpet/internal/query"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -57,7 +57,7 @@ func startNodeWith(t *testing.T, name string, role directory.Role, key string, s
 	}
 	n := &node{Cluster: c, ops: ln.Addr().String()}
 	var parts daemon.Parts
-	process := Node{Cluster: c, Ops: ops, Parts: &parts, Metrics: prometheus.NewRegistry(), Believe: believeOf(name), Rooms: &fakeFinder{c: c}}
+	process := Node{Cluster: c, Ops: ops, Parts: &parts, Metrics: metric.NewRegistry(), Believe: believeOf(name), Rooms: &fakeFinder{c: c}}
 	process.Report = func(r *NodeReport) { r.TokensUntil = c.Keys.TokensUntil(time.Hour) }
 	if role == directory.RoleHost {
 		ops.Warn("clock", func() error { return errors.New("an hour behind") })
@@ -69,7 +69,7 @@ func startNodeWith(t *testing.T, name string, role directory.Role, key string, s
 		}
 	}
 	apart := process
-	apart.Metrics = prometheus.NewRegistry()
+	apart.Metrics = metric.NewRegistry()
 	n.server = newServer(apart)
 	serve(process)
 	parts.Add("operations", func(ctx context.Context) error { return ops.Run(ctx, ln) })

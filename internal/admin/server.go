@@ -3,12 +3,11 @@ package admin
 import (
 	"context"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/access"
 	"github.com/limpet-games/limpet/internal/daemon"
 	"github.com/limpet-games/limpet/internal/explain"
+	"github.com/limpet-games/limpet/internal/metric"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -16,7 +15,7 @@ import (
 type Node struct {
 	Cluster *daemon.Cluster
 	Ops     *daemon.Ops
-	Metrics *prometheus.Registry
+	Metrics *metric.Registry
 
 	Parts *daemon.Parts
 

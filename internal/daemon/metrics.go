@@ -6,12 +6,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/limpet-games/limpet/internal/metric"
 )
 
 // NewRegistry makes a process's registry of metrics, with those of the Go runtime and of the process, and
 // limpet_build_info.
-func NewRegistry(program string) *prometheus.Registry {
-	reg := prometheus.NewRegistry()
+func NewRegistry(program string) *metric.Registry {
+	reg := metric.NewRegistry()
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "limpet_build_info",
 		Help: "1, labelled with what this process is.",

@@ -11,8 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/metric"
 )
 
 // describeWithin bounds the run in which the next program describes itself.
@@ -32,7 +33,7 @@ func (w *Wiring) CheckBeforeRestart(check func(trial *Wiring) error) {
 // itself, and returns what it prints. A program that does not answer, or would not start, is not to be run.
 func (w *Wiring) DescribeNext(ctx context.Context, args ...string) ([]byte, error) {
 	for _, check := range w.checks {
-		if err := check(&Wiring{Log: zerolog.Nop(), Metrics: prometheus.NewRegistry()}); err != nil {
+		if err := check(&Wiring{Log: zerolog.Nop(), Metrics: metric.NewRegistry()}); err != nil {
 			return nil, fmt.Errorf("the next process would not start: %w", err)
 		}
 	}

@@ -95,7 +95,7 @@ type Ops struct {
 
 // NewOps makes the listener with /healthz, /readyz, /metrics and
 // /debug/pprof/.
-func NewOps(flags OpsFlags, log zerolog.Logger, metrics *prometheus.Registry) (*Ops, error) {
+func NewOps(flags OpsFlags, log zerolog.Logger, metrics *metric.Registry) (*Ops, error) {
 	tokens, err := flags.open(log)
 	if err != nil {
 		return nil, err

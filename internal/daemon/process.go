@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/alarm"
+	"github.com/limpet-games/limpet/internal/metric"
 )
 
 // Process describes a program to Run.
@@ -32,7 +32,7 @@ type Process struct {
 // Wiring holds what the parts of a process share.
 type Wiring struct {
 	Log     zerolog.Logger
-	Metrics *prometheus.Registry
+	Metrics *metric.Registry
 	Ops     *Ops
 	Parts   Parts
 	Alarms  *alarm.Clock // they ring from before any part runs until all have ended

@@ -1,0 +1,82 @@
+package metric
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Registry holds a process's metrics, of which a few can be read without the cost of all.
+type Registry struct {
+	*prometheus.Registry
+
+	mu         sync.Mutex
+	collectors []prometheus.Collector // guarded by mu, as is subsets
+	subsets    []subset
+}
+
+// NewRegistry makes an empty registry.
+func NewRegistry() *Registry { return &Registry{Registry: prometheus.NewRegistry()} }
+
+// Register implements prometheus.Registerer.
+func (r *Registry) Register(c prometheus.Collector) error {
+	if err := r.Registry.Register(c); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.collectors = append(r.collectors, c)
+	for _, s := range r.subsets {
+		s.offer(c)
+	}
+	return nil
+}
+
+// MustRegister implements prometheus.Registerer.
+func (r *Registry) MustRegister(all ...prometheus.Collector) {
+	for _, c := range all {
+		if err := r.Register(c); err != nil {
+			panic(err)
+		}
+	}
+}
+
+// Subset returns a gatherer that asks only the collectors of the named metrics, also those that are registered later.
+func (r *Registry) Subset(names ...string) prometheus.Gatherer {
+	s := subset{Registry: prometheus.NewRegistry()}
+	for _, name := range names {
+		s.quoted = append(s.quoted, strconv.Quote(name))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.subsets = append(r.subsets, s)
+	for _, c := range r.collectors {
+		s.offer(c)
+	}
+	return s
+}
+
+type subset struct {
+	*prometheus.Registry
+	quoted []string // the names as in the text of a descriptor, which tells its name in no other way
+}
+
+// offer registers a collector if it has one of the subset's metrics.
+func (s subset) offer(c prometheus.Collector) {
+	all := make(chan *prometheus.Desc, 8)
+	go func() {
+		defer close(all)
+		c.Describe(all)
+	}()
+	wanted := false
+	for d := range all {
+		text := d.String()
+		wanted = wanted || slices.ContainsFunc(s.quoted, func(name string) bool { return strings.Contains(text, name) })
+	}
+	if wanted {
+		s.MustRegister(c) // as it agrees with all collectors, it does with some
+	}
+}
