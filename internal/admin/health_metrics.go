@@ -14,7 +14,7 @@ import (
 // What alerts judge by a process's metrics, its verdict judges by the same ones.
 
 const (
-	readEvery = 3 * time.Second // as reading them costs a millisecond or so
+	readEvery = 3 * time.Second // as reading them looks at every room and connection
 	recently  = 2 * time.Minute // in which events count
 	lateFrom  = 0.1             // seconds
 )
@@ -149,6 +149,9 @@ func (m *meter) read(now time.Time) error {
 			continue
 		}
 		for _, metric := range f.GetMetric() {
+			if c := metric.GetCounter(); c != nil && c.GetValue() == 0 { // as most are: they add nothing
+				continue
+			}
 			var labels []string
 			for _, l := range metric.GetLabel() {
 				labels = append(labels, l.GetValue())
