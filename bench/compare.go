@@ -43,10 +43,12 @@ type standing struct {
 // at once, and looks cheap.
 const starvedBelow = 97
 
+func (r result) starved() bool { return !r.Plan.Echo && r.Ticks < starvedBelow }
+
 // cost is the CPU of each round that was not starved, or of all where all were.
 func cost(runs []result) (cpu []float64, starved int) {
 	for _, r := range runs {
-		if r.Plan.Echo || r.Ticks >= starvedBelow {
+		if !r.starved() {
 			cpu = append(cpu, r.CPU)
 		}
 	}

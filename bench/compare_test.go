@@ -56,10 +56,15 @@ func TestComparisonShowsWhatAScenarioIsAbout(t *testing.T) {
 }
 
 func TestOthersAreNoticed(t *testing.T) {
-	if d, err := parseUsed("cpu  100 20 30 4000 5 6 7 50 9 0"); err != nil || d != 2*time.Second {
+	if d, err := parseUsed("cpu  100 20 30 4000 5 6 7 50 9 0"); err != nil || d.since(usedCPU{}) != 2*time.Second {
 		t.Errorf("%v, %v", d, err)
 	}
-	if before, err := used(); err != nil || before == 0 || work() <= 0 {
+	// What the kernel counts as interrupts is part of processes' times.
+	server := parseProcess("7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 100 150 20 30 20 0 1 0 500")
+	if d := (usedCPU{total: 2 * time.Second, processes: server}).since(usedCPU{}); d != 3*time.Second {
+		t.Errorf("used %v, want 3 s", d)
+	}
+	if before, err := used(); err != nil || before.total == 0 || before.processes == 0 || work() <= 0 {
 		t.Errorf("%v, %v", before, err)
 	}
 	quiet, busy, slow := result{Machine: machine{1, 500}}, result{Machine: machine{40, 500}}, result{Machine: machine{1, 700}}
@@ -80,6 +85,17 @@ func TestPairsShowTheMedianOfTheirRatios(t *testing.T) {
 	}
 	g := pairGrid("slow", "arena", all)
 	if got := strings.Join(g.Rows[0], " "); got != "CPU s/M 2.20 2.00 1.10 1.10 0.50 1.50" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestRangesAreOfRatiosWithinARound(t *testing.T) {
+	var all []result
+	for _, v := range [][3]float64{{7, 10, 100}, {16, 20, 100}, {9, 15, 100}, {9, 3, 50}} {
+		all = append(all, result{System: "limpet", CPU: v[0], Ticks: 100}, result{System: "gorilla", CPU: v[1], Ticks: v[2]})
+	}
+	g := rangeGrid(ranges(plan{}, []string{"limpet", "gorilla"}, all))
+	if got := strings.Join(g.Rows[1], " "); got != "CPU, x gorilla 0.70 0.60 0.80 3" {
 		t.Errorf("got %q", got)
 	}
 }

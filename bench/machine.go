@@ -7,6 +7,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -31,25 +33,56 @@ func (r *runner) undisturbed(ctx context.Context, name string, p plan) (result, 
 	}
 }
 
-// used is the CPU time that all programs of the machine have used, with what the hypervisor gave to others.
-func used() (time.Duration, error) {
+// usedCPU is the CPU time that all programs have used, by two counts of which each misses some. The kernel's total
+// leaves out interrupts, which most kernels charge to programs: a third of what a server takes on loopback. The sum over
+// processes leaves out those of other containers.
+type usedCPU struct {
+	total, processes time.Duration
+	stolen           time.Duration // given to other machines by the hypervisor
+}
+
+// since returns what was used or stolen since an earlier count.
+func (u usedCPU) since(was usedCPU) time.Duration {
+	return max(u.total-was.total, u.processes-was.processes) + u.stolen - was.stolen
+}
+
+func used() (usedCPU, error) {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {
-		return 0, err
+		return usedCPU{}, err
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
-	return parseUsed(line)
+	u, err := parseUsed(line)
+	files, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, file := range files {
+		text, _ := os.ReadFile(file) // the time of a process that has ended is its parent's
+		u.processes += parseProcess(string(text))
+	}
+	return u, err
 }
 
 // tick is the unit of /proc/stat, whatever the kernel counts in.
 const tick = 10 * time.Millisecond
 
-func parseUsed(line string) (time.Duration, error) {
-	var user, nice, system, idle, iowait, irq, softirq, steal int64
+func parseUsed(line string) (usedCPU, error) {
+	var user, nice, system, idle, iowait, irq, softirq, steal time.Duration
 	if _, err := fmt.Sscanf(line, "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal); err != nil {
-		return 0, fmt.Errorf("/proc/stat: %q: %w", line, err)
+		return usedCPU{}, fmt.Errorf("/proc/stat: %q: %w", line, err)
 	}
-	return time.Duration(user+nice+system+steal) * tick, nil
+	return usedCPU{total: (user + nice + system) * tick, stolen: steal * tick}, nil
+}
+
+// parseProcess returns the time of a process and of its ended children: fields 14 to 17 of proc_pid_stat(5).
+func parseProcess(stat string) (all time.Duration) {
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // from the third on
+	if len(fields) < 15 {
+		return 0
+	}
+	for _, f := range fields[11:15] {
+		n, _ := strconv.Atoi(f)
+		all += time.Duration(n) * tick
+	}
+	return all
 }
 
 // work returns what a fixed piece of work takes, in us, at best of a few times.

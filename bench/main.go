@@ -143,6 +143,7 @@ func measure(ctx context.Context, o options, p plan, command string) error {
 	case "ladder":
 		all, climbs, err := r.ladder(ctx, systems, p, o.step, o.top)
 		ladderTables(os.Stdout, p, all, climbs)
+		fmt.Println(quietness(all))
 		return errors.Join(err, write(o, p, nil, all))
 	}
 	if o.beside != "" {
@@ -155,10 +156,14 @@ func measure(ctx context.Context, o options, p plan, command string) error {
 	s := standings(systems, all) // of what was played, also where a round failed
 	if command == "compare" {
 		comparison(os.Stdout, p, s, o.rounds)
-		fmt.Println(quietness(all))
+		if list := ranges(p, systems, all); len(list) > 0 {
+			fmt.Println("\nLimpet, round by round")
+			rangeGrid(list).write(os.Stdout)
+		}
 	} else {
 		table(os.Stdout, all[0])
 	}
+	fmt.Println(quietness(all))
 	return errors.Join(err, write(o, p, s, all))
 }
 

@@ -118,8 +118,8 @@ type sample struct {
 	self  system.Usage
 	store time.Duration // of CPU
 
-	storeAnon uint64        // bytes of memory
-	machine   time.Duration // of CPU, of all programs
+	storeAnon uint64 // bytes of memory
+	machine   usedCPU
 }
 
 func (r *result) addLoad(p plan, joined, played load.Stats) {
@@ -200,7 +200,7 @@ func (r *result) addUsage(names []string, empty, before, after, again sample) {
 	r.LoadCPU = 100 * (after.self.CPU - before.self.CPU).Seconds() / wall
 	r.StoreCPU = 100 * (after.store - before.store).Seconds() / wall
 	own := r.CPUShare + r.LoadCPU + r.StoreCPU
-	r.Machine.Others = max(0, 100*(after.machine-before.machine).Seconds()/wall-own)
+	r.Machine.Others = max(0, 100*after.machine.since(before.machine).Seconds()/wall-own)
 	r.StoreMiB = (float64(after.storeAnon) - float64(empty.storeAnon)) / (1 << 20)
 	r.addGates(names, before, after)
 }
