@@ -76,24 +76,15 @@ func runHistory(ctx context.Context, args []string, std streams) int {
 
 // follow prints events, and then those that are new, until ctx ends.
 func (h *historyFlags) follow(ctx context.Context, out io.Writer, events []admin.Event) error {
-	shown := map[history.Event]bool{} // of the time that is asked for again
+	shown, from := shownEvents{}, time.Now().Add(-h.since)
 	for {
-		fresh := slices.DeleteFunc(events, func(e admin.Event) bool { return shown[e.Event] })
-		if err := h.printFresh(out, fresh); err != nil {
+		if err := h.printFresh(out, shown.fresh(events, time.Now())); err != nil {
 			return err
-		}
-		for _, e := range fresh {
-			shown[e.Event] = true
-		}
-		for e := range shown {
-			if time.Since(e.Time) > 2*followBack {
-				delete(shown, e)
-			}
 		}
 		if wait(ctx, followEvery) != nil {
 			return nil
 		}
-		h.order.Within = followBack.Seconds()
+		h.order.Within = min(followBack, time.Since(from)).Seconds()
 		a, err := admin.GetHistory.Call(ctx, &h.Client, h.order)
 		if err != nil {
 			if ctx.Err() != nil {
@@ -105,12 +96,57 @@ func (h *historyFlags) follow(ctx context.Context, out io.Writer, events []admin
 	}
 }
 
+// shownEvents are those that further answers may hold again, by all that they say but their time: that differs from one
+// answer to the next, as nodes adjust their clocks.
+type shownEvents map[history.Event][]shownEvent
+
+type shownEvent struct {
+	at    time.Time // by the cluster's clock
+	heard time.Time // when an answer last held it, by this machine's
+}
+
+// fresh returns the events of an answer that no earlier one held.
+func (s shownEvents) fresh(events []admin.Event, now time.Time) (fresh []admin.Event) {
+	for _, e := range events {
+		key := timeless(e.Event)
+		same, nearest := -1, admin.SameWithin
+		for i, old := range s[key] {
+			if apart := old.at.Sub(e.Time).Abs(); apart < nearest && old.heard.Before(now) {
+				same, nearest = i, apart
+			}
+		}
+		if same >= 0 {
+			s[key][same].heard = now
+			continue
+		}
+		s[key] = append(s[key], shownEvent{e.Time, now})
+		fresh = append(fresh, e)
+	}
+	for key, all := range s {
+		s[key] = slices.DeleteFunc(all, func(e shownEvent) bool { return now.Sub(e.heard) > 2*followBack })
+		if len(s[key]) == 0 {
+			delete(s, key)
+		}
+	}
+	return fresh
+}
+
+// timeless returns what all answers say alike of an event.
+func timeless(e history.Event) history.Event {
+	e.Time = time.Time{}
+	switch e.What {
+	case history.NodeJoined, history.NodeLost, history.Restart: // several nodes tell of it, each in its own words
+		e.Text = ""
+	}
+	return e
+}
+
 func (h *historyFlags) printFresh(out io.Writer, fresh []admin.Event) error {
 	if !h.json {
 		return printEvents(out, fresh)
 	}
 	for _, e := range fresh { // one line each, for programs that read along
-		if err := json.NewEncoder(out).Encode(e); err != nil {
+		if err := json.NewEncoder(terminalJSON{out}).Encode(e); err != nil {
 			return err
 		}
 	}

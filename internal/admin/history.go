@@ -29,8 +29,10 @@ const (
 	defaultEvents = 500
 	maxEvents     = 5000
 	eventsWithin  = 2 * time.Second
-	sameWithin    = 15 * time.Second // between several nodes' words of one event
 )
+
+// SameWithin is the longest time between several nodes' words of one event.
+const SameWithin = 15 * time.Second
 
 // EventsOrder selects a part of the history. What is empty selects all.
 type EventsOrder struct {
@@ -122,7 +124,7 @@ func inOrder(all []Event) []Event {
 func sameEvent(a, b *Event) bool {
 	own := len(a.SeenBy) == 0 && len(b.SeenBy) == 0
 	twice := slices.ContainsFunc(b.SeenBy, func(by string) bool { return slices.Contains(a.SeenBy, by) })
-	return b.Time.Sub(a.Time) < sameWithin && !own && !twice && a.Operator == "" && b.Operator == ""
+	return b.Time.Sub(a.Time) < SameWithin && !own && !twice && a.Operator == "" && b.Operator == ""
 }
 
 // eventsHere returns this node's part of the history, by the cluster's clock.
