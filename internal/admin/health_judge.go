@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -76,12 +77,24 @@ func healthOf(n *directory.Node, r *NodeReport) NodeHealth {
 		h := *r.Health
 		h.Status = StatusDraining
 		return h
-	case r.Draining:
-		return NodeHealth{Status: StatusDraining}
-	case n.Load.Full:
-		return NodeHealth{Status: HostsFull.Status}
 	}
-	return NodeHealth{Status: StatusOK}
+	h := NodeHealth{Status: StatusOK, Problems: r.Warned()}
+	if r.Draining {
+		h.Status = StatusDraining
+	} else if n.Load.Full {
+		h.Status = HostsFull.Status
+	}
+	h.Status = statusWith(h.Status, h.Problems)
+	return h
+}
+
+// Warned returns the report's warnings as problems: a node of the first release tells no others.
+func (r *NodeReport) Warned() (all []Problem) {
+	known := map[string]*Condition{"clock": ClockOff, "other stores": StoresDiffer}
+	for _, about := range slices.Sorted(maps.Keys(r.Warnings)) {
+		all = append(all, cmp.Or(known[about], Other).On(r.Name, r.Warnings[about]))
+	}
+	return all
 }
 
 // missGone takes in the nodes that others miss, unless a process of their name is there.

@@ -116,6 +116,11 @@ func TestVerdictComparesNodes(t *testing.T) {
 		"secrets_differ host-1,host-2; views_differ host-3; builds_differ host-1,host-2,host-3; "; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+	old := host("host-2", "a", 3, "k1")
+	old.value.Health, old.value.Warnings = nil, map[string]string{"clock": "1h0m0s behind", "other stores": "host-1"}
+	if got, want := codes(gate, one, old), "stores_differ host-2; clock_off host-2; "; got != want {
+		t.Errorf("with a node of the first release: got %s, want %s", got, want)
+	}
 	one.value.Draining = true
 	died := host("host-2", "a", 3, "k1")
 	died.value.Health.Gone = []GoneNode{{Node: "host-9#0000000000000001", Role: "host", Kinds: []string{"arena"}, Died: true}}
