@@ -67,7 +67,7 @@ func (o *opsFlags) listAsides(ctx context.Context, out io.Writer) error {
 		fmt.Fprintln(w, "KEPT AS\tROOM\tSINCE\tBYTES\tWHY")
 		for _, k := range all.Rooms.V {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\n", k.As, k.Room, k.At.Local().Format("2006-01-02 15:04"), k.Bytes,
-				k.Why)
+				printable(k.Why))
 		}
 		return w.Flush()
 	})

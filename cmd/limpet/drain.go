@@ -199,7 +199,7 @@ func printDrain(out io.Writer, s admin.DrainStatus) error {
 		fmt.Fprintf(out, "%s\n", s.Error)
 	}
 	for _, b := range s.Blockers {
-		fmt.Fprintf(out, "  %s: %s (%d tries)\n", b.Room, b.Error, b.Tries)
+		fmt.Fprintf(out, "  %s: %s (%d tries)\n", b.Room, printable(b.Error), b.Tries)
 	}
 	return err
 }

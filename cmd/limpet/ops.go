@@ -78,7 +78,7 @@ func (o *opsFlags) say(out io.Writer, answer any, text func() error) error {
 }
 
 func printJSON(w io.Writer, v any) error {
-	e := json.NewEncoder(w)
+	e := json.NewEncoder(terminalJSON{w})
 	e.SetIndent("", "  ")
 	return e.Encode(v)
 }

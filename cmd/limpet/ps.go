@@ -112,7 +112,7 @@ func printIsolated(w io.Writer, hosts []admin.NodeReport) {
 	for _, h := range hosts {
 		for _, i := range h.Isolated {
 			fmt.Fprintf(w, "%s%s\t%s\t%s\t%d\t%d MiB\t%d\t%s\n", head, i.Kind, h.Name, i.State, i.PID, i.Memory>>20,
-				i.Deaths, i.Last)
+				i.Deaths, printable(i.Last))
 			head = ""
 		}
 	}
@@ -124,7 +124,7 @@ func printBroken(w io.Writer, hosts []admin.NodeReport) {
 	for _, h := range hosts {
 		for _, b := range h.Broken {
 			fmt.Fprintf(w, "%s%s\t%s\t%s\t%s: %s\n", head, b.Room, b.Host, b.Since.Local().Format("15:04:05"), b.Why,
-				b.Cause)
+				printable(b.Cause))
 			head = ""
 		}
 	}

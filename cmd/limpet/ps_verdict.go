@@ -134,7 +134,7 @@ func list(nodes []string) string {
 // put prints text in lines of a width, the first of them after a head.
 func put(out io.Writer, width int, head, text string) {
 	for _, line := range daemon.Wrap(text, width-len(head)) {
-		fmt.Fprintf(out, "%s%s\n", head, line)
+		fmt.Fprintf(out, "%s%s\n", head, printable(line))
 		head = strings.Repeat(" ", len(head))
 	}
 }

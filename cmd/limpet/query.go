@@ -78,7 +78,7 @@ func (q *queryFlags) run(ctx context.Context, text string, out io.Writer) (bool,
 func (q *queryFlags) print(out io.Writer, a admin.QueryAnswer, again bool) error {
 	switch {
 	case q.json && q.watch: // one line each, for programs that read along
-		return json.NewEncoder(out).Encode(a)
+		return json.NewEncoder(terminalJSON{out}).Encode(a)
 	case q.json:
 		return printJSON(out, a)
 	case q.watch && isTerminal(out):

@@ -117,10 +117,10 @@ func printRoom(out io.Writer, name string, d admin.RoomAnswer) error {
 		fmt.Fprintf(w, "inputs, ticks\t%d, %d (%d left out)\n", r.Inputs, r.Ticks, r.Skipped)
 		fmt.Fprintf(w, "lateness, unsaved\t%.1f ms, %.1f s\n", r.Lateness, r.Unsaved)
 		for _, k := range slices.Sorted(maps.Keys(r.Labels)) {
-			fmt.Fprintf(w, "label.%s\t%s\n", k, printable(r.Labels[k]))
+			fmt.Fprintf(w, "label.%s\t%s\n", printable(k), printable(r.Labels[k]))
 		}
 		for _, k := range slices.Sorted(maps.Keys(r.Numbers)) {
-			fmt.Fprintf(w, "num.%s\t%g\n", k, r.Numbers[k])
+			fmt.Fprintf(w, "num.%s\t%g\n", printable(k), r.Numbers[k])
 		}
 		fmt.Fprintln(w, "\nMEMBER\tUSER\tAPPLIED\tDURABLE\tAWAY")
 		for _, m := range r.Roll {
@@ -145,7 +145,7 @@ func printRoom(out io.Writer, name string, d admin.RoomAnswer) error {
 			ended = t.Ended.Local().Format("15:04:05")
 		}
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\n", t.Host, t.Epoch, t.Began.Local().Format("15:04:05"), t.How, ended,
-			t.Why)
+			printable(t.Why))
 	}
 	fmt.Fprintf(w, "\n%d of %d hosts answered\n", d.Hosts.Answered, d.Hosts.Asked)
 	return w.Flush()

@@ -41,7 +41,7 @@ func printState(out io.Writer, a admin.RoomState) error {
 	if err := json.Indent(&b, a.State, "", "  "); err != nil {
 		return fmt.Errorf("state of %s: %w", a.Room, err)
 	}
-	fmt.Fprintf(out, "%s\n", &b)
+	fmt.Fprintf(out, "%s\n", escapeJSON(b.Bytes()))
 	if len(a.Fields) == 0 {
 		return nil
 	}

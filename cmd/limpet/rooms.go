@@ -195,7 +195,7 @@ func (l *roomList) add(p client.Page) {
 func (s *roomsFlags) print(out io.Writer, l roomList, again bool) error {
 	switch {
 	case s.json && s.watch:
-		return json.NewEncoder(out).Encode(l)
+		return json.NewEncoder(terminalJSON{out}).Encode(l)
 	case s.json:
 		return printJSON(out, l)
 	case s.watch && isTerminal(out):
@@ -212,7 +212,7 @@ func (l *roomList) print(out io.Writer) error {
 	for _, r := range l.Rooms {
 		labels := make([]string, 0, len(r.Labels))
 		for _, k := range slices.Sorted(maps.Keys(r.Labels)) {
-			labels = append(labels, k+"="+r.Labels[k])
+			labels = append(labels, printable(k+"="+r.Labels[k]))
 		}
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", r.Room, r.Members, r.Max, r.Reserved, strings.Join(labels, " "))
 	}
