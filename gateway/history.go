@@ -46,7 +46,7 @@ func (c *conn) noteConnected() {
 
 // noteRefused records a refusal. One that is like the last is left out: clients try again, and some never stop.
 func (c *conn) noteRefused(room wire.RoomID, e *wire.Error) {
-	if c.refused.Swap(uint32(e.Code)) != uint32(e.Code) {
+	if last := lastRefusal(c.refused.Swap(uint32(refusedAt(e.Code, c.since(time.Now()))))); last.code() != e.Code {
 		c.note(history.Refused, room, 0, e.Error())
 	}
 }

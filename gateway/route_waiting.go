@@ -17,14 +17,15 @@ func (g *Gateway) watchWaiting() {
 	if g.cfg.Metrics != nil {
 		g.cfg.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "limpet_gateway_sessions_waiting",
 			Help: "Players who want to be in a room and can't: memberships whose room has had no host for two seconds, and " +
-				"connections in no room whose last join or resume found none to take it."}, g.countWaiting))
+				"connections in no room whose last join or resume found none to take it, within the last minute."},
+			func() float64 { return g.countWaiting(time.Now()) }))
 	}
 }
 
-func (g *Gateway) countWaiting() (n float64) {
+func (g *Gateway) countWaiting(now time.Time) (n float64) {
 	for _, r := range g.reattachingRoutes() {
 		r.mu.RLock()
-		if r.hostLost > 0 && time.Since(r.hostLostSince) >= waitingFrom {
+		if r.hostLost > 0 && now.Sub(r.hostLostSince) >= waitingFrom {
 			n += float64(r.hostLost)
 		}
 		r.mu.RUnlock()
@@ -33,7 +34,7 @@ func (g *Gateway) countWaiting() (n float64) {
 	for at, copied := 0, len(some); copied == len(some); at += copied {
 		copied = g.copyConns(some[:], at)
 		for _, c := range some[:copied] {
-			if c.turnedAway() {
+			if c.turnedAway(now) {
 				n++
 			}
 		}
@@ -41,9 +42,32 @@ func (g *Gateway) countWaiting() (n float64) {
 	return n
 }
 
-// turnedAway reports whether the client is in no room because none could take it.
-func (c *conn) turnedAway() bool {
-	switch wire.Code(c.refused.Load()) {
+// refusalCounts is how long a client that was refused is taken to want a room. One that does not ask again may stay
+// connected for days after all is mended.
+const refusalCounts = time.Minute
+
+// lastRefusal is what conn.refused holds: u16 second of the gateway's life | u16 code.
+type lastRefusal uint32
+
+func refusedAt(code wire.Code, at time.Duration) lastRefusal {
+	return lastRefusal(at/time.Second)<<16 | lastRefusal(code)
+}
+
+func (r lastRefusal) code() wire.Code { return wire.Code(r) }
+
+// age is right for nine hours.
+func (r lastRefusal) age(now time.Duration) time.Duration {
+	return time.Duration(int16(now/time.Second)-int16(r>>16)) * time.Second
+}
+
+// turnedAway reports whether the client is in no room because none could take it. It forgets refusals that are old.
+func (c *conn) turnedAway(now time.Time) bool {
+	last := lastRefusal(c.refused.Load())
+	if last != 0 && last.age(c.since(now)).Abs() > refusalCounts {
+		c.refused.CompareAndSwap(uint32(last), 0)
+		return false
+	}
+	switch last.code() {
 	case wire.CodeBusy, wire.CodeUnavailable, wire.CodeTimeout, wire.CodeKindUnavailable, wire.CodeRoomBroken:
 		return !c.hasSessions()
 	}
