@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -42,16 +43,29 @@ func (h *Host) Expel(ctx context.Context, reasons map[string]string) (from []wir
 			_, failed := h.give(ctx, r.id, o)
 			mu.Lock()
 			defer mu.Unlock()
-			if failed != nil {
-				err = errors.Join(err, failed)
-			} else if o.expelled > 0 {
+			switch {
+			case failed == nil && o.expelled > 0:
 				from = append(from, r.id)
+			case failed != nil && !r.wentWithout(reasons):
+				err = errors.Join(err, failed)
 			}
 		})
 	}
 	asking.Wait()
 	slices.Sort(from)
 	return from, err
+}
+
+// wentWithout reports whether the room has ended or moved with none of the users in it. On a busy host some always do.
+func (r *room) wentWithout(users map[string]string) bool {
+	if !r.over.Load() {
+		return false
+	}
+	last := r.members() // that of a large room may lack those of its last second
+	return len(last) <= largeRoll && !slices.ContainsFunc(last, func(p actor.Place) bool {
+		_, named := users[p.User()]
+		return named
+	})
 }
 
 // expel removes the members whose users are named.

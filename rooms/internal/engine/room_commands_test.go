@@ -113,6 +113,15 @@ func TestUsersAreExpelledFromAllRooms(t *testing.T) {
 			t.Errorf("left in %s: %+v, %v", room, d.Roll, err)
 		}
 	}
+	ending := a.find(all[1])
+	ending.over.Store(true)
+	if _, err := a.Expel(t.Context(), map[string]string{"ann": "out"}); err != nil {
+		t.Errorf("while a room of others ends: %v", err)
+	}
+	if _, err := a.Expel(t.Context(), map[string]string{"bob": "out"}); err == nil {
+		t.Error("a room may have taken the user elsewhere, and nobody is told")
+	}
+	ending.over.Store(false)
 	closed.Store(true)
 	if got := attach(all[2], "ann", 300); got.kind != peer.KindRefused || got.code != wire.CodeUnauthorized || got.text != "banned" {
 		t.Errorf("one who may not attach: %v", got)
