@@ -3,6 +3,7 @@ package history_test
 import (
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -167,5 +168,21 @@ func TestTheNextProcessKnowsTheHistory(t *testing.T) {
 	}
 	if err := newLog().Load(bytes.NewReader(whole[:len(whole)/2])); err == nil {
 		t.Error("half of it is taken for all")
+	}
+}
+
+func TestGapsAreToldAlsoByTheNextProcess(t *testing.T) {
+	l, next := newLog(), newLog()
+	for range 200 {
+		l.Add(history.Event{What: history.Order, Text: "ban"})
+	}
+	var file bytes.Buffer
+	if err := errors.Join(l.Save(&file), next.Load(&file)); err != nil {
+		t.Fatal(err)
+	}
+	for i, l := range []*history.Log{l, next} {
+		if got := l.Find(history.Filter{}); got.From.IsZero() {
+			t.Errorf("process %d has %d events of 200, and says that those are all", i+1, len(got.Events))
+		}
 	}
 }

@@ -63,7 +63,7 @@ type list struct {
 	full   []block        // the oldest first
 	packed int            // bytes of the full ones
 	gone   int            // blocks that were there before these
-	lost   int64          // time of the newest event that went although it was not old
+	lost   int64          // time of the newest event that was not kept, or went although it was not old
 	bursts map[What]burst // nil in the list of players' events
 }
 
@@ -110,6 +110,7 @@ func (l *list) add(e *Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.admitsLocked(e) {
+		l.lost = max(l.lost, e.Time.UnixMicro())
 		return
 	}
 	now, size := e.Time.UnixMicro(), sizeOf(e)

@@ -10,7 +10,7 @@ import (
 )
 
 // saved begins what Save writes. It changes with the way in which events are encoded.
-const saved = "limpet history 2\n"
+const saved = "limpet history 3\n"
 
 // Save writes the history for the process that follows this one.
 func (l *Log) Save(w io.Writer) error {
@@ -25,14 +25,16 @@ func (l *Log) Save(w io.Writer) error {
 	return nil
 }
 
-// save writes u32 number of blocks, and for each u64 time of its newest event | u32 size | compressed events.
+// save writes u64 time of the newest event that is lost | u32 number of blocks, and for each u64 time of its newest event |
+// u32 size | compressed events.
 func (l *list) save(w io.Writer) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.last.events) > 0 {
 		l.packLocked()
 	}
-	out := binary.BigEndian.AppendUint32(nil, uint32(len(l.full)))
+	out := binary.BigEndian.AppendUint64(nil, uint64(l.lost))
+	out = binary.BigEndian.AppendUint32(out, uint32(len(l.full)))
 	for _, b := range l.full {
 		out = binary.BigEndian.AppendUint64(out, uint64(b.newest))
 		out = binary.BigEndian.AppendUint32(out, uint32(len(b.events)))
@@ -64,11 +66,15 @@ func (l *Log) Load(r io.Reader) error {
 func (l *list) load(r io.Reader) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var blocks uint32
-	if err := binary.Read(r, binary.BigEndian, &blocks); err != nil {
+	var all struct {
+		Lost   int64
+		Blocks uint32
+	}
+	if err := binary.Read(r, binary.BigEndian, &all); err != nil {
 		return errors.Join(errNotSaved, err)
 	}
-	for range blocks {
+	l.lost = all.Lost
+	for range all.Blocks {
 		var head struct {
 			Newest int64
 			Size   uint32
