@@ -239,3 +239,16 @@ func TestNoticesGoToGateways(t *testing.T) {
 		t.Errorf("told: %q", told)
 	}
 }
+
+func TestBackendsBansAreInThePlayersHistory(t *testing.T) {
+	t.Parallel()
+	host := startPlayed(t, "host-1", directory.RoleHost, "", &fakeTables{}, nil)
+	host.post(t, "/api/v1/bans", `{"user": "a/b c", "for": 60}`, "201")
+	if status, body := host.request(t, http.MethodDelete, "/api/v1/bans/a%2Fb%20c", ""); status != http.StatusNoContent {
+		t.Fatalf("%d %s", status, body)
+	}
+	got := ask[Player](t, host.node, "/v1/player?user=a/b+c").Events
+	if len(got) != 2 || !strings.Contains(got[0].Text, ": ban a/b c") || !strings.Contains(got[1].Text, ": unban a/b c") {
+		t.Errorf("what happened to the user: %+v", got)
+	}
+}

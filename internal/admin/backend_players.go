@@ -53,7 +53,9 @@ func (s *server) listBans(*http.Request, Nothing) (BackendBans, error) {
 }
 
 func (s *server) makeBan(r *http.Request, q NewBan) (BackendBan, error) {
-	a, err := s.ban(r.Context(), BanOrder{User: q.User, For: float64(q.For), Reason: q.Reason})
+	came, o := time.Now(), BanOrder{User: q.User, For: float64(q.For), Reason: q.Reason}
+	a, err := s.ban(r.Context(), o)
+	s.noteOrder(r.Context(), came, "ban", o, err)
 	return forBackend(a.Ban), err
 }
 
@@ -63,7 +65,9 @@ func (s *server) endBan(r *http.Request, _ Nothing) (Nothing, error) {
 	if s.Access.Rules().Ban(user, s.Access.Now()) == nil {
 		return Nothing{}, nil
 	}
-	_, err := s.unban(r.Context(), UnbanOrder{User: user})
+	came, o := time.Now(), UnbanOrder{User: user}
+	_, err := s.unban(r.Context(), o)
+	s.noteOrder(r.Context(), came, "unban", o, err)
 	return Nothing{}, err
 }
 
