@@ -10,7 +10,9 @@ const ROOM = 'chat/console-players';
 const play = (demo) => demo.evaluate(async ([user, room]) => {
   const { connect } = await import('/client/limpet.js');
   const client = connect('/', { token: () => fetch(`/dev/token?user=${encodeURIComponent(user)}`).then((r) => r.text()) });
-  window.room = await client.join('chat', room);
+  const end = Date.now() + 60_000;
+  const join = () => client.join('chat', room).catch((err) => { if (err.retryable && Date.now() < end) return join(); throw err; });
+  window.room = await join();
 }, [NAME, ROOM.split('/')[1]]);
 
 /** @param {import('playwright-core').Browser} browser @param {string} at the console @param {import('playwright-core').Page} demo */
@@ -42,10 +44,13 @@ export async function caresForPlayers(browser, at, demo) {
   await page.locator('#maintenance-state', { hasText: 'None' }).waitFor();
 
   await page.click('nav a:text("Saved rooms")');
-  await page.locator('#saved-rooms tr', { hasText: ROOM }).waitFor();
+  await page.waitForFunction((room) => { // the page looks once, which may be before the room is saved
+    if (document.querySelector('#saved-rooms').textContent.includes(room)) return true;
+    if (document.querySelector('#saved-note').textContent) document.querySelector('#saved-form').requestSubmit();
+    return false;
+  }, ROOM, { polling: 1000 });
 
-  await page.goBack();
-  await page.goBack();
+  while (!page.url().includes('#players')) await page.goBack();
   await page.click('#player-orders button:text("Ban")');
   await page.selectOption('#ask select', { label: 'an hour' });
   await page.click('#ask-ok');
@@ -67,6 +72,7 @@ export async function caresForPlayers(browser, at, demo) {
 /** Looks into a saved room and removes it. */
 export async function removesSaved(browser, at) {
   const page = await (await browser.newContext()).newPage();
+  page.setDefaultTimeout(60_000);
   let rooms = [{ room: 'arena/old', bytes: 5230, used: '2026-01-02T03:04:05Z', live: false }], removed;
   await page.route((url) => url.pathname === '/v1/saved', (route) => route.fulfill({ json: { rooms, kinds: [], next: '' } }));
   await page.route('**/v1/saved/room?*', (route) => route.fulfill({ json: { ...rooms[0], state_version: 2, members: [{ id: 7, user: 'ann' }], state: { level: '<b>7' }, tasks: 0, kept: 'for ever' } }));

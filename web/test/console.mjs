@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
 import { caresForPlayers, removesSaved } from './console-players.mjs';
 import { isPlainForAll, namesHungHost, refusesHarm, tellsThatItIsOld } from './console-trouble.mjs';
@@ -26,6 +27,7 @@ async function open(url, viewport = { width: 1366, height: 900 }) {
   page.setDefaultTimeout(60_000);
   page.on('pageerror', (err) => errors.push(String(err.stack ?? err)));
   page.on('console', (m) => { if (m.type() === 'error' && /Content Security|Uncaught|SyntaxError/.test(m.text())) errors.push(m.text()); });
+  page.on('response', (r) => { if (!r.ok() && r.request().method() === 'POST') r.text().then((why) => console.error(`refused: ${r.url()}: ${why}`), () => {}); });
   await visit(page, url);
   return page;
 }
@@ -33,11 +35,22 @@ const shoot = (page, name) => (shots ? page.screenshot({ path: join(shots, `${na
 const until = (page, fn, arg) => page.waitForFunction(fn, arg, { polling: 50 });
 const confirm = (page) => page.click('#ask-ok');
 
+/** Asks the page's node until its answer is as wanted. (until can't: it takes a promise for a yes.) */
+async function answered(path, isSo) {
+  for (const end = Date.now() + 60_000; ; await pause(100)) {
+    const answer = await fetch(new URL(path, at)).then((r) => r.json()).catch((err) => ({ error: String(err) }));
+    if (!answer.error && isSo(answer)) return answer;
+    assert.ok(Date.now() < end, `${path} says ${JSON.stringify(answer)}`);
+  }
+}
+
 try {
   const player = await open(new URL(`#${ROOM.split('/')[1]}`, demo).href);
   await player.fill('#name', 'ann');
-  await player.click('#play');
-  await until(player, () => window.limpetDemo.state === 'joined');
+  await until(player, () => { // again if a busy cluster says "later"
+    if (window.limpetDemo.state === 'lobby') document.querySelector('#play:enabled')?.click();
+    return window.limpetDemo.state === 'joined';
+  });
 
   const page = await open(at);
   await until(page, () => /ok|degraded|critical/.test(document.body.dataset.state));
@@ -85,10 +98,7 @@ try {
   // Restart it in place: the program that follows says so.
   await row.locator('[data-order=restart]').click();
   await confirm(page);
-  await until(page, async ([host]) => {
-    const r = await fetch(`/v1/restart?host=${host}`);
-    return r.ok && (await r.json()).last?.restarts === 1;
-  }, [to]);
+  await answered(`/v1/restart?host=${to}`, (a) => a.state === 'serving' && a.last?.restarts === 1);
   await row.locator('[data-order=restart]').waitFor();
   assert.ok(await page.locator('#gateways').evaluate((t) => t.parentElement.scrollWidth <= t.parentElement.clientWidth), 'the table of gateways is cut off');
 
@@ -109,11 +119,9 @@ try {
   let order;
   const sick = await (await browser.newContext()).newPage();
   sick.setDefaultTimeout(60_000);
-  await sick.route('**/v1/fleet', async (route) => {
-    const response = await route.fetch(), fleet = await response.json();
-    fleet.nodes.find((n) => n.report && n.role === 'host').report.broken = [broken];
-    await route.fulfill({ response, json: fleet });
-  });
+  const fleet = await answered('/v1/fleet', (a) => a.answered === a.asked); // not in the route, which throws if its page closes meanwhile
+  fleet.nodes.find((n) => n.report && n.role === 'host').report.broken = [broken];
+  await sick.route('**/v1/fleet', (route) => route.fulfill({ json: fleet }));
   await sick.route('**/v1/room?*', (route) => route.fulfill({ json: { room: null, broken, tenures: [], hosts: { asked: 3, answered: 3 } } }));
   await sick.route('**/v1/set-aside', (route) => { order = route.request().postDataJSON(); return route.fulfill({ json: { room: 'chat/old', as: 'chat/old~aside-1' } }); });
   await visit(sick, at);
