@@ -80,11 +80,11 @@ func (s *server) health(ctx context.Context) Health {
 }
 
 // reminders tell of what operators have closed.
-func (s *server) reminders() (all []Problem) {
-	if s.Access == nil {
+func (n *Node) reminders() (all []Problem) {
+	if n.Access == nil {
 		return nil
 	}
-	for _, m := range s.Access.Rules().Maintenance() {
+	for _, m := range n.Access.Rules().Maintenance() {
 		what := "all rooms"
 		if m.Kind != "" {
 			what = "rooms of kind " + m.Kind

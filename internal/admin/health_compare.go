@@ -85,10 +85,11 @@ func (j *judgement) lookForHosts() {
 	for _, n := range j.heard {
 		there[n.Role] = true
 		for _, kind := range n.Kinds {
-			takers[kind] = slices.Clip(takers[kind]) // it is served, if not by a taker
+			some := takers[kind]
 			if !n.report.Draining && !n.Load.Full {
-				takers[kind] = append(takers[kind], n.ID)
+				some = append(some, n.ID)
 			}
+			takers[kind] = some // it is served, if not by a taker
 		}
 	}
 	for _, g := range j.gone {

@@ -23,6 +23,7 @@ type finder int
 const (
 	byHosts finder = 1 << iota
 	byGateways
+	byView // of the cluster that any node has
 	byLook // at all nodes
 	byAll  = byHosts | byGateways
 )
@@ -58,10 +59,10 @@ const keepHosts = " Restart no host until then: what is not saved lives in their
 
 // What is wrong with the whole cluster, or its store.
 var (
-	NoHost = condition(byLook, Critical, "no_host", Condition{
+	NoHost = condition(byView, Critical, "no_host", Condition{
 		Title: "No room host answers: nobody can play", Runbook: "LimpetNoHost",
 		Do: "Start the room hosts. The last lines of their logs say why they ended."})
-	NoGateway = condition(byLook, Critical, "no_gateway", Condition{
+	NoGateway = condition(byView, Critical, "no_gateway", Condition{
 		Title: "No gateway answers: nobody can connect", Runbook: "LimpetNodeDown",
 		Do: "Start the gateways. The last lines of their logs say why they ended."})
 	StoreFull = condition(byHosts, Critical, "store_full", Condition{
@@ -79,7 +80,7 @@ var (
 	StoresDiffer = condition(byHosts, Critical, "stores_differ", Condition{
 		Title: "Hosts are on different stores: rooms can run twice", Runbook: "LimpetStoresDiffer", Status: "other store",
 		Do: "Compare the hosts' --redis or --data, and what the names in them lead to. Restart those that are wrong."})
-	KindWithoutHost = condition(byLook, Critical, "kind_without_host", Condition{
+	KindWithoutHost = condition(byView, Critical, "kind_without_host", Condition{
 		Title: "No host takes new rooms of some kinds", Runbook: "LimpetNoHost",
 		Do: "Start another host that serves them, or end a drain (limpet drain HOST --cancel)."})
 )
@@ -97,10 +98,10 @@ var (
 		Title: "Certificates have expired: connections are refused", Runbook: "LimpetCertificateExpires",
 		Status: "certificate",
 		Do:     "Replace the files. The nodes read them by themselves."})
-	NodeLost = condition(byLook, Warning, "node_lost", Condition{
+	NodeLost = condition(byView, Warning, "node_lost", Condition{
 		Title: "Nodes are lost: they hang, or can't be reached", Runbook: "LimpetNodeDown", Status: "lost",
 		Do: "See whether the machine is there, and the process: restart one that hangs. Others take over its rooms and players."})
-	NodeDied = condition(byLook, Warning, "node_died", Condition{
+	NodeDied = condition(byView, Warning, "node_died", Condition{
 		Title: "Nodes have crashed and are not back", Runbook: "LimpetNodeDown", Status: "died",
 		Do: "Start them again; the last lines of their logs say why they ended. Others take over their rooms and players."})
 )
@@ -203,7 +204,7 @@ var (
 	NotReady = condition(byAll, Warning, "not_ready", Condition{
 		Title: "Nodes are not ready", Runbook: "LimpetNotReady", Status: "not ready", lasts: 10,
 		Do: "See what they say, and their logs."})
-	Maintenance = condition(byLook, Warning, "maintenance", Condition{
+	Maintenance = condition(byView, Warning, "maintenance", Condition{
 		Title: "Maintenance is on: nobody new can join",
 		Do:    "limpet maintenance off ends it."})
 	Other = condition(byAll, Warning, "other", Condition{

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/directory"
 )
@@ -74,6 +75,25 @@ func TestEveryNodeGivesTheSameVerdict(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+func TestMetricTellsWhatTheClusterLacks(t *testing.T) {
+	t.Parallel()
+	key := tokenFile(t, "the cluster's secret")
+	gate := startNode(t, "gateway-1", directory.RoleGateway, key)
+	noHost := func(want float64) {
+		eventually(t, "limpet_problems", func() error {
+			w := gate.server.watch
+			w.once(time.Now())
+			if got := testutil.ToFloat64(w.gauge.WithLabelValues(NoHost.Code, string(Critical))); got != want {
+				return fmt.Errorf("no_host is %v, want %v", got, want)
+			}
+			return nil
+		})
+	}
+	noHost(1)
+	startNode(t, "host-1", directory.RoleHost, key, gate.Members.Addr())
+	noHost(0)
 }
 
 // TestConditionsAreInTheRunbook also holds their words to what they are for.

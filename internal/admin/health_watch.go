@@ -85,6 +85,7 @@ type watch struct {
 	meter meter
 	gauge *prometheus.GaugeVec
 	seen  map[string]sighting // by the condition's code; run's own
+	shown []Problem           // by the gauge; run's own
 
 	mu   sync.Mutex
 	last NodeHealth // guarded by mu
@@ -100,14 +101,14 @@ func newWatch(n Node) *watch {
 	w := &watch{Node: n, name: n.Cluster.ID.Name(), meter: meter{from: n.Metrics.Subset(judged...)},
 		last: NodeHealth{Status: StatusStarting, Problems: []Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
-			Help: "1 for what is wrong with this process, by its code and severity; else 0."}, []string{"problem", "severity"})}
+			Help: "1 for what is wrong with this process, or with the cluster as it sees it, by its code and severity; else 0."}, []string{"problem", "severity"})}
 	n.Metrics.MustRegister(w.gauge)
 	by := byGateways
 	if n.Host != nil {
 		by = byHosts
 	}
 	for _, c := range conditions {
-		if c.by&by != 0 {
+		if c.by&(by|byView) != 0 {
 			w.gauge.WithLabelValues(c.Code, string(c.Severity))
 		}
 	}
@@ -132,15 +133,27 @@ func (w *watch) once(now time.Time) {
 	l := Look{node: w.name, Status: StatusOK}
 	w.look(&l, now)
 	found := w.lasting(l.found, now)
-	w.show(found)
 	view := w.Cluster.Members.View()
 	h := NodeHealth{Status: statusWith(l.Status, found), Problems: found, Forbids: l.forbids,
 		Hosts: len(view.Hosts), SteadyMS: now.Sub(view.Settled()).Milliseconds()}
 	h.miss(w.Cluster.Members.Lost(), false)
 	h.miss(w.Cluster.Members.Died(), true)
+	w.show(append(w.ofCluster(view, h.Gone), found...))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.last = h
+}
+
+// ofCluster returns what the verdict says of the whole cluster, as far as a node knows that without asking others.
+func (w *watch) ofCluster(view *directory.View, gone []GoneNode) []Problem {
+	all := make([]answer[NodeReport], len(view.Nodes))
+	for i, n := range view.Nodes {
+		all[i].node, all[i].value.Draining = n, n.Draining
+		if n.ID == w.Cluster.ID {
+			all[i].value.Health = &NodeHealth{Gone: gone}
+		}
+	}
+	return judge(all, w.reminders()).Problems
 }
 
 func (h *NodeHealth) miss(gone []directory.Lost, died bool) {
@@ -194,7 +207,7 @@ func (w *watch) lasting(found []Problem, now time.Time) []Problem {
 
 // show sets the metric. What lasts stays at 1 throughout, or an alert's wait would begin anew.
 func (w *watch) show(found []Problem) {
-	for _, p := range w.now().Problems {
+	for _, p := range w.shown {
 		if !slices.ContainsFunc(found, func(f Problem) bool { return f.Code == p.Code && f.Severity == p.Severity }) {
 			w.gauge.WithLabelValues(p.Code, string(p.Severity)).Set(0)
 		}
@@ -202,6 +215,7 @@ func (w *watch) show(found []Problem) {
 	for _, p := range found {
 		w.gauge.WithLabelValues(p.Code, string(p.Severity)).Set(1)
 	}
+	w.shown = found
 }
 
 // statusWith returns a node's status in a word or two: that of its worst problem, unless it does something for which
