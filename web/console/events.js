@@ -1,5 +1,5 @@
 // What happened, as a list that reads from the newest event to the oldest.
-import { h } from './dom.js';
+import { h, renew } from './dom.js';
 import { open } from './room.js';
 import { clock, visible } from './text.js';
 
@@ -34,5 +34,5 @@ function line(e, about) {
 }
 
 /** @param {HTMLElement} list @param {Event[]} events the newest first @param {string} [about] */
-export const showEvents = (list, events, about) => list.replaceChildren(...(events.length
+export const showEvents = (list, events, about) => renew(list, ...(events.length
   ? events.map((e) => line(e, about)) : [h('li', { class: 'soft' }, 'Nothing.')]));

@@ -30,6 +30,11 @@ export async function caresForPlayers(browser, at, demo) {
   await page.locator('#player-places', { hasText: ROOM }).waitFor();
   assert.equal(await page.locator('#player-name').innerText(), NAME);
   await page.locator('#player-events li', { hasText: `joined ${ROOM}` }).first().waitFor();
+  await page.locator('#player-events button').first().hover();
+  await page.mouse.down();
+  for (let drawn = 0; drawn < 2; drawn++) await page.waitForResponse('**/v1/player?*'); // what is pressed stays
+  await page.mouse.up();
+  await page.click('#room [data-close]');
 
   await page.click('nav a:text("Notices")');
   await page.fill('#notice-form input', ROOM);
