@@ -35,16 +35,16 @@ const byText = (/** @type {string} */ a, /** @type {string} */ b) => (a < b ? -1
 
 /**
  * Joins what the verdict, gossip, nodes and rooms tell of each node.
- * @param {Health | undefined} health @param {FleetNode[]} fleet @param {Record<string, any>[]} rooms by host @param {number} now
+ * @param {Health | undefined} health @param {FleetNode[]} fleet @param {Awaited<ReturnType<typeof query>>} answer rooms by host @param {number} now
  */
-function join(health, fleet, rooms, now) {
+function join(health, fleet, { rows: rooms, hosts: { missing } }, now) {
   /** @type {Map<string, ReturnType<typeof statuses>[0]>} */
   const known = new Map();
   for (const s of statuses(health)) if (!known.has(s.name) || fleet.some((n) => n.node === s.node)) known.set(s.name, s); // not one that is gone, where another has its name
   for (const { name, role } of fleet) if (!known.has(name)) known.set(name, { node: '', name, role, status: '…', severity: '' });
   return [...known.values()].sort((a, b) => byText(a.name, b.name)).map((s) => {
     const n = fleet.find((f) => f.name === s.name), r = rooms.find((q) => q.host === s.name);
-    const there = Boolean(n) && !n?.error, idle = there ? 0 : null;
+    const there = Boolean(n) && !n?.error, idle = there && !missing.some((m) => m.host.split('#')[0] === s.name) ? 0 : null;
     return { ...s, there, part: s.name.split('~')[1], cpu: n?.cpu, build: n?.build, up: n?.report && n.report.up_ms / 1000, connections: n?.report?.connections,
       draining: n?.draining || n?.drain?.state === 'draining', drain: n?.drain,
       rooms: r?.count ?? idle, players: r?.['sum(connected)'] ?? idle, late: r?.['p99(lateness)'], unsaved: r?.['max(unsaved)'],
@@ -64,7 +64,7 @@ export async function refresh(health) {
   const now = Date.now();
   if (now - asked > 30_000) rates = new Rates();
   asked = now;
-  const nodes = join(health, fleet.nodes, answer.rows, now), hosts = nodes.filter((n) => n.role === 'host');
+  const nodes = join(health, fleet.nodes, answer, now), hosts = nodes.filter((n) => n.role === 'host');
   showNodes(hosts, nodes.filter((n) => n.role === 'gateway'));
   showFigures({ players: sum(hosts, 'players'), rooms: sum(hosts, 'rooms'), inputs: sum(hosts, 'rate'), late: top(hosts, 'late'), unsaved: top(hosts, 'unsaved') });
   showKinds(kinds.rows.map((k) => ({ ...k, rate: rates.of(`kind ${k.kind}`, k['sum(inputs)'], now) })));

@@ -27,6 +27,7 @@ const FULL = {
   problems: [{ code: 'store_full', severity: 'critical', title: 'The store is full', nodes: ['host-1'], detail: EVIL, do: 'Give Redis more memory.', runbook: 'LimpetStoreDoesNotAnswer', since: ago(4) }],
   forbids: [{ action: 'restart', node: '', why: 'What is not saved lives in their memory.' }],
 };
+const LATE = { columns: [], rows: [], matched: 0, hosts: { asked: 3, answered: 2, missing: [{ host: 'host-1', why: 'no answer in time' }] } };
 
 /** Opens the page in a context of its own. @param {import('playwright-core').Browser} browser */
 async function open(browser, url, how, answers = {}) {
@@ -71,9 +72,9 @@ export async function tellsThatItIsOld(browser, at) {
   await page.context().close();
 }
 
-/** Orders that would do harm are not given, and a finger hears why. */
+/** Orders that would do harm are not given, and a finger hears why. A host that is too busy to answer does not look empty. */
 export async function refusesHarm(browser, at) {
-  const page = await open(browser, at, PHONE, { '/v1/health': FULL });
+  const page = await open(browser, at, PHONE, { '/v1/health': FULL, '/v1/query': LATE });
   page.on('request', (r) => assert.ok(!r.url().includes('/v1/restart'), 'a forbidden order was given'));
   const restart = page.locator('#hosts [data-order=restart]').first();
   await page.waitForSelector('#hosts [data-order=restart][aria-disabled]');
@@ -82,6 +83,7 @@ export async function refusesHarm(browser, at) {
   await page.locator('#toast', { hasText: 'What is not saved' }).waitFor();
   assert.ok(await page.locator('#ask').isHidden());
   assert.equal(await page.locator('#hosts [data-order=drain][aria-disabled]').count(), 0);
+  assert.equal(await page.locator('#hosts tr:has-text("host-1") td:nth-child(3)').textContent(), '–', 'players of a host that did not answer');
   await page.context().close();
 }
 
