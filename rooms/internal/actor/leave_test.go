@@ -18,6 +18,9 @@ func TestKickIsConfirmedWhenDurable(t *testing.T) {
 	if !st.Urgent() || !st.Dirty() {
 		t.Errorf("nothing asks for a checkpoint")
 	}
+	if why := st.WhyGone(1); why.Code != wire.CodeKicked || why.Text != "bye" {
+		t.Errorf("operators are told: %v", why)
+	}
 	st.Saved(st.now, early)
 	st.want(st.a, "")
 	st.attach(st.b, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})

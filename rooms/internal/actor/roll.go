@@ -54,5 +54,9 @@ func (r *Room) WhyGone(m wire.MemberID) *wire.Error {
 	if r.ending.on {
 		return wire.Refuse(wire.CodeRoomClosed, r.ending.text)
 	}
-	return r.checkReturn(m)
+	e := r.checkReturn(m)
+	if e != nil && e.Code == wire.CodeBusy { // what the member itself would hear until its removal is durable
+		return wire.Refuse(wire.CodeKicked, r.kickedFor(m))
+	}
+	return e
 }
