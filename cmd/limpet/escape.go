@@ -51,7 +51,7 @@ func escapeJSON(b []byte) []byte {
 // would obey.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) {
+		if !unicode.IsGraphic(r) {
 			return utf8.RuneError
 		}
 		return r

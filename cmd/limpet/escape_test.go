@@ -34,7 +34,8 @@ func TestEscapeJSON(t *testing.T) {
 // Players' text comes back in names, labels and states, and in what a room's code panics with.
 func TestPlayersTextStaysTextInTerminals(t *testing.T) {
 	const obeyed = "\x1b\u009b\u202e"
-	const text = "Zoë" + obeyed
+	const name = "山田\u3000Zoë"
+	const text = name + obeyed
 	answers := map[string]string{
 		"/v1/cluster":    `{"hosts":[{"broken":[{"cause":TEXT}],"isolated":[{"last_death":TEXT}]}]}`,
 		"/v1/health":     `{"problems":[{"detail":TEXT}]}`,
@@ -49,7 +50,7 @@ func TestPlayersTextStaysTextInTerminals(t *testing.T) {
 	}))
 	defer ops.Close()
 	check := func(command, out string) {
-		if strings.ContainsAny(out, obeyed) || !strings.Contains(out, "Zoë") {
+		if strings.ContainsAny(out, obeyed) || !strings.Contains(out, name) {
 			t.Errorf("limpet %s prints %q", command, out)
 		}
 	}
