@@ -117,7 +117,8 @@ var (
 		Do:     "See whether the address of --auth-jwks answers. The gateways try it again every second."})
 	LoginsRefused = condition(byGateways, Critical, "logins_refused", Condition{
 		Title: "Players can't log in: their tokens are refused", Runbook: "LimpetLoginsRefused", Counts: "logins",
-		Do: "Compare the keys of the gateways (--auth-keys, --auth-jwks) with those that sign players' tokens. The gateways' logs say what is wrong with a token."})
+		Status: "logins fail",
+		Do:     "Compare the keys of the gateways (--auth-keys, --auth-jwks) with those that sign players' tokens. The gateways' logs say what is wrong with a token."})
 	JoinsFail = condition(byGateways, Critical, "joins_fail", Condition{
 		Title: "Players can't get into rooms", Runbook: "LimpetJoinsFail", Counts: "joins",
 		Do: "Mend what is listed above it, if anything is. Otherwise the gateways' logs say why."})

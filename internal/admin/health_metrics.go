@@ -108,6 +108,9 @@ func (m *meter) lookAtPlayers(l *Look) {
 
 // roughly rounds a time for people.
 func roughly(d time.Duration) string {
+	if d < time.Minute {
+		return d.Truncate(time.Second).String()
+	}
 	if d >= 48*time.Hour {
 		return fmt.Sprintf("%d days", int(d.Hours()/24))
 	}

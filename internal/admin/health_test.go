@@ -155,3 +155,24 @@ func TestVerdictComparesNodes(t *testing.T) {
 		t.Errorf("the last host of a kind died, and another drains: %+v", h)
 	}
 }
+
+func TestProblemsBeginByTheClustersClock(t *testing.T) {
+	t.Parallel()
+	host := startNode(t, "host-1", directory.RoleHost, "")
+	now := time.Now()
+	store := now.Add(time.Hour).Round(0)
+	host.Mesh.Clock().Asked(now, now, store)
+	host.server.watch.once(now)
+	if got := host.server.watch.now().Problems; len(got) != 1 || got[0].Since.Sub(store).Abs() > time.Minute {
+		t.Errorf("at %v: %+v", store, got)
+	}
+}
+
+func TestWordsOfTheVerdict(t *testing.T) {
+	if statusWith(StatusOK, []Problem{LoginsRefused.On("gateway-1", "")}) == StatusOK {
+		t.Error("a gateway that lets nobody in is ok")
+	}
+	if got := roughly(20 * time.Second); got != "20s" {
+		t.Errorf("a certificate ends in %q", got)
+	}
+}

@@ -138,6 +138,7 @@ func (w *watch) once(now time.Time) {
 		Hosts: len(view.Hosts), SteadyMS: now.Sub(view.Settled()).Milliseconds()}
 	h.miss(w.Cluster.Members.Lost(), false)
 	h.miss(w.Cluster.Members.Died(), true)
+	h.shift(w.Cluster.Mesh.Clock().At(now).Sub(now.Round(0)))
 	w.show(append(w.ofCluster(view, h.Gone), found...))
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -154,6 +155,16 @@ func (w *watch) ofCluster(view *directory.View, gone []GoneNode) []Problem {
 		}
 	}
 	return judge(all, w.reminders()).Problems
+}
+
+// shift takes the times from this machine's clock, which may be the problem, to the cluster's.
+func (h *NodeHealth) shift(by time.Duration) {
+	for i := range h.Problems {
+		h.Problems[i].Since = h.Problems[i].Since.Add(by)
+	}
+	for i := range h.Gone {
+		h.Gone[i].Since = h.Gone[i].Since.Add(by)
+	}
 }
 
 func (h *NodeHealth) miss(gone []directory.Lost, died bool) {
