@@ -22,10 +22,10 @@ import (
 // slow are alerts that a machine with too much to do may raise by itself.
 const slow = "LimpetRoomsLate|LimpetTicksLeftOut|LimpetRoomStuck|LimpetLeaseLost|LimpetClockOff"
 
-// TestRealClusters has the rules judge one cluster that is well and three that were broken, side by side.
+// TestRealClusters has the rules judge one cluster that is well and four that were broken, side by side.
 func TestRealClusters(t *testing.T) {
 	t.Parallel()
-	states := []func(context.Context, *testing.T, []string) []trial{deployed, withoutStore, withoutKeys, wornOut}
+	states := []func(context.Context, *testing.T, []string) []trial{deployed, withoutStore, withoutKeys, wornOut, damaged}
 	trials, metrics := make([][]trial, len(states)), used(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -216,20 +216,51 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_host_leases_lost_total") > 0 && s.sum("limpet_host_lease") == 2
 	})
-	if out, err := exec.CommandContext(ctx, "redis-cli", "-u", c.RedisURL(), "flushall").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	askRedis(ctx, t, c, "flushall")
 	lost := until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_host_store_losses_total") > 0 })
 	return []trial{{
 		name: "a forgotten drain, a full host, a broken room", step: step, series: stretch(t, false, before, worn),
 		fires: []string{"LimpetDrainLasts ticket", "LimpetNodeFull ticket", "LimpetNoHost page", "LimpetRoomsFail ticket",
 			"LimpetRoomsBroken page", "LimpetPlayersWithoutRoom page"},
-		may: slow + "|LimpetNotReady",
+		may: slow + "|LimpetNotReady|LimpetJoinsFail", // until the host tells that it has a place again
 	}, {
 		name: "then a lost lease, and a lost store", step: step, series: stretch(t, false, before, lost),
 		fires: []string{"LimpetDrainLasts ticket", "LimpetRoomsFail ticket", "LimpetLeaseLost ticket", "LimpetStoreLostData page"},
 		// The broken room goes with the store, sooner or later.
 		may: strings.Replace(slow, "LimpetLeaseLost|", "", 1) +
-			"|LimpetNotReady|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom",
+			"|LimpetNotReady|LimpetJoinsFail|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom",
 	}}
+}
+
+// damaged spoils the checkpoints of a host that was killed, and then starts the gateway with too little memory.
+func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
+	c := start(ctx, t, 1, nil)
+	play(ctx, t, c, "ledger")
+	before := look(ctx, c, metrics)
+	const record = "{limpet:ledger/room-0}"
+	until(ctx, t, c, metrics, func(scrape) bool { return askRedis(ctx, t, c, "hexists", record, "data") == "1" })
+	host, gateway := c.Hosts[0], c.Gateways[0]
+	host.Signal(syscall.SIGKILL)
+	askRedis(ctx, t, c, "eval", `local whole = redis.call("hget", KEYS[1], "data")
+		redis.call("hset", KEYS[1], "pdata", whole, "data", whole:sub(1, -5) .. "torn")`, "1", record)
+	must(t, host.Start())
+	until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_store_set_aside_total") > 0 })
+	gateway.Signal(syscall.SIGKILL)
+	gateway.Change("", "--memory", "4")
+	must(t, gateway.Start())
+	broken := until(ctx, t, c, metrics, func(s scrape) bool {
+		return s.sum("up") == 2 && s.sum("limpet_pressure_level") > 0 && s.sum("limpet_members_hosts") == 2 && s.sum("limpet_host_lease") == 1
+	})
+	return []trial{{name: "a damaged checkpoint, and no memory", step: step, series: stretch(t, false, before, broken),
+		fires: []string{"LimpetCheckpointsDamaged ticket", "LimpetShortOfResources page"},
+		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom"}}
+}
+
+func askRedis(ctx context.Context, t *testing.T, c *cluster.Cluster, command ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(ctx, "redis-cli", append([]string{"-e", "-u", c.RedisURL()}, command...)...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return strings.TrimSpace(string(out))
 }
