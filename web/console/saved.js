@@ -48,7 +48,10 @@ export async function refresh(_, question) {
   const kinds = new Map();
   const { kind, name, order: by = 'size' } = question;
   for (let after = ''; ;) {
-    const page = await get('/v1/saved', { kind, name, order: by, limit: MOST, after });
+    const page = await get('/v1/saved', { kind, name, order: by, limit: MOST, after }).catch((err) => {
+      if (shown === asked) shown = ''; // the next refresh asks again
+      throw err;
+    });
     if (shown !== asked) return;
     rooms = [...rooms, ...page.rooms].sort((a, b) => (by === 'size' ? b.bytes - a.bytes : Date.parse(a.used) - Date.parse(b.used))).slice(0, MOST);
     for (const k of page.kinds) {
