@@ -50,7 +50,7 @@ type conn struct {
 	number   peer.ConnID           // static, as is agent after the hello
 	agent    unique.Handle[string] // the client's program, as the hello has it
 	greeted  atomic.Uint32         // when the hello was accepted, in seconds since the gateway's start, from 1; 0: not yet. Then id and minor are static
-	refused  atomic.Uint32         // the code with which its last join or resume was refused, 0 if it was not
+	refused  atomic.Uint32         // a lastRefusal: of its last join or resume, 0 if that was not refused
 	from     address               // the client's, static after the handshake; until then the peer's
 	writers  *sync.WaitGroup       // the goroutine that waits for a full socket, nil until the first; guarded by out.mu
 	requests *request              // joins and resumes under way, a list by next; guarded by mu

@@ -68,7 +68,7 @@ var (
 	StoreFull = condition(byHosts, Critical, "store_full", Condition{
 		Title: "The store is full: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
 		Status: "not saving",
-		Do: "Give Redis more memory (redis-cli config set maxmemory 4gb), or its disk more space. Delete nothing from it." +
+		Do: "Give Redis more memory (redis-cli config set maxmemory SIZE), or its disk more space. Delete nothing from it." +
 			keepHosts})
 	StoreRefuses = condition(byHosts, Critical, "store_refuses", Condition{
 		Title: "The store refuses to save: no new rooms start", Runbook: "LimpetStoreDoesNotAnswer", Status: "not saving",
@@ -80,6 +80,9 @@ var (
 	StoresDiffer = condition(byHosts, Critical, "stores_differ", Condition{
 		Title: "Hosts are on different stores: rooms can run twice", Runbook: "LimpetStoresDiffer", Status: "other store",
 		Do: "Compare the hosts' --redis or --data, and what the names in them lead to. Restart those that are wrong."})
+	StoreLostData = condition(byHosts, Critical, "store_lost_data", Condition{
+		Title: "The store has lost data: live rooms are saved again", Runbook: "LimpetStoreLostData", Counts: "times",
+		Do: "See whether Redis has its persistence on, and why it restarted or failed over. Rooms that were not live are as in its last copy."})
 	KindWithoutHost = condition(byView, Critical, "kind_without_host", Condition{
 		Title: "No host takes new rooms of some kinds", Runbook: "LimpetNoHost",
 		Do: "Start another host that serves them, or end a drain (limpet drain HOST --cancel)."})
@@ -98,6 +101,10 @@ var (
 		Title: "Certificates have expired: connections are refused", Runbook: "LimpetCertificateExpires",
 		Status: "certificate",
 		Do:     "Replace the files. The nodes read them by themselves."})
+	ShortOfResources = condition(byAll, Critical, "short_of_resources", Condition{
+		Title: "Nodes are short of memory or file descriptors, and turn players away", Runbook: "LimpetShortOfResources",
+		Status: "full",
+		Do:     "Start another node beside them. If one alone is short, see what else runs on its machine."})
 	NodeLost = condition(byView, Warning, "node_lost", Condition{
 		Title: "Nodes are lost: they hang, or can't be reached", Runbook: "LimpetNodeDown", Status: "lost",
 		Do: "See whether the machine is there, and the process: restart one that hangs. Others take over its rooms and players."})
@@ -144,17 +151,10 @@ var (
 	StoreFilling = condition(byHosts, Warning, "store_filling", Condition{
 		Title: "The store is nearly full", Runbook: "LimpetStoreFills", causes: []*Condition{StoreFull},
 		Do: "limpet saved shows what fills it, and removes rooms that nobody has used for long. Or give it more memory."})
-	StoreLostData = condition(byHosts, Warning, "store_lost_data", Condition{
-		Title: "The store has lost data: live rooms are saved again", Runbook: "LimpetStoreLostData", Counts: "times",
-		Do: "See whether Redis has its persistence on, and why it restarted or failed over. Rooms that were not live are as in its last copy."})
 	CheckpointsDamaged = condition(byHosts, Warning, "checkpoints_damaged", Condition{
 		Title: "Damaged checkpoints were set aside: rooms went back to earlier ones", Runbook: "LimpetCheckpointsDamaged",
 		Counts: "times",
 		Do:     "The hosts' logs name the rooms. See whether the disk of the store is sound."})
-	ShortOfResources = condition(byAll, Warning, "short_of_resources", Condition{
-		Title: "Nodes are short of memory or file descriptors, and turn players away", Runbook: "LimpetShortOfResources",
-		Status: "full",
-		Do:     "Start another node beside them. If one alone is short, see what else runs on its machine."})
 	HostsFull = condition(byHosts, Warning, "hosts_full", Condition{
 		Title: "Hosts are full", Runbook: "LimpetNodeFull", Status: "full", Counts: "rooms",
 		Do: "Start another host, or raise --max-rooms where memory and processors allow."})
