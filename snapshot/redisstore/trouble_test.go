@@ -140,6 +140,10 @@ func TestOutOfMemory(t *testing.T) {
 	if err := saved(t, s, c, 1, []byte("kept")); err != nil {
 		t.Fatal(err)
 	}
+	unused := made(t, s, "k/unused", 9)
+	if err := saved(t, s, unused, 1, big); err != nil {
+		t.Fatal(err)
+	}
 	maxmemory := func(to string) {
 		t.Helper()
 		if err := s.client.ConfigSet(ctx, "maxmemory", to).Err(); err != nil {
@@ -158,6 +162,12 @@ func TestOutOfMemory(t *testing.T) {
 	res, err := s.Load(ctx, []wire.RoomID{"k/a"})
 	if err != nil || string(res[0].Data) != "kept" || res[0].Claim != c {
 		t.Errorf("what was there: %+v, %v", res, err)
+	}
+	if errs, err := s.Close(ctx, []snapshot.CloseRequest{{Claim: unused}}); err != nil || errs[0] != nil {
+		t.Errorf("make room in a full server: %v, %v", errs, err)
+	}
+	if res, err := s.Load(ctx, []wire.RoomID{unused.Room}); err != nil || !res[0].Closed || res[0].Data != nil {
+		t.Errorf("a room that was closed in a full server is still there: %v", err)
 	}
 	maxmemory("0")
 	if err := saved(t, s, c, 2, big); err != nil {
