@@ -19,6 +19,9 @@ const (
 	keepShare  = 10               // a look keeps the store busy for one part in so many of its time
 	maxKeeping = time.Minute      // for one page of a look
 
+	// A store that comes back from a backup shows rooms as resting that run by now. Their hosts get this long to say so.
+	steadyFor = 30 * time.Second
+
 	fillEvery = 10 * time.Second // between two questions how full the store is
 )
 
@@ -129,6 +132,11 @@ func (k *keeper) look(ctx context.Context) error {
 	})
 	rem.removed = func(kind string, bytes int64) { all.add(kind, -1, -bytes) }
 	for cursor := ""; ; {
+		for !h.storeSteady(steadyFor) {
+			if sleep(ctx, time.Second); ctx.Err() != nil {
+				return nil
+			}
+		}
 		began := time.Now()
 		page, next, err := k.page(ctx, cursor, rem)
 		if err != nil {

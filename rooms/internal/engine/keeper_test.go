@@ -113,6 +113,32 @@ func TestFormerRoomsStay(t *testing.T) {
 	})
 }
 
+// TestRestoredStoreEndsNoLiveRoom: in a backup a room has rested for too long, which another host runs by now.
+func TestRestoredStoreEndsNoLiveRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem := newMemStore()
+		keeps, runs := start(t, mem, "a#1", keptKind()), start(t, mem, "b#1", tallyKind())
+		activate(t, keeps.Host, "tally/one", wire.ModeCreate, 0)
+		time.Sleep(firstLook + 5*keepEvery)
+		mem.mu.Lock()
+		backup := *mem.rooms["tally/one"]
+		mem.mu.Unlock()
+		joined(t, runs, "tally/one")
+		time.Sleep(2*keepEvery - 2*time.Second) // just before a look
+		runs.store.fail(errDown)
+		mem.wipe()
+		mem.mu.Lock()
+		mem.rooms["tally/one"] = &backup
+		mem.mu.Unlock()
+		time.Sleep(4 * time.Second)
+		runs.store.fail(nil)
+		time.Sleep(time.Minute)
+		if !mem.has("tally/one") || runs.find("tally/one") == nil {
+			t.Error("a room has ended under its players")
+		}
+	})
+}
+
 func TestRoomsWithTasksStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &backend{taken: map[string]string{}, away: true}
@@ -206,6 +232,10 @@ func TestSavedRooms(t *testing.T) {
 		}
 		if _, err := h.RemoveSaved(t.Context(), admin.SavedRemoval{Room: "tally/live"}); err == nil || !mem.has("tally/live") {
 			t.Errorf("a live room is removed: %v", err)
+		}
+		const yearInMS = 365 * 24 * 3600 * 1000 // as seconds, more than a Duration holds
+		if got, err := h.RemoveSaved(t.Context(), admin.SavedRemoval{Kind: "tally", Unused: yearInMS}); err != nil || got.Rooms != 0 {
+			t.Errorf("unused for a thousand years: %+v, %v", got, err)
 		}
 		all := admin.SavedRemoval{Kind: "tally", Unused: 600, DryRun: true}
 		for range 2 {

@@ -24,6 +24,9 @@ const (
 	maxRoll     = 500             // members that are shown
 )
 
+// longestUnused is more than any room has rested. Much longer times overflow, and all rooms would be old enough.
+const longestUnused = 100 * 365 * 24 * time.Hour
+
 // census adds up saved rooms by kind.
 type census map[string]*admin.SavedKind
 
@@ -237,7 +240,7 @@ func (h *Host) RemoveSaved(ctx context.Context, o admin.SavedRemoval) (a admin.S
 		return a, err
 	}
 	defer free()
-	age := time.Duration(o.Unused * float64(time.Second))
+	age := time.Duration(min(o.Unused, longestUnused.Seconds()) * float64(time.Second))
 	rem := h.newRemoval(func(id wire.RoomID) (time.Duration, bool) { return age, matches(id, o.Kind, o.Name) })
 	rem.dry = o.DryRun
 	if o.Room != "" {

@@ -122,6 +122,7 @@ func (h *Host) askStore(ctx context.Context, n uint64) (snapshot.Beat, error) {
 // storeLost saves everything again that the store may have lost: the live rooms, and the last writes of rooms that have
 // left memory.
 func (h *Host) storeLost(what string) {
+	h.storeUp.shaken.Store(new(time.Now()))
 	h.metrics.storeLosses.WithLabelValues(what).Inc()
 	h.log.Error().Str("lost", what).Int("rooms", h.Load().Rooms).Msg("the store has lost data: all rooms are saved again")
 	for _, r := range h.all() {

@@ -14,6 +14,8 @@ import (
 // from the store.
 type storeState struct {
 	down atomic.Bool
+	// shaken is when the store last went away, came back or was found to have lost data; nil if never.
+	shaken atomic.Pointer[time.Time]
 
 	mu                              sync.Mutex
 	leaseDown, writerDown, beatDown bool  // guarded by mu
@@ -49,6 +51,9 @@ func (h *Host) storeChanged(which *bool, down bool) {
 	s.mu.Lock()
 	*which = down
 	now := s.leaseDown || s.writerDown || s.beatDown
+	if now != s.down.Load() {
+		s.shaken.Store(new(time.Now()))
+	}
 	before := s.down.Swap(now)
 	s.mu.Unlock()
 	if before == now {
@@ -64,6 +69,15 @@ func (h *Host) storeChanged(which *bool, down bool) {
 	for _, r := range h.all() {
 		r.box.wake()
 	}
+}
+
+// storeSteady reports whether the store serves this host, and has done so without a loss for some time.
+func (h *Host) storeSteady(least time.Duration) bool {
+	if h.storeAway() {
+		return false
+	}
+	at := h.storeUp.shaken.Load()
+	return at == nil || time.Since(*at) >= least
 }
 
 // tellStoreState tells the room when durable acks pause or run again. Kinds without durability have no such acks.
