@@ -107,6 +107,32 @@ func TestKubernetesReadsTheChart(t *testing.T) {
 	}
 }
 
+// Values reach the processes as they were written, whatever YAML or a template would make of them.
+func TestChartKeepsValues(t *testing.T) {
+	found := objects(t, `
+image: a
+secret: {existing: b}
+ingress: {host: "*.game.example", tlsSecret: c}
+hosts: {env: {LIMPET_LARGE: 4194304, LIMPET_PART: 0.5, LIMPET_ON: true}}
+gateways: {origins: "null", trustedProxies: "fd00::", env: {LIMPET_MANY: 1000000}}
+`)
+	if t.Failed() {
+		return
+	}
+	got := map[string]string{}
+	for _, v := range slices.Concat(found["StatefulSet hosts.yaml"].(*appsv1.StatefulSet).Spec.Template.Spec.Containers[0].Env,
+		found["Deployment gateways.yaml"].(*appsv1.Deployment).Spec.Template.Spec.Containers[0].Env) {
+		got[strings.TrimPrefix(v.Name, "LIMPET_")] = v.Value
+	}
+	for name, want := range map[string]string{
+		"LARGE": "4194304", "PART": "0.5", "ON": "true", "MANY": "1000000", "ORIGINS": "null", "TRUSTED_PROXIES": "fd00::",
+	} {
+		if got[name] != want {
+			t.Errorf("LIMPET_%s is %q, want %q", name, got[name], want)
+		}
+	}
+}
+
 func TestChartNamesWhatItLacks(t *testing.T) {
 	const enough = "image: a\nsecret: {existing: b}\ningress: {host: game.example, tlsSecret: c}\n"
 	if _, err := render(load(t), valuesOf(t, enough)); err != nil {

@@ -53,11 +53,11 @@ spec:
             - name: LIMPET_LOG_FORMAT
               value: json
             - name: LIMPET_TRUSTED_PROXIES # the network of the ingress controller's pods
-              value: 10.0.0.0/8
+              value: "10.0.0.0/8"
             - name: LIMPET_ORIGINS
               value: https://game.example
             - name: LIMPET_AUTH_KEYS
-              value: ES256:/etc/limpet/players.pem
+              value: "ES256:/etc/limpet/players.pem"
             - name: LIMPET_DRAIN_SPREAD
               value: 30s
           ports:

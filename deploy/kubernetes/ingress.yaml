@@ -12,10 +12,10 @@ metadata:
 spec:
   ingressClassName: nginx
   tls:
-    - hosts: [game.example]
+    - hosts: ["game.example"]
       secretName: game-example-tls
   rules:
-    - host: game.example
+    - host: "game.example"
       http:
         paths:
           - path: /

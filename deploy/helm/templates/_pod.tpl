@@ -2,6 +2,9 @@
 
 {{- define "limpet.secret" }}{{ .Values.secret.existing | default .Release.Name }}{{ end }}
 
+{{- /* A variable's value. Without toJson a million would be 1e+06. */}}
+{{- define "limpet.value" }}{{ kindIs "string" . | ternary . (toJson .) | quote }}{{ end }}
+
 {{- define "limpet.pod" -}}
 enableServiceLinks: false # its variables begin with LIMPET_, too
 securityContext:

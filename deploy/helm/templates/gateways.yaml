@@ -31,16 +31,16 @@ spec:
           env:
             {{- include "limpet.env" . | nindent 12 }}
             - name: LIMPET_TRUSTED_PROXIES # the network of the ingress controller's pods
-              value: {{ .Values.gateways.trustedProxies }}
+              value: {{ .Values.gateways.trustedProxies | quote }}
             - name: LIMPET_ORIGINS
-              value: {{ if .Values.gateways.origins }}{{ .Values.gateways.origins }}{{ else }}https://{{ required "gateways.origins or ingress.host: name your game's page" .Values.ingress.host }}{{ end }}
+              value: {{ if .Values.gateways.origins }}{{ .Values.gateways.origins | quote }}{{ else }}https://{{ required "gateways.origins or ingress.host: name your game's page" .Values.ingress.host }}{{ end }}
             - name: LIMPET_AUTH_KEYS
-              value: {{ .Values.gateways.authKeys }}
+              value: {{ .Values.gateways.authKeys | quote }}
             - name: LIMPET_DRAIN_SPREAD
               value: {{ .Values.gateways.drainSpread }}s
             {{- range $name, $value := .Values.gateways.env }}
             - name: {{ $name }}
-              value: {{ $value | quote }}
+              value: {{ include "limpet.value" $value }}
             {{- end }}
           ports:
             - { name: players, containerPort: 8080 }

@@ -36,7 +36,7 @@ spec:
               value: {{ .Values.hosts.drainDeadline }}s
             {{- range $name, $value := .Values.hosts.env }}
             - name: {{ $name }}
-              value: {{ $value | quote }}
+              value: {{ include "limpet.value" $value }}
             {{- end }}
           ports:
             - { name: gossip, containerPort: 7400, protocol: TCP }

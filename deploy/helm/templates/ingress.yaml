@@ -12,10 +12,10 @@ metadata:
 spec:
   ingressClassName: {{ .className }}
   tls:
-    - hosts: [{{ .host }}]
+    - hosts: [{{ .host | quote }}]
       secretName: {{ required "ingress.tlsSecret: name the secret with the certificate" .tlsSecret }}
   rules:
-    - host: {{ .host }}
+    - host: {{ .host | quote }}
       http:
         paths:
           - path: /
