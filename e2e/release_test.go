@@ -19,20 +19,35 @@ import (
 	"github.com/limpet-games/limpet/e2e/load"
 )
 
-// released is the commit of the last release. Programs, clients and stored rooms of
-// it go together with those of this build.
-const released = "d1e71f6"
+// Commits of releases. Programs, clients and stored rooms of the last go together with those of this build, and so do
+// clients and games of the first.
+const (
+	firstRelease = "d1e71f6"
+	lastRelease  = "192965f"
+)
 
 // release is a tree of the repository, with programs that it has.
 type release struct{ dir, roomd, gatewayd string }
 
-func buildRelease(ctx context.Context, t *testing.T) release {
+// sourcesOf returns a release without programs.
+func sourcesOf(t *testing.T, commit string) release {
 	t.Helper()
 	r := release{dir: t.TempDir()}
+	const unpack = `git -C .. archive "$1" | tar -x -C "$0"`
+	if out, err := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", unpack, r.dir, commit).CombinedOutput(); err != nil {
+		t.Fatalf("unpack release %s, for which the repository's history has to be there: %v\n%s", commit, err, out)
+	}
+	return r
+}
+
+// built returns the release with its programs.
+func (r release) built(t *testing.T) release {
+	t.Helper()
 	r.roomd, r.gatewayd = filepath.Join(r.dir, "bin", "roomd"), filepath.Join(r.dir, "bin", "gatewayd")
-	build := `git -C .. archive ` + released + ` | tar -x -C "$0" && cd "$0" && go build -o bin/ ./e2e/roomd ./cmd/gatewayd ./cmd/limpet`
-	if out, err := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c", build, r.dir).CombinedOutput(); err != nil {
-		t.Fatalf("build release %s, for which the repository's history has to be there: %v\n%s", released, err, out)
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", "bin/", "./e2e/roomd", "./cmd/gatewayd", "./cmd/limpet")
+	build.Dir = r.dir
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build the release: %v\n%s", err, out)
 	}
 	return r
 }
@@ -89,23 +104,21 @@ func (p *jsPlayer) finish(t *testing.T) (sent uint64) {
 	return told.Sent
 }
 
-// mix plays in a room that shares state, with clients of the release and of another, while the second gateway is the
-// release's and all else is the other's.
-func (r release) mix(ctx context.Context, t *testing.T, other release, cl *cluster.Cluster) {
+// mix plays in a room that shares state, with clients of the release, of the first and of another, while the second
+// gateway is the release's and all else is the other's.
+func (r release) mix(ctx context.Context, t *testing.T, first, other release, cl *cluster.Cluster) {
 	t.Helper()
 	urls := cl.URLs()
-	out, err := exec.CommandContext(ctx, "node", "clients/mixture.mjs", r.client(), urls[1], other.client(), urls[0]).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "node", "clients/mixture.mjs", r.client(), urls[1], other.client(), urls[0],
+		first.client()).CombinedOutput()
 	if err != nil || string(out) != "ok\n" {
 		t.Errorf("JavaScript clients: %v\n%s", err, out)
 	}
-	if metric(ctx, t, cl.Gateways[1], "limpet_gateway_behind_total") == 0 {
-		t.Error("the release's gateway let no client fall behind")
-	}
-	for i, told := range []int{1, 0} { // that the client is too old
-		join := exec.CommandContext(ctx, filepath.Join(r.dir, "bin", "limpet"), "join", "tally/go", "--gateway", urls[i])
+	for i, url := range urls {
+		join := exec.CommandContext(ctx, filepath.Join(r.dir, "bin", "limpet"), "join", "tally/go", "--gateway", url)
 		join.Stdin = strings.NewReader("play\nplay\n")
 		out, err := join.Output()
-		if n := events(t, out); err != nil || n["joined"] != 1 || n["message"] != 2 || n["left"] != 1 || n["error"] != told {
+		if n := events(t, out); err != nil || n["joined"] != 1 || n["message"] != 2 || n["left"] != 1 || n["error"] != 0 {
 			t.Errorf("limpet join through %s: %v\n%s", cl.Gateways[i].Name, err, out)
 		}
 	}
@@ -142,17 +155,18 @@ func (r release) keepsFrames(t *testing.T) {
 // TestRelease builds the last release, and has what belongs to it go together with what belongs to this build.
 func TestRelease(t *testing.T) {
 	t.Parallel()
-	r := buildRelease(t.Context(), t)
-	t.Run("frames", r.keepsFrames)
-	t.Run("games", r.playGames)
-	t.Run("roll", r.roll)
+	first, last := sourcesOf(t, firstRelease), sourcesOf(t, lastRelease).built(t)
+	t.Run("first frames", first.keepsFrames)
+	t.Run("frames", last.keepsFrames)
+	t.Run("games", first.playGames)
+	t.Run("roll", func(t *testing.T) { last.roll(t, first) })
 }
 
-// roll rolls a cluster of the last release to this build, and back, under players of
-// both: hosts restart in place from one to the other, rooms move and are taken up from
+// roll rolls a cluster of the last release to this build, and back, under players of both
+// and of the first: hosts restart in place from one to the other, rooms move and are taken up from
 // the store between them. No input is lost, and no membership ends. On the way there a
 // room that shares state is played through gateways of both.
-func (r release) roll(t *testing.T) {
+func (r release) roll(t *testing.T, first release) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // it compiles a lot
 	defer cancel()
@@ -173,12 +187,12 @@ func (r release) roll(t *testing.T) {
 	met(ctx, t, cl)
 	saved := crowdOn(ctx, t, cl, "ledger", 20, 2, 3)
 	journaled := crowdOn(ctx, t, cl, "ledger-journal", 10, 2, 3)
-	beside, err := load.Join(ctx, load.Config{URLs: cl.URLs(), Kind: "ledger", Prefix: "js-", Rooms: 2, PerRoom: 1})
+	beside, err := load.Join(ctx, load.Config{URLs: cl.URLs(), Kind: "ledger", Prefix: "js-", Rooms: 3, PerRoom: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(beside.Close)
-	js := []*jsPlayer{r.play(ctx, t, "js-0", cl.URLs()), next.play(ctx, t, "js-1", cl.URLs())}
+	js := []*jsPlayer{r.play(ctx, t, "js-0", cl.URLs()), next.play(ctx, t, "js-1", cl.URLs()), first.play(ctx, t, "js-2", cl.URLs())}
 
 	for _, to := range []release{next, r} {
 		began := time.Now()
@@ -190,12 +204,12 @@ func (r release) roll(t *testing.T) {
 			startAgain(ctx, t, g)
 			met(ctx, t, cl)
 			if i == 0 && to == next {
-				r.mix(ctx, t, next, cl)
+				r.mix(ctx, t, first, next, cl)
 			}
 		}
 		t.Logf("rolled in %s", time.Since(began).Round(time.Millisecond))
 	}
-	sent := []uint64{js[0].finish(t), js[1].finish(t)}
+	sent := []uint64{js[0].finish(t), js[1].finish(t), js[2].finish(t)}
 	for _, c := range []*crowd{saved, journaled} {
 		c.finish(ctx, t)
 	}

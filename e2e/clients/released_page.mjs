@@ -1,4 +1,4 @@
-// Plays the last release's demo in two windows of a real Chromium: one moves, and the other sees it.
+// Plays the first release's demo in two windows of a real Chromium: one moves, and the other sees it.
 // Usage: released_page.mjs URL
 import { createRequire } from 'node:module'
 

@@ -7,7 +7,8 @@
 //  3. Tag the commit with "v" and the number.
 //  4. Run make release in a clone, and publish what is in dist.
 //
-// The first commit after a release raises the number, here and wherever this package's test says.
+// The first commit after a release raises the number, here and wherever this package's test says, and names the
+// release's commit in e2e/release_test.go.
 package version
 
 // Limpet is the release that these sources are, or are to become: the next tag without its "v".
