@@ -138,7 +138,7 @@ func TestSystemdUnitsFitThePrograms(t *testing.T) {
 		if args[0] != program || value("Type") != "notify" {
 			t.Errorf("%s runs %s as %s", name, args[0], value("Type"))
 		}
-		if value("ExecReload") != "/bin/kill -USR2 $MAINPID" {
+		if value("ExecReload") != "/bin/sh -c 'kill -USR2 ${MAINPID}'" { // not every machine has a /bin/kill
 			t.Errorf("%s reloads by %s", name, value("ExecReload"))
 		}
 		given := argSettings(args)
