@@ -125,18 +125,31 @@ func (r *route) fanOutLocked(out *peer.Output) {
 			}
 		}
 	case peer.ToAllBut:
+		prefetch(r.live)
 		for _, s := range r.live {
 			if !lists(out, s.member) {
 				to(s)
 			}
 		}
 	default:
+		prefetch(r.live)
 		for _, s := range r.live {
 			to(s)
 		}
 	}
 	r.g.countOut(f, n)
 	f.release()
+}
+
+// prefetch brings the sessions' outboxes into the cache, where none is after a tick's time. Here the processor loads many
+// at once; between locks it would wait for each. The result only keeps the compiler from leaving the loads out.
+//
+//go:noinline
+func prefetch(all []*session) (sum int32) {
+	for _, s := range all {
+		sum += s.conn.out.fd
+	}
+	return sum
 }
 
 // liveSessionLocked finds the session through which a member gets the room's output, or nil. mu is held, for reading at
