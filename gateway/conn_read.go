@@ -47,7 +47,7 @@ func (g *Gateway) openLoops() {
 func (g *Gateway) runLoops() {
 	for _, l := range g.loops {
 		g.looping.Go(func() {
-			if err := l.Run((*conn).readOnLoop, (*conn).continueInGoroutine); err != nil {
+			if err := l.Run(g.cfg.Alarms, (*conn).readOnLoop, (*conn).continueInGoroutine); err != nil {
 				g.log.Error().Err(err).Msg("loop over connections ended")
 			}
 		})

@@ -5,6 +5,7 @@ import "time"
 const (
 	coalesceFor  = time.Millisecond
 	coalesceMin  = 8        // frames that make a wait worthwhile
+	coalesceFull = 16       // so many frames are written without a wait: their sender has gathered them
 	coalesceMost = 64 << 10 // more bytes are written without a wait
 	rateWindow   = 4 * time.Millisecond
 	retryFirst   = 10 * time.Millisecond
@@ -25,9 +26,9 @@ type coalescer struct {
 }
 
 // shouldWait decides whether to wait before the next write.
-func (g *coalescer) shouldWait(now time.Time, bytes int) bool {
+func (g *coalescer) shouldWait(now time.Time, frames, bytes int) bool {
 	switch {
-	case bytes > coalesceMost:
+	case frames >= coalesceFull, bytes > coalesceMost:
 		return false
 	case g.on:
 		return true

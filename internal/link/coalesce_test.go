@@ -11,7 +11,7 @@ func play(g *coalescer, now time.Time, d time.Duration, arrived func(since time.
 	const step = coalesceFor / 10
 	last := now
 	for end = now.Add(d); now.Before(end); now = now.Add(step) {
-		lingered := g.shouldWait(now, 100)
+		lingered := g.shouldWait(now, 1, 100)
 		if lingered {
 			now = now.Add(coalesceFor)
 			lingers++
@@ -55,7 +55,7 @@ func TestLingerLeavesLittleTrafficAndBigWritesAlone(t *testing.T) {
 		t.Errorf("%d lingers at 5 frames a ms", lingers)
 	}
 	g = coalescer{on: true}
-	if g.shouldWait(time.Now(), coalesceMost+1) {
+	if g.shouldWait(time.Now(), 1, coalesceMost+1) || g.shouldWait(time.Now(), coalesceFull, 100) {
 		t.Error("a write of more than a write should carry waits")
 	}
 }

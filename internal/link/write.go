@@ -63,10 +63,10 @@ func (w *writer) heartbeat(now time.Time) error {
 func (w *writer) writeQueued() error {
 	l := w.link
 	l.mu.Lock()
-	queued, urgent := len(l.out), l.urgent
+	queued, frames, urgent := len(l.out), l.frames, l.urgent
 	l.mu.Unlock()
 	now := time.Now()
-	waits := queued > 0 && !urgent && w.coalescer.shouldWait(now, queued)
+	waits := queued > 0 && !urgent && w.coalescer.shouldWait(now, frames, queued)
 	if urgent {
 		runtime.Gosched() // other goroutines that are ready may have calls to make, too
 	}

@@ -1,13 +1,9 @@
 package poll
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
-	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,9 +13,7 @@ import (
 type Loop[T comparable] struct {
 	// Static.
 	epoll int
-	file  *os.File        // the epoll itself, which the runtime's poller watches
-	raw   syscall.RawConn // of file
-	event int             // an eventfd: Wake was called, or the loop is closed
+	event int // an eventfd: Wake was called, or the loop is closed
 
 	mu     sync.Mutex
 	by     []T     // by descriptor; zero if it is not watched
@@ -41,18 +35,14 @@ func New[T comparable]() (*Loop[T], error) {
 		unix.Close(epoll)
 		return nil, fmt.Errorf("make epoll: %w", err)
 	}
-	l := &Loop[T]{epoll: epoll, file: os.NewFile(uintptr(epoll), "epoll")}
-	if l.raw, err = l.file.SyscallConn(); err != nil {
-		l.file.Close()
-		return nil, fmt.Errorf("watch epoll: %w", err)
-	}
+	l := &Loop[T]{epoll: epoll}
 	if l.event, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
-		l.file.Close()
+		unix.Close(l.epoll)
 		return nil, fmt.Errorf("make eventfd: %w", err)
 	}
 	if err := l.control(unix.EPOLL_CTL_ADD, l.event); err != nil {
 		unix.Close(l.event)
-		l.file.Close()
+		unix.Close(l.epoll)
 		return nil, fmt.Errorf("watch eventfd: %w", err)
 	}
 	return l, nil
@@ -135,59 +125,6 @@ func (l *Loop[T]) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.n
-}
-
-// batch is how many events are taken at once.
-const batch = 256
-
-// Run calls its functions until the loop is closed: arrived if there is something to read, which it must read to the
-// end, and woken after Wake. ended says that the peer sends nothing more.
-func (l *Loop[T]) Run(arrived func(it T, now time.Time, ended bool), woken func(it T)) error {
-	events := make([]unix.EpollEvent, batch)
-	items := make([]T, batch)
-	var calls []T
-	var failure error
-	err := l.raw.Read(func(fd uintptr) bool {
-		for {
-			n, err := wait(fd, events)
-			if err == unix.EINTR {
-				continue
-			}
-			if err != 0 {
-				failure = fmt.Errorf("wait for sockets: %w", err)
-				return true
-			}
-			if n == 0 {
-				return false
-			}
-			var over bool
-			if calls, over = l.resolve(events[:n], items, calls[:0]); over {
-				return true
-			}
-			now := time.Now()
-			var none T
-			for i, ev := range events[:n] {
-				if items[i] != none {
-					arrived(items[i], now, ev.Events&hangup != 0)
-					items[i] = none
-				}
-			}
-			for it := range l.named {
-				arrived(it, now, false)
-			}
-			for _, it := range calls {
-				woken(it)
-			}
-			clear(calls)
-			if n < len(events) { // that was all; the runtime's poller reports what comes from now on
-				return false
-			}
-		}
-	})
-	if failure != nil || errors.Is(err, os.ErrClosed) {
-		return failure
-	}
-	return err
 }
 
 // named passes on what Again has named, if it is still watched.
@@ -277,5 +214,5 @@ func (l *Loop[T]) Free() {
 	defer l.mu.Unlock()
 	l.closed = true
 	unix.Close(l.event)
-	l.file.Close()
+	unix.Close(l.epoll)
 }

@@ -9,6 +9,8 @@ import (
 
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
+
+	"github.com/limpet-games/limpet/internal/alarm"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -43,7 +45,7 @@ func run(t *testing.T) *Loop[*socket] {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer l.Free()
-		err := l.Run(func(s *socket, _ time.Time, ended bool) {
+		err := l.Run(nil, func(s *socket, _ time.Time, ended bool) {
 			var b [64]byte
 			n, _ := unix.Read(s.near, b[:])
 			text := string(b[:max(0, n)])
@@ -144,7 +146,7 @@ func TestLoopGoesOnAfterAPause(t *testing.T) {
 	var wg sync.WaitGroup
 	run := func() {
 		wg.Go(func() {
-			l.Run(func(s *socket, _ time.Time, _ bool) {
+			l.Run(nil, func(s *socket, _ time.Time, _ bool) {
 				var b [64]byte
 				n, _ := unix.Read(s.near, b[:])
 				s.got <- string(b[:max(0, n)])
@@ -198,4 +200,60 @@ func TestAgainReportsWhatIsWatched(t *testing.T) {
 	if len(s[0].got)+len(s[1].got) > 0 {
 		t.Error("told of a socket that it does not watch")
 	}
+}
+
+func TestOnlyManyBusySocketsGetAPace(t *testing.T) {
+	var p pace
+	now := time.Now()
+	for _, step := range []struct {
+		what              string
+		sockets, eventsMS int
+		want              bool
+	}{
+		{"many that are quiet", 10_000, 5, false},
+		{"two that play ping-pong", 2, 50, false},
+		{"many that are busy", 1000, 20, true},
+		{"then less so", 1000, 5, true},
+		{"then quiet", 1000, 0, false},
+	} {
+		for range 1000 {
+			now = now.Add(time.Millisecond)
+			p.count(now, step.eventsMS, func() int { return step.sockets })
+		}
+		if p.on != step.want {
+			t.Errorf("%s: a pace: %v", step.what, p.on)
+		}
+	}
+}
+
+// What arrives while a loop has a pace, or as that ends, is not missed.
+func TestLoopIsWokenAgainAfterItsPace(t *testing.T) {
+	l, err := New[*socket]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, paced := sockets(t, 1)[0], make(chan bool, 1)
+	l.Add(s.near, s)
+	r := &runner[*socket]{Loop: l, next: (*alarm.Clock)(nil).New(), pace: pace{on: true, from: time.Now().Add(time.Hour)}}
+	looks := 0
+	r.arrived = func(*socket, time.Time, bool) {
+		unix.Read(s.near, make([]byte, 8))
+		paced <- r.pace.on
+		if looks++; looks%3 == 0 {
+			r.pace.on = !r.pace.on
+		}
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- r.run() }()
+	for i := range 30 {
+		unix.Write(s.far, []byte("x"))
+		if got := await(t, paced); got != (i/3%2 == 0) {
+			t.Errorf("message %d came at a pace: %v", i, got)
+		}
+	}
+	l.Close()
+	if err := await(t, ended); err != nil {
+		t.Error(err)
+	}
+	l.Free()
 }

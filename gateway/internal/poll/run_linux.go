@@ -1,0 +1,118 @@
+package poll
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/limpet-games/limpet/internal/alarm"
+)
+
+// Run calls its functions until the loop is closed: arrived if there is something to read, which it must read to the
+// end, and woken after Wake. ended says that the peer sends nothing more. alarms may be nil.
+func (l *Loop[T]) Run(alarms *alarm.Clock, arrived func(it T, now time.Time, ended bool), woken func(it T)) error {
+	r := &runner[T]{Loop: l, arrived: arrived, wake: woken, next: alarms.New()}
+	defer r.next.Stop()
+	return r.run()
+}
+
+// batch is how many events are taken at once.
+const batch = 256
+
+// runner holds what a call of Run owns.
+type runner[T comparable] struct {
+	*Loop[T]
+	arrived func(it T, now time.Time, ended bool)
+	wake    func(it T)
+	next    *alarm.Alarm
+
+	pace   pace
+	looked time.Time
+	events [batch]unix.EpollEvent
+	items  [batch]T
+	calls  []T
+	over   bool
+	err    error
+}
+
+func (r *runner[T]) run() error {
+	for !r.over {
+		if r.pace.on {
+			r.lookAtPace()
+		} else if r.lookWhenWoken() != nil { // such as for lack of a descriptor: a pace needs none
+			r.pace = pace{on: true, from: time.Now()}
+		}
+	}
+	return r.err
+}
+
+// closeBehind is the time between looks below which more has likely come while the last were handled. One more look lets
+// that share their way.
+const closeBehind = 200 * time.Microsecond
+
+// lookWhenWoken has the runtime's poller watch the loop, until that is over or gets a pace.
+func (r *runner[T]) lookWhenWoken() error {
+	fd, err := unix.FcntlInt(uintptr(r.epoll), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	watched := os.NewFile(uintptr(fd), "epoll")
+	defer watched.Close()
+	raw, err := watched.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return raw.Read(func(uintptr) bool {
+		last := r.looked
+		if r.look(); r.looked.Sub(last) < closeBehind {
+			r.look()
+		}
+		return r.over || r.pace.on
+	})
+}
+
+func (r *runner[T]) lookAtPace() {
+	r.next.Set(r.looked, lookEvery)
+	<-r.next.C
+	r.look()
+}
+
+// look handles all that has come.
+func (r *runner[T]) look() {
+	for n := batch; n == batch && !r.over; {
+		got, err := wait(uintptr(r.epoll), r.events[:])
+		switch err {
+		case 0:
+			n, r.looked = got, time.Now()
+			r.pace.count(r.looked, n, r.Len)
+			if n > 0 {
+				r.handle(r.events[:n])
+			}
+		case unix.EINTR:
+		default:
+			r.over, r.err = true, fmt.Errorf("wait for sockets: %w", err)
+		}
+	}
+}
+
+func (r *runner[T]) handle(events []unix.EpollEvent) {
+	if r.calls, r.over = r.resolve(events, r.items[:], r.calls[:0]); r.over {
+		return
+	}
+	var none T
+	for i, ev := range events {
+		if it := r.items[i]; it != none {
+			r.arrived(it, r.looked, ev.Events&hangup != 0)
+			r.items[i] = none
+		}
+	}
+	for it := range r.named {
+		r.arrived(it, r.looked, false)
+	}
+	for _, it := range r.calls {
+		r.wake(it)
+	}
+	clear(r.calls)
+}
