@@ -129,7 +129,7 @@ var allowed = map[string]map[string]string{
 		"gateway":         "who a token's bearer is", "internal/textfile": "keys as people save them", "wire": "bounds", "wire/peer": "bounds", outside: "JSON Web Tokens, logs and metrics",
 	},
 	"gateway/internal/...": {
-		"wire": "frames", "gateway/internal/...": "its siblings", "internal/socket": "reads from clients", outside: "the WebSocket handshake",
+		"wire": "frames", "gateway/internal/...": "its siblings", "internal/socket": "reads from clients", "internal/alarm": "a loop's pace", outside: "the WebSocket handshake",
 	},
 	"client": {
 		"wire": "the client protocol", "internal/statesync": "what rooms share", "internal/version": "it tells gateways",
