@@ -254,7 +254,7 @@ func (g *Gateway) reading() (all []*conn) {
 
 // standing returns the connections that nobody reads: the paused loops', and those that are parked.
 func (g *Gateway) standing() map[*conn]bool {
-	all := map[*conn]bool{}
+	all := make(map[*conn]bool, g.Connections())
 	for _, l := range g.loops {
 		for _, c := range l.Watched() {
 			all[c] = true

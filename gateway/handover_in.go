@@ -1,24 +1,21 @@
 package gateway
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/netip"
 	"os"
+	"slices"
 	"time"
 	"unique"
 
-	"github.com/fxamacker/cbor/v2"
 	"golang.org/x/sys/unix"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/record"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/internal/fault"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Handed describes how this gateway took up the connections of the process before it.
@@ -39,22 +36,12 @@ func (g *Gateway) Handed() Handed {
 // inherit takes up the connections that the last process has left. An error says that all are lost: their sockets
 // will close with the process.
 func (g *Gateway) inherit(l *Legacy) error {
-	f := os.NewFile(uintptr(l.File), "players")
-	if f == nil {
-		return errors.New("players of the last process: the file is not open")
-	}
-	defer f.Close()
-	if _, err := f.Seek(0, 0); err != nil {
-		return fmt.Errorf("players of the last process: %w", err)
-	}
-	// What players bring, such as the data of a join, need not be text.
-	decoding, err := cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid, MaxArrayElements: math.MaxInt32}.DecMode()
-	if err != nil {
-		return err
-	}
-	from := decoding.NewDecoder(bufio.NewReaderSize(f, 256<<10))
 	var all leftGateway
-	if err := from.Decode(&all); err != nil {
+	records, err := l.read()
+	if err == nil {
+		records, err = record.Read(records, &all, (*leftGateway).fields)
+	}
+	if err != nil {
 		return fmt.Errorf("players of the last process: %w", err)
 	}
 	g.start, g.stood, g.lastHandle = time.Now().Add(-time.Since(time.Unix(0, all.Since))), time.Unix(0, all.At), all.LastHandle
@@ -64,20 +51,16 @@ func (g *Gateway) inherit(l *Legacy) error {
 			return fmt.Errorf("key of the last process's tokens: %w", err)
 		}
 	}
-	for range all.Rooms {
-		var r leftRoom
-		if err := from.Decode(&r); err != nil {
-			return fmt.Errorf("rooms of the last process: %w", err)
-		}
-		g.inheritRoom(&r)
+	for i := range all.Rooms {
+		g.inheritRoom(&all.Rooms[i])
 	}
 	for _, w := range all.Gone {
 		if r := g.handles[w.Handle]; r != nil && g.continues[r.at.Node] != nil {
 			c := g.continues[r.at.Node]
-			c.gone = append(c.gone, peer.Who(w))
+			c.gone = append(c.gone, w)
 		}
 	}
-	g.inheritConns(from, all.Sockets)
+	g.inheritConns(records, all.Sockets)
 	for _, r := range g.routes() { // some may have had only members whose connections did not pass on
 		r.mu.Lock()
 		r.retireIfEmptyLocked()
@@ -85,6 +68,19 @@ func (g *Gateway) inherit(l *Legacy) error {
 	}
 	maps.DeleteFunc(g.continues, func(_ directory.NodeID, c *continuation) bool { return len(c.sessions) == 0 })
 	return nil
+}
+
+// read reads the file and closes it.
+func (l *Legacy) read() ([]byte, error) {
+	f := os.NewFile(uintptr(l.File), "players")
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	b := make([]byte, info.Size())
+	_, err = f.ReadAt(b, 0)
+	return b, err
 }
 
 func (g *Gateway) inheritRoom(l *leftRoom) {
@@ -97,32 +93,35 @@ func (g *Gateway) inheritRoom(l *leftRoom) {
 }
 
 // inheritConns takes up connections, and closes those whose records can't be read: their clients resume.
-func (g *Gateway) inheritConns(from *cbor.Decoder, sockets []int) {
+func (g *Gateway) inheritConns(records []byte, sockets []int) {
 	now := time.Now()
+	g.inherited = slices.Grow(g.inherited, len(sockets))
+	var c leftConn
+	var err error
 	for _, socket := range sockets {
-		c := leftConn{socket: socket}
-		if err := from.Decode(&c); err != nil {
+		c = leftConn{}
+		if records, err = record.Read(records, &c, (*leftConn).fields); err != nil {
 			g.sampledLog.Warn().Err(err).Msg("a connection of the last process is closed")
 			unix.Close(socket)
 			g.handed.Parted++
 			clear(g.continues) // hosts can't be told which members are gone, so the others are attached anew
 			continue
 		}
-		g.inheritConn(now, &c)
+		g.inheritConn(now, socket, &c)
 	}
 }
 
-func (g *Gateway) inheritConn(now time.Time, l *leftConn) {
-	unix.CloseOnExec(l.socket)
+func (g *Gateway) inheritConn(now time.Time, socket int, l *leftConn) {
+	unix.CloseOnExec(socket)
 	if l.New {
-		g.serveAccepted(uintptr(l.socket), l.From.addr())
+		g.serveAccepted(uintptr(socket), l.From.addr())
 		return
 	}
 	c := &conn{
 		g: g, number: l.Number, from: l.From, id: &anonymous, loop: g.nextLoop(), instance: l.Instance, minor: l.Minor,
 		reads: l.Spent[0].take(now), bytes: l.Spent[1].take(now), frames: l.Spent[2].take(now), joins: l.Spent[3].take(now),
 	}
-	c.out.own(c, uintptr(l.socket))
+	c.out.own(c, uintptr(socket))
 	c.heard.Store(l.Heard)
 	g.addresses.keepWebSocket(c.from.addr())
 	g.mu.Lock()
@@ -161,10 +160,7 @@ func (c *conn) inheritSession(now time.Time, l *leftSession) {
 	}
 	s := &session{
 		route: r, member: l.Member, generation: l.Generation, incarnation: l.Incarnation, at: l.At, conn: c, counted: true,
-		invited: l.Invited, data: l.Data,
-	}
-	if x := l.Shown; x != nil {
-		s.shown = &shownState{x.Last, x.Sure, x.Owed, x.Asks, x.Open, x.Skips}
+		invited: l.Invited, data: l.Data, shown: l.Shown,
 	}
 	s.next, c.sessions = c.sessions, s
 	r.mu.Lock()

@@ -404,8 +404,8 @@ func TestUnreadableConnectionIsClosedAlone(t *testing.T) {
 	next := g.passOn(func(c *Config) {
 		all := make([]byte, 4<<10)
 		unix.Pread(c.Legacy.File, all, 0)
-		const number = 0x1b // of eight bytes, in CBOR
-		if _, err := unix.Pwrite(c.Legacy.File, []byte{number}, int64(bytes.Index(all, []byte("12345678"))-1)); err != nil {
+		const length = 100 // beyond the record's end
+		if _, err := unix.Pwrite(c.Legacy.File, []byte{length}, int64(bytes.Index(all, []byte("12345678"))-1)); err != nil {
 			t.Fatal(err)
 		}
 	})

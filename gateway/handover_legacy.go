@@ -1,0 +1,173 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/record"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// Legacy is what a gateway leaves to the next process: a file in memory, with the records of a leftGateway and of its
+// leftConns. Other builds read it, so fields are added only at the end of a record.
+type Legacy struct {
+	File int `json:"file"` // its descriptor, which stays open like those of the players' sockets
+}
+
+type leftGateway struct {
+	Since      int64  // Gateway.start, in Unix ns
+	At         int64  // when it stood still, in Unix ns
+	Restarts   int    // in place, with this one
+	Parted     int    // connections that could not pass on
+	Key        []byte // of resume tokens, if the gateway has drawn its own
+	LastHandle wire.Handle
+	Rooms      []leftRoom
+	Sockets    []int      // of the leftConns, to be closed if those can't be read
+	Gone       []peer.Who // members whose connections did not pass on
+}
+
+func (l *leftGateway) fields(c *record.Coder) {
+	record.Number(c, &l.Since)
+	record.Number(c, &l.At)
+	record.Number(c, &l.Restarts)
+	record.Number(c, &l.Parted)
+	record.Bytes(c, &l.Key)
+	record.Number(c, &l.LastHandle)
+	record.List(c, &l.Rooms, (*leftRoom).fields)
+	record.List(c, &l.Sockets, func(fd *int, c *record.Coder) { record.Number(c, fd) })
+	record.List(c, &l.Gone, whoFields)
+}
+
+func whoFields(w *peer.Who, c *record.Coder) {
+	record.Number(c, &w.Handle)
+	record.Number(c, &w.Member)
+	record.Number(c, &w.Generation)
+}
+
+// leftRoom is a route.
+type leftRoom struct {
+	Handle wire.Handle
+	At     directory.Location
+	Passed wire.Epoch
+	Kept   bool // its host keeps what it says
+}
+
+func (l *leftRoom) fields(c *record.Coder) {
+	record.Number(c, &l.Handle)
+	record.String(c, &l.At.Room)
+	record.String(c, &l.At.Node)
+	record.String(c, &l.At.Addr)
+	record.Number(c, &l.At.Epoch)
+	record.Number(c, &l.At.Incarnation)
+	record.Number(c, &l.Passed)
+	record.Bool(c, &l.Kept)
+}
+
+// leftConn is a connection. Its times count from leftGateway.Since.
+type leftConn struct {
+	From     address
+	New      bool // nothing has been read of it: the rest is unset
+	Number   peer.ConnID
+	Token    []byte // of the handshake, until the hello
+	Greeted  uint32
+	Heard    uint32
+	Instance wire.Instance
+	Minor    uint8
+	Agent    string
+	Identity *Identity
+	Spent    [4]leftBucket // reads, bytes, frames, joins
+	Unread   []byte
+	Unsent   []byte
+	Sessions []leftSession
+	Watches  []leftWatch
+}
+
+func (l *leftConn) fields(c *record.Coder) {
+	record.Array(c, l.From[:])
+	record.Bool(c, &l.New)
+	record.Number(c, &l.Number)
+	record.Bytes(c, &l.Token)
+	record.Number(c, &l.Greeted)
+	record.Number(c, &l.Heard)
+	record.Array(c, l.Instance[:])
+	record.Number(c, &l.Minor)
+	record.String(c, &l.Agent)
+	record.Optional(c, &l.Identity, (*Identity).fields)
+	for i := range l.Spent {
+		record.Number(c, &l.Spent[i])
+	}
+	record.Bytes(c, &l.Unread)
+	record.Bytes(c, &l.Unsent)
+	record.List(c, &l.Sessions, (*leftSession).fields)
+	record.List(c, &l.Watches, (*leftWatch).fields)
+}
+
+func (id *Identity) fields(c *record.Coder) {
+	name := func(s *string, c *record.Coder) { record.String(c, s) }
+	record.String(c, &id.User)
+	record.Bytes(c, &id.Claims)
+	record.List(c, &id.Kinds, name)
+	record.List(c, &id.Rooms, name)
+	record.Time(c, &id.Until)
+}
+
+type leftSession struct {
+	peer.Who
+	Incarnation wire.Incarnation
+	At          wire.Position
+	Shown       *shownState
+	Invited     bool
+	State       sessionState
+	Data        string
+}
+
+func (l *leftSession) fields(c *record.Coder) {
+	whoFields(&l.Who, c)
+	record.Number(c, &l.Incarnation)
+	record.Number(c, &l.At.Epoch)
+	record.Number(c, &l.At.Seq)
+	record.Optional(c, &l.Shown, (*shownState).fields)
+	record.Bool(c, &l.Invited)
+	record.Number(c, &l.State)
+	record.String(c, &l.Data)
+}
+
+func (x *shownState) fields(c *record.Coder) {
+	record.Number(c, &x.last.StateEpoch)
+	record.Number(c, &x.last.Version)
+	record.Number(c, &x.sure.StateEpoch)
+	record.Number(c, &x.sure.Version)
+	record.Bool(c, &x.owed)
+	record.Bool(c, &x.asks)
+	record.Bool(c, &x.open)
+	record.Bool(c, &x.skips)
+}
+
+type leftWatch struct {
+	Ref   uint32
+	Query directory.Query
+}
+
+func (l *leftWatch) fields(c *record.Coder) {
+	q := &l.Query
+	record.Number(c, &l.Ref)
+	record.String(c, &q.Kind)
+	record.String(c, &q.Filter.Pool)
+	record.Map(c, &q.Filter.Labels)
+	record.Number(c, &q.Filter.Seats)
+	record.String(c, &q.Filter.Build)
+	record.String(c, &q.After)
+	record.Number(c, &q.Most)
+}
+
+// leftBucket is how far a bucket is from being full.
+type leftBucket time.Duration
+
+func (b bucket) leave(now time.Time) leftBucket {
+	return leftBucket(max(0, time.Duration(b)-now.Sub(opened)+bucketHolds))
+}
+
+func (l leftBucket) take(now time.Time) bucket {
+	return bucket(now.Sub(opened) - bucketHolds + time.Duration(l))
+}
