@@ -108,10 +108,28 @@ func (w *writer) exports(pkg *types.Package) {
 	}
 	w.line("}")
 	for _, t := range named {
+		if generic, ok := t.Type().(*types.Named); ok && generic.TypeParams().Len() > 0 {
+			w.generic(pkg.Name()+"."+t.Name(), generic)
+			continue
+		}
 		w.line("\nfunc _(v *%s.%s) {", pkg.Name(), t.Name())
 		w.typed(pkg.Name()+"."+t.Name(), t.Type())
 		w.line("}")
 	}
+}
+
+// generic writes which parameters a type takes, and what it is made of.
+func (w *writer) generic(name string, t *types.Named) {
+	var declared, used []string
+	for p := range t.TypeParams().TypeParams() {
+		constraint, _ := w.name(p.Constraint())
+		declared, used = append(declared, p.String()+" "+constraint), append(used, p.String())
+	}
+	w.line("\nfunc _[%s](v *%s[%s]) {", strings.Join(declared, ", "), name, strings.Join(used, ", "))
+	if text, ok := w.name(t.Underlying()); ok {
+		w.line("_ = (*%s)(v)", text)
+	}
+	w.line("}")
 }
 
 // constant relies on a map's keys: two that are false don't compile.
