@@ -11,7 +11,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -87,11 +86,7 @@ func runSaved(ctx context.Context, args []string, std streams) int {
 
 // parseAge reads a duration that may be in days.
 func parseAge(v string) (time.Duration, error) {
-	if days, is := strings.CutSuffix(v, "d"); is {
-		if n, err := strconv.ParseFloat(days, 64); err == nil && n > 0 && n <= 36500 {
-			return time.Duration(n * float64(24*time.Hour)), nil
-		}
-	} else if d, err := time.ParseDuration(v); err == nil && d > 0 {
+	if d, err := daemon.ParseDuration(v); err == nil && d > 0 {
 		return d, nil
 	}
 	return 0, fmt.Errorf("%q: want an age like 30d or 12h", v)

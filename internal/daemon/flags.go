@@ -129,7 +129,7 @@ func (f *Flags) Int(p *int, name string, def, low, top int, help string) {
 func (f *Flags) Duration(p *time.Duration, name string, def, low, top time.Duration, help string) {
 	*p = def
 	f.add(name, "TIME", def.String(), help, false, func(s string) error {
-		d, err := time.ParseDuration(s)
+		d, err := ParseDuration(s)
 		if err != nil || d < low || d > top {
 			return fmt.Errorf("%q: want a time from %s to %s, like 1.5s", s, low, top)
 		}
@@ -360,4 +360,14 @@ func (f *Flags) Given() map[string]string {
 		}
 	}
 	return given
+}
+
+// ParseDuration is time.ParseDuration that also takes a number of days, like 30d.
+func ParseDuration(s string) (time.Duration, error) {
+	if days, is := strings.CutSuffix(s, "d"); is {
+		if n, err := strconv.ParseFloat(days, 64); err == nil && n >= 0 && n <= 36500 {
+			return time.Duration(n * float64(24*time.Hour)), nil
+		}
+	}
+	return time.ParseDuration(s)
 }

@@ -149,3 +149,12 @@ func TestOperandsStandAnywhere(t *testing.T) {
 		}
 	}
 }
+
+func TestTimesMayBeInDays(t *testing.T) {
+	var keep time.Duration
+	f := NewFlags("testd", "")
+	f.Duration(&keep, "keep", 0, 0, 1000*time.Hour, "")
+	if _, ok := f.Parse([]string{"--keep", "30d"}); !ok || keep != 720*time.Hour {
+		t.Errorf("30d is %v", keep)
+	}
+}
