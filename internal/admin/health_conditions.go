@@ -68,8 +68,8 @@ var (
 	StoreFull = condition(byHosts, Critical, "store_full", Condition{
 		Title: "The store is full: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
 		Status: "not saving",
-		Do: "Give Redis more memory (redis-cli config set maxmemory SIZE), or its disk more space. Delete nothing from it." +
-			keepHosts})
+		Do: "Give Redis more memory (redis-cli config set maxmemory SIZE), or its disk more space. Delete only " +
+			"with limpet saved --remove." + keepHosts})
 	StoreRefuses = condition(byHosts, Critical, "store_refuses", Condition{
 		Title: "The store refuses to save: no new rooms start", Runbook: "LimpetStoreDoesNotAnswer", Status: "not saving",
 		Do: "Mend what the store complains of; its log says more." + keepHosts})
