@@ -188,8 +188,8 @@ func (g *Gateway) endJoins(ctx context.Context) error {
 	return nil
 }
 
-// halt has the gateway stand still: it accepts, reads and writes nothing, and all that hosts have said is in the
-// outboxes.
+// halt has the gateway stand still: it accepts, reads and writes nothing, and all that hosts have said is
+// written or in the outboxes.
 func (g *Gateway) halt() error {
 	g.accepting.Lock()
 	for _, l := range g.loops {
@@ -199,10 +199,11 @@ func (g *Gateway) halt() error {
 	g.endLists()
 	g.handing.stop()
 	await(g.ctx, readsWithin, func() bool { return len(g.reading()) == 0 })
+	hosts := g.holdHosts()
 	for _, c := range g.connections() {
 		c.out.freeze()
 	}
-	return g.holdHosts()
+	return g.awaitQuiet(hosts)
 }
 
 // endLists waits for lists under way, and cuts those short that take long: they are answered with what there is.

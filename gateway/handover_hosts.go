@@ -16,18 +16,26 @@ import (
 // answer, such as one of an earlier build, has its link closed, and its members are attached anew.
 
 const (
-	holdWithin = 150 * time.Millisecond // for hosts to be quiet
+	holdWithin = 150 * time.Millisecond // for hosts to be quiet; in the second half their output only gathers
 	goOnWithin = time.Second            // for a host to say whether it has kept everything
 )
 
-// holdHosts has no host say anything more.
-func (g *Gateway) holdHosts() error {
+// holdHosts asks all hosts to say nothing more, and gives what is on its way a moment to reach the players: left to the next
+// process, it would be copied for each of them.
+func (g *Gateway) holdHosts() []*hostLink {
 	all := g.allHostLinks()
 	for _, h := range all {
 		h.link.Send(peer.KindHold, nil, nil) // without it the link is closed
 	}
-	held := func(h *hostLink) bool { return h.held.Load() }
-	await(g.ctx, holdWithin, func() bool { return each(all, held) })
+	await(g.ctx, holdWithin/2, func() bool { return each(all, held) })
+	return all
+}
+
+func held(h *hostLink) bool { return h.held.Load() }
+
+// awaitQuiet waits until nothing more can come from hosts, and closes the links of those that don't say so.
+func (g *Gateway) awaitQuiet(all []*hostLink) error {
+	await(g.ctx, holdWithin/2, func() bool { return each(all, held) })
 	for _, h := range all {
 		if !held(h) {
 			h.link.Close(errParked)
@@ -66,6 +74,7 @@ func (g *Gateway) allHostLinks() (all []*hostLink) {
 // onHeld handles a host's word that it says nothing more.
 func (g *Gateway) onHeld(from *link.Link, _ []byte) {
 	if h := g.hostLinkOf(from); h != nil {
+		h.flush()
 		h.held.Store(true)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/e2e/beat"
@@ -31,6 +32,7 @@ func restartGateway(ctx context.Context, clients int) error {
 	}
 	defer l.end()
 	g := c.Gateways[0]
+	var p99 []time.Duration
 	for range rounds {
 		if err := cluster.Sleep(ctx, settle); err != nil {
 			return err
@@ -55,7 +57,10 @@ func restartGateway(ctx context.Context, clients int) error {
 		}
 		fmt.Printf("%d sockets closed; pause p50 %s, p99 %s, longest %s; without a restart p99 %s; the gateway says %.0f ms\n",
 			l.closed.Load(), at(l.pauses(), 50), at(l.pauses(), 99), at(l.pauses(), 100), at(quiet, 99), s.Players.PauseMS)
+		p99 = append(p99, at(l.pauses(), 99))
 	}
+	slices.Sort(p99)
+	fmt.Printf("pause p99: %s, from %s to %s\n", at(p99, 50), at(p99, 0), at(p99, 100))
 	if n := l.closed.Load(); n > 0 {
 		return fmt.Errorf("%d sockets closed (aim: none)", n)
 	}

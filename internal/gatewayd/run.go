@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -154,6 +155,9 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	last, err := inherited(p)
 	if err != nil {
 		return err
+	}
+	if last != nil { // players wait, and all that is made for them stays
+		defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	}
 	ln, err := s.listener(last)
 	if err != nil {
