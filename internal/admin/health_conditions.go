@@ -184,16 +184,16 @@ var (
 		Title: "A service that rooms call does not work", Runbook: "LimpetTasksDoNotWork", Counts: "tries",
 		Do: "The hosts' logs say what it answers (task did not work). What rooms asked of it waits for up to a day."})
 	KeysOld = condition(byAll, Warning, "keys_old", Condition{
-		Title: "New keys can't be loaded: the former ones stay in use", Runbook: "LimpetKeysNotLoaded",
+		Title: "New keys can't be loaded: the former ones stay in use", Runbook: "LimpetKeysNotLoaded", Status: "old keys",
 		Do: "The nodes' logs say why. Mend the file, or the address that keys come from, before the former ones run out."})
 	SecretsDiffer = condition(byLook, Warning, "secrets_differ", Condition{
 		Title: "Nodes have different secrets: links that break do not come back", Runbook: "LimpetKeysNotLoaded",
 		Do: "limpet keys shows who has which. Give all the same file."})
 	CertificateExpires = condition(byAll, Warning, "certificate_expires", Condition{
-		Title: "Certificates run out", Runbook: "LimpetCertificateExpires",
+		Title: "Certificates run out", Runbook: "LimpetCertificateExpires", Status: "certificate",
 		Do: "Renew them and replace the files. The nodes read them by themselves."})
 	ClockOff = condition(byAll, Warning, "clock_off", Condition{
-		Title: "Clocks differ from the store's", Runbook: "LimpetClockOff",
+		Title: "Clocks differ from the store's", Runbook: "LimpetClockOff", Status: "clock off",
 		lasts: 5, // a process that stood still reads what it was told meanwhile, and the time with it
 		Do:    "See whether NTP runs on the machine (timedatectl). If all differ by the same, it is the clock of the store's machine."})
 	ViewsDiffer = condition(byLook, Warning, "views_differ", Condition{

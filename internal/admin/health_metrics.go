@@ -53,9 +53,9 @@ func (m *meter) lookAtKeys(l *Look, now time.Time) {
 		life := time.Duration(at-begins[of]) * time.Second
 		switch {
 		case left <= 0:
-			l.Found(CertificateExpired, fmt.Sprintf("that for %s, %s ago", of, roughly(-left)))
+			l.Found(CertificateExpired, fmt.Sprintf("the certificate for %s expired %s ago", of, roughly(-left)))
 		case certs.EndsSoon(left, life):
-			l.Found(CertificateExpires, fmt.Sprintf("that for %s, in %s", of, roughly(left)))
+			l.Found(CertificateExpires, fmt.Sprintf("the certificate for %s expires in %s", of, roughly(left)))
 		}
 	})
 	m.each("limpet_keys_current", func(of string, current float64) {

@@ -41,6 +41,36 @@ func TestOneLateEventIsNoLateHost(t *testing.T) {
 	}
 }
 
+func TestCertificatesThatRunOutAreTold(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Unix(1_800_000_000, 0)
+	for _, c := range []struct {
+		life, left time.Duration
+		want       string
+	}{
+		{90 * day, 60 * day, "ok"},
+		{time.Hour, 40 * time.Minute, "ok"},
+		{90 * day, 3 * day, "certificate; certificate_expires: the certificate for players expires in 3 days"},
+		{90 * day, -time.Minute, "certificate; certificate_expired: the certificate for players expired 1m ago"},
+	} {
+		metrics := prometheus.NewRegistry()
+		for name, after := range map[string]time.Duration{"begins": c.left - c.life, "expires": c.left} {
+			metrics.MustRegister(prometheus.NewGaugeFunc(
+				prometheus.GaugeOpts{Name: "limpet_certificate_" + name + "_seconds", ConstLabels: prometheus.Labels{"for": "players"}},
+				func() float64 { return float64(now.Add(after).Unix()) }))
+		}
+		m, l := meter{from: metrics}, Look{node: "gateway-1"}
+		m.look(&l, now)
+		got := statusWith(StatusOK, l.found)
+		for _, p := range l.found {
+			got += "; " + p.Code + ": " + p.Detail
+		}
+		if got != c.want {
+			t.Errorf("%s of %s are left: %q, want %q", c.left, c.life, got, c.want)
+		}
+	}
+}
+
 func TestForgottenDrainIsTold(t *testing.T) {
 	w, now := &watch{}, time.Now()
 	told := func(after time.Duration) bool {
@@ -169,8 +199,10 @@ func TestProblemsBeginByTheClustersClock(t *testing.T) {
 }
 
 func TestWordsOfTheVerdict(t *testing.T) {
-	if statusWith(StatusOK, []Problem{LoginsRefused.On("gateway-1", "")}) == StatusOK {
-		t.Error("a gateway that lets nobody in is ok")
+	for _, c := range []*Condition{LoginsRefused, KeysOld, ClockOff} {
+		if statusWith(StatusOK, []Problem{c.On("gateway-1", "")}) == StatusOK {
+			t.Errorf("a gateway with the problem %s is ok", c.Code)
+		}
 	}
 	if got := roughly(20 * time.Second); got != "20s" {
 		t.Errorf("a certificate ends in %q", got)

@@ -39,6 +39,10 @@ async function judge(page, width) {
   const box = await advice.boundingBox(), screen = page.viewportSize();
   assert.ok(box && box.y + box.height <= screen.height, `what to do about ${code} is below the first screen of ${width} pixels`);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), `the page is wider than ${width} pixels`);
+  for (const table of ['#hosts', '#gateways']) {
+    const fits = await page.locator(table).evaluate((t) => t.parentElement.scrollWidth <= t.parentElement.clientWidth);
+    assert.ok(fits, `the buttons of ${table} are cut off at ${width} pixels`);
+  }
   assert.notEqual(await page.evaluate(() => document.body.dataset.state), 'ok');
 }
 
