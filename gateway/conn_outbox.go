@@ -97,6 +97,9 @@ func (o *outbox) offer(f *frame) (first, over bool) {
 func (o *outbox) enqueue(f *frame, mostBytes, mostFrames int) (first, over bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.crowdedLocked() {
+		o.writeLocked()
+	}
 	if o.sealed || o.dead {
 		o.drops().closed.Inc()
 		return false, false
@@ -121,6 +124,12 @@ func (o *outbox) enqueue(f *frame, mostBytes, mostFrames int) (first, over bool)
 	}
 	o.pushLocked(f)
 	return o.claimFlushLocked(), false
+}
+
+// crowdedLocked reports whether so much waits that it must not wait for the end of a batch: the client would count as slow
+// although its socket has room.
+func (o *outbox) crowdedLocked() bool {
+	return o.backlog != nil && (int(o.frames) > o.limits().OutboxFrames/4 || int(o.bytes) > o.limits().OutboxBytes/4)
 }
 
 func (o *outbox) claimFlushLocked() bool {
@@ -193,6 +202,10 @@ func (o *outbox) flush() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.flushDue = false
+	o.writeLocked()
+}
+
+func (o *outbox) writeLocked() {
 	if o.writing || o.dead || o.frozen || !o.unsentLocked() {
 		return
 	}

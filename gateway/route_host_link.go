@@ -10,6 +10,10 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
+// BatchBytes is the link.Config.BatchBytes for a gateway's mesh. A gateway that is behind gets several ticks in a batch,
+// and writes them to each socket at once: so it catches up.
+const BatchBytes = 1 << 20
+
 // hostLink is a link to a room host, with the routes whose rooms are behind it.
 type hostLink struct {
 	link *link.Link
@@ -118,7 +122,6 @@ func (h *hostLink) flush() {
 }
 
 func (g *Gateway) onDown(l *link.Link, cause error) {
-	g.onBatch(l)
 	g.mu.Lock()
 	h := g.hostLinks[l]
 	delete(g.hostLinks, l)

@@ -164,7 +164,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		return fmt.Errorf("listen for players: %w", err)
 	}
 	p.Defer(func() error { ln.Close(); return nil })
-	cluster, err := p.OpenCluster(s.cluster, daemon.Self{Role: directory.RoleGateway})
+	cluster, err := p.OpenCluster(s.cluster, daemon.Self{Role: directory.RoleGateway, BatchBytes: gateway.BatchBytes})
 	if err != nil {
 		return err
 	}

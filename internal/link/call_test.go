@@ -33,12 +33,19 @@ func quick(m *Mesh) {
 	})
 }
 
+// over makes a link over a connection, without a handshake.
+func over(m *Mesh, conn net.Conn, peer string) *Link {
+	h := m.newHandshake(conn)
+	h.peer = peer
+	return newLink(m, h)
+}
+
 // linked runs the reader and the writer of a link over an end of a pipe, and
 // answers the other end.
 func linked(t *testing.T, m *Mesh) (*Link, net.Conn) {
 	t.Helper()
 	ours, theirs := net.Pipe()
-	l := newLink(m, &handshake{conn: ours, peer: "peer#1"})
+	l := over(m, ours, "peer#1")
 	m.wg.Go(l.read)
 	m.wg.Go(l.write)
 	t.Cleanup(func() { l.Close(ErrClosed); m.wg.Wait() })
@@ -115,7 +122,7 @@ func TestCallsDoNotLinger(t *testing.T) {
 			return body, nil
 		})
 		ours, theirs := net.Pipe()
-		a, b := newLink(m, &handshake{conn: ours, peer: "b#1"}), newLink(m, &handshake{conn: theirs, peer: "a#1"})
+		a, b := over(m, ours, "b#1"), over(m, theirs, "a#1")
 		for _, l := range []*Link{a, b} {
 			m.wg.Go(l.read)
 			m.wg.Go(l.write)

@@ -66,7 +66,7 @@ func (m *Mesh) checkHello(o hello, proved certs.Name) error {
 // handshakeOut makes the handshake on a connection that this process has dialled.
 func (m *Mesh) handshakeOut(conn net.Conn) (*handshake, error) {
 	defer deadline(conn, m.cfg.DialWithin)()
-	h := &handshake{conn: socket.Direct(conn)}
+	h := m.newHandshake(conn)
 	if m.cfg.Identity != nil {
 		cfg, err := m.cfg.Identity.Client()
 		if err != nil {
@@ -92,7 +92,7 @@ func (m *Mesh) handshakeOut(conn net.Conn) (*handshake, error) {
 // handshakeIn makes the handshake on a connection that the peer has dialled.
 func (m *Mesh) handshakeIn(conn net.Conn) (*handshake, error) {
 	defer deadline(conn, m.cfg.DialWithin)()
-	h := &handshake{conn: socket.Direct(conn)}
+	h := m.newHandshake(conn)
 	if m.cfg.Identity != nil {
 		cfg, err := m.cfg.Identity.Server()
 		if err != nil {
@@ -115,8 +115,14 @@ func (m *Mesh) handshakeIn(conn net.Conn) (*handshake, error) {
 // handshake is a connection during its handshake, with what the peer has proved and said.
 type handshake struct {
 	conn   net.Conn // over TLS if the process has an identity
+	socket *batchConn
 	proved certs.Name
 	peer   string // NAME#BOOT
+}
+
+func (m *Mesh) newHandshake(conn net.Conn) *handshake {
+	c := &batchConn{Conn: socket.Direct(conn), most: m.cfg.BatchBytes}
+	return &handshake{conn: c, socket: c}
 }
 
 func (h *handshake) secure(c *tls.Conn) (err error) {

@@ -47,6 +47,7 @@ func newLink(m *Mesh, h *handshake) *Link {
 		calling: map[uint64]chan answer{},
 	}
 	l.ctx, l.end = context.WithCancelCause(m.ctx)
+	h.socket.end = l.endBatch
 	return l
 }
 
@@ -117,6 +118,7 @@ func (l *Link) queueLocked(kind uint8, head, tail []byte) error {
 // read handles what arrives until the link breaks, and then ends the link.
 func (l *Link) read() {
 	err := l.readFrames(bufio.NewReaderSize(l.conn, 64<<10))
+	l.endBatch()
 	l.Close(err)
 	cause := context.Cause(l.ctx)
 	l.failCalls()

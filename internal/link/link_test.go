@@ -156,6 +156,7 @@ func TestMessagesKeepOrderAndEndInABatch(t *testing.T) {
 	const n = 10_000
 	var got, batches atomic.Uint64
 	done := make(chan struct{})
+	tellDone := sync.OnceFunc(func() { close(done) })
 	b := start(t, Config{Self: "b#1"}, func(m *Mesh) {
 		m.OnMessage(kindNote, func(_ *Link, body []byte) {
 			if i := binary.BigEndian.Uint64(body); i != got.Add(1)-1 {
@@ -165,7 +166,7 @@ func TestMessagesKeepOrderAndEndInABatch(t *testing.T) {
 		m.OnBatch(func(*Link) {
 			batches.Add(1)
 			if got.Load() == n {
-				close(done)
+				tellDone()
 			}
 		})
 	})
@@ -355,7 +356,7 @@ func FuzzFrames(f *testing.F) {
 		m := New(Config{Self: "a#1", Cluster: "test"})
 		echo(m)
 		ours, theirs := net.Pipe()
-		l := newLink(m, &handshake{conn: ours, peer: "b#1"})
+		l := over(m, ours, "b#1")
 		go func() { theirs.Write(p); theirs.Close() }()
 		l.read()
 		m.wg.Wait()

@@ -25,6 +25,7 @@ type Config struct {
 	Cluster    string        // both ends must agree
 	Identity   *certs.Links  // for TLS; without it links are plain, and anybody may connect
 	QueueBytes int           // unsent bytes of a link above which Send returns ErrFull; default 16 MiB
+	BatchBytes int           // up to which a batch takes in what has arrived; 0: a batch is one read of the socket
 	MaxCalls   int           // calls of one peer handled at once; others are answered "busy"; default 4096
 	MaxLinks   int           // inbound links; others are refused; default 4096
 	Heartbeat  time.Duration // a peer that is silent for four of them is lost; default 500 ms

@@ -10,7 +10,7 @@ import (
 // readFrames handles frames in order. A frame that fits r's buffer is handled in place.
 func (l *Link) readFrames(r *bufio.Reader) error {
 	for {
-		head, err := l.peek(r, 4)
+		head, err := r.Peek(4)
 		if err != nil {
 			return err
 		}
@@ -28,7 +28,7 @@ func (l *Link) readFrames(r *bufio.Reader) error {
 
 func (l *Link) readFrame(r *bufio.Reader, n int) error {
 	if 4+n <= r.Size() {
-		p, err := l.peek(r, 4+n)
+		p, err := r.Peek(4 + n)
 		if err != nil {
 			return err
 		}
@@ -41,31 +41,11 @@ func (l *Link) readFrame(r *bufio.Reader, n int) error {
 	if _, err := r.Discard(4); err != nil {
 		return err
 	}
-	l.flushReplies()
 	p := make([]byte, n)
 	if _, err := io.ReadFull(r, p); err != nil {
 		return err
 	}
 	return l.handle(p[0], p[1:])
-}
-
-// peek is r.Peek, except that it ends the batch before it waits.
-func (l *Link) peek(r *bufio.Reader, n int) ([]byte, error) {
-	if r.Buffered() < n {
-		l.flushReplies()
-		for _, h := range l.mesh.onBatch {
-			h(l)
-		}
-	}
-	return r.Peek(n)
-}
-
-// flushReplies lets the writer write the answers that the reader has queued. The reader calls it before it waits.
-func (l *Link) flushReplies() {
-	if l.repliesQueued {
-		l.repliesQueued = false
-		l.wakeWriter()
-	}
 }
 
 func (l *Link) handle(kind uint8, body []byte) error {

@@ -34,6 +34,7 @@ type direct struct {
 type reading struct {
 	try func(fd uintptr) bool // attempt
 	p   []byte
+	now bool // it does not wait
 	n   int
 	err error
 }
@@ -46,16 +47,28 @@ type writing struct {
 }
 
 // Read implements net.Conn.
-func (d *direct) Read(p []byte) (int, error) {
+func (d *direct) Read(p []byte) (int, error) { return d.read(p, false) }
+
+// ReadArrived is c.Read without waiting. It reads nothing if nothing has arrived, or if c is not a TCP connection from Direct.
+func ReadArrived(c net.Conn, p []byte) (int, error) {
+	if d, ok := c.(*direct); ok {
+		return d.read(p, true)
+	}
+	return 0, nil
+}
+
+func (d *direct) read(p []byte, now bool) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	d.in.p = p
+	d.in.p, d.in.now = p, now
 	err := d.raw.Read(d.in.try)
 	d.in.p = nil
 	switch {
 	case err != nil:
 		return 0, err
+	case d.in.err == syscall.EAGAIN:
+		return 0, nil
 	case d.in.err != nil:
 		return 0, os.NewSyscallError("read", d.in.err)
 	case d.in.n == 0:
@@ -64,11 +77,11 @@ func (d *direct) Read(p []byte) (int, error) {
 	return d.in.n, nil
 }
 
-// attempt reads once. Returns false if there is nothing to read yet.
+// attempt reads once. Returns false to wait for something to read.
 func (r *reading) attempt(fd uintptr) bool {
 	for {
 		if r.n, r.err = Read(fd, r.p); r.err != syscall.EINTR {
-			return r.err != syscall.EAGAIN
+			return r.now || r.err != syscall.EAGAIN
 		}
 	}
 }
