@@ -12,23 +12,25 @@ import (
 
 	"github.com/gorilla/websocket"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/limpet-games/limpet/e2e/beat"
+	"github.com/limpet-games/limpet/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // listener is a client that only listens. It takes no more than it must of the processors that the cluster needs: once it
-// has joined, it looks at when something comes and not at what.
+// has joined, one loop looks at when something comes for any of them, and not at what.
 type listener struct {
-	nc      net.Conn // set before joined is
-	joined  atomic.Bool
-	last    time.Time    // of something that came; only for listen
+	socket  atomic.Int32 // its descriptor, 0 until it has joined
+	last    time.Time    // of something that came; only for hear
 	longest atomic.Int64 // between two of them since the last mark, ns
 }
 
 // listeners are all of them.
 type listeners struct {
-	all    []*listener
+	all    []listener
+	epoll  int
 	closed atomic.Int64 // sockets
 	ended  atomic.Bool  // by this program
 	done   sync.WaitGroup
@@ -42,22 +44,17 @@ const (
 
 // listen has clients join rooms of fifty at a gateway.
 func listen(ctx context.Context, url string, clients int) (*listeners, error) {
-	l := &listeners{all: make([]*listener, clients)}
-	for i := range l.all {
-		l.all[i] = &listener{}
+	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("make epoll: %w", err)
 	}
+	l := &listeners{all: make([]listener, clients), epoll: epoll}
 	l.done.Go(l.ping)
+	l.done.Go(l.hear)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(64)
-	for i, c := range l.all {
-		g.Go(func() error {
-			err := c.join(ctx, url, i)
-			if err == nil {
-				c.joined.Store(true)
-				l.done.Go(func() { l.hear(c) })
-			}
-			return err
-		})
+	for i := range l.all {
+		g.Go(func() error { return l.join(ctx, url, i) })
 	}
 	if err := g.Wait(); err != nil {
 		l.end()
@@ -66,13 +63,13 @@ func listen(ctx context.Context, url string, clients int) (*listeners, error) {
 	return l, nil
 }
 
-func (c *listener) join(ctx context.Context, url string, i int) error {
+func (l *listeners) join(ctx context.Context, url string, i int) error {
 	d := websocket.Dialer{Subprotocols: []string{wire.Subprotocol}, NetDialContext: new(net.Dialer).DialContext}
 	ws, _, err := d.DialContext(ctx, url, nil)
 	if err != nil {
 		return err
 	}
-	c.nc = ws.NetConn()
+	defer ws.Close()
 	instance := wire.Instance{byte(i), byte(i >> 8), byte(i >> 16), 1}
 	err = errors.Join(
 		ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: instance}.Append(nil)),
@@ -80,7 +77,7 @@ func (c *listener) join(ctx context.Context, url string, i int) error {
 	for err == nil {
 		var b []byte
 		if _, b, err = ws.ReadMessage(); err == nil && wire.TypeOf(b) == wire.TypeJoined {
-			return nil
+			return l.watch(ws.NetConn().(*net.TCPConn), i)
 		}
 		if wire.TypeOf(b) == wire.TypeError {
 			err = fmt.Errorf("refused: %q", b)
@@ -89,21 +86,38 @@ func (c *listener) join(ctx context.Context, url string, i int) error {
 	return err
 }
 
-// hear reads until the socket closes.
-func (l *listeners) hear(c *listener) {
-	buf := make([]byte, 4096)
-	for c.last = time.Now(); ; {
-		if _, err := c.nc.Read(buf); err != nil {
-			if !l.ended.Load() {
-				l.closed.Add(1)
-			}
-			return
-		}
+// watch gives the socket of client i to the loop. It stays open when the connection is closed.
+func (l *listeners) watch(c *net.TCPConn, i int) error {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var fd int
+	if failed := raw.Control(func(own uintptr) { fd, err = unix.FcntlInt(own, unix.F_DUPFD_CLOEXEC, 0) }); failed != nil || err != nil {
+		return errors.Join(failed, err)
+	}
+	l.all[i].socket.Store(int32(fd))
+	return unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(i)})
+}
+
+// hear looks at the sockets every millisecond: to be woken by each would cost the gateway that writes to it.
+func (l *listeners) hear() {
+	events, buf := make([]unix.EpollEvent, len(l.all)), make([]byte, 4096)
+	for !l.ended.Load() {
+		time.Sleep(time.Millisecond)
+		n, _ := unix.EpollWait(l.epoll, events, 0) // interrupted, it finds nothing
 		now := time.Now()
-		if gap := int64(now.Sub(c.last)); gap > c.longest.Load() {
-			c.longest.Store(gap)
+		for _, ev := range events[:max(0, n)] {
+			c := &l.all[ev.Fd]
+			fd := int(c.socket.Load())
+			if got, err := socket.Read(uintptr(fd), buf); got <= 0 && err != unix.EAGAIN {
+				l.closed.Add(1)
+				unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, fd, nil)
+			} else if gap := int64(now.Sub(c.last)); !c.last.IsZero() && gap > c.longest.Load() {
+				c.longest.Store(gap)
+			}
+			c.last = now
 		}
-		c.last = now
 	}
 }
 
@@ -112,12 +126,12 @@ func (l *listeners) ping() {
 	ping := wire.AppendPing(nil, wire.TypePing, 0)
 	frame := append([]byte{0x82, 0x80 | byte(len(ping)), 0, 0, 0, 0}, ping...) // a mask of zeros changes nothing
 	for !l.ended.Load() {
-		for i, c := range l.all {
+		for i := range l.all {
 			if i%(1+len(l.all)/100) == 0 {
 				time.Sleep(pingEvery / 100)
 			}
-			if c.joined.Load() {
-				c.nc.Write(frame)
+			if fd := l.all[i].socket.Load(); fd != 0 {
+				socket.Write(uintptr(fd), frame) // hear notices one that is closed
 			}
 		}
 	}
@@ -125,16 +139,16 @@ func (l *listeners) ping() {
 
 // mark forgets the gaps so far.
 func (l *listeners) mark() {
-	for _, c := range l.all {
-		c.longest.Store(0)
+	for i := range l.all {
+		l.all[i].longest.Store(0)
 	}
 }
 
 // pauses returns each client's longest gap since the mark, less the usual one, in order.
 func (l *listeners) pauses() []time.Duration {
 	all := make([]time.Duration, len(l.all))
-	for i, c := range l.all {
-		all[i] = max(0, time.Duration(c.longest.Load())-usual)
+	for i := range l.all {
+		all[i] = max(0, time.Duration(l.all[i].longest.Load())-usual)
 	}
 	slices.Sort(all)
 	return all
@@ -142,10 +156,11 @@ func (l *listeners) pauses() []time.Duration {
 
 func (l *listeners) end() {
 	l.ended.Store(true)
-	for _, c := range l.all {
-		if c.nc != nil {
-			c.nc.Close()
+	l.done.Wait()
+	for i := range l.all {
+		if fd := l.all[i].socket.Load(); fd != 0 {
+			unix.Close(int(fd))
 		}
 	}
-	l.done.Wait()
+	unix.Close(l.epoll)
 }
