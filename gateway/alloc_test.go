@@ -28,11 +28,11 @@ func TestPathDoesNotAllocate(t *testing.T) {
 		"a tick of 8 members": func() {
 			p.g.onOutput(p.link, out)
 			p.g.onAcks(p.link, acks)
-			p.route.host.flush()
+			p.route.host.batch.flush()
 		},
 		"state of 8 members": func() {
 			p.g.onOutput(p.link, shown)
-			p.route.host.flush()
+			p.route.host.batch.flush()
 		},
 		"an input": func() {
 			if err := p.conns[0].handle(move); err != nil {

@@ -74,7 +74,7 @@ func (g *Gateway) allHostLinks() (all []*hostLink) {
 // onHeld handles a host's word that it says nothing more.
 func (g *Gateway) onHeld(from *link.Link, _ []byte) {
 	if h := g.hostLinkOf(from); h != nil {
-		h.flush()
+		h.batch.flush()
 		h.held.Store(true)
 	}
 }

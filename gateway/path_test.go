@@ -87,7 +87,7 @@ func BenchmarkFanOut50(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		p.g.onOutput(p.link, out)
-		p.route.host.flush()
+		p.route.host.batch.flush()
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/50, "ns/delivery")
 }

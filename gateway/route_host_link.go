@@ -10,10 +10,6 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// BatchBytes is the link.Config.BatchBytes for a gateway's mesh. A gateway that is behind gets several ticks in a batch,
-// and writes them to each socket at once: so it catches up.
-const BatchBytes = 1 << 20
-
 // hostLink is a link to a room host, with the routes whose rooms are behind it.
 type hostLink struct {
 	link *link.Link
@@ -23,7 +19,7 @@ type hostLink struct {
 	answers atomic.Bool // the host knows requests, as it says with every attached
 
 	// Owned by the link's reader.
-	dirty      []*conn    // connections to flush at the end of the batch that is being handled
+	batch      batch      // that is being handled
 	overflowed []*session // sessions whose outbox had no room for the output in hand; see skipOverflowed
 
 	mu     sync.Mutex
@@ -108,17 +104,8 @@ func (g *Gateway) onBatch(from *link.Link) {
 	h := g.hostLinks[from]
 	g.mu.RUnlock()
 	if h != nil {
-		h.flush()
+		h.batch.flush()
 	}
-}
-
-// flush flushes the batch's connections. Only the link's reader may call it.
-func (h *hostLink) flush() {
-	for i, c := range h.dirty {
-		c.out.flush()
-		h.dirty[i] = nil
-	}
-	h.dirty = h.dirty[:0]
 }
 
 func (g *Gateway) onDown(l *link.Link, cause error) {
@@ -154,7 +141,7 @@ func (g *Gateway) onDown(l *link.Link, cause error) {
 func (h *hostLink) post(c *conn, f *frame) bool {
 	first, over := c.out.offer(f)
 	if first {
-		h.dirty = append(h.dirty, c)
+		h.batch.add(c)
 	}
 	return !over
 }
@@ -167,7 +154,7 @@ func (h *hostLink) postOwn(c *conn, f *frame) {
 	if over {
 		c.close(wire.CloseSlow, slowText)
 	} else if first {
-		h.dirty = append(h.dirty, c)
+		h.batch.add(c)
 	}
 	f.release()
 }

@@ -213,6 +213,7 @@ func TestOlderHostIsAskedWhatItKnows(t *testing.T) {
 // too: an ack that counts the message would tell the client that it was lost.
 func TestNothingFollowsWhatWasPassedOver(t *testing.T) {
 	p := newPath(t, 2, limits(func(l *Limits) { l.OutboxFrames = 16 }))
+	p.conns[0].out.freeze() // its socket takes nothing
 	out := p.output(32)
 	for range 14 {
 		p.g.onOutput(p.link, out)
