@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/limpet-games/limpet/internal/fault"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -119,12 +117,13 @@ func (g *Gateway) HandOver(ctx context.Context, spread time.Duration) (*Legacy, 
 		g.acceptAgain()
 		return nil, err
 	}
+	kept := g.keepSockets()
 	fault.Point("pass.begun")
 	err := g.halt()
 	fault.Point("pass.halted")
 	var l *Legacy
 	if err == nil {
-		l, err = g.leave(parted)
+		l, err = g.leave(kept, parted)
 	}
 	if err != nil {
 		g.TakeBack()
@@ -284,13 +283,14 @@ func (g *Gateway) TakeBack() {
 	if f := g.handing.file; f != nil {
 		f.Close()
 	}
-	for c := range g.standing() {
-		unix.CloseOnExec(int(c.out.fd)) // as before leaveConns
+	for c := range g.standing() { // some are no WebSockets yet
+		c.out.closeOnExec(true)
 	}
 	for _, c := range g.handing.goOn() {
 		c.goOn(c.unread())
 	}
 	for _, c := range g.connections() {
+		c.out.closeOnExec(true)
 		c.out.thaw()
 	}
 	g.releaseHosts()

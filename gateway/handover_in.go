@@ -112,8 +112,8 @@ func (g *Gateway) inheritConns(records []byte, sockets []int) {
 }
 
 func (g *Gateway) inheritConn(now time.Time, socket int, l *leftConn) {
-	unix.CloseOnExec(socket)
 	if l.New {
+		unix.CloseOnExec(socket)
 		g.serveAccepted(uintptr(socket), l.From.addr())
 		return
 	}
@@ -223,6 +223,9 @@ func (g *Gateway) continueInherited() {
 		g.attachAgain(func() {
 			for _, i := range g.inherited {
 				i.c.goOn(i.unread)
+			}
+			for _, i := range g.inherited { // now that nobody waits for it
+				i.c.out.closeOnExec(true)
 			}
 			g.mu.Lock()
 			defer g.mu.Unlock()

@@ -310,13 +310,39 @@ func TestTakeBack(t *testing.T) {
 		plays.nextAttached()
 	}
 	for _, c := range g.connections() {
-		if flags, err := unix.FcntlInt(uintptr(c.out.fd), unix.F_GETFD, 0); err != nil || flags&unix.FD_CLOEXEC == 0 {
+		if !closesOnExec(c) {
 			t.Error("a socket would stay open in every program that this one runs")
 		}
 	}
 	idle.ws.NetConn().Write(ping[6:])
 	idle.next(wire.TypePong)
 	g.connect()
+}
+
+func closesOnExec(c *conn) bool {
+	flags, err := unix.FcntlInt(uintptr(c.out.fd), unix.F_GETFD, 0)
+	return err == nil && flags&unix.FD_CLOEXEC != 0
+}
+
+// A socket that stays open without a connection in the next process would leave its client waiting.
+func TestOnlySocketsThatPassStayOpen(t *testing.T) {
+	g := start(t)
+	g.connect()
+	g.connect()
+	all := g.connections()
+	passes, breaks := all[0], all[1]
+	breaks.out.close()
+	if _, err := g.HandOver(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	if closesOnExec(passes) || !closesOnExec(breaks) {
+		t.Errorf("an exec closes the socket that passes: %t; the broken one: %t", closesOnExec(passes), closesOnExec(breaks))
+	}
+	g.TakeBack()
+	next := g.passOn()
+	until(t, "the next process closes its sockets at an exec", func() bool {
+		return next.Connections() == 1 && closesOnExec(next.connections()[0])
+	})
 }
 
 // A join that comes while the gateway prepares is asked for again; one that does not end is given up.

@@ -11,8 +11,18 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/ws"
 )
 
+// keepSockets has the sockets stay open through an exec, and returns those for which that is done. It takes a system call
+// each, for which players need not wait.
+func (g *Gateway) keepSockets() map[*conn]bool {
+	kept := make(map[*conn]bool, g.Connections())
+	for _, c := range g.connections() {
+		kept[c] = c.out.closeOnExec(false)
+	}
+	return kept
+}
+
 // leave writes the legacy of a gateway that stands still.
-func (g *Gateway) leave(parted int) (*Legacy, error) {
+func (g *Gateway) leave(kept map[*conn]bool, parted int) (*Legacy, error) {
 	f, err := legacyFile()
 	if err != nil {
 		return nil, fmt.Errorf("file for the next process: %w", err)
@@ -24,7 +34,7 @@ func (g *Gateway) leave(parted int) (*Legacy, error) {
 		Key: g.tokens.drawn, LastHandle: g.lastHandle,
 	}
 	g.mu.RUnlock()
-	conns := g.leaveConns(now, &all)
+	conns := g.leaveConns(now, kept, &all)
 	for _, r := range g.routes() {
 		r.mu.RLock()
 		l := leftRoom{r.handle, r.at, r.passed, r.host != nil}
@@ -44,9 +54,9 @@ func (g *Gateway) leave(parted int) (*Legacy, error) {
 // usualRecord is what a connection's record takes without claims or a backlog, in bytes.
 const usualRecord = 160
 
-// leaveConns returns the records of the connections that pass on, and keeps their sockets open through an exec. It notes
+// leaveConns returns the records of the connections that pass on, whose sockets alone stay open through an exec. It notes
 // those in all, and the members of the others.
-func (g *Gateway) leaveConns(now time.Time, all *leftGateway) []byte {
+func (g *Gateway) leaveConns(now time.Time, kept map[*conn]bool, all *leftGateway) []byte {
 	standing := g.standing()
 	records := make([]byte, 0, len(standing)*usualRecord)
 	var l leftConn
@@ -58,7 +68,7 @@ func (g *Gateway) leaveConns(now time.Time, all *leftGateway) []byte {
 		} else {
 			passes = c.out.cipher() == nil && c.leave(now, &l)
 		}
-		if !passes || !keepOpen(c.out.fd) {
+		if !passes || !kept[c] && !c.out.closeOnExec(false) {
 			delete(standing, c)
 			continue
 		}
@@ -66,6 +76,7 @@ func (g *Gateway) leaveConns(now time.Time, all *leftGateway) []byte {
 	}
 	for _, c := range g.connections() {
 		if !standing[c] {
+			c.out.closeOnExec(true)
 			all.Parted++
 			for _, s := range c.leaveSessions() {
 				all.Gone = append(all.Gone, s.Who)
@@ -75,9 +86,18 @@ func (g *Gateway) leaveConns(now time.Time, all *leftGateway) []byte {
 	return records
 }
 
-// keepOpen keeps a descriptor open through an exec, and reports whether that worked.
-func keepOpen(fd int32) bool {
-	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETFD, 0)
+// closeOnExec sets whether an exec closes the socket, and reports whether that worked.
+func (o *outbox) closeOnExec(closes bool) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.owned {
+		return false
+	}
+	flags := 0
+	if closes {
+		flags = unix.FD_CLOEXEC
+	}
+	_, err := unix.FcntlInt(uintptr(o.fd), unix.F_SETFD, flags)
 	return err == nil
 }
 
