@@ -3,17 +3,15 @@
 package beat
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 )
 
-// TickRate is the tick rate of a fast game.
-const TickRate = 20
-
-// Kind makes such rooms.
-func Kind(name string) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return beat{} }, TickRate: TickRate, Durability: rooms.None()}
+// Kind makes such rooms, with so many ticks a second.
+func Kind(rate int) rooms.Kind {
+	return rooms.Kind{Name: fmt.Sprint("beat-", rate), New: func() rooms.Handler { return beat{} }, TickRate: rate, Durability: rooms.None()}
 }
 
 type beat struct{}

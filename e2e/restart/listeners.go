@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/limpet-games/limpet/e2e/beat"
 	"github.com/limpet-games/limpet/internal/socket"
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,6 +30,7 @@ type listener struct {
 // listeners are all of them.
 type listeners struct {
 	all    []listener
+	kind   rooms.Kind
 	epoll  int
 	closed atomic.Int64 // sockets
 	ended  atomic.Bool  // by this program
@@ -39,16 +40,15 @@ type listeners struct {
 const (
 	perRoom   = 50
 	pingEvery = 5 * time.Second
-	usual     = time.Second / beat.TickRate // between two states
 )
 
 // listen has clients join rooms of fifty at a gateway.
-func listen(ctx context.Context, url string, clients int) (*listeners, error) {
+func listen(ctx context.Context, url string, kind rooms.Kind, clients int) (*listeners, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("make epoll: %w", err)
 	}
-	l := &listeners{all: make([]listener, clients), epoll: epoll}
+	l := &listeners{all: make([]listener, clients), kind: kind, epoll: epoll}
 	l.done.Go(l.ping)
 	l.done.Go(l.hear)
 	g, ctx := errgroup.WithContext(ctx)
@@ -73,7 +73,7 @@ func (l *listeners) join(ctx context.Context, url string, i int) error {
 	instance := wire.Instance{byte(i), byte(i >> 8), byte(i >> 16), 1}
 	err = errors.Join(
 		ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: instance}.Append(nil)),
-		ws.WriteMessage(websocket.BinaryMessage, wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: "beat", Name: fmt.Sprint("room-", i/perRoom)}.Append(nil)))
+		ws.WriteMessage(websocket.BinaryMessage, wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: l.kind.Name, Name: fmt.Sprint("room-", i/perRoom)}.Append(nil)))
 	for err == nil {
 		var b []byte
 		if _, b, err = ws.ReadMessage(); err == nil && wire.TypeOf(b) == wire.TypeJoined {
@@ -146,7 +146,7 @@ func (l *listeners) mark() {
 
 // pauses returns each client's longest gap since the mark, less the usual one, in order.
 func (l *listeners) pauses() []time.Duration {
-	all := make([]time.Duration, len(l.all))
+	all, usual := make([]time.Duration, len(l.all)), time.Second/time.Duration(l.kind.TickRate)
 	for i := range l.all {
 		all[i] = max(0, time.Duration(l.all[i].longest.Load())-usual)
 	}

@@ -7,7 +7,7 @@
 // Each room holds 256 KiB that do not compress. With -gateway it restarts a gateway in
 // place, and prints what its clients notice of that:
 //
-//	go run ./e2e/restart -gateway [-clients 5000]
+//	go run ./e2e/restart -gateway [-clients 5000] [-tick 20]
 package main
 
 import (
@@ -33,12 +33,13 @@ func main() {
 	rooms := flag.Int("rooms", 4000, "rooms, of 256 KiB each")
 	gateway := flag.Bool("gateway", false, "restart a gateway")
 	clients := flag.Int("clients", 5000, "its clients")
+	tick := flag.Int("tick", 20, "states a second that each gets: 10 or 20")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	err := error(nil)
 	if *gateway {
-		err = restartGateway(ctx, *clients)
+		err = restartGateway(ctx, *clients, *tick)
 	} else {
 		err = run(ctx, *rooms)
 	}

@@ -40,7 +40,7 @@ func Kinds() []rooms.Kind {
 		ledger.Shown(ledger.FleetingKind("shown-none")),
 		pace.Kind("pace", rooms.Checkpoint(time.Second)),
 		pace.Kind("pace-none", rooms.None()),
-		beat.Kind("beat"),
+		beat.Kind(10), beat.Kind(20),
 		ledger.TableKind("table"),
 		tally.Kind(),
 		match.Kind("match", rooms.Checkpoint(time.Second)), match.Kind("match-journal", rooms.Journal()),
