@@ -46,7 +46,7 @@ func (o options) prepare() error {
 var errUsage = errors.New("see bench -h")
 
 func usage(w io.Writer) {
-	fmt.Fprintf(w, "bench SCENARIO [flags], bench compare, ladder, capacity or room [-scenario SCENARIO] [flags], or bench shared [flags]; "+
+	fmt.Fprintf(w, "bench SCENARIO [flags], bench compare, ladder, capacity, room or memory [-scenario SCENARIO] [flags], or bench shared [flags]; "+
 		"bench SCENARIO -h lists the flags\n\n")
 	for _, name := range scenarioNames() {
 		fmt.Fprintf(w, "  %-14s %s\n", name, scenarios[name].about)
@@ -55,6 +55,7 @@ func usage(w io.Writer) {
 	fmt.Fprintf(w, "  %-14s does so with more and more clients, and prints the most that each serves\n", "ladder")
 	fmt.Fprintf(w, "  %-14s plays a scenario small, says by the formulas of docs/capacity.md what it needs whole, and plays that\n", "capacity")
 	fmt.Fprintf(w, "  %-14s plays a scenario with all clients in one room, and with a tenth of them: what a tick costs the host\n", "room")
+	fmt.Fprintf(w, "  %-14s plays a scenario with all clients and with a tenth: what each further member takes\n", "memory")
 	fmt.Fprintf(w, "  %-14s measures shared state, beside @colyseus/schema (from npm, on Node) and rooms that pack the same by hand\n", "shared")
 }
 
@@ -100,12 +101,12 @@ func parse(args []string, p *plan, w io.Writer) (options, error) {
 	f.StringVar(&o.profiles, "profiles", "", "write CPU and heap profiles into this directory; profiling costs some CPU itself")
 	f.StringVar(&o.systems, "systems", strings.Join(system.Names(), ","), "what compare and ladder run; colyseus is known too, and comes from npm")
 	f.StringVar(&o.built, "built", "", "keep the programs in this directory, and use those that are there")
-	f.IntVar(&o.rounds, "rounds", 5, "rounds of compare, shared and room")
+	f.IntVar(&o.rounds, "rounds", 5, "rounds of compare, shared, room and memory")
 	f.IntVar(&o.repeats, "repeats", 2, "times that a run is played again if other programs used more than a tenth of a CPU meanwhile")
 	f.StringVar(&o.beside, "beside", "", "scenario that compare plays with Limpet right before or behind its own, to print ratios of the pairs")
 	f.IntVar(&o.step, "step", 500, "clients that a ladder adds at each step, from -clients on")
 	f.IntVar(&o.top, "top", 6000, "most clients of a ladder")
-	f.String("scenario", p.Scenario, "what compare, ladder, capacity or room plays")
+	f.String("scenario", p.Scenario, "what compare, ladder, capacity, room or memory plays")
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprintf(w, "%s: %s\n", p.Scenario, scenarios[p.Scenario].about)

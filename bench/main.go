@@ -8,6 +8,7 @@
 //	go run ./bench ladder [-scenario arena] [-step 500] [flags]
 //	go run ./bench capacity [-scenario arena] [flags]
 //	go run ./bench room [-scenario broadcast] [-clients 10000] [flags]
+//	go run ./bench memory [-scenario idle] [flags]
 //	go run ./bench shared [-rounds 5] [flags]
 //
 // docs/performance.md says what is measured and how.
@@ -25,7 +26,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -50,33 +50,35 @@ func run(args []string) error {
 		return fmt.Errorf("want a scenario or compare (%w)", errUsage)
 	}
 	name := args[0]
-	compare, ladder, shared, capacity, room := name == "compare", name == "ladder", name == "shared", name == "capacity", name == "room"
-	switch {
-	case slices.Contains([]string{"-h", "-help", "--help", "help"}, name):
+	switch name {
+	case "-h", "-help", "--help", "help":
 		usage(os.Stdout)
 		return nil
-	case compare, ladder, capacity:
+	case "compare", "ladder", "capacity":
 		name = scenarioFlag(args[1:], "arena")
-	case room:
+	case "room":
 		name = scenarioFlag(args[1:], "broadcast")
-	case shared:
+	case "memory":
+		name = scenarioFlag(args[1:], "idle")
+	case "shared":
 		name = "crowd"
 	}
 	p, err := planned(name)
 	if err != nil {
 		return err
 	}
-	if room {
+	if args[0] == "room" {
 		p.largeRoom()
 	}
 	o, err := parse(args[1:], &p, os.Stdout)
 	if err != nil {
 		return err
 	}
-	switch {
-	case shared, room:
+	switch args[0] {
+	case "compare", "ladder":
+	case "shared", "room", "memory":
 		o.systems = "limpet"
-	case !compare && !ladder:
+	default:
 		o.systems, o.rounds = "limpet", 1
 	}
 	if err := o.prepare(); err != nil {
@@ -136,6 +138,8 @@ func measure(ctx context.Context, o options, p plan, command string) error {
 		return errors.Join(err, writeJSON(o, map[string]any{"plan": p, "figures": all}))
 	case "room":
 		return r.playRoom(ctx, o, p, os.Stdout)
+	case "memory":
+		return r.playMemory(ctx, o, p, os.Stdout)
 	case "capacity":
 		all, err := r.capacity(ctx, p)
 		capacityGrid(all).write(os.Stdout)

@@ -18,32 +18,15 @@ func init() {
 		plan{Clients: 1000, PerRoom: 1000, Rate: 1}}
 }
 
-// smallRoom is the part of the members, one in so many, that the room has beside which a large one is played.
-const smallRoom = 10
-
 // largeRoom has a plan put 10,000 clients behind two gateways, at a rate that two CPUs serve, unless flags say otherwise.
 func (p *plan) largeRoom() { p.Clients, p.Gateways, p.Tick, p.Joining = 10_000, 2, 5, 256 }
 
 // room plays a plan with all clients in one room and with a tenth of them, in turns.
 func (r *runner) room(ctx context.Context, p plan, rounds int) ([]result, error) {
 	p.PerRoom = p.members()
-	small := p
-	small.Clients = max(1, p.Clients/smallRoom)
+	small := p.tenth()
 	small.PerRoom = small.members()
-	plans := []plan{p, small}
-	var all []result
-	for round := range rounds {
-		for i := range plans {
-			res, err := r.undisturbed(ctx, "limpet", plans[(i+round)%len(plans)])
-			if err != nil {
-				return all, err
-			}
-			res.System = fmt.Sprintf("%d members", res.Plan.members())
-			r.progress.line("round %d of %d, %s: %s", round+1, rounds, res.System, res.brief())
-			all = append(all, res)
-		}
-	}
-	return all, nil
+	return r.inTurns(ctx, p, small, rounds)
 }
 
 // roomCost is what rooms of one size measured, as medians.
@@ -133,19 +116,28 @@ func roomTable(w io.Writer, p plan, costs []roomCost, rounds int) {
 		{"host us/join", "%.0f", func(c roomCost) float64 { return c.JoinHost }},
 		{"gateways", "%.0f", func(c roomCost) float64 { return c.JoinGates }},
 	}).write(w)
-	if len(costs) == 2 {
-		fmt.Fprintf(w, "a tick of %d members costs the host %.2f times that of %d\n", costs[0].Members, costs[0].Host/costs[1].Host, costs[1].Members)
+}
+
+// roomRanges lists the large room's figures.
+func roomRanges(all []result) []figureRange {
+	host := func(r result) float64 { return roomCostOf(r.System, []result{r}).Host }
+	return []figureRange{
+		bySizes(all, "ticks %", func(large, _ result) float64 { return large.Ticks }),
+		bySizes(all, "late p99 ms", func(large, _ result) float64 { return large.Lateness.P99 / 1e3 }),
+		bySizes(all, "host CPU a tick, x a tenth", func(large, small result) float64 { return host(large) / host(small) }),
 	}
 }
 
 // playRoom plays and reports.
 func (r *runner) playRoom(ctx context.Context, o options, p plan, w io.Writer) error {
 	all, err := r.room(ctx, p, o.rounds)
-	if len(all) == 0 {
+	if len(all) < 2 {
 		return err
 	}
 	costs := roomCosts(all)
 	roomTable(w, p, costs, o.rounds)
+	fmt.Fprintln(w, "\nthe large room, round by round")
+	rangeGrid(roomRanges(all)).write(w)
 	fmt.Fprintln(w, quietness(all))
 	return errors.Join(err, writeJSON(o, map[string]any{"plan": p, "rooms": costs, "runs": all}))
 }

@@ -3,7 +3,7 @@
 package main
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 )
 
@@ -13,13 +13,12 @@ func TestRoomCosts(t *testing.T) {
 			Processes: []process{{Name: "roomd", CPUShare: host}, {Name: "gatewayd", CPUShare: 10}, {Name: "gatewayd-2", CPUShare: 20}},
 			JoinCosts: []joinCost{{Name: "roomd", CPU: 20}, {Name: "gatewayd", CPU: 30}, {Name: "gatewayd-2", CPU: 40}}}
 	}
-	costs := roomCosts([]result{run(100, 3), run(10, 2), run(10, 1), run(100, 5), run(100, 4), run(10, 2)})
+	all := []result{run(100, 3), run(10, 2), run(10, 1), run(100, 5), run(100, 4), run(10, 2)}
+	costs := roomCosts(all)
 	if len(costs) != 2 || costs[0].Members != 100 || costs[0].Host != 8 || costs[1].Host != 4 || costs[0].Gateways != 60 || costs[0].JoinGates != 70 {
 		t.Fatalf("%+v", costs)
 	}
-	var b strings.Builder
-	roomTable(&b, plan{Scenario: "broadcast", Tick: 5, Gateways: 2}, costs, 3)
-	if !strings.Contains(b.String(), "a tick of 100 members costs the host 2.00 times that of 10") {
-		t.Error(b.String())
+	if got := fmt.Sprint(roomRanges(all)[2]); got != "{host CPU a tick, x a tenth [1.5 5 2]}" {
+		t.Error(got)
 	}
 }
