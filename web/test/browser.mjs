@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { chromium } from 'playwright-core';
+import { CHROMIUM, drawSlowly, launch } from './chromium.mjs';
 import { gather, isSeenMoving, look, PATIENCE, settle, until, walkWhile } from './getabout.mjs';
 import { playsInPlayground } from './playground.mjs';
 import { playsTables } from './tables.mjs';
@@ -13,16 +13,11 @@ import { visit } from './visit.mjs';
 
 const base = process.env.LIMPET_URL ?? 'http://127.0.0.1:8080/';
 const shots = process.argv[2] ?? process.env.LIMPET_SHOTS ?? '';
-const chrome = process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium';
 const NEAR = 60; // world units: a limpet's width and a half
 
 if (shots) mkdirSync(shots, { recursive: true });
 
-const browser = await chromium.launch({
-  executablePath: chrome,
-  args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync',
-    '--host-resolver-rules=MAP pages.example 127.0.0.1'],
-});
+const browser = drawSlowly(await launch('--host-resolver-rules=MAP pages.example 127.0.0.1'), shots ? 1 : 0.5);
 const errors = [];
 let failed = false;
 
@@ -201,7 +196,7 @@ try {
   console.log('ok: two players each play a board and cards, and talk');
   await hearsThatItIsRefused(browser, base.replace('http', 'ws'));
   console.log('ok: a page of another origin hears that it is refused');
-  await staysConnectedInBackground(chrome);
+  await staysConnectedInBackground(CHROMIUM);
   console.log('ok: a tab in the background stays connected');
   await playsInPlayground(browser, base, shot);
   console.log('ok: the playground shows two players what each sees, over a drain and a kill');

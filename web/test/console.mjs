@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { chromium } from 'playwright-core';
+import { drawSlowly, launch } from './chromium.mjs';
 import { caresForPlayers, removesSaved } from './console-players.mjs';
 import { isPlainForAll, namesHungHost, refusesHarm, tellsThatItIsOld } from './console-trouble.mjs';
 import { visit } from './visit.mjs';
@@ -16,10 +16,7 @@ const shots = process.argv[2] ?? process.env.LIMPET_SHOTS ?? '';
 const ROOM = 'arena/console-test';
 
 if (shots) mkdirSync(shots, { recursive: true });
-const browser = await chromium.launch({
-  executablePath: process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium',
-  args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
-});
+const browser = drawSlowly(await launch());
 const errors = [];
 
 async function open(url, viewport = { width: 1366, height: 900 }) {

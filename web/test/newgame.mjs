@@ -4,19 +4,16 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { chromium } from 'playwright-core';
+import { drawSlowly, launch } from './chromium.mjs';
 import { WebSocket } from 'ws';
 import { connect } from '../client/limpet.js';
 
 const [url, game, begun] = process.argv.slice(2);
-const browser = await chromium.launch({
-  executablePath: process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium',
-  args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
-});
+const browser = drawSlowly(await launch());
 const errors = [];
 let bot;
 try {
-  const page = await browser.newPage();
+  const page = await (await browser.newContext()).newPage();
   page.setDefaultTimeout(60_000);
   page.on('pageerror', (err) => errors.push(err.stack ?? String(err)));
   await page.goto(url);
@@ -62,7 +59,7 @@ async function run(page) {
 
 /** The playground joins the page's room, and has a form for the game's input. */
 async function inPlayground() {
-  const page = await browser.newPage();
+  const page = await (await browser.newContext()).newPage();
   page.on('pageerror', (err) => errors.push(err.stack ?? String(err)));
   await page.goto(new URL('playground/', url).href);
   await page.getByText(/^one · /).click();
@@ -139,7 +136,7 @@ async function save(page) {
 
 /** Another page of the game, in React. */
 async function hooks() {
-  const page = await browser.newPage();
+  const page = await (await browser.newContext()).newPage();
   page.on('pageerror', (err) => errors.push(err.stack ?? String(err)));
   symlinkSync(fileURLToPath(new URL('node_modules', import.meta.url)), 'web/node_modules');
   writeFileSync('web/hooks.tsx', `

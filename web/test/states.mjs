@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { chromium } from 'playwright-core';
+import { launch } from './chromium.mjs';
 import { visit } from './visit.mjs';
 
 const [url, folder, name, code] = process.argv.slice(2);
@@ -12,10 +12,7 @@ const PATIENCE = 60_000;
 const SCREENS = { 1400: { width: 1400, height: 900 }, 390: { width: 390, height: 844 } };
 
 mkdirSync(folder, { recursive: true });
-const browser = await chromium.launch({
-  executablePath: process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium',
-  args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
-});
+const browser = await launch();
 
 async function open(viewport) {
   const page = await (await browser.newContext({ viewport, hasTouch: viewport.width < 500 })).newPage();
