@@ -5,13 +5,14 @@ SHELL = /bin/bash
 
 SUITES = lint sim e2e faults redis partition browser js unit fuzz bench hostile
 
-.PHONY: help bench-smoke build test mutations soak faults fuzz fuzz-long hostile newgame console-states fmt setup release snapshot manifests release-check $(addprefix test-,$(SUITES))
+.PHONY: help bench-smoke build test mutations soak faults sim fuzz fuzz-long hostile newgame console-states fmt setup release snapshot manifests release-check $(addprefix test-,$(SUITES))
 
 help:
 	@echo "make build   the three programs, into bin/"
 	@echo "make test    all tests: $(SUITES); one alone: make test-unit"
 	@echo "make soak    the long form: an hour or more"
 	@echo "make faults  break a cluster for FOR (default 60s) by SEED (default: drawn) and judge it"
+	@echo "make sim     the directory under faults, for LIMPET_SIM_HOURS (default 100) virtual hours"
 	@echo "make mutations   break the logic on purpose and see that tests notice"
 	@echo "make hostile the attackers of test-hostile, each for LIMPET_HOSTILE (default 30s)"
 	@echo "make console-states   pictures of the console before a dozen broken clusters, in tmp/console-states"
@@ -29,10 +30,10 @@ help:
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
-test: setup
+test:
 	test/run $(SUITES)
 
-$(addprefix test-,$(SUITES)): setup
+$(addprefix test-,$(SUITES)):
 	test/run $(@:test-%=%)
 
 soak: setup
@@ -51,6 +52,9 @@ fuzz-long:
 
 faults: setup
 	go run ./e2e/faults -for $${FOR:-60s} -seed $${SEED:-$$RANDOM} $(FAULTS)
+
+sim:
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} test/sim
 
 hostile: setup
 	LIMPET_HOSTILE=$${LIMPET_HOSTILE:-30s} test/hostile
