@@ -173,7 +173,7 @@ func (s *server) noteOrder(ctx context.Context, came time.Time, name string, ord
 	}
 	var more []string
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
-		more = append(more, fmt.Sprintf("%s %v", field, fields[field]))
+		more = append(more, orderSetting(field, fields[field]))
 	}
 	e.Text = e.Operator + " ordered: " + name
 	if len(more) > 0 {
@@ -183,4 +183,17 @@ func (s *server) noteOrder(ctx context.Context, came time.Time, name string, ord
 		e.Text = wire.Clip(e.Text, 120) + "; refused: " + refused.Error()
 	}
 	s.Cluster.History.Add(e)
+}
+
+// inSeconds are the settings of orders that are times.
+var inSeconds = []string{"deadline", "for", "patience", "pause", "unused"}
+
+// orderSetting words a setting of an order, with times as the commands take them.
+func orderSetting(name string, value any) string {
+	if n, is := value.(json.Number); is && slices.Contains(inSeconds, name) {
+		if d, err := time.ParseDuration(n.String() + "s"); err == nil {
+			value = d
+		}
+	}
+	return fmt.Sprintf("%s %v", name, value)
 }
