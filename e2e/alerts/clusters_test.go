@@ -207,7 +207,7 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	must(t, err)
 	worn := until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1 &&
-			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0
+			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0 && s.sum("limpet_host_lease") == 2
 	})
 	other := c.Hosts[1]
 	must(t, other.Pause(ctx))
@@ -217,7 +217,9 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 		return s.sum("limpet_host_leases_lost_total") > 0 && s.sum("limpet_host_lease") == 2
 	})
 	askRedis(ctx, t, c, "flushall")
-	lost := until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_host_store_losses_total") > 0 })
+	lost := until(ctx, t, c, metrics, func(s scrape) bool { // the leases went with the store, for a moment
+		return s.sum("limpet_host_store_losses_total") > 0 && s.sum("limpet_host_lease") == 2
+	})
 	return []trial{{
 		name: "a forgotten drain, a full host, a broken room", step: step, series: stretch(t, false, before, worn),
 		fires: []string{"LimpetDrainLasts ticket", "LimpetNodeFull ticket", "LimpetNoHost page", "LimpetRoomsFail ticket",
