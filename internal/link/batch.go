@@ -1,15 +1,11 @@
 package link
 
-import (
-	"net"
-
-	"github.com/limpet-games/limpet/internal/socket"
-)
+import "github.com/limpet-games/limpet/internal/socket"
 
 // batchConn is a link's socket, beneath its TLS. It ends the reader's batch before a read that may wait. Above TLS that
 // would be after each record: a reader that is behind would handle them one by one, and never catch up.
 type batchConn struct {
-	net.Conn
+	spillConn
 	most int // see Config.BatchBytes
 
 	// Owned by the reader.
@@ -37,7 +33,7 @@ func (c *batchConn) Read(p []byte) (n int, err error) {
 func (l *Link) endBatch() {
 	if l.repliesQueued {
 		l.repliesQueued = false
-		l.wakeWriter()
+		l.Flush()
 	}
 	for _, h := range l.mesh.onBatch {
 		h(l)

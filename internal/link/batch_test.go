@@ -21,7 +21,7 @@ func TestBatchTakesWhatHasArrived(t *testing.T) {
 			t.Fatal(err)
 		}
 		config.ClientAuth = tls.RequireAnyClientCert
-		batched := &batchConn{Conn: socket.Direct(ours), most: c.most}
+		batched := &batchConn{spillConn: spillConn{Conn: socket.Direct(ours)}, most: c.most}
 		reader, writer := tls.Client(batched, config), tls.Server(theirs, config)
 		greeted := make(chan error)
 		go func() { greeted <- writer.Handshake() }()

@@ -12,18 +12,20 @@ import (
 // Link is a connection to another process. Its methods may be called concurrently.
 type Link struct {
 	// Static.
-	mesh  *Mesh
-	peer  string
-	role  string // the role that the peer has proved; empty without TLS
-	conn  net.Conn
-	ctx   context.Context
-	end   context.CancelCauseFunc
-	done  chan struct{} // closed when the link is closed
-	calls chan struct{} // a token for each call that is being handled
+	mesh   *Mesh
+	peer   string
+	role   string // the role that the peer has proved; empty without TLS
+	conn   net.Conn
+	socket *batchConn // beneath conn
+	ctx    context.Context
+	end    context.CancelCauseFunc
+	done   chan struct{} // closed when the link is closed
+	calls  chan struct{} // a token for each call that is being handled
 
 	heard atomic.Uint64 // frames read: what the heartbeat watches
 
-	wake chan struct{} // capacity 1: there is something to write
+	wake   chan struct{} // capacity 1: there is something to write
+	writer writer
 
 	// Owned by the reader.
 	reply         []byte // of the call being answered
@@ -40,14 +42,15 @@ type Link struct {
 
 func newLink(m *Mesh, h *handshake) *Link {
 	l := &Link{
-		mesh: m, peer: h.peer, role: h.proved.Role, conn: h.conn,
+		mesh: m, peer: h.peer, role: h.proved.Role, conn: h.conn, socket: h.socket,
 		done:    make(chan struct{}),
 		calls:   make(chan struct{}, m.cfg.MaxCalls),
 		wake:    make(chan struct{}, 1),
 		calling: map[uint64]chan answer{},
 	}
 	l.ctx, l.end = context.WithCancelCause(m.ctx)
-	h.socket.end = l.endBatch
+	l.writer.link = l
+	l.socket.end, l.socket.spills = l.endBatch, true
 	return l
 }
 
@@ -87,6 +90,26 @@ func (l *Link) Send(kind uint8, head, tail []byte) error {
 	}
 	l.wakeWriter()
 	return nil
+}
+
+// Queue is Send for a caller that has more to send, and then calls Flush. It need not if no call has returned true,
+// which says that the message is the first of those that wait.
+func (l *Link) Queue(kind uint8, head, tail []byte) (first bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	err = l.queueLocked(kind, head, tail)
+	return err == nil && l.frames == 1, err
+}
+
+// Flush has what is queued written, and never waits. On a quiet link the caller writes it, which is sooner and cheaper
+// than waking the link's goroutine.
+func (l *Link) Flush() {
+	switch done, err := l.writer.writeNow(); {
+	case err != nil:
+		l.Close(err)
+	case !done:
+		l.wakeWriter()
+	}
 }
 
 func (l *Link) wakeWriter() {

@@ -1,7 +1,10 @@
 package link
 
 import (
+	"math"
 	"runtime"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/alarm"
@@ -10,19 +13,27 @@ import (
 // keepBuffer is the largest buffer that is kept for the next write.
 const keepBuffer = 256 << 10
 
+// pieceBytes is the most that is written before looking whether the socket has taken it.
+const pieceBytes = 64 << 10
+
 // writer writes what is queued on a link, and sends its heartbeats.
 type writer struct {
-	link        *Link
+	link *Link
+
+	// Owned by the link's goroutine.
 	beat, pause *alarm.Alarm
 	heard       uint64 // frames from the peer until the last heartbeat
 	silent      int    // heartbeats since the last frame from the peer
-	coalescer   coalescer
-	spare       []byte // the buffer for frames to come
+
+	mu        sync.Mutex // held by whoever writes, also while waiting
+	coalescer coalescer  // guarded by mu
+	spare     []byte     // the buffer for frames to come; guarded by mu
 }
 
 // write runs the link's writer until the link is closed.
 func (l *Link) write() {
-	w := writer{link: l, beat: l.mesh.cfg.Alarms.New(), pause: l.mesh.cfg.Alarms.New()}
+	w := &l.writer
+	w.beat, w.pause = l.mesh.cfg.Alarms.New(), l.mesh.cfg.Alarms.New()
 	defer w.beat.Stop()
 	defer w.pause.Stop()
 	w.beat.Set(time.Now(), l.mesh.cfg.Heartbeat)
@@ -58,15 +69,17 @@ func (w *writer) heartbeat(now time.Time) error {
 	return nil
 }
 
-// writeQueued writes all that is queued in one system call. Frames that are queued meanwhile go with the next, and if
-// many come it waits a little for more.
+// writeQueued writes all that is queued. Frames that are queued meanwhile go with the next write, and if many come it
+// waits a little for more.
 func (w *writer) writeQueued() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	l := w.link
-	l.mu.Lock()
-	queued, frames, urgent := len(l.out), l.frames, l.urgent
-	l.mu.Unlock()
+	if err := l.socket.drain(); err != nil {
+		return err
+	}
 	now := time.Now()
-	waits := queued > 0 && !urgent && w.coalescer.shouldWait(now, frames, queued)
+	urgent, waits := w.lookLocked(now)
 	if urgent {
 		runtime.Gosched() // other goroutines that are ready may have calls to make, too
 	}
@@ -75,27 +88,66 @@ func (w *writer) writeQueued() error {
 		select {
 		case <-l.done:
 			return ErrClosed
-		case <-w.pause.C:
+		case now = <-w.pause.C:
 		}
 	}
-	l.mu.Lock()
-	batch, frames := l.out, l.frames
-	l.out, l.frames, l.urgent = w.spare[:0], 0, false
-	l.mu.Unlock()
-	if w.spare = batch; len(batch) == 0 { // the last write has taken all
-		return nil
-	}
-	now = time.Now()
-	if w.coalescer.count(now, frames); waits {
+	batch, frames, _ := w.takeLocked(now, math.MaxInt)
+	if waits {
 		w.coalescer.judge(now, frames)
 	}
-	if _, err := l.conn.Write(batch); err != nil {
-		return err
-	}
-	l.mesh.metrics.sent.Add(float64(len(batch)))
-	l.mesh.metrics.writes.Inc()
-	if cap(batch) > keepBuffer {
-		w.spare = nil
+	for piece := range slices.Chunk(batch, pieceBytes) {
+		if _, err := l.conn.Write(piece); err != nil {
+			return err
+		}
+		if err := l.socket.drain(); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// writeNow is writeQueued without waiting. Returns false if something is left to the link's goroutine.
+func (w *writer) writeNow() (done bool, err error) {
+	if !w.mu.TryLock() {
+		return false, nil
+	}
+	defer w.mu.Unlock()
+	l, now := w.link, time.Now()
+	if _, waits := w.lookLocked(now); waits || len(l.socket.unsent()) > 0 {
+		return false, nil
+	}
+	batch, _, ok := w.takeLocked(now, pieceBytes)
+	if len(batch) > 0 {
+		_, err = l.conn.Write(batch)
+	}
+	return ok && len(l.socket.unsent()) == 0, err
+}
+
+// lookLocked reports whether a call or an answer is queued, and whether the next write is to wait for more frames.
+func (w *writer) lookLocked(now time.Time) (urgent, waits bool) {
+	l := w.link
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.urgent, l.frames > 0 && !l.urgent && w.coalescer.shouldWait(now, l.frames, len(l.out))
+}
+
+// takeLocked takes what is queued, and counts it as written. It is valid until the next call. Returns false, and takes
+// nothing, if that is more than most bytes.
+func (w *writer) takeLocked(now time.Time, most int) (batch []byte, frames int, ok bool) {
+	l := w.link
+	l.mu.Lock()
+	batch, frames = l.out, l.frames
+	if frames == 0 || len(batch) > most {
+		l.mu.Unlock()
+		return nil, 0, frames == 0
+	}
+	l.out, l.frames, l.urgent = w.spare[:0], 0, false
+	l.mu.Unlock()
+	if w.spare = batch; cap(batch) > keepBuffer {
+		w.spare = nil
+	}
+	w.coalescer.count(now, frames)
+	l.mesh.metrics.sent.Add(float64(len(batch)))
+	l.mesh.metrics.writes.Inc()
+	return batch, frames, true
 }

@@ -43,6 +43,7 @@ type reading struct {
 type writing struct {
 	try  func(fd uintptr) bool // attempt
 	rest []byte
+	now  bool // it does not wait
 	err  error
 }
 
@@ -90,8 +91,18 @@ func (r *reading) attempt(fd uintptr) bool {
 const mostAtOnce = 256 << 10
 
 // Write implements net.Conn.
-func (d *direct) Write(p []byte) (int, error) {
-	d.out.rest, d.out.err = p, nil
+func (d *direct) Write(p []byte) (int, error) { return d.write(p, false) }
+
+// WriteNow is c.Write without waiting. It writes what the socket takes, and nothing if c is not a TCP connection from Direct.
+func WriteNow(c net.Conn, p []byte) (int, error) {
+	if d, ok := c.(*direct); ok {
+		return d.write(p, true)
+	}
+	return 0, nil
+}
+
+func (d *direct) write(p []byte, now bool) (int, error) {
+	d.out.rest, d.out.now, d.out.err = p, now, nil
 	err := d.raw.Write(d.out.try)
 	n := len(p) - len(d.out.rest)
 	d.out.rest = nil
@@ -101,7 +112,7 @@ func (d *direct) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// attempt writes what the socket takes. Returns false if that is not all.
+// attempt writes what the socket takes. Returns false to wait for room.
 func (w *writing) attempt(fd uintptr) bool {
 	for len(w.rest) > 0 {
 		n, err := Write(fd, w.rest[:min(len(w.rest), mostAtOnce)])
@@ -110,7 +121,7 @@ func (w *writing) attempt(fd uintptr) bool {
 			w.rest = w.rest[n:]
 		case syscall.EINTR:
 		case syscall.EAGAIN:
-			return false
+			return w.now
 		default:
 			w.err = err
 			return true

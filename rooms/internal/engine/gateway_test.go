@@ -170,6 +170,12 @@ func (p *pipe) Send(kind uint8, head, tail []byte) error {
 	return nil
 }
 
+func (p *pipe) Queue(kind uint8, head, tail []byte) (bool, error) {
+	return true, p.Send(kind, head, tail)
+}
+
+func (p *pipe) Flush() {}
+
 func (p *pipe) Close(cause error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -256,11 +256,13 @@ func refuse(l conn, a peer.Attach, e *wire.Error, m *metrics) {
 	}
 }
 
-// conn is what the host needs of a link; *link.Link implements it. Send copies and never blocks. Its error means that
-// the message will not arrive.
+// conn is what the host needs of a link; *link.Link implements it. Send and Queue copy, and nothing blocks. Their error
+// means that the message will not arrive.
 type conn interface {
 	Peer() string
 	Send(kind uint8, head, tail []byte) error
+	Queue(kind uint8, head, tail []byte) (first bool, err error)
+	Flush()
 	Close(cause error)
 }
 

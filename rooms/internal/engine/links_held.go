@@ -53,6 +53,23 @@ func (l *line) Send(kind peer.Kind, head, tail []byte) error {
 	if !l.held {
 		return l.conn.Send(kind, head, tail)
 	}
+	return l.keepLocked(kind, head, tail)
+}
+
+// Queue is Send for a caller that calls Flush.
+func (l *line) Queue(kind peer.Kind, head, tail []byte) (first bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.held {
+		return l.conn.Queue(kind, head, tail)
+	}
+	return false, l.keepLocked(kind, head, tail)
+}
+
+// Flush has what is queued written.
+func (l *line) Flush() { l.now().Flush() }
+
+func (l *line) keepLocked(kind peer.Kind, head, tail []byte) error {
 	if l.size += len(head) + len(tail); l.size > heldMost {
 		l.kept = nil
 		return errHeldFull

@@ -126,9 +126,11 @@ func TestOverflowIsAskedForAgain(t *testing.T) {
 // discard is a link that takes everything.
 type discard struct{}
 
-func (discard) Peer() string                     { return "gateway#1" }
-func (discard) Send(uint8, []byte, []byte) error { return nil }
-func (discard) Close(error)                      {}
+func (discard) Peer() string                              { return "gateway#1" }
+func (discard) Send(uint8, []byte, []byte) error          { return nil }
+func (discard) Close(error)                               {}
+func (discard) Flush()                                    {}
+func (discard) Queue(uint8, []byte, []byte) (bool, error) { return true, nil }
 
 // silent takes inputs and does nothing, so that only the path is measured.
 type silent struct{ n int }

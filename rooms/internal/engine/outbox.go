@@ -134,19 +134,22 @@ func (r *room) flush() {
 	}
 }
 
-// flushSome hands the first n items to the links.
+// flushSome hands the first n items to the links. The room writes to one of them itself, which is all that most answers
+// need; the others' goroutines write meanwhile.
 func (r *room) flushSome(n int) {
 	fault.Point("output.before-send")
 	bytes, outputs := 0, 0
+	own := r.out.items[0].port.link
 	for _, it := range r.out.items[:n] {
 		if !it.port.down {
-			r.send(it.port, it.kind, r.out.bytes[it.at:it.end])
+			r.send(it.port, it.kind, r.out.bytes[it.at:it.end], it.port.link == own)
 		}
 		if it.kind == peer.KindOutput {
 			outputs++
 		}
 		bytes += int(it.end - it.at)
 	}
+	own.Flush()
 	r.out.sent += uint64(bytes)
 	r.host.metrics.sent(n, outputs, bytes)
 	fault.Point("output.sent")
@@ -155,8 +158,13 @@ func (r *room) flushSome(n int) {
 
 // send passes one message on. If a link can't take it, the message is lost, and later ones would arrive out of order.
 // So the link is broken for good: its gateway attaches its members anew, and each resumes from what it has.
-func (r *room) send(p *port, kind peer.Kind, body []byte) {
-	err := p.link.Send(kind, body, nil)
+func (r *room) send(p *port, kind peer.Kind, body []byte, flushes bool) {
+	var err error
+	if flushes {
+		_, err = p.link.Queue(kind, body, nil)
+	} else {
+		err = p.link.Send(kind, body, nil)
+	}
 	if err == nil {
 		return
 	}

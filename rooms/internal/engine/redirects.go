@@ -54,7 +54,7 @@ func movedTo(handle wire.Handle, epoch wire.Epoch, loc directory.Location) []byt
 // sendMoved tells a gateway where the room goes on, before it hears that this copy is gone.
 func (r *room) sendMoved(p *port) {
 	if r.movedTo != nil {
-		r.send(p, peer.KindMoved, movedTo(p.handle, r.claim.Epoch, *r.movedTo))
+		r.send(p, peer.KindMoved, movedTo(p.handle, r.claim.Epoch, *r.movedTo), false)
 	}
 }
 
