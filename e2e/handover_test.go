@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/e2e/cluster"
+	"github.com/limpet-games/limpet/internal/socket"
 )
 
 // handover is a cluster under load whose first gateway runs a program in a file of its own.
@@ -46,6 +47,7 @@ func TestGatewayRestartsInPlace(t *testing.T) {
 	defer cancel()
 	h := startHandover(ctx, t)
 	g, pid := h.gateway, h.gateway.Pid()
+	ringsAtFirst := rings(t, pid)
 	for i, order := range []func() error{
 		func() error { return h.Hosts[0].Admin(ctx, "/v1/restart", map[string]any{"host": g.Name}, nil) },
 		func() error { g.Signal(syscall.SIGUSR2); return nil },
@@ -65,6 +67,9 @@ func TestGatewayRestartsInPlace(t *testing.T) {
 		}
 		for _, goesOn := range after {
 			goesOn()
+		}
+		if now := rings(t, pid); now != ringsAtFirst {
+			t.Errorf("%d io_urings after a restart, %d before", now, ringsAtFirst)
 		}
 	}
 	h.unnoticed(t)
@@ -151,4 +156,22 @@ func (h *handover) dieInHandover(ctx context.Context, t *testing.T) {
 	if err := h.gateway.Ready(ctx); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// rings counts a gateway's io_urings, of which it must have some where the system offers them.
+func rings(t *testing.T, pid int) (n int) {
+	t.Helper()
+	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+	for _, fd := range descriptors {
+		if is, _ := os.Readlink(fd); is == "anon_inode:[io_uring]" {
+			n++
+		}
+	}
+	if !socket.Filtered() {
+		b, err := socket.NewBatcher(1)
+		if b.Close(); err == nil && n == 0 {
+			t.Error("the gateway does not use io_uring")
+		}
+	}
+	return n
 }

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/netip"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -180,9 +179,9 @@ func (c *conn) readHandshake(now time.Time, ended bool) {
 		return
 	}
 	h := &c.ownLoop().handshaker
-	n, err := c.readFirst(h.buf[:])
+	n, err := c.arrives(nil, true).Read(h.buf[:])
 	switch {
-	case err == syscall.EAGAIN || err == ws.ErrNothing: // the loop reports what comes
+	case err == ws.ErrNothing: // the loop reports what comes
 		return
 	case n <= 0:
 		if c.leaveLoop() {
@@ -222,16 +221,8 @@ func (c *conn) readHandshake(now time.Time, ended bool) {
 		return
 	}
 	if c.upgrade(now, from, token, response) && c.out.transport != nil {
-		c.readOnLoop(now, true) // TLS may hold what came with the request
+		c.readOnLoop(nil, true) // TLS may hold what came with the request
 	}
-}
-
-// readFirst reads ahead of the first message, without waiting.
-func (c *conn) readFirst(p []byte) (int, error) {
-	if in := c.out.arrives(true); in != nil {
-		return in.Read(p)
-	}
-	return socket.Read(uintptr(c.out.fd), p)
 }
 
 // writeFirst writes ahead of the first frame. A new socket without room for it is broken.

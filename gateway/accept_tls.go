@@ -45,7 +45,7 @@ var errTLSLate = errors.New("no TLS handshake in time")
 // secure starts the TLS handshake of a client that has sent head. The loop calls it.
 func (c *conn) secure(head []byte) {
 	h := &tlsHandshake{c: c, more: make(chan struct{}, 1), late: make(chan struct{}), head: append([]byte(nil), head...)}
-	cipher := &cipherConn{in: h, fd: c.out.fd}
+	cipher := &cipherConn{in: h, arrival: arrival{fd: c.out.fd}}
 	c.out.transport = &transport{tls: tls.Server(cipher, c.g.cfg.TLS), cipher: cipher}
 	c.pending.tls = h
 	c.g.wg.Go(h.run)
@@ -74,7 +74,7 @@ func (h *tlsHandshake) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	for {
-		if n, err := h.c.out.cipher().readNow(p); err != ws.ErrNothing {
+		if n, err := h.c.out.cipher().arrival.Read(p); err != ws.ErrNothing {
 			return n, err
 		}
 		h.c.out.flush() // what the client has to answer
@@ -87,7 +87,7 @@ func (h *tlsHandshake) Read(p []byte) (int, error) {
 		if !h.acquire() {
 			return 0, errTLSLate
 		}
-		h.c.out.cipher().drained = false
+		h.c.out.cipher().arrival.drained = false
 	}
 }
 

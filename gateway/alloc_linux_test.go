@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/limpet-games/limpet/gateway/internal/poll"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -20,13 +21,15 @@ func TestReadingOnALoopDoesNotAllocate(t *testing.T) {
 	l := &p.g.limits
 	l.Reads, l.Bytes, l.Frames = 1e6, 1e9, 1e6
 	frame := clientFrame(0x82, wire.InputFrame{Handle: p.route.handle, N: 1, Payload: make([]byte, 32)}.Append(nil))
+	events := []poll.Event[*conn]{{Socket: c}}
 	one := func() {
 		p.far[0].Write(frame)
 		w := [1]unix.PollFd{{Fd: int32(c.out.fd), Events: unix.POLLIN}}
 		if n, err := unix.Poll(w[:], 20_000); n != 1 {
 			t.Fatalf("nothing to read: %v", err)
 		}
-		c.readOnLoop(time.Now(), false)
+		c.ownLoop().arrived(events, time.Now())
+		c.ownLoop().flush()
 	}
 	for range 500 {
 		one()

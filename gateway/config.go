@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/history"
 	"github.com/limpet-games/limpet/internal/link"
 	"github.com/limpet-games/limpet/internal/pressure"
+	"github.com/limpet-games/limpet/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -90,4 +91,5 @@ type Config struct {
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer // may be nil
 	Alarms  *alarm.Clock          // for periodic work; it must outlast the gateway; nil means Go's timers
+	Batcher *socket.Batcher       // reads and writes many sockets at once; nil means a call for each
 }

@@ -205,8 +205,11 @@ func (o *outbox) flush() {
 	o.writeLocked()
 }
 
+// mayWriteLocked reports whether something waits that nobody else is to write.
+func (o *outbox) mayWriteLocked() bool { return !o.writing && !o.dead && !o.frozen && o.unsentLocked() }
+
 func (o *outbox) writeLocked() {
-	if o.writing || o.dead || o.frozen || !o.unsentLocked() {
+	if !o.mayWriteLocked() {
 		return
 	}
 	if o.direct {
@@ -214,6 +217,11 @@ func (o *outbox) writeLocked() {
 			return
 		}
 	}
+	o.awaitRoomLocked()
+}
+
+// awaitRoomLocked leaves what waits to a goroutine.
+func (o *outbox) awaitRoomLocked() {
 	o.writing = true
 	o.c.startWriterLocked()
 }
@@ -236,6 +244,7 @@ func (o *outbox) gatherLocked() (p []byte, s *scratch) {
 		}
 		p = append(p, f.b...)
 	}
+	*s = p
 	return p, s
 }
 

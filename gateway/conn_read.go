@@ -10,6 +10,9 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/poll"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
+	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/socket"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A connection is read by a goroutine of its own whenever that may have to wait: for an authentication, the rest of a
@@ -19,11 +22,39 @@ import (
 // loop reads the connections that have nothing to wait for.
 type loop struct {
 	*poll.Loop[*conn]
+	batcher *socket.Batcher // the gateway's
 
-	// Owned by its goroutine, for the connection that it is reading.
+	// Owned by its goroutine.
+	now   time.Time
+	ahead readAhead
+	links []*link.Link // on which it has queued messages
+
+	// The same, for the connection that it is reading.
+	arrival    arrival
 	in         ws.Reader
-	now        time.Time
 	handshaker handshaker
+}
+
+// flush has the messages written that the loop has queued for hosts.
+func (l *loop) flush() {
+	for _, to := range l.links {
+		to.Flush()
+	}
+	clear(l.links)
+	l.links = l.links[:0]
+}
+
+// send sends a message of the connection's reader to a host. A loop sends all that has arrived at once.
+func (c *conn) send(to *link.Link, kind peer.Kind, head, tail []byte) error {
+	if !c.onLoop {
+		return to.Send(kind, head, tail)
+	}
+	first, err := to.Queue(kind, head, tail)
+	if first {
+		l := c.ownLoop()
+		l.links = append(l.links, to)
+	}
+	return err
 }
 
 // errOnLoop ends the goroutine of a connection that a loop has taken over.
@@ -39,7 +70,7 @@ func (g *Gateway) openLoops() {
 			}
 			return
 		}
-		g.loops = append(g.loops, &loop{Loop: l})
+		g.loops = append(g.loops, &loop{Loop: l, batcher: g.cfg.Batcher})
 	}
 }
 
@@ -47,7 +78,8 @@ func (g *Gateway) openLoops() {
 func (g *Gateway) runLoops() {
 	for _, l := range g.loops {
 		g.looping.Go(func() {
-			if err := l.Run(g.cfg.Alarms, (*conn).readOnLoop, (*conn).continueInGoroutine); err != nil {
+			h := poll.Handlers[*conn]{Arrived: l.arrived, Woken: (*conn).continueInGoroutine, Done: l.flush}
+			if err := l.Run(g.cfg.Alarms, h); err != nil {
 				g.log.Error().Err(err).Msg("loop over connections ended")
 			}
 		})
@@ -159,7 +191,7 @@ func (c *conn) enterLoop() bool {
 	c.in, c.onLoop = nil, true
 	cipher := c.out.cipher()
 	if cipher != nil {
-		cipher.in, cipher.fd = nil, c.out.fd
+		cipher.in = nil
 	}
 	if !loop.Add(int(c.out.fd), c) {
 		if cipher != nil && nc != nil {
@@ -181,22 +213,24 @@ func (c *conn) enterLoop() bool {
 	return true
 }
 
-// readOnLoop handles what has arrived. The loop calls it.
-func (c *conn) readOnLoop(now time.Time, ended bool) {
+// readOnLoop handles what has arrived, of which the loop has read ahead. ended says that the client sends nothing more.
+func (c *conn) readOnLoop(ahead []byte, ended bool) {
 	l := c.ownLoop()
-	in := &l.in
-	l.now = now
+	in, now := &l.in, l.now
 	if k := c.pending; k != nil && !k.upgraded {
 		c.readHandshake(now, ended)
 		return
 	}
 	in.Open(nil, maxMessage, c)
-	err := in.Arrived(uintptr(c.out.fd), c.out.arrives(ended), ended, func(msg []byte) error {
+	err := in.Arrived(c.arrives(ahead, ended), func(msg []byte) error {
 		if err := c.handle(msg); err != nil || c.debt() == 0 {
 			return err
 		}
 		return ws.ErrWait
 	})
+	if len(ahead) > 0 {
+		c.keepAhead()
+	}
 	c.touch(now) // after Admit, which asks how long the client was silent
 	switch err {
 	case nil:

@@ -6,11 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
-	"syscall"
 	"time"
-
-	"github.com/limpet-games/limpet/gateway/internal/ws"
-	"github.com/limpet-games/limpet/internal/socket"
 )
 
 // cipherConn is the connection under TLS. It buffers what TLS writes, and the outbox writes that to the socket: TLS can't
@@ -20,9 +16,7 @@ type cipherConn struct {
 
 	// Owned by the reader.
 	in      io.Reader // what a goroutine's reads wait for; nil while a loop reads
-	fd      int32     // the outbox's
-	drained bool      // all that had arrived has been read
-	ended   bool      // the loop may not report what comes
+	arrival arrival   // what a loop reads; what it has read ahead also comes before in
 
 	mu  sync.Mutex
 	buf *[]byte // from cipherBuffers; nil if nothing waits
@@ -32,7 +26,7 @@ type cipherConn struct {
 // maxCipher bounds the buffer: an outbox encrypts one write's worth at a time, and TLS itself writes little.
 const maxCipher = 80 << 10
 
-var cipherBuffers = sync.Pool{New: func() any { b := make([]byte, 0, maxCipher); return &b }}
+var cipherBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 var errCipherFull = errors.New("too much waits for the socket")
 
@@ -138,33 +132,11 @@ func socketOf(nc net.Conn) *net.TCPConn {
 
 // Read implements net.Conn for TLS.
 func (c *cipherConn) Read(p []byte) (int, error) {
-	if c.in != nil {
+	if c.in != nil && len(c.arrival.ahead) == 0 {
 		return c.in.Read(p)
 	}
-	return c.readNow(p)
+	return c.arrival.Read(p)
 }
 
 // SetWriteDeadline implements net.Conn. No write waits.
 func (c *cipherConn) SetWriteDeadline(time.Time) error { return nil }
-
-// readNow reads what has arrived. Once that is all, it asks the socket no more.
-func (c *cipherConn) readNow(b []byte) (int, error) {
-	if c.drained {
-		return 0, ws.ErrNothing
-	}
-	n, err := socket.Read(uintptr(c.fd), b)
-	for err == syscall.EINTR {
-		n, err = socket.Read(uintptr(c.fd), b)
-	}
-	switch {
-	case err == syscall.EAGAIN:
-		c.drained = true
-		return 0, ws.ErrNothing
-	case err != nil:
-		return 0, err
-	case n == 0:
-		return 0, io.EOF
-	}
-	c.drained = n < len(b) && !c.ended // the loop reports what comes later
-	return n, nil
-}

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"errors"
-	"io"
 	"net"
 	"os"
 	"sync"
@@ -54,16 +53,6 @@ func (o *outbox) cipher() *cipherConn {
 	return o.transport.cipher
 }
 
-// arrives returns the TLS connection through which the loop is to read now, or nil.
-func (o *outbox) arrives(ended bool) io.Reader {
-	cipher := o.cipher()
-	if cipher == nil {
-		return nil
-	}
-	cipher.drained, cipher.ended = false, ended
-	return o.transport.tls
-}
-
 // writable writes to a socket that may have room again. Returns false if it had none, to wait on.
 func (o *outbox) writable(fd uintptr) bool {
 	o.mu.Lock()
@@ -75,30 +64,38 @@ func (o *outbox) writable(fd uintptr) bool {
 	return !blocked || wrote
 }
 
-// writeSomeLocked writes until nothing waits or the socket is full. The outbox must not be dead: its descriptor may
-// belong to another socket then.
+// writeSomeLocked writes until nothing waits or the socket is full. A dead outbox writes nothing: its descriptor may
+// belong to another socket.
 func (o *outbox) writeSomeLocked(fd uintptr) (blocked, wrote bool) {
-	for o.unsentLocked() {
+	for !o.dead && o.unsentLocked() {
 		p, s, err := o.nextLocked()
 		if err != nil {
 			o.failLocked()
 			return false, wrote
 		}
-		n, err := write(fd, p)
-		o.drops().writes.Inc()
-		whole := n == len(p)
+		t := socket.Transfer{FD: fd, P: p}
+		t.Write()
 		s.drop()
-		if err != nil {
-			o.failLocked()
-			return false, wrote
-		}
-		o.advanceLocked(n)
-		wrote = wrote || n > 0
-		if !whole {
+		o.drops().writes.Inc()
+		wrote = wrote || t.N > 0
+		if o.wroteLocked(&t) {
 			return true, wrote
 		}
 	}
 	return false, wrote
+}
+
+// wroteLocked takes the result of writing what nextLocked has returned, and reports whether the socket is full.
+func (o *outbox) wroteLocked(t *socket.Transfer) (blocked bool) {
+	switch t.Err {
+	case nil:
+		o.advanceLocked(t.N)
+		return t.N < len(t.P)
+	case syscall.EAGAIN:
+		return true
+	}
+	o.failLocked()
+	return false
 }
 
 // unsentLocked reports whether anything waits to be written.
@@ -138,28 +135,13 @@ func (o *outbox) advanceLocked(n int) {
 	o.forgetLocked(n)
 }
 
-// write makes one write(2). A full socket takes 0 bytes without an error.
-func write(fd uintptr, p []byte) (int, error) {
-	for {
-		n, err := socket.Write(fd, p)
-		switch {
-		case err == nil:
-			return n, nil
-		case err == syscall.EAGAIN:
-			return 0, nil
-		case err != syscall.EINTR:
-			return 0, err
-		}
-	}
-}
-
 // gatherMost is roughly the most that one write carries.
 const gatherMost = 64 << 10
 
 // scratch is a buffer in which several frames become one write.
 type scratch []byte
 
-var scratches = sync.Pool{New: func() any { s := make(scratch, 0, gatherMost); return &s }}
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 // drop returns s to the pool; it may be nil.
 func (s *scratch) drop() {
@@ -241,7 +223,8 @@ func (o *outbox) dequeue() (p []byte, s *scratch) {
 	}
 	if p, s = o.gatherLocked(); s == nil { // the bytes are the frame's, which is about to be released
 		s = scratches.Get().(*scratch)
-		p = append((*s)[:0], p...)
+		*s = append((*s)[:0], p...)
+		p = *s
 	}
 	o.forgetLocked(len(p))
 	return p, s

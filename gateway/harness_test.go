@@ -20,6 +20,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -323,6 +324,8 @@ func start(t testing.TB, change ...func(*Config)) *node {
 	dir := newDirectory()
 	n := &node{t: t, dir: dir, mesh: link.New(link.Config{Self: fmt.Sprintf("gw%p#1", dir), Cluster: "test"})}
 	cfg := Config{Name: "gw#1", Mesh: n.mesh, Directory: dir, Cluster: "test", Keys: [][]byte{sharedKey}, Log: zerolog.Nop()}
+	cfg.Batcher, _ = socket.NewBatcher(2) // nil where the system has no io_uring
+	t.Cleanup(cfg.Batcher.Close)
 	for _, f := range change {
 		f(&cfg)
 	}

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+
+	"github.com/limpet-games/limpet/internal/socket"
 )
 
 // BatchBytes is the link.Config.BatchBytes for a gateway's mesh. A gateway that is behind gets several ticks in a batch,
@@ -22,8 +24,8 @@ type batch struct {
 
 // Writing is most of a gateway's work, so a large batch is written by all processors, also if it is one room's.
 const (
-	writesEach   = 256 // that are worth waking a processor
-	writesAtOnce = 16  // that one takes
+	writesEach   = 256             // that are worth waking a processor
+	writesAtOnce = socket.MaxBatch // that one takes
 )
 
 func (b *batch) add(c *conn) { b.conns = append(b.conns, c) }
@@ -63,11 +65,5 @@ func (b *batch) flushRest() {
 			return
 		}
 		flushAll(b.conns[from:min(from+writesAtOnce, len(b.conns))])
-	}
-}
-
-func flushAll(conns []*conn) {
-	for _, c := range conns {
-		c.out.flush()
 	}
 }

@@ -141,7 +141,7 @@ func (s *session) send(kind peer.Kind, head, tail []byte) error {
 	binary.BigEndian.PutUint32(head, uint32(r.handle))
 	binary.BigEndian.PutUint64(head[4:], uint64(s.member))
 	binary.BigEndian.PutUint32(head[12:], uint32(s.generation))
-	return r.host.link.Send(kind, head, tail)
+	return s.conn.send(r.host.link, kind, head, tail)
 }
 
 // tokenLocked makes a resume token. It is dated by the cluster's clock, for another gateway may verify it.

@@ -27,6 +27,7 @@ type settings struct {
 	log     daemon.LogFlags
 	auth    authFlags
 	tls     tlsFlags
+	ioURing ioURing
 	listen  string
 	origins []string
 	demo    bool
@@ -55,6 +56,7 @@ func newFlags(s *settings) *daemon.Flags {
 	f.Bool(&s.demo, "demo", "serve the demo and the JavaScript client (/client/limpet.js) to browsers")
 	f.String(&s.control, "dev-control", "", "URL", "set by limpet dev: forward browsers' requests to its supervisor, and let in "+
 		"pages of all web servers on this machine")
+	s.ioURing.register(f)
 	s.memory.Register(f)
 	s.ops.Register(f, "127.0.0.1:7412")
 	s.log.Register(f)
@@ -183,7 +185,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		Origins: s.origins, LocalPages: s.control != "", Proxies: s.auth.prefixes(), ProxyProtocol: s.auth.proxyProtocol, Static: static,
 		Limits: s.limits, TLS: secure, Pressure: pressed.Level,
 		Ready: p.Ops.IsReady, Log: p.Log, Metrics: p.Metrics, Alarms: p.Alarms,
-		History: cluster.History,
+		History: cluster.History, Batcher: s.ioURing.open(p),
 	}
 	cfg.Banned, cfg.Closed = func(user string) *wire.Error { return rules.Banned(user, wire.CloseBanned) }, rules.Closed
 	if verifier != nil {

@@ -1,7 +1,7 @@
 package socket
 
 import (
-	"net"
+	"slices"
 	"syscall"
 	"testing"
 	"unsafe"
@@ -9,54 +9,49 @@ import (
 
 // BenchmarkWrite compares ways to write to many sockets in turn.
 func BenchmarkWrite(b *testing.B) {
-	state := make([]byte, 258)
+	each := func(write func(Transfer) (int, error)) func([]Transfer) {
+		return func(batch []Transfer) {
+			for i := range batch {
+				batch[i].N, batch[i].Err = write(batch[i])
+			}
+		}
+	}
+	batcher, err := NewBatcher(1)
+	if err != nil {
+		b.Logf("io_uring makes a call for each: %v", err)
+	}
+	defer batcher.Close()
 	for _, way := range []struct {
 		name  string
-		write func(fd uintptr, p []byte) (int, error)
+		write func([]Transfer)
 	}{
-		{"send", Write},
-		{"write", func(fd uintptr, p []byte) (int, error) {
-			n, _, errno := syscall.RawSyscall(syscall.SYS_WRITE, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)))
-			if errno != 0 {
-				return 0, errno
-			}
+		{"io_uring", batcher.Write},
+		{"send", each(func(t Transfer) (int, error) { return Write(t.FD, t.P) })},
+		{"write", each(func(t Transfer) (int, error) {
+			n, _, _ := syscall.RawSyscall(syscall.SYS_WRITE, t.FD, uintptr(unsafe.Pointer(unsafe.SliceData(t.P))), uintptr(len(t.P)))
 			return int(n), nil
-		}},
-		{"syscall", func(fd uintptr, p []byte) (int, error) { return syscall.Write(int(fd), p) }},
+		})},
+		{"syscall", each(func(t Transfer) (int, error) { return syscall.Write(int(t.FD), t.P) })},
 	} {
 		b.Run(way.name, func(b *testing.B) {
-			b.ReportAllocs()
-			many := make([]ends, 500)
+			many, far := connections(b, 512)
+			state := make([]byte, 258)
 			for i := range many {
-				many[i] = connected(b)
+				many[i].P = state
 			}
-			drain := make([]byte, 64<<10)
-			for i := 0; b.Loop(); i++ {
-				e := &many[i%len(many)]
-				if n, err := way.write(e.fd, state); n != len(state) {
-					b.Fatal(n, err)
+			for b.Loop() {
+				for batch := range slices.Chunk(many, MaxBatch) {
+					way.write(batch)
 				}
-				if i%len(many) == len(many)-1 {
-					b.StopTimer()
-					for k := range many {
-						many[k].far.Read(drain)
+				b.StopTimer()
+				for i, t := range many {
+					if _, err := far[i].Read(state); err != nil || t.N != len(state) {
+						b.Fatal(t.N, t.Err, err)
 					}
-					b.StartTimer()
 				}
+				b.StartTimer()
 			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(many)), "ns/socket")
 		})
 	}
-}
-
-// ends are those of a connection: one as Write takes it.
-type ends struct {
-	fd  uintptr
-	far net.Conn
-}
-
-func connected(b *testing.B) (e ends) {
-	near, far := pair(b)
-	near.(*direct).raw.Control(func(fd uintptr) { e.fd = fd })
-	e.far = far
-	return e
 }

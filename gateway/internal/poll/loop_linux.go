@@ -146,11 +146,12 @@ func (l *Loop[T]) named(yield func(T) bool) {
 	}
 }
 
-// resolve finds the items that the events are for, and those that were woken.
-func (l *Loop[T]) resolve(events []unix.EpollEvent, items, calls []T) ([]T, bool) {
+// resolve appends the sockets that the events are for, and those that were woken. over says that Run is to end.
+func (l *Loop[T]) resolve(events []unix.EpollEvent, ready []Event[T], calls []T) (_ []Event[T], _ []T, over bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, ev := range events {
+	var none T
+	for _, ev := range events {
 		fd := int(ev.Fd)
 		if fd == l.event {
 			var b [8]byte
@@ -161,11 +162,11 @@ func (l *Loop[T]) resolve(events []unix.EpollEvent, items, calls []T) ([]T, bool
 			calls = append(calls, l.woken...)
 			clear(l.woken)
 			l.woken = l.woken[:0]
-		} else if fd < len(l.by) {
-			items[i] = l.by[fd]
+		} else if fd < len(l.by) && l.by[fd] != none {
+			ready = append(ready, Event[T]{Socket: l.by[fd], Ended: ev.Events&hangup != 0})
 		}
 	}
-	return calls, l.closed || l.paused
+	return ready, calls, l.closed || l.paused
 }
 
 // Pause ends Run without waiting for it. The sockets stay for Resume.

@@ -4,7 +4,6 @@ package poll
 
 import (
 	"errors"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/alarm"
 )
@@ -15,14 +14,14 @@ type Loop[T comparable] struct{}
 // New fails with errors.ErrUnsupported.
 func New[T comparable]() (*Loop[T], error) { return nil, errors.ErrUnsupported }
 
-func (*Loop[T]) Add(int, T) bool                                           { return false }
-func (*Loop[T]) Remove(int, T) bool                                        { return false }
-func (*Loop[T]) Wake(int, T)                                               {}
-func (*Loop[T]) Again(int, T)                                              {}
-func (*Loop[T]) Len() int                                                  { return 0 }
-func (*Loop[T]) Run(*alarm.Clock, func(T, time.Time, bool), func(T)) error { return nil }
-func (*Loop[T]) Pause()                                                    {}
-func (*Loop[T]) Resume()                                                   {}
-func (*Loop[T]) Watched() []T                                              { return nil }
-func (*Loop[T]) Close()                                                    {}
-func (*Loop[T]) Free()                                                     {}
+func (*Loop[T]) Add(int, T) bool                     { return false }
+func (*Loop[T]) Remove(int, T) bool                  { return false }
+func (*Loop[T]) Wake(int, T)                         {}
+func (*Loop[T]) Again(int, T)                        {}
+func (*Loop[T]) Len() int                            { return 0 }
+func (*Loop[T]) Run(*alarm.Clock, Handlers[T]) error { return nil }
+func (*Loop[T]) Pause()                              {}
+func (*Loop[T]) Resume()                             {}
+func (*Loop[T]) Watched() []T                        { return nil }
+func (*Loop[T]) Close()                              {}
+func (*Loop[T]) Free()                               {}

@@ -21,6 +21,21 @@ type socket struct {
 	roused    chan struct{}
 }
 
+// each makes handlers that get one socket at a time, once the loop is done.
+func each(arrived func(s *socket, ended bool), woken func(*socket)) Handlers[*socket] {
+	var all []Event[*socket]
+	return Handlers[*socket]{
+		Arrived: func(events []Event[*socket], _ time.Time) { all = append(all, events...) },
+		Woken:   woken,
+		Done: func() {
+			for _, ev := range all {
+				arrived(ev.Socket, ev.Ended)
+			}
+			all = nil
+		},
+	}
+}
+
 func sockets(t *testing.T, n int) []*socket {
 	t.Helper()
 	var all []*socket
@@ -45,7 +60,7 @@ func run(t *testing.T) *Loop[*socket] {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer l.Free()
-		err := l.Run(nil, func(s *socket, _ time.Time, ended bool) {
+		err := l.Run(nil, each(func(s *socket, ended bool) {
 			var b [64]byte
 			n, _ := unix.Read(s.near, b[:])
 			text := string(b[:max(0, n)])
@@ -57,7 +72,7 @@ func run(t *testing.T) *Loop[*socket] {
 			if l.Remove(s.near, s) {
 				s.roused <- struct{}{}
 			}
-		})
+		}))
 		if err != nil {
 			t.Error(err)
 		}
@@ -146,11 +161,11 @@ func TestLoopGoesOnAfterAPause(t *testing.T) {
 	var wg sync.WaitGroup
 	run := func() {
 		wg.Go(func() {
-			l.Run(nil, func(s *socket, _ time.Time, _ bool) {
+			l.Run(nil, each(func(s *socket, _ bool) {
 				var b [64]byte
 				n, _ := unix.Read(s.near, b[:])
 				s.got <- string(b[:max(0, n)])
-			}, func(s *socket) { s.roused <- struct{}{} })
+			}, func(s *socket) { s.roused <- struct{}{} }))
 		})
 	}
 	run()
@@ -236,13 +251,13 @@ func TestLoopIsWokenAgainAfterItsPace(t *testing.T) {
 	l.Add(s.near, s)
 	r := &runner[*socket]{Loop: l, next: (*alarm.Clock)(nil).New(), pace: pace{on: true, from: time.Now().Add(time.Hour)}}
 	looks := 0
-	r.arrived = func(*socket, time.Time, bool) {
+	r.Handlers = each(func(*socket, bool) {
 		unix.Read(s.near, make([]byte, 8))
 		paced <- r.pace.on
 		if looks++; looks%3 == 0 {
 			r.pace.on = !r.pace.on
 		}
-	}
+	}, nil)
 	ended := make(chan error, 1)
 	go func() { ended <- r.run() }()
 	for i := range 30 {

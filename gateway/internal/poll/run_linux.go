@@ -10,10 +10,9 @@ import (
 	"github.com/limpet-games/limpet/internal/alarm"
 )
 
-// Run calls its functions until the loop is closed: arrived if there is something to read, which it must read to the
-// end, and woken after Wake. ended says that the peer sends nothing more. alarms may be nil.
-func (l *Loop[T]) Run(alarms *alarm.Clock, arrived func(it T, now time.Time, ended bool), woken func(it T)) error {
-	r := &runner[T]{Loop: l, arrived: arrived, wake: woken, next: alarms.New()}
+// Run calls the handlers until the loop is closed. alarms may be nil.
+func (l *Loop[T]) Run(alarms *alarm.Clock, h Handlers[T]) error {
+	r := &runner[T]{Loop: l, Handlers: h, next: alarms.New()}
 	defer r.next.Stop()
 	return r.run()
 }
@@ -24,14 +23,13 @@ const batch = 256
 // runner holds what a call of Run owns.
 type runner[T comparable] struct {
 	*Loop[T]
-	arrived func(it T, now time.Time, ended bool)
-	wake    func(it T)
-	next    *alarm.Alarm
+	Handlers[T]
+	next *alarm.Alarm
 
 	pace   pace
 	looked time.Time
 	events [batch]unix.EpollEvent
-	items  [batch]T
+	ready  [batch]Event[T]
 	calls  []T
 	over   bool
 	err    error
@@ -69,6 +67,7 @@ func (r *runner[T]) lookWhenWoken() error {
 		if r.look(); r.looked.Sub(last) < closeBehind {
 			r.look()
 		}
+		r.Done()
 		return r.over || r.pace.on
 	})
 }
@@ -77,6 +76,7 @@ func (r *runner[T]) lookAtPace() {
 	r.next.Set(r.looked, lookEvery)
 	<-r.next.C
 	r.look()
+	r.Done()
 }
 
 // look handles all that has come.
@@ -90,6 +90,9 @@ func (r *runner[T]) look() {
 			if n > 0 {
 				r.handle(r.events[:n])
 			}
+			if n == batch { // there may be no end of them
+				r.Done()
+			}
 		case unix.EINTR:
 		default:
 			r.over, r.err = true, fmt.Errorf("wait for sockets: %w", err)
@@ -98,21 +101,18 @@ func (r *runner[T]) look() {
 }
 
 func (r *runner[T]) handle(events []unix.EpollEvent) {
-	if r.calls, r.over = r.resolve(events, r.items[:], r.calls[:0]); r.over {
+	var ready []Event[T]
+	if ready, r.calls, r.over = r.resolve(events, r.ready[:0], r.calls[:0]); r.over {
 		return
 	}
-	var none T
-	for i, ev := range events {
-		if it := r.items[i]; it != none {
-			r.arrived(it, r.looked, ev.Events&hangup != 0)
-			r.items[i] = none
-		}
-	}
-	for it := range r.named {
-		r.arrived(it, r.looked, false)
+	r.Arrived(ready, r.looked)
+	clear(ready)
+	for it := range r.named { // one at a time: it may be named twice, and be removed
+		r.Arrived(append(r.ready[:0], Event[T]{Socket: it}), r.looked)
+		r.ready[0] = Event[T]{}
 	}
 	for _, it := range r.calls {
-		r.wake(it)
+		r.Woken(it)
 	}
 	clear(r.calls)
 }

@@ -1,12 +1,12 @@
 package ws
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"sync"
-	"syscall"
 )
 
 // Owner is called by its Reader.
@@ -28,7 +28,7 @@ type Reader struct {
 	src   *source  // nil at rest
 	ahead []byte   // what src is to read before the connection
 
-	buf  *[chunk]byte // nil while nothing is buffered
+	buf  *[Chunk]byte // nil while nothing is buffered
 	r, w int          // buf[r:w] is still to be handled
 
 	open bool // the rest of a fragmented message is still to come
@@ -100,7 +100,7 @@ func (r *Reader) payload(h header) ([]byte, error) {
 }
 
 // fits reports whether a frame is a message that stays where it was read.
-func (r *Reader) fits(h header) bool { return h.fin && !r.open && h.n <= chunk }
+func (r *Reader) fits(h header) bool { return h.fin && !r.open && h.n <= Chunk }
 
 // ErrNothing is returned by a reader that never waits, when there is nothing to read. Like all temporary errors, it leaves
 // a TLS connection as it was.
@@ -135,32 +135,23 @@ func (r *Reader) source() *source {
 	return r.src
 }
 
-// Arrived reads what has arrived at a socket, and calls handle for each message, which is valid during the call. The
-// reader must be at rest. Arrived never waits: it returns ErrWait if anything but whole control frames and unfragmented
-// messages has come. ended says that the peer sends nothing more. Other errors are those of Next, and handle's.
-//
-// What arrives is read through under, if that is not nil. Its reads never wait: they return ErrNothing.
-func (r *Reader) Arrived(fd uintptr, under io.Reader, ended bool, handle func(msg []byte) error) error {
+// Arrived reads what has arrived, and calls handle for each message, which is valid during the call. Reads of from never
+// wait: they return ErrNothing. The reader must be at rest. Arrived returns ErrWait if anything but whole control frames
+// and unfragmented messages has come. Other errors are those of Next, and handle's.
+func (r *Reader) Arrived(from io.Reader, handle func(msg []byte) error) error {
+	r.buf = chunks.Get().(*[Chunk]byte)
 	for first := true; ; first = false {
-		b := chunks.Get().(*[chunk]byte)
-		var n int
-		var err error
-		if under == nil {
-			n, err = once(fd, b[:], r.owner)
-		} else if n, err = under.Read(b[:]); n > 0 || first { // an error behind bytes comes again
+		n, err := from.Read(r.buf[:])
+		if n > 0 || first { // an error behind bytes comes again
 			r.owner.Read()
 		}
-		if n <= 0 {
-			chunks.Put(b)
-			if err == nil {
-				return io.EOF
-			}
-			if err == syscall.EAGAIN || err == ErrNothing {
+		if r.r, r.w = 0, max(0, n); n <= 0 {
+			r.dropChunk()
+			if err == ErrNothing {
 				return nil
 			}
-			return err
+			return cmp.Or(err, io.EOF)
 		}
-		r.buf, r.r, r.w = b, 0, n
 		for r.r < r.w {
 			if !r.plain() {
 				return ErrWait
@@ -172,10 +163,6 @@ func (r *Reader) Arrived(fd uintptr, under io.Reader, ended bool, handle func(ms
 			if err != nil {
 				return err
 			}
-		}
-		r.dropChunk()
-		if r.r, r.w = 0, 0; n < chunk && !ended && under == nil { // the loop reports what comes later
-			return nil
 		}
 	}
 }
@@ -192,7 +179,7 @@ func (r *Reader) plain() bool {
 		return false
 	}
 	h, err := parse(p[:size])
-	return err == nil && h.op != Continuation && h.fin && h.n <= chunk && len(p) >= size+h.n
+	return err == nil && h.op != Continuation && h.fin && h.n <= Chunk && len(p) >= size+h.n
 }
 
 // Release returns the reader's buffers to their pools. No other call may follow.
@@ -324,7 +311,7 @@ func (r *Reader) ensure(n int) error {
 			r.buf, r.w = b, m
 			continue
 		}
-		if r.r+n > chunk {
+		if r.r+n > Chunk {
 			r.w = copy(r.buf[:], r.buf[r.r:r.w])
 			r.r = 0
 		}

@@ -151,18 +151,28 @@ func descriptor(c net.Conn) (fd uintptr, ok bool) {
 	return fd, true
 }
 
+// arrivedAt reads a socket without waiting.
+type arrivedAt uintptr
+
+func (fd arrivedAt) Read(p []byte) (int, error) {
+	n, err := unix.Read(int(fd), p)
+	if err == unix.EAGAIN {
+		return 0, ErrNothing
+	}
+	return n, err
+}
+
 // serve reads as the gateway does: what has arrived by itself, and the rest
 // with Next.
 func serve(r *Reader, handle func([]byte) error) error {
 	fd, polled := descriptor(r.conn)
 	for {
 		for polled && r.Rest() {
-			const peerClosed = 0x2000 // POLLRDHUP, on Linux
-			w := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN | peerClosed}}
+			w := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 			if n, err := unix.Poll(w, 20_000); n == 0 && err == nil {
 				return os.ErrDeadlineExceeded
 			}
-			if err := r.Arrived(fd, nil, w[0].Revents&peerClosed != 0, handle); err == ErrWait {
+			if err := r.Arrived(arrivedAt(fd), handle); err == ErrWait {
 				break
 			} else if err != nil {
 				return err
@@ -362,7 +372,7 @@ func TestArrivedReadsOnce(t *testing.T) {
 		far.Write(frame)
 		w := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 		unix.Poll(w[:], 20_000)
-		if err := r.Arrived(fd, nil, false, func(msg []byte) error { got += len(msg); return nil }); err != nil {
+		if err := r.Arrived(arrivedAt(fd), func(msg []byte) error { got += len(msg); return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -390,7 +400,7 @@ func TestArrivedLeavesTheRestToNext(t *testing.T) {
 	var got []string
 	handle := func(msg []byte) error { got = append(got, string(msg)); return nil }
 	for deadline := time.Now().Add(20 * time.Second); ; {
-		err := r.Arrived(fd, nil, false, handle)
+		err := r.Arrived(arrivedAt(fd), handle)
 		if err == ErrWait {
 			break
 		}

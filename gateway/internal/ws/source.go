@@ -9,10 +9,10 @@ import (
 	"github.com/limpet-games/limpet/internal/socket"
 )
 
-// chunk is the size of a read, in bytes. Longer frames are assembled in a buffer of their own.
-const chunk = 4 << 10
+// Chunk is the size of a read, in bytes. Longer frames are assembled in a buffer of their own.
+const Chunk = 4 << 10
 
-var chunks = sync.Pool{New: func() any { return new([chunk]byte) }}
+var chunks = sync.Pool{New: func() any { return new([Chunk]byte) }}
 
 // source reads a connection. On TCP it holds no buffer while it waits for data.
 type source struct {
@@ -23,7 +23,7 @@ type source struct {
 	ahead []byte // what comes before all that is still to be read
 
 	// The read under way.
-	buf *[chunk]byte // from chunks, once there is something to read
+	buf *[Chunk]byte // from chunks, once there is something to read
 	p   []byte       // where to read to; nil means buf
 	n   int
 	err error
@@ -40,7 +40,7 @@ func newSource(c net.Conn, owner Owner) *source {
 }
 
 // first waits for data and reads it into a new buffer, which the caller owns.
-func (s *source) first() (*[chunk]byte, int, error) {
+func (s *source) first() (*[Chunk]byte, int, error) {
 	n, err := s.read(nil)
 	b := s.buf
 	s.buf = nil
@@ -72,7 +72,7 @@ func (s *source) read(p []byte) (int, error) {
 
 func (s *source) readAhead(p []byte) int {
 	if p == nil {
-		s.buf = chunks.Get().(*[chunk]byte)
+		s.buf = chunks.Get().(*[Chunk]byte)
 		p = s.buf[:]
 	}
 	n := copy(p, s.ahead)
@@ -85,7 +85,7 @@ func (s *source) attempt(fd uintptr) bool {
 	p := s.p
 	if p == nil {
 		if s.buf == nil {
-			s.buf = chunks.Get().(*[chunk]byte)
+			s.buf = chunks.Get().(*[Chunk]byte)
 		}
 		p = s.buf[:]
 	}
@@ -113,7 +113,7 @@ func once(fd uintptr, p []byte, owner Owner) (int, error) {
 
 func (s *source) block(p []byte) (int, error) {
 	if p == nil {
-		s.buf = chunks.Get().(*[chunk]byte)
+		s.buf = chunks.Get().(*[Chunk]byte)
 		p = s.buf[:]
 	}
 	for {

@@ -1,0 +1,74 @@
+package gateway
+
+import (
+	"sync"
+
+	"github.com/limpet-games/limpet/internal/socket"
+)
+
+// writeBatch has outboxes whose sockets are written in one call. It holds their locks until then.
+type writeBatch struct {
+	n         int
+	outboxes  [socket.MaxBatch]*outbox
+	scratches [socket.MaxBatch]*scratch
+	transfers [socket.MaxBatch]socket.Transfer
+}
+
+var writeBatches = sync.Pool{New: func() any { return new(writeBatch) }}
+
+// flushAll is outbox.flush for many connections.
+func flushAll(conns []*conn) {
+	if len(conns) == 1 {
+		conns[0].out.flush()
+		return
+	}
+	b := writeBatches.Get().(*writeBatch)
+	for _, c := range conns {
+		b.add(&c.out)
+	}
+	b.write()
+	writeBatches.Put(b)
+}
+
+// add has an outbox flushed, at the latest by write.
+func (b *writeBatch) add(o *outbox) {
+	if !o.mu.TryLock() { // its holder may be a batch too: none waits for a lock while it holds others
+		b.write()
+		o.mu.Lock()
+	}
+	if o.flushDue = false; !o.direct || !o.mayWriteLocked() {
+		o.writeLocked()
+		o.mu.Unlock()
+		return
+	}
+	p, s, err := o.nextLocked()
+	if err != nil {
+		o.failLocked()
+		o.mu.Unlock()
+		return
+	}
+	b.outboxes[b.n], b.scratches[b.n], b.transfers[b.n] = o, s, socket.Transfer{FD: uintptr(o.fd), P: p}
+	if b.n++; b.n == socket.MaxBatch {
+		b.write()
+	}
+}
+
+// write writes the sockets, and empties the batch.
+func (b *writeBatch) write() {
+	if b.n == 0 {
+		return
+	}
+	g := b.outboxes[0].c.g
+	g.cfg.Batcher.Write(b.transfers[:b.n])
+	g.metrics.drops.writes.Add(float64(b.n))
+	for i, o := range b.outboxes[:b.n] {
+		b.scratches[i].drop()
+		if o.wroteLocked(&b.transfers[i]) {
+			o.awaitRoomLocked()
+		} else {
+			o.writeLocked() // what one write does not carry
+		}
+		o.mu.Unlock()
+	}
+	*b = writeBatch{}
+}

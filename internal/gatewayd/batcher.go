@@ -1,0 +1,39 @@
+package gatewayd
+
+import (
+	"fmt"
+	"runtime"
+
+	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/socket"
+)
+
+// ioURing is the setting --io-uring.
+type ioURing string
+
+func (u *ioURing) register(f *daemon.Flags) {
+	f.String((*string)(u), "io-uring", "auto", "WHEN", "read and write many sockets in one system call, where Linux offers "+
+		"that: on, off, or auto, which is off under a seccomp filter, as that may kill a process for trying",
+		daemon.OneOf("auto", "on", "off"))
+}
+
+// open returns the batcher for the process's time, or nil if each socket gets calls of its own.
+func (u ioURing) open(p *daemon.Wiring) *socket.Batcher {
+	b, err := u.batcher(socket.Filtered())
+	if err != nil {
+		p.Log.Info().AnErr("cause", err).Msg("io_uring is not used")
+		return nil
+	}
+	p.Defer(func() error { b.Close(); return nil })
+	return b
+}
+
+func (u ioURing) batcher(filtered bool) (*socket.Batcher, error) {
+	switch {
+	case u == "off":
+		return nil, fmt.Errorf("--io-uring is %s", u)
+	case u == "auto" && filtered:
+		return nil, fmt.Errorf("--io-uring is %s, and the process has a seccomp filter", u)
+	}
+	return socket.NewBatcher(runtime.GOMAXPROCS(0) + 1) // one more for a caller that has lost its processor
+}
