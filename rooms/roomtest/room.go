@@ -135,7 +135,7 @@ func (rt *Room) startWith(settings []byte) error {
 		rt.gateways[i] = &gateway{rt: rt, handle: wire.Handle(i + 1)}
 	}
 	cfg := actor.Config{
-		Kind: rt.kind, Room: wire.Room(rt.kind.Name, rt.name), Host: "test", Seed: 1,
+		Kind: new(rt.kind), Room: wire.Room(rt.kind.Name, rt.name), Host: "test", Seed: 1,
 		Incarnation: rt.born, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.now.Sub(rt.savedAt), Settings: settings,
 		Log: slog.New(slog.NewTextHandler(testLog{rt.t}, &slog.HandlerOptions{Level: slog.LevelDebug})),

@@ -67,8 +67,8 @@ func (l *Loop[T]) Add(fd int, it T) bool {
 	if l.closed {
 		return false
 	}
-	for fd >= len(l.by) {
-		l.by = append(l.by, make([]T, max(64, len(l.by)))...)
+	if fd >= len(l.by) {
+		l.by = append(l.by, make([]T, fd+1-len(l.by))...)
 	}
 	if l.control(unix.EPOLL_CTL_ADD, fd) != nil {
 		return false

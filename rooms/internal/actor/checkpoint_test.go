@@ -189,7 +189,7 @@ func (s *starter) Start(r rooms.Room, _ rooms.Start) {
 func TestStartAloneIsNoChange(t *testing.T) {
 	begun := func(saved []byte, does func(rooms.Room)) *Room {
 		kind, _ := rooms.Kind{Name: "k", New: func() rooms.Handler { return &starter{start: does} }}.Checked()
-		r, err := New(Config{Kind: kind, Room: "k/x", Saved: saved}, start)
+		r, err := New(Config{Kind: &kind, Room: "k/x", Saved: saved}, start)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -226,7 +226,7 @@ func (b *bomb) State() any { return &b.state }
 
 func TestPanicsOfStateAreErrors(t *testing.T) {
 	kind, _ := rooms.Kind{Name: "k", New: func() rooms.Handler { return &bomb{} }}.Checked()
-	cfg := Config{Kind: kind, Room: "k/x"}
+	cfg := Config{Kind: &kind, Room: "k/x"}
 	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)
@@ -264,7 +264,7 @@ func FuzzRestore(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg := Config{Kind: kind, Room: "k/x", Incarnation: 3, Epoch: 50, Saved: append([]byte{}, body...)}
+		cfg := Config{Kind: new(kind), Room: "k/x", Incarnation: 3, Epoch: 50, Saved: append([]byte{}, body...)}
 		r, err := New(cfg, start)
 		if err != nil {
 			return

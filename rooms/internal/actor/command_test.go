@@ -32,7 +32,7 @@ func newClerk(t *testing.T, d rooms.Durability, cfg Config) *Room {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg.Kind, cfg.Room, cfg.Epoch = kind, "clerk/a", cfg.Epoch+1
+	cfg.Kind, cfg.Room, cfg.Epoch = &kind, "clerk/a", cfg.Epoch+1
 	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)

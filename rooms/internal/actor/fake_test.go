@@ -232,14 +232,14 @@ type stage struct {
 func open(t testing.TB, s *script, change func(*Config)) *stage {
 	t.Helper()
 	cfg := Config{
-		Kind: rooms.Kind{Name: "k", New: func() rooms.Handler { return s }},
+		Kind: &rooms.Kind{Name: "k", New: func() rooms.Handler { return s }},
 		Room: "k/x", Incarnation: 3, Epoch: 5, Host: "h", Seed: 1,
 	}
 	if change != nil {
 		change(&cfg)
 	}
 	var err error
-	if cfg.Kind, err = cfg.Kind.Checked(); err != nil {
+	if *cfg.Kind, err = cfg.Kind.Checked(); err != nil {
 		t.Fatal(err)
 	}
 	st := &stage{t: t, s: s, cfg: cfg, now: start, a: &fakePort{handle: 1}, b: &fakePort{handle: 2}}

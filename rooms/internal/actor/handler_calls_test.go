@@ -126,7 +126,7 @@ func TestStartThatFails(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := New(Config{Kind: kind, Room: "k/x"}, start); err == nil || !strings.Contains(err.Error(), tc.want) {
+			if _, err := New(Config{Kind: &kind, Room: "k/x"}, start); err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error is %v", err)
 			}
 		})

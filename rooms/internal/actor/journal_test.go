@@ -299,7 +299,7 @@ func (w *journalWorld) boot() {
 	}
 	w.pend, w.cut, w.v.held = nil, nil, nil
 	r, err := New(Config{
-		Kind: w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(900, "outage ms"),
+		Kind: &w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(900, "outage ms"),
 		Saved: w.v.body, Journal: w.v.entries, JournalBase: w.v.base,
 	}, w.now)
 	if err != nil {
@@ -461,7 +461,7 @@ func (w *journalWorld) move() {
 	seq, here := w.room.seq, w.room.Connected()
 	w.epoch++
 	r, err := New(Config{
-		Kind: w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(300, "pause ms"), Way: time.Second,
+		Kind: &w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(300, "pause ms"), Way: time.Second,
 		Saved: body, Baggage: baggage, JournalBase: cut.Journal(),
 	}, w.now)
 	if err != nil {

@@ -36,7 +36,7 @@ func openStadium(t testing.TB, n int, change func(*rooms.Kind)) *stadium {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := New(Config{Kind: kind, Room: "k/x", Epoch: 5, Incarnation: 3}, start)
+	r, err := New(Config{Kind: &kind, Room: "k/x", Epoch: 5, Incarnation: 3}, start)
 	if err != nil {
 		t.Fatal(err)
 	}

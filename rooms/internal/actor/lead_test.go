@@ -55,7 +55,7 @@ func openMatch(t *testing.T, s *script, change func(*rooms.Kind)) *stage {
 	return open(t, s, func(c *Config) {
 		c.Room, c.Incarnation, c.Epoch = "match/x7", 8, 8
 		if change != nil {
-			change(&c.Kind)
+			change(c.Kind)
 		}
 	})
 }

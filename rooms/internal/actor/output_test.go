@@ -152,7 +152,7 @@ func crowd(t testing.TB, gateways, n int) (*Room, []*nullPort) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := New(Config{Kind: kind, Room: "k/x", Epoch: 5}, start)
+	r, err := New(Config{Kind: &kind, Room: "k/x", Epoch: 5}, start)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ type Port interface {
 
 // Config makes a room.
 type Config struct {
-	Kind        rooms.Kind // as Kind.Checked returned it
+	Kind        *rooms.Kind // as Kind.Checked returned it; its rooms share it
 	Room        wire.RoomID
 	Incarnation wire.Incarnation
 	Epoch       wire.Epoch
@@ -57,7 +57,7 @@ type Config struct {
 
 // settings are the parts of its Config that a running room needs.
 type settings struct {
-	Kind        rooms.Kind
+	Kind        *rooms.Kind
 	Room        wire.RoomID
 	Incarnation wire.Incarnation
 	Epoch       wire.Epoch
@@ -73,12 +73,14 @@ type Room struct {
 	cfg          settings
 	from         *Config // nil once the room runs: it would hold its state twice
 	log          *slog.Logger
-	checkpointed bool // the kind's Durability is not None
+	checkpointed bool   // the kind's Durability is not None
+	storeRuns    bool   // durable acks run
+	rollChanges  uint32 // see RollChanges
 
 	// The handler and its calls.
 	game     game
-	depth    int    // of calls under way: a Kick within a call brings a Leave
 	blame    Poison // names the call under way, or the last one, if blamed is set
+	depth    int32  // of calls under way: a Kick within a call brings a Leave
 	blamed   bool
 	settles  bool // see Settles
 	starting bool // Start runs, whose changes neverEncoded covers
@@ -129,16 +131,14 @@ type Room struct {
 	neverEncoded bool // there was none yet, so it is not known what Start changed
 	urgent       bool // one is wanted now
 	listingNew   bool // Listing has something new
-	rollChanges  uint32
 
-	seq       wire.Seq // of the last reliable message
-	out       output
-	share     *sharing // nil if its members are shown nothing
-	acks      acks
-	storeRuns bool // durable acks run
-	ticks     ticks
-	cuts      cuts
-	journal   journal
+	seq     wire.Seq // of the last reliable message
+	out     output
+	share   *sharing // nil if its members are shown nothing
+	acks    acks
+	ticks   ticks
+	cuts    cuts
+	journal journal
 }
 
 // origin is the point where an epoch of a room ended, or from which its next one started. It is saved as it is.
@@ -259,7 +259,7 @@ func (r *Room) activate(now time.Time) error {
 
 // load makes the handler and restores what was saved.
 func (r *Room) load() error {
-	if err := r.game.make(r.cfg.Kind); err != nil {
+	if err := r.game.make(*r.cfg.Kind); err != nil {
 		return err
 	}
 	r.share = r.game.share

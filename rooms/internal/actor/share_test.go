@@ -285,7 +285,7 @@ func openReef(t testing.TB, moves float64) (r *Room, next func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err = New(Config{Kind: kind, Room: "k/x", Epoch: 5}, start)
+	r, err = New(Config{Kind: &kind, Room: "k/x", Epoch: 5}, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -366,7 +366,7 @@ func TestThousandComeAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := New(Config{Kind: kind, Room: "k/x", Epoch: 5}, start)
+	r, err := New(Config{Kind: &kind, Room: "k/x", Epoch: 5}, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -434,7 +434,7 @@ func openSteps(t *testing.T, bag string, poisoned ...Poison) *Room {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := New(Config{Kind: kind, Room: "k/x", Epoch: 5, Poisoned: poisoned}, start)
+	r, err := New(Config{Kind: &kind, Room: "k/x", Epoch: 5, Poisoned: poisoned}, start)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestMemberIsSmall(t *testing.T) {
 
 // Tens of thousands of rooms may do nothing on a host.
 func TestRoomIsSmall(t *testing.T) {
-	if n := unsafe.Sizeof(Room{}); n > 1792 {
-		t.Errorf("a room takes %d bytes, want at most 1792", n)
+	if n := unsafe.Sizeof(Room{}); n > 1528 { // the allocator adds 8 bytes, and its next size is 1,792
+		t.Errorf("a room takes %d bytes, want at most 1528", n)
 	}
 }

@@ -58,7 +58,7 @@ func saveRound(t *testing.T, s *round) ([]byte, Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Kind: kind, Room: "k/x", Epoch: 1}
+	cfg := Config{Kind: &kind, Room: "k/x", Epoch: 1}
 	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +142,7 @@ func TestStateThatCantComeBackIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if st.Room, err = New(Config{Kind: kind, Room: "k/x"}, start); err != nil {
+	if st.Room, err = New(Config{Kind: &kind, Room: "k/x"}, start); err != nil {
 		t.Fatal(err)
 	}
 	h.state.Cards = map[string]any{"ann": secret{1}}

@@ -54,7 +54,7 @@ func (r *Room) CheckOlder() error {
 		return err
 	}
 	var again Room
-	if err := again.game.make(k); err != nil {
+	if err := again.game.make(*k); err != nil {
 		return err
 	}
 	again.cfg.Kind, again.cfg.StateVersion = k, k.StateVersion-1

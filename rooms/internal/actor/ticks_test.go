@@ -186,11 +186,12 @@ func TestGrace(t *testing.T) {
 func TestTicksAreSpreadInSlots(t *testing.T) {
 	began := time.Unix(1_000_000, 123_456)
 	used := map[time.Duration]int{}
+	kind := &rooms.Kind{TickRate: 20}
 	const rooms = 200
 	for i := range rooms {
 		var tk ticks
 		r := &Room{now: began}
-		r.cfg.Kind.TickRate, r.cfg.Room = 20, wire.RoomID(fmt.Sprint("chat/", i))
+		r.cfg.Kind, r.cfg.Room = kind, wire.RoomID(fmt.Sprint("chat/", i))
 		tk.open(r)
 		after := tk.due.Sub(began)
 		if after <= 0 || after > 50*time.Millisecond+slot || tk.due.UnixNano()%int64(slot) != 0 {

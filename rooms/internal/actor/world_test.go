@@ -58,7 +58,7 @@ func (w *world) must(err error) {
 
 func (w *world) config(saved []byte) Config {
 	return Config{
-		Kind: w.kind, Room: "scribe/x", Incarnation: 7, Epoch: w.epoch, Host: "h", Seed: 1, Saved: saved,
+		Kind: &w.kind, Room: "scribe/x", Incarnation: 7, Epoch: w.epoch, Host: "h", Seed: 1, Saved: saved,
 		Time: w.now.Add(-w.off), Way: time.Second,
 	}
 }

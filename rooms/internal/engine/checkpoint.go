@@ -14,10 +14,8 @@ import (
 
 // saving is the state of a copy's checkpoints. The loop owns it.
 type saving struct {
-	seq   uint64
-	busy  bool      // the writer has one that it has not answered
-	again bool      // the last one did not reach the store
-	due   time.Time // not before, unless it is urgent
+	seq uint64
+	due time.Time // not before, unless it is urgent
 	// stale is when a room is saved that the store has as it started, and in which nothing
 	// changes. Zero if the store does not have it.
 	stale time.Time
@@ -28,6 +26,8 @@ type saving struct {
 	stored  time.Time // when the store last took one
 	changed time.Time // the oldest change that is not in the store; zero if there is none
 
+	busy       bool // the writer has one that it has not answered
+	again      bool // the last one did not reach the store
 	refused    bool // the store will not take it as it is: durable acks pause
 	paused     bool // the members were told that durable acks pause
 	reclaiming bool // the store lost the room and is asked for it again

@@ -77,13 +77,14 @@ type prepared struct {
 func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time.Time) (p prepared, err error) {
 	defer recovered(&err)
 	p.calls = &callWatch{}
+	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
-		Kind: k, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
+		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
 		Settings: from.made.Settings, Request: from.made.ID,
 		Host: string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
 			from.at), Baggage: from.transfer, Way: from.underWay, Poisoned: h.quarantine.poisonOf(c.Room),
-		StateVersion: from.version, Writes: func() uint32 { return h.versions.writes(k) },
+		StateVersion: from.version, Writes: func() uint32 { return h.versions.writes(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base,
 		Calls: p.calls,
 	}, now)
@@ -149,7 +150,7 @@ func LoadStored(k rooms.Kind, room wire.RoomID, l snapshot.LoadResult,
 		}
 	}()
 	cfg := actor.Config{
-		Kind: k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
+		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
 		Journal: l.Journal.Entries, JournalBase: l.Journal.Base, Offline: true, Trace: trace,
 	}
 	if _, cfg.Poisoned, err = decodeNote(l.Note); err != nil {

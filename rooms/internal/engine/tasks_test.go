@@ -239,7 +239,7 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		for n := range maxTaskRuns + maxTaskLine + 10 {
-			r, err := actor.New(actor.Config{Kind: checked, Room: "tally/one", Incarnation: wire.Incarnation(n + 1), Epoch: 1}, time.Now())
+			r, err := actor.New(actor.Config{Kind: &checked, Room: "tally/one", Incarnation: wire.Incarnation(n + 1), Epoch: 1}, time.Now())
 			if err != nil {
 				t.Fatal(err)
 			}
