@@ -206,7 +206,7 @@ func (o *outbox) flush() {
 }
 
 // mayWriteLocked reports whether something waits that nobody else is to write.
-func (o *outbox) mayWriteLocked() bool { return !o.writing && !o.dead && !o.frozen && o.unsentLocked() }
+func (o *outbox) mayWriteLocked() bool { return !o.writing && !o.frozen && o.unsentLocked() }
 
 func (o *outbox) writeLocked() {
 	if !o.mayWriteLocked() {

@@ -208,6 +208,26 @@ func TestTLSNonReader(t *testing.T) {
 	})
 }
 
+// TestTLSClientGoneWhileItsSocketIsFull: what was encrypted for it is given up with its frames.
+func TestTLSClientGoneWhileItsSocketIsFull(t *testing.T) {
+	a := newAuthority(t)
+	n := startTLS(t, a, limits(func(l *Limits) { l.WriteStall = time.Hour; l.SendBuffer = 16 << 10 }))
+	p, _, at := n.connectTLS(a)
+	out, seq := &n.connections()[0].out, wire.Seq(0)
+	until(t, "the socket is full", func() bool {
+		if _, frames := out.depth(); frames >= 3 && len(out.cipher().unsent()) > 0 {
+			return true
+		}
+		seq++
+		at.say(5, seq, string(make([]byte, 32<<10)))
+		return false
+	})
+	if err := p.ws.Close(); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "its connection has ended", func() bool { return n.Connections() == 0 })
+}
+
 // TestRequestsOverTLS: the HTTP server answers what is no handshake, and a handshake behind it on the same connection.
 func TestRequestsOverTLS(t *testing.T) {
 	a := newAuthority(t)

@@ -64,10 +64,9 @@ func (o *outbox) writable(fd uintptr) bool {
 	return !blocked || wrote
 }
 
-// writeSomeLocked writes until nothing waits or the socket is full. A dead outbox writes nothing: its descriptor may
-// belong to another socket.
+// writeSomeLocked writes until nothing waits or the socket is full.
 func (o *outbox) writeSomeLocked(fd uintptr) (blocked, wrote bool) {
-	for !o.dead && o.unsentLocked() {
+	for o.unsentLocked() {
 		p, s, err := o.nextLocked()
 		if err != nil {
 			o.failLocked()
@@ -98,13 +97,14 @@ func (o *outbox) wroteLocked(t *socket.Transfer) (blocked bool) {
 	return false
 }
 
-// unsentLocked reports whether anything waits to be written.
+// unsentLocked reports whether anything waits to be written. Nothing does in a dead outbox, whatever TLS has left: its
+// descriptor may belong to another socket.
 func (o *outbox) unsentLocked() bool {
 	if o.frames > 0 {
 		return true
 	}
 	cipher := o.cipher()
-	return cipher != nil && len(cipher.unsent()) > 0
+	return !o.dead && cipher != nil && len(cipher.unsent()) > 0
 }
 
 // nextLocked returns the bytes to write next. Under TLS, frames are encrypted only when all encrypted before are out:
