@@ -92,8 +92,8 @@ func (l *Link) Send(kind uint8, head, tail []byte) error {
 	return nil
 }
 
-// Queue is Send for a caller that has more to send, and then calls Flush. It need not if no call has returned true,
-// which says that the message is the first of those that wait.
+// Queue is Send for a caller that has more to send. If first is true, it has to call Flush soon: those who queue behind
+// it rely on that.
 func (l *Link) Queue(kind uint8, head, tail []byte) (first bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,7 +119,7 @@ func (l *Link) wakeWriter() {
 	}
 }
 
-// queueLocked appends a frame. The caller wakes the writer.
+// queueLocked appends a frame. The caller wakes the writer, or flushes.
 func (l *Link) queueLocked(kind uint8, head, tail []byte) error {
 	if l.closed {
 		return ErrClosed

@@ -154,5 +154,8 @@ func (r *ring) close() {
 // refuse it, or kill the process.
 func Filtered() bool {
 	mode, err := unix.PrctlRetInt(unix.PR_GET_SECCOMP, 0, 0, 0, 0)
-	return err == nil && mode != unix.SECCOMP_MODE_DISABLED
+	if err != nil {
+		return err != unix.EINVAL // a kernel without seccomp; any other refusal is a filter's
+	}
+	return mode != unix.SECCOMP_MODE_DISABLED
 }
