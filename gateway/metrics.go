@@ -118,14 +118,14 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	m.pace = gauge("accept_pace", "Share of --accepts at which connections are taken: less than 1 while the gateway is late.")
 	m.pace.Set(1)
 	frames := vec("frames_total", "Client protocol frames, by direction and type.", metric.By("direction"), metric.By("type"))
-	writes := counter("socket_writes_total", "Write calls on players' sockets.")
+	writes := counter("socket_writes_total", "Writes to players' sockets, of which a system call may make several.")
 	m.acceptsPaced = counter("accepts_paced_total", "Connections that waited to be taken, since many came at once.")
 	m.turnedAway = vec("admission_refused_total", "Joins and resumes that were told to come back, since many came at once.",
 		metric.By("what", "join", "find", "resume"))
 	m.pressed = vec("pressure_refused_total", "What was refused or cut because memory or descriptors are short: rooms, handshakes, connections.",
 		metric.By("what", "room", "handshake", "connection"))
 	m.readsPaced = counter("reads_paced_total", "Reads that were put off, for connections whose bytes come in too many pieces.")
-	m.reads = counter("socket_reads_total", "Read calls on players' sockets that brought data or found none.")
+	m.reads = counter("socket_reads_total", "Reads of players' sockets that brought data or found none.")
 	m.resolve(frames)
 	m.drops.writes = writes
 	if r != nil {

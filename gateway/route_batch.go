@@ -8,9 +8,9 @@ import (
 	"github.com/limpet-games/limpet/internal/socket"
 )
 
-// BatchBytes is the link.Config.BatchBytes for a gateway's mesh. A gateway that is behind gets several ticks in a batch,
-// and writes them to each socket at once: so it catches up.
-const BatchBytes = 1 << 20
+// batchBytes bounds a link's batch. A gateway that is behind gets several ticks in a batch, and writes them to each socket
+// at once: so it catches up.
+const batchBytes = 1 << 20
 
 // batch has the connections that a link's batch has brought something for. It belongs to the link's reader.
 type batch struct {

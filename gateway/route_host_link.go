@@ -94,6 +94,7 @@ func (g *Gateway) registerHandlers(m *link.Mesh) {
 		m.OnMessage(kind, handle)
 		m.Only("host", kind)
 	}
+	m.BatchUpTo(batchBytes)
 	m.OnBatch(g.onBatch)
 	m.OnDown(g.onDown)
 }

@@ -120,8 +120,6 @@ type Self struct {
 	Placements map[string]string
 	Labels     map[string]string
 
-	BatchBytes int // see link.Config
-
 	Ops string // bound address of the operations listener
 	// Inherited is what the predecessor left if this process has restarted in place. It keeps name, boot and addresses.
 	Inherited *Inheritance
@@ -191,7 +189,7 @@ func OpenCluster(flags ClusterFlags, self Self) (*Cluster, error) {
 		return nil, BadSetting(err)
 	}
 	c.Mesh = link.New(link.Config{
-		Self: string(c.ID), Cluster: flags.Cluster, Identity: identity, BatchBytes: self.BatchBytes,
+		Self: string(c.ID), Cluster: flags.Cluster, Identity: identity,
 		Log: self.Log, Metrics: self.Metrics, Alarms: self.Alarms,
 	})
 	return c, nil

@@ -6,7 +6,7 @@ import "github.com/limpet-games/limpet/internal/socket"
 // would be after each record: a reader that is behind would handle them one by one, and never catch up.
 type batchConn struct {
 	spillConn
-	most int // see Config.BatchBytes
+	most int // see Mesh.BatchUpTo
 
 	// Owned by the reader.
 	end   func() // ends a batch; nil during the handshake

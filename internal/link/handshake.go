@@ -121,7 +121,7 @@ type handshake struct {
 }
 
 func (m *Mesh) newHandshake(conn net.Conn) *handshake {
-	c := &batchConn{spillConn: spillConn{Conn: socket.Direct(conn)}, most: m.cfg.BatchBytes}
+	c := &batchConn{spillConn: spillConn{Conn: socket.Direct(conn)}, most: m.batchBytes}
 	return &handshake{conn: c, socket: c}
 }
 

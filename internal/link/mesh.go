@@ -25,7 +25,6 @@ type Config struct {
 	Cluster    string        // both ends must agree
 	Identity   *certs.Links  // for TLS; without it links are plain, and anybody may connect
 	QueueBytes int           // unsent bytes of a link above which Send returns ErrFull; default 16 MiB
-	BatchBytes int           // up to which a batch takes in what has arrived; 0: a batch is one read of the socket
 	MaxCalls   int           // calls of one peer handled at once; others are answered "busy"; default 4096
 	MaxLinks   int           // inbound links; others are refused; default 4096
 	Heartbeat  time.Duration // a peer that is silent for four of them is lost; default 500 ms
@@ -75,12 +74,13 @@ type Mesh struct {
 	notMade, refused, down zerolog.Logger
 
 	// Static after Run has started.
-	calls    [256]CallHandler
-	quick    [256]QuickHandler
-	messages [256]MessageHandler
-	only     [256]string // the only role that may send a kind; empty: any
-	onBatch  []func(*Link)
-	onDown   []func(*Link, error)
+	calls      [256]CallHandler
+	quick      [256]QuickHandler
+	messages   [256]MessageHandler
+	only       [256]string // the only role that may send a kind; empty: any
+	onBatch    []func(*Link)
+	onDown     []func(*Link, error)
+	batchBytes int // see BatchUpTo
 
 	ctx    context.Context // ends with the mesh
 	cancel context.CancelCauseFunc
@@ -140,6 +140,9 @@ func (m *Mesh) Only(role string, kinds ...uint8) {
 
 // OnBatch registers a function that a link's reader calls when it has handled all that had arrived.
 func (m *Mesh) OnBatch(h func(*Link)) { m.onBatch = append(m.onBatch, h) }
+
+// BatchUpTo lets a batch take in all that has arrived, up to so many bytes. Otherwise it is one read of the socket.
+func (m *Mesh) BatchUpTo(bytes int) { m.batchBytes = bytes }
 
 // OnDown registers a function that a link's reader calls once, after the link's last message.
 func (m *Mesh) OnDown(h func(l *Link, cause error)) { m.onDown = append(m.onDown, h) }
