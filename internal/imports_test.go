@@ -37,7 +37,7 @@ var allowed = map[string]map[string]string{
 	"internal/textfile": {},
 	"internal/ticket":   {"wire": "bounds", "wire/peer": "bounds"},
 	"internal/schema":   {},
-	"internal/socket":   {},
+	"internal/socket":   {outside: "system calls"},
 	"internal/recent":   {},
 	"internal/quiet":    {outside: "logs"},
 	"internal/history":  {"wire": "text that was cut", "internal/recent": "the newest events", outside: "metrics and compression"},
@@ -160,6 +160,7 @@ var allowed = map[string]map[string]string{
 		"internal/alarm": "it rings them", "internal/certs": "its certificate", "internal/textfile": "secrets as people save them", "internal/pressure": "what it has left", "directory": "the process's view", outside: "logs and metrics",
 	},
 	"internal/gatewayd": {
+		"internal/socket": "io_uring",
 		"internal/access": "who may play", "internal/admin": "what operators ask", "wire": "limits", "internal/link": "errors of links", "internal/daemon": "flags and lifetimes", "directory": "where rooms are",
 		"internal/explain": "what it believes of a room", "internal/certs": "what players are shown", "internal/pressure": "how busy the process is", "gateway": "the edge itself", "gateway/auth": "players' tokens", "web": "the demo", outside: "logs and metrics",
 	},
