@@ -49,6 +49,7 @@ type played struct {
 		Writes  float64 `json:"client_writes_per_delivery"`
 		Outputs float64 `json:"link_outputs_per_room_tick"`
 		Calls   float64 `json:"socket_calls_per_delivery"`
+		Links   float64 `json:"host_link_writes_per_room_tick"`
 		States  float64 `json:"client_states_per_room_tick"`
 	} `json:"gates"`
 }
@@ -171,6 +172,9 @@ func TestCostBesideGorilla(t *testing.T) {
 	for _, r := range o.Runs {
 		if r.System == "limpet" {
 			r.check(t, 1, 2.4)
+			if w := r.Gates.Links; w <= 0 || w > 0.9 {
+				t.Errorf("%.3f writes to the link a room tick: rooms of one slot share none", w)
+			}
 		}
 		cost[r.System] = append(cost[r.System], r.CPU)
 	}

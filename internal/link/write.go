@@ -72,6 +72,7 @@ func (w *writer) heartbeat(now time.Time) error {
 // writeQueued writes all that is queued. Frames that are queued meanwhile go with the next write, and if many come it
 // waits a little for more.
 func (w *writer) writeQueued() error {
+	runtime.Gosched() // other goroutines that are ready may have something for the link too: rooms of one slot, callers
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := w.link
@@ -79,10 +80,7 @@ func (w *writer) writeQueued() error {
 		return err
 	}
 	now := time.Now()
-	urgent, waits := w.lookLocked(now)
-	if urgent {
-		runtime.Gosched() // other goroutines that are ready may have calls to make, too
-	}
+	waits := w.waitsLocked(now)
 	if waits {
 		w.pause.Set(now, coalesceFor)
 		select {
@@ -113,7 +111,7 @@ func (w *writer) writeNow() (done bool, err error) {
 	}
 	defer w.mu.Unlock()
 	l, now := w.link, time.Now()
-	if _, waits := w.lookLocked(now); waits || len(l.socket.unsent()) > 0 {
+	if w.waitsLocked(now) || len(l.socket.unsent()) > 0 {
 		return false, nil
 	}
 	batch, _, ok := w.takeLocked(now, pieceBytes)
@@ -123,12 +121,12 @@ func (w *writer) writeNow() (done bool, err error) {
 	return ok && len(l.socket.unsent()) == 0, err
 }
 
-// lookLocked reports whether a call or an answer is queued, and whether the next write is to wait for more frames.
-func (w *writer) lookLocked(now time.Time) (urgent, waits bool) {
+// waitsLocked decides whether the next write is to wait for more frames.
+func (w *writer) waitsLocked(now time.Time) bool {
 	l := w.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.urgent, l.frames > 0 && !l.urgent && w.coalescer.shouldWait(now, l.frames, len(l.out))
+	return l.frames > 0 && !l.urgent && w.coalescer.shouldWait(now, l.frames, len(l.out))
 }
 
 // takeLocked takes what is queued, and counts it as written. It is valid until the next call. Returns false, and takes

@@ -142,6 +142,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		if ev.kind == evInput && len(r.out.items) > said {
 			r.in.answered = now
 		}
+		r.in.answers = r.in.answers || len(r.out.items) > said
 		if err == nil {
 			err = r.failed()
 		}

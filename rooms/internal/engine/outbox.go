@@ -134,12 +134,15 @@ func (r *room) flush() {
 	}
 }
 
-// flushSome hands the first n items to the links. The room writes to one of them itself, which is all that most answers
-// need; the others' goroutines write meanwhile.
+// flushSome hands the first n items to the links. A room that answers an event writes to one of them itself, which is
+// sooner. Otherwise the links' goroutines write, and rooms that tick together share that.
 func (r *room) flushSome(n int) {
 	fault.Point("output.before-send")
 	bytes, outputs := 0, 0
-	own := r.out.items[0].port.link
+	var own conn
+	if r.in.answers {
+		own, r.in.answers = r.out.items[0].port.link, false
+	}
 	for _, it := range r.out.items[:n] {
 		if !it.port.down {
 			r.send(it.port, it.kind, r.out.bytes[it.at:it.end], it.port.link == own)
@@ -149,7 +152,9 @@ func (r *room) flushSome(n int) {
 		}
 		bytes += int(it.end - it.at)
 	}
-	own.Flush()
+	if own != nil {
+		own.Flush()
+	}
 	r.out.sent += uint64(bytes)
 	r.host.metrics.sent(n, outputs, bytes)
 	fault.Point("output.sent")

@@ -73,6 +73,7 @@ type intake struct {
 	unheard  map[droppedSender]struct{} // who is asked for inputs again, at resendAt
 	resendAt time.Time
 	answered time.Time // when an input last had the room say something at once
+	answers  bool      // the outbox has what an event had the room say
 	wait     bool      // inputs wait for the next tick, as the mailbox was told
 }
 
