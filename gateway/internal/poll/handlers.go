@@ -8,7 +8,7 @@ type Handlers[T any] struct {
 	Arrived func(events []Event[T], now time.Time)
 	// Woken gets a socket that Wake has named.
 	Woken func(socket T)
-	// Done is called after the others: before the loop waits, and every few hundred events.
+	// Done is called after the others: before the loop waits, and before it takes more events than fit one look.
 	Done func()
 }
 
