@@ -38,6 +38,8 @@ func NewAt(id int, prefix string) (*Network, error) {
 
 func (n *Network) bridge() string { return fmt.Sprintf("br%d", n.id) }
 
+func (n *Network) veth(node int) string { return fmt.Sprintf("v%d-%d", n.id, node) }
+
 // Addr is the address of a node by its number, 1 to 253.
 func (n *Network) Addr(node int) string { return fmt.Sprintf("%s.%d", n.prefix, node) }
 
@@ -51,7 +53,7 @@ func (n *Network) Add(node int) error {
 	n.mu.Lock()
 	n.nodes[node] = hold
 	n.mu.Unlock()
-	veth := fmt.Sprintf("v%d-%d", n.id, node)
+	veth := n.veth(node)
 	err := run(
 		fmt.Sprintf("ip link add %s type veth peer name eth0 netns %d", veth, hold.Process.Pid),
 		"ip link set "+veth+" master "+n.bridge(),
@@ -123,7 +125,8 @@ func (n *Network) Heal() error {
 func (n *Network) Close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, hold := range n.nodes {
+	for node, hold := range n.nodes {
+		run("ip link del " + n.veth(node)) // the kernel would do so later, when the next network may want the name
 		hold.Process.Kill()
 		hold.Wait()
 	}
