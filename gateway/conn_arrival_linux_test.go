@@ -3,11 +3,16 @@ package gateway
 import (
 	"bytes"
 	"crypto/tls"
+	"io"
+	"net"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/gorilla/websocket"
+	"golang.org/x/sys/unix"
 
+	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -56,6 +61,55 @@ func TestInputsThatArriveTogetherStayApart(t *testing.T) {
 	}
 }
 
+// A read that does not fill its buffer has taken all: the next would be a system call in vain. Only the end of a socket,
+// which the loop has reported with its bytes, has to be looked for.
+func TestSocketIsAskedNoMoreAfterAShortRead(t *testing.T) {
+	p := newPath(t, 1)
+	c, far, buf := p.conns[0], p.far[0].(*net.TCPConn), make([]byte, ws.Chunk)
+	await := func(event int16) {
+		until(t, "something has arrived", func() bool {
+			n, _ := unix.Poll([]unix.PollFd{{Fd: c.out.fd, Events: event}}, 0)
+			return n == 1
+		})
+	}
+	send := func(text string) {
+		if _, err := io.WriteString(far, text); err != nil {
+			t.Fatal(err)
+		}
+		await(unix.POLLIN)
+	}
+	read := func(from io.Reader, want string, wantErr error) {
+		t.Helper()
+		if n, err := from.Read(buf); string(buf[:n]) != want || err != wantErr {
+			t.Fatalf("read %.20q, %v; want %.20q, %v", buf[:n], err, want, wantErr)
+		}
+	}
+
+	send("one")
+	from := c.arrives(nil, false)
+	read(from, "one", nil)
+	send("two")
+	read(from, "", ws.ErrNothing)
+
+	from = c.arrives([]byte("read ahead"), false)
+	read(from, "read ahead", nil)
+	read(from, "", ws.ErrNothing)
+
+	full := strings.Repeat("x", ws.Chunk)
+	from = c.arrives([]byte(full), false)
+	read(from, full, nil)
+	read(from, "two", nil)
+
+	send("last")
+	if err := far.CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	await(unix.POLLRDHUP)
+	from = c.arrives(nil, true)
+	read(from, "last", nil)
+	read(from, "", io.EOF)
+}
+
 // startOver starts a gateway, and returns what connects a player to it.
 func startOver(t *testing.T, secure bool) (*node, func() *player) {
 	if !secure {
@@ -68,12 +122,12 @@ func startOver(t *testing.T, secure bool) (*node, func() *player) {
 		// After so short a handshake, TLS reads less at once than a loop does; and fragments are short records.
 		d := websocket.Dialer{Subprotocols: []string{wire.Subprotocol}, HandshakeTimeout: patience, WriteBufferSize: 256,
 			TLSClientConfig: &tls.Config{RootCAs: a.pool(), CurvePreferences: []tls.CurveID{tls.X25519}}}
-		ws, _, err := d.Dial(n.url, nil)
+		dialled, _, err := d.Dial(n.url, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = ws.Close() })
-		p := &player{t, ws}
+		t.Cleanup(func() { _ = dialled.Close() })
+		p := &player{t, dialled}
 		p.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
 		p.next(wire.TypeWelcome)
 		return p

@@ -7,7 +7,8 @@
 //   - accept_*: a client's way from a TCP connection to a WebSocket. Run in server.go chooses the listener, and
 //     accept_handshake.go decides who may come in.
 //   - conn_*: a client's connection. conn_read.go reads its frames, conn_dispatch.go has a case for each, and
-//     conn_outbox.go and conn_write.go write to its socket.
+//     conn_outbox.go and conn_write.go write to its socket. conn_arrival.go and conn_write_batch.go read and write many
+//     sockets at once.
 //   - route_*: the rooms with members here, and the links to their hosts. route.go has the type, route_from_host.go
 //     handles what hosts send, and route_recover.go finds rooms that have lost their host.
 //
