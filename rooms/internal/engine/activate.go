@@ -329,12 +329,12 @@ func (h *Host) addLive(r *room) bool {
 	if h.closing || h.lease.current() != r.holder {
 		return false
 	}
-	var ctx context.Context
-	ctx, r.kill = context.WithCancelCause(h.ctx)
+	r.ctx, r.cancel = context.WithCancelCause(h.ctx)
 	h.live[r.id] = r
 	h.unsaved.Add(1)
 	h.activations.add(r.activation)
-	h.running.Go(func() { r.serve(ctx) })
+	h.running.Add(1) // until the copy is over, however often it sleeps
+	go r.serve()
 	return true
 }
 

@@ -24,8 +24,8 @@ var (
 
 // endedError ends a copy whose room has ended for good, in the store too.
 type endedError struct {
-	code wire.Code
 	text string
+	code wire.Code
 	told bool // the room itself told its gateways
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The codec makes its channels on first use, which must not be in a test's
+	// The decoder makes its channels on first use, which must not be in a test's
 	// bubble.
 	data, err := snapshot.Encode(snapshot.Header{Kind: "warm"}, make([]byte, 4096))
 	if err == nil {

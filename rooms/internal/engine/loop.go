@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"runtime/debug"
@@ -11,11 +12,15 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// serve is the room's goroutine: the loop, and then the end.
-func (r *room) serve(ctx context.Context) {
-	r.ctx = ctx
+// serve is the room's goroutine: the loop, and then the end, unless the room has fallen asleep.
+func (r *room) serve() {
 	r.calls.slot.RunsHere()
-	if why := r.run(ctx); !r.calls.isAbandoned() {
+	why := r.run(r.ctx)
+	if errors.Is(why, errAsleep) {
+		return
+	}
+	defer r.host.running.Done()
+	if !r.calls.isAbandoned() {
 		r.end(why)
 	}
 	if r.calls.isAbandoned() { // abandon has ended the copy
@@ -25,7 +30,7 @@ func (r *room) serve(ctx context.Context) {
 	r.host.unsaved.Done()
 }
 
-// run is the room's loop. It returns the reason why the copy is over.
+// run is the room's loop. It returns errAsleep, or the reason why the copy is over.
 func (r *room) run(ctx context.Context) (why error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -39,7 +44,9 @@ func (r *room) run(ctx context.Context) (why error) {
 		select {
 		case <-r.box.ready:
 		case <-r.timer.C:
-			r.observeLateness(time.Now())
+			if r.rang(time.Now()) {
+				return errAsleep
+			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -281,12 +288,5 @@ func (r *room) arm(now time.Time) {
 	if r.journal.frozen {
 		due = earliest(r.saveAt(), r.journal.wakeAt)
 	}
-	if due.Equal(r.timer.due) {
-		return
-	}
-	if r.timer.due = due; due.IsZero() {
-		r.timer.Stop()
-	} else {
-		r.timer.Set(now, due.Sub(now))
-	}
+	r.timer.set(now, due)
 }

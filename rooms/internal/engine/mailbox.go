@@ -90,6 +90,7 @@ type mailbox struct {
 	woken      bool    // whoever put an event was told to wake the room
 	internal   []event // events of this host itself
 	closed     bool
+	resume     func() // runs the room again; nil unless it sleeps
 }
 
 // batch is what the loop takes at once.
@@ -177,11 +178,11 @@ func (b *mailbox) putInternal(ev event) {
 		ev.eventData = new(eventData)
 	}
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	if !b.closed {
 		b.internal = append(b.internal, ev)
 	}
-	b.mu.Unlock()
-	b.wake()
+	b.wakeLocked()
 }
 
 // takeInternal exchanges the waiting events for an emptied list.
@@ -193,12 +194,35 @@ func (b *mailbox) takeInternal(used []event) []event {
 	return used
 }
 
-// wake makes the room look into its mailbox. It never blocks.
+// wake makes the room look into its mailbox. It never waits for the room.
 func (b *mailbox) wake() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.wakeLocked()
+}
+
+func (b *mailbox) wakeLocked() {
+	if b.resume != nil {
+		go b.resume()
+		b.resume = nil
+		return
+	}
 	select {
 	case b.ready <- struct{}{}:
 	default:
 	}
+}
+
+// sleep gives up the buffers, and has the next wake call resume in a new goroutine. It returns false if the room has
+// something to look at.
+func (b *mailbox) sleep(resume func()) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.ready)+len(b.next.events)+len(b.next.unheard)+len(b.internal) > 0 {
+		return false
+	}
+	b.next, b.internal, b.resume = batch{}, nil, resume
+	return true
 }
 
 // take exchanges what is waiting for the batch that was taken before, which it empties.
@@ -217,7 +241,7 @@ func (b *mailbox) letInputsWait(patient bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.inputsWait = patient; !patient && len(b.next.events) > 0 && b.wakesLocked(true) {
-		b.wake()
+		b.wakeLocked()
 	}
 }
 

@@ -68,6 +68,13 @@ func (o *outbox) reset() {
 	}
 }
 
+// shrink gives up the buffers unless something waits in them.
+func (o *outbox) shrink() {
+	if len(o.items)+len(o.ahead) == 0 {
+		*o = outbox{sent: o.sent}
+	}
+}
+
 // sendable counts the items that may leave when the journal is stored up to an entry. Later items never depend on
 // earlier entries, so order is kept.
 func (o *outbox) sendable(stored uint64) int {

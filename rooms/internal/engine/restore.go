@@ -122,7 +122,7 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if all, _ := a.WaitingTasks(); all > 0 || len(k.Tasks) > 0 {
 		r.tasks = new(tasking)
 	}
-	r.asleep = time.Duration(h.heartbeat.slept.Load())
+	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	r.activation = newActivation(r, from)
 	r.createdBy = from.made.By
 	r.save = saving{seq: from.seq, bytes: len(from.body), due: now.Add(spread(r.id, k.Durability.Interval()))}

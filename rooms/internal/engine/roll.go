@@ -14,6 +14,7 @@ type roll struct {
 	changes uint32        // the actor's count of changes that it shows
 	next    time.Time     // when the loop may publish another
 	places  []actor.Place // in the order in which they joined
+	sleeper *actor.Room   // in their stead while the room sleeps, and so does not change
 }
 
 // Members of large rooms come and go all the time, so their roll is published once a second.
@@ -40,6 +41,24 @@ func (r *room) publishRoll() {
 		l.next = now.Add(rollEvery)
 	}
 	r.noteChanges(before.places, l.places)
+	r.setRoll(l)
+}
+
+// dropRoll has the members read from the room itself, which is about to sleep.
+func (r *room) dropRoll() {
+	if l := r.status.roll; l != nil && !r.rollIsNew() {
+		r.setRoll(&roll{changes: l.changes, sleeper: r.actor})
+	}
+}
+
+// renewRoll publishes the members again before a room that has slept goes on.
+func (r *room) renewRoll() {
+	if l := r.status.roll; l != nil && l.sleeper != nil {
+		r.setRoll(&roll{changes: l.changes, places: r.actor.Places()})
+	}
+}
+
+func (r *room) setRoll(l *roll) {
 	r.status.mu.Lock()
 	defer r.status.mu.Unlock()
 	r.status.roll = l
@@ -109,10 +128,14 @@ func (r *room) logMember(p *actor.Place, what, why string) {
 func (r *room) members() []actor.Place {
 	r.status.mu.Lock()
 	defer r.status.mu.Unlock()
-	if r.status.roll == nil {
+	switch l := r.status.roll; {
+	case l == nil:
 		return nil
+	case l.sleeper != nil: // renewRoll waits for the lock
+		return l.sleeper.Places()
+	default:
+		return l.places
 	}
-	return r.status.roll.places
 }
 
 // Players lists the memberships of users whom match accepts, at most most. It waits for no room's loop.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/admin"
-	"github.com/limpet-games/limpet/internal/alarm"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -32,7 +31,7 @@ type room struct {
 	measures  bool             // its code gives numbers
 	createdBy directory.NodeID // whose search made it; "" if none did
 	ctx       context.Context  // ends when the copy must
-	kill      context.CancelCauseFunc
+	cancel    context.CancelCauseFunc
 	done      chan struct{} // closed when the copy has left the host's table
 
 	// Owned by the room's loop. Each type says which file deals with it.
@@ -47,9 +46,9 @@ type room struct {
 	tasks      *tasking      // tasks.go; nil if there can be none
 	stats      roomStats     // stats.go
 	commands   []*roomCommand
-	timer      roomTimer
+	timer      roomTimer           // sleep.go
 	emptySince time.Time           // zero while there is a member, or a seat kept for one
-	asleep     time.Duration       // for how long the machine had slept, as far as the room was told
+	suspended  time.Duration       // for how long the machine had slept, as far as the room was told
 	movedTo    *directory.Location // nil unless it has moved away
 	rev        uint64              // rises with what the room tells searches
 
@@ -75,12 +74,6 @@ type intake struct {
 	answered time.Time // when an input last had the room say something at once
 	answers  bool      // the outbox has what an event had the room say
 	wait     bool      // inputs wait for the next tick, as the mailbox was told
-}
-
-// roomTimer wakes the loop for what is due next.
-type roomTimer struct {
-	*alarm.Alarm
-	due time.Time // zero if it is not set
 }
 
 // post puts an event of this host's own into the room's mailbox.

@@ -15,6 +15,7 @@ func (h *Host) shutdown(stopRooms context.CancelCauseFunc, stopLease context.Can
 	h.mu.Unlock()
 	began := time.Now()
 	stopRooms(errShutdown)
+	h.wakeAll()
 	saved := waitFor(&h.unsaved, h.cfg.SaveWithin+time.Second)
 	stopLease()
 	<-h.lease.ended

@@ -227,14 +227,10 @@ func (w *windowMax) turn(at time.Time) {
 
 func (w *windowMax) value() time.Duration { return max(w.now, w.was) }
 
-// observeLateness measures how late the timer fired. The first firing of a copy was not set for a time.
-func (r *room) observeLateness(now time.Time) {
-	if !r.timer.due.IsZero() {
-		late := now.Sub(r.timer.due)
-		r.metrics.lateness.Observe(late.Seconds())
-		r.stats.late.add(now, late)
-	}
-	r.timer.due = time.Time{}
+// observeLateness records how late the timer fired.
+func (r *room) observeLateness(now time.Time, late time.Duration) {
+	r.metrics.lateness.Observe(late.Seconds())
+	r.stats.late.add(now, late)
 }
 
 // measure asks the room's code for its numbers if that is due.

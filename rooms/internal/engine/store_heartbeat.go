@@ -96,16 +96,14 @@ func (b *storeHeartbeat) machineWoke(asleep time.Duration) {
 		return
 	}
 	b.slept.Store(int64(asleep))
-	for _, r := range b.host.all() {
-		r.box.wake()
-	}
+	b.host.wakeAll()
 }
 
 // adjustClock corrects the room's clock after the machine has slept.
 func (r *room) adjustClock(now time.Time) {
-	if slept := time.Duration(r.host.heartbeat.slept.Load()); slept != r.asleep {
-		r.actor.Slept(now, slept-r.asleep, r.host.clock.At(now))
-		r.asleep = slept
+	if slept := time.Duration(r.host.heartbeat.slept.Load()); slept != r.suspended {
+		r.actor.Slept(now, slept-r.suspended, r.host.clock.At(now))
+		r.suspended = slept
 	}
 }
 

@@ -66,9 +66,7 @@ func (h *Host) storeChanged(which *bool, down bool) {
 		h.log.Warn().Bool("running", true).Msg("the store answers again: durable acks run")
 		h.noteEvent(history.StoreBack, "", "saves rooms again: the store answers")
 	}
-	for _, r := range h.all() {
-		r.box.wake()
-	}
+	h.wakeAll()
 }
 
 // storeSteady reports whether the store serves this host, and has done so without a loss for some time.

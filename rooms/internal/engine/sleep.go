@@ -1,0 +1,91 @@
+package engine
+
+import (
+	"errors"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/alarm"
+)
+
+// A room that has nothing to do sleeps: its goroutine ends, and whatever wakes the room starts another. The stack and
+// the buffers that it gives up are as large as all else that a small room holds. An input makes an ack due, so a room
+// that is played stays awake.
+const (
+	sleepAfter = time.Second      // in which nothing has become due soon: then a room falls asleep
+	shortPause = 10 * time.Second // a room stays awake for what is due within this time
+)
+
+// errAsleep ends the goroutine of a room that goes on in another.
+var errAsleep = errors.New("the room sleeps")
+
+// roomTimer wakes the loop for what is due next. If that is far, it rings after sleepAfter, so that the room can fall asleep.
+type roomTimer struct {
+	*alarm.Alarm
+	due time.Time // zero if nothing is
+	far bool      // the alarm is set to sleepAfter, not to due
+}
+
+// set is called after each step. It sets the alarm only if that is needed.
+func (t *roomTimer) set(now, due time.Time) {
+	far := due.IsZero() || due.Sub(now) > shortPause
+	switch {
+	case far && !t.far:
+		t.Set(now, sleepAfter)
+	case !far && (t.far || !due.Equal(t.due)):
+		t.Set(now, due.Sub(now))
+	}
+	t.due, t.far = due, far
+}
+
+// rang deals with a ring of the alarm. It reports whether the room has fallen asleep.
+func (r *room) rang(now time.Time) (asleep bool) {
+	was := r.timer
+	r.timer = roomTimer{Alarm: was.Alarm}
+	if !was.far {
+		r.observeLateness(now, now.Sub(was.due))
+		return false
+	}
+	// In an isolated kind, a crash is traced to its room by the goroutine's number.
+	return r.calls.slot == nil && r.sleep(was.due)
+}
+
+// sleep leaves the room to the next wake of its mailbox, at the latest shortly before due unless that is zero. If it
+// returns true, the caller must not touch the room again.
+func (r *room) sleep(due time.Time) bool {
+	if r.ctx.Err() != nil { // its wake may be used up
+		return false
+	}
+	r.in.batch, r.in.handled, r.in.internal = batch{}, 0, nil
+	r.out.shrink()
+	r.dropRoll()
+	var early *time.Timer
+	if !due.IsZero() {
+		early = time.AfterFunc(time.Until(due)-sleepAfter, r.box.wake)
+	}
+	if r.box.sleep(func() { r.awake(early); r.serve() }) {
+		return true
+	}
+	r.awake(early)
+	return false
+}
+
+// awake undoes what sleep has prepared.
+func (r *room) awake(early *time.Timer) {
+	if early != nil {
+		early.Stop()
+	}
+	r.renewRoll()
+}
+
+// kill ends the copy, whether it sleeps or not.
+func (r *room) kill(why error) {
+	r.cancel(why)
+	r.box.wake()
+}
+
+// wakeAll makes every room look at the host's state.
+func (h *Host) wakeAll() {
+	for _, r := range h.all() {
+		r.box.wake()
+	}
+}

@@ -1,0 +1,179 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/history"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// roomGoroutines counts the goroutines that run a room.
+func roomGoroutines() int {
+	synctest.Wait()
+	stacks := make([]byte, 1<<20)
+	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("engine.(*room).serve("))
+}
+
+func fallAsleep(t *testing.T) {
+	t.Helper()
+	time.Sleep(3 * sleepAfter)
+	if n := roomGoroutines(); n != 0 {
+		t.Fatalf("%d rooms with nothing to do have a goroutine", n)
+	}
+}
+
+func TestQuietRoomHoldsNoGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", tallyKind(), tickingKind())
+		l, p, first := joined(t, h, "tally/one")
+		fallAsleep(t)
+		sent := time.Now()
+		p.moves(1, 2)
+		if n := roomGoroutines(); n != 1 || !slices.Equal(l.messages(7), []string{"move 1", "move 2"}) || !sent.Equal(time.Now()) {
+			t.Errorf("%s after inputs: %d goroutines, messages %q", time.Since(sent), n, l.messages(7))
+		}
+		p.waitAck(t, 2, 2)
+		fallAsleep(t)
+		r := h.find("tally/one")
+		if r == nil || r.claim.Epoch != first.at.Epoch {
+			t.Fatal("the copy has not lasted")
+		}
+		if cap(r.box.next.events)+cap(r.in.batch.events)+cap(r.out.bytes)+cap(r.status.roll.places) > 0 {
+			t.Error("it keeps buffers, or a list of its members")
+		}
+		joined(t, h, "ticking/one")
+		for range 30 {
+			time.Sleep(sleepAfter/3 + time.Millisecond)
+			if n := roomGoroutines(); n != 1 {
+				t.Fatalf("%d goroutines for a room that ticks", n)
+			}
+		}
+	})
+}
+
+func TestRoomWithInputsStaysAwake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", fleetingKind())
+		_, p, _ := joined(t, h, "fleeting/one")
+		for n := range 10 {
+			p.moves(n+1, n+1)
+			time.Sleep(sleepAfter - time.Millisecond)
+			if roomGoroutines() != 1 {
+				t.Fatalf("asleep after input %d", n+1)
+			}
+		}
+	})
+}
+
+// The fake clock has inputs come at the very moments at which the room looks whether to sleep.
+func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", fleetingKind())
+		l, p, _ := joined(t, h, "fleeting/one")
+		r := h.find("fleeting/one")
+		for n := 1; n <= 200; n++ {
+			fallAsleep(t)
+			r.box.wake()
+			time.Sleep(sleepAfter)
+			l.forget()
+			p.moves(n, n)
+			h.Players(func(string) bool { return true }, 1)
+			synctest.Wait()
+			if got := l.messages(7); !slices.Equal(got, []string{fmt.Sprint("move ", n)}) {
+				t.Fatalf("input %d brought %q", n, got)
+			}
+		}
+	})
+}
+
+// napper sets a timer for as long as an input says, and tells when it has run out.
+type napper struct{ tally }
+
+func (g *napper) Input(r rooms.Room, _ rooms.Member, data []byte) {
+	d, _ := time.ParseDuration(string(data))
+	r.SetTimer("nap", d)
+}
+
+func (g *napper) Timer(r rooms.Room, name string) { r.All().Send([]byte(name)) }
+
+func TestSleepingRoomKeepsItsTimers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
+			New: func() rooms.Handler { return &napper{} }})
+		l, p, _ := joined(t, h, "napper/one")
+		for i, d := range []time.Duration{time.Minute, shortPause + time.Millisecond, shortPause, sleepAfter / 2} {
+			l.forget()
+			due := time.Now().Add(d)
+			p.input(wire.Input(i+1), d.String())
+			if d == time.Minute {
+				fallAsleep(t)
+			}
+			time.Sleep(time.Until(due) - time.Millisecond)
+			synctest.Wait()
+			early := len(l.messages(7))
+			time.Sleep(time.Millisecond)
+			synctest.Wait()
+			if got := len(l.messages(7)); early != 0 || got != 1 {
+				t.Errorf("timer of %s: ran %d times a millisecond before, %d times by then", d, early, got)
+			}
+		}
+	})
+}
+
+func TestOperatorsFindMembersOfASleepingRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &view{memStore: newMemStore()}
+		cfg := testConfig(v, "a#1", []rooms.Kind{tallyKind()})
+		cfg.History = history.New(nil)
+		h := startWith(t, v, cfg)
+		l, p, _ := joined(t, h, "tally/one")
+		anybody := func(string) bool { return true }
+		fallAsleep(t)
+		if got := h.Players(anybody, 10); len(got) != 1 || got[0].Member != 100 || !got[0].Connected {
+			t.Errorf("members: %+v", got)
+		}
+		l.send(peer.KindDetach, peer.AppendDetach(nil, p.who))
+		fallAsleep(t)
+		if got := h.Players(anybody, 10); len(got) != 1 || got[0].Connected || got[0].Away != 3*sleepAfter.Seconds() {
+			t.Errorf("members after a drop: %+v", got)
+		}
+		time.Sleep(h.kinds["tally"].Grace)
+		var whats []history.What
+		for _, e := range cfg.History.Find(history.Filter{Room: "tally/one", Players: true}).Events {
+			if e.Member == 100 {
+				whats = append(whats, e.What)
+			}
+		}
+		if slices.Sort(whats); !slices.Equal(whats, []history.What{history.Away, history.Left}) {
+			t.Errorf("the member's history: %q", whats)
+		}
+	})
+}
+
+func TestSleepingRoomEnds(t *testing.T) {
+	for name, end := range map[string]func(*node){
+		"fenced":    func(h *node) { h.find("tally/one").kill(errFenced) },
+		"shut down": func(h *node) { h.stop() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := start(t, newMemStore(), "a#1", tallyKind())
+				l, _, _ := joined(t, h, "tally/one")
+				fallAsleep(t)
+				end(h)
+				synctest.Wait()
+				if !slices.ContainsFunc(l.list(), isGone(7, wire.CodeNone)) {
+					t.Error("its gateway has not heard that the copy is over")
+				}
+			})
+		})
+	}
+}
