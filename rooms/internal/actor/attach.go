@@ -225,7 +225,7 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 
 // connect binds a member to p, greets it, and tells the handler. greet learns whether the member follows a move.
 func (r *Room) connect(p Port, m *member, greet func(follows bool), resync bool) {
-	follows, wasAway := r.hasNotFollowed(m), m.away != nil
+	follows, wasAway := r.hasNotFollowed(m), r.away.has(m)
 	r.unbind(m)
 	r.away.remove(m)
 	r.bind(m, p)

@@ -141,8 +141,8 @@ func (r *Room) saveMidLife(s *saved) {
 			l.Claims = append(l.Claims, m.identity.claims)
 		}
 	}
-	for m := r.away.first; m != nil; m = m.away.next {
-		l.Away = append(l.Away, savedAway{ID: m.id, Since: m.away.since.UnixNano()})
+	for a := r.away.first; a != nil; a = a.next {
+		l.Away = append(l.Away, savedAway{ID: a.member.id, Since: a.since.UnixNano()})
 	}
 	s.Live = l
 }

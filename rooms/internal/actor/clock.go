@@ -49,8 +49,8 @@ func (r *Room) Slept(now time.Time, d time.Duration, is time.Time) {
 	}
 	r.zero = r.zero.Add(-d)
 	r.ticks.due = r.ticks.due.Add(d)
-	for m := r.away.first; m != nil; m = m.away.next {
-		m.away.since = m.away.since.Add(d)
+	for a := r.away.first; a != nil; a = a.next {
+		a.since = a.since.Add(d)
 	}
 	if !r.followUntil.IsZero() {
 		r.followUntil = r.followUntil.Add(d)

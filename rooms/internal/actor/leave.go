@@ -78,7 +78,7 @@ func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
 // expire ends the memberships of members that were away for too long.
 func (r *Room) expire() {
 	for r.runs() && r.away.first != nil && !r.away.next(r.cfg.Kind.Grace).After(r.now) {
-		m := r.away.first
+		m := r.away.first.member
 		r.removeMember(m)
 		r.noteDeparted(m.id, wire.CodeGraceOver)
 		r.onLeave(m, rooms.GraceOver, 0)

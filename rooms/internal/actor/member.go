@@ -28,7 +28,6 @@ type member struct {
 	instance wire.Instance
 	joined   wire.Seq    // the room's sequence when it joined
 	identity *identity   // not to be changed
-	away     *absence    // nil if it is not in the room's awayList
 	conn     peer.ConnID // the connection that holds it, or did last; 0 if this host has not heard of it
 }
 
@@ -114,7 +113,7 @@ func (r *Room) Member(id rooms.MemberID) rooms.Member {
 func (r *Room) Len() int { return len(r.members) }
 
 // Connected returns the number of members that are connected.
-func (r *Room) Connected() int { return len(r.members) - r.away.n }
+func (r *Room) Connected() int { return len(r.members) - len(r.away.of) }
 
 // own returns the record behind a handler's member, or nil.
 func (r *Room) own(m rooms.Member) *member {
@@ -141,53 +140,3 @@ func (m *member) Seat() string { return m.identity.seat }
 
 // Connected reports whether the member has a connection.
 func (m *member) Connected() bool { return m.port != nil || m.room.out.joiner == m }
-
-// awayList holds the dropped members in the order in which they were dropped. All have the same grace, so the first
-// one's ends first.
-type awayList struct {
-	first, last *member
-	n           int
-}
-
-// absence is a dropped member's place in the list.
-type absence struct {
-	since      time.Time
-	prev, next *member
-}
-
-func (l *awayList) add(m *member, since time.Time) {
-	l.n++
-	m.away = &absence{since: since, prev: l.last}
-	if l.last == nil {
-		l.first = m
-	} else {
-		l.last.away.next = m
-	}
-	l.last = m
-}
-
-func (l *awayList) remove(m *member) {
-	a := m.away
-	if a == nil {
-		return
-	}
-	l.n--
-	if a.prev == nil {
-		l.first = a.next
-	} else {
-		a.prev.away.next = a.next
-	}
-	if a.next == nil {
-		l.last = a.prev
-	} else {
-		a.next.away.prev = a.prev
-	}
-	m.away = nil
-}
-
-func (l *awayList) next(grace time.Duration) time.Time {
-	if l.first == nil {
-		return time.Time{}
-	}
-	return l.first.away.since.Add(grace)
-}

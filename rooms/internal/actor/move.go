@@ -97,8 +97,8 @@ func (r *Room) packMidLife(b *transferState, now time.Time, logBytes int) {
 		e := r.out.log.entries[(r.out.log.first+i)%len(r.out.log.entries)]
 		b.Log = append(b.Log, packedEntry{Audience: e.aud, Listed: e.named, Record: r.out.log.buf[e.off : e.off+e.size]})
 	}
-	for m := r.away.first; m != nil; m = m.away.next {
-		b.Away = append(b.Away, packedAway{ID: m.id, For: int64(now.Sub(m.away.since))})
+	for a := r.away.first; a != nil; a = a.next {
+		b.Away = append(b.Away, packedAway{ID: a.member.id, For: int64(now.Sub(a.since))})
 	}
 	for _, m := range r.order {
 		if !m.gone && m.port != nil && len(m.identity.claims) > 0 {
@@ -167,7 +167,7 @@ func (r *Room) unpackMembers(b *transferState) {
 	dropped := make(map[*member]bool, len(b.Away))
 	for _, a := range b.Away {
 		m := r.members[a.ID]
-		if m == nil || m.away == nil {
+		if m == nil || !r.away.has(m) {
 			continue
 		}
 		r.away.remove(m)
@@ -175,7 +175,7 @@ func (r *Room) unpackMembers(b *transferState) {
 		dropped[m] = true
 	}
 	for _, m := range r.order {
-		if m.away != nil && !dropped[m] {
+		if r.away.has(m) && !dropped[m] {
 			r.away.remove(m)
 			r.bind(m, discardPort{})
 		}

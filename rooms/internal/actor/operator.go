@@ -53,8 +53,8 @@ func (r *Room) Roll(most int) []MemberInfo {
 			ID: own.id, User: own.identity.user, Generation: own.gen,
 			Applied: own.applied, Durable: own.durableInput(), Connected: own.Connected(),
 		}
-		if own.away != nil {
-			i.Away = max(0, r.wall.Sub(own.away.since).Seconds())
+		if a := r.away.of[own]; a != nil {
+			i.Away = max(0, r.wall.Sub(a.since).Seconds())
 		}
 		list = append(list, i)
 	}

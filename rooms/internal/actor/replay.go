@@ -169,8 +169,8 @@ func (r *Room) replayStart(e *Entry) error {
 		*r.source = *rand.NewPCG(e.Seed, seedStream)
 		r.labels = e.Labels
 	}
-	for m := r.away.first; m != nil; m = m.away.next {
-		m.away.since = e.Now
+	for a := r.away.first; a != nil; a = a.next {
+		a.since = e.Now
 	}
 	r.succeedEpoch(e.Epoch)
 	r.ticks.open(r)

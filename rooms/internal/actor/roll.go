@@ -38,8 +38,8 @@ func (r *Room) Places() []Place {
 			continue
 		}
 		p := Place{Member: m.id, Conn: m.conn, identity: m.identity}
-		if m.away != nil {
-			p.away = r.hostTime(m.away.since).UnixNano()
+		if a := r.away.of[m]; a != nil {
+			p.away = r.hostTime(a.since).UnixNano()
 		}
 		all = append(all, p)
 	}

@@ -243,8 +243,8 @@ func (r *Room) activate(now time.Time) error {
 	}
 	r.record(e)
 	if r.from.Baggage == nil { // a move leaves graces as they are
-		for m := r.away.first; m != nil; m = m.away.next {
-			m.away.since = r.now
+		for a := r.away.first; a != nil; a = a.next {
+			a.since = r.now
 		}
 	}
 	r.succeedEpoch(r.cfg.Epoch)

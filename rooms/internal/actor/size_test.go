@@ -7,8 +7,8 @@ import (
 
 // There may be hundreds of thousands of members on a host.
 func TestMemberIsSmall(t *testing.T) {
-	if n := unsafe.Sizeof(member{}); n > 128 {
-		t.Errorf("a member takes %d bytes, want at most 128", n)
+	if n := unsafe.Sizeof(member{}); n > 112 {
+		t.Errorf("a member takes %d bytes, want at most 112", n)
 	}
 	if n := unsafe.Sizeof(Place{}); n > 32 {
 		t.Errorf("what operators see of a member takes %d bytes, want at most 32", n)
