@@ -99,6 +99,9 @@ func hopAddr(s string) netip.Addr {
 	if inner, ok := strings.CutPrefix(s, "["); ok {
 		s, _, _ = strings.Cut(inner, "]")
 	}
+	if s == "" { // most requests name no hop
+		return netip.Addr{}
+	}
 	a, err := netip.ParseAddr(s)
 	if err != nil {
 		a, err = netip.ParseAddr(s[:max(0, strings.LastIndexByte(s, ':'))])

@@ -8,7 +8,6 @@ import (
 	"time"
 	"unique"
 
-	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -28,19 +27,18 @@ type conn struct {
 	closed   bool          // accepts no session or request any more; guarded by mu
 	minor    uint8         // version of the protocol that the client speaks; static after the hello
 	heard    atomic.Uint32 // when the last message came, in ms since the gateway's start
-	ended    atomic.Uint32 // the close code, once it is decided
+	greeted  atomic.Uint32 // when the hello was accepted, in seconds since the gateway's start, from 1; 0: not yet. Then id and minor are static
 	index    int32         // in Gateway.conns; guarded by Gateway.mu
+
+	excess atomic.Pointer[excess] // nil until something in it is needed
 
 	// Owned by the reader.
 	pending *pendingConn // nil after the hello
-	excess  *excess      // nil until something in it is needed
 	reads   bucket
 	bytes   bucket
 	frames  bucket
 
-	// With these a goroutine waits for the socket; both are nil while the loop reads.
-	nc atomic.Pointer[net.Conn]
-	in *ws.Reader // owned by the reader
+	waiter atomic.Pointer[waiter] // nil while the loop reads; set by the reader
 
 	// Owned by the reader.
 	instance wire.Instance
@@ -49,17 +47,17 @@ type conn struct {
 
 	number   peer.ConnID           // static, as is agent after the hello
 	agent    unique.Handle[string] // the client's program, as the hello has it
-	greeted  atomic.Uint32         // when the hello was accepted, in seconds since the gateway's start, from 1; 0: not yet. Then id and minor are static
-	refused  atomic.Uint32         // a lastRefusal: of its last join or resume, 0 if that was not refused
 	from     address               // the client's, static after the handshake; until then the peer's
-	writers  *sync.WaitGroup       // the goroutine that waits for a full socket, nil until the first; guarded by out.mu
 	requests *request              // joins and resumes under way, a list by next; guarded by mu
-	watches  map[uint32]*watch     // nil until the first; guarded by mu
 }
 
-// excess has what few connections need: how far they are above their rates, and rates of what they need not send at
-// all. It is owned by the reader.
+// excess has what few connections need.
 type excess struct {
+	writers sync.WaitGroup    // the goroutine that waits for a full socket; started under out.mu
+	watches map[uint32]*watch // nil until the first; guarded by conn.mu
+	refused atomic.Uint32     // a lastRefusal: of its last join or resume, 0 if that was not refused
+
+	// Owned by the reader: how far the client is above its rates, and rates of what it need not send at all.
 	debt      time.Duration // time to wait before the next message is read
 	limited   time.Duration // since when the client sends too much, from the gateway's start; 0: it does not
 	owed      time.Duration // when it last had to wait, from the gateway's start
@@ -72,18 +70,26 @@ type excess struct {
 
 // ownExcess returns the connection's excess to be changed.
 func (c *conn) ownExcess() *excess {
-	if c.excess == nil {
-		c.excess = new(excess)
+	if c.excess.Load() == nil {
+		c.excess.CompareAndSwap(nil, new(excess))
 	}
-	return c.excess
+	return c.excess.Load()
 }
 
 // debt returns how long to wait before the next message is read.
 func (c *conn) debt() time.Duration {
-	if c.excess == nil {
-		return 0
+	if e := c.excess.Load(); e != nil {
+		return e.debt
 	}
-	return c.excess.debt
+	return 0
+}
+
+// watchesLocked returns the lists that the client watches, by ref. mu is held.
+func (c *conn) watchesLocked() map[uint32]*watch {
+	if e := c.excess.Load(); e != nil {
+		return e.watches
+	}
+	return nil
 }
 
 // address is a client's IP address without a zone, all zero if it is not known.
@@ -111,7 +117,7 @@ var anonymous Identity
 func newConn(g *Gateway, nc net.Conn, from netip.Addr) *conn {
 	c := &conn{g: g, number: peer.NewConnID(), from: addressOf(from), id: &anonymous}
 	c.pending = &pendingConn{c: c}
-	c.nc.Store(&nc)
+	c.ownWaiter().nc.Store(&nc)
 	if c.out.open(c, nc) {
 		c.loop = g.nextLoop()
 	}

@@ -33,9 +33,7 @@ func (c *conn) finish(err error) {
 		c.noteEnded()
 	}
 	c.detachAll()
-	if c.in != nil {
-		c.in.Release()
-	}
+	c.waiter.Load().release()
 	c.linger()
 	c.g.removeConn(c)
 }
@@ -65,10 +63,10 @@ func (c *conn) tellEnd(err error) {
 		if code == ws.StatusNone {
 			code = ws.StatusNormal
 		}
-		c.ended.CompareAndSwap(0, uint32(ws.StatusNormal)) // whatever code it chose
+		c.out.code.CompareAndSwap(0, uint32(ws.StatusNormal)) // whatever code it chose
 		c.sendClose(code, "", false)
 	case !c.out.closing(): // the connection broke
-		c.ended.CompareAndSwap(0, uint32(ws.StatusNone)+1)
+		c.out.code.CompareAndSwap(0, uint32(ws.StatusNone)+1)
 		c.out.close()
 	}
 }
@@ -103,7 +101,7 @@ func (c *conn) sendClose(code uint16, text string, hurry bool) {
 	if !sealed {
 		return
 	}
-	c.ended.CompareAndSwap(0, uint32(code))
+	c.out.code.CompareAndSwap(0, uint32(code))
 	c.out.flush()
 	c.wake()
 }
@@ -133,17 +131,13 @@ func halfClose(nc net.Conn) bool {
 // abort ends what linger waits for.
 func (c *conn) abort() {
 	c.out.abort()
-	if nc := c.nc.Load(); nc != nil {
-		(*nc).Close()
-	}
+	c.waiter.Load().close()
 }
 
 // closeSocket closes the socket.
 func (c *conn) closeSocket() {
 	c.out.close()
-	if nc := c.nc.Load(); nc != nil {
-		(*nc).Close()
-	}
+	c.waiter.Load().close()
 	c.out.free()
 }
 

@@ -29,7 +29,7 @@ func (c *conn) Admit(op ws.Opcode, n int) error {
 		wait = max(wait, c.frames.spend(now, c.g.limits.Frames, 1))
 	}
 	if wait == 0 {
-		if e := c.excess; e != nil && e.limited != 0 && c.since(now)-e.owed > floodOver {
+		if e := c.excess.Load(); e != nil && e.limited != 0 && c.since(now)-e.owed > floodOver {
 			e.limited = 0
 		}
 		return nil

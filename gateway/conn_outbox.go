@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
 // outbox holds the frames that wait for one socket, in order. Whoever fills it flushes it: a link's reader after the
@@ -11,16 +12,17 @@ import (
 // goroutine, until it has taken everything.
 type outbox struct {
 	mu       sync.Mutex
-	flushDue bool  // a link's reader flushes after its batch; guarded by mu, as is all down to frames
-	writing  bool  // the goroutine for a full socket runs
-	sealed   bool  // a close frame is last; no more frames are accepted
-	dead     bool  // the socket is broken or closed
-	direct   bool  // fd is the socket's descriptor; static
-	owned    bool  // fd belongs to the outbox, which closes it
-	frozen   bool  // nothing is written, for the process is about to be replaced
-	asks     bool  // state was left out: its rooms are asked for it when nothing waits
-	*backlog       // nil while nothing waits
-	frames   int32 // unsent
+	flushDue bool // a link's reader flushes after its batch; guarded by mu, as is all down to backlog
+	writing  bool // the goroutine for a full socket runs
+	sealed   bool // a close frame is last; no more frames are accepted
+	dead     bool // the socket is broken or closed
+	direct   bool // fd is the socket's descriptor; static
+	owned    bool // fd belongs to the outbox, which closes it
+	frozen   bool // nothing is written, for the process is about to be replaced
+	asks     bool // state was left out: its rooms are asked for it when nothing waits
+	*backlog      // nil while nothing waits
+
+	code atomic.Uint32 // with which the connection ends, once that is decided
 
 	// Static.
 	fd        int32 // open until the outbox is closed, or freed if it owns fd
@@ -30,10 +32,11 @@ type outbox struct {
 
 // backlog has the frames that wait for a socket. Most sockets take them at once, so a few backlogs serve all outboxes.
 type backlog struct {
-	queue []*frame  // nil entries were dropped
-	few   [4]*frame // the queue's array while it is short
-	off   int32     // bytes of queue[0] that the socket has taken
-	bytes int32     // unsent, as they count; at most maxOutbox and a frame
+	queue  []*frame  // nil entries were dropped
+	few    [4]*frame // the queue's array while it is short
+	off    int32     // bytes of queue[0] that the socket has taken
+	frames int32     // unsent
+	bytes  int32     // unsent, as they count; at most maxOutbox and a frame
 }
 
 var backlogs = sync.Pool{New: func() any {
@@ -58,7 +61,7 @@ func (o *outbox) dropBacklogLocked() {
 	o.backlog = nil
 	if cap(b.queue) <= keepSlots {
 		clear(b.queue)
-		b.queue, b.off, b.bytes = b.queue[:0], 0, 0
+		b.queue, b.off, b.frames, b.bytes = b.queue[:0], 0, 0, 0
 		backlogs.Put(b)
 	}
 }
@@ -125,6 +128,9 @@ func (o *outbox) enqueue(f *frame, mostBytes, mostFrames int) (first, over bool)
 	o.pushLocked(f)
 	return o.claimFlushLocked(), false
 }
+
+// emptyLocked reports whether no frame waits.
+func (o *outbox) emptyLocked() bool { return o.backlog == nil || o.frames == 0 }
 
 // crowdedLocked reports whether so much waits that it must not wait for the end of a batch: the client would count as slow
 // although its socket has room.
@@ -332,7 +338,7 @@ func (o *outbox) failed() bool {
 
 // failLocked drops everything: the socket is broken or about to be closed.
 func (o *outbox) failLocked() {
-	o.dead, o.frames = true, 0
+	o.dead = true
 	if o.backlog == nil {
 		return
 	}

@@ -169,7 +169,7 @@ func TestOutboxOrder(t *testing.T) {
 		var stream []byte
 		var n uint32
 		take := func(most int) {
-			for o.frames > 0 && most > 0 {
+			for !o.emptyLocked() && most > 0 {
 				p, s := o.gatherLocked()
 				k := min(most, len(p))
 				stream = append(stream, p[:k]...)
@@ -190,8 +190,8 @@ func TestOutboxOrder(t *testing.T) {
 			f.release()
 		}
 		take(1 << 30)
-		if o.frames != 0 || o.backlog != nil {
-			t.Fatalf("left: %d frames, %+v", o.frames, o.backlog)
+		if o.backlog != nil {
+			t.Fatalf("left: %+v", o.backlog)
 		}
 		checkOrder(t, stream, n)
 	})

@@ -3,7 +3,6 @@ package gateway
 import (
 	"errors"
 	"math"
-	"net"
 	"os"
 	"runtime"
 	"time"
@@ -119,9 +118,10 @@ func (c *conn) run() {
 }
 
 func (c *conn) serve() error {
-	if c.in == nil {
-		c.in = new(ws.Reader)
-		c.in.Open(nil, maxMessage, c)
+	w := c.ownWaiter()
+	if w.in == nil {
+		w.in = new(ws.Reader)
+		w.in.Open(nil, maxMessage, c)
 	}
 	if c.g.handing.halted() {
 		return errParked
@@ -141,7 +141,7 @@ func (c *conn) serve() error {
 		if c.g.handing.halted() {
 			return errParked
 		}
-		if c.loop != 0 && c.pending == nil && c.in.Rest() {
+		if c.loop != 0 && c.pending == nil && w.in.Rest() {
 			if c.enterLoop() {
 				return errOnLoop
 			}
@@ -153,8 +153,8 @@ func (c *conn) serve() error {
 		if err != nil {
 			return err
 		}
-		c.in.Attach(nc)
-		msg, err := c.in.Next()
+		w.in.Attach(nc)
+		msg, err := w.in.Next()
 		if err != nil {
 			if c.g.handing.halted() && errors.Is(err, os.ErrDeadlineExceeded) {
 				return errParked
@@ -168,42 +168,23 @@ func (c *conn) serve() error {
 	}
 }
 
-// runtimeConn returns the connection as the Go runtime has it, with which a goroutine can wait for the socket. It takes
-// ten times the memory of a descriptor, so a connection on a loop has none.
-func (c *conn) runtimeConn() (net.Conn, error) {
-	if nc := c.nc.Load(); nc != nil {
-		return *nc, nil
-	}
-	nc, err := c.out.newRuntimeConn()
-	if err != nil {
-		return nil, err
-	}
-	if t, ok := nc.(*net.TCPConn); ok {
-		nc = c.out.transport.stream(t)
-	}
-	c.nc.Store(&nc)
-	return nc, nil
-}
-
 // enterLoop gives the connection to its loop, which owns it from then on.
 func (c *conn) enterLoop() bool {
-	loop, in, nc := c.ownLoop(), c.in, c.nc.Swap(nil) // not from c below, which may be the loop's then
-	c.in, c.onLoop = nil, true
+	loop, w := c.ownLoop(), c.waiter.Swap(nil) // not from c below, which may be the loop's then
+	c.onLoop = true
 	cipher := c.out.cipher()
 	if cipher != nil {
 		cipher.in = nil
 	}
 	if !loop.Add(int(c.out.fd), c) {
-		if cipher != nil && nc != nil {
-			cipher.in = (*nc).(*tlsConn).TCPConn
+		if nc := w.conn(); cipher != nil && nc != nil {
+			cipher.in = nc.(*tlsConn).TCPConn
 		}
-		c.in, c.onLoop = in, false
-		c.nc.Store(nc)
+		c.onLoop = false
+		c.waiter.Store(w)
 		return false
 	}
-	if nc != nil {
-		(*nc).Close() // the socket stays open by the outbox's descriptor
-	}
+	w.close()
 	if cipher != nil { // TLS may hold what came with the last message
 		loop.Again(int(c.out.fd), c)
 	}
@@ -235,7 +216,7 @@ func (c *conn) readOnLoop(ahead []byte, ended bool) {
 	switch err {
 	case nil:
 	case ws.ErrWait:
-		c.in = in.Detach()
+		c.ownWaiter().in = in.Detach()
 		c.continueInGoroutine()
 	default:
 		in.Release()
@@ -273,8 +254,8 @@ var longAgo = time.Unix(1, 0)
 
 // wake lets the reader see that the connection's end is decided.
 func (c *conn) wake() {
-	if nc := c.nc.Load(); nc != nil {
-		(*nc).SetReadDeadline(longAgo)
+	if nc := c.waiter.Load().conn(); nc != nil {
+		nc.SetReadDeadline(longAgo)
 	}
 	if c.loop != 0 {
 		c.ownLoop().Wake(int(c.out.fd), c)
@@ -297,7 +278,7 @@ func (c *conn) payDebt() error {
 	}
 	t := time.NewTimer(debt)
 	defer t.Stop()
-	c.excess.debt = 0
+	c.ownExcess().debt = 0
 	select {
 	case <-t.C:
 	case <-c.g.handing.halt():

@@ -104,7 +104,7 @@ func TestPongsKeepSilentClients(t *testing.T) {
 	if pings < 2 || frames != pings {
 		t.Errorf("%d pings and %d frames in four heartbeats", pings, frames)
 	}
-	if c := n.connections()[0]; c.excess != nil {
+	if c := n.connections()[0]; c.excess.Load() != nil {
 		t.Error("its pongs were counted")
 	}
 	if got := readers(); got != 0 {

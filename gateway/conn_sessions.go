@@ -116,8 +116,11 @@ func (c *conn) removeSession(s *session) {
 // detachAll ends the connection's requests, watches and sessions. To their rooms its members are dropped.
 func (c *conn) detachAll() {
 	c.mu.Lock()
-	s, q, watches := c.sessions, c.requests, c.watches
-	c.sessions, c.requests, c.watches, c.closed = nil, nil, nil, true
+	s, q, watches := c.sessions, c.requests, c.watchesLocked()
+	c.sessions, c.requests, c.closed = nil, nil, true
+	if watches != nil {
+		c.ownExcess().watches = nil
+	}
 	c.mu.Unlock()
 	for _, w := range watches {
 		c.g.lobby.drop(w)

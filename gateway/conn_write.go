@@ -100,7 +100,7 @@ func (o *outbox) wroteLocked(t *socket.Transfer) (blocked bool) {
 // unsentLocked reports whether anything waits to be written. Nothing does in a dead outbox, whatever TLS has left: its
 // descriptor may belong to another socket.
 func (o *outbox) unsentLocked() bool {
-	if o.frames > 0 {
+	if !o.emptyLocked() {
 		return true
 	}
 	cipher := o.cipher()
@@ -218,7 +218,7 @@ func (o *outbox) writeWhenReady(nc net.Conn) error {
 func (o *outbox) dequeue() (p []byte, s *scratch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.frames == 0 {
+	if o.emptyLocked() {
 		return nil, nil
 	}
 	if p, s = o.gatherLocked(); s == nil { // the bytes are the frame's, which is about to be released
@@ -233,12 +233,9 @@ func (o *outbox) dequeue() (p []byte, s *scratch) {
 // startWriterLocked starts the goroutine that waits for a full socket. out.mu is held.
 func (c *conn) startWriterLocked() {
 	c.g.metrics.socketWaits.Inc()
-	if c.writers == nil {
-		c.writers = new(sync.WaitGroup)
-	}
-	c.writers.Go(func() {
+	c.ownExcess().writers.Go(func() {
 		if c.out.writeAll() {
-			c.ended.CompareAndSwap(0, uint32(wire.CloseSlow))
+			c.out.code.CompareAndSwap(0, uint32(wire.CloseSlow))
 		}
 		if c.out.failed() {
 			c.wake()
@@ -249,10 +246,10 @@ func (c *conn) startWriterLocked() {
 // waitForWriter waits until that goroutine has ended.
 func (c *conn) waitForWriter() {
 	c.out.mu.Lock()
-	writers := c.writers
+	e := c.excess.Load()
 	c.out.mu.Unlock()
-	if writers != nil {
-		writers.Wait()
+	if e != nil {
+		e.writers.Wait()
 	}
 }
 

@@ -20,7 +20,7 @@ func TestBatchWaitsWithoutLocks(t *testing.T) {
 				return false
 			}
 			defer c.out.mu.Unlock()
-			return c.out.frames == 0
+			return c.out.emptyLocked()
 		}
 	}
 	taken := &p.conns[1].out.mu

@@ -164,7 +164,7 @@ func (g *Gateway) removeConn(c *conn) {
 	g.mu.Unlock()
 	g.addresses.removeWebSocket(c.from.addr())
 	g.metrics.connections.Dec()
-	g.metrics.closes.WithLabelValues(closeLabel(uint16(c.ended.Load()))).Inc()
+	g.metrics.closes.WithLabelValues(closeLabel(uint16(c.out.code.Load()))).Inc()
 	g.wg.Done()
 }
 

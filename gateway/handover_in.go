@@ -178,22 +178,19 @@ func (c *conn) inheritSession(now time.Time, l *leftSession) {
 
 // goOn has the connection read by its loop, or by a goroutine if there is something for that.
 func (c *conn) goOn(unread []byte) {
-	if nc := c.nc.Swap(nil); nc != nil {
-		(*nc).Close() // the socket stays open by the outbox's descriptor
-	}
-	if c.in != nil {
-		c.in.Release()
-		c.in = nil
-	}
+	w := c.waiter.Swap(nil)
+	w.close()
+	w.release()
 	if c.pending == nil && len(unread) == 0 && c.enterLoop() {
 		return
 	}
 	if c.pending != nil {
 		c.pending.hello = nil // it is unread again
 	}
-	c.in = new(ws.Reader)
-	c.in.Open(nil, maxMessage, c)
-	c.in.ReadFirst(unread)
+	in := new(ws.Reader)
+	in.Open(nil, maxMessage, c)
+	in.ReadFirst(unread)
+	c.ownWaiter().in = in
 	c.g.wg.Go(c.run)
 }
 

@@ -119,7 +119,7 @@ func (c *conn) leave(now time.Time, l *leftConn) (ok bool) {
 	l.Sessions = c.leaveSessions()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ref, w := range c.watches {
+	for ref, w := range c.watchesLocked() {
 		l.Watches = append(l.Watches, leftWatch{ref, w.page.query})
 	}
 	return true
@@ -146,13 +146,14 @@ func (s *session) leaveLocked() leftSession {
 
 // unread returns what has been read of a parked connection, but not handled.
 func (c *conn) unread() (b []byte) {
-	if c.in == nil {
+	w := c.waiter.Load()
+	if w == nil || w.in == nil {
 		return nil
 	}
 	if c.pending != nil && c.pending.hello != nil {
 		b = ws.AppendMasked(nil, c.pending.hello)
 	}
-	return append(b, c.in.Unread()...)
+	return append(b, w.in.Unread()...)
 }
 
 // freeze has the outbox write no more.

@@ -46,7 +46,7 @@ func (c *conn) noteConnected() {
 
 // noteRefused records a refusal. One that is like the last is left out: clients try again, and some never stop.
 func (c *conn) noteRefused(room wire.RoomID, e *wire.Error) {
-	if last := lastRefusal(c.refused.Swap(uint32(refusedAt(e.Code, c.since(time.Now()))))); last.code() != e.Code {
+	if last := lastRefusal(c.ownExcess().refused.Swap(uint32(refusedAt(e.Code, c.since(time.Now()))))); last.code() != e.Code {
 		c.note(history.Refused, room, 0, e.Error())
 	}
 }
@@ -63,7 +63,7 @@ func (c *conn) noteNotAccepted(err error) {
 }
 
 func (c *conn) noteEnded() {
-	c.note(history.Disconnected, "", 0, endText(uint16(c.ended.Load())))
+	c.note(history.Disconnected, "", 0, endText(uint16(c.out.code.Load())))
 }
 
 // endText says why a connection has ended.
@@ -94,7 +94,9 @@ func (s *session) noteAttached(was sessionState, facts wire.Attach, resumed bool
 	if facts.How == wire.HowRewound {
 		text = "went on at " + host + " from its last checkpoint"
 	}
-	s.conn.refused.Store(0)
+	if e := s.conn.excess.Load(); e != nil {
+		e.refused.Store(0)
+	}
 	s.conn.note(what, s.route.room, s.member, text)
 }
 

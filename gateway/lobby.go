@@ -60,8 +60,8 @@ func (c *conn) handleQuit(msg []byte) error {
 		return c.rejectRequest(msg, err)
 	}
 	c.mu.Lock()
-	w := c.watches[f.Ref]
-	delete(c.watches, f.Ref)
+	w := c.watchesLocked()[f.Ref]
+	delete(c.watchesLocked(), f.Ref)
 	c.mu.Unlock()
 	if w != nil {
 		c.g.lobby.drop(w)
@@ -90,18 +90,19 @@ func (c *conn) keepWatch(w *watch, q directory.Query) (isNew bool, e *wire.Error
 	switch {
 	case c.closed:
 		return false, wire.Refuse(wire.CodeTimeout, "the connection has ended")
-	case c.watches[w.ref] != nil:
+	case c.watchesLocked()[w.ref] != nil:
 		return false, wire.Refuse(wire.CodeBadRequest, "there is a browse with that ref")
-	case len(c.watches) >= maxWatches:
+	case len(c.watchesLocked()) >= maxWatches:
 		return false, wire.Refuse(wire.CodeTooManyLists, "a connection may watch four lists: quit one")
 	}
 	if isNew, e = c.g.lobby.add(w, q); e != nil {
 		return false, e
 	}
-	if c.watches == nil {
-		c.watches = map[uint32]*watch{}
+	own := c.ownExcess()
+	if own.watches == nil {
+		own.watches = map[uint32]*watch{}
 	}
-	c.watches[w.ref] = w
+	own.watches[w.ref] = w
 	return isNew, nil
 }
 
@@ -109,10 +110,10 @@ func (c *conn) keepWatch(w *watch, q directory.Query) (isNew bool, e *wire.Error
 func (c *conn) endWatch(w *watch) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.watches[w.ref] != w {
+	if c.watchesLocked()[w.ref] != w {
 		return false
 	}
-	delete(c.watches, w.ref)
+	delete(c.watchesLocked(), w.ref)
 	return true
 }
 

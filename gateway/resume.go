@@ -27,7 +27,7 @@ func (c *conn) handleResume(msg []byte) error {
 		if e.Code == wire.CodeBadToken && e != errOtherKey {
 			c.ownExcess().badTokens++
 		}
-		if e := c.excess; e != nil && e.badTokens > maxForged {
+		if e := c.excess.Load(); e != nil && e.badTokens > maxForged {
 			return &closeError{wire.CloseFlood, "too many resume tokens that are none"}
 		}
 		return nil

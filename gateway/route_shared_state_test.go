@@ -308,7 +308,7 @@ func TestOnlyAMembersOwnStateCounts(t *testing.T) {
 	if _, over := o.offer(stateFrame(1, 0, wire.MaxPayload, false)); !over {
 		t.Error("more of a member's own was taken than its outbox may hold")
 	}
-	for o.frames > 0 {
+	for !o.emptyLocked() {
 		p, s := o.gatherLocked()
 		n := min(len(p), 50_000)
 		s.drop()

@@ -46,7 +46,7 @@ func (g *Gateway) countWaiting(now time.Time) (n float64) {
 // connected for days after all is mended.
 const refusalCounts = time.Minute
 
-// lastRefusal is what conn.refused holds: u16 second of the gateway's life | u16 code.
+// lastRefusal is what excess.refused holds: u16 second of the gateway's life | u16 code.
 type lastRefusal uint32
 
 func refusedAt(code wire.Code, at time.Duration) lastRefusal {
@@ -62,9 +62,13 @@ func (r lastRefusal) age(now time.Duration) time.Duration {
 
 // turnedAway reports whether the client is in no room because none could take it. It forgets refusals that are old.
 func (c *conn) turnedAway(now time.Time) bool {
-	last := lastRefusal(c.refused.Load())
+	e := c.excess.Load()
+	if e == nil {
+		return false
+	}
+	last := lastRefusal(e.refused.Load())
 	if last != 0 && last.age(c.since(now)).Abs() > refusalCounts {
-		c.refused.CompareAndSwap(uint32(last), 0)
+		e.refused.CompareAndSwap(uint32(last), 0)
 		return false
 	}
 	switch last.code() {

@@ -11,7 +11,7 @@ func TestRecordsAreSmall(t *testing.T) {
 		what       string
 		size, most uintptr
 	}{
-		{"connection", unsafe.Sizeof(conn{}), 240},
+		{"connection", unsafe.Sizeof(conn{}), 208},
 		{"session", unsafe.Sizeof(session{}), 96},
 	} {
 		if tc.size > tc.most {

@@ -1,0 +1,66 @@
+package gateway
+
+import (
+	"net"
+	"sync/atomic"
+
+	"github.com/limpet-games/limpet/gateway/internal/ws"
+)
+
+// waiter has what a goroutine needs to wait for a socket. A connection on a loop has none.
+type waiter struct {
+	in *ws.Reader               // nil until the goroutine reads; owned by the reader
+	nc atomic.Pointer[net.Conn] // nil until runtimeConn has made it
+}
+
+// ownWaiter returns the connection's waiter to its reader, to be changed.
+func (c *conn) ownWaiter() *waiter {
+	w := c.waiter.Load()
+	if w == nil {
+		w = new(waiter)
+		c.waiter.Store(w)
+	}
+	return w
+}
+
+// runtimeConn returns the connection as the Go runtime has it, which takes ten times the memory of a descriptor.
+func (c *conn) runtimeConn() (net.Conn, error) {
+	w := c.ownWaiter()
+	if nc := w.conn(); nc != nil {
+		return nc, nil
+	}
+	nc, err := c.out.newRuntimeConn()
+	if err != nil {
+		return nil, err
+	}
+	if t, ok := nc.(*net.TCPConn); ok {
+		nc = c.out.transport.stream(t)
+	}
+	w.nc.Store(&nc)
+	return nc, nil
+}
+
+// conn returns the runtime's connection, or nil. Like the methods below, it may be called on nil.
+func (w *waiter) conn() net.Conn {
+	if w == nil {
+		return nil
+	}
+	if nc := w.nc.Load(); nc != nil {
+		return *nc
+	}
+	return nil
+}
+
+// close closes the runtime's connection. A socket whose outbox has a descriptor of its own stays open.
+func (w *waiter) close() {
+	if nc := w.conn(); nc != nil {
+		nc.Close()
+	}
+}
+
+// release gives the reader's buffer back.
+func (w *waiter) release() {
+	if w != nil && w.in != nil {
+		w.in.Release()
+	}
+}
