@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 
@@ -10,34 +11,64 @@ import (
 // compressFrom is the smallest state worth the attempt, in bytes.
 const compressFrom = 512
 
-// The codecs hold buffers for as many concurrent calls as there are CPUs and
-// start no goroutines for whole-buffer calls.
-var (
-	encoder = sync.OnceValues(func() (*zstd.Encoder, error) {
-		return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
+// compressor is an encoder and what it writes to. It takes a third of a MiB, so a host keeps as many as it uses at
+// once, and none when it has saved nothing for a while.
+type compressor struct {
+	*zstd.Encoder
+	out appender
+}
+
+// appender is an io.Writer that appends to itself.
+type appender []byte
+
+// Write implements io.Writer.
+func (a *appender) Write(p []byte) (int, error) {
+	*a = append(*a, p...)
+	return len(p), nil
+}
+
+var compressors sync.Pool // of *compressor
+
+// compress appends the zstd frame of a state. It writes a stream, which starts no goroutine with these options: EncodeAll
+// would make a channel, which ties an encoder to the synctest bubble that has used it first.
+func compress(b, state []byte) ([]byte, error) {
+	c, _ := compressors.Get().(*compressor)
+	if c == nil {
+		enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 			zstd.WithEncoderCRC(false), zstd.WithWindowSize(256<<10), zstd.WithLowerEncoderMem(true))
-	})
-	decoder = sync.OnceValues(func() (*zstd.Decoder, error) {
-		return zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderLowmem(true),
-			zstd.WithDecoderMaxMemory(MaxState), zstd.WithDecodeAllCapLimit(true))
-	})
-)
+		if err != nil {
+			return nil, err
+		}
+		c = &compressor{Encoder: enc}
+	}
+	defer compressors.Put(c)
+	c.out = b
+	c.ResetContentSize(&c.out, int64(len(state)))
+	_, err := c.Write(state)
+	err = errors.Join(err, c.Close())
+	b, c.out = c.out, nil
+	return b, err
+}
+
+// decoder holds buffers for as many concurrent calls as there are CPUs, and starts no goroutines for whole buffers.
+var decoder = sync.OnceValues(func() (*zstd.Decoder, error) {
+	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderLowmem(true),
+		zstd.WithDecoderMaxMemory(MaxState), zstd.WithDecodeAllCapLimit(true))
+})
 
 // appendCompressed appends the body that is stored for a state, and returns the flags that describe it.
 func appendCompressed(b, state []byte) ([]byte, uint8) {
 	if len(state) < compressFrom {
 		return append(b, state...), 0
 	}
-	enc, err := encoder()
-	if err != nil { // the options are constants: a state is stored as it is
+	packed, err := compress(b, state)
+	switch {
+	case err != nil: // nothing in it depends on the state, which is stored as it is
 		return append(b, state...), 0
+	case len(packed)-len(b) > len(state)-len(state)/10:
+		return append(packed[:len(b)], state...), 0
 	}
-	at := len(b)
-	b = enc.EncodeAll(state, b)
-	if len(b)-at > len(state)-len(state)/10 {
-		return append(b[:at], state...), 0
-	}
-	return b, flagCompressed
+	return packed, flagCompressed
 }
 
 // decompress returns a state of exactly size bytes, which the caller has bounded, and allocates no more for it.

@@ -231,3 +231,14 @@ func BenchmarkEncode(b *testing.B) {
 		}
 	}
 }
+
+// A state of several blocks is compressed as a stream.
+func TestLargeStatesComeBack(t *testing.T) {
+	for _, n := range []int{64<<10 - 1, 64 << 10, 64<<10 + 1, 128 << 10, 1<<20 + 7} {
+		state := bytes.Repeat(noise(1000), n/1000+1)[:n]
+		b := encoded(t, someHeader, state)
+		if _, back, err := Decode(b, someHeader.Kind, 0); err != nil || !bytes.Equal(back, state) || len(b) > n/10 {
+			t.Errorf("%d bytes became %d, and then %d: %v", n, len(b), len(back), err)
+		}
+	}
+}
