@@ -94,7 +94,7 @@ const (
 func tidy(ctx context.Context) error {
 	tick := time.NewTicker(tidyEvery)
 	defer tick.Stop()
-	var t tidier
+	t := tidier{last: readHeap()}
 	for {
 		select {
 		case <-ctx.Done():
@@ -127,18 +127,22 @@ func readHeap() heap {
 type tidier struct {
 	last  heap
 	since uint64 // bytes allocated when the last collection was seen
+	rests int    // collections since the last burst, or the start
 }
 
 // due reports whether the process is quiet and has garbage: the last interval
-// saw no collection and little allocation, what came before did.
+// saw no collection and little allocation, what came before did. A burst is
+// followed by two collections, as only the second frees what lies in a sync.Pool.
 func (t *tidier) due(now heap) bool {
 	quiet := now.cycles == t.last.cycles && now.allocated-t.last.allocated < tidyBusily
 	if now.cycles != t.last.cycles {
 		t.since = t.last.allocated
 	}
-	t.last = now
-	return quiet && now.allocated-t.since >= max(tidyAbove, now.live/8)
+	if t.last = now; !quiet {
+		t.rests = 0
+	}
+	return quiet && (t.rests == 1 || now.allocated-t.since >= max(tidyAbove, now.live/8))
 }
 
 // done says how things stand after a collection that was due.
-func (t *tidier) done(now heap) { t.last, t.since = now, now.allocated }
+func (t *tidier) done(now heap) { t.last, t.since, t.rests = now, now.allocated, t.rests+1 }

@@ -59,8 +59,10 @@ func TestTidyWaitsForQuietAndGarbage(t *testing.T) {
 		{heap{1, 2 * mib, 3 * mib}, false},     // starting
 		{heap{1, 2 * mib, 60 * mib}, false},    // busy
 		{heap{1, 2 * mib, 60 * mib}, true},     // quiet, with garbage
-		{heap{2, 30 * mib, 62*mib - 1}, false}, // quiet, with little garbage beside what lives
-		{heap{2, 30 * mib, 64*mib - 2}, true},  // with more
+		{heap{2, 30 * mib, 60 * mib}, true},    // once more, for pools
+		{heap{3, 30 * mib, 62*mib - 1}, false}, // quiet, with little garbage beside what lives
+		{heap{3, 30 * mib, 64*mib - 2}, true},  // with more
+		{heap{4, 30 * mib, 64 * mib}, false},   // which was no burst
 		{heap{9, 30 * mib, 400 * mib}, false},  // busy, and collected meanwhile
 		{heap{9, 30 * mib, 400 * mib}, true},
 		{heap{10, 2 * mib, 401 * mib}, true}, // every interval
