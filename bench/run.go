@@ -63,7 +63,7 @@ func (r *runner) run(ctx context.Context, name string, p plan) (result, error) {
 		return res, err
 	}
 	defer clients.Close()
-	empty, err := take(sys)
+	empty, err := takeEmpty(ctx, sys, p)
 	if err != nil {
 		return res, err
 	}
@@ -199,6 +199,22 @@ func (s *sample) addOthers(sys *system.System) error {
 	self, err := system.ProcUsage(os.Getpid())
 	s.self, s.at = self, time.Now()
 	return err
+}
+
+// takeEmpty samples a system before anybody joins. If the memory of idle members is to be measured, the system first
+// rests for as long as it will with them. What a process takes on its own, such as the tables of Go's collector in its
+// first cycles, is then in both samples.
+func takeEmpty(ctx context.Context, sys *system.System, p plan) (sample, error) {
+	s, err := take(sys)
+	if err != nil || !p.silent() || p.Storm {
+		return s, err
+	}
+	select {
+	case <-time.After(p.Duration):
+		return take(sys)
+	case <-ctx.Done():
+		return s, ctx.Err()
+	}
 }
 
 func take(sys *system.System) (sample, error) {
