@@ -1,7 +1,7 @@
 // Package rooms is the API for games: a game gives each kind of room its logic as a plain Go value, a Handler, and gets
 // a Room to act on.
 //
-// A room runs in one goroutine. It calls the methods of a Handler and of its optional interfaces one at a time, so a
+// A room does one thing at a time. It calls the methods of a Handler and of its optional interfaces in turn, so a
 // handler needs no locks and must not start goroutines of its own. Calls should return within milliseconds, because the
 // room answers nobody meanwhile. A call that takes longer than a second is given up.
 //

@@ -2,7 +2,8 @@
 // gateways, the store, and the rooms' own logic, which is package actor.
 //
 // A live copy of a room is one goroutine (loop.go) that owns the room's state
-// machine. Everybody else puts events into its bounded mailbox (mailbox.go).
+// machine, or none while it has nothing to do (sleep.go). Everybody else puts
+// events into its bounded mailbox (mailbox.go).
 // What the room says is gathered, and leaves at the end of a batch through one
 // gate (outbox.go), which opens only while the host's lease lets rooms speak
 // (lease.go). A copy begins with a claim in the store and ends in one of the
@@ -12,8 +13,8 @@
 // The files, in the order of a room's life:
 //
 //   - It starts: activate.go, claims.go, restore.go, repair.go.
-//   - It runs: room.go, loop.go. Members reach it through links.go, mailbox.go
-//     and outbox.go; searches find it through listing.go and seats.go.
+//   - It runs: room.go, loop.go, sleep.go. Members reach it through links.go,
+//     mailbox.go and outbox.go; searches find it through listing.go and seats.go.
 //   - It is stored: checkpoint.go, journal.go.
 //   - It moves to another host: move.go explains how; move_out.go, move_in.go.
 //   - It fails: watchdog.go, quarantine.go, broken.go.

@@ -64,7 +64,7 @@ type Host struct {
 	storeForsaken atomic.Bool // the same without the store, which is no longer asked for anything
 
 	// Shutdown.
-	running  sync.WaitGroup // every goroutine of rooms and activations
+	running  sync.WaitGroup // every copy, awake or asleep, and the other goroutines of rooms and activations
 	unsaved  sync.WaitGroup // rooms that have not been saved for the last time
 	released chan struct{}  // closed when rooms may tell their gateways
 

@@ -288,5 +288,5 @@ func (r *room) arm(now time.Time) {
 	if r.journal.frozen {
 		due = earliest(r.saveAt(), r.journal.wakeAt)
 	}
-	r.timer.set(now, due)
+	r.timer.set(now, due, r.maySleep())
 }

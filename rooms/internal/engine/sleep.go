@@ -25,13 +25,16 @@ type roomTimer struct {
 	far bool      // the alarm is set to sleepAfter, not to due
 }
 
-// set is called after each step. It sets the alarm only if that is needed.
-func (t *roomTimer) set(now, due time.Time) {
-	far := due.IsZero() || due.Sub(now) > shortPause
+// set is called after each step. It touches the alarm only if that is needed.
+func (t *roomTimer) set(now, due time.Time, maySleep bool) {
+	far := maySleep && (due.IsZero() || due.Sub(now) > shortPause)
 	switch {
-	case far && !t.far:
+	case far == t.far && (far || due.Equal(t.due)):
+	case far:
 		t.Set(now, sleepAfter)
-	case !far && (t.far || !due.Equal(t.due)):
+	case due.IsZero():
+		t.Stop()
+	default:
 		t.Set(now, due.Sub(now))
 	}
 	t.due, t.far = due, far
@@ -45,11 +48,13 @@ func (r *room) rang(now time.Time) (asleep bool) {
 		r.observeLateness(now, now.Sub(was.due))
 		return false
 	}
-	// In an isolated kind, a crash is traced to its room by the goroutine's number.
-	return r.calls.slot == nil && r.sleep(was.due)
+	return r.sleep(was.due)
 }
 
-// sleep leaves the room to the next wake of its mailbox, at the latest shortly before due unless that is zero. If it
+// maySleep is false in an isolated kind, where a crash is traced to its room by the goroutine's number.
+func (r *room) maySleep() bool { return r.calls.slot == nil }
+
+// sleep leaves the room to the next wake of its mailbox, at the latest at due unless that is zero. If it
 // returns true, the caller must not touch the room again.
 func (r *room) sleep(due time.Time) bool {
 	if r.ctx.Err() != nil { // its wake may be used up
@@ -58,21 +63,21 @@ func (r *room) sleep(due time.Time) bool {
 	r.in.batch, r.in.handled, r.in.internal = batch{}, 0, nil
 	r.out.shrink()
 	r.dropRoll()
-	var early *time.Timer
+	var timer *time.Timer
 	if !due.IsZero() {
-		early = time.AfterFunc(time.Until(due)-sleepAfter, r.box.wake)
+		timer = time.AfterFunc(time.Until(due), r.box.wake)
 	}
-	if r.box.sleep(func() { r.awake(early); r.serve() }) {
+	if r.box.sleep(func() { r.awake(timer); r.serve() }) {
 		return true
 	}
-	r.awake(early)
+	r.awake(timer)
 	return false
 }
 
 // awake undoes what sleep has prepared.
-func (r *room) awake(early *time.Timer) {
-	if early != nil {
-		early.Stop()
+func (r *room) awake(timer *time.Timer) {
+	if timer != nil {
+		timer.Stop()
 	}
 	r.renewRoll()
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/alarm"
 	"github.com/limpet-games/limpet/internal/history"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
@@ -124,6 +125,25 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 			if got := len(l.messages(7)); early != 0 || got != 1 {
 				t.Errorf("timer of %s: ran %d times a millisecond before, %d times by then", d, early, got)
 			}
+		}
+	})
+}
+
+// Each ring brings a step, and with it a call of the game's Measure.
+func TestTimerOfARoomThatMayNotSleepRingsOnlyWhenDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		timer := roomTimer{Alarm: (*alarm.Clock)(nil).New()}
+		timer.set(time.Now(), time.Now().Add(time.Millisecond), false)
+		timer.set(time.Now(), time.Time{}, false)
+		select {
+		case <-timer.C:
+			t.Error("it rang with nothing due")
+		case <-time.After(time.Hour):
+		}
+		due := time.Now().Add(time.Hour)
+		timer.set(time.Now(), due, false)
+		if at := <-timer.C; !at.Equal(due) {
+			t.Errorf("it rang %s early", due.Sub(at))
 		}
 	})
 }
