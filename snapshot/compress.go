@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -12,7 +13,7 @@ import (
 const compressFrom = 512
 
 // compressor is an encoder and what it writes to. It takes a third of a MiB, so a host keeps as many as it uses at
-// once, and none when it has saved nothing for a while.
+// once, at most one for each CPU, and none when it has saved nothing for a while.
 type compressor struct {
 	*zstd.Encoder
 	out appender
@@ -27,11 +28,16 @@ func (a *appender) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-var compressors sync.Pool // of *compressor
+var (
+	compressors sync.Pool                                    // of *compressor
+	compressing = make(chan struct{}, runtime.GOMAXPROCS(0)) // a token for each that is in use
+)
 
 // compress appends the zstd frame of a state. It writes a stream, which starts no goroutine with these options: EncodeAll
 // would make a channel, which ties an encoder to the synctest bubble that has used it first.
 func compress(b, state []byte) ([]byte, error) {
+	compressing <- struct{}{}
+	defer func() { <-compressing }()
 	c, _ := compressors.Get().(*compressor)
 	if c == nil {
 		enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
