@@ -141,7 +141,7 @@ func TestAllKicked(t *testing.T) {
 }
 
 // roomSide is the room's side of a port.
-func (st *stadium) roomSide(i int) *port { return st.out.ports[st.ports[i]] }
+func (st *stadium) roomSide(i int) *port { return st.out.port(st.ports[i]) }
 
 func BenchmarkStadium(b *testing.B) {
 	for _, n := range []int{1000, 10_000} {

@@ -112,7 +112,7 @@ func (r *Room) PortAway(now time.Time, p Port) {
 	if !r.beginEvent(now) {
 		return
 	}
-	q := r.out.ports[p]
+	q := r.out.port(p)
 	if q == nil {
 		return
 	}
@@ -126,7 +126,7 @@ func (r *Room) PortAway(now time.Time, p Port) {
 
 // losePort drops the members that are connected through p.
 func (r *Room) losePort(p Port) {
-	q := r.out.ports[p]
+	q := r.out.port(p)
 	if q == nil {
 		return
 	}

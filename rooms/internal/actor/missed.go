@@ -117,7 +117,7 @@ func (r *Room) sendUnseen(all []comer) {
 			return c.follows && (l.aud == peer.ToAll || slices.Contains(l.listed, c.m.id) == (l.aud == peer.ToOnly))
 		})
 	}
-	if q := r.out.ports[Port(discardPort{})]; q == nil || len(q.members) == 0 {
+	if q := r.out.port(discardPort{}); q == nil || len(q.members) == 0 {
 		r.unseen, r.followUntil = nil, time.Time{}
 		if q != nil {
 			r.closePort(q)

@@ -203,7 +203,7 @@ func (r *Room) continueMoved(now time.Time) error {
 // awaitFollowers gives members that were connected before the move some time to follow. Until then they are on a
 // discardPort, and count as connected.
 func (r *Room) awaitFollowers() {
-	if r.out.ports[Port(discardPort{})] != nil {
+	if r.out.port(discardPort{}) != nil {
 		r.followUntil = r.wall.Add(followWithin)
 	}
 }

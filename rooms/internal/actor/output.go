@@ -11,7 +11,6 @@ import (
 
 // output holds what the room needs to send.
 type output struct {
-	ports    map[Port]*port
 	portList []*port   // in the order in which they came, so that runs repeat
 	log      resumeLog // for resumes
 	answers  *answers  // to requests; nil before the first
@@ -33,7 +32,6 @@ type output struct {
 }
 
 func (o *output) open(r *Room) {
-	o.ports = map[Port]*port{}
 	o.all.r = r
 	o.log = newResumeLog(r.cfg.Kind.ResumeMessages, r.cfg.Kind.ResumeBytes)
 	o.head = make([]byte, 0, 128)

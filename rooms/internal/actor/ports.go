@@ -18,12 +18,21 @@ type port struct {
 	acks    []byte          // of the flush under way
 }
 
+// port returns the room's side of p, or nil. A room has as many as it has gateways.
+func (o *output) port(p Port) *port {
+	for _, q := range o.portList {
+		if q.out == p {
+			return q
+		}
+	}
+	return nil
+}
+
 // bind connects m through p.
 func (r *Room) bind(m *member, p Port) {
-	q := r.out.ports[p]
+	q := r.out.port(p)
 	if q == nil {
 		q = &port{out: p, handle: p.Handle()}
-		r.out.ports[p] = q
 		r.out.portList = append(r.out.portList, q)
 	}
 	m.port, m.slot = q, int32(len(q.members))
@@ -57,7 +66,6 @@ func (r *Room) unbind(m *member) {
 
 // closePort forgets q and the confirmations that were held for it.
 func (r *Room) closePort(q *port) {
-	delete(r.out.ports, q.out)
 	for i, o := range r.out.portList {
 		if o == q {
 			r.out.portList = append(r.out.portList[:i], r.out.portList[i+1:]...)

@@ -238,7 +238,7 @@ func (r *Room) finishReplay(now time.Time) {
 	for _, l := range r.travel.leads {
 		l.promise = Promise{}
 	}
-	if q := r.out.ports[Port(discardPort{})]; q != nil {
+	if q := r.out.port(discardPort{}); q != nil {
 		r.closePort(q)
 	}
 	r.acks.counted = r.seq
