@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/certs"
@@ -73,10 +74,7 @@ func (m *Mesh) handshakeOut(conn net.Conn) (*handshake, error) {
 			return nil, err
 		}
 		if err := h.secure(tls.Client(h.conn, cfg)); err != nil {
-			if timeout := net.Error(nil); errors.As(err, &timeout) && timeout.Timeout() {
-				return nil, fmt.Errorf("the peer takes the connection and says nothing: it hangs, or has too much to do: %w", err)
-			}
-			return nil, fmt.Errorf("the peer belongs to another cluster, or has another key or CA: %w", err)
+			return nil, fmt.Errorf("%s: %w", whyNoTLS(err), err)
 		}
 	}
 	if err := send(h.conn, m.hello()); err != nil {
@@ -87,6 +85,18 @@ func (m *Mesh) handshakeOut(conn net.Conn) (*handshake, error) {
 		return nil, fmt.Errorf("peer closed the link during its handshake (cluster, key or CA agree?): %w", err)
 	}
 	return h, m.acceptHello(h, answer)
+}
+
+// whyNoTLS tells operators what an error of the dialler's TLS handshake means.
+func whyNoTLS(err error) string {
+	var timeout net.Error
+	switch {
+	case errors.As(err, &timeout) && timeout.Timeout():
+		return "the peer takes the connection and says nothing: it hangs, or has too much to do"
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return "the peer closes the connection: it is ending, has too many links, or has no --cluster-key-file"
+	}
+	return "the peer belongs to another cluster, or has another key or CA"
 }
 
 // handshakeIn makes the handshake on a connection that the peer has dialled.

@@ -77,6 +77,24 @@ func TestSilentPeerIsNotBlamedForItsKey(t *testing.T) {
 	}
 }
 
+// Others dial a process while it is killed.
+func TestEndingPeerIsNotBlamedForItsKey(t *testing.T) {
+	ending, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ending.Close()
+	go func() {
+		if c, err := ending.Accept(); err == nil {
+			c.Close()
+		}
+	}()
+	a := start(t, Config{Self: "a#1", Identity: shared(t, "host", "a", "k"), DialWithin: time.Minute})
+	if _, err := a.Link(t.Context(), "b#1", ending.Addr().String()); err == nil || !strings.Contains(err.Error(), "it is ending") {
+		t.Errorf("the link to a process that ends: %v", err)
+	}
+}
+
 func TestRolesMaySendTheirKindsOnly(t *testing.T) {
 	heard := make(chan string, 4)
 	b := start(t, Config{Self: "b#1", Identity: shared(t, "host", "b", "k")}, echo, func(m *Mesh) {
