@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/e2e/cluster"
 	"github.com/limpet-games/limpet/internal/admin"
@@ -58,6 +60,21 @@ func ticketFor(t *testing.T, b *backend, room, user string) string {
 		t.Fatalf("ticket: %s", answer)
 	}
 	return a.Ticket
+}
+
+// awaitWritten waits until all that Redis has acknowledged is in its file. While a slow disk syncs, it keeps new writes
+// in memory for up to two seconds, and a kill loses them.
+func awaitWritten(ctx context.Context, t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	o, err := redis.ParseURL(c.RedisURL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	store := redis.NewClient(o)
+	defer store.Close()
+	await(ctx, t, "Redis has written its file", func() bool {
+		return strings.Contains(store.Info(ctx, "persistence").Val(), "aof_buffer_length:0\r\n")
+	})
 }
 
 // TestOrdersOutlastEveryProcess bans a user and closes the game for maintenance, kills all processes, the store's too,
@@ -118,6 +135,7 @@ func TestOrdersOutlastEveryProcess(t *testing.T) {
 		t.Errorf("maintenance: %+v, %v", a, err)
 	}
 
+	awaitWritten(ctx, t, c)
 	for _, p := range append(append([]*cluster.Process{c.Redis}, c.Hosts...), c.Gateways...) {
 		p.Signal(syscall.SIGKILL)
 	}
