@@ -7,9 +7,8 @@ import (
 	"github.com/limpet-games/limpet/internal/alarm"
 )
 
-// A room that has nothing to do sleeps: its goroutine ends, and whatever wakes the room starts another. The stack and
-// the buffers that it gives up are as large as all else that a small room holds. An input makes an ack due, so a room
-// that is played stays awake.
+// A room that has nothing to do sleeps: its goroutine ends, and whatever wakes the room starts another. So it holds
+// neither a stack nor buffers. An input makes an ack due, so a room that is played stays awake.
 const (
 	sleepAfter = time.Second      // in which nothing has become due soon: then a room falls asleep
 	shortPause = 10 * time.Second // a room stays awake for what is due within this time
@@ -67,17 +66,18 @@ func (r *room) sleep(due time.Time) bool {
 	if !due.IsZero() {
 		timer = time.AfterFunc(time.Until(due), r.box.wake)
 	}
-	if r.box.sleep(func() { r.awake(timer); r.serve() }) {
+	if r.box.sleep(func() { r.awake(timer, due); r.serve() }) {
 		return true
 	}
-	r.awake(timer)
+	r.awake(timer, due)
 	return false
 }
 
 // awake undoes what sleep has prepared.
-func (r *room) awake(timer *time.Timer) {
-	if timer != nil {
-		timer.Stop()
+func (r *room) awake(timer *time.Timer, due time.Time) {
+	if timer != nil && !timer.Stop() { // it has fired
+		now := time.Now()
+		r.observeLateness(now, now.Sub(due))
 	}
 	r.renewRoll()
 }

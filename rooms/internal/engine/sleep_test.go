@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/alarm"
 	"github.com/limpet-games/limpet/internal/history"
@@ -109,6 +112,8 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
 			New: func() rooms.Handler { return &napper{} }})
+		var samples atomic.Int64
+		h.metrics.kinds["napper"].lateness = prometheus.ObserverFunc(func(float64) { samples.Add(1) })
 		l, p, _ := joined(t, h, "napper/one")
 		for i, d := range []time.Duration{time.Minute, shortPause + time.Millisecond, shortPause, sleepAfter / 2} {
 			l.forget()
@@ -119,11 +124,14 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 			}
 			time.Sleep(time.Until(due) - time.Millisecond)
 			synctest.Wait()
-			early := len(l.messages(7))
+			early, observed := len(l.messages(7)), samples.Load()
 			time.Sleep(time.Millisecond)
 			synctest.Wait()
 			if got := len(l.messages(7)); early != 0 || got != 1 {
 				t.Errorf("timer of %s: ran %d times a millisecond before, %d times by then", d, early, got)
+			}
+			if n := samples.Load() - observed; n != 1 {
+				t.Errorf("timer of %s: its lateness was recorded %d times", d, n)
 			}
 		}
 	})
