@@ -159,12 +159,12 @@ func readBackend(r *http.Request, q any) error {
 	if _, is := q.(*raw); is {
 		limit = wire.MaxPayload
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
+	body, err := daemon.ReadBody(r, limit)
 	switch {
+	case errors.Is(err, daemon.ErrBodyTooBig):
+		return wire.Refuse(wire.CodeTooBig, fmt.Sprintf("the body has more than %d bytes", limit))
 	case err != nil:
 		return wire.Refuse(wire.CodeBadRequest, "read the body: "+err.Error())
-	case len(body) > limit:
-		return wire.Refuse(wire.CodeTooBig, fmt.Sprintf("the body has more than %d bytes", limit))
 	}
 	if all, is := q.(*raw); is {
 		*all = body

@@ -18,8 +18,8 @@ const (
 
 // audited serves a request and logs who asked for what, and the status. A request that is too big to log is refused.
 func (o *Ops) audited(w http.ResponseWriter, r *http.Request, who OpsToken, next http.Handler) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, MaxRequest+1))
-	if err != nil || len(body) > MaxRequest {
+	body, err := ReadBody(r, MaxRequest)
+	if err != nil {
 		o.refuse(w, r, "body", http.StatusRequestEntityTooLarge, "the request is too big or was cut off")
 		return
 	}
