@@ -110,7 +110,11 @@ func TestQueriesAgreeWithTheRoomsOwnRecords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	model := records(ctx, t, c, books)
+	var model []record
+	await(ctx, t, "hosts no longer count the member who asked for the books", func() bool {
+		model = records(ctx, t, c, books)
+		return !slices.ContainsFunc(model, func(r record) bool { return r.members != 2 })
+	})
 	const text = "count, sum(members), sum(num.applied), min(num.applied), max(num.applied), mean(num.applied), " +
 		"p50(num.applied), p90(num.applied) where kind = ledger by host"
 	for _, by := range []*cluster.Process{c.Gateways[0], c.Hosts[1]} {
