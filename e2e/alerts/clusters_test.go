@@ -93,7 +93,9 @@ func deployed(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
 	play(ctx, t, c, "ledger")
 	all := []scrape{look(ctx, c, metrics)}
-	snap := func() { all = append(all, look(ctx, c, metrics)) }
+	snap := func() { // not in the moment in which a room moves: that would be stretched to half a minute
+		all = append(all, until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_gateway_sessions_waiting") == 0 }))
+	}
 	again := func(p *cluster.Process) {
 		p.Signal(syscall.SIGTERM)
 		snap()
@@ -255,7 +257,7 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	return []trial{{name: "a damaged checkpoint, and no memory", step: step, series: stretch(t, false, before, broken),
 		fires: []string{"LimpetCheckpointsDamaged ticket", "LimpetShortOfResources page"},
-		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom"}}
+		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom|LimpetJoinsFail"}} // if the players are back by then
 }
 
 func askRedis(ctx context.Context, t *testing.T, c *cluster.Cluster, command ...string) string {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +43,9 @@ func (x trial) test() map[string]any {
 		map[string]any{"expr": fired, "eval_time": lasts.String(), "exp_samples": expected}}}
 }
 
+// preamble is what promtool says before it tells which alerts it has expected and got.
+var preamble = regexp.MustCompile(`Unit Testing: .*\s+FAILED:\s+|expr: "group by .*\s+`)
+
 // judge runs the shipped rules over trials.
 func judge(t *testing.T, trials ...trial) {
 	t.Helper()
@@ -66,7 +70,7 @@ func judge(t *testing.T, trials ...trial) {
 		t.Fatal(err)
 	}
 	if out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", path).CombinedOutput(); err != nil {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("%v: %s", err, preamble.ReplaceAll(out, nil))
 	}
 }
 
