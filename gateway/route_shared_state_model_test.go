@@ -573,7 +573,7 @@ func playTable(t *testing.T, seed uint64, counts map[string]int) {
 		members: map[wire.MemberID]*seat{}, truth: map[wire.StatePosition]spread{},
 		hosts: []*fakeHost{startHost(t, "h10#1")},
 		n: start(t, limits(func(l *Limits) {
-			l.SendBuffer, l.WriteStall, l.OutboxBytes = 4<<10, time.Minute, 1<<20
+			l.SendBuffer, l.OutboxBytes = 4<<10, 1<<20
 			l.Joins, l.JoinRate, l.AddressHandshakes = 1000, 1000, 1000
 		})),
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
@@ -137,7 +136,7 @@ func TestOlderClientIsToldOnceWhatItLacks(t *testing.T) {
 // A client that reads nothing is owed state, and no more than that waits for it, while messages go on. When it has
 // read them it gets what catches up.
 func TestSlowClientIsOwedState(t *testing.T) {
-	n, h := start(t, limits(func(l *Limits) { l.SendBuffer, l.WriteStall = 8<<10, time.Minute })), startHost(t, "h#1")
+	n, h := start(t, limits(func(l *Limits) { l.SendBuffer = 8 << 10 })), startHost(t, "h#1")
 	n.dir.put(h.at(room, 10))
 	slow, quick := n.speak(wire.Minor), n.speak(wire.Minor)
 	slow.ws.NetConn().(*net.TCPConn).SetReadBuffer(8 << 10)
@@ -193,7 +192,7 @@ func TestSlowClientIsOwedState(t *testing.T) {
 
 // A state that takes a slow client longer than the room needs for its next changes arrives all the same.
 func TestLargeStateIsNotLeftOut(t *testing.T) {
-	n, h := start(t, limits(func(l *Limits) { l.SendBuffer, l.WriteStall = 8<<10, time.Minute })), startHost(t, "h#1")
+	n, h := start(t, limits(func(l *Limits) { l.SendBuffer = 8 << 10 })), startHost(t, "h#1")
 	n.dir.put(h.at(room, 10))
 	p := n.speak(wire.Minor)
 	p.ws.NetConn().(*net.TCPConn).SetReadBuffer(16 << 10)

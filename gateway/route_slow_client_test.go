@@ -16,7 +16,7 @@ import (
 // nobody else waits for it. Its room hears that it is gone.
 func TestSlowClientIsCutAlone(t *testing.T) {
 	n, h := start(t, limits(func(l *Limits) {
-		l.OutboxBytes, l.SendBuffer, l.Behind, l.WriteStall = 128<<10, 8<<10, 100*time.Millisecond, time.Minute
+		l.OutboxBytes, l.SendBuffer, l.Behind = 128<<10, 8<<10, 100*time.Millisecond
 	})), startHost(t, "h#1")
 	n.dir.put(h.at(room, 10))
 	slow, quick := n.connect(), n.connect()
@@ -65,7 +65,7 @@ func startLate(t *testing.T, change func(*Limits)) *late {
 	t.Helper()
 	l := &late{h: startHost(t, "h#1"), epoch: 10}
 	l.node = start(t, limits(func(m *Limits) {
-		m.OutboxBytes, m.SendBuffer, m.WriteStall = 128<<10, 8<<10, time.Minute
+		m.OutboxBytes, m.SendBuffer = 128<<10, 8<<10
 		change(m)
 	}))
 	l.dir.put(l.h.at(room, 10))
