@@ -77,6 +77,7 @@ func tellsWhatHappened(ctx context.Context, t *testing.T, c *cluster.Cluster, lo
 	crashed := awaitPlayer(ctx, t, asked, ann, "she plays", at("")).Places[0].Host
 	c.Hosts[slices.IndexFunc(c.Hosts, func(h *cluster.Process) bool { return h.Name == crashed })].Signal(syscall.SIGKILL)
 	drained := awaitPlayer(ctx, t, asked, ann, "her room has another host", at(crashed)).Places[0].Host
+	awaitHistory(ctx, t, asked, "node_lost "+crashed) // its lease may have ended first
 	if _, err := cluster.Drain(ctx, asked, drained, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -88,13 +89,8 @@ func tellsWhatHappened(ctx context.Context, t *testing.T, c *cluster.Cluster, lo
 	}
 	awaitPlayer(ctx, t, asked, bob, "he is back", at(""))
 
-	var all admin.Events
-	want := []string{"node_lost " + crashed, "order " + drained, "drain " + drained, "node_lost " + c.Gateways[1].Name}
-	for !inThisOrder(all.Events, want) || !inThisOrder(all.Events, []string{"rooms_taken " + drained, "order " + drained}) {
-		if err := asked.Admin(ctx, "/v1/history", nil, &all); err != nil || cluster.Sleep(ctx, 50*time.Millisecond) != nil {
-			t.Fatalf("want %q in this order, %v: %+v", want, err, all)
-		}
-	}
+	awaitHistory(ctx, t, asked, "node_lost "+crashed, "order "+drained, "drain "+drained, "node_lost "+c.Gateways[1].Name)
+	awaitHistory(ctx, t, asked, "rooms_taken "+drained, "order "+drained)
 	for user, want := range map[string][]string{
 		ann: {"connected gateway-1", "joined gateway-1", "refused gateway-1", "moved gateway-1", "moved gateway-1"},
 		bob: {"connected gateway-2", "resumed gateway-2"}, // the process before has taken along what it knew
@@ -119,6 +115,21 @@ func tellsWhatHappened(ctx context.Context, t *testing.T, c *cluster.Cluster, lo
 		}
 		if !found {
 			t.Errorf("%s has logged nothing of connection %s with its user", node, conn)
+		}
+	}
+}
+
+// awaitHistory asks until the cluster's history has the events in this order.
+func awaitHistory(ctx context.Context, t *testing.T, p *cluster.Process, want ...string) {
+	t.Helper()
+	for {
+		var all admin.Events
+		err := p.Admin(ctx, "/v1/history", nil, &all)
+		if err == nil && inThisOrder(all.Events, want) {
+			return
+		}
+		if err != nil || cluster.Sleep(ctx, 50*time.Millisecond) != nil {
+			t.Fatalf("want %q in this order, %v: %+v", want, err, all)
 		}
 	}
 }
