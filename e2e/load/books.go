@@ -44,7 +44,7 @@ func (f *Fleet) Books(ctx context.Context) (map[string]ledger.Book, error) {
 }
 
 func (f *Fleet) ask(ctx context.Context, c *client.Client, room string, answered func() bool) error {
-	r, err := f.enter(ctx, c, room)
+	r, err := f.enter(ctx, c, wire.ModeJoin, room)
 	if err != nil {
 		return fmt.Errorf("ask %s for its book: %w", room, err)
 	}
@@ -60,9 +60,9 @@ func (f *Fleet) ask(ctx context.Context, c *client.Client, room string, answered
 
 // enter joins a room at the pace that the gateway allows one connection, and as
 // soon as the room can be reached.
-func (f *Fleet) enter(ctx context.Context, c *client.Client, room string) (*client.Room, error) {
+func (f *Fleet) enter(ctx context.Context, c *client.Client, mode wire.Mode, room string) (*client.Room, error) {
 	for {
-		r, err := c.Join(ctx, wire.ModeJoin, f.cfg.Kind, room, nil)
+		r, err := c.Join(ctx, mode, f.cfg.Kind, room, nil)
 		e, ok := errors.AsType[*wire.Error](err)
 		if !ok || e.Code < 200 || e.Code > 299 { // not one to try again
 			return r, err

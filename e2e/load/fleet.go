@@ -35,6 +35,8 @@ type Config struct {
 	Began   time.Time // from when the records count their time; default now
 	// Rejoin has a new player take the seat of each whose membership ended.
 	Rejoin bool
+	// Insist has the first players ask again when a join is refused for now, as by a host whose machine is too busy.
+	Insist bool
 	// Fleeting rooms end with their host, and another of the name may follow.
 	Fleeting bool
 	// Journaled rooms never go back.
@@ -113,7 +115,11 @@ func (f *Fleet) join(ctx context.Context, p *Player) error {
 		return fmt.Errorf("connect %s: %w", p.Name, err)
 	}
 	p.Client = c
-	p.Room, err = c.Join(ctx, wire.ModeJoinOrCreate, f.cfg.Kind, p.RoomName, nil)
+	if f.cfg.Insist && p.turn == 0 {
+		p.Room, err = f.enter(ctx, c, wire.ModeJoinOrCreate, p.RoomName)
+	} else {
+		p.Room, err = c.Join(ctx, wire.ModeJoinOrCreate, f.cfg.Kind, p.RoomName, nil)
+	}
 	if err != nil {
 		return fmt.Errorf("join %s to %s: %w", p.Name, p.RoomName, err)
 	}

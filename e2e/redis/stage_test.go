@@ -84,7 +84,7 @@ func (s *stage) play(ctx context.Context, t *testing.T) {
 	began := time.Now()
 	for name, kind := range kinds {
 		f, err := load.Join(ctx, load.Config{
-			URLs: s.c.URLs(), Kind: kind, Rooms: roomsOfAKind, PerRoom: perRoom,
+			URLs: s.c.URLs(), Kind: kind, Rooms: roomsOfAKind, PerRoom: perRoom, Insist: true,
 			OnEvent: s.event, Record: true, Began: began, Journaled: name == "journal",
 		})
 		if err != nil {
