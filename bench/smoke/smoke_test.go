@@ -80,6 +80,7 @@ func bench(t *testing.T, args ...string) outcome {
 	dir := t.TempDir()
 	report := filepath.Join(dir, "report.json")
 	cmd := exec.CommandContext(t.Context(), filepath.Join(programs, "bench"), append(args, "-pin", "-repeats", "0", "-built", programs, "-json", report)...)
+	cmd.Env = append(os.Environ(), "LIMPET_DATA="+dir) // of the user's own cluster: a host refuses it beside --redis
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("bench %v: %v\n%s", args, err, out)
