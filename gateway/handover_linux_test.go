@@ -175,7 +175,10 @@ func TestNothingIsLostBeforeAHostGoesOn(t *testing.T) {
 	joined, _ := stays.join(h, 5)
 	left, _ := leaves.joinRoom(h, "chat/r2", 5)
 	for _, c := range g.connections() {
-		if c.sessionLocked(left.Handle) != nil {
+		c.mu.Lock()
+		leaving := c.sessionLocked(left.Handle) != nil
+		c.mu.Unlock()
+		if leaving {
 			c.out.mu.Lock()
 			c.out.sealed = true // as if it were closing
 			c.out.mu.Unlock()

@@ -324,8 +324,8 @@ func start(t testing.TB, change ...func(*Config)) *node {
 	dir := newDirectory()
 	n := &node{t: t, dir: dir, mesh: link.New(link.Config{Self: fmt.Sprintf("gw%p#1", dir), Cluster: "test"})}
 	cfg := Config{Name: "gw#1", Mesh: n.mesh, Directory: dir, Cluster: "test", Keys: [][]byte{sharedKey}, Log: zerolog.Nop()}
-	// A test that fills a socket before it reads is no stalled client, however slow the machine.
-	cfg.Limits.WriteStall = time.Minute
+	// However slow the machine, a test's clients are not cut for reading late or for a late hello.
+	cfg.Limits.WriteStall, cfg.Limits.HelloWithin = time.Minute, time.Minute
 	cfg.Batcher, _ = socket.NewBatcher(2) // nil where the system has no io_uring
 	t.Cleanup(cfg.Batcher.Close)
 	for _, f := range change {
