@@ -60,12 +60,17 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// play joins rooms of a kind, and returns them.
-func play(ctx context.Context, t *testing.T, c *cluster.Cluster, kind string) (all []*client.Room) {
+func connect(ctx context.Context, t *testing.T, c *cluster.Cluster) *client.Client {
 	t.Helper()
 	p, err := client.Dial(ctx, client.Config{URLs: c.URLs()})
 	must(t, err)
 	t.Cleanup(p.Close)
+	return p
+}
+
+// play joins rooms of a kind, and returns them.
+func play(ctx context.Context, t *testing.T, p *client.Client, kind string) (all []*client.Room) {
+	t.Helper()
 	for i := range 6 {
 		r, err := p.Join(ctx, wire.ModeJoinOrCreate, kind, fmt.Sprint("room-", i), nil)
 		must(t, err)
@@ -91,7 +96,7 @@ func until(ctx context.Context, t *testing.T, c *cluster.Cluster, metrics []stri
 // says. No alert may fire.
 func deployed(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
-	play(ctx, t, c, "ledger")
+	play(ctx, t, connect(ctx, t, c), "ledger")
 	all := []scrape{look(ctx, c, metrics)}
 	snap := func() { // not in the moment in which a room moves: that would be stretched to half a minute
 		all = append(all, until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_gateway_sessions_waiting") == 0 }))
@@ -122,7 +127,7 @@ func deployed(ctx context.Context, t *testing.T, metrics []string) []trial {
 // withoutStore kills Redis and a host, after a room's code has failed.
 func withoutStore(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
-	rooms := append(play(ctx, t, c, "ledger"), play(ctx, t, c, "ledger-journal")...)
+	rooms := append(play(ctx, t, connect(ctx, t, c), "ledger"), play(ctx, t, connect(ctx, t, c), "ledger-journal")...)
 	before := look(ctx, c, metrics)
 	_, err := rooms[0].Send([]byte(ledger.Poison))
 	must(t, err)
@@ -192,7 +197,7 @@ func withoutKeys(ctx context.Context, t *testing.T, metrics []string) []trial {
 // the process for longer than its lease, and empties Redis.
 func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, func(cfg *cluster.Config) { cfg.Host = []string{"--max-rooms", "6"} })
-	rooms := play(ctx, t, c, "ledger")
+	rooms := play(ctx, t, connect(ctx, t, c), "ledger")
 	before := look(ctx, c, metrics)
 	if s, err := cluster.Drain(ctx, c.Gateways[0], c.Hosts[0].Name, nil); err != nil || s.State != "drained" {
 		t.Fatalf("drain: %+v, %v", s, err)
@@ -202,10 +207,7 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 		must(t, err)
 	}
 	until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_rooms_broken") > 0 })
-	p, err := client.Dial(ctx, client.Config{URLs: c.URLs()})
-	must(t, err)
-	t.Cleanup(p.Close)
-	_, err = p.Join(ctx, wire.ModeJoinOrCreate, "ledger", "in-its-place", nil)
+	_, err := connect(ctx, t, c).Join(ctx, wire.ModeJoinOrCreate, "ledger", "in-its-place", nil)
 	must(t, err)
 	worn := until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1 &&
@@ -239,7 +241,8 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 // damaged spoils the checkpoints of a host that was killed, and then starts the gateway with too little memory.
 func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 1, nil)
-	play(ctx, t, c, "ledger")
+	player := connect(ctx, t, c)
+	play(ctx, t, player, "ledger")
 	before := look(ctx, c, metrics)
 	const record = "{limpet:ledger/room-0}"
 	until(ctx, t, c, metrics, func(scrape) bool { return askRedis(ctx, t, c, "hexists", record, "data") == "1" })
@@ -249,6 +252,7 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 		redis.call("hset", KEYS[1], "pdata", whole, "data", whole:sub(1, -5) .. "torn")`, "1", record)
 	must(t, host.Start())
 	until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_store_set_aside_total") > 0 })
+	player.Close() // the next gateway would refuse its resumes, before or after the last scrape
 	gateway.Signal(syscall.SIGKILL)
 	gateway.Change("", "--memory", "4")
 	must(t, gateway.Start())
@@ -257,7 +261,7 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	return []trial{{name: "a damaged checkpoint, and no memory", step: step, series: stretch(t, false, before, broken),
 		fires: []string{"LimpetCheckpointsDamaged ticket", "LimpetShortOfResources page"},
-		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom|LimpetJoinsFail"}} // if the players are back by then
+		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom"}}
 }
 
 func askRedis(ctx context.Context, t *testing.T, c *cluster.Cluster, command ...string) string {

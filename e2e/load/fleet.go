@@ -35,7 +35,7 @@ type Config struct {
 	Began   time.Time // from when the records count their time; default now
 	// Rejoin has a new player take the seat of each whose membership ended.
 	Rejoin bool
-	// Insist has the first players ask again when a join is refused for now, as by a host whose machine is too busy.
+	// Insist has the first players ask again after a temporary refusal, as by a host whose machine is too busy.
 	Insist bool
 	// Fleeting rooms end with their host, and another of the name may follow.
 	Fleeting bool

@@ -209,8 +209,8 @@ func (s *touches) String() string {
 	return fmt.Sprintf("%d new rooms were joined, %v were refused, the slowest answer took %s", s.joined, s.refused, s.slowest.Round(time.Millisecond))
 }
 
-// touchWithin bounds the answer to a join: the gateway's own bound, and half as much again for a busy machine.
-const touchWithin = 15 * time.Second
+// touchWithin bounds the answer to a join: the gateway's own bound and a little.
+const touchWithin = 12 * time.Second
 
 // touch joins new rooms through each gateway for a while: some can be had, some
 // can't, but each is answered.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -81,7 +82,7 @@ func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 func TestRefusedBodiesAreNotReadForever(t *testing.T) {
 	const length = 16 * maxUnread
 	conn := postHead(t, serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil), "/v1/move", "", fmt.Sprint("Content-Length: ", length))
-	if _, err := io.CopyN(conn, zeros{}, length); err == nil {
-		t.Errorf("the server has taken all %d bytes", length)
+	if n, err := io.CopyN(conn, zeros{}, length); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("the connection is still open after %d bytes: %v", n, err)
 	}
 }
