@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -61,7 +62,7 @@ type conn struct {
 	advice  time.Duration // of the gateway, for the next attempt; -1 for none
 
 	once  sync.Once
-	cause *ending // why it ended, where end was called
+	cause atomic.Pointer[ending] // why it ends: the first reason given
 }
 
 // ending is why a connection ended.
@@ -76,10 +77,13 @@ func (n *conn) heartbeat() time.Duration {
 	return max(time.Duration(n.welcome.Heartbeat)*time.Millisecond, leastHeartbeat)
 }
 
+// blame records why the connection ends, unless that is known.
+func (n *conn) blame(why *ending) { n.cause.CompareAndSwap(nil, why) }
+
 // end breaks the connection; the reader notices.
 func (n *conn) end(why *ending) {
+	n.blame(why)
 	n.once.Do(func() {
-		n.cause = why
 		close(n.ended)
 		n.ws.Close()
 	})
@@ -230,8 +234,8 @@ func (n *conn) extendDeadline() {
 func (n *conn) endOf(err error) *ending {
 	own := &ending{err: err}
 	n.end(own)
-	if n.cause != own {
-		return n.cause
+	if cause := n.cause.Load(); cause != own {
+		return cause
 	}
 	var closed *websocket.CloseError
 	if errors.As(err, &closed) && closed.Code >= 4000 && closed.Code < 5000 {
@@ -242,9 +246,13 @@ func (n *conn) endOf(err error) *ending {
 		}
 		return &ending{code: code, err: why}
 	}
-	var timeout net.Error
-	if errors.As(err, &timeout) && timeout.Timeout() {
+	if timedOut(err) {
 		err = fmt.Errorf("nothing heard for %s", 2*n.heartbeat())
 	}
 	return &ending{err: err}
+}
+
+func timedOut(err error) bool {
+	var timeout net.Error
+	return errors.As(err, &timeout) && timeout.Timeout()
 }

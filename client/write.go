@@ -38,18 +38,31 @@ func (c *Client) write(n *conn) {
 		if wait > 0 {
 			turn.Reset(wait)
 		}
-		if bye != nil && err == nil {
-			text := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
-			n.ws.WriteControl(websocket.CloseMessage, text, time.Now().Add(goodbyeWithin))
-		}
-		if err != nil {
-			bye = &ending{err: err}
-		}
 		if bye != nil {
+			n.blame(bye) // before the gateway can answer: the reader would take that for a drop
+			if err == nil {
+				text := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
+				n.ws.WriteControl(websocket.CloseMessage, text, time.Now().Add(goodbyeWithin))
+			}
 			n.end(bye)
 			return
 		}
+		if err != nil {
+			n.writeFailed(err)
+			return
+		}
 	}
+}
+
+// writeFailed ends a connection that takes no more. If the gateway has closed it, the reader has a moment to read why.
+func (n *conn) writeFailed(err error) {
+	if !timedOut(err) {
+		select {
+		case <-n.ended:
+		case <-time.After(goodbyeWithin):
+		}
+	}
+	n.end(&ending{err: err})
 }
 
 // flush writes what is to be written, in batches. wait tells when the pace lets the
