@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -44,22 +45,28 @@ func (k *recentWrites) add(now time.Time, req snapshot.SaveRequest) {
 	k.list = k.list[n:]
 }
 
-// all returns the writes that are kept now.
+// all returns the last write of each room that is kept now. An earlier one, repeated, would fence it.
 func (k *recentWrites) all(now time.Time) []recentWrite {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var all []recentWrite
-	for _, w := range k.list {
-		if now.Sub(w.at) <= recentWritesFor {
+	seen := map[wire.RoomID]bool{}
+	for _, w := range slices.Backward(k.list) {
+		if room := w.req.Claim.Room; !seen[room] && now.Sub(w.at) <= recentWritesFor {
+			seen[room] = true
 			all = append(all, w)
 		}
 	}
+	slices.Reverse(all)
 	return all
 }
 
 // repeatWrites gives the last writes to a store that lost data. Each is tried until the store has answered.
 func (h *Host) repeatWrites(ctx context.Context) {
 	for _, w := range h.recentWrites.all(time.Now()) {
+		if r := h.find(w.req.Claim.Room); r != nil && r.claim.Epoch > w.req.Claim.Epoch {
+			continue // it runs again, and saves itself
+		}
 		for wait := claimRetry; ctx.Err() == nil; wait = min(2*wait, maxClaimRetry) {
 			err := h.repeatWrite(ctx, &w.req)
 			if err == nil {
@@ -81,6 +88,9 @@ func (h *Host) repeatWrite(ctx context.Context, req *snapshot.SaveRequest) error
 	if err != nil || word == nil {
 		return err
 	}
+	if errors.Is(word, snapshot.ErrFenced) && req.Seq > 0 {
+		return h.repeatAtRest(ctx, *req)
+	}
 	if !errors.Is(word, snapshot.ErrMissing) {
 		return nil
 	}
@@ -100,6 +110,23 @@ func (h *Host) repeatWrite(ctx context.Context, req *snapshot.SaveRequest) error
 	h.log.Warn().Str("room", string(c.Room)).Bool("closed", req.Seq == 0).
 		Msg("the store had lost the room: its last write is repeated")
 	_, err = h.writeOnce(ctx, *req)
+	return err
+}
+
+// repeatAtRest repeats a checkpoint if the room rests as this host left it. The store may have lost the checkpoint
+// before it heard of the hand-off.
+func (h *Host) repeatAtRest(ctx context.Context, req snapshot.SaveRequest) error {
+	res, err := h.handOffs.ask(ctx, toRest(req.Claim))
+	switch {
+	case err != nil:
+		return err
+	case errors.Is(res.Err, snapshot.ErrUnknown):
+		return res.Err
+	case res.Err != nil:
+		return nil
+	}
+	req.Claim, req.Seq = res.Claim, 1
+	_, err = h.writeOnce(ctx, req)
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -22,16 +23,21 @@ import (
 // rest lets go of the claim of a room that nobody is in and that is saved. It tries until the store answers.
 func (h *Host) rest(c snapshot.Claim) {
 	h.running.Go(func() {
-		req := snapshot.HandOffRequest{Claim: c, Holder: atRest, Nonce: newNonce()}
 		for wait := claimRetry; ; wait = min(2*wait, maxClaimRetry) {
 			ctx := h.runCtx()
-			res, err := h.handOffs.ask(ctx, req)
+			res, err := h.handOffs.ask(ctx, toRest(c))
 			if err == nil && !errors.Is(res.Err, snapshot.ErrUnknown) || ctx.Err() != nil { // then its lease ends
 				return
 			}
 			sleep(ctx, wait)
 		}
 	})
+}
+
+// toRest returns the hand-off of a claim to atRest. It is the same each time, so asking again tells whether the room
+// still rests as this host left it.
+func toRest(c snapshot.Claim) snapshot.HandOffRequest {
+	return snapshot.HandOffRequest{Claim: c, Holder: atRest, Nonce: c.Nonce%math.MaxInt64 + 1}
 }
 
 // Why rooms that have not been used for long stay. Operators see these words.
