@@ -4,37 +4,41 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/wire"
 )
 
 func TestFollowsToTheNextRoom(t *testing.T) {
-	m := joined(t, nil)
-	m.send("lost")
-	m.conn.wantInput(1, "lost")
-	settled := make(chan error, 1)
-	go func() { settled <- m.r.Settle(context.Background()) }()
-	m.conn.send(wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
-	if e := next[*Led](t, m.log); e.From != "arena/lobby" || e.To != "match/x7" || m.r.ID() != "match/x7" {
-		t.Errorf("led %+v to %s", e, m.r.ID())
-	}
-	if err := <-settled; !errors.Is(err, ErrOver) {
-		t.Errorf("settled with %v", err)
-	}
-	f := want(m.conn, wire.TypeResume, wire.DecodeResume)
-	if string(f.Token) != "there" || f.At != (wire.Position{}) || f.State != (wire.StatePosition{}) {
-		t.Errorf("resume %+v", f)
-	}
-	m.send("first")
-	m.conn.send(wire.Joined{Ref: f.Ref, Handle: 8, Kind: "match", Name: "x7", Member: 42, Token: []byte("next"),
-		Attach: wire.Attach{Host: "h", Epoch: 20, Incarnation: 8}})
-	if e := next[*Joined](t, m.log); e.Member != 42 || e.Epoch != 20 {
-		t.Errorf("joined %+v", e)
-	}
-	if f := want(m.conn, wire.TypeInput, wire.DecodeInput); f.Handle != 8 || f.N != 1 || string(f.Payload) != "first" {
-		t.Errorf("input %+v", f)
-	}
-	m.log.none(t)
+	synctest.Test(t, func(t *testing.T) {
+		m := bubble(t, nil)
+		m.send("lost")
+		m.conn.wantInput(1, "lost")
+		settled := make(chan error, 1)
+		go func() { settled <- m.r.Settle(context.Background()) }()
+		synctest.Wait() // it waits for the first room
+		m.conn.send(wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
+		if e := next[*Led](t, m.log); e.From != "arena/lobby" || e.To != "match/x7" || m.r.ID() != "match/x7" {
+			t.Errorf("led %+v to %s", e, m.r.ID())
+		}
+		if err := <-settled; !errors.Is(err, ErrOver) {
+			t.Errorf("settled with %v", err)
+		}
+		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+		if string(f.Token) != "there" || f.At != (wire.Position{}) || f.State != (wire.StatePosition{}) {
+			t.Errorf("resume %+v", f)
+		}
+		m.send("first")
+		m.conn.send(wire.Joined{Ref: f.Ref, Handle: 8, Kind: "match", Name: "x7", Member: 42, Token: []byte("next"),
+			Attach: wire.Attach{Host: "h", Epoch: 20, Incarnation: 8}})
+		if e := next[*Joined](t, m.log); e.Member != 42 || e.Epoch != 20 {
+			t.Errorf("joined %+v", e)
+		}
+		if f := want(m.conn, wire.TypeInput, wire.DecodeInput); f.Handle != 8 || f.N != 1 || string(f.Payload) != "first" {
+			t.Errorf("input %+v", f)
+		}
+		m.log.none(t)
+	})
 }
 
 // The room had led its member on while that had no connection.
