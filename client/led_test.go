@@ -41,6 +41,24 @@ func TestFollowsToTheNextRoom(t *testing.T) {
 	})
 }
 
+// Settle may begin a moment after the member was led on.
+func TestSettleTellsOfInputsThatStayedBehind(t *testing.T) {
+	for durable, want := range map[wire.Input]error{0: ErrOver, 1: nil} {
+		m := joined(t, nil)
+		m.send("ready")
+		m.conn.wantInput(1, "ready")
+		m.conn.send(wire.Ack{Handle: 7, Applied: 1, Durable: durable}, wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
+		next[*Ack](t, m.log)
+		next[*Led](t, m.log)
+		if err := m.r.Settle(t.Context()); !errors.Is(err, want) {
+			t.Errorf("with %d durable: settled with %v, want %v", durable, err, want)
+		}
+		if err := m.r.Settle(t.Context()); err != nil {
+			t.Errorf("with %d durable: settled again with %v", durable, err)
+		}
+	}
+}
+
 // The room had led its member on while that had no connection.
 func TestFollowsWhenItComesBack(t *testing.T) {
 	m := joined(t, nil)

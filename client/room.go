@@ -26,6 +26,7 @@ type Room struct {
 	kind, name  string
 	moves       int    // how often a room has led the member on
 	follows     bool   // it has, and the next one has not answered yet
+	unsettled   bool   // it has before all inputs were durable, which Settle has not told yet
 	asked       uint32 // ref of the join or resume under way, 0 for none
 	askedAt     time.Time
 	abandoned   bool // nobody waits for the join any more: leave at once
@@ -206,7 +207,8 @@ func (r *Room) Settle(ctx context.Context) error {
 	last, moves, over := r.in.next-1, r.moves, false
 	r.c.mu.Unlock()
 	err := r.wait(ctx, func() bool {
-		over = r.moves != moves
+		over = r.moves != moves || r.unsettled && last == 0
+		r.unsettled = false
 		return over || r.in.durable >= last
 	})
 	if over {
