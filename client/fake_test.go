@@ -83,7 +83,9 @@ func (f *fake) serve(w http.ResponseWriter, r *http.Request) {
 	c := &fakeConn{f: f, ws: ws, in: make(chan []byte, f.queue)}
 	f.mu.Lock()
 	if f.shut {
+		f.mu.Unlock()
 		ws.Close()
+		return
 	}
 	f.conns = append(f.conns, c)
 	f.wg.Add(1)

@@ -224,6 +224,7 @@ func TestWaitingAttachIsAnsweredWhenTheCopyEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", tallyKind())
 		l, _, _ := joined(t, h, "tally/one")
+		synctest.Wait() // the room has finished the step of that join, and would not take the next attach into it
 		resume := h.store.hang()
 		defer resume()
 		h.lease.set(0)
