@@ -268,12 +268,19 @@ func (g *Gateway) standing() map[*conn]bool {
 	return all
 }
 
-// await looks every millisecond whether something is so, and returns false if it is not within a time.
+// stallFrom is how long a pause of a millisecond may take before the process counts as stalled.
+const stallFrom = 10 * time.Millisecond
+
+// await looks every millisecond whether something is so, and returns false if it is not within a time. Stalls of this
+// process, as under a container's CPU limit, don't count: it could not have heard an answer.
 func await(ctx context.Context, within time.Duration, is func() bool) bool {
-	for end := time.Now().Add(within); !is(); pause(ctx, time.Millisecond) {
-		if time.Now().After(end) || ctx.Err() != nil {
+	for end := time.Now().Add(within); !is(); {
+		now := time.Now()
+		if !now.Before(end) || ctx.Err() != nil {
 			return is()
 		}
+		pause(ctx, time.Millisecond)
+		end = end.Add(max(0, time.Since(now)-stallFrom))
 	}
 	return true
 }
