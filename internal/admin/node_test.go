@@ -15,16 +15,16 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/leaktest"
 	"github.com/limpet-games/limpet/internal/metric"
 	"github.com/limpet-games/limpet/internal/query"
 	"github.com/limpet-games/limpet/wire"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaktest.Main(m) }
 
 // node is a process of a cluster, in this one.
 type node struct {
