@@ -71,8 +71,13 @@ func TestSilentPeerIsNotBlamedForItsKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	a := start(t, Config{Self: "a#1", Identity: shared(t, "host", "a", "k"), DialWithin: 50 * time.Millisecond})
-	if _, err := a.Link(t.Context(), "b#1", silent.Addr().String()); err == nil || !strings.Contains(err.Error(), "says nothing") {
+	for within := 50 * time.Millisecond; within < time.Minute; within *= 4 {
+		a := start(t, Config{Self: "a#1", Identity: shared(t, "host", "a", "k"), DialWithin: within})
+		if _, err = a.Link(t.Context(), "b#1", silent.Addr().String()); err == nil || !strings.Contains(err.Error(), "dial tcp") {
+			break // the machine was quick enough to connect
+		}
+	}
+	if err == nil || !strings.Contains(err.Error(), "says nothing") {
 		t.Errorf("the link to a process that hangs: %v", err)
 	}
 }

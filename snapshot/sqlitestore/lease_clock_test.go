@@ -21,8 +21,8 @@ func TestLeasesDoNotHangOnTheWallClock(t *testing.T) {
 			a.clock = func() int64 { return nowMS() + off.Load() }
 			b.clock = a.clock
 			const length = 300 * time.Millisecond
-			for _, h := range []snapshot.Holder{"dies#1/1", "lives#1/1"} {
-				if err := a.TakeLease(ctx, h, length); err != nil {
+			for h, ttl := range map[snapshot.Holder]time.Duration{"dies#1/1": length, "lives#1/1": time.Minute} {
+				if err := a.TakeLease(ctx, h, ttl); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -116,6 +116,7 @@ func TestEmptiedStoreGetsEveryRoomAgain(t *testing.T) {
 					t.Errorf("claim %+v after incarnation %d epoch %d", r.claim, first.at.Incarnation, first.at.Epoch)
 				}
 				l.wait(t, "gone", isGone(7, wire.CodeNone))
+				synctest.Wait() // the next copy is there
 				at := first.at
 				at.Seq = 3
 				if again := p.attach(t, peer.WhyReattach, at); again.at.How != wire.HowResumed || again.at.Applied != 3 {
