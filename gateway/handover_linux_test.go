@@ -215,6 +215,26 @@ func TestMembersGoneBeforeAHostGoesOn(t *testing.T) {
 	}
 }
 
+// A sweep that comes before a host's answer does not attach its members anew.
+func TestSweepWaitsForAHostToGoOn(t *testing.T) {
+	g, answer := start(t), make(chan struct{})
+	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true, goesOn: func() { <-answer }}
+	h.open("127.0.0.1:0")
+	g.dir.put(h.at(room, 5))
+	p := g.connect()
+	joined, _ := p.join(h, 5)
+	next := g.passOn()
+	next.sweepRoutes(time.Now(), false)
+	until(t, "the sweep's dials are over", func() bool {
+		next.mu.RLock()
+		defer next.mu.RUnlock()
+		return len(next.redials) == 0
+	})
+	close(answer)
+	p.send(input{Handle: joined.Handle, N: 1, Payload: []byte("left")})
+	h.next(peer.KindInput) // that of a member who waits for an attach would be dropped
+}
+
 // A gateway may restart again before its members have gone on.
 func TestRestartAfterARestart(t *testing.T) {
 	g, answer := start(t), make(chan struct{})

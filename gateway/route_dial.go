@@ -79,6 +79,12 @@ func (g *Gateway) restarting(node directory.NodeID) bool {
 // epoch that its members know, and lookups ask for higher ones: only the host itself can say. While other nodes find
 // the host alive it is dialled at every sweep, once at a time.
 func (g *Gateway) redialLost() {
+	g.mu.RLock()
+	restarted := g.inherited != nil
+	g.mu.RUnlock()
+	if restarted { // hosts are being asked what they have kept: binding their rooms now would attach all members anew
+		return
+	}
 	for node, at := range g.lostRooms() {
 		if g.cfg.Directory.Up(node) {
 			g.spawnOnce(g.redials, node, func() { g.redial(at) })
