@@ -91,7 +91,7 @@ func TestQuickCalls(t *testing.T) {
 // What one read brings is answered by one write, and what waits for the rest of a
 // long frame is answered before.
 func TestQuickAnswersGoTogether(t *testing.T) {
-	m := New(Config{Self: "a#1", Cluster: "test"})
+	m := New(Config{Self: "a#1", Cluster: "test", Heartbeat: time.Hour})
 	quick(m)
 	_, peer := linked(t, m)
 	var calls []byte

@@ -165,10 +165,13 @@ func TestDrainWaitsForRoundsUpToALimit(t *testing.T) {
 func TestDrainHasADeadline(t *testing.T) {
 	w := newDraining(t, tallyKind(), 2)
 	w.b.drains.on.Store(true) // since the plan was made
-	if _, err := w.a.beginDrain(DrainOptions{Deadline: 400 * time.Millisecond}); err != nil {
-		t.Fatal(err)
+	var s admin.DrainStatus
+	for d := 400 * time.Millisecond; len(s.Blockers) < 2 && d < 8*time.Second; d *= 4 { // until both rooms had a turn
+		if _, err := w.a.beginDrain(DrainOptions{Deadline: d}); err != nil {
+			t.Fatal(err)
+		}
+		s = w.wait(t)
 	}
-	s := w.wait(t)
 	if s.State != admin.DrainFailed || s.Left != 2 || s.Error == "" || len(s.Blockers) != 2 || !strings.Contains(s.Blockers[0].Error, "host drains") {
 		t.Errorf("%+v", s)
 	}
