@@ -245,7 +245,7 @@ func (r *room) stopAndSave() error {
 	return err
 }
 
-// lastSave stores the room as it is, and waits for that.
+// lastSave stores the room as it is, and waits for that. If the store has lost the room, the host writes it again later.
 func (r *room) lastSave(c snapshot.Claim) error {
 	if r.host.storeForsaken.Load() {
 		return errors.New("the store does not answer")
@@ -254,10 +254,18 @@ func (r *room) lastSave(c snapshot.Claim) error {
 	if err != nil {
 		return fmt.Errorf("encode last checkpoint: %w", err)
 	}
-	if err := r.storeNow(req, r.host.cfg.SaveWithin); err != nil {
+	h := r.host
+	err = r.storeNow(req, h.cfg.SaveWithin)
+	lost := errors.Is(err, snapshot.ErrMissing)
+	if err == nil || lost {
+		h.recentWrites.add(time.Now(), req)
+	}
+	if lost {
+		h.running.Go(func() { h.repeatUntilAnswered(h.runCtx(), req) })
+	}
+	if err != nil {
 		return fmt.Errorf("store last checkpoint: %w", err)
 	}
-	r.host.recentWrites.add(time.Now(), req)
 	return nil
 }
 

@@ -61,23 +61,28 @@ func (k *recentWrites) all(now time.Time) []recentWrite {
 	return all
 }
 
-// repeatWrites gives the last writes to a store that lost data. Each is tried until the store has answered.
+// repeatWrites gives the last writes to a store that lost data.
 func (h *Host) repeatWrites(ctx context.Context) {
 	for _, w := range h.recentWrites.all(time.Now()) {
 		if r := h.find(w.req.Claim.Room); r != nil && r.claim.Epoch > w.req.Claim.Epoch {
 			continue // it runs again, and saves itself
 		}
-		for wait := claimRetry; ctx.Err() == nil; wait = min(2*wait, maxClaimRetry) {
-			err := h.repeatWrite(ctx, &w.req)
-			if err == nil {
-				if w.req.Seq > 0 {
-					h.rest(w.req.Claim)
-				}
-				break
+		h.repeatUntilAnswered(ctx, w.req)
+	}
+}
+
+// repeatUntilAnswered repeats a write until the store has answered, and lets go of the room.
+func (h *Host) repeatUntilAnswered(ctx context.Context, req snapshot.SaveRequest) {
+	for wait := claimRetry; ctx.Err() == nil; wait = min(2*wait, maxClaimRetry) {
+		err := h.repeatWrite(ctx, &req)
+		if err == nil {
+			if req.Seq > 0 {
+				h.rest(req.Claim)
 			}
-			h.log.Debug().Err(err).Str("room", string(w.req.Claim.Room)).Msg("last write not repeated yet")
-			sleep(ctx, wait)
+			return
 		}
+		h.log.Debug().Err(err).Str("room", string(req.Claim.Room)).Msg("last write not repeated yet")
+		sleep(ctx, wait)
 	}
 }
 

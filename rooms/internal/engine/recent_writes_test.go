@@ -76,3 +76,27 @@ func TestEarlierWriteIsNotRepeated(t *testing.T) {
 		})
 	}
 }
+
+// The store loses everything just before a room is unloaded, which learns of that from its last save.
+func TestLastSaveThatFindsNoRoomIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := tallyKind()
+		k.EmptyAfter, k.Grace = time.Second, time.Second
+		mem := newMemStore()
+		h := start(t, mem, "a#1", k)
+		l, p, _ := joined(t, h, "tally/one")
+		p.moves(1, 1)
+		p.waitAck(t, 1, 1)
+		h.linkDown(l)
+		time.Sleep(1900 * time.Millisecond)
+		if h.find("tally/one") == nil {
+			t.Fatal("unloaded before its time")
+		}
+		mem.loseRooms()
+		until(t, "the empty room is unloaded", func() bool { return h.find("tally/one") == nil })
+		synctest.Wait()
+		if r := mem.saved("tally/one"); !bytes.Contains(r.data, []byte("move 1")) || r.holder != atRest {
+			t.Errorf("stored %+v, want the state, at rest", r)
+		}
+	})
+}
