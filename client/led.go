@@ -21,7 +21,7 @@ func (r *Room) ledOn(n *conn, f wire.Led) {
 	r.bound, r.asked, r.follows = false, 0, true
 	r.epoch, r.incarnation, r.at, r.count, r.shared = 0, 0, wire.Position{}, 0, sharedState{on: r.shared.on}
 	r.in.requests.take(1, r.in.next, nil, wire.Refuse(wire.CodeAnswerLost, "the room led the member on before it answered"))
-	r.unsettled = r.in.durable < r.in.next-1
+	r.unsettled = r.in.durable < r.in.next-1 || r.unsettled && r.in.next == 1
 	r.in.release()
 	r.in = newInputs(r.in.maxCount, r.in.maxBytes)
 	if r.leaving { // it leaves the next room, too

@@ -41,17 +41,20 @@ func TestFollowsToTheNextRoom(t *testing.T) {
 	})
 }
 
-// Settle may begin a moment after the member was led on.
+// Settle may begin a moment after the member was led on, and on again.
 func TestSettleTellsOfInputsThatStayedBehind(t *testing.T) {
-	for durable, want := range map[wire.Input]error{0: ErrOver, 1: nil} {
+	for durable, result := range map[wire.Input]error{0: ErrOver, 1: nil} {
 		m := joined(t, nil)
 		m.send("ready")
 		m.conn.wantInput(1, "ready")
 		m.conn.send(wire.Ack{Handle: 7, Applied: 1, Durable: durable}, wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
 		next[*Ack](t, m.log)
 		next[*Led](t, m.log)
-		if err := m.r.Settle(t.Context()); !errors.Is(err, want) {
-			t.Errorf("with %d durable: settled with %v, want %v", durable, err, want)
+		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+		m.conn.send(wire.Led{Ref: f.Ref, Kind: "match", Name: "x8", Token: []byte("further")})
+		next[*Led](t, m.log)
+		if err := m.r.Settle(t.Context()); !errors.Is(err, result) {
+			t.Errorf("with %d durable: settled with %v, want %v", durable, err, result)
 		}
 		if err := m.r.Settle(t.Context()); err != nil {
 			t.Errorf("with %d durable: settled again with %v", durable, err)

@@ -201,7 +201,8 @@ func (r *Room) Leave(ctx context.Context) error {
 }
 
 // Settle waits until every input sent so far is durable or was given up. It fails if the membership ends, the room leads
-// the member on, or ctx is done before.
+// the member on, or ctx is done before. Inputs that the member was led away from make it fail once, unless others have
+// been sent since.
 func (r *Room) Settle(ctx context.Context) error {
 	r.c.mu.Lock()
 	last, moves, over := r.in.next-1, r.moves, false
