@@ -272,7 +272,7 @@ func (g *Gateway) standing() map[*conn]bool {
 const stallFrom = 10 * time.Millisecond
 
 // await looks every millisecond whether something is so, and returns false if it is not within a time. Stalls of this
-// process, as under a container's CPU limit, don't count: it could not have heard an answer.
+// process between two looks, as under a container's CPU limit, don't count: it could not have heard an answer.
 func await(ctx context.Context, within time.Duration, is func() bool) bool {
 	for end := time.Now().Add(within); !is(); {
 		now := time.Now()
