@@ -54,11 +54,11 @@ func (s *sources) find(ctx context.Context) {
 
 // lookAt changes which files there are to look at, which is no change of a file.
 func (s *sources) lookAt(paths []string) {
-	atRest := s.paths == nil || s.sum() == s.seen
-	s.paths = paths
-	if atRest {
-		s.seen = s.sum()
+	next := sumOf(paths, isSource) // first: a file that is saved between the two sums must not count as built
+	if s.paths == nil || s.sum() == s.seen {
+		s.seen = next
 	}
+	s.paths = paths
 }
 
 // sum changes with each change of a file.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
@@ -64,6 +65,29 @@ func TestSourcesAreWhatTheGameIsMadeOf(t *testing.T) {
 	}
 	if g.write("score.txt", "12"); s.sum() == s.seen {
 		t.Error("a file that the game embeds since its last build is not looked at")
+	}
+}
+
+// A file may be saved at any moment while the files to look at are found anew, as they are after each build.
+func TestSaveIsNotMissedWhileSourcesAreFound(t *testing.T) {
+	g := newGame(t)
+	s := sources{paths: []string{g.dir}}
+	for i := range 300 {
+		s.seen = s.sum()
+		var saved atomic.Bool
+		var finding sync.WaitGroup
+		began := make(chan struct{})
+		finding.Go(func() {
+			for close(began); !saved.Load(); {
+				s.lookAt([]string{g.dir})
+			}
+		})
+		<-began
+		g.write("main.go", strings.Repeat(" ", 1000+i))
+		saved.Store(true)
+		if finding.Wait(); s.sum() == s.seen {
+			t.Fatalf("save %d counts as built", i)
+		}
 	}
 }
 
