@@ -17,16 +17,17 @@ import (
 )
 
 // scorer is a web service that takes each report once, by its key. It is no better than others: now and then it is
-// away, or takes a report and does not say so.
+// away, or takes a report and does not say so. It turns one report away twice at most: each time doubles the wait.
 type scorer struct {
 	*httptest.Server
 	mu      sync.Mutex
 	asked   int
+	refused map[string]int                     // by key
 	matches map[string]map[string]match.Report // by match and key
 }
 
 func startScorer(t *testing.T) *scorer {
-	s := &scorer{matches: map[string]map[string]match.Report{}}
+	s := &scorer{refused: map[string]int{}, matches: map[string]map[string]match.Report{}}
 	s.Server = httptest.NewServer(s)
 	t.Cleanup(s.Close)
 	return s
@@ -37,17 +38,18 @@ func (s *scorer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := json.NewDecoder(r.Body).Decode(&report); err != nil {
 		return // its host was killed
 	}
-	mood := rand.IntN(6)
+	mood, key := rand.IntN(6), r.Header.Get("Idempotency-Key")
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.asked++; mood == 0 {
+	if s.asked++; mood == 0 && s.refused[key] < 2 {
+		s.refused[key]++
 		http.Error(w, "away", http.StatusServiceUnavailable)
 		return
 	}
 	if s.matches[report.Match] == nil {
 		s.matches[report.Match] = map[string]match.Report{}
 	}
-	s.matches[report.Match][r.Header.Get("Idempotency-Key")] = report
+	s.matches[report.Match][key] = report
 	if mood == 1 {
 		panic(http.ErrAbortHandler)
 	}
