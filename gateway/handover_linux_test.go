@@ -64,6 +64,16 @@ func (n *node) passOn(change ...func(*Config)) *node {
 	return start(n.t, slices.Insert(change, 0, func(c *Config) { c.Legacy, c.Directory = &Legacy{File: fd}, n.dir })...)
 }
 
+// keepingHost starts the room's host, which keeps what it says while n restarts. It calls goesOn, which may be nil, before
+// it says so.
+func (n *node) keepingHost(goesOn func()) *fakeHost {
+	n.t.Helper()
+	h := &fakeHost{t: n.t, id: "host#1", got: make(chan message, 1<<16), keeps: true, goesOn: goesOn}
+	h.open("127.0.0.1:0")
+	n.dir.put(h.at(room, 5))
+	return h
+}
+
 // onLoops counts the connections that loops read.
 func (n *node) onLoops() (all int) {
 	for _, l := range n.loops {
@@ -129,9 +139,7 @@ func TestConnectionsPassToTheNextProcess(t *testing.T) {
 // With a host that keeps what it says, members go on without being attached again.
 func TestMembersGoOnAtTheirHosts(t *testing.T) {
 	g := start(t)
-	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true}
-	h.open("127.0.0.1:0")
-	g.dir.put(h.at(room, 5))
+	h := g.keepingHost(nil)
 	stays, leaves := g.connect(), g.connect()
 	var members []attachment
 	for _, p := range []*player{stays, leaves} {
@@ -167,9 +175,7 @@ func TestMembersGoOnAtTheirHosts(t *testing.T) {
 // connections did not pass on are gone at the host, as are their rooms here.
 func TestNothingIsLostBeforeAHostGoesOn(t *testing.T) {
 	g, answer := start(t), make(chan struct{})
-	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true, goesOn: func() { <-answer }}
-	h.open("127.0.0.1:0")
-	g.dir.put(h.at(room, 5))
+	h := g.keepingHost(func() { <-answer })
 	g.dir.put(h.at("chat/r2", 5))
 	stays, leaves := g.connect(), g.connect()
 	joined, _ := stays.join(h, 5)
@@ -200,9 +206,7 @@ func TestNothingIsLostBeforeAHostGoesOn(t *testing.T) {
 // A member whose client goes while its host takes long to answer is detached there in the end.
 func TestMembersGoneBeforeAHostGoesOn(t *testing.T) {
 	g, answer := start(t), make(chan struct{})
-	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true, goesOn: func() { <-answer }}
-	h.open("127.0.0.1:0")
-	g.dir.put(h.at(room, 5))
+	h := g.keepingHost(func() { <-answer })
 	stays, leaves := g.connect(), g.connect()
 	stays.join(h, 5)
 	_, gone := leaves.join(h, 5)
@@ -218,9 +222,7 @@ func TestMembersGoneBeforeAHostGoesOn(t *testing.T) {
 // A sweep that comes before a host's answer does not attach its members anew.
 func TestSweepWaitsForAHostToGoOn(t *testing.T) {
 	g, answer := start(t), make(chan struct{})
-	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true, goesOn: func() { <-answer }}
-	h.open("127.0.0.1:0")
-	g.dir.put(h.at(room, 5))
+	h := g.keepingHost(func() { <-answer })
 	p := g.connect()
 	joined, _ := p.join(h, 5)
 	next := g.passOn()
@@ -238,9 +240,7 @@ func TestSweepWaitsForAHostToGoOn(t *testing.T) {
 // A gateway may restart again before its members have gone on.
 func TestRestartAfterARestart(t *testing.T) {
 	g, answer := start(t), make(chan struct{})
-	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true, goesOn: func() { <-answer }}
-	h.open("127.0.0.1:0")
-	g.dir.put(h.at(room, 5))
+	h := g.keepingHost(func() { <-answer })
 	p := g.connect()
 	joined, _ := p.join(h, 5)
 	next := g.passOn()
@@ -442,9 +442,7 @@ func TestAnyBytesPassOn(t *testing.T) {
 // A connection whose record can't be read is closed, so that its client resumes. It costs the others nothing.
 func TestUnreadableConnectionIsClosedAlone(t *testing.T) {
 	g := start(t)
-	h := &fakeHost{t: t, id: "host#1", got: make(chan message, 1<<16), keeps: true}
-	h.open("127.0.0.1:0")
-	g.dir.put(h.at(room, 5))
+	h := g.keepingHost(nil)
 	stays, lost := g.connect(), g.connect()
 	_, first := stays.join(h, 5)
 	lost.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1", Data: []byte("12345678")})
