@@ -51,10 +51,10 @@ fuzz-long:
 	test/fuzz-long
 
 faults: setup
-	go run ./e2e/faults -for $${FOR:-60s} -seed $${SEED:-$$RANDOM} $(FAULTS)
+	go run ./test/e2e/faults -for $${FOR:-60s} -seed $${SEED:-$$RANDOM} $(FAULTS)
 
 sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} test/sim
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} test/sim-directory
 
 hostile: setup
 	LIMPET_HOSTILE=$${LIMPET_HOSTILE:-30s} test/hostile

@@ -3,7 +3,7 @@ package directory
 import (
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/leaktest"
+	"github.com/limpet-games/limpet/internal/testkit/leaktest"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }

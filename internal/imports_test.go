@@ -147,12 +147,11 @@ var allowed = map[string]map[string]string{
 		"internal/starter/...": "games to begin with", "web": "the JavaScript client", "rooms": "the API, as any game would", "rooms/host": "the game's program",
 		"client/bot": "bots",
 	},
-	"internal/fault":    {},
-	"internal/version":  {},
-	"internal/leaktest": {outside: "goroutines that are left"},
-	"internal/compat":   {},
-	"internal/query":    {outside: "CBOR"},
-	"internal/explain":  {},
+	"internal/fault":       {},
+	"internal/version":     {},
+	"internal/testkit/...": {anything: "test doubles of any of it", outside: "goroutines that are left"},
+	"internal/query":       {outside: "CBOR"},
+	"internal/explain":     {},
 	"internal/daemon": {
 		"internal/metric":  "counters that begin with 0",
 		"internal/quiet":   "lines that repeat",
@@ -167,8 +166,7 @@ var allowed = map[string]map[string]string{
 	},
 	"bench/...": {anything: "measures all of it", outside: "reports"},
 	"cmd/...":   {anything: "wiring", outside: "logs"},
-	"e2e/...":   {anything: "runs all of it", outside: "checks"},
-	"test":      {outside: "what it looks for"},
+	"test/...":  {anything: "runs all of it", outside: "checks"},
 }
 
 // apart are pairs that never import each other, not even in tests.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/daemon"
-	"github.com/limpet-games/limpet/internal/leaktest"
 	"github.com/limpet-games/limpet/internal/metric"
 	"github.com/limpet-games/limpet/internal/query"
+	"github.com/limpet-games/limpet/internal/testkit/leaktest"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,7 +5,7 @@ package isolate
 import (
 	"testing"
 
-	"github.com/limpet-games/limpet/e2e/tmpfs"
+	"github.com/limpet-games/limpet/test/harness/tmpfs"
 )
 
 // TestBoxWithoutSharedMemory: touching memory that is not there would end the

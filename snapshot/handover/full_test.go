@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/limpet-games/limpet/e2e/tmpfs"
+	"github.com/limpet-games/limpet/test/harness/tmpfs"
 	"github.com/limpet-games/limpet/wire"
 )
 

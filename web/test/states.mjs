@@ -1,5 +1,5 @@
 // The console before somebody whose cluster breaks, on a laptop and on a telephone: waits until it names the state
-// and says what to do on the first screen, and takes a picture of each. e2e/console drives it:
+// and says what to do on the first screen, and takes a picture of each. test/e2e/console drives it:
 //   node states.mjs URL FOLDER NAME CODE    says "open", and waits until its input ends before it looks for the state
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/e2e/tmpfs"
 	"github.com/limpet-games/limpet/internal/admin"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot/handover"
+	"github.com/limpet-games/limpet/test/harness/tmpfs"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )

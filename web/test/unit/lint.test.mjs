@@ -15,7 +15,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 /** Files that are older than the check, by folder. */
 const OLDER = {
   'bench/colyseus': ['server'],
-  'e2e/clients': ['client'],
+  'test/e2e/clients': ['client'],
   'web/client': ['backoff', 'client', 'codec', 'codes', 'connection', 'emitter', 'inputs', 'limpet', 'persist', 'room', 'watch'],
   'web/demo': ['controls', 'dev', 'hud', 'lobby', 'main', 'panel', 'sprites', 'step', 'view'],
   'web/test': ['browser'],
@@ -25,7 +25,7 @@ const older = new Set(Object.entries(OLDER).flatMap(([folder, names]) => names.m
 
 const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.js', '*.mjs'], { cwd: root, encoding: 'utf8' })
   .split('\n').filter((f) => f && !older.has(f.replace(/\.m?js$/, '')));
-const isTest = (file) => /^(bench|e2e|web\/test)\//.test(file) || file.includes('.test.');
+const isTest = (file) => /^(bench|test|web\/test)\//.test(file) || file.includes('.test.');
 
 test('new JavaScript passes the linter', async () => {
   const eslint = new ESLint({

@@ -1,0 +1,80 @@
+// Plays in a room that shares state, with the JavaScript clients of the first release, the last and this build, each
+// through gateways of the last two. Prints "ok" once all is as it should be.
+// Usage: mixture.mjs CLIENT URL CLIENT URL CLIENT; the last release's, this build's, the first release's.
+import assert from 'node:assert/strict'
+import { createRequire } from 'node:module'
+import { pathToFileURL } from 'node:url'
+
+const { WebSocket } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('ws')
+const [oldClient, oldGateway, newClient, newGateway, firstClient] = process.argv.slice(2)
+
+/** A player, with all that its client tells. */
+async function enter (name, path, url) {
+  const { connect } = await import(pathToFileURL(path).href)
+  const p = { name, heard: [], errors: [], gaps: 0, bytes: 0, trouble: [], sockets: [] }
+  class Socket extends WebSocket {
+    constructor (...args) {
+      super(...args)
+      this.on('message', (data) => { p.bytes += data.byteLength })
+      p.sockets.push(this)
+    }
+  }
+  p.client = connect(url, { WebSocket: Socket })
+  p.room = await p.client.join('tally', 'mixture')
+  p.room.on('message', ({ text }) => {
+    const { shared } = p.room
+    p.heard.push(Number(text))
+    if (shared && !(shared.count >= Number(text))) p.trouble.push(`hears ${text} and sees ${shared.count}`)
+  })
+  p.room.on('gap', () => { p.gaps += 1 })
+  for (const event of ['rewound', 'left', 'failed', 'skipped', 'dropped']) p.room.on(event, (e) => p.trouble.push(`${event} ${JSON.stringify(e)}`))
+  p.room.on('error', (e) => p.errors.push(String(e)))
+  p.client.on('error', (e) => p.trouble.push(String(e)))
+  return p
+}
+
+/** Waits until something is so. */
+async function until (what, is) {
+  for (const end = Date.now() + 60_000; !is(); await new Promise((resolve) => { setTimeout(resolve, 10) })) {
+    const stand = () => all.map((p) => `${p.name}: heard ${p.heard.at(-1)}, sees ${p.room.shared?.count}, ${p.gaps} gaps, ${p.errors} ${p.trouble}`)
+    if (Date.now() > end) throw new Error(`${what}: not yet\n${stand().join('\n')}`)
+  }
+}
+
+const before = [await enter('first client, old gateway', firstClient, oldGateway), await enter('first client, new gateway', firstClient, newGateway)]
+const sees = [await enter('new client, old gateway', newClient, oldGateway), await enter('new client, new gateway', newClient, newGateway),
+  await enter('old client, old gateway', oldClient, oldGateway), await enter('old client, new gateway', oldClient, newGateway)]
+const all = [...before, ...sees]
+await until('later clients see the room', () => sees.every((p) => p.room.shared.count === 0))
+
+let count = 0
+for (let round = 1; round <= 5; round += 1) {
+  for (const p of all) {
+    p.room.send('play')
+    count += 1
+    await until(`all hear ${count}`, () => all.every((q) => q.heard.length === count) && sees.every((q) => q.room.shared.count === count))
+  }
+  for (const p of sees) assert.equal(p.room.shared.mine, round, p.name)
+}
+for (const p of all) assert.deepEqual(p.heard, Array.from({ length: count }, (_, i) => i + 1), p.name)
+assert.deepEqual(before.map((p) => p.errors.length), [1, 1], 'errors of the first clients')
+assert.match(before[1].errors[0], /too old to be shown/)
+
+// One reads nothing for a while, and has all in the end.
+const slow = sees[0]
+const others = all.filter((p) => p !== slow)
+for (const socket of slow.sockets) socket.pause()
+for (let i = 0; i < 30; i += 1) {
+  others[0].room.send('bulk')
+  count += 1
+  await until(`the others hear ${count}`, () => others.every((p) => p.heard.length === count))
+}
+for (const socket of slow.sockets) socket.resume()
+await until('the slow one catches up', () => slow.heard.length === count && slow.room.shared.count === count)
+assert.deepEqual(slow.room.shared, sees[1].room.shared)
+assert.ok(slow.bytes < 0.9 * sees[1].bytes, `the slow one was spared no state: ${slow.bytes} of ${sees[1].bytes} bytes`)
+
+for (const p of all) assert.deepEqual([p.trouble, p.gaps], [[], 0], p.name)
+for (const p of all) await p.room.leave()
+console.log('ok')
+process.exit(0)
