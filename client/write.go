@@ -16,9 +16,6 @@ const (
 	restFor      = time.Second // once a gateway has read all that was too much
 )
 
-// started is what pings count from.
-var started = time.Now()
-
 // write sends what is to be sent until the connection ends.
 func (c *Client) write(n *conn) {
 	beat := time.NewTicker(n.heartbeat() / 2)
@@ -118,9 +115,12 @@ func (n *conn) say(now time.Time, frame []byte) error {
 	return n.ws.WriteMessage(websocket.BinaryMessage, frame)
 }
 
+// age is the time that pings carry. It is never 0, which conn.resting reserves.
+func (n *conn) age() time.Duration { return time.Since(n.opened) + 1 }
+
 // ping asks for an answer to all that was written before it. Under Client.mu.
 func (n *conn) ping() (echo time.Duration) {
-	echo = time.Since(started)
+	echo = n.age()
 	n.out = append(n.out, wire.AppendPing(nil, wire.TypePing, uint64(echo)))
 	return echo
 }
@@ -134,7 +134,7 @@ func (n *conn) slowDown(retry time.Duration) {
 
 // ponged takes the answer to a ping.
 func (n *conn) ponged(echo time.Duration) {
-	n.rtt = time.Since(started) - echo
+	n.rtt = n.age() - echo
 	if n.resting != 0 && echo >= n.resting {
 		n.resting = 0
 		n.pace.rest(time.Now(), restFor)

@@ -15,6 +15,7 @@ type addressLimiter struct {
 	metrics  *metrics
 	proxies  proxies
 	warnings *setupWarnings
+	start    time.Time // what the buckets count from
 
 	mu   sync.Mutex
 	uses map[netip.Addr]*addressUse // guarded by mu
@@ -29,7 +30,7 @@ type addressUse struct {
 }
 
 func newAddressLimiter(l *Limits, m *metrics, p proxies, a *setupWarnings) *addressLimiter {
-	return &addressLimiter{limits: l, metrics: m, proxies: p, warnings: a, uses: map[netip.Addr]*addressUse{}}
+	return &addressLimiter{limits: l, metrics: m, proxies: p, warnings: a, start: time.Now(), uses: map[netip.Addr]*addressUse{}}
 }
 
 // maxAddresses bounds the addresses that are remembered. Only those with nothing open can be forgotten, and there are
@@ -129,7 +130,7 @@ func (t *addressLimiter) removeHTTP(a netip.Addr) {
 // allowHandshake counts a handshake, unless the address has made too many.
 func (t *addressLimiter) allowHandshake(a netip.Addr, now time.Time) bool {
 	return t.admit(a, "handshakes", func(n *addressUse) bool {
-		return n.handshakes.allow(now, t.limits.AddressHandshakes)
+		return n.handshakes.allow(now.Sub(t.start), t.limits.AddressHandshakes)
 	})
 }
 
@@ -167,7 +168,7 @@ func (t *addressLimiter) sweep(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for a, n := range t.uses {
-		if n.webSockets+n.http == 0 && n.handshakes.full(now) {
+		if n.webSockets+n.http == 0 && n.handshakes.full(now.Sub(t.start)) {
 			delete(t.uses, a)
 		}
 	}

@@ -14,7 +14,8 @@ import (
 // admission paces joins and resumes. When another gateway or a host comes back, thousands of clients return at once,
 // and those who are playing must not wait for them.
 type admission struct {
-	rate int // a second; static
+	rate  int       // a second; static
+	start time.Time // what tokens counts from; static
 
 	mu      sync.Mutex
 	tokens  bucket // guarded by mu, as is the rest
@@ -22,7 +23,7 @@ type admission struct {
 }
 
 func newAdmission(l *Limits) *admission {
-	return &admission{rate: l.Admits, retries: pacer{every: time.Second / time.Duration(l.Admits)}}
+	return &admission{rate: l.Admits, start: time.Now(), retries: pacer{every: time.Second / time.Duration(l.Admits)}}
 }
 
 // admitFirst is the part of the rate that is kept for resumes, so that players who were in a room go before new ones.
@@ -36,9 +37,9 @@ const maxAdvice = 10 * time.Second
 func (a *admission) admit(now time.Time, resume bool) *wire.Error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	before := a.tokens
-	if a.tokens.allow(now, a.rate) {
-		if resume || a.tokens.left(now) >= admitFirst {
+	before, at := a.tokens, now.Sub(a.start)
+	if a.tokens.allow(at, a.rate) {
+		if resume || a.tokens.left(at) >= admitFirst {
 			return nil
 		}
 		a.tokens = before
@@ -80,7 +81,7 @@ func (c *conn) start(q *request) {
 
 // limitJoinRate refuses joins above the connection's rate, so that nobody can try rooms' names by the thousand.
 func (c *conn) limitJoinRate() *wire.Error {
-	if c.joins.allow(time.Now(), c.g.limits.JoinRate) {
+	if c.joins.allow(c.since(time.Now()), c.g.limits.JoinRate) {
 		return nil
 	}
 	return &wire.Error{Code: wire.CodeRateLimited, RetryMS: 500 + rand.Uint32N(500), Text: "too many joins in a second"}

@@ -3,25 +3,21 @@ package gateway
 import "time"
 
 // bucket is a token bucket that holds the tokens of two seconds and may go into debt. Its callers give the rate, in
-// tokens a second. Its value is the time, since opened, at which it was or will be empty if nothing more is spent; a
-// new one is full. It is small, for a connection has several.
+// tokens a second, and the time, counted from a start of their own. Its value is the time at which it was or will be
+// full if nothing more is spent, so a new one is full. It is small, for a connection has several.
 type bucket time.Duration
 
 const bucketHolds = 2 * time.Second
 
-// opened is the time that buckets count from: so long ago that a new one is full.
-var opened = time.Now().Add(-bucketHolds)
-
 // spend spends n tokens and returns how long to wait until the debt is paid.
-func (b *bucket) spend(now time.Time, rate, n int) time.Duration {
-	at := now.Sub(opened)
-	empty := max(time.Duration(*b), at-bucketHolds) + time.Duration(n)*time.Second/time.Duration(rate)
-	*b = bucket(empty)
-	return max(0, empty-at)
+func (b *bucket) spend(now time.Duration, rate, n int) time.Duration {
+	full := max(time.Duration(*b), now) + time.Duration(n)*time.Second/time.Duration(rate)
+	*b = bucket(full)
+	return max(0, full-bucketHolds-now)
 }
 
 // allow spends one token if there is one.
-func (b *bucket) allow(now time.Time, rate int) bool {
+func (b *bucket) allow(now time.Duration, rate int) bool {
 	before := *b
 	if b.spend(now, rate, 1) > 0 {
 		*b = before
@@ -31,9 +27,9 @@ func (b *bucket) allow(now time.Time, rate int) bool {
 }
 
 // left returns the tokens in the bucket as the time in which its rate brings them.
-func (b *bucket) left(now time.Time) time.Duration {
-	return min(bucketHolds, now.Sub(opened)-time.Duration(*b))
+func (b *bucket) left(now time.Duration) time.Duration {
+	return bucketHolds - max(0, time.Duration(*b)-now)
 }
 
 // full reports whether the bucket is like a new one.
-func (b *bucket) full(now time.Time) bool { return b.left(now) >= bucketHolds }
+func (b *bucket) full(now time.Duration) bool { return b.left(now) >= bucketHolds }

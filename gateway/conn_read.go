@@ -73,6 +73,10 @@ func (g *Gateway) openLoops() {
 	}
 }
 
+// startLoops runs the loops unless it has done so before. A gateway calls it once it has a socket to watch, so one that
+// serves only connections without descriptors, as in a simulation, never waits in the kernel.
+func (g *Gateway) startLoops() { g.loopsStarted.Do(g.runLoops) }
+
 // runLoops runs the loops until closeLoops.
 func (g *Gateway) runLoops() {
 	for _, l := range g.loops {
@@ -86,6 +90,7 @@ func (g *Gateway) runLoops() {
 }
 
 func (g *Gateway) closeLoops() {
+	g.loopsStarted.Do(func() {}) // too late from now on
 	for _, l := range g.loops {
 		l.Close()
 	}
@@ -298,7 +303,7 @@ const readPause = 20 * time.Millisecond
 func (c *conn) Read() {
 	c.g.metrics.reads.Inc()
 	switch {
-	case c.reads.allow(c.now(), c.g.limits.Reads):
+	case c.reads.allow(c.since(c.now()), c.g.limits.Reads):
 	case c.onLoop: // it can't wait: a goroutine does after what has come
 		c.g.metrics.readsPaced.Inc()
 		c.ownExcess().debt = max(c.debt(), readPause)

@@ -23,6 +23,7 @@ func (o *outbox) open(c *conn, nc net.Conn) (owned bool) {
 	}
 	if t != nil && len(c.g.loops) > 0 {
 		if fd, ok := descriptor(t); ok {
+			c.g.startLoops()
 			o.own(c, fd)
 			return true
 		}

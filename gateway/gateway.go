@@ -39,9 +39,10 @@ type Gateway struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // connections, joins and recoveries
 
-	loops      []*loop        // static
-	looping    sync.WaitGroup // of the loops, which end after the connections
-	dealtConns atomic.Uint64  // connections, to loops
+	loops        []*loop        // static
+	looping      sync.WaitGroup // of the loops, which end after the connections
+	loopsStarted sync.Once      // see startLoops
+	dealtConns   atomic.Uint64  // connections, to loops
 
 	notAccepted atomic.Int64 // when the last refused token was recorded, in Unix ns
 

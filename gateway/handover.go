@@ -111,6 +111,7 @@ func (g *Gateway) HandOver(ctx context.Context, spread time.Duration) (*Legacy, 
 	if !g.beginHandover() {
 		return nil, errors.New("this gateway is closing, or restarts already")
 	}
+	g.startLoops() // halt pauses them, and TakeBack runs them again
 	parted := g.partWithTLS(ctx, spread)
 	if err := g.endJoins(ctx); err != nil {
 		g.handing.goOn()

@@ -117,9 +117,10 @@ func (g *Gateway) inheritConn(now time.Time, socket int, l *leftConn) {
 		g.serveAccepted(uintptr(socket), l.From.addr())
 		return
 	}
+	at := now.Sub(g.start)
 	c := &conn{
 		g: g, number: l.Number, from: l.From, id: &anonymous, loop: g.nextLoop(), instance: l.Instance, minor: l.Minor,
-		reads: l.Spent[0].take(now), bytes: l.Spent[1].take(now), frames: l.Spent[2].take(now), joins: l.Spent[3].take(now),
+		reads: l.Spent[0].take(at), bytes: l.Spent[1].take(at), frames: l.Spent[2].take(at), joins: l.Spent[3].take(at),
 	}
 	c.out.own(c, uintptr(socket))
 	c.heard.Store(l.Heard)

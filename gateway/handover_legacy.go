@@ -164,10 +164,10 @@ func (l *leftWatch) fields(c *record.Coder) {
 // leftBucket is how far a bucket is from being full.
 type leftBucket time.Duration
 
-func (b bucket) leave(now time.Time) leftBucket {
-	return leftBucket(max(0, time.Duration(b)-now.Sub(opened)+bucketHolds))
+func (b bucket) leave(now time.Duration) leftBucket {
+	return leftBucket(max(0, time.Duration(b)-now))
 }
 
-func (l leftBucket) take(now time.Time) bucket {
-	return bucket(now.Sub(opened) - bucketHolds + time.Duration(l))
+func (l leftBucket) take(now time.Duration) bucket {
+	return bucket(now + time.Duration(l))
 }

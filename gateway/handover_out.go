@@ -107,7 +107,8 @@ func (c *conn) leave(now time.Time, l *leftConn) (ok bool) {
 		return false
 	}
 	l.Number, l.Heard, l.Unread = c.number, c.heard.Load(), c.unread()
-	l.Spent = [4]leftBucket{c.reads.leave(now), c.bytes.leave(now), c.frames.leave(now), c.joins.leave(now)}
+	at := c.since(now)
+	l.Spent = [4]leftBucket{c.reads.leave(at), c.bytes.leave(at), c.frames.leave(at), c.joins.leave(at)}
 	if c.pending != nil {
 		l.Token = c.pending.token
 		return true

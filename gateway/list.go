@@ -33,7 +33,7 @@ func (c *conn) handleList(msg []byte) error {
 		return c.rejectRequest(msg, err)
 	}
 	e, own := c.id.mayList(f.Kind), c.ownExcess()
-	if e == nil && (!own.lists.allow(time.Now(), c.g.limits.Lists) || !own.listing.CompareAndSwap(false, true)) {
+	if e == nil && (!own.lists.allow(c.since(time.Now()), c.g.limits.Lists) || !own.listing.CompareAndSwap(false, true)) {
 		e = &wire.Error{Code: wire.CodeRateLimited, RetryMS: 250, Text: "one list at a time, and not too often"}
 	}
 	if e == nil && !c.g.spawn(func() {
@@ -58,7 +58,7 @@ func (c *conn) handleBrowse(msg []byte) error {
 		return c.rejectRequest(msg, err)
 	}
 	e := c.id.mayList(f.Kind)
-	if e == nil && !c.ownExcess().lists.allow(time.Now(), c.g.limits.Lists) {
+	if e == nil && !c.ownExcess().lists.allow(c.since(time.Now()), c.g.limits.Lists) {
 		e = &wire.Error{Code: wire.CodeRateLimited, RetryMS: 250, Text: "not so many lists"}
 	}
 	q := directory.Query{Kind: f.Kind, Filter: f.Filter, After: f.After, Most: pageSize(f.Most)}

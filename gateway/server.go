@@ -34,7 +34,9 @@ func (g *Gateway) Run(ctx context.Context, ln net.Listener) error {
 		ConnContext:       withAcceptedConn,
 		ErrorLog:          log.New(io.Discard, "", 0), // clients could fill the log
 	}
-	g.runLoops()
+	if g.cfg.Legacy != nil {
+		g.startLoops()
+	}
 	g.continueInherited()
 	defer g.closeLoops()
 	sweeping, stop := context.WithCancel(g.ctx)
@@ -65,6 +67,7 @@ func (g *Gateway) Run(ctx context.Context, ln net.Listener) error {
 func (g *Gateway) listener(p pacedListener, srv *http.Server) net.Listener {
 	if len(g.loops) > 0 {
 		if l := newLoopListener(p); l != nil {
+			g.startLoops()
 			g.spawn(func() { srv.Serve(g.handoff) })
 			return l
 		}
