@@ -1,0 +1,65 @@
+// Package wait lets tests wait for conditions, in real time or in a [testing/synctest] bubble.
+//
+// Its functions have no deadline to tune. They fail only when a test hangs, and the time that a stalled or busy machine
+// takes does not count towards that.
+package wait
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+const (
+	// limit is how long a wait may sleep in all.
+	limit = 30 * time.Second
+	// A wait sleeps for a millisecond at first, and for at most maxSleep later.
+	maxSleep = 20 * time.Millisecond
+)
+
+// For calls check until it returns nil. If that never happens, the test fails with what and the last error. Like
+// t.Fatal, it must be called from the test's goroutine.
+func For(t testing.TB, what string, check func() error) {
+	t.Helper()
+	for slept := time.Duration(0); ; {
+		err := check()
+		if err == nil {
+			return
+		}
+		if slept >= limit {
+			t.Fatalf("timed out waiting for %q: %v", what, err)
+		}
+		d := min(max(slept/20, time.Millisecond), maxSleep)
+		time.Sleep(d)
+		slept += d
+	}
+}
+
+var errFalse = errors.New("still false")
+
+// Until is [For] for a condition that has no error to report.
+func Until(t testing.TB, what string, ok func() bool) {
+	t.Helper()
+	For(t, what, func() error {
+		if ok() {
+			return nil
+		}
+		return errFalse
+	})
+}
+
+// Receive returns the next value from c, or the zero value if c is closed. It fails as [For] does.
+func Receive[T any](t testing.TB, what string, c <-chan T) T {
+	t.Helper()
+	tick := time.NewTicker(time.Second) // drops the ticks that a stall covers
+	defer tick.Stop()
+	for range limit / time.Second {
+		select {
+		case v := <-c:
+			return v
+		case <-tick.C:
+		}
+	}
+	t.Fatalf("timed out waiting for %q", what)
+	panic("unreachable")
+}
