@@ -38,10 +38,10 @@ func (l *laggard) Write(p []byte) (int, error) {
 // lagging returns a member in a bubble, and its first connection.
 func lagging(t *testing.T) (*member, *laggard) {
 	t.Helper()
-	p, first := newPipes(), &laggard{}
-	m := &member{T: t, f: newFakeOn(t, p), log: newLog()}
+	first := &laggard{}
+	m := &member{T: t, f: newFake(t), log: newLog()}
 	m.c = dial(t, Config{URLs: []string{m.f.url}, OnEvent: m.log.add, NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		nc, err := p.dial(ctx, network, addr)
+		nc, err := m.f.dial(ctx, network, addr)
 		if err != nil || first.Conn != nil {
 			return nc, err
 		}

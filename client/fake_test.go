@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"reflect"
@@ -14,13 +15,14 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// within bounds everything that a test waits for.
+// within bounds everything that a test waits for, in virtual time.
 const within = 10 * time.Second
 
 // fake is a gateway of which a test is the mind.
 type fake struct {
 	t        *testing.T
 	url      string
+	dial     func(ctx context.Context, network, addr string) (net.Conn, error)
 	server   *http.Server
 	accepted chan *fakeConn
 	welcome  wire.Welcome
@@ -34,14 +36,45 @@ type fake struct {
 	shut  bool
 }
 
-// newFake starts a gateway on a free port of loopback.
-func newFake(t *testing.T) *fake {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// pipes is a listener in memory, so that a test's clock may be a fake one.
+type pipes struct {
+	conns chan net.Conn
+	once  sync.Once
+	done  chan struct{}
+}
+
+func newPipes() *pipes { return &pipes{conns: make(chan net.Conn), done: make(chan struct{})} }
+
+func (p *pipes) Accept() (net.Conn, error) {
+	select {
+	case c := <-p.conns:
+		return c, nil
+	case <-p.done:
+		return nil, net.ErrClosed
 	}
-	return newFakeOn(t, ln)
+}
+
+func (p *pipes) Close() error   { p.once.Do(func() { close(p.done) }); return nil }
+func (p *pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+
+func (p *pipes) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	near, far := net.Pipe()
+	select {
+	case p.conns <- far:
+		return near, nil
+	case <-p.done:
+		return nil, errors.New("connection refused")
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// newFake starts a gateway in memory, for a test in a bubble. Clients reach it with its dial.
+func newFake(t *testing.T) *fake {
+	p := newPipes()
+	f := newFakeOn(t, p)
+	f.dial = p.dial
+	return f
 }
 
 func newFakeOn(t *testing.T, ln net.Listener) *fake {
@@ -360,7 +393,7 @@ var atStart = wire.Attach{Host: "host-1", Epoch: 1000, Incarnation: 1000}
 func joined(t *testing.T, change func(*Config)) *member {
 	t.Helper()
 	m := &member{T: t, f: newFake(t), log: newLog()}
-	cfg := Config{URLs: []string{m.f.url}, OnEvent: m.log.add}
+	cfg := Config{URLs: []string{m.f.url}, NetDial: m.f.dial, OnEvent: m.log.add}
 	if change != nil {
 		change(&cfg)
 	}

@@ -208,8 +208,7 @@ func TestNoFaultLosesRepeatsOrReorders(t *testing.T) {
 }
 
 func playWithFaults(t *testing.T, seed uint64, tally map[string]int) {
-	p := newPipes()
-	f := newFakeOn(t, p)
+	f := newFake(t)
 	h := &host{rng: rand.New(rand.NewPCG(seed, 1)), faults: true, epoch: 1000}
 	v := &view{tally: tally}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -225,7 +224,7 @@ func playWithFaults(t *testing.T, seed uint64, tally map[string]int) {
 			}
 		}
 	})
-	c := dial(t, Config{URLs: []string{f.url}, OnEvent: v.add, NetDial: p.dial})
+	c := dial(t, Config{URLs: []string{f.url}, OnEvent: v.add, NetDial: f.dial})
 	r, err := c.Join(context.Background(), wire.ModeJoinOrCreate, "arena", "lobby", nil)
 	if err != nil {
 		t.Fatal(err)

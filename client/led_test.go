@@ -43,33 +43,37 @@ func TestFollowsToTheNextRoom(t *testing.T) {
 
 // Settle may begin a moment after the member was led on, and on again.
 func TestSettleTellsOfInputsThatStayedBehind(t *testing.T) {
-	for durable, result := range map[wire.Input]error{0: ErrOver, 1: nil} {
-		m := joined(t, nil)
-		m.send("ready")
-		m.conn.wantInput(1, "ready")
-		m.conn.send(wire.Ack{Handle: 7, Applied: 1, Durable: durable}, wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
-		next[*Ack](t, m.log)
-		next[*Led](t, m.log)
-		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
-		m.conn.send(wire.Led{Ref: f.Ref, Kind: "match", Name: "x8", Token: []byte("further")})
-		next[*Led](t, m.log)
-		if err := m.r.Settle(t.Context()); !errors.Is(err, result) {
-			t.Errorf("with %d durable: settled with %v, want %v", durable, err, result)
+	synctest.Test(t, func(t *testing.T) {
+		for durable, result := range map[wire.Input]error{0: ErrOver, 1: nil} {
+			m := joined(t, nil)
+			m.send("ready")
+			m.conn.wantInput(1, "ready")
+			m.conn.send(wire.Ack{Handle: 7, Applied: 1, Durable: durable}, wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
+			next[*Ack](t, m.log)
+			next[*Led](t, m.log)
+			f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+			m.conn.send(wire.Led{Ref: f.Ref, Kind: "match", Name: "x8", Token: []byte("further")})
+			next[*Led](t, m.log)
+			if err := m.r.Settle(t.Context()); !errors.Is(err, result) {
+				t.Errorf("with %d durable: settled with %v, want %v", durable, err, result)
+			}
+			if err := m.r.Settle(t.Context()); err != nil {
+				t.Errorf("with %d durable: settled again with %v", durable, err)
+			}
 		}
-		if err := m.r.Settle(t.Context()); err != nil {
-			t.Errorf("with %d durable: settled again with %v", durable, err)
-		}
-	}
+	})
 }
 
 // The room had led its member on while that had no connection.
 func TestFollowsWhenItComesBack(t *testing.T) {
-	m := joined(t, nil)
-	m.conn.closeWith(wire.CloseShutdown, "")
-	m.conn = m.f.accept()
-	f := want(m.conn, wire.TypeResume, wire.DecodeResume)
-	m.conn.send(wire.Led{Ref: f.Ref, Kind: "match", Name: "x7", Token: []byte("there")})
-	if f = want(m.conn, wire.TypeResume, wire.DecodeResume); string(f.Token) != "there" {
-		t.Errorf("resume %+v", f)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := joined(t, nil)
+		m.conn.closeWith(wire.CloseShutdown, "")
+		m.conn = m.f.accept()
+		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+		m.conn.send(wire.Led{Ref: f.Ref, Kind: "match", Name: "x7", Token: []byte("there")})
+		if f = want(m.conn, wire.TypeResume, wire.DecodeResume); string(f.Token) != "there" {
+			t.Errorf("resume %+v", f)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"pgregory.net/rapid"
 
@@ -43,43 +44,47 @@ func wantCode(t *testing.T, o outcome, code wire.Code) {
 }
 
 func TestRequestsOutliveTheConnection(t *testing.T) {
-	m := joined(t, nil)
-	refused := m.asks(1, "sell")
-	m.conn.send(wire.Answer{Handle: 7, N: 1, Code: wire.CodeRefused, Payload: []byte("not your turn")})
-	wantCode(t, <-refused, wire.CodeRefused)
+	synctest.Test(t, func(t *testing.T) {
+		m := joined(t, nil)
+		refused := m.asks(1, "sell")
+		m.conn.send(wire.Answer{Handle: 7, N: 1, Code: wire.CodeRefused, Payload: []byte("not your turn")})
+		wantCode(t, <-refused, wire.CodeRefused)
 
-	had, lost, late := m.asks(2, "had"), m.asks(3, "lost"), m.asks(4, "late")
-	m.conn.ws.Close()
-	conn := m.f.accept()
-	conn.resume(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000, Applied: 3, Durable: 3})
-	m.wantRequest(conn, 2, "")
-	m.wantRequest(conn, 3, "")
-	m.wantRequest(conn, 4, "late")
-	conn.send(wire.Answer{Handle: 8, N: 2, Payload: []byte("oar")}, wire.Answer{Handle: 8, N: 2, Payload: []byte("again")},
-		wire.Answer{Handle: 8, N: 3, Code: wire.CodeAnswerLost})
-	if o := <-had; o.answer != "oar" || o.err != nil {
-		t.Errorf("%+v", o)
-	}
-	wantCode(t, <-lost, wire.CodeAnswerLost)
-	conn.send(wire.Left{Handle: 8, Code: wire.CodeKicked})
-	wantCode(t, <-late, wire.CodeKicked)
+		had, lost, late := m.asks(2, "had"), m.asks(3, "lost"), m.asks(4, "late")
+		m.conn.ws.Close()
+		conn := m.f.accept()
+		conn.resume(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000, Applied: 3, Durable: 3})
+		m.wantRequest(conn, 2, "")
+		m.wantRequest(conn, 3, "")
+		m.wantRequest(conn, 4, "late")
+		conn.send(wire.Answer{Handle: 8, N: 2, Payload: []byte("oar")}, wire.Answer{Handle: 8, N: 2, Payload: []byte("again")},
+			wire.Answer{Handle: 8, N: 3, Code: wire.CodeAnswerLost})
+		if o := <-had; o.answer != "oar" || o.err != nil {
+			t.Errorf("%+v", o)
+		}
+		wantCode(t, <-lost, wire.CodeAnswerLost)
+		conn.send(wire.Left{Handle: 8, Code: wire.CodeKicked})
+		wantCode(t, <-late, wire.CodeKicked)
+	})
 }
 
 func TestOlderGatewaysAreToldToSkipRequests(t *testing.T) {
-	m := joined(t, nil)
-	late := m.asks(1, "late")
-	m.f.mu.Lock()
-	m.f.welcome.Minor = 1
-	m.f.mu.Unlock()
-	m.conn.ws.Close()
-	conn := m.f.accept()
-	conn.resume(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000})
-	wantCode(t, <-late, wire.CodeUnavailable)
-	if f := want(conn, wire.TypeSkip, wire.DecodeSkip); f.From != 1 || f.To != 1 {
-		t.Errorf("skip %+v, want 1", f)
-	}
-	_, err := m.r.Request(context.Background(), nil)
-	wantCode(t, outcome{err: err}, wire.CodeUnavailable)
+	synctest.Test(t, func(t *testing.T) {
+		m := joined(t, nil)
+		late := m.asks(1, "late")
+		m.f.mu.Lock()
+		m.f.welcome.Minor = 1
+		m.f.mu.Unlock()
+		m.conn.ws.Close()
+		conn := m.f.accept()
+		conn.resume(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000})
+		wantCode(t, <-late, wire.CodeUnavailable)
+		if f := want(conn, wire.TypeSkip, wire.DecodeSkip); f.From != 1 || f.To != 1 {
+			t.Errorf("skip %+v, want 1", f)
+		}
+		_, err := m.r.Request(context.Background(), nil)
+		wantCode(t, outcome{err: err}, wire.CodeUnavailable)
+	})
 }
 
 // Of inputs with a key only the newest need come, but each other input is applied with what was the newest when it was

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/wire"
@@ -82,52 +83,54 @@ func (x *trouble) reconnect() {
 
 // A program hears each message once, in order and with the state that it speaks of, and never sees half a state.
 func TestStateAndMessagesThroughTrouble(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	x := &trouble{dealer: newDealer(t), Rand: rand.New(rand.NewPCG(seed, 0)), f: newFake(t), handle: 7, at: wire.Position{Epoch: 1000}}
-	x.table.Turn, x.table.Hand[42] = 0, []string{"0"}
-	heard := make(chan wire.Seq, 1000)
-	last := wire.Seq(0)
-	c := dial(t, Config{URLs: []string{x.f.url}, OnEvent: func(r *Room, e Event) {
-		var sees table
-		switch e := e.(type) {
-		case *Violation:
-			t.Errorf("violation: %s", e.Text)
-		case *Shared:
-			if err := r.Sees(&sees); err != nil || len(sees.Hand) != 1 || sees.Hand[42][0] != strconv.Itoa(sees.Turn) {
-				t.Errorf("sees a mixture: %+v, %v", sees, err)
+	synctest.Test(t, func(t *testing.T) {
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		x := &trouble{dealer: newDealer(t), Rand: rand.New(rand.NewPCG(seed, 0)), f: newFake(t), handle: 7, at: wire.Position{Epoch: 1000}}
+		x.table.Turn, x.table.Hand[42] = 0, []string{"0"}
+		heard := make(chan wire.Seq, 1000)
+		last := wire.Seq(0)
+		c := dial(t, Config{URLs: []string{x.f.url}, NetDial: x.f.dial, OnEvent: func(r *Room, e Event) {
+			var sees table
+			switch e := e.(type) {
+			case *Violation:
+				t.Errorf("violation: %s", e.Text)
+			case *Shared:
+				if err := r.Sees(&sees); err != nil || len(sees.Hand) != 1 || sees.Hand[42][0] != strconv.Itoa(sees.Turn) {
+					t.Errorf("sees a mixture: %+v, %v", sees, err)
+				}
+			case *Message:
+				if r.Sees(&sees); e.Seq != last+1 || sees.Turn < int(e.Seq) {
+					t.Errorf("message %d after %d, with the state of %d", e.Seq, last, sees.Turn)
+				}
+				last = e.Seq
+				heard <- last
 			}
-		case *Message:
-			if r.Sees(&sees); e.Seq != last+1 || sees.Turn < int(e.Seq) {
-				t.Errorf("message %d after %d, with the state of %d", e.Seq, last, sees.Turn)
+		}})
+		x.conn = x.f.accept()
+		go c.Join(t.Context(), wire.ModeJoin, "arena", "lobby", nil)
+		x.conn.admit(x.attach(wire.HowJoined, 0))
+		for range 600 {
+			switch n := x.IntN(40); {
+			case n < 24:
+				x.play()
+			case n < 34:
+				x.catchUp()
+			case n < 37:
+				x.owe()
+			case n < 39:
+				x.move()
+			default:
+				x.reconnect()
 			}
-			last = e.Seq
-			heard <- last
 		}
-	}})
-	x.conn = x.f.accept()
-	go c.Join(t.Context(), wire.ModeJoin, "arena", "lobby", nil)
-	x.conn.admit(x.attach(wire.HowJoined, 0))
-	for range 600 {
-		switch n := x.IntN(40); {
-		case n < 24:
-			x.play()
-		case n < 34:
-			x.catchUp()
-		case n < 37:
-			x.owe()
-		case n < 39:
-			x.move()
-		default:
-			x.reconnect()
+		x.catchUp()
+		for n := wire.Seq(0); n < x.at.Seq; {
+			select {
+			case n = <-heard:
+			case <-time.After(within):
+				t.Fatalf("heard %d of %d messages", n, x.at.Seq)
+			}
 		}
-	}
-	x.catchUp()
-	for n := wire.Seq(0); n < x.at.Seq; {
-		select {
-		case n = <-heard:
-		case <-time.After(within):
-			t.Fatalf("heard %d of %d messages", n, x.at.Seq)
-		}
-	}
+	})
 }

@@ -1,10 +1,6 @@
 package client
 
 import (
-	"context"
-	"errors"
-	"net"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,48 +8,14 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// pipes is a listener in memory, so that a test's clock may be a fake one.
-type pipes struct {
-	conns chan net.Conn
-	once  sync.Once
-	done  chan struct{}
-}
-
-func newPipes() *pipes { return &pipes{conns: make(chan net.Conn), done: make(chan struct{})} }
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.done:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error   { p.once.Do(func() { close(p.done) }); return nil }
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
-
-func (p *pipes) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	near, far := net.Pipe()
-	select {
-	case p.conns <- far:
-		return near, nil
-	case <-p.done:
-		return nil, errors.New("connection refused")
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// bubble is a member whose gateway and clock are in memory.
+// bubble is joined for tests that change the gateway.
 func bubble(t *testing.T, change func(*fake)) *member {
 	t.Helper()
-	p := newPipes()
-	m := &member{T: t, f: newFakeOn(t, p), log: newLog()}
+	m := &member{T: t, f: newFake(t), log: newLog()}
 	if change != nil {
 		change(m.f)
 	}
-	m.c = dial(t, Config{URLs: []string{m.f.url}, OnEvent: m.log.add, NetDial: p.dial})
+	m.c = dial(t, Config{URLs: []string{m.f.url}, OnEvent: m.log.add, NetDial: m.f.dial})
 	m.conn = m.f.accept()
 	m.join("lobby", atStart)
 	next[*Joined](t, m.log)
