@@ -1,4 +1,4 @@
-//go:build linux
+//go:build e2e && linux
 
 // Package smoke runs the benchmark briefly: counts that noise does not change
 // are held to their bounds, and costs to those of a baseline in the same run,

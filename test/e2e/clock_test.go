@@ -1,4 +1,4 @@
-//go:build amd64
+//go:build e2e && amd64
 
 package e2e
 

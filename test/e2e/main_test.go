@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package e2e holds the end-to-end tests: real processes, a real Redis, real
 // signals.
 package e2e

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package alerts
 
 // made are series of a host, a value every 15 seconds, and the alerts that they fire. "0x40 1x260" is a counter whose first

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package alerts has Prometheus' own tool run the shipped alert rules over what processes tell: real ones that work, real
 // ones that were broken, and made-up ones for what one machine can't show.
 package alerts

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package hostile attacks a gateway in every way that a stranger on the
 // internet can, beside players who must not notice.
 package hostile

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package partition cuts clusters of real processes apart, each process in a
 // network namespace of its own, and holds what clients sent and were told
 // against Limpet's promises.

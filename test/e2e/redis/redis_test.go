@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package redis puts the Redis of a playing cluster into every kind of trouble,
 // with real processes, and holds what members are told against the promises of
 // docs/durability.md.
