@@ -61,6 +61,9 @@ var allowed = map[string]map[string]string{
 	"snapshot/storetest": {
 		"snapshot": "the contract", "wire": "rooms' ids and epochs", outside: "property tests",
 	},
+	"internal/testkit/memstore": {
+		"snapshot": "the contract", "wire": "rooms' ids and epochs", "internal/recent": "leases that have ended",
+	},
 	"snapshot/handover": {
 		"snapshot": "claims and leases", "wire": "rooms' ids and the codec", outside: "checksums",
 	},
