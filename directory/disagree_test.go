@@ -123,7 +123,7 @@ var anyMode = Request{Room: disputed, Mode: wire.ModeJoinOrCreate}
 func TestDuelingOwners(t *testing.T) {
 	dispute(t, 4, func(s *simulation) {
 		hosts := s.hosts()
-		left := map[string]bool{hosts[0].proc.ip: true, hosts[1].proc.ip: true}
+		left := map[string]bool{hosts[0].proc.IP(): true, hosts[1].proc.IP(): true}
 		s.cut("dueling", func(a, b string) bool { return a != simStoreIP && b != simStoreIP && left[a] != left[b] })
 		s.await(10*time.Second, func() string {
 			for _, h := range hosts {
@@ -203,7 +203,7 @@ func TestClaimOfARestartedHost(t *testing.T) {
 		loc := s.mustAsk(s.hosts()[0], anyMode)
 		old := s.node(loc.Node)
 		s.kill(old, false)
-		s.start(old.name, RoleHost, old.proc.ip, -time.Hour) // its clock went back, too
+		s.start(old.name, RoleHost, old.proc.IP(), -time.Hour) // its clock went back, too
 		got := s.mustAsk(s.others("")[0], Request{Room: disputed, Mode: wire.ModeJoinOrCreate, After: loc.Epoch})
 		if got.Node == loc.Node || got.Epoch <= loc.Epoch {
 			t.Errorf("found %+v after %+v", got, loc)
@@ -286,7 +286,7 @@ func TestReplyIsLost(t *testing.T) {
 func TestRoomThatWasCutOffIsFoundAgain(t *testing.T) {
 	dispute(t, 3, func(s *simulation) {
 		loc := s.mustAsk(s.hosts()[0], anyMode)
-		s.isolate(s.node(loc.Node).proc.ip)
+		s.isolate(s.node(loc.Node).proc.IP())
 		time.Sleep(20 * time.Second)
 		again := Request{Room: disputed, Mode: wire.ModeJoin, After: loc.Epoch - 1, Not: loc.Node}
 		if got, err := s.ask(s.others(loc.Node)[0], again); err == nil {
@@ -308,7 +308,7 @@ func TestDuplicateEndsWithoutTheStore(t *testing.T) {
 	dispute(t, 4, func(s *simulation) {
 		loc := s.mustAsk(s.hosts()[0], anyMode)
 		stale := s.node(loc.Node)
-		ip := stale.proc.ip
+		ip := stale.proc.IP()
 		s.cut("from the store", func(a, b string) bool { return a == ip && b == simStoreIP || a == simStoreIP && b == ip })
 		time.Sleep(5 * time.Second)
 		taken := s.mustAsk(s.others(loc.Node)[0], Request{Room: disputed, Mode: wire.ModeJoinOrCreate, After: loc.Epoch, Not: loc.Node})
@@ -339,13 +339,13 @@ func TestAntiEntropyFindsDuplicates(t *testing.T) {
 		old := stale.host.live[disputed]
 		delete(stale.host.live, disputed)
 		stale.host.mu.Unlock()
-		s.store.end(context.Background(), stale.proc.ip, "nobody")
+		s.store.end(context.Background(), stale.proc.IP(), "nobody")
 		s.store.mu.Lock()
 		s.store.rooms[disputed].holder = ""
 		s.store.mu.Unlock()
 		taken := s.mustAsk(s.others(loc.Node)[0], Request{Room: disputed, Mode: wire.ModeJoinOrCreate, After: loc.Epoch, Not: loc.Node})
 		time.Sleep(2 * time.Second) // all that was told at the takeover has been
-		ip := stale.proc.ip
+		ip := stale.proc.IP()
 		s.cut("from the store", func(a, b string) bool { return a == ip && b == simStoreIP || a == simStoreIP && b == ip })
 		stale.resolver.Forget(disputed, loc.Epoch)
 		stale.host.mu.Lock()

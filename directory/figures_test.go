@@ -170,7 +170,7 @@ func TestFigureSplit(t *testing.T) {
 			left := map[string]bool{simIP(1): true, simIP(3): true}
 			s.cut("two minutes", func(a, b string) bool { return left[a] != left[b] })
 			time.Sleep(2 * time.Minute)
-			s.net.split(nil)
+			s.net.Partition(nil)
 			took, last := s.await(simHealWithin, s.oneMembership)
 			if worst = max(worst, took); last != "" {
 				t.Errorf("seed %d, after %s: %s", seed, took, last)
@@ -190,10 +190,8 @@ func TestFigureLoss(t *testing.T) {
 		if took, last := s.await(simHealWithin, s.oneMembership); last != "" {
 			t.Fatalf("after %s: %s", took, last)
 		}
-		s.net.set(func() { s.net.loss = 0.2 })
-		s.net.mu.Lock()
-		bytes, packets := s.net.gossiped, s.net.packets
-		s.net.mu.Unlock()
+		s.net.SetLoss(0.2)
+		packets, bytes := s.net.Packets()
 		deaths, start := 0, time.Now()
 		for time.Since(start) < long {
 			time.Sleep(time.Second)
@@ -201,11 +199,10 @@ func TestFigureLoss(t *testing.T) {
 				deaths++
 			}
 		}
-		s.net.mu.Lock()
-		defer s.net.mu.Unlock()
+		allPackets, allBytes := s.net.Packets()
 		per := func(n int) float64 { return float64(n) / long.Seconds() / float64(nodes) }
 		t.Logf("%d nodes, 20 %% loss, %s: %d seconds in which somebody missed somebody; %.0f bytes and %.1f packets a second a node",
-			nodes, long, deaths, per(s.net.gossiped-bytes), per(s.net.packets-packets))
+			nodes, long, deaths, per(allBytes-bytes), per(allPackets-packets))
 		if deaths > of(0, 5) { // in a minute one chance in hundreds is no news
 			t.Errorf("%d false deaths", deaths)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,7 +27,7 @@ type simulation struct {
 	t     *testing.T
 	seed  uint64
 	rand  *rand.Rand // of the schedule; owned by the one who runs it
-	net   *simNet
+	net   *simnet.Network
 	store *simStore
 	rooms int
 
@@ -45,12 +46,20 @@ type simulation struct {
 	spare   int           // the next IP
 }
 
+// Ports of every simulated node.
+const (
+	simGossipPort, simGossip = 7946, "7946"
+	simLinksPort, simLinks   = 7100, "7100"
+)
+
+func simIP(i int) string { return fmt.Sprintf("10.0.%d.%d", i/250, i%250+1) }
+
 // simNode is one process.
 type simNode struct {
 	*Members
 	name     string
 	role     Role
-	proc     *simProc
+	proc     *simnet.Process
 	mesh     *link.Mesh
 	detector *FailureDetector
 	service  *Service
@@ -70,7 +79,7 @@ const (
 
 func newSimulation(t *testing.T, seed uint64, rooms int) *simulation {
 	s := &simulation{t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 1)), rooms: rooms, most: 5}
-	s.net = newSimNet(rand.New(rand.NewPCG(seed, 2)))
+	s.net = simnet.New(seed)
 	s.store = newSimStore(s.net, s.violation, s.lives)
 	return s
 }
@@ -131,18 +140,18 @@ func (s *simulation) start(name string, role Role, ip string, clock time.Duratio
 	s.boots++
 	boot := s.boots
 	s.mu.Unlock()
-	p := s.net.process(ip)
+	p := s.net.Process(ip)
 	n := &simNode{name: name, role: role, proc: p, ended: make(chan struct{})}
 	m, err := NewMembers(MembersConfig{
 		Name: name, Boot: boot, Role: role, Kinds: []string{"chat"}, LinkAddr: net.JoinHostPort(ip, simLinks),
 		Seeds:     []string{net.JoinHostPort(simIP(1), simGossip), net.JoinHostPort(simIP(2), simGossip)},
-		Transport: p, Log: zerolog.Nop(), partitions: 256, clock: func() time.Time { return time.Now().Add(clock) },
+		Transport: p.Gossip(simGossipPort), Log: zerolog.Nop(), partitions: 256, clock: func() time.Time { return time.Now().Add(clock) },
 	})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	n.Members = m
-	n.mesh = link.New(link.Config{Self: string(m.Self()), Dial: p.dial})
+	n.mesh = link.New(link.Config{Self: string(m.Self()), Dial: p.Dial})
 	co := FailureDetectorConfig{Members: m, Mesh: n.mesh}
 	if role == RoleHost {
 		co.EndLease = func(ctx context.Context, id NodeID) error { return s.store.end(ctx, ip, id) }
@@ -179,8 +188,9 @@ func (s *simulation) run(n *simNode) {
 			}
 		})
 	}
+	links := n.proc.Listen(simLinksPort)
 	part(n.Members.Run)
-	part(func(ctx context.Context) error { return n.mesh.Run(ctx, n.proc.listen()) })
+	part(func(ctx context.Context) error { return n.mesh.Run(ctx, links) })
 	part(n.detector.Run)
 	if n.service != nil {
 		part(n.service.Run)
@@ -188,7 +198,7 @@ func (s *simulation) run(n *simNode) {
 	}
 	part(n.resolver.Run)
 	part(func(ctx context.Context) error { s.client(ctx, n); return nil })
-	go func() { all.Wait(); n.proc.kill(false); close(n.ended) }()
+	go func() { all.Wait(); n.proc.Kill(); close(n.ended) }()
 	<-n.Ready()
 }
 
@@ -205,9 +215,11 @@ func (s *simulation) kill(n *simNode, machine bool) {
 	s.note("kill %s, with its machine: %v", n.Self(), machine)
 	s.remove(n)
 	if machine {
-		s.net.set(func() { s.net.paused[n.proc.ip] = true })
+		s.net.Pause(n.proc.IP())
+		n.proc.PowerOff()
+	} else {
+		n.proc.Kill()
 	}
-	n.proc.kill(machine)
 	n.host.die()
 	n.stop()
 }
@@ -235,10 +247,10 @@ func (s *simulation) end() {
 		s.remove(n)
 		n.stop()
 	}
-	s.net.set(func() { s.net.cut, s.net.loss, s.net.delay = nil, 0, 0; clear(s.net.paused) })
 	s.mu.Lock()
 	ever := s.ever
 	s.mu.Unlock()
+	s.healNetwork(ever)
 	for _, n := range ever {
 		<-n.ended
 	}
@@ -323,17 +335,20 @@ func (s *simulation) attach(n *simNode, loc Location) bool {
 	return false
 }
 
+// healNetwork ends the network's faults, and resumes the given nodes.
+func (s *simulation) healNetwork(nodes []*simNode) {
+	s.net.Partition(nil)
+	s.net.SetLoss(0)
+	s.net.SetDelay(0)
+	for _, n := range nodes {
+		s.net.Resume(n.proc.IP())
+	}
+}
+
 // heal ends all faults and waits until the cluster is as it should be.
 func (s *simulation) heal() {
 	s.note("heal")
-	s.net.set(func() { s.net.cut, s.net.loss, s.net.delay = nil, 0, 0 })
-	s.net.set(func() {
-		for ip := range s.net.paused {
-			if slices.ContainsFunc(s.running(), func(n *simNode) bool { return n.proc.ip == ip }) {
-				delete(s.net.paused, ip)
-			}
-		}
-	})
+	s.healNetwork(s.running())
 	took, last := s.await(simHealWithin, s.oneMembership)
 	if s.healed = max(s.healed, took); last != "" {
 		s.violation("no single membership %s after the last fault: %s", took, last)

@@ -20,38 +20,38 @@ var simFaults = []struct {
 		s.cut("one-way", func(a, b string) bool { return left[a] && !left[b] })
 	}},
 	{"a bridge", func(s *simulation) {
-		left, bridge := s.half(), s.any().proc.ip
+		left, bridge := s.half(), s.any().proc.IP()
 		s.cut("bridged by "+bridge, func(a, b string) bool { return left[a] != left[b] && a != bridge && b != bridge })
 	}},
 	{"cut from the store", func(s *simulation) {
-		ip := s.any().proc.ip
+		ip := s.any().proc.IP()
 		s.cut(ip+" cut from the store", func(a, b string) bool { return a == ip && b == simStoreIP || a == simStoreIP && b == ip })
 	}},
 	{"cut from all but the store", func(s *simulation) {
-		ip := s.any().proc.ip
+		ip := s.any().proc.IP()
 		s.cut(ip+" cut from all but the store", func(a, b string) bool { return (a == ip) != (b == ip) && a != simStoreIP && b != simStoreIP })
 	}},
 	{"deaf to one", func(s *simulation) {
-		a, b := s.any().proc.ip, s.any().proc.ip
+		a, b := s.any().proc.IP(), s.any().proc.IP()
 		s.cut(a+" does not reach "+b, func(x, y string) bool { return x == a && y == b && a != b })
 	}},
 	{"loss", func(s *simulation) {
 		loss := 0.05 + 0.3*s.rand.Float64()
 		s.note("loss %.2f", loss)
-		s.net.set(func() { s.net.loss = loss })
+		s.net.SetLoss(loss)
 	}},
 	{"delay", func(s *simulation) {
 		d := time.Duration(1+s.rand.IntN(150)) * time.Millisecond
 		s.note("delay %s", d)
-		s.net.set(func() { s.net.delay = d })
+		s.net.SetDelay(d)
 	}},
 	{"a pause", func(s *simulation) {
 		n := s.any()
 		s.note("pause %s", n.Self())
-		s.net.set(func() { s.net.paused[n.proc.ip] = true })
+		s.net.Pause(n.proc.IP())
 		time.Sleep(time.Duration(100+s.rand.IntN(12_000)) * time.Millisecond)
 		s.note("resume %s", n.Self())
-		s.net.set(func() { delete(s.net.paused, n.proc.ip) })
+		s.net.Resume(n.proc.IP())
 	}},
 	{"a restart", func(s *simulation) { s.restart(s.any(), false) }},
 	{"a restart at once", func(s *simulation) { s.restartAfter(s.any(), false, 0) }},
@@ -60,7 +60,7 @@ var simFaults = []struct {
 		n := s.any()
 		s.leave(n)
 		time.Sleep(time.Duration(s.rand.IntN(5000)) * time.Millisecond)
-		s.start(n.name, n.role, n.proc.ip, s.clock())
+		s.start(n.name, n.role, n.proc.IP(), s.clock())
 	}},
 	{"a newcomer", func(s *simulation) {
 		if len(s.running()) >= s.most {
@@ -86,11 +86,11 @@ func (s *simulation) restart(n *simNode, machine bool) {
 func (s *simulation) restartAfter(n *simNode, machine bool, pause time.Duration) {
 	s.kill(n, machine)
 	time.Sleep(pause)
-	ip := n.proc.ip
+	ip := n.proc.IP()
 	if machine && !s.seed1(ip) {
 		ip = s.address() // it comes back elsewhere
 	} else if machine {
-		s.net.set(func() { delete(s.net.paused, ip) })
+		s.net.Resume(ip)
 	}
 	s.start(n.name, n.role, ip, s.clock())
 }
@@ -100,7 +100,7 @@ func (s *simulation) seed1(ip string) bool { return ip == simIP(1) || ip == simI
 
 func (s *simulation) cut(what string, f func(a, b string) bool) {
 	s.note("cut: %s", what)
-	s.net.split(f)
+	s.net.Partition(f)
 }
 
 // clock is how far the clock of a process that starts is off: mostly not.
@@ -121,7 +121,7 @@ func (s *simulation) any() *simNode {
 func (s *simulation) half() map[string]bool {
 	left := map[string]bool{}
 	for _, n := range s.running() {
-		left[n.proc.ip] = s.rand.IntN(2) == 0
+		left[n.proc.IP()] = s.rand.IntN(2) == 0
 	}
 	left[simStoreIP] = s.rand.IntN(2) == 0
 	return left

@@ -8,13 +8,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // simStore stands for the store: claims that name leases, one writer a room.
 // It holds every claim and write against the rules and the truth.
 type simStore struct {
-	net    *simNet
+	net    *simnet.Network
 	report func(format string, args ...any)
 	lives  func(NodeID) bool // the truth, for proofs of death
 
@@ -48,7 +49,7 @@ var (
 	errSimFence = errors.New("fenced")
 )
 
-func newSimStore(n *simNet, report func(string, ...any), lives func(NodeID) bool) *simStore {
+func newSimStore(n *simnet.Network, report func(string, ...any), lives func(NodeID) bool) *simStore {
 	return &simStore{net: n, report: report, lives: lives, rooms: map[wire.RoomID]*simRecord{}, leases: map[string]time.Time{}}
 }
 
@@ -75,7 +76,7 @@ func (s *simStore) way(ctx context.Context, from, to string) error {
 	s.mu.Unlock()
 	sleep(ctx, slow)
 	for {
-		blocked, changed := s.net.blocked(from, to)
+		blocked, changed := s.net.Blocked(from, to)
 		if !blocked {
 			return nil
 		}
@@ -83,10 +84,7 @@ func (s *simStore) way(ctx context.Context, from, to string) error {
 		case <-changed:
 		case <-ctx.Done():
 			// A call that stands in a paused machine's socket goes out later.
-			s.net.mu.Lock()
-			paused := s.net.paused[from]
-			s.net.mu.Unlock()
-			if !paused {
+			if !s.net.Paused(from) {
 				return errSimStore
 			}
 			<-changed
@@ -194,7 +192,7 @@ func (s *simStore) truth(room wire.RoomID) (Location, bool) {
 // writes, and gives up what is refused, as rooms/host does.
 type simHost struct {
 	id    NodeID
-	proc  *simProc
+	proc  *simnet.Process
 	store *simStore
 
 	service *Service // set before run
@@ -211,7 +209,7 @@ type simHost struct {
 	fenced   int
 }
 
-func newSimHost(id NodeID, p *simProc, s *simStore) *simHost {
+func newSimHost(id NodeID, p *simnet.Process, s *simStore) *simHost {
 	return &simHost{id: id, proc: p, store: s, live: map[wire.RoomID]simRecord{}, starting: map[wire.RoomID]chan struct{}{}, made: map[wire.RoomID]*simRoom{}}
 }
 
@@ -226,7 +224,7 @@ func (h *simHost) Activate(ctx context.Context, room wire.RoomID, mode wire.Mode
 			if floor < r.loc.Epoch {
 				return r.loc, nil
 			}
-			switch err := h.store.put(ctx, h.proc.ip, r); {
+			switch err := h.store.put(ctx, h.proc.IP(), r); {
 			case errors.Is(err, errSimFence):
 				h.drop(r)
 				continue
@@ -269,7 +267,7 @@ func nonceOf(id NodeID) uint64 {
 	return n << 32
 }
 
-func (h *simHost) addr() string { return h.proc.ip + ":" + simLinks }
+func (h *simHost) addr() string { return h.proc.IP() + ":" + simLinks }
 
 // bring claims until the store has answered.
 func (h *simHost) bring(ctx context.Context, want simRecord, mode wire.Mode, floor wire.Epoch, done chan struct{}) (Location, error) {
@@ -280,7 +278,7 @@ func (h *simHost) bring(ctx context.Context, want simRecord, mode wire.Mode, flo
 		close(done)
 	}()
 	for try := range 8 {
-		got, err := h.store.claim(ctx, h.proc.ip, want, mode, floor)
+		got, err := h.store.claim(ctx, h.proc.IP(), want, mode, floor)
 		if errors.Is(err, errSimStore) && try < 7 && ctx.Err() == nil {
 			continue // with the same nonce
 		}
@@ -347,12 +345,12 @@ func (h *simHost) beat(ctx context.Context) {
 	sent := time.Now()
 	err := errSimEnded
 	if h.holder != "" {
-		err = h.store.renew(ctx, h.proc.ip, h.holder)
+		err = h.store.renew(ctx, h.proc.IP(), h.holder)
 	}
 	if errors.Is(err, errSimEnded) {
 		h.count++
 		holder := fmt.Sprintf("%s/%d", h.id, h.count)
-		if err = h.store.take(ctx, h.proc.ip, holder); err != nil {
+		if err = h.store.take(ctx, h.proc.IP(), holder); err != nil {
 			return
 		}
 		h.mu.Lock()
@@ -368,7 +366,7 @@ func (h *simHost) beat(ctx context.Context) {
 		h.mu.Unlock()
 	}
 	for _, r := range h.copies() {
-		if errors.Is(h.store.put(ctx, h.proc.ip, r), errSimFence) {
+		if errors.Is(h.store.put(ctx, h.proc.IP(), r), errSimFence) {
 			h.drop(r)
 		}
 	}
@@ -377,7 +375,7 @@ func (h *simHost) beat(ctx context.Context) {
 // settle checks all claims under a new lease: those that stand name it now.
 func (h *simHost) settle(ctx context.Context, holder string) bool {
 	for _, r := range h.copies() {
-		err := h.store.reach(ctx, h.proc.ip, func() error {
+		err := h.store.reach(ctx, h.proc.IP(), func() error {
 			cur := h.store.rooms[r.loc.Room]
 			if cur == nil || cur.nonce != r.nonce {
 				return errSimFence
@@ -416,7 +414,7 @@ func (h *simHost) Superseded(loc Location) {
 		return
 	}
 	go func() {
-		if h.store.put(context.Background(), h.proc.ip, r) != nil {
+		if h.store.put(context.Background(), h.proc.IP(), r) != nil {
 			h.drop(r)
 		}
 	}()

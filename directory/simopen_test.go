@@ -113,7 +113,7 @@ func splitSearch(s *simulation, cutOffOwner bool) {
 	if len(rooms) != 1 || surplus() != 0 {
 		s.t.Fatalf("before the split: %v, surplus %v", rooms, surplus())
 	}
-	s.isolate(alone.proc.ip)
+	s.isolate(alone.proc.IP())
 	s.await(time.Minute, func() string {
 		if len(alone.View().Hosts) != 1 || len(together.View().Hosts) != 2 {
 			return "not split yet"
