@@ -116,7 +116,7 @@ var allowed = map[string]map[string]string{
 		"internal/daemon": "flags and lifetimes", "directory": "where rooms are", "snapshot/...": "the store that flags name",
 		"internal/isolate": "kinds in processes of their own", "internal/certs": "names of such processes, certificates for the store",
 		"internal/textfile": "keys as people save them", "internal/explain": "what it believes of a room", "wire": "ids and errors",
-		"internal/schema": "what kinds share", "internal/pressure": "how busy the process is", outside: "logs",
+		"internal/roomd": "its wiring, for the simulation", "internal/schema": "what kinds share", "internal/pressure": "how busy the process is", outside: "logs",
 	},
 	"gateway": {
 		"internal/fault":  "points where tests kill it",
@@ -156,6 +156,7 @@ var allowed = map[string]map[string]string{
 	"internal/query":          {outside: "CBOR"},
 	"internal/explain":        {},
 	"internal/testkit/simnet": {outside: "memberlist's transport"},
+	"internal/roomd":          {"internal/daemon": "the assembled host", "rooms": "its kinds", "snapshot": "its store", outside: "logs"},
 	"internal/daemon": {
 		"internal/metric":  "counters that begin with 0",
 		"internal/quiet":   "lines that repeat",

@@ -126,6 +126,7 @@ type Self struct {
 	Log       zerolog.Logger
 	Metrics   prometheus.Registerer
 	Alarms    *alarm.Clock // nil: timers of Go's
+	Network   Network      // nil: the operating system's
 }
 
 // Cluster is a process's place in its cluster: its name, links and view.
@@ -155,6 +156,9 @@ func OpenCluster(flags ClusterFlags, self Self) (*Cluster, error) {
 	if err != nil {
 		return nil, BadSetting(err)
 	}
+	if self.Network == nil {
+		self.Network = systemNetwork{}
+	}
 	boot := rand.Uint64()>>1 + 1 // never 0
 	in := self.Inherited
 	if in != nil {
@@ -174,7 +178,7 @@ func OpenCluster(flags ClusterFlags, self Self) (*Cluster, error) {
 	case flags.LinkListener != nil:
 		c.links, err = flags.LinkListener()
 	default:
-		c.links, err = net.Listen("tcp", flags.LinkAddr())
+		c.links, err = self.Network.Listen(flags.LinkAddr())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listen for links: %w", err)
@@ -189,7 +193,7 @@ func OpenCluster(flags ClusterFlags, self Self) (*Cluster, error) {
 		return nil, BadSetting(err)
 	}
 	c.Mesh = link.New(link.Config{
-		Self: string(c.ID), Cluster: flags.Cluster, Identity: identity,
+		Self: string(c.ID), Cluster: flags.Cluster, Identity: identity, Dial: self.Network.Dial,
 		Log: self.Log, Metrics: self.Metrics, Alarms: self.Alarms,
 	})
 	return c, nil
@@ -225,7 +229,7 @@ func (c *Cluster) members(flags ClusterFlags, boot uint64, self Self) (*director
 		BindAddr: bind, BindPort: bound.Port, AdvertiseAddr: advertise,
 		LinkAddr: linkAddr, OpsAddr: self.Ops, Kinds: self.Kinds, Placements: self.Placements, Labels: self.Labels,
 		Build:   Build(),
-		Cluster: flags.Cluster, Seeds: flags.Join,
+		Cluster: flags.Cluster, Seeds: flags.Join, Transport: self.Network.Gossip(flags.Gossip),
 		Log: self.Log, Metrics: self.Metrics,
 	}
 	if Loopback(flags.Gossip) {

@@ -182,6 +182,14 @@ func (f *Flags) Parse(args []string) (status int, ok bool) {
 	return 0, true
 }
 
+// Set is Parse for an embedded daemon: it ignores the environment, and returns errors instead of printing them.
+func (f *Flags) Set(args []string) error {
+	if err := f.parse(args); err != nil {
+		return plain(err)
+	}
+	return f.count()
+}
+
 // parse sets the flags and gathers the operands. The flag package stops at each
 // operand, and behind "--".
 func (f *Flags) parse(args []string) error {

@@ -21,6 +21,9 @@ func (m *MemoryFlags) Register(f *Flags) {
 
 // Watch adds a part that watches memory and descriptors.
 func (m *MemoryFlags) Watch(w *Wiring) *pressure.Monitor {
+	if w.embedded { // the process's usage is not this daemon's
+		return pressure.New(pressure.Config{Log: w.Log, Metrics: w.Metrics})
+	}
 	given := int64(m.mib) << 20
 	if given > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(given / 10 * 9)

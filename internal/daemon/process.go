@@ -33,6 +33,7 @@ type Process struct {
 type Wiring struct {
 	Log     zerolog.Logger
 	Metrics *metric.Registry
+	Network Network
 	Ops     *Ops
 	Parts   Parts
 	Alarms  *alarm.Clock // they ring from before any part runs until all have ended
@@ -40,6 +41,7 @@ type Wiring struct {
 	// Inherited is what the predecessor left if the process has restarted in place, else nil.
 	Inherited *Inheritance
 
+	embedded    bool // see Embed
 	level       *logLevel
 	opsListener net.Listener
 	opsAddr     string
@@ -83,6 +85,7 @@ func (w *Wiring) Defer(close func() error) { w.closers = append(w.closers, close
 // OpenCluster opens this process's place in its cluster.
 func (w *Wiring) OpenCluster(flags ClusterFlags, self Self) (*Cluster, error) {
 	self.Ops, self.Inherited, self.Log, self.Metrics, self.Alarms = w.opsAddr, w.Inherited, w.Log, w.Metrics, w.Alarms
+	self.Network = w.Network
 	w.CheckBeforeRestart(func(trial *Wiring) error {
 		keys, err := flags.keys(trial.Log)
 		if err == nil {
@@ -105,7 +108,7 @@ func BadSetting(err error) error { return badSetting{err} }
 func Run(f *Flags, p Process) int {
 	level := p.Log.openLog(f, p.Program, p.Node)
 	defer level.hear()()
-	w := &Wiring{Log: level.log, level: level, Metrics: NewRegistry(p.Program),
+	w := &Wiring{Log: level.log, level: level, Metrics: NewRegistry(p.Program), Network: systemNetwork{},
 		restarts: make(chan struct{}, 1), readyWithin: readyWithin}
 	stops, stop := hearStops(context.Background(), w.again)
 	w.stops = stops
@@ -121,9 +124,7 @@ func Run(f *Flags, p Process) int {
 	if err == nil {
 		err = w.Parts.Run(stops.told)
 	}
-	for _, close := range slices.Backward(w.closers) {
-		err = errors.Join(err, close())
-	}
+	err = w.close(err)
 	var bad badSetting
 	switch {
 	case errors.As(err, &bad):
@@ -134,6 +135,14 @@ func Run(f *Flags, p Process) int {
 	}
 	w.Log.Info().Msg("ended")
 	return 0
+}
+
+// close calls the functions given to Defer, and joins their errors to err.
+func (w *Wiring) close(err error) error {
+	for _, close := range slices.Backward(w.closers) {
+		err = errors.Join(err, close())
+	}
+	return err
 }
 
 func (w *Wiring) prepare(p Process) (err error) {
@@ -155,12 +164,11 @@ func (w *Wiring) prepare(p Process) (err error) {
 	case p.OpsListener != nil:
 		ln, err = p.OpsListener()
 	default:
-		ln, err = net.Listen("tcp", p.Ops.Addr)
+		ln, err = w.Network.Listen(p.Ops.Addr)
 	}
 	if err != nil {
 		return fmt.Errorf("listen for operations: %w", err)
 	}
-	w.opsListener, w.opsAddr = ln, ln.Addr().String()
 	limitMemory(w.Log, os.DirFS("/"))
 	if w.Alarms, err = alarm.NewClock(); err != nil {
 		ln.Close()
@@ -169,12 +177,21 @@ func (w *Wiring) prepare(p Process) (err error) {
 	w.Parts.Add("watchdog", feedWatchdog)
 	w.Parts.Add("alarms", w.Alarms.Run)
 	w.Parts.Add("tidying of memory", tidy)
+	if err := w.assemble(p, ln); err != nil {
+		return err
+	}
+	w.Parts.Add("service manager", w.tellManager)
+	return nil
+}
+
+// assemble adds the operations listener and the daemon's own parts.
+func (w *Wiring) assemble(p Process, ln net.Listener) error {
+	w.opsListener, w.opsAddr = ln, ln.Addr().String()
 	w.Parts.Add("operations", func(ctx context.Context) error { return w.Ops.Run(ctx, ln) })
 	if err := p.Wire(w); err != nil {
 		ln.Close()
 		return err
 	}
-	w.Parts.Add("service manager", w.tellManager)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 // Package fault names the points at which a test can kill the process: those where
-// a crash is most likely to lose something, or to do it twice. Only builds with the
-// tag faults have them. In all others Point does nothing.
+// a crash is most likely to lose something, or to do it twice. In builds with the
+// tag faults a file names the point at which the process kills itself. In all others
+// Point does nothing unless the simulation has installed a Hook.
 package fault
 
 // Where tells what has to happen for a process to reach a point.

@@ -175,11 +175,11 @@ func inherited(p *daemon.Wiring) (*legacy, error) {
 }
 
 // listener returns the listener for players, the last process's if there was one.
-func (s *settings) listener(last *legacy) (net.Listener, error) {
+func (s *settings) listener(network daemon.Network, last *legacy) (net.Listener, error) {
 	if last != nil {
 		return daemon.InheritedListener(last.Listener)
 	}
-	return net.Listen("tcp", s.listen)
+	return network.Listen(s.listen)
 }
 
 // description is what a program prints of itself, before it takes up another's connections.

@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway"
 	"github.com/limpet-games/limpet/internal/access"
@@ -116,23 +118,41 @@ func Command(args []string, out, errOut io.Writer) int {
 	if status, ok := f.Parse(args); !ok {
 		return status
 	}
-	s.auth.guests = s.control != ""
-	if err := s.auth.check(s.listen); err != nil {
-		return f.Bad(err)
-	}
-	if s.auth.tickets && s.cluster.KeyFile == "" {
-		return f.Bad(errors.New("--auth-tickets needs --cluster-key-file, whose secret signs them"))
-	}
-	if err := s.tls.check(s.listen); err != nil {
+	if err := s.check(); err != nil {
 		return f.Bad(err)
 	}
 	if describes {
 		return describe(out)
 	}
-	return daemon.Run(f, daemon.Process{
-		Program: "gatewayd", Node: s.cluster.Name, Log: s.log, Ops: s.ops,
-		Wire: func(p *daemon.Wiring) error { return s.wire(p) },
-	})
+	return daemon.Run(f, s.process())
+}
+
+// Embed assembles the gateway that Run would run with these arguments, on another network; see daemon.Embed.
+func Embed(args []string, network daemon.Network, log zerolog.Logger) (*daemon.Embedded, error) {
+	var s settings
+	if err := newFlags(&s).Set(args); err != nil {
+		return nil, err
+	}
+	if err := s.check(); err != nil {
+		return nil, err
+	}
+	return daemon.Embed(s.process(), network, log)
+}
+
+// check rejects settings that contradict each other.
+func (s *settings) check() error {
+	s.auth.guests = s.control != ""
+	if err := s.auth.check(s.listen); err != nil {
+		return err
+	}
+	if s.auth.tickets && s.cluster.KeyFile == "" {
+		return errors.New("--auth-tickets needs --cluster-key-file, whose secret signs them")
+	}
+	return s.tls.check(s.listen)
+}
+
+func (s *settings) process() daemon.Process {
+	return daemon.Process{Program: "gatewayd", Node: s.cluster.Name, Log: s.log, Ops: s.ops, Wire: s.wire}
 }
 
 // wire puts the process's parts together. Each may rely on those before it.
@@ -161,7 +181,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	if last != nil { // players wait, and all that is made for them stays
 		defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	}
-	ln, err := s.listener(last)
+	ln, err := s.listener(p.Network, last)
 	if err != nil {
 		return fmt.Errorf("listen for players: %w", err)
 	}

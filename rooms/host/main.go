@@ -8,12 +8,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/roomd"
 	"github.com/limpet-games/limpet/internal/schema"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
@@ -64,14 +68,38 @@ func command(program string, args []string, out, errOut io.Writer, kinds []rooms
 		return f.Bad(err)
 	}
 	s.flags, s.served, s.host.Kinds, s.host.Bare = f, kinds, own, len(own) < len(kinds)
-	return daemon.Run(f, daemon.Process{
+	return daemon.Run(f, s.process(func(p *daemon.Wiring) (snapshot.Store, error) {
+		redisstore.LogClient(p.Log)
+		return s.store.open(p)
+	}))
+}
+
+func init() { roomd.Embed = embed }
+
+// embed implements roomd.Embed.
+func embed(args []string, network daemon.Network, store snapshot.Store, log zerolog.Logger,
+	kinds ...rooms.Kind) (*daemon.Embedded, error) {
+	s := &settings{served: kinds}
+	s.flags = newFlags("roomd", s)
+	if err := s.flags.Set(args); err != nil {
+		return nil, err
+	}
+	s.host.Kinds = kinds
+	return daemon.Embed(s.process(func(*daemon.Wiring) (snapshot.Store, error) { return store, nil }), network, log)
+}
+
+// storeOpener returns a host's store.
+type storeOpener func(*daemon.Wiring) (snapshot.Store, error)
+
+func (s *settings) process(open storeOpener) daemon.Process {
+	return daemon.Process{
 		Program: "roomd", Node: s.cluster.Name, Log: s.log, Ops: s.ops, OpsListener: s.opsListener,
-		Wire: func(p *daemon.Wiring) error { return s.wire(p) },
-	})
+		Wire: func(p *daemon.Wiring) error { return s.wire(p, open) },
+	}
 }
 
 // wire makes the process's parts, each with those that it needs, and puts them together.
-func (s *settings) wire(p *daemon.Wiring) (err error) {
+func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	if child := s.host.Isolated; child != nil {
 		p.Parts.Add("signs of life", child.Run) // to the end, or the parent kills this process
 	}
@@ -85,8 +113,7 @@ func (s *settings) wire(p *daemon.Wiring) (err error) {
 	if err != nil {
 		return daemon.BadSetting(err)
 	}
-	redisstore.LogClient(p.Log)
-	store, err := s.store.open(p)
+	store, err := open(p)
 	if err != nil {
 		return err
 	}

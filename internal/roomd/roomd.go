@@ -1,0 +1,16 @@
+// Package roomd gives the rest of the module access to the room host's wiring, without adding it to the public API of
+// package rooms/host.
+package roomd
+
+import (
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// Embed assembles the room host that host.Main would run with these arguments, on another network and store; see
+// daemon.Embed. Package rooms/host sets it, so callers must import that package.
+var Embed func(args []string, network daemon.Network, store snapshot.Store, log zerolog.Logger,
+	kinds ...rooms.Kind) (*daemon.Embedded, error)
