@@ -1,6 +1,10 @@
 package client
 
-import "github.com/limpet-games/limpet/wire"
+import (
+	"bytes"
+
+	"github.com/limpet-games/limpet/wire"
+)
 
 // Led tells that the room has led the member on to another, where this Room goes on. Joined follows, as for a new
 // membership: inputs count from 1, and those that the first room had not applied are dropped.
@@ -17,7 +21,7 @@ func (r *Room) ledOn(n *conn, f wire.Led) {
 		delete(n.handles, r.handle)
 	}
 	from := wire.Room(r.kind, r.name)
-	r.kind, r.name, r.token, r.moves = f.Kind, f.Name, f.Token, r.moves+1
+	r.kind, r.name, r.token, r.moves = f.Kind, f.Name, bytes.Clone(f.Token), r.moves+1
 	r.bound, r.asked, r.follows = false, 0, true
 	r.epoch, r.incarnation, r.at, r.count, r.shared = 0, 0, wire.Position{}, 0, sharedState{on: r.shared.on}
 	r.in.requests.take(1, r.in.next, nil, wire.Refuse(wire.CodeAnswerLost, "the room led the member on before it answered"))
