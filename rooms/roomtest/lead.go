@@ -26,7 +26,7 @@ func (rt *Room) Arrive(user, from string, data any) *Player {
 	rt.t.Helper()
 	p := rt.newPlayer(user, nil, nil)
 	guest := actor.Guest{ID: p.id, Gen: p.gen, Data: payload(rt.t, data)}
-	if a, _, err := rt.actor.Expect(rt.now, wire.RoomID(from), 0, []actor.Guest{guest}); err != nil || len(a.Refused) > 0 {
+	if a, _, err := rt.actor.Expect(rt.now, wire.RoomID(from), actor.Order{Guests: []actor.Guest{guest}}); err != nil || len(a.Refused) > 0 {
 		rt.t.Fatalf("%q is led here: %v %v", user, err, a.Refused)
 	}
 	rt.endEvent()
@@ -50,6 +50,10 @@ func (rt *Room) leadOn() (led bool) {
 			a.Come = append(a.Come, g.ID)
 		}
 		rt.actor.Answered(rt.now, o, a, nil)
+		if rt.actor.Urgent() { // players are told once the answer is saved, and arrive at once
+			rt.save()
+			rt.actor.Answered(rt.now, o, a, nil)
+		}
 		led = true
 	})
 	return led

@@ -74,6 +74,8 @@ func (r *Room) closedRefusal() *wire.Error {
 	return wire.Refuse(wire.CodeRoomClosed, r.ending.text)
 }
 
+var errMembershipOver = wire.Refuse(wire.CodeGraceOver, "the membership is over")
+
 // checkAdmission refuses a new member that can't be admitted.
 func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
 	switch {
@@ -84,7 +86,11 @@ func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
 	case a.Why != peer.WhyJoin && r.descends(a.At):
 		// It was a member in this very history, so it has left, too long ago to
 		// be among departed.
-		return wire.Refuse(wire.CodeGraceOver, "the membership is over")
+		return errMembershipOver
+	case r.travel.former.has(a.Member) || a.Why != peer.WhyJoin && r.travel.former.forgot(a.Generation):
+		return errMembershipOver
+	case r.seatOfGuest(a.Member) != nil: // the token is of an earlier stay
+		return errMembershipOver
 	}
 	if e := r.checkNamedSeatFree(namedSeat(a.Claims)); e != nil {
 		return e
@@ -100,10 +106,14 @@ func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
 
 // checkOpen refuses one more member of a room that takes none.
 func (r *Room) checkOpen() *wire.Error {
-	switch {
-	case r.locked:
+	if r.locked {
 		return wire.Refuse(wire.CodeRoomLocked, "the room takes no new members now")
-	case len(r.members)+len(r.travel.expected) >= r.cfg.Kind.MaxMembers:
+	}
+	return r.checkSeatFree()
+}
+
+func (r *Room) checkSeatFree() *wire.Error {
+	if len(r.members)+len(r.travel.expected) >= r.cfg.Kind.MaxMembers {
 		return wire.Refuse(wire.CodeRoomFull, "no open seat")
 	}
 	return nil
@@ -113,8 +123,11 @@ func (r *Room) checkOpen() *wire.Error {
 // is the room that has led the member here, if one has.
 func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID) {
 	gen := a.Generation
-	if a.Why == peer.WhyResume {
+	switch {
+	case a.Why == peer.WhyResume:
 		gen++
+	case a.Why == peer.WhyJoin && !r.journal.replaying:
+		gen = max(gen, r.travel.former.firstGeneration())
 	}
 	r.record(Entry{
 		Kind: EntryJoin, Member: a.Member, Generation: gen, Instance: a.Instance, User: a.User, Data: a.Data,
@@ -140,7 +153,7 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID) {
 		return
 	}
 	at := wire.Attach{How: wire.HowJoined, Seq: m.joined}
-	if l := r.leadOf(m.id); l != nil { // by its own join
+	if l := r.leadOf(m.id); l != nil && m.gone { // by its own join
 		r.bind(m, p)
 		r.sendAttached(m, at)
 		r.holdFor(m, l)
@@ -153,6 +166,7 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID) {
 		}
 		if from != "" { // its token is good for a member that the room has forgotten
 			r.noteDeparted(m.id, e.Code)
+			r.noteFormer(m)
 		}
 		r.refuse(p, a, e)
 		return
@@ -244,6 +258,9 @@ func (r *Room) connect(p Port, m *member, greet func(follows bool), resync bool)
 // own generation or the one before. An older one is good as long as the client has not been heard with any later one,
 // because the answer that held it may have been lost.
 func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
+	if a.Why == peer.WhyJoin && m.proved == 0 && a.Instance == m.instance { // a retry: the room chose the generation
+		return max(m.gen, a.Generation), true
+	}
 	if a.Why != peer.WhyResume {
 		return max(m.gen, a.Generation), a.Generation >= m.gen
 	}
@@ -321,9 +338,15 @@ func (r *Room) undone(at wire.Position) (from, to wire.Seq) {
 	return r.base.Seq + 1, at.Seq
 }
 
+// withFacts adds what is the same for all members.
+func (r *Room) withFacts(at wire.Attach) wire.Attach {
+	at.Host, at.Epoch, at.Incarnation, at.Shares = r.cfg.Host, r.cfg.Epoch, r.cfg.Incarnation, r.share != nil
+	return at
+}
+
 func (r *Room) sendAttached(m *member, at wire.Attach) {
-	at.Host, at.Epoch, at.Incarnation = r.cfg.Host, r.cfg.Epoch, r.cfg.Incarnation
-	at.Applied, at.Durable, at.Shares = m.applied, m.durableInput(), r.share != nil
+	at = r.withFacts(at)
+	at.Applied, at.Durable = m.applied, m.durableInput()
 	r.owe(m)
 	m.port.out.Send(peer.KindAttached, peer.AppendAttached(r.out.head[:0], m.who(), at), nil)
 	if !r.storeRuns {

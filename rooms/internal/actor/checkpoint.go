@@ -46,6 +46,7 @@ type saved struct {
 	Tasks    *taskList         `cbor:"23,keyasint,omitempty"`
 	Leads    []*lead           `cbor:"24,keyasint,omitempty"`
 	Expected []expected        `cbor:"25,keyasint,omitempty"`
+	Travel   *savedTravel      `cbor:"27,keyasint,omitempty"`
 
 	// Of journaled kinds alone.
 	Live    *savedLive `cbor:"14,keyasint,omitempty"`
@@ -108,7 +109,7 @@ func (r *Room) fill(s *saved) {
 		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Commands: r.commands,
 		Answers: r.savedAnswers(),
-		Leads:   r.travel.leads, Expected: r.travel.expected,
+		Leads:   r.travel.leads, Expected: r.travel.expected, Travel: r.travel.saved(),
 	}
 	if s.Tasks = r.savedTasks(); len(r.tasks.Waiting) > 0 || r.Leads() || r.Expects() {
 		s.Format = tasksFormat
@@ -177,10 +178,10 @@ func (r *Room) restore(body []byte) error {
 	if err := r.restoreTasks(s.Tasks); err != nil {
 		return err
 	}
-	if err := r.restorePast(&s); err != nil {
+	if err := r.restoreGuests(&s); err != nil {
 		return err
 	}
-	if err := r.restoreGuests(&s); err != nil {
+	if err := r.restorePast(&s); err != nil {
 		return err
 	}
 	if err := r.restoreMidLife(&s); err != nil {

@@ -24,7 +24,11 @@ type heldLeft struct {
 	code wire.Code
 	text string
 	cut  uint64 // to be stored first
-	lead *lead  // set for a member that was led on, until the other room has answered
+
+	// Of a member that was led on. It waits for its transfer to open.
+	lead    *lead
+	applied wire.Input
+	count   uint64
 }
 
 // Cut is the point up to which a checkpoint covers a room's events. Cuts may be stored in any order, more than once or
@@ -104,9 +108,9 @@ func (r *Room) ackSaved(marks []inputMark) {
 	r.cuts.spare = marks[:0]
 }
 
-// sendHeld sends the confirmations whose cut is stored.
+// sendHeld sends the confirmations whose cut is stored, and those of the transfers that are open by now.
 func (r *Room) sendHeld() {
-	if len(r.cuts.held) == 0 {
+	if r.openLeads(); len(r.cuts.held) == 0 {
 		return
 	}
 	for _, q := range r.out.portList {
@@ -114,16 +118,19 @@ func (r *Room) sendHeld() {
 	}
 	kept := r.cuts.held[:0]
 	for _, h := range r.cuts.held {
-		if h.cut > r.cuts.stored || h.lead != nil && h.lead.pending() {
+		if h.cut > r.cuts.stored || h.lead != nil && !h.lead.open {
 			h.port.removed = append(h.port.removed, h.who.Member)
 			kept = append(kept, h)
 			continue
 		}
-		left := peer.AppendLeft(r.out.head[:0], h.who, h.code, h.text)
-		if h.lead != nil {
-			left = h.lead.appendLeft(r.out.head[:0], h.who)
+		if r.share != nil && !r.ending.on {
+			h.port.released = append(h.port.released, h.who.Member)
 		}
-		h.port.out.Send(peer.KindLeft, left, nil)
+		if h.lead != nil {
+			r.sendLed(&h)
+		} else {
+			h.port.out.Send(peer.KindLeft, peer.AppendLeft(r.out.head[:0], h.who, h.code, h.text), nil)
+		}
 	}
 	clear(r.cuts.held[len(kept):])
 	r.cuts.held = kept
@@ -136,8 +143,13 @@ func (r *Room) sendRemoval(m *member, code wire.Code, text string) {
 		r.sendLeft(m, code, text)
 		return
 	}
-	m.port.removed = append(m.port.removed, m.id)
-	r.cuts.held = append(r.cuts.held, heldLeft{port: m.port, who: m.who(), code: code, text: text, cut: r.cuts.last + 1})
+	r.hold(heldLeft{port: m.port, who: m.who(), code: code, text: text, cut: r.cuts.last + 1})
+}
+
+// hold keeps a confirmation for sendHeld. Its connection gets nothing more.
+func (r *Room) hold(h heldLeft) {
+	h.port.removed = append(h.port.removed, h.who.Member)
+	r.cuts.held = append(r.cuts.held, h)
 }
 
 // forgetHeld drops the confirmation for a connection that is gone.

@@ -1,6 +1,8 @@
 package actor
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -25,6 +27,7 @@ type expected struct {
 	From  wire.RoomID
 	Hold  time.Duration
 	until time.Time
+	least wire.Generation // of a token that takes the seat; at least Guest.Gen
 }
 
 // travel holds the members that are on their way from one room to another.
@@ -33,6 +36,7 @@ type travel struct {
 	expected   []expected  // to here
 	placesKept Promise     // for the last of them
 	joinerFrom wire.RoomID // where the member that is being joined comes from
+	former     formerMembers
 }
 
 // nobody is the travel of most rooms. It is not to be changed.
@@ -46,73 +50,138 @@ func (r *Room) ownTravel() *travel {
 	return r.travel
 }
 
-// Expect keeps places for guests that another room has led on, at least for hold. Asked again, it tells who has come.
-// The answer holds once the promise is kept.
-func (r *Room) Expect(now time.Time, from wire.RoomID, hold time.Duration, guests []Guest) (a GuestAnswer, p Promise, err error) {
+// Expect reserves seats for the guests of another room's order. Asked again, it tells whom it no longer expects. The
+// answer holds once the promise is kept.
+func (r *Room) Expect(now time.Time, from wire.RoomID, o Order) (a GuestAnswer, p Promise, err error) {
 	switch {
 	case !r.beginEvent(now):
 		return a, p, wire.Refuse(wire.CodeBusy, "the room has failed")
+	case o.Incarnation != 0 && o.Incarnation != r.cfg.Incarnation:
+		return a, p, wire.Refuse(wire.CodeEnded, "that room is over")
+	case r.ending.on && o.Incarnation == 0:
+		return a, p, r.closingRefusal()
 	case r.ending.on:
 		return a, p, r.closedRefusal()
 	}
 	a.Incarnation, a.Epoch = r.cfg.Incarnation, r.cfg.Epoch
-	for _, g := range guests {
-		if r.knows(g) {
-			a.Come = append(a.Come, g.ID)
-		} else if e := r.keepPlace(from, hold, g); e != nil {
+	for _, g := range o.Guests {
+		switch x, e := r.seatFor(from, &o, g); {
+		case e != nil:
 			a.Refused = append(a.Refused, Refusal{ID: g.ID, Text: e.Text})
+		case x == nil:
+			a.Come = append(a.Come, g.ID)
+		default:
+			a.Gen = max(a.Gen, x.least)
+			if o.Renew {
+				x.until = r.wall.Add(x.Hold)
+			}
 		}
 	}
+	r.sendHeld()
 	return a, r.travel.placesKept, nil
 }
 
-// knows reports whether a guest has come, even if it has left again. One that was led on from here earlier, and now
-// comes back, has not.
-func (r *Room) knows(g Guest) bool {
-	for _, l := range r.travel.leads {
-		for _, was := range l.Guests {
-			if was.ID == g.ID && was.Gen > g.Gen {
-				return true
-			}
-		}
-		l.leaveOut(func(was Guest) bool { return was.ID == g.ID })
+// closingRefusal answers a new order for a closed room. The order is repeated until it creates the next room of this
+// name. CodeRoomClosed says that this one waits for a target itself, perhaps for the asker.
+func (r *Room) closingRefusal() *wire.Error {
+	if slices.ContainsFunc(r.travel.leads, func(l *lead) bool { return l.Incarnation == 0 }) {
+		return wire.Refuse(wire.CodeRoomClosed, "the room is closed")
 	}
-	return r.members[g.ID] != nil || r.checkReturn(g.ID) != nil
+	return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the room is closing"}
 }
 
-// keepPlace keeps a place for a guest.
-func (r *Room) keepPlace(from wire.RoomID, hold time.Duration, g Guest) *wire.Error {
-	if slices.ContainsFunc(r.travel.expected, func(x expected) bool { return x.Guest.ID == g.ID }) {
-		return nil
+// seatFor finds or reserves a guest's seat. It returns neither seat nor error if the guest is no longer expected.
+// Generations order a member's transfers: each has a higher one than all before it.
+func (r *Room) seatFor(from wire.RoomID, o *Order, g Guest) (*expected, *wire.Error) {
+	f, x := &r.travel.former, r.seatOfGuest(g.ID)
+	if l := r.leadOf(g.ID); l != nil && l.guest(g.ID).Gen > g.Gen || r.members[g.ID] != nil || f.arrived(g) {
+		return nil, nil
 	}
+	if o.Incarnation != 0 { // g.Gen is that of the guest's token
+		switch {
+		case x != nil && x.least <= g.Gen:
+			return x, nil
+		case x == nil && o.Renew && f.missedSeat(g):
+			return r.reserveSeat(from, o, g, g.Gen, true)
+		}
+		return nil, nil
+	}
+	// This may be a late repeat, for a member that the room has forgotten: its tokens must not take the seat.
+	least := g.Gen
+	if o.ID != (wire.Instance{}) { // older hosts don't read GuestAnswer.Gen
+		least = max(least, f.firstGeneration())
+	}
+	switch {
+	case x != nil && x.Guest.Gen > g.Gen:
+		return nil, nil
+	case x != nil && x.Guest.Gen == g.Gen:
+		if least < x.least { // the room that asks has moved to an older host
+			x.least, r.travel.placesKept = least, r.saveSoon()
+		}
+		return x, nil
+	case x != nil: // such a repeat reserved it
+		r.releaseSeat(g.ID)
+	}
+	return r.reserveSeat(from, o, g, least, f.missedSeat(Guest{ID: g.ID, Gen: least}) || r.createdFor(o))
+}
+
+// createdFor reports whether an order has created the room.
+func (r *Room) createdFor(o *Order) bool { return o.ID != wire.Instance{} && r.MadeBy(o.ID) }
+
+// reserveSeat reserves a seat for a guest, who comes with generation least or higher.
+func (r *Room) reserveSeat(from wire.RoomID, o *Order, g Guest, least wire.Generation, passesLock bool) (*expected, *wire.Error) {
 	if e := r.checkNamedSeatFree(g.Seat); e != nil {
-		return e
+		return nil, e
 	}
-	if e := r.checkOpen(); e != nil {
-		return e
+	check := r.checkOpen
+	if passesLock {
+		check = r.checkSeatFree
 	}
-	hold = max(hold, r.cfg.Kind.Grace)
-	r.ownTravel().expected = append(r.travel.expected, expected{Guest: g, From: from, Hold: hold, until: r.wall.Add(hold)})
-	r.listingNew, r.dirty, r.urgent = true, true, r.urgent || r.checkpointed
-	r.travel.placesKept = Promise{cut: r.cuts.last + 1}
+	if e := check(); e != nil {
+		return nil, e
+	}
+	r.forgetEarlierStay(g.ID)
+	t, hold := r.ownTravel(), max(o.Hold, r.cfg.Kind.Grace)
+	t.expected = append(t.expected, expected{Guest: g, From: from, Hold: hold, until: r.wall.Add(hold), least: least})
+	t.placesKept, r.listingNew = r.saveSoon(), true
+	return &t.expected[len(t.expected)-1], nil
+}
+
+// forgetEarlierStay drops what would turn away a member that returns.
+func (r *Room) forgetEarlierStay(id wire.MemberID) {
+	r.forgetLed(id)
+	r.kicked = slices.DeleteFunc(r.kicked, func(k kickedID) bool { return k.ID == id })
+	r.departed = slices.DeleteFunc(r.departed, func(d departedID) bool { return d.ID == id })
+}
+
+// seatOfGuest returns the seat that is reserved for a member, or nil.
+func (r *Room) seatOfGuest(id wire.MemberID) *expected {
+	if i := slices.IndexFunc(r.travel.expected, func(x expected) bool { return x.Guest.ID == id }); i >= 0 {
+		return &r.travel.expected[i]
+	}
 	return nil
+}
+
+func (r *Room) releaseSeat(id wire.MemberID) {
+	t := r.ownTravel()
+	t.expected = slices.DeleteFunc(t.expected, func(x expected) bool { return x.Guest.ID == id })
 }
 
 // expectedAs returns the guest as which a member comes, or nil if nobody led it here.
 func (r *Room) expectedAs(a peer.Attach) *expected {
-	i := slices.IndexFunc(r.travel.expected, func(x expected) bool { return x.Guest.ID == a.Member && a.Generation >= x.Guest.Gen })
-	if i < 0 || a.Why == peer.WhyJoin {
-		return nil
+	if x := r.seatOfGuest(a.Member); x != nil && a.Generation >= x.least && a.Why != peer.WhyJoin {
+		return x
 	}
-	x := r.travel.expected[i]
-	return &x
+	return nil
 }
 
 // takePlace has a guest that comes from another room take the place that was kept for it.
 func (r *Room) takePlace(id wire.MemberID, from wire.RoomID) {
-	t := r.ownTravel()
-	t.joinerFrom = from
-	t.expected = slices.DeleteFunc(t.expected, func(x expected) bool { return x.Guest.ID == id })
+	r.releaseSeat(id)
+	r.travel.joinerFrom = from
+	if r.journal.replaying { // the checkpoint may be from before the seat was renewed
+		r.forgetEarlierStay(id)
+	}
 }
 
 // expireExpected gives up the places of guests that did not come.
@@ -124,6 +193,7 @@ func (r *Room) expireExpected() {
 		late := !x.until.After(r.wall)
 		if late {
 			r.noteDeparted(x.Guest.ID, wire.CodeGraceOver)
+			r.travel.former.add(former{ID: x.Guest.ID, Gen: x.least, NoShow: true})
 			r.listingNew, r.dirty = true, true
 		}
 		return late
@@ -148,20 +218,52 @@ func (m *member) LedFrom() string {
 // guestsAt returns when something is due for members on their way from here or to here.
 func (r *Room) guestsAt() time.Time { return earlier(r.ordersAt(), r.expectedUntil()) }
 
-// restoreGuests takes up who was on the way when the checkpoint was made. Their times begin anew.
-func (r *Room) restoreGuests(s *saved) error {
-	if len(s.Leads)+len(s.Expected) == 0 {
+// savedTravel is what a checkpoint has of transfers beside orders and seats. Older builds ignore it.
+type savedTravel struct {
+	Former formerMembers     `cbor:"1,keyasint"`
+	Least  []wire.Generation `cbor:"2,keyasint,omitempty"` // of each of saved.Expected
+}
+
+// saved returns nil for a room that has taken part in no transfer.
+func (t *travel) saved() *savedTravel {
+	if t == &nobody {
 		return nil
 	}
-	r.travel = &travel{leads: s.Leads, expected: s.Expected}
-	for _, l := range r.travel.leads {
+	s := &savedTravel{Former: t.former}
+	for _, x := range t.expected {
+		s.Least = append(s.Least, x.least)
+	}
+	return s
+}
+
+// restoreGuests restores the transfers that were in flight when the checkpoint was made. Their times start again.
+func (r *Room) restoreGuests(s *saved) error {
+	if len(s.Leads)+len(s.Expected) == 0 && s.Travel == nil {
+		return nil
+	}
+	more := cmp.Or(s.Travel, new(savedTravel))
+	t := &travel{leads: s.Leads, expected: s.Expected, former: more.Former}
+	if len(t.former.Recent) > 2*formerBlock || max(t.former.Floor, t.former.NextFloor) > maxFloor {
+		return errors.New("former members: out of range")
+	}
+	r.travel = t
+	if r.from.Baggage != nil && len(s.Leads)+len(s.Expected) > 0 { // the store may not have this checkpoint
+		t.placesKept = r.saveSoon()
+	}
+	for _, l := range t.leads {
+		if l == nil {
+			return errors.New("members led on: an order is missing")
+		}
 		if _, err := wire.ParseRoom(string(l.Room)); err != nil {
 			return fmt.Errorf("members led on: %w", err)
 		}
-		l.since = r.now
+		l.promise, l.answered, l.restored = t.placesKept, t.placesKept, true
 	}
-	for i := range r.travel.expected {
-		r.travel.expected[i].until = r.now.Add(r.travel.expected[i].Hold)
+	for i := range t.expected {
+		x := &t.expected[i]
+		if x.until, x.least = r.now.Add(x.Hold), x.Guest.Gen; i < len(more.Least) {
+			x.least = more.Least[i]
+		}
 	}
 	return nil
 }

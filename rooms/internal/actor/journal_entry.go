@@ -25,7 +25,7 @@ const (
 	EntryInput   EntryKind = 5  // u64 member (of a request: plus requestMark) | u64 n | rest payload
 	EntrySkip    EntryKind = 6  // u64 member | u64 to: given up, or passed over
 	EntryLeave   EntryKind = 7  // u64 member | u64 n | u8 passed over
-	EntryDrop    EntryKind = 8  // then for each: u64 member
+	EntryDrop    EntryKind = 8  // then for each: u64 member (of a guest that has left its order: plus guestMark)
 	EntryReserve EntryKind = 9  // u64 to: ticks up to that one run, whatever comes
 	EntryPass    EntryKind = 10 // u64 n: so many ticks are left out
 	EntryClock   EntryKind = 11 // timers and ends of graces, in a room without ticks
@@ -57,6 +57,10 @@ func (k EntryKind) String() string {
 // out.
 const requestMark wire.MemberID = 1 << 63
 
+// guestMark is added to the members of a drop that removes them from the orders of their transfers. Older builds know no
+// such members, and drop nobody.
+const guestMark wire.MemberID = 1 << 63
+
 // Entry is one entry of a room's journal. Every entry begins with
 //
 //	u8 kind | u64 room's time, ns since 1970 | u64 ticks run | u64 sequence
@@ -80,7 +84,7 @@ type Entry struct {
 	From       wire.RoomID // join: the room that has led the member here
 	Input      wire.Input
 	Count      uint64 // reserve, pass, durable; command: what it is
-	Flag       bool   // attach: resync; input: a request; leave: passed over; start: restored
+	Flag       bool   // attach: resync; drop: of guests; input: a request; leave: passed over; start: restored
 	Age        time.Duration
 	Seed       uint64
 	Epoch      wire.Epoch
@@ -104,6 +108,9 @@ func (e Entry) String() string {
 	case EntryKick:
 		s = fmt.Sprintf("%s of member %d", s, e.Member)
 	case EntryDrop:
+		if e.Flag {
+			s = "end of the transfer"
+		}
 		s = fmt.Sprintf("%s of members %v", s, e.Members)
 	}
 	return fmt.Sprintf("entry %d (%s)", e.Number, s)
@@ -131,6 +138,9 @@ func (e *Entry) append(b []byte) []byte {
 		b = be.AppendUint64(b, e.Count)
 	case EntryDrop:
 		for _, id := range e.Members {
+			if e.Flag {
+				id |= guestMark
+			}
 			b = be.AppendUint64(b, uint64(id))
 		}
 	case EntryKick:
@@ -201,7 +211,8 @@ func DecodeEntry(number uint64, b []byte) (Entry, error) {
 		e.Count = r.U64("count")
 	case EntryDrop:
 		for r.Err() == nil && r.Len() > 0 {
-			e.Members = append(e.Members, wire.MemberID(r.U64("member")))
+			id := wire.MemberID(r.U64("member"))
+			e.Flag, e.Members = id&guestMark != 0, append(e.Members, id&^guestMark)
 		}
 	case EntryKick:
 		e.Member = wire.MemberID(r.U64("member"))

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,33 +12,39 @@ import (
 	"github.com/limpet-games/limpet/internal/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// A room that leads members on goes through these steps.
+// A transfer goes through these steps.
 //
-//  1. Lead removes them, and saves an order.
-//  2. Once that is durable, the host has the other room keep places for them: see Orders and expect.go.
-//  3. Answered tells the members where they are expected, and their clients go there.
-//  4. The host repeats the order until all have come. Then it is forgotten. Until then, who comes back here is sent on.
+//  1. Lead removes the members, and saves an order.
+//  2. Once that is durable, the host has the target room reserve seats for them: see Orders and expect.go.
+//  3. The answer is saved. Once that is durable too, the transfer opens: clients are told where to go (parting.go).
+//     So no restore can order new seats for members that have taken theirs.
+//  4. The host polls the target until it expects none of them any more. Until then, who comes back here is sent on.
+//
+// A delay ends no transfer. Seats are renewed until it opens, and again after a restore, which clients had to wait for.
 
-// Times of an order, and a bound.
+// Times of an order, and bounds.
 const (
 	leadAgain   = 250 * time.Millisecond // between two asks, at first
 	leadRarely  = 2 * time.Second        // between two asks, at most
-	leadWithin  = 30 * time.Second       // for the other room to answer, before its members are told that it does not
+	leadFresh   = time.Second            // seats that were renewed longer ago are renewed again before the transfer opens
+	leadDoubt   = 30 * time.Second       // for a refusal that may be temporary to become final
 	maxLedData  = 128 << 10              // of all orders
 	maxSettings = 16 << 10
 )
 
 // Order asks another room to expect members.
 type Order struct {
+	// ID is the same for all orders that one event gives for one room. It is zero in those of older hosts.
+	ID       wire.Instance
 	Room     wire.RoomID
 	Labels   map[string]string // for a room that is made, as the next
 	Settings []byte
-	// Incarnation is 0 until the room has answered. Then no other one will do.
+	// Incarnation is 0 until the room has answered. Then no other one will do, and the order reserves no new seats.
 	Incarnation wire.Incarnation
-	Hold        time.Duration // the least time to keep places
+	Hold        time.Duration // the least time to keep seats
+	Renew       bool          // clients are still waiting for the transfer to open: Hold starts again
 	Guests      []Guest
 
 	lead *lead
@@ -47,8 +54,9 @@ type Order struct {
 type GuestAnswer struct {
 	Incarnation wire.Incarnation `cbor:"1,keyasint"`
 	Epoch       wire.Epoch       `cbor:"2,keyasint"`
-	Come        []wire.MemberID  `cbor:"3,keyasint,omitempty"` // guests that are there, or have been
+	Come        []wire.MemberID  `cbor:"3,keyasint,omitempty"` // guests that have arrived, or whose seats have expired
 	Refused     []Refusal        `cbor:"4,keyasint,omitempty"`
+	Gen         wire.Generation  `cbor:"5,keyasint,omitempty"` // the lowest with which the other guests may come
 }
 
 // Refusal names a guest that the other room does not take.
@@ -66,12 +74,18 @@ type lead struct {
 	Guests      []Guest           `cbor:"3,keyasint"`           // who have not come yet
 	Incarnation wire.Incarnation  `cbor:"4,keyasint,omitempty"` // as in Order
 	Epoch       wire.Epoch        `cbor:"5,keyasint,omitempty"` // of the room when it answered
+	At          int64             `cbor:"7,keyasint,omitempty"` // of Lead, in nanoseconds since 1970
+	Parting     []parting         `cbor:"8,keyasint,omitempty"`
 
-	promise Promise       // what has to be durable first
-	since   time.Time     // when the members were led on, and then when the room answered
-	asking  bool          // an answer is awaited
-	next    time.Time     // when to ask
-	pause   time.Duration // before that
+	promise  Promise       // what has to be durable before the target is asked
+	answered Promise       // and before the transfer opens
+	open     bool          // clients are told where to go
+	restored bool          // another copy of the room gave the order
+	renewed  time.Time     // when the target last renewed the seats
+	doubted  time.Time     // since when it refuses in a way that may be temporary
+	asking   bool          // an answer is awaited
+	next     time.Time     // when to ask
+	pause    time.Duration // before that
 }
 
 // Lead takes members on to another room; see rooms.Lead.
@@ -82,7 +96,8 @@ func (r *Room) Lead(to rooms.To, who []rooms.Member) (string, error) {
 	if to.Name == "" {
 		to.Name = strconv.FormatUint(r.rng.Uint64(), 36)
 	}
-	l := &lead{Room: wire.Room(to.Kind, to.Name), Labels: maps.Clone(to.Labels), Settings: slices.Clone(to.Settings), since: r.now}
+	l := &lead{Room: wire.Room(to.Kind, to.Name), Labels: maps.Clone(to.Labels), Settings: slices.Clone(to.Settings),
+		At: r.now.UnixNano()}
 	if _, err := wire.ParseRoom(string(l.Room)); err != nil {
 		return "", err
 	}
@@ -107,6 +122,8 @@ func (r *Room) Lead(to rooms.To, who []rooms.Member) (string, error) {
 		if m.port != nil {
 			r.holdFor(m, l)
 		}
+		r.notePartingOf(m, l)
+		r.noteFormer(m)
 		r.removeMember(m)
 	}
 	for _, m := range members {
@@ -133,6 +150,9 @@ func (r *Room) addGuests(l *lead, data func(rooms.Member) []byte, who []rooms.Me
 	}
 	guests, bytes := 0, 0
 	for _, l := range append(slices.Clip(r.travel.leads), l) {
+		if len(l.Guests) == 0 { // only waits to be dropped, which a replay does not repeat
+			continue
+		}
 		guests, bytes = guests+len(l.Guests), bytes+len(l.Settings)
 		for _, g := range l.Guests {
 			bytes += len(g.Data)
@@ -145,12 +165,6 @@ func (r *Room) addGuests(l *lead, data func(rooms.Member) []byte, who []rooms.Me
 		return nil, errors.New("too many members are on their way to other rooms")
 	}
 	return members, nil
-}
-
-// holdFor has m's connection hear where to go once that is known. Until then it gets nothing more.
-func (r *Room) holdFor(m *member, l *lead) {
-	m.port.removed = append(m.port.removed, m.id)
-	r.cuts.held = append(r.cuts.held, heldLeft{port: m.port, who: m.who(), lead: l})
 }
 
 // leadOf returns the order by which a member is on its way from here, or nil.
@@ -178,34 +192,24 @@ func (r *Room) Leads() bool { return len(r.travel.leads) > 0 }
 // Expects reports whether places are kept for members on their way to here.
 func (r *Room) Expects() bool { return len(r.travel.expected) > 0 }
 
-// Orders calls give with each order that is due; Answered takes the answer. It forgets those whose time is over.
+// Orders calls give with each order that is due; Answered takes the answer. It forgets those that are done.
 func (r *Room) Orders(now time.Time, give func(Order)) {
 	if len(r.travel.leads) == 0 || !r.beginEvent(now) {
 		return
 	}
-	var kept []*lead
+	r.travel.leads = slices.DeleteFunc(r.travel.leads, func(l *lead) bool { return len(l.Guests) == 0 })
 	for _, l := range r.travel.leads {
-		durable := r.Kept(l.promise)
-		if !durable { // the other room has not been asked
-			l.since = r.wall
-		}
-		age := r.wall.Sub(l.since)
-		if l.Incarnation == 0 && age > leadWithin {
-			r.turnAway(l, l.Guests, l.Room.Kind()+" can't be reached")
-		}
-		if len(l.Guests) == 0 || l.Incarnation != 0 && age > r.cfg.Kind.Grace {
-			r.dirty = true
-			continue
-		}
-		kept = append(kept, l)
-		if !l.asking && durable && !l.next.After(r.wall) {
+		if !l.asking && r.Kept(l.promise) && !l.next.After(r.wall) {
 			l.asking = true
-			give(Order{Room: l.Room, Labels: l.Labels, Settings: l.Settings, Incarnation: l.Incarnation, Hold: r.cfg.Kind.Grace,
-				Guests: l.Guests, lead: l})
+			give(Order{ID: r.orderID(l), Room: l.Room, Labels: l.Labels, Settings: l.Settings, Incarnation: l.Incarnation,
+				Hold: r.cfg.Kind.Grace, Renew: !l.open, Guests: l.Guests, lead: l})
 		}
 	}
-	r.travel.leads = kept
-	r.announceEnd()
+}
+
+func (r *Room) orderID(l *lead) wire.Instance {
+	sum := sha256.Sum256(fmt.Appendf(nil, "order %s %d %d %s", r.cfg.Room, r.cfg.Incarnation, l.At, l.Room))
+	return wire.Instance(sum[:])
 }
 
 // ordersAt returns when an order is due, zero if none is.
@@ -221,7 +225,7 @@ func (r *Room) ordersAt() (next time.Time) {
 	return next
 }
 
-// Answered takes the answer to an order, and tells the members where they are expected.
+// Answered takes the answer to an order.
 func (r *Room) Answered(now time.Time, o Order, a GuestAnswer, err error) {
 	if !r.beginEvent(now) {
 		return
@@ -230,72 +234,128 @@ func (r *Room) Answered(now time.Time, o Order, a GuestAnswer, err error) {
 	l.asking = false
 	l.pause = min(max(2*l.pause, leadAgain), leadRarely)
 	l.next = r.wall.Add(l.pause)
-	switch e := wire.CodeOf(err); {
-	case err != nil && l.Incarnation == 0 && e.Code >= wire.CodeBadFrame && e.Code < wire.CodeRoomFull: // asking again won't help
-		r.turnAway(l, l.Guests, e.Text)
-	case err != nil:
+	if err != nil {
+		r.orderFailed(l, wire.CodeOf(err))
 		return
-	case l.Incarnation == 0:
-		l.Incarnation, l.Epoch, l.since = a.Incarnation, a.Epoch, r.wall
-		r.dirty, r.urgent = true, r.urgent || r.checkpointed
 	}
+	if l.Incarnation == 0 {
+		l.accept(a)
+		l.answered, l.pause, l.next = r.saveSoon(), leadAgain, r.wall.Add(leadAgain)
+	}
+	l.renewed = r.wall
 	for _, no := range a.Refused {
-		r.turnAway(l, []Guest{{ID: no.ID}}, no.Text)
+		if l.open { // an older host, which has forgotten a guest that came
+			r.dropGuests(l, []wire.MemberID{no.ID})
+		} else {
+			r.turnAway(l, []wire.MemberID{no.ID}, no.Text)
+		}
 	}
 	r.sendHeld()
-	l.leaveOut(func(g Guest) bool { return slices.Contains(a.Come, g.ID) })
-	r.announceEnd()
+	if l.open {
+		r.dropGuests(l, a.Come)
+	}
 }
 
-// pending reports whether the other room has not answered yet.
-func (l *lead) pending() bool { return l.Incarnation == 0 && len(l.Guests) > 0 }
-
-// leaveOut removes guests from the order. Whoever is being asked has the list as it was.
-func (l *lead) leaveOut(is func(Guest) bool) {
-	l.Guests = slices.DeleteFunc(slices.Clone(l.Guests), is)
-}
-
-// turnAway ends the way of guests whom the other room does not take. They hear of it as of a kick.
-func (r *Room) turnAway(l *lead, guests []Guest, why string) {
-	why = clip(why)
-	r.log.Warn("members led on are not taken", "room", l.Room, "members", len(guests), "why", why)
-	for _, g := range guests {
-		r.kicked = recent.Append(r.kicked, kickedID{ID: g.ID, Text: why}, maxKicked)
-		for i, h := range r.cuts.held {
-			if h.lead == l && h.who.Member == g.ID {
-				r.cuts.held[i].lead, r.cuts.held[i].code, r.cuts.held[i].text = nil, wire.CodeKicked, why
-			}
+// accept takes the target's first answer.
+func (l *lead) accept(a GuestAnswer) {
+	l.Incarnation, l.Epoch, l.Guests = a.Incarnation, a.Epoch, slices.Clone(l.Guests)
+	for i := range l.Guests {
+		if g := &l.Guests[i]; !slices.Contains(a.Come, g.ID) {
+			g.Gen = max(g.Gen, a.Gen)
 		}
-		l.leaveOut(func(other Guest) bool { return other.ID == g.ID })
+	}
+}
+
+// saveSoon asks for a checkpoint of a change that no journal entry records.
+func (r *Room) saveSoon() Promise {
+	r.dirty, r.urgent = true, r.urgent || r.checkpointed
+	return Promise{cut: r.cuts.last + 1}
+}
+
+// openLeads opens the transfers whose seats are fresh and whose answers are durable.
+func (r *Room) openLeads() {
+	for _, l := range r.travel.leads {
+		l.open = l.open || !l.renewed.IsZero() && r.wall.Sub(l.renewed) <= leadFresh && r.Kept(l.answered)
+	}
+}
+
+// orderFailed ends a transfer if asking again won't help.
+func (r *Room) orderFailed(l *lead, e *wire.Error) {
+	if l.Incarnation != 0 {
+		over := slices.Contains([]wire.Code{wire.CodeNoRoom, wire.CodeEnded, wire.CodeRoomClosed, wire.CodeStateLost}, e.Code)
+		if over && r.Kept(l.answered) { // clients that wait hear of it there
+			l.open = true
+			r.sendHeld()
+			r.dropGuests(l, l.ids())
+		}
+		return
+	}
+	// A host that has just started may not know all kinds yet. Two closed rooms may wait for each other to be gone.
+	doubtful := e.Code == wire.CodeUnknownKind && l.restored || e.Code == wire.CodeRoomClosed && r.ending.on
+	if !doubtful || l.doubted.IsZero() {
+		l.doubted = r.wall
+	}
+	if doubtful && r.wall.Sub(l.doubted) > leadDoubt || !doubtful && e.Code >= wire.CodeBadFrame && e.Code < wire.CodeRoomFull {
+		r.turnAway(l, l.ids(), e.Text)
+		r.sendHeld()
+	}
+}
+
+func (l *lead) ids() []wire.MemberID {
+	ids := make([]wire.MemberID, len(l.Guests))
+	for i, g := range l.Guests {
+		ids[i] = g.ID
+	}
+	return ids
+}
+
+// dropGuests removes guests from an order. That is journaled, because it decides whether a later Lead is within bounds.
+func (r *Room) dropGuests(l *lead, ids []wire.MemberID) {
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id wire.MemberID) bool { return l.guest(id) == nil })
+	if len(ids) == 0 {
+		return
+	}
+	if r.runs() {
+		r.write(Entry{Kind: EntryDrop, Flag: true, Members: ids})
+	}
+	// Whoever is being asked has the list as it was.
+	l.Guests = slices.DeleteFunc(slices.Clone(l.Guests), func(g Guest) bool { return slices.Contains(ids, g.ID) })
+	l.Parting = slices.DeleteFunc(l.Parting, func(x parting) bool { return slices.Contains(ids, x.ID) })
+	for _, id := range ids {
+		r.forgetAnswers(id, maxInput)
+	}
+	for i, h := range r.cuts.held {
+		if h.lead == l && slices.Contains(ids, h.who.Member) { // another connection has followed
+			r.cuts.held[i] = heldLeft{port: h.port, who: h.who, code: wire.CodeReplaced}
+		}
 	}
 	r.dirty = true
-	r.sendHeld()
 }
 
-// sendOn answers a member that comes back here after it was led on. It returns false if it was not.
-func (r *Room) sendOn(p Port, a peer.Attach) bool {
-	l := r.leadOf(a.Member)
-	switch {
-	case l == nil || a.Why == peer.WhyJoin || a.Incarnation != r.cfg.Incarnation:
-		return false
-	case l.Incarnation == 0:
-		r.refuse(p, a, &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the next room is being prepared"})
-		return true
+// forgetLed removes members from whichever orders they are in.
+func (r *Room) forgetLed(ids ...wire.MemberID) {
+	for _, l := range r.travel.leads {
+		r.dropGuests(l, ids)
 	}
-	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
-	refused := peer.AppendRefused(nil, w, wire.Refuse(wire.CodeKicked, l.text()))
-	p.Send(peer.KindRefused, l.to(l.guest(a.Member).Gen).Append(refused), nil)
-	return true
 }
 
-// text tells a player whose client can't follow.
-func (l *lead) text() string { return "the game goes on in " + string(l.Room) }
-
-// appendLeft tells a member's connection where the member is expected.
-func (l *lead) appendLeft(b []byte, w peer.Who) []byte {
-	return l.to(w.Generation + 1).Append(peer.AppendLeft(b, w, wire.CodeKicked, l.text()))
-}
-
-func (l *lead) to(g wire.Generation) peer.Led {
-	return peer.Led{Room: l.Room, Incarnation: l.Incarnation, Epoch: l.Epoch, Generation: g}
+// turnAway ends the transfer of guests whom the target does not take. They hear of it as of a kick.
+func (r *Room) turnAway(l *lead, ids []wire.MemberID, why string) {
+	why = clip(why)
+	r.log.Warn("members led on are not taken", "room", l.Room, "members", len(ids), "why", why)
+	var cut uint64
+	if r.checkpointed {
+		cut = r.saveSoon().cut
+	}
+	for _, id := range ids {
+		if l.guest(id) != nil {
+			r.kicked = recent.Append(r.kicked, kickedID{ID: id, Text: why, cut: cut}, maxKicked)
+		}
+	}
+	for i, h := range r.cuts.held {
+		if h.lead == l && slices.Contains(ids, h.who.Member) {
+			r.cuts.held[i] = heldLeft{port: h.port, who: h.who, code: wire.CodeKicked, text: why, cut: cut}
+		}
+	}
+	r.dropGuests(l, ids)
 }

@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,7 +36,7 @@ func (st *stage) orders() (all []Order) {
 // expects has the next room take an order, and returns its answer once that is durable.
 func (st *stage) expects(o Order) GuestAnswer {
 	st.t.Helper()
-	a, kept, err := st.Expect(st.now, "k/x", o.Hold, o.Guests)
+	a, kept, err := st.Expect(st.now, "k/x", o)
 	if err != nil {
 		st.t.Fatal(err)
 	}
@@ -48,6 +47,15 @@ func (st *stage) expects(o Order) GuestAnswer {
 		st.t.Fatal("places are not durable after a checkpoint")
 	}
 	return a
+}
+
+// carryOut has next take the order that is due, and saves its answer.
+func (st *stage) carryOut(next *stage) Order {
+	st.t.Helper()
+	o := st.orders()[0]
+	st.Answered(st.now, o, next.expects(o), nil)
+	st.saves()
+	return o
 }
 
 // openMatch opens the room to which members are led.
@@ -86,6 +94,8 @@ func TestMembersAreLedOn(t *testing.T) {
 		t.Errorf("the next room lists %+v", l)
 	}
 	lobby.Answered(lobby.now, o, a, nil)
+	lobby.want(lobby.a, "") // a restore would order the seats again
+	lobby.saves()
 	lobby.want(lobby.a, "led:1.1:match/x7.2")
 	lobby.attach(lobby.b, 3, 1, peer.WhyResume, wire.Position{})
 	lobby.want(lobby.b, "led:3.1:match/x7.2")
@@ -130,6 +140,9 @@ func TestCrashesWhileMembersAreLedOn(t *testing.T) {
 		lobby.Answered(lobby.now, again, a, nil)
 		lobby = lobby.again(lobby.saves(), s, nil) // before the client heard
 		lobby.attach(lobby.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
+		lobby.want(lobby.a, "refused:1.1:busy:the next room is being prepared") // the seat may have expired
+		lobby.carryOut(next)
+		lobby.attach(lobby.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 		lobby.want(lobby.a, "led:1.1:match/x7.2")
 		next = next.again(next.saves(), &script{}, nil) // before the client came
 		next.attach(next.a, 1, 2, peer.WhyResume, wire.Position{})
@@ -145,8 +158,7 @@ func TestMemberThatTheNextRoomDoesNotTake(t *testing.T) {
 	lobby.Detach(lobby.now, lobby.b, peer.Who{Handle: 2, Member: 3, Generation: 1})
 	lobby.lead(match, 1, 2, 3)
 	lobby.saves()
-	o := lobby.orders()[0]
-	lobby.Answered(lobby.now, o, next.expects(o), nil)
+	lobby.carryOut(next)
 	lobby.want(lobby.a, "led:1.1:match/x7.2 left:2.1:kicked:no open seat")
 	lobby.attach(lobby.b, 3, 1, peer.WhyResume, wire.Position{})
 	lobby.want(lobby.b, "refused:3.1:kicked:no open seat")
@@ -157,22 +169,15 @@ func TestMemberThatTheNextRoomDoesNotTake(t *testing.T) {
 	next.want(next.a, "refused:1.2:grace_over:the membership is over")
 }
 
-func TestNextRoomThatDoesNotAnswer(t *testing.T) {
-	for name, err := range map[string]error{
-		"no host serves it":      wire.Refuse(wire.CodeUnknownKind, "no host serves it"),
-		"match can't be reached": errors.New("no answer"),
-	} {
-		lobby := open(t, &script{}, nil)
-		lobby.joins(lobby.a, 1)
-		lobby.lead(match, 1)
-		lobby.saves()
-		for ; lobby.Leads(); lobby.now = lobby.now.Add(time.Second) {
-			for _, o := range lobby.orders() {
-				lobby.Answered(lobby.now, o, GuestAnswer{}, err)
-			}
-		}
-		lobby.want(lobby.a, "left:1.1:kicked:"+name)
-	}
+func TestNextRoomThatCannotBeMade(t *testing.T) {
+	lobby := open(t, &script{}, nil)
+	lobby.joins(lobby.a, 1)
+	lobby.lead(match, 1)
+	lobby.saves()
+	lobby.Answered(lobby.now, lobby.orders()[0], GuestAnswer{}, wire.Refuse(wire.CodeUnknownKind, "no host serves it"))
+	lobby.want(lobby.a, "") // as a kick, not before it is durable
+	lobby.saves()
+	lobby.want(lobby.a, "left:1.1:kicked:no host serves it")
 }
 
 // The member that makes a group complete is led on by its own join.
@@ -192,6 +197,7 @@ func TestLedOnByOnesOwnJoin(t *testing.T) {
 	lobby.saves()
 	lobby.a.took()
 	lobby.Answered(lobby.now, lobby.orders()[0], GuestAnswer{Incarnation: 8, Epoch: 8}, nil)
+	lobby.saves()
 	lobby.want(lobby.a, "led:1.1:match/x7.2")
 	lobby.want(lobby.b, "led:2.1:match/x7.2")
 	if lobby.Len() != 0 {
@@ -204,13 +210,11 @@ func TestMemberIsLedBack(t *testing.T) {
 	lobby.joins(lobby.a, 1)
 	lobby.lead(match, 1)
 	lobby.saves()
-	there := lobby.orders()[0]
-	lobby.Answered(lobby.now, there, next.expects(there), nil)
+	lobby.carryOut(next)
 	next.attach(next.a, 1, 2, peer.WhyResume, wire.Position{})
 	next.lead(rooms.To{Kind: "k", Name: "x"}, 1)
 	next.saves()
-	back := next.orders()[0]
-	next.Answered(next.now, back, lobby.expects(back), nil)
+	back := next.carryOut(lobby)
 	lobby.attach(lobby.a, 1, 4, peer.WhyResume, wire.Position{})
 	if lobby.Len() != 1 || next.Len() != 0 || lobby.Leads() && len(lobby.travel.leads[0].Guests) > 0 {
 		t.Errorf("%d members are back, %d are not", lobby.Len(), next.Len())
@@ -233,9 +237,9 @@ func TestRoomClosesBehindThem(t *testing.T) {
 		if kind != rooms.None() {
 			lobby.saves()
 		}
-		lobby.want(lobby.a, "")
-		lobby.Answered(lobby.now, lobby.orders()[0], GuestAnswer{Incarnation: 8, Epoch: 8}, nil)
-		lobby.want(lobby.a, "led:1.1:match/x7.2 gone:room_closed:done")
+		lobby.want(lobby.a, "left:2.1:room_closed:done")
+		lobby.carryOut(openMatch(t, &script{}, nil))
+		lobby.want(lobby.a, "led:1.1:match/x7.2") // no gone: it would end a session that is just being attached again
 	}
 }
 
@@ -288,7 +292,7 @@ func TestLeadWaitsForTheStore(t *testing.T) {
 	lobby := open(t, &script{}, nil)
 	lobby.joins(lobby.a, 1)
 	lobby.lead(match, 1)
-	lobby.now = lobby.now.Add(2 * leadWithin)
+	lobby.now = lobby.now.Add(time.Hour)
 	if n := len(lobby.orders()); n != 0 || !lobby.Leads() {
 		t.Errorf("%d orders before they are durable", n)
 	}

@@ -70,6 +70,7 @@ func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
 	r.sendLeft(m, wire.CodeLeft, "")
 	r.removeMember(m)
 	r.noteDeparted(m.id, wire.CodeLeft)
+	r.noteFormer(m)
 	if !poisoned {
 		r.onLeave(m, rooms.Left, n)
 	}
@@ -81,6 +82,7 @@ func (r *Room) expire() {
 		m := r.away.first.member
 		r.removeMember(m)
 		r.noteDeparted(m.id, wire.CodeGraceOver)
+		r.noteFormer(m)
 		r.onLeave(m, rooms.GraceOver, 0)
 	}
 }
@@ -174,6 +176,7 @@ func (r *Room) Kick(who rooms.Member, reason string) {
 		}
 	}
 	r.removeMember(m)
+	r.noteFormer(m)
 	r.onLeave(m, rooms.Kicked, 0)
 }
 
@@ -196,11 +199,14 @@ func (r *Room) Close(reason string) {
 			left = append(left, m)
 		}
 	}
-	for _, m := range left {
-		r.removeMember(m)
-	}
 	if r.checkpointed {
 		r.cuts.closing, r.urgent = r.cuts.last+1, true
+	}
+	for _, m := range left {
+		if m.port != nil && r.Leads() { // see announceEnd
+			r.hold(heldLeft{port: m.port, who: m.who(), code: wire.CodeRoomClosed, text: r.ending.text, cut: r.cuts.closing})
+		}
+		r.removeMember(m)
 	}
 	r.announceEnd()
 	for _, m := range left {
@@ -208,14 +214,16 @@ func (r *Room) Close(reason string) {
 	}
 }
 
-// announceEnd tells every gateway that the room is over, once that is durable and members that were led on before know
-// where to go.
+// announceEnd tells every gateway that the room is over, once that is durable. That would also end the sessions of members
+// whose transfers are in flight, so while there are any, the other members are told one by one instead.
 func (r *Room) announceEnd() {
-	unsaved := r.checkpointed && r.cuts.closing > r.cuts.stored
-	if !r.ending.on || r.ending.announced || unsaved || slices.ContainsFunc(r.travel.leads, (*lead).pending) {
+	if !r.ending.on || r.ending.announced || r.cuts.closing > r.cuts.stored || r.answering {
 		return
 	}
 	r.ending.announced = true
+	if r.sendHeld(); r.Leads() {
+		return
+	}
 	for _, q := range r.out.portList {
 		g := peer.Gone{Handle: q.handle, Epoch: r.cfg.Epoch, Code: wire.CodeRoomClosed, Text: r.ending.text}
 		q.out.Send(peer.KindGone, g.Append(r.out.head[:0]), nil)

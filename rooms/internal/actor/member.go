@@ -87,7 +87,9 @@ func (r *Room) removeMember(m *member) {
 	r.part(m)
 	r.unbind(m)
 	r.forgetPoison(m.id)
-	r.forgetAnswers(m.id, maxInput)
+	if r.leadOf(m.id) == nil { // else it may come back for them
+		r.forgetAnswers(m.id, maxInput)
+	}
 	r.listingNew, r.dirty = true, true
 	r.rollChanges++
 }

@@ -9,13 +9,14 @@ import (
 
 // port is the room's side of a Port.
 type port struct {
-	out     Port
-	handle  wire.Handle
-	members []*member       // connected through it
-	views   []view          // of each of them, in a room that shows state
-	removed []wire.MemberID // members that are gone but not told yet: they get nothing more
-	picked  []wire.MemberID // of the audience being sent to
-	acks    []byte          // of the flush under way
+	out      Port
+	handle   wire.Handle
+	members  []*member       // connected through it
+	views    []view          // of each of them, in a room that shows state
+	removed  []wire.MemberID // members that are gone but not told yet: they get nothing more
+	released []wire.MemberID // of those, who were told in the batch under way: its changes go ahead of that, and leave them out
+	picked   []wire.MemberID // of the audience being sent to
+	acks     []byte          // of the flush under way
 }
 
 // port returns the room's side of p, or nil. A room has as many as it has gateways.
@@ -28,13 +29,19 @@ func (o *output) port(p Port) *port {
 	return nil
 }
 
-// bind connects m through p.
-func (r *Room) bind(m *member, p Port) {
+// ownPort is port, but adds p if it is new.
+func (r *Room) ownPort(p Port) *port {
 	q := r.out.port(p)
 	if q == nil {
 		q = &port{out: p, handle: p.Handle()}
 		r.out.portList = append(r.out.portList, q)
 	}
+	return q
+}
+
+// bind connects m through p.
+func (r *Room) bind(m *member, p Port) {
+	q := r.ownPort(p)
 	m.port, m.slot = q, int32(len(q.members))
 	q.members = append(q.members, m)
 	if r.share != nil {

@@ -112,7 +112,11 @@ func (r *Room) replayEntry(e *Entry) error {
 	case EntryClose:
 		r.Close(string(e.Data))
 	case EntryDrop:
-		r.dropMembers(e.Members)
+		if e.Flag {
+			r.forgetLed(e.Members...)
+		} else {
+			r.dropMembers(e.Members)
+		}
 	case EntryCommand:
 		r.replayCommand(e)
 	case EntryTask:
@@ -236,7 +240,7 @@ func (r *Room) finishReplay(now time.Time) {
 		r.barriers[i].cut = 0
 	}
 	for _, l := range r.travel.leads {
-		l.promise = Promise{}
+		l.promise, l.restored = Promise{}, true
 	}
 	if q := r.out.port(discardPort{}); q != nil {
 		r.closePort(q)

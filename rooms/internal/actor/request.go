@@ -75,19 +75,31 @@ func (r *Room) forgetAnswers(id wire.MemberID, n wire.Input) {
 	}
 }
 
+// answersOf returns the answers that a member's client may lack.
+func (r *Room) answersOf(id wire.MemberID) (list []answer) {
+	if r.out.answers != nil {
+		for _, k := range r.out.answers.kept {
+			if k.Member == id {
+				list = append(list, k)
+			}
+		}
+	}
+	return list
+}
+
 // savedAnswers returns what a checkpoint keeps.
 func (r *Room) savedAnswers() []answer {
 	if r.out.answers == nil {
 		return nil
 	}
 	old := r.now.Add(-r.cfg.Kind.Grace - noticeWithin).UnixNano()
-	r.out.answers.forget(func(k *answer) bool { return k.At < old })
+	r.out.answers.forget(func(k *answer) bool { return k.At < old && r.leadOf(k.Member) == nil })
 	return r.out.answers.kept
 }
 
 func (r *Room) restoreAnswers(list []answer) {
 	for _, k := range list {
-		if r.members[k.Member] != nil && len(k.Data) <= wire.MaxPayload {
+		if (r.members[k.Member] != nil || r.leadOf(k.Member) != nil) && len(k.Data) <= wire.MaxPayload {
 			r.addAnswer(k)
 		}
 	}
@@ -133,7 +145,10 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	if !ok {
 		return
 	}
+	asker := m.port // the handler may remove the member
+	r.answering = true
 	data, err := r.onRequest(h, m, n, payload)
+	r.answering = false
 	if r.failure != nil {
 		return
 	}
@@ -153,6 +168,11 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 		r.journal.digest.Write(data)
 	}
 	r.answer(m, n, code, data)
+	if m.gone && asker != nil && (r.ending.on || r.leadOf(m.id) != nil) { // a kick is an answer of its own
+		w := peer.Who{Handle: asker.handle, Member: m.id, Generation: m.gen}
+		r.tellAnswer(asker.out, w, &answer{N: n, Code: code, Data: data})
+	}
+	r.announceEnd()
 }
 
 func (r *Room) onRequest(h rooms.Requested, m *member, n wire.Input, payload []byte) ([]byte, error) {
@@ -163,7 +183,7 @@ func (r *Room) onRequest(h rooms.Requested, m *member, n wire.Input, payload []b
 
 // answer tells a member what came of its request, and keeps it. data may be changed afterwards.
 func (r *Room) answer(m *member, n wire.Input, code wire.Code, data []byte) {
-	if m.gone { // by what the handler did
+	if m.gone && r.leadOf(m.id) == nil { // it can't come back to ask
 		return
 	}
 	k := answer{Member: m.id, N: n, Code: code, Data: bytes.Clone(data), At: r.now.UnixNano()}
@@ -193,4 +213,13 @@ func (r *Room) sendAnswer(m *member, k *answer) {
 	}
 	f := wire.Answer{Handle: m.port.handle, N: k.N, Code: k.Code, Payload: k.Data}
 	r.sendOnly(m, f.Append(r.out.scratch[:0]))
+}
+
+// tellAnswer is sendAnswer for a connection whose member is gone.
+func (r *Room) tellAnswer(p Port, w peer.Who, k *answer) {
+	if r.share != nil {
+		r.share.said = true
+	}
+	f := wire.Answer{Handle: w.Handle, N: k.N, Code: k.Code, Payload: k.Data}
+	p.Send(peer.KindTell, peer.AppendTell(r.out.head[:0], w), f.Append(r.out.scratch[:0]))
 }

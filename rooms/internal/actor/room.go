@@ -78,15 +78,16 @@ type Room struct {
 	rollChanges  uint32 // see RollChanges
 
 	// The handler and its calls.
-	game     game
-	blame    Poison // names the call under way, or the last one, if blamed is set
-	depth    int32  // of calls under way: a Kick within a call brings a Leave
-	blamed   bool
-	settles  bool // see Settles
-	starting bool // Start runs, whose changes neverEncoded covers
-	muted    bool // the handler must only look: what it sends and sets is left out
-	poison   []Poison
-	failure  error // the room does nothing any more
+	game      game
+	blame     Poison // names the call under way, or the last one, if blamed is set
+	depth     int32  // of calls under way: a Kick within a call brings a Leave
+	blamed    bool
+	settles   bool // see Settles
+	answering bool // a request is being handled: a close is told after its answer
+	starting  bool // Start runs, whose changes neverEncoded covers
+	muted     bool // the handler must only look: what it sends and sets is left out
+	poison    []Poison
+	failure   error // the room does nothing any more
 
 	// The clock.
 	now  time.Time // as the handler sees it; in a journaled room, the time of the last entry or tick

@@ -116,6 +116,9 @@ func (r *Room) Behind(now time.Time, p Port, w peer.Who) {
 func (r *Room) Share(now time.Time) {
 	if r.share != nil && r.beginEvent(now) && !r.ending.on {
 		r.shareState(false)
+		for _, q := range r.out.portList {
+			q.released = q.released[:0]
+		}
 	}
 }
 

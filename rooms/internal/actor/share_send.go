@@ -141,12 +141,14 @@ func (r *Room) showAlone(q *port, v *view, flags wire.StateFlags, more bool) {
 func (r *Room) showAll(q *port, frame []byte) {
 	to := peer.ToAll
 	q.picked = q.picked[:0]
-	if len(q.removed) > mostExcepted {
+	if len(q.removed)+len(q.released) > mostExcepted {
 		to, q.picked = peer.ToOnly, r.share.appendParted(q.pickAllBut(nil), q)
 	} else {
-		for _, id := range q.removed {
-			if !r.share.hasParted(q, id) {
-				to, q.picked = peer.ToAllBut, append(q.picked, id)
+		for _, gone := range [...][]wire.MemberID{q.removed, q.released} {
+			for _, id := range gone {
+				if !r.share.hasParted(q, id) {
+					to, q.picked = peer.ToAllBut, append(q.picked, id)
+				}
 			}
 		}
 	}

@@ -286,7 +286,7 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 	if slices.Contains(p.gone, r.kind.Name) {
 		return errors.New("the next program does not serve its kind")
 	}
-	if _, _, ended := r.actor.Ended(); ended || r.close.asked {
+	if _, _, ended := r.actor.Ended(); ended && !r.actor.Leads() || r.close.asked {
 		return errors.New("the room is closing")
 	}
 	if err := r.storeRemainder(now); err != nil {

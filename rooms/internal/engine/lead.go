@@ -28,6 +28,8 @@ type guests struct {
 	From        wire.RoomID      `cbor:"3,keyasint"`
 	Hold        time.Duration    `cbor:"4,keyasint"`
 	List        []actor.Guest    `cbor:"5,keyasint"`
+	ID          wire.Instance    `cbor:"6,keyasint,omitzero"` // as in actor.Order, like the next
+	Renew       bool             `cbor:"7,keyasint,omitempty"`
 
 	answer actor.GuestAnswer
 }
@@ -58,18 +60,19 @@ func (h *Host) sendOrder(ctx context.Context, from wire.RoomID, o actor.Order) (
 	defer cancel()
 	// Hosts of an older release keep no places. They make no rooms with a Make, be it empty.
 	q := directory.Request{Room: o.Room, Mode: wire.ModeJoinOrCreate,
-		Make: &directory.Made{Labels: o.Labels, Settings: o.Settings}}
+		Make: &directory.Made{Labels: o.Labels, Settings: o.Settings, ID: o.ID}}
 	if o.Incarnation != 0 {
 		q = directory.Request{Room: o.Room, Mode: wire.ModeJoin, After: wire.Epoch(o.Incarnation) - 1}
 	}
-	g := guests{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Guests}
+	g := guests{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Guests, ID: o.ID, Renew: o.Renew}
 	for range orderTries {
 		var at directory.Location
 		if at, err = h.cfg.Locate(ctx, q); err != nil {
 			return a, fmt.Errorf("find room %s: %w", o.Room, err)
 		}
 		a, err = h.expectAt(ctx, at, &g)
-		if e := (*wire.Error)(nil); !errors.As(err, &e) || e.Code != wire.CodeNone {
+		// A host's "no room" means that the room has just left it, not that it has ended.
+		if e := (*wire.Error)(nil); !errors.As(err, &e) || e.Code != wire.CodeNone && e.Code != wire.CodeNoRoom {
 			return a, err
 		}
 		q.Not, q.After = at.Node, max(q.After, at.Epoch)
@@ -114,9 +117,7 @@ func (h *Host) expectGuests(ctx context.Context, g *guests) (actor.GuestAnswer, 
 
 // expect is called by the room's loop.
 func (g *guests) expect(now time.Time, a *actor.Room, kept *actor.Promise) (err error) {
-	g.answer, *kept, err = a.Expect(now, g.From, g.Hold, g.List)
-	if err == nil && g.Incarnation != 0 && g.Incarnation != g.answer.Incarnation {
-		err = wire.Refuse(wire.CodeEnded, "that room is over")
-	}
+	o := actor.Order{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Guests: g.List}
+	g.answer, *kept, err = a.Expect(now, g.From, o)
 	return err
 }

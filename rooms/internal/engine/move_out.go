@@ -160,7 +160,7 @@ func (r *room) moveOut(now time.Time, d *departure) error {
 func (r *room) checkMove(now time.Time, left time.Duration) error {
 	_, _, ended := r.actor.Ended()
 	switch {
-	case ended || r.close.asked:
+	case ended && !r.actor.Leads() || r.close.asked: // one with transfers in flight may stay for long
 		return errors.New("the room is closing")
 	case r.host.storeAway():
 		return errStands
