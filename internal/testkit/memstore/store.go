@@ -77,6 +77,13 @@ func (s *Store) Rollback(to *Snapshot) {
 	s.data = to.data.clone()
 }
 
+// RollbackRooms is Rollback for rooms and heartbeats alone, like a failover of one node of a Redis Cluster.
+func (s *Store) RollbackRooms(to *Snapshot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.data.rooms, s.data.beats = maps.Clone(to.data.rooms), maps.Clone(to.data.beats)
+}
+
 // Flush loses all data and the mark, like a restart without persistence.
 func (s *Store) Flush() {
 	s.mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -93,10 +94,8 @@ func TestLostClaimAnswerIsFoundAgain(t *testing.T) {
 		h.store.mu.Unlock()
 		loc := activate(t, h.Host, "tally/one", wire.ModeCreate, 0)
 		mem := h.memStore()
-		mem.mu.Lock()
-		defer mem.mu.Unlock()
-		if r := mem.rooms["tally/one"]; r.claim.Epoch != loc.Epoch || wire.Epoch(r.claim.Incarnation) != loc.Epoch {
-			t.Errorf("room is at %+v, activation says %+v", r.claim, loc)
+		if r := mem.saved("tally/one"); r.Claim.Epoch != loc.Epoch || wire.Epoch(r.Claim.Incarnation) != loc.Epoch {
+			t.Errorf("room is at %+v, activation says %+v", r.Claim, loc)
 		}
 	})
 }
@@ -125,7 +124,7 @@ func TestActivationRefusals(t *testing.T) {
 
 func TestFullHostTakesNoMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &view{memStore: newMemStore()}
+		v := newView(newMemStore())
 		cfg := testConfig(v, "a#1", nil)
 		cfg.Kinds = append(cfg.Kinds, tallyKind())
 		cfg.MaxRooms = 2
@@ -156,10 +155,7 @@ func TestFloorAtTheLiveEpochIsChecked(t *testing.T) {
 		}
 		// Fenced by a process that is gone since.
 		mem := h.memStore()
-		mem.mu.Lock()
-		mem.rooms["tally/one"].claim.Epoch += 10
-		mem.rooms["tally/one"].holder = "b#1/1"
-		mem.mu.Unlock()
+		mem.Edit("tally/one", func(r *memstore.Room) { r.Claim.Epoch, r.Holder = r.Claim.Epoch+10, "b#1/1" })
 		fenced := activate(t, h.Host, "tally/one", wire.ModeJoin, above.Epoch+10)
 		if fenced.Epoch <= above.Epoch+10 {
 			t.Errorf("after a fence: %+v", fenced)
@@ -177,7 +173,7 @@ func TestRoomsWithoutDurability(t *testing.T) {
 		l, p, first := joined(t, a, "fleeting/one")
 		p.moves(1, 3)
 		p.waitAck(t, 3, 3) // applied is all there is
-		if a.memStore().rooms["fleeting/one"].data != nil {
+		if a.memStore().saved("fleeting/one").Data != nil {
 			t.Error("a room without durability was saved")
 		}
 		a.store.fail(errDown)
@@ -199,8 +195,6 @@ func TestRoomsWithoutDurability(t *testing.T) {
 }
 
 func (n *node) endLeaseOf(mem *memStore) {
-	mem.mu.Lock()
-	defer mem.mu.Unlock()
 	mem.endLease(n.lease.current())
 }
 
@@ -213,10 +207,10 @@ func TestEarlierLeaseOfThisProcessIsEnded(t *testing.T) {
 		h.find("tally/one").kill(errFenced)
 		until(t, "copy is out", func() bool { return h.find("tally/one") == nil })
 		mem := h.memStore()
-		mem.mu.Lock()
-		mem.takeLease("a#1/0", time.Hour)
-		mem.rooms["tally/one"].holder = "a#1/0"
-		mem.mu.Unlock()
+		if err := mem.TakeLease(t.Context(), "a#1/0", time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		mem.Edit("tally/one", func(r *memstore.Room) { r.Holder = "a#1/0" })
 		if again := activate(t, h.Host, "tally/one", wire.ModeJoin, loc.Epoch); again.Epoch <= loc.Epoch {
 			t.Errorf("claimed again at %d, was %d", again.Epoch, loc.Epoch)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -86,7 +87,7 @@ func TestNextIncarnationOfABrokenRoomStarts(t *testing.T) {
 		if starts != maxFailures {
 			t.Errorf("started %d times, want it quarantined after %d", starts, maxFailures)
 		}
-		mem.change(id, func(r *memRoom) { r.closed, r.data = true, nil }) // by another host
+		mem.Edit(id, func(r *memstore.Room) { r.Closed, r.Data = true, nil }) // by another host
 		activate(t, h.Host, id, wire.ModeJoinOrCreate, 0)
 	})
 }
@@ -100,8 +101,8 @@ func TestRoomOfASearchThatDoesNotStartIsNotKept(t *testing.T) {
 		if wire.CodeOf(err).Code != wire.CodeRoomBroken {
 			t.Errorf("create: %v", err)
 		}
-		mem.change("tally/drawn", func(r *memRoom) {
-			if !r.closed {
+		mem.Edit("tally/drawn", func(r *memstore.Room) {
+			if !r.Closed {
 				t.Error("the room stays open in the store")
 			}
 		})
@@ -134,7 +135,7 @@ func TestBrokenRoomIsLeftToAnotherBuild(t *testing.T) {
 				mem, starts := newMemStore(), 0
 				all := []*directory.Node{{ID: "a#1", Build: "old"}, {ID: "b#1", Build: "old"}, {ID: "c#1", Build: "new"}}
 				host := func(n *directory.Node, broken bool) *node {
-					v := &view{memStore: mem}
+					v := newView(mem)
 					cfg := testConfig(v, n.ID, []rooms.Kind{fragileKind(&starts, func() bool { return broken })})
 					neighbours(&cfg, n.Build, all...)
 					return startWith(t, v, cfg)
@@ -164,7 +165,7 @@ func TestDrainingHostLetsGoOfIdleRooms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
 		host := func(id directory.NodeID, others ...*directory.Node) *node {
-			v := &view{memStore: mem}
+			v := newView(mem)
 			cfg := testConfig(v, id, []rooms.Kind{tallyKind()})
 			neighbours(&cfg, "one", others...)
 			return startWith(t, v, cfg)
@@ -174,9 +175,7 @@ func TestDrainingHostLetsGoOfIdleRooms(t *testing.T) {
 		activate(t, a.Host, id, wire.ModeCreate, 0)
 		time.Sleep(time.Minute) // longer than an empty room stays
 		until(t, "the room is out of memory", func() bool { return a.find(id) == nil })
-		mem.mu.Lock()
-		mem.rooms[id].holder = a.lease.current() // as hosts of the first release leave it
-		mem.mu.Unlock()
+		mem.Edit(id, func(r *memstore.Room) { r.Holder = a.lease.current() }) // as hosts of the first release leave it
 		if _, err := a.beginDrain(DrainOptions{}); err != nil {
 			t.Fatal(err)
 		}

@@ -116,11 +116,9 @@ func TestCloseIsDurableBeforeItIsConfirmed(t *testing.T) {
 		l.wait(t, "closed", isGone(7, wire.CodeRoomClosed))
 		until(t, "copy is out", func() bool { return h.find("tally/one") == nil })
 		mem := h.memStore()
-		mem.mu.Lock()
-		if r := mem.rooms["tally/one"]; !r.closed {
+		if r := mem.saved("tally/one"); !r.Closed {
 			t.Errorf("store has %+v", r)
 		}
-		mem.mu.Unlock()
 		gone := 0
 		for _, m := range l.list() {
 			if m.kind == peer.KindGone {
@@ -252,8 +250,6 @@ func TestShutdownSavesAndLetsGo(t *testing.T) {
 		began := time.Now()
 		l.mu.Lock()
 		l.watch = func(kind peer.Kind) {
-			mem.mu.Lock()
-			defer mem.mu.Unlock()
 			if kind == peer.KindGone && mem.alive(a.lease.current()) {
 				t.Error("gateway was sent on while the lease still kept others out")
 			}
@@ -281,7 +277,7 @@ func TestShutdownGivesUpOnAStuckRoom(t *testing.T) {
 	hold := make(chan struct{})
 	k := tallyKind()
 	k.New = func() rooms.Handler { return &tally{hold: hold} }
-	v := &view{memStore: newMemStore()}
+	v := newView(newMemStore())
 	cfg := testConfig(v, "a#1", []rooms.Kind{k})
 	cfg.SaveWithin = 10 * time.Millisecond
 	h, err := New(cfg)
@@ -352,9 +348,7 @@ func TestRefusedCheckpoint(t *testing.T) {
 			}
 		}
 		mem := h.memStore()
-		mem.mu.Lock()
-		mem.limit = 16 << 20
-		mem.mu.Unlock()
+		mem.SetMaxBytes(16 << 20)
 		p.waitAck(t, 3, 3)
 		l.wait(t, "store runs", func(m heard) bool {
 			return isTold(wire.TypeStore)(m) && m.frame[len(m.frame)-1] == 1
@@ -399,7 +393,7 @@ func TestCloseWhileClaimedAgain(t *testing.T) {
 				_, p, _ := joined(t, h, id)
 				p.moves(1, 3)
 				p.waitAck(t, 3, 3)
-				mem.wipe()
+				mem.Flush()
 				waits, claim := make(chan struct{}, 8), make(chan struct{})
 				h.store.mu.Lock()
 				h.store.claims = func() { waits <- struct{}{}; <-claim }

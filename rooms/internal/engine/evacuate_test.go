@@ -68,7 +68,8 @@ func TestRoomsLeftWithoutAStore(t *testing.T) {
 // waitInVain starts a process that finds the file and no store, and ends it.
 func (w *handedOver) waitInVain(t *testing.T, k rooms.Kind) {
 	t.Helper()
-	v := &view{memStore: w.mem, err: errDown}
+	v := newView(w.mem)
+	v.fail(errDown)
 	cfg := testConfig(v, "a#0000000000000008", []rooms.Kind{k})
 	cfg.Shared, cfg.SaveWithin = w.path, 100*time.Millisecond
 	h, err := New(cfg)
@@ -118,8 +119,6 @@ func TestLeftRoomsThatAnotherHostHasTaken(t *testing.T) {
 	t.Parallel()
 	w := leaveWithoutStore(t, tallyKind(), filepath.Join(t.TempDir(), "rooms"))
 	until(t, "A's lease has ended", func() bool {
-		w.mem.mu.Lock()
-		defer w.mem.mu.Unlock()
 		return !w.mem.alive(hostA + "/1")
 	})
 	activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)

@@ -82,11 +82,9 @@ func TestRestartInPlaceKeepsMembersInputsAndOutputs(t *testing.T) {
 					t.Errorf("claim %+v of %s after epoch %d", r.claim, r.holder, w.at.Epoch)
 				}
 				w.resumes(t, string(n.cfg.Node), n.addr)
-				w.mem.mu.Lock()
 				if w.mem.alive(markOf(hostA, 1)) {
 					t.Error("the store still has it that the host restarts")
 				}
-				w.mem.mu.Unlock()
 				if _, err := os.Stat(w.path); !os.IsNotExist(err) {
 					t.Errorf("the file is still there: %v", err)
 				}
@@ -150,9 +148,7 @@ func TestRestartFallsBackToTheStore(t *testing.T) {
 // that host's.
 func TestFencedWhileItRestarted(t *testing.T) {
 	w := newHandedOver(t, tallyKind())
-	w.mem.mu.Lock()
 	w.mem.endLease(w.legacy.Lease) // T has passed
-	w.mem.mu.Unlock()
 	activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
 	n := w.next(t, true, tallyKind())
 	rep, _ := n.AdoptState()

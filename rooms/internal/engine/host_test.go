@@ -44,7 +44,7 @@ func testConfig(store snapshot.Store, name directory.NodeID, kinds []rooms.Kind)
 // start runs a host without a network until it has its lease. Links are pipes.
 func start(t *testing.T, mem *memStore, name directory.NodeID, kinds ...rooms.Kind) *node {
 	t.Helper()
-	v := &view{memStore: mem}
+	v := newView(mem)
 	return startWith(t, v, testConfig(v, name, kinds))
 }
 
@@ -116,7 +116,7 @@ func startLinked(t *testing.T, mem *memStore, name directory.NodeID, kinds ...ro
 func startLinkedWith(t *testing.T, mem *memStore, name directory.NodeID, change func(*Config), kinds ...rooms.Kind) *linked {
 	t.Helper()
 	mesh := link.New(link.Config{Self: string(name), Cluster: "test"})
-	v := &view{memStore: mem}
+	v := newView(mem)
 	cfg := testConfig(v, name, kinds)
 	cfg.Mesh = mesh
 	cfg.SaveWithin = 100 * time.Millisecond

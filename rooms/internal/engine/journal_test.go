@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -51,9 +52,7 @@ func TestJournaledRoomGoesOnWhereItWas(t *testing.T) {
 		t.Fatalf("messages: %q", got)
 	}
 	a.crash()
-	mem.mu.Lock()
 	mem.endLease(snapshot.Holder("a#1/1"))
-	mem.mu.Unlock()
 
 	b := startLinked(t, mem, "b#1", brokerKind(rooms.Journal()))
 	loc := activate(t, b.Host, "broker/one", wire.ModeJoin, first.at.Epoch)
@@ -123,9 +122,7 @@ func TestDegradingRoomPlaysOnAndReturnsToItsJournal(t *testing.T) {
 	p.waitAck(t, 6, 6)
 	h.store.fail(errDown)
 	h.stop()
-	mem.mu.Lock()
 	mem.endLease(snapshot.Holder("a#1/1"))
-	mem.mu.Unlock()
 
 	b := start(t, mem, "b#1", brokerKind(rooms.Journal().Degrading()))
 	activate(t, b.Host, "broker/one", wire.ModeJoin, first.at.Epoch)
@@ -216,15 +213,10 @@ func TestJournalThatLostItsTailIsMendedByACheckpoint(t *testing.T) {
 	p.attach(t, peer.WhyJoin, wire.Attach{})
 	p.moves(1, 3)
 	p.waitAck(t, 3, 3)
-	mem.mu.Lock()
-	j := &mem.rooms["broker/one"].journal
-	j.Entries = j.Entries[:1] // a failover lost the rest
-	mem.mu.Unlock()
+	mem.Edit("broker/one", func(r *memstore.Room) { r.Journal.Entries = r.Journal.Entries[:1] }) // a failover lost the rest
 	p.moves(4, 6)
 	p.waitAck(t, 6, 6)
-	mem.mu.Lock()
-	saved := len(mem.rooms["broker/one"].data)
-	mem.mu.Unlock()
+	saved := len(mem.saved("broker/one").Data)
 	if saved == 0 {
 		t.Error("no checkpoint was saved")
 	}
@@ -250,10 +242,7 @@ func TestWaitingFunctionsOutliveTheJournalsReplacement(t *testing.T) {
 			first := p.attach(t, peer.WhyJoin, wire.Attach{})
 			p.moves(1, 3)
 			p.waitAck(t, 3, 3)
-			mem.mu.Lock()
-			j := &mem.rooms["broker/one"].journal
-			j.Entries = j.Entries[:1] // a failover lost the rest
-			mem.mu.Unlock()
+			mem.Edit("broker/one", func(r *memstore.Room) { r.Journal.Entries = r.Journal.Entries[:1] }) // a failover lost the rest
 			p.input(4, tc.input)
 			until(t, "the function's message is heard", func() bool {
 				return count(link.messages(7), tc.says) >= tc.times
@@ -263,9 +252,7 @@ func TestWaitingFunctionsOutliveTheJournalsReplacement(t *testing.T) {
 			until(t, "the move is heard", func() bool { return slices.Contains(link.messages(7), "move 5") })
 			a.store.fail(errDown)
 			a.stop()
-			mem.mu.Lock()
 			mem.endLease(snapshot.Holder("a#1/1"))
-			mem.mu.Unlock()
 
 			b := start(t, mem, "b#1", brokerKind(rooms.Journal()))
 			activate(t, b.Host, "broker/one", wire.ModeJoin, first.at.Epoch)
@@ -304,7 +291,7 @@ func TestJournaledRoomThatTheStoreLostGoesOn(t *testing.T) {
 	first := p.attach(t, peer.WhyJoin, wire.Attach{})
 	p.moves(1, 3)
 	p.waitAck(t, 3, 3)
-	mem.wipe()
+	mem.Flush()
 	p.moves(4, 6) // finds out
 	until(t, "the room goes on at a new epoch", func() bool {
 		r := h.find("broker/one")

@@ -24,9 +24,8 @@ func keptKind() rooms.Kind {
 
 // saved reports whether the store has an open room.
 func (s *memStore) has(id wire.RoomID) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.rooms[id] != nil && !s.rooms[id].closed
+	r, found := s.Room(id)
+	return found && !r.Closed
 }
 
 func TestUnusedRoomsEnd(t *testing.T) {
@@ -120,16 +119,12 @@ func TestRestoredStoreEndsNoLiveRoom(t *testing.T) {
 		keeps, runs := start(t, mem, "a#1", keptKind()), start(t, mem, "b#1", tallyKind())
 		activate(t, keeps.Host, "tally/one", wire.ModeCreate, 0)
 		time.Sleep(firstLook + 5*keepEvery)
-		mem.mu.Lock()
-		backup := *mem.rooms["tally/one"]
-		mem.mu.Unlock()
+		restore := mem.image()
 		joined(t, runs, "tally/one")
 		time.Sleep(2*keepEvery - 2*time.Second) // just before a look
 		runs.store.fail(errDown)
-		mem.wipe()
-		mem.mu.Lock()
-		mem.rooms["tally/one"] = &backup
-		mem.mu.Unlock()
+		mem.Flush()
+		restore()
 		time.Sleep(4 * time.Second)
 		runs.store.fail(nil)
 		time.Sleep(time.Minute)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/wire"
@@ -26,8 +27,6 @@ func joined(t *testing.T, h *node, room wire.RoomID) (*pipe, *player, heard) {
 
 // endLease ends a host's lease in the store, as another on proof would.
 func (n *node) endLease() {
-	n.memStore().mu.Lock()
-	defer n.memStore().mu.Unlock()
 	n.memStore().endLease(n.lease.current())
 }
 
@@ -207,10 +206,7 @@ func TestFencedSaveStopsTheCopy(t *testing.T) {
 		p.moves(1, 1)
 		p.waitAck(t, 1, 1)
 		mem := h.memStore()
-		mem.mu.Lock()
-		mem.rooms["tally/one"].claim.Nonce++ // another's
-		mem.rooms["tally/one"].claim.Epoch += 5
-		mem.mu.Unlock()
+		mem.Edit("tally/one", func(r *memstore.Room) { r.Claim.Nonce, r.Claim.Epoch = r.Claim.Nonce+1, r.Claim.Epoch+5 }) // another's
 		p.moves(2, 2)
 		gone := l.wait(t, "gone", isGone(7, wire.CodeNone))
 		p.moves(3, 3)
@@ -236,7 +232,7 @@ func TestLostRoomIsGivenBack(t *testing.T) {
 		l, p, first := joined(t, h, "tally/one")
 		p.moves(1, 5)
 		p.waitAck(t, 5, 5)
-		h.memStore().wipe()
+		h.memStore().Flush()
 		p.moves(6, 6)
 		l.wait(t, "gone", isGone(7, wire.CodeNone))
 		loc := activate(t, h.Host, "tally/one", wire.ModeJoin, first.at.Epoch)
@@ -250,9 +246,7 @@ func TestLostRoomIsGivenBack(t *testing.T) {
 		p.moves(7, 7)
 		p.waitAck(t, 7, 7)
 		mem := h.memStore()
-		mem.mu.Lock()
-		defer mem.mu.Unlock()
-		if r := mem.rooms["tally/one"]; r == nil || r.data == nil || r.claim.Epoch != loc.Epoch {
+		if r := mem.saved("tally/one"); r.Data == nil || r.Claim.Epoch != loc.Epoch {
 			t.Errorf("store has %+v", r)
 		}
 	})

@@ -152,7 +152,7 @@ type inputPath struct {
 func newInputPath(tb testing.TB) *inputPath {
 	tb.Helper()
 	k := rooms.Kind{Name: "silent", New: func() rooms.Handler { return &silent{} }, Durability: rooms.None()}
-	h, err := New(testConfig(&view{memStore: newMemStore()}, "a#1", []rooms.Kind{k}))
+	h, err := New(testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k}))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -82,9 +82,7 @@ func (w *moving) oneCopy(t *testing.T, hosts ...*linked) *room {
 				n++
 			}
 		}
-		w.mem.mu.Lock()
-		defer w.mem.mu.Unlock()
-		return n == 1 && w.mem.check(live.claim, false) == nil
+		return n == 1 && w.mem.check(live.claim) == nil
 	})
 	return live
 }
@@ -160,9 +158,7 @@ func TestMoveSettlesWhatIsNotDurable(t *testing.T) {
 	if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.Durable != 3 {
 		t.Errorf("%v: durable %d", h, h.at.Durable)
 	}
-	w.mem.mu.Lock()
-	defer w.mem.mu.Unlock()
-	if len(w.mem.rooms[w.p.room].data) == 0 {
+	if len(w.mem.saved(w.p.room).Data) == 0 {
 		t.Error("nothing was stored")
 	}
 }
@@ -179,7 +175,7 @@ func TestMoveRefused(t *testing.T) {
 		"target drains":     func(t *testing.T, w *moving) { w.b.drains.on.Store(true) },
 		"target is down":    func(t *testing.T, w *moving) { w.b.crash() },
 		"store is down":     func(t *testing.T, w *moving) { w.a.store.fail(errDown) },
-		"checkpoint is big": func(t *testing.T, w *moving) { w.mem.mu.Lock(); w.mem.limit = 10; w.mem.mu.Unlock() },
+		"checkpoint is big": func(t *testing.T, w *moving) { w.mem.SetMaxBytes(10) },
 		"target is full": func(t *testing.T, w *moving) {
 			w.b.mu.Lock()
 			w.b.cfg.MaxRooms = 1
@@ -242,9 +238,7 @@ func TestSourceDiesInAMove(t *testing.T) {
 					}}
 				})
 				until(t, "the source is dead", func() bool { return w.a.store.failed() })
-				w.mem.mu.Lock()
 				w.mem.endLease(w.a.lease.current())
-				w.mem.mu.Unlock()
 				if at == afterHand {
 					r := w.oneCopy(t, w.b)
 					w.resumes(t, hostB, w.b.addr)
@@ -280,9 +274,7 @@ func TestTargetDiesInAMove(t *testing.T) {
 			w.breakAt(at, func() { go func() { w.b.crash(); close(died) }(); <-w.b.dead })
 			err := w.move(t)
 			<-died
-			w.mem.mu.Lock()
 			w.mem.endLease(w.b.lease.current())
-			w.mem.mu.Unlock()
 			if err != nil {
 				t.Fatalf("a claim that was handed off came back: %v", err)
 			}
@@ -333,9 +325,7 @@ func TestStoreSilentAtTheHandOff(t *testing.T) {
 				if r == nil || r.claim.Epoch <= w.at.Epoch {
 					return false
 				}
-				w.mem.mu.Lock()
-				defer w.mem.mu.Unlock()
-				return w.mem.check(r.claim, false) == nil
+				return w.mem.check(r.claim) == nil
 			})
 			w.oneCopy(t, w.a, w.b)
 			w.gw.forget()

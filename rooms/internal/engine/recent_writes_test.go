@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -16,24 +17,22 @@ func TestLastWriteIsRepeatedForARoomAtRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
 		h := start(t, mem, "a#1", tallyKind())
-		mem.mu.Lock()
 		claim := mem.claim(snapshot.ClaimRequest{Room: "tally/one", Holder: h.lease.current(), Nonce: 7, Mode: wire.ModeCreate}).Claim
-		mem.mu.Unlock()
 		h.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: claim, Seq: 3, Data: []byte("state")})
 		h.rest(claim)
 		synctest.Wait()
-		rested := mem.saved("tally/one").claim
+		rested := mem.saved("tally/one").Claim
 
 		h.repeatWrites(t.Context())
 		synctest.Wait()
-		if r := mem.saved("tally/one"); string(r.data) != "state" || r.holder != atRest || r.claim != rested {
+		if r := mem.saved("tally/one"); string(r.Data) != "state" || r.Holder != atRest || r.Claim != rested {
 			t.Errorf("stored %+v, want the state, at rest under %+v", r, rested)
 		}
 
 		mem.takenOver("tally/one")
-		mem.change("tally/one", func(r *memRoom) { r.data, r.seq = []byte("theirs"), 0 })
+		mem.Edit("tally/one", func(r *memstore.Room) { r.Data, r.Seq = []byte("theirs"), 0 })
 		h.repeatWrites(t.Context())
-		if r := mem.saved("tally/one"); string(r.data) != "theirs" {
+		if r := mem.saved("tally/one"); string(r.Data) != "theirs" {
 			t.Errorf("wrote over another host's room: %+v", r)
 		}
 	})
@@ -66,10 +65,10 @@ func TestEarlierWriteIsNotRepeated(t *testing.T) {
 					unload(l)
 				}
 				synctest.Wait()
-				mem.loseRooms()
+				mem.DropRooms()
 				h.storeLost("everything")
 				time.Sleep(2 * time.Second)
-				if data := mem.saved("tally/one").data; !bytes.Contains(data, []byte("second time")) {
+				if data := mem.saved("tally/one").Data; !bytes.Contains(data, []byte("second time")) {
 					t.Errorf("stored %q", data)
 				}
 			})
@@ -92,10 +91,10 @@ func TestLastSaveThatFindsNoRoomIsRepeated(t *testing.T) {
 		if h.find("tally/one") == nil {
 			t.Fatal("unloaded before its time")
 		}
-		mem.loseRooms()
+		mem.DropRooms()
 		until(t, "the empty room is unloaded", func() bool { return h.find("tally/one") == nil })
 		synctest.Wait()
-		if r := mem.saved("tally/one"); !bytes.Contains(r.data, []byte("move 1")) || r.holder != atRest {
+		if r := mem.saved("tally/one"); !bytes.Contains(r.Data, []byte("move 1")) || r.Holder != atRest {
 			t.Errorf("stored %+v, want the state, at rest", r)
 		}
 	})

@@ -2,23 +2,18 @@ package engine
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
-
-// change works on what the store holds of a room.
-func (s *memStore) change(id wire.RoomID, f func(r *memRoom)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	f(s.rooms[id])
-}
 
 // dropCopy ends a room's copy without a last save.
 func dropCopy(t *testing.T, h *node, id wire.RoomID) {
@@ -55,7 +50,7 @@ func TestDamagedCheckpointGivesWayToTheOlder(t *testing.T) {
 		p.moves(4, 5)
 		p.waitAck(t, 5, 5)
 		dropCopy(t, h, "tally/one")
-		h.memStore().change("tally/one", func(r *memRoom) { r.data = flipped(r.data) })
+		h.memStore().Edit("tally/one", func(r *memstore.Room) { r.Data = flipped(r.Data) })
 		q, got := comeBack(t, h, "tally/one", first, 5)
 		if got.kind != peer.KindAttached || got.at.How != wire.HowRewound || got.at.Applied < 3 || got.at.Applied >= 5 {
 			t.Fatalf("attach: %v %+v, want to hear of the rewind", got.kind, got.at)
@@ -70,7 +65,7 @@ func TestDamagedCheckpointGivesWayToTheOlder(t *testing.T) {
 func TestDamagedJournalIsCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
-		v := &view{memStore: mem}
+		v := newView(mem)
 		id := lateSaver(brokerKind(rooms.Journal()))
 		h := startWith(t, v, testConfig(snapshot.Sealed(v, sealKeys(t, 'a')), "a#1", []rooms.Kind{brokerKind(rooms.Journal())}))
 		_, p, first := joined(t, h, id)
@@ -78,10 +73,11 @@ func TestDamagedJournalIsCut(t *testing.T) {
 		p.waitAck(t, 8, 8)
 		dropCopy(t, h, id)
 		cut := uint64(0)
-		mem.change(id, func(r *memRoom) {
-			at := len(r.journal.Entries) - 3
-			cut = r.journal.Base + 1 + uint64(at)
-			r.journal.Entries[at] = flipped(r.journal.Entries[at])
+		mem.Edit(id, func(r *memstore.Room) {
+			at := len(r.Journal.Entries) - 3
+			cut = r.Journal.Base + 1 + uint64(at)
+			r.Journal.Entries = slices.Clone(r.Journal.Entries)
+			r.Journal.Entries[at] = flipped(r.Journal.Entries[at])
 		})
 		q, got := comeBack(t, h, id, first, 8)
 		if got.kind != peer.KindAttached || got.at.How != wire.HowRewound || got.at.Applied < 4 || got.at.Applied >= 8 {
@@ -110,14 +106,14 @@ func sealKeys(t *testing.T, digit byte) *snapshot.Keyring {
 func TestSealedRoomNeedsItsKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
-		v := &view{memStore: mem}
+		v := newView(mem)
 		a := startWith(t, v, testConfig(snapshot.Sealed(v, sealKeys(t, 'a')), "a#1", []rooms.Kind{tallyKind()}))
 		_, p, first := joined(t, a, "tally/one")
 		p.moves(1, 3)
 		p.waitAck(t, 3, 3)
 		var kept []byte
 		a.stop()
-		mem.change("tally/one", func(r *memRoom) { kept = r.data })
+		mem.Edit("tally/one", func(r *memstore.Room) { kept = r.Data })
 		for name, store := range map[directory.NodeID]snapshot.Store{
 			"b#1": v, "c#1": snapshot.Sealed(v, sealKeys(t, 'b')),
 		} {
@@ -125,8 +121,8 @@ func TestSealedRoomNeedsItsKey(t *testing.T) {
 			wantCode(t, h.Host, "tally/one", wire.ModeJoinOrCreate, wire.CodeRoomBroken)
 			h.stop()
 		}
-		mem.change("tally/one", func(r *memRoom) {
-			if !bytes.Equal(r.data, kept) {
+		mem.Edit("tally/one", func(r *memstore.Room) {
+			if !bytes.Equal(r.Data, kept) {
 				t.Error("the checkpoint was touched")
 			}
 		})

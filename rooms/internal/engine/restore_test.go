@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -26,17 +27,13 @@ func TestDamagedCheckpointIsNotReplaced(t *testing.T) {
 		h.find("tally/one").kill(errFenced)
 		until(t, "copy is out", func() bool { return h.find("tally/one") == nil })
 		mem := h.memStore()
-		mem.mu.Lock()
-		damaged := bytes.Clone(mem.rooms["tally/one"].data)
+		damaged := bytes.Clone(mem.saved("tally/one").Data)
 		damaged[len(damaged)-1] ^= 1
-		mem.rooms["tally/one"].data = damaged
-		mem.mu.Unlock()
+		mem.Edit("tally/one", func(r *memstore.Room) { r.Data = damaged })
 		wantCode(t, h.Host, "tally/one", wire.ModeJoinOrCreate, wire.CodeRoomBroken)
 		activate(t, h.Host, "tally/two", wire.ModeCreate, 0)
 		time.Sleep(time.Second)
-		mem.mu.Lock()
-		defer mem.mu.Unlock()
-		if !bytes.Equal(mem.rooms["tally/one"].data, damaged) {
+		if !bytes.Equal(mem.saved("tally/one").Data, damaged) {
 			t.Error("the damaged checkpoint was written over")
 		}
 	})
@@ -85,7 +82,7 @@ func TestStateEnvelope(t *testing.T) {
 }
 
 func TestConfigIsChecked(t *testing.T) {
-	good := testConfig(&view{memStore: newMemStore()}, "a#1", []rooms.Kind{tallyKind()})
+	good := testConfig(newView(newMemStore()), "a#1", []rooms.Kind{tallyKind()})
 	for name, break_ := range map[string]func(*Config){
 		"no node":       func(c *Config) { c.Node = "" },
 		"no store":      func(c *Config) { c.Store = nil },
@@ -106,7 +103,7 @@ func TestConfigIsChecked(t *testing.T) {
 // All metrics register together, and tell what the host has.
 func TestMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &view{memStore: newMemStore()}
+		v := newView(newMemStore())
 		cfg := testConfig(v, "a#1", []rooms.Kind{tallyKind(), fleetingKind()})
 		reg := prometheus.NewPedanticRegistry()
 		cfg.Metrics = reg
@@ -157,9 +154,7 @@ func TestLongCheckpointIsStored(t *testing.T) {
 		p.moves(1, 3)
 		p.waitAck(t, 3, 3)
 		mem := h.memStore()
-		mem.mu.Lock()
-		defer mem.mu.Unlock()
-		_, state, err := snapshot.Decode(mem.rooms["tally/one"].data, "tally", 0)
+		_, state, err := snapshot.Decode(mem.saved("tally/one").Data, "tally", 0)
 		if err != nil || len(state) < sealAside {
 			t.Fatalf("a checkpoint of %d bytes is stored: %v", len(state), err)
 		}

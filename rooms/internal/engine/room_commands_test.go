@@ -42,9 +42,7 @@ func TestOperatorsActsAreDurableWhenTheyAreAnswered(t *testing.T) {
 				return m.kind == peer.KindLeft && m.who.Member == 100 && m.code == wire.CodeKicked && m.text == "out"
 			})
 			a.crash()
-			mem.mu.Lock()
 			mem.endLease(a.lease.current())
-			mem.mu.Unlock()
 
 			b := startLinked(t, mem, "b#1", kind)
 			activate(t, b.Host, room, wire.ModeJoin, first.at.Epoch)

@@ -104,9 +104,7 @@ func TestCrashLosesNoInput(t *testing.T) {
 	p.moves(11, 20)
 	p.waitAck(t, 20, 10)
 	a.crash()
-	mem.mu.Lock()
 	mem.endLease(a.lease.current()) // proof that its process is gone
-	mem.mu.Unlock()
 
 	after := activate(t, b.Host, "tally/one", wire.ModeJoin, before.Epoch)
 	if after.Epoch <= before.Epoch || after.Incarnation != before.Incarnation {
@@ -217,7 +215,7 @@ func (g *watchful) Back(rooms.Room, rooms.Member)    {}
 func TestPlayersOfARestartingGatewayStay(t *testing.T) {
 	var restarts atomic.Bool
 	var dropped atomic.Int32
-	v := &view{memStore: newMemStore()}
+	v := newView(newMemStore())
 	kind := tallyKind()
 	kind.New = func() rooms.Handler { return &watchful{dropped: &dropped} }
 	cfg := testConfig(v, "a#1", []rooms.Kind{kind})
@@ -242,7 +240,7 @@ func TestPlayersOfARestartingGatewayStay(t *testing.T) {
 // What rooms say to a gateway that has asked for quiet comes over the link of its next process, or over the same.
 func TestRoomsKeepWhatTheySayToARestartingGateway(t *testing.T) {
 	var dropped atomic.Int32
-	v := &view{memStore: newMemStore()}
+	v := newView(newMemStore())
 	kind := tallyKind()
 	kind.New = func() rooms.Handler { return &watchful{dropped: &dropped} }
 	h := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{kind}))

@@ -158,7 +158,7 @@ func TestTimerOfARoomThatMayNotSleepRingsOnlyWhenDue(t *testing.T) {
 
 func TestOperatorsFindMembersOfASleepingRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &view{memStore: newMemStore()}
+		v := newView(newMemStore())
 		cfg := testConfig(v, "a#1", []rooms.Kind{tallyKind()})
 		cfg.History = history.New(nil)
 		h := startWith(t, v, cfg)

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"errors"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,36 +13,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
-
-// back takes the store back to what it was when image was made, but for leases.
-func (s *memStore) image() (back func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	saved := map[wire.RoomID]memRoom{}
-	for id, r := range s.rooms {
-		saved[id] = *r
-	}
-	beats := maps.Clone(s.beats)
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		clear(s.rooms)
-		for id, r := range saved {
-			s.rooms[id] = &r
-		}
-		s.beats = beats
-	}
-}
-
-// saved is a room's checkpoint in the store.
-func (s *memStore) saved(id wire.RoomID) memRoom {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if r := s.rooms[id]; r != nil {
-		return *r
-	}
-	return memRoom{}
-}
 
 // A store that comes back without its last writes, with leases and all, gets them
 // again within two seconds: those of live rooms, and those of rooms that have
@@ -71,13 +40,13 @@ func TestLostTailIsWrittenAgain(t *testing.T) {
 				lost := time.Now()
 				until(t, "both are written again", func() bool {
 					a, b := mem.saved("tally/one"), mem.saved("tally/parked")
-					return a.seq > live.seq && string(b.data) == string(parked.data)
+					return a.Seq > live.Seq && string(b.Data) == string(parked.Data)
 				})
 				if took := time.Since(lost); took > 2*time.Second {
 					t.Errorf("written again after %s", took)
 				}
-				if now := mem.saved("tally/one"); now.claim != live.claim {
-					t.Errorf("claim %+v became %+v", live.claim, now.claim)
+				if now := mem.saved("tally/one"); now.Claim != live.Claim {
+					t.Errorf("claim %+v became %+v", live.Claim, now.Claim)
 				}
 			})
 		})
@@ -96,24 +65,19 @@ func TestEmptiedStoreGetsEveryRoomAgain(t *testing.T) {
 				l, p, first := joined(t, h, id)
 				p.moves(1, 3)
 				p.waitAck(t, 3, 3)
-				mem.mu.Lock()
-				leases := maps.Clone(mem.leases)
-				mem.mu.Unlock()
-				mem.wipe()
-				mem.mu.Lock()
-				maps.Copy(mem.leases, leases)
-				mem.mu.Unlock()
+				mem.DropRooms()
+				mem.SetMark("another")
 				lost := time.Now()
 				until(t, "the room is in the store", func() bool {
 					r := mem.saved(id)
-					return r.claim.Epoch > 0 && (k.Durability == rooms.None() || r.seq > 0)
+					return r.Claim.Epoch > 0 && (k.Durability == rooms.None() || r.Seq > 0)
 				})
 				if took := time.Since(lost); took > 2*time.Second {
 					t.Errorf("written again after %s", took)
 				}
 				r := mem.saved(id)
-				if r.claim.Incarnation != first.at.Incarnation || r.claim.Epoch <= first.at.Epoch {
-					t.Errorf("claim %+v after incarnation %d epoch %d", r.claim, first.at.Incarnation, first.at.Epoch)
+				if r.Claim.Incarnation != first.at.Incarnation || r.Claim.Epoch <= first.at.Epoch {
+					t.Errorf("claim %+v after incarnation %d epoch %d", r.Claim, first.at.Incarnation, first.at.Epoch)
 				}
 				l.wait(t, "gone", isGone(7, wire.CodeNone))
 				synctest.Wait() // the next copy is there
@@ -142,10 +106,10 @@ func TestEmptiedStoreAndALateWrite(t *testing.T) {
 				p.waitAck(t, 3, 3)
 				var late atomic.Bool // writes come from several goroutines
 				h.store.onWrite(func() error {
-					for !late.Load() && mem.saved(id).claim.Epoch == first.at.Epoch {
+					for !late.Load() && mem.saved(id).Claim.Epoch == first.at.Epoch {
 						time.Sleep(time.Millisecond) // until the store is emptied
 					}
-					for deadline := time.Now().Add(2 * time.Second); !late.Load() && mem.saved(id).claim.Epoch == 0 && time.Now().Before(deadline); {
+					for deadline := time.Now().Add(2 * time.Second); !late.Load() && mem.saved(id).Claim.Epoch == 0 && time.Now().Before(deadline); {
 						time.Sleep(time.Millisecond) // until the room is claimed again
 					}
 					late.Store(true)
@@ -154,11 +118,11 @@ func TestEmptiedStoreAndALateWrite(t *testing.T) {
 				p.moves(4, 6)
 				time.Sleep(time.Second) // it is being written
 				h.store.forget = 1
-				mem.wipe()
-				until(t, "the room is in the store", func() bool { return mem.saved(id).seq > 0 })
+				mem.Flush()
+				until(t, "the room is in the store", func() bool { return mem.saved(id).Seq > 0 })
 				r := mem.saved(id)
-				if r.claim.Incarnation != first.at.Incarnation || r.claim.Epoch <= first.at.Epoch {
-					t.Errorf("claim %+v after incarnation %d epoch %d", r.claim, first.at.Incarnation, first.at.Epoch)
+				if r.Claim.Incarnation != first.at.Incarnation || r.Claim.Epoch <= first.at.Epoch {
+					t.Errorf("claim %+v after incarnation %d epoch %d", r.Claim, first.at.Incarnation, first.at.Epoch)
 				}
 				at := first.at
 				at.Seq = 3
@@ -198,9 +162,7 @@ func TestRoomLostAgainBeforeItIsSaved(t *testing.T) {
 		mem := newMemStore()
 		now := wire.Epoch(time.Now().UnixMilli())
 		for _, id := range []wire.RoomID{"tally/one", "fleeting/one"} {
-			mem.mu.Lock()
 			got := mem.claim(snapshot.ClaimRequest{Room: id, Holder: "dead#1/1", Nonce: 7, Floor: now, Incarnation: 5})
-			mem.mu.Unlock()
 			if got.Err != nil {
 				t.Fatal(got.Err)
 			}
@@ -214,7 +176,7 @@ func TestRoomLostAgainBeforeItIsSaved(t *testing.T) {
 		if _, err := h.Activate(t.Context(), "tally/one", wire.ModeCreate, 0); err != nil {
 			t.Errorf("to create it: %v", err)
 		}
-		if r := mem.saved("tally/one"); r.claim.Incarnation == 5 {
+		if r := mem.saved("tally/one"); r.Claim.Incarnation == 5 {
 			t.Error("it was created in the incarnation that was lost")
 		}
 		// Of this kind nothing is ever saved, and nothing could be lost.
@@ -240,7 +202,7 @@ func TestLastWriteIsRepeatedUntilItIsIn(t *testing.T) {
 		req := snapshot.SaveRequest{Claim: snapshot.Claim{Room: "tally/one", Incarnation: 5, Epoch: 9, Nonce: 7}, Seq: 3, Data: []byte("state")}
 		h.recentWrites.add(time.Now(), req)
 		h.repeatWrites(t.Context())
-		if r := mem.saved("tally/one"); string(r.data) != "state" || calls != 3 {
+		if r := mem.saved("tally/one"); string(r.Data) != "state" || calls != 3 {
 			t.Errorf("after %d calls: %+v", calls, r)
 		}
 	})
@@ -256,8 +218,6 @@ func TestLostRoomMayComeBack(t *testing.T) {
 		var other sync.WaitGroup
 		other.Go(func() {
 			time.Sleep(time.Second)
-			mem.mu.Lock()
-			defer mem.mu.Unlock()
 			got := mem.claim(back)
 			if err := errors.Join(got.Err, mem.save(snapshot.SaveRequest{Claim: got.Claim, Seq: 1, Data: []byte("state")})); err != nil {
 				t.Error(err)
@@ -319,9 +279,7 @@ func TestRoomsKnowThatTheMachineSlept(t *testing.T) {
 				h := start(t, mem, "a#1", tallyKind())
 				_, p, _ := joined(t, h, "tally/one")
 				room := h.find("tally/one").actor // to be asked once nobody drives it
-				mem.mu.Lock()
-				mem.ahead = 8 * time.Hour
-				mem.mu.Unlock()
+				mem.SetClock(func() time.Time { return time.Now().Add(8 * time.Hour) })
 				time.Sleep(2 * time.Second)
 				h.heartbeat.machineWoke(time.Duration(h.heartbeat.slept.Load()) + slept)
 				p.moves(1, 3)

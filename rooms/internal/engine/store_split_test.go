@@ -22,7 +22,7 @@ type sided struct {
 func newSided(t *testing.T, stores ...*memStore) *sided {
 	w := &sided{}
 	for i, mem := range stores {
-		v := &view{memStore: mem}
+		v := newView(mem)
 		cfg := testConfig(v, directory.NodeID(string(rune('a'+i))+"#1"), nil)
 		cfg.Bare, cfg.Peers = true, w.peers
 		w.hosts = append(w.hosts, startWith(t, v, cfg))
@@ -71,7 +71,7 @@ func (w *sided) say() (who string) {
 func TestHostsOnTwoStores(t *testing.T) {
 	other := func() *memStore { // that was never the same
 		s := newMemStore()
-		s.generation = 77
+		s.Flush()
 		return s
 	}
 	for name, tc := range map[string]struct {
@@ -89,9 +89,7 @@ func TestHostsOnTwoStores(t *testing.T) {
 		}, "abC"},
 		"two hosts": {func() []*memStore { return []*memStore{newMemStore(), newMemStore()} }, "aB"},
 		"each on its own": {func() []*memStore {
-			third := other()
-			third.generation++
-			return []*memStore{other(), newMemStore(), third}
+			return []*memStore{other(), newMemStore(), other()}
 		}, "aBC"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -127,7 +125,7 @@ func TestHostsOfOneStoreAgree(t *testing.T) {
 			}
 		}
 		agree("with a host of an older build")
-		mem.wipe()
+		mem.Flush()
 		agree("after the store lost its data")
 		w.hosts[0].store.fail(errDown)
 		agree("while one host can't reach the store")

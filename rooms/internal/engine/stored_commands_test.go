@@ -21,7 +21,7 @@ func TestBrokenRoomIsSetAsideAndPutBack(t *testing.T) {
 			newer := older
 			newer.StateVersion = older.StateVersion + 1
 			host := func(id string, k rooms.Kind) *node {
-				v := &view{memStore: mem}
+				v := newView(mem)
 				return startWith(t, v, testConfig(snapshot.Sealed(v, sealKeys(t, 'a')), directory.NodeID(id), []rooms.Kind{k}))
 			}
 			room := wire.Room(older.Name, "one")

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -72,7 +73,7 @@ func TestSupersededCopyEndsWithoutTheStore(t *testing.T) {
 func TestCopyWhoseClaimStandsIsNotSuperseded(t *testing.T) {
 	for name, change := range map[string]func(*memStore){
 		"stands":  func(*memStore) {},
-		"missing": (*memStore).loseRooms,
+		"missing": (*memStore).DropRooms,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -133,20 +134,11 @@ func TestSupersededIgnoresWhatIsNoNews(t *testing.T) {
 
 // takenOver gives a room to another host.
 func (s *memStore) takenOver(room wire.RoomID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := *s.rooms[room]
-	n.claim.Epoch++
-	n.claim.Nonce++
-	n.holder = "b#1/1"
-	s.rooms[room] = &n
-}
-
-// loseRooms forgets all rooms, and keeps the leases.
-func (s *memStore) loseRooms() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	clear(s.rooms)
+	s.Edit(room, func(r *memstore.Room) {
+		r.Claim.Epoch++
+		r.Claim.Nonce++
+		r.Holder = "b#1/1"
+	})
 }
 
 // A gateway knows of a higher epoch, and its hint leads to the stale copy: that

@@ -14,7 +14,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -111,9 +110,7 @@ func testTasks(t *testing.T, d rooms.Durability) {
 		t.Errorf("reported %q", got)
 	}
 	until(t, "nobody is reminded any more", func() bool {
-		mem.mu.Lock()
-		defer mem.mu.Unlock()
-		return len(mem.reminders) == 0
+		return len(mem.Reminders()) == 0
 	})
 	if d == rooms.None() {
 		return
@@ -180,40 +177,6 @@ func TestStoreReturnsWhileTasksWait(t *testing.T) {
 			t.Error("the room was taken from its host")
 		}
 	})
-}
-
-// Remind implements snapshot.Reminders.
-func (v *view) Remind(ctx context.Context, rs []snapshot.Reminder) error {
-	if err := v.enter(ctx); err != nil {
-		return err
-	}
-	defer v.memStore.mu.Unlock()
-	for _, r := range rs {
-		of := remindedOf{r.Room, r.Incarnation}
-		if r.Data == nil {
-			r.Data = v.reminders[of].Data
-		}
-		if v.reminders[of] = r; r.At.IsZero() {
-			delete(v.reminders, of)
-		}
-	}
-	return nil
-}
-
-// TakeDue implements snapshot.Reminders.
-func (v *view) TakeDue(ctx context.Context, kind string, now, then time.Time, most int) (due []snapshot.Reminder, err error) {
-	if err := v.enter(ctx); err != nil {
-		return nil, err
-	}
-	defer v.memStore.mu.Unlock()
-	for of, r := range v.reminders {
-		if r.Room.Kind() == kind && !r.At.After(now) && len(due) < most {
-			r.At = then
-			v.reminders[of] = r
-			due = append(due, r)
-		}
-	}
-	return due, nil
 }
 
 func TestTasksOfOneFunctionAreBounded(t *testing.T) {

@@ -49,7 +49,7 @@ func secondKind() rooms.Kind {
 // storedVersion is the state version of what the store holds of a room.
 func (s *memStore) storedVersion(t *testing.T, id wire.RoomID) uint32 {
 	t.Helper()
-	h, err := snapshot.ReadHeader(s.saved(id).data)
+	h, err := snapshot.ReadHeader(s.saved(id).Data)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func TestStuckRoomGoesElsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hold := make(chan struct{})
 		mem := newMemStore()
-		v := &view{memStore: mem}
+		v := newView(mem)
 		cfg := testConfig(v, "a#1", []rooms.Kind{holdingKind(hold)})
 		cfg.Place = func(directory.Want, func(directory.NodeID) bool) (*directory.Node, error) {
 			return &directory.Node{ID: "b#1"}, nil
@@ -102,7 +102,7 @@ func TestRoomThatDoesNotStartIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, hold := tallyKind(), make(chan struct{})
 		k.New = func() rooms.Handler { return &sleeper{until: hold} }
-		v := &view{memStore: newMemStore()}
+		v := newView(newMemStore())
 		cfg := testConfig(v, "a#1", []rooms.Kind{k})
 		cfg.ClaimWithin = time.Minute
 		h := startWith(t, v, cfg)
