@@ -3,25 +3,28 @@ package storetest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // testRandom runs random operations of three processes on two rooms through
-// both handles, and holds each answer against the model's.
+// both handles, and compares each answer with that of the store in memory.
 func testRandom(t *testing.T, f *fixture) {
 	var runs atomic.Int64
 	rapid.Check(t, func(rt *rapid.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		r := &run{t: rt, f: f, m: newModel(), ctx: ctx}
+		r := &run{t: rt, f: f, m: memstore.New(), ctx: ctx}
 		n := runs.Add(1) // names are fresh in each run, so that the store need not be emptied
 		for i := range 2 {
 			r.rooms = append(r.rooms, wire.RoomID(fmt.Sprintf("k/run%d.%d", n, i)))
@@ -54,7 +57,7 @@ func testRandom(t *testing.T, f *fixture) {
 type run struct {
 	t       *rapid.T
 	f       *fixture
-	m       *model
+	m       *memstore.Store // the reference
 	ctx     context.Context
 	rooms   []wire.RoomID
 	holders []snapshot.Holder
@@ -73,34 +76,68 @@ func (r *run) holder() snapshot.Holder { return rapid.SampledFrom(r.holders).Dra
 func (r *run) room() wire.RoomID       { return rapid.SampledFrom(r.rooms).Draw(r.t, "room") }
 
 func (r *run) want(what string, got, want error) {
-	if err := wantAnswer(got, want); err != nil {
-		r.t.Fatalf("%s: %v", what, err)
+	if !sameError(got, want) {
+		r.t.Fatalf("%s: got %v, want %v", what, got, want)
 	}
+}
+
+// sameError reports whether two errors mean the same under the contract.
+func sameError(got, want error) bool {
+	if held, ok := errors.AsType[*snapshot.HeldError](want); ok {
+		h, ok := errors.AsType[*snapshot.HeldError](got)
+		return ok && *h == *held
+	}
+	return errors.Is(got, want)
+}
+
+func sameJournal(a, b snapshot.Journal) bool {
+	return a.Base == b.Base && slices.EqualFunc(a.Entries, b.Entries, bytes.Equal)
+}
+
+func sameData(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+
+// ask sends one request to a store.
+func ask[Q, A any](r *run, s snapshot.Store, op func(snapshot.Store, context.Context, []Q) ([]A, error), req Q) A {
+	res, err := op(s, r.ctx, []Q{req})
+	if err != nil || len(res) != 1 {
+		r.t.Fatalf("%+v: %d answers, %v", req, len(res), err)
+	}
+	return res[0]
+}
+
+// compare sends one request to the store and to the reference.
+func compare[Q any](r *run, what string, op func(snapshot.Store, context.Context, []Q) ([]error, error), req Q) {
+	r.want(what, ask(r, r.store(), op, req), ask(r, r.m, op, req))
+}
+
+// issueNext sets the reference's clock so that it issues the same epoch as the store did, if that one is high enough.
+func (r *run) issueNext(epoch wire.Epoch) {
+	r.m.SetClock(func() time.Time { return time.UnixMilli(int64(max(epoch, 1) - 1)) })
 }
 
 func (r *run) takeLease(*rapid.T) {
 	h := r.holder()
-	r.want("take lease", r.store().TakeLease(r.ctx, h, ttl), r.m.takeLease(h))
+	r.want("take lease", r.store().TakeLease(r.ctx, h, ttl), r.m.TakeLease(r.ctx, h, ttl))
 	r.alive(h)
 }
 
 func (r *run) renewLease(*rapid.T) {
 	h := r.holder()
-	r.want("renew lease", r.store().RenewLease(r.ctx, h, ttl), r.m.renewLease(h))
+	r.want("renew lease", r.store().RenewLease(r.ctx, h, ttl), r.m.RenewLease(r.ctx, h, ttl))
 	r.alive(h)
 }
 
 func (r *run) endLease(*rapid.T) {
 	h := r.holder()
-	r.want("end lease", r.store().EndLease(r.ctx, h), nil)
-	r.m.leases[h] = leaseEnded
+	r.want("end lease", r.store().EndLease(r.ctx, h), r.m.EndLease(r.ctx, h))
 	r.alive(h)
 }
 
 func (r *run) alive(h snapshot.Holder) {
 	ok, err := r.store().LeaseAlive(r.ctx, h)
-	if err != nil || ok != (r.m.leases[h] == leaseAlive) {
-		r.t.Fatalf("lease of %s alive: %t, %v; the model says %v", h, ok, err, r.m.leases[h])
+	want, wantErr := r.m.LeaseAlive(r.ctx, h)
+	if err := errors.Join(err, wantErr); err != nil || ok != want {
+		r.t.Fatalf("lease of %s alive: %t, %v; want %t", h, ok, err, want)
 	}
 }
 
@@ -110,12 +147,12 @@ func (r *run) claim(*rapid.T) {
 	if rapid.IntRange(0, 3).Draw(r.t, "far floor") == 0 {
 		floor = wire.Epoch(rapid.Uint64Range(1, 1<<45).Draw(r.t, "floor"))
 	}
-	r.ask(snapshot.ClaimRequest{Room: r.room(), Holder: r.holder(), Nonce: nonce(), Mode: mode, Floor: floor})
+	r.claimWith(snapshot.ClaimRequest{Room: r.room(), Holder: r.holder(), Nonce: nonce(), Mode: mode, Floor: floor})
 }
 
 func (r *run) claimAgain(*rapid.T) {
 	if len(r.asked) > 0 {
-		r.ask(rapid.SampledFrom(r.asked).Draw(r.t, "request"))
+		r.claimWith(rapid.SampledFrom(r.asked).Draw(r.t, "request"))
 	}
 }
 
@@ -125,20 +162,20 @@ func (r *run) claimLost(*rapid.T) {
 	}
 	c := rapid.SampledFrom(r.claims).Draw(r.t, "claim")
 	inc := c.Incarnation + wire.Incarnation(rapid.IntRange(0, 1).Draw(r.t, "next incarnation"))
-	r.ask(snapshot.ClaimRequest{Room: c.Room, Holder: r.holder(), Nonce: nonce(), Floor: c.Epoch, Incarnation: inc})
+	r.claimWith(snapshot.ClaimRequest{Room: c.Room, Holder: r.holder(), Nonce: nonce(), Floor: c.Epoch, Incarnation: inc})
 }
 
-func (r *run) ask(req snapshot.ClaimRequest) {
-	res, err := r.store().Claim(r.ctx, []snapshot.ClaimRequest{req})
-	if err != nil {
-		r.t.Fatalf("claim: %v", err)
-	}
-	if err := r.m.claim(req, res[0]); err != nil {
-		r.t.Fatalf("%+v: %v", req, err)
+func (r *run) claimWith(req snapshot.ClaimRequest) {
+	got := ask(r, r.store(), snapshot.Store.Claim, req)
+	r.issueNext(got.Claim.Epoch)
+	want := ask(r, r.m, snapshot.Store.Claim, req)
+	if !sameError(got.Err, want.Err) || got.Claim != want.Claim || got.Created != want.Created ||
+		!sameData(got.Data, want.Data) || !sameJournal(got.Journal, want.Journal) {
+		r.t.Fatalf("%+v: got %+v, want %+v", req, got, want)
 	}
 	r.asked = append(r.asked, req)
-	if res[0].Err == nil {
-		r.claims = append(r.claims, res[0].Claim)
+	if got.Err == nil {
+		r.claims = append(r.claims, got.Claim)
 	}
 }
 
@@ -168,14 +205,10 @@ func (r *run) save(*rapid.T) {
 	seq = seq*4 + uint64(size%4)
 	text := fmt.Appendf(nil, "%d.%d.", c.Nonce, seq)
 	req := snapshot.SaveRequest{Claim: c, Seq: seq, Data: bytes.Repeat(text, size/len(text)+1)[:size]}
-	if covers := rapid.IntRange(-3, 3).Draw(r.t, "covers"); r.m.rooms[c.Room] != nil {
-		req.Journal = uint64(max(0, int(r.m.rooms[c.Room].journal.Last())+covers))
+	if room, ok := r.m.Room(c.Room); ok {
+		req.Journal = uint64(max(0, int(room.Journal.Last())+rapid.IntRange(-3, 3).Draw(r.t, "covers")))
 	}
-	errs, err := r.store().Save(r.ctx, []snapshot.SaveRequest{req})
-	if err != nil {
-		r.t.Fatalf("save: %v", err)
-	}
-	r.want("save", errs[0], r.m.save(req))
+	compare(r, "save", snapshot.Store.Save, req)
 	r.read(c.Room)
 }
 
@@ -183,32 +216,25 @@ func (r *run) save(*rapid.T) {
 func (r *run) append(*rapid.T) {
 	c := r.some()
 	req := snapshot.AppendRequest{Claim: c, First: 1}
-	if room := r.m.rooms[c.Room]; room != nil {
-		req.First = uint64(max(1, int(room.journal.Last())+rapid.IntRange(-3, 2).Draw(r.t, "first")))
+	if room, ok := r.m.Room(c.Room); ok {
+		req.First = uint64(max(1, int(room.Journal.Last())+rapid.IntRange(-3, 2).Draw(r.t, "first")))
 	}
 	for i := range rapid.IntRange(0, 4).Draw(r.t, "entries") {
 		n := req.First + uint64(i)
 		req.Entries = append(req.Entries, fmt.Appendf(nil, "%d.%d", c.Incarnation, n)) // one number means one content
 	}
-	errs, err := r.store().Append(r.ctx, []snapshot.AppendRequest{req})
-	if err != nil {
-		r.t.Fatalf("append: %v", err)
-	}
-	r.want("append", errs[0], r.m.append(req))
+	compare(r, "append", snapshot.Store.Append, req)
 	r.read(c.Room)
 }
 
 func (r *run) mend(*rapid.T) {
 	req := snapshot.MendRequest{Claim: r.some()}
-	if room := r.m.rooms[req.Claim.Room]; room != nil && rapid.Bool().Draw(r.t, "of the journal") {
-		req.Entry = uint64(max(0, int(room.journal.Last())+rapid.IntRange(-3, 1).Draw(r.t, "entry")))
+	if room, ok := r.m.Room(req.Claim.Room); ok && rapid.Bool().Draw(r.t, "of the journal") {
+		req.Entry = uint64(max(0, int(room.Journal.Last())+rapid.IntRange(-3, 1).Draw(r.t, "entry")))
 	}
-	res, err := r.store().Mend(r.ctx, []snapshot.MendRequest{req})
-	if err != nil {
-		r.t.Fatalf("mend: %v", err)
-	}
-	if err := r.m.mend(req, res[0]); err != nil {
-		r.t.Fatalf("%+v: %v", req, err)
+	got, want := ask(r, r.store(), snapshot.Store.Mend, req), ask(r, r.m, snapshot.Store.Mend, req)
+	if !sameError(got.Err, want.Err) || !sameData(got.Data, want.Data) || !sameJournal(got.Journal, want.Journal) {
+		r.t.Fatalf("%+v: got %+v, want %+v", req, got, want)
 	}
 	r.read(req.Claim.Room)
 }
@@ -217,12 +243,7 @@ func (r *run) close(*rapid.T) {
 	if rapid.IntRange(0, 2).Draw(r.t, "close at all") > 0 {
 		return
 	}
-	c := r.some()
-	errs, err := r.store().Close(r.ctx, []snapshot.CloseRequest{{Claim: c}})
-	if err != nil {
-		r.t.Fatalf("close: %v", err)
-	}
-	r.want("close", errs[0], r.m.close(c))
+	compare(r, "close", snapshot.Store.Close, snapshot.CloseRequest{Claim: r.some()})
 }
 
 func (r *run) handOff(*rapid.T) {
@@ -233,46 +254,34 @@ func (r *run) handOff(*rapid.T) {
 		req.Data = bytes.Repeat([]byte("h"), rapid.SampledFrom([]int{3, 9002}).Draw(r.t, "size"))
 		req.Journal = uint64(rapid.IntRange(0, 6).Draw(r.t, "covers"))
 	}
-	res, err := r.store().HandOff(r.ctx, []snapshot.HandOffRequest{req})
-	if err != nil {
-		r.t.Fatalf("hand off: %v", err)
+	got := ask(r, r.store(), snapshot.Store.HandOff, req)
+	r.issueNext(got.Claim.Epoch)
+	if want := ask(r, r.m, snapshot.Store.HandOff, req); !sameError(got.Err, want.Err) || got.Claim != want.Claim {
+		r.t.Fatalf("hand-off: got %+v, want %+v", got, want)
 	}
-	if err := r.m.handOff(req, res[0]); err != nil {
-		r.t.Fatal(err)
-	}
-	if res[0].Err == nil {
-		r.claims = append(r.claims, res[0].Claim)
+	if got.Err == nil {
+		r.claims = append(r.claims, got.Claim)
 	}
 	r.read(c.Room)
 }
 
 func (r *run) hold(*rapid.T) {
 	req := snapshot.HoldRequest{Claim: r.some(), Holder: r.holder()}
-	errs, err := r.store().Hold(r.ctx, []snapshot.HoldRequest{req})
-	if err != nil {
-		r.t.Fatalf("hold: %v", err)
-	}
-	r.want("hold", errs[0], r.m.hold(req))
+	compare(r, "hold", snapshot.Store.Hold, req)
 	r.read(req.Claim.Room)
 }
 
 func (r *run) check(*rapid.T) {
-	c := r.some()
-	errs, err := r.store().Check(r.ctx, []snapshot.Claim{c})
-	if err != nil {
-		r.t.Fatalf("check: %v", err)
-	}
-	r.want("check", errs[0], r.m.standing(c, false))
+	compare(r, "check", snapshot.Store.Check, r.some())
 }
 
 func (r *run) load(*rapid.T) { r.read(r.room()) }
 
 func (r *run) read(room wire.RoomID) {
-	res, err := r.store().Load(r.ctx, []wire.RoomID{room})
-	if err != nil {
-		r.t.Fatalf("load: %v", err)
-	}
-	if err := r.m.load(room, res[0]); err != nil {
-		r.t.Fatal(err)
+	got, want := ask(r, r.store(), snapshot.Store.Load, room), ask(r, r.m, snapshot.Store.Load, room)
+	r.want("load", got.Err, want.Err)
+	if got.Err == nil && (got.Claim != want.Claim || got.Holder != want.Holder || got.Closed != want.Closed ||
+		!sameData(got.Data, want.Data) || !sameJournal(got.Journal, want.Journal)) {
+		r.t.Fatalf("load: got %+v, want %+v", got, want)
 	}
 }
