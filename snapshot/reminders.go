@@ -13,7 +13,7 @@ import (
 // rooms have begun waits until somebody does.
 type Reminders interface {
 	// Remind keeps reminders, each in the place of the one before of the same incarnation. One without data keeps the data
-	// that is there. One whose time is zero is forgotten.
+	// that is there, unless its Version is higher. One whose time is zero is forgotten.
 	Remind(ctx context.Context, rs []Reminder) error
 	// TakeDue returns at most most reminders for rooms of a kind whose time has come by now, the oldest first, and puts
 	// them off until then: they go to one asker at a time.
@@ -26,6 +26,10 @@ type Reminder struct {
 	Incarnation wire.Incarnation
 	At          time.Time
 	Data        []byte // what a closed room has left to do; at most MaxReminderBytes
+	// Version orders the writes of an incarnation's reminder, and is below 2^53. A store ignores a write, also one that
+	// forgets, whose Version is below that of an earlier one, for two hours after the last that it accepted. TakeDue returns
+	// the Version that was written last, or 0 if the store does not know it.
+	Version uint64
 }
 
 // MaxReminderBytes bounds the data of a reminder.

@@ -13,10 +13,13 @@ import (
 
 var _ snapshot.Reminders = (*Store)(nil)
 
-// reminderKeys are the keys of a kind's reminders: when each is due, and what goes with it.
+// versionsKept is how long the version of a reminder is kept after its last write.
+const versionsKept = 2 * time.Hour
+
+// reminderKeys are the keys of a kind's reminders: when each is due, its data, its version, and when that expires.
 func (s *Store) reminderKeys(kind string) []string {
 	due := "{" + s.cfg.Prefix + "}:due:" + kind
-	return []string{due, due + ":data"}
+	return []string{due, due + ":data", due + ":version", due + ":expiry"}
 }
 
 // Remind keeps reminders in one round trip.
@@ -35,7 +38,7 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 		who := string(r.Room) + "@" + strconv.FormatUint(uint64(r.Incarnation), 10)
 		calls[i] = &call{
 			script: remindScript, keys: s.reminderKeys(r.Room.Kind()),
-			args: []any{who, at, r.Data, snapshot.RemindersKept.Milliseconds()},
+			args: []any{who, at, r.Data, snapshot.RemindersKept.Milliseconds(), r.Version, versionsKept.Milliseconds()},
 		}
 	}
 	s.pipeline(ctx, calls)
@@ -58,13 +61,16 @@ func (s *Store) TakeDue(ctx context.Context, kind string, now, then time.Time, m
 		return nil, fmt.Errorf("take reminders: %w", err)
 	}
 	var due []snapshot.Reminder
-	for i := 0; i+1 < len(list); i += 2 {
+	for i := 0; i+2 < len(list); i += 3 {
 		room, born, _ := strings.Cut(list[i], "@")
 		n, err := parse(born)
 		if err != nil {
 			return due, fmt.Errorf("take reminders: %w", err)
 		}
 		r := snapshot.Reminder{Room: wire.RoomID(room), Incarnation: wire.Incarnation(n), At: time.UnixMilli(then.UnixMilli())}
+		if r.Version, err = parse(list[i+2]); err != nil {
+			return due, fmt.Errorf("take reminders: %w", err)
+		}
 		if list[i+1] != "" {
 			r.Data = []byte(list[i+1])
 		}

@@ -21,7 +21,18 @@ CREATE TABLE IF NOT EXISTS reminder (
 	PRIMARY KEY (name, incarnation)
 ) WITHOUT ROWID;
 CREATE INDEX IF NOT EXISTS reminder_due ON reminder (kind, due);
+CREATE TABLE IF NOT EXISTS reminder_version (
+	name TEXT NOT NULL,
+	incarnation INTEGER NOT NULL,
+	version INTEGER NOT NULL,
+	written INTEGER NOT NULL,
+	PRIMARY KEY (name, incarnation)
+) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS reminder_written ON reminder_version (written);
 `
+
+// versionsKept is how long the version of a reminder is kept after its last write.
+const versionsKept = 2 * time.Hour
 
 var _ snapshot.Reminders = (*Store)(nil)
 
@@ -36,8 +47,11 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 		if _, err := tx.ExecContext(ctx, "DELETE FROM reminder WHERE due < ?", s.clock()-snapshot.RemindersKept.Milliseconds()); err != nil {
 			return err
 		}
+		if _, err := tx.ExecContext(ctx, "DELETE FROM reminder_version WHERE written < ?", s.clock()-versionsKept.Milliseconds()); err != nil {
+			return err
+		}
 		for _, r := range rs {
-			if err := remind(ctx, tx, r); err != nil {
+			if err := remind(ctx, tx, r, s.clock()); err != nil {
 				return err
 			}
 		}
@@ -49,7 +63,20 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 	return nil
 }
 
-func remind(ctx context.Context, tx *sql.Tx, r snapshot.Reminder) error {
+func remind(ctx context.Context, tx *sql.Tx, r snapshot.Reminder, now int64) error {
+	var stored uint64
+	err := tx.QueryRowContext(ctx, "SELECT version FROM reminder_version WHERE name = ? AND incarnation = ?",
+		string(r.Room), int64(r.Incarnation)).Scan(&stored)
+	if err != nil && err != sql.ErrNoRows {
+		return err
+	}
+	if r.Version < stored {
+		return nil
+	}
+	if _, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO reminder_version (name, incarnation, version, written) VALUES (?, ?, ?, ?)",
+		string(r.Room), int64(r.Incarnation), int64(r.Version), now); err != nil {
+		return err
+	}
 	if r.At.IsZero() {
 		_, err := tx.ExecContext(ctx, "DELETE FROM reminder WHERE name = ? AND incarnation = ?", string(r.Room), int64(r.Incarnation))
 		return err
@@ -58,9 +85,9 @@ func remind(ctx context.Context, tx *sql.Tx, r snapshot.Reminder) error {
 	if len(r.Data) > 0 {
 		data = r.Data
 	}
-	_, err := tx.ExecContext(ctx, `INSERT INTO reminder (name, incarnation, kind, due, data) VALUES (?, ?, ?, ?, ?)
-		ON CONFLICT DO UPDATE SET due = excluded.due, data = coalesce(excluded.data, data)`,
-		string(r.Room), int64(r.Incarnation), r.Room.Kind(), r.At.UnixMilli(), data)
+	_, err = tx.ExecContext(ctx, `INSERT INTO reminder (name, incarnation, kind, due, data) VALUES (?, ?, ?, ?, ?)
+		ON CONFLICT DO UPDATE SET due = excluded.due, data = coalesce(excluded.data, CASE WHEN ? THEN data END)`,
+		string(r.Room), int64(r.Incarnation), r.Room.Kind(), r.At.UnixMilli(), data, r.Version == stored)
 	return err
 }
 
@@ -85,7 +112,9 @@ func (s *Store) TakeDue(ctx context.Context, kind string, now, then time.Time, m
 func takeDue(ctx context.Context, tx *sql.Tx, kind string, now, then int64, most int) (due []snapshot.Reminder, err error) {
 	rows, err := tx.QueryContext(ctx, `UPDATE reminder SET due = ? WHERE (name, incarnation) IN (
 		SELECT name, incarnation FROM reminder WHERE kind = ? AND due <= ? ORDER BY due LIMIT ?
-	) RETURNING name, incarnation, data`, then, kind, now, most)
+	) RETURNING name, incarnation, data, coalesce((
+		SELECT version FROM reminder_version v WHERE v.name = reminder.name AND v.incarnation = reminder.incarnation
+	), 0)`, then, kind, now, most)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +123,7 @@ func takeDue(ctx context.Context, tx *sql.Tx, kind string, now, then int64, most
 		var name string
 		var born int64
 		r := snapshot.Reminder{At: time.UnixMilli(then)}
-		if err := rows.Scan(&name, &born, &r.Data); err != nil {
+		if err := rows.Scan(&name, &born, &r.Data, &r.Version); err != nil {
 			return nil, err
 		}
 		r.Room, r.Incarnation = wire.RoomID(name), wire.Incarnation(born)

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -76,4 +77,50 @@ func testReminders(t *testing.T, f *fixture) {
 	}
 	wantErr(t, "too long", a.Remind(timeout(t), []snapshot.Reminder{{Room: "k/a", At: now,
 		Data: make([]byte, snapshot.MaxReminderBytes+1)}}), snapshot.ErrTooBig)
+}
+
+func testReminderVersions(t *testing.T, f *fixture) {
+	a, times := remindersOf(f.a)
+	b, _ := remindersOf(f.b)
+	if a == nil {
+		t.Skip("the store keeps no reminders")
+	}
+	now := time.UnixMilli(time.Now().UnixMilli())
+	const base = 1 << 42 // as large as those that hosts write
+	var never time.Time
+	for _, step := range []struct {
+		what    string
+		version uint64
+		at      time.Time
+		data    string
+		want    string
+	}{
+		{"the first", 2, now, "left", "2=left"},
+		{"the same version without data", 2, now, "", "2=left"},
+		{"a lower version", 1, now.Add(time.Hour), "stale", "2=left"},
+		{"a lower version that forgets", 1, never, "", "2=left"},
+		{"a higher version without data", 3, now, "", "3="},
+		{"a higher version that forgets", 5, never, "", ""},
+		{"a lower version after that", 4, now, "stale", ""},
+		{"the same version after that", 5, now, "again", "5=again"},
+		{"the same version that forgets", 5, never, "", ""},
+	} {
+		for range times {
+			must(t, a.Remind(timeout(t), []snapshot.Reminder{
+				{Room: "k/a", Incarnation: 1, At: step.at, Data: []byte(step.data), Version: base + step.version},
+			}))
+		}
+		due, err := b.TakeDue(timeout(t), "k", now, now, 9)
+		must(t, err)
+		got := ""
+		for _, r := range due {
+			got += fmt.Sprintf("%d=%s", r.Version-base, r.Data)
+		}
+		switch {
+		case len(due) == 1 && due[0].Version == 0 && step.what == "the first":
+			t.Skip("the store keeps no versions of reminders")
+		case got != step.want:
+			t.Errorf("after %s: %q, want %q", step.what, got, step.want)
+		}
+	}
 }

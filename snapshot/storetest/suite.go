@@ -59,6 +59,7 @@ func Run(t *testing.T, open func(t *testing.T) snapshot.Store) {
 		{"list", testList},
 		{"beat", testBeat},
 		{"reminders", testReminders},
+		{"reminder versions", testReminderVersions},
 		{"fill", testFill},
 		{"tables", testTables},
 		{"note", testNote},

@@ -26,12 +26,17 @@ func (c *Client) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 	return exec(ctx, c, "Remind", func(s *Store) error {
 		for _, r := range rs {
 			key := reminderKey{r.Room, r.Incarnation}
+			stored := s.data.versions[key]
+			if r.Version < stored {
+				continue
+			}
+			s.data.versions[key] = r.Version
 			if r.At.IsZero() {
 				delete(s.data.reminders, key)
 				continue
 			}
 			r.At, r.Data = time.UnixMilli(max(1, r.At.UnixMilli())), bytes.Clone(r.Data)
-			if len(r.Data) == 0 {
+			if len(r.Data) == 0 && r.Version == stored {
 				r.Data = s.data.reminders[key].Data
 			}
 			s.data.reminders[key] = r

@@ -32,20 +32,21 @@ type data struct {
 	leases    map[snapshot.Holder]time.Time // when each expires; zero if it was ended
 	beats     map[string]uint64
 	reminders map[reminderKey]snapshot.Reminder
+	versions  map[reminderKey]uint64 // of reminders, also of forgotten ones
 	tables    map[string]snapshot.Table
 }
 
 func newData() data {
 	return data{
 		rooms: map[wire.RoomID]*Room{}, leases: map[snapshot.Holder]time.Time{}, beats: map[string]uint64{},
-		reminders: map[reminderKey]snapshot.Reminder{}, tables: map[string]snapshot.Table{},
+		reminders: map[reminderKey]snapshot.Reminder{}, versions: map[reminderKey]uint64{}, tables: map[string]snapshot.Table{},
 	}
 }
 
 func (d data) clone() data {
 	return data{
 		rooms: maps.Clone(d.rooms), leases: maps.Clone(d.leases), beats: maps.Clone(d.beats),
-		reminders: maps.Clone(d.reminders), tables: maps.Clone(d.tables),
+		reminders: maps.Clone(d.reminders), versions: maps.Clone(d.versions), tables: maps.Clone(d.tables),
 	}
 }
 

@@ -43,12 +43,9 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 // writeTombstone closes the room in the store in the background, under a claim. The tasks that it leaves go first. The
 // answer comes as an event.
 func (r *room) writeTombstone(c snapshot.Claim) {
-	left, needed := r.leftTasks()
+	stored := r.storeLeftTasks()
 	r.host.running.Go(func() {
-		var err error
-		if needed && r.host.reminders.store != nil {
-			err = r.host.reminders.keep(r.ctx, left)
-		}
+		err := stored.wait(r.ctx)
 		if err == nil {
 			err = r.host.tombstone(r.ctx, c)
 		}

@@ -171,7 +171,7 @@ func (h *Host) Run(ctx context.Context) error {
 	eg.Go(func() error { return h.lease.run(leased) })
 	for _, run := range []func(context.Context) error{
 		h.writer.Run, h.claims.run, h.closes.run, h.notes.run, h.checks.run, h.handOffs.run,
-		h.appender.run, h.reminders.asks.run, h.watch, h.heartbeat.run, h.versions.run,
+		h.appender.run, h.reminders.writer.run, h.watch, h.heartbeat.run, h.versions.run,
 	} {
 		eg.Go(func() error { return run(services) })
 	}

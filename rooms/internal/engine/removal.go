@@ -237,15 +237,14 @@ func (r *removal) release(c snapshot.Claim) {
 // lookAfter starts a room that has something to finish: the store may have forgotten to remind anybody of it.
 func (r *removal) lookAfter(c snapshot.Claim) {
 	m := r.host.reminders
-	kind := r.host.kinds[c.Room.Kind()]
-	if r.dry || kind == nil {
+	if r.dry || r.host.kinds[c.Room.Kind()] == nil {
 		return
 	}
 	select {
 	case m.slots <- struct{}{}:
 		r.host.running.Go(func() {
 			defer func() { <-m.slots }()
-			m.lookAfter(r.host.runCtx(), kind, snapshot.Reminder{Room: c.Room, Incarnation: c.Incarnation})
+			_ = m.start(r.host.runCtx(), c.Room) // it is logged, and the next look tries again
 		})
 	default: // the next look comes to it
 	}

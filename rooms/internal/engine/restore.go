@@ -120,7 +120,7 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 		began:   now, actor: a, calls: p.calls, measures: a.Measures(),
 	}
 	if all, _ := a.WaitingTasks(); all > 0 || len(k.Tasks) > 0 {
-		r.tasks = new(tasking)
+		r.tasks = newTasking(!g.Created || from.body != nil)
 	}
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	r.activation = newActivation(r, from)

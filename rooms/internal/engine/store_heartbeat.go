@@ -126,6 +126,7 @@ func (h *Host) storeLost(what string) {
 	for _, r := range h.all() {
 		r.post(event{kind: evSaveAgain})
 	}
+	h.reminders.writer.repeat()
 	h.running.Go(func() { h.repeatWrites(h.runCtx()) })
 }
 

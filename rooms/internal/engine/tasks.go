@@ -22,6 +22,13 @@ type tasking struct {
 	reminder reminding
 }
 
+// newTasking returns the tasking of a copy. If an earlier copy had the room, it may have left a reminder.
+func newTasking(followsCopy bool) *tasking {
+	t := new(tasking)
+	t.reminder.stale.Store(followsCopy)
+	return t
+}
+
 // taskOutcomes collects what came of tasks, for whoever waits for it. It may be used by several goroutines.
 type taskOutcomes struct {
 	mu   sync.Mutex
@@ -34,6 +41,13 @@ func (t *taskOutcomes) add(o actor.Outcome) {
 	defer t.mu.Unlock()
 	t.list = append(t.list, o)
 	t.wake()
+}
+
+// notify replaces the function that add calls.
+func (t *taskOutcomes) notify(wake func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.wake = wake
 }
 
 func (t *taskOutcomes) take() []actor.Outcome {
@@ -77,7 +91,11 @@ func (r *room) endTasks() {
 	if r.tasks.cancel != nil {
 		r.tasks.cancel()
 	}
-	r.host.reminders.release(r.claim)
+	if r.close.asked { // the close has failed, so its tasks must not be written later
+		r.host.reminders.writer.drop(r.lastReminder())
+	} else {
+		r.host.reminders.writer.release(r.reminder())
+	}
 }
 
 // runsTasks reports whether a task is being run.

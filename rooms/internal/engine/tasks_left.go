@@ -2,11 +2,13 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -15,45 +17,47 @@ import (
 // A room that closes is gone at once, whatever its tasks still wait for. They go to the store as a reminder before the
 // room's tombstone does, and count only if the tombstone is there: otherwise the room itself still has them.
 
-// leftTasks returns the reminder that holds the tasks of a room that closes. If there are none, it has the store forget
-// what it had.
-func (r *room) leftTasks() (rem snapshot.Reminder, needed bool) {
-	if r.tasks == nil {
-		return rem, false
+// storeLeftTasks writes the reminder that holds the tasks of a room that closes. If there are none, it has the store forget
+// what it may have. The tombstone must wait for the write.
+func (r *room) storeLeftTasks() *reminderWrite {
+	if !r.needsReminders() {
+		return nil
 	}
-	rem = r.reminder()
+	s, w, rem := &r.tasks.reminder, r.host.reminders.writer, r.lastReminder()
 	if all, _ := r.actor.WaitingTasks(); all == 0 {
-		rem.At = time.Time{}
-		return rem, r.tasks.reminder.state.Load() != reminderNone
+		if !s.used && !s.stale.Load() {
+			return nil
+		}
+		return w.put(rem)
 	}
 	var err error
 	if rem.Data, err = r.actor.LeftTasks().Encode(); err != nil {
 		r.log().Error().Err(err).Msg("tasks of a closing room are not kept: they may be lost")
 	}
-	r.host.reminders.hold(rem)
-	r.tasks.stored = true
-	return rem, true
+	s.used, r.tasks.stored = true, true
+	return w.hold(rem, nil)
 }
 
 // leaveTasks has the host go on with the tasks of a room that has closed.
 func (r *room) leaveTasks() {
-	m := r.host.reminders
-	if all, _ := r.actor.WaitingTasks(); all == 0 {
-		if r.tasks != nil && r.tasks.stored { // they have ended meanwhile
-			m.release(r.claim)
-			m.forget(r.reminder())
-		}
+	if r.tasks == nil {
 		return
 	}
 	r.tasks.left = true
 	ctx, cancel := r.tasks.ctx, r.tasks.cancel
+	if all, _ := r.actor.WaitingTasks(); all == 0 && !r.tasks.stored {
+		if cancel != nil {
+			cancel()
+		}
+		return
+	}
 	if ctx == nil {
 		ctx, cancel = context.WithCancel(r.host.ctx)
 	}
-	rem, left, outcomes := r.reminder(), r.actor.LeftTasks(), r.tasks.outcomes
+	run := leftRun{m: r.host.reminders, rem: r.lastReminder(), stored: r.tasks.stored, tasks: r.actor.LeftTasks(), outcomes: r.tasks.outcomes}
 	r.host.running.Go(func() {
 		defer cancel()
-		m.runLeft(ctx, rem, left, outcomes)
+		run.run(ctx)
 	})
 }
 
@@ -61,47 +65,111 @@ func roomLog(h *Host, id wire.RoomID) *slog.Logger {
 	return slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: id})))
 }
 
-// runLeft runs the tasks that a closed room has left, and keeps in the store those that did not work.
-func (m *reminders) runLeft(ctx context.Context, rem snapshot.Reminder, left *actor.LeftTasks, outcomes *taskOutcomes) {
-	h := m.host
+// finish runs the tasks in the reminder of an incarnation that is over, or forgets it if it has none.
+func (m *reminders) finish(ctx context.Context, k *rooms.Kind, rem snapshot.Reminder) {
+	if len(rem.Data) == 0 {
+		rem.At = time.Time{}
+		m.writer.put(rem)
+		return
+	}
+	left, err := actor.ReadLeftTasks(*k, rem.Room, rem.Incarnation, rem.Data, roomLog(m.host, rem.Room))
+	if err != nil {
+		m.host.log.Error().Err(err).Str("room", string(rem.Room)).Msg("tasks of a closed room are not run")
+		return
+	}
+	m.writer.hold(rem, nil)
+	run := leftRun{m: m, rem: rem, stored: true, tasks: left}
+	run.run(ctx)
+}
+
+// leftRun runs the tasks that a closed room has left. It ends when none of them is running, so the task runner's limits
+// bound how many there are.
+type leftRun struct {
+	m        *reminders
+	rem      snapshot.Reminder
+	stored   bool // the reminder has been written; that of a None room is not until a try has failed
+	tasks    *actor.LeftTasks
+	outcomes *taskOutcomes // of the runs that the room began; may be nil
+}
+
+// run runs the tasks, and keeps in the store those that did not work.
+func (l *leftRun) run(ctx context.Context) {
+	m := l.m
+	l.rem.Version++
 	ready := make(chan struct{}, 1)
-	wake := func() {
+	if l.outcomes == nil {
+		l.outcomes = new(taskOutcomes)
+	}
+	l.outcomes.notify(func() {
 		select {
 		case ready <- struct{}{}:
 		default:
 		}
-	}
-	if outcomes == nil {
-		outcomes = new(taskOutcomes)
-	}
-	outcomes.mu.Lock()
-	outcomes.wake = wake
-	outcomes.mu.Unlock()
+	})
 	for {
-		for _, o := range outcomes.take() {
-			left.Tried(h.clock.At(time.Now()), o)
+		outcomes := l.outcomes.take()
+		for _, o := range outcomes {
+			l.tasks.Tried(m.now(), o)
 		}
-		for _, a := range left.Attempts(h.clock.At(time.Now())) {
-			h.tasks.run(ctx, rem.Room.Kind(), a, outcomes.add)
+		if ctx.Err() == nil {
+			for _, a := range l.tasks.Attempts(m.now()) {
+				m.host.tasks.run(ctx, l.rem.Room.Kind(), a, l.outcomes.add)
+			}
 		}
-		if _, running := left.Waiting(); running == 0 {
+		if _, running := l.tasks.Waiting(); running == 0 {
 			break
 		}
-		<-ready
+		var retry <-chan time.Time // a task that hangs does not delay the retry of another
+		next := l.tasks.Next()
+		if !next.IsZero() && ctx.Err() == nil {
+			retry = time.After(next.Sub(m.now()))
+		}
+		if (l.stored && len(outcomes) > 0 || !l.stored && !next.IsZero()) && l.encode() {
+			m.writer.hold(l.rem, nil)
+		}
+		select {
+		case <-ready:
+		case <-retry:
+		}
 	}
-	m.release(snapshot.Claim{Room: rem.Room, Incarnation: rem.Incarnation})
-	if n, _ := left.Waiting(); n == 0 {
-		m.forget(rem)
-		return
-	}
-	data, err := left.Encode()
-	if err == nil {
-		rem.At, rem.Data = later(left.Next(), h.clock.At(time.Now()).Add(time.Second)), data
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), batchWithin)
-		defer cancel()
-		err = m.keep(ctx, rem)
-	}
+	l.store(ctx)
+}
+
+// encode puts the tasks that are left into the reminder, which is about to be written.
+func (l *leftRun) encode() bool {
+	data, err := l.tasks.Encode()
 	if err != nil {
-		h.log.Error().Err(err).Str("room", string(rem.Room)).Msg("tasks of a closed room are not kept: they may be lost")
+		l.warn(err)
+		return false
 	}
+	l.rem.Data, l.stored = data, true
+	return true
+}
+
+// store writes the reminder for the next try, or forgets it if all tasks are done. It waits for that, so that a host that
+// shuts down does.
+func (l *leftRun) store(ctx context.Context) {
+	l.rem.At = time.Time{}
+	n, _ := l.tasks.Waiting()
+	switch {
+	case n == 0 && !l.stored:
+		return
+	case n > 0 && l.m.store == nil:
+		l.warn(errors.New("the store keeps no reminders"))
+		return
+	case n > 0 && !l.encode():
+		l.m.writer.release(l.rem)
+		return
+	case n > 0:
+		l.rem.At = later(l.tasks.Next(), l.m.now())
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remindWithin)
+	defer cancel()
+	if err := l.m.writer.put(l.rem).wait(ctx); err != nil && n > 0 && l.m.host.runCtx().Err() != nil {
+		l.warn(err) // the writer ends with the host, and can't retry for much longer
+	}
+}
+
+func (l *leftRun) warn(err error) {
+	l.m.host.log.Error().Err(err).Str("room", string(l.rem.Room)).Msg("tasks of a closed room are not kept: they may be lost")
 }

@@ -1,0 +1,302 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const (
+	// reminderSweeps is for how many sweeps, a second apart, a reminder is remembered after it was due or forgotten. Sweeps
+	// are counted instead of time, so that an outage or a pause of the process does not use up the window.
+	reminderSweeps = 10
+	// maxReminderMemory bounds the reminders that are remembered only to be repeated. Those that are due first go.
+	maxReminderMemory = 64 << 20
+	reminderOverhead  = 256 // bytes that count for a reminder beside its data
+)
+
+// reminderWriter is a host's only writer of reminders. It remembers the latest version of each, and makes one call at a
+// time, so that no write overtakes an earlier one. It retries until the store has a reminder, renews those that are held,
+// and repeats them all when the store has lost data.
+type reminderWriter struct {
+	store snapshot.Reminders // nil if the store keeps none: then nothing is written, and nothing waits
+	log   zerolog.Logger
+	now   func() time.Time // by the cluster's clock
+	away  func() bool      // reports a store outage
+	wake  chan struct{}    // capacity 1
+
+	mu      sync.Mutex
+	entries map[remindedOf]*reminderEntry // guarded by mu, as are the entries themselves
+	// Entries to write: rooms wait for the urgent ones, which go ahead of renewals and repeats. Guarded by mu.
+	urgent, routine []*reminderEntry
+}
+
+type remindedOf struct {
+	room wire.RoomID
+	born wire.Incarnation
+}
+
+func keyOf(r snapshot.Reminder) remindedOf { return remindedOf{r.Room, r.Incarnation} }
+
+// reminderEntry is what the store should have of one incarnation.
+type reminderEntry struct {
+	snapshot.Reminder
+	held   bool           // it is renewed before it is due
+	dirty  bool           // it is queued
+	write  *reminderWrite // not nil while it is queued as urgent
+	sweeps int            // since it was due or forgotten
+}
+
+// reminderWrite tells when the store has a reminder, or a later one of its incarnation. A nil write is done.
+type reminderWrite struct {
+	stored chan struct{}
+	wake   func() // may be nil; does not block
+}
+
+func (w *reminderWrite) done() bool { return w == nil || isDone(w.stored) }
+
+// wait returns when the write is done, or with the cause of ctx.
+func (w *reminderWrite) wait(ctx context.Context) error {
+	if w != nil {
+		await(ctx, w.stored)
+	}
+	if !w.done() {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// put writes a reminder in the background. One whose time is zero is forgotten.
+func (w *reminderWriter) put(r snapshot.Reminder) *reminderWrite { return w.set(r, false, nil) }
+
+// hold writes a reminder in the background, and keeps it from becoming due until the next put, release or drop. wake, if
+// not nil, is called when the write is done.
+func (w *reminderWriter) hold(r snapshot.Reminder, wake func()) *reminderWrite {
+	r.At = w.now().Add(remindAhead)
+	return w.set(r, true, wake)
+}
+
+func (w *reminderWriter) set(r snapshot.Reminder, held bool, wake func()) *reminderWrite {
+	if w.store == nil {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := w.entries[keyOf(r)]
+	if e == nil {
+		e = new(reminderEntry)
+		w.entries[keyOf(r)] = e
+	}
+	if r.At.IsZero() {
+		r.Data = nil
+	} else if r.Data == nil && r.Version == e.Version {
+		r.Data = e.Data
+	}
+	if r.Version >= e.Version {
+		e.Reminder, e.held, e.sweeps = r, held, 0
+	}
+	if e.write == nil {
+		e.write, e.dirty = &reminderWrite{stored: make(chan struct{})}, true
+		w.urgent = append(w.urgent, e)
+	}
+	if wake != nil {
+		e.write.wake = wake
+	}
+	w.signal()
+	return e.write
+}
+
+// release lets a reminder become due, unless a later version has replaced it.
+func (w *reminderWriter) release(r snapshot.Reminder) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if e := w.entries[keyOf(r)]; e != nil && e.Version <= r.Version {
+		e.held = false
+	}
+}
+
+// drop is like release, but the reminder is never written again. Writes that wait for it may never be done.
+func (w *reminderWriter) drop(r snapshot.Reminder) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if e := w.entries[keyOf(r)]; e != nil && e.Version <= r.Version {
+		delete(w.entries, keyOf(r))
+	}
+}
+
+// current reports whether a reminder that was due is still to be acted on. It is not if this host holds it or has written
+// a later one, which is then written again. From a store that keeps no versions, r gets the version that was written here.
+func (w *reminderWriter) current(r *snapshot.Reminder) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := w.entries[keyOf(*r)]
+	if e == nil {
+		return true
+	}
+	if r.Version == 0 && (e.Data == nil || r.Data != nil) {
+		r.Version = e.Version
+	}
+	if e.held || e.Version > r.Version {
+		w.queueLocked(e)
+		return false
+	}
+	return true
+}
+
+// repeat writes all reminders again, for a store that has lost data. None is due before its room can have been written
+// again, too.
+func (w *reminderWriter) repeat() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	soonest := w.now().Add(remindAhead)
+	for _, e := range w.entries {
+		if !e.At.IsZero() {
+			e.At = later(e.At, soonest)
+		}
+		e.sweeps = 0
+		w.queueLocked(e)
+	}
+}
+
+// len returns the number of reminders in memory.
+func (w *reminderWriter) len() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.entries)
+}
+
+func (w *reminderWriter) queueLocked(e *reminderEntry) {
+	if !e.dirty {
+		e.dirty = true
+		w.routine = append(w.routine, e)
+		w.signal()
+	}
+}
+
+func (w *reminderWriter) signal() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run writes until ctx is done.
+func (w *reminderWriter) run(ctx context.Context) error {
+	var sweep <-chan time.Time // nil while there are no entries
+	for {
+		if w.flush(ctx) {
+			w.signal()
+		}
+		if sweep == nil && w.len() > 0 {
+			sweep = time.After(remindEvery)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-w.wake:
+		case <-sweep:
+			sweep = nil
+			w.sweep()
+		}
+	}
+}
+
+// flush writes one batch, and retries until the store has it or ctx is done. It returns false if nothing was queued.
+func (w *reminderWriter) flush(ctx context.Context) bool {
+	batch, writes := w.take()
+	if len(batch) == 0 {
+		return false
+	}
+	for wait := claimRetry; ctx.Err() == nil; wait = min(2*wait, maxClaimRetry) {
+		err := w.send(ctx, batch)
+		if err == nil {
+			for _, write := range writes {
+				if close(write.stored); write.wake != nil {
+					write.wake()
+				}
+			}
+			return true
+		}
+		w.log.Debug().Err(err).Int("rooms", len(batch)).Msg("reminders of rooms with tasks are not stored yet")
+		sleep(ctx, wait)
+	}
+	return false
+}
+
+// take returns the next entries of the queues, and the writes that wait for them.
+func (w *reminderWriter) take() (batch []*reminderEntry, writes []*reminderWrite) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, queue := range []*[]*reminderEntry{&w.urgent, &w.routine} {
+		for len(*queue) > 0 && len(batch) < maxBatch {
+			e := (*queue)[0]
+			(*queue)[0], *queue = nil, (*queue)[1:]
+			if e.dirty {
+				batch = append(batch, e)
+			}
+			if e.write != nil {
+				writes = append(writes, e.write)
+			}
+			e.dirty, e.write = false, nil
+		}
+	}
+	return batch, writes
+}
+
+// send writes entries as they are now.
+func (w *reminderWriter) send(ctx context.Context, batch []*reminderEntry) error {
+	rs := make([]snapshot.Reminder, 0, len(batch))
+	w.mu.Lock()
+	for _, e := range batch {
+		if e.held {
+			e.At = w.now().Add(remindAhead)
+		}
+		if w.entries[keyOf(e.Reminder)] == e {
+			rs = append(rs, e.Reminder)
+		}
+	}
+	w.mu.Unlock()
+	if len(rs) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, batchWithin)
+	defer cancel()
+	return w.store.Remind(ctx, rs)
+}
+
+// sweep queues the held reminders that are due soon, and frees those that need no more repeating.
+func (w *reminderWriter) sweep() {
+	now, away := w.now(), w.away()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var spare []*reminderEntry
+	bytes := 0
+	for key, e := range w.entries {
+		switch {
+		case e.held && e.At.Before(now.Add(remindAhead/2)):
+			w.queueLocked(e)
+		case e.held, e.dirty:
+		case e.sweeps >= reminderSweeps && !away:
+			delete(w.entries, key)
+		default:
+			if !away && e.At.Before(now) {
+				e.sweeps++
+			}
+			spare, bytes = append(spare, e), bytes+reminderOverhead+len(e.Data)
+		}
+	}
+	if bytes <= maxReminderMemory {
+		return
+	}
+	slices.SortFunc(spare, func(a, b *reminderEntry) int { return a.At.Compare(b.At) })
+	for ; bytes > maxReminderMemory; spare = spare[1:] {
+		delete(w.entries, keyOf(spare[0].Reminder))
+		bytes -= reminderOverhead + len(spare[0].Data)
+	}
+}
