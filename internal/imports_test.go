@@ -60,7 +60,7 @@ var allowed = map[string]map[string]string{
 	},
 	"snapshot/storetest": {
 		"snapshot": "the contract", "wire": "rooms' ids and epochs", outside: "property tests",
-		"internal/testkit/memstore": "the reference for random operations",
+		"internal/testkit/memstore": "the reference for random operations", "internal/testkit/wait": "leases that expire",
 	},
 	"internal/testkit/memstore": {
 		"snapshot": "the contract", "wire": "rooms' ids and epochs", "internal/recent": "leases that have ended",

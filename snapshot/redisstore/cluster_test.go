@@ -1,7 +1,8 @@
+//go:build integration
+
 package redisstore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/wire"
@@ -23,10 +24,10 @@ const slots = 16384
 // startCluster makes a Cluster of three masters.
 func startCluster(t *testing.T) (url string, nodes []*storetest.Redis) {
 	t.Helper()
-	ctx := t.Context()
+	ctx := wait.Context(t)
 	var addrs []string
 	for i := range 3 {
-		_, r := storetest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-node-timeout", "5000",
+		_, r := storetest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-node-timeout", "120000",
 			"--cluster-require-full-coverage", "no", "--cluster-port", freePort(t))
 		nodes, addrs = append(nodes, r), append(addrs, r.Addr)
 		c := redis.NewClient(&redis.Options{Addr: r.Addr})
@@ -48,7 +49,7 @@ func startCluster(t *testing.T) (url string, nodes []*storetest.Redis) {
 	for _, addr := range addrs {
 		c := redis.NewClient(&redis.Options{Addr: addr})
 		defer c.Close()
-		poll(t, "cluster to form", func() error {
+		wait.For(t, "cluster to form", func() error {
 			info, err := c.ClusterInfo(ctx).Result()
 			if err != nil {
 				return err
@@ -71,7 +72,7 @@ func clusterPort(t *testing.T, addr string) string {
 	t.Helper()
 	c := redis.NewClient(&redis.Options{Addr: addr})
 	defer c.Close()
-	values, err := c.ConfigGet(t.Context(), "cluster-port").Result()
+	values, err := c.ConfigGet(wait.Context(t), "cluster-port").Result()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,25 +89,9 @@ func freePort(t *testing.T) string {
 	return port(ln.Addr().String())
 }
 
-// poll tries f until it is content, for at most 20 s.
-func poll(t *testing.T, what string, f func() error) {
-	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 20 s: %v", what, err)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-}
-
 func TestCluster(t *testing.T) {
 	url, nodes := startCluster(t)
-	s, warnings, err := Open(t.Context(), url, Config{})
+	s, warnings, err := Open(wait.Context(t), url, Config{})
 	if err != nil || len(warnings) != 3 {
 		t.Fatalf("warnings %q, %v; want one a node", warnings, err)
 	}
@@ -124,7 +109,7 @@ func testNodeDown(t *testing.T, url string, down *storetest.Redis) {
 	for i := range 60 {
 		reqs = append(reqs, snapshot.ClaimRequest{Room: wire.RoomID(fmt.Sprintf("k/r%d", i)), Holder: "n#1.1", Nonce: 7, Mode: wire.ModeCreate})
 	}
-	res, err := s.Claim(t.Context(), reqs)
+	res, err := s.Claim(wait.Context(t), reqs)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,9 +118,7 @@ func testNodeDown(t *testing.T, url string, down *storetest.Redis) {
 	for _, r := range res {
 		saves = append(saves, snapshot.SaveRequest{Claim: r.Claim, Seq: 1, Data: big})
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	errs, err := s.Save(ctx, saves)
+	errs, err := s.Save(wait.Context(t), saves)
 	if err != nil {
 		t.Fatalf("the call as a whole: %v", err)
 	}
@@ -157,8 +140,8 @@ func testNodeDown(t *testing.T, url string, down *storetest.Redis) {
 		t.Fatal(err)
 	}
 	// It came back empty: its rooms are missing, the others stand.
-	poll(t, "the node to be back", func() error {
-		errs, err = s.Save(t.Context(), saves)
+	wait.For(t, "the node to be back", func() error {
+		errs, err = s.Save(wait.Context(t), saves)
 		if err != nil {
 			return err
 		}
@@ -185,7 +168,7 @@ func TestSentinel(t *testing.T) {
 		t.Fatal(err)
 	}
 	sentinel := storetest.StartSentinel(t, conf)
-	s, _, err := Open(t.Context(), "redis://"+sentinel.Addr+"/0?master_name=limpet-main", Config{Prefix: prefixOf(t)})
+	s, _, err := Open(wait.Context(t), "redis://"+sentinel.Addr+"/0?master_name=limpet-main", Config{Prefix: prefixOf(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +178,7 @@ func TestSentinel(t *testing.T) {
 		t.Fatal(err)
 	}
 	direct := dialed(t, url)
-	res, err := direct.Load(t.Context(), []wire.RoomID{"k/a"})
+	res, err := direct.Load(wait.Context(t), []wire.RoomID{"k/a"})
 	if err != nil || len(res[0].Data) != len(big) {
 		t.Errorf("%+v, %v", res, err)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redisstore
 
 import (
@@ -5,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 )
 
@@ -33,7 +36,7 @@ func TestInspect(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			url, _ := storetest.StartRedis(t, tt.args...)
-			s, warnings, err := Open(t.Context(), url+tt.query, Config{})
+			s, warnings, err := Open(wait.Context(t), url+tt.query, Config{})
 			if err == nil {
 				defer s.Shut()
 			}
@@ -61,20 +64,10 @@ func TestInspect(t *testing.T) {
 func TestOpenUnreachable(t *testing.T) {
 	url, redis := storetest.StartRedis(t)
 	redis.Kill()
-	if _, _, err := Open(t.Context(), url, Config{}); err == nil || errors.Is(err, ErrUnsuitable) {
+	if _, _, err := Open(wait.Context(t), url, Config{}); err == nil || errors.Is(err, ErrUnsuitable) {
 		t.Errorf("got %v", err)
 	}
 	if _, err := New(url+"?prefix=a b", Config{}); err == nil {
 		t.Error("took a bad prefix")
-	}
-}
-
-func TestOldVersions(t *testing.T) {
-	s := &Store{}
-	for version, ok := range map[string]bool{"6.0.16": false, "5.0.3": false, "6.2.0": true, "7.0.15": true, "10.1": true, "odd": false, "": true} {
-		err := s.suitable(map[string]string{"redis_version": version})
-		if (err == nil) != ok {
-			t.Errorf("version %q: %v", version, err)
-		}
 	}
 }

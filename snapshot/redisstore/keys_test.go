@@ -1,3 +1,5 @@
+//go:build integration
+
 package redisstore
 
 import (
@@ -10,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -18,7 +21,7 @@ var big = bytes.Repeat([]byte("state"), 2000)
 
 func claimRoom(t testing.TB, s *Store, r snapshot.ClaimRequest) snapshot.ClaimResult {
 	t.Helper()
-	res, err := s.Claim(t.Context(), []snapshot.ClaimRequest{r})
+	res, err := s.Claim(wait.Context(t), []snapshot.ClaimRequest{r})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +39,7 @@ func made(t testing.TB, s *Store, room wire.RoomID, nonce snapshot.Nonce) snapsh
 
 func saved(t testing.TB, s *Store, c snapshot.Claim, seq uint64, data []byte) error {
 	t.Helper()
-	errs, err := s.Save(t.Context(), []snapshot.SaveRequest{{Claim: c, Seq: seq, Data: data}})
+	errs, err := s.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: c, Seq: seq, Data: data}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +49,7 @@ func saved(t testing.TB, s *Store, c snapshot.Claim, seq uint64, data []byte) er
 // keys are all keys of the test's store, less its prefix.
 func keys(t testing.TB, s *Store) []string {
 	t.Helper()
-	all, err := s.client.Keys(t.Context(), "*"+s.cfg.Prefix+"*").Result()
+	all, err := s.client.Keys(wait.Context(t), "*"+s.cfg.Prefix+"*").Result()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +80,7 @@ func TestKeysOfARoom(t *testing.T) {
 	if !strings.HasSuffix(blob, "}:blob:77:2") {
 		t.Errorf("blob's key is %q", blob)
 	}
-	if ttl := s.client.PTTL(t.Context(), blob).Val(); ttl != -1 {
+	if ttl := s.client.PTTL(wait.Context(t), blob).Val(); ttl != -1 {
 		t.Errorf("the blob that stands expires in %v", ttl)
 	}
 	if err := saved(t, s, c, 3, big); err != nil {
@@ -112,15 +115,15 @@ func TestKeysOfARoom(t *testing.T) {
 	if err := saved(t, s, c, 7, big); err != nil {
 		t.Fatal(err)
 	}
-	if errs, err := s.Close(t.Context(), []snapshot.CloseRequest{{Claim: c}}); err != nil || errs[0] != nil {
+	if errs, err := s.Close(wait.Context(t), []snapshot.CloseRequest{{Claim: c}}); err != nil || errs[0] != nil {
 		t.Fatal(errs, err)
 	}
 	want("a tombstone", 1)
-	if ttl := s.client.PTTL(t.Context(), s.roomKey("k/a")).Val(); ttl <= tombstone/2 || ttl > tombstone {
+	if ttl := s.client.PTTL(wait.Context(t), s.roomKey("k/a")).Val(); ttl <= tombstone/2 || ttl > tombstone {
 		t.Errorf("the tombstone stays for %v", ttl)
 	}
 	made(t, s, "k/a", 78)
-	if ttl := s.client.PTTL(t.Context(), s.roomKey("k/a")).Val(); ttl != -1 {
+	if ttl := s.client.PTTL(wait.Context(t), s.roomKey("k/a")).Val(); ttl != -1 {
 		t.Errorf("a room made on a tombstone expires in %v", ttl)
 	}
 }
@@ -135,8 +138,8 @@ func TestBlobAlone(t *testing.T) {
 	alone := func() time.Duration {
 		t.Helper()
 		sc := redis.NewScript("return 'OK'")
-		s.run(t.Context(), []*call{{script: sc, blobKey: key, blob: big}})
-		return s.client.PTTL(t.Context(), key).Val()
+		s.run(wait.Context(t), []*call{{script: sc, blobKey: key, blob: big}})
+		return s.client.PTTL(wait.Context(t), key).Val()
 	}
 	if ttl := alone(); ttl <= 0 || ttl > blobTTL {
 		t.Errorf("an orphan stays for %v, want up to %v", ttl, blobTTL)
@@ -157,7 +160,7 @@ func TestCheckpointLost(t *testing.T) {
 	if err := saved(t, s, c, 1, big); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.client.Del(t.Context(), s.blobKey(c, 1)).Err(); err != nil {
+	if err := s.client.Del(wait.Context(t), s.blobKey(c, 1)).Err(); err != nil {
 		t.Fatal(err)
 	}
 	ask := snapshot.ClaimRequest{Room: "k/a", Holder: "n#1.1", Nonce: 8, Mode: wire.ModeJoinOrCreate}
@@ -168,7 +171,7 @@ func TestCheckpointLost(t *testing.T) {
 	if r := claimRoom(t, s, ask); !errors.Is(r.Err, snapshot.ErrMissing) {
 		t.Errorf("repeated claim: %+v", r)
 	}
-	res, err := s.Load(t.Context(), []wire.RoomID{"k/a"})
+	res, err := s.Load(wait.Context(t), []wire.RoomID{"k/a"})
 	if err != nil || !errors.Is(res[0].Err, snapshot.ErrMissing) || res[0].Claim != c {
 		t.Errorf("load: %+v, %v", res, err)
 	}
@@ -184,7 +187,7 @@ func TestCheckpointLost(t *testing.T) {
 
 func TestRoundTrips(t *testing.T) {
 	s := dialed(t, shared.URL())
-	ctx := t.Context()
+	ctx := wait.Context(t)
 	var reqs []snapshot.ClaimRequest
 	for i := range 100 {
 		reqs = append(reqs, snapshot.ClaimRequest{Room: wire.Room("k", strings.Repeat("a", 1+i/10)+string(rune('0'+i%10))), Holder: "n#1.1", Nonce: 7, Mode: wire.ModeJoinOrCreate})
@@ -259,7 +262,7 @@ func TestScriptsGone(t *testing.T) {
 	if err := s.client.ScriptFlush(context.Background()).Err(); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.EndLease(t.Context(), "n#1.1"); err != nil {
+	if err := s.EndLease(wait.Context(t), "n#1.1"); err != nil {
 		t.Errorf("end lease: %v", err)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redisstore
 
 import (
@@ -10,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/wire"
@@ -33,7 +36,7 @@ func startMoving(t *testing.T, nodes []*storetest.Redis, tag string) *mover {
 		c := redis.NewClient(&redis.Options{Addr: n.Addr})
 		t.Cleanup(func() { c.Close() })
 		m.all = append(m.all, c)
-		id := m.must(c.Do(t.Context(), "cluster", "myid").Text())
+		id := m.must(c.Do(wait.Context(t), "cluster", "myid").Text())
 		switch i {
 		case owner:
 			m.from, m.ids[0] = c, id
@@ -56,7 +59,7 @@ func (m *mover) must(s string, err error) string {
 
 func (m *mover) do(c *redis.Client, args ...any) {
 	m.t.Helper()
-	if err := c.Do(m.t.Context(), args...).Err(); err != nil {
+	if err := c.Do(wait.Context(m.t), args...).Err(); err != nil {
 		m.t.Fatal(args, err)
 	}
 }
@@ -64,7 +67,7 @@ func (m *mover) do(c *redis.Client, args ...any) {
 // move moves those keys of the slot that a test picks.
 func (m *mover) move(pick func(key string) bool) {
 	m.t.Helper()
-	keys, err := m.from.ClusterGetKeysInSlot(m.t.Context(), m.slot, 1000).Result()
+	keys, err := m.from.ClusterGetKeysInSlot(wait.Context(m.t), m.slot, 1000).Result()
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -103,7 +106,7 @@ func (r *resident) save(data string) {
 	r.t.Helper()
 	r.seq++
 	r.base += uint64(len(r.tail))
-	errs, err := r.s.Save(r.t.Context(), []snapshot.SaveRequest{{Claim: r.c, Seq: r.seq, Data: []byte(data), Journal: r.base}})
+	errs, err := r.s.Save(wait.Context(r.t), []snapshot.SaveRequest{{Claim: r.c, Seq: r.seq, Data: []byte(data), Journal: r.base}})
 	if err := errors.Join(append(errs, err)...); err != nil {
 		r.t.Errorf("save %d bytes: %v", len(data), err)
 	}
@@ -113,7 +116,7 @@ func (r *resident) save(data string) {
 // write appends an entry; where the journal can't take it, a checkpoint does.
 func (r *resident) write(entry string) {
 	r.t.Helper()
-	errs, err := r.s.Append(r.t.Context(), []snapshot.AppendRequest{{Claim: r.c, First: r.base + uint64(len(r.tail)) + 1, Entries: [][]byte{[]byte(entry)}}})
+	errs, err := r.s.Append(wait.Context(r.t), []snapshot.AppendRequest{{Claim: r.c, First: r.base + uint64(len(r.tail)) + 1, Entries: [][]byte{[]byte(entry)}}})
 	r.tail = append(r.tail, entry)
 	if err == nil && errors.Is(errs[0], snapshot.ErrGap) {
 		r.save(r.data + entry)
@@ -137,7 +140,7 @@ func (r *resident) same(what string, claim snapshot.Claim, data []byte, j snapsh
 // live has the room do all that rooms do: change hosts, be saved, read and written.
 func (r *resident) live(phase string, data string) {
 	r.t.Helper()
-	res, err := r.s.Load(r.t.Context(), []wire.RoomID{r.c.Room})
+	res, err := r.s.Load(wait.Context(r.t), []wire.RoomID{r.c.Room})
 	if err != nil || res[0].Err != nil {
 		r.t.Fatalf("%s: load: %v, %+v", phase, err, res)
 	}
@@ -153,7 +156,7 @@ func (r *resident) live(phase string, data string) {
 	r.write("one")
 	r.nonce++
 	r.seq, r.base, r.data, r.tail = 1, r.base+uint64(len(r.tail)), data+"moved", nil
-	hand, err := r.s.HandOff(r.t.Context(), []snapshot.HandOffRequest{{Claim: r.c, Holder: "n#1.1", Nonce: r.nonce, Seq: 1, Data: []byte(r.data), Journal: r.base}})
+	hand, err := r.s.HandOff(wait.Context(r.t), []snapshot.HandOffRequest{{Claim: r.c, Holder: "n#1.1", Nonce: r.nonce, Seq: 1, Data: []byte(r.data), Journal: r.base}})
 	if err != nil || hand[0].Err != nil {
 		r.t.Fatalf("%s: hand off: %v, %+v", phase, err, hand)
 	}
@@ -205,13 +208,13 @@ func testRoomsWhoseSlotMoves(t *testing.T, s *Store, nodes []*storetest.Redis) {
 			m.finish()
 			r.live("moved", string(big)+"3")
 			r.live("moved, small", "small3")
-			if errs, err := s.Close(t.Context(), []snapshot.CloseRequest{{Claim: r.c}, {Claim: other}}); err != nil || errs[0] != nil || errs[1] != nil {
+			if errs, err := s.Close(wait.Context(t), []snapshot.CloseRequest{{Claim: r.c}, {Claim: other}}); err != nil || errs[0] != nil || errs[1] != nil {
 				t.Fatal(errs, err)
 			}
 			for _, c := range m.all {
-				left, err := c.Keys(t.Context(), s.roomKey(room)+"?*").Result()
+				left, err := c.Keys(wait.Context(t), s.roomKey(room)+"?*").Result()
 				for _, key := range left {
-					if ttl := c.PTTL(t.Context(), key).Val(); ttl < 0 {
+					if ttl := c.PTTL(wait.Context(t), key).Val(); ttl < 0 {
 						t.Errorf("%s is left for good", key)
 					}
 				}
@@ -230,7 +233,7 @@ func testRoomsEndAndBegin(t *testing.T, s *Store, nodes []*storetest.Redis) {
 		r.save(data)
 		m := startMoving(t, nodes, s.roomKey(room))
 		for range 2 { // the second time it is on the other node
-			if errs, err := s.Close(t.Context(), []snapshot.CloseRequest{{Claim: r.c}}); err != nil || errs[0] != nil {
+			if errs, err := s.Close(wait.Context(t), []snapshot.CloseRequest{{Claim: r.c}}); err != nil || errs[0] != nil {
 				t.Fatal(errs, err)
 			}
 			again := claimRoom(t, s, snapshot.ClaimRequest{Room: room, Holder: "n#1.1", Nonce: r.nonce + 1, Mode: wire.ModeCreate})
@@ -247,7 +250,7 @@ func testRoomsEndAndBegin(t *testing.T, s *Store, nodes []*storetest.Redis) {
 }
 
 func testLeasesWhoseSlotMoves(t *testing.T, s *Store, nodes []*storetest.Redis) {
-	ctx := t.Context()
+	ctx := wait.Context(t)
 	want := func(what string, err, want error) {
 		t.Helper()
 		if !errors.Is(err, want) || want == nil && err != nil {
@@ -288,16 +291,16 @@ func testLeasesWhoseSlotMoves(t *testing.T, s *Store, nodes []*storetest.Redis) 
 }
 
 func testBeatsWhileSlotsMove(t *testing.T, s *Store, nodes []*storetest.Redis) {
-	first, err := s.Beat(t.Context(), "n#1", 1)
+	first, err := s.Beat(wait.Context(t), "n#1", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := startMoving(t, nodes, clusterTags(s.cfg.Prefix)[0])
 	for n := uint64(2); n < 8; n++ {
-		if b, err := s.Beat(t.Context(), "n#1", n); err != nil || b.Mark != first.Mark || b.Last != n-1 {
+		if b, err := s.Beat(wait.Context(t), "n#1", n); err != nil || b.Mark != first.Mark || b.Last != n-1 {
 			t.Errorf("beat %d: %+v, %v", n, b, err)
 		}
-		if b, err := s.Beat(t.Context(), "n#2", n); err != nil || b.Mark != first.Mark || b.Last != n-1 && n > 2 {
+		if b, err := s.Beat(wait.Context(t), "n#2", n); err != nil || b.Mark != first.Mark || b.Last != n-1 && n > 2 {
 			t.Errorf("beat %d of a new process: %+v, %v", n, b, err)
 		}
 		switch n {

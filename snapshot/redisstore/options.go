@@ -7,6 +7,9 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
+// ioTimeout is how long a server may be silent. It is a variable so that tests with real servers can raise it.
+var ioTimeout = time.Second
+
 // tune changes defaults of the client that don't suit a store. It would retry on its own and run a script several times
 // for one error, ignore a context's deadline, send commands on connecting that Redis before 7.2 and many proxies answer
 // with errors, and let its pool grow without a bound.
@@ -16,10 +19,10 @@ func tune(o *redis.UniversalOptions, poolSize int) *redis.UniversalOptions {
 	o.MaxRetryBackoff = 8 * time.Millisecond
 	o.DialerRetries = 1
 	o.ContextTimeoutEnabled = true
-	o.DialTimeout = dialWithin
-	o.ReadTimeout = time.Second
-	o.WriteTimeout = time.Second
-	o.PoolTimeout = time.Second
+	o.DialTimeout = ioTimeout
+	o.ReadTimeout = ioTimeout
+	o.WriteTimeout = ioTimeout
+	o.PoolTimeout = ioTimeout
 	o.PoolSize = poolSize
 	o.MaxActiveConns = poolSize
 	o.PipelinePoolSize = -1     // all calls share one pool, and its bound

@@ -1,14 +1,18 @@
+//go:build integration
+
 package redisstore
 
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 )
@@ -68,23 +72,32 @@ func TestRefusalsAreExplained(t *testing.T) {
 		{"protected", startSaying(t, "DENIED Redis is running in protected mode"), "protected mode"},
 		{"loading", startSaying(t, "LOADING Redis is loading the dataset in memory"), "still loading"},
 	} {
-		s, err := New(c.url, Config{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for range 2 { // the second time on connections that were refused once
-			_, err = s.Inspect(t.Context())
-			if trouble := new(Trouble); !errors.As(err, &trouble) || !strings.Contains(trouble.Why, c.want) || strings.Contains(err.Error(), "hunter2") {
-				t.Errorf("%s: %v, want one with %q", c.name, err, c.want)
-			}
-		}
-		if _, err := s.Beat(t.Context(), "n#1", 1); err == nil || strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), "unexpected type") {
-			t.Errorf("%s: a beat is answered with %v", c.name, err)
-		}
-		if err := s.Shut(); err != nil {
-			t.Error(err)
+		// The diagnosis has a second, and is left out if the machine stalls just then.
+		wait.For(t, c.name, func() error { return explains(t, c.url, c.want) })
+	}
+}
+
+// explains returns an error unless a new store's errors name the cause.
+func explains(t *testing.T, url, want string) (wrong error) {
+	s, err := New(url, Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second time on connections that were refused once
+		_, err = s.Inspect(wait.Context(t))
+		if err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s is inspected with %v", url, err)
+		} else if trouble := new(Trouble); !errors.As(err, &trouble) || !strings.Contains(trouble.Why, want) {
+			wrong = fmt.Errorf("%w, want one with %q", err, want)
 		}
 	}
+	if _, err := s.Beat(wait.Context(t), "n#1", 1); err == nil || strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), "unexpected type") {
+		t.Errorf("%s: a beat is answered with %v", url, err)
+	}
+	if err := s.Shut(); err != nil {
+		t.Error(err)
+	}
+	return wrong
 }
 
 // A server that can't save to its disk says so in its own words, and ours.
@@ -92,21 +105,21 @@ func TestRefusedWritesAreExplained(t *testing.T) {
 	url, _ := storetest.StartRedis(t, "--save", "3600 1")
 	s := dialed(t, url)
 	c := made(t, s, "k/a", 7)
-	dir, err := s.client.ConfigGet(t.Context(), "dir").Result()
+	dir, err := s.client.ConfigGet(wait.Context(t), "dir").Result()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Mkdir(filepath.Join(dir["dir"], "dump.rdb"), 0o700); err != nil { // in the file's place
 		t.Fatal(err)
 	}
-	if err := s.client.Save(t.Context()).Err(); err == nil {
+	if err := s.client.Save(wait.Context(t)).Err(); err == nil {
 		t.Fatal("saved to a directory")
 	}
-	s.client.BgSave(t.Context())
+	s.client.BgSave(wait.Context(t))
 	seq := uint64(0)
-	poll(t, "the server to notice", func() error {
+	wait.For(t, "the server to notice", func() error {
 		seq++
-		_, err := s.Save(t.Context(), []snapshot.SaveRequest{{Claim: c, Seq: seq, Data: big}})
+		_, err := s.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: c, Seq: seq, Data: big}})
 		if err == nil || !strings.Contains(err.Error(), "can't save to its disk") {
 			return errors.Join(errors.New("not refused"), err)
 		}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redisstore
 
 import (
@@ -10,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 )
 
@@ -41,7 +44,7 @@ func documentedUser(t *testing.T, servers ...*storetest.Redis) (userinfo string)
 	for _, r := range servers {
 		c := redis.NewClient(&redis.Options{Addr: r.Addr})
 		defer c.Close()
-		if err := c.Do(t.Context(), args...).Err(); err != nil {
+		if err := c.Do(wait.Context(t), args...).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -66,20 +69,18 @@ func TestRightsWithReplicas(t *testing.T) {
 	_, replica := storetest.StartRedis(t, "--replicaof", host+" "+port)
 	s := dialLimited(t, strings.Replace(url, "//", "//"+documentedUser(t, primary, replica), 1)+"/3?wait_replicas=1")
 	defer s.Shut()
-	poll(t, "the replica to follow", func() error {
-		if warnings, err := s.Inspect(t.Context()); err != nil || len(warnings) > 0 {
+	wait.For(t, "the replica to follow", func() error {
+		if warnings, err := s.Inspect(wait.Context(t)); err != nil || len(warnings) > 0 {
 			return fmt.Errorf("%q, %w", warnings, err)
 		}
-		if n, err := s.client.Do(t.Context(), "wait", 1, 500).Int(); err != nil || n < 1 {
+		if n, err := s.client.Do(wait.Context(t), "wait", 1, 500).Int(); err != nil || n < 1 {
 			return fmt.Errorf("%d replicas, %w", n, err)
 		}
 		return nil
 	})
 	c := made(t, s, "k/a", 7)
-	if err := saved(t, s, c, 1, big); err != nil {
-		t.Error(err)
-	}
-	if page, _, err := s.List(t.Context(), "", 1000); err != nil || len(page) != 1 {
+	wait.For(t, "a save that the replica confirms", func() error { return trySave(t, s, c, 1, big) })
+	if page, _, err := s.List(wait.Context(t), "", 1000); err != nil || len(page) != 1 {
 		t.Error(page, err)
 	}
 }

@@ -1,7 +1,10 @@
+//go:build integration
+
 package redisstore
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"path/filepath"
 	"strings"
@@ -11,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/certs"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 )
 
@@ -74,16 +78,20 @@ func TestPrivateCAAndClientCertificate(t *testing.T) {
 		"the system's CAs":         {nil, "--redis-ca"},
 		"another CA":               {other.settings(t, "client"), "--redis-ca"},
 	} {
-		s, _, err := Open(t.Context(), "rediss://"+addr, Config{Prefix: prefixOf(t), TLS: c.settings})
-		if err == nil {
-			made(t, s, "k/a", 7)
-			if err := s.Shut(); err != nil {
-				t.Error(err)
+		wait.For(t, name, func() error { // a handshake has a second, which a stalled machine misses
+			s, _, err := Open(wait.Context(t), "rediss://"+addr, Config{Prefix: prefixOf(t), TLS: c.settings})
+			if err == nil {
+				if c.refused != "" {
+					t.Errorf("%s: accepted, want a refusal with %q", name, c.refused)
+				}
+				made(t, s, "k/a", 7)
+				return s.Shut()
 			}
-		}
-		if (err == nil) != (c.refused == "") || err != nil && !strings.Contains(err.Error(), c.refused) {
-			t.Errorf("%s: %v, want a refusal with %q", name, err, c.refused)
-		}
+			if c.refused != "" && strings.Contains(err.Error(), c.refused) {
+				return nil
+			}
+			return err
+		})
 	}
 	if _, err := New("redis://"+addr, Config{TLS: p.settings(t, "client")}); err == nil || !strings.Contains(err.Error(), "rediss://") {
 		t.Errorf("certificates without TLS: %v", err)
@@ -104,7 +112,13 @@ func TestCertificateOfANameThatTheURLHas(t *testing.T) {
 	addr := startSecure(t, p)
 	for named, good := range map[string]bool{"127.0.0.1": false, "redis.example": true, "other.example": false} {
 		d := &dialer{settings: p.settings(t, "client"), hosts: []string{named}}
-		conn, err := d.dial(t.Context(), "tcp", addr)
+		var conn net.Conn
+		var err error
+		wait.Until(t, "a handshake within its second", func() bool {
+			conn, err = d.dial(wait.Context(t), "tcp", addr)
+			timeout, ok := errors.AsType[net.Error](err)
+			return !ok || !timeout.Timeout()
+		})
 		if (err == nil) != good {
 			t.Errorf("%s: %v", named, err)
 		}

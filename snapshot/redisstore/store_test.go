@@ -1,3 +1,5 @@
+//go:build integration
+
 package redisstore
 
 import (
@@ -8,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/rs/zerolog"
@@ -23,7 +26,11 @@ var shared *storetest.Redis
 
 func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 
+// productTimeout is ioTimeout as it is outside of tests.
+var productTimeout = ioTimeout
+
 func runTests(m *testing.M) int {
+	ioTimeout = time.Minute // a stalled machine is no outage
 	LogClient(zerolog.Nop())
 	dir, err := os.MkdirTemp("", "redisstore")
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -18,11 +19,11 @@ import (
 // keptRoom saves a room in a store.
 func keptRoom(t *testing.T, s *Store) {
 	t.Helper()
-	res, err := s.Claim(t.Context(), []snapshot.ClaimRequest{{Room: "k/a", Holder: "n#1.1", Nonce: 1, Mode: wire.ModeCreate}})
+	res, err := s.Claim(wait.Context(t), []snapshot.ClaimRequest{{Room: "k/a", Holder: "n#1.1", Nonce: 1, Mode: wire.ModeCreate}})
 	if err != nil || res[0].Err != nil {
 		t.Fatal(res, err)
 	}
-	if errs, err := s.Save(t.Context(), []snapshot.SaveRequest{{Claim: res[0].Claim, Seq: 1, Data: []byte("kept")}}); err != nil || errs[0] != nil {
+	if errs, err := s.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: res[0].Claim, Seq: 1, Data: []byte("kept")}}); err != nil || errs[0] != nil {
 		t.Fatal(errs, err)
 	}
 }
@@ -84,10 +85,10 @@ func TestReadOnlyBesideAHost(t *testing.T) {
 	s := mustOpen(t, dir)
 	defer s.Shut()
 	keptRoom(t, s)
-	if err := readKept(t.Context(), dir); err != nil {
+	if err := readKept(wait.Context(t), dir); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.TakeLease(t.Context(), "n#3.1", time.Minute); err != nil {
+	if err := s.TakeLease(wait.Context(t), "n#3.1", time.Minute); err != nil {
 		t.Errorf("the host can't write any more: %v", err)
 	}
 }
@@ -108,7 +109,7 @@ func TestReadOnlyLeavesTheStoreAsItIs(t *testing.T) {
 	if len(before) != 2 {
 		t.Fatalf("%d files, want the database and its log", len(before))
 	}
-	if err := readKept(t.Context(), dir); err != nil {
+	if err := readKept(wait.Context(t), dir); err != nil {
 		t.Fatal(err)
 	}
 	wantSame(t, before, contents(t, dir))
@@ -125,7 +126,7 @@ func TestReadOnlyRefusesAnotherSchema(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := contents(t, dir)
-		_, err := OpenReadOnly(t.Context(), dir, Config{})
+		_, err := OpenReadOnly(wait.Context(t), dir, Config{})
 		want := fmt.Sprintf("schema version %d, this build reads %d", version, schemaVersion)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), dir) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("got %v, want one line with %q", err, want)
@@ -136,10 +137,10 @@ func TestReadOnlyRefusesAnotherSchema(t *testing.T) {
 
 func TestReadOnlyMakesNothing(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := OpenReadOnly(t.Context(), filepath.Join(dir, "none"), Config{}); !errors.Is(err, os.ErrNotExist) {
+	if _, err := OpenReadOnly(wait.Context(t), filepath.Join(dir, "none"), Config{}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := OpenReadOnly(t.Context(), dir, Config{}); !errors.Is(err, os.ErrNotExist) {
+	if _, err := OpenReadOnly(wait.Context(t), dir, Config{}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}
 	wantSame(t, map[string][]byte{}, contents(t, dir))

@@ -1,13 +1,13 @@
 package sqlitestore
 
 import (
-	"context"
 	"os"
 	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 )
@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 
 func mustOpen(t testing.TB, dir string) *Store {
 	t.Helper()
-	s, err := Open(context.Background(), dir, Config{})
+	s, err := Open(wait.Context(t), dir, Config{})
 	if err != nil {
 		t.Fatal(err)
 	}

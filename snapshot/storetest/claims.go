@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -124,7 +125,7 @@ func testClaimExpired(t *testing.T, f *fixture) {
 	first := take(t, f.a, "k/a", h1)
 	var r snapshot.ClaimResult
 	held := 0
-	eventually(t, "takeover", func() bool {
+	wait.Until(t, "takeover", func() bool {
 		r = claim(t, f.b, snapshot.ClaimRequest{Room: "k/a", Holder: h2, Mode: wire.ModeJoin})
 		held++
 		return r.Err == nil

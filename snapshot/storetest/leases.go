@@ -2,9 +2,11 @@ package storetest
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -69,17 +71,25 @@ func testLeases(t *testing.T, f *fixture) {
 
 func testLeaseExpires(t *testing.T, f *fixture) {
 	ctx := timeout(t)
-	h := snapshot.Holder("short#1.1")
-	start := time.Now()
-	if err := f.a.TakeLease(ctx, h, 150*time.Millisecond); err != nil {
-		t.Fatal(err)
+	var h snapshot.Holder
+	var start time.Time
+	length := 40 * time.Millisecond
+	for ; ; length *= 2 { // until the machine is fast enough to renew in time
+		h, start = snapshot.Holder(fmt.Sprintf("short#%d.1", length.Milliseconds())), time.Now()
+		if err := f.a.TakeLease(ctx, h, length); err != nil {
+			t.Fatal(err)
+		}
+		err := f.a.RenewLease(ctx, h, 3*length)
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, snapshot.ErrLeaseEnded) || time.Since(start) < length-time.Millisecond {
+			t.Fatalf("renew: %v", err)
+		}
 	}
-	if err := f.a.RenewLease(ctx, h, 400*time.Millisecond); err != nil {
-		t.Fatalf("renew: %v", err)
-	}
-	eventually(t, "expiry", func() bool { return !alive(t, f.b, h) })
-	if took := time.Since(start); took < 350*time.Millisecond {
-		t.Errorf("the lease ended after %v: the renewal to 400 ms did not count", took)
+	wait.Until(t, "expiry", func() bool { return !alive(t, f.b, h) })
+	if took := time.Since(start); took < 5*length/2 {
+		t.Errorf("the lease ended after %v: the renewal to %v did not count", took, 3*length)
 	}
 	wantEnded(t, "renew an expired lease", f.a.RenewLease(ctx, h, ttl))
 	wantEnded(t, "take an expired lease", f.a.TakeLease(ctx, h, ttl))

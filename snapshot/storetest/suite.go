@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -108,11 +109,8 @@ const ttl = 10 * time.Minute
 
 func nonce() snapshot.Nonce { return snapshot.Nonce(rand.Uint64()) }
 
-func timeout(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	t.Cleanup(cancel)
-	return ctx
-}
+// timeout replaces the store's default deadline, which a stalled machine could miss.
+func timeout(t testing.TB) context.Context { return wait.Context(t) }
 
 // lease takes a lease under a new name.
 func lease(t testing.TB, s snapshot.Store, name string) snapshot.Holder {
@@ -181,14 +179,4 @@ func load(t testing.TB, s snapshot.Store, room wire.RoomID) snapshot.LoadResult 
 		t.Fatalf("load %s: %d results, %v", room, len(res), err)
 	}
 	return res[0]
-}
-
-// eventually polls until ok, for at most 10 s.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 10 s", what)
-		}
-	}
 }

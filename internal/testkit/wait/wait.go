@@ -1,18 +1,19 @@
 // Package wait lets tests wait for conditions, in real time or in a [testing/synctest] bubble.
 //
-// Its functions have no deadline to tune. They fail only when a test hangs, and the time that a stalled or busy machine
-// takes does not count towards that.
+// Its functions have no deadline to tune. They fail only when a test hangs, and a stall of the machine counts as a
+// second at most, however long it is.
 package wait
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 )
 
 const (
-	// limit is how long a wait may sleep in all.
-	limit = 30 * time.Second
+	// limit is how long a wait may take, stalls aside.
+	limit = 2 * time.Minute
 	// A wait sleeps for a millisecond at first, and for at most maxSleep later.
 	maxSleep = 20 * time.Millisecond
 )
@@ -21,17 +22,17 @@ const (
 // t.Fatal, it must be called from the test's goroutine.
 func For(t testing.TB, what string, check func() error) {
 	t.Helper()
-	for slept := time.Duration(0); ; {
+	for waited := time.Duration(0); ; {
+		start := time.Now()
 		err := check()
 		if err == nil {
 			return
 		}
-		if slept >= limit {
+		if waited >= limit {
 			t.Fatalf("timed out waiting for %q: %v", what, err)
 		}
-		d := min(max(slept/20, time.Millisecond), maxSleep)
-		time.Sleep(d)
-		slept += d
+		time.Sleep(min(max(waited/20, time.Millisecond), maxSleep))
+		waited += min(time.Since(start), time.Second)
 	}
 }
 
@@ -62,4 +63,12 @@ func Receive[T any](t testing.TB, what string, c <-chan T) T {
 	}
 	t.Fatalf("timed out waiting for %q", what)
 	panic("unreachable")
+}
+
+// Context returns a context whose deadline only guards against a hang. It is for calls that would otherwise apply a
+// short default deadline of their own. It ends with the test.
+func Context(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	t.Cleanup(cancel)
+	return ctx
 }

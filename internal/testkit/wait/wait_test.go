@@ -46,7 +46,7 @@ func TestHangsFail(t *testing.T) {
 	}
 }
 
-func TestSlowChecksDoNotCount(t *testing.T) {
+func TestStallsDoNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
 		Until(t, "the third call", func() bool {
