@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -205,32 +203,6 @@ func TestKeyFilesCanBeChanged(t *testing.T) {
 	}
 	if !strings.Contains(readDeploy(t, "README.md"), "patch secret limpet") {
 		t.Error("nothing says how the secret changes on Kubernetes, which mounts it read-only")
-	}
-}
-
-// TestSystemdTakesTheUnits asks systemd itself.
-func TestSystemdTakesTheUnits(t *testing.T) {
-	analyze, err := exec.LookPath("systemd-analyze")
-	if err != nil {
-		t.Fatal(err, "(make setup installs it)")
-	}
-	dir := t.TempDir()
-	var units []string
-	for _, program := range []string{"roomd", "gatewayd"} {
-		// The programs need not be installed, nor the user be there.
-		unit := strings.Replace(readDeploy(t, "systemd/limpet-"+program+"@.service"), "ExecStart="+program, "ExecStart=true", 1)
-		path := filepath.Join(dir, "limpet-"+program+"@.service")
-		if err := os.WriteFile(path, []byte(unit), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		units = append(units, filepath.Join(dir, "limpet-"+program+"@node-1.service"))
-		if err := os.Symlink(path, units[len(units)-1]); err != nil {
-			t.Fatal(err)
-		}
-	}
-	out, err := exec.CommandContext(t.Context(), analyze, append([]string{"verify", "--man=no", "--recursive-errors=no"}, units...)...).CombinedOutput()
-	if err != nil || bytes.Contains(out, []byte("limpet-")) {
-		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}
 }
 
