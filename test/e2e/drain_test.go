@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/match"
 )
 
@@ -47,7 +48,7 @@ func crowdOn(ctx context.Context, t *testing.T, cl *cluster.Cluster, kind string
 	c := &crowd{Cluster: cl, rec: newRecorder()}
 	var err error
 	c.fleet, err = load.Join(ctx, load.Config{URLs: c.URLs(), Kind: kind, Rooms: rooms, PerRoom: members, OnEvent: c.rec.event, Record: true,
-		Journaled: kind == "ledger-journal"})
+		Journaled: kind == "ledger-journal", Insist: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,10 +133,12 @@ func TestDrainAndRoll(t *testing.T) {
 	}
 
 	// A slow drain is cancelled half-way, and the host serves on.
-	if err := by.Admin(ctx, "/v1/drain", map[string]any{"host": "host-2", "rate": 20}, nil); err != nil {
+	if err := by.Admin(ctx, "/v1/drain", map[string]any{"host": "host-2", "rate": 5}, nil); err != nil {
 		t.Fatal(err)
 	}
-	cluster.Sleep(ctx, time.Second)
+	await(ctx, t, "the drain has moved a room", func() bool {
+		return by.Admin(ctx, "/v1/drain?host=host-2", nil, &s) == nil && s.Moved > 0
+	})
 	if err := by.Admin(ctx, "/v1/drain/cancel", map[string]any{"host": "host-2"}, &s); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +164,8 @@ func TestDrainAndRoll(t *testing.T) {
 		if err := h.Ready(ctx); err != nil {
 			t.Fatal(err)
 		}
-		cluster.Sleep(ctx, time.Second) // gossip tells the others that it is back
+		met(ctx, t, c.Cluster)
+		cluster.Sleep(ctx, time.Second) // players play on it
 	}
 	c.finish(ctx, t)
 	c.unnoticed(t)
@@ -175,7 +179,7 @@ func TestJournaledRoomsMove(t *testing.T) {
 	defer cancel()
 	c := startCrowdOf(ctx, t, "ledger-journal", 3, 2, 60, 4, 3)
 	by := c.Gateways[1]
-	before := c.roomsOf(ctx, t)
+	before, began := c.roomsOf(ctx, t), time.Now()
 	s, err := cluster.Drain(ctx, by, "host-1", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -184,10 +188,10 @@ func TestJournaledRoomsMove(t *testing.T) {
 	if s.State != "drained" || s.Left != 0 || s.Moved < before["host-1"] || before["host-1"] == 0 {
 		t.Errorf("drain of %d rooms: %+v", before["host-1"], s)
 	}
-	if s.Pause.Max > 1000 {
+	if stalled := time.Since(began) - stall.Since(began); s.Pause.Max > float64((time.Second + stalled).Milliseconds()) {
 		t.Errorf("a room stood still for %.0f ms", s.Pause.Max)
 	}
-	began := time.Now()
+	began = time.Now()
 	c.Hosts[1].Signal(syscall.SIGTERM)
 	t.Logf("host-2 has ended after %s", time.Since(began).Round(time.Millisecond))
 	if n := c.roomsOf(ctx, t); n["host-3"] != 60 {
@@ -248,7 +252,7 @@ func TestGatewayDrain(t *testing.T) {
 	c.Gateways[0].Signal(syscall.SIGTERM)
 	took := time.Since(began)
 	t.Logf("the gateway has ended after %s", took.Round(time.Millisecond))
-	if took < time.Second || took > 10*time.Second {
+	if took < time.Second || stall.Since(began) > 10*time.Second {
 		t.Errorf("clients were sent away within %s, want about 5 s", took)
 	}
 	if status := c.Gateways[0].Status(); status != 0 {

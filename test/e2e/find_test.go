@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -151,7 +152,7 @@ func lobby(ctx context.Context, t *testing.T, c *cluster.Cluster, who *client.Cl
 		if part.Asked == 3 && part.Answered == 2 && part.Covered > 0 && part.Covered < 1 && took <= 2*time.Second {
 			return
 		}
-		if time.Since(began) > 8*time.Second {
+		if stall.Since(began) > 8*time.Second {
 			t.Fatalf("with a host that stands still: %+v after %s", part, took)
 		}
 		cluster.Sleep(ctx, 300*time.Millisecond)
@@ -166,7 +167,7 @@ func listWithout(ctx context.Context, t *testing.T, h *cluster.Process, who *cli
 	}
 	began := time.Now()
 	part, err := who.Browse(ctx, "table", client.Query{})
-	took := time.Since(began)
+	took := stall.Since(began)
 	h.Signal(syscall.SIGCONT)
 	if err != nil {
 		t.Fatal(err)

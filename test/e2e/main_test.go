@@ -5,8 +5,11 @@
 package e2e
 
 import (
+	"context"
+	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"testing"
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
@@ -25,7 +28,31 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	bin = dir
+	if flag.Parse(); flag.Lookup("test.run").Value.String() == "" { // single tests build what they need
+		if err := buildPrograms(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+	}
 	return m.Run()
+}
+
+// buildPrograms builds ahead what tests will ask for, so that no compiler runs beside a test that watches the clock.
+func buildPrograms() error {
+	programs := [][]string{
+		{"cmd/gatewayd"}, {"cmd/gatewayd", "-tags=faults"}, {"cmd/limpet"},
+		{"test/programs/roomd"}, {"test/programs/roomd", "-tags=faults"},
+		{"test/programs/roomd/bad"}, {"test/programs/roomd/fewer"}, {"test/programs/roomd/next"},
+	}
+	if runtime.GOARCH == "amd64" {
+		programs = append(programs, []string{"test/programs/roomd/behind", "-ldflags=-checklinkname=0"})
+	}
+	for _, p := range programs {
+		if _, err := cluster.Program(context.Background(), bin, p[0], p[1:]...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // program builds a package of this module once and returns the binary.

@@ -25,7 +25,7 @@ import (
 // it: a module of its own is built and tested, run by limpet dev, and played.
 // The answers of docs/how-do-i.md are tested beside it.
 func TestPluginsPage(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it compiles, which would slow the tests that watch the clock.
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // only what hangs takes so long
 	defer cancel()
 	root, err := filepath.Abs("../..")

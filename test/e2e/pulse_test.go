@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/harness/stall"
 )
 
 // pulse plays in a room of the host's own kinds until it is stopped, an input
@@ -45,7 +46,7 @@ func newPulse(ctx context.Context, t *testing.T, urls []string) *pulse {
 			}
 			if ctx.Err() == nil {
 				p.mu.Lock()
-				p.times = append(p.times, time.Since(began))
+				p.times = append(p.times, stall.Since(began))
 				p.mu.Unlock()
 			}
 			cluster.Sleep(ctx, pulseEvery)

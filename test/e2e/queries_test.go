@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/admin"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
 )
 
@@ -52,7 +53,7 @@ func askAll(ctx context.Context, t *testing.T, by *cluster.Process, text string,
 	if err := by.Admin(ctx, "/v1/query", admin.QueryRequest{Query: text, Deadline: float64(within.Milliseconds())}, &a); err != nil {
 		t.Fatal(err)
 	}
-	return a, time.Since(begun)
+	return a, stall.Since(begun)
 }
 
 // judge holds an answer for each host against the model.

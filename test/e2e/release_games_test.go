@@ -17,7 +17,6 @@ import (
 // playGames makes a module of the release's sample games, as somebody who wrote them would have it, and takes this
 // build's packages for it: its tests pass, and the release's page plays with its host.
 func (r release) playGames(t *testing.T) {
-	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // it compiles a lot
 	defer cancel()
 	dir := t.TempDir()

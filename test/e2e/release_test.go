@@ -25,7 +25,7 @@ import (
 // clients and games of the first.
 const (
 	firstRelease = "d1e71f6"
-	lastRelease  = "192965f"
+	lastRelease  = "9263de48"
 )
 
 // release is a tree of the repository, with programs that it has.
@@ -156,7 +156,7 @@ func (r release) keepsFrames(t *testing.T) {
 
 // TestRelease builds the last release, and has what belongs to it go together with what belongs to this build.
 func TestRelease(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it compiles, which would slow the tests that watch the clock.
 	first, last := sourcesOf(t, firstRelease), sourcesOf(t, lastRelease).built(t)
 	t.Run("first frames", first.keepsFrames)
 	t.Run("frames", last.keepsFrames)
@@ -169,7 +169,6 @@ func TestRelease(t *testing.T) {
 // the store between them. No input is lost, and no membership ends. On the way there a
 // room that shares state is played through gateways of both.
 func (r release) roll(t *testing.T, first release) {
-	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // it compiles a lot
 	defer cancel()
 	dir := t.TempDir()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/test/harness/stall"
 )
 
 // fault is one thing that goes wrong, and is mended again.
@@ -77,7 +78,7 @@ func (r *campaign) make(ctx context.Context, f fault) error {
 	mended := time.Now()
 	for s, m := range hit {
 		for !s.HeardSince(mended) {
-			if time.Since(mended) > recoverWithin {
+			if stall.Since(mended) > recoverWithin {
 				return fmt.Errorf("%s (%s): members of %s rooms hear nothing %s after all was mended%s", f.name, what, m, recoverWithin, r.silent(mended))
 			}
 			if err := cluster.Sleep(ctx, 5*time.Millisecond); err != nil {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -155,7 +156,7 @@ func (a *attacker) mustCut(t testing.TB, began time.Time, want wire.Code) {
 	defer a.nc.Close()
 	for {
 		_, code, err := a.read()
-		took := time.Since(began)
+		took := stall.Since(began)
 		switch {
 		case err != nil:
 			t.Errorf("ended without a code: %v, want %d", err, want)
@@ -177,7 +178,7 @@ func (a *attacker) mustHangUp(t testing.TB, began time.Time) {
 	a.nc.SetReadDeadline(time.Now().Add(patience))
 	defer a.nc.Close()
 	answer, err := io.ReadAll(a.r)
-	took := time.Since(began)
+	took := stall.Since(began)
 	switch {
 	case len(answer) > 0 && !strings.HasPrefix(string(answer), "HTTP/1.1 400 ") || errors.Is(err, os.ErrDeadlineExceeded):
 		t.Errorf("half a request was answered with %q, %v", answer, err)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -50,7 +51,7 @@ func guessedTokens(t *testing.T, x *target) {
 				t.Error("a guessed token is good")
 			}
 			if code != 0 || err != nil {
-				if code != int(wire.CloseFlood) || time.Since(began) > cutWithin {
+				if code != int(wire.CloseFlood) || stall.Since(began) > cutWithin {
 					t.Errorf("cut with %d after %v, %v", code, time.Since(began), err)
 				}
 				return

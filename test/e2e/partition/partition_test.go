@@ -19,6 +19,7 @@ import (
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
 	"github.com/limpet-games/limpet/test/harness/netns"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -264,7 +265,7 @@ func await(ctx context.Context, t *testing.T, within time.Duration, wrong func()
 	t.Helper()
 	for began := time.Now(); ; cluster.Sleep(ctx, 100*time.Millisecond) {
 		err := wrong()
-		took := time.Since(began).Round(10 * time.Millisecond)
+		took := stall.Since(began).Round(10 * time.Millisecond)
 		if err == nil {
 			return took
 		}

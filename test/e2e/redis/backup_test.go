@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -82,7 +83,7 @@ func (s *stage) savedAgain(ctx context.Context, t *testing.T, before map[string]
 	}
 	lost := len(behind())
 	for left := behind(); len(left) > 0; left = behind() {
-		if time.Since(back) > 2*time.Second+slack {
+		if stall.Since(back) > 2*time.Second+slack {
 			t.Fatalf("%d rooms are not saved again %s after Redis came back: %v", len(left), time.Since(back), left)
 		}
 		cluster.Sleep(ctx, 20*time.Millisecond)

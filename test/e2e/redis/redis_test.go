@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/test/harness/check"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -171,7 +172,7 @@ func (s *stage) flushed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for now := s.saved(ctx, t); len(now) < len(s.rooms()); now = s.saved(ctx, t) {
-		if time.Since(began) > 2*time.Second+slack {
+		if stall.Since(began) > 2*time.Second+slack {
 			t.Fatalf("%d of %d rooms are saved again %s after the flush", len(now), len(s.rooms()), time.Since(began))
 		}
 		cluster.Sleep(ctx, 20*time.Millisecond)

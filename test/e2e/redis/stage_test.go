@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -125,7 +126,7 @@ func (s *stage) told(t *testing.T, running bool, since time.Time, within time.Du
 				if w := s.store[p]; w.running != running || w.at.Before(since) {
 					missing++
 				} else {
-					late = max(late, w.at.Sub(since))
+					late = max(late, stall.Between(since, w.at))
 				}
 			}
 		}
@@ -134,7 +135,7 @@ func (s *stage) told(t *testing.T, running bool, since time.Time, within time.Du
 		case missing == 0 && late <= within+slack:
 			t.Logf("all were told within %.2f s that the store runs: %v", late.Seconds(), running)
 			return
-		case missing == 0 || time.Since(since) > within+slack:
+		case missing == 0 || stall.Since(since) > within+slack:
 			t.Fatalf("%d members were not told that the store runs: %v within %s; the last of the others after %s", missing, running, within+slack, late)
 		}
 		time.Sleep(5 * time.Millisecond)
@@ -171,8 +172,9 @@ func (s *stage) caughtUp(ctx context.Context, t *testing.T) {
 // playsOn checks that all members of rooms have just heard something.
 func (s *stage) playsOn(t *testing.T, name string, began time.Time) {
 	t.Helper()
+	recently := time.Now().Add(-slack - (time.Since(began) - stall.Since(began)))
 	for _, p := range s.fleets[name].Players {
-		if !p.Silence.HeardSince(time.Now().Add(-slack)) {
+		if !p.Silence.HeardSince(recently) {
 			t.Errorf("%s in %s %s: heard nothing for %s, %s into the trouble", p.Name, name, p.RoomName, slack, time.Since(began))
 		}
 	}
