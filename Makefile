@@ -1,48 +1,144 @@
-# Everything here needs Go; tests need Node, Redis and Chromium as well, which
-# `make setup` installs on Debian.
+# CONTRIBUTING.md describes the tests and their build tags.
 
 SHELL = /bin/bash
+.NOTPARALLEL:
 
-SUITES = lint sim e2e faults redis partition browser js unit fuzz bench hostile
+# The suites of make test, and those that make test-all adds. They run one after the other: no
+# compiler or linter runs beside a suite that depends on the wall clock.
+QUICK = unit integration js
+REST = lint race sim fuzz realtime e2e network browser bench hostile
+NETWORK = faults redis partition
+SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK))
 
-.PHONY: help bench-smoke build test mutations soak faults sim fuzz fuzz-long hostile newgame console-states fmt setup release snapshot manifests release-check $(addprefix test-,$(SUITES))
+.PHONY: help build test test-all test-rest $(SUITES) prepare setup setup-quick lint bench-smoke soak mutations \
+	faults sim fuzz fuzz-long hostile newgame console-states fmt release snapshot manifests release-check
 
 help:
-	@echo "make build   the three programs, into bin/"
-	@echo "make test    all tests: $(SUITES); one alone: make test-unit"
-	@echo "make soak    the long form: an hour or more"
-	@echo "make faults  break a cluster for FOR (default 60s) by SEED (default: drawn) and judge it"
-	@echo "make sim     the directory under faults, for LIMPET_SIM_HOURS (default 100) virtual hours"
-	@echo "make mutations   break the logic on purpose and see that tests notice"
-	@echo "make hostile the attackers of test-hostile, each for LIMPET_HOSTILE (default 30s)"
-	@echo "make console-states   pictures of the console before a dozen broken clusters, in tmp/console-states"
-	@echo "make newgame what newcomers do: install limpet, make games, and play them"
-	@echo "make fuzz    every fuzz target for FUZZTIME (default 60s)"
-	@echo "make fuzz-long   every fuzz target for FUZZ_CPU seconds of processor time (default 600)"
-	@echo "make bench-smoke   the benchmark's gates, briefly; go run ./bench for the whole"
-	@echo "make release     the files of a release into dist/, from a commit with its tag"
-	@echo "make snapshot    the same of the files as they are; PLATFORMS=linux/amd64 for one platform"
-	@echo "make release-check   make a release, install it on a new machine as the manual says, and play there"
-	@echo "make manifests   deploy/kubernetes from the chart in deploy/helm"
-	@echo "make fmt     format the code"
-	@echo "make setup   install what the tests need"
+	@echo "make build          the three programs, into bin/"
+	@echo "make test           $(QUICK); one suite alone: make test-unit"
+	@echo "make test-all       the same, then make test-rest: $(REST)"
+	@echo "make lint           gofmt, golangci-lint and actionlint"
+	@echo "make soak           the long form: an hour or more"
+	@echo "make sim            the cluster, then the directory, for LIMPET_SIM_HOURS (default 100) simulated hours each"
+	@echo "make faults         break a real cluster for FOR (default 60s) by SEED (default: random) and check it"
+	@echo "make mutations      break the logic on purpose and see that tests notice"
+	@echo "make hostile        the attackers of test-hostile, each for LIMPET_HOSTILE (default 30s)"
+	@echo "make console-states pictures of the console before a dozen broken clusters, in tmp/console-states"
+	@echo "make newgame        what newcomers do: install limpet, make games, and play them"
+	@echo "make fuzz           every fuzz target for FUZZTIME (default 60s)"
+	@echo "make fuzz-long      every fuzz target for FUZZ_CPU seconds of CPU time (default 600)"
+	@echo "make bench-smoke    the benchmark's gates, briefly; go run ./bench for the whole"
+	@echo "make release        the files of a release into dist/, from a commit with its tag"
+	@echo "make snapshot       the same of the files as they are; PLATFORMS=linux/amd64 for one platform"
+	@echo "make release-check  make a release, install it on a new machine as the manual says, and play there"
+	@echo "make manifests      deploy/kubernetes from the chart in deploy/helm"
+	@echo "make fmt            format the code"
+	@echo "make setup          install everything that make test-all needs"
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
-test:
-	test/run $(SUITES)
+# The settings of a developer's own cluster must not reach the tests.
+TEST_VARIABLES = LIMPET_SIM_% LIMPET_CHROMIUM LIMPET_E2E_LOGS LIMPET_HOSTILE LIMPET_SHOTS LIMPET_SOAK
+unexport $(filter-out $(TEST_VARIABLES),$(filter LIMPET_%,$(.VARIABLES)))
 
-$(addprefix test-,$(SUITES)):
-	test/run $(@:test-%=%)
+# All suites, and the programs that they build, use the same flags, so each package is compiled once.
+# The flags shorten a cold build: no debug information, no inlining (-l) in large libraries in which
+# tests spend little time, and a compiler that collects garbage less often.
+LARGE = github.com/redis/go-redis/v9 github.com/evanw/esbuild modernc.org
+BUILD_FLAGS = -trimpath=false -ldflags=-w -gcflags=all=-dwarf=false $(LARGE:%='-gcflags=%/...=-dwarf=false -l') \
+	'-toolexec=env GOGC=400 GOMEMLIMIT=2GiB'
+prepare $(SUITES): export GOFLAGS := $(shell go env GOFLAGS) $(BUILD_FLAGS)
+prepare $(SUITES): export CGO_ENABLED = 0
+
+# The race detector skips SQLite, which is translated C and would cost as much as everything else, and esbuild.
+UNWATCHED = modernc.org/sqlite/lib modernc.org/libc github.com/evanw/esbuild/...
+RACE = -race $(UNWATCHED:%='-gcflags=%=-race=false -dwarf=false -l')
+
+TOOL = go tool -modfile=tools/go.mod
+GOTESTSUM = $(TOOL) gotestsum --format=pkgname --format-hide-empty-pkg
+GOTEST = $(GOTESTSUM) -- -vet=off -timeout=20m
+# Go's test cache does not see the programs and servers that these tests start.
+E2E = $(GOTEST) -tags=integration,e2e -count=1
+# Packages that consist of real-process tests.
+PROCESSES = /test/integration|/test/e2e|/bench/smoke
+
+test:
+	@echo "make test installs Redis and Chromium (with apt-get) and the npm packages of web/test if they are missing."
+	@test/summarize prepare $(QUICK:%=test-%)
+
+test-all:
+	@echo "make test-all installs the Debian packages named in .ci/setup.sh and the npm packages of web/test if they are missing."
+	@test/summarize prepare $(QUICK:%=test-%) setup $(REST:%=test-%)
+
+test-rest:
+	@test/summarize setup $(REST:%=test-%)
+
+# Compiles while it installs. The suites report what does not compile.
+prepare:
+	@{ $(TOOL) -n gotestsum & go list -e -export -test -deps ./...; wait; } >/dev/null & \
+	.ci/setup.sh quick; status=$$?; wait; exit $$status
+
+test-unit:
+	$(GOTEST) -p=4 ./...
+
+test-integration: setup-quick
+	$(GOTEST) -tags=integration -count=1 -timeout=10m $$(test/tagged integration ./...)
+
+test-js: setup-quick
+	timeout --foreground 20m node --test --test-concurrency=3 --test-reporter=spec web/test/unit/*.test.*js
+
+lint: test-lint
+
+# The first run checks all code. The second adds the remaining standard linters, for new code.
+test-lint:
+	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')) && [[ -z $$unformatted ]] || \
+	{ echo "not formatted (make fmt): $$unformatted"; exit 1; }
+	$(TOOL) golangci-lint run --config=tools/golangci-all.yaml
+	$(TOOL) golangci-lint run
+	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
+	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
+
+test-race: setup-quick
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^TestSimulation' \
+		$$(go list ./... | grep -Ev '$(PROCESSES)')
+
+test-sim:
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 ./test/sim
+	test/sim-directory
+
+test-fuzz:
+	test/fuzz
+
+# The wall-clock tests of single packages, one package at a time.
+test-realtime: setup
+	$(E2E) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)'))
+	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)'))
+
+test-e2e: setup
+	$(E2E) -p=1 -parallel=2 $$(go list -tags=e2e ./test/e2e/... | grep -Ev '/(faults|redis|partition|hostile)$$')
+
+# These three mostly wait, so they run side by side, once everything is compiled.
+test-network: setup
+	go list -tags=integration,e2e -export -test -deps ./cmd/... ./test/programs/... $(NETWORK:%=./test/e2e/%) >/dev/null
+	$(E2E) -p=3 -parallel=8 $(NETWORK:%=./test/e2e/%)
+
+$(NETWORK:%=test-%) test-hostile: setup
+	$(E2E) -parallel=8 ./test/e2e/$(@:test-%=%)
+
+test-browser: setup-quick
+	timeout --kill-after=10 20m test/browser
+
+test-bench: setup
+	$(E2E) ./bench/smoke
+
+bench-smoke: test-bench
 
 soak: setup
 	test/soak
 
 mutations: setup
 	test/mutate
-
-bench-smoke: test-bench
 
 fuzz:
 	FUZZTIME=$${FUZZTIME:-60s} test/fuzz
@@ -54,16 +150,17 @@ faults: setup
 	go run ./test/e2e/faults -for $${FOR:-60s} -seed $${SEED:-$$RANDOM} $(FAULTS)
 
 sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} test/sim-directory
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} go test -v -count=1 -timeout=0 ./test/sim
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} SIM_TIMEOUT=0 test/sim-directory
 
 hostile: setup
-	LIMPET_HOSTILE=$${LIMPET_HOSTILE:-30s} test/hostile
+	LIMPET_HOSTILE=$${LIMPET_HOSTILE:-30s} go test -tags=e2e -v -count=1 -timeout=40m ./test/e2e/hostile
 
 newgame: setup
 	test/newgame
 
 console-states: setup
-	test/console-states
+	go run ./test/e2e/console
 
 release:
 	rm -rf dist
@@ -83,4 +180,7 @@ fmt:
 	gofmt -w $$(git ls-files --cached --others --exclude-standard '*.go')
 
 setup:
-	.ci/setup.sh
+	@.ci/setup.sh
+
+setup-quick:
+	@.ci/setup.sh quick

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Installs what the tests need and this machine lacks, on Debian and its kin:
-# a Redis server, Chromium, a C compiler for the race detector, nftables to cut
-# links, nginx and HAProxy, Prometheus' tool for alert rules, two Python WebSocket clients, and the npm packages of
-# the browser tests.
-# Elsewhere it says what is missing.
+# Installs what the tests need and this machine lacks, on Debian and its kin. Elsewhere it
+# reports what is missing.
+#
+#   setup.sh quick  for make test: a Redis server, Chromium, and the npm packages of web/test
+#   setup.sh        for make test-all as well: a C compiler for the race detector, nftables to cut
+#                   links, nginx and HAProxy, the checkers of Prometheus and systemd, and two
+#                   Python WebSocket clients
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -22,21 +24,23 @@ missing=()
 need() { # PROGRAM PACKAGE
   command -v "$1" >/dev/null || missing+=("$2")
 }
-need redis-server redis-server
-need promtool prometheus
-need chromium chromium
-need gcc gcc
-need nft nftables
-need ip iproute2
-need nginx nginx
-need haproxy haproxy
-need nsenter util-linux
-need systemd-analyze systemd
 need_module() { # MODULE PACKAGE
   /usr/bin/python3 -c "import $1" 2>/dev/null || missing+=("$2")
 }
-need_module websockets python3-websockets
-need_module aiohttp python3-aiohttp
+need redis-server redis-server
+need "${LIMPET_CHROMIUM:-chromium}" chromium
+if [[ ${1:-} != quick ]]; then
+  need promtool prometheus
+  need gcc gcc
+  need nft nftables
+  need ip iproute2
+  need nginx nginx
+  need haproxy haproxy
+  need nsenter util-linux
+  need systemd-analyze systemd
+  need_module websockets python3-websockets
+  need_module aiohttp python3-aiohttp
+fi
 
 if ((${#missing[@]} > 0)); then
   command -v apt-get >/dev/null || die "missing: ${missing[*]}; install them with this system's package manager"

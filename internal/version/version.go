@@ -3,7 +3,7 @@
 // To release:
 //
 //  1. Put the day in place of "unreleased" in CHANGELOG.md, run go generate in test/compat, and commit.
-//  2. Run make test and make release-check.
+//  2. Run make test-all and make release-check.
 //  3. Tag the commit with "v" and the number.
 //  4. Run make release in a clone, and publish what is in dist.
 //

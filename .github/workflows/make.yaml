@@ -1,0 +1,37 @@
+# Runs one command on Debian, with Go and Node.
+name: make
+
+on:
+  workflow_call:
+    inputs:
+      command:
+        type: string
+        required: true
+      minutes:
+        type: number
+        default: 30
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    runs-on: ubuntu-latest
+    timeout-minutes: ${{ inputs.minutes }}
+    container:
+      image: node:20-bookworm
+      options: --init --privileged --shm-size=2g # tests create namespaces and mount file systems
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the linter and the tests of upgrades read the history
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - name: ${{ inputs.command }}
+        run: bash -c "$COMMAND"
+        env:
+          COMMAND: ${{ inputs.command }}

@@ -1,0 +1,26 @@
+# The long checks.
+name: weekly
+
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    name: ${{ matrix.command }}
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - make sim LIMPET_SIM_SEED=random
+          - make mutations
+          - make fuzz
+          - make faults FOR=30m
+    uses: ./.github/workflows/make.yaml
+    with:
+      command: ${{ matrix.command }}
+      minutes: 240
