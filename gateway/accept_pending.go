@@ -86,7 +86,7 @@ func (t *pendingConns) awaitHello(k *pendingConn, until time.Time) {
 func (t *pendingConns) renew(k *pendingConn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	k.deadline = time.Now().Add(headerWithin)
+	k.deadline = time.Now().Add(k.c.g.cfg.timeouts.header)
 }
 
 func (t *pendingConns) remove(k *pendingConn) {
@@ -142,7 +142,7 @@ func (g *Gateway) sweepPending(now time.Time) {
 func (g *Gateway) serveAccepted(fd uintptr, from netip.Addr) {
 	c := &conn{g: g, number: peer.NewConnID(), from: addressOf(from), id: &anonymous, loop: g.nextLoop(), onLoop: true}
 	c.out.own(c, fd)
-	c.pending = &pendingConn{c: c, deadline: time.Now().Add(headerWithin)}
+	c.pending = &pendingConn{c: c, deadline: time.Now().Add(g.cfg.timeouts.header)}
 	counted := g.addHTTP(from)
 	if counted && g.trackConn() {
 		if g.pending.watch(c.pending) {

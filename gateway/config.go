@@ -92,4 +92,6 @@ type Config struct {
 	Metrics prometheus.Registerer // may be nil
 	Alarms  *alarm.Clock          // for periodic work; it must outlast the gateway; nil means Go's timers
 	Batcher *socket.Batcher       // reads and writes many sockets at once; nil means a call for each
+
+	timeouts timeouts // zero means defaultTimeouts
 }

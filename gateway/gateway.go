@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,6 +84,7 @@ func New(cfg Config) (*Gateway, error) {
 		return nil, errors.New("gateway needs a mesh and a directory")
 	}
 	cfg.Limits.setDefaults()
+	cfg.timeouts = cmp.Or(cfg.timeouts, defaultTimeouts)
 	tokens, err := newTokens(cfg.Cluster, cfg.Keys)
 	if err != nil {
 		return nil, err

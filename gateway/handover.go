@@ -148,12 +148,12 @@ func (g *Gateway) partWithTLS(ctx context.Context, spread time.Duration) int {
 	}
 	all := g.Connections()
 	if spread > 0 {
-		draining, cancel := context.WithTimeout(ctx, spread+partWithin)
+		draining, cancel := context.WithTimeout(ctx, spread+g.cfg.timeouts.part)
 		defer cancel()
 		_ = g.Drain(draining, spread) // who is left then comes back here
 	}
 	g.farewell()
-	await(ctx, partWithin, func() bool { return g.Connections() == 0 })
+	await(ctx, g.cfg.timeouts.part, func() bool { return g.Connections() == 0 })
 	return all
 }
 
@@ -172,7 +172,7 @@ func (g *Gateway) endJoins(ctx context.Context) error {
 		defer g.mu.RUnlock()
 		return g.joins == 0 && g.inherited == nil
 	}
-	if await(ctx, joinsWithin, none) {
+	if await(ctx, g.cfg.timeouts.joins, none) {
 		return nil
 	}
 	for _, c := range g.connections() {
@@ -182,7 +182,7 @@ func (g *Gateway) endJoins(ctx context.Context) error {
 		}
 		c.mu.Unlock()
 	}
-	if !await(ctx, joinsWithin, none) {
+	if !await(ctx, g.cfg.timeouts.joinsCut, none) {
 		return errors.New("some joins don't end")
 	}
 	return nil
@@ -198,7 +198,7 @@ func (g *Gateway) halt() error {
 	g.looping.Wait()
 	g.endLists()
 	g.handing.stop()
-	await(g.ctx, readsWithin, func() bool { return len(g.reading()) == 0 })
+	await(g.ctx, g.cfg.timeouts.reads, func() bool { return len(g.reading()) == 0 })
 	hosts := g.holdHosts()
 	for _, c := range g.connections() {
 		c.out.freeze()
@@ -209,9 +209,9 @@ func (g *Gateway) halt() error {
 // endLists waits for lists under way, and cuts those short that take long: they are answered with what there is.
 func (g *Gateway) endLists() {
 	none := func() bool { return g.handing.lists.Load() == 0 }
-	if !await(g.ctx, listsWithin, none) {
+	if !await(g.ctx, g.cfg.timeouts.lists, none) {
 		g.handing.cutLists()
-		await(g.ctx, listsWithin, none)
+		await(g.ctx, g.cfg.timeouts.listsCut, none)
 	}
 }
 

@@ -27,7 +27,7 @@ func (g *Gateway) holdHosts() []*hostLink {
 	for _, h := range all {
 		h.link.Send(peer.KindHold, nil, nil) // without it the link is closed
 	}
-	await(g.ctx, holdWithin/2, func() bool { return each(all, held) })
+	await(g.ctx, g.cfg.timeouts.hold/2, func() bool { return each(all, held) })
 	return all
 }
 
@@ -35,13 +35,13 @@ func held(h *hostLink) bool { return h.held.Load() }
 
 // awaitQuiet waits until nothing more can come from hosts, and closes the links of those that don't say so.
 func (g *Gateway) awaitQuiet(all []*hostLink) error {
-	await(g.ctx, holdWithin/2, func() bool { return each(all, held) })
+	await(g.ctx, g.cfg.timeouts.hold/2, func() bool { return each(all, held) })
 	for _, h := range all {
 		if !held(h) {
 			h.link.Close(errParked)
 		}
 	}
-	if !await(g.ctx, hostsWithin, func() bool {
+	if !await(g.ctx, g.cfg.timeouts.hosts, func() bool {
 		return each(g.routes(), func(r *route) bool {
 			r.mu.RLock()
 			defer r.mu.RUnlock()
@@ -141,7 +141,7 @@ func (g *Gateway) continueAt(at directory.Location) {
 	if c == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, goOnWithin)
+	ctx, cancel := context.WithTimeout(g.ctx, g.cfg.timeouts.goOn)
 	defer cancel()
 	h, err := g.dialHost(ctx, at)
 	if err != nil || h.link.Send(peer.KindGoOn, nil, nil) != nil {

@@ -61,7 +61,7 @@ func (g *Gateway) restarted(at directory.Location) <-chan struct{} {
 func (g *Gateway) awaitRestart(at directory.Location) {
 	for g.ctx.Err() == nil && g.restarting(at.Node) {
 		pause(g.ctx, recoverPause)
-		ctx, cancel := context.WithTimeout(g.ctx, redialWithin)
+		ctx, cancel := context.WithTimeout(g.ctx, g.cfg.timeouts.redial)
 		_, err := g.cfg.Mesh.Link(ctx, string(at.Node), at.Addr)
 		cancel()
 		if err == nil {

@@ -120,7 +120,7 @@ func (rec *recovery) redial(ctx context.Context, last *hostLink) bool {
 	if over || at.Node != last.node {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, redialWithin)
+	ctx, cancel := context.WithTimeout(ctx, rec.g.cfg.timeouts.redial)
 	defer cancel()
 	h, err := rec.g.dialHost(ctx, at)
 	return err == nil && rec.bind(h, at) == nil

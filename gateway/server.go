@@ -25,10 +25,10 @@ const (
 func (g *Gateway) Run(ctx context.Context, ln net.Listener) error {
 	srv := &http.Server{
 		Handler:           http.HandlerFunc(g.serveHTTP),
-		ReadHeaderTimeout: headerWithin,
-		ReadTimeout:       httpIdle,
-		WriteTimeout:      httpIdle,
-		IdleTimeout:       httpIdle,
+		ReadHeaderTimeout: g.cfg.timeouts.header,
+		ReadTimeout:       g.cfg.timeouts.httpIdle,
+		WriteTimeout:      g.cfg.timeouts.httpIdle,
+		IdleTimeout:       g.cfg.timeouts.httpIdle,
 		MaxHeaderBytes:    maxHeader,
 		ConnState:         g.onConnState,
 		ConnContext:       withAcceptedConn,
