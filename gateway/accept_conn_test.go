@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -36,14 +37,11 @@ func (n *node) account(a string) addressUse {
 // balanced connects as a balancer does that writes a header ahead of a client's
 // bytes; cut says after how many of its own bytes it takes a breath.
 func (n *node) balanced(client string, cut int) (*websocket.Conn, *http.Response, error) {
-	d := dialer
+	d := n.dialer()
 	d.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
-	d.NetDial = func(network, addr string) (net.Conn, error) {
+	d.NetDialContext = func(context.Context, string, string) (net.Conn, error) {
 		until(n.t, "nobody else is coming", func() bool { return n.counted() == 0 })
-		nc, err := net.Dial(network, addr)
-		if err != nil {
-			return nil, err
-		}
+		nc := n.dialTCP()
 		header := "PROXY TCP4 " + client + " 10.0.0.1 51234 443\r\n"
 		before := n.account(client).http
 		io.WriteString(nc, header[:cut])
@@ -146,38 +144,40 @@ func TestProxyProtocolOfStrangers(t *testing.T) {
 // Who gives a gateway players of whom it does not tell, or whom it was not told of,
 // has a line in the log that names the address and the setting: one.
 func TestAdviceOnProxies(t *testing.T) {
-	var log lines
-	n := start(t, func(c *Config) {
-		c.Proxies, c.Log = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, zerolog.New(&log)
-		c.Limits.AddressConnections, c.Limits.AddressHandshakes = 3, 1000
+	protocolTest(t, func(t testing.TB) {
+		var log lines
+		n := start(t, func(c *Config) {
+			c.Proxies, c.Log = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, zerolog.New(&log)
+			c.Limits.AddressConnections, c.Limits.AddressHandshakes = 3, 1000
+		})
+		come := func(forwarded string) int {
+			h := http.Header{}
+			if forwarded != "" {
+				h.Set("X-Forwarded-For", forwarded)
+			}
+			ws, resp, err := n.dialer().Dial(n.url, h)
+			if err == nil {
+				t.Cleanup(func() { ws.Close() })
+			}
+			return resp.StatusCode
+		}
+		for i := range 10 {
+			if got := come(""); got != http.StatusSwitchingProtocols {
+				t.Errorf("player %d of a proxy that names none: %d", i, got)
+			}
+			if got, want := come(fmt.Sprintf("203.0.113.%d, 192.0.2.1", i)), i < 3; (got == http.StatusSwitchingProtocols) != want {
+				t.Errorf("player %d behind a balancer that is not listed: %d", i, got)
+			}
+			come(fmt.Sprintf("203.0.113.%d, 10.0.0.5", i))
+		}
+		for _, want := range [][2]string{
+			{"127.0.0.1", "does not name its clients"}, {"192.0.2.1", "--trusted-proxies"}, {"10.0.0.5", "not in --trusted-proxies"}, {"10.0.0.5", "--address-connections"},
+		} {
+			if got := log.with(`"address":"`+want[0]+`"`, want[1]); len(got) != 1 {
+				t.Errorf("on %s with %q the log says %q", want[0], want[1], got)
+			}
+		}
 	})
-	come := func(forwarded string) int {
-		h := http.Header{}
-		if forwarded != "" {
-			h.Set("X-Forwarded-For", forwarded)
-		}
-		ws, resp, err := dialer.Dial(n.url, h)
-		if err == nil {
-			t.Cleanup(func() { ws.Close() })
-		}
-		return resp.StatusCode
-	}
-	for i := range 10 {
-		if got := come(""); got != http.StatusSwitchingProtocols {
-			t.Errorf("player %d of a proxy that names none: %d", i, got)
-		}
-		if got, want := come(fmt.Sprintf("203.0.113.%d, 192.0.2.1", i)), i < 3; (got == http.StatusSwitchingProtocols) != want {
-			t.Errorf("player %d behind a balancer that is not listed: %d", i, got)
-		}
-		come(fmt.Sprintf("203.0.113.%d, 10.0.0.5", i))
-	}
-	for _, want := range [][2]string{
-		{"127.0.0.1", "does not name its clients"}, {"192.0.2.1", "--trusted-proxies"}, {"10.0.0.5", "not in --trusted-proxies"}, {"10.0.0.5", "--address-connections"},
-	} {
-		if got := log.with(`"address":"`+want[0]+`"`, want[1]); len(got) != 1 {
-			t.Errorf("on %s with %q the log says %q", want[0], want[1], got)
-		}
-	}
 }
 
 // lines keeps what is logged.

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"reflect"
 	"testing"
-	"time"
 )
 
 // FuzzHandshake gives the same bytes to a loop's handshaker and to the HTTP server: what the former takes for a handshake
@@ -70,7 +69,7 @@ func serverAnswer(t *testing.T, head []byte) (seen *http.Request, said string) {
 	ln.conn <- far
 	served := make(chan struct{})
 	go func() { defer close(served); srv.Serve(ln) }()
-	near.SetDeadline(time.Now().Add(patience))
+	near.SetDeadline(deadline(t))
 	wrote := make(chan struct{})
 	go func() { defer close(wrote); near.Write(head) }()
 	b, _ := io.ReadAll(near)

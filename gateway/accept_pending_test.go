@@ -1,4 +1,4 @@
-//go:build linux
+//go:build integration && linux
 
 package gateway
 
@@ -110,7 +110,7 @@ func TestWhoSaysNothingIsHungUpOn(t *testing.T) {
 	until(t, "both are counted", func() bool { return n.counted() == 2 && n.expected() == 1 })
 	n.pending.mu.Lock()
 	n.pending.eachLocked(func(k *pendingConn) {
-		if left := time.Until(k.deadline); left > headerWithin {
+		if left := time.Until(k.deadline); left > n.cfg.timeouts.header {
 			t.Errorf("%s are left", left)
 		}
 		k.deadline = time.Now()
@@ -125,7 +125,7 @@ func TestWhoSaysNothingIsHungUpOn(t *testing.T) {
 }
 
 func TestTheHeadsTimeBeginsWithTheConnection(t *testing.T) {
-	ln := listen(t)
+	ln := listen(t, 0)
 	defer ln.Close()
 	far, err := net.Dial("tcp", ln.Addr().String())
 	if err != nil {
@@ -150,13 +150,13 @@ func TestTheHeadsTimeBeginsWithTheConnection(t *testing.T) {
 
 // A gateway that stops waits for nobody who has not said anything.
 func TestTheEndFindsThoseWhoCome(t *testing.T) {
-	n := start(t, limits(func(l *Limits) { l.Linger = 50 * time.Millisecond }))
+	n := start(t, noLinger)
 	silent, upgraded := n.request(""), n.request(goodHandshake+"\r\n")
 	upgraded.response()
 	until(t, "both are there", func() bool { return n.expected() == 2 && len(n.connections()) == 1 })
 	began := time.Now()
 	n.stop()
-	if took := time.Since(began); took > headerWithin/2 {
+	if took := time.Since(began); took > n.cfg.timeouts.header/2 {
 		t.Errorf("took %s", took)
 	}
 	if _, err := silent.nc.Read(make([]byte, 1)); err == nil {

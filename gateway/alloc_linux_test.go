@@ -22,10 +22,15 @@ func TestReadingOnALoopDoesNotAllocate(t *testing.T) {
 	l.Reads, l.Bytes, l.Frames = 1e6, 1e9, 1e6
 	frame := clientFrame(0x82, wire.InputFrame{Handle: p.route.handle, N: 1, Payload: make([]byte, 32)}.Append(nil))
 	events := []poll.Event[*conn]{{Socket: c}}
+	wait := int(networkOf(t).patience().Milliseconds())
 	one := func() {
 		p.far[0].Write(frame)
 		w := [1]unix.PollFd{{Fd: int32(c.out.fd), Events: unix.POLLIN}}
-		if n, err := unix.Poll(w[:], 20_000); n != 1 {
+		n, err := unix.Poll(w[:], wait)
+		for err == unix.EINTR {
+			n, err = unix.Poll(w[:], wait)
+		}
+		if n != 1 {
 			t.Fatalf("nothing to read: %v", err)
 		}
 		c.ownLoop().arrived(events, time.Now())

@@ -12,7 +12,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/wire"
@@ -32,23 +31,13 @@ type rawClient struct {
 const goodHandshake = "GET / HTTP/1.1\r\nHost: game.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
 	"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: limpet.v1\r\n"
 
-// dialRaw connects, over TLS if the gateway asks for it.
-func (n *node) dialRaw() (net.Conn, error) {
-	if strings.HasPrefix(n.url, "wss:") {
-		return tls.Dial("tcp", n.addr, &tls.Config{InsecureSkipVerify: true})
-	}
-	return net.Dial("tcp", n.addr)
-}
-
 // request opens a connection and sends a request.
 func (n *node) request(text string) *rawClient {
 	n.t.Helper()
-	nc, err := n.dialRaw()
-	if err != nil {
-		n.t.Fatal(err)
+	nc := n.dialTCP()
+	if n.cfg.TLS != nil {
+		nc = tls.Client(nc, &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}})
 	}
-	n.t.Cleanup(func() { nc.Close() })
-	nc.SetDeadline(time.Now().Add(patience))
 	io.WriteString(nc, text)
 	return &rawClient{n.t, nc, bufio.NewReader(nc)}
 }
@@ -361,13 +350,21 @@ func ourOwn(ask []byte) (all []conversation) {
 
 var conformant = limits(func(l *Limits) { l.Controls, l.Frames, l.Bytes = 1<<20, 1<<20, 1<<30 })
 
-func TestConformance(t *testing.T) { start(t, conformant).conform(t, 2048) }
+func TestConformance(t *testing.T) {
+	socketTest(t, func(t testing.TB) {
+		start(t, conformant).conform(t, 2048)
+	})
+}
 
 // Each chop is a record there, and a gateway reads so many a second.
-func TestConformanceOverTLS(t *testing.T) { startTLS(t, newAuthority(t), conformant).conform(t, 32) }
+func TestConformanceOverTLS(t *testing.T) {
+	socketTest(t, func(t testing.TB) {
+		startTLS(t, newAuthority(t), conformant).conform(t, 32)
+	})
+}
 
 // conform sends what has at most so many bytes a second time, byte by byte.
-func (n *node) conform(t *testing.T, bytewise int) {
+func (n *node) conform(t testing.TB, bytewise int) {
 	for _, c := range conversations() {
 		chops := []int{0}
 		if len(c.send) <= bytewise {
@@ -412,7 +409,7 @@ func (n *node) converse(c conversation, chop int) string {
 // come, a header at the latest: pings between fragments (5.19, 5.20), and the first wrong byte of groups 3,
 // 4, 5 and 6.4.
 func TestConformanceAtOnce(t *testing.T) {
-	n := start(t, conformant)
+	t.Parallel()
 	first := clientFrame(binaryPart, echo(7)[:4])
 	type step struct {
 		send []byte
@@ -431,18 +428,20 @@ func TestConformanceAtOnce(t *testing.T) {
 		"not masked":                   {{[]byte{finBinary, 0x09}, "close 1002"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n.t = t
-			r := n.greeted()
-			defer r.nc.Close()
-			for i, s := range steps {
-				r.write(s.send, 0)
-				if s.want == "" {
-					continue
+			protocolTest(t, func(t testing.TB) {
+				n := start(t, conformant)
+				r := n.greeted()
+				defer r.nc.Close()
+				for i, s := range steps {
+					r.write(s.send, 0)
+					if s.want == "" {
+						continue
+					}
+					if got := r.next(); got != s.want {
+						t.Fatalf("step %d: %s, want %s", i, got, s.want)
+					}
 				}
-				if got := r.next(); got != s.want {
-					t.Fatalf("step %d: %s, want %s", i, got, s.want)
-				}
-			}
+			})
 		})
 	}
 }
@@ -503,29 +502,31 @@ func handshakeCases() map[string]handshakeCase {
 // Handshakes are answered alike by a loop, where they come at once, and by the HTTP
 // server, where the rest comes later.
 func TestConformanceOfTheHandshake(t *testing.T) {
-	n := start(t, conformant)
+	t.Parallel()
 	for name, c := range handshakeCases() {
 		t.Run(name, func(t *testing.T) {
-			n.t = t
-			resp, body := n.answerTo(c.request+"\r\n", 0)
-			if resp.StatusCode != c.want {
-				t.Fatalf("%s, want %d", resp.Status, c.want)
-			}
-			if x := resp.Header.Values("Sec-WebSocket-Extensions"); len(x) > 0 {
-				t.Errorf("extensions %q are taken", x)
-			}
-			if c.want == 426 && resp.Header.Get("Sec-WebSocket-Version") != "13" {
-				t.Errorf("the answer does not say which version: %v", resp.Header)
-			}
-			if c.want == 101 && resp.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
-				t.Errorf("accept %q", resp.Header.Get("Sec-WebSocket-Accept"))
-			}
-			later, text := n.answerTo(c.request+"\r\n", 7)
-			resp.Header.Del("Date")
-			later.Header.Del("Date")
-			if later.Status != resp.Status || text != body || !reflect.DeepEqual(later.Header, resp.Header) {
-				t.Errorf("in two pieces: %s %v %q, at once: %s %v %q", later.Status, later.Header, text, resp.Status, resp.Header, body)
-			}
+			socketTest(t, func(t testing.TB) {
+				n := start(t, conformant)
+				resp, body := n.answerTo(c.request+"\r\n", 0)
+				if resp.StatusCode != c.want {
+					t.Fatalf("%s, want %d", resp.Status, c.want)
+				}
+				if x := resp.Header.Values("Sec-WebSocket-Extensions"); len(x) > 0 {
+					t.Errorf("extensions %q are taken", x)
+				}
+				if c.want == 426 && resp.Header.Get("Sec-WebSocket-Version") != "13" {
+					t.Errorf("the answer does not say which version: %v", resp.Header)
+				}
+				if c.want == 101 && resp.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
+					t.Errorf("accept %q", resp.Header.Get("Sec-WebSocket-Accept"))
+				}
+				later, text := n.answerTo(c.request+"\r\n", 7)
+				resp.Header.Del("Date")
+				later.Header.Del("Date")
+				if later.Status != resp.Status || text != body || !reflect.DeepEqual(later.Header, resp.Header) {
+					t.Errorf("in two pieces: %s %v %q, at once: %s %v %q", later.Status, later.Header, text, resp.Status, resp.Header, body)
+				}
+			})
 		})
 	}
 }
@@ -537,6 +538,7 @@ func (n *node) answerTo(request string, at int) (*http.Response, string) {
 	r := n.request(request[:at])
 	defer r.nc.Close()
 	if at > 0 {
+		networkOf(n.t).settle()
 		until(n.t, "the beginning is read", func() bool { return n.watched() == 0 })
 	}
 	io.WriteString(r.nc, request[at:])
@@ -551,13 +553,15 @@ func (n *node) answerTo(request string, at int) (*http.Response, string) {
 // A client that does not wait for the answer to its handshake is turned away,
 // and what it sent is never taken for frames of somebody else.
 func TestBytesAheadOfTheHandshakesAnswer(t *testing.T) {
-	n := start(t, conformant)
-	r := n.request(goodHandshake + "\r\n" + string(clientFrame(finBinary, wire.Hello{}.Append(nil))))
-	for {
-		if got := r.next(); got == "end" || strings.HasPrefix(got, "broken") {
-			break
-		} else if strings.HasPrefix(got, "frame") {
-			t.Fatalf("answered with %s", got)
+	socketTest(t, func(t testing.TB) {
+		n := start(t, conformant)
+		r := n.request(goodHandshake + "\r\n" + string(clientFrame(finBinary, wire.Hello{}.Append(nil))))
+		for {
+			if got := r.next(); got == "end" || strings.HasPrefix(got, "broken") {
+				break
+			} else if strings.HasPrefix(got, "frame") {
+				t.Fatalf("answered with %s", got)
+			}
 		}
-	}
+	})
 }

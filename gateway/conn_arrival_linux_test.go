@@ -1,3 +1,5 @@
+//go:build integration
+
 package gateway
 
 import (
@@ -9,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/websocket"
 	"golang.org/x/sys/unix"
 
 	"github.com/limpet-games/limpet/gateway/internal/ws"
@@ -120,8 +121,8 @@ func startOver(t *testing.T, secure bool) (*node, func() *player) {
 	n := startTLS(t, a, limits(func(l *Limits) { l.Controls = 1000 }))
 	return n, func() *player {
 		// After so short a handshake, TLS reads less at once than a loop does; and fragments are short records.
-		d := websocket.Dialer{Subprotocols: []string{wire.Subprotocol}, HandshakeTimeout: patience, WriteBufferSize: 256,
-			TLSClientConfig: &tls.Config{RootCAs: a.pool(), CurvePreferences: []tls.CurveID{tls.X25519}}}
+		d := n.dialer()
+		d.WriteBufferSize, d.TLSClientConfig = 256, &tls.Config{RootCAs: a.pool(), CurvePreferences: []tls.CurveID{tls.X25519}}
 		dialled, _, err := d.Dial(n.url, nil)
 		if err != nil {
 			t.Fatal(err)

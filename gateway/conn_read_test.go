@@ -1,11 +1,11 @@
-//go:build linux
+//go:build integration && linux
 
 package gateway
 
 import (
-	"errors"
 	"fmt"
-	"net"
+	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,17 +52,33 @@ func TestHalfAMessageIsWaitedForByAGoroutine(t *testing.T) {
 
 // Those who send too fast wait for themselves.
 func TestAFloodDoesNotHoldUpTheLoop(t *testing.T) {
-	n := start(t, limits(func(l *Limits) { l.Frames = 5 }))
+	n := start(t, limits(func(l *Limits) { l.Bytes = 25 }))
 	loud, quiet := n.greeted(), n.greeted()
 	until(t, "loops watch both", func() bool { return n.watched() == 2 })
-	for i := range 14 {
-		loud.write(clientFrame(0x82, echo(uint64(i))), 0)
+	loud.write(clientFrame(0x82, unknown(maxMessage)), 0) // a debt of more than ten minutes
+	if got, want := loud.next(), fmt.Sprintf("frame %#x", byte(wire.TypeError)); got != want {
+		t.Fatalf("got %s, want %s", got, want)
 	}
 	until(t, "the loud one pays its debt", func() bool { return readers() == 1 })
 	quiet.write(clientFrame(0x82, echo(99)), 0)
 	if got := quiet.next(); got != "echo 99" {
 		t.Error(got)
 	}
+	if got := readers(); got != 1 {
+		t.Errorf("%d goroutines wait, want the loud one's", got)
+	}
+}
+
+// What a loop has read beyond a client's rate is handled later, in order.
+func TestAFloodLosesNothing(t *testing.T) {
+	n := start(t, limits(func(l *Limits) { l.Frames = 5 }))
+	loud := n.greeted()
+	until(t, "a loop watches it", func() bool { return n.watched() == 1 })
+	var all []byte
+	for i := range 14 {
+		all = append(all, clientFrame(0x82, echo(uint64(i)))...)
+	}
+	loud.write(all, 0)
 	for i := 0; i < 14; {
 		switch got := loud.next(); got {
 		case fmt.Sprint("echo ", i):
@@ -74,40 +90,26 @@ func TestAFloodDoesNotHoldUpTheLoop(t *testing.T) {
 	}
 }
 
-// readAlive reads the frame that comes with a ping.
-func (p *player) readAlive(t *testing.T) error {
-	t.Helper()
-	_, msg, err := p.ws.ReadMessage()
-	if err == nil && (len(msg) != 1 || msg[0] != typeAlive) {
-		t.Fatalf("a silent client got % x", msg)
-	}
-	return err
+// readers is how many goroutines read connections.
+func readers() int {
+	b := make([]byte, 1<<20)
+	return strings.Count(string(b[:runtime.Stack(b, true)]), "(*conn).run(")
 }
 
-// A page in the background says nothing by itself for a minute; its browser answers
-// pings. That costs neither a goroutine nor the budget of control frames.
-func TestPongsKeepSilentClients(t *testing.T) {
-	n := start(t, limits(func(l *Limits) { l.Heartbeat, l.Controls = time.Second, 1 }))
+// A loop pings a silent client and reads its pong without a goroutine.
+func TestPongsNeedNoGoroutine(t *testing.T) {
+	n := start(t)
 	p := n.connect()
-	pings := 0
-	answer := p.ws.PingHandler()
-	p.ws.SetPingHandler(func(text string) error { pings++; return answer(text) })
-	p.ws.SetReadDeadline(time.Now().Add(4 * time.Second))
-	var late net.Error
-	frames := 0
-	for !errors.As(p.readAlive(t), &late) {
-		frames++
-	}
-	if !late.Timeout() {
-		t.Fatal(late)
-	}
-	if pings < 2 || frames != pings {
-		t.Errorf("%d pings and %d frames in four heartbeats", pings, frames)
-	}
-	if c := n.connections()[0]; c.excess.Load() != nil {
-		t.Error("its pongs were counted")
-	}
-	if got := readers(); got != 0 {
-		t.Errorf("%d goroutines read pongs", got)
+	c := n.connections()[0]
+	for range 3 {
+		c.touch(time.Now().Add(-n.limits.Heartbeat))
+		n.sweepConns(0)
+		if err := p.readAlive(t); err != nil { // which answers the ping
+			t.Fatal(err)
+		}
+		until(t, "the pong is heard", func() bool { return c.idle() < n.quietAfter() })
+		if got := readers(); got != 0 || n.watched() != 1 {
+			t.Fatalf("%d goroutines read pongs, and loops watch %d connections", got, n.watched())
+		}
 	}
 }

@@ -1,9 +1,12 @@
+//go:build integration
+
 package gateway
 
 import (
 	"bytes"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -56,4 +59,24 @@ func TestTLSWithoutLoop(t *testing.T) {
 	n.connections()[0].continueInGoroutine()
 	p.send(input{Handle: j.Handle, N: 1, Payload: []byte("still here")})
 	at.host.next(peer.KindInput)
+}
+
+// TestTLSClientGoneWhileItsSocketIsFull: what was encrypted for it is given up with its frames.
+func TestTLSClientGoneWhileItsSocketIsFull(t *testing.T) {
+	a := newAuthority(t)
+	n := startTLS(t, a, limits(func(l *Limits) { l.WriteStall = time.Hour; l.SendBuffer = 16 << 10 }))
+	p, _, at := n.connectTLS(a)
+	out, seq := &n.connections()[0].out, wire.Seq(0)
+	until(t, "the socket is full", func() bool {
+		if _, frames := out.depth(); frames >= 3 && len(out.cipher().unsent()) > 0 {
+			return true
+		}
+		seq++
+		at.say(5, seq, string(make([]byte, 32<<10)))
+		return false
+	})
+	if err := p.ws.Close(); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "its connection has ended", func() bool { return n.Connections() == 0 })
 }

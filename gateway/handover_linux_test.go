@@ -1,10 +1,11 @@
+//go:build integration
+
 package gateway
 
 import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -52,6 +53,12 @@ func (n *node) die() {
 // passOn has another gateway take up the connections of n.
 func (n *node) passOn(change ...func(*Config)) *node {
 	n.t.Helper()
+	return n.successor(change...).serve()
+}
+
+// successor is passOn, except that the other gateway does not serve yet.
+func (n *node) successor(change ...func(*Config)) *node {
+	n.t.Helper()
 	l, err := n.HandOver(n.t.Context(), 0)
 	if err != nil {
 		n.t.Fatal(err)
@@ -61,8 +68,11 @@ func (n *node) passOn(change ...func(*Config)) *node {
 		n.t.Fatal(err)
 	}
 	n.die()
-	return start(n.t, slices.Insert(change, 0, func(c *Config) { c.Legacy, c.Directory = &Legacy{File: fd}, n.dir })...)
+	return newNode(n.t, slices.Insert(change, 0, noLinger, func(c *Config) { c.Legacy, c.Directory = &Legacy{File: fd}, n.dir })...)
 }
+
+// olderHosts is for a gateway whose hosts don't answer when it asks them to keep their output.
+func olderHosts(c *Config) { c.timeouts.hold = time.Millisecond }
 
 // keepingHost starts the room's host, which keeps what it says while n restarts. It calls goesOn, which may be nil, before
 // it says so.
@@ -83,14 +93,10 @@ func (n *node) onLoops() (all int) {
 }
 
 func TestConnectionsPassToTheNextProcess(t *testing.T) {
-	g, h := start(t), startHost(t, "host#1")
+	g, h := start(t, olderHosts), startHost(t, "host#1")
 	g.dir.put(h.at(room, 5))
 	idle, plays, half, silent := g.connect(), g.connect(), g.connect(), g.dial()
-	fresh, err := net.Dial("tcp", g.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fresh.Close()
+	fresh := g.dialTCP()
 	until(t, "the fresh connection is there", func() bool { return g.onLoops() == 5 })
 
 	plays.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1", Data: []byte("red")})
@@ -123,7 +129,6 @@ func TestConnectionsPassToTheNextProcess(t *testing.T) {
 	idle.next(wire.TypePong)
 	silent.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
 	silent.next(wire.TypeWelcome)
-	fresh.SetDeadline(time.Now().Add(patience))
 	fmt.Fprintf(fresh, "GET / HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"+
 		"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: limpet.v1\r\n\r\n", g.addr)
 	var answer [64]byte
@@ -210,7 +215,11 @@ func TestMembersGoneBeforeAHostGoesOn(t *testing.T) {
 	stays, leaves := g.connect(), g.connect()
 	stays.join(h, 5)
 	_, gone := leaves.join(h, 5)
-	next := g.passOn()
+	next := g.successor(func(c *Config) { c.timeouts.goOn = time.Millisecond })
+	if _, err := next.mesh.Link(t.Context(), h.id, h.addr); err != nil { // so that only the answer is late
+		t.Fatal(err)
+	}
+	next.serve()
 	leaves.ws.NetConn().Close()
 	until(t, "its connection ends", func() bool { return next.Connections() == 1 }) // the wait for the host is over
 	close(answer)
@@ -255,7 +264,7 @@ func TestRestartAfterARestart(t *testing.T) {
 
 // A list that takes long is cut short, and answered all the same.
 func TestListsDuringAHandover(t *testing.T) {
-	g := start(t)
+	g := start(t, func(c *Config) { c.timeouts.lists = time.Millisecond })
 	g.dir.mu.Lock()
 	g.dir.onList = func(directory.Query) error {
 		until(t, "the list is cut short", func() bool {
@@ -275,7 +284,7 @@ func TestListsDuringAHandover(t *testing.T) {
 
 // What a slow client has not taken yet comes to it from the next process, whole and in order.
 func TestUnsentOutputPassesOn(t *testing.T) {
-	g, h := start(t), startHost(t, "host#1")
+	g, h := start(t, olderHosts), startHost(t, "host#1")
 	g.dir.put(h.at(room, 5))
 	p := g.connect()
 	p.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1"})
@@ -313,7 +322,7 @@ func TestUnsentOutputPassesOn(t *testing.T) {
 
 // If no other process takes the connections, the gateway goes on with them.
 func TestTakeBack(t *testing.T) {
-	g, h := start(t), startHost(t, "host#1")
+	g, h := start(t, olderHosts), startHost(t, "host#1")
 	g.dir.put(h.at(room, 5))
 	idle, plays := g.connect(), g.connect()
 	plays.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1"})
@@ -368,13 +377,13 @@ func TestOnlySocketsThatPassStayOpen(t *testing.T) {
 	})
 }
 
-// A join that comes while the gateway prepares is asked for again; one that does not end is given up.
+// A join that comes while the gateway prepares is asked for again; one in flight is waited for.
 func TestJoinsDuringAHandover(t *testing.T) {
-	g, h := start(t), startHost(t, "host#1")
+	g, h := start(t, olderHosts), startHost(t, "host#1")
 	g.dir.put(h.at(room, 5))
 	p := g.connect()
 	p.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1"})
-	h.nextAttach() // and no answer
+	a := h.nextAttach()
 	handed := make(chan error, 1)
 	go func() {
 		_, err := g.HandOver(t.Context(), 0)
@@ -385,11 +394,26 @@ func TestJoinsDuringAHandover(t *testing.T) {
 	if f, err := wire.DecodeError(p.next(wire.TypeError)); err != nil || f.Ref != 2 || f.Error.Code != wire.CodeBusy || f.Error.RetryMS == 0 {
 		t.Errorf("a join during the handover: %+v, %v", f, err)
 	}
-	if f, err := wire.DecodeError(p.next(wire.TypeError)); err != nil || f.Ref != 1 || f.Error.RetryMS == 0 {
-		t.Errorf("a join without an end: %+v, %v", f, err)
-	}
+	a.accept(1, 5, wire.HowJoined, 0)
+	p.nextJoined()
 	if err := <-handed; err != nil {
 		t.Fatal(err)
+	}
+	g.TakeBack()
+}
+
+// A join that does not end is given up.
+func TestHandoverGivesUpAJoin(t *testing.T) {
+	g, h := start(t, olderHosts, func(c *Config) { c.timeouts.joins = time.Millisecond }), startHost(t, "host#1")
+	g.dir.put(h.at(room, 5))
+	p := g.connect()
+	p.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1"})
+	h.nextAttach() // and no answer
+	if _, err := g.HandOver(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	if f, err := wire.DecodeError(p.next(wire.TypeError)); err != nil || f.Ref != 1 || f.RetryMS == 0 {
+		t.Errorf("a join without an end: %+v, %v", f, err)
 	}
 	g.TakeBack()
 	p.sendBytes(echo(9))
@@ -399,7 +423,7 @@ func TestJoinsDuringAHandover(t *testing.T) {
 // Only crypto/tls knows the state of its connections: those clients come back, to this gateway or another.
 func TestPlayersOverTLSAreToldToResume(t *testing.T) {
 	a := newAuthority(t)
-	g := startTLS(t, a)
+	g := startTLS(t, a, noLinger, olderHosts)
 	p, _, _ := g.connectTLS(a)
 	if _, err := g.HandOver(t.Context(), 0); err != nil {
 		t.Fatal(err)
@@ -427,7 +451,7 @@ func TestAnyBytesPassOn(t *testing.T) {
 			return Identity{User: "ann", Kinds: []string{"chat", odd}}, nil
 		}
 	}
-	g, h := start(t, users), startHost(t, "host#1")
+	g, h := start(t, users, olderHosts), startHost(t, "host#1")
 	g.dir.put(h.at(room, 5))
 	p := g.connect()
 	p.send(wire.Join{Ref: 1, Kind: "chat", Name: "r1", Data: []byte(odd)})

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,7 +18,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/link"
-	"github.com/limpet-games/limpet/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -30,21 +27,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 }
 
-// patience bounds every wait of these tests.
-const patience = 10 * time.Second
-
 const room = wire.RoomID("chat/r1")
-
-// until polls a condition.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not in time", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
 
 // fakeDirectory knows what the test tells it.
 type fakeDirectory struct {
@@ -189,7 +172,7 @@ func startHost(t testing.TB, id string) *fakeHost {
 // open takes links at an address, until stop.
 func (h *fakeHost) open(addr string) {
 	h.t.Helper()
-	m := link.New(link.Config{Self: h.id, Cluster: "test"})
+	m := newMesh(h.t, h.id)
 	for k := peer.KindAttach; k <= peer.KindRequest; k++ {
 		m.OnMessage(k, func(from *link.Link, body []byte) {
 			h.got <- message{from, k, append([]byte(nil), body...)}
@@ -205,21 +188,12 @@ func (h *fakeHost) open(addr string) {
 			h.got <- message{from, peer.KindGoOn, nil}
 		})
 	}
-	ln, err := net.Listen("tcp", addr)
+	ln, err := networkOf(h.t).listen(addr, 0)
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	h.addr = ln.Addr().String()
 	h.stop = runUntil(h.t, func(ctx context.Context) error { return m.Run(ctx, ln) })
-}
-
-func listen(t testing.TB) net.Listener {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ln
 }
 
 // runUntil runs f until the test ends or the result is called.
@@ -229,8 +203,13 @@ func runUntil(t testing.TB, f func(context.Context) error) (stop func()) {
 	go func() { ended <- f(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("run: %v", err)
+		select {
+		case err := <-ended:
+			if err != nil {
+				t.Errorf("run: %v", err)
+			}
+		case <-time.After(networkOf(t).patience()):
+			t.Error("run does not end")
 		}
 	})
 	t.Cleanup(stop)
@@ -245,7 +224,7 @@ func (h *fakeHost) at(name wire.RoomID, e wire.Epoch) directory.Location {
 // next waits for a message of a kind and passes over others.
 func (h *fakeHost) next(kind peer.Kind) message {
 	h.t.Helper()
-	late := time.After(patience)
+	late := time.After(networkOf(h.t).patience())
 	for {
 		select {
 		case m := <-h.got:
@@ -300,7 +279,7 @@ func (a attachment) say(e wire.Epoch, seq wire.Seq, text string) {
 	a.output(e, peer.ToAll, nil, wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: []byte(text)})
 }
 
-// node is a gateway that serves on loopback until the test ends.
+// node is a gateway that serves until the test ends.
 type node struct {
 	*Gateway
 	t    testing.TB
@@ -321,13 +300,16 @@ var sharedKey = []byte("a key of thirty-two bytes length")
 
 func start(t testing.TB, change ...func(*Config)) *node {
 	t.Helper()
+	return newNode(t, change...).serve()
+}
+
+// newNode makes a gateway whose mesh runs already.
+func newNode(t testing.TB, change ...func(*Config)) *node {
+	t.Helper()
 	dir := newDirectory()
-	n := &node{t: t, dir: dir, mesh: link.New(link.Config{Self: fmt.Sprintf("gw%p#1", dir), Cluster: "test"})}
+	n := &node{t: t, dir: dir, mesh: newMesh(t, fmt.Sprintf("gw%p#1", dir))}
 	cfg := Config{Name: "gw#1", Mesh: n.mesh, Directory: dir, Cluster: "test", Keys: [][]byte{sharedKey}, Log: zerolog.Nop()}
-	// However slow the machine, a test's clients are not cut for reading late or for a late hello.
-	cfg.Limits.WriteStall, cfg.Limits.HelloWithin = time.Minute, time.Minute
-	cfg.Batcher, _ = socket.NewBatcher(2) // nil where the system has no io_uring
-	t.Cleanup(cfg.Batcher.Close)
+	networkOf(t).configure(&cfg)
 	for _, f := range change {
 		f(&cfg)
 	}
@@ -337,12 +319,18 @@ func start(t testing.TB, change ...func(*Config)) *node {
 		t.Fatal(err)
 	}
 	n.Gateway = g
-	links := listen(t)
+	links := listen(t, 0)
 	n.stopMesh = runUntil(t, func(ctx context.Context) error { return n.mesh.Run(ctx, links) })
-	ln := listen(t)
+	return n
+}
+
+func (n *node) serve() *node {
+	n.t.Helper()
+	ln := listen(n.t, n.limits.SendBuffer)
 	n.addr = ln.Addr().String()
 	n.url = "ws://" + n.addr + "/"
-	n.stop = runUntil(t, func(ctx context.Context) error { return g.Run(ctx, ln) })
+	n.stop = runUntil(n.t, func(ctx context.Context) error { return n.Run(ctx, ln) })
+	networkOf(n.t).settle() // to a connection, the instant of its gateway's start means "never"
 	return n
 }
 
@@ -350,18 +338,48 @@ func limits(change func(*Limits)) func(*Config) {
 	return func(c *Config) { change(&c.Limits) }
 }
 
+// noLinger is for a gateway that has to stop while its clients keep their connections open.
+var noLinger = limits(func(l *Limits) { l.Linger = time.Millisecond })
+
 // player is a client's end of a connection.
 type player struct {
 	t  testing.TB
 	ws *websocket.Conn
 }
 
-var dialer = websocket.Dialer{Subprotocols: []string{wire.Subprotocol}, HandshakeTimeout: patience}
+func (n *node) dialContext(ctx context.Context, _, addr string) (net.Conn, error) {
+	return networkOf(n.t).dial(ctx, addr)
+}
+
+func (n *node) dialer() *websocket.Dialer {
+	return &websocket.Dialer{Subprotocols: []string{wire.Subprotocol}, HandshakeTimeout: networkOf(n.t).patience(), NetDialContext: n.dialContext}
+}
+
+// dialTCP opens a connection that lasts until the test ends.
+func (n *node) dialTCP() net.Conn {
+	n.t.Helper()
+	nc, err := networkOf(n.t).dial(n.t.Context(), n.addr)
+	if err == nil {
+		n.t.Cleanup(func() { _ = nc.Close() })
+		err = nc.SetDeadline(deadline(n.t))
+	}
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return nc
+}
+
+// httpClient returns a client whose connections last until the test ends.
+func (n *node) httpClient() *http.Client {
+	tr := &http.Transport{DialContext: n.dialContext}
+	n.t.Cleanup(tr.CloseIdleConnections)
+	return &http.Client{Transport: tr, Timeout: networkOf(n.t).patience()}
+}
 
 // dial connects without a hello.
 func (n *node) dial() *player {
 	n.t.Helper()
-	ws, _, err := dialer.Dial(n.url, nil)
+	ws, _, err := n.dialer().Dial(n.url, nil)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -399,7 +417,7 @@ func (f input) Append(b []byte) []byte { return wire.InputFrame(f).Append(b) }
 
 // read is the next message, whatever it is.
 func (p *player) read() ([]byte, error) {
-	p.ws.SetReadDeadline(time.Now().Add(patience))
+	p.ws.SetReadDeadline(deadline(p.t))
 	_, msg, err := p.ws.ReadMessage()
 	return msg, err
 }
@@ -408,6 +426,9 @@ func (p *player) read() ([]byte, error) {
 func (p *player) next(want wire.Type) []byte {
 	p.t.Helper()
 	msg, err := p.read()
+	for err == nil && wire.TypeOf(msg) == wire.TypeWaiting && want != wire.TypeWaiting && !virtual(p.t) {
+		msg, err = p.read() // the machine has stalled while a room was being found
+	}
 	if err != nil {
 		p.t.Fatalf("waiting for a frame %#x: %v", want, err)
 	}
@@ -503,13 +524,13 @@ func (p *player) nothingMore() {
 	}
 }
 
-func get(t testing.TB, req *http.Request) (int, http.Header) {
-	t.Helper()
-	tr := &http.Transport{}
-	defer tr.CloseIdleConnections()
-	resp, err := (&http.Client{Transport: tr, Timeout: patience}).Do(req)
+func (n *node) get(req *http.Request) (int, http.Header) {
+	n.t.Helper()
+	client := n.httpClient()
+	defer client.CloseIdleConnections()
+	resp, err := client.Do(req)
 	if err != nil {
-		t.Fatal(err)
+		n.t.Fatal(err)
 	}
 	resp.Body.Close()
 	return resp.StatusCode, resp.Header
@@ -530,10 +551,4 @@ func (n *node) watched() (sum int) {
 		sum += l.Len()
 	}
 	return sum
-}
-
-// readers is how many goroutines read connections.
-func readers() int {
-	b := make([]byte, 1<<20)
-	return strings.Count(string(b[:runtime.Stack(b, true)]), "(*conn).run(")
 }

@@ -31,74 +31,82 @@ func (p *player) nextLed() wire.Led {
 
 // A member follows through any gateway, even if its own token allows the first room alone.
 func TestLedMemberFollows(t *testing.T) {
-	lobbyOnly := func(c *Config) {
-		c.Authenticate = func(context.Context, []byte) (Identity, error) {
-			return Identity{User: "ann", Rooms: []string{string(room)}}, nil
+	protocolTest(t, func(t testing.TB) {
+		lobbyOnly := func(c *Config) {
+			c.Authenticate = func(context.Context, []byte) (Identity, error) {
+				return Identity{User: "ann", Rooms: []string{string(room)}}, nil
+			}
 		}
-	}
-	n1, n2, h := start(t, lobbyOnly), start(t, lobbyOnly), startHost(t, "h#1")
-	n1.dir.put(h.at(room, 10))
-	n2.dir.put(h.at(next.Room, 20))
-	p, q := n1.connectAt(2), n2.connectAt(2)
-	j, a := p.join(h, 10)
-	a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil)
-	led := p.nextLed()
-	if led.Handle != j.Handle || led.Ref != 0 {
-		t.Errorf("led: %+v, joined as %d", led, j.Handle)
-	}
-	token := led.Token
-	for gen := wire.Generation(2); gen < 4; gen++ { // the second time with a token of the other room's
-		q.send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
-		b := h.nextAttach()
-		if b.Room != next.Room || b.Member != j.Member || b.Generation != gen || b.Incarnation != 7 || b.Why != peer.WhyResume {
-			t.Fatalf("attach: %+v", b.Attach)
+		n1, n2, h := start(t, lobbyOnly), start(t, lobbyOnly), startHost(t, "h#1")
+		n1.dir.put(h.at(room, 10))
+		n2.dir.put(h.at(next.Room, 20))
+		p, q := n1.connectAt(2), n2.connectAt(2)
+		j, a := p.join(h, 10)
+		a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil)
+		led := p.nextLed()
+		if led.Handle != j.Handle || led.Ref != 0 {
+			t.Errorf("led: %+v, joined as %d", led, j.Handle)
 		}
-		b.accept(gen+1, 20, wire.HowJoined, 0)
-		token = q.nextJoined().Token
-		q.ws.Close()
-		q = n2.connectAt(2)
-	}
+		token := led.Token
+		for gen := wire.Generation(2); gen < 4; gen++ { // the second time with a token of the other room's
+			q.send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
+			b := h.nextAttach()
+			if b.Room != next.Room || b.Member != j.Member || b.Generation != gen || b.Incarnation != 7 || b.Why != peer.WhyResume {
+				t.Fatalf("attach: %+v", b.Attach)
+			}
+			b.accept(gen+1, 20, wire.HowJoined, 0)
+			token = q.nextJoined().Token
+			q.ws.Close()
+			q = n2.connectAt(2)
+		}
+	})
 }
 
 func TestLedMemberComesBackToTheFirstRoom(t *testing.T) {
-	n, h := start(t), startHost(t, "h#1")
-	n.dir.put(h.at(room, 10))
-	p := n.connectAt(2)
-	j, _ := p.join(h, 10)
-	p.ws.Close()
-	q := n.connectAt(2)
-	q.send(wire.Resume{Ref: 5, Token: j.Token, Data: []byte("hi")})
-	a := h.nextAttach()
-	refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
-	a.link.Send(peer.KindRefused, next.Append(refused), nil)
-	if led := q.nextLed(); led.Ref != 5 || led.Handle != 0 {
-		t.Errorf("led: %+v", led)
-	}
+	protocolTest(t, func(t testing.TB) {
+		n, h := start(t), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		p := n.connectAt(2)
+		j, _ := p.join(h, 10)
+		p.ws.Close()
+		q := n.connectAt(2)
+		q.send(wire.Resume{Ref: 5, Token: j.Token, Data: []byte("hi")})
+		a := h.nextAttach()
+		refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
+		a.link.Send(peer.KindRefused, next.Append(refused), nil)
+		if led := q.nextLed(); led.Ref != 5 || led.Handle != 0 {
+			t.Errorf("led: %+v", led)
+		}
+	})
 }
 
 // The room's host dies before it could tell: its next one does.
 func TestMemberIsLedOnByTheNextHost(t *testing.T) {
-	n, h1, h2 := start(t), startHost(t, "h#1"), startHost(t, "h#2")
-	n.dir.put(h1.at(room, 10))
-	p := n.connectAt(2)
-	j, _ := p.join(h1, 10)
-	n.dir.put(h2.at(room, 11))
-	h1.stop()
-	a := h2.nextAttach()
-	refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
-	a.link.Send(peer.KindRefused, next.Append(refused), nil)
-	if led := p.nextLed(); led.Handle != j.Handle || led.Ref != 0 {
-		t.Errorf("led: %+v, joined as %d", led, j.Handle)
-	}
+	protocolTest(t, func(t testing.TB) {
+		n, h1, h2 := start(t), startHost(t, "h#1"), startHost(t, "h#2")
+		n.dir.put(h1.at(room, 10))
+		p := n.connectAt(2)
+		j, _ := p.join(h1, 10)
+		n.dir.put(h2.at(room, 11))
+		h1.stop()
+		a := h2.nextAttach()
+		refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
+		a.link.Send(peer.KindRefused, next.Append(refused), nil)
+		if led := p.nextLed(); led.Handle != j.Handle || led.Ref != 0 {
+			t.Errorf("led: %+v, joined as %d", led, j.Handle)
+		}
+	})
 }
 
 func TestOlderClientHearsWhereTheGameGoesOn(t *testing.T) {
-	n, h := start(t), startHost(t, "h#1")
-	n.dir.put(h.at(room, 10))
-	p := n.connectAt(1)
-	_, a := p.join(h, 10)
-	a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil)
-	if f, err := wire.DecodeLeft(p.next(wire.TypeLeft)); err != nil || f.Code != wire.CodeKicked || f.Text != "go on" {
-		t.Errorf("left: %+v, %v", f, err)
-	}
+	protocolTest(t, func(t testing.TB) {
+		n, h := start(t), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		p := n.connectAt(1)
+		_, a := p.join(h, 10)
+		a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil)
+		if f, err := wire.DecodeLeft(p.next(wire.TypeLeft)); err != nil || f.Code != wire.CodeKicked || f.Text != "go on" {
+			t.Errorf("left: %+v, %v", f, err)
+		}
+	})
 }

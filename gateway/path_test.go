@@ -58,7 +58,7 @@ func newPath(t testing.TB, members int, change ...func(*Config)) *path {
 
 // connect is a connection whose far end reads all and forgets it.
 func (p *path) connect(t testing.TB) *conn {
-	ln := listen(t)
+	ln := listen(t, 0)
 	defer ln.Close()
 	far, err := net.Dial("tcp", ln.Addr().String())
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"sync"
 	"testing"
 	"time"
@@ -22,24 +21,26 @@ import (
 // Whatever happens to sockets, links and the room, a client that follows the protocol shows exactly what the room
 // showed it at one version, hears of nothing before it sees it, and has all in the end.
 func TestSharedStateThroughAnyTrouble(t *testing.T) {
-	counts := map[string]int{}
-	for seed := range uint64(16) {
-		playTable(t, seed, counts)
-		if t.Failed() {
-			t.Fatalf("with seed %d", seed)
+	protocolTest(t, func(t testing.TB) {
+		counts := map[string]int{}
+		for seed := range uint64(16) {
+			playTable(t, seed, counts)
+			if t.Failed() {
+				t.Fatalf("with seed %d", seed)
+			}
 		}
-	}
-	t.Log(counts)
-	for _, what := range []string{"asked", "resumed", "moved", "link broken", "caught up by version"} {
-		if counts[what] == 0 {
-			t.Errorf("%s: never", what)
+		t.Log(counts)
+		for _, what := range []string{"asked", "resumed", "moved", "link broken", "caught up by version"} {
+			if counts[what] == 0 {
+				t.Errorf("%s: never", what)
+			}
 		}
-	}
+	})
 }
 
 // table is a room in which cards lie on the table, where all see them, or in a member's hand.
 type table struct {
-	t       *testing.T
+	t       testing.TB
 	r       *rand.Rand
 	n       *node
 	hosts   []*fakeHost
@@ -392,11 +393,11 @@ func (v *viewer) has() wire.MemberID {
 }
 
 func (v *viewer) connect(first encoder) {
-	ws, _, err := dialer.Dial(v.w.n.url, nil)
+	ws, _, err := v.w.n.dialer().Dial(v.w.n.url, nil)
 	if err != nil {
 		v.w.t.Fatal(err)
 	}
-	ws.NetConn().(*net.TCPConn).SetReadBuffer(16 << 10)
+	setReadBuffer(v.w.t, ws.NetConn(), 16<<10)
 	v.ws, v.closed, v.ended = ws, false, make(chan struct{})
 	ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Minor: wire.Minor, Instance: wire.Instance{byte(v.hand)}}.Append(nil))
 	ws.WriteMessage(websocket.BinaryMessage, first.Append(nil))
@@ -566,7 +567,7 @@ func (v *viewer) hear(m note) error {
 	return nil
 }
 
-func playTable(t *testing.T, seed uint64, counts map[string]int) {
+func playTable(t testing.TB, seed uint64, counts map[string]int) {
 	r := rand.New(rand.NewPCG(seed, 2))
 	w := &table{
 		t: t, r: r, counts: counts, epoch: 10, clock: 1000, now: spread{}, sent: spread{},
@@ -646,7 +647,7 @@ func playTable(t *testing.T, seed uint64, counts map[string]int) {
 
 // settle plays on until all have all.
 func (w *table) settle() {
-	for end := time.Now().Add(patience); !w.t.Failed(); time.Sleep(time.Millisecond) {
+	for end := deadline(w.t); !w.t.Failed(); time.Sleep(time.Millisecond) {
 		w.serve()
 		w.flush(true)
 		lacks := ""

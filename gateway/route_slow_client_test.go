@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -15,33 +14,36 @@ import (
 // A client that does not read costs its bound, is cut to come back later, and
 // nobody else waits for it. Its room hears that it is gone.
 func TestSlowClientIsCutAlone(t *testing.T) {
-	n, h := start(t, limits(func(l *Limits) {
-		l.OutboxBytes, l.SendBuffer, l.Behind = 128<<10, 8<<10, 100*time.Millisecond
-	})), startHost(t, "h#1")
-	n.dir.put(h.at(room, 10))
-	slow, quick := n.connect(), n.connect()
-	slow.ws.NetConn().(*net.TCPConn).SetReadBuffer(8 << 10)
-	j, _ := slow.join(h, 10)
-	_, a := quick.join(h, 10)
-	text := make([]byte, 8<<10)
-	began := time.Now() // its close frame has a second to arrive
-	for seq := wire.Seq(1); !n.cut(); seq++ {
-		a.output(10, peer.ToAll, nil, wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: text})
-		sent := time.Now()
-		quick.nextMessage(seq)
-		if d := time.Since(sent); d > patience/2 { // the slow one's socket stands still for longer
-			t.Fatalf("message %d took %s", seq, d)
+	socketTest(t, func(t testing.TB) {
+		n, h := start(t, limits(func(l *Limits) {
+			l.OutboxBytes, l.SendBuffer, l.Behind = 128<<10, 8<<10, 100*time.Millisecond
+		})), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		slow, quick := n.connect(), n.connect()
+		setReadBuffer(t, slow.ws.NetConn(), 8<<10)
+		j, _ := slow.join(h, 10)
+		_, a := quick.join(h, 10)
+		text := make([]byte, 8<<10)
+		end := deadline(t)
+		for seq := wire.Seq(1); !n.cut(); seq++ {
+			a.output(10, peer.ToAll, nil, wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: text})
+			sent := time.Now()
+			quick.nextMessage(seq)
+			if d := time.Since(sent); virtual(t) && d > 0 {
+				t.Fatalf("message %d took %s", seq, d)
+			}
+			if time.Now().After(end) {
+				t.Fatal("a client that does not read was not cut")
+			}
+			time.Sleep(time.Millisecond)
 		}
-		if time.Since(began) > patience {
-			t.Fatal("a client that does not read was not cut")
+		if code := slow.closed(); code != int(wire.CloseSlow) {
+			t.Errorf("closed with %d, want %d", code, wire.CloseSlow)
 		}
-	}
-	if code := slow.closed(); code != int(wire.CloseSlow) {
-		t.Errorf("closed with %d, want %d", code, wire.CloseSlow)
-	}
-	if w, err := peer.DecodeDetach(h.next(peer.KindDetach).body); err != nil || w.Member != j.Member || w.Generation != 1 {
-		t.Errorf("the room was told that %+v is gone, %v", w, err)
-	}
+		if w, err := peer.DecodeDetach(h.next(peer.KindDetach).body); err != nil || w.Member != j.Member || w.Generation != 1 {
+			t.Errorf("the room was told that %+v is gone, %v", w, err)
+		}
+	})
 }
 
 // cut reports whether a connection's end has been decided.
@@ -61,7 +63,7 @@ type late struct {
 	seq, last   wire.Seq // that were said; that wait for the slow one
 }
 
-func startLate(t *testing.T, change func(*Limits)) *late {
+func startLate(t testing.TB, change func(*Limits)) *late {
 	t.Helper()
 	l := &late{h: startHost(t, "h#1"), epoch: 10}
 	l.node = start(t, limits(func(m *Limits) {
@@ -70,7 +72,7 @@ func startLate(t *testing.T, change func(*Limits)) *late {
 	}))
 	l.dir.put(l.h.at(room, 10))
 	l.slow, l.quick = l.connect(), l.connect()
-	l.slow.ws.NetConn().(*net.TCPConn).SetReadBuffer(8 << 10)
+	setReadBuffer(t, l.slow.ws.NetConn(), 8<<10)
 	l.joined, _ = l.slow.join(l.h, 10)
 	_, l.to = l.quick.join(l.h, 10)
 	for testutil.ToFloat64(l.metrics.behind) == 0 {
@@ -112,38 +114,40 @@ func (l *late) asks(h *fakeHost, why peer.Why) attachment {
 // for what it missed from where it is; nothing is sent to it in between, but that
 // it waits. To those who watch the gateway it is no room that lost its host.
 func TestSlowClientCatchesUp(t *testing.T) {
-	l := startLate(t, func(*Limits) {})
-	for range 10 {
-		l.say(8 << 10)
-	}
-	until(t, "it is told to wait", func() bool { return testutil.ToFloat64(l.metrics.out[wire.TypeWaiting]) > 0 })
-	if n := testutil.ToFloat64(l.metrics.finding); n != 0 {
-		t.Errorf("%v rooms are being found", n)
-	}
-	l.read()
-	b := l.asks(l.h, peer.WhyBehind)
-	b.refuse(&wire.Error{Code: wire.CodeBusy}) // then it is asked again
-	l.asks(l.h, peer.WhyBehind).accept(1, 10, wire.HowGap, l.seq)
-	if f := l.slow.attachedAfterWaiting(wire.CodeBusy); f.How != wire.HowGap || f.Seq != l.seq {
-		t.Fatalf("attached: %+v", f)
-	}
-	l.say(8)
-	l.slow.nextMessage(l.seq)
-	if l.Connections() != 2 {
-		t.Error("it was cut")
-	}
-	if n := testutil.ToFloat64(l.metrics.finding); n != 0 {
-		t.Errorf("%v rooms are being found", n)
-	}
-	l.mustTend(0)
-	for !l.cut() {
-		if l.say(8 << 10); l.seq > 2000 {
-			t.Fatal("it was not cut, although it fell behind again soon")
+	protocolTest(t, func(t testing.TB) {
+		l := startLate(t, func(*Limits) {})
+		for range 10 {
+			l.say(8 << 10)
 		}
-	}
-	if w, err := peer.DecodeDetach(l.h.next(peer.KindDetach).body); err != nil || w.Member != l.joined.Member {
-		t.Errorf("the room was told that %+v is gone, %v", w, err)
-	}
+		until(t, "it is told to wait", func() bool { return testutil.ToFloat64(l.metrics.out[wire.TypeWaiting]) > 0 })
+		if n := testutil.ToFloat64(l.metrics.finding); n != 0 {
+			t.Errorf("%v rooms are being found", n)
+		}
+		l.read()
+		b := l.asks(l.h, peer.WhyBehind)
+		b.refuse(&wire.Error{Code: wire.CodeBusy}) // then it is asked again
+		l.asks(l.h, peer.WhyBehind).accept(1, 10, wire.HowGap, l.seq)
+		if f := l.slow.attachedAfterWaiting(wire.CodeBusy); f.How != wire.HowGap || f.Seq != l.seq {
+			t.Fatalf("attached: %+v", f)
+		}
+		l.say(8)
+		l.slow.nextMessage(l.seq)
+		if l.Connections() != 2 {
+			t.Error("it was cut")
+		}
+		if n := testutil.ToFloat64(l.metrics.finding); n != 0 {
+			t.Errorf("%v rooms are being found", n)
+		}
+		l.mustTend(0)
+		for !l.cut() {
+			if l.say(8 << 10); l.seq > 2000 {
+				t.Fatal("it was not cut, although it fell behind again soon")
+			}
+		}
+		if w, err := peer.DecodeDetach(l.h.next(peer.KindDetach).body); err != nil || w.Member != l.joined.Member {
+			t.Errorf("the room was told that %+v is gone, %v", w, err)
+		}
+	})
 }
 
 func (l *late) mustTend(want int) {
@@ -158,55 +162,59 @@ func (l *late) mustTend(want int) {
 // One that is behind when its room loses the host is attached at the next one when
 // it has caught up, not before: what it is to get has to have room.
 func TestHostDiesWhileAClientIsBehind(t *testing.T) {
-	l := startLate(t, func(*Limits) {})
-	next := startHost(t, "h2#1")
-	l.dir.mu.Lock()
-	l.dir.gone["h#1"] = true
-	l.dir.mu.Unlock()
-	l.dir.put(next.at(room, 11))
-	l.h.stop()
-	b := next.nextAttach()
-	if b.Why != peer.WhyReattach || b.Member == l.joined.Member {
-		t.Fatalf("attach %+v", b.Attach)
-	}
-	b.accept(1, 11, wire.HowResumed, l.seq)
-	l.quick.nextAttached()
-	l.to, l.epoch = b, 11
-	l.say(8)
-	l.mustTend(1)
-	l.read()
-	l.asks(next, peer.WhyBehind).accept(1, 11, wire.HowGap, l.seq)
-	if f := l.slow.attachedAfterWaiting(wire.CodeBusy); f.Epoch != 11 {
-		t.Fatalf("attached: %+v", f)
-	}
-	l.say(8)
-	l.slow.nextMessage(l.seq)
+	protocolTest(t, func(t testing.TB) {
+		l := startLate(t, func(*Limits) {})
+		next := startHost(t, "h2#1")
+		l.dir.mu.Lock()
+		l.dir.gone["h#1"] = true
+		l.dir.mu.Unlock()
+		l.dir.put(next.at(room, 11))
+		l.h.stop()
+		b := next.nextAttach()
+		if b.Why != peer.WhyReattach || b.Member == l.joined.Member {
+			t.Fatalf("attach %+v", b.Attach)
+		}
+		b.accept(1, 11, wire.HowResumed, l.seq)
+		l.quick.nextAttached()
+		l.to, l.epoch = b, 11
+		l.say(8)
+		l.mustTend(1)
+		l.read()
+		l.asks(next, peer.WhyBehind).accept(1, 11, wire.HowGap, l.seq)
+		if f := l.slow.attachedAfterWaiting(wire.CodeBusy); f.Epoch != 11 {
+			t.Fatalf("attached: %+v", f)
+		}
+		l.say(8)
+		l.slow.nextMessage(l.seq)
+	})
 }
 
 // A host of a build that knows nothing of clients that read too slowly is asked
 // what it knows. What it refuses for good is not left in the room.
 func TestOlderHostIsAskedWhatItKnows(t *testing.T) {
-	l := startLate(t, func(*Limits) {})
-	l.read()
-	unknown := wire.Refuse(wire.CodeBadRequest, "attach is out of range")
-	l.asks(l.h, peer.WhyBehind).refuse(unknown)
-	l.asks(l.h, peer.WhyReattach).refuse(unknown)
-	if w, err := peer.DecodeDetach(l.h.next(peer.KindDetach).body); err != nil || w.Member != l.joined.Member {
-		t.Errorf("the room was told that %+v is gone, %v", w, err)
-	}
-	for {
-		msg, err := l.slow.read()
-		if err != nil {
-			t.Fatal(err)
+	protocolTest(t, func(t testing.TB) {
+		l := startLate(t, func(*Limits) {})
+		l.read()
+		unknown := wire.Refuse(wire.CodeBadRequest, "attach is out of range")
+		l.asks(l.h, peer.WhyBehind).refuse(unknown)
+		l.asks(l.h, peer.WhyReattach).refuse(unknown)
+		if w, err := peer.DecodeDetach(l.h.next(peer.KindDetach).body); err != nil || w.Member != l.joined.Member {
+			t.Errorf("the room was told that %+v is gone, %v", w, err)
 		}
-		if wire.TypeOf(msg) == wire.TypeWaiting {
-			continue
+		for {
+			msg, err := l.slow.read()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if wire.TypeOf(msg) == wire.TypeWaiting {
+				continue
+			}
+			if f, err := wire.DecodeLeft(msg); err != nil || f.Code != wire.CodeStateLost {
+				t.Fatalf("left: %+v, %v", f, err)
+			}
+			return
 		}
-		if f, err := wire.DecodeLeft(msg); err != nil || f.Code != wire.CodeStateLost {
-			t.Fatalf("left: %+v, %v", f, err)
-		}
-		return
-	}
+	})
 }
 
 // Who misses a message hears nothing of the room from then on, in the same batch

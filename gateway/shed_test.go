@@ -8,12 +8,14 @@ import (
 
 // Who has not been greeted yet does not understand that it is to go.
 func TestShedAsksWhoWasGreeted(t *testing.T) {
-	n := start(t)
-	n.dial()
-	p := n.connect()
-	until(t, "both connected", func() bool { return n.Connections() == 2 })
-	if got := n.Shed(2, 0); got != 1 {
-		t.Errorf("asked %d clients, want 1", got)
-	}
-	p.next(wire.TypeGoAway)
+	protocolTest(t, func(t testing.TB) {
+		n := start(t)
+		n.dial()
+		p := n.connect()
+		until(t, "both connected", func() bool { return n.Connections() == 2 })
+		if got := n.Shed(2, 0); got != 1 {
+			t.Errorf("asked %d clients, want 1", got)
+		}
+		p.next(wire.TypeGoAway)
+	})
 }

@@ -1,0 +1,5 @@
+//go:build integration
+
+package gateway
+
+func init() { integration = true }
