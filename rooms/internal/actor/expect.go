@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/recent"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -30,6 +31,17 @@ type expected struct {
 	least wire.Generation // of a token that takes the seat; at least Guest.Gen
 }
 
+// maxExpired bounds the expired seats that can be renewed; the oldest goes. It is at least what formerMembers holds.
+const maxExpired = 2 * formerBlock
+
+// expiredSeat is a seat that its guest did not take in time, perhaps because the other room was down. It is saved as it is.
+type expiredSeat struct {
+	_     struct{} `cbor:",toarray"`
+	ID    wire.MemberID
+	Gen   wire.Generation // as in the order
+	Least wire.Generation // as in expected
+}
+
 // travel holds the members that are on their way from one room to another.
 type travel struct {
 	leads      []*lead     // from here; see lead.go
@@ -37,6 +49,7 @@ type travel struct {
 	placesKept Promise     // for the last of them
 	joinerFrom wire.RoomID // where the member that is being joined comes from
 	former     formerMembers
+	expired    []expiredSeat
 }
 
 // nobody is the travel of most rooms. It is not to be changed.
@@ -93,7 +106,7 @@ func (r *Room) closingRefusal() *wire.Error {
 // seatFor finds or reserves a guest's seat. It returns neither seat nor error if the guest is no longer expected.
 // Generations order a member's transfers: each has a higher one than all before it.
 func (r *Room) seatFor(from wire.RoomID, o *Order, g Guest) (*expected, *wire.Error) {
-	f, x := &r.travel.former, r.seatOfGuest(g.ID)
+	f, x, missed := &r.travel.former, r.seatOfGuest(g.ID), r.expiredSeatOf(g.ID)
 	if l := r.leadOf(g.ID); l != nil && l.guest(g.ID).Gen > g.Gen || r.members[g.ID] != nil || f.arrived(g) {
 		return nil, nil
 	}
@@ -101,8 +114,9 @@ func (r *Room) seatFor(from wire.RoomID, o *Order, g Guest) (*expected, *wire.Er
 		switch {
 		case x != nil && x.least <= g.Gen:
 			return x, nil
-		case x == nil && o.Renew && f.missedSeat(g):
-			return r.reserveSeat(from, o, g, g.Gen, true)
+		case o.Renew && missed != nil && missed.Least <= g.Gen:
+			g.Gen = missed.Gen
+			return r.reserveSeat(from, o, g, missed.Least, true)
 		}
 		return nil, nil
 	}
@@ -112,17 +126,19 @@ func (r *Room) seatFor(from wire.RoomID, o *Order, g Guest) (*expected, *wire.Er
 		least = max(least, f.firstGeneration())
 	}
 	switch {
-	case x != nil && x.Guest.Gen > g.Gen:
+	case x != nil && x.Guest.Gen > g.Gen || missed != nil && missed.Gen > g.Gen:
 		return nil, nil
 	case x != nil && x.Guest.Gen == g.Gen:
 		if least < x.least { // the room that asks has moved to an older host
 			x.least, r.travel.placesKept = least, r.saveSoon()
 		}
 		return x, nil
+	case missed != nil && missed.Gen == g.Gen:
+		return r.reserveSeat(from, o, g, min(least, missed.Least), true)
 	case x != nil: // such a repeat reserved it
 		r.releaseSeat(g.ID)
 	}
-	return r.reserveSeat(from, o, g, least, f.missedSeat(Guest{ID: g.ID, Gen: least}) || r.createdFor(o))
+	return r.reserveSeat(from, o, g, least, r.createdFor(o))
 }
 
 // createdFor reports whether an order has created the room.
@@ -140,8 +156,8 @@ func (r *Room) reserveSeat(from wire.RoomID, o *Order, g Guest, least wire.Gener
 	if e := check(); e != nil {
 		return nil, e
 	}
-	r.forgetEarlierStay(g.ID)
 	t, hold := r.ownTravel(), max(o.Hold, r.cfg.Kind.Grace)
+	r.forgetEarlierStay(g.ID)
 	t.expected = append(t.expected, expected{Guest: g, From: from, Hold: hold, until: r.wall.Add(hold), least: least})
 	t.placesKept, r.listingNew = r.saveSoon(), true
 	return &t.expected[len(t.expected)-1], nil
@@ -150,6 +166,7 @@ func (r *Room) reserveSeat(from wire.RoomID, o *Order, g Guest, least wire.Gener
 // forgetEarlierStay drops what would turn away a member that returns.
 func (r *Room) forgetEarlierStay(id wire.MemberID) {
 	r.forgetLed(id)
+	r.travel.expired = slices.DeleteFunc(r.travel.expired, func(x expiredSeat) bool { return x.ID == id })
 	r.kicked = slices.DeleteFunc(r.kicked, func(k kickedID) bool { return k.ID == id })
 	r.departed = slices.DeleteFunc(r.departed, func(d departedID) bool { return d.ID == id })
 }
@@ -158,6 +175,13 @@ func (r *Room) forgetEarlierStay(id wire.MemberID) {
 func (r *Room) seatOfGuest(id wire.MemberID) *expected {
 	if i := slices.IndexFunc(r.travel.expected, func(x expected) bool { return x.Guest.ID == id }); i >= 0 {
 		return &r.travel.expected[i]
+	}
+	return nil
+}
+
+func (r *Room) expiredSeatOf(id wire.MemberID) *expiredSeat {
+	if i := slices.IndexFunc(r.travel.expired, func(x expiredSeat) bool { return x.ID == id }); i >= 0 {
+		return &r.travel.expired[i]
 	}
 	return nil
 }
@@ -194,6 +218,7 @@ func (r *Room) expireExpected() {
 		if late {
 			r.noteDeparted(x.Guest.ID, wire.CodeGraceOver)
 			r.travel.former.add(former{ID: x.Guest.ID, Gen: x.least, NoShow: true})
+			r.travel.expired = recent.Append(r.travel.expired, expiredSeat{ID: x.Guest.ID, Gen: x.Guest.Gen, Least: x.least}, maxExpired)
 			r.listingNew, r.dirty = true, true
 		}
 		return late
@@ -220,8 +245,9 @@ func (r *Room) guestsAt() time.Time { return earlier(r.ordersAt(), r.expectedUnt
 
 // savedTravel is what a checkpoint has of transfers beside orders and seats. Older builds ignore it.
 type savedTravel struct {
-	Former formerMembers     `cbor:"1,keyasint"`
-	Least  []wire.Generation `cbor:"2,keyasint,omitempty"` // of each of saved.Expected
+	Former  formerMembers     `cbor:"1,keyasint"`
+	Least   []wire.Generation `cbor:"2,keyasint,omitempty"` // of each of saved.Expected
+	Expired []expiredSeat     `cbor:"3,keyasint,omitempty"`
 }
 
 // saved returns nil for a room that has taken part in no transfer.
@@ -229,7 +255,7 @@ func (t *travel) saved() *savedTravel {
 	if t == &nobody {
 		return nil
 	}
-	s := &savedTravel{Former: t.former}
+	s := &savedTravel{Former: t.former, Expired: t.expired}
 	for _, x := range t.expected {
 		s.Least = append(s.Least, x.least)
 	}
@@ -242,7 +268,7 @@ func (r *Room) restoreGuests(s *saved) error {
 		return nil
 	}
 	more := cmp.Or(s.Travel, new(savedTravel))
-	t := &travel{leads: s.Leads, expected: s.Expected, former: more.Former}
+	t := &travel{leads: s.Leads, expected: s.Expected, former: more.Former, expired: newest(more.Expired, maxExpired)}
 	if len(t.former.Recent) > 2*formerBlock || max(t.former.Floor, t.former.NextFloor) > maxFloor {
 		return errors.New("former members: out of range")
 	}

@@ -65,11 +65,6 @@ func (f *formerMembers) arrived(g Guest) bool {
 	return slices.ContainsFunc(f.Recent, func(m former) bool { return m.ID == g.ID && !m.NoShow && m.Gen >= g.Gen })
 }
 
-// missedSeat reports whether a seat that g's token would have taken has expired.
-func (f *formerMembers) missedSeat(g Guest) bool {
-	return slices.ContainsFunc(f.Recent, func(m former) bool { return m.ID == g.ID && m.NoShow && m.Gen <= g.Gen })
-}
-
 // noteFormer remembers a member whose membership ends, if the room takes part in transfers.
 func (r *Room) noteFormer(m *member) {
 	if r.travel != &nobody {

@@ -28,7 +28,7 @@ import (
 const (
 	leadAgain   = 250 * time.Millisecond // between two asks, at first
 	leadRarely  = 2 * time.Second        // between two asks, at most
-	leadFresh   = time.Second            // seats that were renewed longer ago are renewed again before the transfer opens
+	leadFresh   = time.Second            // seats renewed within this, or an eighth of the Grace, let a transfer open
 	leadDoubt   = 30 * time.Second       // for a refusal that may be temporary to become final
 	maxLedData  = 128 << 10              // of all orders
 	maxSettings = 16 << 10
@@ -81,6 +81,7 @@ type lead struct {
 	answered Promise       // and before the transfer opens
 	open     bool          // clients are told where to go
 	restored bool          // another copy of the room gave the order
+	asked    time.Time     // last
 	renewed  time.Time     // when the target last renewed the seats
 	doubted  time.Time     // since when it refuses in a way that may be temporary
 	asking   bool          // an answer is awaited
@@ -200,7 +201,7 @@ func (r *Room) Orders(now time.Time, give func(Order)) {
 	r.travel.leads = slices.DeleteFunc(r.travel.leads, func(l *lead) bool { return len(l.Guests) == 0 })
 	for _, l := range r.travel.leads {
 		if !l.asking && r.Kept(l.promise) && !l.next.After(r.wall) {
-			l.asking = true
+			l.asking, l.asked = true, r.wall
 			give(Order{ID: r.orderID(l), Room: l.Room, Labels: l.Labels, Settings: l.Settings, Incarnation: l.Incarnation,
 				Hold: r.cfg.Kind.Grace, Renew: !l.open, Guests: l.Guests, lead: l})
 		}
@@ -242,7 +243,7 @@ func (r *Room) Answered(now time.Time, o Order, a GuestAnswer, err error) {
 		l.accept(a)
 		l.answered, l.pause, l.next = r.saveSoon(), leadAgain, r.wall.Add(leadAgain)
 	}
-	l.renewed = r.wall
+	l.renewed = l.asked // the answer may have been long on its way
 	for _, no := range a.Refused {
 		if l.open { // an older host, which has forgotten a guest that came
 			r.dropGuests(l, []wire.MemberID{no.ID})
@@ -274,8 +275,9 @@ func (r *Room) saveSoon() Promise {
 
 // openLeads opens the transfers whose seats are fresh and whose answers are durable.
 func (r *Room) openLeads() {
+	fresh := max(leadFresh, r.cfg.Kind.Grace/8)
 	for _, l := range r.travel.leads {
-		l.open = l.open || !l.renewed.IsZero() && r.wall.Sub(l.renewed) <= leadFresh && r.Kept(l.answered)
+		l.open = l.open || !l.renewed.IsZero() && r.wall.Sub(l.renewed) <= fresh && r.Kept(l.answered)
 	}
 }
 
