@@ -12,6 +12,12 @@ type Led struct{ From, To wire.RoomID }
 
 func (*Led) event() {}
 
+// stay is the member's time in one room, for calls that wait beyond its end.
+type stay struct {
+	over    bool       // the room has led the member on
+	durable wire.Input // by then
+}
+
 // ledOn asks for the membership in the room to which the last one has led the member. It needs Client.mu and belongs to
 // the run loop, as the methods of membership.go.
 func (r *Room) ledOn(n *conn, f wire.Led) {
@@ -21,7 +27,9 @@ func (r *Room) ledOn(n *conn, f wire.Led) {
 		delete(n.handles, r.handle)
 	}
 	from := wire.Room(r.kind, r.name)
-	r.kind, r.name, r.token, r.moves = f.Kind, f.Name, bytes.Clone(f.Token), r.moves+1
+	r.kind, r.name, r.token = f.Kind, f.Name, bytes.Clone(f.Token)
+	*r.stay = stay{over: true, durable: r.in.durable}
+	r.stay = new(stay)
 	r.bound, r.asked, r.follows = false, 0, true
 	r.epoch, r.incarnation, r.at, r.count, r.shared = 0, 0, wire.Position{}, 0, sharedState{on: r.shared.on}
 	r.in.requests.take(1, r.in.next, nil, wire.Refuse(wire.CodeAnswerLost, "the room led the member on before it answered"))

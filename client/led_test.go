@@ -77,3 +77,58 @@ func TestFollowsWhenItComesBack(t *testing.T) {
 		}
 	})
 }
+
+// The frame that answers the first resume must not overwrite the token.
+func TestRepeatsItsResumeAfterATransfer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := bubble(t, nil)
+		m.conn.send(wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
+		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+		m.conn.send(wire.ErrorFrame{Ref: f.Ref, Error: wire.Error{Code: wire.CodeBusy, Text: "long enough to reach the token"}})
+		if f = want(m.conn, wire.TypeResume, wire.DecodeResume); string(f.Token) != "there" {
+			t.Errorf("resumed again with token %q", f.Token)
+		}
+	})
+}
+
+func TestSettleSucceedsForTheInputThatTransfers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := bubble(t, nil)
+		m.send("go")
+		m.conn.wantInput(1, "go")
+		settled := make(chan error, 1)
+		go func() { settled <- m.r.Settle(t.Context()) }()
+		synctest.Wait()
+		m.c.mu.Lock() // both frames are handled before Settle looks again
+		m.r.acked(wire.Ack{Handle: 7, Applied: 1, Durable: 1})
+		m.r.ledOn(m.c.conn, wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
+		m.c.mu.Unlock()
+		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+		m.conn.send(wire.Joined{Ref: f.Ref, Handle: 8, Kind: "match", Name: "x7", Member: 42, Token: []byte("next")})
+		if err := <-settled; err != nil {
+			t.Errorf("settled with %v", err)
+		}
+	})
+}
+
+// The first room shares nothing here, so only the transfer says that state may come.
+func TestAwaitWaitsForTheNextRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, d := bubble(t, nil), newDealer(t)
+		m.conn.send(wire.Led{Handle: 7, Kind: "match", Name: "x7", Token: []byte("there")})
+		f := want(m.conn, wire.TypeResume, wire.DecodeResume)
+		var seen table
+		if err := m.r.Sees(&seen); !errors.Is(err, errNoStateYet) {
+			t.Errorf("on its way it sees: %v", err)
+		}
+		done := make(chan error, 1)
+		go func() { done <- m.r.Await(t.Context(), &seen, func() bool { return true }) }()
+		synctest.Wait()
+		m.conn.send(wire.Joined{Ref: f.Ref, Handle: 8, Kind: "match", Name: "x7", Member: 42, Token: []byte("next"),
+			Attach: shares(wire.Attach{Host: "h", Epoch: 20, Incarnation: 8})})
+		m.conn.send(d.show(8, anew)...)
+		if err := <-done; err != nil || seen.Turn != 1 {
+			t.Errorf("sees turn %d: %v", seen.Turn, err)
+		}
+	})
+}

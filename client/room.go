@@ -24,8 +24,8 @@ type Room struct {
 
 	// Guarded by c.mu.
 	kind, name  string
-	moves       int    // how often a room has led the member on
-	follows     bool   // it has, and the next one has not answered yet
+	stay        *stay
+	follows     bool   // a room has led the member on, and the next one has not answered yet
 	unsettled   bool   // it has before all inputs were durable, which Settle has not told yet
 	asked       uint32 // ref of the join or resume under way, 0 for none
 	askedAt     time.Time
@@ -75,7 +75,7 @@ func (c *Client) Find(ctx context.Context, kind string, filter wire.Filter, data
 
 func (c *Client) join(ctx context.Context, r *Room) (*Room, error) {
 	kind, name := r.kind, r.name
-	r.in = newInputs(c.cfg.MaxInputs, c.cfg.MaxInputBytes)
+	r.in, r.stay = newInputs(c.cfg.MaxInputs, c.cfg.MaxInputBytes), new(stay)
 	if _, err := wire.DecodeJoin(r.plainJoin(1)); err != nil || len(r.data) > wire.MaxJoinData {
 		if err == nil {
 			err = fmt.Errorf("data of %d bytes: want at most %d", len(r.data), wire.MaxJoinData)
@@ -200,15 +200,18 @@ func (r *Room) Leave(ctx context.Context) error {
 	return nil
 }
 
-// Settle waits until every input sent so far is durable or was given up. It fails if the membership ends, the room leads
-// the member on, or ctx is done before. Inputs that the member was led away from make it fail once, unless others have
-// been sent since.
+// Settle waits until every input sent so far is durable or was given up. It fails if the membership ends or ctx is done
+// before. When a room leads the member on, the inputs that it has applied are durable, and the others are dropped. Those
+// make Settle fail once, unless others have been sent since.
 func (r *Room) Settle(ctx context.Context) error {
 	r.c.mu.Lock()
-	last, moves, over := r.in.next-1, r.moves, false
+	last, here, over := r.in.next-1, r.stay, false
 	r.c.mu.Unlock()
 	err := r.wait(ctx, func() bool {
-		over = r.moves != moves || r.unsettled && last == 0
+		if here.over && last > 0 && here.durable >= last {
+			return true
+		}
+		over = here.over && last > 0 || r.unsettled && last == 0
 		r.unsettled = false
 		return over || r.in.durable >= last
 	})

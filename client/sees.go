@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/limpet-games/limpet/wire"
@@ -12,7 +13,8 @@ import (
 // entry. A *map[string]any gets the state as package encoding/json would read it, with a []byte for bytes.
 //
 // What Sees fills is a copy, as the last state had it. The event Shared tells of the next one; called from there, Sees
-// has just that one. It fails if the room shares no state, or has other types in the place of to's.
+// has just that one. It fails if the room shares no state, or has other types in the place of to's. It also fails from Led
+// until the next room's state is there, for which Await waits.
 func (r *Room) Sees(to any) error {
 	_, err := r.sees(to)
 	return err
@@ -23,20 +25,33 @@ func (r *Room) Sees(to any) error {
 func (r *Room) Await(ctx context.Context, to any, enough func() bool) error {
 	var seen wire.StatePosition
 	for {
-		err := r.wait(ctx, func() bool { return !r.shared.on || r.shared.at != seen && r.shared.at != (wire.StatePosition{}) })
+		err := r.wait(ctx, func() bool { return !r.awaitsState() && (!r.shared.on || r.shared.at != seen) })
 		if err != nil {
 			return fmt.Errorf("wait for the state of %s: %w", r.ID(), err)
 		}
-		if seen, err = r.sees(to); err != nil || enough() {
+		if seen, err = r.sees(to); errors.Is(err, errNoStateYet) { // it was led on just now
+			continue
+		}
+		if err != nil || enough() {
 			return err
 		}
 	}
+}
+
+var errNoStateYet = errors.New("it has not arrived yet")
+
+// awaitsState reports whether there is no state now, but may be soon. It needs Client.mu.
+func (r *Room) awaitsState() bool {
+	return r.follows || r.shared.on && r.shared.at == wire.StatePosition{}
 }
 
 func (r *Room) sees(to any) (wire.StatePosition, error) {
 	r.c.mu.Lock()
 	defer r.c.mu.Unlock()
 	s := &r.shared
+	if r.awaitsState() {
+		return s.at, fmt.Errorf("state of %s/%s: %w", r.kind, r.name, errNoStateYet)
+	}
 	if s.at == (wire.StatePosition{}) {
 		return s.at, fmt.Errorf("%s/%s shares no state", r.kind, r.name)
 	}

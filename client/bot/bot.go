@@ -56,7 +56,8 @@ type Player interface {
 	Await(to any, enough func() bool)
 	// Input sends an input: bytes and strings as they are, anything else as JSON.
 	Input(data any)
-	// Ask sends a request, given like an Input, and returns the handler's answer. The error is its refusal.
+	// Ask sends a request, given like an Input, and returns the handler's answer. The error is its refusal, or says
+	// that the room had led the bot on before the request came.
 	Ask(data any) ([]byte, error)
 	// Receive waits for the next message of the room and returns it. Of those that a bot does not fetch, the last 64 are
 	// kept.

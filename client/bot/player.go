@@ -33,7 +33,8 @@ type player struct {
 
 func (p *player) ID() rooms.MemberID { return rooms.MemberID(p.room.Status().Member) }
 
-func (p *player) Sees(to any) { p.must(p.room.Sees(to)) }
+// Sees waits for the next room's state while the bot is being transferred.
+func (p *player) Sees(to any) { p.Await(to, func() bool { return true }) }
 
 func (p *player) Await(to any, enough func() bool) { p.must(p.room.Await(p.ctx, to, enough)) }
 
@@ -56,9 +57,12 @@ func (p *player) Ask(data any) ([]byte, error) {
 	b, err := encode(data)
 	p.must(err)
 	p.tally.count(&p.tally.last.Inputs)
-	asked := time.Now()
+	asked, room := time.Now(), p.room.ID()
 	answer, err := p.room.Request(p.ctx, b)
-	if told, ok := errors.AsType[*wire.Error](err); !ok || told.Code != wire.CodeRefused {
+	switch told, ok := errors.AsType[*wire.Error](err); {
+	case ok && told.Code == wire.CodeAnswerLost && p.room.ID() != room:
+		return nil, err // the room had led the bot on before the request came: nothing is broken
+	case !ok || told.Code != wire.CodeRefused:
 		p.must(err)
 	}
 	p.tally.answered(time.Since(asked))

@@ -210,7 +210,7 @@ export class Room extends View {
     if (this._isStale(f)) return;
     const { kind, name, member } = f;
     if (this._next && !first) this._next = { kind, name, member };
-    else Object.assign(this, { kind, name, member });
+    else Object.assign(this, { kind, name, member, _next: null });
     Object.assign(this, { state: 'joined', _handle: f.handle, _ref: 0 });
     if (first) this._holding = 0;
     else if (away) this.emit('resumed', { ms: Math.round(this._link.env.now() - this._droppedAt), how: f.how, gateway });
@@ -233,11 +233,11 @@ export class Room extends View {
     this._link.request(this);
   }
 
-  // The next room is there, with its state if it shares any.
+  // The next room is there, with its state if it shares any. That may be before the join has resolved.
   _arrive() {
     const from = this.id, next = this._next;
     this._next = null;
-    if (!next || !this._begun) return;
+    if (!next) return;
     Object.assign(this, next);
     this.emit('led', { from, to: this.id });
   }

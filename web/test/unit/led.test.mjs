@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { harness, say, storage } from './gateway.mjs';
+import { number, Shown, struct } from './states.mjs';
 
 const there = { kind: 'match', name: 'x7', handle: 6, epoch: 2000, incarnation: 1900, token: 'next' };
 
@@ -33,4 +34,26 @@ test('a page that reloads after its member was led on comes to the next room', a
   assert.equal(h.socket.last('resume').token, 'there');
   h.socket.deliver(say.joined({ ref: h.socket.last('resume').ref, ...there }));
   assert.equal((await joining).id, 'match/x7');
+});
+
+test('a join that leads its member on resolves in the next room', async () => {
+  const h = await harness(), told = [];
+  const joining = h.client.join('arena', 'lobby');
+  h.socket.up();
+  h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, shares: true }), say.led({ handle: 5 }));
+  h.socket.deliver(say.joined({ ref: h.socket.last('resume').ref, shares: true, ...there }),
+    say.state(2 + 4, 100, new Shown(struct({ score: number() })).whole({ score: 3 }), there.handle));
+  const room = await joining;
+  room.on('led', (e) => told.push(e));
+  assert.deepEqual([room.kind, room.name, room.shared.score], ['match', 'x7', 3]);
+  await h.clock.pass(0);
+  assert.deepEqual(told, [{ from: 'arena/lobby', to: 'match/x7' }]);
+});
+
+test('a request that leads its member on has its answer', async () => {
+  const h = await harness();
+  const room = await h.join();
+  const asked = room.request('enter');
+  h.socket.deliver(say.answer(1, 0, 'paid'), say.ack(1, 1), say.led({ handle: 5 }));
+  assert.equal((await asked).text, 'paid');
 });
