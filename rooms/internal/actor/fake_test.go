@@ -196,6 +196,9 @@ func clientText(h wire.Handle, f []byte) string {
 			}
 		}
 		return out
+	case wire.TypeAck:
+		a, _ := wire.DecodeAck(f)
+		return fmt.Sprintf("ack(%d,%d)#%d", a.Applied, a.Durable, a.Count)
 	case wire.TypeExpect:
 		e, _ := wire.DecodeExpect(f)
 		return fmt.Sprintf("expect%d", e.Next)

@@ -1,0 +1,381 @@
+package actor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// openZone opens the room zone/NAME.
+func openZone(t *testing.T, name string, change func(*rooms.Kind)) *stage {
+	return open(t, &script{}, func(c *Config) {
+		if c.Room = wire.Room("zone", name); change != nil {
+			change(c.Kind)
+		}
+	})
+}
+
+// sendTo transfers a member to next with data. It returns the order, and the generation of the token.
+func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (Order, wire.Generation) {
+	st.t.Helper()
+	st.lead(rooms.To{Kind: next.Kind(), Name: next.Name(), Data: func(rooms.Member) []byte { return []byte(data) }}, id)
+	st.saves()
+	all := st.orders()
+	o := all[len(all)-1]
+	st.Answered(st.now, o, next.expects(o), nil)
+	st.saves()
+	st.a.took()
+	return o, o.lead.guest(id).Gen
+}
+
+// arrives has a guest take its seat, and checks what Join gets.
+func (st *stage) arrives(id wire.MemberID, gen wire.Generation, data string) {
+	st.t.Helper()
+	st.s.took()
+	st.attach(st.a, id, gen, peer.WhyResume, wire.Position{})
+	st.called(fmt.Sprintf("join:%d:%s sync:%d", id, data, id))
+	st.a.took()
+}
+
+// polls has next answer the orders that are due next.
+func (st *stage) polls(next *stage) {
+	st.t.Helper()
+	st.now = st.now.Add(leadRarely)
+	for _, o := range st.orders() {
+		st.Answered(st.now, o, next.expects(o), nil)
+	}
+	st.orders()
+}
+
+// turnsAway checks that a token admits nobody.
+func (st *stage) turnsAway(id wire.MemberID, gen wire.Generation) {
+	st.t.Helper()
+	st.b.took()
+	st.attach(st.b, id, gen, peer.WhyResume, wire.Position{})
+	st.want(st.b, fmt.Sprintf("refused:%d.%d:grace_over:the membership is over", id, gen))
+}
+
+// crowd has n other members pass through the room.
+func (st *stage) crowd(n int) {
+	st.t.Helper()
+	for i := range wire.MemberID(n) {
+		st.joins(st.a, 1000+i)
+		st.lead(match, 1000+i)
+		st.Saved(st.now, st.Mark())
+		st.now = st.now.Add(leadRarely)
+		for _, o := range st.orders() {
+			st.Answered(st.now, o, GuestAnswer{Incarnation: 8}, nil)
+			st.Saved(st.now, st.Mark())
+			st.Answered(st.now, o, GuestAnswer{Incarnation: 8, Come: []wire.MemberID{1000 + i}}, nil)
+		}
+	}
+	st.orders()
+	st.a.took()
+}
+
+// ring takes member 1 from a through b to c, and returns a's order and the token for b.
+func ring(t *testing.T) (a, b, c *stage, first Order, token wire.Generation) {
+	a, b, c = openZone(t, "a", nil), openZone(t, "b", nil), openZone(t, "c", nil)
+	a.joins(a.a, 1)
+	first, token = a.sendTo(b, 1, "one")
+	b.arrives(1, token, "one")
+	_, gen := b.sendTo(c, 1, "two")
+	c.arrives(1, gen, "two")
+	b.polls(c)
+	return a, b, c, first, token
+}
+
+func TestRepeatedOrderBringsNoOldData(t *testing.T) {
+	for _, others := range []int{0, 3 * formerBlock} {
+		for _, wait := range []time.Duration{0, time.Hour} { // the Grace ends in between, or not
+			a, b, c, first, token := ring(t)
+			b.crowd(others)
+			if a.polls(b); a.Leads() || b.Expects() {
+				t.Errorf("after %d others, a poll has reserved a seat", others)
+			}
+			if b.expects(first); others == 0 && b.Expects() {
+				t.Error("a repeated order has reserved a seat")
+			}
+			b = b.again(b.saves(), &script{}, nil)
+			b.turnsAway(1, token)
+			b.sleep(wait)
+			_, gen := c.sendTo(b, 1, "three")
+			b.expects(first)
+			b.arrives(1, gen, "three")
+		}
+	}
+}
+
+func TestOldTokenAdmitsNobody(t *testing.T) {
+	for _, others := range []int{0, 3 * formerBlock} {
+		a, b, _, _, _ := ring(t)
+		a.polls(b)
+		a.crowd(others)
+		a.turnsAway(1, 1)
+		a = a.again(a.saves(), &script{}, nil)
+		a.turnsAway(1, 1)
+		a.turnsAway(1, 4) // of resumes that a restore had undone before the transfer
+	}
+}
+
+// The floor of generations must not bar a join that a restore has undone.
+func TestJoinIsRepeatedInARoomThatHasForgottenMembers(t *testing.T) {
+	a := openZone(t, "a", nil)
+	a.crowd(3 * formerBlock)
+	body := a.saves()
+	a.joins(a.a, 1)
+	gen := a.members[1].gen
+	a.attach(a.a, 1, 1, peer.WhyJoin, wire.Position{}) // the gateway has missed the answer
+	if got := a.a.took(); gen == 1 || !strings.HasPrefix(got, fmt.Sprintf("joined:1.%d@", gen)) {
+		t.Errorf("generation %d, and the retry gets %s", gen, got)
+	}
+	a = a.again(body, &script{}, nil)
+	a.crowd(formerBlock)
+	a.arrives(1, gen, "d")
+}
+
+func TestWayLastsAsLongAsTheSeat(t *testing.T) {
+	for _, graces := range [][2]time.Duration{{3 * time.Second, time.Minute}, {time.Minute, 3 * time.Second}} {
+		a := openZone(t, "a", func(k *rooms.Kind) { k.Grace = graces[0] })
+		b := openZone(t, "b", func(k *rooms.Kind) { k.Grace = graces[1] })
+		a.joins(a.a, 1)
+		a.sendTo(b, 1, "")
+		for b.Expects() {
+			a.attach(a.b, 1, 1, peer.WhyResume, wire.Position{})
+			a.want(a.b, "led:1.1:zone/b.2")
+			b.sleep(leadRarely)
+			a.polls(b)
+		}
+		if took := b.now.Sub(start); took != time.Minute || a.Leads() {
+			t.Errorf("the seat lasted for %s, and the way is left: %t", took, a.Leads())
+		}
+	}
+}
+
+func TestDelayLosesNobody(t *testing.T) {
+	t.Run("target unreachable", func(t *testing.T) {
+		a, b := openZone(t, "a", nil), openZone(t, "b", nil)
+		a.joins(a.a, 1)
+		a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
+		a.saves()
+		for range 48 {
+			a.Answered(a.now, a.orders()[0], GuestAnswer{}, errors.New("no answer"))
+			a.now = a.now.Add(time.Hour)
+		}
+		a.carryOut(b)
+		a.want(a.a, "led:1.1:zone/b.2")
+	})
+	t.Run("store away after the answer", func(t *testing.T) {
+		a, b := openZone(t, "a", nil), openZone(t, "b", nil)
+		a.joins(a.a, 1)
+		a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
+		a.saves()
+		o := a.orders()[0]
+		a.Answered(a.now, o, b.expects(o), nil)
+		a.now = a.now.Add(time.Hour)
+		b.sleep(time.Hour)
+		a.saves()
+		a.want(a.a, "") // the seat has expired
+		a.carryOut(b)
+		a.want(a.a, "led:1.1:zone/b.2")
+		b.arrives(1, 2, "")
+	})
+	t.Run("source down", func(t *testing.T) {
+		a, b := openZone(t, "a", nil), openZone(t, "b", nil)
+		a.joins(a.a, 1)
+		_, gen := a.sendTo(b, 1, "one")
+		b.sleep(time.Hour)
+		b.crowd(3 * formerBlock)
+		b.SetLocked(true)
+		a = a.again(a.saves(), &script{}, nil)
+		a.carryOut(b)
+		b.arrives(1, gen, "one")
+	})
+}
+
+func TestClosedRoomDoesNotWaitForATargetThatHasEnded(t *testing.T) {
+	for _, code := range []wire.Code{wire.CodeNoRoom, wire.CodeEnded, wire.CodeRoomClosed, wire.CodeStateLost} {
+		a, b := openZone(t, "a", nil), openZone(t, "b", nil)
+		a.joins(a.a, 1)
+		a.sendTo(b, 1, "")
+		a.Close("done")
+		a.now = a.now.Add(leadAgain)
+		a.Answered(a.now, a.orders()[0], GuestAnswer{}, wire.Refuse(code, ""))
+		if a.orders(); a.Leads() {
+			t.Errorf("it stays after %s", code)
+		}
+	}
+}
+
+func TestClosedRoomsDoNotWaitForEachOtherForever(t *testing.T) {
+	a, b := openZone(t, "a", nil), openZone(t, "b", nil)
+	for _, pair := range [][2]*stage{{a, b}, {b, a}} {
+		pair[0].joins(pair[0].a, 1)
+		pair[0].lead(rooms.To{Kind: "zone", Name: pair[1].Name()}, 1)
+		pair[0].Close("done")
+		pair[0].saves()
+	}
+	for ; a.Leads(); a.now = a.now.Add(time.Second) {
+		for _, o := range a.orders() {
+			_, _, err := b.Expect(b.now, "zone/a", o)
+			a.Answered(a.now, o, GuestAnswer{}, err)
+		}
+		if a.now.Sub(start) > 2*leadDoubt {
+			t.Fatal("they still wait")
+		}
+	}
+}
+
+func TestRoomThatLocksItselfAdmitsThoseItWasCreatedFor(t *testing.T) {
+	lobby := open(t, &script{}, nil)
+	lobby.joins(lobby.a, 1, 2, 3)
+	lobby.lead(match, 1)
+	lobby.lead(match, 2) // in the same event
+	lobby.sleep(time.Second)
+	lobby.Tick(lobby.now)
+	lobby.lead(match, 3)
+	lobby.saves()
+	orders := lobby.orders()
+	locks := &script{starts: func(r rooms.Room, _ rooms.Start) { r.SetLocked(true) }}
+	next := open(t, locks, func(c *Config) { c.Room, c.Request = "match/x7", orders[0].ID })
+	next = next.again(next.saves(), locks, func(c *Config) { c.Request = wire.Instance{} })
+	for i, o := range orders {
+		if a := next.expects(o); len(a.Refused) != i/2 {
+			t.Errorf("order %d: refused %v", i, a.Refused)
+		}
+	}
+}
+
+// porter is a script whose requests lead on, close, or do both.
+type porter struct{ *script }
+
+func (porter) Request(r rooms.Room, m rooms.Member, data []byte) (answer []byte, err error) {
+	if strings.Contains(string(data), "lead") {
+		_, err = rooms.Lead(r, match, m)
+	}
+	if strings.Contains(string(data), "close") {
+		r.Close("done")
+	}
+	return []byte("paid"), err
+}
+
+func openPorter(t *testing.T, d rooms.Durability) *stage {
+	st := open(t, &script{}, func(c *Config) {
+		c.Kind.Durability, c.Kind.New = d, func() rooms.Handler { return porter{&script{}} }
+	})
+	st.joins(st.a, 1)
+	return st
+}
+
+func TestRequestThatTransfersOrClosesIsAnswered(t *testing.T) {
+	const answer, led = "tell:1.1=answer1:none:paid ", "tell:1.1=ack(1,1)#0 led:1.1:match/x7.2"
+	for _, d := range []rooms.Durability{rooms.None(), rooms.Checkpoint(time.Second), rooms.Journal()} {
+		for what, want := range map[string]string{"lead": led, "lead, close": led, "close": "gone:room_closed:done"} {
+			st := openPorter(t, d)
+			st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: 1}, 1, 0, []byte(what))
+			if st.saves(); st.Leads() {
+				st.carryOut(openMatch(t, &script{}, nil))
+			}
+			st.want(st.a, answer+want)
+		}
+	}
+}
+
+func TestAnswerOfARequestThatTransfersSurvivesACrash(t *testing.T) {
+	st := openPorter(t, rooms.Checkpoint(time.Second))
+	st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: 1}, 1, 0, []byte("lead"))
+	st = st.again(st.saves(), &script{}, nil)
+	st.carryOut(openMatch(t, &script{}, nil))
+	st.attach(st.b, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})
+	st.want(st.b, "rewound:1.2@0#0(1,1)[0..0] tell:1.2=answer1:none:paid led:1.2:match/x7.2")
+}
+
+// A gateway repeats a join whose answer it has missed.
+func TestRepeatedJoinOfAMemberThatItTransferred(t *testing.T) {
+	s := &script{join: func(r rooms.Room, m rooms.Member, _ []byte) error {
+		_, err := rooms.Lead(r, match, m)
+		return err
+	}}
+	lobby := open(t, s, nil)
+	lobby.attach(lobby.a, 1, 1, peer.WhyJoin, wire.Position{})
+	lobby = lobby.again(lobby.saves(), s, nil)
+	lobby.attach(lobby.b, 1, 1, peer.WhyJoin, wire.Position{})
+	lobby.called("")
+	lobby.carryOut(openMatch(t, &script{}, nil))
+	lobby.want(lobby.b, "joined:1.1@0#0(0,0)[0..0] led:1.1:match/x7.2")
+}
+
+// A member that waits for its transfer or kick misses changes, so it must miss the one that goes ahead of the news, too.
+func TestPartingMemberGetsNoChangeAfterMissedOnes(t *testing.T) {
+	for _, how := range []string{"led:1.1:match/x7.2", "left:1.1:kicked:out"} {
+		st, s := openInn(t, nil)
+		change := func() {
+			s.table.Round++
+			st.All().Ephemeral(nil)
+			st.Share(st.now)
+			st.a.got = slices.DeleteFunc(st.a.got, func(f string) bool { return strings.HasSuffix(f, "~") })
+		}
+		if strings.HasPrefix(how, "led") {
+			st.lead(match, 1)
+		} else {
+			st.Kick(st.members[1], "out")
+		}
+		change()
+		st.got(st.a, "all=state")
+		change()
+		st.got(st.a, "but+1=state")
+		if st.saves(); st.Leads() {
+			st.carryOut(openMatch(t, &script{}, nil))
+		}
+		change()
+		st.got(st.a, "but+1=state "+how)
+		change()
+		st.got(st.a, "all=state")
+	}
+}
+
+// Whether Lead is within its bounds depends on who has arrived meanwhile.
+func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
+	bag := rooms.To{Kind: "match", Name: "x7", Data: func(rooms.Member) []byte { return make([]byte, wire.MaxJoinData) }}
+	s := &script{input: func(r rooms.Room, _ rooms.Member, _ []byte) {
+		if _, err := rooms.Lead(r, bag, slices.Collect(r.Members)...); err != nil {
+			r.All().Send([]byte(err.Error()))
+		}
+	}}
+	lobby := open(t, s, func(c *Config) { c.Kind.Durability = rooms.Journal() })
+	var first []wire.MemberID
+	for id := range wire.MemberID(maxLedData / wire.MaxJoinData) {
+		first = append(first, id+1)
+	}
+	lobby.joins(lobby.a, first...)
+	lobby.input(lobby.a, 1, 1, 1, "")
+	lobby.saves()
+	o := lobby.carryOut(openMatch(t, &script{}, nil))
+	body, base := lobby.saves(), lobby.Recorded()
+	lobby.Entries()
+	lobby.Answered(lobby.now, o, GuestAnswer{Come: first}, nil)
+	lobby.joins(lobby.a, 99)
+	lobby.input(lobby.a, 99, 1, 1, "")
+	_, entries := lobby.Entries()
+	again := lobby.again(body, s, func(c *Config) { c.Journal, c.JournalBase = entries, base })
+	if lobby.Len() != 0 || again.Len() != 0 {
+		t.Errorf("%d members are left, and %d after a replay", lobby.Len(), again.Len())
+	}
+}
+
+// An older host gives its client the generation that it has ordered, whatever the answer says.
+func TestGuestOfAnOlderHost(t *testing.T) {
+	a, b := openZone(t, "a", nil), openZone(t, "b", nil)
+	b.crowd(3 * formerBlock)
+	a.joins(a.a, 1)
+	o, _ := a.sendTo(b, 1, "one")
+	b.expects(Order{Hold: o.Hold, Guests: o.Guests}) // a was restored on one, from before the answer
+	b.arrives(1, o.Guests[0].Gen, "one")
+}
