@@ -65,7 +65,7 @@ func (c *call) first() any {
 // confirms reports whether the call makes something durable: with WaitReplicas it counts once so many replicas have it.
 func (c *call) confirms() bool {
 	switch c.script {
-	case saveScript, appendScript, handOffScript, closeScript, noteScript, remindScript, changeTableScript:
+	case saveScript, appendScript, handOffScript, closeScript, noteScript, addReceiptsScript, remindScript, changeTableScript:
 		return true
 	}
 	return false

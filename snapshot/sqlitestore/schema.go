@@ -71,7 +71,7 @@ func (s *Store) createTables(ctx context.Context) error {
 		if have != 0 && have != schemaVersion {
 			return checkVersion(have)
 		}
-		if _, err := tx.ExecContext(ctx, reminders+tables); err != nil || have != 0 {
+		if _, err := tx.ExecContext(ctx, reminders+tables+receipts); err != nil || have != 0 {
 			return err
 		}
 		if _, err := tx.ExecContext(ctx, schema); err != nil {

@@ -61,6 +61,7 @@ func Run(t *testing.T, open func(t *testing.T) snapshot.Store) {
 		{"beat", testBeat},
 		{"reminders", testReminders},
 		{"reminder versions", testReminderVersions},
+		{"receipts", testReceipts},
 		{"fill", testFill},
 		{"tables", testTables},
 		{"note", testNote},

@@ -34,12 +34,14 @@ type data struct {
 	reminders map[reminderKey]snapshot.Reminder
 	versions  map[reminderKey]uint64 // of reminders, also of forgotten ones
 	tables    map[string]snapshot.Table
+	receipts  map[wire.RoomID][]snapshot.ReceiptBatch
 }
 
 func newData() data {
 	return data{
 		rooms: map[wire.RoomID]*Room{}, leases: map[snapshot.Holder]time.Time{}, beats: map[string]uint64{},
 		reminders: map[reminderKey]snapshot.Reminder{}, versions: map[reminderKey]uint64{}, tables: map[string]snapshot.Table{},
+		receipts: map[wire.RoomID][]snapshot.ReceiptBatch{},
 	}
 }
 
@@ -47,6 +49,7 @@ func (d data) clone() data {
 	return data{
 		rooms: maps.Clone(d.rooms), leases: maps.Clone(d.leases), beats: maps.Clone(d.beats),
 		reminders: maps.Clone(d.reminders), versions: maps.Clone(d.versions), tables: maps.Clone(d.tables),
+		receipts: maps.Clone(d.receipts),
 	}
 }
 

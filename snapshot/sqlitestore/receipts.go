@@ -1,0 +1,84 @@
+package sqlitestore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// receipts is not part of the schema's version, like reminders.
+const receipts = `
+CREATE TABLE IF NOT EXISTS receipt_batch (
+	name TEXT NOT NULL,
+	id INTEGER NOT NULL,
+	expires INTEGER NOT NULL,
+	data BLOB NOT NULL,
+	PRIMARY KEY (name, id)
+);
+CREATE INDEX IF NOT EXISTS receipt_batch_expires ON receipt_batch (expires);
+`
+
+var _ snapshot.Receipts = (*Store)(nil)
+
+// AddReceipts stores a batch, and deletes expired ones of all rooms.
+func (s *Store) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.ReceiptBatch) error {
+	err := s.change(ctx, func(tx *sql.Tx) error {
+		if _, err := tx.ExecContext(ctx, "DELETE FROM receipt_batch WHERE expires <= ?", s.clock()); err != nil {
+			return err
+		}
+		_, err := tx.ExecContext(ctx, "INSERT OR IGNORE INTO receipt_batch (name, id, expires, data) VALUES (?, ?, ?, ?)",
+			string(room), int64(b.ID), b.Expires.UnixMilli(), b.Data)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("add receipts of %s: %w", room, err)
+	}
+	return nil
+}
+
+// LoadReceipts lists a room's batches, and reads those that are not skipped.
+func (s *Store) LoadReceipts(ctx context.Context, room wire.RoomID, skip func(uint64) bool) ([]snapshot.ReceiptBatch, error) {
+	ctx, cancel := snapshot.WithDeadline(ctx)
+	defer cancel()
+	listed, err := s.listReceipts(ctx, room)
+	if err != nil {
+		return nil, fmt.Errorf("list receipts of %s: %w", room, plain(err))
+	}
+	var all []snapshot.ReceiptBatch
+	for _, b := range listed {
+		if skip(b.ID) {
+			continue
+		}
+		switch err := s.read.QueryRowContext(ctx, "SELECT data FROM receipt_batch WHERE name = ? AND id = ?",
+			string(room), int64(b.ID)).Scan(&b.Data); {
+		case err == nil:
+			all = append(all, b)
+		case !errors.Is(err, sql.ErrNoRows): // else it has just expired
+			return nil, fmt.Errorf("load receipts of %s: %w", room, plain(err))
+		}
+	}
+	return all, nil
+}
+
+// listReceipts returns a room's batches without their data.
+func (s *Store) listReceipts(ctx context.Context, room wire.RoomID) (all []snapshot.ReceiptBatch, err error) {
+	rows, err := s.read.QueryContext(ctx, "SELECT id, expires FROM receipt_batch WHERE name = ? AND expires > ?",
+		string(room), s.clock())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for rows.Next() {
+		var id, expires int64
+		if err := rows.Scan(&id, &expires); err != nil {
+			return nil, err
+		}
+		all = append(all, snapshot.ReceiptBatch{ID: uint64(id), Expires: time.UnixMilli(expires)})
+	}
+	return all, rows.Err()
+}
