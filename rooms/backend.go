@@ -14,7 +14,7 @@ type Configurer interface {
 // the call. The backend gets answer, at most 64 KiB, once all that the call has changed is saved.
 //
 // Return Refuse("reason") to tell the backend why a command is turned down. A command that comes again under the same
-// Idempotency-Key gets its first answer, without another call.
+// Idempotency-Key within 15 minutes gets its first answer, without another call.
 type Commander interface {
 	Command(r Room, data []byte) (answer []byte, err error)
 }

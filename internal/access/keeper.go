@@ -317,8 +317,11 @@ func (k *Keeper) change(ctx context.Context, edit func(*Rules) (rows, error)) (n
 		switch err := k.cfg.Store.ChangeTable(ctx, table, mine.revision, n.Revision, toStore(some)); {
 		case err == nil:
 			return n, nil
-		case !errors.Is(err, snapshot.ErrTableChanged):
+		case errors.Is(err, snapshot.ErrFull):
 			return n, notKept(err)
+		case !errors.Is(err, snapshot.ErrTableChanged):
+			return n, &wire.Error{Code: wire.CodeTimeout, RetryMS: 1000, Text: "the store has not confirmed the change, " +
+				"which may still take effect: try again once it answers: " + err.Error()}
 		}
 	}
 	return n, &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "others change bans or maintenance all the time: try again"}

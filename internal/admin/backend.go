@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/link"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -136,6 +137,8 @@ func problemStatus(c wire.Code) int {
 func writeProblem(w http.ResponseWriter, err error) (status int) {
 	e := wire.CodeOf(err)
 	switch {
+	case link.AnswerDropped(err):
+		e = wire.Refuse(wire.CodeTimeout, e.Text)
 	case errors.As(err, new(*wire.Error)):
 	case errors.As(err, new(*unheardError)):
 		e = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: err.Error()}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/limpet-games/limpet/directory"
@@ -11,7 +12,10 @@ import (
 var _ = backend("POST /rooms/{kind}/{name}/commands", http.StatusOK, (*server).tellRoom, wire.CodeNoRoom, wire.CodeTooBig,
 	wire.CodeRefused, wire.CodeInputFailed)
 
-var hostCommand = hostCall(backendOrder+"command", Host.Command)
+var (
+	hostCommand = hostCall(backendOrder+"command", Host.Command)
+	hostRecall  = hostCall(backendOrder+"recall", Host.Recall)
+)
 
 // CommandOrder has a room's code handle a command.
 type CommandOrder struct {
@@ -19,6 +23,23 @@ type CommandOrder struct {
 	ID    []byte `json:"id"`
 	Keyed bool   `json:"keyed,omitempty"` // it may come again
 	Data  []byte `json:"data"`
+}
+
+// Recalled is what the store's archive has for an idempotency key.
+type Recalled struct {
+	Found bool      `json:"found"`
+	Data  []byte    `json:"data,omitempty"`
+	Code  wire.Code `json:"code,omitempty"` // set if the answer was an error
+	Text  string    `json:"text,omitempty"`
+}
+
+// recall asks any host for the first answer to a request with a key. An error has a code of status 503.
+func (s *server) recall(ctx context.Context, o CommandOrder) (Recalled, error) {
+	a, err := hostRecall.atAny(ctx, s, o)
+	if err == nil || isUnknownOrder(err) { // hosts of older releases archive nothing
+		return a.V, nil
+	}
+	return Recalled{}, nothingDone(err)
 }
 
 func (s *server) tellRoom(r *http.Request, data raw) (raw, error) {
@@ -32,6 +53,19 @@ func (s *server) tellRoom(r *http.Request, data raw) (raw, error) {
 	}
 	find := directory.Request{Room: room, Mode: wire.ModeJoin}
 	order := CommandOrder{Room: string(room), ID: id[:], Keyed: keyed, Data: data}
-	answer, err := atRoom(r.Context(), s, find, hostCommand, order, keyed)
-	return raw(answer.V), err
+	var sent delivery
+	answer, err := atRoom(r.Context(), s, find, hostCommand, order, keyed, &sent)
+	if !keyed || !isNoRoom(err) {
+		return raw(answer.V), sent.outcome(err)
+	}
+	switch first, failed := s.recall(r.Context(), order); {
+	case failed != nil:
+		return nil, sent.outcome(failed)
+	case !first.Found:
+		return nil, err
+	case first.Code != wire.CodeNone:
+		return nil, wire.Refuse(first.Code, first.Text)
+	default:
+		return first.Data, nil
+	}
 }

@@ -86,7 +86,7 @@ func roomIn(r *http.Request) (wire.RoomID, error) {
 // makeRoom makes a room, which remembers the request. So an answer that was lost, or a host that died, is told from a
 // room that was there before.
 func (s *server) makeRoom(r *http.Request, q NewRoom) (a BackendRoom, err error) {
-	id, _, err := requestID(r, q.Kind+"/"+q.Name)
+	id, keyed, err := requestID(r, q.Kind+"/"+q.Name)
 	if err != nil {
 		return a, err
 	}
@@ -108,20 +108,41 @@ func (s *server) makeRoom(r *http.Request, q NewRoom) (a BackendRoom, err error)
 		return a, e
 	}
 	ctx := r.Context()
-	find := directory.Request{Room: room, Mode: wire.ModeJoinOrCreate,
-		Make: &directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id}}
-	mine, err := atRoom(ctx, s, find, hostMadeBy, MadeByOrder{Room: string(room), Request: id[:]}, true)
-	if err != nil {
-		return a, err
+	var first Recalled
+	if keyed { // the room that it made may have closed
+		if first, err = s.recall(ctx, CommandOrder{Room: string(room), ID: id[:], Keyed: true}); err != nil {
+			return a, err
+		}
 	}
-	if !mine.V {
-		return a, wire.Refuse(wire.CodeRoomExists, "there is a room "+string(room))
+	if !first.Found {
+		if err := s.create(ctx, room, directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id}); err != nil {
+			return a, err
+		}
 	}
 	d, err := s.detail(ctx, room)
-	if err != nil { // it is there all the same
+	if err != nil { // it was made all the same
 		d.V.RoomInfo = RoomInfo{Room: room, Labels: q.Labels}
 	}
 	return d.V.forBackend(), nil
+}
+
+// create makes a room, unless the same request has done so.
+func (s *server) create(ctx context.Context, room wire.RoomID, made directory.Made) error {
+	hadHosts := len(s.hosts()) > 0
+	find := directory.Request{Room: room, Mode: wire.ModeJoinOrCreate, Make: &made}
+	mine, err := atRoom(ctx, s, find, hostMadeBy, MadeByOrder{Room: string(room), Request: made.ID[:]}, true, new(delivery))
+	switch {
+	case err == nil && !mine.V:
+		return wire.Refuse(wire.CodeRoomExists, "there is a room "+string(room))
+	case err == nil, !isUnavailable(err), !hadHosts && len(s.hosts()) == 0:
+		return err
+	}
+	// The directory does not say how far its attempts got. Only the store can tell that there is no room.
+	ctx, cancel := context.WithTimeout(ctx, findWithin)
+	defer cancel()
+	_, missing := hostSavedRoom.atAny(ctx, s, RoomOrder{Room: string(room)})
+	sent := delivery{unknown: !isNoRoom(missing)}
+	return sent.outcome(err)
 }
 
 // roomName returns 12 characters of base32, as the names of rooms that searches make.
@@ -136,7 +157,23 @@ func roomName(id wire.Instance) string {
 
 func (s *server) detail(ctx context.Context, room wire.RoomID) (Relayed[RoomDetail], error) {
 	find := directory.Request{Room: room, Mode: wire.ModeJoin}
-	return atRoom(ctx, s, find, hostRoom, RoomOrder{Room: string(room)}, true)
+	return atRoom(ctx, s, find, hostRoom, RoomOrder{Room: string(room)}, true, new(delivery))
+}
+
+// look reads a room. Its host answers with the state once the journal has all that led to it, which covers the detail
+// that the same copy gave before.
+func (s *server) look(ctx context.Context, room wire.RoomID) (RoomDetail, ShownState, error) {
+	find := directory.Request{Room: room, Mode: wire.ModeJoin}
+	for {
+		d, err := s.detail(ctx, room)
+		if err != nil {
+			return RoomDetail{}, ShownState{}, err
+		}
+		shown, err := atRoom(ctx, s, find, hostShownState, RoomOrder{Room: string(room)}, true, new(delivery))
+		if err != nil || shown.V.Epoch == 0 || shown.V.Epoch == d.V.Epoch {
+			return d.V, shown.V, err
+		}
+	}
 }
 
 func (s *server) lookAtRoom(r *http.Request, _ Nothing) (a BackendRoomDetail, err error) {
@@ -144,22 +181,17 @@ func (s *server) lookAtRoom(r *http.Request, _ Nothing) (a BackendRoomDetail, er
 	if err != nil {
 		return a, err
 	}
-	d, err := s.detail(r.Context(), room)
+	d, shown, err := s.look(r.Context(), room)
 	if err != nil {
 		return a, err
 	}
-	find := directory.Request{Room: room, Mode: wire.ModeJoin}
-	shown, err := atRoom(r.Context(), s, find, hostShownState, RoomOrder{Room: string(room)}, true)
-	if err != nil {
-		return a, err
-	}
-	a = BackendRoomDetail{BackendRoom: d.V.forBackend(), Roll: []BackendMember{}, State: json.RawMessage("null")}
-	for _, m := range d.V.Roll {
+	a = BackendRoomDetail{BackendRoom: d.forBackend(), Roll: []BackendMember{}, State: json.RawMessage("null")}
+	for _, m := range d.Roll {
 		a.Roll = append(a.Roll, BackendMember{Member: uint64(m.ID), User: m.User, Connected: m.Connected})
 	}
-	if len(shown.V.State) > 0 {
+	if len(shown.State) > 0 {
 		var c statesync.Client
-		if err := c.Take(shown.V.State); err != nil {
+		if err := c.Take(shown.State); err != nil {
 			return a, wire.Refuse(wire.CodeUnavailable, err.Error())
 		}
 		a.State = c.AppendJSON(nil)

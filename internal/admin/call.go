@@ -124,13 +124,17 @@ func (c Call[O, A]) atAny(ctx context.Context, s *server, order O) (a Relayed[A]
 	}
 	slices.SortStableFunc(hosts, func(x, y *directory.Node) int { return rank(x) - rank(y) })
 	err = wire.Refuse(wire.CodeUnavailable, "no room host is known")
+	var sent delivery
 	for _, n := range hosts {
-		a, err = c.at(ctx, s, n, order)
-		if err == nil || errors.As(err, new(*wire.Error)) && !isUnknownOrder(err) || ctx.Err() != nil {
+		if a, err = c.at(ctx, s, n, order); err == nil {
+			break
+		}
+		sent.failed(err)
+		if errors.As(err, new(*wire.Error)) && !isUnknownOrder(err) || ctx.Err() != nil {
 			break
 		}
 	}
-	return a, err
+	return a, sent.outcome(err)
 }
 
 // Ask has another node carry out the order.

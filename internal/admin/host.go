@@ -39,9 +39,11 @@ type Host interface {
 
 	// Command has the code of a room that runs on the host handle a command, and returns its answer.
 	Command(context.Context, CommandOrder) ([]byte, error)
+	// Recall looks in the store for the answer to a command, or to a request for a room. Any host can do so.
+	Recall(context.Context, CommandOrder) (Recalled, error)
 	// MadeBy reports whether a request has made a room that runs on the host.
 	MadeBy(context.Context, MadeByOrder) (bool, error)
-	// Rooms lists the rooms that run on the host, by name.
+	// Rooms lists the rooms that run on the host, by name, and journaled ones as the store has them.
 	Rooms(context.Context) ([]RoomInfo, error)
 
 	// These are for a room that runs on no host. Any host can carry them out.

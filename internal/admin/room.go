@@ -120,15 +120,23 @@ func (s *server) close(ctx context.Context, o RoomOrder) (closed Relayed[RoomOrd
 	if err := o.check(); err != nil {
 		return closed, err
 	}
-	at, _, err := s.hostOf(ctx, o.Room)
-	switch {
-	case err == nil:
-		return hostClose.at(ctx, s, at, o)
-	case isNoRoom(err):
-		return s.closeStored(ctx, o)
+	for range closeTries {
+		at, _, err := s.hostOf(ctx, o.Room)
+		if isNoRoom(err) {
+			break
+		}
+		if err != nil {
+			return closed, err
+		}
+		if closed, err = hostClose.at(ctx, s, at, o); !isNoRoom(err) { // else it has just left that host
+			return closed, err
+		}
 	}
-	return closed, err
+	return s.closeStored(ctx, o)
 }
+
+// closeTries bounds how often a close follows a room that moves.
+const closeTries = 3
 
 func (s *server) room(ctx context.Context, q RoomName) (a RoomAnswer, err error) {
 	if err := checkRoom(q.Room); err != nil {

@@ -46,6 +46,7 @@ type ShownState struct {
 	State  []byte       `json:"state"` // as clients get it
 	Sent   uint64       `json:"sent"`
 	Fields []FieldShare `json:"fields"`
+	Epoch  wire.Epoch   `json:"epoch,omitempty"` // of the copy that answered; older releases omit it
 }
 
 func (s *server) roomState(ctx context.Context, q RoomName) (RoomState, error) {

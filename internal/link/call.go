@@ -57,6 +57,15 @@ func NoSuchCall(err error) bool {
 	return errors.As(err, &e) && e.Code == wire.CodeBadRequest && strings.HasPrefix(e.Text, noSuchCall)
 }
 
+// answerDropped is sent, with CodeBusy, in place of an answer that the link has no space for. All releases send it.
+const answerDropped = "the answer does not fit the link"
+
+// AnswerDropped reports whether a call has failed after the peer handled it.
+func AnswerDropped(err error) bool {
+	var e *wire.Error
+	return errors.As(err, &e) && e.Code == wire.CodeBusy && e.Text == answerDropped
+}
+
 const defaultCallTime = 5 * time.Second
 
 func (l *Link) sendCall(ctx context.Context, kind uint8, body []byte, got chan answer) (uint64, error) {
@@ -124,7 +133,7 @@ func (l *Link) handleCall(p []byte) error {
 			return
 		}
 		if l.Send(kindReply, binary.BigEndian.AppendUint64(nil, id), reply) != nil {
-			l.sendError(id, wire.Refuse(wire.CodeBusy, "the answer does not fit the link"))
+			l.sendError(id, wire.Refuse(wire.CodeBusy, answerDropped))
 		}
 	}()
 	return nil
@@ -145,7 +154,7 @@ func (l *Link) answerNow(id uint64, q QuickHandler, body []byte) bool {
 	err = l.queueLocked(kindReply, reply, nil)
 	l.mu.Unlock()
 	if err != nil {
-		l.sendError(id, wire.Refuse(wire.CodeBusy, "the answer does not fit the link"))
+		l.sendError(id, wire.Refuse(wire.CodeBusy, answerDropped))
 		return true
 	}
 	l.repliesQueued = true

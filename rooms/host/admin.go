@@ -115,14 +115,37 @@ func (o orders) History(_ context.Context, q admin.RoomOrder) ([]admin.Activatio
 	return o.host.History(wire.RoomID(q.Room)), nil
 }
 
-func (o orders) Rooms(context.Context) ([]admin.RoomInfo, error) { return o.host.List(), nil }
+func (o orders) Rooms(ctx context.Context) ([]admin.RoomInfo, error) {
+	return o.host.ListDurable(ctx), nil
+}
 
-func (o orders) Command(ctx context.Context, q admin.CommandOrder) ([]byte, error) {
+func commandOf(q admin.CommandOrder) (actor.Command, error) {
 	c := actor.Command{Keyed: q.Keyed, Data: q.Data}
 	if copy(c.ID[:], q.ID) != len(c.ID) {
-		return nil, wire.Refuse(wire.CodeBadRequest, "a command without an id")
+		return c, wire.Refuse(wire.CodeBadRequest, "a command without an id")
+	}
+	return c, nil
+}
+
+func (o orders) Command(ctx context.Context, q admin.CommandOrder) ([]byte, error) {
+	c, err := commandOf(q)
+	if err != nil {
+		return nil, err
 	}
 	return o.host.Command(ctx, wire.RoomID(q.Room), c)
+}
+
+func (o orders) Recall(ctx context.Context, q admin.CommandOrder) (admin.Recalled, error) {
+	c, err := commandOf(q)
+	if err != nil {
+		return admin.Recalled{}, err
+	}
+	a, found, err := o.host.Recall(ctx, wire.RoomID(q.Room), c)
+	r := admin.Recalled{Found: found, Data: a.Data}
+	if a.Err != nil {
+		r.Code, r.Text = a.Err.Code, a.Err.Text
+	}
+	return r, err
 }
 
 func (o orders) MadeBy(ctx context.Context, q admin.MadeByOrder) (bool, error) {

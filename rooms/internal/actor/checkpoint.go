@@ -41,7 +41,7 @@ type saved struct {
 	Private  bool              `cbor:"18,keyasint,omitempty"`
 	Seats    []savedSeat       `cbor:"19,keyasint,omitempty"`
 	Stopped  bool              `cbor:"20,keyasint,omitempty"` // nothing followed in its epoch
-	Commands []answeredCommand `cbor:"22,keyasint,omitempty"`
+	Commands []Receipt         `cbor:"22,keyasint,omitempty"`
 	Answers  []answer          `cbor:"26,keyasint,omitempty"`
 	Tasks    *taskList         `cbor:"23,keyasint,omitempty"`
 	Leads    []*lead           `cbor:"24,keyasint,omitempty"`
@@ -107,7 +107,7 @@ func (r *Room) fill(s *saved) {
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
 		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private,
 		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped,
-		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Commands: r.commands,
+		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Commands: r.receipts.all(),
 		Answers: r.savedAnswers(),
 		Leads:   r.travel.leads, Expected: r.travel.expected, Travel: r.travel.saved(),
 	}
@@ -172,7 +172,7 @@ func (r *Room) restore(body []byte) error {
 		return err
 	}
 	r.restoreSeats(s.Seats)
-	if err := r.restoreCommands(s.Commands); err != nil {
+	if err := r.restoreReceipts(s.Commands); err != nil {
 		return err
 	}
 	if err := r.restoreTasks(s.Tasks); err != nil {

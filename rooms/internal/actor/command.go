@@ -12,12 +12,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Bounds of the commands that a room remembers with their answers; the oldest is forgotten.
-const (
-	MaxAnswered      = 256
-	MaxAnsweredBytes = 64 << 10
-)
-
 // Command is what a backend sends a room.
 type Command struct {
 	ID    wire.Instance // random, or made of its sender's key: the same when it comes again
@@ -43,36 +37,18 @@ const commandInput wire.Input = 1 << 61
 
 func (c *Command) poison() Poison { return Poison{Instance: c.ID, N: commandInput} }
 
-// answeredCommand is a command that has been answered. It is saved as it is.
-type answeredCommand struct {
-	_       struct{} `cbor:",toarray"`
-	ID      []byte
-	Sum     uint64 // of its data
-	Answer  []byte
-	Refused wire.Code
-	Text    string
-	kept    Promise
-}
-
-func (a *answeredCommand) answer() Answer {
-	if a.Refused != wire.CodeNone {
-		return Answer{Err: wire.Refuse(a.Refused, a.Text)}
-	}
-	return Answer{Data: a.Answer}
-}
-
 // Command handles a command, or repeats its answer. The answer may leave once the promise is Kept.
 func (r *Room) Command(now time.Time, c Command) (Answer, Promise) {
-	if !r.beginEvent(now) || !r.runs() {
-		return Answer{Err: wire.Refuse(wire.CodeNoRoom, "the room has ended")}, Promise{}
-	}
-	if known := r.answered(c.ID); known != nil {
-		if known.Sum != xxhash.Sum64(c.Data) {
-			return refused(wire.CodeBadRequest, "the key was used for another command"), Promise{}
+	alive := r.beginEvent(now)
+	if known := r.receipts.find(c.ID); known != nil && alive {
+		if !r.Kept(known.kept) && known.kept.entry == 0 && known.kept.cut > r.cuts.last {
+			r.dirty, r.urgent = true, true // no checkpoint in flight covers it
 		}
-		return known.answer(), known.kept
+		return known.Repeat(c.Data), known.kept
 	}
 	switch {
+	case !r.runs():
+		return refused(wire.CodeNoRoom, "the room has ended"), Promise{}
 	case !is[rooms.Commander](r.game.handler):
 		return refused(wire.CodeBadRequest, fmt.Sprintf("rooms of the kind %s take no commands", r.Kind())), Promise{}
 	case r.isPoison(c.poison()):
@@ -92,21 +68,12 @@ func refused(code wire.Code, text string) Answer { return Answer{Err: wire.Refus
 
 var commandFailed = refused(wire.CodeInputFailed, "the room's code failed on this command")
 
-// answered returns a command that the room remembers, or nil.
-func (r *Room) answered(id wire.Instance) *answeredCommand {
-	i := slices.IndexFunc(r.commands, func(a answeredCommand) bool { return string(a.ID) == string(id[:]) })
-	if i < 0 {
-		return nil
-	}
-	return &r.commands[i]
-}
-
 func (r *Room) applyCommand(c Command, kept Promise) Answer {
 	data, err := r.onCommand(c)
 	if r.failure != nil {
 		return commandFailed
 	}
-	a := answeredCommand{ID: c.ID[:], Sum: xxhash.Sum64(c.Data), kept: kept}
+	a := Receipt{ID: c.ID[:], Sum: xxhash.Sum64(c.Data), kept: kept}
 	if e := r.commandRefusal(err); e != nil {
 		a.Refused, a.Text = e.Code, clip(e.Text)
 	} else if len(data) > wire.MaxPayload {
@@ -135,31 +102,6 @@ func (r *Room) commandRefusal(err error) *wire.Error {
 	return wire.Refuse(wire.CodeRefused, "the room did not take it")
 }
 
-// remember keeps an answer, and forgets the oldest ones beyond the bounds.
-func (r *Room) remember(a answeredCommand) {
-	r.commands = append(r.commands, a)
-	size, from := 0, len(r.commands)
-	for from > 0 && len(r.commands)-from < MaxAnswered {
-		if size += len(r.commands[from-1].Answer); size > MaxAnsweredBytes && from < len(r.commands) {
-			break
-		}
-		from--
-	}
-	r.commands = slices.Delete(r.commands, 0, from)
-}
-
-// restoreCommands takes up the answers that a checkpoint holds.
-func (r *Room) restoreCommands(all []answeredCommand) error {
-	for _, a := range all {
-		if len(a.ID) != len(wire.Instance{}) || len(a.Answer) > wire.MaxPayload {
-			return fmt.Errorf("answered command: %d bytes of id, %d of answer", len(a.ID), len(a.Answer))
-		}
-		a.Text = clip(a.Text)
-		r.remember(a)
-	}
-	return nil
-}
-
 // configure gives a new room the settings that it is made with, and has it remember the request.
 func (r *Room) configure(request wire.Instance, settings []byte) error {
 	r.record(Entry{Kind: EntryCommand, Count: newSettings, Instance: request, Data: settings})
@@ -180,13 +122,10 @@ func (r *Room) applySettings(request wire.Instance, settings []byte) (err error)
 		err = r.onConfigure(settings)
 	}
 	if request != (wire.Instance{}) {
-		r.remember(answeredCommand{ID: request[:], Sum: xxhash.Sum64(settings)})
+		r.remember(Receipt{ID: request[:], Sum: xxhash.Sum64(settings)})
 	}
 	return err
 }
-
-// MadeBy reports whether a request has created the room, as far as the room remembers.
-func (r *Room) MadeBy(request wire.Instance) bool { return r.answered(request) != nil }
 
 // replayCommand repeats a recorded command, or the settings of a new room.
 func (r *Room) replayCommand(e *Entry) {

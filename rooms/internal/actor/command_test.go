@@ -102,20 +102,56 @@ func TestFailingCommandIsLeftOut(t *testing.T) {
 	}
 }
 
-// TestAnswersAreBounded: a room forgets the oldest ones.
-func TestAnswersAreBounded(t *testing.T) {
-	r := newClerk(t, rooms.None(), Config{})
-	for n := range MaxAnswered + 1 {
+// TestReceiptsLeaveInBatches: the newest stay where older releases look for them, and only durable ones may leave.
+func TestReceiptsLeaveInBatches(t *testing.T) {
+	r := newClerk(t, rooms.Journal(), Config{})
+	for n := range 2*MaxAnswered + 10 {
 		r.Command(start, keyed(n, ""))
 	}
-	if got := len(r.commands); got != MaxAnswered || r.answered(keyed(0, "").ID) != nil {
-		t.Errorf("%d answers are remembered, the first among them: %t", got, r.answered(keyed(0, "").ID) != nil)
+	if n := len(r.Archivable(false)) + len(r.Archivable(true)); n > 0 {
+		t.Errorf("%d receipts may be archived before they are durable", n)
 	}
-	for n := range 3 {
-		r.Command(start, keyed(1000+n, strings.Repeat("x", MaxAnsweredBytes/2-10)))
+	r.Appended(start, r.Recorded())
+	old := len(r.Archivable(false))
+	if old != MaxAnswered+10 {
+		t.Fatalf("%d receipts may be archived, want %d", old, MaxAnswered+10)
 	}
-	if got := len(r.commands); got != 2 {
-		t.Errorf("%d long answers are remembered, want 2", got)
+	r.DropReceipts(old)
+	if r.HasReceipt(keyed(old-1, "").ID) || len(r.Receipts()) != MaxAnswered {
+		t.Errorf("%d receipts are left", len(r.Receipts()))
+	}
+	if a, _ := r.Command(start, keyed(old, "")); string(a.Data) != fmt.Sprint(old+1) {
+		t.Errorf("the oldest receipt that is left answers %q, want %d", a.Data, old+1)
+	}
+	for n := 1000; !r.ReceiptsFull(); n++ {
+		r.Command(start, keyed(n, strings.Repeat("x", MaxAnsweredBytes/2-10)))
+	}
+	r.Appended(start, r.Recorded())
+	if r.DropReceipts(len(r.Archivable(false))); len(r.Receipts()) != 2 || r.ReceiptsFull() {
+		t.Errorf("%d long answers are left, want 2", len(r.Receipts()))
+	}
+}
+
+// TestReceiptFromMemoryIsNotDurable: a copy that is made from another one's memory saves before it repeats an answer.
+func TestReceiptFromMemoryIsNotDurable(t *testing.T) {
+	d := rooms.Checkpoint(time.Hour)
+	r := newClerk(t, d, Config{})
+	r.Command(start, keyed(1, "a"))
+	body, _, err := r.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	baggage, err := r.Pack(start)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r = newClerk(t, d, Config{Saved: body, Baggage: baggage, Epoch: 1})
+	_, promise := r.Command(start, keyed(1, "a"))
+	if r.Kept(promise) || !r.Urgent() {
+		t.Errorf("kept %t, urgent %t", r.Kept(promise), r.Urgent())
+	}
+	if r.Saved(start, r.Mark()); !r.Kept(promise) {
+		t.Error("a checkpoint does not make it durable")
 	}
 }
 

@@ -142,7 +142,7 @@ func (r *Room) seatFor(from wire.RoomID, o *Order, g Guest) (*expected, *wire.Er
 }
 
 // createdFor reports whether an order has created the room.
-func (r *Room) createdFor(o *Order) bool { return o.ID != wire.Instance{} && r.MadeBy(o.ID) }
+func (r *Room) createdFor(o *Order) bool { return o.ID != wire.Instance{} && r.HasReceipt(o.ID) }
 
 // reserveSeat reserves a seat for a guest, who comes with generation least or higher.
 func (r *Room) reserveSeat(from wire.RoomID, o *Order, g Guest, least wire.Generation, passesLock bool) (*expected, *wire.Error) {

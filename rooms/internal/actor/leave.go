@@ -217,6 +217,9 @@ func (r *Room) Close(reason string) {
 // announceEnd tells every gateway that the room is over, once that is durable. That would also end the sessions of members
 // whose transfers are in flight, so while there are any, the other members are told one by one instead.
 func (r *Room) announceEnd() {
+	if r.checkpointed && r.receipts != nil { // they are archived before the tombstone frees the name
+		return
+	}
 	if !r.ending.on || r.ending.announced || r.cuts.closing > r.cuts.stored || r.answering {
 		return
 	}

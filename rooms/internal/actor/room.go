@@ -35,7 +35,7 @@ type Config struct {
 	Saved       []byte            // a checkpoint's body; nil creates the room
 	Labels      map[string]string // of a created room
 	Settings    []byte            // of a created room
-	Request     wire.Instance     // that created it, for Room.MadeBy; zero if nobody will ask
+	Request     wire.Instance     // that created it, for Room.HasReceipt; zero if nobody will ask
 	Age         time.Duration     // of Saved
 	Time        time.Time         // starts the room's clock, unless the room was ahead of it; zero means the host's clock
 	Poisoned    []Poison          // inputs and calls to leave out: Room.Poisoned of the copies that failed
@@ -103,7 +103,7 @@ type Room struct {
 	seatOf      map[string]wire.MemberID // who has the seats that tokens name; nil until one does; see seatHolder
 	kicked      []kickedID
 	departed    []departedID
-	commands    []answeredCommand // the oldest first
+	receipts    *receipts // nil if there are none
 	travel      *travel
 	followUntil time.Time // when members that have not followed a move count as dropped; zero if none are awaited
 	unseen      *unseen   // nil if there is nothing

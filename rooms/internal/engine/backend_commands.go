@@ -8,20 +8,36 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// maxBackendCommands bounds the backends' commands for rooms of this host that are under way.
+// maxBackendCommands bounds the backends' commands for rooms of this host that are in flight.
 const maxBackendCommands = 256
 
-// Command gives a room that lives here a backend's command, and returns the answer once all that it brought about is
-// durable. CodeTimeout says that it may have taken effect, CodeBusy that it has not.
-func (h *Host) Command(ctx context.Context, id wire.RoomID, c actor.Command) ([]byte, error) {
+func (h *Host) takeBackendSlot() (free func(), err error) {
 	select {
 	case h.backendSlots <- struct{}{}:
-		defer func() { <-h.backendSlots }()
+		return func() { <-h.backendSlots }, nil
 	default:
 		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "too many commands for rooms at once"}
 	}
+}
+
+// Command gives a room that lives here a backend's command, and returns the answer once all that it brought about is
+// durable. CodeTimeout says that it may have taken effect, CodeBusy and CodeUnavailable that it has not.
+func (h *Host) Command(ctx context.Context, id wire.RoomID, c actor.Command) ([]byte, error) {
+	free, err := h.takeBackendSlot()
+	if err != nil {
+		return nil, err
+	}
+	defer free()
+	r := h.find(id)
 	o := &roomCommand{do: commandTell, tell: c}
-	if _, err := h.give(ctx, id, o); err != nil {
+	if r != nil && c.Keyed {
+		o.archive = h.archives.acquire(id)
+		defer h.archives.release(o.archive)
+		if err := r.loadArchive(ctx, o.archive); err != nil {
+			return nil, errNoReceipts(err)
+		}
+	}
+	if _, err := r.give(ctx, o); err != nil {
 		return nil, err
 	}
 	if o.told.Err != nil {
@@ -30,19 +46,45 @@ func (h *Host) Command(ctx context.Context, id wire.RoomID, c actor.Command) ([]
 	return o.told.Data, nil
 }
 
+// loadArchive loads what earlier copies of the room, and earlier rooms of its name, have archived. It does not run on
+// the loop.
+func (r *room) loadArchive(ctx context.Context, a *receiptArchive) error {
+	if !r.durable() && r.claim.Epoch == wire.Epoch(r.claim.Incarnation) && r.host.storeAway() {
+		return nil // it has all of its own receipts, and must work without the store
+	}
+	return r.host.archives.load(ctx, a, r.began)
+}
+
 // MadeBy reports whether a request has made a room that lives here, as far as the room remembers.
 func (h *Host) MadeBy(ctx context.Context, id wire.RoomID, request wire.Instance) (bool, error) {
 	o := &roomCommand{do: commandMade, tell: actor.Command{ID: request}}
-	if _, err := h.command(ctx, id, o); err != nil {
-		return false, err // the room may still be at it
+	if _, err := h.command(ctx, id, o); err != nil || o.made {
+		return err == nil, err // after an error the room may still write to o
 	}
-	return o.made, nil
+	archive := h.archives.acquire(id)
+	defer h.archives.release(archive)
+	receipt, err := archive.find(request)
+	return receipt != nil, err
 }
 
 // runTold has the room's code handle a backend's command. The answer waits until it is durable.
 func (r *room) runTold(now time.Time, o *roomCommand) {
-	if r.journal.frozen {
-		o.answer <- commandAnswer{err: &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "the room waits for its store"}}
+	var archived *actor.Receipt
+	var err error
+	if o.archive != nil {
+		archived, err = o.archive.find(o.tell.ID)
+	}
+	if err != nil {
+		o.answer <- commandAnswer{err: errNoReceipts(err)}
+		return
+	}
+	if archived != nil {
+		o.told = archived.Repeat(o.tell.Data)
+		r.commands = append(r.commands, o)
+		return
+	}
+	if e := r.refuseCommand(o); e != nil {
+		o.answer <- commandAnswer{err: e}
 		return
 	}
 	o.told, o.kept = r.actor.Command(now, o.tell)
@@ -52,3 +94,21 @@ func (r *room) runTold(now time.Time, o *roomCommand) {
 	}
 	r.commands = append(r.commands, o)
 }
+
+// refuseCommand returns why the room can't take a command now, or nil. A repeated command is never refused.
+func (r *room) refuseCommand(o *roomCommand) *wire.Error {
+	switch {
+	case r.actor.HasReceipt(o.tell.ID):
+		return nil
+	case r.journal.frozen:
+		return errWaitsForStore
+	case o.archive == nil:
+		return nil
+	case r.actor.ReceiptsFull():
+		r.host.archives.refused.WithLabelValues("checkpoint").Inc()
+		return &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: "the room is storing its idempotency keys"}
+	}
+	return r.host.archives.refusal(o.archive)
+}
+
+var errWaitsForStore = &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "the room waits for its store"}

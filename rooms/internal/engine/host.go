@@ -43,6 +43,7 @@ type Host struct {
 	tasks        *taskRunner
 	reminders    *reminders
 	keeper       *keeper
+	archives     *receiptArchives
 
 	// What is known of rooms that failed, left or were asked about.
 	quarantine   *quarantine
@@ -138,6 +139,7 @@ func New(cfg Config) (*Host, error) {
 	h.appender = newAppender(cfg.Store, h.metrics)
 	h.handOffs = newBatcher("hand rooms off", cfg.MaxActivations, cfg.Store.HandOff)
 	h.heartbeat.host = h
+	h.archives = newReceiptArchives(&h.cfg, h.clock, func(id wire.RoomID) bool { return h.find(id) != nil })
 	h.tasks, h.reminders, h.keeper = newTaskRunner(cfg.Metrics, h.kinds), newReminders(h), newKeeper(h)
 	h.arrivals, h.redirects = newArrivals(), newRedirects()
 	h.drains.changed = make(chan struct{}, 1)
@@ -171,7 +173,7 @@ func (h *Host) Run(ctx context.Context) error {
 	eg.Go(func() error { return h.lease.run(leased) })
 	for _, run := range []func(context.Context) error{
 		h.writer.Run, h.claims.run, h.closes.run, h.notes.run, h.checks.run, h.handOffs.run,
-		h.appender.run, h.reminders.writer.run, h.watch, h.heartbeat.run, h.versions.run,
+		h.appender.run, h.reminders.writer.run, h.watch, h.heartbeat.run, h.versions.run, h.archives.run,
 	} {
 		eg.Go(func() error { return run(services) })
 	}

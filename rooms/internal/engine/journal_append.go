@@ -39,6 +39,8 @@ type tail struct {
 	stored atomic.Uint64         // the last entry that is in the store
 	fault  atomic.Pointer[error] // the store's word that ended the sending
 
+	listing durableListing // guarded by the mu of the room's status
+
 	// Guarded by the appender's mu.
 	first   uint64 // number of entries[0]
 	entries [][]byte

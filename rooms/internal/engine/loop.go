@@ -81,8 +81,8 @@ func (r *room) step(ctx context.Context) error {
 	if err := r.measure(now); err != nil {
 		return err
 	}
-	r.answerCommands()
 	r.publish()
+	r.answerCommands() // after publish, so that a list shows what was answered
 	r.updateInputsWait(now)
 	r.arm(now)
 	return nil
@@ -255,12 +255,14 @@ func (r *room) requestResends(now time.Time) {
 
 // checkpointOrEnd begins the checkpoint that is due, or ends a room that was closed or that nobody needs.
 func (r *room) checkpointOrEnd(now time.Time) error {
-	if code, text, ended := r.actor.Ended(); ended && !r.actor.Leads() {
+	r.archiveReceipts()
+	code, text, ended := r.actor.Ended()
+	if ended && !r.actor.Leads() && len(r.actor.Receipts()) == 0 {
 		return r.closeRoom(now, code, text)
 	}
 	r.checkpoint(now)
 	r.reserved.expire(now)
-	if r.actor.Len() > 0 || r.reserved.taken() > 0 || r.actor.Leads() || r.actor.Expects() {
+	if ended || r.actor.Len() > 0 || r.reserved.taken() > 0 || r.actor.Leads() || r.actor.Expects() {
 		r.emptySince = time.Time{}
 	} else if r.emptySince.IsZero() {
 		r.emptySince = now

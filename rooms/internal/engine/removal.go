@@ -150,6 +150,11 @@ func (r *removal) look(ctx context.Context, old []snapshot.Entry) error {
 		}
 		switch goes, why := r.judge(old[i], l); {
 		case goes:
+			if unused, _ := r.unused(l.Claim.Room); unused < receiptsFor && !r.dry {
+				if err := r.host.archives.writeStored(ctx, l); err != nil {
+					return err
+				}
+			}
 			closes = append(closes, snapshot.CloseRequest{Claim: l.Claim})
 			sizes = append(sizes, old[i].Bytes)
 		case why != "":

@@ -45,6 +45,7 @@ type room struct {
 	reserved   reservedSeats // seats.go
 	tasks      *tasking      // tasks.go; nil if there can be none
 	stats      roomStats     // stats.go
+	archiving  *archiveWrite // receipts.go; nil unless one is in flight
 	commands   []*roomCommand
 	timer      roomTimer           // sleep.go
 	emptySince time.Time           // zero while there is a member, or a seat kept for one

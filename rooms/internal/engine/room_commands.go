@@ -27,12 +27,16 @@ type roomCommand struct {
 	reason string
 	answer chan commandAnswer // capacity 1
 	late   atomic.Bool        // nobody waits for the answer any more
+	taken  atomic.Bool        // by the loop to carry it out, or by its sender to withdraw it
 	kept   actor.Promise
+	entry  uint64           // of the journal, that the answer to a read depends on
+	listed listed           // to commandLook
 	shown  admin.ShownState // to commandShow; set before the answer, as are told and made
 
-	tell actor.Command // of a backend
-	told actor.Answer
-	made bool
+	tell    actor.Command   // of a backend
+	archive *receiptArchive // loaded, if tell has a key
+	told    actor.Answer
+	made    bool
 
 	guests *guests // to commandExpect
 
@@ -51,6 +55,7 @@ const (
 	commandMade
 	commandExpect
 	commandExpel
+	commandSync // does nothing, and waits for the journal like a read
 )
 
 type commandAnswer struct {
@@ -70,7 +75,11 @@ func (h *Host) command(ctx context.Context, id wire.RoomID, o *roomCommand) ([]a
 
 // give is command for a caller that has a slot.
 func (h *Host) give(ctx context.Context, id wire.RoomID, o *roomCommand) ([]actor.MemberInfo, error) {
-	r := h.find(id)
+	return h.find(id).give(ctx, o)
+}
+
+// give has one copy carry out a command. r may be nil.
+func (r *room) give(ctx context.Context, o *roomCommand) ([]actor.MemberInfo, error) {
 	if r == nil || r.over.Load() {
 		return nil, wire.Refuse(wire.CodeNoRoom, "no such room here")
 	}
@@ -83,6 +92,9 @@ func (h *Host) give(ctx context.Context, id wire.RoomID, o *roomCommand) ([]acto
 		return a.roll, a.err
 	case <-ctx.Done():
 		o.late.Store(true)
+		if o.withdraw() {
+			return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the room did not get to it in time"}
+		}
 		return nil, &wire.Error{Code: wire.CodeTimeout, Text: "the room has not done it yet, but may still do so"}
 	case <-r.done:
 	}
@@ -90,8 +102,22 @@ func (h *Host) give(ctx context.Context, id wire.RoomID, o *roomCommand) ([]acto
 	case a := <-o.answer:
 		return a.roll, a.err
 	default:
-		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the room moved or stopped meanwhile: ask again"}
+		return nil, o.interrupted(!o.withdraw())
 	}
+}
+
+// changes reports whether the command's sender must be told if it may have taken effect. The others are safe to repeat.
+func (o *roomCommand) changes() bool { return o.do == commandTell || o.do == commandClose }
+
+// withdraw keeps the room from carrying out a command that changes something. It returns false if that is too late.
+func (o *roomCommand) withdraw() bool { return o.changes() && !o.taken.Swap(true) }
+
+// interrupted returns the error of a command whose copy ended before it could answer.
+func (o *roomCommand) interrupted(begun bool) error {
+	if begun && o.changes() {
+		return &wire.Error{Code: wire.CodeTimeout, Text: "the room stopped on its host before this was confirmed"}
+	}
+	return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the room moved or stopped meanwhile: ask again"}
 }
 
 // takeCommandSlot bounds the operators' requests that are under way. free gives the slot back.
@@ -118,15 +144,24 @@ func (h *Host) Kick(ctx context.Context, id wire.RoomID, m wire.MemberID, reason
 
 // runCommand carries out a command.
 func (r *room) runCommand(now time.Time, o *roomCommand) {
+	if o.taken.Swap(true) {
+		return
+	}
 	switch o.do {
 	case commandLook:
+		o.listed = listedOf(r.actor.Listing(), r.actor.Connected())
 		o.answer <- commandAnswer{roll: r.actor.Roll(maxMembersListed)}
 		return
 	case commandShow:
-		o.answer <- commandAnswer{err: r.show(now, o)}
-		return
+		if err := r.show(now, o); err != nil {
+			o.answer <- commandAnswer{err: err}
+			return
+		}
+		o.entry = r.actor.Depends()
+	case commandSync:
+		o.entry = r.actor.Depends()
 	case commandMade:
-		o.made = r.actor.MadeBy(o.tell.ID)
+		o.made = r.actor.HasReceipt(o.tell.ID)
 		o.answer <- commandAnswer{}
 		return
 	case commandTell:
@@ -163,29 +198,48 @@ func (r *room) answerCommands() {
 		return
 	}
 	r.commands = slices.DeleteFunc(r.commands, func(o *roomCommand) bool {
-		done := r.actor.Kept(o.kept)
-		if o.do == commandClose {
-			done = r.actor.Announced()
-		}
+		done, err := r.commandDone(o)
 		if done {
-			o.answer <- commandAnswer{}
+			o.answer <- commandAnswer{err: err}
 		}
 		return done || o.late.Load()
 	})
 }
 
-// answerLastCommands answers the waiting commands when the copy is over. If the room has ended, all of them have
-// succeeded. If it has moved, what they did is stored.
+// commandDone reports whether a command that waits can be answered, and with which error.
+func (r *room) commandDone(o *roomCommand) (bool, error) {
+	switch o.do {
+	case commandClose:
+		return r.actor.Announced() && !r.closesSoon(), nil
+	case commandTell:
+		return r.actor.Kept(o.kept) && !r.closesSoon(), nil
+	case commandShow, commandSync:
+		if !r.actor.Journaled() || o.entry <= r.storedEntry() {
+			return true, nil
+		}
+		return r.journal.frozen, errWaitsForStore
+	}
+	return r.actor.Kept(o.kept), nil
+}
+
+// closesSoon reports whether the room has ended and waits for the store alone. Its end answers commands then, so that
+// their senders find its name free.
+func (r *room) closesSoon() bool {
+	_, _, ended := r.actor.Ended()
+	return ended && !r.actor.Leads()
+}
+
+// answerLastCommands answers the waiting commands when the copy is over. If the room has closed, all that they did is
+// durable, as is what a backend's commands did in a room that has moved. Reads are to be repeated.
 func (r *room) answerLastCommands(why error) {
-	ended, moved := errors.As(why, new(*endedError)), errors.Is(why, errMoved)
+	var end *endedError
+	ended, moved := errors.As(why, &end), errors.Is(why, errMoved)
 	for _, o := range r.commands {
 		var a commandAnswer
 		switch {
-		case ended || moved && o.do == commandTell:
-		case o.do == commandTell:
-			a.err = &wire.Error{Code: wire.CodeTimeout, Text: "the room's host stopped before the command was saved"}
-		default:
-			a.err = &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the room moved or stopped meanwhile: ask again"}
+		case o.do == commandTell && (moved || ended && end.told):
+		case o.do == commandTell, o.do == commandShow, o.do == commandSync, !ended:
+			a.err = o.interrupted(true)
 		}
 		o.answer <- a
 	}
@@ -194,13 +248,15 @@ func (r *room) answerLastCommands(why error) {
 
 // Detail describes a room and its members.
 func (h *Host) Detail(ctx context.Context, id wire.RoomID) (admin.RoomDetail, error) {
-	roll, err := h.command(ctx, id, &roomCommand{do: commandLook})
+	free, err := h.takeCommandSlot()
 	if err != nil {
 		return admin.RoomDetail{}, err
 	}
-	r := h.find(id)
-	if r == nil {
-		return admin.RoomDetail{}, wire.Refuse(wire.CodeNoRoom, "no such room here")
+	defer free()
+	r, o := h.find(id), &roomCommand{do: commandLook}
+	roll, err := r.give(ctx, o)
+	if err != nil {
+		return admin.RoomDetail{}, err
 	}
 	now := time.Now()
 	var seen query.Room
@@ -208,6 +264,7 @@ func (h *Host) Detail(ctx context.Context, id wire.RoomID) (admin.RoomDetail, er
 	d := admin.RoomDetail{RoomInfo: r.info(now), Build: daemon.Version(), Inputs: seen.Inputs, Ticks: seen.Ticks,
 		Skipped:  seen.Skipped,
 		Lateness: seen.Lateness, Waiting: seen.Waiting, Numbers: map[string]float64{}, Roll: make([]admin.MemberInfo, len(roll))}
+	o.listed.fill(&d.RoomInfo)
 	for i, m := range roll {
 		d.Roll[i] = admin.MemberInfo(m)
 	}

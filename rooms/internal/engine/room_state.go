@@ -11,7 +11,7 @@ import (
 )
 
 // ShownState returns what a room that lives here shows: what all members see and, for a member other than 0, what it
-// alone sees.
+// alone sees. In a journaled room it waits until the store has all that led to it.
 func (h *Host) ShownState(ctx context.Context, id wire.RoomID, m wire.MemberID) (admin.ShownState, error) {
 	o := &roomCommand{do: commandShow, member: m}
 	if _, err := h.command(ctx, id, o); err != nil {
@@ -22,6 +22,9 @@ func (h *Host) ShownState(ctx context.Context, id wire.RoomID, m wire.MemberID) 
 
 // show answers what the room shows, and which fields what it has sent was for.
 func (r *room) show(now time.Time, o *roomCommand) error {
+	if r.actor.Journaled() && !r.kind.Durability.Degrades() && !r.host.lease.granted() {
+		return errWaitsForStore // another host may have the room by now
+	}
 	state, err := r.actor.Showing(now, o.member)
 	switch {
 	case errors.Is(err, actor.ErrNoMember):
@@ -29,7 +32,7 @@ func (r *room) show(now time.Time, o *roomCommand) error {
 	case err != nil:
 		return wire.Refuse(wire.CodeUnavailable, err.Error())
 	}
-	o.shown = admin.ShownState{State: state, Sent: r.out.sent}
+	o.shown = admin.ShownState{State: state, Sent: r.out.sent, Epoch: r.claim.Epoch}
 	if r.out.sent > 0 {
 		share := min(1, float64(r.actor.Shown().Bytes)/float64(r.out.sent))
 		for _, f := range r.actor.Weights() {

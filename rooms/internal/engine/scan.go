@@ -47,7 +47,7 @@ func (r *room) observe(now time.Time, to *query.Room) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	to.Labels, to.Open, to.Members, to.Connected = s.listing.Labels, s.listing.Open, s.listing.Members, s.connected
-	to.Saves, to.Inputs, to.Ticks, to.Skipped, to.Tasks = s.saves, s.inputs, s.ticks, s.skipped, s.tasks
+	to.Saves, to.Inputs, to.Ticks, to.Skipped, to.Tasks = s.saves, s.inputs, s.ticks, s.skipped, int(s.tasks)
 	late := s.late
 	late.turn(now)
 	to.Lateness = float64(late.value().Microseconds()) / 1000

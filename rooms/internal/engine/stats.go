@@ -23,8 +23,8 @@ type status struct {
 	saves     uint64
 	changed   time.Time // the oldest change that is not stored
 	refused   bool      // the store does not take the room as it is
+	tasks     int32     // that wait for their results
 	bytes     int       // of its last checkpoint, uncompressed
-	tasks     int       // that wait for their results
 
 	inputs, ticks, skipped uint64 // of this copy
 	late                   windowMax
@@ -53,7 +53,8 @@ func (r *room) publish() {
 	s.reserved, s.rev = r.reserved.taken()+listing.Expected, r.rev
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.seq, r.save.changed
 	s.refused, s.bytes = r.save.refused, r.save.bytes
-	s.tasks, _ = r.actor.WaitingTasks()
+	tasks, _ := r.actor.WaitingTasks()
+	s.tasks = int32(tasks)
 	s.inputs, s.ticks, s.skipped, s.late = r.stats.inputs, r.stats.ticks, r.stats.skipped, r.stats.late
 	s.numbers = append(s.numbers[:0], r.stats.numbers...)
 }
@@ -69,13 +70,15 @@ func (r *room) countShown() {
 	r.metrics.statesLeftOut.Add(float64(now.LeftOut - was.LeftOut))
 }
 
-// withoutUnstoredLocked leaves out of a listing what the journal does not contain yet. The caller holds the status's
-// mu.
+// withoutUnstoredLocked leaves out of a listing the labels and seats that the journal does not contain yet. The caller
+// holds the status's mu.
 func (r *room) withoutUnstoredLocked(l actor.Listing) actor.Listing {
-	if r.actor.Depends() > r.storedEntry() {
-		told := &r.status.listing
-		l.Labels, l.Open = told.Labels, told.Open && l.Open
+	if !r.journaled() {
+		return l
 	}
+	d := &r.journal.tail.listing
+	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.storedEntry())
+	l.Labels, l.Open = d.labels, d.open && l.Open
 	return l
 }
 

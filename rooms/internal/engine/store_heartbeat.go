@@ -121,6 +121,7 @@ func (h *Host) askStore(ctx context.Context, n uint64) (snapshot.Beat, error) {
 // left memory.
 func (h *Host) storeLost(what string) {
 	h.storeUp.shaken.Store(new(time.Now()))
+	h.archives.storeLost()
 	h.metrics.storeLosses.WithLabelValues(what).Inc()
 	h.log.Error().Str("lost", what).Int("rooms", h.Load().Rooms).Msg("the store has lost data: all rooms are saved again")
 	for _, r := range h.all() {

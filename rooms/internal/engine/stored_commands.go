@@ -73,10 +73,24 @@ func (h *Host) CloseStored(ctx context.Context, id wire.RoomID, reason string) e
 		return err
 	}
 	defer free()
+	var unknown error // why the outcome of a close is not known
 	err = h.onStored(ctx, id, func(c snapshot.Claim) error {
+		all, err := h.cfg.Store.Load(ctx, []wire.RoomID{id})
+		if err == nil && !snapshot.IsAside(id) {
+			err = h.archives.writeStored(ctx, all[0])
+		}
+		if err != nil {
+			return err
+		}
 		word, err := h.closes.ask(ctx, snapshot.CloseRequest{Claim: c})
+		if err != nil || errors.Is(word, snapshot.ErrUnknown) {
+			unknown = errors.Join(err, word)
+		}
 		return errors.Join(err, word)
 	})
+	if unknown != nil {
+		return wire.Refuse(wire.CodeTimeout, "the store has not confirmed the close: "+unknown.Error())
+	}
 	if err == nil {
 		h.log.Info().Str("room", string(id)).Str("reason", reason).Msg("operator closed a room that no host ran")
 	}

@@ -48,5 +48,5 @@ func (m *taskMetrics) ran(name taskName, o actor.Outcome, began time.Time) {
 func (s *status) waitingTasks() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.tasks
+	return int(s.tasks)
 }

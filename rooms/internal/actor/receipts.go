@@ -1,0 +1,188 @@
+package actor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// A room keeps a receipt for each command with an idempotency key. It never discards one: its host moves older ones to
+// an archive in the store, and then drops them here. A replay only adds receipts, so dropping them is not journaled.
+
+const (
+	// MaxAnswered and MaxAnsweredBytes bound the newest receipts, which stay in the checkpoint however old they are.
+	// Releases without an archive know only these. They are also the minimum size of a batch for the archive.
+	MaxAnswered      = 256
+	MaxAnsweredBytes = 64 << 10
+
+	// At either of these bounds the room refuses new commands with a key until receipts have been archived.
+	maxReceipts     = 4096
+	maxReceiptBytes = 192 << 10
+)
+
+// Receipt is a command that has been answered. It is saved as it is.
+type Receipt struct {
+	_       struct{} `cbor:",toarray"`
+	ID      []byte
+	Sum     uint64 // of its data
+	Answer  []byte
+	Refused wire.Code
+	Text    string
+	kept    Promise
+}
+
+func (a *Receipt) size() int { return len(a.Answer) + len(a.Text) }
+
+func (a *Receipt) answer() Answer {
+	if a.Refused != wire.CodeNone {
+		return refused(a.Refused, a.Text)
+	}
+	return Answer{Data: a.Answer}
+}
+
+// Repeat returns the answer to a command that has the receipt's ID.
+func (a *Receipt) Repeat(data []byte) Answer {
+	if a.Sum != xxhash.Sum64(data) {
+		return refused(wire.CodeBadRequest, "the key was used for another command")
+	}
+	return a.answer()
+}
+
+// receipts are those that a room has in its checkpoint. A nil pointer is an empty list.
+type receipts struct {
+	list    []Receipt             // the oldest first
+	index   map[wire.Instance]int // position in list, plus dropped
+	dropped int
+	bytes   int
+}
+
+func (t *receipts) all() []Receipt {
+	if t == nil {
+		return nil
+	}
+	return t.list
+}
+
+func (t *receipts) find(id wire.Instance) *Receipt {
+	if t == nil {
+		return nil
+	}
+	if i, ok := t.index[id]; ok {
+		return &t.list[i-t.dropped]
+	}
+	return nil
+}
+
+// old counts the receipts before the newest ones. It returns 0 if they are too few for a batch.
+func (t *receipts) old() int {
+	if t == nil || len(t.list) < 2*MaxAnswered && t.bytes < 2*MaxAnsweredBytes {
+		return 0
+	}
+	n, size := len(t.list)-1, t.list[len(t.list)-1].size()
+	for n > 0 && len(t.list)-n < MaxAnswered && size+t.list[n-1].size() <= MaxAnsweredBytes {
+		n--
+		size += t.list[n].size()
+	}
+	return n
+}
+
+func (r *Room) remember(a Receipt) {
+	if r.receipts == nil {
+		r.receipts = &receipts{index: map[wire.Instance]int{}}
+	}
+	t := r.receipts
+	t.index[wire.Instance(a.ID)] = t.dropped + len(t.list)
+	t.list = append(t.list, a)
+	t.bytes += a.size()
+}
+
+// restoreReceipts loads the receipts of a checkpoint.
+func (r *Room) restoreReceipts(all []Receipt) error {
+	for _, a := range all {
+		if len(a.ID) != len(wire.Instance{}) || len(a.Answer) > wire.MaxPayload {
+			return fmt.Errorf("answered command: %d bytes of id, %d of answer", len(a.ID), len(a.Answer))
+		}
+		a.Text = clip(a.Text)
+		if r.from.Baggage != nil { // it comes from another copy's memory, which may be ahead of the store
+			a.kept = Promise{cut: 1}
+		}
+		r.remember(a)
+	}
+	return nil
+}
+
+// HasReceipt reports whether the room has the receipt of a command, or of the request that created it.
+func (r *Room) HasReceipt(id wire.Instance) bool { return r.receipts.find(id) != nil }
+
+// ReceiptsFull reports whether the room must get no new command with a key until receipts have been archived.
+func (r *Room) ReceiptsFull() bool {
+	t := r.receipts
+	return t != nil && (len(t.list) >= maxReceipts || t.bytes >= maxReceiptBytes)
+}
+
+// Receipts returns all receipts, the oldest first. They are valid until the next event.
+func (r *Room) Receipts() []Receipt { return r.receipts.all() }
+
+// Archivable returns the oldest receipts if it is time to archive them, or with all set, as many as possible. Their
+// commands are durable. They are valid until the next event.
+func (r *Room) Archivable(all bool) []Receipt {
+	list := r.receipts.all()
+	n := len(list)
+	if !all {
+		n = r.receipts.old()
+	}
+	durable := len(list)
+	for n > 0 && durable > 0 && !r.Kept(list[durable-1].kept) {
+		durable--
+	}
+	if durable < n && (!all || r.ending.on) {
+		return nil // they will soon make one batch
+	}
+	return list[:min(n, durable)]
+}
+
+// DropReceipts drops the n oldest receipts, which the archive has.
+func (r *Room) DropReceipts(n int) {
+	t := r.receipts
+	if n == len(t.all()) {
+		r.receipts = nil
+		if r.Leads() { // else the tombstone follows, and the end is announced then
+			r.announceEnd()
+		}
+		return
+	}
+	for i := range t.list[:n] {
+		a := &t.list[i]
+		if id := wire.Instance(a.ID); t.index[id] == t.dropped+i {
+			delete(t.index, id)
+		}
+		t.bytes -= a.size()
+	}
+	t.list = slices.Delete(t.list, 0, n)
+	t.dropped += n
+}
+
+// StoredReceipts returns the receipts in a checkpoint's body, which may be nil, and in the journal after it, without
+// running the room's code. So the answers to commands in the journal are unknown.
+func StoredReceipts(body []byte, journal [][]byte) ([]Receipt, error) {
+	var s saved
+	if body != nil {
+		if err := decMode.Unmarshal(body, &s); err != nil {
+			return nil, err
+		}
+	}
+	for i, b := range journal {
+		e, err := DecodeEntry(uint64(i+1), b)
+		if err != nil {
+			return nil, err
+		}
+		if e.Kind == EntryCommand && e.Count != commandOnce {
+			s.Commands = append(s.Commands, Receipt{ID: e.Instance[:], Sum: xxhash.Sum64(e.Data), Refused: wire.CodeNoRoom,
+				Text: "the room applied this command, and was closed after a crash: the answer is lost"})
+		}
+	}
+	return slices.DeleteFunc(s.Commands, func(a Receipt) bool { return len(a.ID) != len(wire.Instance{}) }), nil
+}

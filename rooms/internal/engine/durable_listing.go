@@ -1,0 +1,105 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/admin"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+)
+
+// listed is what lists show of a room.
+type listed struct {
+	labels             map[string]string
+	members, connected int
+	open               bool
+}
+
+func listedOf(l actor.Listing, connected int) listed {
+	return listed{labels: l.Labels, members: l.Members, connected: connected, open: l.Open}
+}
+
+func (l *listed) equal(o *listed) bool {
+	return l.members == o.members && l.connected == o.connected && l.open == o.open && maps.Equal(l.labels, o.labels)
+}
+
+func (l *listed) fill(i *admin.RoomInfo) {
+	i.Labels, i.Members, i.Connected, i.Open = l.labels, l.members, l.connected, l.open
+}
+
+// maxPendingListings bounds the listings that wait for the journal. A further one replaces the newest.
+const maxPendingListings = 16
+
+// durableListing follows a room's listing as far as its journal is stored.
+type durableListing struct {
+	listed
+	known   bool // listed is set
+	pending []pendingListing
+}
+
+type pendingListing struct {
+	listed
+	entry uint64 // that it depends on
+}
+
+// update takes the listing of now, which depends on a journal entry, and the last entry that is stored.
+func (d *durableListing) update(now listed, depends, stored uint64) {
+	if depends <= stored {
+		d.listed, d.known, d.pending = now, true, nil
+		return
+	}
+	for len(d.pending) > 0 && d.pending[0].entry <= stored {
+		d.listed, d.known = d.pending[0].listed, true
+		d.pending = slices.Delete(d.pending, 0, 1)
+	}
+	switch n := len(d.pending); {
+	case n == 0 && d.known && d.equal(&now), n > 0 && d.pending[n-1].equal(&now):
+	case n == maxPendingListings:
+		d.pending[n-1] = pendingListing{now, depends}
+	default:
+		d.pending = append(d.pending, pendingListing{now, depends})
+	}
+}
+
+// firstListingWithin is how long a list waits for rooms that have just started.
+const firstListingWithin = 500 * time.Millisecond
+
+// ListDurable is List for backends: it shows journaled rooms as the store has them. It omits a room that has just
+// started if the store does not confirm that in time.
+func (h *Host) ListDurable(ctx context.Context) []admin.RoomInfo {
+	ctx, cancel := context.WithTimeout(ctx, firstListingWithin)
+	defer cancel()
+	all := h.all()
+	var waiting sync.WaitGroup
+	for _, r := range all {
+		if _, known := r.durableListing(); !known {
+			// The room answers after it has published. Without an answer it is omitted.
+			waiting.Go(func() { _, _ = r.give(ctx, &roomCommand{do: commandSync}) })
+		}
+	}
+	waiting.Wait()
+	now := time.Now()
+	var list []admin.RoomInfo
+	for _, r := range all {
+		if l, known := r.durableListing(); known {
+			info := r.info(now)
+			l.fill(&info)
+			list = append(list, info)
+		}
+	}
+	slices.SortFunc(list, func(a, b admin.RoomInfo) int { return cmp.Compare(a.Room, b.Room) })
+	return list
+}
+
+func (r *room) durableListing() (l listed, known bool) {
+	r.status.mu.Lock()
+	defer r.status.mu.Unlock()
+	if !r.journaled() {
+		return listedOf(r.status.listing, r.status.connected), r.status.rev > 0
+	}
+	return r.journal.tail.listing.listed, r.journal.tail.listing.known
+}

@@ -1,0 +1,227 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/rs/zerolog"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/limpet-games/limpet/internal/clock"
+	"github.com/limpet-games/limpet/internal/metric"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const (
+	// receiptsFor is the minimum time for which a receipt is kept. It covers two retries of a task at the maximum
+	// backoff, and a recovery.
+	receiptsFor = 15 * time.Minute
+	// receiptsSlack is added to it, so that a retried write can repeat the same batch.
+	receiptsSlack = 30 * time.Second
+
+	// At either of these sizes new commands with a key are refused until receipts expire.
+	maxArchiveBytes  = 64 << 20  // of a room
+	maxArchivesBytes = 512 << 20 // of a host
+
+	sweepArchivesEvery = 10 * time.Second
+	// archiveLinger is how long an unused archive stays in memory. The store may yet lose its last batch.
+	archiveLinger = 2 * recentWritesFor
+	// repairedWithin is how long after a loss in the store other hosts may still be writing their batches again.
+	repairedWithin = 3 * time.Second
+	repairsAtOnce  = 16
+)
+
+// receiptArchives are the archives that a host has in memory. Its methods may be called concurrently.
+type receiptArchives struct {
+	store snapshot.Receipts // nil if the store keeps none: then archives are in memory only
+	clock *clock.Clock
+	log   zerolog.Logger
+	live  func(wire.RoomID) bool // reports whether a room runs here
+
+	maxRoomBytes, maxHostBytes int64
+
+	bytes     atomic.Int64
+	lostAt    atomic.Pointer[time.Time] // when the store was last found to have lost data; nil if never
+	lost      chan struct{}             // capacity 1
+	refused   *prometheus.CounterVec
+	discarded prometheus.Counter
+
+	mu  sync.Mutex
+	all map[wire.RoomID]*receiptArchive
+}
+
+func newReceiptArchives(cfg *Config, clock *clock.Clock, live func(wire.RoomID) bool) *receiptArchives {
+	f := factory{cfg.Metrics}
+	s := &receiptArchives{
+		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, live: live,
+		maxRoomBytes: maxArchiveBytes, maxHostBytes: maxArchivesBytes,
+		lost: make(chan struct{}, 1), all: map[wire.RoomID]*receiptArchive{},
+		refused: f.counters("limpet_command_keys_refused_total",
+			"Commands with a new idempotency key that were refused, by what had no space for the key.",
+			metric.By("full", "checkpoint", "room", "host")),
+		discarded: f.counter("limpet_command_keys_discarded_total",
+			"Idempotency keys of closing rooms that the store did not take."),
+	}
+	f.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "limpet_command_keys_bytes",
+		Help: "Memory of archived idempotency keys and their answers."}, func() float64 { return float64(s.bytes.Load()) }))
+	return s
+}
+
+// acquire returns a room's archive, which stays in memory until release.
+func (s *receiptArchives) acquire(room wire.RoomID) *receiptArchive {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.all[room]
+	if a == nil {
+		a = &receiptArchive{room: room, total: &s.bytes, loading: make(chan struct{}, 1)}
+		s.all[room] = a
+	}
+	a.users++
+	return a
+}
+
+func (s *receiptArchives) release(a *receiptArchive) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a.users--
+	a.lastUsed = time.Now()
+}
+
+// load makes sure that an archive has all that the store had at a time.
+func (s *receiptArchives) load(ctx context.Context, a *receiptArchive, since time.Time) error {
+	if s.store == nil {
+		return nil
+	}
+	if lost := s.lostAt.Load(); lost != nil {
+		since = later(since, earliest(time.Now(), lost.Add(repairedWithin)))
+	}
+	return a.load(ctx, s.store, since)
+}
+
+// refusal returns why an archive takes no more receipts, or nil.
+func (s *receiptArchives) refusal(a *receiptArchive) *wire.Error {
+	full := "room"
+	switch {
+	case a.bytes() >= s.maxRoomBytes:
+	case s.bytes.Load() >= s.maxHostBytes:
+		full = "host"
+	default:
+		return nil
+	}
+	s.refused.WithLabelValues(full).Inc()
+	return &wire.Error{Code: wire.CodeUnavailable, RetryMS: uint32(sweepArchivesEvery.Milliseconds()),
+		Text: "the " + full + " has no space for another Idempotency-Key until older ones expire"}
+}
+
+// write archives receipts of durable commands. It retries until that is done, the store is full, or ctx ends.
+func (s *receiptArchives) write(ctx context.Context, room wire.RoomID, list []actor.Receipt) error {
+	data, err := packReceipts(room, list)
+	if err != nil {
+		return err
+	}
+	a := s.acquire(room)
+	defer s.release(a)
+	var b snapshot.ReceiptBatch
+	for wait := claimRetry; ; wait = min(2*wait, maxClaimRetry) {
+		if until := s.clock.At(time.Now()).Add(receiptsFor); b.Expires.Before(until) {
+			b = snapshot.ReceiptBatch{ID: seed(), Expires: until.Add(receiptsSlack).Truncate(time.Millisecond), Data: data}
+		}
+		lostAt := s.lostAt.Load()
+		if s.store != nil {
+			err = s.store.AddReceipts(ctx, room, b)
+		}
+		if err == nil {
+			err = a.add(b)
+			if s.lostAt.Load() != lostAt { // the repair may have missed this batch
+				s.requestRepair()
+			}
+			return err
+		}
+		full := errors.Is(err, snapshot.ErrFull)
+		if full {
+			wait = maxClaimRetry // the caller may try again at once
+		}
+		if sleep(ctx, wait); ctx.Err() != nil || full {
+			return err
+		}
+	}
+}
+
+// storeLost has all archives written again as far as the store has lost them.
+func (s *receiptArchives) storeLost() {
+	s.lostAt.Store(new(time.Now()))
+	s.requestRepair()
+}
+
+func (s *receiptArchives) requestRepair() {
+	select {
+	case s.lost <- struct{}{}:
+	default:
+	}
+}
+
+// run repairs, expires and evicts archives until ctx is done.
+func (s *receiptArchives) run(ctx context.Context) error {
+	sweep := time.NewTicker(sweepArchivesEvery)
+	defer sweep.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.lost:
+			s.repair(ctx)
+		case <-sweep.C:
+			s.sweep()
+		}
+	}
+}
+
+func (s *receiptArchives) list() []*receiptArchive {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.all))
+}
+
+// repair retries until the store has all archives, or ctx ends.
+func (s *receiptArchives) repair(ctx context.Context) {
+	for s.store != nil && ctx.Err() == nil {
+		var eg errgroup.Group
+		eg.SetLimit(repairsAtOnce)
+		for _, a := range s.list() {
+			eg.Go(func() error { return a.repair(ctx, s.store) })
+		}
+		err := eg.Wait()
+		if err == nil {
+			return
+		}
+		s.log.Debug().Err(err).Msg("idempotency keys are not written again yet")
+		sleep(ctx, maxClaimRetry)
+	}
+}
+
+func (s *receiptArchives) sweep() {
+	now := time.Now()
+	for _, a := range s.list() {
+		a.expire(s.clock.At(now))
+		if s.live(a.room) {
+			s.mu.Lock()
+			a.lastUsed = now
+			s.mu.Unlock()
+			continue
+		}
+		s.mu.Lock()
+		if a.users == 0 && (a.bytes() == 0 || now.Sub(a.lastUsed) >= archiveLinger) {
+			delete(s.all, a.room)
+			s.bytes.Add(-a.bytes())
+		}
+		s.mu.Unlock()
+	}
+}

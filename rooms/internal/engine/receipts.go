@@ -1,0 +1,130 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// The receipt of a command with an idempotency key is in the room's checkpoint, or in the archive of the room's name, or
+// in both. It enters the archive only when its command is durable, so the archive never claims what a crash can undo. A
+// room that closes archives all receipts before its tombstone is written.
+
+// archiveWrite is a write of a room's oldest receipts that is in flight.
+type archiveWrite struct {
+	count int
+	done  chan error // capacity 1
+}
+
+// archiveReceipts moves receipts from the room to its archive. It never waits for the store.
+func (r *room) archiveReceipts() {
+	_, _, ended := r.actor.Ended()
+	if ended && !r.durable() && r.host.storeAway() { // such a room never waits for the store
+		r.archiving = nil
+		r.discardReceipts(errors.New("the store does not answer"))
+	}
+	if w := r.archiving; w != nil {
+		select {
+		case err := <-w.done:
+			r.archiving = nil
+			if err == nil {
+				r.actor.DropReceipts(w.count)
+			} else if ended && errors.Is(err, snapshot.ErrFull) { // closing rooms is how it gets space back
+				r.discardReceipts(err)
+			}
+		default:
+			return
+		}
+	}
+	list := r.actor.Archivable(ended || r.save.refused)
+	if ended && (r.save.refused || errors.Is(r.host.StoreTrouble(), snapshot.ErrFull)) {
+		list = r.actor.Receipts() // only the tombstone can make them durable
+	}
+	if len(list) == 0 {
+		return
+	}
+	list = slices.Clone(list)
+	w := &archiveWrite{count: len(list), done: make(chan error, 1)}
+	r.archiving = w
+	r.host.running.Go(func() {
+		w.done <- r.host.archives.write(r.ctx, r.id, list)
+		r.box.wake()
+	})
+}
+
+func (r *room) discardReceipts(why error) {
+	n := len(r.actor.Receipts())
+	if n == 0 {
+		return
+	}
+	r.actor.DropReceipts(n)
+	r.host.archives.discarded.Add(float64(n))
+	r.log().Error().Err(why).Int("keys", n).Msg("idempotency keys of a closing room are not kept")
+}
+
+// writeStored archives the receipts of a room that no host runs, ahead of its tombstone. A room that can't be read, or
+// whose store is full, is closed without them.
+func (s *receiptArchives) writeStored(ctx context.Context, l snapshot.LoadResult) error {
+	list, err := storedReceipts(l)
+	if err == nil && len(list) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, batchWithin)
+		defer cancel()
+		if err = s.write(ctx, l.Claim.Room, list); !errors.Is(err, snapshot.ErrFull) {
+			return err
+		}
+	}
+	if err != nil {
+		s.discarded.Add(float64(len(list)))
+		s.log.Warn().Err(err).Str("room", string(l.Claim.Room)).Msg("idempotency keys of a closing room are not kept")
+	}
+	return nil
+}
+
+func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
+	if l.Err != nil {
+		return nil, l.Err
+	}
+	if l.Data == nil {
+		return actor.StoredReceipts(nil, l.Journal.Entries)
+	}
+	_, state, err := snapshot.Decode(l.Data, l.Claim.Room.Kind(), 0)
+	if err != nil {
+		return nil, err
+	}
+	_, body, err := openState(state)
+	if err != nil {
+		return nil, err
+	}
+	return actor.StoredReceipts(body, l.Journal.Entries)
+}
+
+// Recall looks for the answer to a command in the store's archive, whether or not the room exists. Any host can do so.
+func (h *Host) Recall(ctx context.Context, id wire.RoomID, c actor.Command) (a actor.Answer, found bool, err error) {
+	free, err := h.takeBackendSlot()
+	if err != nil {
+		return a, false, err
+	}
+	defer free()
+	archive := h.archives.acquire(id)
+	defer h.archives.release(archive)
+	if err := h.archives.load(ctx, archive, time.Now()); err != nil {
+		return a, false, errNoReceipts(err)
+	}
+	receipt, err := archive.find(c.ID)
+	if err != nil {
+		return a, false, errNoReceipts(err)
+	}
+	if receipt == nil {
+		return a, false, nil
+	}
+	return receipt.Repeat(c.Data), true, nil
+}
+
+func errNoReceipts(why error) error {
+	return &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "can't read the room's idempotency keys: " + why.Error()}
+}
