@@ -27,6 +27,7 @@ type Config struct {
 	PerRoom int
 	AtOnce  int // joins under way at a time; default 64
 	TLS     *tls.Config
+	Token   []byte // for the hello
 	NetDial dialer // nil: net.Dialer's
 	// OnEvent is told of every player's events, on that player's own
 	// goroutine; the event is valid during the call only.
@@ -110,6 +111,7 @@ func (f *Fleet) join(ctx context.Context, p *Player) error {
 		MaxInputs:     1 << 14,
 		NetDial:       p.dial,
 		TLS:           f.cfg.TLS,
+		Token:         f.cfg.Token,
 	})
 	if err != nil {
 		return fmt.Errorf("connect %s: %w", p.Name, err)

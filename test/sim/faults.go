@@ -1,0 +1,377 @@
+package sim
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A faultKind injects one fault, waits, and undoes it.
+type faultKind struct {
+	name   string
+	class  class
+	inject func(*simulation, random)
+}
+
+// class says which faults may coincide. Limpet does not promise to survive the loss of the store's last writes
+// together with the hosts that made them, so a round has faults of only one of these two classes.
+type class int
+
+const (
+	harmless    class = iota
+	losesHost         // a host dies or is cut off
+	losesWrites       // the store rolls back
+)
+
+var faultKinds = []faultKind{
+	{"crash-host", losesHost, (*simulation).crashHost},
+	{"stop-host", losesHost, func(s *simulation, r random) { s.withNode(r, s.hosts, s.stop) }},
+	{"pause-host", losesHost, (*simulation).pauseHost},
+	{"crash-at-point", losesHost, (*simulation).crashAtPoint},
+	{"pause-at-point", losesHost, (*simulation).pauseAtPoint},
+	{"isolate", losesHost, (*simulation).isolate},
+	{"split", losesHost, (*simulation).split},
+	{"one-way", losesHost, (*simulation).cutOneWay},
+	{"cut-store", losesHost, (*simulation).cutStore},
+	{"slow-store", losesHost, (*simulation).slowStore},
+	{"store-outage", losesHost, (*simulation).storeOutage},
+	{"lossy", losesHost, (*simulation).loseTraffic},
+
+	{"rollback", losesWrites, func(s *simulation, r random) { s.startRollback(r)() }},
+	{"rollback-to-point", losesWrites, (*simulation).rollBackToPoint},
+
+	{"crash-gateway", harmless, func(s *simulation, r random) { s.withNode(r, s.gateways, s.crash) }},
+	{"stop-gateway", harmless, func(s *simulation, r random) { s.withNode(r, s.gateways, s.stop) }},
+	{"pause-gateway", harmless, func(s *simulation, r random) { s.withNode(r, s.gateways, s.pauseAWhile) }},
+	{"stall-at-point", harmless, (*simulation).stallAtPoint},
+	{"delay", harmless, (*simulation).delayTraffic},
+	{"migrate", harmless, (*simulation).migrate},
+	{"drain", harmless, (*simulation).drain},
+	{"rebalance", harmless, (*simulation).rebalance},
+	{"drop-clients", harmless, (*simulation).dropClients},
+	{"slow-clients", harmless, (*simulation).slowClients},
+	{"reload", harmless, func(s *simulation, _ random) { s.signal(reloadTab) }},
+	{"duplicate-tab", harmless, func(s *simulation, _ random) { s.signal(duplicateTab) }},
+	{"poison", harmless, func(s *simulation, _ random) { s.signal(poisonInput) }},
+}
+
+// repairTime separates a rollback from faults that lose a host: hosts need it to write again what the store has lost.
+const repairTime = 5 * time.Second
+
+// injectFaults runs rounds of simultaneous faults until ctx is done or a checker has failed.
+func (s *simulation) injectFaults(ctx context.Context) {
+	r := newRandom(s.Seed, "faults")
+	for previous := harmless; ctx.Err() == nil && !s.failed(); {
+		round, class := s.pickRound(r)
+		if class != harmless && previous != harmless && class != previous {
+			time.Sleep(repairTime)
+		}
+		if class != harmless {
+			previous = class
+		}
+		s.hostsMustLive.Store(class != losesHost)
+		s.setRound(round)
+		var wg sync.WaitGroup
+		for _, f := range round {
+			r := r.fork()
+			wg.Go(func() {
+				time.Sleep(r.between(0, time.Second))
+				s.count("fault "+f.name, 1)
+				f.inject(s, r)
+			})
+		}
+		wg.Wait()
+		s.awaitReady()
+		s.setRound(nil)
+		time.Sleep(pick(r, []time.Duration{0, time.Second, 2 * time.Second, 2 * propagationTime}))
+	}
+}
+
+// pickRound picks one to three faults that may coincide.
+func (s *simulation) pickRound(r random) (round []faultKind, c class) {
+	for range 1 + r.IntN(3) {
+		f := pick(r, s.faults)
+		switch {
+		case slices.ContainsFunc(round, func(g faultKind) bool { return g.name == f.name }) && f.class != losesHost:
+		case f.class == harmless:
+			round = append(round, f)
+		case c == harmless || c == losesHost && f.class == losesHost:
+			round, c = append(round, f), f.class
+		}
+	}
+	return round, c
+}
+
+// claim reserves a node for one fault, unless another has it.
+func (s *simulation) claim(n *node) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was := n.claimed
+	n.claimed = true
+	return !was
+}
+
+func (s *simulation) release(n *node) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.claimed = false
+}
+
+// withNode applies a fault to one of the nodes, unless another fault has that one.
+func (s *simulation) withNode(r random, nodes []*node, inject func(random, *node)) {
+	if n := pick(r, nodes); s.claim(n) {
+		defer s.release(n)
+		inject(r, n)
+	}
+}
+
+// duration picks how long a fault lasts: mostly around the timeouts of leases and gossip, sometimes beyond them all.
+func duration(r random) time.Duration {
+	if r.oneIn(20) {
+		return r.between(15*time.Second, 45*time.Second)
+	}
+	return r.between(200*time.Millisecond, 7*time.Second)
+}
+
+func (s *simulation) crashHost(r random) { s.withNode(r, s.hosts, s.crash) }
+func (s *simulation) pauseHost(r random) { s.withNode(r, s.hosts, s.pauseAWhile) }
+
+// crash kills a node's process, or cuts the power of its machine, and restarts it.
+func (s *simulation) crash(r random, n *node) {
+	p := s.current(n)
+	if r.oneIn(3) {
+		s.faultf("power off %s", n.name)
+		p.PowerOff()
+		p.kill()
+		s.partition(duration(r), func(from, to string) bool { return from == n.ip || to == n.ip })
+	} else {
+		s.faultf("kill %s", n.name)
+		p.kill()
+	}
+	s.restart(r, n)
+}
+
+// stop sends a node's process SIGTERM, and restarts it when it has exited.
+func (s *simulation) stop(r random, n *node) {
+	s.faultf("stop %s", n.name)
+	p := s.current(n)
+	p.stop()
+	select {
+	case <-p.ended:
+	case <-time.After(2 * time.Minute):
+		s.failf(n.name, "has not exited two minutes after SIGTERM")
+		p.kill()
+	}
+	s.restart(r, n)
+}
+
+func (s *simulation) restart(r random, n *node) {
+	if !r.oneIn(3) {
+		time.Sleep(duration(r))
+	}
+	s.faultf("start %s", n.name)
+	s.start(n)
+}
+
+func (s *simulation) pauseAWhile(r random, n *node) { s.pause(n, duration(r)) }
+
+// pause approximates SIGSTOP. The process's timers still fire, but nothing reaches it or leaves it.
+func (s *simulation) pause(n *node, d time.Duration) {
+	s.faultf("pause %s for %v", n.name, d)
+	s.net.Pause(n.ip)
+	time.Sleep(d)
+	s.net.Resume(n.ip)
+	s.faultf("resume %s", n.name)
+}
+
+// partition blocks the traffic that cut selects for a time, in addition to other partitions.
+func (s *simulation) partition(d time.Duration, cut func(from, to string) bool) {
+	update := func(f func()) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		f()
+		cuts := slices.Clone(s.cuts)
+		s.net.Partition(func(from, to string) bool {
+			return slices.ContainsFunc(cuts, func(cut *func(string, string) bool) bool { return (*cut)(from, to) })
+		})
+	}
+	update(func() { s.cuts = append(s.cuts, &cut) })
+	time.Sleep(d)
+	update(func() {
+		s.cuts = slices.DeleteFunc(s.cuts, func(c *func(string, string) bool) bool { return c == &cut })
+	})
+}
+
+func (s *simulation) isolate(r random) {
+	n, d := pick(r, s.nodes), duration(r)
+	s.faultf("isolate %s for %v", n.name, d)
+	s.partition(d, func(from, to string) bool { return from == n.ip || to == n.ip })
+}
+
+// split divides the nodes into two groups. Clients reach both; the store may be on one side.
+func (s *simulation) split(r random) {
+	side, d := map[string]bool{}, duration(r)
+	var left []string
+	for _, n := range s.nodes {
+		if side[n.ip] = r.oneIn(2); side[n.ip] {
+			left = append(left, n.name)
+		}
+	}
+	if r.oneIn(2) {
+		side[storeIP], left = true, append(left, "the store")
+	}
+	s.faultf("split %s from the other nodes for %v", strings.Join(left, ", "), d)
+	s.partition(d, func(from, to string) bool {
+		a, fromKnown := side[from]
+		b, toKnown := side[to]
+		return fromKnown && toKnown && a != b
+	})
+}
+
+func (s *simulation) cutOneWay(r random) {
+	a, b, d := pick(r, s.nodes), pick(r, s.nodes), duration(r)
+	if a == b {
+		s.faultf("block all traffic to %s for %v", a.name, d)
+	} else {
+		s.faultf("block traffic from %s to %s for %v", a.name, b.name, d)
+	}
+	s.partition(d, func(from, to string) bool { return to == b.ip && (a == b || from == a.ip) })
+}
+
+func (s *simulation) cutStore(r random) {
+	n, d := pick(r, s.hosts), duration(r)
+	if r.oneIn(2) {
+		s.faultf("drop the store's replies to %s for %v", n.name, d)
+		s.partition(d, func(from, to string) bool { return from == storeIP && to == n.ip })
+		return
+	}
+	s.faultf("cut %s off from the store for %v", n.name, d)
+	s.partition(d, func(from, to string) bool { return from == n.ip && to == storeIP })
+}
+
+func (s *simulation) slowStore(r random) {
+	latency, d := r.between(10*time.Millisecond, 400*time.Millisecond), duration(r)
+	s.faultf("slow the store by %v each way for %v", latency, d)
+	s.store.latency.Add(int64(latency))
+	time.Sleep(d)
+	s.store.latency.Add(-int64(latency))
+}
+
+func (s *simulation) storeOutage(r random) { s.outage(r, duration(r)) }
+
+// outage makes the store refuse calls, or hang.
+func (s *simulation) outage(r random, d time.Duration) {
+	if r.oneIn(2) {
+		s.faultf("the store hangs for %v", d)
+		s.partition(d, func(from, to string) bool { return from == storeIP || to == storeIP })
+		return
+	}
+	s.faultf("the store is down for %v", d)
+	s.store.outages.Add(1)
+	time.Sleep(d)
+	s.store.outages.Add(-1)
+}
+
+// startRollback acts as if replication stopped now. The function that it returns fails over to the replica.
+func (s *simulation) startRollback(r random) (failover func()) {
+	s.faultf("the store's replica falls behind")
+	replica := s.store.Snapshot()
+	return func() {
+		time.Sleep(r.between(50*time.Millisecond, pick(r, []time.Duration{500 * time.Millisecond, 3 * time.Second})))
+		if r.oneIn(2) {
+			s.store.outages.Add(1)
+			defer s.store.outages.Add(-1)
+			s.faultf("the store's primary fails")
+			time.Sleep(r.between(100*time.Millisecond, 3*time.Second))
+		}
+		s.faultf("the store fails over to the replica")
+		s.store.Rollback(replica)
+	}
+}
+
+func (s *simulation) delayTraffic(r random) {
+	delay, d := r.between(5*time.Millisecond, 100*time.Millisecond), duration(r)
+	s.faultf("delay all traffic by %v for %v", delay, d)
+	s.net.SetDelay(delay)
+	time.Sleep(d)
+	s.net.SetDelay(s.delay)
+}
+
+func (s *simulation) loseTraffic(r random) {
+	percent, d := 2+r.IntN(25), duration(r)
+	s.faultf("lose %d%% of all packets for %v", percent, d)
+	s.net.SetLoss(float64(percent) / 100)
+	time.Sleep(d)
+	s.net.SetLoss(0)
+}
+
+// migrate moves some of the live rooms to random hosts.
+func (s *simulation) migrate(r random) {
+	var cluster struct{ Rooms []struct{ Room string } }
+	res := s.call(r, http.MethodGet, "/v1/cluster?rooms=100", "", "")
+	if json.Unmarshal([]byte(res.body), &cluster) != nil || len(cluster.Rooms) == 0 {
+		return
+	}
+	for range 1 + r.IntN(8) {
+		room, to := pick(r, cluster.Rooms).Room, pick(r, s.hosts).name
+		if s.call(r, http.MethodPost, "/v1/move", "", fmt.Sprintf(`{"room":%q,"to":%q}`, room, to)).ok() {
+			s.faultf("migrated %s to %s", room, to)
+			s.count("migrations", 1)
+		}
+		time.Sleep(r.between(0, 300*time.Millisecond))
+	}
+}
+
+func (s *simulation) drain(r random) {
+	n := pick(r, s.hosts)
+	body := fmt.Sprintf(`{"host":%q}`, n.name)
+	s.faultf("drain %s", n.name)
+	s.call(r, http.MethodPost, "/v1/drain", "", body)
+	time.Sleep(duration(r))
+	s.faultf("cancel the drain of %s", n.name)
+	eventually(retryFor, func() bool { // a request that was delayed may start the drain later
+		s.call(r, http.MethodPost, "/v1/drain/cancel", "", body)
+		return s.current(n).daemon.Ready()
+	})
+}
+
+func (s *simulation) rebalance(r random) {
+	s.faultf("rebalance")
+	s.call(r, http.MethodPost, "/v1/rebalance", "", "{}")
+	time.Sleep(time.Second)
+}
+
+func (s *simulation) dropClients(r random) {
+	for range 1 + r.IntN(3) {
+		for _, p := range s.somePlayers(r) {
+			s.faultf("reset the connections of %s", p.name)
+			p.Reset()
+		}
+		time.Sleep(r.between(0, time.Second))
+	}
+}
+
+// slowClients adds latency to the lines of some players, or stalls them.
+func (s *simulation) slowClients(r random) {
+	var wg sync.WaitGroup
+	for _, p := range s.somePlayers(r) {
+		delay, d, stall := r.between(100*time.Millisecond, 1500*time.Millisecond), duration(r), r.oneIn(2)
+		wg.Go(func() {
+			if stall {
+				s.faultf("stall traffic to %s for %v", p.name, d)
+				s.partition(d, func(_, to string) bool { return to == p.IP() })
+				return
+			}
+			s.faultf("delay the traffic of %s by %v for %v", p.name, delay, d)
+			s.net.SetDelayOf(p.IP(), delay)
+			time.Sleep(d)
+			s.net.SetDelayOf(p.IP(), 0)
+		})
+	}
+	wg.Wait()
+}

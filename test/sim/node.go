@@ -1,0 +1,150 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"runtime/pprof"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/gatewayd"
+	"github.com/limpet-games/limpet/internal/roomd"
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/rooms"
+	_ "github.com/limpet-games/limpet/rooms/host" // sets roomd.Embed
+)
+
+// Ports of every node.
+const (
+	gossipPort  = ":7400"
+	linkPort    = ":7401"
+	opsPort     = ":7402"
+	playersPort = ":8080"
+)
+
+// node is a machine that runs a room host or a gateway.
+type node struct {
+	name, ip string
+	host     bool
+
+	// Guarded by simulation.mu.
+	claimed bool // by a fault
+	process *process
+}
+
+// process is one run of a node's daemon.
+type process struct {
+	*simnet.Process
+	node   *node
+	daemon *daemon.Embedded
+	stop   context.CancelFunc
+	hurry  func()
+	ended  chan struct{}
+}
+
+// network adapts a simulated process to daemon.Network.
+type network struct{ *simnet.Process }
+
+func port(addr string) int { return int(netip.MustParseAddrPort(addr).Port()) }
+
+func (n network) Listen(addr string) (net.Listener, error) { return n.Process.Listen(port(addr)), nil }
+
+func (n network) Gossip(addr string) memberlist.Transport { return n.Process.Gossip(port(addr)) }
+
+// processLog drops what a process logs after it was killed.
+type processLog struct {
+	*history
+	process *simnet.Process
+}
+
+func (l processLog) Write(p []byte) (int, error) {
+	if l.process.Dead() {
+		return len(p), nil
+	}
+	return l.history.Write(p)
+}
+
+// start starts a process on a node, with the wiring and the flags of the real daemons.
+func (s *simulation) start(n *node) {
+	p := &process{Process: s.net.Process(n.ip), node: n, ended: make(chan struct{})}
+	log := zerolog.New(processLog{s.history, p.Process}).Level(s.logLevel).With().Str("self", n.name).Logger()
+	s.mu.Lock()
+	n.process = p
+	s.processes = append(s.processes, p)
+	label := fmt.Sprint(len(s.processes) - 1)
+	s.mu.Unlock()
+
+	// Goroutines inherit the labels, which tell a fault point whose goroutine has reached it.
+	labels := pprof.Labels("seed", fmt.Sprint(s.Seed), "node", n.name, processLabel, label)
+	pprof.Do(context.Background(), labels, func(ctx context.Context) {
+		var err error
+		if n.host {
+			var kinds []rooms.Kind
+			for _, w := range s.workloads {
+				kinds = append(kinds, w.kinds(p)...)
+			}
+			p.daemon, err = roomd.Embed(s.flags(n), network{p.Process}, s.store.connect(p.Process), log, kinds...)
+		} else {
+			p.daemon, err = gatewayd.Embed(s.flags(n), network{p.Process}, log)
+		}
+		if err != nil {
+			panic(fmt.Sprintf("start %s: %v", n.name, err))
+		}
+		ctx, p.stop = context.WithCancel(ctx)
+		p.hurry = sync.OnceFunc(p.daemon.Hurry)
+		go func() {
+			defer close(p.ended)
+			if err := p.daemon.Run(ctx); ctx.Err() == nil {
+				s.failf(n.name, "exited: %v", err)
+			}
+			p.Kill()
+		}()
+	})
+}
+
+func (s *simulation) flags(n *node) []string {
+	var seeds []string
+	for _, other := range s.nodes {
+		seeds = append(seeds, other.ip+gossipPort)
+	}
+	flags := []string{
+		"--name", n.name, "--gossip", n.ip + gossipPort, "--link", n.ip + linkPort, "--ops", n.ip + opsPort,
+		"--join", strings.Join(seeds, ","), "--cluster-key-file", s.files.clusterKey, "--ops-token-file", s.files.opsTokens,
+	}
+	if n.host {
+		return append(flags, "--shared-memory", "")
+	}
+	return append(flags, "--listen", n.ip+playersPort, "--auth-keys", "HS256:"+s.files.playerKey, "--io-uring", "off", "--insecure-no-tls",
+		"--outbox-bytes", "65536", "--connection-joins", fmt.Sprint(s.joinRate))
+}
+
+// kill ends a process like SIGKILL. Goroutines can't be killed, so it is cut off from the network and the store, and
+// then shuts down where nobody can see it.
+func (p *process) kill() {
+	p.Kill()
+	p.stop()
+	p.hurry()
+}
+
+// current returns the node's latest process.
+func (s *simulation) current(n *node) *process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return n.process
+}
+
+// awaitReady waits until all nodes are ready, as /readyz tells.
+func (s *simulation) awaitReady() {
+	for _, n := range s.nodes {
+		if !eventually(time.Minute, s.current(n).daemon.Ready) {
+			s.failf(n.name, "not ready a minute after the last fault")
+		}
+	}
+}

@@ -1,0 +1,238 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/fault"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// faultTime is how long a run injects faults.
+const faultTime = 2 * time.Minute
+
+// scenario describes a run. What it leaves empty is picked by the seed.
+type scenario struct {
+	Seed      uint64
+	Workloads []string
+	Faults    []string
+}
+
+// A workload uses the cluster as a game would, and checks what it sees.
+type workload interface {
+	// kinds returns the kinds of rooms that a host's process serves for it.
+	kinds(*process) []rooms.Kind
+	// run plays until ctx is done. By then all faults have ended, and it makes its final checks.
+	run(ctx context.Context, r random)
+}
+
+type workloadKind struct {
+	name string
+	new  func(*simulation, random) workload
+}
+
+var workloadKinds = []workloadKind{
+	{"inputs", newInputs},
+	{"registers", newRegisters},
+	{"transfers", newTransfers},
+	{"tasks", newTasks},
+	{"state", newSharedState},
+	{"timers", newTimers},
+	{"retention", newRetention},
+	{"bans", newBans},
+}
+
+// simulation is one run: a cluster, its faults and its workloads.
+type simulation struct {
+	scenario
+	*history
+	net      *simnet.Network
+	store    *store
+	api      *http.Client
+	files    secretFiles
+	logLevel zerolog.Level
+
+	nodes, hosts, gateways []*node
+	workloads              []workload
+	faults                 []faultKind
+	delay                  time.Duration // of the network without faults
+	joinRate               int           // per connection and second
+
+	trap          atomic.Pointer[trap]
+	hostsMustLive atomic.Bool // in this round
+
+	mu        sync.Mutex
+	processes []*process // all that were ever started
+	players   []*player
+	cuts      []*func(from, to string) bool
+	round     []faultKind
+	rounds    int
+	calmSince time.Time
+	listeners map[signal][]func()
+}
+
+// simulate runs a scenario and returns its history. Only one can run at a time, as fault points are global.
+func simulate(t *testing.T, sc scenario, logLevel zerolog.Level) (s *simulation, simulated time.Duration) {
+	files := writeSecrets(t)
+	synctest.Test(t, func(*testing.T) {
+		s = newSimulation(sc)
+		s.files, s.logLevel = files, logLevel
+		defer fault.Hook(s.reached)()
+		s.run()
+		simulated = s.now()
+		s.shutDown()
+	})
+	return s, simulated
+}
+
+func newSimulation(sc scenario) *simulation {
+	r := newRandom(sc.Seed, "cluster")
+	s := &simulation{
+		scenario: sc, history: &history{start: time.Now(), counts: map[string]int{}}, net: simnet.New(sc.Seed),
+		delay:     pick(r, []time.Duration{0, 0, 500 * time.Microsecond}),
+		joinRate:  pick(r, []int{1, 20}),
+		listeners: map[signal][]func(){},
+	}
+	s.net.SetDelay(s.delay)
+	s.net.SetBuffer(16 << 10)
+	s.store = &store{Store: memstore.New(), net: s.net}
+	s.store.latency.Store(int64(pick(r, []time.Duration{0, time.Millisecond})))
+	s.api = s.newAPIClient()
+	for i := range pick(r, []int{2, 3, 3, 3, 4}) {
+		s.hosts = append(s.hosts, &node{name: fmt.Sprint("host-", i+1), ip: fmt.Sprint("10.0.0.", i+1), host: true})
+	}
+	for i := range 2 {
+		s.gateways = append(s.gateways, &node{name: fmt.Sprint("gateway-", i+1), ip: fmt.Sprint("10.0.1.", i+1)})
+	}
+	s.nodes = slices.Concat(s.hosts, s.gateways)
+
+	// Leaving out many workloads and faults makes the remaining ones meet more often.
+	s.Workloads, s.Faults = nil, nil
+	for _, w := range subset(r, workloadKinds, 3, sc.Workloads, func(w workloadKind) string { return w.name }) {
+		s.Workloads = append(s.Workloads, w.name)
+		s.workloads = append(s.workloads, w.new(s, newRandom(sc.Seed, "new "+w.name)))
+	}
+	s.faults = subset(r, faultKinds, pick(r, []int{1, 2, 4}), sc.Faults, func(f faultKind) string { return f.name })
+	for _, f := range s.faults {
+		s.Faults = append(s.Faults, f.name)
+	}
+	return s
+}
+
+// subset returns the elements with the wanted names. If none are wanted, it picks one in n, and at least one.
+func subset[T any](r random, all []T, n int, wanted []string, name func(T) string) (some []T) {
+	r = r.fork() // so that the caller's further numbers do not depend on wanted
+	for _, w := range wanted {
+		i := slices.IndexFunc(all, func(x T) bool { return name(x) == w })
+		if i < 0 {
+			panic(fmt.Sprintf("no workload or fault is named %q", w))
+		}
+		some = append(some, all[i])
+	}
+	for len(some) == 0 {
+		some = slices.DeleteFunc(slices.Clone(all), func(T) bool { return !r.oneIn(n) })
+	}
+	return some
+}
+
+func (s *simulation) run() {
+	for _, n := range s.nodes {
+		s.start(n)
+	}
+	s.awaitReady()
+	s.setRound(nil)
+
+	playing, stop := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	for i, w := range s.workloads {
+		wg.Go(func() { w.run(playing, newRandom(s.Seed, s.Workloads[i])) })
+	}
+	time.Sleep(3 * time.Second)
+	injecting, cancel := context.WithTimeout(playing, faultTime)
+	defer cancel()
+	s.injectFaults(injecting)
+	s.faultf("all faults have ended")
+	time.Sleep(repairTime)
+	stop()
+	wg.Wait()
+}
+
+// shutDown ends all goroutines. synctest fails the test if any remain.
+func (s *simulation) shutDown() {
+	s.api.CloseIdleConnections()
+	for _, n := range s.nodes {
+		s.current(n).kill()
+	}
+	for _, p := range s.processes {
+		<-p.ended
+	}
+	time.Sleep(time.Minute) // for memberlist's last probes
+}
+
+func (s *simulation) setRound(round []faultKind) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.round, s.calmSince = round, time.Now()
+	s.rounds++
+}
+
+// propagationTime is how long after the last fault all nodes know what any of them does.
+const propagationTime = 5 * time.Second
+
+// awaitCalm returns when no fault has been active for propagationTime, counted from the call at the earliest.
+func (s *simulation) awaitCalm() {
+	for called := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+		s.mu.Lock()
+		calm := s.round == nil && min(time.Since(s.calmSince), time.Since(called)) >= propagationTime
+		s.mu.Unlock()
+		if calm {
+			return
+		}
+	}
+}
+
+// A signal is a fault that workloads carry out, as only they know their players.
+type signal string
+
+const (
+	reloadTab    signal = "reload tabs"
+	duplicateTab signal = "duplicate tabs"
+	poisonInput  signal = "send an input on which a room panics"
+)
+
+// listen returns a channel that receives a value after each time that a signal is given.
+func (s *simulation) listen(sig signal) <-chan struct{} {
+	c := make(chan struct{}, 1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listeners[sig] = append(s.listeners[sig], func() { notify(c) })
+	return c
+}
+
+func (s *simulation) signal(sig signal) {
+	s.faultf("%s", sig)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.listeners[sig] {
+		f()
+	}
+}
+
+// notify sends on a channel of capacity 1, unless a value is waiting.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,148 @@
+package sim
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// tableView is what a table's members see.
+type tableView struct {
+	Step     int
+	Rows     []tableRow
+	Scores   map[string]int
+	Noise    string // large at times, so that slow readers fall behind
+	Checksum uint32 // of the fields above
+
+	Hand   rooms.Own[hand]
+	Pieces rooms.Near[int, piece]
+}
+
+type tableRow struct {
+	ID    int `share:"key"`
+	Value int
+}
+
+// hand is what one member alone sees.
+type hand struct {
+	Step   int    // the view's
+	Secret string // secretPrefix, the member's user, a semicolon and a number
+	Pieces int    // how many the member sees
+}
+
+const secretPrefix = "secret of "
+
+// piece is on a line. Members look from the origin.
+type piece struct{ X int }
+
+// At implements the constraint of rooms.Near.
+func (p piece) At() (x, y float64) { return float64(p.X), 0 }
+
+// Distances from the origin. No piece is near the edge of what members see.
+const (
+	sight = 100
+	near  = sight / 2
+	far   = sight * 7 / 4
+)
+
+func (v *tableView) checksum() uint32 {
+	h := xxhash.New()
+	_, _ = h.WriteString(v.Noise) // never fails
+	_, _ = fmt.Fprint(h, v.Step, v.Rows, v.Scores)
+	return uint32(h.Sum64())
+}
+
+// table is a room that changes its shared state at random, at each tick and input. The input "kick" kicks its sender,
+// "close" closes the room, and "say" sends the current step. Any command stops the changes and returns the checksum.
+type table struct {
+	state struct {
+		View   tableView
+		Users  map[rooms.MemberID]string
+		Frozen bool
+	}
+	noise    int
+	tickTime time.Duration
+}
+
+func newTable(noise int, tickTime time.Duration) *table {
+	t := &table{noise: noise, tickTime: tickTime}
+	t.state.View = tableView{Scores: map[string]int{}, Hand: rooms.Own[hand]{}, Pieces: rooms.Near[int, piece]{}}
+	t.state.Users = map[rooms.MemberID]string{}
+	return t
+}
+
+func (t *table) State() any { return &t.state }
+
+func (t *table) Eye(rooms.Member) (x, y, reach float64) { return 0, 0, sight }
+
+func (t *table) Shared() rooms.View {
+	v, visible := &t.state.View, 0
+	for _, p := range v.Pieces {
+		if p.X <= near {
+			visible++
+		}
+	}
+	clear(v.Hand)
+	for id, user := range t.state.Users {
+		v.Hand[id] = hand{v.Step, fmt.Sprint(secretPrefix, user, ";", v.Step/8), visible}
+	}
+	v.Checksum = v.checksum()
+	return v
+}
+
+func (t *table) Tick(r rooms.Room, _ time.Duration) {
+	t.change(r)
+	time.Sleep(t.tickTime)
+}
+
+func (t *table) change(r rooms.Room) {
+	if t.state.Frozen {
+		return
+	}
+	v, rng := &t.state.View, r.Rand()
+	v.Step++
+	switch at := rng.IntN(len(v.Rows) + 1); {
+	case at == len(v.Rows) || len(v.Rows) < 4:
+		v.Rows = slices.Insert(v.Rows, at, tableRow{v.Step, rng.IntN(1000)})
+	case rng.IntN(4) == 0:
+		v.Rows = slices.Delete(v.Rows, at, at+1)
+	default:
+		v.Rows[at].Value += rng.IntN(100)
+	}
+	if v.Scores[fmt.Sprint("team-", rng.IntN(5))] += rng.IntN(10); rng.IntN(8) == 0 {
+		delete(v.Scores, slices.Min(slices.Collect(maps.Keys(v.Scores))))
+	}
+	v.Pieces[rng.IntN(5)] = piece{[]int{1, near, far}[rng.IntN(3)]}
+	v.Noise = strings.Repeat(fmt.Sprintf("%016x", rng.Uint64()), t.noise/16)
+}
+
+func (t *table) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
+	t.state.Users[m.ID()] = m.User()
+	return nil
+}
+
+func (t *table) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(t.state.Users, m.ID()) }
+
+func (t *table) Input(r rooms.Room, m rooms.Member, data []byte) {
+	t.change(r)
+	switch string(data) {
+	case "kick":
+		r.Kick(m, "as asked")
+	case "close":
+		r.Close("as asked")
+	case "say":
+		r.All().Send(mustJSON(t.state.View.Step))
+	}
+}
+
+func (t *table) Command(rooms.Room, []byte) ([]byte, error) {
+	t.state.Frozen = true
+	return json.Marshal(t.state.View.checksum())
+}

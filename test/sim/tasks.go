@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// job is a room that runs a task for each command "post PAYLOAD". "close PAYLOAD" also closes it, and "close" only
+// does that. Any other command asks how often Done was called for each payload.
+type job struct{ done map[string]int }
+
+func (j *job) State() any { return &j.done }
+
+func (j *job) Command(r rooms.Room, data []byte) ([]byte, error) {
+	verb, payload, _ := strings.Cut(string(data), " ")
+	if payload != "" {
+		if err := rooms.RunTask(r, "report", []byte(payload)); err != nil {
+			return nil, err
+		}
+	}
+	if verb == "close" {
+		r.Close("over")
+	}
+	return json.Marshal(j.done)
+}
+
+func (j *job) Done(_ rooms.Room, t rooms.Task, _ []byte, _ *rooms.TaskError) {
+	j.done[string(t.Payload)]++
+}
+
+func (*job) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
+func (*job) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*job) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
+
+// tasks has rooms post to a service that counts keys, and then stay, unload or close. Every confirmed task must reach
+// the service under one key, and no task that was refused or undone may.
+type tasks struct {
+	s *simulation
+
+	mu      sync.Mutex
+	reports map[string]*report // by payload
+	keys    map[string]string  // payloads by key
+}
+
+// report is one task, as the service and the backend know it.
+type report struct {
+	room     string
+	failures int // how many more attempts the service fails
+	key      string
+	accepted bool
+
+	confirmed, undone bool
+}
+
+func newTasks(s *simulation, _ random) workload {
+	return &tasks{s: s, reports: map[string]*report{}, keys: map[string]string{}}
+}
+
+func (w *tasks) kinds(p *process) []rooms.Kind {
+	k := rooms.Kind{
+		Name: "job", New: func() rooms.Handler { return &job{map[string]int{}} }, EmptyAfter: 300 * time.Millisecond,
+		Tasks: map[string]rooms.TaskFunc{"report": func(ctx context.Context, t rooms.Task) ([]byte, error) {
+			sleep(ctx, 20*time.Millisecond)
+			if p.Dead() || w.s.net.Paused(p.IP()) || ctx.Err() != nil {
+				return nil, errors.New("the service can't be reached")
+			}
+			return nil, w.serve(p.node.name, t)
+		}},
+	}
+	journaled := k
+	journaled.Name, journaled.Durability = "journaled-job", rooms.Journal()
+	return []rooms.Kind{k, journaled}
+}
+
+// serve is the service.
+func (w *tasks) serve(from string, t rooms.Task) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	payload := string(t.Payload)
+	rep := w.reports[payload]
+	w.s.notef("the service gets %s of %s from %s with key %s, and fails %d more times", payload, t.Room, from, t.Key, rep.failures)
+	if other, used := w.keys[t.Key]; used && other != payload {
+		w.s.failf(t.Room, "tasks %s and %s have the same key", other, payload)
+	}
+	if rep.key != "" && rep.key != t.Key {
+		w.s.failf(t.Room, "task %s has two keys", payload)
+	}
+	rep.key, w.keys[t.Key] = t.Key, payload
+	if rep.failures > 0 {
+		rep.failures--
+		return errors.New("503 Service Unavailable")
+	}
+	rep.accepted = true
+	return nil
+}
+
+func (w *tasks) run(ctx context.Context, r random) {
+	var wg sync.WaitGroup
+	var open sync.Map // rooms that were not closed
+	for backend := range 3 {
+		r := r.fork()
+		wg.Go(func() {
+			for n := 0; r.pause(ctx, 0, 3*time.Second); n++ {
+				room := fmt.Sprintf("%s/b%d-%d", pick(r, []string{"job", "journaled-job"}), backend, n)
+				if w.s.create(r, room) && w.use(r, room) {
+					open.Store(room, true)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	// Only now are the open rooms asked, as that would load one whose tasks are stranded.
+	if w.verify() {
+		for room := range open.Range {
+			w.verifyDone(r, room.(string))
+		}
+	}
+}
+
+// use posts some tasks in a new room, and reports whether it left the room open.
+func (w *tasks) use(r random, room string) bool {
+	for range r.IntN(3) {
+		payload, rep := w.newReport(r, room)
+		res := w.s.call(r, http.MethodPost, commandPath(room), payload, "post "+payload)
+		if res.unknown() {
+			res = w.s.retry(r, http.MethodPost, commandPath(room), payload, "post "+payload)
+		}
+		w.settle(rep, res)
+		time.Sleep(r.between(0, time.Second))
+	}
+	if r.oneIn(3) {
+		return true
+	}
+	payload, rep := w.newReport(r, room)
+	if r.oneIn(2) {
+		first := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload)
+		w.settle(rep, first)
+		time.Sleep(r.between(0, 2*time.Second))
+		if again := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload); again != first {
+			w.s.failf(room, "the command that closed it was answered %s, and with the same key %s", first, again)
+		}
+		return false
+	}
+	res := w.s.call(r, http.MethodPost, commandPath(room), "", "close "+payload)
+	if res.unknown() { // a second close shows whether the first took effect
+		switch second := w.s.retry(r, http.MethodPost, commandPath(room), "close again", "close"); {
+		case second.ok():
+			res.status = http.StatusServiceUnavailable
+		case second.status == http.StatusNotFound:
+			res.status = http.StatusOK
+		}
+	}
+	w.settle(rep, res)
+	return false
+}
+
+func (w *tasks) newReport(r random, room string) (string, *report) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	payload, rep := fmt.Sprint("task-", len(w.reports)), &report{room: room, failures: pick(r, []int{0, 0, 1, 1, 2})}
+	w.reports[payload] = rep
+	return payload, rep
+}
+
+// settle records what became of the command that asked for a task.
+func (w *tasks) settle(rep *report, res response) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if rep.confirmed, rep.undone = res.ok(), res.notDone(); !rep.confirmed && !rep.undone {
+		w.s.failf(rep.room, "a command was answered %s", res)
+	}
+}
+
+func (w *tasks) verify() bool {
+	eventually(2*time.Minute, func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, rep := range w.reports {
+			if rep.confirmed && !rep.accepted {
+				return false
+			}
+		}
+		return true
+	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for payload, rep := range w.reports {
+		if rep.confirmed && !rep.accepted {
+			w.s.failf(rep.room, "%s was confirmed, but the service has not accepted it after two minutes", payload)
+		}
+		if rep.undone && rep.key != "" {
+			w.s.failf(rep.room, "%s was run although its command had no effect", payload)
+		}
+	}
+	w.s.count("tasks", len(w.keys))
+	return !w.s.failed()
+}
+
+// verifyDone checks that an open room has had the result of each of its tasks once.
+func (w *tasks) verifyDone(r random, room string) {
+	var wrong string
+	eventually(time.Minute, func() bool {
+		var done map[string]int
+		answered := w.s.query(r, room, "done", &done)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		wrong = ""
+		for payload, rep := range w.reports {
+			if rep.room == room && rep.confirmed && done[payload] != 1 {
+				wrong = fmt.Sprintf("Done was called %d times for %s", done[payload], payload)
+			}
+		}
+		return wrong == "" || !answered
+	})
+	if wrong != "" {
+		w.s.failf(room, "%s", wrong)
+	}
+}

@@ -1,0 +1,279 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// transfers has players carry items around a ring of four rooms. It checks that each is in exactly one room, with the
+// data of the latest transfer, and sees only states that a room had.
+type transfers struct {
+	s        *simulation
+	ring     []string
+	tickTime time.Duration
+}
+
+func newTransfers(s *simulation, r random) workload {
+	w := &transfers{s: s, tickTime: pick(r, []time.Duration{0, 30 * time.Millisecond, 150 * time.Millisecond})}
+	for i := range 4 {
+		w.ring = append(w.ring, fmt.Sprintf("%s/z%d", pick(r, []string{"zone", "journaled-zone"}), i))
+	}
+	return w
+}
+
+func (w *transfers) kinds(*process) []rooms.Kind {
+	k := rooms.Kind{Name: "zone", TickRate: 5, Grace: longGrace, EmptyAfter: 500 * time.Millisecond}
+	k.New = func() rooms.Handler { return &zone{zoneView{Bag: rooms.Own[bag]{}}, w.tickTime} }
+	journaled := k
+	journaled.Name, journaled.Durability = "journaled-zone", rooms.Journal()
+	return []rooms.Kind{k, journaled}
+}
+
+func (w *transfers) run(ctx context.Context, r random) {
+	var travelers []*traveler
+	var wg sync.WaitGroup
+	for i := range 4 {
+		t := &traveler{
+			player: w.s.newPlayer(fmt.Sprint("traveler-", i)), ring: w.ring, changed: make(chan struct{}, 1),
+			stops: []stop{{room: w.ring[i%2]}},
+		}
+		r := r.fork()
+		travelers = append(travelers, t)
+		wg.Go(func() { t.run(ctx, r) })
+	}
+	wg.Wait()
+	if w.s.failed() {
+		return
+	}
+	found := map[rooms.MemberID][]stop{}
+	for _, room := range w.ring {
+		var bags map[rooms.MemberID]bag
+		if w.s.retry(r, http.MethodGet, roomPath(room), "", "").status != http.StatusNotFound && w.s.query(r, room, "bags", &bags) {
+			for id, b := range bags {
+				found[id] = append(found[id], stop{room, b})
+			}
+		}
+	}
+	for _, t := range travelers {
+		if want := t.stops[len(t.stops)-1:]; !slices.Equal(found[t.member], want) {
+			w.s.failf(t.name, "member %d is in %+v, want %+v", t.member, found[t.member], want)
+		}
+		w.s.count("transfers", len(t.stops)-1)
+	}
+}
+
+// stop is where a traveler should be after some trip, and with what.
+type stop struct {
+	room string
+	bag  bag
+}
+
+// traveler is one membership, which passes from room to room and from tab to tab.
+type traveler struct {
+	*player
+	ring     []string
+	changed  chan struct{}
+	member   rooms.MemberID
+	tabs     []*travelerTab // that have not been replaced
+	requests sync.WaitGroup
+
+	mu     sync.Mutex
+	stops  []stop   // by the number of trips; the last may not have been reached
+	tokens [][]byte // every resume token so far
+}
+
+type travelerTab struct {
+	*tab
+	asked int // the number of stops when the tab last asked for a trip
+
+	// Guarded by traveler.mu.
+	trips int // in the last bag that it saw; -1 before the first
+	token []byte
+}
+
+func (t *traveler) run(ctx context.Context, r random) {
+	defer t.requests.Wait()
+	defer t.closeTabs()
+	if err := t.openTab(nil); err != nil {
+		t.s.failf(t.name, "join: %v", err)
+		return
+	}
+	t.member = rooms.MemberID(t.tabs[0].room.Status().Member)
+	reload, duplicate := t.s.listen(reloadTab), t.s.listen(duplicateTab)
+	maxStay := pick(r, []time.Duration{200 * time.Millisecond, 2 * time.Second, 4 * time.Second})
+	for ctx.Err() == nil && t.dropEndedTabs() && !t.s.failed() {
+		if t.arrived() {
+			time.Sleep(r.between(0, maxStay))
+			t.plan(r)
+		}
+		t.ask(r)
+		select {
+		case <-reload:
+			t.reload()
+		case <-duplicate:
+			t.duplicate(r)
+		case <-t.changed:
+		case <-ctx.Done():
+		}
+	}
+	settled := func() bool {
+		t.ask(r)
+		return t.s.failed() || !t.dropEndedTabs() || len(t.tabs) == 1 && t.arrived()
+	}
+	if !eventually(time.Minute, settled) {
+		t.s.failf(t.name, "has %d tabs and has not reached %+v", len(t.tabs), t.stops[len(t.stops)-1])
+	}
+}
+
+// openTab opens a tab that resumes with a token, or joins the first room.
+func (t *traveler) openTab(token []byte) (err error) {
+	tb := &travelerTab{trips: -1, token: token}
+	tap := &wiretap{resume: token, received: func(msg []byte) {
+		if token := resumeToken(msg); token != nil {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			tb.token, t.tokens = token, append(t.tokens, token)
+		}
+	}}
+	tb.tab, err = t.open(t.stops[0].room, nil, tap, func(r *client.Room, e client.Event) {
+		switch e := e.(type) {
+		case *client.Shared:
+			if e.Version != 0 {
+				t.see(tb, r)
+			}
+		case *client.Left:
+			notify(t.changed)
+		}
+	})
+	if err == nil {
+		t.tabs = append(t.tabs, tb)
+	}
+	return err
+}
+
+// see checks a state that a tab shows.
+func (t *traveler) see(tb *travelerTab, r *client.Room) {
+	var v zoneView
+	if err := r.Sees(&v); err != nil || v.Checksum != v.checksum() {
+		t.s.failf(t.name, "sees a state that %s never had: %+v, %v", r.ID(), v, err)
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, b := range v.Bag { // none in the last state of a room that it has left
+		at := stop{v.Room, b}
+		if b.Trips < tb.trips || b.Trips >= len(t.stops) || at != t.stops[b.Trips] {
+			t.s.failf(t.name, "is at %+v after trip %d, want %+v", at, tb.trips, t.stops[max(0, tb.trips):])
+		} else if b.Trips > tb.trips {
+			t.s.notef("%s has arrived at %+v", t.name, at)
+			tb.trips = b.Trips
+			notify(t.changed)
+		}
+	}
+}
+
+// arrived reports whether a tab has seen the last stop.
+func (t *traveler) arrived() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(t.tabs, func(tb *travelerTab) bool { return tb.trips == len(t.stops)-1 })
+}
+
+// plan adds a stop: mostly the next room of the ring, sometimes any other.
+func (t *traveler) plan(r random) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	last, step := t.stops[len(t.stops)-1], pick(r, []int{1, 1, 1, 2, 3})
+	to := t.ring[(slices.Index(t.ring, last.room)+step)%len(t.ring)]
+	t.stops = append(t.stops, stop{to, bag{last.bag.Trips + 1, last.bag.Items + 1 + r.IntN(100)}})
+}
+
+// ask has each tab that is at the last stop but one ask for the trip, once.
+func (t *traveler) ask(r random) {
+	for _, tb := range t.tabs {
+		t.mu.Lock()
+		n, trips := len(t.stops), tb.trips
+		t.mu.Unlock()
+		if trips < 0 || trips != n-2 || tb.asked == n {
+			continue
+		}
+		tb.asked = n
+		from, to := t.stops[n-2], t.stops[n-1]
+		data := mustJSON(trip{After: trips, Item: to.bag.Items - from.bag.Items, To: to.room})
+		t.s.notef("%s in %s asks for %s", t.name, from.room, data)
+		if r.oneIn(2) {
+			t.requests.Go(func() { t.request(tb, data) })
+		} else {
+			_, _ = tb.room.Send(data) // fails if the tab has ended, which dropEndedTabs checks
+		}
+	}
+}
+
+// request asks for a trip by a request, whose answer must not be wrong.
+func (t *traveler) request(tb *travelerTab, data []byte) {
+	answer, err := tb.room.Request(context.Background(), data)
+	if err == nil && string(answer) != string(data) || hasCode(err, wire.CodeRefused) {
+		t.s.failf(t.name, "request %s was answered %q, %v", data, answer, err)
+	}
+	if hasCode(err, wire.CodeAnswerLost) {
+		t.s.notef("%s: request %s: %v", t.name, data, err)
+		t.s.count("transfer answers lost", 1)
+	}
+}
+
+// dropEndedTabs closes the tabs that were replaced, and reports whether the membership still has one.
+func (t *traveler) dropEndedTabs() bool {
+	var last error
+	t.tabs = slices.DeleteFunc(t.tabs, func(tb *travelerTab) bool {
+		err := tb.over()
+		if err != nil {
+			last = err
+			tb.Close()
+		}
+		return err != nil
+	})
+	if len(t.tabs) == 0 {
+		t.s.failf(t.name, "is in no room: %v", last)
+	}
+	return len(t.tabs) > 0
+}
+
+func (t *traveler) closeTabs() {
+	for _, tb := range t.tabs {
+		tb.Close()
+	}
+}
+
+// reload replaces the only tab by one with its latest token.
+func (t *traveler) reload() {
+	if len(t.tabs) != 1 {
+		return
+	}
+	t.s.notef("%s reloads", t.name)
+	old := t.tabs[0]
+	old.Close()
+	t.tabs = nil
+	if err := t.openTab(old.token); err != nil {
+		t.s.failf(t.name, "can't resume after a reload: %v", err)
+	}
+}
+
+// duplicate opens another tab with an earlier token. It may be refused, or replace the other tabs.
+func (t *traveler) duplicate(r random) {
+	t.mu.Lock()
+	age := r.IntN(min(len(t.tokens), pick(r, []int{1, 6, 1000})))
+	token := t.tokens[len(t.tokens)-1-age]
+	t.mu.Unlock()
+	t.s.notef("%s opens another tab with a token that is %d older than the latest", t.name, age)
+	if err := t.openTab(token); err != nil && !hasCode(err, wire.CodeReplaced, wire.CodeGraceOver) {
+		t.s.failf(t.name, "an old token was answered: %v", err)
+	}
+}
