@@ -32,12 +32,31 @@ func NewServer(h http.Handler, log zerolog.Logger) *http.Server {
 // would have kept.
 func discardingUnread(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body := r.Body
-		h.ServeHTTP(w, r)
-		if r.ContentLength != 0 && r.Header.Get("Expect") == "" { // who expects "100 Continue" waits for an answer
-			io.Copy(io.Discard, http.MaxBytesReader(w, body, maxUnread))
+		if r.ContentLength == 0 {
+			h.ServeHTTP(w, r)
+			return
+		}
+		body := &watchedBody{ReadCloser: r.Body}
+		watched := *r // net/http needs to find its own body in r
+		watched.Body = body
+		h.ServeHTTP(w, &watched)
+		// A client that expects "100 Continue" waits for an answer, unless a read has told it to send.
+		if r.Header.Get("Expect") == "" || body.read {
+			_, _ = io.Copy(io.Discard, http.MaxBytesReader(w, body, maxUnread)) // the connection ends if that fails
 		}
 	})
+}
+
+// watchedBody notes whether a request's body was asked for.
+type watchedBody struct {
+	io.ReadCloser
+	read bool
+}
+
+// Read implements io.Reader.
+func (b *watchedBody) Read(p []byte) (int, error) {
+	b.read = true
+	return b.ReadCloser.Read(p)
 }
 
 // ErrBodyTooBig is ReadBody's error for a body above its limit.
