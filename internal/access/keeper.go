@@ -45,7 +45,7 @@ type Keeper struct {
 	began time.Time
 	rules atomic.Pointer[Rules]
 	found func(context.Context, []Ban) // static
-	heard atomic.Bool                  // from the store or another node
+	heard atomic.Bool                  // from the store, or from a node that has
 
 	taking   sync.Mutex // held while rules is replaced
 	changing sync.Mutex // held while the table is changed
@@ -94,7 +94,20 @@ func (k *Keeper) Admit(a *peer.Attach) *wire.Error {
 	if e := k.Banned(a.User, wire.CodeUnauthorized); e != nil || a.Why != peer.WhyJoin {
 		return e
 	}
+	if k.cfg.Store != nil {
+		if e := k.Unknown(); e != nil {
+			return e
+		}
+	}
 	return k.Closed(a.Room.Kind())
+}
+
+// Unknown returns a retryable error until the node has learned the rules: that it knows of no ban means nothing then.
+func (k *Keeper) Unknown() *wire.Error {
+	if k.heard.Load() {
+		return nil
+	}
+	return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "this node does not know yet who is banned"}
 }
 
 // Closed returns what players hear who want to join a kind that is closed for maintenance, or nil.
@@ -120,9 +133,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 		added, err := k.look(ctx)
 		if err != nil {
 			k.cfg.Cluster.Log.Debug().Err(err).Msg("bans and maintenance not compared")
-			if k.Ready() != nil {
-				wait = lookEvery / 20
-			}
+		}
+		if !k.heard.Load() {
+			wait = lookEvery / 20
 		}
 		k.expel(ctx, added)
 		select {
@@ -165,7 +178,7 @@ func (k *Keeper) lookInStore(ctx context.Context) (added []Ban, err error) {
 	if err != nil { // the rest of them hold
 		k.cfg.Cluster.Log.Error().Err(err).Msg("some bans can't be read")
 	}
-	k.heard.Store(true)
+	defer k.heard.Store(true) // after the rules are in place
 	if t.Revision >= mine.revision {
 		return k.take(News{Revision: t.Revision, Rows: fromStore(t.Rows)}), nil
 	}
@@ -216,8 +229,9 @@ func (k *Keeper) someHost() *directory.Node {
 // News is what a node tells others of its rules.
 type News struct {
 	Revision uint64  `json:"revision"`
-	From     *uint64 `json:"from,omitempty"` // the revision that Rows change; nil if they are all that there is
-	Rows     rows    `json:"rows"`           // nil if only the revision is told
+	From     *uint64 `json:"from,omitempty"`    // the revision that Rows change; nil if they are all that there is
+	Rows     rows    `json:"rows"`              // nil if only the revision is told
+	Unknown  bool    `json:"unknown,omitempty"` // the node has not learned the rules yet
 }
 
 // Hear takes over what an operator has changed, and returns the bans that are new here, whose users the caller expels.
@@ -244,6 +258,7 @@ func (k *Keeper) take(n News) (added []Ban) {
 		next = mine.changed(n.Revision, n.Rows)
 	}
 	k.rules.Store(next)
+	k.heard.Store(true)
 	return next.newBans(mine, k.Now())
 }
 
@@ -253,7 +268,9 @@ func (k *Keeper) exchange(ctx context.Context, with *directory.Node) (added []Ba
 	if err != nil {
 		return nil, err
 	}
-	k.heard.Store(true)
+	if !theirs.Unknown {
+		defer k.heard.Store(true) // after the rules are in place
+	}
 	if mine := k.Rules(); theirs.Revision < mine.revision {
 		_, err = k.tell(ctx, with, News{Revision: mine.revision, Rows: mine.rows})
 		return nil, err
@@ -283,11 +300,12 @@ func (k *Keeper) answer(ctx context.Context, _ *link.Link, body []byte) ([]byte,
 		return nil, wire.Refuse(wire.CodeBadRequest, "rules: "+err.Error())
 	}
 	k.expel(ctx, k.take(n))
+	unknown := k.cfg.Store != nil && !k.heard.Load()
 	mine := k.Rules()
 	if mine.revision > n.Revision {
 		return json.Marshal(News{Revision: mine.revision, Rows: mine.rows})
 	}
-	return json.Marshal(News{Revision: mine.revision})
+	return json.Marshal(News{Revision: mine.revision, Unknown: unknown})
 }
 
 // change has the store keep a change, and returns it once that is durable, for all nodes to Hear. edit says which rows

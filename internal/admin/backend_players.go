@@ -46,6 +46,9 @@ func forBackend(b access.Ban) BackendBan {
 
 func (s *server) listBans(*http.Request, Nothing) (BackendBans, error) {
 	all := BackendBans{Bans: []BackendBan{}}
+	if e := s.Access.Unknown(); e != nil {
+		return all, e
+	}
 	for _, b := range s.Access.Rules().Bans(s.Access.Now()) {
 		all.Bans = append(all.Bans, forBackend(b))
 	}
@@ -62,6 +65,9 @@ func (s *server) makeBan(r *http.Request, q NewBan) (BackendBan, error) {
 // endBan has nothing to do if the user is not banned, as when a request is repeated.
 func (s *server) endBan(r *http.Request, _ Nothing) (Nothing, error) {
 	user := r.PathValue("user")
+	if e := s.Access.Unknown(); e != nil {
+		return Nothing{}, e
+	}
 	if s.Access.Rules().Ban(user, s.Access.Now()) == nil {
 		return Nothing{}, nil
 	}
