@@ -101,6 +101,13 @@ func (l *Link) Queue(kind uint8, head, tail []byte) (first bool, err error) {
 	return err == nil && l.frames == 1, err
 }
 
+// Queued returns the bytes that count towards Config.QueueBytes.
+func (l *Link) Queued() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.out)
+}
+
 // Flush has what is queued written, and never waits. On a quiet link the caller writes it, which is sooner and cheaper
 // than waking the link's goroutine.
 func (l *Link) Flush() {

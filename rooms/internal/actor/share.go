@@ -143,7 +143,7 @@ func (r *Room) shareState(last bool) {
 		s.at, s.tick = r.wall, r.ticks.ran
 	}
 	if serves && r.failure == nil {
-		r.catchUp()
+		r.catchUp(last)
 	}
 	clear(s.parted)
 	s.parted = s.parted[:0]

@@ -50,9 +50,11 @@ func (r *Room) showChanges() {
 // hold them would break, for all its rooms.
 const maxServed = 4 << 20
 
-// catchUp sends all that there is to see to the members that are owed state, together. Where they see much alone, some
-// wait until the next time.
-func (r *Room) catchUp() {
+const catchUpFlags = wire.StateWhole | wire.StateCatchesUp
+
+// catchUp sends all that there is to see to the members that are owed state, together. Where they see much alone, or
+// their link is congested, some wait until the next time.
+func (r *Room) catchUp(last bool) {
 	s := r.share
 	if len(s.shadow.Whole()) == 0 { // nothing could be shown yet: messages must not wait for that
 		if err := s.shadow.Compare(s.plan.Zero()); err != nil {
@@ -60,17 +62,15 @@ func (r *Room) catchUp() {
 		}
 	}
 	s.servedAt = r.wall
-	const flags = wire.StateWhole | wire.StateCatchesUp
-	most := s.shown.Bytes + maxServed
+	most, picked := s.shown.Bytes+maxServed, false
 	for _, q := range r.out.portList {
-		for i, m := range q.members {
-			if m.served = m.owed && s.shown.Bytes < most; m.served && s.plan.HasAlone() {
-				r.showAlone(q, &q.views[i], flags, true)
-			}
-		}
+		picked = r.serveOwed(q, most, last) || picked
+	}
+	if !picked {
+		return
 	}
 	s.weigh(s.shadow.Whole(), 1)
-	for range r.pieces(s.shadow.Whole(), flags, false) {
+	for range r.pieces(s.shadow.Whole(), catchUpFlags, false) {
 		for _, q := range r.out.portList {
 			r.showServed(q)
 		}

@@ -263,6 +263,7 @@ type conn interface {
 	Send(kind uint8, head, tail []byte) error
 	Queue(kind uint8, head, tail []byte) (first bool, err error)
 	Flush()
+	Queued() int
 	Close(cause error)
 }
 
@@ -272,7 +273,9 @@ type port struct {
 	link   conn
 	handle wire.Handle
 
-	down bool // nothing reaches the gateway any more; owned by the room's loop
+	// Owned by the room's loop.
+	down     bool // nothing reaches the gateway any more
+	reserves bool // its link may count output that is still in the outbox
 }
 
 var _ actor.Port = (*port)(nil)

@@ -25,6 +25,8 @@ type line struct {
 	held bool
 	kept []keptMessage
 	size int // bytes of kept; above heldMost once something was lost
+
+	reserves []linkReserve
 }
 
 type keptMessage struct {

@@ -172,12 +172,20 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 	switch ev.kind {
 	case evAttach:
 		r.ports[ev.port] = struct{}{}
+		if ev.port.refusesAttach() {
+			refuse(ev.port.link, *ev.attach, errCongested, r.host.metrics)
+			return nil
+		}
 		if e := r.reserved.admit(now, r.actor, ev.attach); e != nil {
 			refuse(ev.port.link, *ev.attach, e, r.host.metrics)
 			return nil
 		}
 		fault.Point("attach.before")
+		before := len(r.out.bytes)
 		r.actor.Attach(now, ev.port, *ev.attach)
+		if sent := len(r.out.bytes) - before; sent >= minReserved {
+			ev.port.Reserve(sent)
+		}
 		fault.Point("attach.done")
 	case evInput, evRequest:
 		fault.Point("input.before")

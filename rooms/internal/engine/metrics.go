@@ -25,6 +25,7 @@ type metrics struct {
 	outputs     prometheus.Counter
 	strays      prometheus.Counter
 	broken      prometheus.Counter
+	congested   prometheus.Counter
 	refused     *prometheus.CounterVec
 	activations *prometheus.CounterVec
 	seats       *prometheus.CounterVec // result
@@ -81,9 +82,10 @@ func newMetrics(reg prometheus.Registerer, h *Host) *metrics {
 		outBytes: f.counter("limpet_host_sent_bytes_total", "Bytes of messages to gateways."),
 		outputs: f.counter("limpet_host_outputs_total", "Rooms' messages as links carry them: one for each gateway "+
 			"with members in the audience."),
-		strays:  f.counter("limpet_host_strays_total", "Messages from gateways for rooms that are not here (any more)."),
-		broken:  f.counter("limpet_host_links_broken_total", "Links closed because they could not take a room's output."),
-		refused: f.counters("limpet_host_attaches_refused_total", "Attaches that no room saw, by code.", metric.By("code", refusals...)),
+		strays:    f.counter("limpet_host_strays_total", "Messages from gateways for rooms that are not here (any more)."),
+		broken:    f.counter("limpet_host_links_broken_total", "Links closed because they could not take a room's output."),
+		congested: f.counter("limpet_host_links_congested_total", "Times that full states or an attach had to wait for a gateway's link."),
+		refused:   f.counters("limpet_host_attaches_refused_total", "Attaches that no room saw, by code.", metric.By("code", refusals...)),
 		activations: f.counters("limpet_host_activations_total", "Requests to make a room live here, by result.",
 			metric.By("result", append(refusals, "live", "held_elsewhere")...)),
 		seats: f.counters("limpet_host_reservations_total", "Seats that searches asked rooms to keep, by result.",

@@ -162,6 +162,7 @@ func (r *room) flushSome(n int) {
 	if own != nil {
 		own.Flush()
 	}
+	releaseReserves(r.out.items[:n])
 	r.out.sent += uint64(bytes)
 	r.host.metrics.sent(n, outputs, bytes)
 	fault.Point("output.sent")

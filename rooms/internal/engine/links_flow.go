@@ -1,0 +1,113 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// All rooms of a host share one link to each gateway, and the link breaks if its queue overflows. Full states are what
+// can overflow it, and they can wait. So rooms put them off while the link has a backlog: what is in its queue, and the
+// full states that rooms have encoded for it and not yet queued.
+
+const (
+	// At this backlog, members who are owed shared state wait for it.
+	maxStateBacklog = 4 << 20
+	// At this backlog, attaches are refused and retried: Sync and a resume may send any amount.
+	maxAttachBacklog = 8 << 20
+
+	// reserveFor bounds how long output counts that its room has not queued. The room may have stopped, or wait for
+	// its journal, and other rooms must not wait with it.
+	reserveFor = time.Second
+	// minReserved is the size below which what an attach sends is not worth counting.
+	minReserved = 1 << 10
+)
+
+var errCongested = &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the link to the gateway is congested"}
+
+// linkReserve is output for a link that is still in a room's outbox.
+type linkReserve struct {
+	port  *port
+	bytes int
+	after uint64 // the journal entry that it waits for
+	at    time.Time
+}
+
+// Queued returns the bytes that wait for the link, and those that are reserved.
+func (l *line) Queued() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := l.size + l.conn.Queued()
+	if len(l.reserves) == 0 {
+		return n
+	}
+	expired := time.Now().Add(-reserveFor)
+	l.reserves = slices.DeleteFunc(l.reserves, func(r linkReserve) bool { return r.at.Before(expired) })
+	for _, r := range l.reserves {
+		n += r.bytes
+	}
+	return n
+}
+
+func (l *line) reserve(p *port, bytes int, after uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.reserves {
+		if r := &l.reserves[i]; r.port == p && r.after == after {
+			r.bytes += bytes
+			return
+		}
+	}
+	l.reserves = append(l.reserves, linkReserve{p, bytes, after, time.Now()})
+}
+
+// release ends a port's reserves up to a journal entry, and reports whether it has others.
+func (l *line) release(p *port, upTo uint64) (more bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.reserves = slices.DeleteFunc(l.reserves, func(r linkReserve) bool {
+		more = more || r.port == p && r.after > upTo
+		return r.port == p && r.after <= upTo
+	})
+	return more
+}
+
+var _ actor.Throttle = (*port)(nil)
+
+// Congested implements actor.Throttle.
+func (p *port) Congested() bool {
+	if p.link.Queued() < maxStateBacklog {
+		return false
+	}
+	p.room.host.metrics.congested.Inc()
+	return true
+}
+
+// Reserve implements actor.Throttle.
+func (p *port) Reserve(bytes int) {
+	if l, ok := p.link.(*line); ok && bytes > 0 {
+		p.reserves = true
+		l.reserve(p, bytes, p.room.actor.Depends())
+	}
+}
+
+// releaseReserves ends the reserves for items that have been queued.
+func releaseReserves(queued []outItem) {
+	upTo := queued[len(queued)-1].after
+	for _, it := range queued {
+		if p := it.port; p.reserves {
+			p.reserves = p.link.(*line).release(p, upTo)
+		}
+	}
+}
+
+// refusesAttach reports whether the port's link is too far behind for what an attach may send.
+func (p *port) refusesAttach() bool {
+	if p.link.Queued() < maxAttachBacklog {
+		return false
+	}
+	p.room.host.metrics.congested.Inc()
+	return true
+}
