@@ -13,6 +13,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -137,7 +139,7 @@ func (h *fakeHost) Live(yield func(Location) bool) {
 	h.each(func(r claim) bool { return yield(r.loc) })
 }
 
-// testNode is one process of a cluster: real gossip and links on loopback.
+// testNode is one process of a cluster: real gossip and links.
 type testNode struct {
 	*Members
 	mesh     *link.Mesh
@@ -146,6 +148,7 @@ type testNode struct {
 	resolver *Resolver
 	host     *fakeHost
 	addr     string
+	proc     *simnet.Process // nil on loopback
 
 	cutLinks func() // closes the mesh: its address refuses
 	stop     func() // all of it; idempotent
@@ -153,6 +156,8 @@ type testNode struct {
 
 type cluster struct {
 	t      *testing.T
+	net    *simnet.Network // nil: loopback
+	procs  int
 	claims *claims
 	boots  uint64
 	seeds  []string // nodes that run elsewhere
@@ -160,8 +165,18 @@ type cluster struct {
 	before func(*testNode) // a node runs; may be nil
 }
 
+// newCluster starts a cluster in memory. The test must run in a bubble.
 func newCluster(t *testing.T, hosts, gateways int) *cluster {
-	c := &cluster{t: t, claims: newClaims()}
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // for memberlist's last probes: a bubble's clock stops with its test
+	return (&cluster{t: t, net: simnet.New(1), claims: newClaims()}).grow(hosts, gateways)
+}
+
+// newLoopbackCluster starts a cluster on real sockets.
+func newLoopbackCluster(t *testing.T, hosts, gateways int) *cluster {
+	return (&cluster{t: t, claims: newClaims()}).grow(hosts, gateways)
+}
+
+func (c *cluster) grow(hosts, gateways int) *cluster {
 	for i := range hosts {
 		c.start(fmt.Sprint("h", i), RoleHost, "chat", "arena")
 	}
@@ -172,16 +187,27 @@ func newCluster(t *testing.T, hosts, gateways int) *cluster {
 	return c
 }
 
+// process adds a machine to the network in memory.
+func (c *cluster) process() *simnet.Process {
+	c.procs++
+	return c.net.Process(simIP(c.procs))
+}
+
 func (c *cluster) start(name string, role Role, kinds ...string) *testNode {
 	c.t.Helper()
+	if c.net != nil {
+		p := c.process()
+		return c.startOn(p, p.Listen(simLinksPort), name, role, kinds...)
+	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return c.startOn(ln, name, role, kinds...)
+	return c.startOn(nil, ln, name, role, kinds...)
 }
 
-func (c *cluster) startOn(ln net.Listener, name string, role Role, kinds ...string) *testNode {
+// startOn starts a node that gossips and dials as p, and takes links on ln.
+func (c *cluster) startOn(p *simnet.Process, ln net.Listener, name string, role Role, kinds ...string) *testNode {
 	c.t.Helper()
 	c.boots++
 	cfg := MembersConfig{
@@ -192,12 +218,16 @@ func (c *cluster) startOn(ln net.Listener, name string, role Role, kinds ...stri
 	for _, n := range c.nodes {
 		cfg.Seeds = append(cfg.Seeds, n.Addr())
 	}
+	var dial func(context.Context, string) (net.Conn, error)
+	if p != nil {
+		cfg.Transport, dial = p.Gossip(simGossipPort), p.Dial
+	}
 	members, err := NewMembers(cfg)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	n := &testNode{Members: members, addr: ln.Addr().String()}
-	n.mesh = link.New(link.Config{Self: string(members.Self()), Cluster: cfg.Cluster, Log: cfg.Log})
+	n := &testNode{Members: members, addr: ln.Addr().String(), proc: p}
+	n.mesh = link.New(link.Config{Self: string(members.Self()), Cluster: cfg.Cluster, Dial: dial, Log: cfg.Log})
 	co := FailureDetectorConfig{Members: members, Mesh: n.mesh, Log: cfg.Log}
 	if role == RoleHost {
 		co.EndLease = c.claims.endLease
@@ -221,6 +251,7 @@ func (c *cluster) startMembers(cfg MembersConfig, change ...func(*Members)) *Mem
 	c.t.Helper()
 	c.boots++
 	cfg.Boot, cfg.Role, cfg.Profile = c.boots, RoleHost, ProfileLocal
+	cfg.Transport = c.process().Gossip(simGossipPort)
 	m, err := NewMembers(cfg)
 	if err != nil {
 		c.t.Fatal(err)
@@ -279,22 +310,13 @@ func (c *cluster) agree() {
 	})
 }
 
+// until waits for a condition, in virtual time for at most 20 s.
 func (c *cluster) until(what string, ok func() bool) {
 	c.t.Helper()
-	until(c.t, what, ok)
-}
-
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	within(t, 20*time.Second, what, ok)
-}
-
-func within(t *testing.T, d time.Duration, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(d); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %s: %s", d, what)
-		}
+	start := time.Now()
+	wait.Until(c.t, what, ok)
+	if took := time.Since(start); c.net != nil && took > 20*time.Second {
+		c.t.Fatalf("%s: only after %s", what, took)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package directory
 
 import (
@@ -17,7 +19,7 @@ import (
 )
 
 func TestFigureCachedLookup(t *testing.T) {
-	c := newCluster(t, 1, 1)
+	c := newLoopbackCluster(t, 1, 1)
 	g, req := c.gateways()[0], Request{Room: "chat/a", Mode: wire.ModeJoinOrCreate}
 	c.resolve(g, req)
 	ctx := context.Background()

@@ -10,12 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // The figures of docs/benchmarks.md:
 //
-//	LIMPET_FIGURES=1 go test -v -count=1 -run '^TestFigure' ./directory
+//	LIMPET_FIGURES=1 go test -tags e2e -v -count=1 -run '^TestFigure' ./directory
 //
 // Without the variable they are taken from little work, and only show that they
 // can be.
@@ -27,6 +28,15 @@ func of[T any](much, little T) T {
 		return much
 	}
 	return little
+}
+
+// measure runs f on five hosts and a gateway: on real sockets if figures are asked for, else in virtual time.
+func measure(t *testing.T, f func(*testing.T, *cluster)) {
+	if figures {
+		f(t, newLoopbackCluster(t, 5, 1))
+		return
+	}
+	synctest.Test(t, func(t *testing.T) { f(t, newCluster(t, 5, 1)) })
 }
 
 // What an entry takes in a table of a million, its room's name and all.
@@ -84,79 +94,84 @@ func TestFigureDetectionByGossip(t *testing.T) {
 
 // A process is killed: its links break, and two nodes are refused.
 func TestFigureDetectionByLinks(t *testing.T) {
-	c := newCluster(t, 5, 1)
-	victim := c.hosts()[2]
-	room := c.roomOn(c.hosts()[0], "chat")
-	if _, err := victim.host.Activate(context.Background(), room, wire.ModeJoinOrCreate, 0); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range c.nodes { // links to it stand, as with rooms on it
-		if n != victim {
-			if _, err := n.mesh.Link(context.Background(), string(victim.Self()), victim.addr); err != nil {
-				t.Fatal(err)
+	measure(t, func(t *testing.T, c *cluster) {
+		victim := c.hosts()[2]
+		room := c.roomOn(c.hosts()[0], "chat")
+		if _, err := victim.host.Activate(context.Background(), room, wire.ModeJoinOrCreate, 0); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range c.nodes { // links to it stand, as with rooms on it
+			if n != victim {
+				if _, err := n.mesh.Link(context.Background(), string(victim.Self()), victim.addr); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-	}
-	start := time.Now()
-	victim.cutLinks()
-	c.remove(victim)
-	c.until("all have removed it", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(n *testNode) bool { return !n.Removed(victim.Self()) })
+		start := time.Now()
+		victim.cutLinks()
+		c.remove(victim)
+		c.until("all have removed it", func() bool {
+			return !slices.ContainsFunc(c.nodes, func(n *testNode) bool { return !n.Removed(victim.Self()) })
+		})
+		t.Logf("by its links: all know of a killed host after %s", time.Since(start))
 	})
-	t.Logf("by its links: all know of a killed host after %s", time.Since(start))
 }
 
 // Five hosts hold rooms; one owner dies: how long until each of its entries is
 // answered again, by the owners that are left, from their own tables.
 func TestFigureOwnersLoss(t *testing.T) {
-	c := newCluster(t, 5, 1)
-	n := of(200_000, 2_000)
-	holder := c.hosts()[1]
-	var locs []Location
-	for i := range n {
-		loc, err := holder.host.Activate(context.Background(), wire.Room("chat", fmt.Sprint(i)), wire.ModeJoinOrCreate, 0)
-		if err != nil {
-			t.Fatal(err)
+	measure(t, func(t *testing.T, c *cluster) {
+		n := of(200_000, 2_000)
+		holder := c.hosts()[1]
+		var locs []Location
+		for i := range n {
+			loc, err := holder.host.Activate(context.Background(), wire.Room("chat", fmt.Sprint(i)), wire.ModeJoinOrCreate, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			locs = append(locs, loc)
 		}
-		locs = append(locs, loc)
-	}
-	holder.service.Register(locs...)
-	known := func() bool {
-		for _, h := range c.hosts() {
-			for _, loc := range locs {
-				if h.View().Ring.owns(PartitionOf(loc.Room), h.Self()) {
-					if _, ok := h.service.table.get(loc.Room); !ok {
-						return false
+		holder.service.Register(locs...)
+		known := func() bool {
+			for _, h := range c.hosts() {
+				for _, loc := range locs {
+					if h.View().Ring.owns(PartitionOf(loc.Room), h.Self()) {
+						if _, ok := h.service.table.get(loc.Room); !ok {
+							return false
+						}
 					}
 				}
 			}
+			return true
 		}
-		return true
-	}
-	c.until("all owners have all entries", known)
-	victim := c.hosts()[3]
-	start := time.Now()
-	victim.cutLinks()
-	c.remove(victim)
-	c.until("it is removed", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(n *testNode) bool { return !n.Removed(victim.Self()) })
-	})
-	detected := time.Now()
-	first := func() bool { // the owner that a gateway would ask has the entry
-		ring := c.gateways()[0].View().Ring
-		for _, loc := range locs {
-			if _, ok := c.node(ring.Primary(loc.Room).ID).service.table.get(loc.Room); !ok {
-				return false
+		c.until("all owners have all entries", known)
+		victim := c.hosts()[3]
+		start := time.Now()
+		victim.cutLinks()
+		c.remove(victim)
+		c.until("it is removed", func() bool {
+			return !slices.ContainsFunc(c.nodes, func(n *testNode) bool { return !n.Removed(victim.Self()) })
+		})
+		detected := time.Now()
+		first := func() bool { // the owner that a gateway would ask has the entry
+			ring := c.gateways()[0].View().Ring
+			for _, loc := range locs {
+				if _, ok := c.node(ring.Primary(loc.Room).ID).service.table.get(loc.Room); !ok {
+					return false
+				}
 			}
+			return true
 		}
-		return true
-	}
-	c.until("new owners answer", first)
-	answered := time.Since(detected)
-	// What a queue on the way had no room for comes with the next comparison.
-	within(t, time.Minute, "all owners have all entries again", known)
-	t.Logf("%d rooms, an owner's loss: known after %s; all its entries answered %s later, replicated anew after %s",
-		n, detected.Sub(start), answered, time.Since(detected))
+		c.until("new owners answer", first)
+		answered := time.Since(detected)
+		// What a queue on the way had no room for comes with the next comparison.
+		wait.Until(t, "all owners have all entries again", known)
+		if took := time.Since(detected); took > answered+time.Minute {
+			t.Errorf("replicated again after %s, want a minute at most", took)
+		}
+		t.Logf("%d rooms, an owner's loss: known after %s; all its entries answered %s later, replicated anew after %s",
+			n, detected.Sub(start), answered, time.Since(detected))
+	})
 }
 
 // A split of two minutes, and one membership again.

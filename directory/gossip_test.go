@@ -367,13 +367,15 @@ func TestLostNodesAreTold(t *testing.T) {
 }
 
 func TestPlannedEndIsNoCrash(t *testing.T) {
-	c := newCluster(t, 2, 0)
-	stays, ends := c.nodes[0], c.nodes[1]
-	ends.stop()
-	c.until("the end is known as planned", func() bool { return stays.Ended(ends.Self()) && stays.View().Node(ends.Self()) == nil })
-	if missed := append(stays.Lost(), stays.Died()...); len(missed) != 0 {
-		t.Errorf("a node that ended as it was told to is missed: %v", missed)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, 0)
+		stays, ends := c.nodes[0], c.nodes[1]
+		ends.stop()
+		c.until("the end is known as planned", func() bool { return stays.Ended(ends.Self()) && stays.View().Node(ends.Self()) == nil })
+		if missed := append(stays.Lost(), stays.Died()...); len(missed) != 0 {
+			t.Errorf("a node that ended as it was told to is missed: %v", missed)
+		}
+	})
 }
 
 func TestGossipLog(t *testing.T) {

@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/wire"
 )
 
 func TestGossipPacketsTakeTheirOwnSize(t *testing.T) {
@@ -25,4 +28,13 @@ func TestGossipPacketsTakeTheirOwnSize(t *testing.T) {
 		again.Shutdown()
 		t.Error("a port was bound twice")
 	}
+}
+
+// Other tests have their network in memory.
+func TestNodesMeetOnRealSockets(t *testing.T) {
+	c := newLoopbackCluster(t, 1, 1)
+	wait.For(t, "a lookup over a link", func() error {
+		_, err := resolve(c.gateways()[0], Request{Room: "chat/a", Mode: wire.ModeJoinOrCreate})
+		return err
+	})
 }

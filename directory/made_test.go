@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/wire"
 )
@@ -11,27 +12,29 @@ import (
 // TestRoomIsMadeWithSettings: they come to the host that makes the room, whoever asks and owns it. A host of the release
 // before would leave them out: it is passed over.
 func TestRoomIsMadeWithSettings(t *testing.T) {
-	c := newCluster(t, 3, 1)
-	older := wire.Refuse(wire.CodeBadRequest, "no call of kind 0x1a here")
-	c.hosts()[0].host.refuse.Store(older)
-	for i, n := range append(c.nodes, c.nodes...) {
-		room := c.roomOn(c.hosts()[i%3], "arena")
-		room += wire.RoomID(strings.Repeat("x", i))
-		made := Made{Labels: map[string]string{"map": "reef"}, Settings: []byte("{}"), ID: wire.Instance{1, 2}}
-		c.resolve(n, Request{Room: room, Mode: wire.ModeJoinOrCreate, Make: &made})
-		made.OrJoin = true
-		c.claims.mu.Lock()
-		got := c.claims.rooms[room].made
-		c.claims.mu.Unlock()
-		if !reflect.DeepEqual(got, made) {
-			t.Errorf("%s asked for %s: made with %+v", n.Self(), room, got)
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 1)
+		older := wire.Refuse(wire.CodeBadRequest, "no call of kind 0x1a here")
+		c.hosts()[0].host.refuse.Store(older)
+		for i, n := range append(c.nodes, c.nodes...) {
+			room := c.roomOn(c.hosts()[i%3], "arena")
+			room += wire.RoomID(strings.Repeat("x", i))
+			made := Made{Labels: map[string]string{"map": "reef"}, Settings: []byte("{}"), ID: wire.Instance{1, 2}}
+			c.resolve(n, Request{Room: room, Mode: wire.ModeJoinOrCreate, Make: &made})
+			made.OrJoin = true
+			c.claims.mu.Lock()
+			got := c.claims.rooms[room].made
+			c.claims.mu.Unlock()
+			if !reflect.DeepEqual(got, made) {
+				t.Errorf("%s asked for %s: made with %+v", n.Self(), room, got)
+			}
 		}
-	}
-	for _, h := range c.hosts() {
-		h.host.refuse.Store(older)
-	}
-	_, err := resolve(c.gateways()[0], Request{Room: "arena/none", Mode: wire.ModeCreate, Make: &Made{Settings: []byte("{}")}})
-	if err == nil || !strings.Contains(err.Error(), "finish the rollout") {
-		t.Errorf("with older hosts alone: %v", err)
-	}
+		for _, h := range c.hosts() {
+			h.host.refuse.Store(older)
+		}
+		_, err := resolve(c.gateways()[0], Request{Room: "arena/none", Mode: wire.ModeCreate, Make: &Made{Settings: []byte("{}")}})
+		if err == nil || !strings.Contains(err.Error(), "finish the rollout") {
+			t.Errorf("with older hosts alone: %v", err)
+		}
+	})
 }

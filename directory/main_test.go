@@ -6,4 +6,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/leaktest"
 )
 
+// longForm makes tests that only compute take their full size. TestLongForms sets it.
+var longForm bool
+
 func TestMain(m *testing.M) { leaktest.Main(m) }

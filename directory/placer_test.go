@@ -152,8 +152,8 @@ func TestPlacementBalances(t *testing.T) {
 		{"least-loaded", 3, 1.10}, {"least-loaded", 30, 1.15}, {"least-loaded", 200, 1.25},
 		{"hash", 3, 1.10}, {"hash", 30, 1.20}, {"random", 30, 1.20},
 	} {
-		if raceFactor > 1 && c.hosts > 30 {
-			continue // one goroutine: there is nothing to race with
+		if !longForm && c.hosts > 30 {
+			continue
 		}
 		hosts := someHosts(c.hosts)
 		for _, h := range hosts {
@@ -207,7 +207,11 @@ func TestPlacementByHashStays(t *testing.T) {
 // Whatever the hosts look like, a room is placed on one that may take it, or
 // the error is true.
 func TestPlacementKeepsTheRules(t *testing.T) {
-	for seed := range uint64(2000 / raceFactor) {
+	seeds := uint64(100)
+	if longForm {
+		seeds = 2000
+	}
+	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 1))
 		hosts := someHosts(1 + r.IntN(6))
 		how := []string{"", "hash", "random", "labels:region", "labels:region,gpu"}[r.IntN(5)]

@@ -49,7 +49,7 @@ func spreadOf(r *Ring) spread {
 // several sets of names.
 func TestRingTable(t *testing.T) {
 	sets, counts := 5, []int{1024, 4096, 16384, Partitions, 65536}
-	if raceFactor > 1 {
+	if !longForm {
 		sets, counts = 1, []int{Partitions}
 	}
 	for _, partitions := range counts {
