@@ -165,7 +165,6 @@ var allowed = map[string]map[string]string{
 		"internal/version": "--version", "wire": "ids and errors", "internal/link": "the process's links",
 		"internal/alarm": "it rings them", "internal/certs": "its certificate", "internal/textfile": "secrets as people save them", "internal/pressure": "what it has left", "directory": "the process's view", outside: "logs and metrics",
 	},
-	"internal/testkit/wait": {},
 	"internal/gatewayd": {
 		"internal/socket": "io_uring",
 		"internal/access": "who may play", "internal/admin": "what operators ask", "wire": "limits", "internal/link": "errors of links", "internal/daemon": "flags and lifetimes", "directory": "where rooms are",
