@@ -3,7 +3,6 @@
 package load
 
 import (
-	"context"
 	"io"
 	"net"
 	"net/netip"
@@ -13,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/bench/state"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -68,24 +68,28 @@ func TestHolesAndRepeatsAreCounted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx := wait.Context(t)
+		start := time.Now()
 		if err := l.Join(ctx); err != nil {
 			t.Fatal(err)
 		}
-		before := l.Joined()
-		got, err := l.Play(ctx, 300*time.Millisecond)
-		if err != nil {
-			t.Fatal(err)
+		sum := l.Joined()
+		wait.Until(t, "all states and an input", func() bool {
+			got, err := l.Play(ctx, 100*time.Millisecond)
+			if err != nil {
+				t.Fatal(err)
+			}
+			sum.Deliveries, sum.Inputs = sum.Deliveries+got.Deliveries, sum.Inputs+got.Inputs
+			sum.Lost, sum.Duplicated = sum.Lost+got.Lost, sum.Duplicated+got.Duplicated
+			return sum.Deliveries >= 18 && sum.Inputs > 0
+		})
+		if sum.Deliveries != 18 || sum.Lost != 3 || sum.Duplicated != 1 {
+			t.Errorf("pieces of %d: %d delivered, %d lost, %d twice, want 18, 3, 1", piece, sum.Deliveries, sum.Lost, sum.Duplicated)
 		}
-		lost, twice := before.Lost+got.Lost, before.Duplicated+got.Duplicated
-		if d := before.Deliveries + got.Deliveries; d != 18 || lost != 3 || twice != 1 {
-			t.Errorf("pieces of %d: %d delivered, %d lost, %d twice, want 18, 3, 1", piece, d, lost, twice)
-		}
-		if got.Inputs < 1 || got.Inputs > 31 {
-			t.Errorf("%d inputs in 0.3 s at 100/s, want some and at most 31", got.Inputs)
+		if took := time.Since(start); float64(sum.Inputs) > 1+100*took.Seconds() {
+			t.Errorf("%d inputs in %v at 100/s", sum.Inputs, took)
 		}
 		l.Close()
-		cancel()
 	}
 }
 

@@ -3,13 +3,14 @@
 package load
 
 import (
-	"context"
 	"crypto/tls"
 	"io"
 	"net/http/httptest"
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 // echoTLS confirms the join of each client of the raw protocol, and answers what it sends.
@@ -48,8 +49,7 @@ func TestClientsPlayOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
+	ctx := wait.Context(t)
 	if err := l.Join(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -72,8 +72,7 @@ func TestTLSThatFailsIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
+	ctx := wait.Context(t)
 	if err := l.Join(ctx); err == nil {
 		t.Error("joined a server that speaks no TLS")
 	}

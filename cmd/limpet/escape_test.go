@@ -3,11 +3,12 @@ package main
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
 func TestEscapeJSON(t *testing.T) {
@@ -33,36 +34,38 @@ func TestEscapeJSON(t *testing.T) {
 
 // Players' text comes back in names, labels and states, and in what a room's code panics with.
 func TestPlayersTextStaysTextInTerminals(t *testing.T) {
-	const obeyed = "\x1b\u009b\u202e"
-	const name = "山田\u3000Zoë"
-	const text = name + obeyed
-	answers := map[string]string{
-		"/v1/cluster":    `{"hosts":[{"broken":[{"cause":TEXT}],"isolated":[{"last_death":TEXT}]}]}`,
-		"/v1/health":     `{"problems":[{"detail":TEXT}]}`,
-		"/v1/room":       `{"room":{"labels":{TEXT:TEXT},"numbers":{TEXT:1},"roll":[{"user":TEXT}]},"tenures":[{"why":TEXT}]}`,
-		"/v1/room/state": `{"state":{"said":TEXT}}`,
-		"/v1/player":     `{"connections":[{"client":TEXT}],"events":[{"user":TEXT,"text":TEXT}]}`,
-		"/v1/bans":       `{"bans":[{"user":TEXT,"reason":TEXT}]}`,
-	}
-	quoted := jsonText(t, text)
-	ops := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Write([]byte(strings.ReplaceAll(answers[r.URL.Path], "TEXT", quoted)))
-	}))
-	defer ops.Close()
-	check := func(command, out string) {
-		if strings.ContainsAny(out, obeyed) || !strings.Contains(out, name) {
-			t.Errorf("limpet %s prints %q", command, out)
+	synctest.Test(t, func(t *testing.T) {
+		const obeyed = "\x1b\u009b\u202e"
+		const name = "山田\u3000Zoë"
+		const text = name + obeyed
+		answers := map[string]string{
+			"/v1/cluster":    `{"hosts":[{"broken":[{"cause":TEXT}],"isolated":[{"last_death":TEXT}]}]}`,
+			"/v1/health":     `{"problems":[{"detail":TEXT}]}`,
+			"/v1/room":       `{"room":{"labels":{TEXT:TEXT},"numbers":{TEXT:1},"roll":[{"user":TEXT}]},"tenures":[{"why":TEXT}]}`,
+			"/v1/room/state": `{"state":{"said":TEXT}}`,
+			"/v1/player":     `{"connections":[{"client":TEXT}],"events":[{"user":TEXT,"text":TEXT}]}`,
+			"/v1/bans":       `{"bans":[{"user":TEXT,"reason":TEXT}]}`,
 		}
-	}
-	for _, command := range []string{"ps", "room chat/a", "room chat/a --state", "player ann", "player ann --json", "bans"} {
-		_, out, errOut := say(append(strings.Fields(command), "--ops", ops.URL)...)
-		check(command, out+errOut)
-	}
-	for _, s := range []roomsFlags{{}, {json: true, watch: true}} {
-		var out strings.Builder
-		if err := s.print(&out, roomList{Rooms: []client.RoomInfo{{Labels: map[string]string{"topic": text}}}}, false); err != nil {
-			t.Fatal(err)
+		quoted := jsonText(t, text)
+		ops := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Write([]byte(strings.ReplaceAll(answers[r.URL.Path], "TEXT", quoted)))
+		}))
+		defer ops.Close()
+		check := func(command, out string) {
+			if strings.ContainsAny(out, obeyed) || !strings.Contains(out, name) {
+				t.Errorf("limpet %s prints %q", command, out)
+			}
 		}
-		check("rooms", out.String())
-	}
+		for _, command := range []string{"ps", "room chat/a", "room chat/a --state", "player ann", "player ann --json", "bans"} {
+			_, out, errOut := say(append(strings.Fields(command), "--ops", ops.URL)...)
+			check(command, out+errOut)
+		}
+		for _, s := range []roomsFlags{{}, {json: true, watch: true}} {
+			var out strings.Builder
+			if err := s.print(&out, roomList{Rooms: []client.RoomInfo{{Labels: map[string]string{"topic": text}}}}, false); err != nil {
+				t.Fatal(err)
+			}
+			check("rooms", out.String())
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"os"
 	"os/signal"
@@ -235,7 +236,8 @@ func (j *joiner) dial(ctx context.Context) (*client.Client, error) {
 			strings.Join(j.set.gateways, ", "), j.set.wait)
 	})
 	c, err := client.Dial(ctx, client.Config{
-		URLs: j.set.gateways, NewToken: tokenOf(j.set.file), Agent: "limpet-join/" + daemon.Version(), OnEvent: j.event,
+		NetDial: dialGateway,
+		URLs:    j.set.gateways, NewToken: tokenOf(j.set.file), Agent: "limpet-join/" + daemon.Version(), OnEvent: j.event,
 	})
 	if !slow.Stop() {
 		<-told
@@ -413,3 +415,6 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- line) {
 		}
 	}
 }
+
+// dialGateway connects to gateways; nil means TCP. Tests replace it.
+var dialGateway func(ctx context.Context, network, addr string) (net.Conn, error)

@@ -14,10 +14,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
 
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -40,12 +42,16 @@ type echoGateway struct {
 	left   bool
 }
 
+// listenAsGateway returns a listener in memory that commands can dial. The test must run in a bubble.
+func listenAsGateway(t *testing.T) net.Listener {
+	dialGateway = localnet.NetDialer(t)
+	t.Cleanup(func() { dialGateway = nil })
+	return localnet.Listen(t)
+}
+
 func newEchoGateway(t *testing.T) *echoGateway {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := listenAsGateway(t)
 	g := &echoGateway{url: "ws://" + ln.Addr().String(), durable: true}
 	srv := &http.Server{Handler: http.HandlerFunc(g.serve)}
 	var wg sync.WaitGroup
@@ -162,168 +168,185 @@ func named(events []map[string]any, name string) (found []map[string]any) {
 }
 
 func TestJoinSendsLinesAndPrintsEvents(t *testing.T) {
-	g := newEchoGateway(t)
-	in := "{\"x\":1}\nhello <you>\r\n\xff\xfe\n\nlast"
-	status, events, errOut := join(t, strings.NewReader(in), "chat/lobby", "--gateway", g.url, "--data", `{"hue":5}`, "--name", "Ann")
-	if status != 0 || errOut != "" {
-		t.Fatalf("status %d: %s", status, errOut)
-	}
-	if want := []string{`{"x":1}`, "hello <you>", "\xff\xfe", "", "last"}; fmt.Sprintf("%q", g.inputs) != fmt.Sprintf("%q", want) {
-		t.Errorf("inputs %q, want %q", g.inputs, want)
-	}
-	if string(g.join.Data) != `{"hue":5,"name":"Ann"}` || g.join.Mode != wire.ModeJoinOrCreate || !g.left {
-		t.Errorf("join %+v, left %t", g.join, g.left)
-	}
-	if first, last := events[0], events[len(events)-1]; first["event"] != "joined" || first["room"] != "chat/lobby" || first["epoch"] != 1000.0 ||
-		last["event"] != "left" || last["code"] != "left" {
-		t.Errorf("first event %v, last %v", first, last)
-	}
-	var data []string
-	for i, e := range named(events, "message") {
-		if e["epoch"] != 1000.0 || e["seq"] != float64(i+1) {
-			t.Errorf("message %v", e)
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		in := "{\"x\":1}\nhello <you>\r\n\xff\xfe\n\nlast"
+		status, events, errOut := join(t, strings.NewReader(in), "chat/lobby", "--gateway", g.url, "--data", `{"hue":5}`, "--name", "Ann")
+		if status != 0 || errOut != "" {
+			t.Fatalf("status %d: %s", status, errOut)
 		}
-		b, _ := json.Marshal(e["data"])
-		data = append(data, string(b))
-	}
-	if got, want := strings.Join(data, " "), `{"x":1} "hello \u003cyou\u003e" {"base64":"//4="} "" "last"`; got != want {
-		t.Errorf("data %s, want %s", got, want)
-	}
-	acks := named(events, "ack")
-	if a := acks[len(acks)-1]; a["applied"] != 5.0 || a["durable"] != 5.0 {
-		t.Errorf("last ack %v", a)
-	}
+		if want := []string{`{"x":1}`, "hello <you>", "\xff\xfe", "", "last"}; fmt.Sprintf("%q", g.inputs) != fmt.Sprintf("%q", want) {
+			t.Errorf("inputs %q, want %q", g.inputs, want)
+		}
+		if string(g.join.Data) != `{"hue":5,"name":"Ann"}` || g.join.Mode != wire.ModeJoinOrCreate || !g.left {
+			t.Errorf("join %+v, left %t", g.join, g.left)
+		}
+		if first, last := events[0], events[len(events)-1]; first["event"] != "joined" || first["room"] != "chat/lobby" || first["epoch"] != 1000.0 ||
+			last["event"] != "left" || last["code"] != "left" {
+			t.Errorf("first event %v, last %v", first, last)
+		}
+		var data []string
+		for i, e := range named(events, "message") {
+			if e["epoch"] != 1000.0 || e["seq"] != float64(i+1) {
+				t.Errorf("message %v", e)
+			}
+			b, _ := json.Marshal(e["data"])
+			data = append(data, string(b))
+		}
+		if got, want := strings.Join(data, " "), `{"x":1} "hello \u003cyou\u003e" {"base64":"//4="} "" "last"`; got != want {
+			t.Errorf("data %s, want %s", got, want)
+		}
+		acks := named(events, "ack")
+		if a := acks[len(acks)-1]; a["applied"] != 5.0 || a["durable"] != 5.0 {
+			t.Errorf("last ack %v", a)
+		}
+	})
 }
 
 func TestJoinLinesAreWrittenAsDocumented(t *testing.T) {
-	g := newEchoGateway(t)
-	var out, errOut bytes.Buffer
-	if status := runJoin(t.Context(), []string{"chat/lobby", "--gateway", g.url}, strings.NewReader("{\"a\": [1, 2]}\n"), &out, &errOut); status != 0 {
-		t.Fatal(errOut.String())
-	}
-	for _, want := range []string{
-		"\n" + `{"event":"message","epoch":1000,"seq":1,"data":{"a":[1,2]}}` + "\n",
-		"\n" + `{"event":"ack","applied":1,"durable":1}` + "\n",
-	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("no line %q in\n%s", want, out.String())
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		var out, errOut bytes.Buffer
+		if status := runJoin(t.Context(), []string{"chat/lobby", "--gateway", g.url}, strings.NewReader("{\"a\": [1, 2]}\n"), &out, &errOut); status != 0 {
+			t.Fatal(errOut.String())
 		}
-	}
+		for _, want := range []string{
+			"\n" + `{"event":"message","epoch":1000,"seq":1,"data":{"a":[1,2]}}` + "\n",
+			"\n" + `{"event":"ack","applied":1,"durable":1}` + "\n",
+		} {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("no line %q in\n%s", want, out.String())
+			}
+		}
+	})
 }
 
 func TestJoinAnyTakesAKind(t *testing.T) {
-	g := newEchoGateway(t)
-	status, events, errOut := join(t, strings.NewReader(""), "--mode", "any", "--gateway", g.url, "chat")
-	if status != 0 || g.join.Mode != wire.ModeAny || events[0]["room"] != "chat/lobby" {
-		t.Errorf("status %d, join %+v, events %v, %s", status, g.join, events, errOut)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		status, events, errOut := join(t, strings.NewReader(""), "--mode", "any", "--gateway", g.url, "chat")
+		if status != 0 || g.join.Mode != wire.ModeAny || events[0]["room"] != "chat/lobby" {
+			t.Errorf("status %d, join %+v, events %v, %s", status, g.join, events, errOut)
+		}
+	})
 }
 
 func TestJoinTakesItsTokenFromAFile(t *testing.T) {
-	g := newEchoGateway(t)
-	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("a token of some length\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if status, _, errOut := join(t, strings.NewReader(""), "chat/lobby", "--gateway", g.url, "--token", file); status != 0 {
-		t.Fatal(errOut)
-	}
-	if string(g.hello.Token) != "a token of some length" {
-		t.Errorf("token %q", g.hello.Token)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		file := filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(file, []byte("a token of some length\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if status, _, errOut := join(t, strings.NewReader(""), "chat/lobby", "--gateway", g.url, "--token", file); status != 0 {
+			t.Fatal(errOut)
+		}
+		if string(g.hello.Token) != "a token of some length" {
+			t.Errorf("token %q", g.hello.Token)
+		}
+	})
 }
 
 func TestJoinReportsLongLinesAndGoesOn(t *testing.T) {
-	g := newEchoGateway(t)
-	in := strings.Repeat("x", 16_372) + "\n" + strings.Repeat("y", 100_000) + "\n" + "fine\n"
-	status, events, errOut := join(t, strings.NewReader(in), "chat/lobby", "--gateway", g.url)
-	if status != 0 {
-		t.Fatal(errOut)
-	}
-	errs := named(events, "error")
-	if len(errs) != 2 || errs[0]["code"] != "too_big" || !strings.Contains(errs[1]["text"].(string), "line 2") {
-		t.Errorf("errors %v", errs)
-	}
-	if fmt.Sprint(g.inputs) != "[fine]" {
-		t.Errorf("inputs %.50q", g.inputs)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		in := strings.Repeat("x", 16_372) + "\n" + strings.Repeat("y", 100_000) + "\n" + "fine\n"
+		status, events, errOut := join(t, strings.NewReader(in), "chat/lobby", "--gateway", g.url)
+		if status != 0 {
+			t.Fatal(errOut)
+		}
+		errs := named(events, "error")
+		if len(errs) != 2 || errs[0]["code"] != "too_big" || !strings.Contains(errs[1]["text"].(string), "line 2") {
+			t.Errorf("errors %v", errs)
+		}
+		if fmt.Sprint(g.inputs) != "[fine]" {
+			t.Errorf("inputs %.50q", g.inputs)
+		}
+	})
 }
 
 func TestJoinRefusedIsStatusOne(t *testing.T) {
-	g := newEchoGateway(t)
-	g.refuse = wire.Refuse(wire.CodeRefused, "the game has begun")
-	status, events, errOut := join(t, strings.NewReader("x\n"), "chat/lobby", "--gateway", g.url)
-	if status != 1 || strings.Count(errOut, "\n") != 1 || !strings.Contains(errOut, "the game has begun") {
-		t.Errorf("status %d, %q", status, errOut)
-	}
-	if len(events) != 1 || events[0]["event"] != "error" || events[0]["code"] != "refused" {
-		t.Errorf("events %v", events)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		g.refuse = wire.Refuse(wire.CodeRefused, "the game has begun")
+		status, events, errOut := join(t, strings.NewReader("x\n"), "chat/lobby", "--gateway", g.url)
+		if status != 1 || strings.Count(errOut, "\n") != 1 || !strings.Contains(errOut, "the game has begun") {
+			t.Errorf("status %d, %q", status, errOut)
+		}
+		if len(events) != 1 || events[0]["event"] != "error" || events[0]["code"] != "refused" {
+			t.Errorf("events %v", events)
+		}
+	})
 }
 
 func TestJoinKickedIsStatusOne(t *testing.T) {
-	g := newEchoGateway(t)
-	g.kick = true
-	in, w := io.Pipe()
-	defer in.Close()
-	go w.Write([]byte("x\n"))
-	status, events, errOut := join(t, in, "chat/lobby", "--gateway", g.url)
-	last := events[len(events)-1]
-	if status != 1 || last["event"] != "left" || last["code"] != "kicked" || last["text"] != "be nice" {
-		t.Errorf("status %d, last event %v, %s", status, last, errOut)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		g.kick = true
+		in, w := io.Pipe()
+		defer in.Close()
+		go w.Write([]byte("x\n"))
+		status, events, errOut := join(t, in, "chat/lobby", "--gateway", g.url)
+		last := events[len(events)-1]
+		if status != 1 || last["event"] != "left" || last["code"] != "kicked" || last["text"] != "be nice" {
+			t.Errorf("status %d, last event %v, %s", status, last, errOut)
+		}
+	})
 }
 
 func TestJoinWaitsForDurableInputs(t *testing.T) {
-	g := newEchoGateway(t)
-	g.durable = false
-	status, _, errOut := join(t, strings.NewReader("x\n"), "chat/lobby", "--gateway", g.url, "--wait", "300ms")
-	if status != 1 || !strings.Contains(errOut, "durable within 300ms") {
-		t.Errorf("status %d, %q", status, errOut)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		g.durable = false
+		status, _, errOut := join(t, strings.NewReader("x\n"), "chat/lobby", "--gateway", g.url, "--wait", "300ms")
+		if status != 1 || !strings.Contains(errOut, "durable within 300ms") {
+			t.Errorf("status %d, %q", status, errOut)
+		}
+	})
 }
 
 func TestJoinStaysUntilInterrupted(t *testing.T) {
-	g := newEchoGateway(t)
-	ctx, cancel := context.WithCancel(context.Background())
-	out, w := io.Pipe()
-	done := make(chan int, 1)
-	go func() {
-		status := runJoin(ctx, []string{"chat/lobby", "--gateway", g.url, "--stay"}, strings.NewReader("x\n"), w, io.Discard)
-		w.Close()
-		done <- status
-	}()
-	d := json.NewDecoder(out)
-	var last map[string]any
-	for {
-		var event map[string]any
-		if err := d.Decode(&event); err != nil {
-			break
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		ctx, cancel := context.WithCancel(context.Background())
+		out, w := io.Pipe()
+		done := make(chan int, 1)
+		go func() {
+			status := runJoin(ctx, []string{"chat/lobby", "--gateway", g.url, "--stay"}, strings.NewReader("x\n"), w, io.Discard)
+			w.Close()
+			done <- status
+		}()
+		d := json.NewDecoder(out)
+		var last map[string]any
+		for {
+			var event map[string]any
+			if err := d.Decode(&event); err != nil {
+				break
+			}
+			last = event
+			if event["event"] == "ack" {
+				cancel() // input is over and acknowledged, but it is still there
+			}
 		}
-		last = event
-		if event["event"] == "ack" {
-			cancel() // input is over and acknowledged, but it is still there
+		if status := <-done; status != 0 || last["event"] != "left" {
+			t.Errorf("status %d, last event %v", status, last)
 		}
-	}
-	if status := <-done; status != 0 || last["event"] != "left" {
-		t.Errorf("status %d, last event %v", status, last)
-	}
-	cancel()
+		cancel()
+	})
 }
 
 func TestJoinWithoutGatewayIsStatusOne(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ln.Close()
-	status, events, errOut := join(t, strings.NewReader(""), "chat/lobby", "--gateway", "ws://"+ln.Addr().String(), "--wait", "1s")
-	if want := "no gateway at ws://" + ln.Addr().String() + " answers yet; trying for 1s"; !strings.Contains(errOut, want) {
-		t.Errorf("standard error has %q, want %q in it", errOut, want)
-	}
-	if status != 1 || !strings.Contains(errOut, "refused") || len(named(events, "error")) != 1 {
-		t.Errorf("status %d, %q, %v", status, errOut, events)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ln := listenAsGateway(t)
+		ln.Close()
+		status, events, errOut := join(t, strings.NewReader(""), "chat/lobby", "--gateway", "ws://"+ln.Addr().String(), "--wait", "1s")
+		if want := "no gateway at ws://" + ln.Addr().String() + " answers yet; trying for 1s"; !strings.Contains(errOut, want) {
+			t.Errorf("standard error has %q, want %q in it", errOut, want)
+		}
+		if status != 1 || !strings.Contains(errOut, "refused") || len(named(events, "error")) != 1 {
+			t.Errorf("status %d, %q, %v", status, errOut, events)
+		}
+	})
 }
 
 func TestJoinWithBadUsageIsStatusTwo(t *testing.T) {
@@ -345,38 +368,44 @@ func TestJoinWithBadUsageIsStatusTwo(t *testing.T) {
 }
 
 func TestPacerKeepsItsRate(t *testing.T) {
-	p := pacer{gap: 10 * time.Millisecond}
-	start := time.Now()
-	for range 105 { // a hundred at once, then one every gap
-		if err := p.wait(t.Context()); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		p := pacer{gap: 10 * time.Millisecond}
+		start := time.Now()
+		for range 105 { // a hundred at once, then one every gap
+			if err := p.wait(t.Context()); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if d := time.Since(start); d < 45*time.Millisecond || d > joinWithin {
-		t.Errorf("105 at 100 a second took %s", d)
-	}
+		if d := time.Since(start); d < 45*time.Millisecond || d > joinWithin {
+			t.Errorf("105 at 100 a second took %s", d)
+		}
+	})
 }
 
 func TestJoinPrintsAnswers(t *testing.T) {
-	g := newEchoGateway(t)
-	status, events, errOut := join(t, strings.NewReader("{\"gold\":3}\nno\nyes\n"), "--gateway", g.url, "--request", "arena/lobby")
-	var got []any
-	for _, e := range events {
-		if e["event"] == "answer" || e["event"] == "error" {
-			got = append(got, e["data"], e["code"])
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		status, events, errOut := join(t, strings.NewReader("{\"gold\":3}\nno\nyes\n"), "--gateway", g.url, "--request", "arena/lobby")
+		var got []any
+		for _, e := range events {
+			if e["event"] == "answer" || e["event"] == "error" {
+				got = append(got, e["data"], e["code"])
+			}
 		}
-	}
-	want := []any{map[string]any{"gold": 3.0}, nil, nil, "refused", "yes", nil}
-	if status != 0 || errOut != "" || !reflect.DeepEqual(got, want) {
-		t.Errorf("status %d, %v, %s", status, got, errOut)
-	}
+		want := []any{map[string]any{"gold": 3.0}, nil, nil, "refused", "yes", nil}
+		if status != 0 || errOut != "" || !reflect.DeepEqual(got, want) {
+			t.Errorf("status %d, %v, %s", status, got, errOut)
+		}
+	})
 }
 
 func TestJoinLeavesWhereItIsLed(t *testing.T) {
-	g := newEchoGateway(t)
-	g.lead = true
-	status, events, errOut := join(t, strings.NewReader("ready\n"), "--gateway", g.url, "arena/lobby")
-	if led := named(events, "led"); status != 1 || len(led) != 1 || led[0]["to"] != "match/x7" || !g.left || !strings.Contains(errOut, "led the member on") {
-		t.Errorf("status %d, %v, left %t: %s", status, events, g.left, errOut)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newEchoGateway(t)
+		g.lead = true
+		status, events, errOut := join(t, strings.NewReader("ready\n"), "--gateway", g.url, "arena/lobby")
+		if led := named(events, "led"); status != 1 || len(led) != 1 || led[0]["to"] != "match/x7" || !g.left || !strings.Contains(errOut, "led the member on") {
+			t.Errorf("status %d, %v, left %t: %s", status, events, g.left, errOut)
+		}
+	})
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -11,6 +13,13 @@ import (
 
 	"github.com/limpet-games/limpet/internal/daemon"
 )
+
+func TestMain(m *testing.M) {
+	// Commands listen for signals, and os/signal must start its goroutines outside a bubble.
+	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	stop()
+	os.Exit(m.Run())
+}
 
 // say runs a command line as main does.
 func say(args ...string) (status int, out, errOut string) {

@@ -3,15 +3,16 @@ package main
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/internal/admin"
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
 const overview = `{"gateways":[{"node":"gateway-1#01","name":"gateway-1","connections":5}],
@@ -29,68 +30,70 @@ const health = `{"state":"critical","summary":"2 problems","asked":3,"answered":
  {"node":"host-2#01","name":"host-2","role":"host","status":"no answer"}]}`
 
 func TestPsBeginsWithWhatIsWrong(t *testing.T) {
-	const token = "operators-token-for-tests"
-	answers := map[string]string{"/v1/cluster": overview, "/v1/health": health}
-	var rooms atomic.Value
-	var older atomic.Bool // the node is of the first release, which gives no verdict
-	ops := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := answers[r.URL.Path]
-		if answer == "" || answer == health && older.Load() || !daemon.BearerIs(r, []byte(token)) {
-			daemon.WriteError(w, http.StatusUnauthorized, "no")
-			return
+	synctest.Test(t, func(t *testing.T) {
+		const token = "operators-token-for-tests"
+		answers := map[string]string{"/v1/cluster": overview, "/v1/health": health}
+		var rooms atomic.Value
+		var older atomic.Bool // the node is of the first release, which gives no verdict
+		ops := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			answer := answers[r.URL.Path]
+			if answer == "" || answer == health && older.Load() || !daemon.BearerIs(r, []byte(token)) {
+				daemon.WriteError(w, http.StatusUnauthorized, "no")
+				return
+			}
+			if r.URL.Path == "/v1/cluster" {
+				rooms.Store(r.URL.Query().Get("rooms"))
+			}
+			w.Write([]byte(answer))
+		}))
+		defer ops.Close()
+		file := filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {
+			t.Fatal(err)
 		}
-		if r.URL.Path == "/v1/cluster" {
-			rooms.Store(r.URL.Query().Get("rooms"))
+		ask := []string{"ps", "--ops", "http://127.0.0.1:1," + ops.URL, "--ops-token-file", file}
+		status, out, errOut := say(ask...)
+		if status != 3 || rooms.Load() != "20" {
+			t.Fatalf("status %d, %v rooms asked for, says %s", status, rooms.Load(), errOut)
 		}
-		w.Write([]byte(answer))
-	}))
-	defer ops.Close()
-	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	ask := []string{"ps", "--ops", "http://127.0.0.1:1," + ops.URL, "--ops-token-file", file}
-	status, out, errOut := say(ask...)
-	if status != 3 || rooms.Load() != "20" {
-		t.Fatalf("status %d, %v rooms asked for, says %s", status, rooms.Load(), errOut)
-	}
-	last := 0
-	for _, want := range []string{"CRITICAL  The store is full\n  host-1: out of memory\n  > Give it more.\n", "54 of 60 players, gateway-1",
-		"REFUSED   restart host-1, host-3: the store does not save", "gateway-1  ok      5",
-		"host-1  not saving  1      3        1m1s", "host-2  no answer", "board          host-1  ready  77   33 MiB  2       crash",
-		"chat/lobby  host-1  12     3/50     2", "and 4 more rooms"} {
-		at := strings.Index(out, want)
-		if at < last {
-			t.Errorf("no %q, or not in its place, in\n%s", want, out)
+		last := 0
+		for _, want := range []string{"CRITICAL  The store is full\n  host-1: out of memory\n  > Give it more.\n", "54 of 60 players, gateway-1",
+			"REFUSED   restart host-1, host-3: the store does not save", "gateway-1  ok      5",
+			"host-1  not saving  1      3        1m1s", "host-2  no answer", "board          host-1  ready  77   33 MiB  2       crash",
+			"chat/lobby  host-1  12     3/50     2", "and 4 more rooms"} {
+			at := strings.Index(out, want)
+			if at < last {
+				t.Errorf("no %q, or not in its place, in\n%s", want, out)
+			}
+			last = max(last, at)
 		}
-		last = max(last, at)
-	}
-	if status, _, _ := say(append(ask, "--rooms")...); status != 3 || rooms.Load() != "" {
-		t.Errorf("all rooms: status %d, %v asked for", status, rooms.Load())
-	}
-	status, out, _ = say(append(ask, "--json")...)
-	var got, want any
-	if err := json.Unmarshal([]byte(out), &got); status != 0 || err != nil || rooms.Load() != "" {
-		t.Fatalf("JSON: status %d, %v, %v rooms asked for", status, err, rooms.Load())
-	}
-	var o admin.Overview
-	if err := json.Unmarshal([]byte(overview), &o); err != nil {
-		t.Fatal(err)
-	}
-	json.Unmarshal([]byte(jsonText(t, o)), &want)
-	if a, b := jsonText(t, got), jsonText(t, want); a != b {
-		t.Errorf("JSON is %s, want %s", a, b)
-	}
-	if status, _, errOut := say("ps", "--ops", ops.URL); status != 1 || !strings.Contains(errOut, "401") {
-		t.Errorf("without a token: status %d, says %s", status, errOut)
-	}
+		if status, _, _ := say(append(ask, "--rooms")...); status != 3 || rooms.Load() != "" {
+			t.Errorf("all rooms: status %d, %v asked for", status, rooms.Load())
+		}
+		status, out, _ = say(append(ask, "--json")...)
+		var got, want any
+		if err := json.Unmarshal([]byte(out), &got); status != 0 || err != nil || rooms.Load() != "" {
+			t.Fatalf("JSON: status %d, %v, %v rooms asked for", status, err, rooms.Load())
+		}
+		var o admin.Overview
+		if err := json.Unmarshal([]byte(overview), &o); err != nil {
+			t.Fatal(err)
+		}
+		json.Unmarshal([]byte(jsonText(t, o)), &want)
+		if a, b := jsonText(t, got), jsonText(t, want); a != b {
+			t.Errorf("JSON is %s, want %s", a, b)
+		}
+		if status, _, errOut := say("ps", "--ops", ops.URL); status != 1 || !strings.Contains(errOut, "401") {
+			t.Errorf("without a token: status %d, says %s", status, errOut)
+		}
 
-	older.Store(true)
-	status, out, _ = say(ask...)
-	if status != 3 || !strings.Contains(out, "Nodes do not answer\n  host-2: connection refused") || !strings.Contains(out, "host-2  no answer") ||
-		!strings.Contains(out, "host-1: 1h0m0s behind") {
-		t.Errorf("without a verdict: status %d,\n%s", status, out)
-	}
+		older.Store(true)
+		status, out, _ = say(ask...)
+		if status != 3 || !strings.Contains(out, "Nodes do not answer\n  host-2: connection refused") || !strings.Contains(out, "host-2  no answer") ||
+			!strings.Contains(out, "host-1: 1h0m0s behind") {
+			t.Errorf("without a verdict: status %d,\n%s", status, out)
+		}
+	})
 }
 
 func jsonText(t *testing.T, v any) string {

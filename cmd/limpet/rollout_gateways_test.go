@@ -8,13 +8,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
 // gateways answers for two, of which the second is of a release that can't restart in
 // place. After is what the first one says of itself once it has restarted.
 func gateways(t *testing.T, after string, connections int) *httptest.Server {
 	var restarted atomic.Bool
-	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var q struct {
 			Host   string
 			DryRun bool `json:"dry_run"`
@@ -46,47 +49,51 @@ func gateways(t *testing.T, after string, connections int) *httptest.Server {
 // A rollout goes over the gateways that can restart in place, says which can't, and
 // halts at one that loses its players.
 func TestRolloutOfGatewaysInPlace(t *testing.T) {
-	const passed = `"players":{"restarts":1,"connections":4000,"resumed":7,"pause_ms":85}`
-	for name, c := range map[string]struct {
-		after       string
-		connections int // that it has in the end
-		status      int
-		said        string
-	}{
-		"nothing lost":        {passed, 3900, 0, "4000 connections passed on with a pause of 85 ms, 7 told to resume"},
-		"it drops players":    {passed, 2900, 1, "halted at gateway-1, 0 of 1 nodes before it done: it has lost 1100 of 4000 connections"},
-		"it takes no players": {passed + `,"not_ready":"keys: none"`, 4000, 1, "gateway-1 is not ready: keys: none"},
-		"the process died":    {`"node":"gateway-1#2"`, 0, 1, "its process ended in the restart"},
-		"the sockets closed":  {`"players":{"restarts":1,"error":"no file"}`, 0, 1, "they come back by themselves: no file"},
-		"it did not restart":  {`"failed":"no memory"`, 4000, 1, "gateway-1 has not restarted, and goes on: no memory"},
-	} {
-		ops := gateways(t, c.after, c.connections)
-		defer ops.Close()
-		status, out, errOut := say("rollout", "--ops", ops.URL, "--watch-for", "0s", "--within", "1s")
-		if status != c.status || !strings.Contains(out+errOut, c.said) {
-			t.Errorf("%s: status %d: %s%s", name, status, out, errOut)
+	synctest.Test(t, func(t *testing.T) {
+		const passed = `"players":{"restarts":1,"connections":4000,"resumed":7,"pause_ms":85}`
+		for name, c := range map[string]struct {
+			after       string
+			connections int // that it has in the end
+			status      int
+			said        string
+		}{
+			"nothing lost":        {passed, 3900, 0, "4000 connections passed on with a pause of 85 ms, 7 told to resume"},
+			"it drops players":    {passed, 2900, 1, "halted at gateway-1, 0 of 1 nodes before it done: it has lost 1100 of 4000 connections"},
+			"it takes no players": {passed + `,"not_ready":"keys: none"`, 4000, 1, "gateway-1 is not ready: keys: none"},
+			"the process died":    {`"node":"gateway-1#2"`, 0, 1, "its process ended in the restart"},
+			"the sockets closed":  {`"players":{"restarts":1,"error":"no file"}`, 0, 1, "they come back by themselves: no file"},
+			"it did not restart":  {`"failed":"no memory"`, 4000, 1, "gateway-1 has not restarted, and goes on: no memory"},
+		} {
+			ops := gateways(t, c.after, c.connections)
+			defer ops.Close()
+			status, out, errOut := say("rollout", "--ops", ops.URL, "--watch-for", "0s", "--within", "1s")
+			if status != c.status || !strings.Contains(out+errOut, c.said) {
+				t.Errorf("%s: status %d: %s%s", name, status, out, errOut)
+			}
+			if !strings.Contains(out, "gateway-2 is left as it is: gateway-2 runs build v1") {
+				t.Errorf("%s: nothing of the gateway that can't: %s", name, out)
+			}
 		}
-		if !strings.Contains(out, "gateway-2 is left as it is: gateway-2 runs build v1") {
-			t.Errorf("%s: nothing of the gateway that can't: %s", name, out)
-		}
-	}
+	})
 }
 
 func TestRestartOfAGateway(t *testing.T) {
-	ops := gateways(t, `"players":{"restarts":1,"connections":1,"pause_ms":3}`, 1)
-	defer ops.Close()
-	for _, c := range []struct {
-		args   string
-		status int
-		said   string
-	}{
-		{"gateway-1 --dry-run", 0, "gateway-1 runs build v2 and would run v3"},
-		{"gateway-1", 0, "gateway-1 restarted, build v3\n1 connection passed on with a pause of 3 ms, 0 told to resume\n"},
-		{"gateway-2", 1, "limpet restart: gateway-2 runs build v1, which can't restart in place"},
-	} {
-		status, out, errOut := say(append(append([]string{"restart"}, strings.Fields(c.args)...), "--ops", ops.URL)...)
-		if status != c.status || !strings.Contains(out+errOut, c.said) {
-			t.Errorf("restart %s: status %d: %s%s", c.args, status, out, errOut)
+	synctest.Test(t, func(t *testing.T) {
+		ops := gateways(t, `"players":{"restarts":1,"connections":1,"pause_ms":3}`, 1)
+		defer ops.Close()
+		for _, c := range []struct {
+			args   string
+			status int
+			said   string
+		}{
+			{"gateway-1 --dry-run", 0, "gateway-1 runs build v2 and would run v3"},
+			{"gateway-1", 0, "gateway-1 restarted, build v3\n1 connection passed on with a pause of 3 ms, 0 told to resume\n"},
+			{"gateway-2", 1, "limpet restart: gateway-2 runs build v1, which can't restart in place"},
+		} {
+			status, out, errOut := say(append(append([]string{"restart"}, strings.Fields(c.args)...), "--ops", ops.URL)...)
+			if status != c.status || !strings.Contains(out+errOut, c.said) {
+				t.Errorf("restart %s: status %d: %s%s", c.args, status, out, errOut)
+			}
 		}
-	}
+	})
 }

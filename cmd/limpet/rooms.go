@@ -103,7 +103,7 @@ func (s *roomsFlags) check(kind string) (err error) {
 func (s *roomsFlags) run(ctx context.Context, out io.Writer) (complete bool, err error) {
 	dialing, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
-	c, err := client.Dial(dialing, client.Config{URLs: s.gateways, NewToken: tokenOf(s.file),
+	c, err := client.Dial(dialing, client.Config{URLs: s.gateways, NetDial: dialGateway, NewToken: tokenOf(s.file),
 		Agent: "limpet-rooms/" + daemon.Version()})
 	if err != nil {
 		return false, err

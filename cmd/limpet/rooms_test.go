@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -31,10 +31,7 @@ type listGateway struct {
 
 func newListGateway(t *testing.T) *listGateway {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := listenAsGateway(t)
 	g := &listGateway{url: "ws://" + ln.Addr().String(), answered: 3}
 	srv := &http.Server{Handler: http.HandlerFunc(g.serve)}
 	var wg sync.WaitGroup
@@ -101,58 +98,62 @@ func listRooms(args ...string) (status int, out, errOut string) {
 }
 
 func TestRoomsListsAllPages(t *testing.T) {
-	g := newListGateway(t)
-	status, out, errOut := listRooms("chat", "--gateway", g.url, "--pool", "gold", "--room-label", "map=sea", "--seats", "2")
-	if status != 0 || errOut != "" {
-		t.Fatalf("status %d: %s", status, errOut)
-	}
-	for _, want := range []string{"chat/a", "chat/e", "map=sea", "5 open rooms; 3 of 3 hosts answered"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("output lacks %q:\n%s", want, out)
+	synctest.Test(t, func(t *testing.T) {
+		g := newListGateway(t)
+		status, out, errOut := listRooms("chat", "--gateway", g.url, "--pool", "gold", "--room-label", "map=sea", "--seats", "2")
+		if status != 0 || errOut != "" {
+			t.Fatalf("status %d: %s", status, errOut)
 		}
-	}
-	if len(g.browses) != 3 || string(g.browses[0].Filter.JSON()) != `{"pool":"gold","labels":{"map":"sea"},"seats":2}` || g.browses[2].After != "d" {
-		t.Errorf("asked %+v", g.browses)
-	}
+		for _, want := range []string{"chat/a", "chat/e", "map=sea", "5 open rooms; 3 of 3 hosts answered"} {
+			if !strings.Contains(out, want) {
+				t.Errorf("output lacks %q:\n%s", want, out)
+			}
+		}
+		if len(g.browses) != 3 || string(g.browses[0].Filter.JSON()) != `{"pool":"gold","labels":{"map":"sea"},"seats":2}` || g.browses[2].After != "d" {
+			t.Errorf("asked %+v", g.browses)
+		}
+	})
 }
 
 // The time to wait is for each page: a long list may take longer.
 func TestRoomsWaitsForEachPage(t *testing.T) {
-	g := newListGateway(t)
-	g.delay = 700 * time.Millisecond
-	if status, out, errOut := listRooms("chat", "--gateway", g.url, "--wait", "2s"); status != 0 || !strings.Contains(out, "5 open rooms") {
-		t.Errorf("status %d, %s%s", status, out, errOut)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newListGateway(t)
+		g.delay = 700 * time.Millisecond
+		if status, out, errOut := listRooms("chat", "--gateway", g.url, "--wait", "2s"); status != 0 || !strings.Contains(out, "5 open rooms") {
+			t.Errorf("status %d, %s%s", status, out, errOut)
+		}
+	})
 }
 
 func TestRoomsThatAreRefusedAskAgainInPeace(t *testing.T) {
-	g := newListGateway(t)
-	g.limited = &wire.Error{Code: wire.CodeRateLimited}
-	began := time.Now()
-	status, _, errOut := listRooms("chat", "--gateway", g.url, "--wait", "1s")
-	if asked := g.asked(); status != 1 || asked < 1 || asked > 1+int(time.Since(began)/(100*time.Millisecond)) || !strings.Contains(errOut, "rate_limited") {
-		t.Errorf("status %d after %d requests: %s", status, asked, errOut)
-	}
-
-	g = newListGateway(t)
-	g.limited = &wire.Error{Code: wire.CodeRateLimited, RetryMS: 30_000}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan int, 1)
-	go func() {
-		ended <- runRooms(ctx, []string{"chat", "--gateway", g.url, "--wait", "1h"}, streams{nil, io.Discard, io.Discard})
-	}()
-	for deadline := time.Now().Add(joinWithin); g.asked() == 0 && time.Now().Before(deadline); {
-		<-time.After(5 * time.Millisecond)
-	}
-	cancel()
-	select {
-	case status := <-ended:
-		if status != 1 {
-			t.Errorf("status %d", status)
+	synctest.Test(t, func(t *testing.T) {
+		g := newListGateway(t)
+		g.limited = &wire.Error{Code: wire.CodeRateLimited}
+		began := time.Now()
+		status, _, errOut := listRooms("chat", "--gateway", g.url, "--wait", "1s")
+		if asked := g.asked(); status != 1 || asked < 1 || asked > 1+int(time.Since(began)/(100*time.Millisecond)) || !strings.Contains(errOut, "rate_limited") {
+			t.Errorf("status %d after %d requests: %s", status, asked, errOut)
 		}
-	case <-time.After(20 * time.Second):
-		t.Error("an interrupt does not end it")
-	}
+
+		g = newListGateway(t)
+		g.limited = &wire.Error{Code: wire.CodeRateLimited, RetryMS: 30_000}
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan int, 1)
+		go func() {
+			ended <- runRooms(ctx, []string{"chat", "--gateway", g.url, "--wait", "1h"}, streams{nil, io.Discard, io.Discard})
+		}()
+		synctest.Wait()
+		cancel()
+		select {
+		case status := <-ended:
+			if status != 1 {
+				t.Errorf("status %d", status)
+			}
+		case <-time.After(20 * time.Second):
+			t.Error("an interrupt does not end it")
+		}
+	})
 }
 
 func (g *listGateway) asked() int {
@@ -162,16 +163,18 @@ func (g *listGateway) asked() int {
 }
 
 func TestRoomsAsJSON(t *testing.T) {
-	g := newListGateway(t)
-	g.answered = 2
-	status, out, _ := listRooms("chat", "--gateway", g.url, "--json", "--most", "2", "--after", "a")
-	var l roomList
-	if err := json.Unmarshal([]byte(out), &l); err != nil {
-		t.Fatalf("%q: %v", out, err)
-	}
-	if status != exitIncomplete || len(l.Rooms) != 2 || l.Rooms[0].Room != "chat/b" || l.Next != "c" || l.Asked != 3 || l.Answered != 2 || l.Covered != 0.666 {
-		t.Errorf("status %d, %+v", status, l)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newListGateway(t)
+		g.answered = 2
+		status, out, _ := listRooms("chat", "--gateway", g.url, "--json", "--most", "2", "--after", "a")
+		var l roomList
+		if err := json.Unmarshal([]byte(out), &l); err != nil {
+			t.Fatalf("%q: %v", out, err)
+		}
+		if status != exitIncomplete || len(l.Rooms) != 2 || l.Rooms[0].Room != "chat/b" || l.Next != "c" || l.Asked != 3 || l.Answered != 2 || l.Covered != 0.666 {
+			t.Errorf("status %d, %+v", status, l)
+		}
+	})
 }
 
 func TestRoomsBadUsage(t *testing.T) {

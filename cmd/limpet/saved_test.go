@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/admin"
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -61,22 +62,24 @@ func TestSavedListsAndRemoves(t *testing.T) {
 		{"arena --yes", "", 2, []string{"go with --remove"}, nil},
 	} {
 		t.Run(tt.args, func(t *testing.T) {
-			var store savedStore
-			ops := httptest.NewServer(&store)
-			defer ops.Close()
-			var out bytes.Buffer
-			args := append([]string{"saved", "--ops", ops.URL}, strings.Fields(tt.args)...)
-			if status := run(args, streams{strings.NewReader(tt.typed), &out, &out}); status != tt.status {
-				t.Errorf("status %d, want %d", status, tt.status)
-			}
-			for _, want := range tt.says {
-				if !strings.Contains(out.String(), want) {
-					t.Errorf("want %q in\n%s", want, &out)
+			synctest.Test(t, func(t *testing.T) {
+				var store savedStore
+				ops := localnet.NewServer(t, &store)
+				defer ops.Close()
+				var out bytes.Buffer
+				args := append([]string{"saved", "--ops", ops.URL}, strings.Fields(tt.args)...)
+				if status := run(args, streams{strings.NewReader(tt.typed), &out, &out}); status != tt.status {
+					t.Errorf("status %d, want %d", status, tt.status)
 				}
-			}
-			if !slices.Equal(store.orders, tt.orders) {
-				t.Errorf("orders %+v\nwant %+v", store.orders, tt.orders)
-			}
+				for _, want := range tt.says {
+					if !strings.Contains(out.String(), want) {
+						t.Errorf("want %q in\n%s", want, &out)
+					}
+				}
+				if !slices.Equal(store.orders, tt.orders) {
+					t.Errorf("orders %+v\nwant %+v", store.orders, tt.orders)
+				}
+			})
 		})
 	}
 }

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 func TestOneLateEventIsNoLateHost(t *testing.T) {
@@ -89,41 +91,44 @@ func TestForgottenDrainIsTold(t *testing.T) {
 }
 
 func TestEveryNodeGivesTheSameVerdict(t *testing.T) {
-	key := tokenFile(t, "the cluster's secret")
-	one := startNode(t, "host-1", directory.RoleHost, key)
-	gate := startNode(t, "gateway-1", directory.RoleGateway, key, one.Members.Addr())
-	for _, n := range []*node{one, gate} {
-		eventually(t, "the verdict of "+n.ID.Name(), func() error {
-			_, answer := n.get(t, "/v1/health")
-			var h Health
-			if err := json.Unmarshal([]byte(answer), &h); err != nil {
-				return err
-			}
-			if h.State != StateCritical || h.Asked != 2 || h.Answered != 2 || len(h.Problems) != 1 || h.Problems[0].Nodes[0] != "host-1" {
-				return fmt.Errorf("%s", answer)
-			}
-			return nil
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		key := tokenFile(t, "the cluster's secret")
+		one := startNode(t, "host-1", directory.RoleHost, key)
+		gate := startNode(t, "gateway-1", directory.RoleGateway, key, one.Members.Addr())
+		for _, n := range []*node{one, gate} {
+			wait.For(t, "the verdict of "+n.ID.Name(), func() error {
+				_, answer := n.get(t, "/v1/health")
+				var h Health
+				if err := json.Unmarshal([]byte(answer), &h); err != nil {
+					return err
+				}
+				if h.State != StateCritical || h.Asked != 2 || h.Answered != 2 || len(h.Problems) != 1 || h.Problems[0].Nodes[0] != "host-1" {
+					return fmt.Errorf("%s", answer)
+				}
+				return nil
+			})
+		}
+	})
 }
 
 func TestMetricTellsWhatTheClusterLacks(t *testing.T) {
-	t.Parallel()
-	key := tokenFile(t, "the cluster's secret")
-	gate := startNode(t, "gateway-1", directory.RoleGateway, key)
-	noHost := func(want float64) {
-		eventually(t, "limpet_problems", func() error {
-			w := gate.server.watch
-			w.once(time.Now())
-			if got := testutil.ToFloat64(w.gauge.WithLabelValues(NoHost.Code, string(Critical))); got != want {
-				return fmt.Errorf("no_host is %v, want %v", got, want)
-			}
-			return nil
-		})
-	}
-	noHost(1)
-	startNode(t, "host-1", directory.RoleHost, key, gate.Members.Addr())
-	noHost(0)
+	synctest.Test(t, func(t *testing.T) {
+		key := tokenFile(t, "the cluster's secret")
+		gate := startNode(t, "gateway-1", directory.RoleGateway, key)
+		noHost := func(want float64) {
+			wait.For(t, "limpet_problems", func() error {
+				w := gate.server.watch
+				w.once(time.Now())
+				if got := testutil.ToFloat64(w.gauge.WithLabelValues(NoHost.Code, string(Critical))); got != want {
+					return fmt.Errorf("no_host is %v, want %v", got, want)
+				}
+				return nil
+			})
+		}
+		noHost(1)
+		startNode(t, "host-1", directory.RoleHost, key, gate.Members.Addr())
+		noHost(0)
+	})
 }
 
 // TestConditionsAreInTheRunbook also holds their words to what they are for.
@@ -187,15 +192,16 @@ func TestVerdictComparesNodes(t *testing.T) {
 }
 
 func TestProblemsBeginByTheClustersClock(t *testing.T) {
-	t.Parallel()
-	host := startNode(t, "host-1", directory.RoleHost, "")
-	now := time.Now()
-	store := now.Add(time.Hour).Round(0)
-	host.Mesh.Clock().Asked(now, now, store)
-	host.server.watch.once(now)
-	if got := host.server.watch.now().Problems; len(got) != 1 || got[0].Since.Sub(store).Abs() > time.Minute {
-		t.Errorf("at %v: %+v", store, got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		host := startNode(t, "host-1", directory.RoleHost, "")
+		now := time.Now()
+		store := now.Add(time.Hour).Round(0)
+		host.Mesh.Clock().Asked(now, now, store)
+		host.server.watch.once(now)
+		if got := host.server.watch.now().Problems; len(got) != 1 || got[0].Since.Sub(store).Abs() > time.Minute {
+			t.Errorf("at %v: %+v", store, got)
+		}
+	})
 }
 
 func TestWordsOfTheVerdict(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,12 +20,13 @@ import (
 	"github.com/limpet-games/limpet/internal/metric"
 	"github.com/limpet-games/limpet/internal/query"
 	"github.com/limpet-games/limpet/internal/testkit/leaktest"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
 
-// node is a process of a cluster, in this one.
+// node is a process of a cluster, in this one. Its test must run in a bubble.
 type node struct {
 	*daemon.Cluster
 	server *server
@@ -42,12 +42,10 @@ func startNode(t *testing.T, name string, role directory.Role, key string, join 
 
 func startNodeWith(t *testing.T, name string, role directory.Role, key string, serve func(Node), join ...string) *node {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	flags := daemon.ClusterFlags{Name: name, Cluster: "test", KeyFile: key, Gossip: "127.0.0.1:0", Join: join}
-	c, err := daemon.OpenCluster(flags, daemon.Self{Role: role, Kinds: []string{"chat"}, Ops: ln.Addr().String(), Log: zerolog.Nop()})
+	machine, ln := localnet.NewMachine(t), localnet.Listen(t)
+	localnet.RouteHTTP(t)
+	flags := daemon.ClusterFlags{Name: name, Cluster: "test", KeyFile: key, Gossip: machine.AnyPort(), Join: join}
+	c, err := daemon.OpenCluster(flags, daemon.Self{Role: role, Kinds: []string{"chat"}, Ops: ln.Addr().String(), Log: zerolog.Nop(), Network: machine})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,8 +94,7 @@ func (n *node) request(t *testing.T, method, path, body string) (int, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Do(req)
+	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,19 +190,4 @@ func tokenFile(t *testing.T, text string) string {
 		t.Fatal(err)
 	}
 	return path
-}
-
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		<-time.After(5 * time.Millisecond)
-	}
 }

@@ -10,10 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/link"
 	"github.com/limpet-games/limpet/internal/query"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 var update = flag.Bool("update", false, "write testdata/requests.golden anew")
@@ -97,77 +99,79 @@ func (h *releasedHost) told() []string {
 // TestRequestsReachReleasedHosts holds what a gateway sends to hosts of earlier
 // releases for each request of operators, and what it makes of their answers.
 func TestRequestsReachReleasedHosts(t *testing.T) {
-	key := tokenFile(t, "the cluster's secret")
-	released := newReleasedHost(t)
-	one := startNodeWith(t, "host-1", directory.RoleHost, key, func(n Node) {
-		n.Cluster.Mesh.OnCall(0x3e, released.serve)
-		n.Cluster.Mesh.OnCall(0x3d, released.query)
-	})
-	gate := startNode(t, "gateway-1", directory.RoleGateway, key, one.Members.Addr())
-	eventually(t, "the gateway sees the host", func() error {
-		if n := len(gate.Members.View().Hosts); n != 1 {
-			return fmt.Errorf("%d hosts", n)
+	synctest.Test(t, func(t *testing.T) {
+		key := tokenFile(t, "the cluster's secret")
+		released := newReleasedHost(t)
+		one := startNodeWith(t, "host-1", directory.RoleHost, key, func(n Node) {
+			n.Cluster.Mesh.OnCall(0x3e, released.serve)
+			n.Cluster.Mesh.OnCall(0x3d, released.query)
+		})
+		gate := startNode(t, "gateway-1", directory.RoleGateway, key, one.Members.Addr())
+		wait.For(t, "the gateway sees the host", func() error {
+			if n := len(gate.Members.View().Hosts); n != 1 {
+				return fmt.Errorf("%d hosts", n)
+			}
+			return nil
+		})
+		same := strings.NewReplacer(string(one.ID), "host-1#BOOT", one.Addr, "HOST:PORT")
+		var got strings.Builder
+		for _, r := range []string{
+			`POST /v1/move {"room":"chat/host-1.0","to":"host-1"}`,
+			`POST /v1/move {"room":"chat/host-1.0","to":"host-9"}`,
+			`POST /v1/move {"room":"chat","to":"host-1"}`,
+			`POST /v1/move {"room":"chat/host-1.0","to":"host-1","more":1}`,
+			`POST /v1/drain {"host":"host-1"}`,
+			`POST /v1/drain {"host":"host-1","dry_run":true,"deadline":1.5,"patience":0.001,"rate":200,"at_once":8,"pause":0.025}`,
+			`POST /v1/drain {"host":"host-1","deadline":"soon"}`,
+			`POST /v1/drain/cancel {"host":"host-1"}`,
+			`GET /v1/drain?host=host-1`,
+			`GET /v1/drain`,
+			`GET /v1/room?room=chat/host-1.0`,
+			`GET /v1/room?room=chat/none`,
+			`GET /v1/room?room=chat`,
+			`POST /v1/close {"room":"chat/host-1.0","reason":"tidied"}`,
+			`POST /v1/close {"room":"chat/none"}`,
+			`POST /v1/kick {"room":"chat/host-1.0","member":7,"reason":"tidied"}`,
+			`POST /v1/kick {"room":"chat/none","member":7}`,
+			`POST /v1/restart {"host":"host-1","dry_run":true,"force":true}`,
+			`GET /v1/restart?host=host-1`,
+			`POST /v1/confirm {"host":"host-1"}`,
+			`POST /v1/rebalance {"rate":10}`,
+			`POST /v1/rebalance {"dry_run":true,"stop":true}`,
+			`GET /v1/rebalance`,
+			`POST /v1/set-aside {"room":"chat/none","reason":"tidied"}`,
+			`POST /v1/put-back {"room":"chat/none~aside-1"}`,
+			`GET /v1/aside`,
+			`POST /v1/query {"query":"count by what"}`,
+			`POST /v1/secrets {"do":"add"}`,
+		} {
+			method, rest, _ := strings.Cut(r, " ")
+			path, body, _ := strings.Cut(rest, " ")
+			status, answer := gate.request(t, method, path, body)
+			fmt.Fprintln(&got, r)
+			for _, a := range released.told() {
+				fmt.Fprintln(&got, "  host:", same.Replace(a))
+			}
+			fmt.Fprintf(&got, "  %d %s\n", status, same.Replace(answer))
 		}
-		return nil
-	})
-	same := strings.NewReplacer(string(one.ID), "host-1#BOOT", one.Addr, "HOST:PORT")
-	var got strings.Builder
-	for _, r := range []string{
-		`POST /v1/move {"room":"chat/host-1.0","to":"host-1"}`,
-		`POST /v1/move {"room":"chat/host-1.0","to":"host-9"}`,
-		`POST /v1/move {"room":"chat","to":"host-1"}`,
-		`POST /v1/move {"room":"chat/host-1.0","to":"host-1","more":1}`,
-		`POST /v1/drain {"host":"host-1"}`,
-		`POST /v1/drain {"host":"host-1","dry_run":true,"deadline":1.5,"patience":0.001,"rate":200,"at_once":8,"pause":0.025}`,
-		`POST /v1/drain {"host":"host-1","deadline":"soon"}`,
-		`POST /v1/drain/cancel {"host":"host-1"}`,
-		`GET /v1/drain?host=host-1`,
-		`GET /v1/drain`,
-		`GET /v1/room?room=chat/host-1.0`,
-		`GET /v1/room?room=chat/none`,
-		`GET /v1/room?room=chat`,
-		`POST /v1/close {"room":"chat/host-1.0","reason":"tidied"}`,
-		`POST /v1/close {"room":"chat/none"}`,
-		`POST /v1/kick {"room":"chat/host-1.0","member":7,"reason":"tidied"}`,
-		`POST /v1/kick {"room":"chat/none","member":7}`,
-		`POST /v1/restart {"host":"host-1","dry_run":true,"force":true}`,
-		`GET /v1/restart?host=host-1`,
-		`POST /v1/confirm {"host":"host-1"}`,
-		`POST /v1/rebalance {"rate":10}`,
-		`POST /v1/rebalance {"dry_run":true,"stop":true}`,
-		`GET /v1/rebalance`,
-		`POST /v1/set-aside {"room":"chat/none","reason":"tidied"}`,
-		`POST /v1/put-back {"room":"chat/none~aside-1"}`,
-		`GET /v1/aside`,
-		`POST /v1/query {"query":"count by what"}`,
-		`POST /v1/secrets {"do":"add"}`,
-	} {
-		method, rest, _ := strings.Cut(r, " ")
-		path, body, _ := strings.Cut(rest, " ")
-		status, answer := gate.request(t, method, path, body)
-		fmt.Fprintln(&got, r)
-		for _, a := range released.told() {
-			fmt.Fprintln(&got, "  host:", same.Replace(a))
+		const golden = "testdata/requests.golden"
+		if *update {
+			if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
+				t.Fatal(err)
+			}
 		}
-		fmt.Fprintf(&got, "  %d %s\n", status, same.Replace(answer))
-	}
-	const golden = "testdata/requests.golden"
-	if *update {
-		if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
+		want, err := os.ReadFile(golden)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	was, is := strings.Split(string(want), "\n"), strings.Split(got.String(), "\n")
-	for i := range min(len(was), len(is)) {
-		if was[i] != is[i] {
-			t.Errorf("line %d:\n got %s\nwant %s", i+1, is[i], was[i])
+		was, is := strings.Split(string(want), "\n"), strings.Split(got.String(), "\n")
+		for i := range min(len(was), len(is)) {
+			if was[i] != is[i] {
+				t.Errorf("line %d:\n got %s\nwant %s", i+1, is[i], was[i])
+			}
 		}
-	}
-	if len(was) != len(is) {
-		t.Errorf("%d lines, want %d", len(is), len(was))
-	}
+		if len(was) != len(is) {
+			t.Errorf("%d lines, want %d", len(is), len(was))
+		}
+	})
 }

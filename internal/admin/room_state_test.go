@@ -7,9 +7,11 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/statesync"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -45,28 +47,30 @@ func (h *fakeHost) ShownState(_ context.Context, o RoomOrder) (a ShownState, err
 
 // TestRoomState asks a gateway, which asks the room's host.
 func TestRoomState(t *testing.T) {
-	key := tokenFile(t, "the cluster's secret")
-	one := startNode(t, "host-2", directory.RoleHost, key)
-	gate := startNode(t, "gateway-1", directory.RoleGateway, key, one.Members.Addr())
-	eventually(t, "the gateway sees the host", func() error {
-		if n := len(gate.Members.View().Hosts); n != 1 {
-			return fmt.Errorf("%d hosts", n)
+	synctest.Test(t, func(t *testing.T) {
+		key := tokenFile(t, "the cluster's secret")
+		one := startNode(t, "host-2", directory.RoleHost, key)
+		gate := startNode(t, "gateway-1", directory.RoleGateway, key, one.Members.Addr())
+		wait.For(t, "the gateway sees the host", func() error {
+			if n := len(gate.Members.View().Hosts); n != 1 {
+				return fmt.Errorf("%d hosts", n)
+			}
+			return nil
+		})
+		for path, want := range map[string]string{
+			"/v1/room/state?room=chat/host-2.1":                   `200 {"room":"chat/host-2.1","state":{"turn":3},"sent":100,"fields":[{"field":"turn","share":0.5}]}`,
+			"/v1/room/state?room=chat/host-2.1&member=7":          `200 {"room":"chat/host-2.1","state":{"turn":3},"sent":100,"fields":[{"field":"turn","share":0.5}]}`,
+			"/v1/room/state/member?room=chat/host-2.1&member=7":   `200 {"room":"chat/host-2.1","member":7,"state":{"turn":3,"hand":"ace"},"sent":100,"fields":[{"field":"turn","share":0.5}]}`,
+			"/v1/room/state?room=chat/host-2.0":                   `200 {"room":"chat/host-2.0","state":null,"sent":0,"fields":[]}`,
+			"/v1/room/state/member?room=chat/host-2.1&member=8":   `400 {"error":"ask host-2: bad_request: the room has no such member"}`,
+			"/v1/room/state/member?room=chat/host-2.1":            `400 {"error":"bad_request: member: want a number, as the room's members are listed"}`,
+			"/v1/room/state/member?room=chat/host-2.1&member=ann": `400 `,
+			"/v1/room/state?room=chat/none":                       `404 `,
+		} {
+			status, answer := gate.request(t, http.MethodGet, path, "")
+			if got := fmt.Sprint(status, " ", strings.TrimSpace(answer)); got != want && (!strings.HasSuffix(want, " ") || !strings.HasPrefix(got, want)) {
+				t.Errorf("%s\n got %s\nwant %s", path, got, want)
+			}
 		}
-		return nil
 	})
-	for path, want := range map[string]string{
-		"/v1/room/state?room=chat/host-2.1":                   `200 {"room":"chat/host-2.1","state":{"turn":3},"sent":100,"fields":[{"field":"turn","share":0.5}]}`,
-		"/v1/room/state?room=chat/host-2.1&member=7":          `200 {"room":"chat/host-2.1","state":{"turn":3},"sent":100,"fields":[{"field":"turn","share":0.5}]}`,
-		"/v1/room/state/member?room=chat/host-2.1&member=7":   `200 {"room":"chat/host-2.1","member":7,"state":{"turn":3,"hand":"ace"},"sent":100,"fields":[{"field":"turn","share":0.5}]}`,
-		"/v1/room/state?room=chat/host-2.0":                   `200 {"room":"chat/host-2.0","state":null,"sent":0,"fields":[]}`,
-		"/v1/room/state/member?room=chat/host-2.1&member=8":   `400 {"error":"ask host-2: bad_request: the room has no such member"}`,
-		"/v1/room/state/member?room=chat/host-2.1":            `400 {"error":"bad_request: member: want a number, as the room's members are listed"}`,
-		"/v1/room/state/member?room=chat/host-2.1&member=ann": `400 `,
-		"/v1/room/state?room=chat/none":                       `404 `,
-	} {
-		status, answer := gate.request(t, http.MethodGet, path, "")
-		if got := fmt.Sprint(status, " ", strings.TrimSpace(answer)); got != want && (!strings.HasSuffix(want, " ") || !strings.HasPrefix(got, want)) {
-			t.Errorf("%s\n got %s\nwant %s", path, got, want)
-		}
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,13 +38,8 @@ func each(t *testing.T, play func(*testing.T, *Clock)) {
 // heard is how long after from the alarm rang.
 func heard(t *testing.T, a *Alarm, from time.Time) time.Duration {
 	t.Helper()
-	select {
-	case <-a.C:
-		return time.Since(from)
-	case <-time.After(10 * time.Second):
-		t.Fatal("it does not ring")
-		return 0
-	}
+	wait.Receive(t, "the alarm", a.C)
+	return time.Since(from)
 }
 
 func TestAlarmsRingOnceAndNeverEarly(t *testing.T) {

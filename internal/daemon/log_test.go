@@ -10,11 +10,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/quiet"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 // TestLogLevelChangesWhileItRuns by request and by signal, for logs that were made before.
@@ -35,7 +37,7 @@ func TestLogLevelChangesWhileItRuns(t *testing.T) {
 			}
 			signal := func(want zerolog.Level) {
 				syscall.Kill(syscall.Getpid(), syscall.SIGUSR1)
-				eventually(t, "the signal is heeded", func() error {
+				wait.For(t, "the signal is heeded", func() error {
 					if got := zerolog.GlobalLevel(); got != want {
 						return fmt.Errorf("level %s, want %s", got, want)
 					}
@@ -83,20 +85,22 @@ func TestTextInLogsStaysText(t *testing.T) {
 }
 
 func TestRepeatedLinesAreCounted(t *testing.T) {
-	var out bytes.Buffer
-	log := quiet.Log(zerolog.New(&out), 2, 100*time.Millisecond)
-	for range 60 {
-		log.Info().Msg("again")
-	}
-	written := strings.Count(out.String(), "\n")
-	eventually(t, "the next line tells how many were left out", func() error {
-		log.Info().Msg("again")
-		if !strings.Contains(out.String(), `"left_out":`) {
-			return fmt.Errorf("%s", &out)
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		log := quiet.Log(zerolog.New(&out), 2, 100*time.Millisecond)
+		for range 60 {
+			log.Info().Msg("again")
 		}
-		return nil
+		written := strings.Count(out.String(), "\n")
+		wait.For(t, "the next line tells how many were left out", func() error {
+			log.Info().Msg("again")
+			if !strings.Contains(out.String(), `"left_out":`) {
+				return fmt.Errorf("%s", &out)
+			}
+			return nil
+		})
+		if written > 50 {
+			t.Errorf("%d lines of 60", written)
+		}
 	})
-	if written > 50 {
-		t.Errorf("%d lines of 60", written)
-	}
 }

@@ -30,7 +30,6 @@ func TestNotify(t *testing.T) {
 	if err := Notify(NotifyReady); err != nil {
 		t.Fatal(err)
 	}
-	conn.SetReadDeadline(time.Now().Add(5 * time.Second))
 	p := make([]byte, 64)
 	if n, err := conn.Read(p); err != nil || string(p[:n]) != NotifyReady {
 		t.Errorf("got %q, %v", p[:n], err)
@@ -52,7 +51,6 @@ func manager(t *testing.T) func() string {
 	t.Cleanup(func() { conn.Close() })
 	t.Setenv("NOTIFY_SOCKET", path)
 	return func() string {
-		conn.SetReadDeadline(time.Now().Add(10 * time.Second))
 		p := make([]byte, 512)
 		n, err := conn.Read(p)
 		if err != nil {

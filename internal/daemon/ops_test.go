@@ -17,16 +17,18 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/certs"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
 const testToken = "a-token-of-some-length"
 
-// serveOps runs an operations listener and returns its address.
+// serveOps runs an operations listener in a bubble and returns its address.
 func serveOps(t *testing.T, flags OpsFlags, prepare func(*Ops)) string {
 	t.Helper()
 	o, err := NewOps(flags, zerolog.Nop(), NewRegistry("testd"))
@@ -36,10 +38,7 @@ func serveOps(t *testing.T, flags OpsFlags, prepare func(*Ops)) string {
 	if prepare != nil {
 		prepare(o)
 	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := localnet.Listen(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- o.Run(ctx, ln) }()
@@ -76,7 +75,7 @@ func (r request) do(t *testing.T, addr string) (status int, body string) {
 		req.Header.Set("Origin", r.origin)
 	}
 	client := &http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true},
+		Transport:     &http.Transport{DialContext: localnet.NetDialer(t), DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := client.Do(req)
@@ -92,60 +91,64 @@ func (r request) do(t *testing.T, addr string) (status int, body string) {
 }
 
 func TestHealthAndMetrics(t *testing.T) {
-	addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil)
-	if status, body := (request{path: "/healthz"}).do(t, addr); status != http.StatusOK || !strings.Contains(body, "true") {
-		t.Errorf("health: %d %s", status, body)
-	}
-	status, body := request{path: "/metrics"}.do(t, addr)
-	for _, want := range []string{`limpet_build_info{`, `program="testd"`, "go_goroutines", "process_cpu_seconds_total"} {
-		if status != http.StatusOK || !strings.Contains(body, want) {
-			t.Errorf("metrics: %d, lack %s", status, want)
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil)
+		if status, body := (request{path: "/healthz"}).do(t, addr); status != http.StatusOK || !strings.Contains(body, "true") {
+			t.Errorf("health: %d %s", status, body)
 		}
-	}
-	if status, _ := (request{path: "/debug/pprof/goroutine?debug=1"}).do(t, addr); status != http.StatusOK {
-		t.Errorf("pprof: %d", status)
-	}
-	if status, body := (request{path: "/debug/pprof/cmdline"}).do(t, addr); status != http.StatusOK || strings.Contains(body, "-test.") {
-		t.Errorf("command line: %d %q, want the program alone", status, body)
-	}
-	if status, _ := (request{path: "/elsewhere"}).do(t, addr); status != http.StatusNotFound {
-		t.Errorf("elsewhere: %d", status)
-	}
+		status, body := request{path: "/metrics"}.do(t, addr)
+		for _, want := range []string{`limpet_build_info{`, `program="testd"`, "go_goroutines", "process_cpu_seconds_total"} {
+			if status != http.StatusOK || !strings.Contains(body, want) {
+				t.Errorf("metrics: %d, lack %s", status, want)
+			}
+		}
+		if status, _ := (request{path: "/debug/pprof/goroutine?debug=1"}).do(t, addr); status != http.StatusOK {
+			t.Errorf("pprof: %d", status)
+		}
+		if status, body := (request{path: "/debug/pprof/cmdline"}).do(t, addr); status != http.StatusOK || strings.Contains(body, "-test.") {
+			t.Errorf("command line: %d %q, want the program alone", status, body)
+		}
+		if status, _ := (request{path: "/elsewhere"}).do(t, addr); status != http.StatusNotFound {
+			t.Errorf("elsewhere: %d", status)
+		}
+	})
 }
 
 func TestReadinessTellsReasons(t *testing.T) {
-	var down atomic.Bool
-	down.Store(true)
-	addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, func(o *Ops) {
-		o.Ready("always", func() error { return nil })
-		o.Ready("store", func() error {
-			if down.Load() {
-				return errors.New("no lease yet")
-			}
-			return nil
+	synctest.Test(t, func(t *testing.T) {
+		var down atomic.Bool
+		down.Store(true)
+		addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, func(o *Ops) {
+			o.Ready("always", func() error { return nil })
+			o.Ready("store", func() error {
+				if down.Load() {
+					return errors.New("no lease yet")
+				}
+				return nil
+			})
 		})
+		ask := func() (int, map[string]string) {
+			status, body := request{path: "/readyz"}.do(t, addr)
+			var answer struct {
+				Ready   bool
+				Reasons map[string]string
+			}
+			if err := json.Unmarshal([]byte(body), &answer); err != nil {
+				t.Fatalf("%s: %v", body, err)
+			}
+			if answer.Ready != (status == http.StatusOK) {
+				t.Errorf("status %d with %s", status, body)
+			}
+			return status, answer.Reasons
+		}
+		if status, reasons := ask(); status != http.StatusServiceUnavailable || len(reasons) != 1 || reasons["store"] != "no lease yet" {
+			t.Errorf("not ready: %d %v", status, reasons)
+		}
+		down.Store(false)
+		if status, reasons := ask(); status != http.StatusOK || len(reasons) != 0 {
+			t.Errorf("ready: %d %v", status, reasons)
+		}
 	})
-	ask := func() (int, map[string]string) {
-		status, body := request{path: "/readyz"}.do(t, addr)
-		var answer struct {
-			Ready   bool
-			Reasons map[string]string
-		}
-		if err := json.Unmarshal([]byte(body), &answer); err != nil {
-			t.Fatalf("%s: %v", body, err)
-		}
-		if answer.Ready != (status == http.StatusOK) {
-			t.Errorf("status %d with %s", status, body)
-		}
-		return status, answer.Reasons
-	}
-	if status, reasons := ask(); status != http.StatusServiceUnavailable || len(reasons) != 1 || reasons["store"] != "no lease yet" {
-		t.Errorf("not ready: %d %v", status, reasons)
-	}
-	down.Store(false)
-	if status, reasons := ask(); status != http.StatusOK || len(reasons) != 0 {
-		t.Errorf("ready: %d %v", status, reasons)
-	}
 }
 
 func tokenFile(t *testing.T, text string) string {
@@ -158,28 +161,30 @@ func tokenFile(t *testing.T, text string) string {
 }
 
 func TestTokenIsAskedForAllButProbes(t *testing.T) {
-	addr := serveOps(t, OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, testToken+"\n")}, func(o *Ops) {
-		o.HandleJSON("GET /v1/thing", func(*http.Request) (any, error) { return "a thing", nil })
-	})
-	for _, c := range []struct {
-		path, token string
-		want        int
-	}{
-		{"/healthz", "", http.StatusOK},
-		{"/readyz", "", http.StatusOK},
-		{"/metrics", "", http.StatusUnauthorized},
-		{"/debug/pprof/", "", http.StatusUnauthorized},
-		{"/v1/thing", "", http.StatusUnauthorized},
-		{"/v1/thing", testToken[:len(testToken)-1], http.StatusUnauthorized},
-		{"/v1/thing", testToken + "x", http.StatusUnauthorized},
-		{"/v1/thing", testToken, http.StatusOK},
-		{"/healthz/../v1/thing", "", http.StatusUnauthorized},
-		{"/metrics", testToken, http.StatusOK},
-	} {
-		if status, body := (request{path: c.path, token: c.token}).do(t, addr); status != c.want {
-			t.Errorf("%s with token %q: %d %s, want %d", c.path, c.token, status, body, c.want)
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, testToken+"\n")}, func(o *Ops) {
+			o.HandleJSON("GET /v1/thing", func(*http.Request) (any, error) { return "a thing", nil })
+		})
+		for _, c := range []struct {
+			path, token string
+			want        int
+		}{
+			{"/healthz", "", http.StatusOK},
+			{"/readyz", "", http.StatusOK},
+			{"/metrics", "", http.StatusUnauthorized},
+			{"/debug/pprof/", "", http.StatusUnauthorized},
+			{"/v1/thing", "", http.StatusUnauthorized},
+			{"/v1/thing", testToken[:len(testToken)-1], http.StatusUnauthorized},
+			{"/v1/thing", testToken + "x", http.StatusUnauthorized},
+			{"/v1/thing", testToken, http.StatusOK},
+			{"/healthz/../v1/thing", "", http.StatusUnauthorized},
+			{"/metrics", testToken, http.StatusOK},
+		} {
+			if status, body := (request{path: c.path, token: c.token}).do(t, addr); status != c.want {
+				t.Errorf("%s with token %q: %d %s, want %d", c.path, c.token, status, body, c.want)
+			}
 		}
-	}
+	})
 }
 
 func TestOffLoopbackNeedsAToken(t *testing.T) {
@@ -194,32 +199,34 @@ func TestOffLoopbackNeedsAToken(t *testing.T) {
 }
 
 func TestForeignNamesAndOriginsAreRefused(t *testing.T) {
-	var called atomic.Int32
-	addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0", Hosts: []string{"ops.example"}}, func(o *Ops) {
-		o.Handle("/v1/act", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { called.Add(1) }))
-	})
-	for _, c := range []struct {
-		request
-		want int
-	}{
-		{request{path: "/v1/act", host: "evil.example"}, http.StatusMisdirectedRequest},
-		{request{path: "/v1/act", host: "evil.example:7402"}, http.StatusMisdirectedRequest},
-		{request{path: "/v1/act", host: "127.0.0.1.evil.example"}, http.StatusMisdirectedRequest},
-		{request{path: "/", host: "evil.example"}, http.StatusMisdirectedRequest},
-		{request{path: "/metrics/../v1/act", host: "evil.example"}, http.StatusMisdirectedRequest},
-		{request{path: "/v1/act", method: "POST", origin: "http://evil.example"}, http.StatusForbidden},
-		{request{path: "/v1/act", host: "localhost:1"}, http.StatusOK},
-		{request{path: "/v1/act", host: "OPS.example"}, http.StatusOK},
-		{request{path: "/v1/act", method: "POST", origin: "http://" + addr}, http.StatusOK},
-		{request{path: "/v1/act", method: "POST"}, http.StatusOK},
-		{request{path: "/debug/pprof/profile", origin: "http://evil.example"}, http.StatusForbidden},
-	} {
-		before := called.Load()
-		status, body := c.do(t, addr)
-		if status != c.want || (called.Load() > before) != (c.want == http.StatusOK) {
-			t.Errorf("%+v: %d %s, want %d", c.request, status, body, c.want)
+	synctest.Test(t, func(t *testing.T) {
+		var called atomic.Int32
+		addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0", Hosts: []string{"ops.example"}}, func(o *Ops) {
+			o.Handle("/v1/act", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { called.Add(1) }))
+		})
+		for _, c := range []struct {
+			request
+			want int
+		}{
+			{request{path: "/v1/act", host: "evil.example"}, http.StatusMisdirectedRequest},
+			{request{path: "/v1/act", host: "evil.example:7402"}, http.StatusMisdirectedRequest},
+			{request{path: "/v1/act", host: "127.0.0.1.evil.example"}, http.StatusMisdirectedRequest},
+			{request{path: "/", host: "evil.example"}, http.StatusMisdirectedRequest},
+			{request{path: "/metrics/../v1/act", host: "evil.example"}, http.StatusMisdirectedRequest},
+			{request{path: "/v1/act", method: "POST", origin: "http://evil.example"}, http.StatusForbidden},
+			{request{path: "/v1/act", host: "localhost:1"}, http.StatusOK},
+			{request{path: "/v1/act", host: "OPS.example"}, http.StatusOK},
+			{request{path: "/v1/act", method: "POST", origin: "http://" + addr}, http.StatusOK},
+			{request{path: "/v1/act", method: "POST"}, http.StatusOK},
+			{request{path: "/debug/pprof/profile", origin: "http://evil.example"}, http.StatusForbidden},
+		} {
+			before := called.Load()
+			status, body := c.do(t, addr)
+			if status != c.want || (called.Load() > before) != (c.want == http.StatusOK) {
+				t.Errorf("%+v: %d %s, want %d", c.request, status, body, c.want)
+			}
 		}
-	}
+	})
 }
 
 const roleFile = `
@@ -230,33 +237,35 @@ destroy destroy-token-for-tests   ada
 `
 
 func TestRoles(t *testing.T) {
-	act := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
-	addr := serveOps(t, OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, roleFile)}, func(o *Ops) {
-		o.Handle("GET /v1/thing", act)
-		o.Handle("POST /v1/end", act)
-		o.HandleRole(RoleDrain, "POST /v1/move", act)
-		o.HandleRole(RoleNone, "GET /page", act)
-	})
-	for path, want := range map[string][4]int{ // without a token, read, drain, destroy
-		"GET /v1/thing":     {401, 200, 200, 200},
-		"HEAD /v1/thing":    {401, 200, 200, 200},
-		"GET /metrics":      {401, 200, 200, 200},
-		"POST /v1/move":     {401, 403, 200, 200},
-		"POST /v1/end":      {401, 403, 403, 200},
-		"POST /v1/nothing":  {401, 403, 403, 404},
-		"GET /debug/pprof/": {401, 403, 403, 200},
-		"GET /page":         {200, 200, 200, 200},
-		"GET /healthz":      {200, 200, 200, 200},
-		"DELETE /v1/thing":  {401, 403, 403, 405},
-		"POST //v1/end":     {401, 403, 403, 307},
-	} {
-		method, path, _ := strings.Cut(path, " ")
-		for i, token := range []string{"", "read-token-for-tests", "drain-token-for-tests", "destroy-token-for-tests"} {
-			if status, body := (request{method: method, path: path, token: token}).do(t, addr); status != want[i] {
-				t.Errorf("%s %s with %q: %d %s, want %d", method, path, token, status, body, want[i])
+	synctest.Test(t, func(t *testing.T) {
+		act := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		addr := serveOps(t, OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, roleFile)}, func(o *Ops) {
+			o.Handle("GET /v1/thing", act)
+			o.Handle("POST /v1/end", act)
+			o.HandleRole(RoleDrain, "POST /v1/move", act)
+			o.HandleRole(RoleNone, "GET /page", act)
+		})
+		for path, want := range map[string][4]int{ // without a token, read, drain, destroy
+			"GET /v1/thing":     {401, 200, 200, 200},
+			"HEAD /v1/thing":    {401, 200, 200, 200},
+			"GET /metrics":      {401, 200, 200, 200},
+			"POST /v1/move":     {401, 403, 200, 200},
+			"POST /v1/end":      {401, 403, 403, 200},
+			"POST /v1/nothing":  {401, 403, 403, 404},
+			"GET /debug/pprof/": {401, 403, 403, 200},
+			"GET /page":         {200, 200, 200, 200},
+			"GET /healthz":      {200, 200, 200, 200},
+			"DELETE /v1/thing":  {401, 403, 403, 405},
+			"POST //v1/end":     {401, 403, 403, 307},
+		} {
+			method, path, _ := strings.Cut(path, " ")
+			for i, token := range []string{"", "read-token-for-tests", "drain-token-for-tests", "destroy-token-for-tests"} {
+				if status, body := (request{method: method, path: path, token: token}).do(t, addr); status != want[i] {
+					t.Errorf("%s %s with %q: %d %s, want %d", method, path, token, status, body, want[i])
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestTokensAreReadAgain(t *testing.T) {
@@ -307,20 +316,22 @@ func TestTokenFiles(t *testing.T) {
 }
 
 func TestWrongTokensAreSlowedDown(t *testing.T) {
-	addr := serveOps(t, OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, testToken)}, nil)
-	var last int
-	for range maxFailures + 1 {
-		last, _ = request{path: "/metrics", token: "guess"}.do(t, addr)
-	}
-	if last != http.StatusTooManyRequests {
-		t.Errorf("after %d wrong tokens: %d", maxFailures, last)
-	}
-	if status, _ := (request{path: "/metrics", token: testToken}).do(t, addr); status != http.StatusTooManyRequests {
-		t.Errorf("the right one, guessed among many: %d", status)
-	}
-	if status, _ := (request{path: "/healthz"}).do(t, addr); status != http.StatusOK {
-		t.Errorf("a probe from there: %d", status)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, testToken)}, nil)
+		var last int
+		for range maxFailures + 1 {
+			last, _ = request{path: "/metrics", token: "guess"}.do(t, addr)
+		}
+		if last != http.StatusTooManyRequests {
+			t.Errorf("after %d wrong tokens: %d", maxFailures, last)
+		}
+		if status, _ := (request{path: "/metrics", token: testToken}).do(t, addr); status != http.StatusTooManyRequests {
+			t.Errorf("the right one, guessed among many: %d", status)
+		}
+		if status, _ := (request{path: "/healthz"}).do(t, addr); status != http.StatusOK {
+			t.Errorf("a probe from there: %d", status)
+		}
+	})
 }
 
 func TestFailuresAreForgottenAndBounded(t *testing.T) {
@@ -392,59 +403,61 @@ func TestOperatorsAreAudited(t *testing.T) {
 
 // With a certificate the listener speaks TLS, and nothing else.
 func TestOperationsOverTLS(t *testing.T) {
-	ca, err := certs.NewAuthority("c", time.Now(), 90*24*time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	cert, key := filepath.Join(dir, "ops.pem"), filepath.Join(dir, "ops-key.pem")
-	if err := ca.IssueServer([]string{"localhost"}, time.Now(), 60*24*time.Hour, cert, key); err != nil {
-		t.Fatal(err)
-	}
-	if err := ca.Write(filepath.Join(dir, "ca.pem"), filepath.Join(dir, "ca-key.pem")); err != nil {
-		t.Fatal(err)
-	}
-	roots := x509.NewCertPool()
-	raw, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
-	if err != nil || !roots.AppendCertsFromPEM(raw) {
-		t.Fatal(err)
-	}
-	var log logText
-	o, err := NewOps(OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, testToken), Cert: cert, Key: key}, zerolog.New(&log), NewRegistry("t"))
-	if err != nil || log.String() != "" {
-		t.Fatalf("%v; log: %s", err, &log)
-	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- o.Run(ctx, ln) }()
-	defer func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	}()
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "localhost"}, DisableKeepAlives: true}}
-	_, port, _ := net.SplitHostPort(ln.Addr().String())
-	for url, want := range map[string]int{"https://localhost:" + port + "/v1/x": http.StatusNotFound, "http://localhost:" + port + "/healthz": http.StatusBadRequest} {
-		req, err := http.NewRequest(http.MethodGet, url, nil)
+	synctest.Test(t, func(t *testing.T) {
+		ca, err := certs.NewAuthority("c", time.Now(), 90*24*time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
-		req.Header.Set("Authorization", "Bearer "+testToken)
-		req.Header.Set("Origin", "https://localhost:"+port)
-		resp, err := client.Do(req)
-		if err != nil {
+		dir := t.TempDir()
+		cert, key := filepath.Join(dir, "ops.pem"), filepath.Join(dir, "ops-key.pem")
+		if err := ca.IssueServer([]string{"localhost"}, time.Now(), 60*24*time.Hour, cert, key); err != nil {
 			t.Fatal(err)
 		}
-		resp.Body.Close()
-		if resp.StatusCode != want {
-			t.Errorf("%s: %s, want %d", url, resp.Status, want)
+		if err := ca.Write(filepath.Join(dir, "ca.pem"), filepath.Join(dir, "ca-key.pem")); err != nil {
+			t.Fatal(err)
 		}
-	}
+		roots := x509.NewCertPool()
+		raw, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
+		if err != nil || !roots.AppendCertsFromPEM(raw) {
+			t.Fatal(err)
+		}
+		var log logText
+		o, err := NewOps(OpsFlags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, testToken), Cert: cert, Key: key}, zerolog.New(&log), NewRegistry("t"))
+		if err != nil || log.String() != "" {
+			t.Fatalf("%v; log: %s", err, &log)
+		}
+		ln := localnet.Listen(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- o.Run(ctx, ln) }()
+		defer func() {
+			cancel()
+			if err := <-ended; err != nil {
+				t.Error(err)
+			}
+		}()
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return localnet.Dialer(t)(ctx, ln.Addr().String())
+		}
+		client := &http.Client{Transport: &http.Transport{DialContext: dial, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "localhost"}, DisableKeepAlives: true}}
+		_, port, _ := net.SplitHostPort(ln.Addr().String())
+		for url, want := range map[string]int{"https://localhost:" + port + "/v1/x": http.StatusNotFound, "http://localhost:" + port + "/healthz": http.StatusBadRequest} {
+			req, err := http.NewRequest(http.MethodGet, url, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Header.Set("Authorization", "Bearer "+testToken)
+			req.Header.Set("Origin", "https://localhost:"+port)
+			resp, err := client.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp.Body.Close()
+			if resp.StatusCode != want {
+				t.Errorf("%s: %s, want %d", url, resp.Status, want)
+			}
+		}
+	})
 }
 
 func TestProfilesAreForThisMachine(t *testing.T) {
@@ -466,30 +479,34 @@ func TestProfilesAreForThisMachine(t *testing.T) {
 
 // Probes and scrapers have names of their own for a process.
 func TestProbesAndScrapersByName(t *testing.T) {
-	addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil)
-	for _, path := range []string{"GET /healthz", "HEAD /readyz", "OPTIONS /readyz", "OPTIONS /", "GET /metrics"} {
-		method, path, _ := strings.Cut(path, " ")
-		for _, host := range []string{"gateway-1:7412", "gateway-1.game.example"} {
-			if status, body := (request{path: path, host: host, method: method}).do(t, addr); status != http.StatusOK {
-				t.Errorf("%s %s of %s: %d %s", method, path, host, status, body)
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil)
+		for _, path := range []string{"GET /healthz", "HEAD /readyz", "OPTIONS /readyz", "OPTIONS /", "GET /metrics"} {
+			method, path, _ := strings.Cut(path, " ")
+			for _, host := range []string{"gateway-1:7412", "gateway-1.game.example"} {
+				if status, body := (request{path: path, host: host, method: method}).do(t, addr); status != http.StatusOK {
+					t.Errorf("%s %s of %s: %d %s", method, path, host, status, body)
+				}
 			}
 		}
-	}
+	})
 }
 
 // HAProxy's health checks, unless told otherwise, are HTTP/1.0 without a name.
 func TestHealthChecksWithoutAName(t *testing.T) {
-	addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil)
-	for _, check := range []string{"OPTIONS / HTTP/1.0\r\n\r\n", "GET /readyz HTTP/1.0\r\n\r\n", "HEAD /healthz HTTP/1.0\r\n\r\n"} {
-		nc, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil)
+		for _, check := range []string{"OPTIONS / HTTP/1.0\r\n\r\n", "GET /readyz HTTP/1.0\r\n\r\n", "HEAD /healthz HTTP/1.0\r\n\r\n"} {
+			nc, err := localnet.Dialer(t)(t.Context(), addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			io.WriteString(nc, check)
+			said, err := io.ReadAll(nc)
+			nc.Close()
+			if err != nil || !strings.HasPrefix(string(said), "HTTP/1.0 200 ") {
+				t.Errorf("%q is answered %q, %v", check, said, err)
+			}
 		}
-		io.WriteString(nc, check)
-		said, err := io.ReadAll(nc)
-		nc.Close()
-		if err != nil || !strings.HasPrefix(string(said), "HTTP/1.0 200 ") {
-			t.Errorf("%q is answered %q, %v", check, said, err)
-		}
-	}
+	})
 }

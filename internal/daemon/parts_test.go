@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -62,9 +63,8 @@ func TestPartThatEndsEndsTheRest(t *testing.T) {
 	}
 }
 
-func TestSecondSignalMeansNow(t *testing.T) {
-	now := make(chan struct{})
-	s, stop := hearStops(t.Context(), func() { close(now) })
+func TestSignalTellsToStop(t *testing.T) {
+	s, stop := hearStops(t.Context(), func() { t.Error("one signal counts as two") })
 	defer stop()
 	ctx, w := s.told, &Wiring{stops: s}
 	undo, told := w.StopAtOnce()
@@ -80,16 +80,25 @@ func TestSecondSignalMeansNow(t *testing.T) {
 		t.Error("not told after a signal")
 	}
 	undo()
-	syscall.Kill(syscall.Getpid(), syscall.SIGTERM) // the same one, passed on
-	select {
-	case <-now:
-		t.Error("one signal that came twice counts as two")
-	case <-time.After(sameSignal + 100*time.Millisecond):
-	}
-	syscall.Kill(syscall.Getpid(), syscall.SIGTERM)
-	select {
-	case <-now:
-	case <-time.After(10 * time.Second):
-		t.Error("the second signal does nothing")
-	}
+}
+
+func TestSecondSignalMeansNow(t *testing.T) {
+	_, stop := hearStops(t.Context(), nil) // os/signal must start its goroutines outside the bubble
+	stop()
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		s, stop := hearStops(t.Context(), func() { calls.Add(1) })
+		defer stop()
+		s.signals <- syscall.SIGTERM
+		s.signals <- syscall.SIGTERM // the same one, passed on
+		time.Sleep(sameSignal + time.Millisecond)
+		if calls.Load() != 0 {
+			t.Error("one signal that came twice counts as two")
+		}
+		s.signals <- syscall.SIGTERM
+		synctest.Wait()
+		if calls.Load() != 1 {
+			t.Error("the second signal does nothing")
+		}
+	})
 }

@@ -11,13 +11,16 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
 // postHead opens a connection and sends the head of a request that is to be its last.
-func postHead(t *testing.T, addr, path, token, headers string) *net.TCPConn {
+func postHead(t *testing.T, addr, path, token, headers string) net.Conn {
 	t.Helper()
-	c, err := net.Dial("tcp", addr)
+	c, err := localnet.Dialer(t)(t.Context(), addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +30,7 @@ func postHead(t *testing.T, addr, path, token, headers string) *net.TCPConn {
 		path, token, headers); err != nil {
 		t.Fatal(err)
 	}
-	return c.(*net.TCPConn)
+	return c
 }
 
 func statusOf(t *testing.T, c net.Conn) int {
@@ -42,27 +45,28 @@ func statusOf(t *testing.T, c net.Conn) int {
 
 // A client that sends all of its request before it reads, as Python's urllib does, learns why it was refused.
 func TestRefusalsReachClientsThatStillSend(t *testing.T) {
-	addr := serveOps(t, OpsFlags{TokenFile: tokenFile(t, testToken)}, nil)
-	for _, c := range []struct {
-		token  string
-		status int
-	}{{testToken, http.StatusRequestEntityTooLarge}, {"not-one-of-the-tokens", http.StatusUnauthorized}} {
-		body := make([]byte, maxUnread)
-		conn := postHead(t, addr, "/v1/move", c.token, fmt.Sprint("Content-Length: ", len(body)))
-		conn.SetWriteBuffer(64 << 10) // the kernel must not take all of it
-		if _, err := conn.Write(body); err != nil {
-			t.Fatalf("before the answer %d: %v", c.status, err)
-		}
-		if got := statusOf(t, conn); got != c.status {
-			t.Errorf("status %d, want %d", got, c.status)
-		}
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{TokenFile: tokenFile(t, testToken)}, nil)
+		for _, c := range []struct {
+			token  string
+			status int
+		}{{testToken, http.StatusRequestEntityTooLarge}, {"not-one-of-the-tokens", http.StatusUnauthorized}} {
+			body := make([]byte, maxUnread) // more than the connection buffers
+			conn := postHead(t, addr, "/v1/move", c.token, fmt.Sprint("Content-Length: ", len(body)))
+			if _, err := conn.Write(body); err != nil {
+				t.Fatalf("before the answer %d: %v", c.status, err)
+			}
+			if got := statusOf(t, conn); got != c.status {
+				t.Errorf("status %d, want %d", got, c.status)
+			}
 
-		conn = postHead(t, addr, "/v1/move", c.token, fmt.Sprint("Expect: 100-continue\r\nContent-Length: ", len(body)))
-		conn.SetDeadline(time.Now().Add(10 * time.Second)) // less than the server would wait for the body
-		if got := statusOf(t, conn); got != c.status {
-			t.Errorf("a client that asks before it sends: status %d, want %d", got, c.status)
+			conn = postHead(t, addr, "/v1/move", c.token, fmt.Sprint("Expect: 100-continue\r\nContent-Length: ", len(body)))
+			conn.SetDeadline(time.Now().Add(10 * time.Second)) // less than the server would wait for the body
+			if got := statusOf(t, conn); got != c.status {
+				t.Errorf("a client that asks before it sends: status %d, want %d", got, c.status)
+			}
 		}
-	}
+	})
 }
 
 // A client that was told to continue learns that its body of unknown length is too big.
@@ -98,9 +102,11 @@ type zeros struct{}
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestRefusedBodiesAreNotReadForever(t *testing.T) {
-	const length = 16 * maxUnread
-	conn := postHead(t, serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil), "/v1/move", "", fmt.Sprint("Content-Length: ", length))
-	if n, err := io.CopyN(conn, zeros{}, length); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("the connection is still open after %d bytes: %v", n, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const length = 16 * maxUnread
+		conn := postHead(t, serveOps(t, OpsFlags{Addr: "127.0.0.1:0"}, nil), "/v1/move", "", fmt.Sprint("Content-Length: ", length))
+		if n, err := io.CopyN(conn, zeros{}, length); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the connection is still open after %d bytes: %v", n, err)
+		}
+	})
 }

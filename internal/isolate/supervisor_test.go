@@ -1,3 +1,5 @@
+//go:build integration
+
 package isolate
 
 import (
@@ -14,6 +16,8 @@ import (
 
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
+
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 // TestMain is also the program of the children that these tests start.
@@ -90,13 +94,14 @@ func supervise(t *testing.T, ends string, change func(*Config)) *watched {
 
 func (w *watched) until(t *testing.T, what string, is func(State) bool) State {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if st := w.State(); is(st) {
-			return st
+	var st State
+	wait.For(t, what, func() error {
+		if st = w.State(); !is(st) {
+			return fmt.Errorf("%+v", st)
 		}
-	}
-	t.Fatalf("%s: %+v", what, w.State())
-	return State{}
+		return nil
+	})
+	return st
 }
 
 func (w *watched) ready(t *testing.T) State {

@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"io"
 	"testing"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/socket"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 // Without the link's goroutine, only the caller can have written.
@@ -46,10 +46,10 @@ func TestFlushOfAQuietLinkWritesAtOnce(t *testing.T) {
 func TestFlushNeverWaitsAndKeepsOrder(t *testing.T) {
 	const messages, size = 1500, 10_000
 	stall, got := make(chan struct{}), make(chan uint32, messages)
-	b := start(t, Config{Self: "b#1", Identity: shared(t, "host", "b", "key"), Heartbeat: time.Hour}, func(m *Mesh) {
+	b := startOnLoopback(t, Config{Self: "b#1", Identity: shared(t, "host", "b", "key")}, func(m *Mesh) {
 		m.OnMessage(kindNote, func(_ *Link, body []byte) { <-stall; got <- binary.BigEndian.Uint32(body) })
 	})
-	a := start(t, Config{Self: "a#1", Identity: shared(t, "gateway", "a", "key"), Heartbeat: time.Hour})
+	a := startOnLoopback(t, Config{Self: "a#1", Identity: shared(t, "gateway", "a", "key")})
 	l, err := a.Link(t.Context(), "b#1", b.addr)
 	if err != nil {
 		t.Fatal(err)
@@ -62,13 +62,8 @@ func TestFlushNeverWaitsAndKeepsOrder(t *testing.T) {
 	}
 	close(stall)
 	for want := range uint32(messages) {
-		select {
-		case i := <-got:
-			if i != want {
-				t.Fatalf("message %d in place of %d", i, want)
-			}
-		case <-time.After(time.Minute):
-			t.Fatalf("message %d does not come", want)
+		if i := wait.Receive(t, "the next message", got); i != want {
+			t.Fatalf("message %d in place of %d", i, want)
 		}
 	}
 }

@@ -4,10 +4,11 @@ import (
 	"context"
 	"os"
 	"testing"
-	"time"
 
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
+
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -78,11 +79,7 @@ func TestWhatThisProcessUses(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- m.Run(ctx) }()
-	for end := time.Now().Add(10 * time.Second); m.Level() != CutSlowest; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("64 MiB of 66: %v", m.Level())
-		}
-	}
+	wait.Until(t, "the highest level at 64 MiB of 66", func() bool { return m.Level() == CutSlowest })
 	cancel()
 	if err := <-ended; err != nil || held[0] != 1 {
 		t.Error(err)

@@ -5,15 +5,18 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"net"
+	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -37,18 +40,6 @@ func tallyKind(d rooms.Durability) rooms.Kind {
 	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Durability: d}
 }
 
-// until polls a condition.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for range 10_000 {
-		if ok() {
-			return
-		}
-		time.Sleep(time.Millisecond)
-	}
-	t.Fatalf("never: %s", what)
-}
-
 // background runs something that ends when ctx does, and waits for that.
 func background(t *testing.T, run func(context.Context) error) (stop func()) {
 	t.Helper()
@@ -63,33 +54,24 @@ func background(t *testing.T, run func(context.Context) error) (stop func()) {
 	}
 }
 
-func listening(t *testing.T) net.Listener {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ln
-}
-
 // play has a member make moves in a room, on a host of its own, until all of them are
 // stored. The host runs until stop.
 func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.Kind, room wire.RoomID, member wire.MemberID, moves int) (stop func()) {
 	t.Helper()
-	ln := listening(t)
-	mesh := link.New(link.Config{Self: string(node), Cluster: "test"})
+	ln := localnet.Listen(t)
+	mesh := link.New(link.Config{Self: string(node), Cluster: "test", Dial: localnet.Dialer(t)})
 	h, err := New(Config{Node: node, Addr: ln.Addr().String(), Kinds: []rooms.Kind{kind}, Store: store, Mesh: mesh, Log: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	stopMesh := background(t, func(ctx context.Context) error { return mesh.Run(ctx, ln) })
 	stopHost := background(t, h.Run)
-	until(t, "the host is ready", func() bool { return h.Ready() == nil })
+	wait.Until(t, "the host is ready", func() bool { return h.Ready() == nil })
 	if _, err := h.Activate(t.Context(), room, wire.ModeJoinOrCreate, 0); err != nil {
 		t.Fatal(err)
 	}
 
-	gateway := link.New(link.Config{Self: "gateway#1", Cluster: "test"})
+	gateway := link.New(link.Config{Self: "gateway#1", Cluster: "test", Dial: localnet.Dialer(t)})
 	attached, stored := make(chan peer.Who, 1), make(chan struct{}, 1)
 	gateway.OnMessage(peer.KindAttached, func(_ *link.Link, body []byte) {
 		if who, _, err := peer.DecodeAttached(body); err == nil {
@@ -103,7 +85,7 @@ func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.
 			}
 		})
 	})
-	at := listening(t)
+	at := localnet.Listen(t)
 	stopGateway := background(t, func(ctx context.Context) error { return gateway.Run(ctx, at) })
 	l, err := gateway.Link(t.Context(), string(node), ln.Addr().String())
 	if err != nil {
@@ -113,9 +95,9 @@ func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.
 	if err := l.Send(peer.KindAttach, join.Append(nil), nil); err != nil {
 		t.Fatal(err)
 	}
-	who := receive(t, "the member is in the room", attached)
+	who := wait.Receive(t, "the member is in the room", attached)
 	for n := 1; n <= moves; n++ {
-		until(t, "the room has ticked, if it does", func() bool {
+		wait.Until(t, "the room has ticked, if it does", func() bool {
 			d, err := h.Detail(t.Context(), room)
 			return kind.TickRate == 0 || err == nil && d.Ticks > 0
 		})
@@ -123,19 +105,8 @@ func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.
 			t.Fatal(err)
 		}
 	}
-	receive(t, "its moves are stored", stored)
+	wait.Receive(t, "its moves are stored", stored)
 	return func() { stopHost(); stopGateway(); stopMesh() }
-}
-
-func receive[T any](t *testing.T, what string, from <-chan T) T {
-	t.Helper()
-	select {
-	case v := <-from:
-		return v
-	case <-time.After(10 * time.Second):
-		t.Fatalf("never: %s", what)
-		panic("not reached")
-	}
 }
 
 // played is a store as it was when its host died in the middle of a room's life. The
@@ -143,6 +114,18 @@ func receive[T any](t *testing.T, what string, from <-chan T) T {
 // the one before. What came after the last of those ends is in the journal alone, if the
 // kind has one.
 func played(t *testing.T, kind rooms.Kind, moves ...int) (dir string, room wire.RoomID) {
+	dir = t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var left string
+		left, room = playOut(t, kind, moves)
+		if err := os.CopyFS(dir, os.DirFS(left)); err != nil { // the bubble removes its own directories
+			t.Fatal(err)
+		}
+	})
+	return dir, room
+}
+
+func playOut(t *testing.T, kind rooms.Kind, moves []int) (dir string, room wire.RoomID) {
 	t.Helper()
 	for n := 0; ; n++ {
 		live := t.TempDir()

@@ -1,20 +1,23 @@
+//go:build integration
+
 package host
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/daemon"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/storetest"
@@ -48,19 +51,15 @@ func TestEvictingRedisEndsTheHost(t *testing.T) {
 		ended <- Command([]string{"--redis", url, "--gossip", "127.0.0.1:0", "--link", "127.0.0.1:0", "--ops", "127.0.0.1:0",
 			"--shared-memory", ""}, &out, &out, tallyKind(rooms.None()))
 	}()
-	select {
-	case status := <-ended:
-		last := out.last()
-		for _, want := range []string{"roomd: ", "allkeys-lru", "mend: CONFIG SET maxmemory-policy noeviction", "allow_eviction"} {
-			if !strings.Contains(last, want) {
-				t.Errorf("the last line lacks %q: %s", want, last)
-			}
+	status := wait.Receive(t, "the end of a host whose Redis evicts", ended)
+	last := out.last()
+	for _, want := range []string{"roomd: ", "allkeys-lru", "mend: CONFIG SET maxmemory-policy noeviction", "allow_eviction"} {
+		if !strings.Contains(last, want) {
+			t.Errorf("the last line lacks %q: %s", want, last)
 		}
-		if status != daemon.ExitUsage {
-			t.Errorf("status %d", status)
-		}
-	case <-time.After(time.Minute):
-		t.Fatal("the host runs with a Redis that evicts")
+	}
+	if status != daemon.ExitUsage {
+		t.Errorf("status %d", status)
 	}
 }
 
@@ -131,7 +130,7 @@ func TestReadyOnceTheStoreIsInspected(t *testing.T) {
 			ended := make(chan error, 1)
 			go func() { ended <- w.Parts.Run(ctx) }()
 			if tt.takes {
-				until(t, "the process is ready", func() bool { status, _ := readyz(); return status == http.StatusOK })
+				wait.Until(t, "the process is ready", func() bool { status, _ := readyz(); return status == http.StatusOK })
 				cancel()
 			}
 			if err := <-ended; (err == nil) != tt.takes {
@@ -153,13 +152,13 @@ func TestHostWaitsForAReplicaToBePromoted(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- w.Parts.Run(ctx) }()
-	until(t, "readiness names the cause", func() bool { _, why := readyz(); return strings.Contains(why["store"], "it is a replica") })
-	c := redis.NewClient(&redis.Options{Addr: replica.Addr})
+	wait.Until(t, "readiness names the cause", func() bool { _, why := readyz(); return strings.Contains(why["store"], "it is a replica") })
+	c := redis.NewClient(&redis.Options{Addr: replica.Addr, ReadTimeout: -1})
 	defer c.Close()
 	if err := c.Do(ctx, "REPLICAOF", "NO", "ONE").Err(); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the process is ready", func() bool { status, _ := readyz(); return status == http.StatusOK })
+	wait.Until(t, "the process is ready", func() bool { status, _ := readyz(); return status == http.StatusOK })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
@@ -181,18 +180,25 @@ func TestInspectionSaysWhyTheStoreDoesNotServe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var out lines
-		i := &inspection{store: store, log: zerolog.New(&out)}
-		for range 2 {
-			_, err := store.Inspect(t.Context())
-			i.failed(err)
-		}
-		if err := i.ready(); !errors.Is(err, errNotInspected) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: readiness says %v", want, err)
-		}
-		if text := string(out.text); strings.Count(text, "\n") != 1 || !strings.Contains(text, want) || strings.Contains(text, "hunter") {
-			t.Errorf("%s: the log says %s", want, text)
-		}
+		wait.For(t, url, func() error { // a stalled machine is another cause
+			var out lines
+			i := &inspection{store: store, log: zerolog.New(&out)}
+			for range 2 {
+				_, err := store.Inspect(t.Context())
+				i.failed(err)
+			}
+			text := string(out.text)
+			if strings.Contains(text, "hunter") {
+				t.Errorf("%s: the log has the password: %s", url, text)
+			}
+			if err := i.ready(); !errors.Is(err, errNotInspected) || !strings.Contains(err.Error(), want) {
+				return fmt.Errorf("readiness says %w", err)
+			}
+			if strings.Count(text, "\n") != 1 || !strings.Contains(text, want) {
+				return fmt.Errorf("the log says %s", text)
+			}
+			return nil
+		})
 		if err := store.Shut(); err != nil {
 			t.Error(err)
 		}

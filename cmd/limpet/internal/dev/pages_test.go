@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 // newSite has pages of a game, whose module is "ran NAME", or an error if the file holds one.
@@ -95,7 +97,7 @@ func TestPagesHearNews(t *testing.T) {
 		}
 	}
 	socket.Close()
-	eventually(t, "the page is forgotten", func() error {
+	wait.For(t, "the page is forgotten", func() error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.readers != 0 {

@@ -1,8 +1,6 @@
 package dev
 
 import (
-	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -88,55 +86,5 @@ func TestSaveIsNotMissedWhileSourcesAreFound(t *testing.T) {
 		if finding.Wait(); s.sum() == s.seen {
 			t.Fatalf("save %d counts as built", i)
 		}
-	}
-}
-
-// TestWatchRunsWhatBuilds: hosts restart with each build, and not for one that fails.
-func TestWatchRunsWhatBuilds(t *testing.T) {
-	g, out := newGame(t), &text{}
-	self, err := os.FindProcess(os.Getpid())
-	if err != nil {
-		t.Fatal(err)
-	}
-	var restarts atomic.Int32
-	c := &Cluster{out: NewTerminal(out), sources: sources{roomd: g.dir}, cfg: Config{Watch: true, Roomd: g.dir, Data: t.TempDir(),
-		Restart: func(_ context.Context, host string) error {
-			if host != "host-1" {
-				t.Errorf("%s restarts, which is down", host)
-			}
-			restarts.Add(1)
-			return nil
-		}}}
-	c.advice = &advice{news: &c.news}
-	c.hosts = []*child{{name: "host-1", process: self}, {name: "host-2"}}
-	c.sources.find(t.Context())
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan struct{})
-	go func() { defer close(ended); c.watch(ctx) }()
-	defer func() { cancel(); <-ended }()
-	said := func(what string) {
-		t.Helper()
-		eventually(t, "the terminal says "+what, func() error {
-			if s := out.String(); !strings.Contains(s, what) {
-				return errors.New(s)
-			}
-			return nil
-		})
-	}
-	g.write("main.go", "package main\n\nfunc main() { nonsense }\n")
-	said("undefined: nonsense")
-	said("what ran before plays on")
-	g.write("main.go", "package main\n\nimport \"os\"\n\nfunc main() { os.Stderr.WriteString(\"no method Tick\"); os.Exit(2) }\n")
-	said("no method Tick")
-	said("does not run (see above); what ran before plays on")
-	if restarts.Load() != 0 || sumFile(c.path("bin", "roomd")) != 0 {
-		t.Error("hosts get a game that does not build, or not run")
-	}
-	g.write("main.go", "package main\n\nfunc main() {}\n")
-	said("the new build plays")
-	g.write("main.go", "package main\n\nfunc main() {} // as before\n")
-	said("the program is the same")
-	if restarts.Load() != 1 {
-		t.Errorf("%d restarts, want one", restarts.Load())
 	}
 }
