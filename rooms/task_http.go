@@ -39,7 +39,18 @@ func Post(to string, header http.Header) TaskFunc {
 // time in Retry-After. The same holds for a 409 within the first minute if the task may have been run before, because
 // services answer that while they are still at it. Any other status but 2xx ends it, with a *TaskError. Redirects are
 // not followed.
+//
+// A process has at most 64 requests in flight to one URL. A further one waits for up to five seconds, and is then run
+// again later.
 func (t Task) Do(req *http.Request) (answer []byte, err error) {
+	release, err := taskRequests.acquire(req.Context(), req.URL.String())
+	if err != nil {
+		if req.Body != nil {
+			_ = req.Body.Close() // as http.Client.Do does on errors
+		}
+		return nil, fmt.Errorf("%s: %w", req.URL.Host, err)
+	}
+	defer release()
 	req.Header.Set("Idempotency-Key", t.Key)
 	resp, err := taskClient.Do(req)
 	if u := (*url.Error)(nil); errors.As(err, &u) { // which quotes the URL, and some hold secrets

@@ -323,6 +323,9 @@ func (rt *Room) endEvent() {
 		if rt.leadOn() {
 			continue
 		}
+		if rt.stopClosed() {
+			continue
+		}
 		if rt.runTasks() {
 			if ran++; ran > 1000 {
 				rt.t.Fatalf("results of tasks lead to further tasks again and again at %s", rt.now)

@@ -15,3 +15,17 @@ func (rt *Room) runTasks() bool {
 	}
 	return len(due) > 0
 }
+
+// stopClosed calls Stop for a room that has closed, and saves what it did, so that its tasks run. It returns false if there
+// is nothing to do.
+func (rt *Room) stopClosed() bool {
+	rt.t.Helper()
+	if rt.actor.Leads() || !rt.actor.StopClosed(rt.now) {
+		return false
+	}
+	rt.check()
+	if rt.kind.Durability.Interval() > 0 && rt.actor.Failure() == nil {
+		rt.save()
+	}
+	return true
+}

@@ -167,7 +167,7 @@ func (r *Room) restore(body []byte) error {
 	r.out.log.reset(s.Seq)
 	r.acks.counted = s.Seq
 	r.locked, r.private = s.Locked, s.Private
-	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed}
+	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed}
 	if err := errors.Join(r.restoreMembers(s.Members), r.restoreSettings(&s)); err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (r *Room) restore(body []byte) error {
 	if err := r.restoreReceipts(s.Commands); err != nil {
 		return err
 	}
-	if err := r.restoreTasks(s.Tasks); err != nil {
+	if err := r.restoreTasks(s.Tasks, s.Epoch); err != nil {
 		return err
 	}
 	if err := r.restoreGuests(&s); err != nil {

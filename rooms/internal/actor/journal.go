@@ -106,6 +106,7 @@ func (r *Room) Recorded() uint64 { return r.journal.last }
 
 // Entries hands over the entries recorded since the last call, and the number of the first. The caller owns them.
 func (r *Room) Entries() (first uint64, entries [][]byte) {
+	r.markTasks()
 	entries = r.journal.entries
 	first = r.journal.last + 1 - uint64(len(entries))
 	r.journal.entries, r.journal.buf = nil, nil

@@ -34,7 +34,7 @@ const (
 	EntryKick    EntryKind = 14 // u64 member | rest reason: by an operator
 	EntryClose   EntryKind = 15 // rest reason: by an operator
 	EntryCommand EntryKind = 16 // u8 what | 16B id | rest data: by a backend
-	EntryTask    EntryKind = 17 // u64 n | u8 failed | u16 status | str16 text | rest answer: the result of a task
+	EntryTask    EntryKind = 17 // u64 n | u8 failed | u16 status | str16 text | rest answer: the result of a task; n = 0 marks that tasks wait
 
 	// EntryTick is never stored: traces get it for each tick.
 	EntryTick EntryKind = 0
@@ -98,6 +98,10 @@ func (e Entry) String() string {
 	switch e.Kind {
 	case EntryTick:
 		return fmt.Sprintf("tick %d", e.Tick+1)
+	case EntryTask:
+		if e.Count == 0 {
+			s = "tasks wait"
+		}
 	case EntryJoin, EntryAttach:
 		s = fmt.Sprintf("%s of member %d", s, e.Member)
 	case EntryInput, EntryLeave, EntrySkip:

@@ -154,6 +154,7 @@ type ending struct {
 	text      string
 	on        bool
 	announced bool // gateways were told
+	stopped   bool // the handler's Stop was called, or its Start was not
 }
 
 // New starts a room: it restores the state, if there is one, and calls Start. An error means that the room can't run,
@@ -385,8 +386,20 @@ func (r *Room) Announced() bool { return r.ending.announced }
 func (r *Room) Stop(now time.Time) {
 	if r.beginEvent(now) && r.runs() {
 		r.onStop()
+	} else {
+		r.StopClosed(now)
 	}
 	r.stopped = true
+}
+
+// StopClosed calls the handler's Stop if the room has closed, once. It reports whether it did.
+func (r *Room) StopClosed(now time.Time) bool {
+	if !r.ending.on || r.ending.stopped || r.stopped || !r.beginEvent(now) {
+		return false
+	}
+	r.ending.stopped = true
+	r.onStop()
+	return true
 }
 
 // Listing describes the room in lists.

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,6 +19,10 @@ import (
 type roomTasks struct {
 	taskList
 	settled Promise // of the last result
+
+	base     uint64  // the epoch of the checkpoint that the room started from, if that had no task numbers
+	numbered Promise // of a checkpoint with task numbers, if a replay without it would number them differently
+	unmarked bool    // a task was asked for since the journal's last marker
 }
 
 // noTasks stands for those of a room that has never had any. It is never changed.
@@ -32,20 +37,56 @@ func (r *Room) RunTask(name string, payload []byte) error {
 		r.log.Error("task not run", slog.String("task", wire.Text(name)), slog.Any("error", err))
 		return fmt.Errorf("run task %.70q: %w", name, err)
 	}
+	r.numberTasks()
+	t := r.tasks
+	asked := r.promise()
+	switch {
+	case r.ending.stopped: // Stop is not in the journal
+		asked.entry = 0
+	case r.journal.on:
+		asked.entry, t.unmarked = r.journal.last+1, true // the marker, or an entry that is stored with it
+	}
+	t.Last++
+	t.Waiting = append(t.Waiting, &task{N: t.Last, Name: name, Payload: slices.Clone(payload), Asked: r.now.UnixNano(), asked: asked})
+	r.dirty = true
+	r.urgent = r.urgent || r.checkpointed && (!r.journal.on || !r.Kept(t.numbered))
+	return nil
+}
+
+// numberTasks sets the number that the room's first task follows. Numbers go into keys, so it depends only on what the room
+// started from: a task that is asked for again after a rewind gets the same. It is the incarnation, unless a checkpoint
+// lacks the numbers: then a build without tasks may have dropped them, and they were below that checkpoint's epoch.
+func (r *Room) numberTasks() {
+	if r.tasks.Last != 0 || len(r.cfg.Kind.Tasks) == 0 {
+		return
+	}
 	if r.tasks == &noTasks {
 		r.tasks = new(roomTasks)
 	}
-	t := r.tasks
-	if t.Last == 0 { // or an older build had the room in between, and has forgotten it: it was below the epoch
-		t.Last = uint64(r.lineage.epoch)
+	t, epoch := r.tasks, uint64(r.lineage.epoch)
+	// Earlier builds count from the epoch of the first task, and their journals name results by these numbers. So a replay
+	// counts as they do, and other numbers are not used before a checkpoint has them.
+	if r.journal.replaying {
+		t.Last = epoch
+		return
 	}
-	t.Last++
-	t.Waiting = append(t.Waiting, &task{
-		N: t.Last, Name: name, Payload: slices.Clone(payload), Asked: r.now.UnixNano(), asked: r.promise(),
-	})
-	r.dirty = true
-	r.urgent = r.urgent || r.checkpointed && !r.journal.on
-	return nil
+	if t.Last = cmp.Or(t.base, uint64(r.cfg.Incarnation)); t.Last != epoch {
+		t.numbered = Promise{cut: r.cuts.last + 1}
+	}
+}
+
+// markTasks records that tasks wait, as the result of task 0, which does not exist. Builds without tasks can't read that
+// entry. So they refuse the journal, as they refuse a checkpoint in tasksFormat.
+func (r *Room) markTasks() {
+	if !r.tasks.unmarked {
+		return
+	}
+	r.tasks.unmarked = false
+	if len(r.tasks.Waiting) > 0 {
+		depends := r.journal.depends
+		r.write(Entry{Kind: EntryTask})
+		r.journal.depends = depends
+	}
 }
 
 func (r *Room) checkTask(name string, payload []byte) error {
@@ -63,7 +104,7 @@ func (r *Room) checkTask(name string, payload []byte) error {
 // Attempts returns the tasks that are to be run now: what asked for them is durable. Each has to be followed by a call
 // of Tried.
 func (r *Room) Attempts(now time.Time) []Attempt {
-	if len(r.tasks.Waiting) == 0 || r.failure != nil {
+	if len(r.tasks.Waiting) == 0 || r.failure != nil || !r.Kept(r.tasks.numbered) {
 		return nil
 	}
 	return r.tasks.attempts(r.taskOwner(), r.Clock(now), func(t *task) bool { return r.Kept(t.asked) })
@@ -108,9 +149,12 @@ func (r *Room) finishTask(n uint64, answer []byte, failed *rooms.TaskError) {
 	r.tasks.settled = r.promise()
 }
 
-// restoreTasks takes up saved tasks.
-func (r *Room) restoreTasks(s *taskList) error {
+// restoreTasks takes up the tasks of a checkpoint of an epoch.
+func (r *Room) restoreTasks(s *taskList, epoch wire.Epoch) error {
 	if s == nil {
+		if len(r.cfg.Kind.Tasks) > 0 {
+			r.tasks = &roomTasks{base: uint64(epoch)}
+		}
 		return nil
 	}
 	if err := s.check(); err != nil {
@@ -120,8 +164,9 @@ func (r *Room) restoreTasks(s *taskList) error {
 	return nil
 }
 
-// savedTasks returns what is saved of the tasks, nil if there never was any.
+// savedTasks returns what is saved of the tasks, nil if the room has never been able to have any.
 func (r *Room) savedTasks() *taskList {
+	r.numberTasks()
 	if r.tasks.Last == 0 {
 		return nil
 	}

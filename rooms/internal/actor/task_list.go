@@ -19,7 +19,6 @@ const (
 	taskRetry    = time.Second // the least time between two tries; it then doubles
 	maxTaskRetry = 5 * time.Minute
 	taskFor      = 24 * time.Hour // after which a task is given up
-	tasksAtOnce  = 8              // of a room
 )
 
 // taskList holds the tasks of a room that wait for their results, and decides when each is run. It is saved as it is.
@@ -105,12 +104,10 @@ func (l *taskList) running() (n int) {
 
 // attempts returns the tasks that are to be run at a time, of those that may be.
 func (l *taskList) attempts(o taskOwner, at time.Time, may func(*task) bool) (due []Attempt) {
-	room := tasksAtOnce - l.running()
 	for _, t := range l.Waiting {
-		if room > 0 && !t.runs && !t.due.After(at) && may(t) {
+		if !t.runs && !t.due.After(at) && may(t) {
 			due = append(due, Attempt{N: t.N, Task: o.describe(t, at), run: o.does[t.Name]})
 			t.runs, t.again = true, true
-			room--
 		}
 	}
 	return due
@@ -118,11 +115,9 @@ func (l *taskList) attempts(o taskOwner, at time.Time, may func(*task) bool) (du
 
 // next returns when the next task is to be run again, or zero if none waits for its time.
 func (l *taskList) next() (at time.Time) {
-	if l.running() < tasksAtOnce {
-		for _, t := range l.Waiting {
-			if !t.runs {
-				at = earlier(at, t.due)
-			}
+	for _, t := range l.Waiting {
+		if !t.runs {
+			at = earlier(at, t.due)
 		}
 	}
 	return at

@@ -23,6 +23,10 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 	if r.close.asked {
 		return nil
 	}
+	r.actor.StopClosed(now) // ahead of the tombstone, which takes the tasks that it asks for along
+	if err := r.failed(); err != nil {
+		return err
+	}
 	r.close = closing{asked: true, cut: r.actor.Mark(), end: endedError{code: code, text: text, told: true}}
 	if !r.durable() {
 		r.host.running.Go(func() {

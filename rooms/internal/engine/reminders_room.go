@@ -75,7 +75,7 @@ func (r *room) remindLater() {
 	m, rem := r.host.reminders, r.lastReminder()
 	least := remindAhead
 	if r.actor.Len() == 0 {
-		least = remindEvery
+		least = remindWithin
 	}
 	rem.At = later(m.now().Add(least), r.actor.NextTask())
 	write := m.writer.put(rem)

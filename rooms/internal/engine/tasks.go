@@ -2,13 +2,9 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
@@ -108,111 +104,4 @@ func (r *room) runsTasks() bool {
 func (r *room) busyWithTasks() bool {
 	all, run := r.actor.WaitingTasks()
 	return run > 0 || all > 0 && r.host.reminders.store == nil
-}
-
-const (
-	taskWithin = 30 * time.Second // the time for a task's function
-	// maxTaskRuns bounds how often a host runs one function at once. So a service that hangs keeps no task from another.
-	maxTaskRuns = 64
-	// maxTaskLine bounds the runs that wait for these to end. Others are put off like those that did not work.
-	maxTaskLine = 1024
-)
-
-var errTaskLate = errors.New("the function did not return within " + taskWithin.String())
-
-// taskRunner runs tasks' functions.
-type taskRunner struct {
-	metrics *taskMetrics
-	mu      sync.Mutex
-	lines   map[taskName]*taskLine // guarded by mu; as many as the kinds have tasks
-}
-
-type taskName struct{ kind, task string }
-
-// taskLine has the runs of one function that wait for others to end.
-type taskLine struct {
-	running int
-	waiting []taskRun
-}
-
-type taskRun struct {
-	ctx     context.Context
-	attempt actor.Attempt
-	report  func(actor.Outcome)
-}
-
-func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *taskRunner {
-	return &taskRunner{metrics: newTaskMetrics(reg, kinds), lines: map[taskName]*taskLine{}}
-}
-
-// run runs a task's function when its turn comes. report is called once, on any goroutine.
-func (t *taskRunner) run(ctx context.Context, kind string, a actor.Attempt, report func(actor.Outcome)) {
-	if !t.line(taskName{kind, a.Task.Name}, taskRun{ctx, a, report}) {
-		report(actor.Outcome{N: a.N, Err: actor.ErrManyTasks})
-	}
-}
-
-// line begins a run or has it wait. It returns false if too many wait already.
-func (t *taskRunner) line(name taskName, next taskRun) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	line := t.lines[name]
-	if line == nil {
-		line = new(taskLine)
-		t.lines[name] = line
-	}
-	switch {
-	case line.running < maxTaskRuns:
-		line.running++
-		go t.work(name, line, next)
-	case len(line.waiting) < maxTaskLine:
-		line.waiting = append(line.waiting, next)
-	default:
-		return false
-	}
-	return true
-}
-
-// work makes one run after the other, until none waits.
-func (t *taskRunner) work(name taskName, line *taskLine, r taskRun) {
-	for more := true; more; {
-		t.try(name, r)
-		t.mu.Lock()
-		if more = len(line.waiting) > 0; more {
-			r, line.waiting = line.waiting[0], line.waiting[1:]
-		} else {
-			line.running, line.waiting = line.running-1, nil
-		}
-		t.mu.Unlock()
-	}
-}
-
-// try makes one run. A function that does not heed the end of its context is reported as late, and keeps its place in the
-// line until it returns.
-func (t *taskRunner) try(name taskName, r taskRun) {
-	if err := r.ctx.Err(); err != nil {
-		r.report(actor.Outcome{N: r.attempt.N, Err: err})
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.ctx, taskWithin)
-	defer cancel()
-	began := time.Now()
-	var o actor.Outcome
-	returned := make(chan struct{})
-	go func() {
-		defer close(returned)
-		o = r.attempt.Run(ctx)
-	}()
-	late := time.NewTimer(taskWithin + time.Second)
-	defer late.Stop()
-	select {
-	case <-returned:
-		t.metrics.ran(name, o, began)
-		r.report(o)
-	case <-late.C:
-		o := actor.Outcome{N: r.attempt.N, Err: errTaskLate}
-		t.metrics.ran(name, o, began)
-		r.report(o)
-		<-returned
-	}
 }

@@ -202,6 +202,15 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		for n := range maxTaskRuns + maxTaskLine + 10 {
+			if n == maxNewTaskRuns+1 {
+				synctest.Wait()
+				if count(0); most != maxNewTaskRuns {
+					t.Errorf("%d runs began at once", most)
+				}
+			}
+			if n > maxNewTaskRuns {
+				time.Sleep(taskIsNewFor / 50) // slower than they may begin
+			}
 			r, err := actor.New(actor.Config{Kind: &checked, Room: "tally/one", Incarnation: wire.Incarnation(n + 1), Epoch: 1}, time.Now())
 			if err != nil {
 				t.Fatal(err)

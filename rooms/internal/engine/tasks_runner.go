@@ -1,0 +1,133 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+)
+
+const (
+	taskWithin = 30 * time.Second // the time for a task's function
+	// The limits are per function, so that functions don't delay each other. One function may call several services, and the
+	// host does not know which. So a run counts against maxNewTaskRuns only for taskIsNewFor: that paces a burst, and
+	// runs that hang don't keep the next from beginning.
+	maxNewTaskRuns = 64
+	taskIsNewFor   = 100 * time.Millisecond
+	maxTaskRuns    = 4096
+	// maxTaskLine bounds the runs that wait for their turn. Others are put off like those that did not work.
+	maxTaskLine = 1024
+)
+
+var errTaskLate = errors.New("the function did not return within " + taskWithin.String())
+
+// taskRunner runs tasks' functions.
+type taskRunner struct {
+	metrics *taskMetrics
+	mu      sync.Mutex
+	lines   map[taskName]*taskLine // guarded by mu; as many as the kinds have tasks
+}
+
+type taskName struct{ kind, task string }
+
+// taskLine has the runs of one function that wait for others to end.
+type taskLine struct {
+	running int
+	recent  int // of those that run, how many began less than taskIsNewFor ago
+	waiting []taskRun
+}
+
+type taskRun struct {
+	ctx     context.Context
+	attempt actor.Attempt
+	report  func(actor.Outcome)
+}
+
+func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *taskRunner {
+	return &taskRunner{metrics: newTaskMetrics(reg, kinds), lines: map[taskName]*taskLine{}}
+}
+
+// run runs a task's function when its turn comes. report is called once, on any goroutine.
+func (t *taskRunner) run(ctx context.Context, kind string, a actor.Attempt, report func(actor.Outcome)) {
+	if !t.line(taskName{kind, a.Task.Name}, taskRun{ctx, a, report}) {
+		report(actor.Outcome{N: a.N, Err: actor.ErrManyTasks})
+	}
+}
+
+// line begins a run or has it wait. It returns false if too many wait already.
+func (t *taskRunner) line(name taskName, next taskRun) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	line := t.lines[name]
+	if line == nil {
+		line = new(taskLine)
+		t.lines[name] = line
+	}
+	if len(line.waiting) >= maxTaskLine {
+		return false
+	}
+	line.waiting = append(line.waiting, next)
+	t.beginLocked(name, line)
+	return true
+}
+
+// beginLocked begins the waiting runs that the limits allow.
+func (t *taskRunner) beginLocked(name taskName, line *taskLine) {
+	for len(line.waiting) > 0 && line.recent < maxNewTaskRuns && line.running < maxTaskRuns {
+		line.recent++
+		line.running++
+		go t.work(name, line, line.waiting[0])
+		line.waiting[0], line.waiting = taskRun{}, line.waiting[1:]
+	}
+}
+
+// work makes one run, and counts it out of its line.
+func (t *taskRunner) work(name taskName, line *taskLine, r taskRun) {
+	leave := func(count *int) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		*count--
+		t.beginLocked(name, line)
+	}
+	aged := time.AfterFunc(taskIsNewFor, func() { leave(&line.recent) })
+	t.try(name, r)
+	if aged.Stop() {
+		leave(&line.recent)
+	}
+	leave(&line.running)
+}
+
+// try makes one run. A function that does not heed the end of its context is reported as late, and keeps its place in the
+// line until it returns.
+func (t *taskRunner) try(name taskName, r taskRun) {
+	if err := r.ctx.Err(); err != nil {
+		r.report(actor.Outcome{N: r.attempt.N, Err: err})
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, taskWithin)
+	defer cancel()
+	began := time.Now()
+	var o actor.Outcome
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		o = r.attempt.Run(ctx)
+	}()
+	late := time.NewTimer(taskWithin + time.Second)
+	defer late.Stop()
+	select {
+	case <-returned:
+		t.metrics.ran(name, o, began)
+		r.report(o)
+	case <-late.C:
+		o := actor.Outcome{N: r.attempt.N, Err: errTaskLate}
+		t.metrics.ran(name, o, began)
+		r.report(o)
+		<-returned
+	}
+}
