@@ -4,11 +4,14 @@ version: "2"
 
 run:
   build-tags: [integration, e2e]
+  allow-parallel-runners: true
 
 linters:
   default: standard
   exclusions:
     presets: [std-error-handling]
+    rules:
+      - { path: ^test/compat/, text: ^SA1019 } # these programs use what was deprecated after them
 
 issues:
   new-from-rev: 9263de48
