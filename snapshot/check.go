@@ -49,7 +49,7 @@ func (r ClaimRequest) Check() error {
 	if r.Floor >= MaxFloor {
 		return fmt.Errorf("%w: floor %d: want below %d", ErrBadRequest, r.Floor, uint64(MaxFloor))
 	}
-	if r.Incarnation == 0 {
+	if r.Incarnation == 0 && !r.Restore {
 		return nil
 	}
 	return checkNumber("incarnation", uint64(r.Incarnation))

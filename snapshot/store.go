@@ -56,10 +56,30 @@ type ClaimRequest struct {
 	// claims. If it is set, Mode does not count: a store that knows no such room, or only earlier incarnations, takes
 	// this one over, empty. A store that knows that the incarnation has ended answers ErrNoRoom.
 	Incarnation wire.Incarnation
+	// Restore, with Incarnation, is for a caller that has the room's state after the store rolled back. The claim's epoch
+	// is exactly Floor+1, so that of two such callers the one with the higher epoch wins, whichever comes first. It is
+	// granted whoever holds the room, if the stored epoch is not above Floor and the room was not closed at Floor.
+	// Otherwise the answer is ErrNoRoom if the incarnation has ended, or else ErrFenced. Repeating it with the same nonce
+	// and another holder passes the claim to that holder.
+	Restore bool
+	// Guard keeps the claim from being granted by a store that has rolled back.
+	Guard Guard
+}
+
+// Guard is what the caller of a claim has seen of the store. Fields that are zero are not checked.
+type Guard struct {
+	// Process, Beat and Server are those of the caller's last heartbeat. A store that has lost that heartbeat, or whose
+	// server is another, answers ErrUnknown. Only a store that keeps all its data on one server checks them, and only if
+	// it names that server in its heartbeats.
+	Process string
+	Beat    uint64
+	Server  string
+	// Epoch is an epoch that the room has had. A store whose record of the room is older answers ErrMissing.
+	Epoch wire.Epoch
 }
 
 // ClaimResult is the answer for one room. Err is nil, ErrNoRoom (for ModeJoin), ErrExists (for ModeCreate), *HeldError,
-// or ErrMissing if the room's record is there and its checkpoint is lost.
+// ErrMissing if the room's record is there and its checkpoint is lost, or what Restore and Guard name.
 type ClaimResult struct {
 	Claim   Claim
 	Created bool   // the room starts empty: no earlier incarnation is open
@@ -201,8 +221,8 @@ var (
 	// ErrFenced means that another claim has the room. A copy that gets it must stop.
 	ErrFenced = errors.New("another claim holds the room")
 	// ErrMissing means that the store has lost data: it has no such room, or only an older epoch of it, although the
-	// caller holds a claim to it. The caller claims again with its epoch as floor and its incarnation, and saves its
-	// full state.
+	// caller holds a claim to it. The caller claims again with Restore, its epoch as floor and its incarnation, and
+	// saves its full state.
 	//
 	// As the answer to a load or an ordinary claim it means that the room's state is lost. Either its record is there
 	// without its checkpoint, which may not have been saved again since the live copy claimed the room anew, or the
@@ -312,6 +332,9 @@ type Beat struct {
 	// Time is what the store's clock showed. Processes use it as their common time. It is zero if the store does not
 	// tell.
 	Time time.Time
+	// Server identifies the running servers that hold the data. Another value than before means a restart or a failover,
+	// which may have lost writes that came after the last heartbeat. It is empty if the store does not tell.
+	Server string
 }
 
 // LoadResult is one room's state in the store. Data is nil if the room has no checkpoint. Err is nil, ErrNoRoom or

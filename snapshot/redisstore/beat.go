@@ -16,9 +16,9 @@ import (
 // beatKept is how long a process's last beat is remembered after it.
 const beatKept = 24 * time.Hour
 
-// Beat counts a beat on every node of a Cluster in one round trip. Its mark consists of the marks of all nodes, the
-// last beat is the oldest that one of them knows, and the time is the median of theirs. It fails while a node does not
-// answer.
+// Beat counts a beat on every node of a Cluster in one round trip. Its mark and server consist of those of all nodes,
+// the last beat is the oldest that one of them knows, and the time is the median of theirs. It fails while a node does
+// not answer.
 func (s *Store) Beat(ctx context.Context, process string, n uint64) (snapshot.Beat, error) {
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
@@ -32,20 +32,21 @@ func (s *Store) Beat(ctx context.Context, process string, n uint64) (snapshot.Be
 	}
 	s.pipeline(ctx, calls)
 	var got snapshot.Beat
-	var marks []string
+	var marks, servers []string
 	var times []int64
 	for i, c := range calls {
-		mark, last, at, err := b.answer(i, c)
+		one, err := b.answer(i, c)
 		if err != nil {
 			return snapshot.Beat{}, fmt.Errorf("read the store's mark: %w", err)
 		}
-		marks, times = append(marks, mark), append(times, at)
-		if i == 0 || last < got.Last {
-			got.Last = last
+		marks, servers, times = append(marks, one.Mark), append(servers, one.Server), append(times, one.Time.UnixMicro())
+		if i == 0 || one.Last < got.Last {
+			got.Last = one.Last
 		}
 	}
 	slices.Sort(times)
 	got.Mark, got.Time = strings.Join(marks, " "), time.UnixMicro(times[len(times)/2])
+	got.Server = strings.Join(servers, "")
 	return got, nil
 }
 
@@ -72,30 +73,33 @@ func (b *beats) setProcess(process string, s *Store) {
 	}
 	b.process, b.parts = process, nil
 	for _, tag := range tags {
-		b.parts = append(b.parts, part{[]string{tag + ":mark", tag + ":beat:" + process}, rand.Text()})
+		b.parts = append(b.parts, part{[]string{tag + ":mark", beatKey(tag, process)}, rand.Text()})
 	}
 }
 
-// answer returns a part's mark, last beat and time in microseconds since 1970. A mark that was or may have been set is
-// never offered again: otherwise its loss would not show.
-func (b *beats) answer(i int, c *call) (mark string, last uint64, at int64, err error) {
+func beatKey(tag, process string) string { return tag + ":beat:" + process }
+
+// answer returns the beat of one part. A mark that was or may have been set is never offered again: otherwise its loss
+// would not show.
+func (b *beats) answer(i int, c *call) (snapshot.Beat, error) {
 	text, err := c.cmd.Text()
 	if err != nil {
 		b.process = "" // all marks are drawn anew
-		return "", 0, 0, err
+		return snapshot.Beat{}, err
 	}
-	mark, rest, _ := strings.Cut(text, " ")
-	number, clock, ok := strings.Cut(rest, " ")
-	if !ok {
-		return "", 0, 0, fmt.Errorf("%w: %q", errScriptAnswer, text)
+	f := strings.Split(text, " ")
+	if len(f) != 4 {
+		return snapshot.Beat{}, fmt.Errorf("%w: %q", errScriptAnswer, text)
 	}
-	if mark == b.parts[i].draw {
+	if f[0] == b.parts[i].draw {
 		b.parts[i].draw = rand.Text()
 	}
-	if last, err = parse(number); err == nil {
-		at, err = strconv.ParseInt(clock, 10, 64)
+	last, err := parse(f[1])
+	if err != nil {
+		return snapshot.Beat{}, err
 	}
-	return mark, last, at, err
+	at, err := strconv.ParseInt(f[2], 10, 64)
+	return snapshot.Beat{Mark: f[0], Last: last, Time: time.UnixMicro(at), Server: f[3]}, err
 }
 
 // regions is how many marks a Cluster has. They lie evenly over its slots, so that each node that owns a little more

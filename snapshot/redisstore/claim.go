@@ -64,11 +64,15 @@ func (s *Store) claimBatch(ctx context.Context, reqs []snapshot.ClaimRequest, le
 	ended := s.ended.list()
 	for i, t := range left {
 		r := reqs[t.index]
-		args := []any{string(r.Holder), uint64(r.Nonce), modeWord(r.Mode), uint64(r.Floor), uint64(r.Incarnation), t.proof, ""}
+		args := []any{string(r.Holder), uint64(r.Nonce), modeWord(r.Mode), uint64(r.Floor), uint64(r.Incarnation), t.proof, "",
+			r.Restore, r.Guard.Beat, r.Guard.Server, uint64(r.Guard.Epoch)}
 		for _, h := range ended {
 			args = append(args, string(h))
 		}
 		calls[i] = &call{script: claimScript, keys: s.roomKeys(r.Room), args: args}
+		if r.Guard.Process != "" && !s.cluster { // in a Cluster the beat is in another slot
+			calls[i].keys = append(calls[i].keys, beatKey("{"+s.cfg.Prefix+"}", r.Guard.Process))
+		}
 	}
 	s.pipeline(ctx, calls)
 	var held []attempt
@@ -144,6 +148,8 @@ var words = map[string]error{
 	"FENCED":  snapshot.ErrFenced,
 	"GAP":     snapshot.ErrGap,
 	"FULL":    snapshot.ErrTooBig,
+
+	"ROLLBACK": fmt.Errorf("%w: redis may have lost writes since the last heartbeat", snapshot.ErrUnknown),
 }
 
 var errScriptAnswer = errors.New("unexpected answer of a script")

@@ -16,6 +16,8 @@ import (
 var (
 	//go:embed scripts/common.lua
 	common string
+	//go:embed scripts/server.lua
+	serverSource string
 	//go:embed scripts/claim.lua
 	claimSource string
 	//go:embed scripts/save.lua
@@ -51,11 +53,11 @@ var (
 	//go:embed scripts/change_table.lua
 	changeTableSource string
 
-	claimScript     = redis.NewScript(common + claimSource)
+	claimScript     = redis.NewScript(common + serverSource + claimSource)
 	saveScript      = redis.NewScript(common + saveSource)
 	appendScript    = redis.NewScript(common + appendSource)
 	handOffScript   = redis.NewScript(common + handOffSource)
-	beatScript      = redis.NewScript(beatSource)
+	beatScript      = redis.NewScript(serverSource + beatSource)
 	noteScript      = redis.NewScript(noteSource)
 	holdScript      = redis.NewScript(holdSource)
 	closeScript     = redis.NewScript(common + closeSource)

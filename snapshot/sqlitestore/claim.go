@@ -94,11 +94,12 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, req snapshot.ClaimRequest
 	if err != nil {
 		return snapshot.ClaimResult{}, err
 	}
-	if r.epoch > 0 && r.nonce == int64(req.Nonce) && r.holder == string(req.Holder) {
-		if r.closed > 0 {
-			return snapshot.ClaimResult{Err: snapshot.ErrNoRoom}, nil
-		}
-		return claimed(ctx, tx, req, r)
+	restored := req.Restore && r.epoch == int64(req.Floor)+1
+	if r.epoch > 0 && r.nonce == int64(req.Nonce) && (r.holder == string(req.Holder) || restored) {
+		return claimAgain(ctx, tx, req, r)
+	}
+	if r.epoch > 0 && uint64(r.epoch) < uint64(req.Guard.Epoch) {
+		return snapshot.ClaimResult{Err: snapshot.ErrMissing}, nil
 	}
 	if r.owed {
 		journal, err := readJournal(ctx, tx, req.Room, r.base)
@@ -111,7 +112,7 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, req snapshot.ClaimRequest
 	if refusal != nil {
 		return snapshot.ClaimResult{Err: refusal}, nil
 	}
-	if r.open() && r.holder != string(req.Holder) {
+	if r.open() && !req.Restore && r.holder != string(req.Holder) {
 		gone, err := s.ended(ctx, tx, snapshot.Holder(r.holder))
 		if err != nil {
 			return snapshot.ClaimResult{}, err
@@ -125,6 +126,9 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, req snapshot.ClaimRequest
 		return snapshot.ClaimResult{Err: snapshot.ErrMissing}, nil
 	}
 	r.epoch = max(r.epoch, int64(req.Floor), nowMS()) + 1
+	if req.Restore {
+		r.epoch = int64(req.Floor) + 1
+	}
 	r.nonce, r.holder, r.created = int64(req.Nonce), string(req.Holder), fresh
 	if fresh {
 		r.incarnation, r.data, r.note, r.base = int64(req.Incarnation), nil, nil, 0
@@ -139,11 +143,29 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, req snapshot.ClaimRequest
 	return claimed(ctx, tx, req, r)
 }
 
+// claimAgain answers a request whose claim the room already has.
+func claimAgain(ctx context.Context, tx *sql.Tx, req snapshot.ClaimRequest, r row) (snapshot.ClaimResult, error) {
+	if r.closed > 0 {
+		return snapshot.ClaimResult{Err: snapshot.ErrNoRoom}, nil
+	}
+	if r.holder != string(req.Holder) {
+		if _, err := tx.ExecContext(ctx, "UPDATE room SET holder = ? WHERE name = ?", string(req.Holder), string(req.Room)); err != nil {
+			return snapshot.ClaimResult{}, err
+		}
+	}
+	return claimed(ctx, tx, req, r)
+}
+
 // verdict returns whether a claim creates the room, or why it is refused whoever holds the room.
 func verdict(r row, req snapshot.ClaimRequest) (fresh bool, refusal error) {
-	if want := int64(req.Incarnation); want > 0 {
-		if r.incarnation > want || r.incarnation == want && !r.open() {
+	if want, floor := int64(req.Incarnation), int64(req.Floor); want > 0 {
+		switch {
+		case req.Restore && (r.epoch < floor || r.epoch == floor && r.closed == 0):
+			return r.incarnation != want || !r.open(), nil
+		case r.incarnation > want || r.incarnation == want && !r.open():
 			return false, snapshot.ErrNoRoom
+		case req.Restore:
+			return false, snapshot.ErrFenced
 		}
 		return r.incarnation < want, nil
 	}

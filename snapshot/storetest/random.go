@@ -39,6 +39,7 @@ func testRandom(t *testing.T, f *fixture) {
 			"claim":       r.claim,
 			"claim again": r.claimAgain,
 			"claim lost":  r.claimLost,
+			"restore":     r.restore,
 			"save":        r.save,
 			"save more":   r.save,
 			"append":      r.append,
@@ -147,7 +148,11 @@ func (r *run) claim(*rapid.T) {
 	if rapid.IntRange(0, 3).Draw(r.t, "far floor") == 0 {
 		floor = wire.Epoch(rapid.Uint64Range(1, 1<<45).Draw(r.t, "floor"))
 	}
-	r.claimWith(snapshot.ClaimRequest{Room: r.room(), Holder: r.holder(), Nonce: nonce(), Mode: mode, Floor: floor})
+	req := snapshot.ClaimRequest{Room: r.room(), Holder: r.holder(), Nonce: nonce(), Mode: mode, Floor: floor}
+	if rapid.IntRange(0, 3).Draw(r.t, "guarded") == 0 {
+		req.Guard.Epoch = r.some().Epoch
+	}
+	r.claimWith(req)
 }
 
 func (r *run) claimAgain(*rapid.T) {
@@ -163,6 +168,17 @@ func (r *run) claimLost(*rapid.T) {
 	c := rapid.SampledFrom(r.claims).Draw(r.t, "claim")
 	inc := c.Incarnation + wire.Incarnation(rapid.IntRange(0, 1).Draw(r.t, "next incarnation"))
 	r.claimWith(snapshot.ClaimRequest{Room: c.Room, Holder: r.holder(), Nonce: nonce(), Floor: c.Epoch, Incarnation: inc})
+}
+
+// restore restores a claim that was given, or claims the room again at or above that claim's epoch.
+func (r *run) restore(*rapid.T) {
+	c := r.some()
+	req := snapshot.ClaimRequest{Room: c.Room, Holder: r.holder(), Nonce: c.Nonce, Floor: c.Epoch - 1, Restore: true}
+	req.Incarnation = max(c.Incarnation, 1) + wire.Incarnation(rapid.IntRange(0, 1).Draw(r.t, "next incarnation"))
+	if ahead := rapid.IntRange(0, 3).Draw(r.t, "ahead"); ahead > 0 {
+		req.Nonce, req.Floor = nonce(), req.Floor+wire.Epoch(ahead-1)
+	}
+	r.claimWith(req)
 }
 
 func (r *run) claimWith(req snapshot.ClaimRequest) {

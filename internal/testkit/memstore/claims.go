@@ -31,24 +31,35 @@ func (c *Client) claim(q snapshot.ClaimRequest) (Room, error) {
 		return Room{}, err
 	}
 	s := c.store
+	if g := q.Guard; g.Process != "" && (s.data.beats[g.Process] < g.Beat || s.server != g.Server) {
+		return Room{}, snapshot.ErrUnknown
+	}
 	r, found := s.room(q.Room)
-	if found && r.Claim.Nonce == q.Nonce && r.Holder == q.Holder { // a retry
+	if found && r.Claim.Nonce == q.Nonce && (r.Holder == q.Holder || q.Restore && r.Claim.Epoch == q.Floor+1) { // a retry
 		if r.Closed {
 			return Room{}, snapshot.ErrNoRoom
 		}
+		r.Holder = q.Holder
+		s.put(r)
 		return r, nil
+	}
+	if found && r.Claim.Epoch < q.Guard.Epoch {
+		return Room{}, snapshot.ErrMissing
 	}
 	fresh, err := startsEmpty(r, found, q)
 	if err != nil {
 		return Room{}, err
 	}
-	if found && !r.Closed && r.Holder != q.Holder && !c.hasEnded(r.Holder) {
+	if found && !r.Closed && !q.Restore && r.Holder != q.Holder && !c.hasEnded(r.Holder) {
 		return Room{}, &snapshot.HeldError{Holder: r.Holder, Epoch: r.Claim.Epoch}
 	}
 	if !fresh && q.Incarnation == 0 && r.stateless() {
 		return Room{}, snapshot.ErrMissing
 	}
 	epoch := s.nextEpoch(max(r.Claim.Epoch, q.Floor))
+	if q.Restore {
+		epoch = q.Floor + 1
+	}
 	if fresh {
 		r = Room{Claim: snapshot.Claim{Room: q.Room, Incarnation: q.Incarnation}, reclaimed: q.Incarnation != 0}
 		if q.Incarnation == 0 {
@@ -64,6 +75,10 @@ func (c *Client) claim(q snapshot.ClaimRequest) (Room, error) {
 func startsEmpty(r Room, found bool, q snapshot.ClaimRequest) (bool, error) {
 	open := found && !r.Closed
 	switch {
+	case q.Restore && (r.Claim.Epoch < q.Floor || r.Claim.Epoch == q.Floor && !r.Closed):
+		return q.Incarnation != r.Claim.Incarnation || !open, nil
+	case q.Restore && (q.Incarnation > r.Claim.Incarnation || q.Incarnation == r.Claim.Incarnation && open):
+		return false, snapshot.ErrFenced
 	case q.Incarnation > r.Claim.Incarnation:
 		return true, nil
 	case q.Incarnation == r.Claim.Incarnation && open:

@@ -88,6 +88,6 @@ func (c *Client) Beat(ctx context.Context, process string, n uint64) (snapshot.B
 		if n > last {
 			s.data.beats[process] = n
 		}
-		return snapshot.Beat{Mark: s.mark, Last: last, Time: s.clock()}, nil
+		return snapshot.Beat{Mark: s.mark, Last: last, Time: s.clock(), Server: s.server}, nil
 	})
 }

@@ -22,6 +22,7 @@ type Store struct {
 	mu       sync.Mutex
 	data     data
 	mark     string
+	server   string
 	clock    func() time.Time
 	maxBytes int
 }
@@ -55,7 +56,7 @@ func (d data) clone() data {
 
 // New returns an empty store.
 func New() *Store {
-	s := &Store{data: newData(), mark: rand.Text(), clock: time.Now, maxBytes: snapshot.DefaultMaxBytes}
+	s := &Store{data: newData(), mark: rand.Text(), server: rand.Text(), clock: time.Now, maxBytes: snapshot.DefaultMaxBytes}
 	s.Client = s.Connect(func(_ context.Context, _ string, do func()) error {
 		do()
 		return nil
@@ -74,14 +75,14 @@ func (s *Store) Snapshot() *Snapshot {
 }
 
 // Rollback restores a snapshot, like a failover to a replica that lags. Leases expire when they would have at that
-// moment. The store's mark stays.
+// moment. The store's mark stays, and its server is another.
 func (s *Store) Rollback(to *Snapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.data = to.data.clone()
+	s.data, s.server = to.data.clone(), rand.Text()
 }
 
-// RollbackRooms is Rollback for rooms and heartbeats alone, like a failover of one node of a Redis Cluster.
+// RollbackRooms is Rollback for rooms and heartbeats alone, on the same server: only a lost heartbeat reveals it.
 func (s *Store) RollbackRooms(to *Snapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -226,9 +226,16 @@ func (r *room) reclaim(floor wire.Epoch) {
 		if err := r.host.lease.awaitConfirmed(r.ctx); err != nil {
 			return // the copy has ended
 		}
-		g, err := r.host.claim(r.ctx, snapshot.ClaimRequest{
-			Room: r.id, Mode: wire.ModeJoin, Floor: max(floor, r.claim.Epoch), Incarnation: r.claim.Incarnation,
-		})
+		req := restoreOf(r.claim)
+		if floor > req.Floor { // a later copy has run, and wins if it or its last write is still there
+			sleep(r.ctx, comesBackWithin)
+			req.Floor = floor
+			if r.host.storeHas(r.ctx, r.id, floor) {
+				r.post(event{kind: evReclaimed, eventData: &eventData{err: snapshot.ErrFenced}})
+				return
+			}
+		}
+		g, err := r.host.claim(r.ctx, req)
 		r.post(event{kind: evReclaimed, eventData: &eventData{grant: &g, err: err}})
 	})
 }
@@ -247,7 +254,7 @@ func (r *room) reclaimed(g *grant, err error) error {
 	r.save.reclaiming = false
 	var held *snapshot.HeldError
 	switch {
-	case errors.As(err, &held):
+	case errors.As(err, &held), errors.Is(err, snapshot.ErrFenced):
 		return errFenced
 	case errors.Is(err, snapshot.ErrNoRoom):
 		return &endedError{code: wire.CodeEnded, text: "the room has ended"}

@@ -39,17 +39,17 @@ func (g *grant) isMade() bool {
 }
 
 // claim asks the store for a room until the store answers or ctx is done. Repeated requests carry the same nonce, so
-// that a claim whose answer was lost is found again; under another lease it is a new claim. Errors are those of a
+// that a claim whose answer was lost is found again; under another lease it is a new claim, unless it restores one.
+// Errors are those of a
 // ClaimResult, or the cause of ctx.
 func (h *Host) claim(ctx context.Context, req snapshot.ClaimRequest) (grant, error) {
 	for wait := claimRetry; ; wait = min(2*wait, maxClaimRetry) {
 		if holder := h.lease.current(); holder != req.Holder || req.Nonce == 0 {
-			req.Holder, req.Nonce = holder, newNonce()
+			if req.Holder = holder; req.Nonce == 0 || !req.Restore {
+				req.Nonce = newNonce()
+			}
 		}
-		res, err := h.claims.ask(ctx, req)
-		if err == nil {
-			err = res.Err
-		}
+		res, err := h.claimOnce(ctx, req)
 		var held *snapshot.HeldError
 		switch {
 		case err == nil && h.lease.current() == req.Holder:
@@ -66,6 +66,45 @@ func (h *Host) claim(ctx context.Context, req snapshot.ClaimRequest) (grant, err
 	}
 }
 
+// claimOnce sends a claim. One that would start a room from what the store has is first held back while that may be
+// out of date.
+func (h *Host) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (snapshot.ClaimResult, error) {
+	if !req.Restore {
+		guard, err := h.gate.pass()
+		if err != nil {
+			return snapshot.ClaimResult{}, err
+		}
+		if err := h.rewriter.ensure(ctx, req.Room); err != nil {
+			return snapshot.ClaimResult{}, fmt.Errorf("%w: %s", errRecovering, err.Error()) // not an answer to the claim
+		}
+		guard.Epoch = req.Guard.Epoch
+		req.Guard = guard
+	}
+	res, err := h.claims.ask(ctx, req)
+	if err != nil {
+		return res, err
+	}
+	return res, res.Err
+}
+
+// restoreOf returns the request with which a live copy claims its room again from a store that has lost the claim c.
+func restoreOf(c snapshot.Claim) snapshot.ClaimRequest {
+	return snapshot.ClaimRequest{Room: c.Room, Floor: c.Epoch, Incarnation: c.Incarnation, Restore: true}
+}
+
+// storeHas reports whether the store knows a room at an epoch, or a later one. It asks until the store answers or ctx
+// is done.
+func (h *Host) storeHas(ctx context.Context, id wire.RoomID, epoch wire.Epoch) bool {
+	for ctx.Err() == nil {
+		answer, err := h.checks.ask(ctx, snapshot.Claim{Room: id, Epoch: epoch})
+		if err == nil && !errors.Is(answer, snapshot.ErrUnknown) {
+			return !errors.Is(answer, snapshot.ErrMissing)
+		}
+		sleep(ctx, maxClaimRetry)
+	}
+	return false
+}
+
 // endOldLease ends an earlier lease of this same process that still runs in the store. Its copies are over, or were
 // checked under the current lease.
 func (h *Host) endOldLease(ctx context.Context, old snapshot.Holder) {
@@ -80,7 +119,7 @@ func (h *Host) endOldLease(ctx context.Context, old snapshot.Holder) {
 // answered reports whether err is the store's answer to a claim.
 func answered(err error) bool {
 	return errors.Is(err, snapshot.ErrNoRoom) || errors.Is(err, snapshot.ErrExists) ||
-		errors.Is(err, snapshot.ErrMissing) || errors.Is(err, snapshot.ErrBadRequest)
+		errors.Is(err, snapshot.ErrMissing) || errors.Is(err, snapshot.ErrBadRequest) || errors.Is(err, snapshot.ErrFenced)
 }
 
 // claimFor claims a room as its kind requires. A room of a kind without durability does not survive its copy: a record
@@ -121,21 +160,23 @@ func (h *Host) claimFor(ctx context.Context, k rooms.Kind, id wire.RoomID, mode 
 // next heartbeat, and writes the room again.
 const comesBackWithin = 1500 * time.Millisecond
 
-// claimStored claims a room that the store should have. If the store has lost it, it may still be in the memory of
-// another host, which is about to write it again. So nobody is told that the state is lost before that host has had the
-// time.
+// claimStored claims a room that the store should have. If the store has lost it, or an epoch that the asker has seen,
+// it may still be in the memory of another host, which is about to write it again. So nobody is told that the state is
+// lost, or gets an older one, before that host has had the time.
 func (h *Host) claimStored(ctx context.Context, req snapshot.ClaimRequest) (grant, error) {
-	for until := time.Now().Add(comesBackWithin); ; {
-		g, err := h.claim(ctx, req)
-		if !errors.Is(err, snapshot.ErrMissing) || time.Now().After(until) {
+	req.Guard.Epoch = req.Floor
+	for until := time.Now().Add(comesBackWithin); time.Now().Before(until); {
+		if g, err := h.claim(ctx, req); !errors.Is(err, snapshot.ErrMissing) {
 			return g, err
 		}
 		sleep(ctx, maxClaimRetry)
 	}
+	req.Guard.Epoch = 0
+	return h.claim(ctx, req)
 }
 
-// tombstone ends an incarnation in the store. It tries until the store answers or ctx is done. A store that has lost
-// the room has no incarnation to end.
+// tombstone ends an incarnation in the store. It tries until the store answers or ctx is done. If the store has lost
+// the claim, the tombstone is written after the next heartbeat.
 func (h *Host) tombstone(ctx context.Context, c snapshot.Claim) error {
 	for wait := claimRetry; ; wait = min(2*wait, maxClaimRetry) {
 		err, callErr := h.closes.ask(ctx, snapshot.CloseRequest{Claim: c})
@@ -143,6 +184,7 @@ func (h *Host) tombstone(ctx context.Context, c snapshot.Claim) error {
 		case callErr != nil:
 			err = callErr
 		case err == nil, errors.Is(err, snapshot.ErrMissing):
+			h.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: c})
 			return nil
 		case errors.Is(err, snapshot.ErrFenced), errors.Is(err, snapshot.ErrBadRequest):
 			return err

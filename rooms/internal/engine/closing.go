@@ -65,7 +65,6 @@ func (r *room) closed(now time.Time, err error) error {
 		r.actor.Saved(now, r.close.cut)
 		r.leaveTasks()
 		r.log().Info().Str("reason", r.close.end.text).Msg("room closed")
-		r.host.recentWrites.add(now, snapshot.SaveRequest{Claim: r.claim})
 		return &r.close.end
 	case errors.Is(err, snapshot.ErrFenced), errors.Is(err, snapshot.ErrBadRequest):
 		return errFenced

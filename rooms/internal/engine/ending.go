@@ -245,7 +245,7 @@ func (r *room) stopAndSave() error {
 	return err
 }
 
-// lastSave stores the room as it is, and waits for that. If the store has lost the room, the host writes it again later.
+// lastSave stores the room as it is, and waits for that. If the store has lost the room, the host writes it again.
 func (r *room) lastSave(c snapshot.Claim) error {
 	if r.host.storeForsaken.Load() {
 		return errors.New("the store does not answer")
@@ -261,7 +261,7 @@ func (r *room) lastSave(c snapshot.Claim) error {
 		h.recentWrites.add(time.Now(), req)
 	}
 	if lost {
-		h.running.Go(func() { h.repeatUntilAnswered(h.runCtx(), req) })
+		err = errors.Join(err, h.rewriter.ensure(context.Background(), r.id)) // at once: the host may be shutting down
 	}
 	if err != nil {
 		return fmt.Errorf("store last checkpoint: %w", err)
@@ -292,11 +292,14 @@ func (r *room) continueUnder(g grant) {
 	if err == nil {
 		n, err = r.host.newRoom(*r.kind, g, startState{
 			body: body, seq: r.save.seq, version: cut.StateVersion(), transfer: transfer, underWay: moveWithin,
-			journal: snapshot.Journal{Base: r.actor.Recorded()},
+			journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // past a superseded copy's entries
 		})
 	}
 	if err == nil {
 		n.save.again, n.save.due, n.journal.needsCheckpoint = true, time.Time{}, n.journaled()
+		if n.journaled() { // the stored journal may end where this one begins, and yet be another
+			r.host.appender.halt(n.journal.tail, false)
+		}
 		n.activation.How = "reclaimed"
 		if r.host.addLive(n) {
 			r.remove(nil)

@@ -299,8 +299,7 @@ func (h *Host) takeClaim(ctx context.Context, c snapshot.Claim) (grant, error) {
 	holder := h.lease.current()
 	next, err := h.handOffUntil(ctx, snapshot.HandOffRequest{Claim: c, Holder: holder, Nonce: newNonce()})
 	if errors.Is(err, snapshot.ErrMissing) { // the store has lost the room, which is here
-		return h.claim(ctx, snapshot.ClaimRequest{Room: c.Room, Mode: wire.ModeJoin, Floor: c.Epoch,
-			Incarnation: c.Incarnation})
+		return h.claim(ctx, restoreOf(c))
 	}
 	return grant{ClaimResult: snapshot.ClaimResult{Claim: next}, holder: holder}, err
 }
@@ -326,7 +325,7 @@ func (h *Host) adoptOne(ctx context.Context, file *handover.Reader, on takenClai
 	file.Free(on.room)
 	f.err = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 100, Text: "the room is taken from the store"}
 	h.endActivation(f)
-	if errors.As(err, new(*snapshot.HeldError)) {
+	if errors.As(err, new(*snapshot.HeldError)) || errors.Is(err, snapshot.ErrFenced) {
 		return adoptedElse
 	}
 	_, err = h.Activate(ctx, f.id, wire.ModeJoin, on.room.Claim.Epoch)

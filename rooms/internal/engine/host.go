@@ -38,7 +38,9 @@ type Host struct {
 	checks       *batcher[snapshot.Claim, error] // of broken rooms
 	writer       *snapshot.Writer
 	appender     *appender
-	recentWrites recentWrites
+	recentWrites *recentWrites
+	rewriter     *rewriter
+	gate         claimGate
 	versions     *versions
 	tasks        *taskRunner
 	reminders    *reminders
@@ -140,6 +142,8 @@ func New(cfg Config) (*Host, error) {
 	h.handOffs = newBatcher("hand rooms off", cfg.MaxActivations, cfg.Store.HandOff)
 	h.heartbeat.host = h
 	h.archives = newReceiptArchives(&h.cfg, h.clock, func(id wire.RoomID) bool { return h.find(id) != nil })
+	h.recentWrites = newRecentWrites()
+	h.rewriter = &rewriter{store: cfg.Store, writes: h.recentWrites, lease: h.lease.current, nobody: noHolder(cfg.Node), log: h.log}
 	h.tasks, h.reminders, h.keeper = newTaskRunner(cfg.Metrics, h.kinds), newReminders(h), newKeeper(h)
 	h.arrivals, h.redirects = newArrivals(), newRedirects()
 	h.drains.changed = make(chan struct{}, 1)
@@ -174,6 +178,7 @@ func (h *Host) Run(ctx context.Context) error {
 	for _, run := range []func(context.Context) error{
 		h.writer.Run, h.claims.run, h.closes.run, h.notes.run, h.checks.run, h.handOffs.run,
 		h.appender.run, h.reminders.writer.run, h.watch, h.heartbeat.run, h.versions.run, h.archives.run,
+		h.rewriter.run,
 	} {
 		eg.Go(func() error { return run(services) })
 	}

@@ -390,9 +390,13 @@ func (r *room) completeMove(d *departure, out *encodedRoom, next snapshot.Claim)
 func (r *room) restartHere(d *departure, next snapshot.Claim, cause error) error {
 	holder := r.host.lease.current()
 	back, err := r.host.handOffUntil(r.ctx, snapshot.HandOffRequest{Claim: next, Holder: holder, Nonce: newNonce()})
+	g := grant{ClaimResult: snapshot.ClaimResult{Claim: back}, holder: holder}
+	if errors.Is(err, snapshot.ErrMissing) { // the store has lost the hand-off
+		g, err = r.host.claim(r.ctx, restoreOf(next))
+	}
 	d.done <- fmt.Errorf("the target did not start the room: %w", cause)
 	if err != nil {
 		return errFenced
 	}
-	return &reclaimedError{grant{ClaimResult: snapshot.ClaimResult{Claim: back}, holder: holder}}
+	return &reclaimedError{g}
 }

@@ -1,9 +1,7 @@
 package engine
 
 import (
-	"context"
-	"errors"
-	"slices"
+	"container/list"
 	"sync"
 	"time"
 
@@ -13,145 +11,110 @@ import (
 
 // Bounds of the writes that are kept. The oldest goes.
 const (
-	recentWritesFor   = 10 * time.Second
-	recentWritesBytes = 64 << 20
+	recentWritesFor     = 10 * time.Second // after a write was verified
+	recentWritesBytes   = 64 << 20
+	recentWriteOverhead = 256 // bytes that a write counts for beside its data
 )
 
-// recentWrites keeps the last writes of rooms that have left memory and that the store has acknowledged. The store may
-// yet come back without them. Live rooms need no copy, as they are saved again from memory.
+// recentWrites keeps the last writes of rooms that have left memory, because the store may yet roll back. Live rooms
+// need no copy, as they are saved again from memory.
+//
+// A heartbeat reveals a rollback only if the heartbeat before it was lost too. So each write is verified once after the
+// heartbeat that follows it, and again after every rollback.
 type recentWrites struct {
-	mu    sync.Mutex
-	list  []recentWrite // oldest first; guarded by mu
-	bytes int           // guarded by mu
+	wake chan struct{} // capacity 1: some are due
+
+	mu     sync.Mutex
+	order  list.List                     // of *recentWrite, oldest first; guarded by mu
+	byRoom map[wire.RoomID]*list.Element // guarded by mu
+	bytes  int                           // guarded by mu
 }
 
-// recentWrite is a checkpoint, or a tombstone where its Seq is 0.
+// recentWrite is a checkpoint, or a tombstone if its Seq is 0. All fields but req are guarded by recentWrites.mu.
 type recentWrite struct {
-	at  time.Time
-	req snapshot.SaveRequest
+	req      snapshot.SaveRequest
+	at       time.Time
+	due      bool      // it has to be verified
+	verified time.Time // zero if it is not
 }
 
+func newRecentWrites() *recentWrites {
+	return &recentWrites{wake: make(chan struct{}, 1), byRoom: map[wire.RoomID]*list.Element{}}
+}
+
+// add keeps a write, unless one of the same room with a higher epoch is kept.
 func (k *recentWrites) add(now time.Time, req snapshot.SaveRequest) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.list = append(k.list, recentWrite{now, req})
-	k.bytes += len(req.Data)
-	n := 0
-	for n < len(k.list) && (k.bytes > recentWritesBytes || now.Sub(k.list[n].at) > recentWritesFor) {
-		k.bytes -= len(k.list[n].req.Data)
-		n++
-	}
-	clear(k.list[:n])
-	k.list = k.list[n:]
-}
-
-// all returns the last write of each room that is kept now. An earlier one, repeated, would fence it.
-func (k *recentWrites) all(now time.Time) []recentWrite {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	var all []recentWrite
-	seen := map[wire.RoomID]bool{}
-	for _, w := range slices.Backward(k.list) {
-		if room := w.req.Claim.Room; !seen[room] && now.Sub(w.at) <= recentWritesFor {
-			seen[room] = true
-			all = append(all, w)
-		}
-	}
-	slices.Reverse(all)
-	return all
-}
-
-// repeatWrites gives the last writes to a store that lost data.
-func (h *Host) repeatWrites(ctx context.Context) {
-	for _, w := range h.recentWrites.all(time.Now()) {
-		if r := h.find(w.req.Claim.Room); r != nil && r.claim.Epoch > w.req.Claim.Epoch {
-			continue // it runs again, and saves itself
-		}
-		h.repeatUntilAnswered(ctx, w.req)
-	}
-}
-
-// repeatUntilAnswered repeats a write until the store has answered, and lets go of the room.
-func (h *Host) repeatUntilAnswered(ctx context.Context, req snapshot.SaveRequest) {
-	for wait := claimRetry; ctx.Err() == nil; wait = min(2*wait, maxClaimRetry) {
-		err := h.repeatWrite(ctx, &req)
-		if err == nil {
-			if req.Seq > 0 {
-				h.rest(req.Claim)
-			}
+	if e := k.byRoom[req.Claim.Room]; e != nil {
+		if e.Value.(*recentWrite).req.Claim.Epoch > req.Claim.Epoch {
 			return
 		}
-		h.log.Debug().Err(err).Str("room", string(req.Claim.Room)).Msg("last write not repeated yet")
-		sleep(ctx, wait)
+		k.removeLocked(e)
+	}
+	k.byRoom[req.Claim.Room] = k.order.PushBack(&recentWrite{req: req, at: now})
+	k.bytes += len(req.Data) + recentWriteOverhead
+	for k.bytes > recentWritesBytes {
+		k.removeLocked(k.order.Front())
 	}
 }
 
-// repeatWrite repeats a write under its claim. If that claim was lost too, it makes a new one, which it leaves in req
-// for the next try. If somebody else has the room by now, it is theirs.
-func (h *Host) repeatWrite(ctx context.Context, req *snapshot.SaveRequest) error {
-	word, err := h.writeOnce(ctx, *req)
-	if err != nil || word == nil {
-		return err
-	}
-	if errors.Is(word, snapshot.ErrFenced) && req.Seq > 0 {
-		return h.repeatAtRest(ctx, *req)
-	}
-	if !errors.Is(word, snapshot.ErrMissing) {
-		return nil
-	}
-	c := req.Claim
-	g, err := h.claim(ctx, snapshot.ClaimRequest{Room: c.Room, Mode: wire.ModeJoin, Floor: c.Epoch,
-		Incarnation: c.Incarnation})
-	var held *snapshot.HeldError
-	switch {
-	case errors.As(err, &held), answered(err):
-		return nil
-	case err != nil:
-		return err
-	}
-	if req.Claim = g.Claim; req.Seq > 0 {
-		req.Seq = 1
-	}
-	h.log.Warn().Str("room", string(c.Room)).Bool("closed", req.Seq == 0).
-		Msg("the store had lost the room: its last write is repeated")
-	_, err = h.writeOnce(ctx, *req)
-	return err
+func (k *recentWrites) removeLocked(e *list.Element) {
+	req := k.order.Remove(e).(*recentWrite).req
+	delete(k.byRoom, req.Claim.Room)
+	k.bytes -= len(req.Data) + recentWriteOverhead
 }
 
-// repeatAtRest repeats a checkpoint if the room rests as this host left it. The store may have lost the checkpoint
-// before it heard of the hand-off.
-func (h *Host) repeatAtRest(ctx context.Context, req snapshot.SaveRequest) error {
-	res, err := h.handOffs.ask(ctx, toRest(req.Claim))
-	switch {
-	case err != nil:
-		return err
-	case errors.Is(res.Err, snapshot.ErrUnknown):
-		return res.Err
-	case res.Err != nil:
-		return nil
+// of returns the write that is kept of a room.
+func (k *recentWrites) of(room wire.RoomID) (snapshot.SaveRequest, bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if e := k.byRoom[room]; e != nil {
+		return e.Value.(*recentWrite).req, true
 	}
-	req.Claim, req.Seq = res.Claim, 1
-	_, err = h.writeOnce(ctx, req)
-	return err
+	return snapshot.SaveRequest{}, false
 }
 
-// writeOnce returns the store's answer as word, or an error if there is none.
-func (h *Host) writeOnce(ctx context.Context, req snapshot.SaveRequest) (word, err error) {
-	ctx, cancel := context.WithTimeout(ctx, batchWithin)
-	defer cancel()
-	var words []error
-	if req.Seq == 0 {
-		words, err = h.cfg.Store.Close(ctx, []snapshot.CloseRequest{{Claim: req.Claim}})
-	} else {
-		words, err = h.cfg.Store.Save(ctx, []snapshot.SaveRequest{req})
+// beat takes the result of a heartbeat that was sent at a given time. Writes expire only here, so that they outlast the
+// outage of a failover, however long it is.
+func (k *recentWrites) beat(sent time.Time, rollback bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for e, next := k.order.Front(), (*list.Element)(nil); e != nil; e = next {
+		next = e.Next()
+		switch w := e.Value.(*recentWrite); {
+		case rollback || w.verified.IsZero() && w.at.Before(sent):
+			w.due, w.verified = true, time.Time{}
+			select {
+			case k.wake <- struct{}{}:
+			default:
+			}
+		case !w.verified.IsZero() && sent.Sub(w.verified) > recentWritesFor:
+			k.removeLocked(e)
+		}
 	}
-	switch {
-	case err != nil:
-		return nil, err
-	case len(words) != 1:
-		return nil, errors.New("no answer to one write")
-	case errors.Is(words[0], snapshot.ErrUnknown):
-		return nil, words[0]
+}
+
+// takeDue returns the writes that have to be verified. Those that are not are due again after the next heartbeat.
+func (k *recentWrites) takeDue() (due []*recentWrite) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for e := k.order.Front(); e != nil; e = e.Next() {
+		if w := e.Value.(*recentWrite); w.due {
+			w.due = false
+			due = append(due, w)
+		}
 	}
-	return words[0], nil
+	return due
+}
+
+// markVerified records that the store has writes, or later ones. Writes that have become due again stay so.
+func (k *recentWrites) markVerified(now time.Time, writes []*recentWrite) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, w := range writes {
+		if !w.due {
+			w.verified = now
+		}
+	}
 }

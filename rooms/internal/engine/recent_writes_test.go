@@ -6,35 +6,40 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// The store loses a room's last checkpoint before it hears that the host lets go of the room.
-func TestLastWriteIsRepeatedForARoomAtRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		mem := newMemStore()
-		h := start(t, mem, "a#1", tallyKind())
-		claim := mem.claim(snapshot.ClaimRequest{Room: "tally/one", Holder: h.lease.current(), Nonce: 7, Mode: wire.ModeCreate}).Claim
-		h.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: claim, Seq: 3, Data: []byte("state")})
-		h.rest(claim)
-		synctest.Wait()
-		rested := mem.saved("tally/one").Claim
+func TestRecentWritesAreBounded(t *testing.T) {
+	k, now := newRecentWrites(), time.Now()
+	for _, room := range []wire.RoomID{"k/a", "k/b", "k/c", "k/c"} {
+		k.add(now, snapshot.SaveRequest{Claim: snapshot.Claim{Room: room}, Seq: 1, Data: make([]byte, recentWritesBytes/3)})
+	}
+	if _, kept := k.of("k/a"); kept || k.order.Len() != 2 {
+		t.Errorf("%d writes of %d bytes are kept", k.order.Len(), k.bytes)
+	}
+	now = now.Add(2 * recentWritesFor)
+	k.beat(now, false)
+	due := k.takeDue()
+	if len(due) != 2 {
+		t.Fatalf("%d writes are due, want both that were never verified", len(due))
+	}
+	k.markVerified(now, due)
+	k.beat(now.Add(recentWritesFor+1), false)
+	if k.order.Len() != 0 || len(k.byRoom) != 0 || k.bytes != 0 {
+		t.Errorf("%d writes of %d bytes are kept after their time", k.order.Len(), k.bytes)
+	}
+}
 
-		h.repeatWrites(t.Context())
-		synctest.Wait()
-		if r := mem.saved("tally/one"); string(r.Data) != "state" || r.Holder != atRest || r.Claim != rested {
-			t.Errorf("stored %+v, want the state, at rest under %+v", r, rested)
-		}
-
-		mem.takenOver("tally/one")
-		mem.Edit("tally/one", func(r *memstore.Room) { r.Data, r.Seq = []byte("theirs"), 0 })
-		h.repeatWrites(t.Context())
-		if r := mem.saved("tally/one"); string(r.Data) != "theirs" {
-			t.Errorf("wrote over another host's room: %+v", r)
-		}
+// A repeated write does not replace what another host has written since.
+func TestSupersededWriteIsNotRepeated(t *testing.T) {
+	inRollbackWorld(t, "", func(w *rollbackWorld) {
+		w.visit(w.hosts[0], "first")
+		w.visit(w.hosts[1], "second")
+		w.hosts[1].stop()
+		w.mem.Rollback(w.mem.Snapshot())
+		w.wantStored("first", "second")
 	})
 }
 
@@ -65,8 +70,7 @@ func TestEarlierWriteIsNotRepeated(t *testing.T) {
 					unload(l)
 				}
 				synctest.Wait()
-				mem.DropRooms()
-				h.storeLost("everything")
+				mem.Flush()
 				time.Sleep(2 * time.Second)
 				if data := mem.saved("tally/one").Data; !bytes.Contains(data, []byte("second time")) {
 					t.Errorf("stored %q", data)
@@ -94,7 +98,7 @@ func TestLastSaveThatFindsNoRoomIsRepeated(t *testing.T) {
 		mem.DropRooms()
 		until(t, "the empty room is unloaded", func() bool { return h.find("tally/one") == nil })
 		synctest.Wait()
-		if r := mem.saved("tally/one"); !bytes.Contains(r.Data, []byte("move 1")) || r.Holder != atRest {
+		if r := mem.saved("tally/one"); !bytes.Contains(r.Data, []byte("move 1")) || !released(r.Holder) {
 			t.Errorf("stored %+v, want the state, at rest", r)
 		}
 	})

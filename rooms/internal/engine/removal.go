@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -22,22 +21,21 @@ import (
 
 // rest lets go of the claim of a room that nobody is in and that is saved. It tries until the store answers.
 func (h *Host) rest(c snapshot.Claim) {
+	req := snapshot.HandOffRequest{Claim: c, Holder: atRest, Nonce: newNonce()}
+	if last, ok := h.recentWrites.of(c.Room); ok && last.Claim == c { // the store may have lost it since
+		req.Seq, req.Data, req.Journal = last.Seq, last.Data, last.Journal
+	}
 	h.running.Go(func() {
 		for wait := claimRetry; ; wait = min(2*wait, maxClaimRetry) {
 			ctx := h.runCtx()
-			res, err := h.handOffs.ask(ctx, toRest(c))
-			if err == nil && !errors.Is(res.Err, snapshot.ErrUnknown) || ctx.Err() != nil { // then its lease ends
+			res, err := h.handOffs.ask(ctx, req)
+			// A retry could fence a later claim that the store has lost. The rewriter releases a room whose write it has.
+			if req.Seq > 0 || err == nil && !errors.Is(res.Err, snapshot.ErrUnknown) || ctx.Err() != nil { // then its lease ends
 				return
 			}
 			sleep(ctx, wait)
 		}
 	})
-}
-
-// toRest returns the hand-off of a claim to atRest. It is the same each time, so asking again tells whether the room
-// still rests as this host left it.
-func toRest(c snapshot.Claim) snapshot.HandOffRequest {
-	return snapshot.HandOffRequest{Claim: c, Holder: atRest, Nonce: c.Nonce%math.MaxInt64 + 1}
 }
 
 // Why rooms that have not been used for long stay. Operators see these words.

@@ -19,11 +19,12 @@ const (
 // storeHeartbeat finds out whether the store is still the one that took this host's writes. A host writes a rising
 // number. The store answers with the last one that it knows, and with the mark of its generation. A store that was
 // flushed or exchanged has another mark. One that came back without its last writes, after a restart or a failover, has
-// an older number. In both cases every room is saved again.
+// an older number, or else another server. In all cases every room is saved again, and no room starts for a while.
 type storeHeartbeat struct {
 	host     *Host
 	n, acked uint64
 	mark     string
+	server   string
 	sum      atomic.Uint32 // of mark; 0 until that is known
 	failures int
 	slept    atomic.Int64 // how long the machine had slept when that was last looked at
@@ -40,6 +41,7 @@ func (b *storeHeartbeat) run(ctx context.Context) error {
 			b.host.storeChanged(&b.host.storeUp.beatDown, false)
 		} else if ctx.Err() == nil {
 			wait = beatRetry
+			b.host.gate.beatFailed()
 			b.host.storeFailed(err)
 			if b.failures++; b.failures == beatFailures {
 				b.host.log.Warn().Err(err).Msg("store does not take writes")
@@ -63,6 +65,7 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	short, cancel := context.WithTimeout(context.Background(), beatCall)
 	defer cancel()
 	fault.Point("beat.before")
+	sent := time.Now()
 	got, err := b.host.askStore(short, b.n)
 	if err != nil {
 		return err
@@ -76,11 +79,16 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 		lost = "everything"
 	case got.Last < b.acked:
 		lost = "last_writes"
+	case got.Server != b.server:
+		lost = lostUnknown
 	}
 	if got.Mark != b.mark {
 		b.sum.Store(markSum(got.Mark))
 	}
-	b.mark, b.acked = got.Mark, b.n
+	b.n = max(b.n, got.Last) // after a restart in place, the store has the previous program's count
+	b.mark, b.server, b.acked = got.Mark, got.Server, b.n
+	b.host.gate.beat(snapshot.Guard{Process: string(b.host.cfg.Node), Beat: b.n, Server: b.server}, lost != "")
+	b.host.recentWrites.beat(sent, lost != "")
 	if lost != "" {
 		b.host.storeLost(lost)
 	}
@@ -117,18 +125,23 @@ func (h *Host) askStore(ctx context.Context, n uint64) (snapshot.Beat, error) {
 	return got, err
 }
 
-// storeLost saves everything again that the store may have lost: the live rooms, and the last writes of rooms that have
-// left memory.
+// lostUnknown stands for a restart or a failover of the store after which no heartbeat is missing. Later writes may be.
+const lostUnknown = "unknown"
+
+// storeLost saves the live rooms and the reminders again.
 func (h *Host) storeLost(what string) {
 	h.storeUp.shaken.Store(new(time.Now()))
 	h.archives.storeLost()
-	h.metrics.storeLosses.WithLabelValues(what).Inc()
-	h.log.Error().Str("lost", what).Int("rooms", h.Load().Rooms).Msg("the store has lost data: all rooms are saved again")
+	if what == lostUnknown {
+		h.log.Warn().Int("rooms", h.Load().Rooms).Msg("the store has restarted or failed over: all rooms are saved again")
+	} else {
+		h.metrics.storeLosses.WithLabelValues(what).Inc()
+		h.log.Error().Str("lost", what).Int("rooms", h.Load().Rooms).Msg("the store has lost data: all rooms are saved again")
+	}
 	for _, r := range h.all() {
 		r.post(event{kind: evSaveAgain})
 	}
 	h.reminders.writer.repeat()
-	h.running.Go(func() { h.repeatWrites(h.runCtx()) })
 }
 
 // runCtx returns the context of rooms and activations, which ends with the host.

@@ -35,7 +35,8 @@ func (h *Host) endSuperseded(ctx context.Context, r *room, newer directory.Locat
 	short, cancel := context.WithTimeout(ctx, supersededWithin)
 	defer cancel()
 	errs, err := h.cfg.Store.Check(short, []snapshot.Claim{r.claim})
-	if err == nil && len(errs) == 1 && !errors.Is(errs[0], snapshot.ErrFenced) {
+	_, recovering := h.gate.pass() // then the newer copy is about to restore its claim
+	if err == nil && recovering == nil && len(errs) == 1 && !errors.Is(errs[0], snapshot.ErrFenced) {
 		return // it stands: the news was of a copy that the store has lost
 	}
 	if ctx.Err() != nil {

@@ -1,17 +1,20 @@
 -- claim: take a room.
--- KEYS 1 room, 2 journal
+-- KEYS 1 room, 2 journal, 3 the caller's beat, if it is to be checked
 -- ARGV 1 holder, 2 nonce, 3 mode (join|create|either), 4 floor,
 --      5 incarnation of a live copy or 0, 6 nonce whose holder is known to have
---      ended or "", 7 "lost" if what is beside the room is, 8.. holders known to
---      have ended
+--      ended or "", 7 "lost" if what is beside the room is, 8 "1" to restore,
+--      9 beat, 10 server and 11 epoch of the guard, 12.. holders known to have ended
 -- Run alone, it ends its answer as load does.
+if KEYS[3] and (tonumber(redis.call('GET', KEYS[3]) or '0') < tonumber(ARGV[9]) or server() ~= ARGV[10]) then
+	return {'ROLLBACK'}
+end
 local r = redis.call('HMGET', KEYS[1], 'inc', 'epoch', 'nonce', 'created', 'holder', 'closed', 'data', 'blob',
 	'jbase', 'jlast', 'pblob', 'note', 'owed')
 local inc, epoch = tonumber(r[1] or '0'), tonumber(r[2] or '0')
 local held, owner, closed, data, blob = r[3], r[5], r[6], r[7], r[8]
 local note = r[12] or ''
 local holder, nonce, mode, floor = ARGV[1], ARGV[2], ARGV[3], tonumber(ARGV[4])
-local wanted = tonumber(ARGV[5])
+local wanted, restore = tonumber(ARGV[5]), ARGV[8] == '1'
 local open = epoch > 0 and not closed
 
 local function number(n) return string.format('%.0f', n) end
@@ -30,11 +33,14 @@ local function fetch()
 end
 
 -- The same claim again: its first answer was lost.
-if held == nonce and owner == holder then
+if held == nonce and (owner == holder or restore and epoch == floor + 1) then
 	if closed then return {'NOROOM'} end
 	if not fetch() and wanted == 0 then return {'LOST'} end
+	if owner ~= holder then redis.call('HSET', KEYS[1], 'holder', holder) end
 	return take(r[4] == '1')
 end
+
+if epoch > 0 and epoch < tonumber(ARGV[11]) then return {'LOST'} end
 
 -- A live copy claimed it again after the store had lost it, and ended before it
 -- could save: there is a record, and no state. Only to create it is an answer.
@@ -44,8 +50,11 @@ local owed = r[13] == '1' and wanted == 0 and last == '0' and not data and not b
 if epoch == 0 and floor > 0 and wanted == 0 and mode ~= 'create' then return {'LOST'} end
 
 local fresh
-if wanted > 0 then
+if restore and (epoch < floor or epoch == floor and not closed) then
+	fresh = inc ~= wanted or not open
+elseif wanted > 0 then
 	if inc > wanted or (inc == wanted and closed) then return {'NOROOM'} end
+	if restore then return {'FENCED'} end
 	fresh = inc < wanted
 else
 	fresh = not open or owed and mode == 'create'
@@ -53,9 +62,9 @@ else
 	if fresh and mode == 'join' then return {'NOROOM'} end
 end
 
-if open and owner ~= holder and held ~= ARGV[6] then
+if open and not restore and owner ~= holder and held ~= ARGV[6] then
 	local ended = false
-	for i = 8, #ARGV do ended = ended or owner == ARGV[i] end
+	for i = 12, #ARGV do ended = ended or owner == ARGV[i] end
 	if not ended then return {'HELD', owner, number(epoch), held} end
 end
 
@@ -63,7 +72,7 @@ if not fresh and (owed or not fetch() and wanted == 0) then return {'LOST'} end
 
 local t = redis.call('TIME')
 local ms = tonumber(t[1]) * 1000 + math.floor(tonumber(t[2]) / 1000)
-epoch = math.max(epoch, floor, ms) + 1
+epoch = (restore and floor or math.max(epoch, floor, ms)) + 1
 -- The first write is the one that an out-of-memory Redis refuses: nothing is
 -- half done then.
 if not fresh then

@@ -1,0 +1,97 @@
+package storetest
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// restoreAbove is the request of a live copy whose claim, at an epoch, the store has lost.
+func restoreAbove(c snapshot.Claim, epoch wire.Epoch, h snapshot.Holder) snapshot.ClaimRequest {
+	return snapshot.ClaimRequest{Room: c.Room, Holder: h, Nonce: nonce(), Floor: epoch, Incarnation: c.Incarnation, Restore: true}
+}
+
+// testRestoreHeld: the store has lost a migration or a takeover, and names the former host, whose lease runs.
+func testRestoreHeld(t *testing.T, f *fixture) {
+	former, live := lease(t, f.a, "n1"), lease(t, f.b, "n2")
+	old := take(t, f.a, "k/a", former).Claim
+	must(t, save(t, f.a, old, 1, []byte("old")))
+	got := claim(t, f.b, restoreAbove(old, old.Epoch+5, live))
+	if got.Err != nil || got.Claim.Epoch != old.Epoch+6 || got.Claim.Incarnation != old.Incarnation || string(got.Data) != "old" {
+		t.Fatalf("restore above %+v: %+v", old, got)
+	}
+	must(t, save(t, f.b, got.Claim, 1, []byte("new")))
+	if err := save(t, f.a, old, 2, []byte("stale")); !errors.Is(err, snapshot.ErrFenced) {
+		t.Errorf("save of the former host: %v", err)
+	}
+}
+
+// testRestoreOrder: the higher epoch wins in either order, even if its holder has no lease.
+func testRestoreOrder(t *testing.T, f *fixture) {
+	h := lease(t, f.a, "n1")
+	for room, lowerFirst := range map[wire.RoomID]bool{"k/a": true, "k/b": false} {
+		c := snapshot.Claim{Room: room, Incarnation: 5}
+		lower, higher := restoreAbove(c, 10, h), restoreAbove(c, 20, nobody)
+		if lowerFirst {
+			must(t, claim(t, f.a, lower).Err)
+		}
+		won := claim(t, f.b, higher)
+		must(t, won.Err)
+		if err := claim(t, f.a, lower).Err; !errors.Is(err, snapshot.ErrFenced) {
+			t.Errorf("%s: the lower epoch got %v", room, err)
+		}
+		must(t, check(t, f.b, won.Claim))
+	}
+}
+
+// testRestoreIncarnations: the store has lost a tombstone and the next incarnation, or has a tombstone that counts.
+func testRestoreIncarnations(t *testing.T, f *fixture) {
+	former, live := lease(t, f.a, "n1"), lease(t, f.b, "n2")
+	old := take(t, f.a, "k/a", former).Claim
+	must(t, save(t, f.a, old, 1, []byte("old")))
+	next := snapshot.Claim{Room: old.Room, Incarnation: old.Incarnation + 10}
+	got := claim(t, f.b, restoreAbove(next, old.Epoch+10, live))
+	if got.Err != nil || got.Claim.Incarnation != next.Incarnation || got.Data != nil {
+		t.Fatalf("restore of the next incarnation: %+v", got)
+	}
+	if err := claim(t, f.a, restoreAbove(old, old.Epoch, former)).Err; !errors.Is(err, snapshot.ErrNoRoom) {
+		t.Errorf("restore of the former incarnation: %v", err)
+	}
+	must(t, closeRoom(t, f.b, got.Claim))
+	if err := claim(t, f.b, restoreAbove(next, got.Claim.Epoch, live)).Err; !errors.Is(err, snapshot.ErrNoRoom) {
+		t.Errorf("restore at the tombstone's epoch: %v", err)
+	}
+	if err := claim(t, f.b, restoreAbove(next, got.Claim.Epoch+1, live)).Err; err != nil {
+		t.Errorf("restore above the tombstone of a superseded copy: %v", err)
+	}
+}
+
+// testRestoreReleases: a restored claim changes its holder and keeps its epoch and its data.
+func testRestoreReleases(t *testing.T, f *fixture) {
+	req := restoreAbove(snapshot.Claim{Room: "k/a", Incarnation: 5}, 10, lease(t, f.a, "n1"))
+	c := claim(t, f.a, req).Claim
+	must(t, save(t, f.a, c, 3, []byte("last")))
+	req.Holder = nobody
+	must(t, claim(t, f.a, req).Err)
+	if l := load(t, f.b, c.Room); l.Claim != c || l.Holder != nobody || string(l.Data) != "last" {
+		t.Errorf("stored %+v, want %+v without a holder", l, c)
+	}
+	req.Incarnation = 0
+	if err := claim(t, f.a, req).Err; !errors.Is(err, snapshot.ErrBadRequest) {
+		t.Errorf("restore without an incarnation: %v", err)
+	}
+}
+
+// testGuardEpoch: a store that is behind an epoch that the caller has seen does not grant the room.
+func testGuardEpoch(t *testing.T, f *fixture) {
+	c := take(t, f.a, "k/a", nobody).Claim
+	req := snapshot.ClaimRequest{Room: c.Room, Holder: lease(t, f.b, "n2"), Guard: snapshot.Guard{Epoch: c.Epoch + 1}}
+	if err := claim(t, f.b, req).Err; !errors.Is(err, snapshot.ErrMissing) {
+		t.Errorf("claim of a record that is behind: %v", err)
+	}
+	must(t, check(t, f.a, c))
+	req.Guard.Epoch = c.Epoch
+	must(t, claim(t, f.b, req).Err)
+}
