@@ -21,9 +21,12 @@ type To struct {
 // There they keep their IDs, and Join is called with data from here, which no player can forge: see LedFrom. A player
 // whom the other room does not take is told why, as after a Kick.
 //
-// What was led is durable before anyone hears of it, so that no crash takes a member to both rooms or to none. An error
-// means that nothing has happened: none of them is a member, the room or the data can't be, or more than MaxLed are on
-// their way.
+// A member is never in two rooms, and Join gets the data of its latest transfer, whatever crashes or is delayed: while
+// the other room can't be reached, the member waits. A room that is made by this call admits the members even if it locks
+// itself in Start. A Request that calls Lead for its sender is still answered.
+//
+// An error means that nothing has happened: none of them is a member, the room or the data can't be, or more than MaxLed
+// are on their way.
 func Lead(r Room, to To, members ...Member) (name string, err error) {
 	if l, ok := r.(interface {
 		Lead(to To, members []Member) (string, error)

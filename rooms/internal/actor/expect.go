@@ -32,7 +32,7 @@ type expected struct {
 }
 
 // maxExpired bounds the expired seats that can be renewed; the oldest goes. It is at least what formerMembers holds.
-const maxExpired = 2 * formerBlock
+const maxExpired = 1024
 
 // expiredSeat is a seat that its guest did not take in time, perhaps because the other room was down. It is saved as it is.
 type expiredSeat struct {

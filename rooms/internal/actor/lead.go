@@ -285,7 +285,9 @@ func (r *Room) openLeads() {
 func (r *Room) orderFailed(l *lead, e *wire.Error) {
 	if l.Incarnation != 0 {
 		over := slices.Contains([]wire.Code{wire.CodeNoRoom, wire.CodeEnded, wire.CodeRoomClosed, wire.CodeStateLost}, e.Code)
-		if over && r.Kept(l.answered) { // clients that wait hear of it there
+		if over && !l.open && !l.restored { // no client knows of that room: the next one of its name will do
+			l.Incarnation, l.renewed, r.dirty = 0, time.Time{}, true
+		} else if over && r.Kept(l.answered) { // clients that wait hear of it there
 			l.open = true
 			r.sendHeld()
 			r.dropGuests(l, l.ids())

@@ -214,6 +214,23 @@ func TestClosedRoomDoesNotWaitForATargetThatHasEnded(t *testing.T) {
 	}
 }
 
+func TestTargetThatEndsBeforeTheTransferOpensIsCreatedAgain(t *testing.T) {
+	a := openZone(t, "a", nil)
+	a.joins(a.a, 1)
+	a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
+	a.saves()
+	a.Answered(a.now, a.orders()[0], GuestAnswer{Incarnation: 1}, nil)
+	a.now = a.now.Add(time.Hour) // without the store
+	a.Answered(a.now, a.orders()[0], GuestAnswer{}, wire.Refuse(wire.CodeNoRoom, ""))
+	a.saves()
+	a.want(a.a, "")
+	a.now = a.now.Add(leadRarely)
+	b := openZone(t, "b", nil)
+	a.carryOut(b)
+	a.want(a.a, "led:1.1:zone/b.2")
+	b.arrives(1, 2, "")
+}
+
 func TestClosedRoomsDoNotWaitForEachOtherForever(t *testing.T) {
 	a, b := openZone(t, "a", nil), openZone(t, "b", nil)
 	for _, pair := range [][2]*stage{{a, b}, {b, a}} {
