@@ -3,6 +3,7 @@ package actor
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
@@ -531,7 +532,7 @@ func (w *atlas) finish() {
 	for id := range w.trips {
 		plays := slices.ContainsFunc(w.tabs, func(c *tab) bool { return c.member == id && c.attached })
 		if !w.excused[id] && (where[id] == nil || !plays) {
-			w.t.Fatalf("member %d is in no room", id)
+			w.t.Fatalf("member %d is in no room: %s", id, w.describe())
 		}
 	}
 	for _, z := range w.zones {
@@ -539,4 +540,16 @@ func (w *atlas) finish() {
 			w.t.Fatalf("%s can't be unloaded", z.id)
 		}
 	}
+}
+
+// describe lists the transfers in flight.
+func (w *atlas) describe() (text string) {
+	for _, z := range w.zones {
+		if z.room != nil {
+			for _, l := range z.room.travel.leads {
+				text += fmt.Sprintf("\n%s (closed: %t) leads %+v", z.id, z.room.ending.on, *l)
+			}
+		}
+	}
+	return text
 }
