@@ -121,7 +121,9 @@ func (r *Room) applySettings(request wire.Instance, settings []byte) (err error)
 	if len(settings) > 0 {
 		err = r.onConfigure(settings)
 	}
-	if request != (wire.Instance{}) {
+	if isOrderID(request) { // it needs no receipt, which would have to be archived
+		r.ownTravel().createdBy = request
+	} else if request != (wire.Instance{}) {
 		r.remember(Receipt{ID: request[:], Sum: xxhash.Sum64(settings)})
 	}
 	return err

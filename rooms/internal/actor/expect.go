@@ -44,10 +44,11 @@ type expiredSeat struct {
 
 // travel holds the members that are on their way from one room to another.
 type travel struct {
-	leads      []*lead     // from here; see lead.go
-	expected   []expected  // to here
-	placesKept Promise     // for the last of them
-	joinerFrom wire.RoomID // where the member that is being joined comes from
+	leads      []*lead       // from here; see lead.go
+	expected   []expected    // to here
+	placesKept Promise       // for the last of them
+	joinerFrom wire.RoomID   // where the member that is being joined comes from
+	createdBy  wire.Instance // the order that created the room, if one did
 	former     formerMembers
 	expired    []expiredSeat
 }
@@ -142,7 +143,9 @@ func (r *Room) seatFor(from wire.RoomID, o *Order, g Guest) (*expected, *wire.Er
 }
 
 // createdFor reports whether an order has created the room.
-func (r *Room) createdFor(o *Order) bool { return o.ID != wire.Instance{} && r.HasReceipt(o.ID) }
+func (r *Room) createdFor(o *Order) bool {
+	return isOrderID(o.ID) && (r.travel.createdBy == o.ID || r.HasReceipt(o.ID)) // older hosts keep a receipt
+}
 
 // reserveSeat reserves a seat for a guest, who comes with generation least or higher.
 func (r *Room) reserveSeat(from wire.RoomID, o *Order, g Guest, least wire.Generation, passesLock bool) (*expected, *wire.Error) {
@@ -245,9 +248,10 @@ func (r *Room) guestsAt() time.Time { return earlier(r.ordersAt(), r.expectedUnt
 
 // savedTravel is what a checkpoint has of transfers beside orders and seats. Older builds ignore it.
 type savedTravel struct {
-	Former  formerMembers     `cbor:"1,keyasint"`
-	Least   []wire.Generation `cbor:"2,keyasint,omitempty"` // of each of saved.Expected
-	Expired []expiredSeat     `cbor:"3,keyasint,omitempty"`
+	Former    formerMembers     `cbor:"1,keyasint"`
+	Least     []wire.Generation `cbor:"2,keyasint,omitempty"` // of each of saved.Expected
+	Expired   []expiredSeat     `cbor:"3,keyasint,omitempty"`
+	CreatedBy wire.Instance     `cbor:"4,keyasint,omitzero"`
 }
 
 // saved returns nil for a room that has taken part in no transfer.
@@ -255,7 +259,7 @@ func (t *travel) saved() *savedTravel {
 	if t == &nobody {
 		return nil
 	}
-	s := &savedTravel{Former: t.former, Expired: t.expired}
+	s := &savedTravel{Former: t.former, Expired: t.expired, CreatedBy: t.createdBy}
 	for _, x := range t.expected {
 		s.Least = append(s.Least, x.least)
 	}
@@ -268,7 +272,8 @@ func (r *Room) restoreGuests(s *saved) error {
 		return nil
 	}
 	more := cmp.Or(s.Travel, new(savedTravel))
-	t := &travel{leads: s.Leads, expected: s.Expected, former: more.Former, expired: newest(more.Expired, maxExpired)}
+	t := &travel{leads: s.Leads, expected: s.Expected, former: more.Former, createdBy: more.CreatedBy,
+		expired: newest(more.Expired, maxExpired)}
 	if len(t.former.Recent) > 2*formerBlock || max(t.former.Floor, t.former.NextFloor) > maxFloor {
 		return errors.New("former members: out of range")
 	}

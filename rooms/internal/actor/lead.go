@@ -208,9 +208,14 @@ func (r *Room) Orders(now time.Time, give func(Order)) {
 	}
 }
 
+// orderMark begins the ID of an order, which tells it from that of a backend's request to create a room.
+const orderMark = "\xfforder\xff\xff"
+
+func isOrderID(id wire.Instance) bool { return string(id[:len(orderMark)]) == orderMark }
+
 func (r *Room) orderID(l *lead) wire.Instance {
 	sum := sha256.Sum256(fmt.Appendf(nil, "order %s %d %d %s", r.cfg.Room, r.cfg.Incarnation, l.At, l.Room))
-	return wire.Instance(sum[:])
+	return wire.Instance(append([]byte(orderMark), sum[:]...))
 }
 
 // ordersAt returns when an order is due, zero if none is.
