@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -23,6 +24,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -30,6 +32,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/gateway"
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -85,7 +89,7 @@ func newVerifier(t testing.TB, change ...func(*Config)) *Verifier {
 
 // good are claims that pass; with overrides, nil to leave one out.
 func good(over map[string]any) jwt.MapClaims {
-	c := jwt.MapClaims{"sub": "ada", "iss": "game", "aud": "limpet", "exp": time.Now().Add(time.Minute).Unix()}
+	c := jwt.MapClaims{"sub": "ada", "iss": "game", "aud": "limpet", "exp": time.Now().Add(time.Hour).Unix()}
 	for k, v := range over {
 		if c[k] = v; v == nil {
 			delete(c, k)
@@ -203,20 +207,22 @@ func derSignature(t testing.TB, text string) string {
 }
 
 func TestForgedTokens(t *testing.T) {
-	v := newVerifier(t)
-	for name, token := range forged(t) {
-		id, err := v.Verify(t.Context(), []byte(token))
-		if err == nil {
-			t.Errorf("%s: taken as %+v", name, id)
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		v := newVerifier(t)
+		for name, token := range forged(t) {
+			id, err := v.Verify(t.Context(), []byte(token))
+			if err == nil {
+				t.Errorf("%s: taken as %+v", name, id)
+				continue
+			}
+			if passes := name == "expired" || name == "not yet"; errors.Is(err, gateway.ErrNotYet) != passes {
+				t.Errorf("%s: %v", name, err)
+			}
+			if len(token) > 20 && strings.Contains(err.Error(), token[len(token)-20:]) {
+				t.Errorf("%s: the error holds the token: %v", name, err)
+			}
 		}
-		if passes := name == "expired" || name == "not yet"; errors.Is(err, gateway.ErrNotYet) != passes {
-			t.Errorf("%s: %v", name, err)
-		}
-		if len(token) > 20 && strings.Contains(err.Error(), token[len(token)-20:]) {
-			t.Errorf("%s: the error holds the token: %v", name, err)
-		}
-	}
+	})
 }
 
 func TestEveryFlippedBitIsNoticed(t *testing.T) {
@@ -260,42 +266,46 @@ func TestTokensAreJudgedByTheClockThatIsGiven(t *testing.T) {
 }
 
 func TestLeewayAndAudience(t *testing.T) {
-	late := good(map[string]any{"exp": time.Now().Add(-3 * time.Second).Unix()})
-	if _, err := newVerifier(t).Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, late))); err != nil {
-		t.Errorf("within the leeway: %v", err)
-	}
-	strict := newVerifier(t, func(c *Config) { c.Leeway, c.Audience, c.Issuer = -1, "", "" })
-	if _, err := strict.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, late))); !errors.Is(err, jwt.ErrTokenExpired) {
-		t.Errorf("without leeway: %v", err)
-	}
-	if _, err := strict.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, good(nil)))); !errors.Is(err, errAudience) {
-		t.Errorf("an audience where none is set: %v", err)
-	}
-	if _, err := strict.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, good(map[string]any{"aud": nil})))); err != nil {
-		t.Errorf("no audience where none is set: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		late := good(map[string]any{"exp": time.Now().Add(-3 * time.Second).Unix()})
+		if _, err := newVerifier(t).Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, late))); err != nil {
+			t.Errorf("within the leeway: %v", err)
+		}
+		strict := newVerifier(t, func(c *Config) { c.Leeway, c.Audience, c.Issuer = -1, "", "" })
+		if _, err := strict.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, late))); !errors.Is(err, jwt.ErrTokenExpired) {
+			t.Errorf("without leeway: %v", err)
+		}
+		if _, err := strict.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, good(nil)))); !errors.Is(err, errAudience) {
+			t.Errorf("an audience where none is set: %v", err)
+		}
+		if _, err := strict.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, good(map[string]any{"aud": nil})))); err != nil {
+			t.Errorf("no audience where none is set: %v", err)
+		}
+	})
 }
 
 // What may pass is not refused for good.
 func TestClocksThatDiffer(t *testing.T) {
-	v := newVerifier(t)
-	verify := func(claim string, in time.Duration) error {
-		c := good(map[string]any{claim: time.Now().Add(in).Unix()})
-		_, err := v.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, c)))
-		return err
-	}
-	if err := verify("iat", time.Hour); err != nil {
-		t.Errorf("issued in an hour: %v", err)
-	}
-	if err := verify("nbf", time.Minute); !errors.Is(err, gateway.ErrNotYet) {
-		t.Errorf("good in a minute: %v", err)
-	}
-	if err := verify("exp", -10*time.Second); !errors.Is(err, gateway.ErrNotYet) {
-		t.Errorf("good until ten seconds ago: %v", err)
-	}
-	if err := verify("exp", -time.Minute); err == nil || errors.Is(err, gateway.ErrNotYet) {
-		t.Errorf("good until a minute ago: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		v := newVerifier(t)
+		verify := func(claim string, in time.Duration) error {
+			c := good(map[string]any{claim: time.Now().Add(in).Unix()})
+			_, err := v.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, c)))
+			return err
+		}
+		if err := verify("iat", time.Hour); err != nil {
+			t.Errorf("issued in an hour: %v", err)
+		}
+		if err := verify("nbf", time.Minute); !errors.Is(err, gateway.ErrNotYet) {
+			t.Errorf("good in a minute: %v", err)
+		}
+		if err := verify("exp", -10*time.Second); !errors.Is(err, gateway.ErrNotYet) {
+			t.Errorf("good until ten seconds ago: %v", err)
+		}
+		if err := verify("exp", -time.Minute); err == nil || errors.Is(err, gateway.ErrNotYet) {
+			t.Errorf("good until a minute ago: %v", err)
+		}
+	})
 }
 
 func TestGrant(t *testing.T) {
@@ -349,22 +359,26 @@ func rsaJWK(id string, k *rsa.PublicKey) map[string]any {
 
 // keyServer serves a key set that the test can change.
 type keyServer struct {
-	*httptest.Server
+	URL  string
 	body atomic.Pointer[[]byte]
 	asks atomic.Int32
 }
 
+// serveKeys starts a server in memory, and has the package's client dial there until the test ends.
 func serveKeys(t *testing.T) *keyServer {
-	s := &keyServer{}
-	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s, p := &keyServer{URL: "http://127.0.0.1"}, simnet.New(1).Process("127.0.0.1")
+	client.Transport = &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return p.Dial(ctx, addr) }}
+	t.Cleanup(func() { client.Transport = nil })
+	srv := &httptest.Server{Listener: p.Listen(80), Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		s.asks.Add(1)
 		if b := s.body.Load(); b != nil {
 			w.Write(*b)
 			return
 		}
 		w.WriteHeader(http.StatusInternalServerError)
-	}))
-	t.Cleanup(s.Close)
+	})}}
+	srv.Start()
+	t.Cleanup(srv.Close)
 	return s
 }
 
@@ -384,94 +398,91 @@ func run(t *testing.T, v *Verifier) {
 	t.Cleanup(func() { cancel(); <-ended })
 }
 
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not in time", what)
-		}
-	}
-}
-
 func TestKeySetFollowsItsURL(t *testing.T) {
-	s := serveKeys(t)
-	v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Refresh = nil, s.URL, 20*time.Millisecond })
-	old := sign(t, jwt.SigningMethodES256, ecKey, good(nil), "kid", "old")
-	fresh := sign(t, jwt.SigningMethodRS256, rsaKey, good(nil), "kid", "new")
-	check := func(token string) error { _, err := v.Verify(t.Context(), []byte(token)); return err }
-	run(t, v)
-	if v.Ready() == nil || check(old) == nil {
-		t.Fatal("ready without a key")
-	}
-	s.set(t, ecJWK("old", &ecKey.PublicKey))
-	until(t, "first key", func() bool { return check(old) == nil })
-	if v.Ready() != nil {
-		t.Error("not ready with a key")
-	}
-	if check(sign(t, jwt.SigningMethodES256, strangerEC, good(nil), "kid", "old")) == nil ||
-		check(sign(t, jwt.SigningMethodES256, ecKey, good(nil), "kid", "other")) == nil || check(fresh) == nil {
-		t.Error("a token of an unknown key is good")
-	}
-	s.set(t, ecJWK("old", &ecKey.PublicKey), rsaJWK("new", &rsaKey.PublicKey))
-	until(t, "second key", func() bool { return check(fresh) == nil && check(old) == nil })
-	broken := []byte("{")
-	s.body.Store(&broken)
-	asked := s.asks.Load()
-	until(t, "a failed look", func() bool { return s.asks.Load() >= asked+2 })
-	if check(fresh) != nil {
-		t.Error("a look that failed took the keys away")
-	}
-	s.set(t, rsaJWK("new", &rsaKey.PublicKey))
-	until(t, "the old key's end", func() bool { return check(old) != nil })
-	if check(fresh) != nil {
-		t.Error("the key that stayed is gone")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := serveKeys(t)
+		v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Refresh = nil, s.URL, 20*time.Millisecond })
+		old := sign(t, jwt.SigningMethodES256, ecKey, good(nil), "kid", "old")
+		fresh := sign(t, jwt.SigningMethodRS256, rsaKey, good(nil), "kid", "new")
+		check := func(token string) error { _, err := v.Verify(t.Context(), []byte(token)); return err }
+		run(t, v)
+		if v.Ready() == nil || check(old) == nil {
+			t.Fatal("ready without a key")
+		}
+		s.set(t, ecJWK("old", &ecKey.PublicKey))
+		wait.Until(t, "first key", func() bool { return check(old) == nil })
+		if v.Ready() != nil {
+			t.Error("not ready with a key")
+		}
+		if check(sign(t, jwt.SigningMethodES256, strangerEC, good(nil), "kid", "old")) == nil ||
+			check(sign(t, jwt.SigningMethodES256, ecKey, good(nil), "kid", "other")) == nil || check(fresh) == nil {
+			t.Error("a token of an unknown key is good")
+		}
+		s.set(t, ecJWK("old", &ecKey.PublicKey), rsaJWK("new", &rsaKey.PublicKey))
+		wait.Until(t, "second key", func() bool { return check(fresh) == nil && check(old) == nil })
+		broken := []byte("{")
+		s.body.Store(&broken)
+		asked := s.asks.Load()
+		wait.Until(t, "a failed look", func() bool { return s.asks.Load() >= asked+2 })
+		if check(fresh) != nil {
+			t.Error("a look that failed took the keys away")
+		}
+		s.set(t, rsaJWK("new", &rsaKey.PublicKey))
+		wait.Until(t, "the old key's end", func() bool { return check(old) != nil })
+		if check(fresh) != nil {
+			t.Error("the key that stayed is gone")
+		}
+	})
 }
 
 // Made-up key ids must not make the gateway ask more than now and then.
 func TestUnknownKeysAskOnce(t *testing.T) {
-	s := serveKeys(t)
-	s.set(t, ecJWK("k", &ecKey.PublicKey))
-	v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Refresh = nil, s.URL, time.Hour })
-	run(t, v)
-	until(t, "keys", func() bool { return v.Ready() == nil })
-	stranger := func(id int) error {
-		_, err := v.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, good(nil), "kid", fmt.Sprint(id))))
-		return err
-	}
-	if err := stranger(0); err == nil || errors.Is(err, gateway.ErrNotYet) {
-		t.Errorf("right after a look: %v", err)
-	}
-	v.looked = time.Now().Add(-askAgain)
-	if err := stranger(1); err == nil || errors.Is(err, gateway.ErrNotYet) || s.asks.Load() != 2 {
-		t.Errorf("long after a look: %v, %d looks", err, s.asks.Load())
-	}
-	v.looked = time.Now().Add(-askAgain / 2)
-	if err := stranger(2); !errors.Is(err, gateway.ErrNotYet) {
-		t.Errorf("some time after a look: %v", err)
-	}
-	for i := range 500 {
-		stranger(i)
-	}
-	if n := s.asks.Load(); n > 2 {
-		t.Errorf("%d looks", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := serveKeys(t)
+		s.set(t, ecJWK("k", &ecKey.PublicKey))
+		v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Refresh = nil, s.URL, time.Hour })
+		run(t, v)
+		wait.Until(t, "keys", func() bool { return v.Ready() == nil })
+		stranger := func(id int) error {
+			_, err := v.Verify(t.Context(), []byte(sign(t, jwt.SigningMethodHS256, secret, good(nil), "kid", fmt.Sprint(id))))
+			return err
+		}
+		if err := stranger(0); err == nil || errors.Is(err, gateway.ErrNotYet) {
+			t.Errorf("right after a look: %v", err)
+		}
+		v.looked = time.Now().Add(-askAgain)
+		if err := stranger(1); err == nil || errors.Is(err, gateway.ErrNotYet) || s.asks.Load() != 2 {
+			t.Errorf("long after a look: %v, %d looks", err, s.asks.Load())
+		}
+		v.looked = time.Now().Add(-askAgain / 2)
+		if err := stranger(2); !errors.Is(err, gateway.ErrNotYet) {
+			t.Errorf("some time after a look: %v", err)
+		}
+		for i := range 500 {
+			_ = stranger(i)
+		}
+		if n := s.asks.Load(); n > 2 {
+			t.Errorf("%d looks", n)
+		}
+	})
 }
 
 // A token of a key that was published a moment ago is good at once, and while the
 // keys can't be had nobody is refused for good.
 func TestNewKeysAreFetchedForATokenThatNeedsThem(t *testing.T) {
-	s := serveKeys(t)
-	v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Refresh = nil, s.URL, time.Hour })
-	token := []byte(sign(t, jwt.SigningMethodES256, ecKey, good(nil), "kid", "k"))
-	if _, err := v.Verify(t.Context(), token); !errors.Is(err, gateway.ErrNotYet) {
-		t.Errorf("without keys: %v", err)
-	}
-	s.set(t, ecJWK("k", &ecKey.PublicKey))
-	v.looked = time.Time{}
-	if _, err := v.Verify(t.Context(), token); err != nil {
-		t.Errorf("with the key published: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := serveKeys(t)
+		v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Refresh = nil, s.URL, time.Hour })
+		token := []byte(sign(t, jwt.SigningMethodES256, ecKey, good(nil), "kid", "k"))
+		if _, err := v.Verify(t.Context(), token); !errors.Is(err, gateway.ErrNotYet) {
+			t.Errorf("without keys: %v", err)
+		}
+		s.set(t, ecJWK("k", &ecKey.PublicKey))
+		v.looked = time.Time{}
+		if _, err := v.Verify(t.Context(), token); err != nil {
+			t.Errorf("with the key published: %v", err)
+		}
+	})
 }
 
 func TestKeySetsThatAreRefused(t *testing.T) {

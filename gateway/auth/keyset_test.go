@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/rs/zerolog"
@@ -93,18 +94,20 @@ func TestTokensOfEd25519(t *testing.T) {
 
 // A key that can't be used is named in the log, once.
 func TestOddKeysAreNamed(t *testing.T) {
-	var log bytes.Buffer
-	s := serveKeys(t)
-	s.set(t, with(rsaJWK("broken", &rsaKey.PublicKey), map[string]any{"n": "!"}), ecJWK("game", &ecKey.PublicKey))
-	v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Log = nil, s.URL, zerolog.New(&log) })
-	for range 3 {
-		if !v.look(t.Context()) {
-			t.Fatal("the set is not taken")
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		s := serveKeys(t)
+		s.set(t, with(rsaJWK("broken", &rsaKey.PublicKey), map[string]any{"n": "!"}), ecJWK("game", &ecKey.PublicKey))
+		v := newVerifier(t, func(c *Config) { c.Files, c.JWKS, c.Log = nil, s.URL, zerolog.New(&log) })
+		for range 3 {
+			if !v.look(t.Context()) {
+				t.Fatal("the set is not taken")
+			}
 		}
-	}
-	if n := strings.Count(log.String(), "broken"); n != 1 || strings.Contains(log.String(), "game") {
-		t.Errorf("the log says %s", &log)
-	}
+		if n := strings.Count(log.String(), "broken"); n != 1 || strings.Contains(log.String(), "game") {
+			t.Errorf("the log says %s", &log)
+		}
+	})
 }
 
 func TestManyKeys(t *testing.T) {

@@ -371,7 +371,9 @@ func TestArrivedReadsOnce(t *testing.T) {
 	one := func() {
 		far.Write(frame)
 		w := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-		unix.Poll(w[:], 20_000)
+		for _, err := unix.Poll(w[:], 20_000); err == unix.EINTR; {
+			_, err = unix.Poll(w[:], 20_000)
+		}
 		if err := r.Arrived(arrivedAt(fd), func(msg []byte) error { got += len(msg); return nil }); err != nil {
 			t.Fatal(err)
 		}
