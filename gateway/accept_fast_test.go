@@ -69,7 +69,7 @@ func serverAnswer(t *testing.T, head []byte) (seen *http.Request, said string) {
 	ln.conn <- far
 	served := make(chan struct{})
 	go func() { defer close(served); srv.Serve(ln) }()
-	near.SetDeadline(deadline(t))
+	must(t, near.SetDeadline(deadline(t)))
 	wrote := make(chan struct{})
 	go func() { defer close(wrote); near.Write(head) }()
 	b, _ := io.ReadAll(near)

@@ -160,7 +160,7 @@ func TestHandshakesThatStopKeepNoPlace(t *testing.T) {
 			if i%2 == 0 {
 				c = &muteAfter{Conn: nc, left: 1} // its hello, and no more
 			}
-			go tls.Client(c, &tls.Config{RootCAs: a.pool(), ServerName: "127.0.0.1"}).Handshake()
+			go func() { _ = tls.Client(c, &tls.Config{RootCAs: a.pool(), ServerName: "127.0.0.1"}).Handshake() }() // half of them break off
 		}
 		for range 3 {
 			p, err := n.dialTLS(a.pool(), nil)

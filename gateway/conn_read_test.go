@@ -96,12 +96,12 @@ func readers() int {
 	return strings.Count(string(b[:runtime.Stack(b, true)]), "(*conn).run(")
 }
 
-// A loop pings a silent client and reads its pong without a goroutine.
+// A loop pings a silent client and reads its pong without a goroutine, and beyond the budget of control frames.
 func TestPongsNeedNoGoroutine(t *testing.T) {
-	n := start(t)
+	n := start(t, limits(func(l *Limits) { l.Controls = 2 }))
 	p := n.connect()
 	c := n.connections()[0]
-	for range 3 {
+	for range 10 {
 		c.touch(time.Now().Add(-n.limits.Heartbeat))
 		n.sweepConns(0)
 		if err := p.readAlive(t); err != nil { // which answers the ping

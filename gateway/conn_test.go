@@ -131,7 +131,7 @@ func TestWelcomeTellsThePace(t *testing.T) {
 func TestTextIsRefused(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		p := start(t).connect()
-		p.ws.WriteMessage(websocket.TextMessage, []byte("hi"))
+		must(t, p.ws.WriteMessage(websocket.TextMessage, []byte("hi")))
 		if code := p.closed(); code != int(wire.CloseBadFrame) {
 			t.Errorf("closed with %d", code)
 		}
@@ -161,8 +161,8 @@ func TestSignsOfLife(t *testing.T) {
 		c := n.connections()[0]
 		for name, sign := range map[string]func(){
 			"a frame": p.nothingMore,
-			"a ping":  func() { p.ws.WriteControl(websocket.PingMessage, nil, deadline(t)) },
-			"a pong":  func() { p.ws.WriteControl(websocket.PongMessage, nil, deadline(t)) },
+			"a ping":  func() { must(t, p.ws.WriteControl(websocket.PingMessage, nil, deadline(t))) },
+			"a pong":  func() { must(t, p.ws.WriteControl(websocket.PongMessage, nil, deadline(t))) },
 		} {
 			c.touch(time.Now().Add(-time.Minute)) // which may be before the gateway's start
 			sign()
@@ -174,7 +174,7 @@ func TestSignsOfLife(t *testing.T) {
 func TestPeersClose(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		p := start(t).connect()
-		p.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(4321, "bye"), deadline(t))
+		must(t, p.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(4321, "bye"), deadline(t)))
 		if code := p.closed(); code != 4321 {
 			t.Errorf("closed with %d, want the code sent back", code)
 		}
@@ -188,7 +188,7 @@ func TestFloods(t *testing.T) {
 			p := start(t, limits(func(l *Limits) { l.Frames = 50 })).connect()
 			// The first hundred are free, and those above them slower. They come as one,
 			// or a stalled sender would be within its rate.
-			p.ws.NetConn().Write(bytes.Repeat(clientFrame(finBinary, unknown(1)), 120))
+			write(t, p.ws.NetConn(), bytes.Repeat(clientFrame(finBinary, unknown(1)), 120))
 			p.nextError(wire.CodeRateLimited)
 			p.nothingMore()
 		})
@@ -221,7 +221,7 @@ func TestFloods(t *testing.T) {
 			p := start(t).connect()
 			key := []byte{1, 2, 3, 4}
 			nc := p.ws.NetConn()
-			nc.Write(append([]byte{byte(ws.Binary), 0x80}, key...))
+			write(t, nc, append([]byte{byte(ws.Binary), 0x80}, key...))
 			go func() {
 				for {
 					if _, err := nc.Write(append([]byte{0, 0x80}, key...)); err != nil {
@@ -432,13 +432,13 @@ func (p *player) readAlive(t testing.TB) error {
 // A page in the background says nothing by itself for a minute; its browser answers
 // pings. That does not cost the budget of control frames.
 func TestPongsKeepSilentClients(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
+	simulate(t, func(t testing.TB) {
 		n := start(t, limits(func(l *Limits) { l.Heartbeat, l.Controls = time.Second, 1 }))
 		p := n.connect()
 		pings := 0
 		answer := p.ws.PingHandler()
 		p.ws.SetPingHandler(func(text string) error { pings++; return answer(text) })
-		p.ws.SetReadDeadline(time.Now().Add(4 * time.Second))
+		must(t, p.ws.SetReadDeadline(time.Now().Add(4*time.Second)))
 		var late net.Error
 		frames := 0
 		for !errors.As(p.readAlive(t), &late) {
@@ -450,8 +450,7 @@ func TestPongsKeepSilentClients(t *testing.T) {
 		if pings < 2 || frames != pings {
 			t.Errorf("%d pings and %d frames in four heartbeats", pings, frames)
 		}
-		// In memory every connection has an excess, for its writer.
-		if e := n.connections()[0].excess.Load(); e != nil && (!virtual(t) || e.controls != 0) {
+		if n.connections()[0].ownExcess().controls != 0 {
 			t.Error("its pongs were counted")
 		}
 	})

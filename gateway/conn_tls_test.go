@@ -179,7 +179,7 @@ func TestTLSOriginsAndVersions(t *testing.T) {
 			t.Errorf("protocol %q", p)
 		}
 		plain := n.dialTCP()
-		io.WriteString(plain, "GET / HTTP/1.1\r\nHost: game\r\n\r\n")
+		write(t, plain, []byte("GET / HTTP/1.1\r\nHost: game\r\n\r\n"))
 		answer, _ := io.ReadAll(plain)
 		if bytes.HasPrefix(answer, []byte("HTTP/1.1 1")) || bytes.HasPrefix(answer, []byte("HTTP/1.1 2")) {
 			t.Errorf("in the clear: %s", answer)
@@ -197,7 +197,7 @@ func TestSlowTLSHandshake(t *testing.T) {
 			}
 		})
 		c := n.dialTCP()
-		c.Write([]byte{22, 3, 1})
+		write(t, c, []byte{22, 3, 1})
 		began := time.Now()
 		if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatal("it was not cut")
@@ -236,19 +236,19 @@ func TestRequestsOverTLS(t *testing.T) {
 		from := bufio.NewReader(c)
 		for _, pieces := range [][]string{{"GET / HTTP/1.1\r\nHost: game\r\n\r\n"}, {"GET / HT", "TP/1.1\r\nHost: game\r\n\r\n"}, {goodHandshake, "\r\n"}} {
 			for _, p := range pieces {
-				io.WriteString(c, p)
+				write(t, c, []byte(p))
 			}
 			resp, err := http.ReadResponse(from, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			io.Copy(io.Discard, resp.Body)
+			_, _ = io.Copy(io.Discard, resp.Body)
 			if upgraded := resp.StatusCode == http.StatusSwitchingProtocols; upgraded != (pieces[0] == goodHandshake) {
 				t.Fatalf("%q: %s", pieces, resp.Status)
 			}
 		}
-		c.Write(clientFrame(0x88, nil))
-		io.Copy(io.Discard, from)
+		write(t, c, clientFrame(0x88, nil))
+		_, _ = io.Copy(io.Discard, from)
 		const alert, length = 21, 31 // of TLS 1.2
 		if b := heard.Bytes(); len(b) < length || b[len(b)-length] != alert {
 			t.Error("the end of TLS was not sent")

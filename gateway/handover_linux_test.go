@@ -47,7 +47,7 @@ func (n *node) die() {
 	}
 	n.handing.parked = all
 	n.TakeBack()
-	n.stop()
+	go n.stop() // a goroutine that waits for a full socket ends only when its client reads
 }
 
 // passOn has another gateway take up the connections of n.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -417,7 +418,9 @@ func (f input) Append(b []byte) []byte { return wire.InputFrame(f).Append(b) }
 
 // read is the next message, whatever it is.
 func (p *player) read() ([]byte, error) {
-	p.ws.SetReadDeadline(deadline(p.t))
+	if err := p.ws.SetReadDeadline(deadline(p.t)); err != nil {
+		return nil, err
+	}
 	_, msg, err := p.ws.ReadMessage()
 	return msg, err
 }
@@ -551,4 +554,17 @@ func (n *node) watched() (sum int) {
 		sum += l.Len()
 	}
 	return sum
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func write(t testing.TB, to io.Writer, b []byte) {
+	t.Helper()
+	_, err := to.Write(b)
+	must(t, err)
 }

@@ -90,7 +90,7 @@ func TestHealthChecksOfPlayersPort(t *testing.T) {
 func TestHealthChecksLeavePagesAlone(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		pages := http.NewServeMux()
-		pages.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "the game") })
+		pages.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "the game") })
 		pages.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("X-Own", "yes")
 			w.WriteHeader(http.StatusTeapot)

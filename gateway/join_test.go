@@ -45,7 +45,7 @@ func TestJoinAndPlay(t *testing.T) {
 		if w, num, err := peer.DecodeLeave(h.next(peer.KindLeave).body); err != nil || w != who || num != 5 {
 			t.Fatalf("leave: %+v %d, %v", w, num, err)
 		}
-		a.link.Send(peer.KindLeft, peer.AppendLeft(nil, who, wire.CodeLeft, ""), nil)
+		must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, who, wire.CodeLeft, ""), nil))
 		p.nextLeft(wire.CodeLeft)
 		if got := u32(h.next(peer.KindRelease).body); got != uint32(j.Handle) {
 			t.Errorf("released handle %d, want %d", got, j.Handle)
@@ -122,7 +122,7 @@ func TestAcksComeInOrder(t *testing.T) {
 			b := peer.AppendAcksHead(nil, a.Handle, 10)
 			b = peer.MemberAck{Member: j.Member, Applied: wire.Input(i + 1), Durable: wire.Input(i), Count: i}.Append(b)
 			b = peer.MemberAck{Member: 12345, Applied: 1}.Append(b) // nobody here
-			a.link.Send(peer.KindAcks, b, nil)
+			must(t, a.link.Send(peer.KindAcks, b, nil))
 		}
 		for last := wire.Input(0); last < 50; {
 			f, err := wire.DecodeAck(p.next(wire.TypeAck))
@@ -328,9 +328,9 @@ func TestGone(t *testing.T) {
 		n.dir.put(h.at(room, 10))
 		p := n.connect()
 		_, a := p.join(h, 10)
-		a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 9, Code: wire.CodeRoomClosed}.Append(nil), nil)
+		must(t, a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 9, Code: wire.CodeRoomClosed}.Append(nil), nil))
 		p.nothingMore() // of an epoch before
-		a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 10, Code: wire.CodeRoomClosed, Text: "bye"}.Append(nil), nil)
+		must(t, a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 10, Code: wire.CodeRoomClosed, Text: "bye"}.Append(nil), nil))
 		p.nextLeft(wire.CodeRoomClosed)
 	})
 }

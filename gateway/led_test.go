@@ -42,7 +42,7 @@ func TestLedMemberFollows(t *testing.T) {
 		n2.dir.put(h.at(next.Room, 20))
 		p, q := n1.connectAt(2), n2.connectAt(2)
 		j, a := p.join(h, 10)
-		a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil)
+		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
 		led := p.nextLed()
 		if led.Handle != j.Handle || led.Ref != 0 {
 			t.Errorf("led: %+v, joined as %d", led, j.Handle)
@@ -73,7 +73,7 @@ func TestLedMemberComesBackToTheFirstRoom(t *testing.T) {
 		q.send(wire.Resume{Ref: 5, Token: j.Token, Data: []byte("hi")})
 		a := h.nextAttach()
 		refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
-		a.link.Send(peer.KindRefused, next.Append(refused), nil)
+		must(t, a.link.Send(peer.KindRefused, next.Append(refused), nil))
 		if led := q.nextLed(); led.Ref != 5 || led.Handle != 0 {
 			t.Errorf("led: %+v", led)
 		}
@@ -91,7 +91,7 @@ func TestMemberIsLedOnByTheNextHost(t *testing.T) {
 		h1.stop()
 		a := h2.nextAttach()
 		refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
-		a.link.Send(peer.KindRefused, next.Append(refused), nil)
+		must(t, a.link.Send(peer.KindRefused, next.Append(refused), nil))
 		if led := p.nextLed(); led.Handle != j.Handle || led.Ref != 0 {
 			t.Errorf("led: %+v, joined as %d", led, j.Handle)
 		}
@@ -104,7 +104,7 @@ func TestOlderClientHearsWhereTheGameGoesOn(t *testing.T) {
 		n.dir.put(h.at(room, 10))
 		p := n.connectAt(1)
 		_, a := p.join(h, 10)
-		a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil)
+		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
 		if f, err := wire.DecodeLeft(p.next(wire.TypeLeft)); err != nil || f.Code != wire.CodeKicked || f.Text != "go on" {
 			t.Errorf("left: %+v, %v", f, err)
 		}

@@ -16,7 +16,7 @@ func TestRequestsAreSkippedAtOlderHosts(t *testing.T) {
 		p.send(wire.Join{Ref: 1, Mode: wire.ModeJoin, Kind: "chat", Name: "r1"})
 		a := h.nextAttach()
 		body := peer.AppendAttached(nil, a.who(1), wire.Attach{Host: "h", Epoch: 10, Incarnation: 7})
-		a.link.Send(peer.KindAttached, body[:len(body)-1], nil)
+		must(t, a.link.Send(peer.KindAttached, body[:len(body)-1], nil))
 		j := p.nextJoined()
 		request := wire.Request{Handle: j.Handle, N: 3, Answered: 1, Payload: []byte("buy")}
 		p.send(request)
@@ -27,15 +27,15 @@ func TestRequestsAreSkippedAtOlderHosts(t *testing.T) {
 			t.Errorf("answer %+v, %v", f, err)
 		}
 
-		a.link.Send(peer.KindAttached, body, nil) // by the build that follows
+		must(t, a.link.Send(peer.KindAttached, body, nil)) // by the build that follows
 		p.nextAttached()
 		p.send(request)
 		w, num, answered, payload, err := peer.DecodeRequest(h.next(peer.KindRequest).body)
 		if err != nil || w != a.who(1) || num != 3 || answered != 1 || string(payload) != "buy" {
 			t.Errorf("request: %+v %d %d %q, %v", w, num, answered, payload, err)
 		}
-		a.link.Send(peer.KindOutput, wire.Answer{Handle: j.Handle, N: 3, Payload: []byte("oar")}.Append(
-			peer.AppendOutputHead(nil, a.Handle, 10, peer.ToOnly, []wire.MemberID{a.Member})), nil)
+		must(t, a.link.Send(peer.KindOutput, wire.Answer{Handle: j.Handle, N: 3, Payload: []byte("oar")}.Append(
+			peer.AppendOutputHead(nil, a.Handle, 10, peer.ToOnly, []wire.MemberID{a.Member})), nil))
 		if f, err := wire.DecodeAnswer(p.next(wire.TypeAnswer)); err != nil || string(f.Payload) != "oar" {
 			t.Errorf("answer %+v, %v", f, err)
 		}

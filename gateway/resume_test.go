@@ -31,7 +31,7 @@ func TestResumeThroughAnotherGateway(t *testing.T) {
 			t.Fatalf("attach: %+v", a.Attach)
 		}
 		w := a.accept(2, 10, wire.HowResumed, 4)
-		a.link.Send(peer.KindTell, peer.AppendTell(nil, w), wire.Message{Type: wire.TypeMessage, Handle: a.Handle, Seq: 5, Payload: []byte("missed")}.Append(nil))
+		must(t, a.link.Send(peer.KindTell, peer.AppendTell(nil, w), wire.Message{Type: wire.TypeMessage, Handle: a.Handle, Seq: 5, Payload: []byte("missed")}.Append(nil)))
 		a.say(10, 6, "new")
 		back := q.nextJoined()
 		if back.Ref != 8 || back.Member != j.Member || back.How != wire.HowResumed || string(back.Token) == string(j.Token) {
@@ -81,13 +81,13 @@ func TestResumeReplacesAtTheSameGateway(t *testing.T) {
 		j, old := p.join(h, 10)
 		q.send(wire.Resume{Ref: 1, Token: j.Token, Data: []byte("hi")})
 		a := h.nextAttach()
-		a.link.Send(peer.KindLeft, peer.AppendLeft(nil, old.who(1), wire.CodeReplaced, ""), nil)
+		must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, old.who(1), wire.CodeReplaced, ""), nil))
 		w := a.accept(2, 10, wire.HowResumed, 0)
 		p.nextLeft(wire.CodeReplaced)
 		q.nextJoined()
 		// What is still on its way for the old connection does not reach the new one.
-		a.link.Send(peer.KindLeft, peer.AppendLeft(nil, old.who(1), wire.CodeKicked, ""), nil)
-		a.link.Send(peer.KindTell, peer.AppendTell(nil, old.who(1)), wire.Expect{Handle: a.Handle, Next: 9}.Append(nil))
+		must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, old.who(1), wire.CodeKicked, ""), nil))
+		must(t, a.link.Send(peer.KindTell, peer.AppendTell(nil, old.who(1)), wire.Expect{Handle: a.Handle, Next: 9}.Append(nil)))
 		q.nothingMore()
 		// And the old connection's end does not touch the new one.
 		p.ws.Close()

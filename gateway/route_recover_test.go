@@ -165,7 +165,7 @@ func TestRoomMoves(t *testing.T) {
 		n.dir.put(h2.at(room, 11))
 		p := n.connect()
 		_, a := p.join(h1, 10)
-		a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 10, Code: wire.CodeNone}.Append(nil), nil)
+		must(t, a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 10, Code: wire.CodeNone}.Append(nil), nil))
 		b := h2.nextAttach()
 		b.accept(1, 11, wire.HowResumed, 0)
 		p.nextAttached()
@@ -173,7 +173,7 @@ func TestRoomMoves(t *testing.T) {
 		for _, e := range []wire.Epoch{10, 11, 12} {
 			a.output(e, peer.ToAll, nil, wire.Message{Type: wire.TypeMessage, Seq: 100})
 		}
-		a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 12, Code: wire.CodeRoomClosed}.Append(nil), nil)
+		must(t, a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 12, Code: wire.CodeRoomClosed}.Append(nil), nil))
 		// Nor is an old epoch of the new one.
 		b.output(10, peer.ToAll, nil, wire.Message{Type: wire.TypeMessage, Seq: 101})
 		b.say(11, 1, "new")
@@ -211,7 +211,7 @@ func TestReattachRefused(t *testing.T) {
 		n.dir.put(h2.at(room, 11))
 		p := n.connect()
 		_, a := p.join(h1, 10)
-		a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 10}.Append(nil), nil)
+		must(t, a.link.Send(peer.KindGone, peer.Gone{Handle: a.Handle, Epoch: 10}.Append(nil), nil))
 		h2.nextAttach().refuse(&wire.Error{Code: wire.CodeBusy, RetryMS: 1})
 		h2.nextAttach().refuse(wire.Refuse(wire.CodeRoomFull, "no open seat"))
 		h2.nextAttach().refuse(wire.Refuse(wire.CodeRefused, "the game has begun")) // its join is done again
