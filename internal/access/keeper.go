@@ -47,13 +47,13 @@ type Keeper struct {
 	found func(context.Context, []Ban) // static
 	heard atomic.Bool                  // from the store, or from a node that has
 
-	taking   sync.Mutex // held while rules is replaced
-	changing sync.Mutex // held while the table is changed
+	taking   sync.Mutex    // held while rules is replaced
+	changing chan struct{} // capacity 1: full while the table is changed
 }
 
 // New makes a Keeper without rules, and has the mesh answer other nodes. Call it before the mesh runs.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, began: time.Now()}
+	k := &Keeper{cfg: cfg, began: time.Now(), changing: make(chan struct{}, 1)}
 	k.rules.Store(newRules(0, rows{}))
 	cfg.Cluster.Mesh.OnCall(callRules, k.answer)
 	for name, g := range map[string]struct {
@@ -314,8 +314,12 @@ func (k *Keeper) change(ctx context.Context, edit func(*Rules) (rows, error)) (n
 	if k.cfg.Store == nil {
 		return n, wire.Refuse(wire.CodeUnavailable, "the store of this host keeps no bans and no maintenance")
 	}
-	k.changing.Lock()
-	defer k.changing.Unlock()
+	select {
+	case k.changing <- struct{}{}:
+		defer func() { <-k.changing }()
+	case <-ctx.Done():
+		return n, notKept(ctx.Err())
+	}
 	for range maxTries {
 		added, err := k.lookInStore(ctx)
 		if errors.Is(err, snapshot.ErrTableChanged) { // another host has given the store back what it had lost
