@@ -85,6 +85,7 @@ type simulation struct {
 // simulate runs a scenario and returns its history. Only one can run at a time, as fault points are global.
 func simulate(t *testing.T, sc scenario, logLevel zerolog.Level) (s *simulation, simulated time.Duration) {
 	files := writeSecrets(t)
+	defer detectDeadlock(sc.Seed)()
 	synctest.Test(t, func(*testing.T) {
 		s = newSimulation(sc)
 		s.files, s.logLevel = files, logLevel
