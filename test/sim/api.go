@@ -8,7 +8,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -47,7 +49,10 @@ func (s *simulation) newAPIClient() *http.Client {
 
 // call sends one request to a random node. key is its Idempotency-Key, or empty.
 func (s *simulation) call(r random, method, path, key, body string) response {
-	n := pick(r, s.nodes)
+	return s.callNode(pick(r, s.nodes), method, path, key, body)
+}
+
+func (s *simulation) callNode(n *node, method, path, key, body string) response {
 	// The NopCloser hides the body's type, so that net/http does not retry the request.
 	req, err := http.NewRequest(method, "http://"+n.ip+opsPort+path, io.NopCloser(strings.NewReader(body)))
 	if err != nil {
@@ -95,14 +100,24 @@ func (s *simulation) retry(r random, method, path, key, body string) response {
 func roomPath(room string) string    { return "/api/v1/rooms/" + room }
 func commandPath(room string) string { return roomPath(room) + "/commands" }
 
-// create creates a room, and reports whether that worked. If not, the run has failed.
+// create creates a room, sometimes from two backends at once, of which exactly one must succeed. If it returns false,
+// the run has failed.
 func (s *simulation) create(r random, room string) bool {
 	kind, name, _ := strings.Cut(room, "/")
-	res := s.retry(r, http.MethodPost, "/api/v1/rooms", "create "+room, fmt.Sprintf(`{"kind":%q,"name":%q}`, kind, name))
-	if !res.ok() {
-		s.failf(room, "not created: %s", res)
+	body := fmt.Sprintf(`{"kind":%q,"name":%q}`, kind, name)
+	results := make([]response, pick(r, []int{1, 1, 1, 2}))
+	var wg sync.WaitGroup
+	for i := range results {
+		r := r.fork()
+		wg.Go(func() { results[i] = s.retry(r, http.MethodPost, "/api/v1/rooms", fmt.Sprint("create-", i), body) })
 	}
-	return res.ok()
+	wg.Wait()
+	losers := slices.DeleteFunc(slices.Clone(results), response.ok)
+	if len(losers) != len(results)-1 || len(losers) > 0 && losers[0].status != http.StatusConflict {
+		s.failf(room, "requests to create it were answered %v", results)
+		return false
+	}
+	return true
 }
 
 // query sends a command that changes nothing and decodes its answer into v. If that fails, the run has failed.

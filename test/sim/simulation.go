@@ -165,6 +165,7 @@ func (s *simulation) run() {
 	s.injectFaults(injecting)
 	s.faultf("all faults have ended")
 	time.Sleep(repairTime)
+	s.verifyCluster()
 	stop()
 	wg.Wait()
 }
