@@ -134,6 +134,27 @@ func TestTasksSurviveRollback(t *testing.T) {
 	}
 }
 
+// The store loses the reminder between two heartbeats, so that no host learns of a rollback.
+func TestTasksSurviveUnnoticedRollback(t *testing.T) {
+	forDurableKinds(t, func(t *testing.T, c *taskCluster) {
+		h := c.start("a#1")
+		l, p, _ := joined(t, h.node, "tally/one")
+		c.service.leave(true)
+		h.intercept(func(op string, do func()) error {
+			if op != "Remind" {
+				do()
+			}
+			return nil
+		})
+		p.input(1, "end 1")
+		l.wait(t, "the close", isGone(7, wire.CodeRoomClosed))
+		synctest.Wait()
+		h.reconnect()
+		c.service.leave(false)
+		c.wantReported("1")
+	})
+}
+
 // The outage of a failover does not count against the time for which reminders are repeated.
 func TestTasksSurviveLossAfterLongOutage(t *testing.T) {
 	forDurableKinds(t, func(t *testing.T, c *taskCluster) {

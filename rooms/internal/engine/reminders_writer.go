@@ -16,6 +16,9 @@ const (
 	// reminderSweeps is for how many sweeps, a second apart, a reminder is remembered after it was due or forgotten. Sweeps
 	// are counted instead of time, so that an outage or a pause of the process does not use up the window.
 	reminderSweeps = 10
+	// A rollback that takes no heartbeat along goes unnoticed. So a reminder that is not renewed anyway is written once more
+	// at this sweep, when a heartbeat has followed it.
+	rewriteAtSweep = 2
 	// maxReminderMemory bounds the reminders that are remembered only to be repeated. Those that are due first go.
 	maxReminderMemory = 64 << 20
 	reminderOverhead  = 256 // bytes that count for a reminder beside its data
@@ -50,6 +53,7 @@ type reminderEntry struct {
 	held   bool           // it is renewed before it is due
 	dirty  bool           // it is queued
 	write  *reminderWrite // not nil while it is queued as urgent
+	age    int            // sweeps since it was set
 	sweeps int            // since it was due or forgotten
 }
 
@@ -99,7 +103,7 @@ func (w *reminderWriter) set(r snapshot.Reminder, held bool, wake func()) *remin
 		r.Data = e.Data
 	}
 	if r.Version >= e.Version {
-		e.Reminder, e.held, e.sweeps = r, held, 0
+		e.Reminder, e.held, e.age, e.sweeps = r, held, 0, 0
 	}
 	if e.write == nil {
 		e.write, e.dirty = &reminderWrite{stored: make(chan struct{})}, true
@@ -285,8 +289,8 @@ func (w *reminderWriter) sweep() {
 		case e.sweeps >= reminderSweeps && !away:
 			delete(w.entries, key)
 		default:
-			if !away && e.At.Before(now) {
-				e.sweeps++
+			if !away {
+				w.ageLocked(e, now)
 			}
 			spare, bytes = append(spare, e), bytes+reminderOverhead+len(e.Data)
 		}
@@ -298,5 +302,15 @@ func (w *reminderWriter) sweep() {
 	for ; bytes > maxReminderMemory; spare = spare[1:] {
 		delete(w.entries, keyOf(spare[0].Reminder))
 		bytes -= reminderOverhead + len(spare[0].Data)
+	}
+}
+
+// ageLocked counts a sweep for an entry that is not held.
+func (w *reminderWriter) ageLocked(e *reminderEntry, now time.Time) {
+	if e.age++; e.age == rewriteAtSweep {
+		w.queueLocked(e)
+	}
+	if e.At.Before(now) {
+		e.sweeps++
 	}
 }

@@ -54,7 +54,9 @@ func (r *room) leaveTasks() {
 	if ctx == nil {
 		ctx, cancel = context.WithCancel(r.host.ctx)
 	}
-	run := leftRun{m: r.host.reminders, rem: r.lastReminder(), stored: r.tasks.stored, tasks: r.actor.LeftTasks(), outcomes: r.tasks.outcomes}
+	rem := r.lastReminder()
+	rem.Version++
+	run := leftRun{m: r.host.reminders, rem: rem, stored: r.tasks.stored, tasks: r.actor.LeftTasks(), outcomes: r.tasks.outcomes}
 	r.host.running.Go(func() {
 		defer cancel()
 		run.run(ctx)
@@ -77,6 +79,7 @@ func (m *reminders) finish(ctx context.Context, k *rooms.Kind, rem snapshot.Remi
 		m.host.log.Error().Err(err).Str("room", string(rem.Room)).Msg("tasks of a closed room are not run")
 		return
 	}
+	rem.Version++
 	m.writer.hold(rem, nil)
 	run := leftRun{m: m, rem: rem, stored: true, tasks: left}
 	run.run(ctx)
@@ -95,7 +98,6 @@ type leftRun struct {
 // run runs the tasks, and keeps in the store those that did not work.
 func (l *leftRun) run(ctx context.Context) {
 	m := l.m
-	l.rem.Version++
 	ready := make(chan struct{}, 1)
 	if l.outcomes == nil {
 		l.outcomes = new(taskOutcomes)
