@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -60,7 +61,7 @@ func (s *simulation) compareViews() (subject, disagreement string) {
 	return "", ""
 }
 
-// compareRooms checks that hosts, directory, caches and store agree on each live room.
+// compareRooms checks that hosts, directory and store agree on each live room.
 func (s *simulation) compareRooms() (subject, disagreement string) {
 	for _, n := range s.hosts {
 		var live struct{ Rooms []struct{ Room string } }
@@ -68,15 +69,14 @@ func (s *simulation) compareRooms() (subject, disagreement string) {
 			return n.name, err.Error()
 		}
 		for _, r := range live.Rooms {
-			var explanation struct {
-				Agree         bool
-				Disagreements json.RawMessage
-			}
+			var explanation struct{ Disagreements []struct{ What string } }
 			if err := s.get(n, "/v1/explain?room="+r.Room, &explanation); err != nil {
 				return r.Room, err.Error()
 			}
-			if !explanation.Agree {
-				return r.Room, fmt.Sprintf("nodes disagree: %s", explanation.Disagreements)
+			for _, d := range explanation.Disagreements {
+				if !strings.Contains(d.What, " remembers ") { // a cache is corrected only when it is used
+					return r.Room, "nodes disagree: " + d.What
+				}
 			}
 		}
 	}

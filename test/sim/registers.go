@@ -34,6 +34,9 @@ func (g *register) Request(r rooms.Room, _ rooms.Member, data []byte) ([]byte, e
 }
 
 func (g *register) Command(_ rooms.Room, data []byte) ([]byte, error) {
+	if string(data) == "nothing" {
+		return nil, nil
+	}
 	value, err := strconv.Atoi(string(data))
 	if err != nil {
 		return json.Marshal(g.log)
@@ -175,6 +178,9 @@ func (h *registerHistory) callBackend(r random) {
 	if key != "" && (res.unknown() || r.oneIn(5)) {
 		first := res
 		time.Sleep(r.between(0, 2*time.Second))
+		if r.oneIn(100) {
+			h.flood(r, key)
+		}
 		if res = h.s.retry(r, http.MethodPost, commandPath(h.room), key, fmt.Sprint(value)); first.ok() && res != first {
 			h.s.failf(h.room, "command %d was answered %s, and with the same key %s", value, first, res)
 		}
@@ -184,6 +190,15 @@ func (h *registerHistory) callBackend(r random) {
 		h.s.failf(h.room, "command %d was answered %s", value, res)
 	}
 	h.record(began, value, length)
+}
+
+// flood sends many commands with keys, none of which may displace an earlier key.
+func (h *registerHistory) flood(r random, key string) {
+	for i := range 300 {
+		if !h.s.call(r, http.MethodPost, commandPath(h.room), fmt.Sprint(key, "-", i), "nothing").ok() {
+			return
+		}
+	}
 }
 
 // verify checks the history against the room's final log. The log also settles the operations whose outcome is unknown,

@@ -14,7 +14,8 @@ import (
 )
 
 // job is a room that runs a task for each command "post PAYLOAD". "close PAYLOAD" also closes it, and "close" only
-// does that. Any other command asks how often Done was called for each payload.
+// does that. "hang" closes it with a task for a service that hangs. Every answer tells how often Done was called for
+// each payload.
 type job struct{ done map[string]int }
 
 func (j *job) State() any { return &j.done }
@@ -26,7 +27,12 @@ func (j *job) Command(r rooms.Room, data []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if verb == "close" {
+	if verb == "hang" {
+		if err := rooms.RunTask(r, "hang", nil); err != nil {
+			return nil, err
+		}
+	}
+	if verb == "close" || verb == "hang" {
 		r.Close("over")
 	}
 	return json.Marshal(j.done)
@@ -73,6 +79,9 @@ func (w *tasks) kinds(p *process) []rooms.Kind {
 				return nil, errors.New("the service can't be reached")
 			}
 			return nil, w.serve(p.node.name, t)
+		}, "hang": func(ctx context.Context, _ rooms.Task) ([]byte, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
 		}},
 	}
 	journaled := k
@@ -105,7 +114,12 @@ func (w *tasks) serve(from string, t rooms.Task) error {
 func (w *tasks) run(ctx context.Context, r random) {
 	var wg sync.WaitGroup
 	var open sync.Map // rooms that were not closed
-	for backend := range 3 {
+	hanging := r.oneIn(8)
+	if hanging {
+		r := r.fork()
+		wg.Go(func() { w.hang(r) })
+	}
+	for backend := range 2 {
 		r := r.fork()
 		wg.Go(func() {
 			for n := 0; r.pause(ctx, 0, 3*time.Second); n++ {
@@ -117,6 +131,9 @@ func (w *tasks) run(ctx context.Context, r random) {
 		})
 	}
 	wg.Wait()
+	if hanging {
+		w.verifyPrompt(r)
+	}
 	// Only now are the open rooms asked, as that would load one whose tasks are stranded.
 	if w.verify() {
 		for room := range open.Range {
@@ -125,10 +142,40 @@ func (w *tasks) run(ctx context.Context, r random) {
 	}
 }
 
+// hang leaves tasks for a service that hangs: more than a host has ever run at once for closed rooms.
+func (w *tasks) hang(r random) {
+	for n := range 80 * len(w.s.hosts) {
+		if room := fmt.Sprint("job/hanging-", n); w.s.create(r, room) {
+			w.s.retry(r, http.MethodPost, commandPath(room), "hang", "hang")
+		}
+	}
+}
+
+// verifyPrompt checks that without faults a closed room's task is retried on time.
+func (w *tasks) verifyPrompt(r random) {
+	time.Sleep(2 * propagationTime)
+	for n := range 8 {
+		room := fmt.Sprint("job/prompt-", n)
+		if !w.s.create(r, room) {
+			return
+		}
+		payload, rep := w.newReport(room, 1)
+		w.settle(rep, w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload))
+		accepted := func() bool {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return rep.accepted
+		}
+		if !eventually(5*time.Second, accepted) {
+			w.s.failf(room, "%s is not retried within 5 s while another service hangs", payload)
+		}
+	}
+}
+
 // use posts some tasks in a new room, and reports whether it left the room open.
 func (w *tasks) use(r random, room string) bool {
 	for range r.IntN(3) {
-		payload, rep := w.newReport(r, room)
+		payload, rep := w.newReport(room, r.IntN(3))
 		res := w.s.call(r, http.MethodPost, commandPath(room), payload, "post "+payload)
 		if res.unknown() {
 			res = w.s.retry(r, http.MethodPost, commandPath(room), payload, "post "+payload)
@@ -139,7 +186,7 @@ func (w *tasks) use(r random, room string) bool {
 	if r.oneIn(3) {
 		return true
 	}
-	payload, rep := w.newReport(r, room)
+	payload, rep := w.newReport(room, r.IntN(3))
 	if r.oneIn(2) {
 		first := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload)
 		w.settle(rep, first)
@@ -162,10 +209,10 @@ func (w *tasks) use(r random, room string) bool {
 	return false
 }
 
-func (w *tasks) newReport(r random, room string) (string, *report) {
+func (w *tasks) newReport(room string, failures int) (string, *report) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	payload, rep := fmt.Sprint("task-", len(w.reports)), &report{room: room, failures: pick(r, []int{0, 0, 1, 1, 2})}
+	payload, rep := fmt.Sprint("task-", len(w.reports)), &report{room: room, failures: failures}
 	w.reports[payload] = rep
 	return payload, rep
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// transfers has players carry items around a ring of four rooms. It checks that each is in exactly one room, with the
+// transfers has players carry items around a ring of four rooms, with detours to matches. It checks that each is in exactly one room, with the
 // data of the latest transfer, and sees only states that a room had.
 type transfers struct {
 	s        *simulation
@@ -34,16 +34,18 @@ func (w *transfers) kinds(*process) []rooms.Kind {
 	k.New = func() rooms.Handler { return &zone{zoneView{Bag: rooms.Own[bag]{}}, w.tickTime} }
 	journaled := k
 	journaled.Name, journaled.Durability = "journaled-zone", rooms.Journal()
-	return []rooms.Kind{k, journaled}
+	match := []rooms.Kind{k, journaled}[w.s.Seed%2]
+	match.Name = matchKind
+	return []rooms.Kind{k, journaled, match}
 }
 
 func (w *transfers) run(ctx context.Context, r random) {
 	var travelers []*traveler
 	var wg sync.WaitGroup
-	for i := range 4 {
+	for i := range 3 {
 		t := &traveler{
 			player: w.s.newPlayer(fmt.Sprint("traveler-", i)), ring: w.ring, changed: make(chan struct{}, 1),
-			stops: []stop{{room: w.ring[i%2]}},
+			stops: []stop{{room: w.ring[i%2]}}, asks: map[int]int{},
 		}
 		r := r.fork()
 		travelers = append(travelers, t)
@@ -54,7 +56,13 @@ func (w *transfers) run(ctx context.Context, r random) {
 		return
 	}
 	found := map[rooms.MemberID][]stop{}
-	for _, room := range w.ring {
+	candidates := slices.Clone(w.ring)
+	for _, t := range travelers {
+		if room := t.stops[len(t.stops)-1].room; !slices.Contains(candidates, room) {
+			candidates = append(candidates, room)
+		}
+	}
+	for _, room := range candidates {
 		var bags map[rooms.MemberID]bag
 		if w.s.retry(r, http.MethodGet, roomPath(room), "", "").status != http.StatusNotFound && w.s.query(r, room, "bags", &bags) {
 			for id, b := range bags {
@@ -86,8 +94,9 @@ type traveler struct {
 	requests sync.WaitGroup
 
 	mu     sync.Mutex
-	stops  []stop   // by the number of trips; the last may not have been reached
-	tokens [][]byte // every resume token so far
+	stops  []stop      // by the number of trips; the last may not have been reached
+	tokens [][]byte    // every resume token so far
+	asks   map[int]int // how many tabs have asked, by the number of earlier trips
 }
 
 type travelerTab struct {
@@ -108,7 +117,7 @@ func (t *traveler) run(ctx context.Context, r random) {
 	}
 	t.member = rooms.MemberID(t.tabs[0].room.Status().Member)
 	reload, duplicate := t.s.listen(reloadTab), t.s.listen(duplicateTab)
-	maxStay := pick(r, []time.Duration{200 * time.Millisecond, 2 * time.Second, 4 * time.Second})
+	maxStay := pick(r, []time.Duration{time.Second, 3 * time.Second, 6 * time.Second})
 	for ctx.Err() == nil && t.dropEndedTabs() && !t.s.failed() {
 		if t.arrived() {
 			time.Sleep(r.between(0, maxStay))
@@ -187,12 +196,15 @@ func (t *traveler) arrived() bool {
 	return slices.ContainsFunc(t.tabs, func(tb *travelerTab) bool { return tb.trips == len(t.stops)-1 })
 }
 
-// plan adds a stop: mostly the next room of the ring, sometimes any other.
+// plan adds a stop: mostly the next room of the ring, sometimes any other, or a new match.
 func (t *traveler) plan(r random) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last, step := t.stops[len(t.stops)-1], pick(r, []int{1, 1, 1, 2, 3})
 	to := t.ring[(slices.Index(t.ring, last.room)+step)%len(t.ring)]
+	if r.oneIn(6) {
+		to = fmt.Sprintf("%s/%s-%d", matchKind, t.name, len(t.stops))
+	}
 	t.stops = append(t.stops, stop{to, bag{last.bag.Trips + 1, last.bag.Items + 1 + r.IntN(100)}})
 }
 
@@ -206,26 +218,28 @@ func (t *traveler) ask(r random) {
 			continue
 		}
 		tb.asked = n
+		t.mu.Lock()
+		t.asks[trips]++
+		t.mu.Unlock()
 		from, to := t.stops[n-2], t.stops[n-1]
 		data := mustJSON(trip{After: trips, Item: to.bag.Items - from.bag.Items, To: to.room})
 		t.s.notef("%s in %s asks for %s", t.name, from.room, data)
 		if r.oneIn(2) {
-			t.requests.Go(func() { t.request(tb, data) })
+			t.requests.Go(func() { t.request(tb, trips, data) })
 		} else {
 			_, _ = tb.room.Send(data) // fails if the tab has ended, which dropEndedTabs checks
 		}
 	}
 }
 
-// request asks for a trip by a request, whose answer must not be wrong.
-func (t *traveler) request(tb *travelerTab, data []byte) {
+// request asks for a trip by a request, which must be answered unless another tab was faster.
+func (t *traveler) request(tb *travelerTab, trips int, data []byte) {
 	answer, err := tb.room.Request(context.Background(), data)
-	if err == nil && string(answer) != string(data) || hasCode(err, wire.CodeRefused) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	lost := hasCode(err, wire.CodeAnswerLost) && t.asks[trips] == 1
+	if lost || hasCode(err, wire.CodeRefused) || err == nil && string(answer) != string(data) {
 		t.s.failf(t.name, "request %s was answered %q, %v", data, answer, err)
-	}
-	if hasCode(err, wire.CodeAnswerLost) {
-		t.s.notef("%s: request %s: %v", t.name, data, err)
-		t.s.count("transfer answers lost", 1)
 	}
 }
 
@@ -273,7 +287,7 @@ func (t *traveler) duplicate(r random) {
 	token := t.tokens[len(t.tokens)-1-age]
 	t.mu.Unlock()
 	t.s.notef("%s opens another tab with a token that is %d older than the latest", t.name, age)
-	if err := t.openTab(token); err != nil && !hasCode(err, wire.CodeReplaced, wire.CodeGraceOver) {
+	if err := t.openTab(token); err != nil && !hasCode(err, wire.CodeReplaced, wire.CodeGraceOver, wire.CodeEnded, wire.CodeRoomClosed) {
 		t.s.failf(t.name, "an old token was answered: %v", err)
 	}
 }

@@ -34,7 +34,10 @@ type zoneView struct {
 
 func (v *zoneView) checksum() uint32 { return uint32(xxhash.Sum64String(fmt.Sprint(v.Room, v.Recent))) }
 
-// zone is a room of the ring.
+// matchKind is the kind of zones that are made for one visit: they lock themselves, and close when the visitor moves on.
+const matchKind = "match"
+
+// zone is a room of the ring, or a match.
 type zone struct {
 	view     zoneView
 	tickTime time.Duration // how long a tick keeps the room busy, so that events queue up behind it
@@ -47,7 +50,10 @@ func (z *zone) Shared() rooms.View {
 	return &z.view
 }
 
-func (z *zone) Start(r rooms.Room, _ rooms.Start) { z.view.Room = r.Kind() + "/" + r.Name() }
+func (z *zone) Start(r rooms.Room, _ rooms.Start) {
+	z.view.Room = r.Kind() + "/" + r.Name()
+	r.SetLocked(r.Kind() == matchKind)
+}
 
 func (z *zone) Tick(r rooms.Room, _ time.Duration) {
 	z.view.Recent = append(z.view.Recent[max(0, len(z.view.Recent)-r.Rand().IntN(6)):], r.Rand().IntN(1000))
@@ -80,6 +86,9 @@ func (z *zone) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error
 	next := mustJSON(bag{b.Trips + 1, b.Items + t.Item})
 	kind, name, _ := strings.Cut(t.To, "/")
 	_, err := rooms.Lead(r, rooms.To{Kind: kind, Name: name, Data: func(rooms.Member) []byte { return next }}, m)
+	if r.Kind() == matchKind {
+		r.Close("over")
+	}
 	return data, err
 }
 
