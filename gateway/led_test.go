@@ -110,3 +110,17 @@ func TestOlderClientHearsWhereTheGameGoesOn(t *testing.T) {
 		}
 	})
 }
+
+// A superseded copy of the target would not know the seat, and end the membership.
+func TestLedMemberPassesOverAnEarlierCopy(t *testing.T) {
+	protocolTest(t, func(t testing.TB) {
+		n, h := start(t), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		n.dir.put(h.at(next.Room, next.Epoch-1))
+		p := n.connectAt(2)
+		_, a := p.join(h, 10)
+		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
+		p.send(wire.Resume{Ref: 5, Token: p.nextLed().Token, Data: []byte("hi")})
+		p.nextError(wire.CodeUnavailable)
+	})
+}

@@ -34,8 +34,9 @@ func (c *conn) handleResume(msg []byte) error {
 	}
 	c.start(&request{
 		c: c, what: "resume", ref: f.Ref,
-		// The token proves that the room existed, so a store that does not know it has lost it.
-		lookup: directory.Request{Room: t.room, Mode: wire.ModeJoin, After: wire.Epoch(t.incarnation) - 1},
+		// The token proves that the room existed, so a store that does not know it has lost it. Copies from before
+		// the token's epoch must not answer: a host that is cut off knows nothing of a seat reserved since.
+		lookup: directory.Request{Room: t.room, Mode: wire.ModeJoin, After: max(wire.Epoch(t.incarnation), t.epoch) - 1},
 		why:    peer.WhyResume, member: t.member, generation: t.generation, incarnation: t.incarnation,
 		at: f.At, data: append([]byte(nil), f.Data...), state: f.State, invited: t.invited,
 	})

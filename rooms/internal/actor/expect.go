@@ -92,6 +92,9 @@ func (r *Room) Expect(now time.Time, from wire.RoomID, o Order) (a GuestAnswer, 
 		}
 	}
 	r.sendHeld()
+	if o.Incarnation == 0 && len(a.Come)+len(a.Refused) > 0 { // a write proves that this copy has not been superseded
+		return a, r.saveSoon(), nil
+	}
 	return a, r.travel.placesKept, nil
 }
 

@@ -43,6 +43,7 @@ type Order struct {
 	Settings []byte
 	// Incarnation is 0 until the room has answered. Then no other one will do, and the order reserves no new seats.
 	Incarnation wire.Incarnation
+	Epoch       wire.Epoch    // of its latest answer; no earlier copy will do
 	Hold        time.Duration // the least time to keep seats
 	Renew       bool          // clients are still waiting for the transfer to open: Hold starts again
 	Guests      []Guest
@@ -73,7 +74,7 @@ type lead struct {
 	Settings    []byte            `cbor:"6,keyasint,omitempty"`
 	Guests      []Guest           `cbor:"3,keyasint"`           // who have not come yet
 	Incarnation wire.Incarnation  `cbor:"4,keyasint,omitempty"` // as in Order
-	Epoch       wire.Epoch        `cbor:"5,keyasint,omitempty"` // of the room when it answered
+	Epoch       wire.Epoch        `cbor:"5,keyasint,omitempty"` // of the room when it last answered
 	At          int64             `cbor:"7,keyasint,omitempty"` // of Lead, in nanoseconds since 1970
 	Parting     []parting         `cbor:"8,keyasint,omitempty"`
 
@@ -203,7 +204,7 @@ func (r *Room) Orders(now time.Time, give func(Order)) {
 		if !l.asking && r.Kept(l.promise) && !l.next.After(r.wall) {
 			l.asking, l.asked = true, r.wall
 			give(Order{ID: r.orderID(l), Room: l.Room, Labels: l.Labels, Settings: l.Settings, Incarnation: l.Incarnation,
-				Hold: r.cfg.Kind.Grace, Renew: !l.open, Guests: l.Guests, lead: l})
+				Epoch: l.Epoch, Hold: r.cfg.Kind.Grace, Renew: !l.open, Guests: l.Guests, lead: l})
 		}
 	}
 }
@@ -244,7 +245,10 @@ func (r *Room) Answered(now time.Time, o Order, a GuestAnswer, err error) {
 		r.orderFailed(l, wire.CodeOf(err))
 		return
 	}
-	if l.Incarnation == 0 {
+	if l.Incarnation != 0 && a.Epoch < l.Epoch { // a superseded copy, which does not know the seats
+		return
+	}
+	if l.Epoch = a.Epoch; l.Incarnation == 0 {
 		l.accept(a)
 		l.answered, l.pause, l.next = r.saveSoon(), leadAgain, r.wall.Add(leadAgain)
 	}
@@ -264,7 +268,7 @@ func (r *Room) Answered(now time.Time, o Order, a GuestAnswer, err error) {
 
 // accept takes the target's first answer.
 func (l *lead) accept(a GuestAnswer) {
-	l.Incarnation, l.Epoch, l.Guests = a.Incarnation, a.Epoch, slices.Clone(l.Guests)
+	l.Incarnation, l.Guests = a.Incarnation, slices.Clone(l.Guests)
 	for i := range l.Guests {
 		if g := &l.Guests[i]; !slices.Contains(a.Come, g.ID) {
 			g.Gen = max(g.Gen, a.Gen)

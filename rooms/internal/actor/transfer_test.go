@@ -200,6 +200,22 @@ func TestDelayLosesNobody(t *testing.T) {
 	})
 }
 
+// A copy whose host is cut off from the store runs on after another one has taken over.
+func TestSupersededCopyDecidesNoTransfer(t *testing.T) {
+	a, stale := openZone(t, "a", nil), openZone(t, "b", nil)
+	stale.joins(stale.a, 1)
+	b := stale.again(stale.saves(), &script{}, nil)
+	_, gen := b.sendTo(a, 1, "one")
+	a.arrives(1, gen, "one")
+	first, _ := a.sendTo(b, 1, "two")
+	if _, kept, err := stale.Expect(stale.now, "zone/a", first); err != nil || stale.Kept(kept) {
+		t.Errorf("the stale copy, which still has the member, answers without the store: %v", err)
+	}
+	if a.polls(stale); !a.Leads() {
+		t.Error("its answer to a poll has ended the transfer")
+	}
+}
+
 func TestClosedRoomDoesNotWaitForATargetThatHasEnded(t *testing.T) {
 	for _, code := range []wire.Code{wire.CodeNoRoom, wire.CodeEnded, wire.CodeRoomClosed, wire.CodeStateLost} {
 		a, b := openZone(t, "a", nil), openZone(t, "b", nil)
@@ -377,7 +393,7 @@ func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 	o := lobby.carryOut(openMatch(t, &script{}, nil))
 	body, base := lobby.saves(), lobby.Recorded()
 	lobby.Entries()
-	lobby.Answered(lobby.now, o, GuestAnswer{Come: first}, nil)
+	lobby.Answered(lobby.now, o, GuestAnswer{Epoch: 8, Come: first}, nil)
 	lobby.joins(lobby.a, 99)
 	lobby.input(lobby.a, 99, 1, 1, "")
 	_, entries := lobby.Entries()

@@ -62,7 +62,7 @@ func (h *Host) sendOrder(ctx context.Context, from wire.RoomID, o actor.Order) (
 	q := directory.Request{Room: o.Room, Mode: wire.ModeJoinOrCreate,
 		Make: &directory.Made{Labels: o.Labels, Settings: o.Settings, ID: o.ID}}
 	if o.Incarnation != 0 {
-		q = directory.Request{Room: o.Room, Mode: wire.ModeJoin, After: wire.Epoch(o.Incarnation) - 1}
+		q = directory.Request{Room: o.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(o.Incarnation), o.Epoch) - 1}
 	}
 	g := guests{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Guests, ID: o.ID, Renew: o.Renew}
 	for range orderTries {
