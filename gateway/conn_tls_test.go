@@ -158,7 +158,7 @@ func TestCertificatesChangeUnderway(t *testing.T) {
 }
 
 func TestTLSOriginsAndVersions(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
+	socketTest(t, func(t testing.TB) {
 		a := newAuthority(t)
 		n := startTLS(t, a)
 		for origin, ok := range map[string]bool{"https://" + n.addr: true, "http://" + n.addr: false, "https://127.0.0.1": false} {
