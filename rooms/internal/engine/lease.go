@@ -38,8 +38,8 @@ type lease struct {
 
 	ended chan struct{} // closed when run has returned
 
-	calls      sync.Mutex // held over calls that take or renew
-	leastUntil time.Time  // leases last at least until then; guarded by calls
+	calls      chan struct{} // capacity 1: full during calls that take or renew
+	leastUntil time.Time     // leases last at least until then; guarded by calls
 	// The last lease that renew had confirmed, and when; guarded by calls.
 	confirmed   snapshot.Holder
 	confirmedAt time.Duration
@@ -60,24 +60,28 @@ type lease struct {
 
 func newLease(h *Host) *lease {
 	l := &lease{host: h, base: time.Now(), changed: make(chan struct{}), ended: make(chan struct{}),
-		retryNow: make(chan struct{}, 1), split: newStoreSplit(h)}
+		retryNow: make(chan struct{}, 1), calls: make(chan struct{}, 1), split: newStoreSplit(h)}
 	if in := h.cfg.Inherited; in != nil { // this process's own, by another program
 		l.holder, l.count, l.held, l.checked = in.Lease, in.Leases, true, true
 	}
 	return l
 }
 
+// lockCalls waits for the store call in flight. A mutex would stop virtual time while the store is slow.
+func (l *lease) lockCalls() (unlock func()) {
+	l.calls <- struct{}{}
+	return func() { <-l.calls }
+}
+
 // taken counts the leases that this process has taken.
 func (l *lease) taken() int {
-	l.calls.Lock()
-	defer l.calls.Unlock()
+	defer l.lockCalls()()
 	return l.count
 }
 
 // extendUntil makes the lease last at least until a time, for good. Call it while the lease is granted.
 func (l *lease) extendUntil(ctx context.Context, until time.Time) error {
-	l.calls.Lock()
-	defer l.calls.Unlock()
+	defer l.lockCalls()()
 	if err := l.host.cfg.Store.RenewLease(ctx, l.current(), time.Until(until)); err != nil {
 		return fmt.Errorf("hold lease: %w", err)
 	}
@@ -221,8 +225,7 @@ func (l *lease) awaitConfirmed(ctx context.Context) error {
 
 // renew has the store confirm a lease, unless the store has already done so after the time since.
 func (l *lease) renew(ctx context.Context, holder snapshot.Holder, since time.Duration) error {
-	l.calls.Lock()
-	defer l.calls.Unlock()
+	defer l.lockCalls()()
 	if l.confirmed == holder && l.confirmedAt > since {
 		return nil
 	}
@@ -241,8 +244,7 @@ func (l *lease) renew(ctx context.Context, holder snapshot.Holder, since time.Du
 
 // attempt renews the lease, or takes one and checks the claims.
 func (l *lease) attempt(ctx context.Context) error {
-	l.calls.Lock()
-	defer l.calls.Unlock()
+	defer l.lockCalls()()
 	short, cancel := context.WithTimeout(context.Background(), leaseCall)
 	defer cancel()
 	store, ttl := l.host.cfg.Store, max(l.host.cfg.LeaseTTL, time.Until(l.leastUntil))
