@@ -47,7 +47,7 @@ func (r *Room) Weights() []statesync.Weight {
 // ErrNoMember is the error of Showing where the room has no such member.
 var ErrNoMember = errors.New("the room has no such member")
 
-// Showing returns what members see at present, as a client gets it: what all see and, for a member other than 0, what it
+// Showing returns the shared state as it is now, encoded as a client gets it: what all see and, for a member other than 0, what it
 // alone sees. It is nil in a room that shows nothing.
 func (r *Room) Showing(now time.Time, id wire.MemberID) ([]byte, error) {
 	s, m := r.share, r.members[id]
@@ -57,9 +57,12 @@ func (r *Room) Showing(now time.Time, id wire.MemberID) ([]byte, error) {
 	if s == nil {
 		return nil, nil
 	}
-	if s.shadow == nil && r.beginEvent(now) { // nobody is connected
+	// Members' copy is missing if nobody is connected, and may be behind by up to 1/ShareRate.
+	if (s.shadow == nil || s.stale || s.said) && r.beginEvent(now) {
+		shadow, stale, said := s.shadow, s.stale, s.said
+		defer func() { s.shadow, s.stale, s.said = shadow, stale, said }()
+		s.shadow = nil
 		r.compareState()
-		defer func() { s.shadow = nil }()
 	}
 	if s.shadow == nil || len(s.shadow.Whole()) == 0 {
 		return nil, errors.New("the room's state can't be shown: its host's log says why")

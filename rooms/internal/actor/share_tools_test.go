@@ -48,3 +48,23 @@ func TestWhatToolsSee(t *testing.T) {
 		t.Errorf("with nobody there: %v", got)
 	}
 }
+
+func TestShowingIsNotBehindTheRoom(t *testing.T) {
+	st, s := openInn(t, nil)
+	s.input = func(rooms.Room, rooms.Member, []byte) { s.table.Round++ }
+	for n := range wire.Input(3) { // faster than members are shown changes
+		st.input(st.a, 1, 1, n+1, "next")
+		shadow, stale := st.share.shadow, st.share.stale
+		state, err := st.Showing(st.now, 0)
+		var c statesync.Client
+		if err := errors.Join(err, c.Take(state)); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Tree()["round"]; got != float64(s.table.Round) {
+			t.Errorf("round %v is shown in round %d", got, s.table.Round)
+		}
+		if st.share.shadow != shadow || st.share.stale != stale {
+			t.Error("a read has changed what members are sent")
+		}
+	}
+}
