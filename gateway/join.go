@@ -394,7 +394,11 @@ func (r *route) attachedLocked(w peer.Who, facts wire.Attach) {
 		return
 	}
 	if j != nil && last != nil {
-		r.endSessionLocked(last, wire.CodeReplaced, "a newer connection holds the membership")
+		text := "a newer connection holds the membership"
+		if last.conn.instance == s.conn.instance && s.generation < last.generation {
+			text = peer.ReplacedByItself
+		}
+		r.endSessionLocked(last, wire.CodeReplaced, text)
 	}
 	was := s.state
 	r.members[w.Member] = s

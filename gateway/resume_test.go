@@ -344,3 +344,16 @@ func TestResumeIsNotAnsweredForAnEndedConnection(t *testing.T) {
 		}
 	})
 }
+
+func TestConnectionReplacedByItsOwnClientIsClosed(t *testing.T) {
+	protocolTest(t, func(t testing.TB) {
+		n, h := start(t), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		p := n.connect()
+		_, a := p.join(h, 10)
+		must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, peer.ReplacedByItself), nil))
+		if _, msg, err := p.ws.ReadMessage(); !websocket.IsCloseError(err, int(wire.CloseCutOff)) {
+			t.Errorf("got %x, %v; want close code %d", msg, err, wire.CloseCutOff)
+		}
+	})
+}

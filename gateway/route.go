@@ -208,6 +208,9 @@ func (s *session) dueLocked(now time.Time) bool {
 
 // endSessionLocked tells a client that its membership is over. The caller takes the session out of members.
 func (r *route) endSessionLocked(s *session, code wire.Code, text string) {
+	if code == wire.CodeReplaced && text == peer.ReplacedByItself {
+		s.conn.close(wire.CloseCutOff, text) // so the client never gets the frame below
+	}
 	code, text = leaveReason(code, text)
 	s.noteLeft(code, text)
 	r.endWithLocked(s, encode(wire.Left{Handle: r.handle, Code: code, Text: text}))

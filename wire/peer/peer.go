@@ -85,6 +85,11 @@ type Attach struct {
 	Conn        ConnID
 }
 
+// ReplacedByItself is the text of CodeReplaced if both connections are of one client instance and either may be the live
+// one: a resume over a connection that has broken can arrive after that over its successor. The gateway then closes the
+// connection, so that the client resumes, instead of ending the membership. Older gateways ignore the text.
+const ReplacedByItself = "another connection of the same client holds the membership"
+
 // ConnID is a gateway's name for a connection, by which logs and operators know it. It says nothing to clients.
 type ConnID uint64
 

@@ -206,9 +206,13 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 		r.refuse(p, a, e)
 		return
 	}
+	replaced := "a newer connection holds the membership"
 	gen, ok := m.nextGeneration(a)
+	if a.Instance == m.instance && a.Generation < m.gen && (ok || a.Why != peer.WhyResume) {
+		replaced = peer.ReplacedByItself
+	}
 	if !ok {
-		r.refuse(p, a, wire.Refuse(wire.CodeReplaced, "a newer connection holds the membership"))
+		r.refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
 		return
 	}
 	if m.port != nil && !m.port.discards() {
@@ -216,7 +220,7 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 	}
 	if m.port != nil && (m.port.out != p || m.gen != gen) {
 		r.part(m)
-		r.sendLeft(m, wire.CodeReplaced, "a newer connection holds the membership")
+		r.sendLeft(m, wire.CodeReplaced, replaced)
 	}
 	at, missed := r.position(m, a)
 	resync := at.How != wire.HowResumed

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -255,4 +256,24 @@ func TestRestoredFromItsEndNobodyIsRewound(t *testing.T) {
 	next = st.again(before, &script{}, nil)
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 1})
 	next.want(next.a, "rewound:1.1@1#1(0,0)[0..0]")
+}
+
+// A client sent a resume, lost that connection, and resumed with the same token over another. The first resume arrives
+// last.
+func TestLateResumeDoesNotEndItsOwnMembership(t *testing.T) {
+	st := open(t, &script{}, nil)
+	st.joins(st.a, 1)
+	st.attach(st.b, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})
+	if got := st.a.took(); strings.Contains(got, peer.ReplacedByItself) {
+		t.Errorf("the holder of the latest token got %s, want it replaced", got)
+	}
+	st.b.took()
+	st.attach(st.a, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})
+	if got := st.b.took(); !strings.Contains(got, peer.ReplacedByItself) {
+		t.Errorf("the live connection got %s, want it sent to resume", got)
+	}
+	st.attach(st.b, 1, 2, peer.WhyResume, wire.Position{Epoch: 5})
+	if got := st.b.took(); !strings.HasPrefix(got, "resumed:1.4") {
+		t.Errorf("its resume got %s", got)
+	}
 }
