@@ -164,6 +164,8 @@ func TestTasksSurviveLossAfterLongOutage(t *testing.T) {
 		p.input(1, "end 1")
 		l.wait(t, "the close", isGone(7, wire.CodeRoomClosed))
 		synctest.Wait()
+		h.refuse("TakeDue")
+		time.Sleep((rewriteAtSweep + 1) * remindEvery)
 		h.refuse()
 		time.Sleep(time.Minute)
 		c.store.Flush()
@@ -386,7 +388,9 @@ func TestTaskAfterResultDoesNotDegradeRoom(t *testing.T) {
 		})
 		l, p, _ := joined(t, h.node, "tally/one")
 		for n, text := range []string{"1", "2", "3"} {
-			p.input(wire.Input(n+1), "report "+text)
+			p.input(wire.Input(2*n+1), "report "+text)
+			time.Sleep(10 * time.Millisecond)
+			p.input(wire.Input(2*n+2), "while the reminder is in flight")
 			l.wait(t, "the result", func(heard) bool { return slices.Contains(l.messages(7), "took "+text) })
 		}
 		if n := testutil.ToFloat64(h.metrics.kinds["tally"].degraded); n != 0 {
