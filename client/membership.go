@@ -123,6 +123,7 @@ func (r *Room) attach(n *conn, a wire.Attach, token []byte, first bool) {
 	if a.How != wire.HowResumed {
 		r.shared.forgetKept()
 	}
+	r.shared.ack = nil // it is older than the facts
 	r.host, r.epoch, r.incarnation = a.Host, a.Epoch, a.Incarnation
 	if len(token) > 0 || r.token == nil {
 		r.token = append([]byte{}, token...)

@@ -259,6 +259,23 @@ func TestResumeBringsAgainWhatWasKeptBack(t *testing.T) {
 	})
 }
 
+func TestAckThatWasKeptBackDoesNotFollowNewerFacts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, d := joinDealer(t)
+		next[*Shared](t, m.log)
+		m.send("1", "2")
+		m.conn.wantInput(1, "1")
+		m.conn.wantInput(2, "2")
+		again := shares(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000, Applied: 2})
+		m.conn.send(wire.Owed{Handle: 7}, wire.Ack{Handle: 7, Applied: 1}, wire.Attached{Handle: 7, Attach: again})
+		d.table.Turn = 4
+		m.conn.send(d.show(7, wire.StateCatchesUp)...)
+		next[*Attached](t, m.log)
+		next[*Shared](t, m.log)
+		m.log.none(t)
+	})
+}
+
 // Messages that are missing don't take along those that wait for their state.
 func TestMissingMessagesKeepOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
