@@ -58,7 +58,7 @@ func (w bans) cycle(ctx context.Context, r random, p *player) error {
 		if err == nil {
 			again.Close()
 		}
-		if !hasCode(err, wire.CloseBanned, wire.CodeKicked) {
+		if !hasCode(err, wire.CloseBanned, wire.CodeUnauthorized) {
 			return fmt.Errorf("is banned, but a join was answered: %v", err)
 		}
 		r.pause(ctx, 0, 4*time.Second)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +25,7 @@ type sharedState struct {
 const tableRoom = "table/t1"
 
 func newSharedState(s *simulation, r random) workload {
-	noise, tickTime := pick(r, []int{0, 0, 8 << 10}), pick(r, []time.Duration{0, 100 * time.Millisecond})
+	noise, tickTime := pick(r, []int{0, 0, muchNoise}), pick(r, []time.Duration{0, 100 * time.Millisecond})
 	return &sharedState{s, rooms.Kind{
 		Name: "table", New: func() rooms.Handler { return newTable(noise, tickTime) }, TickRate: 5, Grace: longGrace,
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}),
@@ -34,15 +35,23 @@ func newSharedState(s *simulation, r random) workload {
 func (w *sharedState) kinds(*process) []rooms.Kind { return []rooms.Kind{w.kind} }
 
 func (w *sharedState) run(ctx context.Context, r random) {
-	tabs := make([]*tab, 3)
+	tabs, addresses := make([]*tab, 3), make([]string, 3)
 	var wg sync.WaitGroup
 	for i := range tabs {
 		p, r := w.s.newPlayer(fmt.Sprint("watcher-", i)), r.fork()
+		addresses[i] = p.IP()
 		wg.Go(func() { tabs[i] = w.play(ctx, r, p) })
 	}
 	wg.Wait()
+	// The last changes are made while the players' lines stall, so no later one hides a wrong catch-up.
 	var checksum uint32
-	frozen := !w.s.failed() && w.s.query(r, tableRoom, "freeze", &checksum)
+	wg.Go(func() {
+		w.s.partition(4*time.Second, func(_, to string) bool { return slices.Contains(addresses, to) })
+	})
+	frozen := !w.s.failed() && w.s.query(r, tableRoom, "flood", &checksum)
+	time.Sleep(3 * time.Second)
+	frozen = frozen && w.s.query(r, tableRoom, "freeze", &checksum)
+	wg.Wait()
 	for _, t := range tabs {
 		if t == nil {
 			continue

@@ -39,6 +39,9 @@ type hand struct {
 
 const secretPrefix = "secret of "
 
+// muchNoise fills a stalled connection within a second.
+const muchNoise = 8 << 10
+
 // piece is on a line. Members look from the origin.
 type piece struct{ X int }
 
@@ -60,20 +63,22 @@ func (v *tableView) checksum() uint32 {
 }
 
 // table is a room that changes its shared state at random, at each tick and input. The input "kick" kicks its sender,
-// "close" closes the room, and "say" sends the current step. Any command stops the changes and returns the checksum.
+// "close" closes the room, and "say" sends the current step. The command "flood" makes the changes large. Any other
+// stops them and returns the checksum.
 type table struct {
 	state struct {
 		View   tableView
 		Users  map[rooms.MemberID]string
+		Noise  int // bytes
 		Frozen bool
 	}
-	noise    int
 	tickTime time.Duration
 }
 
 func newTable(noise int, tickTime time.Duration) *table {
-	t := &table{noise: noise, tickTime: tickTime}
+	t := &table{tickTime: tickTime}
 	t.state.View = tableView{Scores: map[string]int{}, Hand: rooms.Own[hand]{}, Pieces: rooms.Near[int, piece]{}}
+	t.state.Noise = noise
 	t.state.Users = map[rooms.MemberID]string{}
 	return t
 }
@@ -120,7 +125,7 @@ func (t *table) change(r rooms.Room) {
 		delete(v.Scores, slices.Min(slices.Collect(maps.Keys(v.Scores))))
 	}
 	v.Pieces[rng.IntN(5)] = piece{[]int{1, near, far}[rng.IntN(3)]}
-	v.Noise = strings.Repeat(fmt.Sprintf("%016x", rng.Uint64()), t.noise/16)
+	v.Noise = strings.Repeat(fmt.Sprintf("%016x", rng.Uint64()), t.state.Noise/16)
 }
 
 func (t *table) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
@@ -142,7 +147,11 @@ func (t *table) Input(r rooms.Room, m rooms.Member, data []byte) {
 	}
 }
 
-func (t *table) Command(rooms.Room, []byte) ([]byte, error) {
-	t.state.Frozen = true
+func (t *table) Command(_ rooms.Room, data []byte) ([]byte, error) {
+	if string(data) == "flood" {
+		t.state.Noise = muchNoise
+	} else {
+		t.state.Frozen = true
+	}
 	return json.Marshal(t.state.View.checksum())
 }

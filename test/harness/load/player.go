@@ -33,10 +33,10 @@ type Player struct {
 
 	closed atomic.Bool // its tab was closed
 	dials  atomic.Int64
+	conn   atomic.Pointer[net.Conn] // the last one
 
 	mu   sync.Mutex
-	sent uint64   // inputs sent so far; guarded by mu
-	conn net.Conn // the last one; guarded by mu
+	sent uint64 // inputs sent so far; guarded by mu
 }
 
 // Number is the number of the player's seat, from 0.
@@ -130,18 +130,18 @@ func (p *Player) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	}
 	conn, err := dial(ctx, network, addr)
 	if err == nil {
-		p.mu.Lock()
-		p.conn = conn
-		p.mu.Unlock()
+		p.conn.Store(&conn)
 	}
 	return conn, err
 }
 
 // Cut breaks the player's connection without a word.
 func (p *Player) Cut() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if tcp, ok := p.conn.(*net.TCPConn); ok {
+	conn := p.conn.Load()
+	if conn == nil {
+		return
+	}
+	if tcp, ok := (*conn).(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 		tcp.Close()
 	}
