@@ -13,6 +13,9 @@ type Fill struct {
 	Part  string
 	Used  int64 // bytes
 	Limit int64 // bytes at which it takes no more; 0 if that is not known
+	// AsyncReplicas counts the part's replicas if writes do not wait for any, so that a failover can lose confirmed
+	// writes. It is 0 if the store was opened with a setting that accepts this.
+	AsyncReplicas int
 }
 
 // MeasuredOf returns a store that knows how full it is, or nil if s does not.

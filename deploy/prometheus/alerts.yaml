@@ -77,6 +77,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "the store ({{ $labels.store }}) is {{ $value | humanizePercentage }} full: once it is full, no room is saved"
+      - alert: LimpetReplicationAsync
+        expr: max(limpet_problems{problem="replication_async"}) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "writes do not wait for the replicas of Redis: a failover can lose confirmed writes of journaled rooms"
       - alert: LimpetStoresDiffer
         expr: limpet_host_other_stores_hosts > 0
         labels: { severity: page }

@@ -151,6 +151,10 @@ var (
 	StoreFilling = condition(byHosts, Warning, "store_filling", Condition{
 		Title: "The store is nearly full", Runbook: "LimpetStoreFills", causes: []*Condition{StoreFull},
 		Do: "limpet saved shows what fills it, and removes rooms that nobody has used for long. Or give it more memory."})
+	ReplicationAsync = condition(byHosts, Warning, "replication_async", Condition{
+		Title:   "Writes do not wait for the replicas of Redis: a failover can lose confirmed writes of journaled rooms",
+		Runbook: "LimpetReplicationAsync",
+		Do:      "Add wait_replicas=1 to the hosts' --redis URL. To accept the risk, or in a Redis Cluster, add wait_replicas=0."})
 	CheckpointsDamaged = condition(byHosts, Warning, "checkpoints_damaged", Condition{
 		Title: "Damaged checkpoints were set aside: rooms went back to earlier ones", Runbook: "LimpetCheckpointsDamaged",
 		Counts: "times",

@@ -18,6 +18,7 @@ func lookAt(l *admin.Look, h *engine.Host, isolated *isolation) {
 		l.Found(admin.NoLease, "")
 	}
 	l.Wrong(admin.StoresDiffer, h.CheckStores())
+	l.Wrong(admin.ReplicationAsync, h.CheckReplication())
 	l.Wrong(admin.KindsDown, isolated.ready())
 	if rooms, most := h.Seats(); rooms >= most {
 		l.Found(admin.HostsFull, fmt.Sprintf("%d rooms, of %d that it may have", rooms, most))

@@ -58,6 +58,7 @@ type Store struct {
 	ended  endedHolders
 
 	cluster bool // client is one of a Cluster
+	noWait  bool // as in Settings
 	beats   beats
 }
 
@@ -113,7 +114,7 @@ func New(rawURL string, cfg Config) (*Store, error) {
 	}
 	client := redis.NewUniversalClient(tune(opts, cfg.PoolSize))
 	_, cluster := client.(*redis.ClusterClient)
-	return &Store{cfg: cfg, client: client, addrs: opts.Addrs, secure: secure, cluster: cluster}, nil
+	return &Store{cfg: cfg, client: client, addrs: opts.Addrs, secure: secure, cluster: cluster, noWait: set.NoWait}, nil
 }
 
 // Shut closes the connections.

@@ -17,6 +17,7 @@ type Settings struct {
 	Prefix        string
 	AllowEviction bool
 	WaitReplicas  int
+	NoWait        bool // wait_replicas=0 is spelled out: the operator accepts what a failover loses
 }
 
 // ParseURL reads
@@ -165,6 +166,7 @@ func parameters(o *redis.UniversalOptions, query string) (Settings, error) {
 			set.AllowEviction, err = truth(name, v)
 		case "wait_replicas":
 			set.WaitReplicas, err = replicas(name, v)
+			set.NoWait = set.WaitReplicas == 0
 		default:
 			err = errors.New("unknown parameter: want master_name, sentinel_username, sentinel_password, cluster, prefix, allow_eviction or wait_replicas")
 		}

@@ -1,6 +1,9 @@
 package engine
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // errStands refuses to move a room.
 var errStands = errors.New("the store does not save, and only it can give a room to another host")
@@ -11,6 +14,21 @@ func (h *Host) CheckMoves() error {
 		return errStands
 	}
 	return nil
+}
+
+// CheckReplication names the journaled kinds whose confirmed writes a failover of the store can lose, because writes do
+// not wait for its replicas. It returns nil if there are none.
+func (h *Host) CheckReplication() error {
+	var kinds []string
+	for name, k := range h.versions.kinds {
+		if k.Durability.Journaled() {
+			kinds = append(kinds, name)
+		}
+	}
+	if len(kinds) == 0 || !h.keeper.async.Load() {
+		return nil
+	}
+	return fmt.Errorf("journaled kinds: %s", joinNames(kinds))
 }
 
 // Leased reports whether the host has a lease in the store.

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,7 @@ type keeper struct {
 
 	used, limit *prometheus.GaugeVec
 	fullest     atomic.Pointer[snapshot.Fill] // the part with the least room; nil until it is known
+	async       atomic.Bool                   // the store has replicas that writes do not wait for
 }
 
 func newKeeper(h *Host) *keeper {
@@ -210,6 +212,7 @@ func (k *keeper) measure(ctx context.Context, store snapshot.Measured) {
 		}
 	}
 	k.fullest.Store(fullest)
+	k.async.Store(slices.ContainsFunc(all, func(f snapshot.Fill) bool { return f.AsyncReplicas > 0 }))
 }
 
 // StoreFill returns the fullest part of the store, and false if that is not known.
