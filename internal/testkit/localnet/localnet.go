@@ -52,6 +52,9 @@ func of(t testing.TB) *network {
 	return n
 }
 
+// SetDelay makes all traffic of the test take between d and twice d, one way.
+func SetDelay(t testing.TB, d time.Duration) { of(t).SetDelay(d) }
+
 // Machine has a loopback address of its own. It implements daemon.Network.
 type Machine struct {
 	*simnet.Process

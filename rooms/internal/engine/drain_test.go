@@ -5,11 +5,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/admin"
 	"github.com/limpet-games/limpet/internal/history"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,6 +26,7 @@ func newDraining(t *testing.T, k rooms.Kind, n int) *draining {
 
 func newDrainingWith(t *testing.T, k rooms.Kind, n int, change func(*Config)) *draining {
 	t.Helper()
+	localnet.SetDelay(t, time.Millisecond) // so that a move takes time
 	mem := newMemStore()
 	b := startLinkedWith(t, mem, hostB, change, k)
 	place := func(_ directory.Want, not func(directory.NodeID) bool) (*directory.Node, error) {
@@ -47,78 +50,84 @@ func (w *draining) wait(t *testing.T) admin.DrainStatus {
 }
 
 func TestDrainMovesAllRooms(t *testing.T) {
-	w := newDraining(t, tallyKind(), 20)
-	if s := w.a.DrainState(); s.State != admin.DrainNone || s.Left != 20 {
-		t.Errorf("before: %+v", s)
-	}
-	p, err := w.a.StartDrain(t.Context(), DrainOptions{})
-	if err != nil || !p.Fits || p.Rooms != 20 || len(p.Targets) != 1 || len(p.Targets[0].Rooms) != 20 || p.Targets[0].Host != "b" {
-		t.Fatalf("plan %+v, %v", p, err)
-	}
-	wantCode(t, w.a.Host, "tally/new", wire.ModeCreate, wire.CodeUnavailable)
-	s := w.wait(t)
-	if s.State != admin.DrainDone || s.Moved != 20 || s.Left != 0 || s.Total != 20 || len(s.Blockers) != 0 || s.Pause.Max <= 0 {
-		t.Errorf("after: %+v", s)
-	}
-	if n := w.b.Load().Rooms; n != 20 {
-		t.Errorf("%d rooms on the other host", n)
-	}
-	wantCode(t, w.a.Host, "tally/new", wire.ModeCreate, wire.CodeUnavailable)
-	if w.a.Ready() == nil {
-		t.Error("a drained host is ready")
-	}
-	if err := w.a.CancelDrain(); err != nil {
-		t.Fatal(err)
-	}
-	activate(t, w.a.Host, "tally/new", wire.ModeCreate, 0)
-	if err := w.a.CancelDrain(); err == nil {
-		t.Error("cancelled twice")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newDraining(t, tallyKind(), 20)
+		if s := w.a.DrainState(); s.State != admin.DrainNone || s.Left != 20 {
+			t.Errorf("before: %+v", s)
+		}
+		p, err := w.a.StartDrain(t.Context(), DrainOptions{})
+		if err != nil || !p.Fits || p.Rooms != 20 || len(p.Targets) != 1 || len(p.Targets[0].Rooms) != 20 || p.Targets[0].Host != "b" {
+			t.Fatalf("plan %+v, %v", p, err)
+		}
+		wantCode(t, w.a.Host, "tally/new", wire.ModeCreate, wire.CodeUnavailable)
+		s := w.wait(t)
+		if s.State != admin.DrainDone || s.Moved != 20 || s.Left != 0 || s.Total != 20 || len(s.Blockers) != 0 || s.Pause.Max <= 0 {
+			t.Errorf("after: %+v", s)
+		}
+		if n := w.b.Load().Rooms; n != 20 {
+			t.Errorf("%d rooms on the other host", n)
+		}
+		wantCode(t, w.a.Host, "tally/new", wire.ModeCreate, wire.CodeUnavailable)
+		if w.a.Ready() == nil {
+			t.Error("a drained host is ready")
+		}
+		if err := w.a.CancelDrain(); err != nil {
+			t.Fatal(err)
+		}
+		activate(t, w.a.Host, "tally/new", wire.ModeCreate, 0)
+		if err := w.a.CancelDrain(); err == nil {
+			t.Error("cancelled twice")
+		}
+	})
 }
 
 func TestDrainRefusedWhereRoomsDoNotFit(t *testing.T) {
-	w := newDraining(t, tallyKind(), 3)
-	w.b.mu.Lock()
-	w.b.cfg.MaxRooms = 2
-	w.b.mu.Unlock()
-	p, err := w.a.StartDrain(t.Context(), DrainOptions{})
-	if err == nil || p.Fits || len(p.Unplaced) != 1 || len(p.Targets[0].Rooms) != 2 {
-		t.Errorf("plan %+v, %v", p, err)
-	}
-	if w.a.Draining() {
-		t.Error("a refused drain took the host out of service")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newDraining(t, tallyKind(), 3)
+		w.b.mu.Lock()
+		w.b.cfg.MaxRooms = 2
+		w.b.mu.Unlock()
+		p, err := w.a.StartDrain(t.Context(), DrainOptions{})
+		if err == nil || p.Fits || len(p.Unplaced) != 1 || len(p.Targets[0].Rooms) != 2 {
+			t.Errorf("plan %+v, %v", p, err)
+		}
+		if w.a.Draining() {
+			t.Error("a refused drain took the host out of service")
+		}
+	})
 }
 
 func TestDrainCancelledHalfWay(t *testing.T) {
-	events := history.New(nil)
-	w := newDrainingWith(t, tallyKind(), 30, func(c *Config) { c.History = events })
-	if _, err := w.a.StartDrain(t.Context(), DrainOptions{Rate: 30}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := w.a.StartDrain(t.Context(), DrainOptions{}); err == nil {
-		t.Error("two drains at once")
-	}
-	until(t, "some have moved", func() bool { return w.a.DrainState().Moved >= 3 })
-	if s := w.a.DrainState(); s.State != admin.DrainRunning || s.ETA <= 0 || s.Rate <= 0 {
-		t.Errorf("half-way: %+v", s)
-	}
-	if err := w.a.CancelDrain(); err != nil {
-		t.Fatal(err)
-	}
-	b := w.b.Load().Rooms
-	if s := w.a.DrainState(); s.State != admin.DrainCancelled || b == 0 || b >= 30 || s.Moved != b {
-		t.Errorf("%d moved: %+v", b, s)
-	}
-	until(t, "the last that moved is out", func() bool { return w.a.Load().Rooms == 30-b })
-	if err := w.a.Ready(); err != nil {
-		t.Errorf("not back in service: %v", err)
-	}
-	for _, e := range events.Find(history.Filter{}).Events {
-		if strings.Contains(e.Text, "deadline") {
-			t.Errorf("told of a cancelled drain: %s", e.Text)
+	synctest.Test(t, func(t *testing.T) {
+		events := history.New(nil)
+		w := newDrainingWith(t, tallyKind(), 30, func(c *Config) { c.History = events })
+		if _, err := w.a.StartDrain(t.Context(), DrainOptions{Rate: 30}); err != nil {
+			t.Fatal(err)
 		}
-	}
+		if _, err := w.a.StartDrain(t.Context(), DrainOptions{}); err == nil {
+			t.Error("two drains at once")
+		}
+		until(t, "some have moved", func() bool { return w.a.DrainState().Moved >= 3 })
+		if s := w.a.DrainState(); s.State != admin.DrainRunning || s.ETA <= 0 || s.Rate <= 0 {
+			t.Errorf("half-way: %+v", s)
+		}
+		if err := w.a.CancelDrain(); err != nil {
+			t.Fatal(err)
+		}
+		b := w.b.Load().Rooms
+		if s := w.a.DrainState(); s.State != admin.DrainCancelled || b == 0 || b >= 30 || s.Moved != b {
+			t.Errorf("%d moved: %+v", b, s)
+		}
+		until(t, "the last that moved is out", func() bool { return w.a.Load().Rooms == 30-b })
+		if err := w.a.Ready(); err != nil {
+			t.Errorf("not back in service: %v", err)
+		}
+		for _, e := range events.Find(history.Filter{}).Events {
+			if strings.Contains(e.Text, "deadline") {
+				t.Errorf("told of a cancelled drain: %s", e.Text)
+			}
+		}
+	})
 }
 
 // patient finishes its round first.
@@ -136,59 +145,67 @@ func patientKind(over *atomic.Bool) rooms.Kind {
 }
 
 func TestDrainWaitsForRounds(t *testing.T) {
-	var over atomic.Bool
-	w := newDraining(t, patientKind(&over), 1)
-	if _, err := w.a.StartDrain(t.Context(), DrainOptions{Deadline: time.Minute}); err != nil {
-		t.Fatal(err)
-	}
-	until(t, "the room is named", func() bool {
-		s := w.a.DrainState()
-		return len(s.Blockers) == 1 && s.Blockers[0].Room == "tally/0" && strings.Contains(s.Blockers[0].Error, "asks to wait")
+	synctest.Test(t, func(t *testing.T) {
+		var over atomic.Bool
+		w := newDraining(t, patientKind(&over), 1)
+		if _, err := w.a.StartDrain(t.Context(), DrainOptions{Deadline: time.Minute}); err != nil {
+			t.Fatal(err)
+		}
+		until(t, "the room is named", func() bool {
+			s := w.a.DrainState()
+			return len(s.Blockers) == 1 && s.Blockers[0].Room == "tally/0" && strings.Contains(s.Blockers[0].Error, "asks to wait")
+		})
+		over.Store(true)
+		if s := w.wait(t); s.State != admin.DrainDone {
+			t.Errorf("%+v", s)
+		}
 	})
-	over.Store(true)
-	if s := w.wait(t); s.State != admin.DrainDone {
-		t.Errorf("%+v", s)
-	}
 }
 
 func TestDrainWaitsForRoundsUpToALimit(t *testing.T) {
 	t.Parallel()
-	w := newDraining(t, patientKind(&atomic.Bool{}), 1)
-	if _, err := w.a.StartDrain(t.Context(), DrainOptions{Patience: 300 * time.Millisecond}); err != nil {
-		t.Fatal(err)
-	}
-	if s := w.wait(t); s.State != admin.DrainDone || s.Failures == 0 {
-		t.Errorf("%+v", s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newDraining(t, patientKind(&atomic.Bool{}), 1)
+		if _, err := w.a.StartDrain(t.Context(), DrainOptions{Patience: 300 * time.Millisecond}); err != nil {
+			t.Fatal(err)
+		}
+		if s := w.wait(t); s.State != admin.DrainDone || s.Failures == 0 {
+			t.Errorf("%+v", s)
+		}
+	})
 }
 
 func TestDrainHasADeadline(t *testing.T) {
-	w := newDraining(t, tallyKind(), 2)
-	w.b.drains.on.Store(true) // since the plan was made
-	var s admin.DrainStatus
-	for d := 400 * time.Millisecond; len(s.Blockers) < 2 && d < 8*time.Second; d *= 4 { // until both rooms had a turn
-		if _, err := w.a.beginDrain(DrainOptions{Deadline: d}); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		w := newDraining(t, tallyKind(), 2)
+		w.b.drains.on.Store(true) // since the plan was made
+		var s admin.DrainStatus
+		for d := 400 * time.Millisecond; len(s.Blockers) < 2 && d < 8*time.Second; d *= 4 { // until both rooms had a turn
+			if _, err := w.a.beginDrain(DrainOptions{Deadline: d}); err != nil {
+				t.Fatal(err)
+			}
+			s = w.wait(t)
 		}
-		s = w.wait(t)
-	}
-	if s.State != admin.DrainFailed || s.Left != 2 || s.Error == "" || len(s.Blockers) != 2 || !strings.Contains(s.Blockers[0].Error, "host drains") {
-		t.Errorf("%+v", s)
-	}
-	if !w.a.Draining() {
-		t.Error("a host whose drain failed takes rooms")
-	}
+		if s.State != admin.DrainFailed || s.Left != 2 || s.Error == "" || len(s.Blockers) != 2 || !strings.Contains(s.Blockers[0].Error, "host drains") {
+			t.Errorf("%+v", s)
+		}
+		if !w.a.Draining() {
+			t.Error("a host whose drain failed takes rooms")
+		}
+	})
 }
 
 // A process that is told to stop does not wait for hosts that are told so too.
 func TestLonelyDrainGivesUp(t *testing.T) {
-	w := newDraining(t, tallyKind(), 2)
-	w.b.drains.on.Store(true)
-	began := time.Now()
-	if _, err := w.a.beginDrain(DrainOptions{Deadline: time.Minute, Lonely: 200 * time.Millisecond}); err != nil {
-		t.Fatal(err)
-	}
-	if s := w.wait(t); s.State != admin.DrainFailed || s.Left != 2 || time.Since(began) > 10*time.Second {
-		t.Errorf("after %s: %+v", time.Since(began), s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newDraining(t, tallyKind(), 2)
+		w.b.drains.on.Store(true)
+		began := time.Now()
+		if _, err := w.a.beginDrain(DrainOptions{Deadline: time.Minute, Lonely: 200 * time.Millisecond}); err != nil {
+			t.Fatal(err)
+		}
+		if s := w.wait(t); s.State != admin.DrainFailed || s.Left != 2 || time.Since(began) > 10*time.Second {
+			t.Errorf("after %s: %+v", time.Since(began), s)
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/admin"
@@ -42,25 +43,27 @@ func TestRoomsLeftWithoutAStore(t *testing.T) {
 	for _, k := range []rooms.Kind{hourly, tickingKind(), fleetingKind(), degrading} {
 		t.Run(fmt.Sprint(k.Name, k.Durability), func(t *testing.T) {
 			t.Parallel()
-			w := leaveWithoutStore(t, k, filepath.Join(t.TempDir(), "rooms"))
-			w.waitInVain(t, k)
-			n := w.next(t, false, k)
-			if rep, any := n.AdoptState(); !any || rep.Rooms != 1 || rep.Shared != 1 || rep.Error != "" {
-				t.Errorf("adoption is %+v", rep)
-			}
-			w.oneCopy(t, w.b, n)
-			w.gw.dial(t, string(n.cfg.Node), n.addr)
-			w.gw.forget()
-			if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindAttached || h.at.Applied != 4 {
-				t.Errorf("the member came back to %v, applied %d", h, h.at.Applied)
-			}
-			if k.Durability == rooms.None() {
-				return
-			}
-			w.p.input(5, "five")
-			if k.Name != hourly.Name || k.Durability != hourly.Durability {
-				w.p.waitAck(t, 5, 5)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				w := leaveWithoutStore(t, k, filepath.Join(t.TempDir(), "rooms"))
+				w.waitInVain(t, k)
+				n := w.next(t, false, k)
+				if rep, any := n.AdoptState(); !any || rep.Rooms != 1 || rep.Shared != 1 || rep.Error != "" {
+					t.Errorf("adoption is %+v", rep)
+				}
+				w.oneCopy(t, w.b, n)
+				w.gw.dial(t, string(n.cfg.Node), n.addr)
+				w.gw.forget()
+				if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindAttached || h.at.Applied != 4 {
+					t.Errorf("the member came back to %v, applied %d", h, h.at.Applied)
+				}
+				if k.Durability == rooms.None() {
+					return
+				}
+				w.p.input(5, "five")
+				if k.Name != hourly.Name || k.Durability != hourly.Durability {
+					w.p.waitAck(t, 5, 5)
+				}
+			})
 		})
 	}
 }
@@ -94,74 +97,82 @@ func (w *handedOver) waitInVain(t *testing.T, k rooms.Kind) {
 // what is not in there.
 func TestJournaledRoomLeftWithoutAStore(t *testing.T) {
 	t.Parallel()
-	w := &handedOver{moving: newMoving(t, journaled(tallyKind())), path: filepath.Join(t.TempDir(), "rooms")}
-	w.p.waitAck(t, 3, 3)
-	w.a.cfg.Shared = w.path
-	w.a.store.fail(errDown)
-	until(t, "rooms go on without a lease", w.a.lease.withoutLease.Load)
-	began := time.Now()
-	if _, _, err := w.a.HandOver(t.Context(), HandOverOptions{Within: 10 * time.Second, Away: true, Tell: func(context.Context) {}}); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("it waited %s for a store that does not answer", took)
-	}
-	w.a.crash()
-	n := w.next(t, false, journaled(tallyKind()))
-	if rep, _ := n.AdoptState(); rep.Stored != 1 {
-		t.Errorf("adoption is %+v", rep)
-	}
-	w.resumes(t, string(n.cfg.Node), n.addr)
+	synctest.Test(t, func(t *testing.T) {
+		w := &handedOver{moving: newMoving(t, journaled(tallyKind())), path: filepath.Join(t.TempDir(), "rooms")}
+		w.p.waitAck(t, 3, 3)
+		w.a.cfg.Shared = w.path
+		w.a.store.fail(errDown)
+		until(t, "rooms go on without a lease", w.a.lease.withoutLease.Load)
+		began := time.Now()
+		if _, _, err := w.a.HandOver(t.Context(), HandOverOptions{Within: 10 * time.Second, Away: true, Tell: func(context.Context) {}}); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("it waited %s for a store that does not answer", took)
+		}
+		w.a.crash()
+		n := w.next(t, false, journaled(tallyKind()))
+		if rep, _ := n.AdoptState(); rep.Stored != 1 {
+			t.Errorf("adoption is %+v", rep)
+		}
+		w.resumes(t, string(n.cfg.Node), n.addr)
+	})
 }
 
 // TestLeftRoomsThatAnotherHostHasTaken are that host's.
 func TestLeftRoomsThatAnotherHostHasTaken(t *testing.T) {
 	t.Parallel()
-	w := leaveWithoutStore(t, tallyKind(), filepath.Join(t.TempDir(), "rooms"))
-	until(t, "A's lease has ended", func() bool {
-		return !w.mem.alive(hostA + "/1")
+	synctest.Test(t, func(t *testing.T) {
+		w := leaveWithoutStore(t, tallyKind(), filepath.Join(t.TempDir(), "rooms"))
+		until(t, "A's lease has ended", func() bool {
+			return !w.mem.alive(hostA + "/1")
+		})
+		activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+		n := w.next(t, false, tallyKind())
+		if rep, _ := n.AdoptState(); rep.Shared != 0 || rep.Other != 1 {
+			t.Errorf("adoption is %+v", rep)
+		}
+		if r := w.oneCopy(t, w.b, n); r.host != w.b.Host {
+			t.Error("the room is not the other host's")
+		}
 	})
-	activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
-	n := w.next(t, false, tallyKind())
-	if rep, _ := n.AdoptState(); rep.Shared != 0 || rep.Other != 1 {
-		t.Errorf("adoption is %+v", rep)
-	}
-	if r := w.oneCopy(t, w.b, n); r.host != w.b.Host {
-		t.Error("the room is not the other host's")
-	}
 }
 
 func TestDrainWaitsForTheStore(t *testing.T) {
 	t.Parallel()
-	const lonely = 600 * time.Millisecond // longer than a move takes on a busy machine
-	w := newDraining(t, tallyKind(), 5)
-	w.a.store.fail(errDown)
-	until(t, "the store is away", w.a.storeAway)
-	if _, err := w.a.beginDrain(DrainOptions{Deadline: time.Minute, Lonely: lonely}); err != nil {
-		t.Fatal(err)
-	}
-	until(t, "the drain says so", func() bool { return w.a.DrainState().Waits != "" })
-	time.Sleep(lonely + 50*time.Millisecond) // it would be lonely by now
-	if s := w.a.DrainState(); s.State != admin.DrainRunning || s.Left != 5 || s.ETA != -1 || s.Failures != 0 {
-		t.Errorf("without the store: %+v", s)
-	}
-	w.a.store.fail(nil)
-	if s := w.wait(t); s.State != admin.DrainDone || s.Moved != 5 || s.Waits != "" {
-		t.Errorf("with the store again: %+v", s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const lonely = 600 * time.Millisecond // longer than a move takes on a busy machine
+		w := newDraining(t, tallyKind(), 5)
+		w.a.store.fail(errDown)
+		until(t, "the store is away", w.a.storeAway)
+		if _, err := w.a.beginDrain(DrainOptions{Deadline: time.Minute, Lonely: lonely}); err != nil {
+			t.Fatal(err)
+		}
+		until(t, "the drain says so", func() bool { return w.a.DrainState().Waits != "" })
+		time.Sleep(lonely + 50*time.Millisecond) // it would be lonely by now
+		if s := w.a.DrainState(); s.State != admin.DrainRunning || s.Left != 5 || s.ETA != -1 || s.Failures != 0 {
+			t.Errorf("without the store: %+v", s)
+		}
+		w.a.store.fail(nil)
+		if s := w.wait(t); s.State != admin.DrainDone || s.Moved != 5 || s.Waits != "" {
+			t.Errorf("with the store again: %+v", s)
+		}
+	})
 }
 
 func TestDrainWithoutAStoreHasADeadline(t *testing.T) {
 	t.Parallel()
-	w := newDraining(t, tallyKind(), 2)
-	w.a.store.fail(errDown)
-	until(t, "the store is away", w.a.storeAway)
-	if _, err := w.a.beginDrain(DrainOptions{Deadline: 200 * time.Millisecond}); err != nil {
-		t.Fatal(err)
-	}
-	if s := w.wait(t); s.State != admin.DrainFailed || s.Left != 2 || s.Error != errNoStore.Error() {
-		t.Errorf("%+v", s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newDraining(t, tallyKind(), 2)
+		w.a.store.fail(errDown)
+		until(t, "the store is away", w.a.storeAway)
+		if _, err := w.a.beginDrain(DrainOptions{Deadline: 200 * time.Millisecond}); err != nil {
+			t.Fatal(err)
+		}
+		if s := w.wait(t); s.State != admin.DrainFailed || s.Left != 2 || s.Error != errNoStore.Error() {
+			t.Errorf("%+v", s)
+		}
+	})
 }
 
 // TestStopping: rooms are left in shared memory where the store is away at the
@@ -182,27 +193,29 @@ func TestStopping(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newDraining(t, tallyKind(), 3)
-			w.a.store.fail(errDown)
-			until(t, "the store is away", w.a.storeAway)
-			left, hurry, begun := false, make(chan struct{}), make(chan struct{}, 1)
-			o := EvacuateOptions{Deadline: c.deadline, Hurry: hurry, Others: func() bool { begun <- struct{}{}; return c.others },
-				Leave: func(context.Context) error { left = true; return nil }}
-			ended := make(chan error, 1)
-			go func() { ended <- w.a.Evacuate(t.Context(), o) }()
-			if c.hurry {
-				close(hurry)
-			}
-			if c.back {
-				<-begun
-				w.a.store.fail(nil)
-			}
-			if err := <-ended; err != nil || left != c.left {
-				t.Errorf("left %v, want %v; %v", left, c.left, err)
-			}
-			if rooms := w.a.Load().Rooms; c.back && c.others && rooms != 0 {
-				t.Errorf("%d rooms did not move when the store was back", rooms)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				w := newDraining(t, tallyKind(), 3)
+				w.a.store.fail(errDown)
+				until(t, "the store is away", w.a.storeAway)
+				left, hurry, begun := false, make(chan struct{}), make(chan struct{}, 1)
+				o := EvacuateOptions{Deadline: c.deadline, Hurry: hurry, Others: func() bool { begun <- struct{}{}; return c.others },
+					Leave: func(context.Context) error { left = true; return nil }}
+				ended := make(chan error, 1)
+				go func() { ended <- w.a.Evacuate(t.Context(), o) }()
+				if c.hurry {
+					close(hurry)
+				}
+				if c.back {
+					<-begun
+					w.a.store.fail(nil)
+				}
+				if err := <-ended; err != nil || left != c.left {
+					t.Errorf("left %v, want %v; %v", left, c.left, err)
+				}
+				if rooms := w.a.Load().Rooms; c.back && c.others && rooms != 0 {
+					t.Errorf("%d rooms did not move when the store was back", rooms)
+				}
+			})
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -265,7 +266,7 @@ func isTold(t wire.Type) func(heard) bool {
 	return func(h heard) bool { return h.kind == peer.KindTell && wire.TypeOf(h.frame) == t }
 }
 
-// realGateway dials hosts over loopback.
+// realGateway dials hosts over real links.
 type realGateway struct {
 	*ear
 	mesh *link.Mesh
@@ -275,7 +276,7 @@ type realGateway struct {
 
 func dialGateway(t *testing.T, name, node, addr string) *realGateway {
 	t.Helper()
-	g := &realGateway{ear: newEar(), mesh: link.New(link.Config{Self: name, Cluster: "test"})}
+	g := &realGateway{ear: newEar(), mesh: link.New(link.Config{Self: name, Cluster: "test", Dial: localnet.Dialer(t)})}
 	for kind := peer.KindAttached; kind <= peer.KindMoved; kind++ {
 		g.mesh.OnMessage(kind, func(_ *link.Link, body []byte) { g.hear(kind, body) })
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -69,25 +70,27 @@ func TestRestartInPlaceKeepsMembersInputsAndOutputs(t *testing.T) {
 	for _, k := range []rooms.Kind{tallyKind(), tickingKind(), fleetingKind(), journaled(tallyKind())} {
 		for _, same := range []bool{true, false} {
 			t.Run(fmt.Sprint(k.Name, k.Durability.Journaled(), same), func(t *testing.T) {
-				w := newHandedOver(t, k)
-				if _, err := w.b.Activate(t.Context(), w.p.room, wire.ModeJoin, w.at.Epoch); err == nil {
-					t.Error("another host took the room of one that restarts")
-				}
-				n := w.next(t, same, k)
-				rep, any := n.AdoptState()
-				if !any || rep.Rooms != 1 || rep.Shared != 1 || rep.Build != "old" || rep.Error != "" {
-					t.Errorf("adoption is %+v", rep)
-				}
-				if r := w.oneCopy(t, w.b, n); r.claim.Epoch <= w.at.Epoch || r.holder != n.lease.current() {
-					t.Errorf("claim %+v of %s after epoch %d", r.claim, r.holder, w.at.Epoch)
-				}
-				w.resumes(t, string(n.cfg.Node), n.addr)
-				if w.mem.alive(markOf(hostA, 1)) {
-					t.Error("the store still has it that the host restarts")
-				}
-				if _, err := os.Stat(w.path); !os.IsNotExist(err) {
-					t.Errorf("the file is still there: %v", err)
-				}
+				synctest.Test(t, func(t *testing.T) {
+					w := newHandedOver(t, k)
+					if _, err := w.b.Activate(t.Context(), w.p.room, wire.ModeJoin, w.at.Epoch); err == nil {
+						t.Error("another host took the room of one that restarts")
+					}
+					n := w.next(t, same, k)
+					rep, any := n.AdoptState()
+					if !any || rep.Rooms != 1 || rep.Shared != 1 || rep.Build != "old" || rep.Error != "" {
+						t.Errorf("adoption is %+v", rep)
+					}
+					if r := w.oneCopy(t, w.b, n); r.claim.Epoch <= w.at.Epoch || r.holder != n.lease.current() {
+						t.Errorf("claim %+v of %s after epoch %d", r.claim, r.holder, w.at.Epoch)
+					}
+					w.resumes(t, string(n.cfg.Node), n.addr)
+					if w.mem.alive(markOf(hostA, 1)) {
+						t.Error("the store still has it that the host restarts")
+					}
+					if _, err := os.Stat(w.path); !os.IsNotExist(err) {
+						t.Errorf("the file is still there: %v", err)
+					}
+				})
 			})
 		}
 	}
@@ -95,15 +98,17 @@ func TestRestartInPlaceKeepsMembersInputsAndOutputs(t *testing.T) {
 
 // TestWhatIsNotDurableStaysSo: being in shared memory is not being stored.
 func TestWhatIsNotDurableStaysSo(t *testing.T) {
-	k := tallyKind()
-	k.Durability = rooms.Checkpoint(time.Hour)
-	w := newHandedOver(t, k)
-	n := w.next(t, true, k)
-	w.gw.dial(t, hostA, n.addr)
-	h := w.p.attach(t, peer.WhyReattach, w.at)
-	if h.kind != peer.KindAttached || h.at.Applied != 3 || h.at.Durable == 3 {
-		t.Errorf("after the restart: applied %d, durable %d", h.at.Applied, h.at.Durable)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		k := tallyKind()
+		k.Durability = rooms.Checkpoint(time.Hour)
+		w := newHandedOver(t, k)
+		n := w.next(t, true, k)
+		w.gw.dial(t, hostA, n.addr)
+		h := w.p.attach(t, peer.WhyReattach, w.at)
+		if h.kind != peer.KindAttached || h.at.Applied != 3 || h.at.Durable == 3 {
+			t.Errorf("after the restart: applied %d, durable %d", h.at.Applied, h.at.Durable)
+		}
+	})
 }
 
 // TestRestartFallsBackToTheStore: whatever does not fit costs what a crash
@@ -123,23 +128,25 @@ func TestRestartFallsBackToTheStore(t *testing.T) {
 		"cut short":      {spoil: func(t *testing.T, w *handedOver) { os.Truncate(w.path, 4097) }, kind: older, stored: 1, broken: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &handedOver{moving: newMoving(t, older), path: filepath.Join(t.TempDir(), "rooms")}
-			w.p.waitAck(t, 3, 3) // it is in the store
-			w.leave(t)
-			c.spoil(t, w)
-			n := w.next(t, true, c.kind)
-			rep, any := n.AdoptState()
-			if !any || rep.Shared != c.shared || rep.Stored != c.stored || (rep.Error != "") != c.broken || rep.Rewound+rep.Lost > 0 {
-				t.Errorf("adoption is %+v", rep)
-			}
-			if c.broken { // nobody knew which rooms there were: they come when they are asked for
-				activate(t, n.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
-			}
-			w.oneCopy(t, w.b, n)
-			w.gw.dial(t, hostA, n.addr)
-			if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindAttached || h.at.Applied != 3 || h.at.How == wire.HowResumed {
-				t.Errorf("the member came back to %v", h)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				w := &handedOver{moving: newMoving(t, older), path: filepath.Join(t.TempDir(), "rooms")}
+				w.p.waitAck(t, 3, 3) // it is in the store
+				w.leave(t)
+				c.spoil(t, w)
+				n := w.next(t, true, c.kind)
+				rep, any := n.AdoptState()
+				if !any || rep.Shared != c.shared || rep.Stored != c.stored || (rep.Error != "") != c.broken || rep.Rewound+rep.Lost > 0 {
+					t.Errorf("adoption is %+v", rep)
+				}
+				if c.broken { // nobody knew which rooms there were: they come when they are asked for
+					activate(t, n.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+				}
+				w.oneCopy(t, w.b, n)
+				w.gw.dial(t, hostA, n.addr)
+				if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindAttached || h.at.Applied != 3 || h.at.How == wire.HowResumed {
+					t.Errorf("the member came back to %v", h)
+				}
+			})
 		})
 	}
 }
@@ -147,35 +154,39 @@ func TestRestartFallsBackToTheStore(t *testing.T) {
 // TestFencedWhileItRestarted: a room that another host has taken meanwhile is
 // that host's.
 func TestFencedWhileItRestarted(t *testing.T) {
-	w := newHandedOver(t, tallyKind())
-	w.mem.endLease(w.legacy.Lease) // T has passed
-	activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
-	n := w.next(t, true, tallyKind())
-	rep, _ := n.AdoptState()
-	if rep.Shared != 0 || rep.Other != 1 {
-		t.Errorf("adoption is %+v", rep)
-	}
-	if r := w.oneCopy(t, w.b, n); r.host != w.b.Host {
-		t.Error("the room is not the other host's")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newHandedOver(t, tallyKind())
+		w.mem.endLease(w.legacy.Lease) // T has passed
+		activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+		n := w.next(t, true, tallyKind())
+		rep, _ := n.AdoptState()
+		if rep.Shared != 0 || rep.Other != 1 {
+			t.Errorf("adoption is %+v", rep)
+		}
+		if r := w.oneCopy(t, w.b, n); r.host != w.b.Host {
+			t.Error("the room is not the other host's")
+		}
+	})
 }
 
 // TestKindTheNextProgramDoesNotServe: its rooms are saved and let go, for
 // whoever serves them.
 func TestKindTheNextProgramDoesNotServe(t *testing.T) {
-	w := &handedOver{moving: newMoving(t, tallyKind()), path: filepath.Join(t.TempDir(), "rooms"), gone: []string{"tally"}}
-	w.leave(t)
-	n := w.next(t, true, tickingKind())
-	if rep, _ := n.AdoptState(); rep.Shared != 0 || rep.Other != 1 {
-		t.Errorf("adoption is %+v", rep)
-	}
-	wantCode(t, n.Host, w.p.room, wire.ModeJoin, wire.CodeUnknownKind)
-	activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
-	w.oneCopy(t, w.b, n)
-	w.gw.dial(t, hostB, w.b.addr)
-	if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindAttached || h.at.Applied != 3 {
-		t.Errorf("the member came back to %v: inputs that were applied are lost", h)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := &handedOver{moving: newMoving(t, tallyKind()), path: filepath.Join(t.TempDir(), "rooms"), gone: []string{"tally"}}
+		w.leave(t)
+		n := w.next(t, true, tickingKind())
+		if rep, _ := n.AdoptState(); rep.Shared != 0 || rep.Other != 1 {
+			t.Errorf("adoption is %+v", rep)
+		}
+		wantCode(t, n.Host, w.p.room, wire.ModeJoin, wire.CodeUnknownKind)
+		activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+		w.oneCopy(t, w.b, n)
+		w.gw.dial(t, hostB, w.b.addr)
+		if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindAttached || h.at.Applied != 3 {
+			t.Errorf("the member came back to %v: inputs that were applied are lost", h)
+		}
+	})
 }
 
 func writeAt(t *testing.T, path string, at int64, b byte) {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"net"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/link"
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -83,10 +83,7 @@ func until(t *testing.T, what string, ok func() bool) {
 
 func runMesh(t *testing.T, m *link.Mesh) (addr string, stop func()) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := localnet.Listen(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- m.Run(ctx, ln) }()
@@ -100,7 +97,7 @@ func runMesh(t *testing.T, m *link.Mesh) (addr string, stop func()) {
 	return ln.Addr().String(), stop
 }
 
-// linked is a host behind real links.
+// linked is a host behind real links, on a network in memory. Its test must run in a bubble.
 type linked struct {
 	*node
 	addr  string
@@ -115,7 +112,7 @@ func startLinked(t *testing.T, mem *memStore, name directory.NodeID, kinds ...ro
 
 func startLinkedWith(t *testing.T, mem *memStore, name directory.NodeID, change func(*Config), kinds ...rooms.Kind) *linked {
 	t.Helper()
-	mesh := link.New(link.Config{Self: string(name), Cluster: "test"})
+	mesh := link.New(link.Config{Self: string(name), Cluster: "test", Dial: localnet.Dialer(t)})
 	v := newView(mem)
 	cfg := testConfig(v, name, kinds)
 	cfg.Mesh = mesh

@@ -48,42 +48,44 @@ func TestSettingsAreStoredFirst(t *testing.T) {
 	for name, d := range map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(time.Hour), "journal": rooms.Journal()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			store := newMemStore()
-			h := start(t, store, "a#1", askedKind(d))
-			for _, bad := range []struct {
-				settings string
-				want     wire.Code
-			}{{"no", wire.CodeRefused}, {"panic", wire.CodeRoomBroken}} {
-				_, err := h.Create(t.Context(), "asked/a", 0, directory.Made{Settings: []byte(bad.settings)})
-				if e := wire.CodeOf(err); err == nil || e.Code != bad.want {
-					t.Errorf("settings %q: %v", bad.settings, err)
+			synctest.Test(t, func(t *testing.T) {
+				store := newMemStore()
+				h := start(t, store, "a#1", askedKind(d))
+				for _, bad := range []struct {
+					settings string
+					want     wire.Code
+				}{{"no", wire.CodeRefused}, {"panic", wire.CodeRoomBroken}} {
+					_, err := h.Create(t.Context(), "asked/a", 0, directory.Made{Settings: []byte(bad.settings)})
+					if e := wire.CodeOf(err); err == nil || e.Code != bad.want {
+						t.Errorf("settings %q: %v", bad.settings, err)
+					}
 				}
-			}
-			made := directory.Made{Settings: []byte("reef"), ID: wire.Instance{1}, OrJoin: true}
-			loc, err := h.Create(t.Context(), "asked/a", 0, made)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if answer, err := h.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{2}, Data: []byte("go")}); err != nil ||
-				string(answer) != "reef" {
-				t.Errorf("the room answers %q, %v", answer, err)
-			}
-			h.store.fail(errors.New("the host is dead"))
-			next := start(t, store, "b#1", askedKind(d))
-			if err := EndLeases(t.Context(), next.store, "a#1"); err != nil {
-				t.Fatal(err)
-			}
-			made.Settings = []byte("other")
-			if _, err := next.Create(t.Context(), "asked/a", loc.Epoch, made); err != nil {
-				t.Fatal(err)
-			}
-			if answer, err := next.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{3}}); err != nil ||
-				string(answer) != "reef" {
-				t.Errorf("after a crash the room answers %q, %v", answer, err)
-			}
-			if by, err := next.MadeBy(t.Context(), "asked/a", made.ID); err != nil || !by {
-				t.Errorf("after a crash the room does not know who made it: %v", err)
-			}
+				made := directory.Made{Settings: []byte("reef"), ID: wire.Instance{1}, OrJoin: true}
+				loc, err := h.Create(t.Context(), "asked/a", 0, made)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if answer, err := h.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{2}, Data: []byte("go")}); err != nil ||
+					string(answer) != "reef" {
+					t.Errorf("the room answers %q, %v", answer, err)
+				}
+				h.store.fail(errors.New("the host is dead"))
+				next := start(t, store, "b#1", askedKind(d))
+				if err := EndLeases(t.Context(), next.store, "a#1"); err != nil {
+					t.Fatal(err)
+				}
+				made.Settings = []byte("other")
+				if _, err := next.Create(t.Context(), "asked/a", loc.Epoch, made); err != nil {
+					t.Fatal(err)
+				}
+				if answer, err := next.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{3}}); err != nil ||
+					string(answer) != "reef" {
+					t.Errorf("after a crash the room answers %q, %v", answer, err)
+				}
+				if by, err := next.MadeBy(t.Context(), "asked/a", made.ID); err != nil || !by {
+					t.Errorf("after a crash the room does not know who made it: %v", err)
+				}
+			})
 		})
 	}
 }
@@ -91,21 +93,23 @@ func TestSettingsAreStoredFirst(t *testing.T) {
 // TestCommandThatFails: its sender hears so, also when it asks again, and the room goes on with others.
 func TestCommandThatFails(t *testing.T) {
 	t.Parallel()
-	h := start(t, newMemStore(), "a#1", askedKind(rooms.Journal()))
-	activate(t, h.Host, "asked/a", wire.ModeJoinOrCreate, 0)
-	for range 2 {
-		_, err := h.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{1}, Data: []byte("panic")})
-		if err == nil || wire.CodeOf(err).Code != wire.CodeInputFailed {
-			t.Errorf("answered %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", askedKind(rooms.Journal()))
+		activate(t, h.Host, "asked/a", wire.ModeJoinOrCreate, 0)
+		for range 2 {
+			_, err := h.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{1}, Data: []byte("panic")})
+			if err == nil || wire.CodeOf(err).Code != wire.CodeInputFailed {
+				t.Errorf("answered %v", err)
+			}
+			until(t, "the room is back", func() bool {
+				_, err := h.MadeBy(t.Context(), "asked/a", wire.Instance{1})
+				return err == nil
+			})
 		}
-		until(t, "the room is back", func() bool {
-			_, err := h.MadeBy(t.Context(), "asked/a", wire.Instance{1})
-			return err == nil
-		})
-	}
-	if _, err := h.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{2}, Data: []byte("close")}); err != nil {
-		t.Errorf("a command that ends the room: %v", err)
-	}
+		if _, err := h.Command(t.Context(), "asked/a", actor.Command{ID: wire.Instance{2}, Data: []byte("close")}); err != nil {
+			t.Errorf("a command that ends the room: %v", err)
+		}
+	})
 }
 
 // TestCommandsWhileTheStoreIsAway: a room forgets those whose backend no longer waits for the answer.

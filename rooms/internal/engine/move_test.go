@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/link"
@@ -90,28 +91,30 @@ func (w *moving) oneCopy(t *testing.T, hosts ...*linked) *room {
 func TestMoveKeepsMembersInputsAndOutputs(t *testing.T) {
 	for _, k := range []rooms.Kind{tallyKind(), tickingKind(), fleetingKind(), journaled(tallyKind()), journaled(tickingKind())} {
 		t.Run(fmt.Sprint(k.Name, k.Durability.Journaled()), func(t *testing.T) {
-			w := newMoving(t, k)
-			if err := w.move(t); err != nil {
-				t.Fatal(err)
-			}
-			told := w.gw.wait(t, "where the room went", func(h heard) bool { return h.kind == peer.KindMoved })
-			w.gw.wait(t, "gone", isGone(1, wire.CodeNone))
-			if r := w.oneCopy(t, w.a, w.b); r.host != w.b.Host || r.claim.Epoch != told.moved.Next || told.moved.Node != hostB || told.moved.Addr != w.b.addr {
-				t.Errorf("the room is on %s in epoch %d; gateways were told %+v", r.host.cfg.Node, r.claim.Epoch, told.moved)
-			}
-			// A gateway that comes late to the old host is sent on.
-			w.gw.forget()
-			if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindRefused || h.code != wire.CodeNone {
-				t.Errorf("the old host answered %v", h)
-			}
-			w.gw.wait(t, "where the room went", func(h heard) bool { return h.kind == peer.KindMoved && h.moved.Node == hostB })
-			w.resumes(t, hostB, w.b.addr)
-			// And back again.
-			w.gw.forget()
-			if _, err := w.b.Move(t.Context(), w.p.room, hostA, w.a.addr, 0); err != nil {
-				t.Fatal(err)
-			}
-			w.oneCopy(t, w.a, w.b)
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, k)
+				if err := w.move(t); err != nil {
+					t.Fatal(err)
+				}
+				told := w.gw.wait(t, "where the room went", func(h heard) bool { return h.kind == peer.KindMoved })
+				w.gw.wait(t, "gone", isGone(1, wire.CodeNone))
+				if r := w.oneCopy(t, w.a, w.b); r.host != w.b.Host || r.claim.Epoch != told.moved.Next || told.moved.Node != hostB || told.moved.Addr != w.b.addr {
+					t.Errorf("the room is on %s in epoch %d; gateways were told %+v", r.host.cfg.Node, r.claim.Epoch, told.moved)
+				}
+				// A gateway that comes late to the old host is sent on.
+				w.gw.forget()
+				if h := w.p.attach(t, peer.WhyReattach, w.at); h.kind != peer.KindRefused || h.code != wire.CodeNone {
+					t.Errorf("the old host answered %v", h)
+				}
+				w.gw.wait(t, "where the room went", func(h heard) bool { return h.kind == peer.KindMoved && h.moved.Node == hostB })
+				w.resumes(t, hostB, w.b.addr)
+				// And back again.
+				w.gw.forget()
+				if _, err := w.b.Move(t.Context(), w.p.room, hostA, w.a.addr, 0); err != nil {
+					t.Fatal(err)
+				}
+				w.oneCopy(t, w.a, w.b)
+			})
 		})
 	}
 }
@@ -119,48 +122,52 @@ func TestMoveKeepsMembersInputsAndOutputs(t *testing.T) {
 // A journaled room that is told to move while its entries are on their way waits
 // for them, and runs what waits to be durable first: a checkpoint holds neither.
 func TestJournaledRoomMovesWithItsJournal(t *testing.T) {
-	w := newMoving(t, brokerKind(rooms.Journal()))
-	r := w.a.find(w.p.room)
-	stored := make(chan struct{})
-	release := sync.OnceFunc(func() { close(stored) })
-	defer release()
-	w.a.store.onWrite(func() error { <-stored; return nil }) // a hand-off would pass
-	w.p.input(4, "trade")
-	until(t, "the trade waits for the store", func() bool { n, _, _ := w.a.appender.lag(r.journal.tail); return n > 0 })
-	moved := make(chan error, 1)
-	go func() { moved <- w.move(t) }()
-	until(t, "the move is under way", func() bool { return r.moving.Load() })
-	select {
-	case err := <-moved:
-		t.Fatalf("it did not wait for the store: %v", err)
-	case <-time.After(50 * time.Millisecond): // in which the room may not be packed
-	}
-	release()
-	if err := <-moved; err != nil {
-		t.Fatal(err)
-	}
-	w.gw.dial(t, hostB, w.b.addr)
-	if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.How != wire.HowResumed || h.at.Durable != 4 {
-		t.Errorf("%v: %v durable %d", h, h.at.How, h.at.Durable)
-	}
-	w.gw.wait(t, "that the trade is safe", func(heard) bool { return slices.Contains(w.gw.messages(1), "safe") })
+	synctest.Test(t, func(t *testing.T) {
+		w := newMoving(t, brokerKind(rooms.Journal()))
+		r := w.a.find(w.p.room)
+		stored := make(chan struct{})
+		release := sync.OnceFunc(func() { close(stored) })
+		defer release()
+		w.a.store.onWrite(func() error { <-stored; return nil }) // a hand-off would pass
+		w.p.input(4, "trade")
+		until(t, "the trade waits for the store", func() bool { n, _, _ := w.a.appender.lag(r.journal.tail); return n > 0 })
+		moved := make(chan error, 1)
+		go func() { moved <- w.move(t) }()
+		until(t, "the move is under way", func() bool { return r.moving.Load() })
+		select {
+		case err := <-moved:
+			t.Fatalf("it did not wait for the store: %v", err)
+		case <-time.After(50 * time.Millisecond): // in which the room may not be packed
+		}
+		release()
+		if err := <-moved; err != nil {
+			t.Fatal(err)
+		}
+		w.gw.dial(t, hostB, w.b.addr)
+		if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.How != wire.HowResumed || h.at.Durable != 4 {
+			t.Errorf("%v: %v durable %d", h, h.at.How, h.at.Durable)
+		}
+		w.gw.wait(t, "that the trade is safe", func(heard) bool { return slices.Contains(w.gw.messages(1), "safe") })
+	})
 }
 
 func TestMoveSettlesWhatIsNotDurable(t *testing.T) {
-	k := tallyKind()
-	k.Durability = rooms.Checkpoint(time.Hour)
-	w := newMoving(t, k)
-	if err := w.move(t); err != nil {
-		t.Fatal(err)
-	}
-	// The hand-off stored the room, so that what was applied is durable.
-	w.gw.dial(t, hostB, w.b.addr)
-	if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.Durable != 3 {
-		t.Errorf("%v: durable %d", h, h.at.Durable)
-	}
-	if len(w.mem.saved(w.p.room).Data) == 0 {
-		t.Error("nothing was stored")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		k := tallyKind()
+		k.Durability = rooms.Checkpoint(time.Hour)
+		w := newMoving(t, k)
+		if err := w.move(t); err != nil {
+			t.Fatal(err)
+		}
+		// The hand-off stored the room, so that what was applied is durable.
+		w.gw.dial(t, hostB, w.b.addr)
+		if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.Durable != 3 {
+			t.Errorf("%v: durable %d", h, h.at.Durable)
+		}
+		if len(w.mem.saved(w.p.room).Data) == 0 {
+			t.Error("nothing was stored")
+		}
+	})
 }
 
 func journaled(k rooms.Kind) rooms.Kind {
@@ -184,19 +191,21 @@ func TestMoveRefused(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newMoving(t, tallyKind())
-			spoil(t, w)
-			if name == "store is down" {
-				until(t, "the host notices", func() bool { return w.a.storeUp.down.Load() })
-			}
-			if err := w.move(t); err == nil {
-				t.Fatal("moved")
-			}
-			w.a.store.fail(nil)
-			if r := w.a.find(w.p.room); r == nil || r.over.Load() {
-				t.Fatal("the room is gone")
-			}
-			w.resumes(t, hostA, w.a.addr)
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, tallyKind())
+				spoil(t, w)
+				if name == "store is down" {
+					until(t, "the host notices", func() bool { return w.a.storeUp.down.Load() })
+				}
+				if err := w.move(t); err == nil {
+					t.Fatal("moved")
+				}
+				w.a.store.fail(nil)
+				if r := w.a.find(w.p.room); r == nil || r.over.Load() {
+					t.Fatal("the room is gone")
+				}
+				w.resumes(t, hostA, w.a.addr)
+			})
 		})
 	}
 }
@@ -223,40 +232,42 @@ func TestSourceDiesInAMove(t *testing.T) {
 	for _, k := range []rooms.Kind{tallyKind(), fleetingKind(), journaled(tallyKind())} {
 		for _, at := range []moveStep{afterArrive, afterHand} {
 			t.Run(fmt.Sprint(k.Name, k.Durability.Journaled(), " ", at), func(t *testing.T) {
-				w := newMoving(t, k)
-				w.p.waitAck(t, 3, 3)
-				w.breakAt(at, func() { w.a.store.fail(errDown); go w.a.crash() })
-				t.Cleanup(func() { until(t, "the dead host's copy is over", func() bool { return w.a.find(w.p.room) == nil }) })
-				// From this step on the source's calls reach nobody: not even the one
-				// that would have the target forget its copy.
-				w.depart(t, func(l *link.Link) moveLink {
-					return detour{func(ctx context.Context, kind uint8, body []byte) ([]byte, error) {
-						if w.a.store.failed() {
-							return nil, errDown
+				synctest.Test(t, func(t *testing.T) {
+					w := newMoving(t, k)
+					w.p.waitAck(t, 3, 3)
+					w.breakAt(at, func() { w.a.store.fail(errDown); go w.a.crash() })
+					t.Cleanup(func() { until(t, "the dead host's copy is over", func() bool { return w.a.find(w.p.room) == nil }) })
+					// From this step on the source's calls reach nobody: not even the one
+					// that would have the target forget its copy.
+					w.depart(t, func(l *link.Link) moveLink {
+						return detour{func(ctx context.Context, kind uint8, body []byte) ([]byte, error) {
+							if w.a.store.failed() {
+								return nil, errDown
+							}
+							return l.Call(ctx, kind, body)
+						}}
+					})
+					until(t, "the source is dead", func() bool { return w.a.store.failed() })
+					w.mem.endLease(w.a.lease.current())
+					if at == afterHand {
+						r := w.oneCopy(t, w.b)
+						w.resumes(t, hostB, w.b.addr)
+						if r.claim.Epoch <= w.at.Epoch {
+							t.Errorf("epoch %d after %d", r.claim.Epoch, w.at.Epoch)
 						}
-						return l.Call(ctx, kind, body)
-					}}
-				})
-				until(t, "the source is dead", func() bool { return w.a.store.failed() })
-				w.mem.endLease(w.a.lease.current())
-				if at == afterHand {
-					r := w.oneCopy(t, w.b)
-					w.resumes(t, hostB, w.b.addr)
-					if r.claim.Epoch <= w.at.Epoch {
-						t.Errorf("epoch %d after %d", r.claim.Epoch, w.at.Epoch)
+						return
 					}
-					return
-				}
-				until(t, "the target has dropped its copy", func() bool {
-					w.b.arrivals.mu.Lock()
-					defer w.b.arrivals.mu.Unlock()
-					return len(w.b.arrivals.all) == 0
+					until(t, "the target has dropped its copy", func() bool {
+						w.b.arrivals.mu.Lock()
+						defer w.b.arrivals.mu.Unlock()
+						return len(w.b.arrivals.all) == 0
+					})
+					if k.Durability == rooms.None() {
+						return // its incarnation died with its host
+					}
+					activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+					w.oneCopy(t, w.b)
 				})
-				if k.Durability == rooms.None() {
-					return // its incarnation died with its host
-				}
-				activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
-				w.oneCopy(t, w.b)
 			})
 		}
 	}
@@ -269,25 +280,27 @@ func TestTargetDiesInAMove(t *testing.T) {
 			k = journaled(k)
 		}
 		t.Run(fmt.Sprint(name, " ", at), func(t *testing.T) {
-			w := newMoving(t, k)
-			died := make(chan struct{})
-			w.breakAt(at, func() { go func() { w.b.crash(); close(died) }(); <-w.b.dead })
-			err := w.move(t)
-			<-died
-			w.mem.endLease(w.b.lease.current())
-			if err != nil {
-				t.Fatalf("a claim that was handed off came back: %v", err)
-			}
-			// The claim is a dead host's, with all of the room.
-			activate(t, w.a.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
-			r := w.oneCopy(t, w.a)
-			if r.claim.Epoch <= w.at.Epoch {
-				t.Errorf("epoch %d after %d", r.claim.Epoch, w.at.Epoch)
-			}
-			w.gw.forget()
-			if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.Applied != 3 || h.at.Durable != 3 {
-				t.Errorf("%v: applied %d durable %d", h, h.at.Applied, h.at.Durable)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, k)
+				died := make(chan struct{})
+				w.breakAt(at, func() { go func() { w.b.crash(); close(died) }(); <-w.b.dead })
+				err := w.move(t)
+				<-died
+				w.mem.endLease(w.b.lease.current())
+				if err != nil {
+					t.Fatalf("a claim that was handed off came back: %v", err)
+				}
+				// The claim is a dead host's, with all of the room.
+				activate(t, w.a.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+				r := w.oneCopy(t, w.a)
+				if r.claim.Epoch <= w.at.Epoch {
+					t.Errorf("epoch %d after %d", r.claim.Epoch, w.at.Epoch)
+				}
+				w.gw.forget()
+				if h := w.p.attach(t, peer.WhyReattach, w.at); h.at.Applied != 3 || h.at.Durable != 3 {
+					t.Errorf("%v: applied %d durable %d", h, h.at.Applied, h.at.Durable)
+				}
+			})
 		})
 	}
 }
@@ -302,39 +315,41 @@ func TestStoreSilentAtTheHandOff(t *testing.T) {
 			k = journaled(k)
 		}
 		t.Run(fmt.Sprintf("done %t, journal %t", done, i >= 2), func(t *testing.T) {
-			w := newMoving(t, k)
-			silence := sync.OnceFunc(func() { w.a.store.fail(errDown) })
-			w.a.store.onHandOff(func(before bool) {
-				if before == !done {
-					silence()
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, k)
+				silence := sync.OnceFunc(func() { w.a.store.fail(errDown) })
+				w.a.store.onHandOff(func(before bool) {
+					if before == !done {
+						silence()
+					}
+				})
+				if err := w.move(t); err == nil {
+					t.Fatal("moved")
 				}
-			})
-			if err := w.move(t); err == nil {
-				t.Fatal("moved")
-			}
-			if r := w.a.find(w.p.room); r == nil || r.over.Load() {
-				t.Fatal("the room stopped")
-			}
-			w.p.input(4, "four")
-			if !k.Durability.Journaled() { // which waits for the store
-				w.gw.wait(t, "play going on", func(heard) bool { return len(w.gw.messages(1)) == 4 })
-			}
-			w.a.store.fail(nil)
-			until(t, "the claim is back", func() bool {
-				r := w.a.find(w.p.room)
-				if r == nil || r.claim.Epoch <= w.at.Epoch {
-					return false
+				if r := w.a.find(w.p.room); r == nil || r.over.Load() {
+					t.Fatal("the room stopped")
 				}
-				return w.mem.check(r.claim) == nil
+				w.p.input(4, "four")
+				if !k.Durability.Journaled() { // which waits for the store
+					w.gw.wait(t, "play going on", func(heard) bool { return len(w.gw.messages(1)) == 4 })
+				}
+				w.a.store.fail(nil)
+				until(t, "the claim is back", func() bool {
+					r := w.a.find(w.p.room)
+					if r == nil || r.claim.Epoch <= w.at.Epoch {
+						return false
+					}
+					return w.mem.check(r.claim) == nil
+				})
+				w.oneCopy(t, w.a, w.b)
+				w.gw.forget()
+				h := w.p.attach(t, peer.WhyReattach, w.at)
+				if h.at.Applied < 3 || h.at.How != wire.HowResumed {
+					t.Errorf("%v: %v applied %d", h, h.at.How, h.at.Applied)
+				}
+				w.p.input(4, "four") // again, as a client does with what is not durable
+				w.p.waitAck(t, 4, 4)
 			})
-			w.oneCopy(t, w.a, w.b)
-			w.gw.forget()
-			h := w.p.attach(t, peer.WhyReattach, w.at)
-			if h.at.Applied < 3 || h.at.How != wire.HowResumed {
-				t.Errorf("%v: %v applied %d", h, h.at.How, h.at.Applied)
-			}
-			w.p.input(4, "four") // again, as a client does with what is not durable
-			w.p.waitAck(t, 4, 4)
 		})
 	}
 }
@@ -386,25 +401,27 @@ func TestBeginComesLate(t *testing.T) {
 	t.Parallel()
 	for _, k := range []rooms.Kind{tallyKind(), journaled(tallyKind()), fleetingKind()} {
 		t.Run(fmt.Sprint(k.Name, k.Durability.Journaled()), func(t *testing.T) {
-			w := newMoving(t, k)
-			err := w.moveBy(t, func(ctx context.Context, body []byte) ([]byte, error) {
-				w.oneCopy(t, w.b)
-				w.resumes(t, hostB, w.b.addr)
-				w.p.waitAck(t, 4, 4)
-				l, err := w.a.dial(ctx, hostB, w.b.addr)
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, k)
+				err := w.moveBy(t, func(ctx context.Context, body []byte) ([]byte, error) {
+					w.oneCopy(t, w.b)
+					w.resumes(t, hostB, w.b.addr)
+					w.p.waitAck(t, 4, 4)
+					l, err := w.a.dial(ctx, hostB, w.b.addr)
+					if err != nil {
+						return nil, err
+					}
+					return l.Call(ctx, callBegin, body)
+				})
 				if err != nil {
-					return nil, err
+					t.Errorf("the room's move: %v", err)
 				}
-				return l.Call(ctx, callBegin, body)
+				if r := w.oneCopy(t, w.a, w.b); r.host != w.b.Host {
+					t.Error("the room is back where it was")
+				}
+				w.p.input(5, "five")
+				w.p.waitAck(t, 5, 5)
 			})
-			if err != nil {
-				t.Errorf("the room's move: %v", err)
-			}
-			if r := w.oneCopy(t, w.a, w.b); r.host != w.b.Host {
-				t.Error("the room is back where it was")
-			}
-			w.p.input(5, "five")
-			w.p.waitAck(t, 5, 5)
 		})
 	}
 }
@@ -417,14 +434,16 @@ func TestBeginIsNotAnswered(t *testing.T) {
 		"not known":      errNoArrival,
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newMoving(t, tallyKind())
-			if err := w.moveBy(t, func(context.Context, []byte) ([]byte, error) { return nil, answer }); err != nil {
-				t.Errorf("the room's move: %v", err)
-			}
-			if r := w.oneCopy(t, w.a, w.b); r.host != w.b.Host {
-				t.Error("the room is back where it was")
-			}
-			w.resumes(t, hostB, w.b.addr)
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, tallyKind())
+				if err := w.moveBy(t, func(context.Context, []byte) ([]byte, error) { return nil, answer }); err != nil {
+					t.Errorf("the room's move: %v", err)
+				}
+				if r := w.oneCopy(t, w.a, w.b); r.host != w.b.Host {
+					t.Error("the room is back where it was")
+				}
+				w.resumes(t, hostB, w.b.addr)
+			})
 		})
 	}
 }
@@ -451,75 +470,81 @@ func TestDecidedMovesAreRemembered(t *testing.T) {
 // A source may hand a room off and die before its target looks: what has come
 // whole is the store's to decide.
 func TestSourceBreaksOffBehindTheLastPart(t *testing.T) {
-	w := newMoving(t, tallyKind())
-	c := w.a.find(w.p.room).claim
-	broken := make(doneLink)
-	close(broken)
-	for range 32 { // which of two that are ready is looked at first is chance
-		a := &arrival{
-			arriveCall: arriveCall{Nonce: 1, Room: c.Room, Claim: [2]uint64{uint64(c.Incarnation), uint64(c.Epoch)}},
-			from:       broken, whole: make(chan struct{}), orders: make(chan order),
+	synctest.Test(t, func(t *testing.T) {
+		w := newMoving(t, tallyKind())
+		c := w.a.find(w.p.room).claim
+		broken := make(doneLink)
+		close(broken)
+		for range 32 { // which of two that are ready is looked at first is chance
+			a := &arrival{
+				arriveCall: arriveCall{Nonce: 1, Room: c.Room, Claim: [2]uint64{uint64(c.Incarnation), uint64(c.Epoch)}},
+				from:       broken, whole: make(chan struct{}), orders: make(chan order),
+			}
+			if got, _ := w.b.decide(t.Context(), a); got != "broken_off" {
+				t.Fatalf("in the middle: %s", got)
+			}
+			close(a.whole)
+			if got, _ := w.b.decide(t.Context(), a); got != "not_handed_off" { // as the store says
+				t.Fatalf("behind the last part: %s", got)
+			}
 		}
-		if got, _ := w.b.decide(t.Context(), a); got != "broken_off" {
-			t.Fatalf("in the middle: %s", got)
-		}
-		close(a.whole)
-		if got, _ := w.b.decide(t.Context(), a); got != "not_handed_off" { // as the store says
-			t.Fatalf("behind the last part: %s", got)
-		}
-	}
+	})
 }
 
 // A target whose lease ends at the wrong moment gives the room back.
 func TestTargetCannotBegin(t *testing.T) {
 	for _, k := range []rooms.Kind{tallyKind(), fleetingKind(), journaled(tallyKind())} {
 		t.Run(fmt.Sprint(k.Name, k.Durability.Journaled()), func(t *testing.T) {
-			w := newMoving(t, k)
-			w.breakAt(afterHand, func() { w.b.mu.Lock(); w.b.closing = true; w.b.mu.Unlock() })
-			if err := w.move(t); err == nil {
-				t.Fatal("moved")
-			}
-			w.b.mu.Lock()
-			w.b.closing = false
-			w.b.mu.Unlock()
-			if r := w.oneCopy(t, w.a, w.b); r.host != w.a.Host {
-				t.Error("the room is not where it was")
-			}
-			w.resumes(t, hostA, w.a.addr)
+			synctest.Test(t, func(t *testing.T) {
+				w := newMoving(t, k)
+				w.breakAt(afterHand, func() { w.b.mu.Lock(); w.b.closing = true; w.b.mu.Unlock() })
+				if err := w.move(t); err == nil {
+					t.Fatal("moved")
+				}
+				w.b.mu.Lock()
+				w.b.closing = false
+				w.b.mu.Unlock()
+				if r := w.oneCopy(t, w.a, w.b); r.host != w.a.Host {
+					t.Error("the room is not where it was")
+				}
+				w.resumes(t, hostA, w.a.addr)
+			})
 		})
 	}
 }
 
 func TestMoveBoundsWhatComes(t *testing.T) {
-	b := startLinked(t, newMemStore(), hostB, tallyKind())
-	good := arriveCall{Nonce: 1, Room: "tally/x", Claim: [2]uint64{1, 1}, Size: 10, Body: 5, Data: make([]byte, 10)}
-	for name, spoil := range map[string]func(c *arriveCall){
-		"room":       func(c *arriveCall) { c.Room = "x" },
-		"kind":       func(c *arriveCall) { c.Room = "other/x" },
-		"nonce":      func(c *arriveCall) { c.Nonce = 0 },
-		"size":       func(c *arriveCall) { c.Size = maxRoomBytes + 1 },
-		"body":       func(c *arriveCall) { c.Body = 11 },
-		"offset":     func(c *arriveCall) { c.Off = 1 << 62 },
-		"negative":   func(c *arriveCall) { c.Off = -1 },
-		"not first":  func(c *arriveCall) { c.Size, c.Off = 20, 10 },
-		"no content": func(c *arriveCall) { c.Data = nil },
-		"nonsense":   func(c *arriveCall) {}, // does not load
-	} {
-		c := good
-		spoil(&c)
-		link := make(doneLink)
-		if _, err := b.arrive(t.Context(), link, encodeCall(c)); err == nil || wire.CodeOf(err).Code == wire.CodeUnavailable {
-			t.Errorf("%s: %v", name, err)
+	synctest.Test(t, func(t *testing.T) {
+		b := startLinked(t, newMemStore(), hostB, tallyKind())
+		good := arriveCall{Nonce: 1, Room: "tally/x", Claim: [2]uint64{1, 1}, Size: 10, Body: 5, Data: make([]byte, 10)}
+		for name, spoil := range map[string]func(c *arriveCall){
+			"room":       func(c *arriveCall) { c.Room = "x" },
+			"kind":       func(c *arriveCall) { c.Room = "other/x" },
+			"nonce":      func(c *arriveCall) { c.Nonce = 0 },
+			"size":       func(c *arriveCall) { c.Size = maxRoomBytes + 1 },
+			"body":       func(c *arriveCall) { c.Body = 11 },
+			"offset":     func(c *arriveCall) { c.Off = 1 << 62 },
+			"negative":   func(c *arriveCall) { c.Off = -1 },
+			"not first":  func(c *arriveCall) { c.Size, c.Off = 20, 10 },
+			"no content": func(c *arriveCall) { c.Data = nil },
+			"nonsense":   func(c *arriveCall) {}, // does not load
+		} {
+			c := good
+			spoil(&c)
+			link := make(doneLink)
+			if _, err := b.arrive(t.Context(), link, encodeCall(c)); err == nil || wire.CodeOf(err).Code == wire.CodeUnavailable {
+				t.Errorf("%s: %v", name, err)
+			}
+			close(link)
 		}
-		close(link)
-	}
-	if _, err := b.arrive(t.Context(), make(doneLink), []byte("x")); err == nil {
-		t.Error("no CBOR: taken")
-	}
-	until(t, "nothing is kept", func() bool {
-		b.arrivals.mu.Lock()
-		defer b.arrivals.mu.Unlock()
-		return len(b.arrivals.all) == 0 && b.arrivals.bytes == 0
+		if _, err := b.arrive(t.Context(), make(doneLink), []byte("x")); err == nil {
+			t.Error("no CBOR: taken")
+		}
+		until(t, "nothing is kept", func() bool {
+			b.arrivals.mu.Lock()
+			defer b.arrivals.mu.Unlock()
+			return len(b.arrivals.all) == 0 && b.arrivals.bytes == 0
+		})
 	})
 }
 

@@ -42,7 +42,7 @@ type balancer struct {
 	host   *Host
 	policy bool
 	wake   chan struct{} // capacity 1
-	turn   sync.Mutex    // held for a round
+	turn   chan struct{} // held for a round
 	recent recentMoves   // guarded by turn
 
 	mu       sync.Mutex
@@ -56,7 +56,7 @@ type balancer struct {
 }
 
 func newBalancer(h *Host) *balancer {
-	return &balancer{host: h, policy: h.cfg.Rebalance, rate: balanceRate, wake: make(chan struct{}, 1)}
+	return &balancer{host: h, turn: make(chan struct{}, 1), policy: h.cfg.Rebalance, rate: balanceRate, wake: make(chan struct{}, 1)}
 }
 
 // run compares and moves until ctx is done.
@@ -83,8 +83,8 @@ func balancePause() time.Duration { return balanceEvery*4/5 + rand.N(balanceEver
 
 // round compares this host with the others, and moves its excess.
 func (b *balancer) round(ctx context.Context) {
-	b.turn.Lock()
-	defer b.turn.Unlock()
+	b.turn <- struct{}{}
+	defer func() { <-b.turn }()
 	b.look(ctx)
 }
 

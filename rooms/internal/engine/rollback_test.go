@@ -273,22 +273,24 @@ func TestLostTakeover(t *testing.T) {
 
 // The store loses a migration, and names the source, whose lease runs.
 func TestLostMigration(t *testing.T) {
-	w := newMoving(t, journaled(tallyKind()))
-	back := w.mem.image()
-	if err := w.move(t); err != nil {
-		t.Fatal(err)
-	}
-	w.resumes(t, hostB, w.b.addr)
-	moved := w.oneCopy(t, w.a, w.b).claim.Epoch
-	back()
-	w.p.input(5, "five")
-	until(t, "the target has the claim again, or has no copy", func() bool {
-		r := w.b.find(w.p.room)
-		return r == nil || r.claim.Epoch > moved
+	synctest.Test(t, func(t *testing.T) {
+		w := newMoving(t, journaled(tallyKind()))
+		back := w.mem.image()
+		if err := w.move(t); err != nil {
+			t.Fatal(err)
+		}
+		w.resumes(t, hostB, w.b.addr)
+		moved := w.oneCopy(t, w.a, w.b).claim.Epoch
+		back()
+		w.p.input(5, "five")
+		until(t, "the target has the claim again, or has no copy", func() bool {
+			r := w.b.find(w.p.room)
+			return r == nil || r.claim.Epoch > moved
+		})
+		if w.b.find(w.p.room) == nil {
+			t.Fatal("the live copy has ended")
+		}
 	})
-	if w.b.find(w.p.room) == nil {
-		t.Fatal("the live copy has ended")
-	}
 }
 
 // A process that has restarted in place continues its count of heartbeats. Otherwise they would show no rollback.

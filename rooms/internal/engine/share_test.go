@@ -84,31 +84,33 @@ func TestStateLeavesAheadOfItsMessages(t *testing.T) {
 	for name, k := range map[string]rooms.Kind{"checkpoint": showingKind(nil), "journal": journaled(showingKind(nil))} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := start(t, newMemStore(), "a#1", k)
-			activate(t, h.Host, "tally/one", wire.ModeJoinOrCreate, 0)
-			link := newPipe(h.Host)
-			p := newPlayer(link, link.ear, "tally/one", 7, 100)
-			if a := p.attach(t, peer.WhyJoin, wire.Attach{}); !a.at.Shares {
-				t.Error("attached does not say that the room shares")
-			}
-			resume := h.store.hang() // so that a batch has more to say than may wait
-			for n := range wire.Input(60) {
-				p.input(n+1, fmt.Sprintf("move %d %s", n+1, strings.Repeat("x", 10<<10)))
-			}
-			resume()
-			until(t, "all of it is shown", func() bool {
-				all := watch(t, link.list(), 100)
-				return all["count"] == 60.0 && strings.HasPrefix(fmt.Sprint(all["last"]), "move 60")
+			synctest.Test(t, func(t *testing.T) {
+				h := start(t, newMemStore(), "a#1", k)
+				activate(t, h.Host, "tally/one", wire.ModeJoinOrCreate, 0)
+				link := newPipe(h.Host)
+				p := newPlayer(link, link.ear, "tally/one", 7, 100)
+				if a := p.attach(t, peer.WhyJoin, wire.Attach{}); !a.at.Shares {
+					t.Error("attached does not say that the room shares")
+				}
+				resume := h.store.hang() // so that a batch has more to say than may wait
+				for n := range wire.Input(60) {
+					p.input(n+1, fmt.Sprintf("move %d %s", n+1, strings.Repeat("x", 10<<10)))
+				}
+				resume()
+				until(t, "all of it is shown", func() bool {
+					all := watch(t, link.list(), 100)
+					return all["count"] == 60.0 && strings.HasPrefix(fmt.Sprint(all["last"]), "move 60")
+				})
+				if m := h.metrics.kinds["tally"]; testutil.ToFloat64(m.states) == 0 || testutil.ToFloat64(m.stateBytes) == 0 || testutil.ToFloat64(m.statesLeftOut) != 0 {
+					t.Error("the metrics don't say what was shown")
+				}
+				states := func() (n int) {
+					return len(slices.DeleteFunc(link.list(), func(h heard) bool { return wire.TypeOf(h.frame) != wire.TypeState }))
+				}
+				before := states()
+				link.send(peer.KindBehind, peer.AppendBehind(nil, p.who, wire.StatePosition{}))
+				until(t, "it catches up", func() bool { return states() == before+2 })
 			})
-			if m := h.metrics.kinds["tally"]; testutil.ToFloat64(m.states) == 0 || testutil.ToFloat64(m.stateBytes) == 0 || testutil.ToFloat64(m.statesLeftOut) != 0 {
-				t.Error("the metrics don't say what was shown")
-			}
-			states := func() (n int) {
-				return len(slices.DeleteFunc(link.list(), func(h heard) bool { return wire.TypeOf(h.frame) != wire.TypeState }))
-			}
-			before := states()
-			link.send(peer.KindBehind, peer.AppendBehind(nil, p.who, wire.StatePosition{}))
-			until(t, "it catches up", func() bool { return states() == before+2 })
 		})
 	}
 }

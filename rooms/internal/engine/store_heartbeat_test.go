@@ -137,22 +137,24 @@ func TestEmptiedStoreAndALateWrite(t *testing.T) {
 // A cold room that the store lost is not created anew for one who knows of it.
 func TestColdRoomThatTheStoreLost(t *testing.T) {
 	t.Parallel()
-	h := start(t, newMemStore(), "a#1", tallyKind(), fleetingKind())
-	for _, mode := range []wire.Mode{wire.ModeJoin, wire.ModeJoinOrCreate} {
-		if _, err := h.Activate(t.Context(), "tally/cold", mode, 5); wire.CodeOf(err).Code != wire.CodeStateLost {
-			t.Errorf("mode %d: %v", mode, err)
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", tallyKind(), fleetingKind())
+		for _, mode := range []wire.Mode{wire.ModeJoin, wire.ModeJoinOrCreate} {
+			if _, err := h.Activate(t.Context(), "tally/cold", mode, 5); wire.CodeOf(err).Code != wire.CodeStateLost {
+				t.Errorf("mode %d: %v", mode, err)
+			}
 		}
-	}
-	if _, err := h.Activate(t.Context(), "tally/cold", wire.ModeCreate, 5); err != nil {
-		t.Errorf("a room that is to be created: %v", err)
-	}
-	// A kind of which nothing is kept can lose nothing.
-	if _, err := h.Activate(t.Context(), "fleeting/cold", wire.ModeJoin, 5); wire.CodeOf(err).Code != wire.CodeNoRoom {
-		t.Errorf("fleeting: %v", err)
-	}
-	if _, err := h.Activate(t.Context(), "fleeting/cold", wire.ModeJoinOrCreate, 5); err != nil {
-		t.Errorf("fleeting: %v", err)
-	}
+		if _, err := h.Activate(t.Context(), "tally/cold", wire.ModeCreate, 5); err != nil {
+			t.Errorf("a room that is to be created: %v", err)
+		}
+		// A kind of which nothing is kept can lose nothing.
+		if _, err := h.Activate(t.Context(), "fleeting/cold", wire.ModeJoin, 5); wire.CodeOf(err).Code != wire.CodeNoRoom {
+			t.Errorf("fleeting: %v", err)
+		}
+		if _, err := h.Activate(t.Context(), "fleeting/cold", wire.ModeJoinOrCreate, 5); err != nil {
+			t.Errorf("fleeting: %v", err)
+		}
+	})
 }
 
 // A room that its copy claimed again, after the store had lost it, is lost with

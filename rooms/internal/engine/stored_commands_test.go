@@ -2,6 +2,7 @@ package engine
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -16,84 +17,88 @@ import (
 func TestBrokenRoomIsSetAsideAndPutBack(t *testing.T) {
 	for name, durability := range map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(100 * time.Millisecond), "journal": rooms.Journal()} {
 		t.Run(name, func(t *testing.T) {
-			mem := newMemStore()
-			older := brokerKind(durability)
-			newer := older
-			newer.StateVersion = older.StateVersion + 1
-			host := func(id string, k rooms.Kind) *node {
-				v := newView(mem)
-				return startWith(t, v, testConfig(snapshot.Sealed(v, sealKeys(t, 'a')), directory.NodeID(id), []rooms.Kind{k}))
-			}
-			room := wire.Room(older.Name, "one")
-			a := host("a#1", newer)
-			_, p, first := joined(t, a, room)
-			p.moves(1, 3)
-			p.waitAck(t, 3, 3)
-			a.stop()
+			synctest.Test(t, func(t *testing.T) {
+				mem := newMemStore()
+				older := brokerKind(durability)
+				newer := older
+				newer.StateVersion = older.StateVersion + 1
+				host := func(id string, k rooms.Kind) *node {
+					v := newView(mem)
+					return startWith(t, v, testConfig(snapshot.Sealed(v, sealKeys(t, 'a')), directory.NodeID(id), []rooms.Kind{k}))
+				}
+				room := wire.Room(older.Name, "one")
+				a := host("a#1", newer)
+				_, p, first := joined(t, a, room)
+				p.moves(1, 3)
+				p.waitAck(t, 3, 3)
+				a.stop()
 
-			b, c := host("b#1", older), host("c#1", older)
-			wantCode(t, b.Host, room, wire.ModeJoin, wire.CodeRoomBroken)
-			if all := b.BrokenRooms(10); len(all) != 1 || all[0].Room != room || all[0].Cause == "" {
-				t.Errorf("broken rooms: %+v", all)
-			}
-			kept, err := c.SetAside(t.Context(), room, "why not")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if all := b.BrokenRooms(10); len(all) != 0 {
-				t.Errorf("still broken: %+v", all)
-			}
-			wantCode(t, b.Host, room, wire.ModeJoin, wire.CodeNoRoom)
-			wantCode(t, b.Host, kept, wire.ModeJoinOrCreate, wire.CodeNoRoom)
-			if loc := activate(t, b.Host, room, wire.ModeJoinOrCreate, 0); loc.Incarnation == first.at.Incarnation {
-				t.Error("the room did not begin anew")
-			}
-			b.stop()
-			if _, err := c.PutBack(t.Context(), kept); wire.CodeOf(err).Code != wire.CodeRoomExists {
-				t.Errorf("put back in place of a room: %v", err)
-			}
-			if err := c.CloseStored(t.Context(), room, "why not"); err != nil {
-				t.Fatal(err)
-			}
-			if back, err := c.PutBack(t.Context(), kept); err != nil || back != room {
-				t.Fatalf("put back: %s, %v", back, err)
-			}
-			d := host("d#1", newer)
-			activate(t, d.Host, room, wire.ModeJoin, 0)
-			if roll, err := d.command(t.Context(), room, &roomCommand{do: commandLook}); err != nil || len(roll) != 1 || roll[0].Applied != 3 {
-				t.Errorf("members: %+v, %v", roll, err)
-			}
-			l := newPipe(d.Host)
-			q := newPlayer(l, l.ear, room, 9, 300)
-			if got := q.attach(t, peer.WhyJoin, wire.Attach{}); got.kind != peer.KindAttached {
-				t.Errorf("join: %v", got)
-			}
+				b, c := host("b#1", older), host("c#1", older)
+				wantCode(t, b.Host, room, wire.ModeJoin, wire.CodeRoomBroken)
+				if all := b.BrokenRooms(10); len(all) != 1 || all[0].Room != room || all[0].Cause == "" {
+					t.Errorf("broken rooms: %+v", all)
+				}
+				kept, err := c.SetAside(t.Context(), room, "why not")
+				if err != nil {
+					t.Fatal(err)
+				}
+				if all := b.BrokenRooms(10); len(all) != 0 {
+					t.Errorf("still broken: %+v", all)
+				}
+				wantCode(t, b.Host, room, wire.ModeJoin, wire.CodeNoRoom)
+				wantCode(t, b.Host, kept, wire.ModeJoinOrCreate, wire.CodeNoRoom)
+				if loc := activate(t, b.Host, room, wire.ModeJoinOrCreate, 0); loc.Incarnation == first.at.Incarnation {
+					t.Error("the room did not begin anew")
+				}
+				b.stop()
+				if _, err := c.PutBack(t.Context(), kept); wire.CodeOf(err).Code != wire.CodeRoomExists {
+					t.Errorf("put back in place of a room: %v", err)
+				}
+				if err := c.CloseStored(t.Context(), room, "why not"); err != nil {
+					t.Fatal(err)
+				}
+				if back, err := c.PutBack(t.Context(), kept); err != nil || back != room {
+					t.Fatalf("put back: %s, %v", back, err)
+				}
+				d := host("d#1", newer)
+				activate(t, d.Host, room, wire.ModeJoin, 0)
+				if roll, err := d.command(t.Context(), room, &roomCommand{do: commandLook}); err != nil || len(roll) != 1 || roll[0].Applied != 3 {
+					t.Errorf("members: %+v, %v", roll, err)
+				}
+				l := newPipe(d.Host)
+				q := newPlayer(l, l.ear, room, 9, 300)
+				if got := q.attach(t, peer.WhyJoin, wire.Attach{}); got.kind != peer.KindAttached {
+					t.Errorf("join: %v", got)
+				}
+			})
 		})
 	}
 }
 
 // Closing lifts what kept a room, and its kind, from starting.
 func TestClosingABrokenRoomLiftsItsQuarantine(t *testing.T) {
-	starts, broken := 0, true
-	h := start(t, newMemStore(), "a#1", fragileKind(&starts, func() bool { return broken }))
-	var all []wire.RoomID
-	for _, id := range []wire.RoomID{"tally/a", "tally/b", "tally/c"} {
-		all = append(all, id)
-		wantCode(t, h.Host, id, wire.ModeJoinOrCreate, wire.CodeRoomBroken)
-		for i := range maxFailures {
-			h.quarantine.record(id, time.Now().Add(time.Duration(i)*time.Second), true)
+	synctest.Test(t, func(t *testing.T) {
+		starts, broken := 0, true
+		h := start(t, newMemStore(), "a#1", fragileKind(&starts, func() bool { return broken }))
+		var all []wire.RoomID
+		for _, id := range []wire.RoomID{"tally/a", "tally/b", "tally/c"} {
+			all = append(all, id)
+			wantCode(t, h.Host, id, wire.ModeJoinOrCreate, wire.CodeRoomBroken)
+			for i := range maxFailures {
+				h.quarantine.record(id, time.Now().Add(time.Duration(i)*time.Second), true)
+			}
 		}
-	}
-	broken = false
-	wantCode(t, h.Host, "tally/d", wire.ModeJoinOrCreate, wire.CodeKindUnavailable)
-	for _, id := range all {
-		if err := h.CloseStored(t.Context(), id, "why not"); err != nil {
-			t.Fatal(err)
+		broken = false
+		wantCode(t, h.Host, "tally/d", wire.ModeJoinOrCreate, wire.CodeKindUnavailable)
+		for _, id := range all {
+			if err := h.CloseStored(t.Context(), id, "why not"); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	activate(t, h.Host, "tally/d", wire.ModeJoinOrCreate, 0)
-	activate(t, h.Host, "tally/a", wire.ModeJoinOrCreate, 0)
-	if err := h.CloseStored(t.Context(), "tally/none", "why not"); wire.CodeOf(err).Code != wire.CodeNoRoom {
-		t.Errorf("close of no room: %v", err)
-	}
+		activate(t, h.Host, "tally/d", wire.ModeJoinOrCreate, 0)
+		activate(t, h.Host, "tally/a", wire.ModeJoinOrCreate, 0)
+		if err := h.CloseStored(t.Context(), "tally/none", "why not"); wire.CodeOf(err).Code != wire.CodeNoRoom {
+			t.Errorf("close of no room: %v", err)
+		}
+	})
 }
