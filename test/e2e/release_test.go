@@ -162,6 +162,7 @@ func TestRelease(t *testing.T) {
 	t.Run("frames", last.keepsFrames)
 	t.Run("games", first.playGames)
 	t.Run("roll", func(t *testing.T) { last.roll(t, first) })
+	t.Run("in flight", last.rollInFlight)
 }
 
 // roll rolls a cluster of the last release to this build, and back, under players of both
