@@ -71,20 +71,19 @@ func TestRefusalsReachClientsThatStillSend(t *testing.T) {
 
 // A client that was told to continue learns that its body of unknown length is too big.
 func TestRefusalReachesClientThatContinues(t *testing.T) {
-	addr := serveOps(t, OpsFlags{TokenFile: tokenFile(t, testToken)}, nil)
-	conn := postHead(t, addr, "/v1/move", testToken, "Expect: 100-continue\r\nTransfer-Encoding: chunked")
-	if got := statusOf(t, conn); got != http.StatusContinue {
-		t.Fatalf("status %d, want 100", got)
-	}
-	if err := conn.SetWriteBuffer(64 << 10); err != nil { // the kernel must not take all of it
-		t.Fatal(err)
-	}
-	if _, err := fmt.Fprintf(conn, "%x\r\n%s\r\n0\r\n\r\n", maxUnread, make([]byte, maxUnread)); err != nil {
-		t.Fatalf("before the answer: %v", err)
-	}
-	if got := statusOf(t, conn); got != http.StatusRequestEntityTooLarge {
-		t.Errorf("status %d, want 413", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		addr := serveOps(t, OpsFlags{TokenFile: tokenFile(t, testToken)}, nil)
+		conn := postHead(t, addr, "/v1/move", testToken, "Expect: 100-continue\r\nTransfer-Encoding: chunked")
+		if got := statusOf(t, conn); got != http.StatusContinue {
+			t.Fatalf("status %d, want 100", got)
+		}
+		if _, err := fmt.Fprintf(conn, "%x\r\n%s\r\n0\r\n\r\n", maxUnread, make([]byte, maxUnread)); err != nil {
+			t.Fatalf("before the answer: %v", err)
+		}
+		if got := statusOf(t, conn); got != http.StatusRequestEntityTooLarge {
+			t.Errorf("status %d, want 413", got)
+		}
+	})
 }
 
 func TestBodiesOfUnknownLengthAreBounded(t *testing.T) {
