@@ -63,7 +63,7 @@ type report struct {
 	key      string
 	accepted bool
 
-	confirmed, undone bool
+	closes, confirmed, undone bool // the command that asked for it
 }
 
 func newTasks(s *simulation, _ random) workload {
@@ -134,10 +134,19 @@ func (w *tasks) run(ctx context.Context, r random) {
 	if hanging {
 		w.verifyPrompt(r)
 	}
-	// Only now are the open rooms asked, as that would load one whose tasks are stranded.
-	if w.verify() {
-		for room := range open.Range {
-			w.verifyDone(r, room.(string))
+	if !w.verify() {
+		return
+	}
+	// Only now are the rooms asked, as that would load one whose tasks are stranded.
+	for room := range open.Range {
+		w.verifyDone(r, room.(string))
+	}
+	for _, rep := range w.reports {
+		if !rep.closes || !rep.confirmed {
+			continue
+		}
+		if res := w.s.retry(r, http.MethodGet, roomPath(rep.room), "", ""); res.status != http.StatusNotFound {
+			w.s.failf(rep.room, "its close was confirmed, but a read is answered %s", res)
 		}
 	}
 }
@@ -187,6 +196,7 @@ func (w *tasks) use(r random, room string) bool {
 		return true
 	}
 	payload, rep := w.newReport(room, r.IntN(3))
+	rep.closes = true
 	if r.oneIn(2) {
 		first := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload)
 		w.settle(rep, first)
