@@ -92,7 +92,7 @@ var allowed = map[string]map[string]string{
 		"internal/history": "what happens to members and rooms",
 		"wire":             "ids and errors", "wire/peer": "messages to gateways", "internal/link": "links to gateways and hosts",
 		"snapshot": "claims and checkpoints", "snapshot/handover": "rooms for the next process", "directory": "it is a directory's host",
-		"rooms": "kinds", "rooms/internal/actor": "the rooms it runs",
+		"rooms": "kinds", "rooms/internal/actor": "the rooms it runs", "rooms/internal/codec": "stored receipts",
 		"internal/alarm": "what wakes rooms", "internal/clock": "the time that hosts share", "internal/pressure": "what it must refuse",
 		"internal/isolate": "it tells a parent process what its rooms do", "internal/query": "questions to its rooms",
 		"internal/explain": "what it believes of a room", "internal/daemon": "the program's version", outside: "logs and metrics",
