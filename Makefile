@@ -90,12 +90,12 @@ test-js: setup-quick
 
 lint: test-lint
 
-# The first run checks all code. The second adds the remaining standard linters, for new code.
+# The first run checks all code. The second adds the remaining standard linters, for files added since 9263de48.
 test-lint:
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')) && [[ -z $$unformatted ]] || \
 	{ echo "not formatted (make fmt): $$unformatted"; exit 1; }
 	$(TOOL) golangci-lint run --config=tools/golangci-all.yaml
-	$(TOOL) golangci-lint run
+	$(TOOL) golangci-lint run --new-from-rev= --new-from-patch=<(git diff --no-ext-diff --no-color -M -l0 --diff-filter=A 9263de48 -- '*.go')
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
 	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
 

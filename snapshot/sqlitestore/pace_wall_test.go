@@ -17,8 +17,8 @@ import (
 func TestBusyWriterLeavesRoom(t *testing.T) {
 	dir := t.TempDir()
 	s, other := mustOpen(t, dir), mustOpen(t, dir)
-	defer s.Shut()
-	defer other.Shut()
+	defer func() { _ = s.Shut() }()
+	defer func() { _ = other.Shut() }()
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	holding := make(chan struct{})

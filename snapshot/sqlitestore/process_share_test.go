@@ -94,7 +94,7 @@ func TestProcessesShareAStore(t *testing.T) {
 	b.until(t, "saved")
 
 	s := mustOpen(t, dir)
-	defer s.Shut()
+	defer func() { _ = s.Shut() }()
 	if err := s.EndLease(ctx, a.holder); err != nil {
 		t.Fatal(err)
 	}

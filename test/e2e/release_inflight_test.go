@@ -260,7 +260,7 @@ func (r release) rollInFlight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { cl.Stop() })
+	t.Cleanup(func() { _ = cl.Stop() })
 	c.cl.Store(met(ctx, t, cl))
 
 	workloads := []*workload{c.traveler("ann"), c.traveler("bob"), c.traveler("cyd"), c.traveler("dee"),

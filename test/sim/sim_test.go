@@ -69,7 +69,7 @@ func run(t *testing.T, sc scenario) (sum totals) {
 		sum.Failed++
 		t.Errorf("seed %d: %s\nTo run it again (it may take several tries):\n\t%s", sc.Seed, s.report(), sc.command())
 		if dir := os.Getenv("LIMPET_SIM_LOG"); dir != "" {
-			if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(sc.Seed, ".log")), []byte(s.history.String()), 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(sc.Seed, ".log")), []byte(s.String()), 0o644); err != nil {
 				t.Error(err)
 			}
 		}

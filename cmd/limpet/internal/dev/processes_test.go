@@ -54,7 +54,7 @@ func start(t *testing.T, how string, change func(*Cluster)) *running {
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()
 	r.stop = sync.OnceValue(func() error { cancel(); return <-ended })
-	t.Cleanup(func() { r.stop() })
+	t.Cleanup(func() { _ = r.stop() })
 	return r
 }
 
@@ -276,8 +276,8 @@ func TestChildrenDieWithTheSupervisor(t *testing.T) {
 		t.Fatal(err)
 	}
 	pids := []int{pidOf(t, dir, "host-1"), pidOf(t, dir, "host-2"), pidOf(t, dir, "gateway-1")}
-	cmd.Process.Kill()
-	cmd.Wait()
+	_ = cmd.Process.Kill()
+	_ = cmd.Wait()
 	for _, pid := range pids {
 		wait.For(t, "orphan ends", func() error { return gone(pid) })
 	}
