@@ -63,7 +63,7 @@ func (r *room) remind(now time.Time) {
 // anybody of them.
 func (r *room) awaitsReminder() bool {
 	all, _ := r.actor.WaitingTasks()
-	return all > 0 && r.needsReminders() && !(r.tasks.reminder.held && r.tasks.reminder.write.done())
+	return all > 0 && r.needsReminders() && (!r.tasks.reminder.held || !r.tasks.reminder.write.done())
 }
 
 // remindLater has the store remind of a room that leaves memory when its next task is due. A room with members is
