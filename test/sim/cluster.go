@@ -1,12 +1,19 @@
 package sim
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // verifyCluster checks that the nodes agree again after the last fault: about who is alive, and where each room runs.
@@ -25,6 +32,42 @@ func (s *simulation) verifyCluster() {
 		s.failf(subject, "%s", disagreement)
 	}
 }
+
+// verifyCreateRace has two players create each of some rooms at the same moment. Exactly one may succeed.
+func (s *simulation) verifyCreateRace() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	var created [3]atomic.Int32
+	var wg sync.WaitGroup
+	start := time.Now().Add(5 * time.Second)
+	for i := range 2 {
+		p := s.newPlayer(fmt.Sprint("founder-", i))
+		wg.Go(func() {
+			c, err := client.Dial(ctx, client.Config{URLs: s.gatewayURLs(), Token: playerToken(p.name), NetDial: p.dial})
+			if err != nil {
+				s.failf(p.name, "connect: %v", err)
+				return
+			}
+			defer c.Close()
+			for n := range created {
+				time.Sleep(time.Until(start.Add(time.Duration(n) * time.Second)))
+				_, err := c.Join(ctx, wire.ModeCreate, racedKind.Name, fmt.Sprint(n), nil)
+				if s.notef("%s creates %s/%d: %v", p.name, racedKind.Name, n, err); err == nil {
+					created[n].Add(1)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	for n := range created {
+		if got := created[n].Load(); got != 1 {
+			s.failf(fmt.Sprint(racedKind.Name, "/", n), "%d players have created it", got)
+		}
+	}
+}
+
+// racedKind is the kind of the rooms that verifyCreateRace creates.
+var racedKind = rooms.Kind{Name: "raced", New: func() rooms.Handler { return &register{} }}
 
 // get decodes what a node's admin API answers.
 func (s *simulation) get(n *node, path string, v any) error {

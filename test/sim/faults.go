@@ -37,6 +37,7 @@ var faultKinds = []faultKind{
 	{"isolate", losesHost, (*simulation).isolate},
 	{"split", losesHost, (*simulation).split},
 	{"one-way", losesHost, (*simulation).cutOneWay},
+	{"reject", losesHost, (*simulation).reject},
 	{"cut-store", losesHost, (*simulation).cutStore},
 	{"slow-store", losesHost, (*simulation).slowStore},
 	{"store-outage", losesHost, (*simulation).storeOutage},
@@ -243,6 +244,18 @@ func (s *simulation) cutOneWay(r random) {
 	s.partition(d, func(from, to string) bool { return to == b.ip && (a == b || from == a.ip) })
 }
 
+// reject has a firewall refuse one node's links to a live host, which must not count as proof of its death.
+func (s *simulation) reject(r random) {
+	from, to, d := pick(r, s.nodes), pick(r, s.hosts), duration(r)
+	if from == to || !s.rejected.CompareAndSwap(nil, &route{from.ip, to.ip}) {
+		return
+	}
+	defer s.rejected.Store(nil)
+	s.faultf("reset the connections of %s, and reject its links to %s for %v", from.name, to.name, d)
+	s.current(from).Reset()
+	time.Sleep(d)
+}
+
 func (s *simulation) cutStore(r random) {
 	n, d := pick(r, s.hosts), duration(r)
 	if r.oneIn(2) {
@@ -282,12 +295,12 @@ func (s *simulation) startRollback(r random) (failover func()) {
 	s.faultf("the store's replica falls behind")
 	replica := s.store.Snapshot()
 	return func() {
-		time.Sleep(r.between(50*time.Millisecond, pick(r, []time.Duration{500 * time.Millisecond, 3 * time.Second})))
+		time.Sleep(r.between(50*time.Millisecond, pick(r, []time.Duration{500 * time.Millisecond, 3 * time.Second, 8 * time.Second})))
 		if r.oneIn(2) {
 			s.store.outages.Add(1)
 			defer s.store.outages.Add(-1)
 			s.faultf("the store's primary fails")
-			time.Sleep(r.between(100*time.Millisecond, 3*time.Second))
+			time.Sleep(duration(r))
 		}
 		s.faultf("the store fails over to the replica")
 		s.store.Rollback(replica)

@@ -8,6 +8,8 @@ import (
 	"runtime/pprof"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -50,7 +52,20 @@ type process struct {
 }
 
 // network adapts a simulated process to daemon.Network.
-type network struct{ *simnet.Process }
+type network struct {
+	*simnet.Process
+	rejected *atomic.Pointer[route]
+}
+
+// route is a direction between two IP addresses.
+type route struct{ from, to string }
+
+func (n network) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if r := n.rejected.Load(); r != nil && r.from == n.IP() && r.to+linkPort == addr {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+	}
+	return n.Process.Dial(ctx, addr)
+}
 
 func port(addr string) int { return int(netip.MustParseAddrPort(addr).Port()) }
 
@@ -86,13 +101,13 @@ func (s *simulation) start(n *node) {
 	pprof.Do(context.Background(), labels, func(ctx context.Context) {
 		var err error
 		if n.host {
-			var kinds []rooms.Kind
+			kinds := []rooms.Kind{racedKind}
 			for _, w := range s.workloads {
 				kinds = append(kinds, w.kinds(p)...)
 			}
-			p.daemon, err = roomd.Embed(s.flags(n), network{p.Process}, s.store.connect(p.Process), log, kinds...)
+			p.daemon, err = roomd.Embed(s.flags(n), network{p.Process, &s.rejected}, s.store.connect(p.Process), log, kinds...)
 		} else {
-			p.daemon, err = gatewayd.Embed(s.flags(n), network{p.Process}, log)
+			p.daemon, err = gatewayd.Embed(s.flags(n), network{p.Process, &s.rejected}, log)
 		}
 		if err != nil {
 			panic(fmt.Sprintf("start %s: %v", n.name, err))

@@ -24,6 +24,12 @@ type register struct {
 
 func (g *register) State() any { return &g.log }
 
+func (g *register) Start(r rooms.Room, why rooms.Start) {
+	if why.Why == rooms.Created {
+		r.SetLabels(map[string]string{"name": r.Name()})
+	}
+}
+
 func (g *register) Shared() rooms.View {
 	g.view.Length = len(g.log)
 	return &g.view
@@ -158,9 +164,13 @@ func (h *registerHistory) request(ctx context.Context, r random, name string) {
 func (h *registerHistory) callBackend(r random) {
 	began := h.s.now()
 	if r.oneIn(3) {
-		var room struct{ State struct{ Length *int } }
+		var room struct {
+			Name   string
+			Labels map[string]string
+			State  struct{ Length *int }
+		}
 		res := h.s.call(r, http.MethodGet, roomPath(h.room), "", "")
-		if res.ok() && json.Unmarshal([]byte(res.body), &room) == nil && room.State.Length != nil {
+		if res.ok() && json.Unmarshal([]byte(res.body), &room) == nil && room.State.Length != nil && room.Labels["name"] == room.Name {
 			h.record(began, read, *room.State.Length)
 		} else if !res.notDone() && !res.unknown() {
 			h.s.failf(h.room, "a read was answered %s", res)
@@ -178,7 +188,7 @@ func (h *registerHistory) callBackend(r random) {
 	if key != "" && (res.unknown() || r.oneIn(5)) {
 		first := res
 		time.Sleep(r.between(0, 2*time.Second))
-		if r.oneIn(100) {
+		if r.oneIn(60) {
 			h.flood(r, key)
 		}
 		if res = h.s.retry(r, http.MethodPost, commandPath(h.room), key, fmt.Sprint(value)); first.ok() && res != first {

@@ -70,7 +70,8 @@ type simulation struct {
 	joinRate               int           // per connection and second
 
 	trap          atomic.Pointer[trap]
-	hostsMustLive atomic.Bool // in this round
+	rejected      atomic.Pointer[route] // by a firewall
+	hostsMustLive atomic.Bool           // in this round
 
 	mu        sync.Mutex
 	processes []*process // all that were ever started
@@ -167,6 +168,7 @@ func (s *simulation) run() {
 	time.Sleep(repairTime)
 	s.verifyCluster()
 	stop()
+	s.verifyCreateRace()
 	wg.Wait()
 }
 

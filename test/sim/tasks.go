@@ -16,9 +16,21 @@ import (
 // job is a room that runs a task for each command "post PAYLOAD". "close PAYLOAD" also closes it, and "close" only
 // does that. "hang" closes it with a task for a service that hangs. Every answer tells how often Done was called for
 // each payload.
-type job struct{ done map[string]int }
+type job struct {
+	state struct {
+		Done   map[string]int
+		Closed bool
+	}
+	stopped *sync.Map // the closed rooms for which Stop was called
+}
 
-func (j *job) State() any { return &j.done }
+func (j *job) State() any { return &j.state }
+
+func (j *job) Stop(r rooms.Room) {
+	if j.state.Closed {
+		j.stopped.Store(r.Kind()+"/"+r.Name(), true)
+	}
+}
 
 func (j *job) Command(r rooms.Room, data []byte) ([]byte, error) {
 	verb, payload, _ := strings.Cut(string(data), " ")
@@ -33,13 +45,14 @@ func (j *job) Command(r rooms.Room, data []byte) ([]byte, error) {
 		}
 	}
 	if verb == "close" || verb == "hang" {
+		j.state.Closed = true
 		r.Close("over")
 	}
-	return json.Marshal(j.done)
+	return json.Marshal(j.state.Done)
 }
 
 func (j *job) Done(_ rooms.Room, t rooms.Task, _ []byte, _ *rooms.TaskError) {
-	j.done[string(t.Payload)]++
+	j.state.Done[string(t.Payload)]++
 }
 
 func (*job) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
@@ -49,7 +62,8 @@ func (*job) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 // tasks has rooms post to a service that counts keys, and then stay, unload or close. Every confirmed task must reach
 // the service under one key, and no task that was refused or undone may.
 type tasks struct {
-	s *simulation
+	s       *simulation
+	stopped sync.Map // see job
 
 	mu      sync.Mutex
 	reports map[string]*report // by payload
@@ -72,7 +86,7 @@ func newTasks(s *simulation, _ random) workload {
 
 func (w *tasks) kinds(p *process) []rooms.Kind {
 	k := rooms.Kind{
-		Name: "job", New: func() rooms.Handler { return &job{map[string]int{}} }, EmptyAfter: 300 * time.Millisecond,
+		Name: "job", New: w.newJob, EmptyAfter: 300 * time.Millisecond,
 		Tasks: map[string]rooms.TaskFunc{"report": func(ctx context.Context, t rooms.Task) ([]byte, error) {
 			sleep(ctx, 20*time.Millisecond)
 			if p.Dead() || w.s.net.Paused(p.IP()) || ctx.Err() != nil {
@@ -87,6 +101,12 @@ func (w *tasks) kinds(p *process) []rooms.Kind {
 	journaled := k
 	journaled.Name, journaled.Durability = "journaled-job", rooms.Journal()
 	return []rooms.Kind{k, journaled}
+}
+
+func (w *tasks) newJob() rooms.Handler {
+	j := &job{stopped: &w.stopped}
+	j.state.Done = map[string]int{}
+	return j
 }
 
 // serve is the service.
@@ -147,6 +167,9 @@ func (w *tasks) run(ctx context.Context, r random) {
 		}
 		if res := w.s.retry(r, http.MethodGet, roomPath(rep.room), "", ""); res.status != http.StatusNotFound {
 			w.s.failf(rep.room, "its close was confirmed, but a read is answered %s", res)
+		}
+		if _, ok := w.stopped.Load(rep.room); !ok {
+			w.s.failf(rep.room, "closed without a call of Stop")
 		}
 	}
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -224,11 +225,22 @@ func (t *traveler) ask(r random) {
 		from, to := t.stops[n-2], t.stops[n-1]
 		data := mustJSON(trip{After: trips, Item: to.bag.Items - from.bag.Items, To: to.room})
 		t.s.notef("%s in %s asks for %s", t.name, from.room, data)
-		if r.oneIn(2) {
-			t.requests.Go(func() { t.request(tb, trips, data) })
-		} else {
-			_, _ = tb.room.Send(data) // fails if the tab has ended, which dropEndedTabs checks
-		}
+		how := pick(r, []func(*travelerTab, int, []byte){t.request, t.send})
+		t.requests.Go(func() { how(tb, trips, data) })
+	}
+}
+
+// send asks for a trip by an input, which must become durable unless another tab was faster.
+func (t *traveler) send(tb *travelerTab, trips int, data []byte) {
+	_, err := tb.room.Send(data)
+	if err == nil {
+		err = tb.room.Settle(context.Background())
+	}
+	ended := tb.over() != nil // dropEndedTabs checks why
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err != nil && !ended && !errors.Is(err, client.ErrClosed) && t.asks[trips] == 1 && t.asks[trips+1] <= 1 {
+		t.s.failf(t.name, "input %s did not settle: %v", data, err)
 	}
 }
 
