@@ -59,8 +59,9 @@ type beats struct {
 
 // part is a part of the store: a region of a Cluster, or all.
 type part struct {
-	keys []string // of the mark and the beat
-	draw string   // the mark to set if there is none
+	keys   []string // of the mark and the beat
+	draw   string   // the mark to set if there is none
+	server string   // that answered last
 }
 
 func (b *beats) setProcess(process string, s *Store) {
@@ -73,7 +74,7 @@ func (b *beats) setProcess(process string, s *Store) {
 	}
 	b.process, b.parts = process, nil
 	for _, tag := range tags {
-		b.parts = append(b.parts, part{[]string{tag + ":mark", beatKey(tag, process)}, rand.Text()})
+		b.parts = append(b.parts, part{keys: []string{tag + ":mark", beatKey(tag, process)}, draw: rand.Text()})
 	}
 }
 
@@ -88,7 +89,11 @@ func (b *beats) answer(i int, c *call) (snapshot.Beat, error) {
 		return snapshot.Beat{}, err
 	}
 	f := strings.Split(text, " ")
-	if len(f) != 4 {
+	switch len(f) {
+	case 3: // from beatInSteps: a slot that is migrating has no single server
+	case 4:
+		b.parts[i].server = f[3]
+	default:
 		return snapshot.Beat{}, fmt.Errorf("%w: %q", errScriptAnswer, text)
 	}
 	if f[0] == b.parts[i].draw {
@@ -99,7 +104,7 @@ func (b *beats) answer(i int, c *call) (snapshot.Beat, error) {
 		return snapshot.Beat{}, err
 	}
 	at, err := strconv.ParseInt(f[2], 10, 64)
-	return snapshot.Beat{Mark: f[0], Last: last, Time: time.UnixMicro(at), Server: f[3]}, err
+	return snapshot.Beat{Mark: f[0], Last: last, Time: time.UnixMicro(at), Server: b.parts[i].server}, err
 }
 
 // regions is how many marks a Cluster has. They lie evenly over its slots, so that each node that owns a little more
