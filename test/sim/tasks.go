@@ -24,6 +24,9 @@ type job struct {
 	stopped *sync.Map // the closed rooms for which Stop was called
 }
 
+// usedLabel marks a job that has had a command.
+const usedLabel = "used"
+
 func (j *job) State() any { return &j.state }
 
 func (j *job) Stop(r rooms.Room) {
@@ -34,6 +37,7 @@ func (j *job) Stop(r rooms.Room) {
 
 func (j *job) Command(r rooms.Room, data []byte) ([]byte, error) {
 	verb, payload, _ := strings.Cut(string(data), " ")
+	r.SetLabels(map[string]string{usedLabel: "yes"})
 	if payload != "" {
 		if err := rooms.RunTask(r, "report", []byte(payload)); err != nil {
 			return nil, err
@@ -165,7 +169,9 @@ func (w *tasks) run(ctx context.Context, r random) {
 		if !rep.closes || !rep.confirmed {
 			continue
 		}
-		if res := w.s.retry(r, http.MethodGet, roomPath(rep.room), "", ""); res.status != http.StatusNotFound {
+		// A host that was paused may have created a new room of that name since, for an attempt that had timed out.
+		res := w.s.retry(r, http.MethodGet, roomPath(rep.room), "", "")
+		if res.status != http.StatusNotFound && (!res.ok() || strings.Contains(res.body, usedLabel)) {
 			w.s.failf(rep.room, "its close was confirmed, but a read is answered %s", res)
 		}
 		if _, ok := w.stopped.Load(rep.room); !ok {
