@@ -48,7 +48,7 @@ func (r *Room) Command(now time.Time, c Command) (Answer, Promise) {
 	}
 	switch {
 	case !r.runs():
-		return refused(wire.CodeNoRoom, "the room has ended"), Promise{}
+		return refused(wire.CodeNoRoom, "the room has ended"), Promise{cut: r.cuts.closing}
 	case !is[rooms.Commander](r.game.handler):
 		return refused(wire.CodeBadRequest, fmt.Sprintf("rooms of the kind %s take no commands", r.Kind())), Promise{}
 	case r.isPoison(c.poison()):

@@ -175,3 +175,15 @@ func TestLongBody(t *testing.T) {
 		}
 	}
 }
+
+func TestClosedRoomRefusesOnceTheCloseIsDurable(t *testing.T) {
+	r := newClerk(t, rooms.Checkpoint(time.Second), Config{})
+	r.Shut(start, "over")
+	answer, promise := r.Command(start, keyed(1, "a"))
+	if answer.Err == nil || answer.Err.Code != wire.CodeNoRoom || r.Kept(promise) {
+		t.Fatalf("answer %v, kept %t; want no_room, not before the close is saved", answer.Err, r.Kept(promise))
+	}
+	if r.Saved(start, r.Mark()); !r.Kept(promise) {
+		t.Error("the refusal still waits after the save")
+	}
+}
