@@ -24,7 +24,7 @@ type class int
 
 const (
 	harmless    class = iota
-	losesHost         // a host dies or is cut off
+	losesHost         // a host dies or is cut off, or a room loses its memory
 	losesWrites       // the store rolls back
 )
 
@@ -42,6 +42,7 @@ var faultKinds = []faultKind{
 	{"slow-store", losesHost, (*simulation).slowStore},
 	{"store-outage", losesHost, (*simulation).storeOutage},
 	{"lossy", losesHost, (*simulation).loseTraffic},
+	{"poison", losesHost, func(s *simulation, _ random) { s.signal(poisonInput) }},
 
 	{"rollback", losesWrites, func(s *simulation, r random) { s.startRollback(r)() }},
 	{"rollback-to-point", losesWrites, (*simulation).rollBackToPoint},
@@ -58,7 +59,6 @@ var faultKinds = []faultKind{
 	{"slow-clients", harmless, (*simulation).slowClients},
 	{"reload", harmless, func(s *simulation, _ random) { s.signal(reloadTab) }},
 	{"duplicate-tab", harmless, func(s *simulation, _ random) { s.signal(duplicateTab) }},
-	{"poison", harmless, func(s *simulation, _ random) { s.signal(poisonInput) }},
 }
 
 // repairTime separates a rollback from faults that lose a host: hosts need it to write again what the store has lost.

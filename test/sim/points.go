@@ -104,9 +104,9 @@ func (s *simulation) provoke(r random, where fault.Where) {
 		s.migrate(r)
 	case where == fault.Resume:
 		s.dropClients(r)
+	case s.hostsMustLive.Load():
 	case where == fault.Fail:
 		s.signal(poisonInput)
-	case s.hostsMustLive.Load():
 	case where == fault.Take:
 		s.crashHost(r)
 	case where == fault.Wake:

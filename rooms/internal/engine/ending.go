@@ -245,7 +245,8 @@ func (r *room) stopAndSave() error {
 	return err
 }
 
-// lastSave stores the room as it is, and waits for that. If the store has lost the room, the host writes it again.
+// lastSave stores the room as it is, and waits for that. If the store has lost the room or does not answer, the host
+// writes it again: the outage may end in a failover that has lost earlier writes too.
 func (r *room) lastSave(c snapshot.Claim) error {
 	if r.host.storeForsaken.Load() {
 		return errors.New("the store does not answer")
@@ -257,7 +258,7 @@ func (r *room) lastSave(c snapshot.Claim) error {
 	h := r.host
 	err = r.storeNow(req, h.cfg.SaveWithin)
 	lost := errors.Is(err, snapshot.ErrMissing)
-	if err == nil || lost {
+	if !errors.Is(err, snapshot.ErrFenced) && !errors.Is(err, snapshot.ErrTooBig) && !errors.Is(err, snapshot.ErrBadRequest) {
 		h.recentWrites.add(time.Now(), req)
 	}
 	if lost {

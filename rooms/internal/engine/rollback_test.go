@@ -185,6 +185,25 @@ func TestRollbackAndOutage(t *testing.T) {
 	}
 }
 
+// A room is unloaded as the outage begins, and its last save times out before the failover.
+func TestLastSaveThatTimesOutIsRepeated(t *testing.T) {
+	inRollbackWorld(t, "failover", func(w *rollbackWorld) {
+		w.visit(w.hosts[1], "first")
+		before := w.mem.Snapshot()
+		h := w.hosts[2]
+		w.write(h, "second")
+		h.store.fail(errDown)
+		h.linkDown(w.links[h])
+		time.Sleep(3 * h.cfg.SaveWithin)
+		if h.find(ledger) != nil {
+			w.Fatal("the room is still loaded")
+		}
+		w.mem.Rollback(before)
+		h.store.fail(nil)
+		w.wantStored("first", "second")
+	})
+}
+
 // The store loses only what came after the last heartbeat, and is the same server.
 func TestRollbackThatNoHeartbeatShows(t *testing.T) {
 	for name, next := range map[string]func(w *rollbackWorld, seen wire.Epoch){
