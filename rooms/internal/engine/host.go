@@ -141,7 +141,9 @@ func New(cfg Config) (*Host, error) {
 	h.appender = newAppender(cfg.Store, h.metrics)
 	h.handOffs = newBatcher("hand rooms off", cfg.MaxActivations, cfg.Store.HandOff)
 	h.heartbeat.host = h
-	h.archives = newReceiptArchives(&h.cfg, h.clock, func(id wire.RoomID) bool { return h.find(id) != nil })
+	h.archives = newReceiptArchives(&h.cfg, h.clock, func(id wire.RoomID) bool {
+		return h.find(id) != nil || h.storeUp.down.Load()
+	})
 	h.recentWrites = newRecentWrites()
 	h.rewriter = &rewriter{store: cfg.Store, writes: h.recentWrites, lease: h.lease.current, nobody: noHolder(cfg.Node), log: h.log}
 	h.tasks, h.reminders, h.keeper = newTaskRunner(cfg.Metrics, h.kinds), newReminders(h), newKeeper(h)

@@ -44,7 +44,8 @@ type receiptArchives struct {
 	store snapshot.Receipts // nil if the store keeps none: then archives are in memory only
 	clock *clock.Clock
 	log   zerolog.Logger
-	live  func(wire.RoomID) bool // reports whether a room runs here
+	// inUse reports whether a room runs here, or the store is down: a failover may follow, and lose the room's archive.
+	inUse func(wire.RoomID) bool
 
 	maxRoomBytes, maxHostBytes int64
 
@@ -58,10 +59,10 @@ type receiptArchives struct {
 	all map[wire.RoomID]*receiptArchive
 }
 
-func newReceiptArchives(cfg *Config, clock *clock.Clock, live func(wire.RoomID) bool) *receiptArchives {
+func newReceiptArchives(cfg *Config, clock *clock.Clock, inUse func(wire.RoomID) bool) *receiptArchives {
 	f := factory{cfg.Metrics}
 	s := &receiptArchives{
-		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, live: live,
+		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, inUse: inUse,
 		maxRoomBytes: maxArchiveBytes, maxHostBytes: maxArchivesBytes,
 		lost: make(chan struct{}, 1), all: map[wire.RoomID]*receiptArchive{},
 		refused: f.counters("limpet_command_keys_refused_total",
@@ -211,7 +212,7 @@ func (s *receiptArchives) sweep() {
 	now := time.Now()
 	for _, a := range s.list() {
 		a.expire(s.clock.At(now))
-		if s.live(a.room) {
+		if s.inUse(a.room) {
 			s.mu.Lock()
 			a.lastUsed = now
 			s.mu.Unlock()

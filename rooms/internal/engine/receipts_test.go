@@ -312,6 +312,20 @@ func TestKeysSurviveARollback(t *testing.T) {
 	})
 }
 
+func TestKeysSurviveALongOutageBeforeARollback(t *testing.T) {
+	inBankCluster(t, durableKinds, func(t *testing.T, c *bankCluster) {
+		a := c.start().open()
+		before := c.store.Snapshot()
+		a.wantAnswer(1, "close", "1")
+		a.fail("all")
+		time.Sleep(3 * archiveLinger)
+		c.store.Rollback(before)
+		a.fail("")
+		time.Sleep(5 * time.Second)
+		c.start().wantRecalled(1, "close", "1")
+	})
+}
+
 // TestUnreadableKeysRefuseCommands: a key that can't be looked up is not taken for a new one.
 func TestUnreadableKeysRefuseCommands(t *testing.T) {
 	inBankCluster(t, durableKinds, func(t *testing.T, c *bankCluster) {
