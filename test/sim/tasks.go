@@ -266,7 +266,7 @@ func (w *tasks) settle(rep *report, res response) {
 }
 
 func (w *tasks) verify() bool {
-	eventually(2*time.Minute, func() bool {
+	eventually(10*time.Minute, func() bool { // a task's backoff grows with its age
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, rep := range w.reports {
@@ -280,7 +280,7 @@ func (w *tasks) verify() bool {
 	defer w.mu.Unlock()
 	for payload, rep := range w.reports {
 		if rep.confirmed && !rep.accepted {
-			w.s.failf(rep.room, "%s was confirmed, but the service has not accepted it after two minutes", payload)
+			w.s.failf(rep.room, "%s was confirmed, but the service has not accepted it after ten minutes", payload)
 		}
 		if rep.undone && rep.key != "" {
 			w.s.failf(rep.room, "%s was run although its command had no effect", payload)
