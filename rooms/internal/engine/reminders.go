@@ -100,11 +100,11 @@ func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind) (full bool) {
 // comes again.
 func (m *reminders) lookAfter(ctx context.Context, rem snapshot.Reminder) (over bool) {
 	h := m.host
-	got, err := h.cfg.Store.Load(ctx, []wire.RoomID{rem.Room})
-	if err != nil || len(got) != 1 {
+	stored, ok := m.load(ctx, rem)
+	if !ok {
 		return false
 	}
-	switch stored := got[0]; {
+	switch {
 	case errors.Is(stored.Err, snapshot.ErrNoRoom):
 		return true
 	case stored.Claim.Incarnation == 0: // the store gave no answer for this room
@@ -122,8 +122,26 @@ func (m *reminders) lookAfter(ctx context.Context, rem snapshot.Reminder) (over 
 		return false
 	}
 	// A room that has closed since the Load is not taken for over: its reminder has changed, too.
-	err = m.start(ctx, rem.Room)
+	err := m.start(ctx, rem.Room)
 	return err != nil && wire.CodeOf(err).Code == wire.CodeStateLost
+}
+
+// load returns the store's record of a reminder's room, or false if the store's answer can't be trusted. A store that
+// has never heard of the incarnation may have just rolled back, so it is asked again when hosts have had time to notice.
+func (m *reminders) load(ctx context.Context, rem snapshot.Reminder) (snapshot.LoadResult, bool) {
+	for first := true; ; first = false {
+		got, err := m.host.cfg.Store.Load(ctx, []wire.RoomID{rem.Room})
+		if err != nil || len(got) != 1 {
+			return snapshot.LoadResult{}, false
+		}
+		if got[0].Claim.Incarnation >= rem.Incarnation {
+			return got[0], true
+		}
+		if !first {
+			return got[0], m.host.storeSteady(remindAhead)
+		}
+		sleep(ctx, m.host.cfg.LeaseTTL)
+	}
 }
 
 // heldByPeer reports whether a claim is another host's, and gossip knows that host.

@@ -134,6 +134,29 @@ func TestTasksSurviveRollback(t *testing.T) {
 	}
 }
 
+// The store loses the room between handing out its reminder and being asked for the room.
+func TestReminderOfARoomThatTheStoreHasJustLost(t *testing.T) {
+	forDurableKinds(t, func(t *testing.T, c *taskCluster) {
+		h := c.start("a#1")
+		before := c.store.Snapshot()
+		l, p, _ := joined(t, h.node, "tally/one")
+		c.service.leave(true)
+		p.input(1, "report 1")
+		h.linkDown(l)
+		until(t, "the room leaves memory", func() bool { return h.find("tally/one") == nil })
+		h.intercept(func(op string, do func()) error {
+			if op == "Load" {
+				h.reconnect()
+				c.store.Rollback(before)
+			}
+			do()
+			return nil
+		})
+		c.service.leave(false)
+		c.wantReported("1")
+	})
+}
+
 // The store loses the reminder between two heartbeats, so that no host learns of a rollback.
 func TestTasksSurviveUnnoticedRollback(t *testing.T) {
 	forDurableKinds(t, func(t *testing.T, c *taskCluster) {
