@@ -141,12 +141,17 @@ func (s *roomsFlags) pages(ctx context.Context, c *client.Client, q client.Query
 func (s *roomsFlags) page(ctx context.Context, c *client.Client, q client.Query) (client.Page, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
+	var limited error // the last refusal, which explains a timeout
 	for {
 		p, err := c.Browse(ctx, s.kind, q)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return p, errors.Join(limited, err)
+		}
 		var e *wire.Error
 		if !errors.As(err, &e) || e.Code != wire.CodeRateLimited {
 			return p, err
 		}
+		limited = err
 		if stop := wait(ctx, max(browseAgain, time.Duration(e.RetryMS)*time.Millisecond)); stop != nil {
 			return p, errors.Join(err, stop)
 		}
