@@ -103,9 +103,13 @@ func commandPath(room string) string { return roomPath(room) + "/commands" }
 // create creates a room, sometimes from two backends at once, of which exactly one must succeed. If it returns false,
 // the run has failed.
 func (s *simulation) create(r random, room string) bool {
+	return s.createBy(r, room, pick(r, []int{1, 1, 1, 2}))
+}
+
+func (s *simulation) createBy(r random, room string, backends int) bool {
 	kind, name, _ := strings.Cut(room, "/")
 	body := fmt.Sprintf(`{"kind":%q,"name":%q}`, kind, name)
-	results := make([]response, pick(r, []int{1, 1, 1, 2}))
+	results := make([]response, backends)
 	var wg sync.WaitGroup
 	for i := range results {
 		r := r.fork()

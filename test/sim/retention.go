@@ -50,8 +50,8 @@ func (w retention) run(ctx context.Context, r random) {
 
 // visit creates a room and appends to its log until it has been removed.
 func (w retention) visit(ctx context.Context, r random, room string) {
-	used := time.Now() // at the earliest
-	if !w.s.create(r, room) {
+	used := time.Now()             // at the earliest
+	if !w.s.createBy(r, room, 1) { // a rival that is delayed would find the room removed
 		return
 	}
 	for n := 1; r.pause(ctx, keepFor/2, keepFor*3/2); n++ {
