@@ -29,7 +29,7 @@ func (r *Room) Await(ctx context.Context, to any, enough func() bool) error {
 		if err != nil {
 			return fmt.Errorf("wait for the state of %s: %w", r.ID(), err)
 		}
-		if seen, err = r.sees(to); errors.Is(err, errNoStateYet) { // it was led on just now
+		if seen, err = r.sees(to); errors.Is(err, errNoStateYet) { // it has just been transferred
 			continue
 		}
 		if err != nil || enough() {
