@@ -259,6 +259,9 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 		Kind: EntryAttach, Member: m.id, Generation: gen, Proved: m.proved, Instance: a.Instance, Flag: resync,
 		Claims: a.Claims,
 	})
+	if a.Instance != m.instance && a.At == (wire.Position{}) && m.instance != (wire.Instance{}) {
+		r.noteTakenOver(m)
+	}
 	r.setHolder(m, gen, a.Instance, a.Claims)
 	m.conn = a.Conn
 	r.connect(p, m, func(follows bool) {
@@ -300,11 +303,12 @@ func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
 	if a.Why == peer.WhyJoin && m.proved == 0 && a.Instance == m.instance { // a retry: the room chose the generation
 		return max(m.gen, a.Generation), true
 	}
+	// Generations that a lost instance of the room has issued can be as high as the new holder's.
+	if a.Instance != m.instance && a.At != (wire.Position{}) && (a.Generation < m.gen || m.room.takenOver[m.id]) {
+		return m.gen, false // it held the membership, and does not know that another client has taken over
+	}
 	if a.Why != peer.WhyResume {
 		return max(m.gen, a.Generation), a.Generation >= m.gen
-	}
-	if a.Instance != m.instance && a.Generation < m.gen && a.At != (wire.Position{}) {
-		return m.gen, false // it held the membership, and does not know that another client has taken over
 	}
 	ok := a.Generation+1 >= m.gen || a.Generation >= m.proved
 	if ok && a.Instance != m.instance { // the new holder has no later token yet, whichever the previous one has used
@@ -312,6 +316,13 @@ func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
 	}
 	m.proved = max(m.proved, a.Generation)
 	return max(m.gen, a.Generation) + 1, ok
+}
+
+func (r *Room) noteTakenOver(m *member) {
+	if r.takenOver == nil {
+		r.takenOver = map[wire.MemberID]bool{}
+	}
+	r.takenOver[m.id] = true
 }
 
 // setHolder records which connection holds the member. A new client instance

@@ -319,3 +319,26 @@ func TestTakeoverCanBeRetriedWithTheSameToken(t *testing.T) {
 		}
 	}
 }
+
+// A restored room issues again the generations that its lost instance has issued. They must not let the replaced client
+// return, whose durable inputs the room no longer counts.
+func TestReplacedClientCannotResumeWithALostGeneration(t *testing.T) {
+	for _, why := range []peer.Why{peer.WhyResume, peer.WhyBehind} {
+		for gen := wire.Generation(2); gen <= 3; gen++ {
+			st := open(t, &script{}, nil)
+			st.joins(st.a, 1)
+			st.input(st.a, 1, 1, 1, "x")
+			st = st.again(st.saves(), &script{}, nil)
+			st.Attach(st.now, st.b, peer.Attach{
+				Handle: st.b.handle, Member: 1, Generation: 1, Why: peer.WhyResume, Incarnation: st.cfg.Incarnation,
+				Instance: wire.Instance{2},
+			})
+			st.b.took()
+			st.attach(st.a, 1, gen, why, wire.Position{Epoch: 5})
+			if got := st.a.took(); !strings.HasPrefix(got, "refused:") || !strings.Contains(got, ":replaced:") {
+				t.Errorf("why %v, generation %d: the replaced client got %s, want a refusal", why, gen, got)
+			}
+			st.want(st.b, "")
+		}
+	}
+}

@@ -86,6 +86,7 @@ func (r *Room) removeMember(m *member) {
 	r.holes++
 	delete(r.members, m.id)
 	delete(r.gaps, m.id)
+	delete(r.takenOver, m.id)
 	r.away.remove(m)
 	r.share.detach(m)
 	r.unbind(m)

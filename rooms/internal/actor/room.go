@@ -120,6 +120,7 @@ type Room struct {
 	holes       int       // number of removed members in order
 	away        awayList
 	gaps        map[wire.MemberID]gap    // members with a gap in their inputs; nil until needed
+	takenOver   map[wire.MemberID]bool   // members that a new client has taken over in this instance; nil until needed
 	seatOf      map[string]wire.MemberID // index of named seats; nil until needed; see seatHolder
 	kicked      []kickedID
 	departed    []departedID
