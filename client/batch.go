@@ -21,9 +21,16 @@ type batchConn struct {
 
 	hurried atomic.Bool
 
-	mu  sync.Mutex
-	buf *[]byte // nil unless holding
+	// busy is held during socket writes. A goroutine that waits for a channel, unlike a mutex, lets the virtual time of
+	// testing/synctest advance to the write's deadline.
+	busy chan struct{}
+	buf  *[]byte // nil unless holding
 }
+
+func newBatchConn(c net.Conn) *batchConn { return &batchConn{Conn: c, busy: make(chan struct{}, 1)} }
+
+func (b *batchConn) lock()   { b.busy <- struct{}{} }
+func (b *batchConn) unlock() { <-b.busy }
 
 // hurry shortens the deadline of the current write and of all later ones, so that the connection closes quickly.
 func (b *batchConn) hurry() {
@@ -33,8 +40,8 @@ func (b *batchConn) hurry() {
 
 // hold starts buffering.
 func (b *batchConn) hold() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.lock()
+	defer b.unlock()
 	if b.buf == nil {
 		b.buf = batchBuffers.Get().(*[]byte)
 	}
@@ -42,8 +49,8 @@ func (b *batchConn) hold() {
 
 // held returns the number of buffered bytes.
 func (b *batchConn) held() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.lock()
+	defer b.unlock()
 	if b.buf == nil {
 		return 0
 	}
@@ -52,8 +59,8 @@ func (b *batchConn) held() int {
 
 // flush writes the buffered bytes and stops buffering.
 func (b *batchConn) flush() error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.lock()
+	defer b.unlock()
 	if b.buf == nil {
 		return nil
 	}
@@ -71,8 +78,8 @@ func (b *batchConn) flush() error {
 }
 
 func (b *batchConn) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.lock()
+	defer b.unlock()
 	if b.buf != nil {
 		*b.buf = append(*b.buf, p...)
 		return len(p), nil

@@ -119,7 +119,7 @@ func (c *Client) connect(ctx context.Context, url string) (*conn, error) {
 			if err != nil {
 				return nil, err
 			}
-			n.net = &batchConn{Conn: nc}
+			n.net = newBatchConn(nc)
 			return n.net, nil
 		},
 	}
