@@ -87,7 +87,11 @@ func (p *purse) play(r rooms.Room) {
 	}
 	to := s.Play.Peers[r.Rand().IntN(len(s.Play.Peers))]
 	for range 1 + r.Rand().IntN(2*s.Play.Burst) {
-		p.pay(r, to, Pending{Verb: verbs[r.Rand().IntN(len(verbs))]})
+		verb := verbs[r.Rand().IntN(len(verbs))]
+		if isPurse(to) && s.Out[to].Last == 0 { // a room that rejects the message that created it is not kept
+			verb = take
+		}
+		p.pay(r, to, Pending{Verb: verb})
 	}
 	wait := time.Duration(r.Rand().Int64N(int64(2 * s.Play.Every)))
 	if s.Next = r.Now().Add(wait).UnixMilli(); r.Kind() != "ticking-purse" {
