@@ -138,8 +138,8 @@ func (f *Forwarder) forward(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithCancel(r.Context()) // ends the tunnel
 	defer cancel()
-	limited := r.WithContext(ctx)
-	limited.Body = http.MaxBytesReader(nil, r.Body, maxBody)
+	limited, body := r.WithContext(ctx), sharedBody{r.Body, make(chan struct{}, 1)}
+	limited.Body = http.MaxBytesReader(nil, body, maxBody)
 	proxy := httputil.ReverseProxy{
 		Rewrite: rewrite, ErrorHandler: f.fail, ErrorLog: opshttp.StdLog(f.log, zerolog.DebugLevel),
 		Transport: transport{f, Client{Addr: r.RemoteAddr, HTTPS: r.URL.Scheme == "https", Caller: caller}},
@@ -147,8 +147,21 @@ func (f *Forwarder) forward(w http.ResponseWriter, r *http.Request) {
 	proxy.ServeHTTP(w, limited)
 	// A client that is still sending would see a reset instead of the response.
 	if cancel(); r.ContentLength != 0 && r.Header.Get("Expect") == "" && http.NewResponseController(w).Flush() == nil {
-		_, _ = io.CopyN(io.Discard, r.Body, maxBody) // the connection ends if that fails
+		_, _ = io.CopyN(io.Discard, body, maxBody) // the connection ends if that fails
 	}
+}
+
+// sharedBody serializes reads, because the tunnel may still wait for a request's body when forward discards the rest.
+type sharedBody struct {
+	io.ReadCloser
+	busy chan struct{} // waiting for a mutex would stop the virtual time of testing/synctest
+}
+
+// Read implements io.Reader.
+func (b sharedBody) Read(p []byte) (int, error) {
+	b.busy <- struct{}{}
+	defer func() { <-b.busy }()
+	return b.ReadCloser.Read(p)
 }
 
 // rewrite removes the headers with which a client could claim another address or scheme, and those for features that
