@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"sync"
 
@@ -19,6 +20,29 @@ type claimGate struct {
 	mu     sync.Mutex
 	guard  snapshot.Guard // of the last heartbeat; guarded by mu
 	closed int            // heartbeats until it opens; guarded by mu
+
+	open       context.Context // canceled when the gate closes; nil until needed; guarded by mu
+	cancelOpen context.CancelFunc
+}
+
+// whileOpen returns a context that is canceled with errRecovering when the gate closes, or now if it is closed. It is
+// for claims that depend on an earlier read, which a rollback may have falsified.
+func (g *claimGate) whileOpen(parent context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(parent)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closed > 0 {
+		cancel(errRecovering)
+		return ctx, func() {}
+	}
+	if g.open == nil {
+		g.open, g.cancelOpen = context.WithCancel(context.Background())
+	}
+	stop := context.AfterFunc(g.open, func() { cancel(errRecovering) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
 }
 
 // pass returns errRecovering, or a guard that protects a claim against a rollback that no heartbeat has detected yet.
@@ -38,6 +62,10 @@ func (g *claimGate) beat(guard snapshot.Guard, rollback bool) {
 	g.guard, g.closed = guard, max(g.closed-1, 0)
 	if rollback {
 		g.closed = recoveryBeats
+	}
+	if rollback && g.open != nil {
+		g.cancelOpen()
+		g.open = nil
 	}
 }
 

@@ -68,6 +68,21 @@ func (cl *claimer) claimForActivation(ctx context.Context, f *pendingActivation)
 			return g, err
 		}
 	}
+	if !ticket {
+		return cl.claimByHistory(ctx, f, false)
+	}
+	for range storePoll.Attempts(ctx) { // a store that has rolled back may lack the tombstone that voids the ticket
+		open, release := cl.gate.whileOpen(ctx)
+		g, err := cl.claimByHistory(open, f, true)
+		if release(); err == nil || !errors.Is(context.Cause(open), errRecovering) {
+			return g, err
+		}
+	}
+	return grant{}, context.Cause(ctx)
+}
+
+// claimByHistory claims a room that may not exist, after reading what became of the previous ones of its name.
+func (cl *claimer) claimByHistory(ctx context.Context, f *pendingActivation, ticket bool) (grant, error) {
 	began := time.Now()
 	last, err := cl.historyOf(ctx, f.id)
 	switch {

@@ -163,6 +163,23 @@ func TestStoredRoomIsClosedOnlyAfterItIsRestored(t *testing.T) {
 	})
 }
 
+// The ticket arrives before any host has noticed the rollback, while the store lacks the tombstone of its match.
+func TestRollbackDoesNotRenewATicket(t *testing.T) {
+	inRollbackWorld(t, "failover", func(w *rollbackWorld) {
+		before := w.mem.Snapshot()
+		w.visit(w.hosts[2], "first")
+		if err := w.hosts[2].Stored.Close(w.Context(), ledger, "over"); err != nil {
+			w.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		w.mem.Rollback(before)
+		_, err := w.hosts[0].activate(w.Context(), ledger, wire.ModeCreate, 0, &directory.Made{After: 1})
+		if err == nil || wire.CodeOf(err).Code != wire.CodeEnded {
+			w.Errorf("the ticket of the ended match is answered %v", err)
+		}
+	})
+}
+
 // The rollback has ended the lease of a host that lives, and that takes a second longer to reach the store.
 func TestRollbackIsNoReasonForATakeover(t *testing.T) {
 	inRollbackWorld(t, "", func(w *rollbackWorld) {
