@@ -163,6 +163,26 @@ func TestStoredRoomIsClosedOnlyAfterItIsRestored(t *testing.T) {
 	})
 }
 
+// One host repeats the room's last checkpoint, and another its tombstone, in either order.
+func TestStoredRoomStaysClosedAfterARollback(t *testing.T) {
+	for name, lose := range rollbacks {
+		for closer := range 3 {
+			inRollbackWorld(t, fmt.Sprint(name, ", closed by host ", closer), func(w *rollbackWorld) {
+				before := w.mem.Snapshot()
+				w.visit(w.hosts[1], "first")
+				if err := w.hosts[closer].Stored.Close(w.Context(), ledger, "over"); err != nil {
+					w.Fatal(err)
+				}
+				lose(w.mem, before)
+				time.Sleep(6 * time.Second)
+				if l, err := w.hosts[0].claims.loadLatest(w.Context(), ledger); err != nil || !l.Closed {
+					w.Errorf("the room has returned: %+v, %v", l.Claim, err)
+				}
+			})
+		}
+	}
+}
+
 // The ticket arrives before any host has noticed the rollback, while the store lacks the tombstone of its match.
 func TestRollbackDoesNotRenewATicket(t *testing.T) {
 	inRollbackWorld(t, "failover", func(w *rollbackWorld) {

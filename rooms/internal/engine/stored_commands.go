@@ -116,6 +116,8 @@ func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) 
 		word, err := s.claims.closes.Do(ctx, snapshot.CloseRequest{Claim: c})
 		if err != nil || errors.Is(word, snapshot.ErrUnknown) {
 			unknown = errors.Join(err, word)
+		} else if word == nil && !snapshot.IsAside(id) {
+			s.claims.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: c})
 		}
 		return errors.Join(err, word)
 	})
