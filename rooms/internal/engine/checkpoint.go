@@ -33,6 +33,7 @@ type checkpointState struct {
 	again      bool // it did not reach the store
 	refused    bool // it was rejected, so durable acks pause
 	reclaiming bool // the store lost the room, and a new claim is in flight
+	repeat     repeatState
 }
 
 // refusedRetry is the delay before a rejected checkpoint is retried, in case the state has become acceptable.
@@ -50,7 +51,7 @@ func (r *room) wantsSave() bool {
 // saveAt returns when the next checkpoint is due, or zero if none is wanted.
 func (r *room) saveAt() time.Time {
 	if !r.wantsSave() {
-		return time.Time{}
+		return r.repeatAt()
 	}
 	if r.wantsCut() && !r.save.again {
 		if r.owes() {
@@ -155,6 +156,7 @@ func (r *room) saved(now time.Time, err error) error {
 			s.changed = s.encoded
 		}
 		s.stored = now
+		r.planRepeat()
 		fault.Point("save.before-ack")
 		r.checkpointStored(s.cut.Journal())
 		r.actor.Saved(now, s.cut)

@@ -72,6 +72,7 @@ func (r *room) step(ctx context.Context) error {
 	r.remind(now)
 	r.writeJournal()   // before the output that depends on it
 	r.sendPackets(now) // before the checkpoint, which it may request
+	r.repeatIfDue(now)
 	if err := r.checkpointOrEnd(now); err != nil {
 		return err
 	}

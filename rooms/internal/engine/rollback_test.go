@@ -163,6 +163,30 @@ func TestStoredRoomIsClosedOnlyAfterItIsRestored(t *testing.T) {
 	})
 }
 
+// The rollback loses a live room's checkpoint but no heartbeat, and the store does not name its server.
+func TestQuietRoomRepeatsItsCheckpointIfRollbacksCanGoUnnoticed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &rollbackWorld{T: t, mem: newMemStore(), links: map[*node]*pipe{}}
+		w.mem.HideServer()
+		k := tallyKind()
+		k.Durability = rooms.Checkpoint(100 * time.Millisecond)
+		h := start(t, w.mem, "h#1", k)
+		time.Sleep(time.Second + 10*time.Millisecond)
+		activate(t, h.Host, ledger, wire.ModeJoinOrCreate, 0)
+		before := w.mem.Snapshot()
+		w.write(h, "first")
+		w.mem.Rollback(before)
+		w.wantStored("first")
+		if h.Health.shaken.Load() != nil {
+			t.Fatal("the rollback has lost a heartbeat")
+		}
+		last := w.mem.saved(ledger).Data
+		if time.Sleep(5 * time.Second); !bytes.Equal(last, w.mem.saved(ledger).Data) {
+			t.Error("the room keeps saving")
+		}
+	})
+}
+
 // One host repeats the room's last checkpoint, and another its tombstone, in either order.
 func TestStoredRoomStaysClosedAfterARollback(t *testing.T) {
 	for name, lose := range rollbacks {

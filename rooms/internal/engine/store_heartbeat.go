@@ -34,13 +34,14 @@ type storeHeartbeat struct {
 	claims  *claimer
 	onLoss  func(what string) // called when the store has lost data, or may have
 
-	n, acked uint64
-	mark     string
-	server   string
-	sum      atomic.Uint32 // hash of mark; 0 until known
-	failures int
-	trips    roundTrips
-	slept    atomic.Int64 // total machine suspend time at the last check
+	n, acked  uint64
+	mark      string
+	server    string
+	sum       atomic.Uint32 // hash of mark; 0 until known
+	failures  int
+	anonymous atomic.Bool // the store does not name its server
+	trips     roundTrips
+	slept     atomic.Int64 // total machine suspend time at the last check
 }
 
 func (b *storeHeartbeat) run(ctx context.Context) error {
@@ -104,6 +105,7 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	}
 	b.n = max(b.n, got.Last) // after a handover, the store has the previous program's count
 	b.mark, b.server, b.acked = got.Mark, got.Server, b.n
+	b.anonymous.Store(got.Server == "")
 	b.claims.gate.beat(snapshot.Guard{Process: string(b.cfg.Node), Beat: b.n, Server: b.server}, lost != "")
 	b.claims.recentWrites.beat(sent, lost != "")
 	if lost != "" {
