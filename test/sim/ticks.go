@@ -151,6 +151,7 @@ func (w *ticks) listen(ctx context.Context, r random, p *player, room string, jo
 			if last = 0; journaled {
 				w.s.failf(room, "was rewound")
 			}
+			safe.Store("lost") // the full state replaces what was sent before the player came back
 		case *client.Gap:
 			last = 0
 			safe.Store("lost")
