@@ -24,6 +24,7 @@ type roomCost struct {
 	ticks, skipped uint32        // the same of roomStats, modulo 2^32
 	holds          uint32        // Lease.Holds at that time
 	blocked        bool          // this step has waited for another host
+	inInputs       bool          // consecutive inputs are being timed as one call
 
 	// Written by the loop, guarded by status.mu.
 	running  bool
@@ -52,8 +53,30 @@ func (s *costSums) add(o *costSums) {
 	s.skipped += o.skipped
 }
 
-func (c *roomCost) enterCode() { c.entered = time.Since(clockBase) }
-func (c *roomCost) leaveCode() { c.code += time.Since(clockBase) - c.entered }
+func (c *roomCost) enterCode() {
+	if !c.inInputs {
+		c.entered = time.Since(clockBase)
+	}
+}
+
+func (c *roomCost) leaveCode() {
+	if !c.inInputs {
+		c.code += time.Since(clockBase) - c.entered
+	}
+}
+
+// timeInputs begins or ends a series of inputs. The series counts as one call, because reading the clock twice for each
+// input would cost about as much as the room's own work between them.
+func (c *roomCost) timeInputs(on bool) {
+	switch {
+	case on:
+		c.enterCode()
+		c.inInputs = true
+	case c.inInputs:
+		c.inInputs = false
+		c.leaveCode()
+	}
+}
 
 // account records the cost of the step that began at the given time. Call it after publish.
 func (r *room) account(began time.Time) {

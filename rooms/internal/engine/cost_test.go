@@ -31,6 +31,10 @@ type dawdler struct {
 }
 
 func (g *dawdler) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+	if string(data) == "slow input" {
+		time.Sleep(10 * time.Millisecond)
+		return
+	}
 	g.takes, _ = time.ParseDuration(string(data))
 	g.state.Pad = make([]byte, 5000)
 }
@@ -147,6 +151,25 @@ func TestHotRoomCanBeFound(t *testing.T) {
 		var profile bytes.Buffer
 		if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil || !strings.Contains(profile.String(), `{"kind":"reef", "room":"reef/r1"}`) {
 			t.Errorf("no labels (%v) in\n%s", err, &profile)
+		}
+	})
+}
+
+func TestInputsCountAsCodeOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWatched(t, rooms.Checkpoint(time.Second))
+		n := wire.Input(0)
+		for _, atOnce := range []int{1, 20, 3} {
+			before := gathered(t, w.metrics)["limpet_room_code_seconds_total"]
+			for range atOnce {
+				n++
+				w.players[0].input(n, "slow input")
+			}
+			time.Sleep(time.Second)
+			got := gathered(t, w.metrics)["limpet_room_code_seconds_total"] - before
+			if want := 0.01 * float64(atOnce); math.Abs(got-want) > 1e-6 {
+				t.Errorf("%d inputs took %g s, want %g", atOnce, got, want)
+			}
 		}
 	})
 }

@@ -139,6 +139,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		r.in.handled++
 		r.in.counts[ev.kind]++
 		said := len(r.out.items)
+		r.calls.cost.timeInputs(ev.kind == evInput)
 		err := r.handle(now, ev, r.in.batch.bytes[ev.at:ev.end])
 		if ev.kind == evInput && len(r.out.items) > said {
 			r.in.answered = true
@@ -148,6 +149,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 			err = r.failed()
 		}
 		if err == nil && r.out.grown() > emitAbove {
+			r.calls.cost.timeInputs(false)
 			r.share(now)
 			err = r.emit(ctx)
 		}
@@ -155,6 +157,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 			return err
 		}
 	}
+	r.calls.cost.timeInputs(false)
 	r.requestResends(now)
 	r.stats.inputs += uint64(r.in.counts[evInput] + r.in.counts[evRequest])
 	r.metrics.took(&r.in.counts, len(r.in.batch.bytes), len(r.in.batch.droppedFrom))
