@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -36,7 +37,9 @@ func (s *simulation) reached(point string) {
 	if t == nil || t.point != point || t.skip.Add(-1) >= 0 {
 		return
 	}
-	if p := s.caller(); p != nil && !p.Dead() && t.state.CompareAndSwap(false, true) && !t.act(p) {
+	if p := s.caller(); p == nil {
+		s.failf(point, "is reached without the label of a process, so no fault can be placed there:\n%s", debug.Stack())
+	} else if !p.Dead() && t.state.CompareAndSwap(false, true) && !t.act(p) {
 		t.state.Store(false)
 	}
 }
@@ -44,7 +47,7 @@ func (s *simulation) reached(point string) {
 // caller returns the process to which the calling goroutine belongs, or nil. A traceback's first line has the
 // goroutine's labels if GODEBUG has tracebacklabels=1.
 func (s *simulation) caller() *process {
-	buf := make([]byte, 256)
+	buf := make([]byte, 512)
 	_, rest, _ := bytes.Cut(buf[:runtime.Stack(buf, false)], []byte(`"`+processLabel+`": "`))
 	number, _, _ := bytes.Cut(rest, []byte(`"`))
 	i, err := strconv.Atoi(string(number))

@@ -8,6 +8,7 @@ import (
 	"net"
 	"runtime/pprof"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -87,7 +88,8 @@ type Mesh struct {
 
 	ctx    context.Context // canceled when the mesh closes
 	cancel context.CancelCauseFunc
-	wg     sync.WaitGroup // every goroutine of every link
+	labels atomic.Pointer[context.Context] // the context of Run
+	wg     sync.WaitGroup                  // every goroutine of every link
 
 	answers sync.Pool // of chan answer
 
@@ -155,6 +157,7 @@ func (m *Mesh) OnDown(h func(l *Link, cause error)) { m.onDown = append(m.onDown
 // Run serves inbound links on ln until ctx is done. It then closes all links, and returns when their goroutines have
 // exited.
 func (m *Mesh) Run(ctx context.Context, ln net.Listener) error {
+	m.labels.Store(&ctx)
 	stop := context.AfterFunc(ctx, func() { ln.Close() })
 	defer stop()
 	err := m.accept(ctx, ln)
@@ -233,7 +236,7 @@ func (m *Mesh) add(h *handshake) (*Link, error) {
 	m.mu.Unlock()
 	m.metrics.count(l, 1)
 	m.up.Info().Str("peer", peer).Str("transport", l.transport()).Msg("link up")
-	go m.runUnlabeled(l.write)
+	go m.runLoop(l.write)
 	return l, nil
 }
 
@@ -334,13 +337,15 @@ func (m *Mesh) dial(node, addr string) (*Link, error) {
 		m.wg.Done()
 		return nil, err
 	}
-	go m.runUnlabeled(l.read)
+	go m.runLoop(l.read)
 	return l, nil
 }
 
-// runUnlabeled runs one of a link's loops, without the profile labels of whichever room dialed it.
-func (m *Mesh) runUnlabeled(loop func()) {
+// runLoop runs one of a link's loops with the profile labels of Run, not those of whichever room dialed it.
+func (m *Mesh) runLoop(loop func()) {
 	defer m.wg.Done()
-	pprof.SetGoroutineLabels(context.Background())
+	if ctx := m.labels.Load(); ctx != nil {
+		pprof.SetGoroutineLabels(*ctx)
+	}
 	loop()
 }

@@ -163,8 +163,9 @@ func (r *room) cost(now time.Time) api.Cost {
 }
 
 // label makes CPU profiles attribute the calling goroutine, and those that it starts, to the room.
-func (r *room) label() { labelGoroutine("kind", r.kind.Name, "room", string(r.id)) }
+func (r *room) label() { labelGoroutine(r.ctx, "kind", r.kind.Name, "room", string(r.id)) }
 
-func labelGoroutine(labels ...string) {
-	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(labels...)))
+// labelGoroutine sets the calling goroutine's labels to those of ctx and the given ones.
+func labelGoroutine(ctx context.Context, labels ...string) {
+	pprof.SetGoroutineLabels(pprof.WithLabels(ctx, pprof.Labels(labels...)))
 }

@@ -116,7 +116,7 @@ func (t *taskRunner) try(name taskName, r taskRun) {
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
-		labelGoroutine("kind", name.kind) // it may have been started by another room
+		labelGoroutine(ctx, "kind", name.kind) // it may have been started by another room
 		o = r.attempt.Run(ctx)
 	}()
 	late := time.NewTimer(taskTimeout + time.Second)
