@@ -83,7 +83,7 @@ func (r *Room) pack(now time.Time, logBytes int, saved bool) ([]byte, error) {
 	if !r.cfg.Kind.Durability.Journaled() {
 		r.packLive(&b, at, logBytes)
 	}
-	b.Gallery = r.gallery().pack(at, logBytes-len(r.out.log.buf))
+	b.Gallery = r.gallery().pack(r.roomTime(now), logBytes-len(r.out.log.buf)) // at can be ahead after a replay
 	for _, m := range r.order {
 		if !saved && !m.gone && m.durable < m.applied {
 			b.Behind = append(b.Behind, packedBehind{ID: m.id, Durable: m.durable})
