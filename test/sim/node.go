@@ -51,6 +51,7 @@ type process struct {
 	ended  chan struct{}
 
 	stuck       atomic.Pointer[[]string]  // the store's methods whose calls hang
+	unanswered  atomic.Pointer[string]    // the method whose replies are lost
 	rejoined    atomic.Pointer[time.Time] // after it was cut off from all other nodes
 	storeErrors activity                  // of the calls that have failed
 }

@@ -47,6 +47,9 @@ func (st *store) connect(p *process, reached func(point string)) *memstore.Clien
 			if do(); method == "Claim" && st.jitter.Load() > 0 { // its reply is large
 				sleep(ctx, rand.N(4*maxJitter))
 			}
+			if lost := p.unanswered.Load(); lost != nil && *lost == method {
+				<-ctx.Done()
+			}
 			err = st.send(ctx, p.Process, storeIP, p.IP())
 		}
 		if err != nil {

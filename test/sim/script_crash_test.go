@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+func TestScriptCrashDuringCreation(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room = "keep/one"
+		w := creation{s.simulation}
+		s.serveKindsOf(w)
+		killed := s.at("claim.granted", (*process).kill)
+		s.callNode(s.hosts[0], http.MethodPost, "/api/v1/rooms", "create", `{"kind":"keep","name":"one","settings":{}}`)
+		killed()
+		s.replace(s.hosts[0])
+		if err := w.visit(s.newPlayer("ann"), playerToken("ann"), room); !hasCode(err, wire.CodeNoRoom) {
+			s.failf(room, "a join before the backend's retry was answered: %v", err)
+		}
+		s.must(w.create(s.r, room))
+	})
+}
+
+func TestScriptAlarmAfterACrash(t *testing.T)   { advanceAlarmAndCrash(t, time.Hour) }
+func TestScriptAlarmBeyondKeepFor(t *testing.T) { advanceAlarmAndCrash(t, keepFor) }
+
+func advanceAlarmAndCrash(t *testing.T, keepFor time.Duration) {
+	runScript(t, 1, func(s *script) {
+		const room, delay = "alarm/one", 100 * time.Second
+		s.serve(rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, EmptyAfter: time.Second, KeepFor: keepFor})
+		s.createRoom(room)
+		s.command(room, fmt.Sprint("set ", time.Hour.Milliseconds()))
+		s.command(room, fmt.Sprint("set ", delay.Milliseconds()))
+		due := time.Now().Add(delay)
+		s.replace(s.hosts[0])
+		time.Sleep(time.Until(due) + 5*time.Second)
+		var got timer
+		if s.query(s.r, room, "get", &got) && (len(got.Fired) != 1 || got.Fired[0].Sub(due).Abs() > time.Second) {
+			s.failf(room, "the alarm is %+v, want it fired once when due", got)
+		}
+	})
+}
+
+// relay is a room that sends a message to the room that a command names, and responds with the number it has received.
+type relay struct {
+	rooms.Base
+	received int
+}
+
+func (y *relay) State() any { return &y.received }
+
+func (y *relay) Command(r rooms.Room, to []byte) (response []byte, err error) {
+	if string(to) != "count" {
+		err = rooms.Send(r, string(to), []byte("hello"))
+	}
+	return mustJSON(y.received), err
+}
+
+func (y *relay) Receive(rooms.Room, rooms.Message) ([]byte, error) {
+	y.received++
+	return nil, nil
+}
+
+func TestScriptCrashBeforeAMessageLeaves(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		s.serve(rooms.Kind{Name: "relay", New: func() rooms.Handler { return &relay{} }})
+		s.createRoom("relay/from")
+		s.createRoom("relay/to")
+		time.Sleep(5 * time.Second)
+		killed := s.at("save.stored", (*process).kill)
+		s.callNode(s.hosts[0], http.MethodPost, commandPath("relay/from"), "", "relay/to")
+		killed()
+		s.replace(s.hosts[0])
+		time.Sleep(alarmRecovery)
+		if n := s.command("relay/to", "count"); n != "1" {
+			s.failf("relay/to", "has received %s messages, want 1", n)
+		}
+	})
+}
+
+// A replay runs the reserved ticks, so the room's time is ahead when it migrates. That must not shorten the delay.
+func TestScriptSpectatorsInAMigrationAfterACrash(t *testing.T) {
+	runScript(t, 3, func(s *script) {
+		const room = "show/one"
+		w := newSpectators(s.simulation, s.r).(*spectators)
+		w.kind.Durability, w.kind.SpectatorDelay = rooms.Journal(), 2*time.Second
+		s.serveKindsOf(w)
+		s.createRoom(room)
+		s.background.Go(func() { w.watch(s.newPlayer("fan"), room, func() {}) })
+		for range 5 {
+			time.Sleep(3100 * time.Millisecond)
+			s.replace(s.hostOf(room))
+			eventually(settleTime, func() bool { return s.hostOf(room) != nil })
+			s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, s.otherHost(s.hostOf(room)).name))
+		}
+		s.command(room, "close")
+	})
+}

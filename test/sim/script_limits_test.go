@@ -1,0 +1,194 @@
+package sim
+
+import (
+	"bufio"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// noise is a room whose responses do not compress.
+type noise struct{ rooms.Base }
+
+const noiseBytes = 60 << 10
+
+func (*noise) State() any { return new(int) }
+
+func (*noise) Command(rooms.Room, []byte) ([]byte, error) {
+	b := make([]byte, noiseBytes)
+	_, err := rand.Read(b)
+	return b, err
+}
+
+func TestScriptTooManyKeys(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room, limit = "noise/one", 64 << 20
+		s.serve(rooms.Kind{Name: "noise", New: func() rooms.Handler { return &noise{} }})
+		s.createRoom(room)
+		send := func(key string) response {
+			return s.callNode(s.hosts[0], http.MethodPost, commandPath(room), key, "{}")
+		}
+		first := send("first")
+		res, size := first, 0
+		for ; res.ok() && size < limit*11/10; size += noiseBytes {
+			res = send(fmt.Sprint(size))
+		}
+		if !res.notDone() || size < limit*9/10 {
+			s.failf(room, "after %d bytes of responses, a new key gets status %d", size, res.status)
+		}
+		if again := send("first"); again != first {
+			s.failf(room, "the first key has another response, with status %d", again.status)
+		}
+	})
+}
+
+func TestScriptOversizedBody(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const size = 8 << 20
+		s.serve(residentKind)
+		conn, err := s.net.Process(apiIP).Dial(s.t.Context(), s.hosts[0].ip+opsPort)
+		s.must(err)
+		defer func() { _ = conn.Close() }()
+		responses := bufio.NewReader(conn)
+		exchange := func(want int, format string, args ...any) {
+			_, err := fmt.Fprintf(conn, format, args...)
+			s.must(err)
+			res, err := http.ReadResponse(responses, nil)
+			if s.must(err); res.StatusCode != want {
+				s.t.Fatalf("status %d, want %d", res.StatusCode, want)
+			}
+		}
+		exchange(http.StatusContinue, "POST %s HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\nExpect: 100-continue\r\n"+
+			"Transfer-Encoding: chunked\r\n\r\n", commandPath("resident/one"), conn.RemoteAddr(), opsToken)
+		exchange(http.StatusRequestEntityTooLarge, "%x\r\n%s\r\n0\r\n\r\n", size, make([]byte, size))
+	})
+}
+
+// hall is a room that transfers all members, with as much data as they can carry, to the hall that a command names.
+type hall struct {
+	rooms.Base
+	transferred int
+}
+
+func (h *hall) State() any { return &h.transferred }
+
+func (h *hall) Command(r rooms.Room, name []byte) ([]byte, error) {
+	if members := slices.Collect(r.Members); string(name) != "count" {
+		to := rooms.To{Kind: r.Kind(), Name: string(name), Data: func(rooms.Member) []byte { return make([]byte, wire.MaxJoinData) }}
+		if _, err := rooms.Lead(r, to, members...); err != nil {
+			return nil, err
+		}
+		h.transferred += len(members)
+	}
+	return mustJSON(h.transferred), nil
+}
+
+var hallKind = rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Journal()}
+
+// The second transfer fits only because the first has ended, which the replay must know.
+func TestScriptReplayOfFullTransfers(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room, full = "hall/lobby", 128 << 10 / wire.MaxJoinData
+		s.serve(hallKind)
+		for match, players := range []int{full, 1} {
+			time.Sleep(time.Second)
+			for n := range players {
+				tab, err := s.newPlayer(fmt.Sprint("player-", match, "-", n)).open(room, nil, nil, nil)
+				s.must(err)
+				defer tab.Close()
+			}
+			s.current(s.hosts[0]).stuck.Store(&[]string{[]string{"", "Save"}[match]})
+			s.command(room, fmt.Sprint("match-", match))
+		}
+		s.replace(s.hosts[0])
+		if n := s.command(room, "count"); n != fmt.Sprint(full+1) {
+			s.failf(room, "has transferred %s players, want %d", n, full+1)
+		}
+	})
+}
+
+// So many others come and go that the room forgets whom it has transferred.
+func TestScriptTokenOfAForgottenMember(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room = "hall/lobby"
+		s.serve(hallKind)
+		ann := s.newPlayer("ann")
+		var first atomic.Pointer[[]byte]
+		tab, err := ann.open(room, nil, &wiretap{received: func(msg []byte) {
+			if token := resumeToken(msg); token != nil {
+				first.CompareAndSwap(nil, &token)
+			}
+		}}, nil)
+		s.must(err)
+		defer tab.Close()
+		s.command(room, "match")
+		crowd, err := s.newPlayer("bob").open(room, nil, nil, nil)
+		s.must(err)
+		defer crowd.Close()
+		for range 1100 {
+			s.must(crowd.room.Leave(s.t.Context()))
+			time.Sleep(50 * time.Millisecond)
+			crowd.room, err = crowd.Join(s.t.Context(), wire.ModeJoin, "hall", "lobby", nil)
+			s.must(err)
+		}
+		if second, err := ann.open(room, nil, &wiretap{resume: *first.Load()}, nil); err == nil {
+			second.Close()
+			s.failf(room, "admits ann, who is in another room")
+		}
+	})
+}
+
+// chests is a room that shows each member a large private state.
+type chests struct {
+	rooms.Base
+	view struct{ Chest rooms.Own[[]byte] }
+}
+
+var chest = make([]byte, 120<<10)
+
+func (*chests) State() any           { return new(int) }
+func (c *chests) Shared() rooms.View { return &c.view }
+
+func (c *chests) Start(r rooms.Room, _ rooms.Start) {
+	c.view.Chest = rooms.Own[[]byte]{}
+	for m := range r.Members {
+		c.view.Chest[m.ID()] = chest
+	}
+}
+
+// After a failover, members need more full states than the link to their gateway holds.
+func TestScriptFullStatesAfterAFailover(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const members = 300
+		s.gateways = s.gateways[:1]
+		s.serve(rooms.Kind{Name: "chests", New: func() rooms.Handler { return &chests{} }})
+		var states atomic.Int32
+		for n := range members {
+			tab, err := s.newPlayer(fmt.Sprint("player-", n)).open(fmt.Sprint("chests/r", n/50), nil, nil, func(_ *client.Room, e client.Event) {
+				if _, ok := e.(*client.Shared); ok {
+					states.Add(1)
+				}
+			})
+			s.must(err)
+			defer tab.Close()
+		}
+		time.Sleep(2 * time.Second)
+		states.Store(0)
+		s.replace(s.hosts[0])
+		if time.Sleep(settleTime); states.Load() < members {
+			s.failf("chests/", "%d of %d members have their state", states.Load(), members)
+		}
+		if metrics := s.callNode(s.hosts[0], http.MethodGet, "/metrics", "", "").body; !strings.Contains(metrics, "\nlimpet_host_links_broken_total 0\n") {
+			s.failf(s.hosts[0].name, "its link to the gateway has overflowed")
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+var residentKind = rooms.Kind{Name: "resident", New: func() rooms.Handler { return &register{} }, EmptyAfter: time.Hour}
+
+func TestScriptRoomsStartInAShortPartition(t *testing.T) {
+	runScript(t, 3, func(s *script) {
+		s.serve(residentKind)
+		a, b := s.hosts[0], s.hosts[1]
+		s.cut(8*time.Second, func(from, to string) bool { return from == a.ip && to == b.ip || from == b.ip && to == a.ip })
+		s.current(a).Reset()
+		for n := range 24 {
+			r := s.r.fork()
+			s.background.Go(func() { s.createBy(r, fmt.Sprint("resident/r", n), 1) })
+		}
+		s.background.Wait()
+		time.Sleep(propagationTime)
+		if room, disagreement := s.compareRooms(); disagreement != "" {
+			s.failf(room, "%s", disagreement)
+		}
+	})
+}
+
+func TestScriptCloseWhileTheHostIsCutOff(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		const room = "resident/one"
+		s.serve(residentKind)
+		s.createRoom(room)
+		host := s.hostOf(room)
+		s.cut(30*time.Second, func(from, to string) bool {
+			return (from == host.ip || to == host.ip) && from != storeIP && to != storeIP
+		})
+		time.Sleep(20 * time.Second)
+		s.request(http.MethodDelete, roomPath(room), "")
+		if time.Sleep(40 * time.Second); s.hostOf(room) != nil {
+			s.failf(room, "still runs after its close")
+		}
+	})
+}
+
+func TestScriptClaimWithoutAResponse(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room = "kept/one"
+		s.serveKindsOf(retention{})
+		s.createRoom(room)
+		time.Sleep(time.Second)
+		s.current(s.hosts[0]).unanswered.Store(new("Claim"))
+		if res := s.call(s.r, http.MethodPost, commandPath(room), "", "1"); res.ok() {
+			s.failf(room, "has started without a claim")
+		}
+		time.Sleep(settleTime)
+		s.current(s.hosts[0]).unanswered.Store(nil)
+		s.wantExpired(room)
+	})
+}
