@@ -96,8 +96,20 @@ func TestScriptSpectatorsInAMigrationAfterACrash(t *testing.T) {
 			time.Sleep(3100 * time.Millisecond)
 			s.replace(s.hostOf(room))
 			eventually(settleTime, func() bool { return s.hostOf(room) != nil })
-			s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, s.otherHost(s.hostOf(room)).name))
+			s.moveOff(room, s.hostOf(room))
 		}
 		s.command(room, "close")
+	})
+}
+
+// Each of two timers panics once. The workload alone allows for more, which other faults can cause.
+func TestScriptOverdueTimersPanic(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		w := newPanics(s.simulation, s.r).(*panics)
+		w.emptyAfter = 5 * time.Millisecond
+		s.serveKindsOf(w)
+		if w.poison(s.r); w.mayBeQuarantined("f1") {
+			s.failf("fuse/f1", "has repeated a call that panicked")
+		}
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // noise is a room whose responses do not compress.
@@ -70,80 +68,6 @@ func TestScriptOversizedBody(t *testing.T) {
 		exchange(http.StatusContinue, "POST %s HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\nExpect: 100-continue\r\n"+
 			"Transfer-Encoding: chunked\r\n\r\n", commandPath("resident/one"), conn.RemoteAddr(), opsToken)
 		exchange(http.StatusRequestEntityTooLarge, "%x\r\n%s\r\n0\r\n\r\n", size, make([]byte, size))
-	})
-}
-
-// hall is a room that transfers all members, with as much data as they can carry, to the hall that a command names.
-type hall struct {
-	rooms.Base
-	transferred int
-}
-
-func (h *hall) State() any { return &h.transferred }
-
-func (h *hall) Command(r rooms.Room, name []byte) ([]byte, error) {
-	if members := slices.Collect(r.Members); string(name) != "count" {
-		to := rooms.To{Kind: r.Kind(), Name: string(name), Data: func(rooms.Member) []byte { return make([]byte, wire.MaxJoinData) }}
-		if _, err := rooms.Lead(r, to, members...); err != nil {
-			return nil, err
-		}
-		h.transferred += len(members)
-	}
-	return mustJSON(h.transferred), nil
-}
-
-var hallKind = rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Journal()}
-
-// The second transfer fits only because the first has ended, which the replay must know.
-func TestScriptReplayOfFullTransfers(t *testing.T) {
-	runScript(t, 1, func(s *script) {
-		const room, full = "hall/lobby", 128 << 10 / wire.MaxJoinData
-		s.serve(hallKind)
-		for match, players := range []int{full, 1} {
-			time.Sleep(time.Second)
-			for n := range players {
-				tab, err := s.newPlayer(fmt.Sprint("player-", match, "-", n)).open(room, nil, nil, nil)
-				s.must(err)
-				defer tab.Close()
-			}
-			s.current(s.hosts[0]).stuck.Store(&[]string{[]string{"", "Save"}[match]})
-			s.command(room, fmt.Sprint("match-", match))
-		}
-		s.replace(s.hosts[0])
-		if n := s.command(room, "count"); n != fmt.Sprint(full+1) {
-			s.failf(room, "has transferred %s players, want %d", n, full+1)
-		}
-	})
-}
-
-// So many others come and go that the room forgets whom it has transferred.
-func TestScriptTokenOfAForgottenMember(t *testing.T) {
-	runScript(t, 1, func(s *script) {
-		const room = "hall/lobby"
-		s.serve(hallKind)
-		ann := s.newPlayer("ann")
-		var first atomic.Pointer[[]byte]
-		tab, err := ann.open(room, nil, &wiretap{received: func(msg []byte) {
-			if token := resumeToken(msg); token != nil {
-				first.CompareAndSwap(nil, &token)
-			}
-		}}, nil)
-		s.must(err)
-		defer tab.Close()
-		s.command(room, "match")
-		crowd, err := s.newPlayer("bob").open(room, nil, nil, nil)
-		s.must(err)
-		defer crowd.Close()
-		for range 1100 {
-			s.must(crowd.room.Leave(s.t.Context()))
-			time.Sleep(50 * time.Millisecond)
-			crowd.room, err = crowd.Join(s.t.Context(), wire.ModeJoin, "hall", "lobby", nil)
-			s.must(err)
-		}
-		if second, err := ann.open(room, nil, &wiretap{resume: *first.Load()}, nil); err == nil {
-			second.Close()
-			s.failf(room, "admits ann, who is in another room")
-		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -106,9 +107,12 @@ func (s *script) hostOf(room string) *node {
 	return nil
 }
 
-// otherHost returns a host that is not n.
-func (s *script) otherHost(n *node) *node {
-	return s.hosts[(slices.Index(s.hosts, n)+1)%len(s.hosts)]
+// moveOff migrates a room to another host if it is on n.
+func (s *script) moveOff(room string, n *node) {
+	if s.hostOf(room) == n {
+		to := s.hosts[(slices.Index(s.hosts, n)+1)%len(s.hosts)]
+		s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, to.name))
+	}
 }
 
 // at calls act on the next goroutine that reaches a fault point. wait returns when act has.
