@@ -215,7 +215,10 @@ func (s *simulation) duplicatePackets(r random) {
 	s.faultf("duplicate one in %d packets between rooms for %v", oneIn, d)
 	defer fault.Duplicate(func(resend func()) {
 		if rand.N(oneIn) == 0 {
-			time.AfterFunc(rand.N(maxDuplicateDelay), resend)
+			go func() { // unlike a timer's goroutine, it has the label of the process
+				time.Sleep(rand.N(maxDuplicateDelay))
+				resend()
+			}()
 		}
 	})()
 	time.Sleep(d)
