@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"net/http"
 	"testing"
 	"time"
@@ -125,4 +126,42 @@ func TestScriptHostLostInARollback(t *testing.T) {
 		s.command(room, "post "+payload)
 		w.verify()
 	})
+}
+
+// After the rollback the room continues from memory under a new claim, but its host crashes before it has saved.
+func TestScriptUnsavedInputUnderANewClaim(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
+		for _, crash := range []bool{true, false} {
+			runScript(t, 2, func(s *script) {
+				s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Durability: d})
+				tab, err := s.newPlayer("ann").open(deskRoom, nil, nil, nil)
+				s.must(err)
+				defer tab.Close()
+				time.Sleep(repairTime)
+				before := s.replicate()
+				s.moveOff(deskRoom, s.hostOf(deskRoom))
+				time.Sleep(2 * time.Second)
+				host, epoch := s.hostOf(deskRoom), tab.room.Status().Epoch
+				s.current(host).stuck.Store(&[]string{"Save", "Append"})
+				_, err = tab.room.Send([]byte("unsaved"))
+				s.must(err)
+				s.failOver(before)
+				time.Sleep(repairTime)
+				if stored, _ := s.store.Room(deskRoom); stored.Claim.Epoch <= epoch {
+					s.t.Fatal("the room has no new claim")
+				}
+				if crash {
+					s.replace(host)
+				}
+				s.current(host).stuck.Store(nil)
+				time.Sleep(settleTime)
+				ctx, cancel := context.WithTimeout(s.t.Context(), settleTime)
+				defer cancel()
+				s.must(tab.room.Settle(ctx))
+				if last, err := tab.room.Request(ctx, nil); string(last) != "unsaved" {
+					s.failf(deskRoom, "its last input is %q, %v", last, err)
+				}
+			})
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
@@ -316,7 +317,7 @@ func (r *room) continueUnder(g grant) {
 	body, cut, err := r.actor.Encode()
 	var transfer []byte
 	if err == nil {
-		transfer, err = r.actor.Pack(now)
+		transfer, err = r.actor.PackUnsaved(now, math.MaxInt)
 	}
 	if r.journaled() {
 		r.stop()
