@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/roomd"
@@ -30,6 +31,9 @@ const (
 	opsPort     = ":7402"
 	playersPort = ":8080"
 )
+
+// slowCall is a kind of call between nodes that takes a second. Enough of them make a link reject others.
+const slowCall = 0xff
 
 // node is a machine that runs a room host or a gateway.
 type node struct {
@@ -118,6 +122,10 @@ func (s *simulation) start(n *node) {
 		if err != nil {
 			panic(fmt.Sprintf("start %s: %v", n.name, err))
 		}
+		p.daemon.Mesh().OnCall(slowCall, func(ctx context.Context, _ *link.Link, _ []byte) ([]byte, error) {
+			sleep(ctx, time.Second)
+			return nil, nil
+		})
 		ctx, p.stop = context.WithCancel(ctx)
 		p.hurry = sync.OnceFunc(p.daemon.Hurry)
 		go s.watchView(p)

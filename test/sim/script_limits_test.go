@@ -116,3 +116,31 @@ func TestScriptFullStatesAfterAFailover(t *testing.T) {
 		}
 	})
 }
+
+// The source of a migration stalls until the target has started the room, and then its link rejects the call to start.
+func TestScriptMigrationOverABusyLink(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		const room, maxCalls = "resident/one", 4096
+		s.serve(residentKind)
+		s.createRoom(room)
+		source := s.hostOf(room)
+		target := s.hostAfter(source)
+		stalled := s.at("move.handed-off", func(p *process) {
+			time.Sleep(2500 * time.Millisecond)
+			if res := s.callNode(target, http.MethodPost, commandPath(room), "", "7"); !res.ok() {
+				s.failf(room, "a command at the target was answered %s", res)
+			}
+			id := string(s.current(target).daemon.Members().Self())
+			for range maxCalls {
+				s.background.Go(func() { _, _ = p.daemon.Mesh().Call(s.t.Context(), id, target.ip+linkPort, slowCall, nil) })
+			}
+			time.Sleep(100 * time.Millisecond)
+		})
+		s.moveOff(room, source)
+		stalled()
+		time.Sleep(settleTime)
+		if log := s.command(room, "log"); log != "[7]" {
+			s.failf(room, "its log is %s, want [7]", log)
+		}
+	})
+}

@@ -107,11 +107,12 @@ func (s *script) hostOf(room string) *node {
 	return nil
 }
 
+func (s *script) hostAfter(n *node) *node { return s.hosts[(slices.Index(s.hosts, n)+1)%len(s.hosts)] }
+
 // moveOff migrates a room to another host if it is on n.
 func (s *script) moveOff(room string, n *node) {
 	if s.hostOf(room) == n {
-		to := s.hosts[(slices.Index(s.hosts, n)+1)%len(s.hosts)]
-		s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, to.name))
+		s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, s.hostAfter(n).name))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 )
@@ -40,6 +41,9 @@ func (e *Embedded) Hurry() { close(e.w.hurry) }
 
 // Members returns the daemon's view of the cluster.
 func (e *Embedded) Members() *directory.Members { return e.w.cluster.Members }
+
+// Mesh returns the daemon's links.
+func (e *Embedded) Mesh() *link.Mesh { return e.w.cluster.Mesh }
 
 // Ready reports whether the daemon accepts new work.
 func (e *Embedded) Ready() bool { return e.w.Ops.IsReady() }
