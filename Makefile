@@ -116,7 +116,7 @@ test-lint:
 	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
 
 test-race: setup-quick
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^TestSimulation' \
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' \
 		$$(go list ./... | grep -Ev '$(PROCESSES)')
 
 test-sim:

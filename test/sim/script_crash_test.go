@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-func TestScriptCrashDuringCreation(t *testing.T) {
+func TestScriptedCrashDuringCreation(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "keep/one"
 		w := creation{s.simulation}
@@ -26,8 +26,8 @@ func TestScriptCrashDuringCreation(t *testing.T) {
 	})
 }
 
-func TestScriptAlarmAfterACrash(t *testing.T)   { advanceAlarmAndCrash(t, time.Hour) }
-func TestScriptAlarmBeyondKeepFor(t *testing.T) { advanceAlarmAndCrash(t, keepFor) }
+func TestScriptedAlarmAfterACrash(t *testing.T)   { advanceAlarmAndCrash(t, time.Hour) }
+func TestScriptedAlarmBeyondKeepFor(t *testing.T) { advanceAlarmAndCrash(t, keepFor) }
 
 func advanceAlarmAndCrash(t *testing.T, keepFor time.Duration) {
 	runScript(t, 1, func(s *script) {
@@ -66,7 +66,7 @@ func (y *relay) Receive(rooms.Room, rooms.Message) ([]byte, error) {
 	return nil, nil
 }
 
-func TestScriptCrashBeforeAMessageLeaves(t *testing.T) {
+func TestScriptedCrashBeforeAMessageLeaves(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		s.serve(rooms.Kind{Name: "relay", New: func() rooms.Handler { return &relay{} }})
 		s.createRoom("relay/from")
@@ -84,7 +84,7 @@ func TestScriptCrashBeforeAMessageLeaves(t *testing.T) {
 }
 
 // A replay runs the reserved ticks, so the room's time is ahead when it migrates. That must not shorten the delay.
-func TestScriptSpectatorsInAMigrationAfterACrash(t *testing.T) {
+func TestScriptedSpectatorsInAMigrationAfterACrash(t *testing.T) {
 	runScript(t, 3, func(s *script) {
 		const room = "show/one"
 		w := newSpectators(s.simulation, s.r).(*spectators)
@@ -103,7 +103,7 @@ func TestScriptSpectatorsInAMigrationAfterACrash(t *testing.T) {
 }
 
 // Each of two timers panics once. The workload alone allows for more, which other faults can cause.
-func TestScriptOverdueTimersPanic(t *testing.T) {
+func TestScriptedOverdueTimersPanic(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		w := newPanics(s.simulation, s.r).(*panics)
 		w.emptyAfter = 5 * time.Millisecond

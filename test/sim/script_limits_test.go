@@ -27,7 +27,7 @@ func (*noise) Command(rooms.Room, []byte) ([]byte, error) {
 	return b, err
 }
 
-func TestScriptTooManyKeys(t *testing.T) {
+func TestScriptedTooManyKeys(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room, limit = "noise/one", 64 << 20
 		s.serve(rooms.Kind{Name: "noise", New: func() rooms.Handler { return &noise{} }})
@@ -49,7 +49,7 @@ func TestScriptTooManyKeys(t *testing.T) {
 	})
 }
 
-func TestScriptOversizedBody(t *testing.T) {
+func TestScriptedOversizedBody(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const size = 8 << 20
 		s.serve(residentKind)
@@ -90,7 +90,7 @@ func (c *chests) Start(r rooms.Room, _ rooms.Start) {
 }
 
 // After a failover, members need more full states than the link to their gateway holds.
-func TestScriptFullStatesAfterAFailover(t *testing.T) {
+func TestScriptedFullStatesAfterAFailover(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const members = 300
 		s.gateways = s.gateways[:1]
@@ -118,7 +118,7 @@ func TestScriptFullStatesAfterAFailover(t *testing.T) {
 }
 
 // The source of a migration stalls until the target has started the room, and then its link rejects the call to start.
-func TestScriptMigrationOverABusyLink(t *testing.T) {
+func TestScriptedMigrationOverABusyLink(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const room, maxCalls = "resident/one", 4096
 		s.serve(residentKind)

@@ -11,7 +11,7 @@ import (
 
 var residentKind = rooms.Kind{Name: "resident", New: func() rooms.Handler { return &register{} }, EmptyAfter: time.Hour}
 
-func TestScriptRoomsStartInAShortPartition(t *testing.T) {
+func TestScriptedRoomsStartInAShortPartition(t *testing.T) {
 	runScript(t, 3, func(s *script) {
 		s.serve(residentKind)
 		a, b := s.hosts[0], s.hosts[1]
@@ -29,7 +29,7 @@ func TestScriptRoomsStartInAShortPartition(t *testing.T) {
 	})
 }
 
-func TestScriptCloseWhileTheHostIsCutOff(t *testing.T) {
+func TestScriptedCloseWhileTheHostIsCutOff(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const room = "resident/one"
 		s.serve(residentKind)
@@ -46,7 +46,7 @@ func TestScriptCloseWhileTheHostIsCutOff(t *testing.T) {
 	})
 }
 
-func TestScriptClaimWithoutAResponse(t *testing.T) {
+func TestScriptedClaimWithoutAResponse(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "kept/one"
 		s.serveKindsOf(retention{})

@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-func TestScriptUnusedRoomInARollback(t *testing.T) {
+func TestScriptedUnusedRoomInARollback(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "gate/one"
 		w := creation{s.simulation}
@@ -27,7 +27,7 @@ func TestScriptUnusedRoomInARollback(t *testing.T) {
 	})
 }
 
-func TestScriptTicketAfterARollback(t *testing.T) {
+func TestScriptedTicketAfterARollback(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "gate/match"
 		w, p := creation{s.simulation}, s.newPlayer("friend")
@@ -45,7 +45,7 @@ func TestScriptTicketAfterARollback(t *testing.T) {
 	})
 }
 
-func TestScriptStoredCloseInARollback(t *testing.T) {
+func TestScriptedStoredCloseInARollback(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const room = "kept/one"
 		s.serveKindsOf(retention{})
@@ -61,7 +61,7 @@ func TestScriptStoredCloseInARollback(t *testing.T) {
 	})
 }
 
-func TestScriptRollbackBetweenTwoHeartbeats(t *testing.T) {
+func TestScriptedRollbackBetweenTwoHeartbeats(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "quiet/one"
 		s.store.HideServer()
@@ -81,7 +81,7 @@ func TestScriptRollbackBetweenTwoHeartbeats(t *testing.T) {
 }
 
 // The room is saved and released while its host moves all claims to a new lease.
-func TestScriptUnloadAtTheEndOfALease(t *testing.T) {
+func TestScriptedUnloadAtTheEndOfALease(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "kept/one"
 		s.serveKindsOf(retention{})
@@ -104,7 +104,7 @@ func TestScriptUnloadAtTheEndOfALease(t *testing.T) {
 }
 
 // The command is lost, as documented. When it is repeated, the service must be able to recognize its task.
-func TestScriptHostLostInARollback(t *testing.T) {
+func TestScriptedHostLostInARollback(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "job/one"
 		w := newTasks(s.simulation, s.r).(*tasks)
@@ -129,7 +129,7 @@ func TestScriptHostLostInARollback(t *testing.T) {
 }
 
 // After the rollback the room continues from memory under a new claim, but its host crashes before it has saved.
-func TestScriptUnsavedInputUnderANewClaim(t *testing.T) {
+func TestScriptedUnsavedInputUnderANewClaim(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		for _, crash := range []bool{true, false} {
 			runScript(t, 2, func(s *script) {

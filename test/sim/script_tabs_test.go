@@ -20,7 +20,7 @@ func (s *script) openDesk(p *player) (*deskTab, []byte) {
 	return t, *t.token.Load()
 }
 
-func TestScriptTakeoverWithoutAResponse(t *testing.T) {
+func TestScriptedTakeoverWithoutAResponse(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		laptop, phone := s.newPlayer("ann"), s.newPlayer("ann")
 		old, token := s.openDesk(laptop)
@@ -37,7 +37,7 @@ func TestScriptTakeoverWithoutAResponse(t *testing.T) {
 }
 
 // The old tab has a token from a resume that the crash has undone.
-func TestScriptTakeoverAfterACrash(t *testing.T) {
+func TestScriptedTakeoverAfterACrash(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		laptop, phone := s.newPlayer("ann"), s.newPlayer("ann")
 		old, token := s.openDesk(laptop)

@@ -33,7 +33,7 @@ func (h *hall) Command(r rooms.Room, name []byte) ([]byte, error) {
 var hallKind = rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Journal()}
 
 // The second transfer fits only because the first has ended, which the replay must know.
-func TestScriptReplayOfFullTransfers(t *testing.T) {
+func TestScriptedReplayOfFullTransfers(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room, full = "hall/lobby", 128 << 10 / wire.MaxJoinData
 		s.serve(hallKind)
@@ -99,7 +99,7 @@ func (s *script) wantOneMembership(p *player, room string, token []byte) {
 	}
 }
 
-func TestScriptTokenOfAForgottenMember(t *testing.T) {
+func TestScriptedTokenOfAForgottenMember(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "hall/lobby"
 		s.serve(hallKind)
@@ -113,7 +113,7 @@ func TestScriptTokenOfAForgottenMember(t *testing.T) {
 }
 
 // The source cannot save the target's response, and asks for a seat again after a crash.
-func TestScriptRepeatedSeatRequest(t *testing.T) {
+func TestScriptedRepeatedSeatRequest(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const source, target = "porch/one", "hall/match"
 		s.serve(hallKind, rooms.Kind{Name: "porch", New: hallKind.New})
