@@ -183,13 +183,15 @@ func TestBusyRoomKeepsItsKeys(t *testing.T) {
 		if _, err := b.tell(1, "other"); err == nil || wire.CodeOf(err).Code != wire.CodeBadRequest {
 			t.Errorf("another command under an archived key: %v", err)
 		}
-		b.wantAnswer(n+1, "add", fmt.Sprint(n+1))
 
 		time.Sleep(2 * time.Minute)
 		if size := b.archives.bytes.Load(); size != 0 {
 			t.Errorf("%d bytes of expired keys are in memory", size)
 		}
 		b.wantAnswer(n, "add", answers[n]) // the newest stay
+
+		// This comes last, because a new key may complete a batch, which is then archived with a new expiry.
+		b.wantAnswer(n+1, "add", fmt.Sprint(n+1))
 	})
 }
 
