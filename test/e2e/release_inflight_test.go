@@ -242,8 +242,8 @@ func (r release) builtCaravan(t *testing.T) string {
 
 // rollInFlight rolls a cluster from the release to this build and back, while transfers, tasks and commands are in
 // flight. Each takes effect exactly once.
-func (r release) rollInFlight(t *testing.T) {
-	r.roomd = r.builtCaravan(t)
+func (r release) rollInFlight(t *testing.T, old string) {
+	r.roomd = old
 	next := release{roomd: program(t, "test/programs/caravan"), gatewayd: program(t, "cmd/gatewayd")}
 	dir := t.TempDir()
 	roomd, gatewayd := filepath.Join(dir, "roomd"), filepath.Join(dir, "gatewayd")

@@ -29,8 +29,8 @@ func (r release) predecessor(t *testing.T, name string) string {
 
 // rollMessages upgrades a cluster to a game that passes coins between rooms, and rolls it back: entirely when the game
 // is quiet, and in part while messages are in flight.
-func (r release) rollMessages(t *testing.T) {
-	old, next := r.predecessor(t, "coins"), program(t, "test/programs/coins")
+func (r release) rollMessages(t *testing.T, old string) {
+	next := program(t, "test/programs/coins")
 	dir := t.TempDir()
 	roomd := filepath.Join(dir, "roomd")
 	install(t, old, roomd)

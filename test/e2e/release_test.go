@@ -162,11 +162,17 @@ func TestRelease(t *testing.T) {
 	t.Run("first frames", first.keepsFrames)
 	t.Run("frames", last.keepsFrames)
 	t.Run("games", first.playGames)
-	t.Run("roll", func(t *testing.T) { last.roll(t, first) })
-	t.Run("in flight", last.rollInFlight)
-	t.Run("messages", last.rollMessages)
-	t.Run("transfers", last.transfersBeside)
-	t.Run("spectators and alarms", last.rollTower)
+
+	// The rest run side by side, once everything is compiled.
+	caravan, coins, tower := last.builtCaravan(t), last.predecessor(t, "coins"), last.predecessor(t, "tower")
+	for _, name := range []string{"caravan", "coins", "quay", "tower"} {
+		program(t, "test/programs/"+name)
+	}
+	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t, caravan) })
+	t.Run("roll", func(t *testing.T) { t.Parallel(); last.roll(t, first) })
+	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t, coins) })
+	t.Run("transfers", func(t *testing.T) { t.Parallel(); last.transfersBeside(t) })
+	t.Run("spectators and alarms", func(t *testing.T) { t.Parallel(); last.rollTower(t, tower) })
 }
 
 // roll rolls a cluster of the last release to this build, and back, under players of both

@@ -44,8 +44,8 @@ func enterTower(ctx context.Context, t *testing.T, url string, mode wire.Mode) (
 
 // rollTower rolls a game with spectators and alarms back to the release, and forward again. Meanwhile players play on,
 // new spectators are refused, and an earlier one and an alarm wait.
-func (r release) rollTower(t *testing.T) {
-	old, next := r.predecessor(t, "tower"), program(t, "test/programs/tower")
+func (r release) rollTower(t *testing.T, old string) {
+	next := program(t, "test/programs/tower")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	dir := cmp.Or(os.Getenv("LIMPET_E2E_LOGS"), t.TempDir())
