@@ -6,10 +6,12 @@ SHELL = /bin/bash
 # Tests run admin commands, which must not reach the cluster of your current context.
 export LIMPET_CONFIG_DIR = /dev/null
 
-# The suites of make test, and those that make test-all adds. They run one after the other: no
-# compiler or linter runs beside a suite that depends on the wall clock.
+# The suites of make test, and those that make test-all adds, in the order in which they start.
 QUICK = go js
-REST = lint race sim fuzz realtime e2e network browser bench hostile systems
+REST = bench hostile sim lint cross e2e network browser systems realtime fuzz race
+# These only compute, so they run at idle priority beside the suites after them, which mostly wait.
+# bench and hostile compare timings, so they come first.
+export BACKGROUND = test-sim test-lint test-cross
 NETWORK = faults redis partition
 # Debian 12 has no Valkey, so make test-all runs that suite only where Valkey or micromamba is installed.
 VALKEY := $(if $(shell command -v valkey-server || command -v micromamba),test-valkey)
@@ -64,8 +66,13 @@ prepare $(SUITES): export CGO_ENABLED = 0
 # The race detector skips SQLite, which is translated C and would cost as much as everything else, and esbuild.
 UNWATCHED = modernc.org/sqlite/lib modernc.org/libc github.com/evanw/esbuild/...
 RACE = -race $(UNWATCHED:%='-gcflags=%=-race=false -dwarf=false -l')
+# It could find nothing in these packages, whose slow tests use one goroutine.
+SEQUENTIAL = games/limpet/internal|/games/\w+|/internal/(build|typescript|mail)|/starter/\w+/game
+RACE_PACKAGES = $$(go list ./... | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$')
+test-race test-realtime: export GORACE = atexit_sleep_ms=0
 
 TOOL = go tool -modfile=tools/go.mod
+LINT = GOGC=400 GOMEMLIMIT=4GiB $(TOOL) golangci-lint run
 GOTESTSUM = $(TOOL) gotestsum --format=pkgname --format-hide-empty-pkg
 GOTEST = $(GOTESTSUM) -- -vet=off -timeout=20m
 # Go's test cache does not see the programs and servers that these tests start.
@@ -108,16 +115,15 @@ lint: test-lint
 test-lint:
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')) && [[ -z $$unformatted ]] || \
 	{ echo "not formatted (make fmt): $$unformatted"; exit 1; }
-	$(TOOL) golangci-lint run --config=tools/golangci-all.yaml
-	$(TOOL) golangci-lint run --new-from-rev= --new-from-patch=<(git diff --no-ext-diff --no-color -M -l0 --diff-filter=A 9263de48 -- '*.go')
+	$(LINT) --config=tools/golangci-all.yaml
+	$(LINT) --new-from-rev= --new-from-patch=<(git diff --no-ext-diff --no-color -M -l0 --diff-filter=A 9263de48 -- '*.go')
 	for patch in test/mutations/*.patch; do patch --dry-run -f -s -p1 -F1 -i $$patch || { echo "$$patch does not apply"; exit 1; }; done
 	go list -export -test -deps ./... >/dev/null # the tests must also compile without tags
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
 	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
 
 test-race: setup-quick
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' \
-		$$(go list ./... | grep -Ev '$(PROCESSES)')
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' $(RACE_PACKAGES)
 
 test-sim:
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 ./test/sim
@@ -129,7 +135,7 @@ test-fuzz:
 # The wall-clock tests of single packages, one package at a time.
 test-realtime: setup
 	$(E2E) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)'))
-	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)'))
+	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $(RACE_PACKAGES))
 
 test-e2e: setup
 	$(E2E) -p=1 -parallel=2 $$(go list -tags=e2e ./test/e2e/... | grep -Ev '/(faults|redis|partition|hostile)$$')
@@ -143,11 +149,13 @@ $(NETWORK:%=test-%) test-hostile: setup
 	$(E2E) -parallel=8 ./test/e2e/$(@:test-%=%)
 
 test-valkey:
-	test/with-valkey $(E2E) -p=1 -skip='^TestRedisInTrouble' ./snapshot/redisstore ./test/e2e/redis
+	test/with-valkey $(E2E) -p=2 -skip='^TestRedisInTrouble' ./snapshot/redisstore ./test/e2e/redis
 
-# macOS and Windows: their code is compiled and vetted, and what they use instead of Linux's is run here.
-test-systems:
+test-cross:
 	test/cross-vet windows/amd64 darwin/arm64
+
+# Runs the code that macOS and Windows use instead of Linux's.
+test-systems:
 	test/as-macos $(GOTEST) ./gateway/... ./internal/cluster/link
 	test/as-macos $(E2E) ./test/e2e/workflow
 

@@ -46,7 +46,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [lint, race, sim, fuzz, realtime, e2e, network, browser, bench, hostile, systems]
+        suite: [lint, race, sim, fuzz, realtime, e2e, network, browser, bench, hostile, cross, systems]
     uses: ./.github/workflows/make.yaml
     with:
       command: test/summarize test-${{ matrix.suite }}
