@@ -136,3 +136,42 @@ func TestScriptedRepeatedSeatRequest(t *testing.T) {
 		s.wantOneMembership(ann, source, token)
 	})
 }
+
+// The source loses its host and its last writes, and repeats a request for a player whom the target has forgotten.
+func TestScriptedSeatRequestAfterARollback(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		const source, target = "porch/one", "hall/match"
+		s.serve(hallKind, rooms.Kind{Name: "porch", New: hallKind.New})
+		ann := s.newPlayer("ann")
+		var latest atomic.Pointer[[]byte]
+		tab, err := ann.open(source, nil, &wiretap{received: func(msg []byte) {
+			if token := resumeToken(msg); token != nil {
+				latest.Store(&token)
+			}
+		}}, nil)
+		s.must(err)
+		defer tab.Close()
+		host := s.hostOf(source)
+		for _, room := range []string{target, "hall/final"} {
+			s.createRoom(room)
+			s.moveOff(room, host)
+		}
+		time.Sleep(settleTime)
+		var before *replica
+		requested := s.at("save.before-ack", func(*process) { before = s.replicate() })
+		s.command(source, "match")
+		requested()
+		time.Sleep(2 * time.Second)
+		token := *latest.Load()
+		s.command(target, "final")
+		s.crowd(target)
+		s.current(host).kill()
+		s.failOver(before)
+		time.Sleep(repairTime)
+		s.start(host)
+		s.awaitReady()
+		s.command(source, "count")
+		time.Sleep(2 * time.Second)
+		s.wantOneMembership(ann, target, token)
+	})
+}
