@@ -16,9 +16,8 @@ type table struct {
 
 	mu sync.RWMutex
 	m  map[wire.RoomID]entry // guarded by mu
-	// past holds rooms that had an entry, so that a store with no record of one is known to have lost it; guarded by
-	// mu.
-	past recent.Map[wire.RoomID, wire.Incarnation]
+	// past holds the result of seen for rooms that had an entry; guarded by mu.
+	past recent.Map[wire.RoomID, wire.Epoch]
 }
 
 // entry is a compact Location, for tables of millions: all entries of a node share its address.
@@ -42,12 +41,15 @@ func (e entry) location(room wire.RoomID) Location {
 	return Location{Room: room, Node: h.node, Addr: h.addr, Epoch: e.epoch, Incarnation: e.incarnation}
 }
 
+// beforeStart returns an epoch below all epochs of the entry's incarnation.
+func (e entry) beforeStart() wire.Epoch { return wire.Epoch(max(e.incarnation, 1)) - 1 }
+
 // maxPast is the maximum size of table.past.
 const maxPast = 16384
 
 func newTable(most int, evicted func()) *table {
 	return &table{most: most, evicted: evicted, m: map[wire.RoomID]entry{},
-		past: recent.NewMap[wire.RoomID, wire.Incarnation](maxPast)}
+		past: recent.NewMap[wire.RoomID, wire.Epoch](maxPast)}
 }
 
 func (t *table) get(room wire.RoomID) (Location, bool) {
@@ -88,27 +90,29 @@ func (t *table) put(loc Location) (newer, older Location, ok bool) {
 func (t *table) remove(room wire.RoomID, epoch wire.Epoch) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if old, ok := t.m[room]; !ok || old.epoch > epoch {
+	old, ok := t.m[room]
+	if !ok || old.epoch > epoch {
 		return false
 	}
-	t.removeLocked(room)
+	t.removeLocked(room, old.epoch)
 	return true
 }
 
-func (t *table) removeLocked(room wire.RoomID) {
-	t.past.Put(room, t.m[room].incarnation)
+func (t *table) removeLocked(room wire.RoomID, seen wire.Epoch) {
+	t.past.Put(room, seen)
 	delete(t.m, room)
 }
 
-// seen returns an epoch below all epochs of the room's incarnation, or 0 if the room never had an entry.
+// seen returns the highest epoch of a room that is known to have ended, or 0 if the room never had an entry. A store
+// with no record of the room, or with an older one, has lost writes.
 func (t *table) seen(room wire.RoomID) wire.Epoch {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	inc := t.m[room].incarnation
-	if inc == 0 {
-		inc, _ = t.past.Get(room)
+	if e := t.m[room]; e.incarnation != 0 {
+		return e.beforeStart()
 	}
-	return wire.Epoch(max(inc, 1)) - 1
+	epoch, _ := t.past.Get(room)
+	return epoch
 }
 
 // drop deletes every entry for which f returns true, and returns their number.
@@ -118,7 +122,7 @@ func (t *table) drop(f func(Location) bool) int {
 	n := 0
 	for room, e := range t.m {
 		if f(e.location(room)) {
-			t.removeLocked(room)
+			t.removeLocked(room, e.beforeStart()) // the instance may still run
 			n++
 		}
 	}

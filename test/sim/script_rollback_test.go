@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -164,4 +165,27 @@ func TestScriptedUnsavedInputUnderANewClaim(t *testing.T) {
 			})
 		}
 	}
+}
+
+// No heartbeat shows the rollback. Only the directory knows that another host has had the room since.
+func TestScriptedStartBehindTheDirectory(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		s.store.HideServer()
+		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, EmptyAfter: 50 * time.Millisecond})
+		for n := range 8 { // placement may choose the same host twice
+			room := fmt.Sprint("quiet/", n)
+			s.createRoom(room)
+			time.Sleep(repairTime)
+			s.at("beat.counted", func(*process) {})()
+			time.Sleep(20 * time.Millisecond)
+			before := s.replicate()
+			s.command(room, "7")
+			s.at("park.saved", func(*process) {})()
+			time.Sleep(20 * time.Millisecond)
+			s.failOver(before)
+			if log := s.command(room, "log"); log != "[7]" {
+				s.failf(room, "its log is %s, want [7]", log)
+			}
+		}
+	})
 }
