@@ -6,12 +6,10 @@ SHELL = /bin/bash
 # Tests run admin commands, which must not reach the cluster of your current context.
 export LIMPET_CONFIG_DIR = /dev/null
 
-# The suites of make test, and those that make test-all adds, in the order in which they start.
+# The suites of make test, and those that make test-all adds. They run one after the other: no
+# compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = bench hostile sim lint cross e2e network browser systems realtime fuzz race
-# These only compute, so they run at idle priority beside the suites after them, which mostly wait.
-# bench and hostile compare timings, so they come first.
-export BACKGROUND = test-sim test-lint test-cross
+REST = lint race sim fuzz realtime e2e network browser bench hostile systems
 NETWORK = faults redis partition
 # Debian 12 has no Valkey, so make test-all runs that suite only where Valkey or micromamba is installed.
 VALKEY := $(if $(shell command -v valkey-server || command -v micromamba),test-valkey)
@@ -151,11 +149,9 @@ $(NETWORK:%=test-%) test-hostile: setup
 test-valkey:
 	test/with-valkey $(E2E) -p=2 -skip='^TestRedisInTrouble' ./snapshot/redisstore ./test/e2e/redis
 
-test-cross:
-	test/cross-vet windows/amd64 darwin/arm64
-
-# Runs the code that macOS and Windows use instead of Linux's.
+# macOS and Windows: their code is compiled and vetted, and what they use instead of Linux's is run here.
 test-systems:
+	test/cross-vet windows/amd64 darwin/arm64
 	test/as-macos $(GOTEST) ./gateway/... ./internal/cluster/link
 	test/as-macos $(E2E) ./test/e2e/workflow
 

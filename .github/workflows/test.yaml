@@ -46,7 +46,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [bench, hostile, sim, lint, cross, e2e, network, browser, systems, realtime, fuzz, race]
+        suite: [lint, race, sim, fuzz, realtime, e2e, network, browser, bench, hostile, systems]
     uses: ./.github/workflows/make.yaml
     with:
       command: test/summarize test-${{ matrix.suite }}
