@@ -234,7 +234,7 @@ func touch(ctx context.Context, t *testing.T, c *cluster.Cluster, long time.Dura
 
 func (s *touches) one(ctx context.Context, t *testing.T, url, room string) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, touchWithin)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // ends a join that hangs
 	defer cancel()
 	cl, err := client.Dial(ctx, client.Config{URLs: []string{url}})
 	if err != nil {
@@ -243,12 +243,14 @@ func (s *touches) one(ctx context.Context, t *testing.T, url, room string) {
 	}
 	defer cl.Close()
 	_, err = cl.Join(ctx, wire.ModeJoinOrCreate, "ledger", room, nil)
-	took := time.Since(began)
+	took := stall.Since(began)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.slowest = max(s.slowest, took)
 	var e *wire.Error
 	switch {
+	case took > touchWithin:
+		t.Errorf("join of %s through %s took %s, want at most %s: %v", room, url, took, touchWithin, err)
 	case err == nil:
 		s.joined++
 	case errors.As(err, &e):
