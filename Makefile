@@ -66,7 +66,7 @@ UNWATCHED = modernc.org/sqlite/lib modernc.org/libc github.com/evanw/esbuild/...
 RACE = -race $(UNWATCHED:%='-gcflags=%=-race=false -dwarf=false -l')
 # It could find nothing in these packages, whose slow tests use one goroutine.
 SEQUENTIAL = games/limpet/internal|/games/\w+|/internal/(build|typescript|mail)|/starter/\w+/game
-RACE_PACKAGES = $$(go list ./... | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$')
+RACE_PACKAGES = go list ./... | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$'
 test-race test-realtime: export GORACE = atexit_sleep_ms=0
 
 TOOL = go tool -modfile=tools/go.mod
@@ -120,8 +120,10 @@ test-lint:
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
 	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
 
+# test-realtime runs all tests of the gateway with the race detector.
 test-race: setup-quick
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' $(RACE_PACKAGES)
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' \
+		$$($(RACE_PACKAGES) | grep -v '/gateway$$')
 
 test-sim:
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 ./test/sim
@@ -133,10 +135,11 @@ test-fuzz:
 # The wall-clock tests of single packages, one package at a time.
 test-realtime: setup
 	$(E2E) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)'))
-	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $(RACE_PACKAGES))
+	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $$($(RACE_PACKAGES)))
 
 test-e2e: setup
-	$(E2E) -p=1 -parallel=2 $$(go list -tags=e2e ./test/e2e/... | grep -Ev '/(faults|redis|partition|hostile)$$')
+	$(E2E) -parallel=2 ./test/e2e
+	$(E2E) -p=2 -parallel=2 $$(go list -tags=e2e ./test/e2e/... | grep -Ev '/(e2e|faults|redis|partition|hostile)$$')
 
 # These three mostly wait, so they run side by side, once everything is compiled.
 test-network: setup
