@@ -214,7 +214,8 @@ func (r *Room) Leave(ctx context.Context) error {
 // done first.
 //
 // On a transfer, the inputs that the room has applied are durable and the rest are dropped. Dropped inputs make Settle
-// fail once, unless more inputs have been sent since.
+// fail once, unless more inputs have been sent since. So do inputs whose outcome is unknown, because another client
+// has continued the membership while this one was disconnected.
 func (r *Room) Settle(ctx context.Context) error {
 	r.c.mu.Lock()
 	last, here, over := r.in.next-1, r.stay, false

@@ -267,7 +267,9 @@ func (t *traveler) send(tb *travelerTab, trips int, data []byte) {
 	ended := tb.over() != nil // dropEndedTabs checks why
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err != nil && !ended && !errors.Is(err, client.ErrClosed) && t.asks[trips] == 1 && t.asks[trips+1] <= 1 {
+	// A room remembers only a member's last stay. Another tab may have brought the member back while this one was away.
+	returned := slices.ContainsFunc(t.stops[trips+1:], func(s stop) bool { return s.room == t.stops[trips].room })
+	if err != nil && !ended && !returned && !errors.Is(err, client.ErrClosed) && t.asks[trips] == 1 && t.asks[trips+1] <= 1 {
 		t.s.failf(t.name, "input %s did not settle: %v", data, err)
 	}
 }
