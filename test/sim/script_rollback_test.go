@@ -189,3 +189,52 @@ func TestScriptedStartBehindTheDirectory(t *testing.T) {
 		}
 	})
 }
+
+// No heartbeat shows that the store has lost a batch of idempotency keys. The room's next host needs them.
+func TestScriptedUnnoticedLossOfKeys(t *testing.T) {
+	for name, change := range map[string]func(s *script, room string){
+		"crash later": func(s *script, room string) {
+			time.Sleep(repairTime)
+			s.replace(s.hostOf(room))
+		},
+		"migration before the repair": func(s *script, room string) {
+			s.moveOff(room, s.hostOf(room))
+			s.keyedCommand(room, "loads the keys", "log")
+			time.Sleep(2 * repairTime)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runScript(t, 2, func(s *script) {
+				const room = "lasting/r"
+				s.store.HideServer()
+				s.serve(rooms.Kind{Name: "lasting", New: func() rooms.Handler { return &register{} },
+					Durability: rooms.Journal(), EmptyAfter: time.Hour})
+				s.createRoom(room)
+				s.keyedCommand(room, "first", "7")
+				time.Sleep(repairTime)
+				s.at("beat.counted", func(*process) {})()
+				time.Sleep(20 * time.Millisecond)
+				before := s.replicate()
+				for n := range 6 {
+					s.keyedCommand(room, fmt.Sprint("pad-", n), "pad")
+				}
+				time.Sleep(20 * time.Millisecond)
+				s.failOver(before)
+				s.command(room, "8")
+				change(s, room)
+				s.command(room, "9")
+				s.keyedCommand(room, "first", "7")
+				if log := s.command(room, "log"); log != "[7,8,9]" {
+					s.failf(room, "its log is %s, want [7,8,9]", log)
+				}
+			})
+		})
+	}
+}
+
+func (s *script) keyedCommand(room, key, body string) {
+	s.t.Helper()
+	if res := s.call(s.r, http.MethodPost, commandPath(room), key, body); res.status != http.StatusOK {
+		s.t.Fatalf("command %s: %s", body, res)
+	}
+}

@@ -130,9 +130,10 @@ func (h *Host) initStore() {
 	w.OnState = func(up bool) { health.setDown(&health.writerDown, !up) }
 	h.writer = snapshot.NewWriter(w)
 	h.appender = batch.NewAppender(cfg.Store, h.metrics.appended)
-	h.archives = newReceiptArchives(cfg, h.clock, func(id wire.RoomID) bool {
+	h.archives = newReceiptArchives(cfg, h.clock, h.heartbeat.anonymous.Load, func(id wire.RoomID) bool {
 		return h.table.find(id) != nil || health.down.Load()
 	})
+	h.heartbeat.onBeat = h.archives.repeats.beat
 	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h)
 }
 

@@ -47,12 +47,15 @@ type receiptArchives struct {
 	log   zerolog.Logger
 	// inUse reports whether a room runs here or the store is down, in which case a Redis failover may lose its archive.
 	inUse func(wire.RoomID) bool
+	// anonymous reports whether the store does not name its server, so that it can lose a batch unnoticed.
+	anonymous func() bool
 
 	maxRoomBytes, maxHostBytes int64
 
 	bytes     atomic.Int64
 	lostAt    atomic.Pointer[time.Time] // when the store was last found to have lost data; nil if never
 	lost      chan struct{}             // capacity 1
+	repeats   receiptRepeats
 	refused   *prometheus.CounterVec
 	discarded prometheus.Counter
 
@@ -60,10 +63,11 @@ type receiptArchives struct {
 	all map[wire.RoomID]*receiptArchive
 }
 
-func newReceiptArchives(cfg *Config, clock *clock.Clock, inUse func(wire.RoomID) bool) *receiptArchives {
+func newReceiptArchives(cfg *Config, clock *clock.Clock, anonymous func() bool, inUse func(wire.RoomID) bool) *receiptArchives {
 	f := factory{cfg.Metrics}
 	s := &receiptArchives{
-		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, inUse: inUse,
+		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, inUse: inUse, anonymous: anonymous,
+		repeats:      receiptRepeats{wake: make(chan struct{}, 1)},
 		maxRoomBytes: maxArchiveBytes, maxHostBytes: maxArchivesBytes,
 		lost: make(chan struct{}, 1), all: map[wire.RoomID]*receiptArchive{},
 		refused: f.counters("limpet_command_keys_refused_total",
@@ -101,6 +105,9 @@ func (s *receiptArchives) release(a *receiptArchive) {
 func (s *receiptArchives) load(ctx context.Context, a *receiptArchive, since time.Time) error {
 	if s.store == nil {
 		return nil
+	}
+	if repeated := since.Add(repairWindow); s.anonymous() && time.Now().After(repeated) {
+		since = repeated // the room's previous host may have rewritten a batch since
 	}
 	if lost := s.lostAt.Load(); lost != nil {
 		since = later(since, earliest(time.Now(), lost.Add(repairWindow)))
@@ -142,6 +149,9 @@ func (s *receiptArchives) write(ctx context.Context, room wire.RoomID, list []ac
 		}
 		if err == nil {
 			err = a.add(b)
+			if s.store != nil && s.anonymous() {
+				s.repeats.add(room, b)
+			}
 			if s.lostAt.Load() != lostAt { // the repair may have missed this batch
 				s.requestRepair()
 			}
@@ -178,6 +188,10 @@ func (s *receiptArchives) run(ctx context.Context) error {
 			return nil
 		case <-s.lost:
 			s.repair(ctx)
+		case <-s.repeats.wake:
+			if s.repeats.write(ctx, s.store) != nil {
+				s.requestRepair()
+			}
 		case <-sweep.C:
 			s.sweep()
 		}

@@ -32,6 +32,7 @@ type storeHeartbeat struct {
 	table   *roomTable
 	health  *StoreHealth
 	claims  *claimer
+	onBeat  func(sent time.Time)
 	onLoss  func(what string) // called when the store has lost data, or may have
 
 	n, acked  uint64
@@ -108,6 +109,7 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	b.anonymous.Store(got.Server == "")
 	b.claims.gate.beat(snapshot.Guard{Process: string(b.cfg.Node), Beat: b.n, Server: b.server}, lost != "")
 	b.claims.recentWrites.beat(sent, lost != "")
+	b.onBeat(sent)
 	if lost != "" {
 		b.onLoss(lost)
 	}
