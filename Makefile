@@ -132,9 +132,11 @@ test-sim:
 test-fuzz:
 	test/fuzz
 
-# The wall-clock tests of single packages, one package at a time.
+# The wall-clock tests of single packages, one package at a time. Those of RACE_ONLY mostly wait, and check
+# the same with the race detector as without.
+RACE_ONLY = /(cmd/limpet|internal/gatewayd|serve)$$
 test-realtime: setup
-	$(E2E) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)'))
+	$(E2E) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)|$(RACE_ONLY)'))
 	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $$($(RACE_PACKAGES)))
 
 test-e2e: setup

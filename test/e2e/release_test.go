@@ -35,7 +35,12 @@ type release struct{ dir, roomd, gatewayd string }
 // sourcesOf returns a release without programs.
 func sourcesOf(t *testing.T, commit string) release {
 	t.Helper()
-	r := release{dir: t.TempDir()}
+	// The path is part of the key in Go's build cache, so it is the same in every run, unless it is taken.
+	r := release{dir: filepath.Join(os.TempDir(), "limpet-release-"+commit)}
+	if os.Mkdir(r.dir, 0o700) != nil {
+		r.dir = t.TempDir()
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(r.dir) })
 	const unpack = `git -C ../.. archive "$1" | tar -x -C "$0"`
 	if out, err := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", unpack, r.dir, commit).CombinedOutput(); err != nil {
 		t.Fatalf("unpack release %s, for which the repository's history has to be there: %v\n%s", commit, err, out)
