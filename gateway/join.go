@@ -227,8 +227,12 @@ func (q *request) tryHost(ctx context.Context) error {
 		q.lookup.Not = at.Node
 		return err
 	}
-	err = q.attachAt(ctx, h, at)
+	tentative := q.why == peer.WhyResume
+	err = q.attachAt(ctx, h, at, tentative)
 	var e *wire.Error
+	if tentative && errors.As(err, &e) && e.Code == wire.CodeBusy && e.Text == peer.ConfirmResume && ctx.Err() == nil {
+		err = q.attachAt(ctx, h, at, false)
+	}
 	switch {
 	case errors.Is(err, errLinkBroke): // the next attempt checks the host
 	case errors.Is(err, errStaleLocation), errors.As(err, &e) && e.Code == wire.CodeNone:
@@ -252,13 +256,13 @@ func (q *request) skipRoom(room wire.RoomID) {
 }
 
 // attachAt asks the room's host to attach a new session, and waits for the response.
-func (q *request) attachAt(ctx context.Context, h *hostLink, at directory.Location) error {
+func (q *request) attachAt(ctx context.Context, h *hostLink, at directory.Location, tentative bool) error {
 	answer := make(chan *wire.Error, 1)
 	s := &session{
 		conn: q.c, member: q.member, data: string(q.data), invited: q.invited,
 		generation: q.generation, incarnation: q.incarnation, at: q.at,
 	}
-	j := &pendingJoin{session: s, ref: q.ref, why: q.why, answer: answer}
+	j := &pendingJoin{session: s, ref: q.ref, why: q.why, tentative: tentative, answer: answer}
 	if q.state != (wire.StatePosition{}) {
 		s.synced = &clientState{last: q.state}
 	}

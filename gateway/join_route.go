@@ -21,7 +21,9 @@ func (r *route) startJoinLocked(j *pendingJoin) error {
 	if last := r.members[m]; r.joins[m] != nil || last != nil && last.state.attachPending() {
 		return errAttachPending
 	}
-	switch err := r.sendAttachLocked(j.session, j.why); {
+	a := j.session.attachLocked(j.why)
+	a.Tentative = j.tentative
+	switch err := r.sendAttachLocked(a); {
 	case errors.Is(err, link.ErrFull):
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the queue to the room's host is full"}
 	case err != nil:
@@ -64,12 +66,12 @@ func (r *route) abandonJoinLocked(s *session) bool {
 	return true
 }
 
-func (r *route) sendAttachLocked(s *session, why peer.Why) error {
+func (r *route) sendAttachLocked(a peer.Attach) error {
 	if r.host == nil {
 		return errNoHost
 	}
 	var scratch [512]byte
-	return r.host.link.Send(peer.KindAttach, s.attachLocked(why).Append(scratch[:0]), nil)
+	return r.host.link.Send(peer.KindAttach, a.Append(scratch[:0]), nil)
 }
 
 // onAttachedLocked handles a host's confirmation that a member is attached.

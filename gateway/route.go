@@ -211,7 +211,7 @@ func (r *route) reattachLocked(now time.Time) {
 		if s.state.lagging() {
 			why, next = peer.WhyBehind, catchingUp
 		}
-		if err := r.sendAttachLocked(s, why); err != nil {
+		if err := r.sendAttachLocked(s.attachLocked(why)); err != nil {
 			return // the link is full or down: the sweep or the next bind retries
 		}
 		r.setStateLocked(s, next)

@@ -71,6 +71,7 @@ type pendingJoin struct {
 	session   *session
 	ref       uint32 // of the client's frame
 	why       peer.Why
+	tentative bool             // see peer.ConfirmResume
 	abandoned bool             // the request timed out, or the connection ended
 	answer    chan *wire.Error // capacity 1
 	transfer  *peer.Led        // set before a rejection, if the room has transferred the member

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -59,4 +61,54 @@ func TestScriptedTakeoverAfterACrash(t *testing.T) {
 			s.failf(deskRoom, "the new tab has ended with %v, and the old one with %v", next.over(), old.over())
 		}
 	})
+}
+
+// A page is reloaded twice, and the first resume reaches the room after the second.
+func TestScriptedLateResumeOfAClosedPage(t *testing.T) {
+	for _, mode := range []wire.Mode{wire.ModeJoin, wire.ModeSpectate} {
+		runScript(t, 1, func(s *script) {
+			s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Grace: longGrace, MaxSpectators: 4})
+			s.createRoom(deskRoom)
+			p := s.newPlayer("reloader")
+			load := func(via *node, tap *wiretap, patience time.Duration) (*tab, error) {
+				ctx, cancel := context.WithTimeout(context.Background(), patience)
+				defer cancel()
+				c, err := client.Dial(ctx, client.Config{
+					URLs: []string{"ws://" + via.ip + playersPort}, Token: playerToken(p.name), NetDial: tap.wrap(p.dial),
+				})
+				s.must(err)
+				r, err := c.Join(ctx, mode, "desk", "d1", nil)
+				return &tab{c, r}, err
+			}
+			slow, fast := s.gateways[0], s.gateways[1]
+			var token []byte
+			first, err := load(slow, &wiretap{received: func(msg []byte) {
+				if token == nil {
+					token = resumeToken(msg)
+				}
+			}}, retryFor)
+			first.Close()
+			s.must(err)
+
+			s.cut(500*time.Millisecond, func(from, to string) bool { return from == slow.ip && to == s.hosts[0].ip })
+			second, err := load(slow, &wiretap{resume: token}, 100*time.Millisecond)
+			if second.Close(); err == nil {
+				s.t.Fatal("the first resume was not delayed")
+			}
+			third, err := load(fast, &wiretap{resume: token}, retryFor)
+			defer third.Close()
+			s.must(err)
+			if time.Sleep(5 * time.Second); third.over() != nil {
+				s.failf(p.name, "mode %v: the only open page has lost the membership: %v", mode, third.over())
+			}
+
+			// The same resume from a page that stays open wins, and needs no retry.
+			fourth, err := load(slow, &wiretap{resume: token}, retryFor)
+			defer fourth.Close()
+			s.must(err)
+			if time.Sleep(time.Second); !hasCode(third.over(), wire.CodeReplaced) {
+				s.failf(p.name, "mode %v: the earlier page was not replaced: %v", mode, third.over())
+			}
+		})
+	}
 }

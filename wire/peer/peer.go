@@ -69,15 +69,15 @@ const (
 //
 //	u32 handle | u64 member | u32 generation | 16B instance | u8 why | u64 incarnation
 //	| u64 epoch | u64 seq | str8 kind | str8 name | str8 user | bytes16 data
-//	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn]]]
+//	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn [| u8 tentative]]]]
 //
 // An Attach may be repeated. A host that knows the member reattaches it. A host that does not, because the room was
 // restored to a point before the join, admits the member with Data.
 //
 // At is the last reliable message written to the client. Incarnation is 0 for a new membership; a room with a different
 // incarnation replies wire.CodeEnded. Claims is a JSON object, omitted if the user's token had no claims. State is the
-// last shared state written or queued for the client, omitted if there is none. Older gateways omit Conn, and older
-// hosts ignore it.
+// last shared state written or queued for the client, omitted if there is none. Older gateways omit Conn and
+// Tentative, and older hosts ignore them.
 type Attach struct {
 	Handle      wire.Handle
 	Member      wire.MemberID
@@ -92,7 +92,13 @@ type Attach struct {
 	Claims      []byte
 	State       wire.StatePosition
 	Conn        ConnID
+	Tentative   bool // the room may respond with ConfirmResume
 }
+
+// ConfirmResume is the text sent with CodeBusy if another client has resumed since a tentative resume's token was
+// issued. The resume may be a delayed one of a page that has been reloaded since. If its connection is still open, the
+// gateway repeats it without Tentative.
+const ConfirmResume = "another client has resumed the membership"
 
 // ReplacedByItself is the text sent with CodeReplaced when both connections belong to the same client instance, so that
 // either may be the live one: a resume on a broken connection can arrive after the resume on its successor. The gateway
@@ -128,14 +134,17 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.Room.Name())
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
-	if len(f.Claims) == 0 && f.State == (wire.StatePosition{}) && f.Conn == 0 {
+	if len(f.Claims) == 0 && f.State == (wire.StatePosition{}) && f.Conn == 0 && !f.Tentative {
 		return b
 	}
 	b = f.State.Append(wire.AppendBytes16(b, f.Claims))
-	if f.Conn == 0 {
-		return b
+	if f.Conn != 0 || f.Tentative {
+		b = be.AppendUint64(b, uint64(f.Conn))
 	}
-	return be.AppendUint64(b, uint64(f.Conn))
+	if f.Tentative {
+		b = append(b, 1)
+	}
+	return b
 }
 
 // DecodeAttach decodes a body of KindAttach. Data and Claims alias p.
@@ -163,6 +172,7 @@ func DecodeAttach(p []byte) (Attach, error) {
 		if r.Err() == nil && r.Len() > 0 {
 			f.Conn = ConnID(r.U64("conn"))
 		}
+		f.Tentative = r.Err() == nil && r.Len() > 0 && r.U8("tentative") == 1
 	}
 	return f, named(&r, "attach")
 }

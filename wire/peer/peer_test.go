@@ -365,3 +365,21 @@ func TestAttachWithConn(t *testing.T) {
 		t.Errorf("drew %s and %s", a, b)
 	}
 }
+
+func TestTentativeAttach(t *testing.T) {
+	for _, conn := range []ConnID{0, 7} {
+		a := Attach{Member: 1, Room: "desk/a", Why: WhyResume, Conn: conn}
+		plain := a.Append(nil)
+		a.Tentative = true
+		body := a.Append(nil)
+		if !bytes.HasPrefix(body, plain) {
+			t.Errorf("older hosts cannot read %x: want the prefix %x", body, plain)
+		}
+		if got, err := DecodeAttach(body); err != nil || !got.Tentative || got.Conn != conn {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		if got, err := DecodeAttach(plain); err != nil || got.Tentative {
+			t.Errorf("from an older gateway: got %+v, %v", got, err)
+		}
+	}
+}

@@ -230,11 +230,23 @@ func (r *Room) joinRefusal(m *member, err error) *wire.Error {
 	return nil
 }
 
+var errConfirmResume = wire.Refuse(wire.CodeBusy, peer.ConfirmResume)
+
+// needsConfirmation reports whether the resume of the membership's holder may
+// have overtaken a.
+func needsConfirmation(a peer.Attach, holder wire.Instance, gen wire.Generation) bool {
+	return a.Tentative && a.Instance != holder && a.Generation < gen
+}
+
 // reattach binds a known member to a new connection, if that connection is
 // entitled to it.
 func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 	if e := m.checkNamedSeat(a); e != nil {
 		r.refuse(p, a, e)
+		return
+	}
+	if needsConfirmation(a, m.instance, m.gen) {
+		r.refuse(p, a, errConfirmResume)
 		return
 	}
 	replaced := "a newer connection holds the membership"

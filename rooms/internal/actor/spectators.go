@@ -83,6 +83,10 @@ func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
 	}
 	g, gen := r.gallery(), a.Generation
 	if s := g.seats[a.Member]; s != nil {
+		if needsConfirmation(a, s.instance, s.who.Generation) {
+			r.refuse(p, a, errConfirmResume)
+			return
+		}
 		replaced := "a newer connection holds the membership"
 		if s.instance == a.Instance && a.Generation < s.who.Generation {
 			replaced = peer.ReplacedByItself
