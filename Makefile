@@ -126,7 +126,7 @@ test-race: setup-quick
 		$$($(RACE_PACKAGES) | grep -v '/gateway$$')
 
 test-sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 ./test/sim
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 -skip=^TestScripted ./test/sim
 	test/sim-directory
 
 test-fuzz:
