@@ -78,7 +78,11 @@ func TestScriptedLateResumeOfAClosedPage(t *testing.T) {
 				})
 				s.must(err)
 				r, err := c.Join(ctx, mode, "desk", "d1", nil)
-				return &tab{c, r}, err
+				if err != nil {
+					c.Close()
+					return nil, err
+				}
+				return &tab{c, r}, nil
 			}
 			slow, fast := s.gateways[0], s.gateways[1]
 			var token []byte
@@ -87,25 +91,25 @@ func TestScriptedLateResumeOfAClosedPage(t *testing.T) {
 					token = resumeToken(msg)
 				}
 			}}, retryFor)
-			first.Close()
 			s.must(err)
+			first.Close()
 
 			s.cut(500*time.Millisecond, func(from, to string) bool { return from == slow.ip && to == s.hosts[0].ip })
-			second, err := load(slow, &wiretap{resume: token}, 100*time.Millisecond)
-			if second.Close(); err == nil {
+			if second, err := load(slow, &wiretap{resume: token}, 100*time.Millisecond); err == nil {
+				second.Close()
 				s.t.Fatal("the first resume was not delayed")
 			}
 			third, err := load(fast, &wiretap{resume: token}, retryFor)
-			defer third.Close()
 			s.must(err)
+			defer third.Close()
 			if time.Sleep(5 * time.Second); third.over() != nil {
 				s.failf(p.name, "mode %v: the only open page has lost the membership: %v", mode, third.over())
 			}
 
 			// The same resume from a page that stays open wins, and needs no retry.
 			fourth, err := load(slow, &wiretap{resume: token}, retryFor)
-			defer fourth.Close()
 			s.must(err)
+			defer fourth.Close()
 			if time.Sleep(time.Second); !hasCode(third.over(), wire.CodeReplaced) {
 				s.failf(p.name, "mode %v: the earlier page was not replaced: %v", mode, third.over())
 			}
