@@ -65,7 +65,9 @@ prepare $(SUITES): export CGO_ENABLED = 0
 UNWATCHED = modernc.org/sqlite/lib modernc.org/libc github.com/evanw/esbuild/...
 RACE = -race $(UNWATCHED:%='-gcflags=%=-race=false -dwarf=false -l')
 # It could find nothing in these packages, whose slow tests use one goroutine.
-SEQUENTIAL = games/limpet/internal|/games/\w+|/internal/(build|typescript|mail)|/starter/\w+/game
+SEQUENTIAL = games/limpet/internal|/games/\w+|/internal/(build|typescript|mail|codec|state/statesync)|/starter/\w+/game
+# Those of them that use package unsafe still get the pointer checks that -race implies.
+UNSAFE = ./internal/state/... ./rooms/internal/codec
 RACE_PACKAGES = go list ./... | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$'
 test-race test-realtime: export GORACE = atexit_sleep_ms=0
 
@@ -124,6 +126,7 @@ test-lint:
 test-race: setup-quick
 	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' \
 		$$($(RACE_PACKAGES) | grep -v '/gateway$$')
+	$(GOTEST) '-gcflags=-d=checkptr -dwarf=false' -count=1 $(UNSAFE)
 
 test-sim:
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 -skip=^TestScripted ./test/sim
