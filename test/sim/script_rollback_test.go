@@ -28,6 +28,25 @@ func TestScriptedUnusedRoomInARollback(t *testing.T) {
 	})
 }
 
+func TestScriptedRefusalInARollbackVoidsNoTicket(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room = "gate/match"
+		w, p := creation{s.simulation}, s.newPlayer("friend")
+		s.serveKindsOf(w)
+		before := s.replicate()
+		ticket, err := w.issue(s.r, p.name, room)
+		s.must(err)
+		if err := w.visit(p, playerToken("stranger"), room); !hasCode(err, wire.CodeRefused) {
+			t.Fatalf("a stranger was answered: %v", err)
+		}
+		s.failOver(before)
+		time.Sleep(repairTime)
+		if err := w.visit(p, ticket, room); err != nil {
+			s.failf(room, "a ticket that was never used was answered: %v", err)
+		}
+	})
+}
+
 func TestScriptedTicketAfterARollback(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "gate/match"

@@ -227,6 +227,34 @@ func TestUnusedRoomIsDeletedAfterAnOutageAndRollback(t *testing.T) {
 	})
 }
 
+func TestRefusalInARollbackVoidsNoTicket(t *testing.T) {
+	for _, lost := range []string{"claim", "tombstone"} {
+		t.Run(lost, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := newMemStore()
+				h := start(t, store, "a#1", doorKind(rooms.Checkpoint(time.Hour)))
+				before := store.Snapshot()
+				activate(t, h.Host, doorRoom, wire.ModeJoinOrCreate, 0)
+				if lost == "tombstone" {
+					before = store.Snapshot()
+				}
+				if got := knock(t, h, 1, "stranger"); got.code != wire.CodeRefused {
+					t.Fatalf("the join is answered %v", got)
+				}
+				time.Sleep(time.Second)
+				store.Rollback(before)
+				time.Sleep(5 * time.Second)
+				if isStored(t, h) {
+					t.Fatal("the unused room is back")
+				}
+				if _, err := h.Create(t.Context(), doorRoom, 0, directory.Made{After: 1, OrJoin: true}); err != nil {
+					t.Errorf("the ticket is answered %v", err)
+				}
+			})
+		})
+	}
+}
+
 // refuseFirstJoin has a client create the room, with a ticket or without one, and be refused.
 func refuseFirstJoin(t *testing.T, h *node, ticket *directory.Made) {
 	t.Helper()

@@ -35,6 +35,7 @@ type recentWrites struct {
 // recentWrite is a checkpoint, or a tombstone if its Seq is 0. All fields but req are guarded by recentWrites.mu.
 type recentWrite struct {
 	req      snapshot.SaveRequest
+	marker   *snapshot.ReceiptBatch // of a tombstone whose room was never used
 	at       time.Time
 	due      bool      // it has to be verified
 	verified time.Time // zero if it is not
@@ -83,6 +84,32 @@ func (k *recentWrites) of(room wire.RoomID) (snapshot.SaveRequest, bool) {
 		return e.Value.(*recentWrite).req, true
 	}
 	return snapshot.SaveRequest{}, false
+}
+
+// setMarker adds a marker to the tombstone of a claim, if that is kept.
+func (k *recentWrites) setMarker(c snapshot.Claim, marker *snapshot.ReceiptBatch) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if w := k.underLocked(c); w != nil {
+		w.marker = marker
+	}
+}
+
+// markerOf returns the marker of a claim's tombstone, or nil.
+func (k *recentWrites) markerOf(c snapshot.Claim) *snapshot.ReceiptBatch {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if w := k.underLocked(c); w != nil {
+		return w.marker
+	}
+	return nil
+}
+
+func (k *recentWrites) underLocked(c snapshot.Claim) *recentWrite {
+	if e := k.byRoom[c.Room]; e != nil && e.Value.(*recentWrite).req.Claim == c {
+		return e.Value.(*recentWrite)
+	}
+	return nil
 }
 
 // beat handles the result of a heartbeat that was sent at the given time. Writes expire only here, so they survive an

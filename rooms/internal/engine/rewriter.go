@@ -104,11 +104,25 @@ func (w *rewriter) repeat(ctx context.Context, reqs []snapshot.SaveRequest) erro
 			saves = append(saves, req)
 		}
 	}
+	if err := w.writeMarkers(ctx, closes); err != nil {
+		return err
+	}
 	if err := errors.Join(writeAll(ctx, w.store.Close, closes), writeAll(ctx, w.store.Save, saves)); err != nil {
 		return err
 	}
 	_, err = w.restore(ctx, saves, w.released)
 	return err
+}
+
+// writeMarkers stores the markers of unused rooms, without which their tombstones would void earlier tickets.
+func (w *rewriter) writeMarkers(ctx context.Context, closes []snapshot.CloseRequest) error {
+	var calls errgroup.Group
+	for _, req := range closes {
+		if marker := w.writes.markerOf(req.Claim); marker != nil {
+			calls.Go(func() error { return snapshot.ReceiptsOf(w.store).AddReceipts(ctx, marksOf(req.Claim.Room), *marker) })
+		}
+	}
+	return calls.Wait()
 }
 
 // restore puts the claims of writes under a holder, with the epoch and nonce that they had. It returns the writes that

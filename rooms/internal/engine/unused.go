@@ -64,11 +64,12 @@ func (r *room) deleteUnused() bool {
 	defer cancel()
 	err := r.storeLeftTasks().wait(ctx)
 	if err == nil {
-		r.markUnused(ctx)
+		marker := r.markUnused(ctx)
 		if err = r.host.claims.tombstone(ctx, r.claim); err != nil {
 			// The host repeats it after the outage. If that ends in a rollback, the name would otherwise be state_lost.
 			r.host.claims.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: r.claim})
 		}
+		r.host.claims.recentWrites.setMarker(r.claim, marker)
 	}
 	if err == nil {
 		r.parked.Store(true)

@@ -50,18 +50,20 @@ func (cl *claimer) historyOf(ctx context.Context, id wire.RoomID) (nameHistory, 
 	return p, err
 }
 
-// markUnused stores the mark of a room that is about to be deleted.
-func (r *room) markUnused(ctx context.Context) {
+// markUnused stores the marker of a room that is about to be deleted. It returns the marker even if that fails, or nil
+// if the room gets none.
+func (r *room) markUnused(ctx context.Context) *snapshot.ReceiptBatch {
 	store := r.host.archives.store
 	if store == nil || r.lastUsed == 0 {
-		return
+		return nil
 	}
-	err := store.AddReceipts(ctx, marksOf(r.id), snapshot.ReceiptBatch{
+	marker := snapshot.ReceiptBatch{
 		ID:      uint64(r.claim.Epoch),
 		Expires: r.host.clock.At(time.Now()).Add(marksFor).Truncate(time.Millisecond),
 		Data:    binary.BigEndian.AppendUint64(nil, uint64(r.lastUsed)),
-	})
-	if err != nil {
+	}
+	if err := store.AddReceipts(ctx, marksOf(r.id), marker); err != nil {
 		r.log().Warn().Err(err).Msg("failed to mark room as unused: earlier tickets for it may be void")
 	}
+	return &marker
 }
