@@ -88,11 +88,15 @@ func (p *Planner) Leave(s *Seat) {
 }
 
 // choose returns the phase for a room that is not counted in r.loads: the fullest in which it fits, or else its home.
-// Once placed, a room leaves a phase that is within Limit only for a fuller one, so the moves come to an end.
+// A room that is moving shares nothing for up to a second. So once placed, it leaves a phase that is within Limit only
+// if the phase's other rooms can follow.
 func (r *ring) choose(s *Seat, cost time.Duration) int {
 	best, fullest := s.at, r.loads[s.at]
-	if fullest+cost > Limit || fullest+cost > Budget && s.cost == 0 {
+	switch {
+	case fullest+cost > Limit, fullest+cost > Budget && s.cost == 0:
 		best, fullest = s.home, 0
+	case s.cost > 0 && r.spaceAbove(fullest, cost) < fullest+cost:
+		return s.at
 	}
 	for i, load := range r.loads {
 		if load > fullest && load+cost <= Budget {
@@ -100,6 +104,16 @@ func (r *ring) choose(s *Seat, cost time.Duration) int {
 		}
 	}
 	return best
+}
+
+// spaceAbove returns how much work, in rooms of the given cost, fits into the phases that have more than load.
+func (r *ring) spaceAbove(load, cost time.Duration) (space time.Duration) {
+	for _, other := range r.loads {
+		if other > load && other < Budget {
+			space += (Budget - other) / cost * cost
+		}
+	}
+	return space
 }
 
 // positive returns d modulo the interval.

@@ -63,6 +63,31 @@ func TestCheapRoomsGather(t *testing.T) {
 	}
 }
 
+func TestVaryingCostsMoveFewRooms(t *testing.T) {
+	h, r, moves := newHost(60, every), rand.New(rand.NewPCG(3, 4)), 0
+	h.settle(t, each(Budget/10))
+	for range 60 {
+		for i := range h.seats {
+			cost := time.Duration(float64(Budget/10) * (0.7 + 0.6*r.Float64()))
+			if offset := h.Place(&h.seats[i], time.Time{}, every, cost); offset != h.offsets[i] {
+				h.offsets[i] = offset
+				moves++
+			}
+		}
+	}
+	if moves > 0 {
+		t.Errorf("rooms moved %d times, although no phase could be saved", moves)
+	}
+}
+
+func TestRoomsGatherAgainWhenTheyGetCheaper(t *testing.T) {
+	h := newHost(60, every)
+	h.settle(t, each(Budget/10))
+	if work := h.settle(t, each(Budget/20)); len(work) != 3 {
+		t.Errorf("60 rooms, of which 20 fit together, have %d phases", len(work))
+	}
+}
+
 func TestBusyHostKeepsItsRoomsSpread(t *testing.T) {
 	for rooms, cost := range map[int]time.Duration{10: Limit + 1, 2000: 50 * time.Microsecond} {
 		h := newHost(rooms, every)
