@@ -79,7 +79,7 @@ func (r *room) checkpoint(now time.Time) {
 	if s.changed.IsZero() && r.actor.Dirty() && !r.asStored() {
 		s.changed = now
 	}
-	if !r.wantsSave() || now.Before(r.saveAt()) && (s.again || !r.actor.Urgent()) {
+	if !r.wantsSave() || r.savesBy(now).Before(r.saveAt()) && (s.again || !r.actor.Urgent()) {
 		return
 	}
 	fault.Point("save.before-encode")

@@ -76,6 +76,16 @@ func (r *room) pace(began time.Time) {
 	}
 }
 
+// savesBy returns the latest due time of a checkpoint that this step encodes. A room that shares a phase saves with the
+// last tick before that time, which needs no wake-up and finds the state in the CPU's cache.
+func (r *room) savesBy(now time.Time) time.Time {
+	if p := r.pacing; p == nil || !p.light || p.ran == r.actor.TicksRun() || !gathers(r.kind.Durability.Interval()) {
+		return now
+	}
+	due, _ := r.actor.NextTick()
+	return later(now, due)
+}
+
 // letInputsWait sets whether inputs are left in the mailbox until the next tick. That is unobservable in a room that
 // sends only on ticks, and waking it would cost more than handling an input.
 func (r *room) letInputsWait(wait bool) {

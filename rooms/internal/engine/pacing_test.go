@@ -70,6 +70,46 @@ func TestRoomsShareTicksOnlyIfTheyAreCheap(t *testing.T) {
 	}
 }
 
+// saveWatcher is a room that notes when it is encoded.
+type saveWatcher struct {
+	*reticent
+	Stamp saveStamp
+}
+
+type saveStamp chan time.Time
+
+func (g *saveWatcher) State() any { return &struct{ Stamp *saveStamp }{&g.Stamp} }
+
+func (s saveStamp) MarshalBinary() ([]byte, error) {
+	s <- time.Now()
+	return nil, nil
+}
+
+func (*saveStamp) UnmarshalBinary([]byte) error { return nil }
+
+func TestCheapRoomSavesWithATick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		game := &saveWatcher{&reticent{}, make(saveStamp, 100)}
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", New: func() rooms.Handler { return game }})
+		joined(t, h, "reticent/one")
+		time.Sleep(3 * time.Second)
+		for len(game.Stamp) > 0 {
+			<-game.Stamp
+		}
+		last := <-game.Stamp
+		for range 10 {
+			at := <-game.Stamp
+			if !slices.ContainsFunc(game.tickTimes(), at.Equal) {
+				t.Errorf("a checkpoint at %s woke the room between ticks", at)
+			}
+			if gap := at.Sub(last); gap > time.Second-gather || gap < time.Second-gather-tickLength {
+				t.Errorf("%s between checkpoints", gap)
+			}
+			last = at
+		}
+	})
+}
+
 // clockedGateway is a gateway whose messages take 3 ms to arrive.
 type clockedGateway struct {
 	*pipe
