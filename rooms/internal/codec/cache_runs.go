@@ -58,7 +58,7 @@ func (e *encoder) resolveRuns() {
 			if word, bit := locate(uintptr(s.at)); s.at == nil || twice[word]&bit == 0 {
 				continue
 			}
-			here := place{uintptr(s.at), 0, r.of.t}
+			here := place{uintptr(s.at), 0, r.of.id}
 			if e.seen[here] == 0 {
 				e.seen[here] = len(e.seen) + 1
 			}

@@ -57,7 +57,7 @@ type encoder struct {
 type place struct {
 	at  uintptr
 	len int
-	t   reflect.Type
+	t   uintptr // node.id
 }
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
@@ -95,6 +95,14 @@ func (f Form) encode(b []byte, v any, c *Cache, cacheFrom int) (_ []byte, m Mark
 
 func (e *encoder) head(kind byte, n uint64) { e.b = appendHead(e.b, kind, n) }
 
+func (e *encoder) signed(i int64) {
+	if i < 0 {
+		e.head(isNegative, uint64(^i))
+	} else {
+		e.head(isUnsigned, uint64(i))
+	}
+}
+
 func (e *encoder) text(s string) {
 	e.head(isText, uint64(len(s)))
 	e.b = append(e.b, s...)
@@ -109,11 +117,7 @@ func (e *encoder) value(v reflect.Value, n *node) error {
 			e.b = append(e.b, isSimple|20)
 		}
 	case signed:
-		if i := v.Int(); i < 0 {
-			e.head(isNegative, uint64(^i))
-		} else {
-			e.head(isUnsigned, uint64(i))
-		}
+		e.signed(v.Int())
 	case unsigned:
 		e.head(isUnsigned, v.Uint())
 	case floating:
@@ -155,7 +159,7 @@ func (e *encoder) refer(v reflect.Value, n *node) error {
 			return nil
 		}
 		if e.depth > maxPlain && n.class != pointer {
-			at := place{v.Pointer(), 0, n.t}
+			at := place{v.Pointer(), 0, n.id}
 			if v.Kind() == reflect.Slice {
 				at.len = v.Len()
 			}
@@ -185,7 +189,7 @@ func (e *encoder) refer(v reflect.Value, n *node) error {
 // pointer encodes the target of v, once per reference. Marks record aliasing,
 // and distinguish a pointer to nil from a nil pointer.
 func (e *encoder) pointer(v reflect.Value, n *node) error {
-	here := place{v.Pointer(), 0, n.t}
+	here := place{v.Pointer(), 0, n.id}
 	if e.seen == nil {
 		e.seen = map[place]int{}
 	}
@@ -198,7 +202,9 @@ func (e *encoder) pointer(v reflect.Value, n *node) error {
 	}
 	e.marks = append(e.marks, mark{at: at, same: number, what: sameAs(n)})
 	marks := len(e.marks)
-	e.seen[here] = -number
+	if !n.elem.flat { // or it cannot lead back here
+		e.seen[here] = -number
+	}
 	if err := e.value(v.Elem(), n.elem); err != nil {
 		return err
 	}
@@ -259,6 +265,9 @@ func (e *encoder) list(v reflect.Value, n *node) error {
 func (e *encoder) record(v reflect.Value, n *node) error {
 	if n.fault != nil {
 		return n.fault
+	}
+	if n.flat && v.CanAddr() {
+		return e.flat(v, n)
 	}
 	if !e.zeroed {
 		e.markEmbedded(v, n)

@@ -21,6 +21,7 @@ type layout struct {
 	byName   map[string]int
 	byNumber map[int64]int
 	partial  bool     // some fields may be omitted
+	flat     bool     // see planFlat
 	left     []string // fields excluded on purpose
 	lost     []string // fields that cannot be saved, with the reason
 	fault    error
@@ -35,6 +36,10 @@ type field struct {
 	index    []int
 	node     *node
 	key      []byte // the encoded name
+
+	// Set if the struct is flat.
+	offset uintptr
+	kind   reflect.Kind
 }
 
 func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
@@ -99,6 +104,7 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 			l.byName[f.name] = i
 		}
 	}
+	l.planFlat(t)
 	return l
 }
 

@@ -2,6 +2,8 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -11,6 +13,7 @@ import (
 
 // pair holds the offsets of an encoded map entry.
 type pair struct {
+	prefix          uint64 // of the key, which decides most comparisons
 	key, value, end int
 	marks, last     int // range of its marks
 }
@@ -36,7 +39,7 @@ func (e *encoder) table(v reflect.Value, n *node) error {
 		if err := e.value(here.key, n.key); err != nil {
 			return within(keyStep(here.key), err)
 		}
-		p.value = len(e.b)
+		p.value, p.prefix = len(e.b), prefixOf(e.b[p.key:])
 		if err := e.value(here.elem, n.elem); err != nil {
 			return within(keyStep(here.key), err)
 		}
@@ -51,6 +54,14 @@ func (e *encoder) table(v reflect.Value, n *node) error {
 	err := e.sort(e.pairs[first:], v)
 	e.pairs = e.pairs[:first]
 	return err
+}
+
+// prefixOf returns the first 8 bytes of b, padded with zeros, as a number that
+// sorts as they do.
+func prefixOf(b []byte) uint64 {
+	var first [8]byte
+	copy(first[:], b)
+	return binary.BigEndian.Uint64(first[:])
 }
 
 // keyStep formats a map key for the path of an error.
@@ -68,13 +79,16 @@ func (e *encoder) sort(pairs []pair, v reflect.Value) error {
 	}
 	from, marked := pairs[0].key, pairs[0].marks
 	slices.SortFunc(pairs, func(p, q pair) int {
+		if p.prefix != q.prefix {
+			return cmp.Compare(p.prefix, q.prefix)
+		}
 		if c := bytes.Compare(e.b[p.key:p.value], e.b[q.key:q.value]); c != 0 {
 			return c
 		}
 		return bytes.Compare(e.b[p.value:p.end], e.b[q.value:q.end])
 	})
 	for i, q := range pairs[1:] {
-		if p := pairs[i]; bytes.Equal(e.b[p.key:p.value], e.b[q.key:q.value]) && !e.apart(p, q) && !odd(v) {
+		if p := pairs[i]; p.prefix == q.prefix && bytes.Equal(e.b[p.key:p.value], e.b[q.key:q.value]) && !e.apart(p, q) && !odd(v) {
 			return errors.New("two map keys have the same encoding: they differ only in fields that are not saved")
 		}
 	}

@@ -1,0 +1,57 @@
+package codec
+
+import (
+	"reflect"
+	"unsafe"
+)
+
+// A struct is flat if all its saved fields are its own, are never omitted, and
+// are booleans, numbers or strings. Most rows of a state are. Fields of the
+// most common types are then read from memory, which is faster than reflection.
+
+// planFlat decides whether a struct is flat, and locates its fields if so.
+func (l *layout) planFlat(t reflect.Type) {
+	if l.partial || l.array || l.fault != nil || len(l.embedded) > 0 {
+		return
+	}
+	for i := range l.fields {
+		f := &l.fields[i]
+		switch f.node.class {
+		case boolean, signed, unsigned, floating, text:
+			f.offset, f.kind = t.Field(f.index[0]).Offset, f.node.t.Kind()
+		default:
+			return
+		}
+	}
+	l.flat = true
+}
+
+// flat encodes a flat struct, which must be addressable.
+func (e *encoder) flat(v reflect.Value, n *node) error {
+	p := unsafe.Pointer(v.UnsafeAddr())
+	if err := e.begin(isMap, len(n.fields)); err != nil {
+		return err
+	}
+	for i := range n.fields {
+		f := &n.fields[i]
+		e.b = append(e.b, f.key...)
+		switch at := unsafe.Add(p, f.offset); f.kind {
+		case reflect.Float64:
+			e.float(*(*float64)(at))
+		case reflect.Float32:
+			e.float(float64(*(*float32)(at)))
+		case reflect.Int:
+			e.signed(int64(*(*int)(at)))
+		case reflect.Int64:
+			e.signed(*(*int64)(at))
+		case reflect.String:
+			e.text(*(*string)(at))
+		default:
+			if err := e.value(v.Field(f.index[0]), f.node); err != nil {
+				return err
+			}
+		}
+	}
+	e.nested--
+	return nil
+}
