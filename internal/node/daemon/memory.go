@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/sys/process"
 )
 
 // limitMemory sets the runtime's soft memory limit to 90% of the container's, unless GOMEMLIMIT is set. The rest is for
@@ -83,6 +85,8 @@ const (
 	idleCheckInterval = 2 * time.Second
 	minGarbage        = 512 << 10 // bytes of garbage that justify a collection
 	busyAllocation    = 2 << 20   // bytes allocated per interval from which the process is busy
+	// busyCPU is the same for CPU time. Running games allocate almost nothing, and a collection would delay their ticks.
+	busyCPU = idleCheckInterval / 20
 )
 
 // collectWhenIdle returns the garbage of a finished burst to the operating system. The runtime would wait for two
@@ -90,16 +94,16 @@ const (
 func collectWhenIdle(ctx context.Context) error {
 	tick := time.NewTicker(idleCheckInterval)
 	defer tick.Stop()
-	t := idleCollector{last: readHeap()}
+	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		if t.due(readHeap()) {
+		if t.due(readHeap(), process.CPUTime()) {
 			debug.FreeOSMemory()
-			t.done(readHeap())
+			t.done(readHeap(), process.CPUTime())
 		}
 	}
 }
@@ -122,22 +126,26 @@ func readHeap() heap {
 // idleCollector decides when to collect.
 type idleCollector struct {
 	last  heap
-	since uint64 // bytes allocated when the last collection was seen
-	rests int    // collections since the last burst, or the start
+	cpu   time.Duration // used by the time of last
+	since uint64        // bytes allocated when the last collection was seen
+	rests int           // collections since the last burst, or the start
 }
 
-// due reports whether the process is idle and has garbage: the last interval had no collection and little allocation,
-// but earlier ones had. A burst is followed by two collections, because only the second empties a sync.Pool.
-func (t *idleCollector) due(now heap) bool {
-	quiet := now.cycles == t.last.cycles && now.allocated-t.last.allocated < busyAllocation
+// due reports whether the process is idle and has garbage: the last interval had no collection, little allocation and
+// little CPU time, but earlier ones had. A burst is followed by two collections, because only the second empties a
+// sync.Pool.
+func (t *idleCollector) due(now heap, cpu time.Duration) bool {
+	quiet := now.cycles == t.last.cycles && now.allocated-t.last.allocated < busyAllocation && cpu-t.cpu < busyCPU
 	if now.cycles != t.last.cycles {
 		t.since = t.last.allocated
 	}
-	if t.last = now; !quiet {
+	if t.last, t.cpu = now, cpu; !quiet {
 		t.rests = 0
 	}
 	return quiet && (t.rests == 1 || now.allocated-t.since >= max(minGarbage, now.live/8))
 }
 
 // done records the heap after a collection that was due.
-func (t *idleCollector) done(now heap) { t.last, t.since, t.rests = now, now.allocated, t.rests+1 }
+func (t *idleCollector) done(now heap, cpu time.Duration) {
+	t.last, t.cpu, t.since, t.rests = now, cpu, now.allocated, t.rests+1
+}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"testing"
 	"testing/fstest"
+	"time"
 )
 
 func TestContainerMemory(t *testing.T) {
@@ -68,11 +69,24 @@ func TestTidyWaitsForQuietAndGarbage(t *testing.T) {
 		{heap{10, 2 * mib, 401 * mib}, true}, // every interval
 		{heap{11, 2 * mib, 401*mib + mib/4}, false},
 	} {
-		if got := td.due(step.h); got != step.want {
+		if got := td.due(step.h, 0); got != step.want {
 			t.Errorf("step %d, %+v: %v", i, step.h, got)
 		}
 		if step.want {
-			td.done(heap{step.h.cycles + 1, step.h.live, step.h.allocated})
+			td.done(heap{step.h.cycles + 1, step.h.live, step.h.allocated}, 0)
 		}
+	}
+}
+
+func TestNoForcedCollectionWhileGamesRun(t *testing.T) {
+	var td idleCollector
+	garbage := heap{live: 2 << 20, allocated: 1 << 20}
+	for n := range time.Duration(5) {
+		if td.due(garbage, (n+1)*busyCPU) {
+			t.Fatalf("a collection is due in busy interval %d", n)
+		}
+	}
+	if !td.due(garbage, 5*busyCPU+busyCPU/2) {
+		t.Error("no collection is due after the games have ended")
 	}
 }
