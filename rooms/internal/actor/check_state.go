@@ -16,6 +16,10 @@ func checkState(state any) error {
 	if v.Kind() != reflect.Pointer || v.IsNil() {
 		return fmt.Errorf("handler's State returned %T, want a non-nil pointer", state)
 	}
+	return checkOnce(&checkedStates, state, checkStateType)
+}
+
+func checkStateType(state any) error {
 	for p := range codec.FormOf(state).Parts() {
 		why := fault(p)
 		switch {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime/debug"
+	"sync"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
@@ -36,7 +37,7 @@ func (g *game) make(kind rooms.Kind) (err error) {
 	if h == nil {
 		return fmt.Errorf("kind %s: New returned nil", kind.Name)
 	}
-	if err := checkOptionalMethods(h); err != nil {
+	if err := checkOnce(&checkedHandlers, h, checkOptionalMethods); err != nil {
 		return fmt.Errorf("kind %s: %w", kind.Name, err)
 	}
 	g.requested, _ = h.(rooms.Requested)
@@ -56,6 +57,23 @@ func (g *game) make(kind rooms.Kind) (err error) {
 		g.form = &codec.Cache{Form: codec.FormOf(g.state)}
 	}
 	return nil
+}
+
+// The types that have passed a check, as keys. A program has a fixed number of types.
+var checkedHandlers, checkedStates sync.Map
+
+// checkOnce calls check, which must depend only on the type of v, unless that
+// type has passed it before. A failover starts thousands of rooms of one kind.
+func checkOnce[T any](passed *sync.Map, v T, check func(T) error) error {
+	t := reflect.TypeOf(v)
+	if _, ok := passed.Load(t); ok {
+		return nil
+	}
+	err := check(v)
+	if err == nil {
+		passed.Store(t, nil)
+	}
+	return err
 }
 
 // Check returns an error if a kind has methods that would never be called or

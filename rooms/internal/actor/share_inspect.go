@@ -32,7 +32,7 @@ func (s *stateSync) weigh(part []byte, times int) {
 	}
 	w.weights.Use(s.shadow.Plan())
 	w.weights.Add(part, float64(w.sent-w.weighed))
-	gap := min(w.sent/8, weighEvery)
+	gap := min(w.sent/2, weighEvery)
 	w.weighed, w.next = w.sent, w.sent+gap/2+rand.Uint64N(gap+1)
 }
 
