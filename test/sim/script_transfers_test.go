@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -110,6 +111,41 @@ func TestScriptedTokenOfAForgottenMember(t *testing.T) {
 		s.crowd(room)
 		s.wantOneMembership(ann, room, token)
 	})
+}
+
+// finalHall is a hall that closes when it has transferred its members.
+type finalHall struct{ hall }
+
+func (h *finalHall) Command(r rooms.Room, name []byte) ([]byte, error) {
+	defer r.Close("over")
+	return h.hall.Command(r, name)
+}
+
+// A closed room stays loaded until a member that it transferred has followed.
+func TestScriptedCommandForAClosedSource(t *testing.T) {
+	for name, durability := range map[string]rooms.Durability{"journal": rooms.Journal(), "checkpoint": rooms.Checkpoint(time.Second)} {
+		t.Run(name, func(t *testing.T) {
+			runScript(t, 2, func(s *script) {
+				const room = "final/one"
+				s.serve(hallKind, rooms.Kind{Name: "final", New: func() rooms.Handler { return &finalHall{} }, Durability: durability})
+				tab, _ := s.openWithToken(s.newPlayer("ann"), room)
+				tab.Close()
+				for _, c := range []struct {
+					key  string
+					want int
+				}{{"closes", http.StatusOK}, {"", http.StatusNotFound}, {"new", http.StatusNotFound}, {"closes", http.StatusOK}} {
+					began := time.Now()
+					res := s.retry(s.r, http.MethodPost, commandPath(room), c.key, "match")
+					if took := time.Since(began); res.status != c.want || took > time.Second {
+						s.failf(room, "a command with the key %q was answered %s after %s", c.key, res, took)
+					}
+				}
+				if s.hostOf(room) == nil {
+					t.Error("the room has not waited for its member")
+				}
+			})
+		})
+	}
 }
 
 // The source cannot save the target's response, and asks for a seat again after a crash.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -99,6 +100,11 @@ func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
 	if r.actor.Failure() != nil {
 		o.answer <- commandAnswer{}
 		return
+	}
+	_, _, ended := r.actor.Ended()
+	// Without a lease, this instance cannot know that the name has not been reused.
+	if ended && r.lingers() && r.host.lease.Granted() && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom {
+		o.told.Err = wire.Refuse(wire.CodeNoRoom, api.RoomHasClosed)
 	}
 	r.commands = append(r.commands, o)
 }
