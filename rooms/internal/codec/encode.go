@@ -3,6 +3,7 @@ package codec
 import (
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"sync"
@@ -328,6 +329,10 @@ func isZero(v reflect.Value, n *node) bool {
 	switch n.class {
 	case custom:
 		return false
+	case floating: // IsZero is also true of -0
+		return math.Float64bits(v.Float()) == 0
+	case complexes:
+		return math.Float64bits(real(v.Complex()))|math.Float64bits(imag(v.Complex())) == 0
 	case moment:
 		return timeOf(v).IsZero()
 	case list:

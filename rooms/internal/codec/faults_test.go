@@ -283,3 +283,19 @@ func TestPointersToTheSame(t *testing.T) {
 		t.Errorf("%+v %+v, %v, %v", made.A, made.B, marks, err)
 	}
 }
+
+func TestNegativeZeroIsNotOmitted(t *testing.T) {
+	type row struct {
+		F float64    `json:",omitempty"`
+		C complex128 `json:",omitempty"`
+	}
+	zero := math.Copysign(0, -1)
+	in, out := []row{{zero, complex(0, zero)}}, []row{}
+	b, marks, err := FormOf(&in).Append(nil, &in)
+	if err == nil {
+		err = FormOf(&out).Read(b, &marks, &out)
+	}
+	if err != nil || !math.Signbit(out[0].F) || !math.Signbit(imag(out[0].C)) {
+		t.Errorf("got %v, %v, want %v", out, err, in)
+	}
+}
