@@ -267,11 +267,15 @@ func (t *traveler) send(tb *travelerTab, trips int, data []byte) {
 	ended := tb.over() != nil // dropEndedTabs checks why
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// A room remembers only a member's last stay. Another tab may have brought the member back while this one was away.
-	returned := slices.ContainsFunc(t.stops[trips+1:], func(s stop) bool { return s.room == t.stops[trips].room })
-	if err != nil && !ended && !returned && !errors.Is(err, client.ErrClosed) && t.asks[trips] == 1 && t.asks[trips+1] <= 1 {
+	if err != nil && !ended && !t.returnedLocked(trips) && !errors.Is(err, client.ErrClosed) && t.asks[trips] == 1 && t.asks[trips+1] <= 1 {
 		t.s.failf(t.name, "input %s did not settle: %v", data, err)
 	}
+}
+
+// returnedLocked reports whether the member has come back to the room of a stop. Another tab can do that while the one
+// that asked there is disconnected, and a room remembers only a member's last stay.
+func (t *traveler) returnedLocked(trips int) bool {
+	return slices.ContainsFunc(t.stops[trips+1:], func(s stop) bool { return s.room == t.stops[trips].room })
 }
 
 // request asks for a trip by a request, which must be answered unless another tab was faster.
@@ -279,7 +283,7 @@ func (t *traveler) request(tb *travelerTab, trips int, data []byte) {
 	answer, err := tb.room.Request(context.Background(), data)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	lost := hasCode(err, wire.CodeAnswerLost) && t.asks[trips] == 1
+	lost := hasCode(err, wire.CodeAnswerLost) && t.asks[trips] == 1 && !t.returnedLocked(trips)
 	if lost || hasCode(err, wire.CodeRefused) || err == nil && string(answer) != string(data) {
 		t.s.failf(t.name, "request %s was answered %q, %v", data, answer, err)
 	}
