@@ -120,14 +120,13 @@ func (r *room) share(now time.Time) {
 }
 
 // emit waits for a valid lease, and then sends the output whose journal entries are durable. After an error the
-// instance ends and sends nothing more.
+// instance ends. The output stays in the outbox, because a room that is stopped may send more, which builds on it.
 func (r *room) emit(ctx context.Context) error {
 	n := r.out.sendable(r.storedEntry())
 	if n == 0 {
 		return nil
 	}
 	if err := r.host.lease.AwaitValid(ctx); err != nil {
-		r.out.reset()
 		return err
 	}
 	r.flushSome(n)
