@@ -63,7 +63,7 @@ type ClaimRequest struct {
 	// not closed at Floor. Otherwise the result is ErrNoRoom if the incarnation has ended, or else ErrFenced. A retry
 	// with the same nonce and another holder passes the claim to that holder.
 	Restore bool
-	// Guard prevents a store that has rolled back from granting the claim.
+	// Guard prevents a store that is not as the caller observed it, such as after a rollback, from granting the claim.
 	Guard Guard
 }
 
@@ -77,6 +77,9 @@ type Guard struct {
 	Server  string
 	// Epoch is an epoch that the room has had. A store whose record of the room is older returns ErrMissing.
 	Epoch wire.Epoch
+	// Unseen is higher than every incarnation of the room that the caller has seen. A store that has the tombstone of
+	// this incarnation or a later one returns ErrNoRoom: a room has begun and ended since the caller looked.
+	Unseen wire.Incarnation
 }
 
 // ClaimResult is the result of a claim for one room. Err is nil, ErrNoRoom (for ModeJoin), ErrExists (for ModeCreate),

@@ -66,7 +66,7 @@ func (s *Store) claimBatch(ctx context.Context, reqs []snapshot.ClaimRequest, le
 	for i, t := range left {
 		r := reqs[t.index]
 		args := []any{string(r.Holder), uint64(r.Nonce), modeWord(r.Mode), uint64(r.Floor), uint64(r.Incarnation), t.proof, "",
-			r.Restore, r.Guard.Beat, r.Guard.Server, uint64(r.Guard.Epoch)}
+			r.Restore, r.Guard.Beat, r.Guard.Server, uint64(r.Guard.Epoch), uint64(r.Guard.Unseen)}
 		for _, h := range ended {
 			args = append(args, string(h))
 		}

@@ -101,6 +101,9 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, req snapshot.ClaimRequest
 	if r.epoch > 0 && uint64(r.epoch) < uint64(req.Guard.Epoch) {
 		return snapshot.ClaimResult{Err: snapshot.ErrMissing}, nil
 	}
+	if r.closed > 0 && req.Guard.Unseen > 0 && uint64(r.incarnation) >= uint64(req.Guard.Unseen) {
+		return snapshot.ClaimResult{Err: snapshot.ErrNoRoom}, nil
+	}
 	if r.owed {
 		journal, err := readJournal(ctx, tx, req.Room, r.base)
 		if err != nil {

@@ -95,3 +95,20 @@ func testGuardEpoch(t *testing.T, f *fixture) {
 	req.Guard.Epoch = c.Epoch
 	must(t, claim(t, f.b, req).Err)
 }
+
+// testGuardUnseen: a store does not create a room over a tombstone that the caller has not seen.
+func testGuardUnseen(t *testing.T, f *fixture) {
+	c := take(t, f.a, "k/a", nobody).Claim
+	req := snapshot.ClaimRequest{Room: c.Room, Holder: nobody, Mode: wire.ModeJoinOrCreate, Guard: snapshot.Guard{Unseen: c.Incarnation}}
+	open := claim(t, f.b, req)
+	must(t, open.Err)
+	errs, err := f.a.Close(t.Context(), []snapshot.CloseRequest{{Claim: open.Claim}})
+	must(t, errors.Join(append(errs, err)...))
+	if err := claim(t, f.b, req).Err; !errors.Is(err, snapshot.ErrNoRoom) {
+		t.Errorf("claim behind a tombstone: %v", err)
+	}
+	req.Guard.Unseen++
+	if next := claim(t, f.b, req); next.Err != nil || !next.Created {
+		t.Errorf("claim after the tombstone: %+v", next)
+	}
+}

@@ -36,6 +36,7 @@ func Run(t *testing.T, open func(t *testing.T) snapshot.Store) {
 		{"restore and incarnations", testRestoreIncarnations},
 		{"restore under another holder", testRestoreReleases},
 		{"claim of a record that is behind", testGuardEpoch},
+		{"claim behind a tombstone", testGuardUnseen},
 		{"claim bad requests", testClaimBadRequests},
 		{"fencing", testFencing},
 		{"save counts", testSaveCounts},

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 var residentKind = rooms.Kind{Name: "resident", New: func() rooms.Handler { return &register{} }, EmptyAfter: time.Hour}
@@ -42,6 +44,34 @@ func TestScriptedCloseWhileTheHostIsCutOff(t *testing.T) {
 		s.request(http.MethodDelete, roomPath(room), "")
 		if time.Sleep(40 * time.Second); s.hostOf(room) != nil {
 			s.failf(room, "still runs after its close")
+		}
+	})
+}
+
+// Another host runs and ends the match after this one has checked the ticket, and before its claim arrives.
+func TestScriptedMatchEndsBeforeATicketsClaim(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		const room = "gate/match"
+		w, p := creation{s.simulation}, s.newPlayer("friend")
+		s.serveKindsOf(w)
+		ticket, err := w.issue(s.r, p.name, room)
+		s.must(err)
+		claimed := func() { t.Error("the host has not read the room's history") }
+		defer s.at("store.Load", func(*process) {
+			claimed = s.at("store.Claim", func(*process) {
+				req := snapshot.ClaimRequest{Room: room, Holder: "other#1/1", Nonce: 1, Mode: wire.ModeCreate}
+				res, err := s.store.Claim(s.t.Context(), []snapshot.ClaimRequest{req})
+				if err == nil {
+					_, err = s.store.Close(s.t.Context(), []snapshot.CloseRequest{{Claim: res[0].Claim}})
+				}
+				if err != nil || res[0].Err != nil {
+					t.Errorf("run the match: %v, %+v", err, res)
+				}
+			})
+		})()
+		err = w.visit(p, ticket, room)
+		if claimed(); !hasCode(err, wire.CodeEnded) {
+			s.failf(room, "the ticket of an ended match was answered: %v", err)
 		}
 	})
 }

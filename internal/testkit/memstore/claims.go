@@ -46,6 +46,9 @@ func (c *Client) claim(q snapshot.ClaimRequest) (Room, error) {
 	if found && r.Claim.Epoch < q.Guard.Epoch {
 		return Room{}, snapshot.ErrMissing
 	}
+	if r.Closed && q.Guard.Unseen > 0 && r.Claim.Incarnation >= q.Guard.Unseen {
+		return Room{}, snapshot.ErrNoRoom
+	}
 	fresh, err := startsEmpty(r, found, q)
 	if err != nil {
 		return Room{}, err

@@ -132,7 +132,7 @@ func (cl *claimer) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (sn
 		if err := cl.rewriter.ensure(ctx, req.Room); err != nil {
 			return snapshot.ClaimResult{}, fmt.Errorf("%w: %s", errRecovering, err.Error()) // not wrapped: it is not the claim's result
 		}
-		guard.Epoch = req.Guard.Epoch
+		guard.Epoch, guard.Unseen = req.Guard.Epoch, req.Guard.Unseen
 		req.Guard = guard
 	}
 	res, err := cl.requests.Do(ctx, req)
@@ -180,7 +180,12 @@ func answered(err error) bool {
 // one is left from a crash, and is closed first.
 func (cl *claimer) claimFor(ctx context.Context, k rooms.Kind, id wire.RoomID, mode wire.Mode, floor wire.Epoch) (grant,
 	error) {
-	req := snapshot.ClaimRequest{Room: id, Mode: mode, Floor: floor}
+	return cl.claimAs(ctx, k, snapshot.ClaimRequest{Room: id, Mode: mode, Floor: floor})
+}
+
+// claimAs is claimFor with a request, which may have a guard.
+func (cl *claimer) claimAs(ctx context.Context, k rooms.Kind, req snapshot.ClaimRequest) (grant, error) {
+	mode := req.Mode
 	if k.Durability != rooms.None() {
 		return cl.claimStored(ctx, req)
 	}

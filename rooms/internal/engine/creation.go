@@ -54,7 +54,10 @@ func (cl *claimer) closeHalfCreated(ctx context.Context, f *pendingActivation, g
 	return snapshot.ErrNoRoom
 }
 
-var errTicketsRoomEnded = errors.New("the ticket's room has ended")
+var (
+	errTicketsRoomEnded = errors.New("the ticket's room has ended")
+	errHistoryChanged   = errors.New("a room of that name has ended meanwhile")
+)
 
 // claimForActivation is claimFor for an activation. A ticket that was issued before its room existed may create the room until
 // one of that name has been used. If a client creates a room by name, claimForActivation sets f.lastUsed.
@@ -74,7 +77,7 @@ func (cl *claimer) claimForActivation(ctx context.Context, f *pendingActivation)
 	for range storePoll.Attempts(ctx) { // a store that has rolled back may lack the tombstone that voids the ticket
 		open, release := cl.gate.whileOpen(ctx)
 		g, err := cl.claimByHistory(open, f, true)
-		if release(); err == nil || !errors.Is(context.Cause(open), errRecovering) {
+		if release(); err == nil || !errors.Is(context.Cause(open), errRecovering) && !errors.Is(err, errHistoryChanged) {
 			return g, err
 		}
 	}
@@ -87,7 +90,14 @@ func (cl *claimer) claimByHistory(ctx context.Context, f *pendingActivation, tic
 	last, err := cl.historyOf(ctx, f.id)
 	switch {
 	case !ticket, err == nil && last.lastUsed <= f.made.After:
-		g, claimErr := cl.claimFor(ctx, f.kind, f.id, f.mode, f.floor)
+		req := snapshot.ClaimRequest{Room: f.id, Mode: f.mode, Floor: f.floor}
+		if ticket { // if this host pauses now, another may run the whole match
+			req.Guard.Unseen = last.latest + 1
+		}
+		g, claimErr := cl.claimAs(ctx, f.kind, req)
+		if ticket && errors.Is(claimErr, snapshot.ErrNoRoom) {
+			return grant{}, errHistoryChanged
+		}
 		if err == nil && last.marks < maxMarks && time.Since(began) < creationWindow {
 			f.lastUsed = last.lastUsed
 		}

@@ -29,6 +29,7 @@ func marksOf(id wire.RoomID) wire.RoomID { return id + "/unused" }
 
 // nameHistory is what the store knows about the previous rooms of a name.
 type nameHistory struct {
+	latest   wire.Incarnation // 0 if there is none
 	lastUsed wire.Incarnation // no later one has had a member
 	ended    bool             // the latest has a tombstone
 	marks    int
@@ -36,7 +37,7 @@ type nameHistory struct {
 
 func (cl *claimer) historyOf(ctx context.Context, id wire.RoomID) (nameHistory, error) {
 	l, err := cl.loadLatest(ctx, id)
-	p := nameHistory{lastUsed: max(l.Claim.Incarnation, neverUsed), ended: l.Closed}
+	p := nameHistory{latest: l.Claim.Incarnation, lastUsed: max(l.Claim.Incarnation, neverUsed), ended: l.Closed}
 	if err != nil || !p.ended || cl.receipts == nil {
 		return p, err
 	}

@@ -3,7 +3,8 @@
 -- ARGV 1 holder, 2 nonce, 3 mode (join|create|either), 4 floor,
 --      5 incarnation of a live copy or 0, 6 nonce whose holder is known to have
 --      ended or "", 7 "lost" if what is beside the room is, 8 "1" to restore,
---      9 beat, 10 server and 11 epoch of the guard, 12.. holders known to have ended
+--      9 beat, 10 server, 11 epoch and 12 unseen incarnation of the guard,
+--      13.. holders known to have ended
 -- Run alone, it ends its answer as load does.
 if KEYS[3] and (tonumber(redis.call('GET', KEYS[3]) or '0') < tonumber(ARGV[9]) or server() ~= ARGV[10]) then
 	return {'ROLLBACK'}
@@ -41,6 +42,7 @@ if held == nonce and (owner == holder or restore and epoch == floor + 1) then
 end
 
 if epoch > 0 and epoch < tonumber(ARGV[11]) then return {'LOST'} end
+if closed and tonumber(ARGV[12]) > 0 and inc >= tonumber(ARGV[12]) then return {'NOROOM'} end
 
 -- A live copy claimed it again after the store had lost it, and ended before it
 -- could save: there is a record, and no state. Only to create it is an answer.
@@ -64,7 +66,7 @@ end
 
 if open and not restore and owner ~= holder and held ~= ARGV[6] then
 	local ended = false
-	for i = 12, #ARGV do ended = ended or owner == ARGV[i] end
+	for i = 13, #ARGV do ended = ended or owner == ARGV[i] end
 	if not ended then return {'HELD', owner, number(epoch), held} end
 end
 
