@@ -97,6 +97,7 @@ func parse(args []string, p *plan, w io.Writer) (options, error) {
 	f.IntVar(&p.Size, "size", p.Size, "state size in bytes")
 	f.IntVar(&p.Messages, "messages", p.Messages, "states per tick")
 	f.DurationVar(&p.Duration, "duration", p.Duration, "duration of the measurement")
+	f.DurationVar(&p.Heartbeat, "heartbeat", 0, "the gateway's --heartbeat: idle clients only answer its pings, as the JavaScript client does; 0: they ping every 15 s")
 	f.Float64Var(&p.Slow, "slow", p.Slow, "fraction of slow clients")
 	f.Float64Var(&p.Churn, "churn", p.Churn, "reconnects per second")
 	f.IntVar(&p.Joining, "joining", p.Joining, "concurrent connection attempts")

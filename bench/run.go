@@ -34,6 +34,7 @@ func (r *runner) run(ctx context.Context, name string, p plan) (result, error) {
 	sys, err := system.Start(ctx, name, system.Params{
 		Dir: r.dir, Binaries: r.programs, Pin: p.Pin, Tick: p.Tick, Size: p.Size,
 		Messages: p.Messages, Reliable: p.Reliable, Echo: p.Echo, Gateways: p.Gateways, Store: p.Store, TLS: p.TLS, World: p.World,
+		Heartbeat: p.Heartbeat,
 	})
 	if err != nil {
 		return res, err
@@ -50,7 +51,7 @@ func (r *runner) run(ctx context.Context, name string, p plan) (result, error) {
 	clients, err := load.New(load.Config{
 		Protocol: sys.Protocol, Addrs: sys.Addrs, Clients: p.Clients, PerRoom: p.PerRoom, Seats: p.Seats,
 		Rate: p.Rate, Echo: p.Echo, PingPong: p.PingPong, Slow: p.Slow, Churn: p.Churn, Joining: p.Joining, Sources: p.Sources,
-		TLS: p.TLS, Sessions: sessions,
+		TLS: p.TLS, Sessions: sessions, Passive: p.Heartbeat > 0,
 		Progress: func(s load.Stats) {
 			r.progress.play(name, s)
 			if p.Watch && s.Playing && s.For >= watched {
@@ -90,7 +91,7 @@ func (r *runner) run(ctx context.Context, name string, p plan) (result, error) {
 	if err := profiled(); err != nil {
 		return res, err
 	}
-	if _, err := clients.Play(ctx, warmUp); err != nil {
+	if _, err := clients.Play(ctx, max(warmUp, p.Heartbeat*3/4)); err != nil {
 		return res, fmt.Errorf("%s: %w", name, err)
 	}
 	err = r.measure(ctx, sys, clients, p, joined, empty, &res)

@@ -40,6 +40,8 @@ type plan struct {
 	Store    string        `json:"store"`
 	World    string        `json:"world,omitempty"` // kind of room, in place of one that sends states of Size bytes
 	Pin      bool          `json:"pin"`
+
+	Heartbeat time.Duration `json:"heartbeat,omitempty"` // of the gateway, if it pings the clients
 }
 
 // members counts the memberships.

@@ -147,7 +147,9 @@ func (c *conn) touch(now time.Time) { c.lastRead.Store(uint32(c.since(now).Milli
 func (c *conn) since(now time.Time) time.Duration { return now.Sub(c.g.start) }
 
 // idle returns the time since the client's last message. It is correct for up to 24 days.
-func (c *conn) idle() time.Duration {
-	heard := c.lastRead.Load()
-	return time.Duration(int32(uint32(time.Since(c.g.start).Milliseconds())-heard)) * time.Millisecond
+func (c *conn) idle() time.Duration { return c.idleAt(time.Now()) }
+
+// idleAt is like idle at the given time. It is negative if a message has arrived since.
+func (c *conn) idleAt(now time.Time) time.Duration {
+	return time.Duration(int32(uint32(c.since(now).Milliseconds())-c.lastRead.Load())) * time.Millisecond
 }

@@ -103,11 +103,11 @@ func TestPongsNeedNoGoroutine(t *testing.T) {
 	c := n.conns.all()[0]
 	for range 10 {
 		c.touch(time.Now().Add(-n.limits.Heartbeat))
-		n.sweepConns(0)
+		newHeartbeats(&n.conns, &n.limits, n.metrics, nil).scan(t.Context())
 		if err := p.readAlive(t); err != nil { // which answers the ping
 			t.Fatal(err)
 		}
-		until(t, "the pong is heard", func() bool { return c.idle() < n.quietAfter() })
+		until(t, "the pong is heard", func() bool { return c.idle() < n.limits.quietAfter() })
 		if got := readers(); got != 0 || n.watched() != 1 {
 			t.Fatalf("%d goroutines read pongs, and loops watch %d connections", got, n.watched())
 		}

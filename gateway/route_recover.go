@@ -209,7 +209,7 @@ func (rec *recovery) endIfFinal(e *wire.Error) bool {
 	return true
 }
 
-// noteBroken records, for sendWaitingLocked, whether the last attempt found the room broken. Its members stay
+// noteBroken records, for queueWaitingLocked, whether the last attempt found the room broken. Its members stay
 // connected: they get the room back once it is repaired, and no other gateway would have it sooner.
 func (rec *recovery) noteBroken(err error) bool {
 	r := rec.route

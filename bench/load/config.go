@@ -17,6 +17,7 @@ type Config struct {
 	Rate     float64 // inputs a second of each membership
 	Echo     bool    // rooms answer each input and have no states
 	PingPong bool    // each answer brings the next input
+	Passive  bool    // clients without inputs only answer pings, and send none
 	Slow     float64 // share of the clients that hardly read once joined
 	Churn    float64 // connections a second that end and come again
 	Joining  int     // connections that are made at once; default 64

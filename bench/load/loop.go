@@ -188,7 +188,7 @@ func (l *Loop) sendDue(now time.Time) {
 			l.trickle(c)
 		case l.cfg.Rate > 0:
 			l.input(c, due.UnixNano())
-		default:
+		case !l.cfg.Passive:
 			l.send(c, l.cfg.Protocol.Ping(l.scratch[:0]))
 		}
 	}

@@ -3,12 +3,14 @@
 package system
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/bench/load"
 )
@@ -77,7 +79,8 @@ func (s *System) startLimpet(ctx context.Context, p Params) error {
 		}
 		gateway := append(append([]string{p.Binaries + "/gatewayd"}, common(last)...), "--listen", net.addr(last, portPublic))
 		if !p.Ordinary {
-			gateway = append(gateway, "--connection-frames", "100000", "--connection-bytes", "100000000", "--heartbeat", "1m",
+			gateway = append(gateway, "--connection-frames", "100000", "--connection-bytes", "100000000",
+				"--heartbeat", cmp.Or(p.Heartbeat, time.Minute).String(),
 				"--join-within", "1m", "--accepts", "1000000", "--admits", "1000000") // storms are to be measured, not paced
 		}
 		if p.TLS {

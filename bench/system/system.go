@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/bench/load"
 )
@@ -31,6 +32,8 @@ type Params struct {
 	Store    string
 	TLS      bool // to players
 	Ordinary bool // the ordinary game, with default settings
+
+	Heartbeat time.Duration // of Limpet's gateways; default one minute
 }
 
 // System runs and can be loaded.

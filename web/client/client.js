@@ -197,7 +197,7 @@ export class Client extends Emitter {
     this.state = 'connecting';
     this.attempts += 1;
     this.url = this.#addresses.next();
-    const { agent = `limpet-js/${VERSION}`, tokenMs = TOKEN_MS, helloMs = HELLO_MS, pingMs = 2_000 } = this.options;
+    const { agent = `limpet-js/${VERSION}`, tokenMs = TOKEN_MS, helloMs = HELLO_MS, pingMs } = this.options;
     let connection;
     try {
       if (this.#probes.due(this.url) && !await this.#probes.answered(this.url)) throw new Error(this.#refusals.why(this.url) ?? `no gateway answers at ${this.url}`);

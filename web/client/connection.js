@@ -7,6 +7,9 @@ import { Outbox } from './outbox.js';
 const NEVER_OPENED = 'no gateway answers, or it does not allow this origin (--origins)';
 const NO_ANSWER = 'no gateway answers';
 const CLOSE_MS = 1_000; // from an error to the close that should follow
+const PING_MS = 2_000;
+const GATEWAY_PINGS_SINCE = 3; // the minor version
+const MIN_IDLE_HEARTBEAT = 5_000; // gateways look for idle clients only once per second
 
 /**
  * One WebSocket from hello to end. It says hello, answers for the heartbeat,
@@ -17,6 +20,11 @@ export class Connection {
   #timer = null; // of the next beat
   #lookedAt = 0;
   #quiet = 0; // ms without a message, as #beat counts them
+  #used = true; // since the last beat, for anything but heartbeats
+  #usedAt = 0;
+  #keptAliveAt = -Infinity;
+  /** @type {?number} */
+  #rtt = null;
   #deadlines = new Map(); // what is waited for -> function that cancels the wait
 
   constructor({ url, socket, env, hello, openMs, helloMs, pingMs, onWelcome, onFrame, onEnd }) {
@@ -24,7 +32,6 @@ export class Connection {
     this.#out = new Outbox(socket, env);
     this.welcome = this.told = null;
     this.opened = this.ended = false;
-    this.rtt = null;
     this.heardAt = env.now();
     socket.binaryType = 'arraybuffer';
     socket.onopen = () => this.#opened(hello);
@@ -35,11 +42,23 @@ export class Connection {
     this.#within(helloMs, 'welcome', () => this.end('timeout waiting for the welcome frame'));
   }
 
+  /** The smoothed round-trip time. Reading it keeps it up to date. */
+  get rtt() {
+    this.#used = true;
+    return this.#rtt;
+  }
+
   /** Sends a request, ahead of all inputs that wait. */
-  send(frame) { if (!this.ended) this.#out.send(frame); }
+  send(frame) {
+    this.#used = true;
+    if (!this.ended) this.#out.send(frame);
+  }
 
   /** Sends a room's inputs when their turn comes. */
-  queue(room) { if (!this.ended) this.#out.queue(room); }
+  queue(room) {
+    this.#used = true;
+    if (!this.ended) this.#out.queue(room);
+  }
 
   /** Sends no inputs for so many milliseconds. */
   rest(ms) { this.#out.rest(ms); }
@@ -96,8 +115,9 @@ export class Connection {
       this.end(`bad frame: ${err.message}`);
       return;
     }
-    if (!frame) return;
-    if (frame.type === Type.Welcome) this.#welcomed(frame);
+    if (frame && frame.type !== Type.Pong) this.#used = true;
+    if (!frame) this.#keptAlive();
+    else if (frame.type === Type.Welcome) this.#welcomed(frame);
     else if (frame.type === Type.Pong) this.#ponged(frame.echo);
     else if (this.welcome || frame.type === Type.Error || frame.type === Type.GoAway) this.onFrame(frame);
   }
@@ -123,18 +143,38 @@ export class Connection {
       this.end('silent');
       return;
     }
-    this.#out.ping();
+    if (this.#used) this.#usedAt = now;
+    this.#used = false;
+    if (!this.#idle(now) || this.#quiet >= this.heartbeat) this.#out.ping();
+    this.#beatLater();
+  }
+
+  /**
+   * Reports whether the heartbeat is left to the gateway, whose pings cost it less than answering ours.
+   * @param {number} now
+   */
+  #idle(now) {
+    return this.pingMs === undefined && this.welcome?.minor >= GATEWAY_PINGS_SINCE && this.heartbeat >= MIN_IDLE_HEARTBEAT &&
+      !this.#used && now - this.#usedAt >= this.heartbeat;
+  }
+
+  // A frame of an unknown type accompanies each WebSocket ping. If they repeat quickly, the gateway is missing the pongs.
+  #keptAlive() {
+    const now = this.heardAt;
+    if (!this.#idle(now)) return;
+    if (now - this.#keptAliveAt < this.heartbeat / 2) this.#out.ping();
+    this.#keptAliveAt = this.#lookedAt = now;
     this.#beatLater();
   }
 
   #beatLater() {
     this.env.clearTimeout(this.#timer);
-    this.#timer = this.env.setTimeout(() => this.#beat(), Math.min(this.pingMs, this.heartbeat / 2));
+    this.#timer = this.env.setTimeout(() => this.#beat(), Math.min(this.pingMs ?? PING_MS, this.heartbeat / 2));
   }
 
   #ponged(echo) {
     const sample = this.env.now() - echo / 1000;
-    if (sample >= 0) this.rtt = this.rtt === null ? sample : this.rtt * 0.7 + sample * 0.3;
+    if (sample >= 0) this.#rtt = this.#rtt === null ? sample : this.#rtt * 0.7 + sample * 0.3;
     this.#out.ponged(echo);
     // In hidden pages, browsers slow down timers set by timers, but hardly those set by messages.
     if (!this.ended) this.#beatLater();

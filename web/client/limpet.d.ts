@@ -61,7 +61,10 @@ export interface ClientOptions {
   helloMs?: number;
   /** Timeout for the token function, in milliseconds, after which it is retried; default 10000. */
   tokenMs?: number;
-  /** Ping interval in milliseconds, limited to half of the gateway's heartbeat interval; default 2000. */
+  /**
+   * Ping interval in milliseconds, limited to half of the gateway's heartbeat interval. By default it is 2000, and pings
+   * pause while nothing is sent or received and `rtt` is not read. The gateway then keeps the connection alive.
+   */
   pingMs?: number;
 }
 
