@@ -86,7 +86,7 @@ func frameOf(msg []byte) *frame {
 type encoder interface{ Append([]byte) []byte }
 
 // encode returns a frame for one of the gateway's own messages.
-func encode(e encoder) *frame {
+func encode[E encoder](e E) *frame {
 	b := encodings.Get().(*[]byte)
 	msg := e.Append((*b)[:0])
 	f := frameOf(msg)

@@ -44,11 +44,11 @@ type hops struct {
 }
 
 // readHops reads X-Forwarded-For or, if that is absent, Forwarded.
-func readHops(h http.Header) *hops {
+func readHops(h http.Header) hops {
 	if lines := h["X-Forwarded-For"]; len(lines) > 0 {
-		return &hops{list: strings.Join(lines, ",")}
+		return hops{list: strings.Join(lines, ",")}
 	}
-	return &hops{list: strings.Join(h["Forwarded"], ","), standard: true}
+	return hops{list: strings.Join(h["Forwarded"], ","), standard: true}
 }
 
 // takeNearest removes the nearest hop and returns its address. It returns the zero Addr if no hop is left or the hop

@@ -123,10 +123,14 @@ func (t *Signer) appendSignature(b []byte, k tokenKey, body []byte) []byte {
 	return m.Sum(b)
 }
 
+var scratches = sync.Pool{New: func() any { return new([512]byte) }}
+
 // Issue encodes and signs a token.
 func (t *Signer) Issue(v Token) []byte {
 	be := binary.BigEndian
-	b := make([]byte, 0, 256)
+	scratch := scratches.Get().(*[512]byte)
+	defer scratches.Put(scratch)
+	b := scratch[:0]
 	key := (*t.keys.Load())[0]
 	version := byte(tokenVersion)
 	if v.Invited {

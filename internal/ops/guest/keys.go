@@ -69,7 +69,9 @@ func (k key) hash(a netip.Addr) string {
 		clear(b[8:])
 	}
 	k.address.Encrypt(b[:], b[:])
-	return k.prefix + coding.EncodeToString(b[:nameBytes-tagBytes])
+	var name [len(addressPrefix) + nameLen]byte
+	coding.Encode(name[copy(name[:], k.prefix):], b[:nameBytes-tagBytes])
+	return string(name[:])
 }
 
 // Address returns the hash of an address, or "" for the zero address.

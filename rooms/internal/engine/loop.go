@@ -144,7 +144,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		if ev.kind == evInput && len(r.out.items) > said {
 			r.in.answered = true
 		}
-		r.in.answers = r.in.answers || len(r.out.items) > said
+		r.in.answers = r.in.answers || len(r.out.items) > said && ev.kind != evAttach // attaches come in waves
 		if err == nil {
 			err = r.failed()
 		}
