@@ -84,6 +84,7 @@ func readLimit(root fs.FS, name string) int64 {
 const (
 	idleCheckInterval = 2 * time.Second
 	minGarbage        = 512 << 10 // bytes of garbage that justify a collection
+	minIdleGarbage    = 2 << 20   // the same without a burst: gossip and health checks produce some all the time
 	busyAllocation    = 2 << 20   // bytes allocated per interval from which the process is busy
 	// busyCPU is the same for CPU time. Running games allocate almost nothing, and a collection would delay their ticks.
 	busyCPU = idleCheckInterval / 20
@@ -142,7 +143,11 @@ func (t *idleCollector) due(now heap, cpu time.Duration) bool {
 	if t.last, t.cpu = now, cpu; !quiet {
 		t.rests = 0
 	}
-	return quiet && (t.rests == 1 || now.allocated-t.since >= max(minGarbage, now.live/8))
+	least := max(minGarbage, now.live/8)
+	if t.rests > 1 {
+		least = max(least, minIdleGarbage)
+	}
+	return quiet && (t.rests == 1 || now.allocated-t.since >= least)
 }
 
 // done records the heap after a collection that was due.

@@ -68,6 +68,8 @@ func TestTidyWaitsForQuietAndGarbage(t *testing.T) {
 		{heap{9, 30 * mib, 400 * mib}, true},
 		{heap{10, 2 * mib, 401 * mib}, true}, // every interval
 		{heap{11, 2 * mib, 401*mib + mib/4}, false},
+		{heap{11, 2 * mib, 402 * mib}, false}, // what an idle process produces
+		{heap{11, 2 * mib, 403 * mib}, true},
 	} {
 		if got := td.due(step.h, 0); got != step.want {
 			t.Errorf("step %d, %+v: %v", i, step.h, got)

@@ -1,11 +1,11 @@
 package pressure
 
 import (
-	"bufio"
 	"bytes"
 	"os"
 	"runtime/metrics"
 	"strconv"
+	"sync"
 )
 
 // memory is the process's memory usage, in bytes.
@@ -43,18 +43,25 @@ func readMemory() memory {
 
 // resident returns the process's resident memory, excluding mapped files, or 0 if unknown.
 func resident() (sum int64) {
-	status, err := os.ReadFile("/proc/self/status")
+	f, err := os.Open("/proc/self/status")
 	if err != nil {
 		return 0
 	}
-	for lines := bufio.NewScanner(bytes.NewReader(status)); lines.Scan(); {
-		f := bytes.Fields(lines.Bytes())
-		if len(f) < 2 || string(f[0]) != "RssAnon:" && string(f[0]) != "RssShmem:" {
-			continue
-		}
-		if kib, err := strconv.ParseInt(string(f[1]), 10, 64); err == nil {
+	defer func() { _ = f.Close() }()
+	status := statusBuffers.Get().(*bytes.Buffer)
+	defer statusBuffers.Put(status)
+	status.Reset()
+	if _, err := status.ReadFrom(f); err != nil {
+		return 0
+	}
+	for _, name := range []string{"\nRssAnon:", "\nRssShmem:"} {
+		_, rest, _ := bytes.Cut(status.Bytes(), []byte(name))
+		value, _, _ := bytes.Cut(rest, []byte("kB"))
+		if kib, err := strconv.ParseInt(string(bytes.TrimSpace(value)), 10, 64); err == nil {
 			sum += kib << 10
 		}
 	}
 	return sum
 }
+
+var statusBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
