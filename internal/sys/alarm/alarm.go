@@ -57,8 +57,13 @@ func (a *Alarm) clear() {
 	}
 }
 
-// alarmHeap orders alarms by time.
-type alarmHeap []*Alarm
+// alarmHeap orders alarms by time. It has a copy of each time, because reading an alarm is a cache miss.
+type alarmHeap []entry
+
+type entry struct {
+	at    time.Duration
+	alarm *Alarm
+}
 
 var _ heap.Interface = (*alarmHeap)(nil)
 
@@ -67,21 +72,21 @@ func (q alarmHeap) Less(i, j int) bool { return q[i].at < q[j].at }
 
 func (q alarmHeap) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
-	q[i].i, q[j].i = i, j
+	q[i].alarm.i, q[j].alarm.i = i, j
 }
 
 // Push implements heap.Interface.
 func (q *alarmHeap) Push(x any) {
 	a := x.(*Alarm)
 	a.i = len(*q)
-	*q = append(*q, a)
+	*q = append(*q, entry{a.at, a})
 }
 
 // Pop implements heap.Interface.
 func (q *alarmHeap) Pop() any {
 	last := len(*q) - 1
-	a := (*q)[last]
-	(*q)[last] = nil
+	a := (*q)[last].alarm
+	(*q)[last] = entry{}
 	*q = (*q)[:last]
 	a.i = notSet
 	return a

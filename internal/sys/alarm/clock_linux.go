@@ -86,6 +86,7 @@ func (c *Clock) set(a *Alarm, at time.Duration) {
 	if a.at = at; a.i == notSet {
 		heap.Push(&c.due, a)
 	} else {
+		c.due[a.i].at = at
 		heap.Fix(&c.due, a.i)
 	}
 	if a.i == 0 {
