@@ -56,6 +56,25 @@ func (h *heads) changes(b []byte, t *table, i, from, to int) []byte {
 	return b
 }
 
+// run is changes for the rows below end that directly follow the last one, as
+// long as the same numbers have changed. That is the case where everything moves.
+func (h *heads) run(b []byte, t *table, end, from, to int) []byte {
+	set, i := h.set, h.last+1
+	if set == 0 || set != t.set {
+		return b
+	}
+	was, is := &t.sides[from], &t.sides[to]
+	before, after, cells, width, keyed := was.nums, is.nums, t.cells, t.rows.nums, t.form.keyed()
+	for ; i < end && t.changed[i] == set && (!keyed || was.live[i] != 0 && is.live[i] != 0); i++ {
+		b = append(b, 1<<2|rowAgain)
+		for _, c := range cells {
+			b = appendDifference(b, int64(after[i*width+c]-before[i*width+c]))
+		}
+	}
+	h.last = i - 1
+	return b
+}
+
 // rowChanges encodes the delta of a row, which is empty if it is unchanged.
 func (t *table) rowChanges(b []byte, i, from, to int) []byte {
 	switch set := t.changedIn(i); {

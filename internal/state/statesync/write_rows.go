@@ -54,7 +54,8 @@ func (t *table) changes(b []byte, from, to int) []byte {
 	was, is := &t.sides[from], &t.sides[to]
 	h := heads{last: -1, at: -1}
 	dirty, n, known := t.dirty(len(is.live))
-	for i := range n {
+	for k := 0; k < n; k++ {
+		i := k
 		if known {
 			i = int(dirty[i])
 		}
@@ -65,7 +66,10 @@ func (t *table) changes(b []byte, from, to int) []byte {
 		case was.live[i] == 0:
 			b = t.newRow(h.append(b, i, rowNew), to, i)
 		default:
-			b = h.changes(b, t, i, from, to)
+			if b = h.changes(b, t, i, from, to); !known && h.last == i {
+				b = h.run(b, t, n, from, to)
+				k = h.last
+			}
 		}
 	}
 	b = append(b, 0)
@@ -125,12 +129,17 @@ func (t *table) listChanges(b []byte, from, to int) []byte {
 	}
 	h := heads{last: -1, at: -1}
 	dirty, count, known := t.dirty(n)
-	for i := range count {
+	for k := 0; k < count; k++ {
+		i := k
 		if known {
 			i = int(dirty[i])
 		}
-		if i < n {
-			b = h.changes(b, t, i, from, to)
+		if i >= n {
+			continue
+		}
+		if b = h.changes(b, t, i, from, to); !known && h.last == i {
+			b = h.run(b, t, n, from, to)
+			k = h.last
 		}
 	}
 	return append(b, 0)
