@@ -34,6 +34,7 @@ var ordinaryAims = map[[2]int]float64{{15, 8}: 0.55, {60, 2}: 0.45}
 type ordinaryCost struct {
 	cpu      float64 // of the servers, in percent of one CPU
 	perState float64 // the same in microseconds per state received
+	store    float64 // Redis, in percent of one CPU
 	bytes    float64 // per state
 	p50, p99 float64 // from input to state, in milliseconds
 }
@@ -100,6 +101,7 @@ func (r *ordinaryRun) round(ctx context.Context, round int, all *figures) (err e
 		}
 	}
 	add("% of one CPU", 0, func(c ordinaryCost) float64 { return c.cpu })
+	all.add(fmt.Sprintf("ordinary game, %d rooms of %d: Redis, %% of one CPU", r.rooms, r.perRoom), none, costs[0].store)
 	add("us of CPU per state", ordinaryAims[[2]int{r.rooms, r.perRoom}], func(c ordinaryCost) float64 { return c.perState })
 	add("bytes per state", 0.37, func(c ordinaryCost) float64 { return c.bytes })
 	add("input to state p50, ms", 0, func(c ordinaryCost) float64 { return c.p50 })
@@ -124,12 +126,14 @@ func (r *ordinaryRun) play(ctx context.Context, name string) (c ordinaryCost, er
 		return c, err
 	}
 	before, errBefore := cpuOf(s.Procs)
+	storeBefore, errStoreBefore := cpuOf(s.Others)
 	began := time.Now()
 	errWait := r.wait(ctx, s)
 	after, errAfter := cpuOf(s.Procs)
+	storeAfter, errStoreAfter := cpuOf(s.Others)
 	took := time.Since(began)
 	played, err := players.Take()
-	if err := errors.Join(errBefore, errWait, errAfter, err); err != nil {
+	if err := errors.Join(errBefore, errWait, errAfter, errStoreBefore, errStoreAfter, err); err != nil {
 		return c, err
 	}
 	n := len(played.Latencies)
@@ -140,7 +144,7 @@ func (r *ordinaryRun) play(ctx context.Context, name string) (c ordinaryCost, er
 	cpu, states := (after - before).Seconds(), float64(played.States)
 	c = ordinaryCost{
 		cpu: 100 * cpu / took.Seconds(), perState: 1e6 * cpu / states, bytes: float64(played.Bytes) / states,
-		p50: played.Latencies[n/2], p99: played.Latencies[n*99/100],
+		p50: played.Latencies[n/2], p99: played.Latencies[n*99/100], store: 100 * (storeAfter - storeBefore).Seconds() / took.Seconds(),
 	}
 	fmt.Fprintf(os.Stderr, "%s: %.1f %% of a CPU, %.1f states per second and player, input to state p50 %.1f ms, p99 %.1f ms\n",
 		name, c.cpu, states/took.Seconds()/float64(r.rooms*r.perRoom), c.p50, c.p99)

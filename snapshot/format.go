@@ -57,6 +57,11 @@ func AppendEncoded(b []byte, h Header, state []byte) ([]byte, error) {
 	return appendEncoded(b, h, state, appendCompressed)
 }
 
+// AppendUncompressed is like AppendEncoded, but never compresses the state.
+func AppendUncompressed(b []byte, h Header, state []byte) ([]byte, error) {
+	return appendEncoded(b, h, state, func(b, state []byte) ([]byte, uint8) { return append(b, state...), 0 })
+}
+
 func appendEncoded(b []byte, h Header, state []byte, appendBody func(b, state []byte) ([]byte, uint8)) ([]byte, error) {
 	if err := wire.CheckKind(h.Kind); err != nil {
 		return nil, fmt.Errorf("encode checkpoint: %w", err)

@@ -207,3 +207,6 @@ func (r *Room) onTimer(t timer) {
 		r.call(callOf(callTimer, 0, t.Name, uint64(t.Due)), t.Name, func() { h.Timer(r, t.Name) })
 	}
 }
+
+// HasStart reports whether the handler is a rooms.Starter.
+func (r *Room) HasStart() bool { return is[rooms.Starter](r.game.handler) }

@@ -264,6 +264,9 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 	}
 	stopped := r.actor.Stopped()
 	r.usage, r.lastUsed = usageOf(f, &g), f.lastUsed
+	if f.floor > 0 && g.Data != nil && !stopped && !f.unrequested && h.table.starting() >= massFailover {
+		r.postponeFirstSave()
+	}
 	if !h.addLive(r) {
 		r.discard()
 		return directory.Location{}, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 100,

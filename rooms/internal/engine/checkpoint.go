@@ -18,7 +18,7 @@ import (
 type checkpointState struct {
 	seq uint64
 	due time.Time // earliest time of the next, unless that is urgent
-	// stale is when to save a room that is unchanged since it was adopted. It is zero unless the store has that state.
+	// stale is when to save a room that is unchanged since it started. It is zero unless the store has that state.
 	stale time.Time
 
 	cut     actor.CheckpointMark // what it covers
@@ -34,6 +34,8 @@ type checkpointState struct {
 	refused    bool // it was rejected, so durable acks pause
 	reclaiming bool // the store lost the room, and a new claim is in flight
 	repeat     repeatState
+
+	compression compression
 }
 
 // refusedRetry is the delay before a rejected checkpoint is retried, in case the state has become acceptable.
@@ -70,6 +72,19 @@ func (r *room) asStored() bool {
 	return !r.save.stale.IsZero() && !r.save.again && !r.actor.Changed()
 }
 
+const (
+	massFailover  = 4 // rooms that start concurrently
+	failoverPause = 3 * time.Second
+)
+
+// postponeFirstSave is for a room that is restored along with many others, which its checkpoint would delay. While it
+// is unchanged, the checkpoint would add only the new epoch. A change is saved within the interval as usual.
+func (r *room) postponeFirstSave() {
+	if !r.journaled() && !r.actor.HasStart() { // what Start changes may differ next time
+		r.save.stale = later(r.save.due, r.began.Add(failoverPause+spread(r.id, failoverPause)))
+	}
+}
+
 // cutPause is the minimum time between checkpoints that truncate the journal.
 const cutPause = 100 * time.Millisecond
 
@@ -93,7 +108,7 @@ func (r *room) checkpoint(now time.Time) {
 		if aside = len(body) >= sealAside && len(*sub.rest.state) <= snapshot.MaxState; aside {
 			return nil
 		}
-		return sub.seal()
+		return r.sealSmall(sub)
 	})
 	if err != nil {
 		sub.giveBack()

@@ -23,6 +23,7 @@ type unsealed struct {
 	state   *[]byte // from pool
 	pool    *sync.Pool
 	encoder *snapshot.Encoder // nil unless the body is large
+	plain   bool              // skip compression
 	metrics *kindMetrics
 	req     snapshot.SaveRequest // without its data
 }
@@ -31,6 +32,7 @@ type unsealed struct {
 func (r *room) beginSave(now time.Time, c snapshot.Claim, body []byte, cut actor.CheckpointMark) unsealed {
 	s := &r.save
 	s.seq++
+	s.compression.skipped = false
 	r.journal.entries, r.journal.bytes = 0, 0
 	r.journal.partial = r.actor.Journaled() && r.actor.Waiting() > 0
 	s.cut, s.bytes, s.encoded, s.due, s.stale = cut, int32(min(len(body), math.MaxInt32)), now, r.nextSave(now), time.Time{}
@@ -55,6 +57,8 @@ func (u *unsealed) seal(b []byte) (snapshot.SaveRequest, error) {
 	encode := snapshot.AppendEncoded
 	if u.encoder != nil {
 		encode = u.encoder.Append
+	} else if u.plain {
+		encode = snapshot.AppendUncompressed
 	}
 	data, err := encode(b, head, *u.state)
 	u.pool.Put(u.state)

@@ -261,7 +261,7 @@ func (r *room) stopAndSave() error {
 		defer cancel()
 		err = r.host.claims.tombstone(ctx, r.claim)
 		r.leaveTasks()
-	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() ||
+	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() || r.save.compression.worthRepeating() ||
 		time.Since(r.save.stored) < recentWritesFor):
 		err = r.lastSave(r.claim)
 	}

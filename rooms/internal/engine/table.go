@@ -99,6 +99,13 @@ func (t *roomTable) find(id wire.RoomID) *room {
 	return t.live[id]
 }
 
+// starting counts the pending activations.
+func (t *roomTable) starting() int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.pending)
+}
+
 // wakeAll wakes every room, so that it sees a change in the host's state.
 func (t *roomTable) wakeAll() {
 	for _, r := range t.all() {

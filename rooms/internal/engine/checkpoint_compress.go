@@ -1,0 +1,51 @@
+package engine
+
+import (
+	"cmp"
+
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// Compressing a small state costs more than encoding and storing it, and gains little if it consists of positions or
+// IDs. So the periodic checkpoints of such a room, which the next one replaces, are stored uncompressed.
+
+// skipCompressions is the number of checkpoints after which compression is tried again.
+const skipCompressions = 30
+
+// compression decides which of a room's periodic checkpoints are compressed.
+type compression struct {
+	skips   uint8 // left
+	kib     uint8 // size of the state that was last compressed, rounded up
+	skipped bool  // the room's latest checkpoint is uncompressed
+}
+
+// skip reports whether to store a state of the given size uncompressed. limit is Config.CheckpointBytes.
+func (c *compression) skip(size, limit int) bool {
+	c.skipped = c.skips > 0 && size <= 2*int(c.kib)<<10 && size <= cmp.Or(limit, snapshot.DefaultMaxBytes)/2
+	if c.skipped {
+		c.skips--
+	}
+	return c.skipped
+}
+
+// tried records the sizes of a state, which must be below 255 KiB, and of its compressed checkpoint.
+func (c *compression) tried(size, stored int) {
+	*c = compression{kib: uint8(size>>10 + 1)}
+	if 2*stored > size {
+		c.skips = skipCompressions
+	}
+}
+
+// worthRepeating reports whether a room that is unloaded should replace its latest checkpoint with a compressed one.
+func (c *compression) worthRepeating() bool { return c.skipped && c.kib > 2 }
+
+// sealSmall seals a checkpoint in the room's loop.
+func (r *room) sealSmall(sub *submission) error {
+	c, size := &r.save.compression, len(*sub.rest.state)
+	sub.rest.plain = c.skip(size, r.host.cfg.CheckpointBytes)
+	err := sub.seal()
+	if err == nil && !c.skipped {
+		c.tried(size, len(sub.data))
+	}
+	return err
+}

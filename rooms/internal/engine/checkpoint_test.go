@@ -1,0 +1,132 @@
+package engine
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// paddedKind is tallyKind with a state of 10,000 bytes, of which the given number are random.
+func paddedKind(random int) (k rooms.Kind, pad []byte) {
+	k, pad = tallyKind(), make([]byte, 10_000)
+	rand.Read(pad[:random])
+	k.New = func() rooms.Handler { return &tally{state: tallyState{Pad: bytes.Clone(pad)}} }
+	return k, pad
+}
+
+func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
+	const saves = skipCompressions + 10
+	for name, c := range map[string]struct{ random, limit, compressed int }{
+		"compression saves 30%":  {7000, 0, 2},
+		"compression saves 70%":  {3000, 0, saves},
+		"near the store's limit": {7000, 9000, saves},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k, pad := paddedKind(c.random)
+				mem := newMemStore()
+				v := newView(mem)
+				cfg := testConfig(v, "a#1", []rooms.Kind{k})
+				cfg.CheckpointBytes = c.limit
+				h := startWith(t, v, cfg)
+				isCompressed := func() bool {
+					data := mem.saved("tally/one").Data
+					if _, state, err := snapshot.Decode(data, "tally", 0); err != nil || !bytes.Contains(state, pad) {
+						t.Fatalf("the checkpoint does not have the state: %v", err)
+					}
+					return len(data) < len(pad)
+				}
+				_, p, _ := joined(t, h, "tally/one")
+				compressed := 0
+				for n := 1; n <= saves; n++ {
+					p.moves(n, n)
+					if p.waitAck(t, wire.Input(n), wire.Input(n)); isCompressed() {
+						compressed++
+					}
+				}
+				if compressed != c.compressed {
+					t.Errorf("%d of %d checkpoints are compressed, want %d", compressed, saves, c.compressed)
+				}
+				time.Sleep(2 * recentWritesFor)
+				if h.stop(); !isCompressed() {
+					t.Error("the checkpoint of the unloaded room is not compressed")
+				}
+			})
+		})
+	}
+}
+
+func TestCompressionIsTriedAgainWhenTheStateGrows(t *testing.T) {
+	var c compression
+	if c.tried(3000, 2900); !c.skip(4000, 0) || c.skip(40_000, 0) {
+		t.Error("want a similar state skipped, and a much larger one compressed")
+	}
+}
+
+func TestMassFailoverPostponesOnlyUnchangedRooms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		starting := tallyKind()
+		starting.Name, starting.New = "aged", func() rooms.Handler { return &aged{started: make(chan rooms.Start, 1)} }
+		mem := newMemStore()
+		a, b := start(t, mem, "a#1", tallyKind(), starting), start(t, mem, "b#1", tallyKind(), starting)
+		before := map[wire.RoomID]wire.Attach{}
+		for i := range 20 {
+			for _, kind := range []string{"tally", "aged"} {
+				id := wire.Room(kind, fmt.Sprint(i))
+				_, p, got := joined(t, a, id)
+				p.moves(1, 1)
+				p.waitAck(t, 1, 1)
+				before[id] = got.at
+			}
+		}
+		a.store.fail(snapshot.ErrUnknown)
+		a.endLease()
+		resume := b.store.hang()
+		var starts sync.WaitGroup
+		for id, at := range before {
+			starts.Go(func() { activate(t, b.Host, id, wire.ModeJoin, at.Epoch) })
+		}
+		synctest.Wait()
+		resume()
+		starts.Wait()
+		unsaved := func() (all []wire.RoomID) {
+			for id, at := range before {
+				if head, _ := snapshot.ReadHeader(mem.saved(id).Data); head.Epoch == at.Epoch {
+					all = append(all, id)
+				}
+			}
+			return all
+		}
+		time.Sleep(time.Second)
+		postponed := unsaved()
+		if len(postponed) <= 20-massFailover {
+			t.Fatalf("only %d rooms have postponed their checkpoints", len(postponed))
+		}
+		for _, id := range postponed {
+			if id.Kind() == "aged" {
+				t.Errorf("%s has not saved what Start may have changed", id)
+			}
+		}
+
+		l := newPipe(b.Host)
+		p := newPlayer(l, l.ear, postponed[0], 7, 100)
+		p.attach(t, peer.WhyResume, before[postponed[0]])
+		sent := time.Now()
+		p.moves(2, 2)
+		if p.waitAck(t, 2, 2); time.Since(sent) > 300*time.Millisecond {
+			t.Errorf("an input became durable after %s", time.Since(sent))
+		}
+		if time.Sleep(2 * failoverPause); len(unsaved()) > 0 {
+			t.Errorf("never saved: %v", unsaved())
+		}
+	})
+}
