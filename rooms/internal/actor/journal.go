@@ -220,7 +220,7 @@ func (r *Room) tickRecorded() {
 		return
 	}
 	for n := 0; r.runs() && !r.ticks.due.After(r.wall); n++ {
-		if n > maxCatchUp {
+		if r.skipsAfter(n) {
 			n := uint64(r.wall.Sub(r.ticks.due)/r.ticks.every) + 1
 			r.write(Entry{Kind: EntryPass, Count: n})
 			r.passTicks(n)

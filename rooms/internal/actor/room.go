@@ -92,6 +92,7 @@ type Room struct {
 	checkpointed  bool   // the kind's Durability is not None
 	storeRuns     bool   // durable acks are not paused
 	admitted      bool   // see Admitted
+	slowTicks     bool   // see TicksTook
 	memberChanges uint32 // see MemberChanges
 
 	// The handler and its calls.

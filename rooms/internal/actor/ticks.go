@@ -98,7 +98,7 @@ func (r *Room) Tick(now time.Time) {
 		return
 	}
 	for n := 0; r.runs() && !r.ticks.due.After(r.now); n++ {
-		if n > maxCatchUp {
+		if r.skipsAfter(n) {
 			r.skipTicks()
 			return
 		}
@@ -112,6 +112,18 @@ func (r *Room) Tick(now time.Time) {
 		}
 	}
 }
+
+// TicksTook reports how long the n ticks of the last call of Tick took. Ticks
+// that keep exceeding their interval can never catch up, and trying would only
+// delay inputs and output. Tick then runs one at a time, until one is faster.
+func (r *Room) TicksTook(n uint64, d time.Duration) {
+	if n > 0 {
+		r.slowTicks = (r.slowTicks || n > 1) && d > time.Duration(n)*r.ticks.every
+	}
+}
+
+// skipsAfter reports whether a call of Tick that has run n ticks skips the rest.
+func (r *Room) skipsAfter(n int) bool { return n > maxCatchUp || n > 0 && r.slowTicks }
 
 // skipTicks skips all ticks that are due.
 func (r *Room) skipTicks() {

@@ -32,3 +32,50 @@ func TestRestIsNotLateness(t *testing.T) {
 		})
 	}
 }
+
+// sluggish is a room whose next ticks take 200 ms each.
+type sluggish struct {
+	tally
+	slow, ticks, elapsed atomic.Int64
+}
+
+func (g *sluggish) Tick(_ rooms.Room, dt time.Duration) {
+	g.ticks.Add(1)
+	if g.elapsed.Add(int64(dt)); g.slow.Add(-1) >= 0 {
+		time.Sleep(200 * time.Millisecond)
+	}
+}
+
+func TestSlowTicksDoNotCatchUp(t *testing.T) {
+	for name, kind := range map[string]rooms.Kind{"journal": journaled(tallyKind()), "checkpoint": tallyKind()} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				game := new(sluggish)
+				kind.New = func() rooms.Handler { return game }
+				l, p, _ := joined(t, start(t, newMemStore(), "a#1", kind), "tally/one")
+				began := time.Now()
+				game.slow.Store(1000)
+				time.Sleep(3 * time.Second)
+				for n := 1; n <= 5; n++ {
+					sent := time.Now()
+					p.moves(n, n)
+					until(t, "the input has its output", func() bool { return len(l.messages(7)) == n })
+					if took := time.Since(sent); took > 900*time.Millisecond {
+						t.Errorf("input %d took %s", n, took)
+					}
+				}
+				game.slow.Store(0)
+				time.Sleep(time.Second)
+				if missing := time.Since(began) - time.Duration(game.elapsed.Load()); missing.Abs() > 2*tickLength {
+					t.Errorf("the sum of dt is off by %s", missing)
+				}
+
+				game.ticks.Store(0)
+				game.slow.Store(1)
+				if time.Sleep(time.Second); game.ticks.Load() < 19 {
+					t.Errorf("%d ticks in a second: want the room to catch up after a single slow one", game.ticks.Load())
+				}
+			})
+		})
+	}
+}

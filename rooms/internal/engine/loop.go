@@ -111,11 +111,19 @@ func (r *room) advance(ctx context.Context, now time.Time) error {
 		if err := r.handleAll(ctx, now); err != nil {
 			return err
 		}
-		r.actor.Tick(now)
+		r.tick(now)
 		r.actor.Flush(now)
 	}
 	r.share(now)
 	return r.failed()
+}
+
+// tick runs the ticks and timers that are due.
+func (r *room) tick(now time.Time) {
+	ran, code := r.actor.TicksRun(), r.calls.cost.code
+	if r.actor.Tick(now); r.actor.Failure() == nil {
+		r.actor.TicksTook(r.actor.TicksRun()-ran, r.calls.cost.code-code)
+	}
 }
 
 // handleInternal handles the host's own events, such as the store's responses.

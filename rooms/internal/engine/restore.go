@@ -95,12 +95,13 @@ func (h *Host) loadWithoutFailedCalls(k rooms.Kind, g grant) (*room, error) {
 type prepared struct {
 	actor *actor.Room
 	calls *callWatch
+	bytes int // of its checkpoint
 }
 
 // prepare decodes a room's state, without running the room's code.
 func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time.Time) (p prepared, err error) {
 	defer recovered(&err)
-	p.calls = &callWatch{}
+	p.calls, p.bytes = &callWatch{}, len(from.body)
 	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
@@ -156,7 +157,7 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	r.activation = newActivation(r, from)
 	r.createdBy = from.made.By
-	r.save = checkpointState{seq: from.seq, bytes: int32(len(from.body)), due: now.Add(spread(r.id, k.Durability.Interval()))}
+	r.save = checkpointState{seq: from.seq, bytes: int32(p.bytes), due: now.Add(spread(r.id, k.Durability.Interval()))}
 	if why := a.Diverged(); why != "" {
 		r.metrics.diverged.Inc()
 		r.log().Error().Str("at", why).Msg("journal replay diverged: the room's code is not deterministic, or is from a" +
