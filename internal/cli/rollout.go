@@ -166,6 +166,7 @@ func (o *rolloutFlags) roll(ctx context.Context, names []string, out io.Writer) 
 	if o.dryRun {
 		return nil
 	}
+	o.resumeTrials(hosts)
 	trials, err := o.newCanaries(ctx, hosts, out)
 	if err != nil {
 		return err

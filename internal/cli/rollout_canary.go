@@ -54,8 +54,10 @@ func (o *rolloutFlags) newCanaries(ctx context.Context, hosts []api.NodeReport, 
 		}
 		c.waiting = append(c.waiting, n.Name)
 		rank := max(len(plan.Vitals.LiveKinds()), min(1, n.RoomCount))
-		if haltOf(plan) != nil { // its players already have a bad build
-			rank = math.MaxInt
+		if halt := haltOf(plan); halt != nil { // its players already have a build in doubt
+			if rank += math.MaxInt / 2; halt.Reason != "" {
+				rank = math.MaxInt
+			}
 		}
 		if rank > most {
 			first, most = i, rank
@@ -154,7 +156,9 @@ func (c *canaries) try(ctx context.Context, name string, s api.RestartState) err
 	kinds := s.Vitals.LiveKinds()
 	peers := c.peers(kinds)
 	with := "its own past"
-	if len(peers) > 0 {
+	if len(peers) > 0 && c.baseline(name) == (api.Baseline{}) {
+		with = strings.Join(peers, ", ")
+	} else if len(peers) > 0 {
 		with += " and with " + strings.Join(peers, ", ")
 	}
 	fmt.Fprintf(c.out, "%s is the canary: comparing it with %s for %s\n", name, with, c.canary)

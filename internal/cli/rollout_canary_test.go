@@ -225,3 +225,17 @@ func TestCanaryFailsAfterItsTrial(t *testing.T) {
 		c.rollout("--canary 10s", 1, "v2 v2 v1 g1", "no regression", "halted at host-1", "is failing")
 	})
 }
+
+// An interrupted rollout leaves what one without a canary does.
+func TestCanaryOfAnUnfinishedRollout(t *testing.T) {
+	for next, want := range map[string]string{"v2": "v1 v2 v1 g1", "v3": "v3 v3 v3 g1"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newModelCluster(t)
+			c.withBuild(func(_ time.Duration, s *second) { s.skipped = 0.15 })
+			c.rollout("--canary 0 host-2", 0, "v1 v2 v1 g1")
+			c.install(next, "g1")
+			c.rollout("", map[string]int{"v2": 1}[next], want, "host-2 is the canary", "with host-1, host-3")
+			c.rollout("--undo", 0, "v1 v1 v1 g1")
+		})
+	}
+}

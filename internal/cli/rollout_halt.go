@@ -22,6 +22,20 @@ func haltOf(plan api.RestartState) *api.Halt {
 	return plan.Change.Halt
 }
 
+// resumeTrials treats the hosts that an unfinished rollout has upgraded like those at which one has halted. A command that
+// is interrupted or killed leaves no record, so their build may never have been judged.
+func (o *rolloutFlags) resumeTrials(hosts []api.NodeReport) {
+	for _, n := range hosts {
+		c := o.plans[n.Name].Change
+		if c == nil || c.Undone || c.Halt != nil || c.From == c.To {
+			continue
+		}
+		if slices.ContainsFunc(hosts, func(other api.NodeReport) bool { return other.Build == c.From && changes(o.plans[other.Name]) }) {
+			c.Halt = new(api.Halt)
+		}
+	}
+}
+
 // onTrial reports whether a host's next build has yet to prove itself.
 func onTrial(plan api.RestartState) bool { return changes(plan) || haltOf(plan) != nil }
 

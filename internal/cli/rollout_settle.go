@@ -29,7 +29,7 @@ func (p *Program) Rebalance(ctx context.Context, client admin.Client, out io.Wri
 
 // settle follows a rollback, given the hosts' reports from before it. A room that a build breaks restarts on the first
 // host with another build, so the rooms must be spread again. The rollback has succeeded whatever happens here.
-func (o *rolloutFlags) settle(ctx context.Context, before []api.NodeReport, out io.Writer) {
+func (o *rolloutFlags) settle(ctx context.Context, before []api.NodeReport, undone []string, out io.Writer) {
 	was, _ := countRooms(before)
 	hosts := o.awaitRooms(ctx)
 	live, broken := countRooms(hosts)
@@ -39,7 +39,10 @@ func (o *rolloutFlags) settle(ctx context.Context, before []api.NodeReport, out 
 	if broken > 0 {
 		fmt.Fprintf(out, "%s still broken: see %s\n", counted(broken, "room"), o.program.reword("limpet ps"))
 	}
-	if len(namedNodes(hosts, nil)) != 1 {
+	behind := slices.DeleteFunc(namedNodes(hosts, nil), func(n api.NodeReport) bool { return !slices.Contains(undone, n.Build) })
+	if len(behind) > 0 { // rooms would migrate to the bad build
+		fmt.Fprintf(out, "not rebalanced: build %s still runs on %s\n", behind[0].Build, nodeNames(behind))
+	} else if len(namedNodes(hosts, nil)) != 1 {
 		o.spread(ctx, out)
 	}
 }

@@ -51,7 +51,9 @@ func (o *rolloutFlags) undoLast(ctx context.Context, names []string, out io.Writ
 		return errors.Join(errors.New("no node has kept a previous build: "+byHand), leftBehind(nil, silent))
 	}
 	if len(back) == 0 {
-		fmt.Fprintf(out, "nothing to undo: the rollout of build %s has been undone\n", last.To)
+		if len(stuck) == 0 {
+			fmt.Fprintf(out, "nothing to undo: the rollout of build %s has been undone\n", last.To)
+		}
 		return leftBehind(stuck, silent)
 	}
 	if err := o.plan(ctx, back, out); err != nil || o.dryRun {
@@ -62,7 +64,7 @@ func (o *rolloutFlags) undoLast(ctx context.Context, names []string, out io.Writ
 		return failed
 	}
 	if slices.ContainsFunc(back, func(n api.NodeReport) bool { return n.Role != "gateway" }) {
-		o.settle(ctx, all.Hosts, out)
+		o.settle(ctx, all.Hosts, undoneBuilds(nodes, back), out)
 	}
 	fmt.Fprintf(out, "build %s is still installed: replace it before the next rollout or restart in place\n", last.To)
 	if err := errors.Join(failed, leftBehind(stuck, silent)); err != nil {
@@ -104,6 +106,16 @@ func lastRollout(nodes []changedNode) (back, stuck []api.NodeReport, last *api.B
 		}
 	}
 	return back, stuck, last
+}
+
+// undoneBuilds returns the builds that the nodes in back leave, if their names identify them.
+func undoneBuilds(nodes []changedNode, back []api.NodeReport) (builds []string) {
+	for _, n := range nodes {
+		if c := n.change; len(namedNodes(back, []string{n.Name})) > 0 && c.From != c.To {
+			builds = append(builds, c.To)
+		}
+	}
+	return builds
 }
 
 // absentNodes returns the names of the nodes that do not respond, or have crashed and not returned.

@@ -82,3 +82,14 @@ func TestUndoProtectsRoomsThatThePreviousBuildCannotRead(t *testing.T) {
 		c.rollout("--undo --force", 0, "v1 v1 v1 g1")
 	})
 }
+
+func TestUndoMovesNoRoomsToTheBadBuild(t *testing.T) {
+	afterRollout(t, func(c *modelCluster) {
+		c.rollout("--undo host-1", 0, "v1 v2 v2 g2", "not rebalanced: build v2 still runs on host-2, host-3")
+		c.nodes[1].change = nil
+		c.rollout("--undo", 1, "v1 v2 v1 g1", "not rebalanced: build v2 still runs on host-2\n")
+		if c.rebalanced {
+			t.Error("the rooms were rebalanced")
+		}
+	})
+}
