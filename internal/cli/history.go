@@ -169,7 +169,7 @@ func (r *rangeFlags) printHistory(out io.Writer, a api.Events) error {
 	if err := r.printEvents(out, a.Events); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(out, "\n%d events %s; %d of %d nodes responded\n%s", len(a.Events), r, a.Answered, a.Asked,
+	_, err := fmt.Fprintf(out, "\n%s %s; %d of %d nodes responded\n%s", counted(len(a.Events), "event"), r, a.Answered, a.Asked,
 		r.describeCoverage(a.Coverage))
 	return errors.Join(err, printUnanswered(out, a.Missing))
 }
@@ -191,7 +191,7 @@ func (r *rangeFlags) describeCoverage(c api.Coverage) (lines string) {
 	if !c.From.IsZero() {
 		lines += fmt.Sprintf("history before %s is incomplete: the event buffer overflowed\n", r.clock(c.From))
 	}
-	if len(c.Started) == 0 || !r.given() {
+	if len(c.Started) == 0 {
 		return lines
 	}
 	slices.SortFunc(c.Started, func(a, b api.NodeStart) int { return b.Time.Compare(a.Time) })

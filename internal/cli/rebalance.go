@@ -74,8 +74,8 @@ func balancing(a api.BalanceAnswer) bool {
 func balanceProgress(a api.BalanceAnswer) string {
 	moved, left := 0, 0
 	for _, h := range a.Hosts {
-		if h.V.State == api.BalanceRunning {
-			moved, left = moved+h.V.Moved, left+h.V.MovesAll
+		if moved += h.V.Moved; h.V.State == api.BalanceRunning {
+			left += h.V.MovesAll
 		}
 	}
 	return fmt.Sprintf("%d rooms migrated, about %d remaining", moved, left)

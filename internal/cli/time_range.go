@@ -30,9 +30,6 @@ func (r *rangeFlags) register(f *flags.Set) {
 		"defaults to this machine's")
 }
 
-// given reports whether the user chose the range.
-func (r *rangeFlags) given() bool { return r.since != "" || r.until != "" }
-
 // resolve interprets the flags.
 func (r *rangeFlags) resolve(now time.Time) (err error) {
 	if r.zone, err = parseZone(r.zoneName); err != nil {
@@ -94,10 +91,14 @@ func parseMoment(s string, zone *time.Location) (moment, error) {
 	if t, err := time.ParseInLocation(time.DateOnly, s, zone); err == nil {
 		return moment{at: t, length: t.AddDate(0, 0, 1).Sub(t)}, nil
 	}
-	text := s
+	text, clocks := s, map[string]time.Duration{"15:04": time.Minute, time.TimeOnly: time.Second}
 	if colon := strings.IndexByte(s, ':'); colon >= 0 {
 		rest := strings.TrimLeft(s[colon:], ":.0123456789")
-		if text = s[:len(s)-len(rest)]; strings.TrimSpace(rest) != "" {
+		text = s[:len(s)-len(rest)]
+		if half, after, _ := strings.Cut(strings.TrimSpace(rest), " "); strings.EqualFold(half, "am") || strings.EqualFold(half, "pm") {
+			text, rest, clocks = text+strings.ToLower(half), after, map[string]time.Duration{"3:04pm": time.Minute, "3:04:05pm": time.Second}
+		}
+		if strings.TrimSpace(rest) != "" {
 			var err error
 			if zone, err = parseZone(strings.TrimSpace(rest)); err != nil {
 				return moment{}, err
@@ -105,7 +106,7 @@ func parseMoment(s string, zone *time.Location) (moment, error) {
 		}
 	}
 	for _, date := range []string{"", time.DateOnly + " ", time.DateOnly + "T"} {
-		for clock, length := range map[string]time.Duration{"15:04": time.Minute, time.TimeOnly: time.Second} {
+		for clock, length := range clocks {
 			if t, err := time.Parse(date+clock, text); err == nil {
 				if date == "" {
 					t = t.AddDate(2000, 0, 0) // year 0 has no proper zones

@@ -17,6 +17,7 @@ func TestTimeRanges(t *testing.T) {
 		{evening, "", "", "UTC", "since 2027-03-01 20:05:30 UTC"},
 		{evening, "2d", "", "UTC", "since 2027-02-27 21:05:30 UTC"},
 		{evening, "21:03", "", "UTC", "since 2027-03-01 21:03:00 UTC"},
+		{evening, "9:03pm", "9:10 PM UTC", "UTC", "from 2027-03-01 21:03:00 UTC until 2027-03-01 21:11:00 UTC"},
 		{evening, "21:03", "21:03", "UTC", "from 2027-03-01 21:03:00 UTC until 2027-03-01 21:04:00 UTC"},
 		{evening, "21:03:30", "21:10", "UTC", "from 2027-03-01 21:03:30 UTC until 2027-03-01 21:11:00 UTC"},
 		{evening, "21:30", "21:40", "UTC", "from 2027-02-28 21:30:00 UTC until 2027-02-28 21:41:00 UTC"},
@@ -64,6 +65,9 @@ func TestHistoryAtAClockTime(t *testing.T) {
 			status, out, errOut := say(append(strings.Fields(command+" --since 21:03 --until 21:04 --zone +01:00 --ops"), ops.URL)...)
 			if status != 0 || asked != "1999-12-31T20:03:00Z 1999-12-31T20:05:00Z" || strings.Contains(out, "older node") {
 				t.Errorf("%s: status %d, asked for %s: %s%s", command, status, asked, out, errOut)
+			}
+			if _, all, _ := say(append(strings.Fields(command+" --ops"), ops.URL)...); !strings.Contains(all, "start: host-1") {
+				t.Errorf("%s without a range does not say that history is lost:\n%s", command, all)
 			}
 			for _, want := range []string{"1999-12-31 21:03:07", "round-trip time before that: 43 ms",
 				"history before 1999-12-31 22:00:00 is no longer kept", "start: host-1 at 1999-12-31 23:00:00"} {

@@ -290,7 +290,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		Report: func(r *api.NodeReport) {
 			r.Connections, r.TokensUntil = g.Connections(), cluster.Keys.TokensUntil(s.limits.TokenFor)
 		},
-		Pressure: pressed, Rooms: resolver, Access: rules, Gateway: commands{g, restarter, s.cluster.Name},
+		Pressure: pressed, Builds: p.Builds, Rooms: resolver, Access: rules, Gateway: commands{g, restarter, s.cluster.Name},
 	})
 	p.Log.Info().Stringer("listen", ln.Addr()).Msg("accepting players")
 	return nil

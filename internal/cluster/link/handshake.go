@@ -90,7 +90,9 @@ func (m *Mesh) handshakeOut(conn net.Conn) (*handshake, error) {
 		return nil, err
 	}
 	answer, err := receive(h.conn)
-	if err != nil {
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+		return nil, fmt.Errorf("%s: %w", peerIsHung, err)
+	} else if err != nil {
 		return nil, fmt.Errorf("peer closed the link during the handshake (do cluster, key and CA match?): %w", err)
 	}
 	if err := m.acceptHello(h, answer); err != nil {
@@ -107,12 +109,14 @@ func whyNoTLS(err error) string {
 	var timeout net.Error
 	switch {
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return "the peer accepted the connection but does not respond: it is hung or overloaded"
+		return peerIsHung
 	case errors.Is(err, io.EOF), socket.Reset(err):
 		return "the peer closed the connection: it is shutting down, has too many links, or has no --cluster-key-file"
 	}
 	return "the peer belongs to another cluster, or has another key or CA"
 }
+
+const peerIsHung = "the peer accepted the connection but does not respond: it is hung or overloaded"
 
 // handshakeIn performs the handshake on an inbound connection.
 func (m *Mesh) handshakeIn(conn net.Conn) (*handshake, error) {

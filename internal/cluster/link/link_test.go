@@ -430,3 +430,13 @@ func TestPredecessorIsDialledQuietly(t *testing.T) {
 		}
 	})
 }
+
+func TestHungPeerIsNotBlamedOnKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := localnet.Listen(t)
+		_, err := start(t, Config{Self: "a#1"}).Link(t.Context(), "b#1", silent.Addr().String())
+		if err == nil || !strings.Contains(err.Error(), peerIsHung) {
+			t.Errorf("got %v", err)
+		}
+	})
+}

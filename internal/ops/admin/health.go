@@ -48,7 +48,7 @@ func (n *Node) maintenanceProblems() (all []api.Problem) {
 // newBuild returns the node's build if it has replaced another, with its start by the local clock.
 func (n *Node) newBuild() *api.NewBuild {
 	b := n.Cluster.Build()
-	if !b.New {
+	if change, _ := n.Builds.Last(); !b.New || change.Undone { // an undo may go back more than one build
 		return nil
 	}
 	return &api.NewBuild{Build: version.Program(), Previous: b.Previous, Since: b.Since}

@@ -31,7 +31,7 @@ type Node struct {
 	Pressure *pressure.Monitor
 	// Costs yields the costs of a host's rooms. It is nil on gateways.
 	Costs iter.Seq[*health.Room]
-	// Builds keeps a host's previous build. It may be nil.
+	// Builds keeps the node's previous build. It may be nil.
 	Builds *undo.Keeper
 
 	// Check adds the health checks that are specific to the node's role. It is called every second and must not block.

@@ -141,6 +141,9 @@ func lagDetail(rooms []*Room) string {
 	for _, r := range rooms {
 		lag, skipped = max(lag, r.LagMS), max(skipped, r.Skipped)
 	}
+	if lag < 1 { // they are recovering
+		return fmt.Sprintf("%.0f%% of recent ticks skipped in %s", skipped, plural(len(rooms), "room"))
+	}
 	text := fmt.Sprintf("up to %.0f ms of lag in %s", lag, plural(len(rooms), "room"))
 	if skipped >= 1 {
 		text += fmt.Sprintf(", and %.0f%% of ticks skipped", skipped)

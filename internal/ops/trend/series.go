@@ -96,19 +96,30 @@ func (s *series) value(was, is reading, seconds float64) float64 {
 	return v
 }
 
-// quantile interpolates within a bucket. It returns 0 without observations, and at most the last bucket's limit.
+// tick is the usual time between two observations of a room's lag, in seconds.
+const tick = 0.05
+
+// quantile interpolates within a bucket. It returns 0 without observations, and at most the last bucket's limit. A room
+// that lags is observed less often than the others, so an observation counts for each tick that it has lasted.
 func quantile(q float64, was, is reading) float64 {
-	rank := q * (is.value - was.value)
+	limits := slices.Sorted(maps.Keys(is.buckets))
+	weights := make([]float64, len(limits))
+	var low, below, sum float64
+	for i, high := range limits {
+		count := is.buckets[high] - was.buckets[high]
+		weights[i] = (count - below) * max(1, low/tick)
+		low, below, sum = high, count, sum+weights[i]
+	}
+	rank := q * (sum + (is.value-was.value-below)*max(1, low/tick))
 	if rank <= 0 {
 		return 0
 	}
-	var low, below float64
-	for _, high := range slices.Sorted(maps.Keys(is.buckets)) {
-		count := is.buckets[high] - was.buckets[high]
-		if count >= rank {
-			return low + (high-low)*(rank-below)/(count-below)
+	low = 0
+	for i, high := range limits {
+		if weights[i] >= rank {
+			return low + (high-low)*rank/weights[i]
 		}
-		low, below = high, count
+		low, rank = high, rank-weights[i]
 	}
 	return low
 }

@@ -116,3 +116,11 @@ func TestCombineCountsTheNodesOfEachValue(t *testing.T) {
 		t.Errorf("memory: %v of %d nodes, from %s", plain(memory.Values[:2]), memory.Of, got.Start)
 	}
 }
+
+// Within ten seconds, five rooms tick 200 times each, and a sixth only five times.
+func TestLagShowsARoomThatRarelyTicks(t *testing.T) {
+	is := reading{value: 1005, buckets: map[float64]float64{0.01: 1000, 1.6: 1000, 3.2: 1005}}
+	if got := quantile(0.99, reading{}, is); got < 1.6 {
+		t.Errorf("p99 is %g s", got)
+	}
+}
