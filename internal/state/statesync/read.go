@@ -51,6 +51,7 @@ type reader struct {
 	reports    int    // count of faults and adaptations, with repetitions
 	marks      *marks
 	thresholds thresholds
+	recent     recentRows
 }
 
 // walk iterates over a map without allocating.

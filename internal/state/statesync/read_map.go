@@ -76,6 +76,7 @@ func readKnown[K comparable](
 		s.live[i] = 1
 		s.count++
 		r.enter(f, t.keys[i])
+		r.recent.add(p)
 		b.add(int32(i), p)
 		if found != nil {
 			found(int32(i), p)

@@ -105,6 +105,7 @@ func (s *Shadow) Compare(view any) error {
 func (s *Shadow) read(p unsafe.Pointer) {
 	r := &s.reader
 	r.side, r.number, r.faults, r.panicked = 1-s.side, s.number, r.faults[:0], nil
+	r.recent.reset()
 	to := s.all.row(r.side, 0)
 	r.read(s.plan.all, p, &to)
 	for _, x := range s.sights {

@@ -195,6 +195,9 @@ func (r *Room) onBack(m *member) {
 }
 
 func (r *Room) onTick(dt time.Duration) {
+	if s := r.share; s != nil && s.shadow != nil {
+		s.shadow.Prefetch()
+	}
 	r.enter(nil, 0)
 	defer r.guard()
 	r.game.ticker.Tick(r, dt)
