@@ -27,6 +27,8 @@ type scale struct {
 	field   int
 	fields  []*scale
 	of, key *scale // key is set for a map
+
+	described int // length of the description; set only for a whole part
 }
 
 // Weight is one field's share, from 0 to 1. The empty name stands for overhead:
@@ -50,6 +52,7 @@ func (w *Weights) Use(p *Plan) {
 	s.once.Do(func() {
 		s.fields = []string{""}
 		s.all, s.alone = s.scale(p.all, 0), s.scale(p.alone, 0)
+		s.all.described, s.alone.described = len(p.all.describe(nil)), len(p.alone.describe(nil))
 	})
 	w.scales = s
 }
@@ -90,7 +93,7 @@ func (w *Weights) read(part []byte, each float64) *weigher {
 		top = w.scales.alone
 	}
 	if flags&partWhole != 0 {
-		d.form(0)
+		d.rest = d.rest[min(top.described, len(d.rest)):]
 		inner = d.whole(top)
 	} else {
 		inner = d.changes(top)

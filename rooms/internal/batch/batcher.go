@@ -5,6 +5,7 @@ package batch
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -77,6 +78,7 @@ func (b *Batcher[Q, R]) Run(ctx context.Context) error {
 
 // collect returns first and the requests that are already queued. It does not wait for more.
 func (b *Batcher[Q, R]) collect(first *request[Q, R]) []*request[Q, R] {
+	runtime.Gosched() // the sender of first has put this goroutine ahead of other senders
 	batch := []*request[Q, R]{first}
 	for len(batch) < MaxSize {
 		select {

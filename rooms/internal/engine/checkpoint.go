@@ -33,6 +33,7 @@ type checkpointState struct {
 	again      bool // it did not reach the store
 	refused    bool // it was rejected, so durable acks pause
 	reclaiming bool // the store lost the room, and a new claim is in flight
+	postponed  bool // stale was set by postponeFirstSave
 	repeat     repeatState
 
 	compression compression
@@ -82,8 +83,12 @@ const (
 func (r *room) postponeFirstSave() {
 	if !r.journaled() && !r.actor.HasStart() { // what Start changes may differ next time
 		r.save.stale = later(r.save.due, r.began.Add(failoverPause+spread(r.id, failoverPause)))
+		r.save.postponed = true
 	}
 }
+
+// awaitsFailover reports whether the room's first checkpoint is postponed, and nothing has happened in it since.
+func (r *room) awaitsFailover() bool { return r.save.postponed && r.asStored() }
 
 // cutPause is the minimum time between checkpoints that truncate the journal.
 const cutPause = 100 * time.Millisecond

@@ -119,7 +119,15 @@ func TestMassFailoverPostponesOnlyUnchangedRooms(t *testing.T) {
 
 		l := newPipe(b.Host)
 		p := newPlayer(l, l.ear, postponed[0], 7, 100)
-		p.attach(t, peer.WhyResume, before[postponed[0]])
+		p.attach(t, peer.WhyReattach, before[postponed[0]])
+		synctest.Wait()
+		box := b.table.find(postponed[0]).box
+		box.mu.Lock()
+		if box.resume == nil {
+			t.Error("the room keeps its goroutine after its member is back")
+		}
+		box.mu.Unlock()
+		newPlayer(l, l.ear, postponed[1], 8, 100).attach(t, peer.WhyReattach, before[postponed[1]]) // it sleeps until it saves
 		sent := time.Now()
 		p.moves(2, 2)
 		if p.waitAck(t, 2, 2); time.Since(sent) > 300*time.Millisecond {

@@ -43,6 +43,9 @@ func (r *room) run(ctx context.Context) (why error) {
 		if err := r.step(ctx); err != nil {
 			return err
 		}
+		if r.sleepsEarly() {
+			return errAsleep
+		}
 		select {
 		case <-r.box.ready:
 		case <-r.timer.C:

@@ -51,6 +51,22 @@ func (r *room) rang(now time.Time) (asleep bool) {
 	return r.sleep(was.due)
 }
 
+// sleepsEarly puts a room to sleep once a gateway has found it after a failover, and reports whether it has. The next room
+// reuses its stack, which would otherwise be most of the memory that a failover allocates and scans.
+func (r *room) sleepsEarly() bool {
+	due := r.timer.due
+	if !r.awaitsFailover() || !r.maySleep() || len(r.ports) == 0 || !due.Equal(r.save.stale) {
+		return false
+	}
+	r.timer.Stop()
+	r.timer = roomTimer{Alarm: r.timer.Alarm}
+	if r.sleep(due) {
+		return true
+	}
+	r.box.wake() // for a step that sets the timer again
+	return false
+}
+
 // maySleep is false in an isolated kind, where a crash is attributed to its room by goroutine ID.
 func (r *room) maySleep() bool { return r.calls.slot == nil }
 

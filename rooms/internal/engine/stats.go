@@ -259,7 +259,7 @@ func (r *room) measure(now time.Time) error {
 
 // measureAt returns when to refresh stale numbers, or zero.
 func (r *room) measureAt() time.Time {
-	if !r.stats.stale {
+	if !r.stats.stale || r.awaitsFailover() { // then with the checkpoint
 		return time.Time{}
 	}
 	return r.stats.fresh.Add(measureInterval)
