@@ -57,7 +57,7 @@ func usage(w io.Writer) {
 	fmt.Fprintf(w, "  %-14s measures the host's cost per tick, with all clients in one room and with 10%% of them\n", "room")
 	fmt.Fprintf(w, "  %-14s measures which part of the servers' CPU goes to accounting for the cost of rooms\n", "accounting")
 	fmt.Fprintf(w, "  %-14s measures memory per member, from runs with all clients and with 10%% of them\n", "memory")
-	fmt.Fprintf(w, "  %-14s measures every figure that has an aim, and prints one table (about 15 minutes; needs all that the others need)\n", "targets")
+	fmt.Fprintf(w, "  %-14s measures every figure that has an aim, and prints one table (about 30 minutes; needs all that the others need)\n", "targets")
 	fmt.Fprintf(w, "  %-14s compares a game of small rooms with the same on Colyseus, each with its JavaScript client (from npm, on Node)\n", "ordinary")
 	fmt.Fprintf(w, "  %-14s compares state sync with @colyseus/schema (from npm, on Node) and with hand-written encoding\n", "shared")
 	fmt.Fprintf(w, "  %-14s kills a host with thousands of rooms, and measures their recovery (needs Redis)\n", "failover")
