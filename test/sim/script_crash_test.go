@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"testing"
@@ -110,6 +111,47 @@ func TestScriptedOverdueTimersPanic(t *testing.T) {
 		s.serveKindsOf(w)
 		if w.poison(s.r); w.mayBeQuarantined("f1") {
 			s.failf("fuse/f1", "has repeated a call that panicked")
+		}
+	})
+}
+
+// Rooms that fail over together postpone their first checkpoints. Half of them change, and then their hosts crash again.
+func TestScriptedCrashAfterAMassFailover(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }})
+		tabs, want := make([]*tab, 40), map[*tab]string{}
+		for i := range tabs {
+			room := fmt.Sprint("desk/", i)
+			tab, err := s.newPlayer(fmt.Sprint("p", i)).open(room, nil, nil, nil)
+			s.must(err)
+			defer tab.Close()
+			s.moveOff(room, s.hosts[1])
+			tabs[i] = tab
+		}
+		write := func(tabs []*tab, text string) {
+			for _, tab := range tabs {
+				_, err := tab.room.Send([]byte(text))
+				s.must(err)
+				want[tab] = text
+			}
+			ctx, cancel := context.WithTimeout(s.t.Context(), 1500*time.Millisecond)
+			defer cancel()
+			for _, tab := range tabs {
+				s.must(tab.room.Settle(ctx))
+			}
+		}
+		write(tabs, "before")
+		s.current(s.hosts[0]).kill()
+		time.Sleep(time.Second)
+		write(tabs[:len(tabs)/2], "between")
+		s.current(s.hosts[1]).kill()
+		s.start(s.hosts[0])
+		s.start(s.hosts[1])
+		time.Sleep(settleTime)
+		for i, tab := range tabs {
+			if last, err := tab.room.Request(s.t.Context(), nil); string(last) != want[tab] {
+				s.failf(fmt.Sprint("desk/", i), "its last input is %q, %v: want %q", last, err, want[tab])
+			}
 		}
 	})
 }
