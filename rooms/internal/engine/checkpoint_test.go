@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -63,6 +65,27 @@ func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSavedRoomNeedsNoStoreToStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, _ := paddedKind(7000)
+		var log bytes.Buffer
+		v := newView(newMemStore())
+		cfg := testConfig(v, "a#1", []rooms.Kind{k})
+		cfg.Log = zerolog.New(zerolog.SyncWriter(&log))
+		h := startWith(t, v, cfg)
+		_, p, _ := joined(t, h, "tally/one")
+		for n := 1; n <= 2; n++ { // the second checkpoint is uncompressed
+			p.moves(n, n)
+			p.waitAck(t, wire.Input(n), wire.Input(n))
+		}
+		time.Sleep(2 * recentWritesFor)
+		v.fail(snapshot.ErrUnknown)
+		if h.stop(); bytes.Contains(log.Bytes(), []byte("failed to save")) {
+			t.Errorf("a saved room is reported as unsaved:\n%s", &log)
+		}
+	})
 }
 
 func TestCompressionIsTriedAgainWhenTheStateGrows(t *testing.T) {

@@ -261,9 +261,11 @@ func (r *room) stopAndSave() error {
 		defer cancel()
 		err = r.host.claims.tombstone(ctx, r.claim)
 		r.leaveTasks()
-	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() || r.save.compression.worthRepeating() ||
+	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() ||
 		time.Since(r.save.stored) < recentWritesFor):
 		err = r.lastSave(r.claim)
+	case r.save.compression.worthRepeating() && !r.host.Health.unavailable():
+		_ = r.lastSave(r.claim) // the store already has this state
 	}
 	fault.Point("park.saved")
 	if err == nil {
