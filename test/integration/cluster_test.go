@@ -38,7 +38,7 @@ func TestRoomsSurviveACrashInRedis(t *testing.T) {
 	}
 	g.verify(ctx, t)
 	if g.linksLocally(ctx, t) {
-		t.Error("the link between host and gateway uses Unix sockets despite --local-links off")
+		t.Error("the link between host and gateway is local despite --local-links off")
 	}
 }
 
@@ -160,7 +160,7 @@ func (g *game) restart(ctx context.Context, t *testing.T, p *cluster.Process) (c
 	return s, nil
 }
 
-// linksLocally reports whether the host has a link over Unix sockets.
+// linksLocally reports whether the host has a local link.
 func (g *game) linksLocally(ctx context.Context, t *testing.T) (local bool) {
 	t.Helper()
 	retry(ctx, t, "read the host's metrics", func() error {

@@ -1,5 +1,5 @@
 // Package link connects the processes of a cluster. A link is a long-lived connection that carries one-way messages and
-// calls: over TCP, or over Unix sockets within one machine. Each pair of communicating nodes has one.
+// calls: over TCP, or through shared memory within one machine. Each pair of communicating nodes has one.
 //
 // Both ends of a link authenticate their cluster and their process (NAME#BOOT). Messages on one link arrive in order. A
 // busy link needs few system calls: frames are batched while a write is in flight, and for up to 1 ms when there are

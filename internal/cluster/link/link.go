@@ -15,7 +15,7 @@ type Link struct {
 	mesh   *Mesh
 	peer   string
 	role   string // the peer's verified role; empty without an identity
-	local  bool   // uses Unix sockets
+	local  bool   // uses shared memory
 	conn   net.Conn
 	socket *batchConn // below conn
 	ctx    context.Context
@@ -62,7 +62,7 @@ func (l *Link) Peer() string { return l.peer }
 func (l *Link) transport() string {
 	switch {
 	case l.local:
-		return "unix"
+		return "memory"
 	case l.mesh.cfg.Identity != nil:
 		return "tls"
 	}

@@ -11,14 +11,14 @@ import (
 )
 
 // A link between two processes on one machine starts like any other, so addresses, refused connections, keys and
-// certificates mean the same. Its handshake then moves it to Unix sockets, which need neither TCP nor TLS:
+// certificates mean the same. Its handshake then moves it to shared memory, which needs neither TCP nor TLS:
 //
-//  1. The dialer listens at a random name. Its hello has an offer with that name and its PID.
-//  2. The acceptor connects there, if the kernel confirms that the listener is that process. Its hello then has an
-//     offer with its own PID.
+//  1. The dialer listens on a Unix socket with a random name. Its hello has an offer with that name and its PID.
+//  2. The acceptor connects there, if the kernel confirms that the listener is that process, and passes the memory.
+//     Its hello then has an offer with its own PID.
 //  3. The dialer accepts the connection that the kernel attributes to that process, and sends one byte: 1 if it has.
 //
-// All three messages travel over TLS, and no secret passes through the Unix sockets, so a third process has nothing to
+// All three messages travel over TLS, and no secret passes through the Unix socket, so a third process has nothing to
 // relay. The last message also proves that the dialer was alive, and so still had its PID, after step 2. If a step
 // fails, the link stays on TCP.
 
@@ -35,7 +35,7 @@ type offer struct {
 
 func (o offer) made() bool { return o.path != "" }
 
-// meets reports whether two offers come from the ends of one connection, and from the same PID namespace.
+// meets reports whether two offers come from the ends of one connection, and from processes that may share memory.
 func (o offer) meets(other offer) bool {
 	return o.made() && o.path == other.path && o.process.Scope == other.process.Scope
 }

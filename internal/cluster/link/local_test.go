@@ -37,8 +37,8 @@ func TestLinkIsLocalIfBothEndsAgree(t *testing.T) {
 		dialer, acceptor, key bool
 		want                  string
 	}{
-		{true, true, true, "unix"}, {true, false, true, "tls"}, {false, true, true, "tls"},
-		{true, true, false, "unix"}, {true, false, false, "tcp"},
+		{true, true, true, "memory"}, {true, false, true, "tls"}, {false, true, true, "tls"},
+		{true, true, false, "memory"}, {true, false, false, "tcp"},
 	} {
 		from, to := Config{Self: "a#1", Local: c.dialer}, Config{Self: "b#1", Local: c.acceptor}
 		if c.key {

@@ -31,7 +31,7 @@ type Config struct {
 	MaxLinks    int           // maximum links; further ones are rejected; default 4096
 	Heartbeat   time.Duration // interval; a link closes after four without traffic; default 500 ms
 	DialTimeout time.Duration // timeout of a dial, and of a handshake; default 1 s
-	Local       bool          // move links to processes on this machine to Unix sockets, if they agree
+	Local       bool          // move links to processes on this machine to shared memory, if they agree
 	// Dial connects to an address; nil means TCP. It must return ECONNREFUSED if no process listens there.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 

@@ -14,7 +14,7 @@ func newMetrics(r prometheus.Registerer) metrics {
 	}
 	m := metrics{
 		links:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "limpet_link_links", Help: "Open links."}),
-		local:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "limpet_link_local_links", Help: "Open links that use Unix sockets."}),
+		local:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "limpet_link_local_links", Help: "Open links that use shared memory."}),
 		sent:     counter("sent_bytes_total", "Bytes written to links."),
 		received: counter("received_bytes_total", "Bytes read from links."),
 		writes:   counter("writes_total", "Write calls on links; each carries a batch."),

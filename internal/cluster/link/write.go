@@ -108,7 +108,7 @@ func (w *writer) writeQueued() error {
 }
 
 // drain waits until the socket has accepted all that was written. Heartbeats continue meanwhile, because a peer that
-// hangs fills a Unix socket before it has missed four.
+// hangs fills a local link's buffer before it has missed four.
 func (w *writer) drain() error {
 	c := w.link.socket
 	if len(c.unsent()) == 0 || !socket.IsDirect(c.Conn) { // otherwise every write would need a timer

@@ -58,7 +58,7 @@ func (c *ClusterFlags) Register(f *flags.Set, name, gossip, link string) {
 	f.String(&c.Gossip, "gossip", gossip, "HOST:PORT", "gossip address, UDP and TCP", flags.Addr)
 	f.String(&c.Link, "link", link, "HOST:PORT", "address for links from other nodes; if empty, a free port on the "+
 		"--gossip host", flags.OptionalAddr)
-	f.String(&c.LocalLinks, "local-links", "auto", "WHEN", "auto moves links between nodes on one Linux machine to Unix sockets; "+
+	f.String(&c.LocalLinks, "local-links", "auto", "WHEN", "auto moves links between nodes on one Linux machine to shared memory; "+
 		"off keeps them on TCP", flags.OneOf("auto", "off"))
 	f.String(&c.Advertise, "advertise", "", "IP", "IP address advertised to other nodes; if empty, the listen address", flags.IP)
 	f.List(&c.Join, "join", "HOST:PORT", "gossip addresses of seed nodes; some may be down", flags.Addr)

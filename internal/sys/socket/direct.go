@@ -18,19 +18,21 @@ func Direct(c net.Conn) net.Conn {
 	if err != nil {
 		return c
 	}
-	return newDirect(t, raw, raw)
-}
-
-func newDirect(c net.Conn, in, out syscall.RawConn) *direct {
-	d := &direct{Conn: c}
-	d.in.raw, d.in.try = in, d.in.attempt
-	d.out.raw, d.out.try = out, d.out.attempt
+	d := &direct{Conn: t}
+	d.in.raw, d.in.try = raw, d.in.attempt
+	d.out.raw, d.out.try = raw, d.out.attempt
 	return d
 }
 
-// IsDirect reports whether c makes this package's system calls, as ReadArrived and WriteNow require.
+// directConn is a connection whose calls do not block if now is set.
+type directConn interface {
+	read(p []byte, now bool) (int, error)
+	write(p []byte, now bool) (int, error)
+}
+
+// IsDirect reports whether c is local or from Direct, as ReadArrived and WriteNow require.
 func IsDirect(c net.Conn) bool {
-	_, ok := c.(*direct)
+	_, ok := c.(directConn)
 	return ok
 }
 
@@ -57,8 +59,6 @@ type writing struct {
 	rest []byte
 	now  bool // non-blocking
 	err  error
-
-	lenient bool // discard writes after the peer has closed
 }
 
 // Read implements net.Conn.
@@ -66,7 +66,7 @@ func (d *direct) Read(p []byte) (int, error) { return d.read(p, false) }
 
 // ReadArrived is a non-blocking c.Read. It returns 0 if no data has arrived, or if c is not direct.
 func ReadArrived(c net.Conn, p []byte) (int, error) {
-	if d, ok := c.(*direct); ok {
+	if d, ok := c.(directConn); ok {
 		return d.read(p, true)
 	}
 	return 0, nil
@@ -109,7 +109,7 @@ func (d *direct) Write(p []byte) (int, error) { return d.write(p, false) }
 
 // WriteNow is a non-blocking c.Write. It writes as much as the socket accepts, and nothing if c is not direct.
 func WriteNow(c net.Conn, p []byte) (int, error) {
-	if d, ok := c.(*direct); ok {
+	if d, ok := c.(directConn); ok {
 		return d.write(p, true)
 	}
 	return 0, nil
@@ -120,9 +120,6 @@ func (d *direct) write(p []byte, now bool) (int, error) {
 	err := d.out.raw.Write(d.out.try)
 	n := len(p) - len(d.out.rest)
 	d.out.rest = nil
-	if d.out.lenient && Reset(d.out.err) {
-		return len(p), nil
-	}
 	if err == nil && d.out.err != nil {
 		err = os.NewSyscallError("write", d.out.err)
 	}

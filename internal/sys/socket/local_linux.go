@@ -1,12 +1,12 @@
 package socket
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,12 +14,13 @@ import (
 )
 
 // A local connection joins two processes that already know each other's identity. Each end asks the kernel which
-// process has the other, so it does not matter who else learns or takes the listener's name.
+// process has the other, so it does not matter who else learns or takes the listener's name. Both must belong to
+// one user, because either could stall or crash the other through the files that they share.
 
 var scope = sync.OnceValues(func() (string, error) {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	namespace, err2 := os.Readlink("/proc/self/ns/pid")
-	return strings.TrimSpace(string(boot)) + " " + namespace, errors.Join(err, err2)
+	return fmt.Sprintf("%s %s %d %s", bytes.TrimSpace(boot), namespace, os.Geteuid(), localLayout), errors.Join(err, err2)
 })
 
 // Self returns this process's identity. It fails where local connections are not available.
@@ -58,64 +59,52 @@ func (l *LocalListener) Accept(from Process, deadline time.Time) (net.Conn, erro
 	if err := l.ln.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
-	in, out, err := twoSockets(func() (*net.UnixConn, error) {
-		for {
-			c, err := l.ln.AcceptUnix()
-			if err != nil || checkPeer(c, from) == nil {
-				return c, err
-			}
-			_ = c.Close()
+	for {
+		c, err := l.ln.AcceptUnix()
+		if err != nil {
+			return nil, err
 		}
-	})
-	if err != nil {
-		return nil, err
+		if checkPeer(c, from) != nil {
+			_ = c.Close()
+			continue
+		}
+		files, err := receiveLocalFiles(c, deadline)
+		if err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+		return newLocal(c, files, 0)
 	}
-	return newLocal(in, out)
 }
 
 // DialLocal returns a direct connection to a process's listener, without blocking. It fails if another process has the
 // name.
 func DialLocal(name string, to Process) (net.Conn, error) {
-	out, in, err := twoSockets(func() (*net.UnixConn, error) {
-		c, err := net.DialUnix("unix", nil, localAddr(name))
-		if err != nil {
-			return nil, err
-		}
-		if err := checkPeer(c, to); err != nil {
-			return nil, errors.Join(err, c.Close())
-		}
-		return c, nil
-	})
+	c, err := net.DialUnix("unix", nil, localAddr(name))
 	if err != nil {
 		return nil, err
 	}
-	return newLocal(in, out)
-}
-
-func twoSockets(next func() (*net.UnixConn, error)) (first, second *net.UnixConn, err error) {
-	if first, err = next(); err != nil {
-		return nil, nil, err
+	if err := checkPeer(c, to); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
-	if second, err = next(); err != nil {
-		return nil, nil, errors.Join(err, first.Close())
+	files, err := sendLocalFiles(c)
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
-	return first, second, nil
+	return newLocal(c, files, 1)
 }
 
 // checkPeer verifies that a process has connected c or listened for it.
 func checkPeer(c *net.UnixConn, want Process) error {
 	if ours, err := scope(); err != nil || ours != want.Scope {
-		return errors.New("peer is on another machine or in another PID namespace")
+		return errors.New("peer has another machine, PID namespace or user")
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return err
 	}
 	var got *unix.Ucred
-	if err := control(raw, func(fd int) (err error) {
-		got, err = unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
-		return err
-	}); err != nil {
+	closed := raw.Control(func(fd uintptr) { got, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
+	if err := errors.Join(closed, err); err != nil {
 		return fmt.Errorf("identify peer: %w", err)
 	}
 	// The kernel reports PID 0 for a process outside this namespace.

@@ -3,14 +3,15 @@ package socket
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -139,26 +140,89 @@ func TestLocalWriteEndsAtDeadlineAndClose(t *testing.T) {
 	_ = wait.Receive(t, "the end of the write", ended)
 }
 
-// Otherwise each message would wake its sender when the peer reads it.
-func TestPollerIgnoresTheOutboundSocket(t *testing.T) {
-	a, _ := localPair(t)
-	watched := func(fd int) bool {
-		var stat unix.Stat_t
-		files, err := filepath.Glob("/proc/self/fdinfo/*")
-		if err = errors.Join(err, unix.Fstat(fd, &stat)); err != nil {
+// Each round trip parks both readers, so a missed signal would hang the test.
+func TestLocalMissesNoSignal(t *testing.T) {
+	a, b := localPair(t)
+	for i := range 2 { // the counters wrap around meanwhile
+		q := &(*localMemory)(unsafe.Pointer(&a.(*localConn).memory[0]))[i]
+		q.reader.moved.Store(math.MaxUint32 - 1000)
+		q.writer.moved.Store(math.MaxUint32 - 1000)
+	}
+	echoed := make(chan error)
+	go func() { _, err := io.Copy(b, b); echoed <- err }()
+	sent, got := make([]byte, 37), make([]byte, 37)
+	if n := testing.AllocsPerRun(1, func() { roundTrips(t, a, sent, got, 100) }); n >= 100 {
+		t.Errorf("100 round trips allocate %v times", n)
+	}
+	roundTrips(t, a, sent, got, 20_000)
+	if err := errors.Join(a.Close(), <-echoed); err != nil {
+		t.Error(err)
+	}
+}
+
+func roundTrips(t *testing.T, c net.Conn, sent, got []byte, n int) {
+	for i := range n {
+		sent[i%len(sent)]++
+		_, err := c.Write(sent)
+		if _, err2 := io.ReadFull(c, got); err != nil || err2 != nil || !bytes.Equal(got, sent) {
+			t.Fatalf("round trip %d: sent %v, got %v; %v, %v", i, sent, got, err, err2)
+		}
+	}
+}
+
+// Unmapping the memory during a copy would crash the process.
+func TestLocalClosesDuringTransfersAndLeaksNothing(t *testing.T) {
+	held := func() int {
+		files, err := os.ReadDir("/proc/self/fd")
+		maps, err2 := os.ReadFile("/proc/self/maps")
+		if err = errors.Join(err, err2); err != nil {
 			t.Fatal(err)
 		}
-		for _, f := range files {
-			if info, _ := os.ReadFile(f); strings.Contains(string(info), fmt.Sprintf(" ino:%x ", stat.Ino)) {
-				return true
-			}
-		}
-		return false
+		return len(files) + bytes.Count(maps, []byte("limpet-link"))
 	}
-	d := a.(*direct)
-	var in, out bool
-	err := errors.Join(d.in.raw.Control(func(fd uintptr) { in = watched(int(fd)) }), d.out.raw.Control(func(fd uintptr) { out = watched(int(fd)) }))
-	if err != nil || !in || out {
-		t.Errorf("watched: inbound %v, outbound %v; %v", in, out, err)
+	localPair(t) // starts the runtime's poller
+	before, large := held(), make([]byte, 16*localBuffer)
+	t.Run("connections", func(t *testing.T) {
+		for i := range 100 {
+			a, b := localPair(t)
+			var wg sync.WaitGroup
+			wg.Go(func() { _, _ = a.Write(large) })
+			wg.Go(func() { _, _ = b.Write(large) })
+			wg.Go(func() { _, _ = io.Copy(io.Discard, a) })
+			_, err := io.CopyN(io.Discard, b, int64(i)*10_000)
+			if err = errors.Join(err, a.Close()); err != nil {
+				t.Error(err)
+			}
+			wg.Wait()
+		}
+	})
+	if after := held(); after > before {
+		t.Errorf("%d descriptors and mappings, want %d", after, before)
+	}
+}
+
+func TestLocalReportsACorruptQueue(t *testing.T) {
+	a, b := localPair(t)
+	a.(*localConn).out.own.moved.Store(localBuffer + 1)
+	_, err := a.Write([]byte{1})
+	if _, err2 := b.Read(make([]byte, 1)); !errors.Is(err, errQueue) || !errors.Is(err2, errQueue) {
+		t.Errorf("write: %v; read: %v", err, err2)
+	}
+}
+
+func TestLocalNeedsAllDescriptors(t *testing.T) {
+	for _, rights := range [][]byte{nil, unix.UnixRights(0, 0)} {
+		ln, self := listenLocal(t)
+		c, err := net.DialUnix("unix", nil, localAddr(ln.Name()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = c.WriteMsgUnix([]byte{0}, rights, nil)
+		if err = errors.Join(err, c.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ln.Accept(self, time.Time{}); err == nil || !strings.Contains(err.Error(), "descriptors, want 5") {
+			t.Errorf("Accept: %v", err)
+		}
 	}
 }

@@ -82,7 +82,7 @@ func run(ctx context.Context, cfg config) (bool, error) {
 	if built.Gatewayd, err = cluster.Program(ctx, dir, "cmd/gatewayd", "-tags=faults"); err != nil {
 		return false, err
 	}
-	built.Env = append(built.Env, "LIMPET_LOCAL_LINKS=off") // firewall rules do not cut Unix sockets
+	built.Env = append(built.Env, "LIMPET_LOCAL_LINKS=off") // firewall rules do not cut local links
 	c, err := cluster.Start(ctx, built)
 	if err != nil {
 		return false, err
