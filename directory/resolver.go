@@ -106,7 +106,7 @@ func (r *Resolver) Learn(loc Location) {
 	}
 }
 
-// Cached returns a room's cached location, for diagnostics, without marking it as used. Resolve does not always use
+// Cached returns a room's cached location without marking it as used. Resolve does not always use
 // that location, because its node may have left the view.
 func (r *Resolver) Cached(room wire.RoomID) (Location, bool) { return r.cache.get(room) }
 

@@ -24,6 +24,7 @@ type loopListener struct {
 	try   func(fd uintptr) bool // attempt
 
 	passesOptions bool // the listener has socketOptions, which its connections inherit
+	passedOptions bool // a connection has inherited them, and so will all later ones
 
 	// Result of the current accept.
 	fd   int
@@ -70,11 +71,11 @@ func setSocketOptions(fd uintptr) (ok bool) {
 
 // inherited reports whether a connection has the listener's options. One that arrived before they were set does not.
 func (l *loopListener) inherited(fd uintptr) bool {
-	if !l.passesOptions {
-		return false
+	if l.passesOptions && !l.passedOptions {
+		on, err := socket.Option(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY)
+		l.passedOptions = err == nil && on != 0
 	}
-	on, err := socket.Option(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY)
-	return err == nil && on != 0
+	return l.passedOptions
 }
 
 // Accept implements net.Listener.

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"math/rand/v2"
 	"time"
 
@@ -10,9 +9,10 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// start runs a request in a goroutine, or rejects it if a limit is reached.
+// start starts a request, or rejects it if a limit is reached.
 func (c *conn) start(q *request) {
-	e := c.limitJoinRate()
+	q.began = time.Now()
+	e := c.limitJoinRate(q.began)
 	if e == nil && c.g.handover.begun() {
 		e = restartingBusy()
 	}
@@ -20,19 +20,16 @@ func (c *conn) start(q *request) {
 		e = q.limitUnderPressure()
 	}
 	if e == nil {
-		q.ctx, q.cancel = context.WithTimeout(c.g.group.ctx, c.g.limits.JoinWithin)
-		if e = c.addRequest(q); e != nil {
-			q.cancel()
-		}
+		e = c.addRequest(q)
 	}
 	if e == nil {
-		if after, ok := c.g.admission.Allow(time.Now(), q.why == peer.WhyResume); !ok {
+		if after, ok := c.g.admission.Allow(q.began, q.why == peer.WhyResume); !ok {
 			e = &wire.Error{Code: wire.CodeBusy, RetryMS: uint32(after.Milliseconds()), Text: "too many players are joining: retry later"}
 			c.removeRequest(q)
 			c.g.metrics.admissionRejected.WithLabelValues(q.what).Inc()
 		}
 	}
-	if e == nil && !c.g.runRequest(q.run) {
+	if e == nil && !q.begin() {
 		c.removeRequest(q)
 		e = &wire.Error{Code: wire.CodeBusy, RetryMS: 500 + rand.Uint32N(1000), Text: "too many joins in flight"}
 	}
@@ -42,22 +39,20 @@ func (c *conn) start(q *request) {
 }
 
 // limitJoinRate rejects joins above the connection's rate, so that a client cannot enumerate room names.
-func (c *conn) limitJoinRate() *wire.Error {
-	if c.joins.Allow(c.since(time.Now()), c.g.limits.JoinRate) {
+func (c *conn) limitJoinRate(now time.Time) *wire.Error {
+	if c.joins.Allow(c.since(now), c.g.limits.JoinRate) {
 		return nil
 	}
 	return &wire.Error{Code: wire.CodeRateLimited, RetryMS: 500 + rand.Uint32N(500), Text: "join rate limit exceeded"}
 }
 
-// runRequest runs f in a goroutine. It returns false if too many requests are in flight or the gateway is closed.
-func (g *Gateway) runRequest(f func()) bool {
+// begin returns false if too many requests are in flight or the gateway is closed. Otherwise finish will be called.
+func (q *request) begin() bool {
+	g := q.c.g
 	if !g.admission.Acquire() {
 		return false
 	}
-	started := g.group.spawnReused(func() {
-		defer g.admission.Release()
-		f()
-	})
+	started := q.joinDirectly() || g.group.spawnReused(q.run)
 	if !started {
 		g.admission.Release()
 	}

@@ -31,7 +31,6 @@ func (c *conn) addRequest(q *request) *wire.Error {
 }
 
 func (c *conn) removeRequest(q *request) {
-	q.cancel()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.removeRequestLocked(q)

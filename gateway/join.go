@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -16,7 +17,7 @@ import (
 // This file follows a join from the client to the room's route. The client's frame becomes a request, which looks up the
 // room's host and asks it to attach a new session. join_route.go handles the host's response.
 
-// request is a join or resume in flight. It runs in its own goroutine.
+// request is a join or resume in flight. It runs in its own goroutine, except as in join_direct.go.
 type request struct {
 	c      *conn
 	what   string // join, find or resume, for metrics
@@ -24,8 +25,13 @@ type request struct {
 	lookup directory.Request
 	found  wire.Incarnation // by the last lookup
 
-	ctx    context.Context // ends with the connection, or when the request is over
-	cancel context.CancelFunc
+	began  time.Time
+	sent   *pendingJoin // of a direct join, until run waits for it
+	sentAt wire.Epoch
+
+	mu       sync.Mutex
+	canceled bool               // guarded by mu
+	stop     context.CancelFunc // of run, or nil; guarded by mu
 
 	// Fields of the future session.
 	why         peer.Why
@@ -124,9 +130,34 @@ func (q *request) refuse(e *wire.Error) {
 }
 
 func (q *request) run() {
-	g, began := q.c.g, time.Now()
-	e := q.join(q.ctx)
+	ctx, stop := context.WithDeadline(q.c.g.group.ctx, q.began.Add(q.c.g.limits.JoinWithin))
+	defer stop()
+	q.mu.Lock()
+	if q.stop = stop; q.canceled {
+		stop()
+	}
+	q.mu.Unlock()
+	e := q.join(ctx)
 	q.c.removeRequest(q)
+	q.finish(e)
+}
+
+// cancel makes the request time out now. It may be called with any lock held.
+func (q *request) cancel() {
+	q.mu.Lock()
+	if q.canceled = true; q.stop != nil {
+		q.stop()
+	}
+	q.mu.Unlock()
+	if q.c.g.routes.direct.take(q) {
+		q.continueInGoroutine()
+	}
+}
+
+// finish counts the request's result, and reports a failure to the client.
+func (q *request) finish(e *wire.Error) {
+	g := q.c.g
+	defer g.admission.Release()
 	if e != nil && q.transfer != nil && q.c.minor >= transferSince {
 		q.c.sendNow(encode(q.c.transferFrame(q.ref, 0, q.member, *q.transfer, string(q.data))))
 		g.metrics.joins.WithLabelValues(q.what, "led").Inc()
@@ -135,7 +166,7 @@ func (q *request) run() {
 	} else {
 		g.metrics.joins.WithLabelValues(q.what, "ok").Inc()
 	}
-	g.metrics.joinTime.WithLabelValues(q.what).Observe(time.Since(began).Seconds())
+	g.metrics.joinTime.WithLabelValues(q.what).Observe(time.Since(q.began).Seconds())
 }
 
 // maxAttempts limits the number of hosts that a request is sent to.
@@ -210,6 +241,10 @@ func kindUnavailable(e *wire.Error) *wire.Error {
 // tryHost looks up the room and sends the attach to its host. A *wire.Error is a response, where CodeNone means that
 // the room is not there. Any other error means that no response arrived.
 func (q *request) tryHost(ctx context.Context) error {
+	if j := q.sent; j != nil {
+		q.sent = nil
+		return q.learnFrom(q.await(ctx, j), q.lookup.Room, q.sentAt)
+	}
 	if err := q.restrictToOwner(ctx); err != nil {
 		return err
 	}
@@ -233,17 +268,23 @@ func (q *request) tryHost(ctx context.Context) error {
 	if tentative && errors.As(err, &e) && e.Code == wire.CodeBusy && e.Text == peer.ConfirmResume && ctx.Err() == nil {
 		err = q.attachAt(ctx, h, at, false)
 	}
+	return q.learnFrom(err, at.Room, at.Epoch)
+}
+
+// learnFrom prepares the next lookup from the result of an attach, which it returns.
+func (q *request) learnFrom(err error, room wire.RoomID, epoch wire.Epoch) error {
+	var e *wire.Error
 	switch {
 	case errors.Is(err, errLinkBroke): // the next attempt checks the host
 	case errors.Is(err, errStaleLocation), errors.As(err, &e) && e.Code == wire.CodeNone:
-		g.cfg.Directory.Forget(at.Room, at.Epoch)
+		q.c.g.cfg.Directory.Forget(room, epoch)
 		if q.lookup.Mode == wire.ModeAny {
-			q.skipRoom(at.Room)
+			q.skipRoom(room)
 		} else { // the host may have the room at a higher epoch, which is found without the store
-			q.lookup.Not, q.lookup.After = "", max(q.lookup.After, at.Epoch)
+			q.lookup.Not, q.lookup.After = "", max(q.lookup.After, epoch)
 		}
 	case q.lookup.Mode == wire.ModeAny && e != nil:
-		q.skipRoom(at.Room)
+		q.skipRoom(room)
 	}
 	return err
 }
@@ -255,17 +296,21 @@ func (q *request) skipRoom(room wire.RoomID) {
 	}
 }
 
-// attachAt asks the room's host to attach a new session, and waits for the response.
-func (q *request) attachAt(ctx context.Context, h *hostLink, at directory.Location, tentative bool) error {
-	answer := make(chan *wire.Error, 1)
+// newJoin returns a join with a new session.
+func (q *request) newJoin(tentative bool) *pendingJoin {
 	s := &session{
 		conn: q.c, member: q.member, data: string(q.data), invited: q.invited,
 		generation: q.generation, incarnation: q.incarnation, at: q.at,
 	}
-	j := &pendingJoin{session: s, ref: q.ref, why: q.why, tentative: tentative, answer: answer}
 	if q.state != (wire.StatePosition{}) {
 		s.synced = &clientState{last: q.state}
 	}
+	return &pendingJoin{session: s, ref: q.ref, why: q.why, tentative: tentative, answer: make(chan *wire.Error, 1)}
+}
+
+// attachAt asks the room's host to attach a new session, and waits for the response.
+func (q *request) attachAt(ctx context.Context, h *hostLink, at directory.Location, tentative bool) error {
+	j := q.newJoin(tentative)
 	var err error
 	for range attachPoll.Attempts(ctx) {
 		if err = q.joinRoute(j, h, at); !errors.Is(err, errAttachPending) {
@@ -277,8 +322,14 @@ func (q *request) attachAt(ctx context.Context, h *hostLink, at directory.Locati
 	} else if err != nil {
 		return err
 	}
+	return q.await(ctx, j)
+}
+
+// await waits for the host's response to a join.
+func (q *request) await(ctx context.Context, j *pendingJoin) error {
+	s := j.session
 	select {
-	case e := <-answer:
+	case e := <-j.answer:
 		if e == nil {
 			q.c.countSession(s, q)
 			return nil
@@ -287,8 +338,9 @@ func (q *request) attachAt(ctx context.Context, h *hostLink, at directory.Locati
 		q.transfer = j.transfer
 		return e
 	case <-ctx.Done():
-		if s.abandon(answer) {
-			return nil // the response won the race
+		if s.abandon(j.answer) { // the response won the race
+			q.c.countSession(s, q)
+			return nil
 		}
 		return ctx.Err()
 	}
@@ -305,15 +357,8 @@ func (q *request) joinRoute(j *pendingJoin, h *hostLink, at directory.Location) 
 	if err := r.bindLocked(h, at); err != nil {
 		return err
 	}
-	j.session.route = r
-	if e := q.c.addSession(j.session); e != nil {
-		return e
-	}
-	if err := r.startJoinLocked(j); err != nil {
-		q.c.removeSession(j.session)
-		return err
-	}
-	return nil
+	r.allowDirectJoinsLocked(q)
+	return r.addJoinLocked(j)
 }
 
 // abandon stops waiting for the host's response. It returns true if the session was attached just before.

@@ -12,6 +12,20 @@ import (
 // This file is a route's part of a join: it sends Attach to the host, and handles Attached or Refused. Resumes
 // (resume.go) and reattaches after a migration or failover (route.go) get the same responses.
 
+// addJoinLocked adds a new session to its connection, and starts its join.
+func (r *route) addJoinLocked(j *pendingJoin) error {
+	s := j.session
+	s.route = r
+	if e := s.conn.addSession(s); e != nil {
+		return e
+	}
+	err := r.startJoinLocked(j)
+	if err != nil {
+		s.conn.removeSession(s)
+	}
+	return err
+}
+
 // startJoinLocked asks the host to attach a new session.
 func (r *route) startJoinLocked(j *pendingJoin) error {
 	if r.host == nil {
@@ -48,7 +62,7 @@ func (r *route) endJoinLocked(j *pendingJoin) {
 func (r *route) refuseJoinLocked(j *pendingJoin, e *wire.Error) {
 	r.endJoinLocked(j)
 	j.session.state = ended
-	j.answer <- e
+	j.respond(e)
 }
 
 // abandonJoinLocked marks the session's join as abandoned. The room's response, which carries the member's generation,
@@ -143,7 +157,7 @@ func (r *route) sendAttachedLocked(s *session, facts wire.Attach, j *pendingJoin
 		return
 	}
 	r.g.metrics.sessions.Inc()
-	j.answer <- nil
+	j.respond(nil)
 	r.host.postOwn(s.conn, encode(wire.Joined{
 		Ref: j.ref, Handle: r.handle, Kind: r.room.Kind(), Name: r.room.Name(), Member: s.member &^ peer.SpectatorBit,
 		Attach: facts, Token: token,

@@ -40,6 +40,7 @@ type route struct {
 	host          *hostLink          // nil while the host is being looked up
 	at            directory.Location // the last known; its epoch is the highest accepted
 	passed        wire.Epoch         // the highest epoch known to have ended
+	directAt      wire.Epoch         // the epoch at which joins need no lookup
 	deadline      peer.Deadline      // the last that a host has sent
 	members       map[wire.MemberID]*session
 	joins         map[wire.MemberID]*pendingJoin // nil if there are none

@@ -74,6 +74,7 @@ type pendingJoin struct {
 	tentative bool             // see peer.ConfirmResume
 	abandoned bool             // the request timed out, or the connection ended
 	answer    chan *wire.Error // capacity 1
+	direct    *request         // set if the request began without a goroutine
 	transfer  *peer.Led        // set before a rejection, if the room has transferred the member
 }
 

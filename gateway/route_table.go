@@ -18,6 +18,8 @@ type routeTable struct {
 	newRoute func(wire.RoomID, wire.Handle) *route
 	lookups  chan struct{} // semaphore for the lookups of recoveries
 
+	direct directJoins
+
 	mu         sync.RWMutex           // locked after route.mu
 	rooms      map[wire.RoomID]*route // guarded by mu, as is the rest
 	handles    map[wire.Handle]*route // the same routes

@@ -23,12 +23,12 @@ func TestSpectatorsGetOnlyTheirOwnOutput(t *testing.T) {
 		n, h := start(t), startHost(t, "h#1")
 		n.dir.put(h.at(room, 10))
 		member, fan := n.connect(), n.connectCurrent()
-		member.join(h, 10)
 		fan.send(spectate)
 		a := h.nextAttach()
 		a.accept(1, 10, wire.HowJoined, 0)
 		j := fan.nextJoined()
-		if asked := n.dir.requests(); !peer.IsSpectator(a.Member) || j.Member > wire.MaxMemberID || asked[len(asked)-1].Mode != wire.ModeJoin {
+		member.join(h, 10)
+		if asked := n.dir.requests(); !peer.IsSpectator(a.Member) || j.Member > wire.MaxMemberID || asked[0].Mode != wire.ModeJoin {
 			t.Errorf("attached as %d, joined as %d, after the lookups %+v", a.Member, j.Member, asked)
 		}
 		for i, to := range []peer.Audience{peer.ToAll, peer.ToAllBut, peer.ToSpectators} {

@@ -25,6 +25,7 @@ func (g *Gateway) sweep(ctx context.Context) {
 			return
 		case now := <-t.C:
 			g.sweepPending(now)
+			g.routes.direct.sweep()
 			g.group.endIdle()
 			tell := now.Sub(told) >= slowSweepInterval
 			g.lag.tick(time.Now(), sweepInterval, tell)
