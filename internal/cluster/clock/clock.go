@@ -30,6 +30,9 @@ type Clock struct {
 
 	mu     sync.Mutex
 	logged time.Duration // the value of off that was last logged; guarded by mu
+	// The first of consecutive messages that seem delayed: its arrival, or zero, and its delay; guarded by mu.
+	delayedAt time.Time
+	delay     time.Duration
 }
 
 // New returns a clock that follows the machine's time until it learns the store's.
@@ -63,10 +66,26 @@ const maxMessageDelay = time.Second
 
 // Heard adjusts the clock from another process's clock, unless this process gets the time from the store directly.
 func (c *Clock) Heard(now, store time.Time) {
-	if !c.asked.Load() {
+	if !c.asked.Load() && !c.stale(now, store) {
 		c.heard.Store(true)
 		c.adjust(now.Add(-maxMessageDelay), now, store)
 	}
+}
+
+// stale reports whether a message may have waited for longer than maxMessageDelay, as it does while this process is
+// stopped. If the messages of some seconds all seem equally late, the store's clock has gone back instead.
+func (c *Clock) stale(now, store time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delay := c.At(now).Sub(store)
+	switch {
+	case delay <= maxMessageDelay || !c.heard.Load():
+		c.delayedAt = time.Time{}
+		return false
+	case c.delayedAt.IsZero() || (delay-c.delay).Abs() > maxMessageDelay:
+		c.delayedAt, c.delay = now, delay
+	}
+	return now.Sub(c.delayedAt) < 2*maxMessageDelay
 }
 
 // Known reports whether the clock has learned the store's time.

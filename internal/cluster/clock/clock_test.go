@@ -69,7 +69,19 @@ func TestClockHearsOfOthers(t *testing.T) {
 		if at() != 0 || c.Wrong() != nil {
 			t.Errorf("%v ahead, %v", at(), c.Wrong())
 		}
-		c.Heard(time.Now(), time.Now().Add(-time.Hour))
+		for range 3 { // the process is stopped, and then reads what has waited
+			time.Sleep(10 * time.Second)
+			for i := range time.Duration(4) {
+				c.Heard(time.Now(), time.Now().Add(-10*time.Second+i*time.Second/2))
+			}
+			if at() != 0 || c.Wrong() != nil {
+				t.Errorf("after a pause: %v ahead, %v", at(), c.Wrong())
+			}
+		}
+		for range 3 {
+			c.Heard(time.Now(), time.Now().Add(-time.Hour))
+			time.Sleep(time.Second)
+		}
 		if d := at(); d < -time.Hour || d > -time.Hour+maxMessageDelay || c.Wrong() == nil {
 			t.Errorf("%v ahead, want an hour behind: %v", d, c.Wrong())
 		}
