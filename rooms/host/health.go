@@ -14,7 +14,9 @@ import (
 
 // checkHealth reports the problems that a room host's metrics do not show, and the operations that it rejects.
 func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
-	checkStore(l, h.Health.Err())
+	if !h.Health.Starved() {
+		checkStore(l, h.Health.Err())
+	}
 	if !h.Health.Leased() {
 		l.Found(health.NoLease, "")
 	}

@@ -134,7 +134,11 @@ func TestStallsAreSeenBeforeTheNextBeat(t *testing.T) {
 	if due := s.Beat(at(900), 250*time.Millisecond); !due.Equal(at(250)) {
 		t.Errorf("the beat was due at %v", due)
 	}
-	if pause, stall, ok := history.DecodeEnds(s.AppendEnds(nil, at(1000)), at(5000)); !ok || !pause.Equal(at(4900)) || !stall.Equal(at(4900)) {
+	if pause, stall, ok := history.DecodeEnds(s.AppendEnds(nil, at(1000)), at(5000)); !ok || !pause.Equal(at(5000)) || !stall.Equal(at(4900)) {
 		t.Errorf("another node reads %v, %v", pause, stall)
+	}
+	s.Beat(at(1150), time.Hour)
+	if pause, _ := s.Ends(at(9000)); !pause.Equal(at(2900)) || !s.Behind(at(2800)) || s.Behind(at(2900)) {
+		t.Errorf("the backlog ended at %v", pause)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -76,7 +77,7 @@ func startWatched(t *testing.T, d rooms.Durability) *watched {
 		}
 	})
 	cfg := testConfig(store, "a#1", []rooms.Kind{{Name: "reef", TickRate: 20, Durability: d, New: func() rooms.Handler { return &dawdler{} }}})
-	cfg.Metrics = w.metrics
+	cfg.Metrics, cfg.History = w.metrics, w.events
 	w.node = startWith(t, v, cfg)
 	for i := range 3 {
 		_, p, _ := joined(t, w.node, wire.RoomID(fmt.Sprint("reef/r", i)))
@@ -202,6 +203,44 @@ func TestSleepingTickIsSlowCode(t *testing.T) {
 		if len(events) != 4 || events[0].Room != "reef/r2" || !strings.Contains(events[0].Text, "takes 200 ms per tick of 50 ms") ||
 			events[3].What != history.ProblemEnded {
 			t.Errorf("history: %+v", events)
+		}
+	})
+}
+
+func TestStarvedHostDoesNotBlameTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWatched(t, rooms.Journal())
+		blamed := func() bool {
+			events := w.events.Find(history.Filter{Players: true}).Events
+			return slices.ContainsFunc(events, func(e history.Event) bool {
+				return e.Cause == history.CauseStore || strings.Contains(e.Text, "store is unreachable")
+			})
+		}
+		w.latency.Store(int64(time.Hour))
+		for range 8 {
+			w.Health.stalls.Beat(time.Now().Add(-time.Second), 0) // the watchdog's next check is that late
+			time.Sleep(time.Second)
+		}
+		if !w.Health.Starved() || blamed() {
+			t.Errorf("while the host stalls: starved %v with %v, store blamed %v", w.Health.Starved(), w.Health.Err(), blamed())
+		}
+		time.Sleep(history.Backlog + time.Second)
+		if w.Health.Starved() || !blamed() {
+			t.Errorf("afterwards: starved %v, store blamed %v", w.Health.Starved(), blamed())
+		}
+		w.latency.Store(0)
+	})
+}
+
+func TestStateSizeSurvivesAMigration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newMoving(t, fleetingKind()) // it has no checkpoints to measure
+		if err := w.move(t); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if c := w.oneCopy(t, w.a, w.b).cost(time.Now()); c.StateBytes == 0 {
+			t.Errorf("cost on the new host: %+v", c)
 		}
 	})
 }

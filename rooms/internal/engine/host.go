@@ -82,7 +82,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.initStore()
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
-	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now()}
+	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: &h.Health.stalls}
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initCommands()

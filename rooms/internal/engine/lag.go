@@ -15,11 +15,10 @@ import (
 // lagWatch records in the history the delays that a room's members feel because of the room, its host or the store.
 type lagWatch struct {
 	// Constant.
-	log   *history.Log
-	lease *lease.Lease
-	base  time.Time // origin of the times in a roomLag
-
-	stalls history.Stalls
+	log    *history.Log
+	lease  *lease.Lease
+	base   time.Time // origin of the times in a roomLag
+	stalls *history.Stalls
 }
 
 // roomLag is a room's part of the lagWatch.

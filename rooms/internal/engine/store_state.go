@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"context"
 	"errors"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +25,8 @@ type StoreHealth struct {
 	lease *lease.Lease
 	split *lease.SplitDetector
 	fill  *fillMonitor
+
+	stalls history.Stalls // of this process, which the watchdog notices
 
 	// bypassed is set during a handover in a store outage: the store is no longer called at all.
 	bypassed atomic.Bool
@@ -57,6 +61,13 @@ func (s *StoreHealth) Err() error {
 
 var errSavesWait = errors.New("store responds, but no save has completed for a second")
 
+// Starved reports whether Err is a timeout that says nothing about the store, because this process has just stalled.
+func (s *StoreHealth) Starved() bool {
+	err := s.Err()
+	timeout := errors.Is(err, errSavesWait) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	return timeout && s.stalls.Behind(time.Now())
+}
+
 // setDown sets one of the three flags, and wakes the rooms if the overall state changes.
 func (s *StoreHealth) setDown(which *bool, down bool) {
 	s.mu.Lock()
@@ -71,8 +82,12 @@ func (s *StoreHealth) setDown(which *bool, down bool) {
 		return
 	}
 	if now {
+		why := "the store is unreachable or rejects writes"
+		if s.Starved() {
+			why = "this host was stopped or short of CPU, and its calls to the store timed out"
+		}
 		s.log.Warn().Bool("running", false).Msg("store outage: durable acks pause")
-		s.cfg.recordEvent(history.StoreAway, "", "cannot save rooms: the store is unreachable or rejects writes")
+		s.cfg.recordEvent(history.StoreAway, "", "cannot save rooms: "+why)
 	} else {
 		s.log.Warn().Bool("running", true).Msg("store recovered: durable acks resume")
 		s.cfg.recordEvent(history.StoreBack, "", "saves rooms again: the store has recovered")
