@@ -112,22 +112,12 @@ type Watcher struct {
 	reported  []api.Problem // by the last check, with its hints; owned by Run
 	gauge     *prometheus.GaugeVec
 	seen      map[string]sighting // by condition code; owned by Run
+	lagCauses lagCauses           // owned by Run
 	shown     []api.Problem       // what the gauge shows; owned by Run
 
 	mu   sync.Mutex
 	last api.NodeHealth // guarded by mu
 }
-
-// sighting records since when, and in how many consecutive checks, a condition has been found.
-type sighting struct {
-	since  time.Time
-	checks int
-	missed int          // checks since it was last found
-	last   *api.Problem // what was reported then; nil unless the condition lingers
-}
-
-// lingerChecks keeps a diagnosis whose evidence is near a threshold from coming and going.
-const lingerChecks = 12
 
 // NewWatcher returns a Watcher and registers the metric limpet_problems.
 func NewWatcher(cfg Config) *Watcher {
@@ -254,36 +244,6 @@ func joined(about map[string]string) string {
 		all = append(all, what+": "+about[what])
 	}
 	return strings.Join(all, "; ")
-}
-
-// lasting returns the problems that have persisted long enough and have no known cause, with their start times.
-func (w *Watcher) lasting(found []api.Problem, now time.Time) []api.Problem {
-	seen, lasted := map[string]sighting{}, []api.Problem{}
-	for _, p := range found {
-		c := conditionOf(p.Code)
-		at, again := w.seen[p.Code]
-		if !again {
-			at.since = now
-		}
-		at.checks, at.missed = at.checks+1, 0
-		if p.Since = at.since; at.checks >= c.lasts {
-			lasted = append(lasted, p)
-			if c.diagnosed {
-				at.last = &p
-			}
-		}
-		seen[p.Code] = at
-	}
-	for _, code := range slices.Sorted(maps.Keys(w.seen)) {
-		if at := w.seen[code]; at.last != nil && at.missed < lingerChecks && !hasCode(found, code) {
-			at.missed++
-			seen[code], lasted = at, append(lasted, *at.last)
-		}
-	}
-	w.seen = seen
-	// A diagnosis explains nothing until it has lasted, and nothing once its evidence is gone.
-	explains := func(c *Condition) bool { return hasCode(found, c.Code) && (!c.diagnosed || seen[c.Code].last != nil) }
-	return slices.DeleteFunc(lasted, func(p api.Problem) bool { return slices.ContainsFunc(conditionOf(p.Code).causes, explains) })
 }
 
 // show updates the gauge. An ongoing problem never drops to 0 in between, which would restart an alert's timer.

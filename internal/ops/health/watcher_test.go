@@ -70,3 +70,27 @@ func TestProblemsBeginByTheClustersClock(t *testing.T) {
 		}
 	})
 }
+
+// While a room recovers, its skipped ticks outlast its cost, which looks like a busy host.
+func TestShortLagHasItsLeadingCause(t *testing.T) {
+	var w Watcher
+	now := time.Now()
+	for _, causes := range [][2]*Condition{{CodeSlow, HostBusy}, {HostBusy, StateLarge}} {
+		reported := 0
+		for i := range lagLasts + 2*lingerChecks {
+			var found []api.Problem
+			if i < lagLasts {
+				found = []api.Problem{causes[i/(lagLasts-3)].On("host-1", ""), RoomsLate.On("host-1", "")}
+			}
+			now = now.Add(checkInterval)
+			if got := w.lasting(found, now); len(got) > 0 {
+				if reported++; len(got) != 2 || got[0].Code != causes[0].Code || !got[0].Since.Equal(got[1].Since) {
+					t.Fatalf("check %d: got %+v, want %s and the lag", i, got, causes[0].Code)
+				}
+			}
+		}
+		if reported != 1+lingerChecks {
+			t.Errorf("reported in %d checks, want %d", reported, 1+lingerChecks)
+		}
+	}
+}
