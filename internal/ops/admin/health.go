@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/health"
@@ -47,8 +49,12 @@ func (n *Node) maintenanceProblems() (all []api.Problem) {
 
 // newBuild returns the node's build if it has replaced another, with its start by the local clock.
 func (n *Node) newBuild() *api.NewBuild {
-	b := n.Cluster.Build()
-	if change, _ := n.Builds.Last(); !b.New || change.Undone { // an undo may go back more than one build
+	change, _ := n.Builds.Last()
+	return newBuild(n.Cluster.Build(), change)
+}
+
+func newBuild(b daemon.Build, change undo.Change) *api.NewBuild {
+	if !b.New || change.Undone { // an undo may go back more than one build
 		return nil
 	}
 	return &api.NewBuild{Build: version.Program(), Previous: b.Previous, Since: b.Since}

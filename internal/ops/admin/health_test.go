@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
@@ -30,4 +32,12 @@ func TestEveryNodeGivesTheSameVerdict(t *testing.T) {
 			})
 		}
 	})
+}
+
+func TestRestoredBuildIsNotNew(t *testing.T) {
+	for _, undone := range []bool{false, true} {
+		if got := newBuild(daemon.Build{Name: "v1", Previous: "v3", New: true}, undo.Change{Undone: undone}); (got == nil) != undone {
+			t.Errorf("undone %v: got %+v", undone, got)
+		}
+	}
 }
