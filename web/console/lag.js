@@ -19,9 +19,13 @@ const span = (e) => [Date.parse(e.time), Date.parse(e.time) + 1000 * (e.seconds 
 /** The text is a sentence that repeats the other columns, and ends with the details in parentheses. @param {Event} e */
 const details = ({ text = '' }) => /; cause: [^(]*\((.*)\)$/s.exec(text)?.[1] ?? text;
 
-/** @param {{events: Event[], last_round_trip?: Event}} player events are oldest first; the last round trip precedes them */
-export function showLag({ events, last_round_trip: before }) {
+/**
+ * @param {{events: Event[], last_round_trip?: Event}} player events are oldest first; the last round trip precedes them
+ * @param {number} [current] the round trip now, if the period includes it
+ */
+export function showLag({ events, last_round_trip: before }, current) {
   const trips = [...(before ? [before] : []), ...events].filter((e) => e.what === 'round_trip').map((e) => ({ time: Date.parse(e.time), value: e.rtt_ms ?? 0 }));
+  if (current) trips.push({ time: Math.max(Date.now(), ...trips.map((p) => p.time)), value: current });
   const lags = events.filter((e) => e.what === 'lag'), times = [...trips.map((p) => p.time), ...lags.flatMap(span)];
   chart.element.hidden = !trips.length;
   none.hidden = trips.length > 0;

@@ -50,7 +50,7 @@ async function find(question) {
   const rows = [...a.places.map((/** @type {Place} */ p) => [roomLink(p.room), p.connected ? 'open' : `lost ${time(p.away)} ago`, trip(p.conn), ...through(p), nodeLink(p.host.split('#')[0])]),
     ...idle.map((/** @type {Connection} */ c) => ['no room', `open since ${clock(c.since)}`, trip(c.conn), ...through(c), '–'])];
   renew($('player-places'), rows.length ? table(['room', 'connection', 'round trip', 'gateway', 'address', 'connection ID', 'host'], rows) : nowhere(a.similar ?? []));
-  showLag(a);
+  showLag(a, question.until ? undefined : a.connections[0]?.rtt_ms);
   say($('player-period'), coverage(question, a));
   showEvents($('player-events'), a.events.filter((/** @type {import('./events.js').Event} */ e) => e.what !== 'round_trip' && e.what !== 'lag').reverse(), user);
 }

@@ -78,4 +78,11 @@ export async function showsLag(browser, at) {
   await page.fill('#player-form [name=from]', '2026-03-04T21:00');
   await Promise.all([page.waitForRequest((r) => new URL(r.url()).searchParams.get('from') === '2026-03-04T12:00:00.000Z'), page.click('#player-form button')]);
   await page.context().close();
+
+  // A steady round trip is recorded once, and lasts until now.
+  const player = ANSWERS['/v1/player'], events = player.events.filter((e) => e.rtt_ms === 40);
+  const steady = await open(browser, `${at}#players?user=ann`, LAPTOP, { '/v1/player': { ...player, events, connections: [{ ...player.connections[0], rtt_ms: 40 }] } });
+  await steady.locator('#player-trips', { hasText: 'peak 40 ms' }).waitFor();
+  assert.match(await steady.getAttribute('#player-trips .spark', 'd'), /^M0,5.*L1000,5$/);
+  await steady.context().close();
 }
