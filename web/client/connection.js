@@ -25,6 +25,7 @@ export class Connection {
   #keptAliveAt = -Infinity;
   /** @type {?number} */
   #rtt = null;
+  #pongedAt = 0;
   #deadlines = new Map(); // what is waited for -> function that cancels the wait
 
   constructor({ url, socket, env, hello, openMs, helloMs, pingMs, onWelcome, onFrame, onEnd }) {
@@ -173,8 +174,9 @@ export class Connection {
   }
 
   #ponged(echo) {
-    const sample = this.env.now() - echo / 1000;
-    if (sample >= 0) this.#rtt = this.#rtt === null ? sample : this.#rtt * 0.7 + sample * 0.3;
+    const now = this.env.now(), sample = now - echo / 1000, stale = now - this.#pongedAt > this.heartbeat;
+    this.#pongedAt = now;
+    if (sample >= 0) this.#rtt = this.#rtt === null || stale ? sample : this.#rtt * 0.7 + sample * 0.3;
     this.#out.ponged(echo);
     // In hidden pages, browsers slow down timers set by timers, but hardly those set by messages.
     if (!this.ended) this.#beatLater();

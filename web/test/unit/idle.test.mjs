@@ -9,7 +9,7 @@ async function idle({ welcome = { minor: 3 }, pongs = true, ...options } = {}) {
   h.alive = true;
   socket.tap = (f) => {
     heardAt = clock.time;
-    if (f.is === 'ping' && h.alive) clock.env.setTimeout(() => socket.deliver(say.pong(f.echo)), 30);
+    if (f.is === 'ping' && h.alive) clock.env.setTimeout(() => socket.deliver(say.pong(f.echo)), h.rtt ?? 30);
   };
   socket.up(welcome);
   h.room = await h.join();
@@ -34,6 +34,13 @@ test('an idle client leaves the heartbeat to the gateway', async () => {
   const h = await idle();
   assert.equal(await h.pings(120), 0);
   assert.deepEqual([h.client.state, h.sockets.length], ['open', 1]);
+});
+
+test('the first round trip after a pause replaces the average', async () => {
+  const h = await idle();
+  h.rtt = 300;
+  await h.pings(3, () => h.client.rtt);
+  assert.equal(h.client.rtt, 300);
 });
 
 for (const [what, use] of Object.entries({
