@@ -141,10 +141,9 @@ func (r *Room) attach(n *conn, a wire.Attach, token []byte, first bool) {
 	r.count = a.Count
 	r.pause = time.Time{}
 	switch {
-	case first || a.How == wire.HowResumed:
-	case a.How == wire.HowGap:
+	case a.How == wire.HowJoined && a.From != 0, a.How == wire.HowGap && !first:
 		r.c.emit(r, &Gap{Epoch: a.Epoch, From: a.From, To: a.To})
-	default:
+	case !first && a.How != wire.HowResumed:
 		r.c.emit(r, &Rewound{Epoch: a.Epoch, From: a.From, To: a.To})
 	}
 	r.share(n, a.Shares)

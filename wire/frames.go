@@ -69,7 +69,7 @@ type How uint8
 
 // The outcomes of an attach. After HowGap and HowRewound the room sends its full state.
 const (
-	HowJoined  How = 0 // a new member
+	HowJoined  How = 0 // a new member; messages from..to, if any, were sent since its join and are lost
 	HowResumed How = 1 // nothing was lost; the missed messages follow
 	HowGap     How = 2 // the resume window was exceeded: messages from..to are lost to this client
 	HowRewound How = 3 // the room was restored from a checkpoint: its later changes are undone

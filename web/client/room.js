@@ -298,8 +298,9 @@ export class Room extends View {
     this.save();
     if (how === 'rewound') this._diverge(false);
     if (tell && moved) this.emit('moved', { host: f.host, epoch: f.epoch, from: before });
-    if (tell && (how === 'rewound' || how === 'gap')) {
-      this.emit(how, { from: f.from, to: f.to, epoch: f.epoch, host: f.host, applied: f.applied });
+    const lost = how === 'joined' && f.from > 0; // messages that were sent while the join was retried
+    if (lost || tell && (how === 'rewound' || how === 'gap')) {
+      this.emit(lost ? 'gap' : how, { from: f.from, to: f.to, epoch: f.epoch, host: f.host, applied: f.applied });
     }
     this._share(f.shares || this._link.minor < SHARES_SINCE && (this._sharing.shares || !this._begun), f.how === 'resumed');
     this._pump();

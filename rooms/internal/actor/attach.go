@@ -266,7 +266,8 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 		r.out.sendLeft(m, wire.CodeReplaced, replaced)
 	}
 	at, missed := r.position(m, a)
-	resync := at.How != wire.HowResumed
+	syncResent := a.Why == peer.WhyJoin && missed > 0 && r.syncs == syncsLogged
+	resync := at.How != wire.HowResumed && !syncResent
 	r.record(Entry{
 		Kind: EntryAttach, Member: m.id, Generation: gen, Proved: m.proved, Instance: a.Instance, Flag: resync,
 		Claims: a.Claims,

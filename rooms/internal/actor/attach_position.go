@@ -10,12 +10,12 @@ import (
 func (r *Room) position(m *member, a peer.Attach) (at wire.Attach, missed int) {
 	at.Seq = r.seq
 	switch {
-	case a.Why == peer.WhyJoin:
-		// The response to the same join was lost, so the client has seen nothing.
-		at.How = wire.HowJoined
-	case a.At == (wire.Position{}) && r.IsNewcomer(m.id):
-		if at.How = wire.HowJoined; m.joined >= r.out.log.floor { // it gets what was sent since Join
+	case a.Why == peer.WhyJoin, a.At == (wire.Position{}) && r.IsNewcomer(m.id):
+		// Join has run, but the client has seen nothing: the response was lost, or a transfer is arriving.
+		if at.How = wire.HowJoined; m.joined >= r.out.log.floor {
 			at.Seq, missed = m.joined, r.out.log.addressed(m, m.joined)
+		} else if m.count() > 0 {
+			at.From, at.To = m.joined+1, r.seq
 		}
 	case a.At == (wire.Position{}): // the client has restarted or missed something, and has nothing to rewind
 		at.How = wire.HowGap

@@ -87,10 +87,32 @@ func TestJoinIsIdempotent(t *testing.T) {
 	st.want(st.a, "all=1:x")
 	st.attach(st.b, 1, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "left:1.1:replaced:a newer connection holds the membership")
-	st.want(st.b, "joined:1.1@1#1(0,0)[0..0]")
-	st.called("sync:1")
+	st.resendMissed()
+	st.want(st.b, "joined:1.1@0#0(0,0)[0..0] all=1:x")
+	st.called("")
 	if st.Len() != 1 || st.Connected() != 1 {
 		t.Errorf("%d members, %d connected", st.Len(), st.Connected())
+	}
+}
+
+func TestRetriedJoinGetsWhatTheFirstWasSent(t *testing.T) {
+	for name, c := range map[string]struct {
+		window int
+		sync   func(rooms.Room, rooms.Member)
+		want   string
+	}{
+		"reliable Sync": {8, func(_ rooms.Room, m rooms.Member) { m.Send([]byte("full")) }, "joined:1.1@0#0(0,0)[0..0] all=1:hi all=2:full"},
+		"lossy Sync":    {8, func(_ rooms.Room, m rooms.Member) { m.Latest(4, []byte("full")) }, "joined:1.1@0#0(0,0)[0..0] all=1:hi all=key4:full"},
+		"gap":           {1, func(_ rooms.Room, m rooms.Member) { m.Send([]byte("full")) }, "joined:1.1@2#2(0,0)[1..2] all=3:full"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &script{sync: c.sync, join: func(_ rooms.Room, m rooms.Member, _ []byte) error { m.Send([]byte("hi")); return nil }}
+			st := open(t, s, func(cfg *Config) { cfg.Kind.ResumeMessages = c.window })
+			st.joins(st.a, 1)
+			st.attach(st.b, 1, 1, peer.WhyJoin, wire.Position{})
+			st.resendMissed()
+			st.want(st.b, c.want)
+		})
 	}
 }
 

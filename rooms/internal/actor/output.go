@@ -142,6 +142,8 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		if r.journal.trace != nil {
 			r.journal.digest.Write(payload)
 		}
+	} else if r.out.sync.to != nil {
+		r.syncs = syncsLossy
 	}
 	r.out.frame = f.Append(r.out.frame[:0])
 	if typ == wire.TypeLatest && !r.followUntil.IsZero() {

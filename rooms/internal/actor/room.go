@@ -149,6 +149,7 @@ type Room struct {
 	lineage   lineage
 	live      bool // restored from a running journaled room, which it continues
 	cleanStop bool // restored from a clean stop, so nothing in base's epoch was undone
+	syncs     syncHistory
 
 	// Change tracking.
 	dirty        bool // something may have changed since the last checkpoint

@@ -20,11 +20,20 @@ type syncing struct {
 	cost int     // as defined for peer.MaxSync
 }
 
+// syncHistory is what an instance knows about the output of its handler's Sync.
+type syncHistory uint8
+
+const (
+	syncsUnknown syncHistory = iota
+	syncsLogged              // all of it was reliable, so the resume log can repeat it
+	syncsLossy
+)
+
 // sync sends a member the frames held for it, and calls the handler's Sync. If
 // the total exceeds what a gateway buffers, the member is kicked, because every
 // retry would fail too.
 func (r *Room) sync(m *member, joins bool, waiting [][]byte) {
-	r.out.sync = syncing{to: m}
+	r.out.sync, r.syncs = syncing{to: m}, max(r.syncs, syncsLogged)
 	for _, frame := range waiting {
 		if frame == nil {
 			r.out.tellOversize(m)

@@ -193,6 +193,14 @@ test('a gap is told with what is lost', async () => {
   assert.equal(h.client.state, 'open');
 });
 
+test('a join reports the messages that were lost while it was retried', async () => {
+  for (const [fields, want] of [[{ from: 3, to: 4, seq: 4, count: 2 }, [[3, 4]]], [{ seq: 4 }, []]]) {
+    const h = await harness();
+    await h.join(fields);
+    assert.deepEqual(h.events.of('gap').map((g) => [g.from, g.to]), want);
+  }
+});
+
 test('a count above ours asks for full state; a second one soon after is told', async () => {
   const h = await harness();
   await h.join();
