@@ -64,7 +64,7 @@ func measureFailover(args []string) error {
 				return err
 			}
 			if *large > 0 {
-				if _, err := m.round(ctx, cfg, *large, none, &all); err != nil {
+				if _, err := m.round(ctx, cfg, *large, 0.5*float64(*large)/float64(*small), &all); err != nil {
 					return err
 				}
 				all.of(failoverFigure(*large)).by(fmt.Sprintf("%d rooms", *small), float64(*large)/float64(*small), p99)

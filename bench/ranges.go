@@ -33,6 +33,8 @@ func ranges(p plan, systems []string, all []result) (list []figureRange) {
 		unit, cpu = "a join", func(r result) float64 { return r.JoinCPU }
 		add("KiB a member", "limpet", func(r, _ result) float64 { return r.AnonKiB })
 		add("% of one CPU", "limpet", func(r, _ result) float64 { return r.CPUShare })
+		add("idle CPU of rawc, %", "rawc", func(_, b result) float64 { return b.CPUShare })
+		add("idle CPU, x rawc", "rawc", func(r, b result) float64 { return r.CPUShare / b.CPUShare })
 	}
 	add("us of CPU "+unit, "limpet", func(r, _ result) float64 { return cpu(r) })
 	for _, base := range systems {

@@ -29,7 +29,9 @@ type Protocol interface {
 
 // Raw is the protocol of the TCP floor: messages behind a u16 length, of which
 // the first names the room.
-type Raw struct{}
+type Raw struct {
+	Pings bool // silent clients send one byte, for a server that echoes it
+}
 
 func (Raw) Greet(b []byte, c *Client) []byte {
 	return be.AppendUint32(be.AppendUint16(b, 4), uint32(c.seats[0].Room))
@@ -39,9 +41,14 @@ func (Raw) Input(b []byte, _ *Seat, payload []byte) []byte {
 	return append(be.AppendUint16(b, uint16(len(payload))), payload...)
 }
 
-func (Raw) Ping(b []byte) []byte { return b }
+func (r Raw) Ping(b []byte) []byte {
+	if !r.Pings {
+		return b
+	}
+	return r.Input(b, nil, []byte{0})
+}
 
-func (Raw) Take(l *Loop, c *Client, p []byte) (int, error) {
+func (r Raw) Take(l *Loop, c *Client, p []byte) (int, error) {
 	if len(p) < 2 || len(p) < 2+int(be.Uint16(p)) {
 		return 0, nil
 	}
@@ -50,7 +57,9 @@ func (Raw) Take(l *Loop, c *Client, p []byte) (int, error) {
 		l.joined(c, &c.seats[0])
 		return n, nil
 	}
-	l.state(c, &c.seats[0], p[2:n])
+	if !r.Pings || n > 3 {
+		l.state(c, &c.seats[0], p[2:n])
+	}
 	return n, nil
 }
 

@@ -164,7 +164,7 @@ func (s *System) startBaseline(ctx context.Context, p Params) error {
 	if p.Echo {
 		argv = append(argv, "-echo")
 	}
-	s.Protocol = load.Raw{}
+	s.Protocol = load.Raw{Pings: p.Echo}
 	if s.Name == colyseus {
 		s.Protocol = load.Colyseus{}
 	}
