@@ -1,14 +1,26 @@
 package pressure
 
 import (
+	"math"
 	"runtime"
 	"time"
 )
 
 // cpuClock measures this process's CPU utilization.
 type cpuClock struct {
-	at   time.Time
-	used time.Duration
+	at      time.Time
+	used    time.Duration
+	average float64 // exponential moving average, in percent
+}
+
+// averageOver is the average's time constant: older samples together weigh about a third.
+const averageOver = 3650 * time.Millisecond
+
+// sample updates the average. A sample's weight depends on its length, because a process that is short of CPU measures
+// late and then early, and is busy throughout the short interval.
+func (c *cpuClock) sample(now time.Time, used time.Duration) {
+	weight := 1 - math.Exp(-float64(now.Sub(c.at))/float64(averageOver))
+	c.average += weight * (c.percent(now, used) - c.average)
 }
 
 // percent returns the utilization since the last call, or 0 on the first.

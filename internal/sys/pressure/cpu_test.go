@@ -27,3 +27,16 @@ func TestLoadCountsProcessors(t *testing.T) {
 		t.Error("this process is said to have used no processor")
 	}
 }
+
+func TestAverageOfIrregularSamples(t *testing.T) {
+	var c cpuClock
+	c.sample(time.Now(), 0)
+	const slice = 10 * time.Millisecond // of each second
+	for range 30 {
+		c.sample(c.at.Add(time.Second-slice), c.used)
+		c.sample(c.at.Add(slice), c.used+slice*time.Duration(runtime.GOMAXPROCS(0)))
+	}
+	if c.average < 0.8 || c.average > 1.2 {
+		t.Errorf("got %.1f%%, want about 1%%", c.average)
+	}
+}

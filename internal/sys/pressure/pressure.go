@@ -55,18 +55,17 @@ type Config struct {
 // Monitor measures a process's use of memory and file descriptors. It is safe for concurrent use. A nil Monitor reports
 // no pressure.
 type Monitor struct {
-	cfg        Config
-	files      int64 // file descriptor limit; 0 if unknown
-	level      atomic.Int32
-	memory     atomic.Int32 // percent in use
-	cpu        atomic.Int32 // recent percent in use
-	cycles     uint64       // GC cycles at the last measurement; owned by Run, like the fields below
-	clock      cpuClock
-	cpuAverage float64 // exponential moving average of CPU use, in percent
-	counts     []count // immutable after Run starts
-	bytes      int64   // memory in use
-	refresh    refresher
-	usage      usageMeter
+	cfg     Config
+	files   int64 // file descriptor limit; 0 if unknown
+	level   atomic.Int32
+	memory  atomic.Int32 // percent in use
+	cpu     atomic.Int32 // recent percent in use
+	cycles  uint64       // GC cycles at the last measurement; owned by Run, like the fields below
+	clock   cpuClock
+	counts  []count // immutable after Run starts
+	bytes   int64   // memory in use
+	refresh refresher
+	usage   usageMeter
 
 	// Replaced by tests.
 	held    func() memory
@@ -148,14 +147,11 @@ func (m *Monitor) Memory() uint8 {
 // CPU returns the process's CPU utilization over the last few seconds, in percent.
 func (m *Monitor) CPU() uint8 { return uint8(m.cpu.Load()) }
 
-// smoothing is the weight of the latest CPU sample. Samples older than the last 8 together weigh about a third.
-const smoothing = 1.0 / 8
-
 // measureCapacity updates the capacity metric of each resource.
 func (m *Monitor) measureCapacity(memory, files float64) {
-	m.cpuAverage += smoothing * (m.clock.percent(time.Now(), process.CPUTime()) - m.cpuAverage)
-	m.cpu.Store(int32(m.cpuAverage))
-	m.capacity.WithLabelValues("cpu").Set(m.cpuAverage / 100)
+	m.clock.sample(time.Now(), process.CPUTime())
+	m.cpu.Store(int32(m.clock.average))
+	m.capacity.WithLabelValues("cpu").Set(m.clock.average / 100)
 	m.capacity.WithLabelValues("memory").Set(memory / 100)
 	m.capacity.WithLabelValues("files").Set(files / 100)
 	for _, c := range m.counts {
@@ -187,7 +183,7 @@ func (m *Monitor) measure() {
 	m.used.WithLabelValues("memory").Set(memory / 100)
 	m.used.WithLabelValues("files").Set(files / 100)
 	m.measureCapacity(memory, files)
-	m.usage.set(Usage{Memory: m.bytes, MemoryLimit: m.cfg.Memory, CPU: m.cpuAverage, Demand: demand})
+	m.usage.set(Usage{Memory: m.bytes, MemoryLimit: m.cfg.Memory, CPU: m.clock.average, Demand: demand})
 	was := m.Level()
 	is := next(was, max(memory, files))
 	if is == was {
