@@ -33,6 +33,7 @@ async function judge(page, width) {
   await page.screenshot({ path: join(folder, `${name}-${width}.png`) });
   const title = await problem.locator('.title').innerText(), advice = problem.locator('.do');
   assert.ok(title.length > 10 && (await advice.innerText()).length > 10, `${code} is named "${title}", without what to do`);
+  if (name.startsWith('build-')) assert.match(await problem.innerText(), /after new build/);
   const box = await advice.boundingBox(), screen = page.viewportSize();
   assert.ok(box && box.y + box.height <= screen.height, `what to do about ${code} is below the first screen of ${width} pixels`);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), `the page is wider than ${width} pixels`);

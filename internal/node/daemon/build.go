@@ -15,6 +15,8 @@ type Build struct {
 	Previous string    `json:"previous,omitempty"` // empty if unknown
 	// New is set if the build has replaced another, unless the node has merely returned to the one before that.
 	New bool `json:"new,omitempty"`
+	// Inferred is set if the node has only seen Previous on its peers. It may as well be the build that is being rolled out.
+	Inferred bool `json:"inferred,omitempty"`
 }
 
 // buildAfter returns the Build of a process that starts now. in is nil unless it starts in a handover.
@@ -27,8 +29,13 @@ func buildAfter(in *Inheritance, name string, now time.Time) *Build {
 	case in.Build.Name == name:
 		return in.Build
 	}
-	undone := in.Build.New && in.Build.Previous == name
+	undone := in.Build.New && !in.Build.Inferred && in.Build.Previous == name
 	return &Build{Name: name, Since: now, Previous: in.Build.Name, New: !undone}
+}
+
+// beside returns b for a process that has found another build on its peers.
+func (b Build) beside(other string) *Build {
+	return &Build{Name: b.Name, Since: b.Since, Previous: other, New: true, Inferred: !b.New}
 }
 
 // Build returns the node's build. It is safe for concurrent use.
@@ -42,8 +49,7 @@ func (c *Cluster) learnPreviousBuild(view *directory.View) {
 	}
 	for _, n := range view.Nodes {
 		if n.Role == self.Role && slices.Equal(n.Kinds, self.Kinds) && n.Build != version.Build() {
-			b.Previous, b.New = n.Build, true
-			c.build.Store(&b)
+			c.build.Store(b.beside(n.Build))
 			return
 		}
 	}

@@ -21,3 +21,11 @@ func TestBuildIsNewUnlessItIsUndone(t *testing.T) {
 		}
 	}
 }
+
+func TestBuildIsNewOnANodeThatStartedDuringItsRollout(t *testing.T) {
+	now := time.Now()
+	restarted := buildAfter(nil, "v1", now).beside("v2")
+	if b := buildAfter(&Inheritance{Build: restarted}, "v2", now); !b.New || b.Previous != "v1" {
+		t.Errorf("got %+v, want a new build after v1", b)
+	}
+}
