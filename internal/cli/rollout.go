@@ -131,6 +131,13 @@ func runRollout(ctx context.Context, args []string, std Streams) int {
 	if o.undo && (o.confirm || o.command != "") {
 		return f.Bad(errors.New("--undo cannot be combined with --confirm or --restart"))
 	}
+	if !o.dryRun && !o.confirm {
+		advice := "limpet rollout: interrupted; nodes may run different builds\nto continue, repeat the command"
+		if !o.undo {
+			advice += "; if a node has the new build (see limpet ps), limpet rollout --undo rolls it back"
+		}
+		defer adviseOnInterrupt(std.Err, std.program.reword(advice))()
+	}
 	if o.undo {
 		noteEnv(f, "undo", true, "the last rollout is undone")
 		return std.Status("rollout", o.undoLast(ctx, f.Args(), std.Out))
