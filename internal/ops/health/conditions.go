@@ -176,7 +176,7 @@ const lagLasts = 15
 var (
 	RoomsFailing = condition(byHosts, api.Hint, "rooms_failing", Condition{ // any player may be able to cause a panic
 		Title: "The game's code has panicked or hung in the last two minutes", Runbook: "LimpetRoomsFail", Counts: "times",
-		diagnosed: true, byBuild: true,
+		Status: "rooms fail", diagnosed: true, byBuild: true,
 		Do: "limpet history names the rooms and the panics, and the hosts' logs have the stacks."})
 	KeysMissing = condition(byGateways, api.Critical, "keys_missing", Condition{
 		Title: "Players cannot log in: gateways have no keys to verify their tokens", Runbook: "LimpetKeysNotLoaded",

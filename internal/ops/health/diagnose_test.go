@@ -269,6 +269,9 @@ func TestPanicsAreAWarningOnlyInANewBuild(t *testing.T) {
 		if got := codesOf(v); got != want || !slices.Equal(slices.Concat(v.Problems, v.Hints)[0].Kinds, []string{"reef"}) {
 			t.Errorf("got %+v, want %s", v, want)
 		}
+		if status := h.Latest().Status; (status == "rooms fail") != isNew {
+			t.Errorf("%s: the host's status is %q", want, status)
+		}
 	}
 }
 
