@@ -36,7 +36,7 @@ func (s *storeFlags) register(f *flags.Set) {
 	f.String(&s.dir, "data", "", "DIR",
 		"SQLite store directory on a local disk; hosts on one machine can share it")
 	f.Int(&s.maxBytes, "checkpoint-bytes", snapshot.DefaultMaxBytes, 4<<10, 8<<20,
-		"maximum checkpoint size; larger ones are rejected and reported")
+		"maximum checkpoint size, up to 8 MiB; larger ones are rejected and reported")
 	s.registerKeys(f)
 	f.Bool(&s.allowEviction, "insecure-allow-eviction",
 		"accept a Redis that may evict keys and silently lose rooms")
