@@ -224,6 +224,29 @@ func TestRollbackDoesNotRenewATicket(t *testing.T) {
 	})
 }
 
+// The ticket arrives after its host has noticed the rollback, while the store shows the ended match as running.
+func TestTicketWaitsForRecovery(t *testing.T) {
+	inRollbackWorld(t, "failover", func(w *rollbackWorld) {
+		w.visit(w.hosts[2], "first")
+		before := w.mem.Snapshot()
+		if err := w.hosts[2].Stored.Close(w.Context(), ledger, "over"); err != nil {
+			w.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		w.hosts[2].store.fail(errDown)
+		w.mem.Rollback(before)
+		until(w.T, "the rollback is noticed", func() bool {
+			_, err := w.hosts[0].claims.gate.pass()
+			return err != nil
+		})
+		time.AfterFunc(100*time.Millisecond, func() { w.hosts[2].store.fail(nil) })
+		_, err := w.hosts[0].activate(w.Context(), ledger, wire.ModeCreate, 0, &directory.Made{After: 1})
+		if err == nil || wire.CodeOf(err).Code != wire.CodeEnded {
+			w.Errorf("the ticket of the ended match is answered %v", err)
+		}
+	})
+}
+
 // The rollback has ended the lease of a host that lives, and that takes a second longer to reach the store.
 func TestRollbackIsNoReasonForATakeover(t *testing.T) {
 	inRollbackWorld(t, "", func(w *rollbackWorld) {
