@@ -189,10 +189,9 @@ func TestCostBesideGorilla(t *testing.T) {
 	}
 }
 
-// mostBesideGorilla lies between what was measured beside other programs, 0.63 to
-// 0.73, and what it was with a gateway in which a delivery cost twice as much, 1.24
-// to 1.54.
-const mostBesideGorilla = 1.0
+// mostBesideGorilla lies between the ratio on idle and busy machines, 0.47 to 0.73, and the ratio when a delivery costs
+// twice as much, at least 0.97.
+const mostBesideGorilla = 0.9
 
 // Of a join that costs more, the machine's noise leaves its allocations as they are.
 func TestJoinsAllocateLittle(t *testing.T) {
