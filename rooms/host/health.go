@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
@@ -23,6 +24,9 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	l.Wrong(health.StoresDiffer, h.Health.CheckSplit())
 	l.Wrong(health.ReplicationAsync, h.CheckReplication())
 	l.Wrong(health.KindsDown, isolated.ready())
+	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
+		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))
+	}
 	if rooms, most := h.Seats(); rooms >= most {
 		l.Found(health.HostsFull, fmt.Sprintf("%d of at most %d rooms", rooms, most))
 	}

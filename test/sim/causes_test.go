@@ -16,16 +16,20 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// plodder is a room whose ticks can be made slow, and that panics on any input.
+// plodder is a room whose ticks can be made to lag or panic, and that panics on any input.
 type plodder struct {
 	rooms.Base
-	tickTakes *atomic.Int64
-	ticks     int
+	tickTakes  *atomic.Int64
+	tickPanics *atomic.Bool
+	ticks      int
 }
 
 func (p *plodder) State() any { return &p.ticks }
 
 func (p *plodder) Tick(r rooms.Room, _ time.Duration) {
+	if p.tickPanics.Load() {
+		panic("bad build")
+	}
 	p.ticks++
 	r.All().Send([]byte("tick"))
 	if r.Name() == "ann" {
@@ -37,11 +41,12 @@ func (*plodder) Input(rooms.Room, rooms.Member, []byte) { panic("poison") }
 
 type plodders struct {
 	workload
-	tickTakes atomic.Int64
+	tickTakes  atomic.Int64
+	tickPanics atomic.Bool
 }
 
 func (w *plodders) kinds(*process) []rooms.Kind {
-	handler := func() rooms.Handler { return &plodder{tickTakes: &w.tickTakes} }
+	handler := func() rooms.Handler { return &plodder{tickTakes: &w.tickTakes, tickPanics: &w.tickPanics} }
 	return []rooms.Kind{
 		{Name: "journaled", New: handler, TickRate: 5, Durability: rooms.Journal()},
 		{Name: "saved", New: handler, TickRate: 5, Durability: rooms.Checkpoint(time.Second)},

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -53,5 +54,42 @@ func TestVerdictNamesTheCauseOfLag(t *testing.T) {
 		if s.failed() {
 			t.Error(s.report())
 		}
+	})
+}
+
+// Hosts release the rooms of a quarantined kind to each other, so no host holds them as broken, and the panics stop.
+func TestVerdictNamesAQuarantinedKind(t *testing.T) {
+	files := writeSecrets(t)
+	synctest.Test(t, func(t *testing.T) {
+		s, w, _ := startPlodders(files, 2)
+		defer s.shutDown()
+		const rooms = 6
+		for i := range rooms {
+			_, tab := s.joinThrough(t, s.gateways[0], fmt.Sprint("player-", i), "saved")
+			defer tab.Close()
+		}
+		want := func(after time.Duration, want ...string) {
+			t.Helper()
+			time.Sleep(after)
+			var h api.Health
+			if err := s.get(s.gateways[1], "/v1/health", &h); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, p := range h.Problems {
+				got = append(got, p.Code)
+				if p.Code == "kind_quarantined" && (p.Detail != "kinds: saved" || len(p.Nodes) != 2) {
+					t.Errorf("want kind saved on both hosts: %s", mustJSON(p))
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("at %v: got %q, want %q", s.now(), got, want)
+			}
+		}
+		w.tickPanics.Store(true)
+		want(30*time.Second, "kind_quarantined", "players_without_room")
+		want(3*time.Minute, "kind_quarantined", "players_without_room")
+		w.tickPanics.Store(false)
+		want(8 * time.Minute)
 	})
 }

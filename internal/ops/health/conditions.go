@@ -201,9 +201,13 @@ var (
 		Title: "Calls into the game's code are hanging", Runbook: "LimpetRoomStuck", Status: "stuck", Counts: "calls",
 		byBuild: true,
 		Do:      "Restart the host; its other rooms migrate first. Its log names the rooms."})
+	KindQuarantined = condition(byHosts, api.Warning, "kind_quarantined", Condition{
+		Title: "Hosts start no rooms of a kind, because several of them keep failing", Runbook: "LimpetRoomsFail",
+		Status: RoomsFailing.Status, byBuild: true, symptomOf: []*Condition{RoomsFailing},
+		Do: "limpet history shows the failures. The quarantine ends with another build, or after ten minutes."})
 	RoomsBroken = condition(byHosts, api.Critical, "rooms_broken", Condition{
 		Title: "Players request rooms that cannot run", Runbook: "LimpetRoomsBroken", Counts: "rooms",
-		byBuild: true, symptomOf: []*Condition{RoomsFailing},
+		byBuild: true, symptomOf: []*Condition{RoomsFailing, KindQuarantined},
 		Do: "The list of broken rooms shows why. If an upgrade caused it, roll back. Otherwise, limpet set-aside " +
 			"KIND/ROOM archives a room so that it starts from scratch."})
 )
@@ -300,7 +304,7 @@ var (
 var (
 	keepPlayersOut = []*Condition{NoHost, StoreFull, StoreRefuses, StoreSlow, StoreSilent, KindWithoutHost, NodeSilent,
 		NoLease, ShortOfResources, NodeLost, NodeDied, CodeSlow, HostBusy, RoomsFailing, RoomsStuck, RoomsBroken, HostsFull,
-		KindsDown}
+		KindsDown, KindQuarantined}
 
 	PlayersWithoutRoom = condition(byGateways, api.Critical, "players_without_room", Condition{
 		Title: "Players are waiting for their room", Runbook: "LimpetPlayersWithoutRoom", Counts: "players",

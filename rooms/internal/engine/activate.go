@@ -309,6 +309,7 @@ func (h *Host) refuseOrRelease(ctx context.Context, f *pendingActivation) error 
 	case !others:
 		return h.Supervisor.markBroken(g.Claim, kindFails, errQuarantined, brokenPause)
 	}
+	h.Supervisor.breakdowns.remove(f.id) // the next host may run the room, or count it as broken too
 	if err := h.claims.release(ctx, g.Claim); err != nil {
 		h.log.Warn().Err(err).Str("room", string(f.id)).Msg("failed to release the claim of a room that cannot start here")
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -112,6 +113,14 @@ func (f *quarantine) kindRemaining(kind string, now time.Time) time.Duration {
 		wait = min(wait, at.Add(failureWindow).Sub(now))
 	}
 	return max(0, wait)
+}
+
+// quarantinedKinds returns the kinds that are quarantined, sorted.
+func (f *quarantine) quarantinedKinds(now time.Time) []string {
+	f.mu.Lock()
+	kinds := slices.Sorted(maps.Keys(f.kinds))
+	f.mu.Unlock()
+	return slices.DeleteFunc(kinds, func(kind string) bool { return f.kindRemaining(kind, now) == 0 })
 }
 
 // learnFailures adds the failures and the number of a note.

@@ -70,6 +70,11 @@ func (s *Supervisor) Forget(id wire.RoomID) (knew bool) {
 	return knew
 }
 
+// QuarantinedKinds returns the kinds of which this host starts no rooms because several keep failing.
+func (s *Supervisor) QuarantinedKinds() []string {
+	return s.quarantine.quarantinedKinds(s.clock.At(time.Now()))
+}
+
 // brokenCheckTimeout is the timeout for checking that broken rooms are still held here.
 const brokenCheckTimeout = 500 * time.Millisecond
 
