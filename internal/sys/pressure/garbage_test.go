@@ -5,6 +5,7 @@
 package pressure
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -15,44 +16,51 @@ import (
 // sink keeps garbage from being left out by the compiler.
 var sink []byte
 
-// A heap of which 45 percent live refuses nothing, however much garbage is made; one
-// that is full refuses at the next look, collected or not.
+// A heap that is 45 percent live sheds no load, however much garbage it has. One that fills up sheds load at the next
+// measurement, or at the one after if a collection ended while it grew.
 func TestGarbageIsNoPressure(t *testing.T) {
-	const limit = 160 << 20
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(limit / 10 * 9))
-	runtime.GC()
+	// A background collection would record the live heap at a moment that the scheduler picks.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	defer runtime.GC() // later tests must not see this live heap
+	const limit, block = 160 << 20, 64 << 10
 	m := New(Config{Memory: limit, Log: zerolog.Nop()})
 	var live [][]byte
 	hold := func(percent int64) {
-		for held := readMemory().needed; held < limit/100*percent; held += 64 << 10 {
-			live = append(live, make([]byte, 64<<10))
+		for held := readMemory().needed; held < limit/100*percent; held += block {
+			live = append(live, make([]byte, block))
 		}
 	}
+	expect := func(when string, level Level, least, most uint8) {
+		t.Helper()
+		if m.measure(); m.Level() != level || m.Memory() < least || m.Memory() > most {
+			t.Fatalf("%s: %v at %d %%, want %v at %d to %d %%", when, m.Level(), m.Memory(), level, least, most)
+		}
+	}
+
+	runtime.GC()
 	hold(45)
 	runtime.GC()
-	most := int64(0)
-	for range 100 {
-		for range 128 {
-			sink = make([]byte, 64<<10)
+	for range 10 {
+		for range limit / 100 * 35 / block {
+			sink = make([]byte, block)
 		}
-		held := readMemory()
-		most = max(most, held.needed+held.unsure)
-		if m.measure(); m.Level() != None || m.Memory() < 40 || m.Memory() > 55 {
-			t.Fatalf("with %d MiB in use, most of the rest garbage: %v at %d %%", (held.needed+held.unsure)>>20, m.Level(), m.Memory())
+		if held := readMemory(); held.needed+held.unsure < limit/100*noRoomsAt {
+			t.Fatalf("too little garbage to show anything: %+v", held)
 		}
+		expect("45 % live, with garbage", None, 40, 55)
 	}
-	if most < limit/100*noRoomsAt {
-		t.Errorf("%d MiB in use at most: too little garbage to show anything", most>>20)
-	}
-	m.measure() // the collector has not been there since
 	hold(85)
-	if m.measure(); m.Level() != NoConnections || m.Memory() < 80 {
-		t.Errorf("with %d %% alive: %v at %d %%", 85, m.Level(), m.Memory())
-	}
-	runtime.KeepAlive(live)
-	live, sink = nil, nil
+	expect("85 % live", NoConnections, 80, 89)
+
+	clear(live)
 	runtime.GC()
-	if m.measure(); m.Level() != None {
-		t.Errorf("when all is given back: %v at %d %%", m.Level(), m.Memory())
-	}
+	expect("all freed", None, 0, 40)
+
+	hold(60)
+	runtime.GC()
+	hold(85)
+	m.measure()
+	expect("85 % live, collected at 60 %", NoConnections, 80, 89)
+	runtime.KeepAlive(live)
 }
