@@ -17,7 +17,8 @@ import (
 var sink []byte
 
 // A heap that is 45 percent live sheds no load, however much garbage it has. One that fills up sheds load at the next
-// measurement, or at the one after if a collection ended while it grew.
+// measurement, or at the one after if a collection ended while it grew. Growth of up to doubt percent waits for the
+// runtime's next collection: see TestCollectsInDoubtAlone.
 func TestGarbageIsNoPressure(t *testing.T) {
 	// A background collection would record the live heap at a moment that the scheduler picks.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
@@ -31,6 +32,11 @@ func TestGarbageIsNoPressure(t *testing.T) {
 			live = append(live, make([]byte, block))
 		}
 	}
+	discard := func(percent int64) {
+		for range limit / 100 * percent / block {
+			sink = make([]byte, block)
+		}
+	}
 	expect := func(when string, level Level, least, most uint8) {
 		t.Helper()
 		if m.measure(); m.Level() != level || m.Memory() < least || m.Memory() > most {
@@ -42,9 +48,9 @@ func TestGarbageIsNoPressure(t *testing.T) {
 	hold(45)
 	runtime.GC()
 	for range 10 {
-		for range limit / 100 * 35 / block {
-			sink = make([]byte, block)
-		}
+		discard(15)
+		expect("45 % live, with too little garbage to collect", None, 40, 55)
+		discard(20)
 		if held := readMemory(); held.needed+held.unsure < limit/100*noRoomsAt {
 			t.Fatalf("too little garbage to show anything: %+v", held)
 		}
