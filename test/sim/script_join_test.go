@@ -46,12 +46,14 @@ func TestScriptedLostJoinResponse(t *testing.T) {
 	files := writeSecrets(t)
 	for name, c := range map[string]struct {
 		durability rooms.Durability
+		idle       time.Duration // before the join; an idle room saves its next change immediately
 		crash      bool
 		want       []string
 	}{
-		"link breaks":           {rooms.Checkpoint(time.Second), false, []string{"hi", "full"}},
-		"journaled failover":    {rooms.Journal(), true, []string{"hi", "full"}},
-		"checkpointed failover": {rooms.Checkpoint(100 * time.Millisecond), true, []string{"gap", "full"}},
+		"link breaks":           {rooms.Checkpoint(time.Second), 5 * time.Second, false, []string{"hi", "full"}},
+		"journaled failover":    {rooms.Journal(), 5 * time.Second, true, []string{"hi", "full"}},
+		"truncated journal":     {rooms.Journal(), 20 * time.Second, true, []string{"hi", "full"}},
+		"checkpointed failover": {rooms.Checkpoint(100 * time.Millisecond), 5 * time.Second, true, []string{"gap", "full"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -67,7 +69,7 @@ func TestScriptedLostJoinResponse(t *testing.T) {
 				_, ann := s.joinThrough(t, gateway, "ann", "hall")
 				defer ann.Close()
 				host := <-w.joinedAt
-				time.Sleep(5 * time.Second)
+				time.Sleep(c.idle)
 
 				heard := make(chan string, 16)
 				bob, err := client.Dial(t.Context(), client.Config{

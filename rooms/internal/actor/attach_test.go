@@ -2,6 +2,7 @@ package actor
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -113,6 +114,46 @@ func TestRetriedJoinGetsWhatTheFirstWasSent(t *testing.T) {
 			st.resendMissed()
 			st.want(st.b, c.want)
 		})
+	}
+}
+
+func TestRetriedJoinOnAnotherHostRepeatsOnlyLossySync(t *testing.T) {
+	for name, c := range map[string]struct {
+		durability rooms.Durability
+		crash      bool
+	}{
+		"migration":           {rooms.Checkpoint(time.Second), false},
+		"journaled migration": {rooms.Journal(), false},
+		"journaled failover":  {rooms.Journal(), true},
+	} {
+		for lossy, want := range map[bool]int{false: 1, true: 2} {
+			t.Run(fmt.Sprintf("%s, lossy=%t", name, lossy), func(t *testing.T) {
+				syncs := 0
+				s := &script{sync: func(_ rooms.Room, m rooms.Member) {
+					m.Send([]byte("full"))
+					if m.ID() != 1 {
+						return
+					}
+					if syncs++; lossy {
+						m.Latest(4, []byte("position"))
+					}
+				}}
+				st := open(t, s, func(cfg *Config) { cfg.Kind.Durability = c.durability })
+				st.joins(st.a, 1)
+				if c.crash {
+					st = st.follows(s, nil)
+				} else {
+					st = st.moves(s)
+				}
+				if lossy {
+					st.joins(st.a, 2) // its reliable Sync says nothing about member 1's
+				}
+				st.attach(st.b, 1, 1, peer.WhyJoin, wire.Position{})
+				if syncs != want {
+					t.Errorf("Sync was called %d times, want %d", syncs, want)
+				}
+			})
+		}
 	}
 }
 

@@ -70,10 +70,11 @@ type saved struct {
 	RTTs      []savedRTT `cbor:"80,keyasint,omitempty"`
 
 	// Journaled kinds only.
-	Live    *savedLive `cbor:"14,keyasint,omitempty"`
-	Lineage []origin   `cbor:"15,keyasint,omitempty"`
-	Log     []savedLog `cbor:"16,keyasint,omitempty"`
-	Now     int64      `cbor:"17,keyasint,omitempty"`
+	Live    *savedLive  `cbor:"14,keyasint,omitempty"`
+	Lineage []origin    `cbor:"15,keyasint,omitempty"`
+	Log     []savedLog  `cbor:"16,keyasint,omitempty"`
+	Now     int64       `cbor:"17,keyasint,omitempty"`
+	Syncs   syncHistory `cbor:"81,keyasint,omitempty"`
 }
 
 type savedMember struct {
@@ -153,7 +154,7 @@ func (r *Room) fill(s *saved) {
 // saveLive adds what the next instance of a journaled room needs to continue
 // and to resume its members.
 func (r *Room) saveLive(s *saved) {
-	s.Now, s.Lineage = r.now.UnixNano(), r.lineage.past
+	s.Now, s.Lineage, s.Syncs = r.now.UnixNano(), r.lineage.past, r.syncs
 	for seq := r.out.log.floor + 1; seq <= r.out.log.last(); seq++ {
 		e, payload := r.out.log.get(seq)
 		s.Log = append(s.Log, savedLog{Aud: e.aud, Listed: r.out.log.listed(e), Payload: payload})
@@ -231,7 +232,7 @@ func (r *Room) restoreLive(s *saved) error {
 	if s.Now == 0 { // not journaled: positions in earlier epochs are not kept
 		return nil
 	}
-	r.lineage = lineage{s.Epoch, newest(s.Lineage, maxLineage)}
+	r.lineage, r.syncs = lineage{s.Epoch, newest(s.Lineage, maxLineage)}, s.Syncs
 	if n := wire.Seq(len(s.Log)); n > 0 && n <= r.seq {
 		r.out.log.reset(r.seq - n)
 		for _, e := range s.Log {

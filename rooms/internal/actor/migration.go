@@ -34,6 +34,7 @@ type migrationState struct {
 	Now     int64          `cbor:"10,keyasint,omitempty"` // room time, in Unix nanoseconds
 
 	Gallery *packedGallery `cbor:"80,keyasint,omitempty"`
+	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
 }
 
 type packedBehind struct {
@@ -99,7 +100,7 @@ func (r *Room) pack(now time.Time, logBytes int, saved bool) ([]byte, error) {
 func (r *Room) packLive(b *migrationState, now time.Time, logBytes int) {
 	skip := r.out.log.beyond(logBytes)
 	b.Floor, b.Tick, b.Skipped = r.out.log.floor+wire.Seq(skip), r.ticks.due.UnixNano(), r.ticks.left
-	b.Past = r.lineage.upTo(r.seq)
+	b.Past, b.Syncs = r.lineage.upTo(r.seq), r.syncs
 	for i := skip; i < r.out.log.n; i++ {
 		e := r.out.log.entries[(r.out.log.first+i)%len(r.out.log.entries)]
 		b.Log = append(b.Log, packedEntry{Audience: e.aud, Listed: e.named, Record: r.out.log.buf[e.off : e.off+e.size]})
@@ -156,6 +157,7 @@ func (r *Room) unpack(p []byte) error {
 
 func (r *Room) unpackLog(b *migrationState) error {
 	r.out.log.reset(b.Floor)
+	r.syncs = b.Syncs
 	var listed []wire.MemberID
 	for _, e := range b.Log {
 		if e.Audience > peer.ToAllBut || e.Listed < 0 || e.Listed > len(e.Record)/8 {

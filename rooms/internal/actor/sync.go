@@ -20,7 +20,8 @@ type syncing struct {
 	cost int     // as defined for peer.MaxSync
 }
 
-// syncHistory is what an instance knows about the output of its handler's Sync.
+// syncHistory is what a room knows about the output of its handler's Sync. It is
+// saved and migrated with the resume log, so its values must not change.
 type syncHistory uint8
 
 const (
