@@ -82,7 +82,7 @@ const (
 // is unchanged, the checkpoint would add only the new epoch. A change is saved within the interval as usual.
 func (r *room) postponeFirstSave() {
 	if !r.journaled() && !r.actor.HasStart() { // what Start changes may differ next time
-		r.save.stale = later(r.save.due, r.began.Add(failoverPause+spread(r.id, failoverPause)))
+		r.save.stale = later(r.save.due, r.began.Add(failoverPause+r.host.spread(r.id, failoverPause)))
 		r.save.postponed = true
 	}
 }

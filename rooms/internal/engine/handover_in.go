@@ -364,7 +364,7 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 		r.journal.needsCheckpoint = r.journaled() // it was running without its journal
 	} else if !r.journaled() {
 		// The store is up to date. Saving all rooms simultaneously would delay those that are still to be adopted.
-		r.save.due, r.save.stale = now.Add(f.kind.Durability.Interval()), now.Add(spread(f.id, staleSaveSpread))
+		r.save.due, r.save.stale = now.Add(f.kind.Durability.Interval()), now.Add(r.host.spread(f.id, staleSaveSpread))
 	}
 	if !ho.starter.addLive(r) {
 		return errors.New("host lost its lease during adoption")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -42,6 +43,7 @@ type Host struct {
 	kinds   map[string]*rooms.Kind
 	metrics *metrics
 	clock   *clock.Clock
+	seed    maphash.Seed // for spread
 
 	table    *roomTable
 	gateways *gatewayLinks
@@ -70,7 +72,7 @@ func New(cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, table: newRoomTable()}
+	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, seed: maphash.MakeSeed(), table: newRoomTable()}
 	if h.Versions, err = newVersions(&h.cfg, kinds, h.table); err != nil {
 		return nil, err
 	}

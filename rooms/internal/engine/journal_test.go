@@ -376,10 +376,10 @@ func TestNewerStateIsRefused(t *testing.T) {
 
 // lateSaver is a broker's room whose first checkpoint comes late in the kind's
 // interval, so that a short test finds its whole journal.
-func lateSaver(kind rooms.Kind) wire.RoomID {
+func lateSaver(h *Host, kind rooms.Kind) wire.RoomID {
 	interval := kind.Durability.Interval()
 	for i := 0; ; i++ {
-		if id := wire.RoomID(fmt.Sprintf("broker/%d", i)); spread(id, interval) > interval*9/10 {
+		if id := wire.RoomID(fmt.Sprintf("broker/%d", i)); h.spread(id, interval) > interval*9/10 {
 			return id
 		}
 	}

@@ -66,8 +66,8 @@ func TestDamagedJournalIsCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
 		v := newView(mem)
-		id := lateSaver(brokerKind(rooms.Journal()))
 		h := startWith(t, v, testConfig(snapshot.Sealed(v, sealKeys(t, 'a')), "a#1", []rooms.Kind{brokerKind(rooms.Journal())}))
+		id := lateSaver(h.Host, brokerKind(rooms.Journal()))
 		_, p, first := joined(t, h, id)
 		p.moves(1, 8)
 		p.waitAck(t, 8, 8)

@@ -157,7 +157,7 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	r.activation = newActivation(r, from)
 	r.createdBy = from.made.By
-	r.save = checkpointState{seq: from.seq, bytes: int32(p.bytes), due: now.Add(spread(r.id, k.Durability.Interval()))}
+	r.save = checkpointState{seq: from.seq, bytes: int32(p.bytes), due: now.Add(h.spread(r.id, k.Durability.Interval()))}
 	if why := a.Diverged(); why != "" {
 		r.metrics.diverged.Inc()
 		r.log().Error().Str("at", why).Msg("journal replay diverged: the room's code is not deterministic, or is from a" +
@@ -209,14 +209,12 @@ func seed() uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
-var spreadSeed = maphash.MakeSeed()
-
 // spread returns a room's offset in an interval, so that rooms that start together do not save together.
-func spread(id wire.RoomID, interval time.Duration) time.Duration {
+func (h *Host) spread(id wire.RoomID, interval time.Duration) time.Duration {
 	if interval <= 0 {
 		return 0
 	}
-	return time.Duration(maphash.String(spreadSeed, string(id)) % uint64(interval))
+	return time.Duration(maphash.String(h.seed, string(id)) % uint64(interval))
 }
 
 // The state in a checkpoint's envelope is

@@ -183,7 +183,7 @@ const saveAgainSpread = 300 * time.Millisecond
 func (r *room) saveAgain(now time.Time) {
 	if r.durable() {
 		r.actor.Touch()
-		r.save.due = now.Add(spread(r.id, saveAgainSpread))
+		r.save.due = now.Add(r.host.spread(r.id, saveAgainSpread))
 		return
 	}
 	// Only the room's loop knows whether the other claim may be its own.
