@@ -198,8 +198,9 @@ func TestScriptedStartBehindTheDirectory(t *testing.T) {
 			s.at("beat.counted", func(*process) {})()
 			time.Sleep(20 * time.Millisecond)
 			before := s.replicate()
+			unloaded := s.at("park.saved", func(*process) {}) // can precede the command's response
 			s.command(room, "7")
-			s.at("park.saved", func(*process) {})()
+			unloaded()
 			time.Sleep(20 * time.Millisecond)
 			s.failOver(before)
 			if log := s.command(room, "log"); log != "[7]" {
