@@ -186,7 +186,7 @@ func (a *activation) askHolder(ctx context.Context, h *HeldElsewhere) (Location,
 
 // callActivate asks a host to activate a room.
 func (s *Service) callActivate(ctx context.Context, n *Node, q *Request) (Location, error) {
-	call := activateCall{Room: q.Room, Mode: q.Mode, Floor: max(q.After, s.table.seen(q.Room)), Made: q.Make}
+	call := activateCall{Room: q.Room, Mode: q.Mode, Floor: max(q.After, s.table.floor(q.Room, n.ID)), Made: q.Make}
 	if n.ID == s.self {
 		return s.activateHere(ctx, &call)
 	}

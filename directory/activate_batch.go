@@ -27,7 +27,7 @@ func (s *Service) activateBatch(host *Node, lookups []*sharedLookup) {
 	defer cancel()
 	call := batchCall{Rooms: make([]lostRoom, len(lookups)), Not: lookups[0].req.Not}
 	for i, q := range lookups {
-		call.Rooms[i] = lostRoom{q.req.Room, max(q.req.After, s.table.seen(q.req.Room))}
+		call.Rooms[i] = lostRoom{q.req.Room, max(q.req.After, s.table.floor(q.req.Room, host.ID))}
 	}
 	var all []*Location
 	var err error

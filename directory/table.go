@@ -16,7 +16,7 @@ type table struct {
 
 	mu sync.RWMutex
 	m  map[wire.RoomID]entry // guarded by mu
-	// past holds the result of seen for rooms that had an entry; guarded by mu.
+	// past holds the result of floor for rooms that had an entry; guarded by mu.
 	past recent.Map[wire.RoomID, wire.Epoch]
 }
 
@@ -98,21 +98,23 @@ func (t *table) remove(room wire.RoomID, epoch wire.Epoch) bool {
 	return true
 }
 
-func (t *table) removeLocked(room wire.RoomID, seen wire.Epoch) {
-	t.past.Put(room, seen)
+func (t *table) removeLocked(room wire.RoomID, floor wire.Epoch) {
+	past, _ := t.past.Get(room) // higher if the entry arrived late
+	t.past.Put(room, max(past, floor))
 	delete(t.m, room)
 }
 
-// seen returns the highest epoch of a room that is known to have ended, or 0 if the room never had an entry. A store
+// floor returns the epoch that a room's instance on a host must exceed, or 0 if the room never had an entry. A store
 // with no record of the room, or with an older one, has lost writes.
-func (t *table) seen(room wire.RoomID) wire.Epoch {
+func (t *table) floor(room wire.RoomID, host NodeID) wire.Epoch {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if e := t.m[room]; e.incarnation != 0 {
-		return e.beforeStart()
+	e := t.m[room]
+	past, _ := t.past.Get(room)
+	if e.incarnation != 0 && e.node.Value().node == host && e.epoch >= past {
+		return e.beforeStart() // the instance may still run there; if not, the host has its last write
 	}
-	epoch, _ := t.past.Get(room)
-	return epoch
+	return max(e.epoch, past)
 }
 
 // drop deletes every entry for which f returns true, and returns their number.

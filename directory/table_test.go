@@ -135,3 +135,23 @@ func TestCachedPlacesNeedTheirNodeInTheView(t *testing.T) {
 		t.Error("a place is found at a node that no view has had")
 	}
 }
+
+func TestTableFloor(t *testing.T) {
+	const room = "chat/r"
+	tab := newTable(8, func() {})
+	want := func(when string, onA, onB wire.Epoch) {
+		t.Helper()
+		if a, b := tab.floor(room, "a#1"), tab.floor(room, "b#1"); a != onA || b != onB {
+			t.Errorf("%s: the floors are %d on a and %d on b, want %d and %d", when, a, b, onA, onB)
+		}
+	}
+	want("never seen", 0, 0)
+	tab.put(Location{Room: room, Node: "a#1", Epoch: 30, Incarnation: 10})
+	want("running on a", 9, 30)
+	tab.remove(room, 30)
+	want("unloaded", 30, 30)
+	tab.put(Location{Room: room, Node: "b#1", Epoch: 20, Incarnation: 10})
+	want("a late entry", 30, 30)
+	tab.remove(room, 20)
+	want("a late removal", 30, 30)
+}

@@ -210,6 +210,40 @@ func TestScriptedStartBehindTheDirectory(t *testing.T) {
 	})
 }
 
+// The same, but the directory still has the entry, and skips it: the caller, whose cache is stale, has just missed the
+// room on that host.
+func TestScriptedStartPastAnEntry(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		s.store.HideServer()
+		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, EmptyAfter: 50 * time.Millisecond})
+		stale, fresh := s.gateways[0], s.gateways[1]
+		for n := range 40 { // it depends on the room's owner and placement
+			room := fmt.Sprint("quiet/", n)
+			command := func(through *node, body string) response {
+				return s.callNode(through, http.MethodPost, commandPath(room), "", body)
+			}
+			s.createRoom(room)
+			command(stale, "log")
+			time.Sleep(time.Second)
+			command(fresh, "log")
+			time.Sleep(repairTime)
+			s.at("beat.counted", func(*process) {})()
+			time.Sleep(20 * time.Millisecond)
+			before := s.replicate()
+			unloaded := s.at("park.saved", func(*process) {})
+			written := command(fresh, "7")
+			unloaded()
+			time.Sleep(5 * time.Millisecond)
+			s.failOver(before)
+			command(stale, "log")
+			if log := s.command(room, "log"); log != "[7]" {
+				s.failf(room, "its log is %s, want [7]; the write got %s", log, written)
+			}
+			time.Sleep(repairTime)
+		}
+	})
+}
+
 // No heartbeat shows that the store has lost a batch of idempotency keys. The room's next host needs them.
 func TestScriptedUnnoticedLossOfKeys(t *testing.T) {
 	for name, change := range map[string]func(s *script, room string){
