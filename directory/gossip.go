@@ -173,8 +173,8 @@ const (
 )
 
 // supersedeLocked removes the earlier boots of n's name, because a process running under the name proves that they are
-// gone. The announced start times order the boots. A newcomer with the earlier time is kept for a while: either it is
-// stale gossip, or its clock was set back and it will raise its start time (see meetNamesakeLocked).
+// gone. The announced start times order the boots. A newcomer with the earlier time is kept for a while, outside the
+// view: either it is stale gossip, or its clock was set back and it will raise its start time (see meetNamesakeLocked).
 func (m *Members) supersedeLocked(n *Node, newcomer bool) (removed []NodeID) {
 	if n.ID.Name() == m.cfg.Name {
 		return m.meetNamesakeLocked(n)
@@ -207,6 +207,20 @@ func (m *Members) removeSuperseded() {
 	for _, id := range removed {
 		m.tellRemoved(id)
 	}
+}
+
+// latestBootsLocked returns this process, and the live nodes whose names have no later boot.
+func (m *Members) latestBootsLocked() map[NodeID]*Node {
+	latest := make(map[string]uint64, len(m.nodes))
+	for id, n := range m.nodes {
+		latest[id.Name()] = max(latest[id.Name()], n.started)
+	}
+	if len(latest) == len(m.nodes) {
+		return m.nodes
+	}
+	nodes := maps.Clone(m.nodes)
+	maps.DeleteFunc(nodes, func(id NodeID, n *Node) bool { return id != m.self && n.started < latest[id.Name()] })
+	return nodes
 }
 
 // bootsLocked returns the known boots of a name, including those that left the view.

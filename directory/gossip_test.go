@@ -233,6 +233,32 @@ func TestSuccessorWithAnEarlierClock(t *testing.T) {
 	})
 }
 
+// A node that has just started can hear of a dead boot after its successor. The name must still denote one process.
+func TestStaleBootStaysOutOfTheView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork()
+		defer n.settle()
+		a, stopA := gossiper(t, n, 1, "a", 1, zerolog.Nop())
+		defer stopA()
+		b, stopB := gossiper(t, n, 2, "b", 2, zerolog.Nop())
+		defer stopB()
+		wait.Within(t, "a sees b", 10*time.Second, func() bool { return sees(a, 2) })
+		stale := *a.View().Node(b.Self())
+		stale.ID = MakeNodeID("b", 3)
+		hear := func(started uint64) {
+			stale.started = started
+			a.mailbox.put(&memberlist.Node{Name: string(stale.ID), Meta: appendMeta(nil, &stale)}, true)
+			synctest.Wait()
+		}
+		if hear(stale.started - 1); !sees(a, 2) || a.View().Node(b.Self()) == nil {
+			t.Errorf("the view has %d nodes, want a and the later boot of b", len(a.View().Nodes))
+		}
+		if hear(stale.started + 2); !sees(a, 2) || a.View().Node(stale.ID) == nil {
+			t.Error("the boot has raised its start time, but has not replaced the other")
+		}
+	})
+}
+
 func TestUpdatesArePaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()

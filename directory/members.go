@@ -260,7 +260,7 @@ func (m *Members) announceLocked() {
 // publishLocked replaces the view with one built from nodes.
 func (m *Members) publishLocked() {
 	old := m.view.Load()
-	m.view.Store(newView(old, m.cfg.partitions, m.nodes, m.kinds, time.Now()))
+	m.view.Store(newView(old, m.cfg.partitions, m.latestBootsLocked(), m.kinds, time.Now()))
 	m.dirty = false
 	close(m.changed)
 	m.changed = make(chan struct{})
