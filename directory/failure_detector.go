@@ -50,6 +50,7 @@ type FailureDetector struct {
 	proven recent.Map[NodeID, struct{}] // nodes that this or another node proved gone; guarded by mu
 	// restarting holds the nodes that are in a handover, with their deadlines; guarded by mu.
 	restarting recent.Map[NodeID, time.Time]
+	presumed   recent.Map[NodeID, time.Time] // when nodes were last presumed gone; guarded by mu
 
 	tell          sync.Mutex    // held while announcing the start or end of a handover
 	announcements atomic.Uint64 // number of such announcements so far
@@ -70,7 +71,7 @@ const (
 // NewFailureDetector returns a detector. It registers handlers with the mesh, so call it before Mesh.Run.
 func NewFailureDetector(cfg FailureDetectorConfig) *FailureDetector {
 	d := &FailureDetector{cfg: cfg, probes: newProbeGroup(maxProbes), proven: recent.NewMap[NodeID, struct{}](maxRemoved),
-		restarting: recent.NewMap[NodeID, time.Time](maxRestarting)}
+		restarting: recent.NewMap[NodeID, time.Time](maxRestarting), presumed: recent.NewMap[NodeID, time.Time](maxGone)}
 	d.suspicions = metric.Counters(prometheus.CounterOpts{
 		Name: "limpet_directory_suspicions_total", Help: "Probes of whether a host is gone, by result.",
 	}, metric.By("result", "gone", "unproven"))
@@ -198,7 +199,7 @@ func (d *FailureDetector) ping(ctx context.Context, id NodeID, addr string) erro
 }
 
 // confirmedByOthers asks other nodes to probe too. A host that confirms has also ended the lease. Gateways are asked
-// only if no other host responds, and only by a host, which can end the lease itself.
+// only if no other host responds, and their word is proof only for a host, which can end the lease itself.
 func (d *FailureDetector) confirmedByOthers(ctx context.Context, n *Node) bool {
 	hosts, gateways := d.confirmers(n.ID)
 	for _, h := range hosts {
@@ -207,6 +208,7 @@ func (d *FailureDetector) confirmedByOthers(ctx context.Context, n *Node) bool {
 		}
 	}
 	if d.cfg.EndLease == nil {
+		d.presume(ctx, n, gateways)
 		return false
 	}
 	for _, g := range gateways {

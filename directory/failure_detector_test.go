@@ -130,6 +130,43 @@ func TestGatewaySecondsTheLastHost(t *testing.T) {
 	})
 }
 
+func TestPresumedGone(t *testing.T) {
+	for _, tt := range []struct {
+		name                    string
+		gateways                int
+		crashed, isolated, want bool
+	}{
+		{name: "only gateway", gateways: 1, crashed: true, want: true},
+		{name: "gateways agree", gateways: 3, crashed: true, want: true},
+		{name: "another gateway reaches the host", gateways: 2},
+		{name: "no other gateway responds", gateways: 2, crashed: true, isolated: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1, tt.gateways)
+				g, host := c.gateways()[0], c.hosts()[0]
+				if tt.isolated {
+					c.gateways()[1].cutLinks()
+				}
+				if tt.crashed {
+					host.cutLinks()
+				}
+				refusing := *g.View().Node(host.Self())
+				refusing.Link = net.JoinHostPort(c.process().IP(), simLinks)
+				if g.detector.probe(t.Context(), &refusing) || g.Removed(host.Self()) {
+					t.Error("gateways alone have proven a crash")
+				}
+				if got := g.detector.PresumedGone(host.Self()); got != tt.want {
+					t.Errorf("PresumedGone = %v, want %v", got, tt.want)
+				}
+				if time.Sleep(presumeFor + probeTimeout); g.detector.PresumedGone(host.Self()) {
+					t.Error("the presumption has not expired")
+				}
+			})
+		})
+	}
+}
+
 // All who lose a link at once start few probes.
 func TestSuspicionsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -17,6 +17,9 @@ type recovery struct {
 	began time.Time
 	// unreachable is the node that the last attempt could not reach, or empty.
 	unreachable directory.NodeID
+	// found is the host that the last successful lookup returned, and foundAt is when one first did.
+	found   directory.NodeID
+	foundAt time.Time
 }
 
 const (
@@ -143,6 +146,9 @@ func (rec *recovery) try(ctx context.Context) error {
 		rec.unreachable = ask.Not
 		return err
 	}
+	if at.Node != rec.found {
+		rec.found, rec.foundAt = at.Node, time.Now()
+	}
 	h, err := rec.g.hosts.dial(ctx, at)
 	if err != nil {
 		rec.unreachable = at.Node
@@ -183,10 +189,15 @@ func (rec *recovery) bind(h *hostLink, at directory.Location) error {
 // tryTimeout returns the timeout for the next attempt. Early attempts end in time to detect that this gateway is
 // partitioned.
 func (rec *recovery) tryTimeout() time.Duration {
-	if left := rec.g.limits.CutOff - time.Since(rec.began); left > 0 {
+	if left := rec.untilCutOff(); left > 0 {
 		return left
 	}
 	return recoverTimeout
+}
+
+// untilCutOff returns how much longer the room's host may be unreachable. A new host gets the full time.
+func (rec *recovery) untilCutOff() time.Duration {
+	return rec.g.limits.CutOff - min(time.Since(rec.began), time.Since(rec.foundAt))
 }
 
 // endIfFinal ends the memberships if the error is permanent, and reports whether it is.
@@ -223,14 +234,21 @@ func (rec *recovery) noteBroken(err error) bool {
 	return is
 }
 
+// presumer is implemented by a Directory that knows of unproven crashes. See [directory.FailureDetector.PresumedGone].
+type presumer interface {
+	PresumedGone(node directory.NodeID) bool
+}
+
 // shouldGiveUp reports whether clients should try another gateway: either this one cannot reach a host that the cluster
 // considers alive, or the recovery has timed out.
 func (rec *recovery) shouldGiveUp() bool {
-	since := time.Since(rec.began)
-	if since > rec.g.limits.FindFor {
+	if time.Since(rec.began) > rec.g.limits.FindFor {
 		return true
 	}
-	return since >= rec.g.limits.CutOff && rec.unreachable != "" &&
+	if d, ok := rec.g.cfg.Directory.(presumer); ok && d.PresumedGone(rec.unreachable) {
+		return false
+	}
+	return rec.untilCutOff() <= 0 && rec.unreachable != "" &&
 		!rec.g.cfg.Mesh.Up(string(rec.unreachable)) && rec.g.cfg.Directory.Up(rec.unreachable)
 }
 

@@ -275,6 +275,29 @@ func TestCutOffSendsClientsElsewhere(t *testing.T) {
 	})
 }
 
+// The time that the room had no host says nothing about this gateway's connectivity to the next one.
+func TestCutOffCountsFromTheNewHost(t *testing.T) {
+	inBubble(t, func(t testing.TB) {
+		const cutOff = 3 * time.Second
+		n := start(t, limits(func(l *Limits) { l.CutOff = cutOff }))
+		h1, h2 := startHost(t, "h1#1"), startHost(t, "h2#1")
+		n.dir.put(h1.at(room, 10))
+		p := n.connect()
+		p.join(h1, 10)
+		n.dir.mu.Lock()
+		n.dir.gone["h1#1"] = true
+		n.dir.mu.Unlock()
+		h1.stop()
+		h2.stop()
+		time.Sleep(cutOff)
+		n.dir.put(h2.at(room, 11))
+		moved := time.Now()
+		if code := p.closed(); code != int(wire.CloseCutOff) || time.Since(moved) < cutOff {
+			t.Errorf("closed with %d after %s, want %d after %s", code, time.Since(moved), wire.CloseCutOff, cutOff)
+		}
+	})
+}
+
 func TestWaitingIsTold(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, h1, h2 := start(t), startHost(t, "h1#1"), startHost(t, "h2#1")

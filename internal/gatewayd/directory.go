@@ -25,6 +25,11 @@ func (r directoryClient) Suspect(ctx context.Context, node directory.NodeID) boo
 // Up reports whether gossip considers a node alive.
 func (r directoryClient) Up(node directory.NodeID) bool { return r.members.View().Node(node) != nil }
 
+// PresumedGone reports whether a node has probably crashed, although that cannot be proven.
+func (r directoryClient) PresumedGone(node directory.NodeID) bool {
+	return r.detector.PresumedGone(node)
+}
+
 // Hosts counts the room hosts that gossip considers alive.
 func (r directoryClient) Hosts() int { return len(r.members.View().Hosts) }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,4 +156,39 @@ func TestScriptedCrashAfterAMassFailover(t *testing.T) {
 			}
 		}
 	})
+}
+
+// No host is left to confirm the crashes, and gossip is slow to notice them. Another gateway would be of no use.
+func TestScriptedAllHostsStayDown(t *testing.T) {
+	for _, gateways := range []int{1, 2} {
+		runScript(t, 3, func(s *script) {
+			s.serve(residentKind)
+			began := time.Now()
+			var names []string
+			for i := range 9 {
+				names = append(names, fmt.Sprint("p", i))
+				_, tab := s.joinThrough(s.t, s.gateways[0], names[i], "resident")
+				defer tab.Close()
+			}
+			for _, n := range s.gateways[gateways:] {
+				s.current(n).kill()
+			}
+			time.Sleep(20 * time.Second)
+			for _, n := range s.hosts {
+				s.current(n).kill()
+			}
+			time.Sleep(10 * time.Second)
+			for _, n := range slices.Concat(s.hosts, s.gateways[gateways:]) {
+				s.start(n)
+			}
+			s.awaitReady()
+			time.Sleep(10 * time.Second)
+			for _, name := range names {
+				room, events := "resident/"+name, string(mustJSON(s.eventsOf(s.r, name, began)))
+				if s.hostOf(room) == nil || strings.Contains(events, "cut_off") {
+					s.failf(room, "with %d gateways, its member has not got it back on the same connection: %s", gateways, events)
+				}
+			}
+		})
+	}
 }
