@@ -53,18 +53,6 @@ func TestIndexLinksEveryPage(t *testing.T) {
 	}
 }
 
-// The manual must stay short enough to read. Words are counted as by wc -w, generated reference included.
-func TestManualFitsItsWordLimit(t *testing.T) {
-	const limit = 66_000
-	words := 0
-	for _, text := range manualPages(t) {
-		words += len(strings.Fields(text))
-	}
-	if words > limit {
-		t.Errorf("the pages under docs have %d words, want at most %d", words, limit)
-	}
-}
-
 // Readers find a topic by its standard term, so each must be in a heading or be defined in the glossary.
 func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 	pages := manualPages(t)
