@@ -45,7 +45,7 @@ var errTLSTimeout = errors.New("TLS handshake timed out")
 // secure starts the TLS handshake of a client that has sent head. It runs on the loop.
 func (c *conn) secure(head []byte) {
 	h := &tlsHandshake{c: c, more: make(chan struct{}, 1), expired: make(chan struct{}), head: append([]byte(nil), head...)}
-	cipher := &cipherConn{in: h, arrival: arrival{fd: c.out.fd}}
+	cipher := &cipherConn{in: h, readBuffer: readBuffer{fd: c.out.fd}}
 	c.out.transport = &transport{tls: tls.Server(cipher, c.g.cfg.TLS), cipher: cipher}
 	c.pending.tls = h
 	c.g.group.spawnTracked(h.run)
@@ -74,7 +74,7 @@ func (h *tlsHandshake) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	for {
-		if n, err := h.c.out.cipher().arrival.Read(p); err != ws.ErrNothing {
+		if n, err := h.c.out.cipher().readBuffer.Read(p); err != ws.ErrNothing {
 			return n, err
 		}
 		h.c.out.flush() // the client must respond to this
@@ -87,7 +87,7 @@ func (h *tlsHandshake) Read(p []byte) (int, error) {
 		if !h.acquire() {
 			return 0, errTLSTimeout
 		}
-		h.c.out.cipher().arrival.drained = false
+		h.c.out.cipher().readBuffer.drained = false
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -101,7 +101,7 @@ type Config struct {
 	Limits  Limits
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer // may be nil
-	Alarms  *alarm.Clock          // for periodic work; must outlive the gateway; nil uses Go's timers
+	Alarms  *timer.Clock          // for periodic work; must outlive the gateway; nil uses Go's timers
 	Batcher *socket.Batcher       // batches socket I/O; nil makes one system call per socket
 
 	timeouts timeouts // zero means defaultTimeouts

@@ -10,15 +10,15 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/gateway/internal/poll"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // loopPool runs the event loops and assigns connections to them.
 type loopPool struct {
 	// Static.
 	all    []*loop // empty on systems without epoll
-	alarms *alarm.Clock
+	timers *timer.Clock
 	log    zerolog.Logger
 
 	started  sync.Once
@@ -29,8 +29,8 @@ type loopPool struct {
 }
 
 // open creates one loop for every two CPUs, or none on systems without epoll.
-func (p *loopPool) open(batcher *socket.Batcher, alarms *alarm.Clock, log zerolog.Logger) {
-	p.alarms, p.log = alarms, log
+func (p *loopPool) open(batcher *socket.Batcher, timers *timer.Clock, log zerolog.Logger) {
+	p.timers, p.log = timers, log
 	for range min(max(1, runtime.GOMAXPROCS(0)/2), math.MaxUint8) {
 		l, err := poll.New[*conn]()
 		if err != nil {
@@ -53,7 +53,7 @@ func (p *loopPool) run() {
 	for _, l := range p.all {
 		p.running.Go(func() {
 			h := poll.Handlers[*conn]{Arrived: l.arrived, Woken: (*conn).continueInGoroutine, Done: l.flush}
-			if err := l.Run(p.alarms, h); err != nil {
+			if err := l.Run(p.timers, h); err != nil {
 				p.log.Error().Err(err).Msg("event loop failed")
 			}
 		})

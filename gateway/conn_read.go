@@ -29,7 +29,7 @@ type loop struct {
 	links   []*link.Link // links with messages to flush
 
 	// Owned by its goroutine, and reused for each connection that it reads.
-	arrival    arrival
+	readBuffer readBuffer
 	in         ws.Reader
 	handshaker handshaker
 }

@@ -15,8 +15,8 @@ type cipherConn struct {
 	net.Conn // nil; TLS calls none of its other methods
 
 	// Owned by the reader.
-	in      io.Reader // source of a goroutine's blocking reads; nil while a loop reads
-	arrival arrival   // source of a loop's reads; its read-ahead data also precedes in
+	in         io.Reader  // source of a goroutine's blocking reads; nil while a loop reads
+	readBuffer readBuffer // source of a loop's reads; its read-ahead data also precedes in
 
 	mu  sync.Mutex
 	buf *[]byte // from cipherBuffers; nil if empty
@@ -132,10 +132,10 @@ func socketOf(nc net.Conn) *net.TCPConn {
 
 // Read implements net.Conn for TLS.
 func (c *cipherConn) Read(p []byte) (int, error) {
-	if c.in != nil && len(c.arrival.ahead) == 0 {
+	if c.in != nil && len(c.readBuffer.ahead) == 0 {
 		return c.in.Read(p)
 	}
-	return c.arrival.Read(p)
+	return c.readBuffer.Read(p)
 }
 
 // SetWriteDeadline implements net.Conn. Writes never block.

@@ -7,7 +7,7 @@
 //   - accept_*: from a TCP connection to a WebSocket. Run in server.go chooses the listener, and accept_handshake.go
 //     admits or rejects handshakes.
 //   - conn_*: a client's connection. conn_read.go reads its frames, conn_dispatch.go handles each type, and
-//     conn_outbox.go and conn_write.go write to its socket. conn_arrival.go and conn_write_batch.go batch socket I/O.
+//     conn_outbox.go and conn_write.go write to its socket. conn_read_buffer.go and conn_write_batch.go batch socket I/O.
 //   - route_*: the rooms with members on this gateway, and the links to their hosts. route.go has the type,
 //     route_from_host.go handles the hosts' messages, and route_recover.go finds rooms that lost their host.
 //   - handover_*: restarting in place without closing connections.

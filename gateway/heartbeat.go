@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/ws"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -36,31 +36,31 @@ type heartbeats struct {
 	conns   *connTable
 	limits  *Limits
 	metrics *metrics
-	alarm   *alarm.Alarm
+	timer   *timer.Timer
 
 	last    time.Time // when the previous scan began
 	stalled bool      // it was the first after a stall of this process
 	batch   batch
 }
 
-func newHeartbeats(conns *connTable, limits *Limits, m *metrics, alarms *alarm.Clock) *heartbeats {
-	return &heartbeats{conns: conns, limits: limits, metrics: m, alarm: alarms.New()}
+func newHeartbeats(conns *connTable, limits *Limits, m *metrics, timers *timer.Clock) *heartbeats {
+	return &heartbeats{conns: conns, limits: limits, metrics: m, timer: timers.New()}
 }
 
 // run scans the connections once per second, until ctx is done.
 func (h *heartbeats) run(ctx context.Context) {
-	defer h.alarm.Stop()
+	defer h.timer.Stop()
 	for wait := sweepInterval; h.sleep(ctx, wait); wait = slowSweepInterval - time.Since(h.last) {
 		h.scan(ctx)
 	}
 }
 
 func (h *heartbeats) sleep(ctx context.Context, d time.Duration) bool {
-	h.alarm.Set(time.Now(), d)
+	h.timer.Set(time.Now(), d)
 	select {
 	case <-ctx.Done():
 		return false
-	case <-h.alarm.C:
+	case <-h.timer.C:
 		return true
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
@@ -28,7 +28,7 @@ type inputBatch struct {
 
 	mu    sync.Mutex
 	until time.Duration // when to write; 0 if no input is waiting; guarded by mu
-	alarm *alarm.Alarm  // set for until; nil until an input has waited; guarded by mu
+	timer *timer.Timer  // set for until; nil until an input has waited; guarded by mu
 }
 
 // onDeadlineLocked handles a room's Deadline.
@@ -81,22 +81,22 @@ func (b *inputBatch) gains(l *link.Link, at, wait time.Duration) bool {
 func (b *inputBatch) writeBy(g *Gateway, l *link.Link, now time.Time, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.alarm == nil {
+	if b.timer == nil {
 		a := g.cfg.Alarms.New()
 		if !g.group.spawn(func() { b.run(g.group.ctx.Done(), l, a) }) {
 			l.Flush()
 			return
 		}
-		b.alarm = a
+		b.timer = a
 	}
 	if until := now.Sub(g.start) + wait; b.until == 0 || until < b.until {
 		b.until = until
-		b.alarm.Set(now, wait)
+		b.timer.Set(now, wait)
 	}
 }
 
 // run writes the batches, until the link is down or done is closed.
-func (b *inputBatch) run(done <-chan struct{}, l *link.Link, a *alarm.Alarm) {
+func (b *inputBatch) run(done <-chan struct{}, l *link.Link, a *timer.Timer) {
 	for {
 		select {
 		case <-done:

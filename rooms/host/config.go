@@ -11,8 +11,8 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/isolate"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"
@@ -80,7 +80,7 @@ type Config struct {
 
 	// These fields have internal types. Other modules can only leave them nil.
 	Mesh     *link.Mesh
-	Alarms   *alarm.Clock
+	Alarms   *timer.Clock
 	Pressure func() pressure.Level
 	Isolated *isolate.Child
 	History  *history.Log

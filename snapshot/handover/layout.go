@@ -28,13 +28,13 @@ import (
 //	        u64 where the index is | u64 its size | u64 xxhash64 of it |
 //	        str8 node | str8 build | str8 lease | str8 mark lease | u64 xxhash64 of all before
 //	        ... at markAt: 8B valid mark
-//	blocks, each at the start of a page: a room's body, then its transfer state
+//	blocks, each at the start of a page: a room's body, then its migration state
 //	index:  u32 rooms | that many entries
 //
 // An entry is
 //
 //	str8 room | u64 incarnation | u64 epoch | u64 nonce | u64 saves | u64 journal |
-//	u32 state version | u8 flags | u64 where its block is | u32 size of the body | u32 of the transfer state |
+//	u32 state version | u8 flags | u64 where its block is | u32 size of the body | u32 of the migration state |
 //	u64 xxhash64 of the entry before it and of the block
 const (
 	layout    = 1

@@ -124,7 +124,7 @@ func (r *Reader) load() error {
 	return err
 }
 
-// Read calls use with a room's body and transfer state. The buffer is reused, so they are valid only until use returns.
+// Read calls use with a room's body and migration state. The buffer is reused, so they are valid only until use returns.
 func (r *Reader) Read(room *Room, use func(body, transferState []byte) error) error {
 	if room.InStore {
 		return fmt.Errorf("room %s: %w: state is in the store", room.Claim.Room, ErrNone)

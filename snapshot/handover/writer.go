@@ -69,7 +69,7 @@ func (w *Writer) Free() int64 {
 	return max(0, Free(filepath.Dir(w.path))+w.end-w.next-pages(max(w.index, w.named)))
 }
 
-// Add writes a room with its body and transfer state, and retains neither. If it fails, for example because memory is
+// Add writes a room with its body and migration state, and retains neither. If it fails, for example because memory is
 // full, the room is not in the file.
 func (w *Writer) Add(r Room, body, transferState []byte) error {
 	r.body, r.transferState = len(body), len(transferState)

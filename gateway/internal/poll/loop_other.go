@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // Loop exists on Linux only.
@@ -23,7 +23,7 @@ func (*Loop[T]) Defer(int, time.Time, Deadline)      {}
 func (*Loop[T]) Hurry(int) bool                      { return false }
 func (*Loop[T]) NeverDefer(int)                      {}
 func (*Loop[T]) Len() int                            { return 0 }
-func (*Loop[T]) Run(*alarm.Clock, Handlers[T]) error { return nil }
+func (*Loop[T]) Run(*timer.Clock, Handlers[T]) error { return nil }
 func (*Loop[T]) Pause()                              {}
 func (*Loop[T]) Resume()                             {}
 func (*Loop[T]) Watched() []T                        { return nil }

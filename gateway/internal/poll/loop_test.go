@@ -10,7 +10,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -249,7 +249,7 @@ func TestLoopIsWokenAgainAfterItsPace(t *testing.T) {
 	}
 	s, paced := sockets(t, 1)[0], make(chan bool, 1)
 	l.Add(s.near, s)
-	r := &runner[*socket]{Loop: l, next: (*alarm.Clock)(nil).New(), pace: pace{on: true, from: time.Now().Add(time.Hour)}}
+	r := &runner[*socket]{Loop: l, next: (*timer.Clock)(nil).New(), pace: pace{on: true, from: time.Now().Add(time.Hour)}}
 	looks := 0
 	r.Handlers = each(func(*socket, bool) {
 		unix.Read(s.near, make([]byte, 8))

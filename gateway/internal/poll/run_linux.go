@@ -7,12 +7,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
-// Run calls the handlers until the loop is closed. alarms may be nil.
-func (l *Loop[T]) Run(alarms *alarm.Clock, h Handlers[T]) error {
-	r := &runner[T]{Loop: l, Handlers: h, next: alarms.New()}
+// Run calls the handlers until the loop is closed. timers may be nil.
+func (l *Loop[T]) Run(timers *timer.Clock, h Handlers[T]) error {
+	r := &runner[T]{Loop: l, Handlers: h, next: timers.New()}
 	defer r.next.Stop()
 	return r.run()
 }
@@ -24,7 +24,7 @@ const batch = 256
 type runner[T comparable] struct {
 	*Loop[T]
 	Handlers[T]
-	next *alarm.Alarm
+	next *timer.Timer
 
 	pace   pace
 	polled time.Time

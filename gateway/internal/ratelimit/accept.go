@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // pacer hands out evenly spaced time slots. Unused slots stay available for the duration of slack.
@@ -77,9 +77,9 @@ const (
 
 // Adapt measures the scheduling lag of the process until ctx is done. While the lag is high enough for players to
 // notice, it lowers the accept rate, so that connected players take priority over new ones. It passes every sample to
-// onLag, and the current fraction of the full rate to onRate. alarms may be nil.
-func (a *AcceptPacer) Adapt(ctx context.Context, alarms *alarm.Clock, connections func() int, onLag func(seconds float64), onRate func(float64)) {
-	t := alarms.New()
+// onLag, and the current fraction of the full rate to onRate. timers may be nil.
+func (a *AcceptPacer) Adapt(ctx context.Context, timers *timer.Clock, connections func() int, onLag func(seconds float64), onRate func(float64)) {
+	t := timers.New()
 	defer t.Stop()
 	factor, worst, adapted := 1.0, time.Duration(0), time.Now()
 	for {

@@ -17,8 +17,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/quiet"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // Config configures a mesh.
@@ -37,7 +37,7 @@ type Config struct {
 
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer // may be nil
-	Alarms  *alarm.Clock          // for heartbeats and delays; must outlive the mesh; nil uses Go's timers
+	Alarms  *timer.Clock          // for heartbeats and delays; must outlive the mesh; nil uses Go's timers
 }
 
 func (c *Config) setDefaults() {

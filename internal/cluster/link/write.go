@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // keepBuffer is the size of the largest buffer that is reused for the next write.
@@ -24,7 +24,7 @@ type writer struct {
 	link *Link
 
 	// Owned by the link's goroutine.
-	beat, pause *alarm.Alarm
+	beat, pause *timer.Timer
 	heard       uint64 // frames received as of the last heartbeat
 	silent      int    // heartbeats since the last frame from the peer
 

@@ -20,7 +20,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/keyring"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
@@ -131,7 +131,7 @@ type Self struct {
 	Inherited *Inheritance
 	Log       zerolog.Logger
 	Metrics   prometheus.Registerer
-	Alarms    *alarm.Clock // nil means Go timers
+	Alarms    *timer.Clock // nil means Go timers
 	Network   Network      // nil means the operating system's network
 }
 

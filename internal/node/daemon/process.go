@@ -16,8 +16,8 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
@@ -41,7 +41,7 @@ type Wiring struct {
 	Network Network
 	Ops     *opshttp.Server
 	Parts   Parts
-	Alarms  *alarm.Clock // running from before the first part starts until the last has stopped
+	Alarms  *timer.Clock // running from before the first part starts until the last has stopped
 
 	// Inherited is the predecessor's state after a handover, and otherwise nil.
 	Inherited *Inheritance
@@ -186,12 +186,12 @@ func (w *Wiring) prepare(p Process) (err error) {
 		return fmt.Errorf("listen for operations: %w", err)
 	}
 	limitMemory(w.Log, os.DirFS("/"))
-	if w.Alarms, err = alarm.NewClock(); err != nil {
+	if w.Alarms, err = timer.NewClock(); err != nil {
 		ln.Close()
 		return err
 	}
 	w.Parts.Add("watchdog", feedWatchdog)
-	w.Parts.Add("alarms", w.Alarms.Run)
+	w.Parts.Add("timers", w.Alarms.Run)
 	w.Parts.Add("idle garbage collection", collectWhenIdle)
 	if err := w.assemble(p, ln); err != nil {
 		return err

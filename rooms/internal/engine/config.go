@@ -13,8 +13,8 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/isolate"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -82,7 +82,7 @@ type Config struct {
 	Waits func(directory.NodeID)
 
 	Mesh     *link.Mesh            // must not be running yet: New registers handlers on it
-	Alarms   *alarm.Clock          // wakes rooms and must outlive the host; nil uses one runtime timer per room
+	Alarms   *timer.Clock          // wakes rooms and must outlive the host; nil uses one runtime timer per room
 	Pressure func() pressure.Level // for load shedding; nil means no limit
 	Isolated *isolate.Child        // connects an isolated kind's process to its parent; nil in other processes
 	History  *history.Log          // may be nil

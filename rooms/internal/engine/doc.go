@@ -24,7 +24,7 @@
 //   - [Supervisor]: rooms that panic, hang or fail to load (quarantine.go, watchdog.go, broken.go).
 //   - reminders (reminders*.go, tasks*.go): tasks, also those of crashed or closed rooms.
 //   - courier.Courier (messages*.go): messages between rooms.
-//   - migrator and arrivals: migrations, which packages drain and balance schedule.
+//   - migrator and incomingMigrations: migrations, which packages drain and balance schedule.
 //   - [Handover] (handover*.go): restarts in place.
 //   - [Versions]: state versions during a rolling upgrade.
 //   - [Commands] and [StoredRooms]: commands of operators and backends, the latter with package retention.

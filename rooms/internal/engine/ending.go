@@ -317,9 +317,9 @@ func (r *room) continueUnder(g grant) {
 	now := time.Now()
 	r.sendGone(wire.CodeNone, "room continues at a new epoch")
 	body, cut, err := r.actor.Encode()
-	var transfer []byte
+	var migrationState []byte
 	if err == nil {
-		transfer, err = r.actor.PackUnsaved(now, math.MaxInt)
+		migrationState, err = r.actor.PackUnsaved(now, math.MaxInt)
 	}
 	if r.journaled() {
 		r.stop()
@@ -330,7 +330,7 @@ func (r *room) continueUnder(g grant) {
 	var n *room
 	if err == nil {
 		n, err = r.host.newRoom(*r.kind, g, startState{
-			body: body, seq: r.save.seq, version: cut.StateVersion(), transfer: transfer, maxTransit: moveTimeout,
+			body: body, seq: r.save.seq, version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout,
 			journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
 		})
 	}

@@ -46,7 +46,7 @@ type HandoverState struct {
 
 const (
 	announceTimeout    = time.Second // for notifying other nodes
-	activationsTimeout = time.Second // for activations and arrivals in flight
+	activationsTimeout = time.Second // for activations and incoming migrations
 )
 
 // Handover passes a host's rooms to its next process through shared memory, and adopts those of its previous process.

@@ -342,8 +342,8 @@ func (ho *Handover) releaseUnserved(ctx context.Context, file *handover.Reader, 
 func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on takenClaim) error {
 	now := time.Now()
 	var r *room
-	err := file.Read(on.room, func(body, transfer []byte) (err error) {
-		from := startState{body: body, transfer: transfer, seq: on.room.Saves, version: on.room.StateVersion,
+	err := file.Read(on.room, func(body, migrationState []byte) (err error) {
+		from := startState{body: body, migrationState: migrationState, seq: on.room.Saves, version: on.room.StateVersion,
 			journal: snapshot.Journal{Base: on.room.Journal}}
 		ready, err := ho.starter.prepare(f.kind, on.Claim, from, now)
 		if err != nil {

@@ -299,14 +299,14 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 		return err
 	}
 	at := handover.Room{Claim: r.claim, Dirty: r.unsaved()}
-	transfer, err := r.actor.PackUnsaved(now, p.logBytes(int(r.save.bytes)))
+	migrationState, err := r.actor.PackUnsaved(now, p.logBytes(int(r.save.bytes)))
 	if err != nil {
 		return err
 	}
 	_, err = r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) error {
 		at.Saves, at.Journal, at.StateVersion = r.save.seq, cut.Journal(), cut.StateVersion()
-		p.written.Add(int64(len(body) + len(transfer)))
-		return p.file.Add(at, body, transfer)
+		p.written.Add(int64(len(body) + len(migrationState)))
+		return p.file.Add(at, body, migrationState)
 	})
 	if err == nil {
 		p.handed(r, at.Dirty)

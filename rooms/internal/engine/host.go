@@ -48,7 +48,7 @@ type Host struct {
 	table    *roomTable
 	gateways *gatewayLinks
 	migrator *migrator
-	arrivals *arrivals
+	incoming *incomingMigrations
 
 	lease     *lease.Lease
 	heartbeat *storeHeartbeat
@@ -143,9 +143,9 @@ func (h *Host) initStore() {
 func (h *Host) initMigration() {
 	cfg := &h.cfg
 	h.migrator = &migrator{cfg: cfg, metrics: h.metrics, table: h.table, health: h.Health}
-	h.arrivals = &arrivals{
+	h.incoming = &incomingMigrations{
 		cfg: cfg, log: h.log, metrics: h.metrics, table: h.table, lease: h.lease, supervisor: h.Supervisor, starter: h,
-		all: map[snapshot.Nonce]*arrival{}, decided: recent.NewMap[snapshot.Nonce, bool](maxDecided),
+		all: map[snapshot.Nonce]*incomingMigration{}, decided: recent.NewMap[snapshot.Nonce, bool](maxDecided),
 	}
 	h.Drainer = drain.New(drain.Config{
 		Node: cfg.Node, Host: h.migrator, Context: h.table.context, Go: h.table.running.Go, History: cfg.History, Log: h.log,

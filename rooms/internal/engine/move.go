@@ -45,7 +45,7 @@ type arriveCall struct {
 	Claim [2]uint64   `cbor:"3,keyasint"` // the current one: incarnation and epoch
 	Saves uint64      `cbor:"4,keyasint"` // of the room so far
 	Size  int         `cbor:"5,keyasint"` // of all parts
-	Body  int         `cbor:"6,keyasint"` // bytes of the checkpoint's body; the transfer state follows
+	Body  int         `cbor:"6,keyasint"` // bytes of the checkpoint's body; the migration state follows
 	Off   int         `cbor:"7,keyasint"`
 	Data  []byte      `cbor:"8,keyasint"`
 	// Journal is the number of the last entry that the room has recorded.
@@ -129,21 +129,21 @@ func (h *Host) registerMoves(m *link.Mesh) {
 	m.OnCall(callAcceptsOffers, func(context.Context, *link.Link, []byte) ([]byte, error) { return nil, nil })
 	m.OnCall(callExpect, h.handleExpect)
 	m.OnCall(callArrive, func(ctx context.Context, from *link.Link, body []byte) ([]byte, error) {
-		return h.arrivals.arrive(ctx, from, body)
+		return h.incoming.arrive(ctx, from, body)
 	})
 	m.OnCall(callBegin, func(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 		var c beginCall
 		if err := decodeCall(body, &c); err != nil {
 			return nil, err
 		}
-		return nil, h.arrivals.deliver(ctx, snapshot.Nonce(c.Nonce), decision{epoch: c.Epoch})
+		return nil, h.incoming.deliver(ctx, snapshot.Nonce(c.Nonce), decision{epoch: c.Epoch})
 	})
 	m.OnCall(callForget, func(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 		var c forgetCall
 		if err := decodeCall(body, &c); err != nil {
 			return nil, err
 		}
-		return nil, h.arrivals.deliver(ctx, snapshot.Nonce(c.Nonce), decision{})
+		return nil, h.incoming.deliver(ctx, snapshot.Nonce(c.Nonce), decision{})
 	})
 	m.OnCall(callSpace, func(context.Context, *link.Link, []byte) ([]byte, error) {
 		return encodeCall(h.space()), nil

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	arrivalTimeout   = 5 * time.Second        // for receiving all parts
+	receiveTimeout   = 5 * time.Second        // for receiving all parts
 	decisionTimeout  = 2 * time.Second        // for the source's decision; then the store is queried
 	storeRetry       = 100 * time.Millisecond // between queries of the store
 	undecidedTimeout = time.Minute            // without a decision or a store response, until the instance is discarded
 )
 
-// arrival is an incoming migration. Its own goroutine decides the outcome. Until then it is a pending activation, and
-// requests for the room wait.
-type arrival struct {
+// incomingMigration is a room that is migrating to this host. Its own goroutine decides the outcome. Until then it
+// is a pending activation, and requests for the room wait.
+type incomingMigration struct {
 	arriveCall
 	kind    rooms.Kind
 	from    source
@@ -56,8 +56,8 @@ type decision struct {
 // maxDecided is the number of past outcomes remembered. The oldest is evicted.
 const maxDecided = 4096
 
-// arrivals handles incoming migrations, and remembers the outcomes of past ones.
-type arrivals struct {
+// incomingMigrations receives migrating rooms, and remembers the outcomes of past ones.
+type incomingMigrations struct {
 	cfg        *Config
 	log        zerolog.Logger
 	metrics    *metrics
@@ -67,27 +67,27 @@ type arrivals struct {
 	starter    roomStarter
 
 	mu      sync.Mutex
-	all     map[snapshot.Nonce]*arrival      // guarded by mu
-	bytes   int                              // of all; guarded by mu
-	decided recent.Map[snapshot.Nonce, bool] // whether the instance ran; guarded by mu
+	all     map[snapshot.Nonce]*incomingMigration // guarded by mu
+	bytes   int                                   // of all; guarded by mu
+	decided recent.Map[snapshot.Nonce, bool]      // whether the instance ran; guarded by mu
 }
 
-var errNoArrival = wire.Refuse(wire.CodeNoRoom, "no such incoming migration")
+var errNoMigration = wire.Refuse(wire.CodeNoRoom, "no such incoming migration")
 
-// deliver passes the source's decision to an arrival and waits for the result. If the outcome is already decided, it
-// returns that. Discarding an unknown arrival succeeds.
-func (as *arrivals) deliver(ctx context.Context, n snapshot.Nonce, o decision) error {
-	as.mu.Lock()
-	a := as.all[n]
-	ran, decided := as.decided.Get(n)
-	as.mu.Unlock()
+// deliver passes the source's decision to a migration and waits for the result. If the outcome is already decided, it
+// returns that. Discarding an unknown migration succeeds.
+func (in *incomingMigrations) deliver(ctx context.Context, n snapshot.Nonce, o decision) error {
+	in.mu.Lock()
+	a := in.all[n]
+	ran, decided := in.decided.Get(n)
+	in.mu.Unlock()
 	switch {
 	case decided:
 		return o.reply(ran, "already decided")
 	case a == nil && o.epoch == 0:
 		return nil
 	case a == nil:
-		return errNoArrival
+		return errNoMigration
 	}
 	o.got = make(chan error, 1)
 	select {
@@ -115,18 +115,18 @@ func (o decision) reply(ran bool, how string) error {
 // codeNotStarted is the target's own rejection. Other codes, such as link errors, prove nothing about the instance.
 const codeNotStarted = wire.CodeRefused
 
-// end removes an arrival whose outcome is decided.
-func (as *arrivals) end(a *arrival) {
-	as.mu.Lock()
-	defer as.mu.Unlock()
+// end removes a migration whose outcome is decided.
+func (in *incomingMigrations) end(a *incomingMigration) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
 	n := snapshot.Nonce(a.Nonce)
-	delete(as.all, n)
-	as.bytes -= a.Size
-	as.decided.Put(n, a.ran)
+	delete(in.all, n)
+	in.bytes -= a.Size
+	in.decided.Put(n, a.ran)
 }
 
 // arrive accepts one part of a room.
-func (as *arrivals) arrive(ctx context.Context, from source, body []byte) ([]byte, error) {
+func (in *incomingMigrations) arrive(ctx context.Context, from source, body []byte) ([]byte, error) {
 	var c arriveCall
 	err := decodeCall(body, &c)
 	if err == nil {
@@ -137,51 +137,51 @@ func (as *arrivals) arrive(ctx context.Context, from source, body []byte) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	a, err := as.expect(c, from)
+	a, err := in.expect(c, from)
 	if err != nil {
 		return nil, err
 	}
-	return as.take(a, c)
+	return in.take(a, c)
 }
 
-// expect finds the arrival that a part belongs to. The first part creates it.
-func (as *arrivals) expect(c arriveCall, from source) (*arrival, error) {
+// expect finds the migration that a part belongs to. The first part creates it.
+func (in *incomingMigrations) expect(c arriveCall, from source) (*incomingMigration, error) {
 	n := snapshot.Nonce(c.Nonce)
-	as.table.mu.Lock()
-	defer as.table.mu.Unlock()
-	as.mu.Lock()
-	defer as.mu.Unlock()
-	if a := as.all[n]; a != nil {
+	in.table.mu.Lock()
+	defer in.table.mu.Unlock()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if a := in.all[n]; a != nil {
 		return a, nil
 	}
-	k, err := as.starter.canStartLocked(c.Room, wire.ModeJoin)
+	k, err := in.starter.canStartLocked(c.Room, wire.ModeJoin)
 	switch {
 	case err != nil:
 		return nil, err
 	case c.Off != 0:
-		return nil, errNoArrival
-	case as.table.live[c.Room] != nil || as.table.pending[c.Room] != nil:
+		return nil, errNoMigration
+	case in.table.live[c.Room] != nil || in.table.pending[c.Room] != nil:
 		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "room is already running or starting on this host"}
-	case len(as.all) >= as.cfg.MaxArrivals || as.bytes+c.Size > as.cfg.ArrivalBytes:
+	case len(in.all) >= in.cfg.MaxArrivals || in.bytes+c.Size > in.cfg.ArrivalBytes:
 		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: "too many concurrent incoming migrations"}
 	}
-	a := &arrival{
-		arriveCall: c, kind: k, from: from, holder: as.lease.Holder(),
+	a := &incomingMigration{
+		arriveCall: c, kind: k, from: from, holder: in.lease.Holder(),
 		// No request uses this mode, so all waiters retry.
 		pending: &pendingActivation{id: c.Room, kind: k, mode: wire.ModeAny, done: make(chan struct{})},
 		data:    make([]byte, 0, c.Size),
 		whole:   make(chan struct{}), decisions: make(chan decision), over: make(chan struct{}),
 	}
 	a.arriveCall.Data = nil
-	as.all[n], as.bytes = a, as.bytes+c.Size
-	as.table.pending[c.Room] = a.pending
-	ctx := as.table.ctx
-	as.table.running.Go(func() { as.runArrival(ctx, a) })
+	in.all[n], in.bytes = a, in.bytes+c.Size
+	in.table.pending[c.Room] = a.pending
+	ctx := in.table.ctx
+	in.table.running.Go(func() { in.run(ctx, a) })
 	return a, nil
 }
 
 // take adds a part. After the last one it prepares the instance.
-func (as *arrivals) take(a *arrival, c arriveCall) ([]byte, error) {
+func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, error) {
 	a.parts.Lock()
 	defer a.parts.Unlock()
 	if c.Off != len(a.data) || c.Size != a.Size || c.Room != a.Room {
@@ -192,15 +192,15 @@ func (as *arrivals) take(a *arrival, c arriveCall) ([]byte, error) {
 		return nil, nil
 	}
 	from := startState{
-		body: a.data[:a.Body], transfer: a.data[a.Body:], seq: a.Saves, version: a.kind.StateVersion,
+		body: a.data[:a.Body], migrationState: a.data[a.Body:], seq: a.Saves, version: a.kind.StateVersion,
 		journal: snapshot.Journal{Base: a.Journal}, maxTransit: moveTimeout,
 	}
 	if a.State != nil {
 		from.version = *a.State
 	}
-	ready, err := as.starter.prepare(a.kind, a.claim(), from, time.Now())
+	ready, err := in.starter.prepare(a.kind, a.claim(), from, time.Now())
 	if err != nil {
-		as.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to load migrating room")
+		in.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to load migrating room")
 		return nil, wire.Refuse(wire.CodeRefused, "the room's state does not load: "+err.Error())
 	}
 	fault.Point("arrive.prepared")
@@ -209,15 +209,15 @@ func (as *arrivals) take(a *arrival, c arriveCall) ([]byte, error) {
 	return encodeCall(arriveReply{Holder: a.holder}), nil
 }
 
-// runArrival waits for the source's decision. If none arrives, the store decides.
-func (as *arrivals) runArrival(ctx context.Context, a *arrival) {
-	result, got := as.decide(ctx, a)
-	as.metrics.arrived.WithLabelValues(result).Inc()
+// run waits for the source's decision. If none arrives, the store decides.
+func (in *incomingMigrations) run(ctx context.Context, a *incomingMigration) {
+	result, got := in.decide(ctx, a)
+	in.metrics.arrived.WithLabelValues(result).Inc()
 	if a.ran = result == "begun" || result == "found"; !a.ran {
 		a.pending.err = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 100, Text: "room did not migrate to this host"}
 	}
-	as.end(a)
-	as.table.endActivation(a.pending)
+	in.end(a)
+	in.table.endActivation(a.pending)
 	close(a.over)
 	if got.got != nil {
 		got.got <- got.reply(a.ran, result)
@@ -225,13 +225,13 @@ func (as *arrivals) runArrival(ctx context.Context, a *arrival) {
 }
 
 // decide starts or discards the instance. It also returns the decision that it followed, which needs a response.
-func (as *arrivals) decide(ctx context.Context, a *arrival) (result string, o decision) {
-	late := time.NewTimer(arrivalTimeout)
+func (in *incomingMigrations) decide(ctx context.Context, a *incomingMigration) (result string, o decision) {
+	late := time.NewTimer(receiveTimeout)
 	defer late.Stop()
 	select {
 	case <-a.whole:
 	case o := <-a.decisions:
-		return as.applyDecision(a, o), o
+		return in.applyDecision(a, o), o
 	case <-a.from.Done():
 	case <-late.C:
 	case <-ctx.Done():
@@ -244,32 +244,32 @@ func (as *arrivals) decide(ctx context.Context, a *arrival) (result string, o de
 	late.Reset(decisionTimeout)
 	select {
 	case o := <-a.decisions:
-		return as.applyDecision(a, o), o
+		return in.applyDecision(a, o), o
 	case <-a.from.Done():
 	case <-late.C:
 	case <-ctx.Done():
 		return "shutdown", o
 	}
-	return as.pollOwner(ctx, a)
+	return in.pollOwner(ctx, a)
 }
 
 // applyDecision follows the source's decision. A start before the last part is invalid, and discards the instance.
-func (as *arrivals) applyDecision(a *arrival, o decision) string {
+func (in *incomingMigrations) applyDecision(a *incomingMigration, o decision) string {
 	if o.epoch == 0 || !isDone(a.whole) {
 		return "forgotten"
 	}
-	return as.startArrival(a, o.epoch, "begun")
+	return in.start(a, o.epoch, "begun")
 }
 
 // pollOwner polls the store until this host owns the room, or the source can no longer hand it off.
-func (as *arrivals) pollOwner(ctx context.Context, a *arrival) (string, decision) {
+func (in *incomingMigrations) pollOwner(ctx context.Context, a *incomingMigration) (string, decision) {
 	end := time.Now().Add(undecidedTimeout)
 	for time.Now().Before(end) {
 		gone := isDone(a.from.Done())
-		epoch, mine, err := as.ownsArrival(ctx, a)
+		epoch, mine, err := in.owns(ctx, a)
 		switch {
 		case err == nil && mine:
-			return as.startArrival(a, epoch, "found"), decision{}
+			return in.start(a, epoch, "found"), decision{}
 		case err == nil && gone:
 			return "not_handed_off", decision{}
 		}
@@ -277,7 +277,7 @@ func (as *arrivals) pollOwner(ctx context.Context, a *arrival) (string, decision
 		select {
 		case o := <-a.decisions:
 			again.Stop()
-			return as.applyDecision(a, o), o
+			return in.applyDecision(a, o), o
 		case <-again.C:
 		case <-ctx.Done():
 			again.Stop()
@@ -287,11 +287,11 @@ func (as *arrivals) pollOwner(ctx context.Context, a *arrival) (string, decision
 	return "no_answer", decision{}
 }
 
-// ownsArrival reports whether the room was handed to this host under the agreed nonce.
-func (as *arrivals) ownsArrival(ctx context.Context, a *arrival) (epoch wire.Epoch, mine bool, err error) {
+// owns reports whether the room was handed to this host under the agreed nonce.
+func (in *incomingMigrations) owns(ctx context.Context, a *incomingMigration) (epoch wire.Epoch, mine bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	res, err := as.cfg.Store.Load(ctx, []wire.RoomID{a.Room})
+	res, err := in.cfg.Store.Load(ctx, []wire.RoomID{a.Room})
 	if err != nil || len(res) != 1 {
 		return 0, false, fmt.Errorf("load owner of room %s: %w", a.Room, errors.Join(err, ctx.Err()))
 	}
@@ -302,27 +302,27 @@ func (as *arrivals) ownsArrival(ctx context.Context, a *arrival) (epoch wire.Epo
 	return c.Epoch, !res[0].Closed && c.Nonce == snapshot.Nonce(a.Nonce) && res[0].Holder == a.holder, nil
 }
 
-// startArrival runs the prepared instance under its claim.
-func (as *arrivals) startArrival(a *arrival, epoch wire.Epoch, how string) string {
+// start runs the prepared instance under its claim.
+func (in *incomingMigrations) start(a *incomingMigration, epoch wire.Epoch, how string) string {
 	fault.Point("arrive.before-begin")
 	c := a.claim()
 	c.Epoch, c.Nonce = epoch, snapshot.Nonce(a.Nonce)
-	r, err := as.starter.start(a.kind, grant{ClaimResult: snapshot.ClaimResult{Claim: c}, holder: a.holder}, a.ready,
+	r, err := in.starter.start(a.kind, grant{ClaimResult: snapshot.ClaimResult{Claim: c}, holder: a.holder}, a.ready,
 		startState{seq: a.Saves, journal: snapshot.Journal{Base: a.Journal}}, time.Now())
 	if err != nil {
-		as.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to start migrated room")
-		as.supervisor.loadFailed(a.Room)
+		in.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to start migrated room")
+		in.supervisor.loadFailed(a.Room)
 		return "start_failed"
 	}
 	r.arrived = true
 	r.activation.How = "moved"
-	if !as.starter.addLive(r) {
+	if !in.starter.addLive(r) {
 		return "lease_lost"
 	}
 	fault.Point("arrive.begun")
 	a.pending.loc = r.location()
-	if as.cfg.Placed != nil {
-		as.cfg.Placed(a.pending.loc)
+	if in.cfg.Placed != nil {
+		in.cfg.Placed(a.pending.loc)
 	}
 	r.log().Info().Int("bytes", a.Size).Str("by", how).Msg("room migrated here")
 	return how

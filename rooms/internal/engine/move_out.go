@@ -91,7 +91,7 @@ func (r *room) moveOut(now time.Time, d *departure) error {
 		d.endStep(r, stepPack)
 		fault.Point("move.packed")
 		var next snapshot.Claim
-		if next, err = r.transfer(d, out); err == nil {
+		if next, err = r.migrate(d, out); err == nil {
 			return r.completeMove(d, out, next)
 		}
 	}
@@ -128,7 +128,7 @@ func (r *room) checkMove(now time.Time, left time.Duration) error {
 // encodedRoom is a room as it is sent to another host.
 type encodedRoom struct {
 	nonce snapshot.Nonce
-	data  []byte // the checkpoint's body, then the transfer state
+	data  []byte // the checkpoint's body, then the migration state
 	body  int
 	state uint32               // version of what is in the body
 	save  snapshot.SaveRequest // for the store; Seq is 0 for a kind without durability
@@ -140,11 +140,11 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 	if err != nil {
 		return nil, err
 	}
-	transfer, err := r.actor.Pack(now)
+	migrationState, err := r.actor.Pack(now)
 	if err != nil {
 		return nil, err
 	}
-	out.data, out.body, out.state = append(body, transfer...), len(body), cut.StateVersion()
+	out.data, out.body, out.state = append(body, migrationState...), len(body), cut.StateVersion()
 	if len(out.data) > maxRoomBytes {
 		return nil, fmt.Errorf("room is too large to migrate: %d bytes, maximum %d", len(out.data), maxRoomBytes)
 	}
@@ -155,8 +155,8 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 	return out, err
 }
 
-// transfer sends the room and hands off its claim. After an error this host still owns the room, or the store decides.
-func (r *room) transfer(d *departure, out *encodedRoom) (snapshot.Claim, error) {
+// migrate sends the room and hands off its claim. After an error this host still owns the room, or the store decides.
+func (r *room) migrate(d *departure, out *encodedRoom) (snapshot.Claim, error) {
 	holder, err := r.sendTo(d, out)
 	if err != nil {
 		r.cancelAtTarget(d, out)

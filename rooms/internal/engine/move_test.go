@@ -261,9 +261,9 @@ func TestSourceDiesInAMove(t *testing.T) {
 						return
 					}
 					until(t, "the target has dropped its copy", func() bool {
-						w.b.arrivals.mu.Lock()
-						defer w.b.arrivals.mu.Unlock()
-						return len(w.b.arrivals.all) == 0
+						w.b.incoming.mu.Lock()
+						defer w.b.incoming.mu.Unlock()
+						return len(w.b.incoming.all) == 0
 					})
 					if k.Durability == rooms.None() {
 						return // its incarnation died with its host
@@ -434,7 +434,7 @@ func TestBeginIsNotAnswered(t *testing.T) {
 	for name, answer := range map[string]error{
 		"too many calls": &wire.Error{Code: wire.CodeBusy, Text: "too many calls on this link"},
 		"late":           wire.Refuse(wire.CodeTimeout, context.DeadlineExceeded.Error()),
-		"not known":      errNoArrival,
+		"not known":      errNoMigration,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -453,10 +453,10 @@ func TestBeginIsNotAnswered(t *testing.T) {
 
 // The source hears what became of a copy whenever it asks, but not for ever.
 func TestDecidedMovesAreRemembered(t *testing.T) {
-	as := &arrivals{all: map[snapshot.Nonce]*arrival{}, decided: recent.NewMap[snapshot.Nonce, bool](maxDecided)}
+	as := &incomingMigrations{all: map[snapshot.Nonce]*incomingMigration{}, decided: recent.NewMap[snapshot.Nonce, bool](maxDecided)}
 	begin, forget := decision{epoch: 1}, decision{}
 	for n := snapshot.Nonce(1); n <= maxDecided+2; n++ {
-		as.end(&arrival{arriveCall: arriveCall{Nonce: uint64(n)}, ran: n%2 == 0})
+		as.end(&incomingMigration{arriveCall: arriveCall{Nonce: uint64(n)}, ran: n%2 == 0})
 	}
 	for n, want := range map[snapshot.Nonce][2]bool{ // whether begin and forget are answered well
 		1: {false, true}, 2: {false, true}, // forgotten
@@ -479,15 +479,15 @@ func TestSourceBreaksOffBehindTheLastPart(t *testing.T) {
 		broken := make(doneLink)
 		close(broken)
 		for range 32 { // which of two that are ready is looked at first is chance
-			a := &arrival{
+			a := &incomingMigration{
 				arriveCall: arriveCall{Nonce: 1, Room: c.Room, Claim: [2]uint64{uint64(c.Incarnation), uint64(c.Epoch)}},
 				from:       broken, whole: make(chan struct{}), decisions: make(chan decision),
 			}
-			if got, _ := w.b.arrivals.decide(t.Context(), a); got != "broken_off" {
+			if got, _ := w.b.incoming.decide(t.Context(), a); got != "broken_off" {
 				t.Fatalf("in the middle: %s", got)
 			}
 			close(a.whole)
-			if got, _ := w.b.arrivals.decide(t.Context(), a); got != "not_handed_off" { // as the store says
+			if got, _ := w.b.incoming.decide(t.Context(), a); got != "not_handed_off" { // as the store says
 				t.Fatalf("behind the last part: %s", got)
 			}
 		}
@@ -535,18 +535,18 @@ func TestMoveBoundsWhatComes(t *testing.T) {
 			c := good
 			spoil(&c)
 			link := make(doneLink)
-			if _, err := b.arrivals.arrive(t.Context(), link, encodeCall(c)); err == nil || wire.CodeOf(err).Code == wire.CodeUnavailable {
+			if _, err := b.incoming.arrive(t.Context(), link, encodeCall(c)); err == nil || wire.CodeOf(err).Code == wire.CodeUnavailable {
 				t.Errorf("%s: %v", name, err)
 			}
 			close(link)
 		}
-		if _, err := b.arrivals.arrive(t.Context(), make(doneLink), []byte("x")); err == nil {
+		if _, err := b.incoming.arrive(t.Context(), make(doneLink), []byte("x")); err == nil {
 			t.Error("no CBOR: taken")
 		}
 		until(t, "nothing is kept", func() bool {
-			b.arrivals.mu.Lock()
-			defer b.arrivals.mu.Unlock()
-			return len(b.arrivals.all) == 0 && b.arrivals.bytes == 0
+			b.incoming.mu.Lock()
+			defer b.incoming.mu.Unlock()
+			return len(b.incoming.all) == 0 && b.incoming.bytes == 0
 		})
 	})
 }

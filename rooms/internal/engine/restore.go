@@ -46,15 +46,15 @@ func (h *Host) load(k rooms.Kind, g grant) (*room, error) {
 
 // startState is the initial state of a new instance.
 type startState struct {
-	body       []byte    // of the checkpoint; nil if nothing was saved
-	at         time.Time // the room's clock at the checkpoint; zero if unknown or in transfer
-	age        time.Duration
-	seq        uint64        // of its saves
-	version    uint32        // of its state
-	transfer   []byte        // transfer state of the live instance that it replaces
-	maxTransit time.Duration // maximum time that transfer can have been in flight; 0 if unknown
-	journal    snapshot.Journal
-	made       directory.Made // of a room that is created
+	body           []byte    // of the checkpoint; nil if nothing was saved
+	at             time.Time // the room's clock at the checkpoint; zero if unknown or in migrationState
+	age            time.Duration
+	seq            uint64        // of its saves
+	version        uint32        // of its state
+	migrationState []byte        // of the live instance that it replaces
+	maxTransit     time.Duration // maximum time that migrationState can have been in flight; 0 if unknown
+	journal        snapshot.Journal
+	made           directory.Made // of a room that is created
 }
 
 // newRoom creates an instance without running its loop. It decodes the state and calls the handler's Start.
@@ -108,7 +108,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Settings: from.made.Settings, Request: from.made.ID,
 		Host: string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
-			from.at), MigrationState: from.transfer, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
+			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base,
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
@@ -168,7 +168,7 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 		r.status.durable = new(durableListing)
 		r.journal.entries = len(from.journal.Entries)
 	}
-	r.timer.Alarm = h.cfg.Alarms.New() // the first step arms it
+	r.timer.Timer = h.cfg.Alarms.New() // the first step arms it
 	return r, nil
 }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // An idle room sleeps: its goroutine exits, and the next wake-up starts a new one. So it holds neither a stack nor
@@ -20,12 +20,12 @@ var errAsleep = errors.New("room is asleep")
 // roomTimer wakes the loop at its next deadline. If that is far away, it fires after sleepAfter, so that the room can
 // sleep.
 type roomTimer struct {
-	*alarm.Alarm
+	*timer.Timer
 	due time.Time // zero if nothing is
-	far bool      // the alarm is set to sleepAfter, not to due
+	far bool      // the timer is set to sleepAfter, not to due
 }
 
-// set is called after each step. It resets the alarm only if necessary.
+// set is called after each step. It resets the timer only if necessary.
 func (t *roomTimer) set(now, due time.Time, maySleep bool) {
 	far := maySleep && (due.IsZero() || due.Sub(now) > shortPause)
 	switch {
@@ -40,10 +40,10 @@ func (t *roomTimer) set(now, due time.Time, maySleep bool) {
 	t.due, t.far = due, far
 }
 
-// rang handles the alarm. It reports whether the room went to sleep.
+// rang handles the timer. It reports whether the room went to sleep.
 func (r *room) rang(now time.Time) (asleep bool) {
 	was := r.timer
-	r.timer = roomTimer{Alarm: was.Alarm}
+	r.timer = roomTimer{Timer: was.Timer}
 	if !was.far {
 		r.observeLateness(now, now.Sub(was.due))
 		return false
@@ -59,7 +59,7 @@ func (r *room) sleepsEarly() bool {
 		return false
 	}
 	r.timer.Stop()
-	r.timer = roomTimer{Alarm: r.timer.Alarm}
+	r.timer = roomTimer{Timer: r.timer.Timer}
 	if r.sleep(due) {
 		return true
 	}
@@ -79,20 +79,20 @@ func (r *room) sleep(due time.Time) bool {
 	r.in.batch, r.in.handled, r.in.internal = eventBatch{}, 0, nil
 	r.out.shrink()
 	r.dropMemberList()
-	var timer *time.Timer
+	var wake *time.Timer
 	if !due.IsZero() {
-		timer = time.AfterFunc(time.Until(due), r.box.wake)
+		wake = time.AfterFunc(time.Until(due), r.box.wake)
 	}
-	if r.box.sleep(func() { r.awake(timer, due); r.serve() }) {
+	if r.box.sleep(func() { r.awake(wake, due); r.serve() }) {
 		return true
 	}
-	r.awake(timer, due)
+	r.awake(wake, due)
 	return false
 }
 
 // awake undoes sleep.
-func (r *room) awake(timer *time.Timer, due time.Time) {
-	if timer != nil && !timer.Stop() { // it has fired
+func (r *room) awake(wake *time.Timer, due time.Time) {
+	if wake != nil && !wake.Stop() { // it has fired
 		now := time.Now()
 		r.observeLateness(now, now.Sub(due))
 	}

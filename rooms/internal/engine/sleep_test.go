@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/sys/alarm"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -140,17 +140,17 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 // Each ring brings a step, and with it a call of the game's Measure.
 func TestTimerOfARoomThatMayNotSleepRingsOnlyWhenDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		timer := roomTimer{Alarm: (*alarm.Clock)(nil).New()}
-		timer.set(time.Now(), time.Now().Add(time.Millisecond), false)
-		timer.set(time.Now(), time.Time{}, false)
+		rt := roomTimer{Timer: (*timer.Clock)(nil).New()}
+		rt.set(time.Now(), time.Now().Add(time.Millisecond), false)
+		rt.set(time.Now(), time.Time{}, false)
 		select {
-		case <-timer.C:
+		case <-rt.C:
 			t.Error("it rang with nothing due")
 		case <-time.After(time.Hour):
 		}
 		due := time.Now().Add(time.Hour)
-		timer.set(time.Now(), due, false)
-		if at := <-timer.C; !at.Equal(due) {
+		rt.set(time.Now(), due, false)
+		if at := <-rt.C; !at.Equal(due) {
 			t.Errorf("it rang %s early", due.Sub(at))
 		}
 	})

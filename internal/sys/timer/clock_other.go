@@ -1,13 +1,13 @@
 //go:build !linux
 
-package alarm
+package timer
 
 import (
 	"context"
 	"time"
 )
 
-// Clock is implemented only on Linux. Elsewhere it is nil, and alarms use Go's timers.
+// Clock is implemented only on Linux. Elsewhere it is nil, and New uses Go's timers.
 type Clock struct{ base time.Time }
 
 // NewClock returns nil.
@@ -19,5 +19,5 @@ func (c *Clock) Run(ctx context.Context) error {
 	return nil
 }
 
-func (c *Clock) set(*Alarm, time.Duration) {}
-func (c *Clock) stop(*Alarm)               {}
+func (c *Clock) set(*Timer, time.Duration) {}
+func (c *Clock) stop(*Timer)               {}

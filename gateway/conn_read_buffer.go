@@ -11,9 +11,9 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/socket"
 )
 
-// arrival reads the data available on a socket without blocking. Once the socket is drained, it makes no more system
+// readBuffer reads the data available on a socket without blocking. Once the socket is drained, it makes no more system
 // calls.
-type arrival struct {
+type readBuffer struct {
 	ahead   []byte // already read by the loop
 	fd      int32
 	drained bool // the socket has no more data
@@ -21,26 +21,26 @@ type arrival struct {
 }
 
 // Read implements io.Reader. It returns ws.ErrNothing once the socket is drained.
-func (a *arrival) Read(p []byte) (int, error) {
-	if len(a.ahead) > 0 {
-		n := copy(p, a.ahead)
-		a.ahead = a.ahead[n:]
+func (b *readBuffer) Read(p []byte) (int, error) {
+	if len(b.ahead) > 0 {
+		n := copy(p, b.ahead)
+		b.ahead = b.ahead[n:]
 		return n, nil
 	}
-	if a.drained {
+	if b.drained {
 		return 0, ws.ErrNothing
 	}
-	t := socket.Transfer{FD: uintptr(a.fd), P: p}
+	t := socket.Transfer{FD: uintptr(b.fd), P: p}
 	switch t.Read(); {
 	case t.Err == syscall.EAGAIN:
-		a.drained = true
+		b.drained = true
 		return 0, ws.ErrNothing
 	case t.Err != nil:
 		return 0, t.Err
 	case t.N == 0:
 		return 0, io.EOF
 	}
-	a.drained = t.N < len(p) && !a.ended // the loop reports later data
+	b.drained = t.N < len(p) && !b.ended // the loop reports later data
 	return t.N, nil
 }
 
@@ -94,7 +94,7 @@ func (l *loop) readBatch(events []poll.Event[*conn]) []socket.Transfer {
 		if ev.Ended || c.pending != nil {
 			continue
 		}
-		if cipher := c.out.cipher(); cipher == nil || len(cipher.arrival.ahead) == 0 {
+		if cipher := c.out.cipher(); cipher == nil || len(cipher.readBuffer.ahead) == 0 {
 			batch = append(batch, socket.Transfer{FD: uintptr(c.out.fd), P: l.ahead.buffers[i][:]})
 		}
 	}
@@ -105,17 +105,17 @@ func (l *loop) readBatch(events []poll.Event[*conn]) []socket.Transfer {
 // arrives returns the reader through which the loop reads the connection. ahead is data that the loop has already read;
 // if it is not empty, call keepAhead afterwards.
 func (c *conn) arrives(ahead []byte, ended bool) io.Reader {
-	a := arrival{ahead: ahead, fd: c.out.fd, drained: len(ahead) > 0 && len(ahead) < ws.Chunk, ended: ended}
+	b := readBuffer{ahead: ahead, fd: c.out.fd, drained: len(ahead) > 0 && len(ahead) < ws.Chunk, ended: ended}
 	cipher := c.out.cipher()
 	if cipher == nil {
 		l := c.ownLoop()
-		l.arrival = a
-		return &l.arrival
+		l.readBuffer = b
+		return &l.readBuffer
 	}
 	if len(ahead) == 0 {
-		a.ahead = cipher.arrival.ahead
+		b.ahead = cipher.readBuffer.ahead
 	}
-	cipher.arrival = a
+	cipher.readBuffer = b
 	return c.out.transport.tls
 }
 
@@ -123,6 +123,6 @@ func (c *conn) arrives(ahead []byte, ended bool) io.Reader {
 // all.
 func (c *conn) keepAhead() {
 	if cipher := c.out.cipher(); cipher != nil {
-		cipher.arrival.ahead = append([]byte(nil), cipher.arrival.ahead...)
+		cipher.readBuffer.ahead = append([]byte(nil), cipher.readBuffer.ahead...)
 	}
 }

@@ -1,4 +1,4 @@
-package alarm
+package timer
 
 import (
 	"container/heap"
@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Clock fires alarms. It is safe for concurrent use.
+// Clock fires timers. It is safe for concurrent use.
 type Clock struct {
 	// Immutable.
 	base time.Time
@@ -23,12 +23,12 @@ type Clock struct {
 	raw  syscall.RawConn // of file
 
 	mu     sync.Mutex
-	due    alarmHeap     // guarded by mu
+	due    timerHeap     // guarded by mu
 	armed  time.Duration // expiry of the kernel timer since base, or 0 if it is not set; guarded by mu
 	closed bool          // fd is closed; guarded by mu
 }
 
-// NewClock returns a clock, whose alarms fire while Run is running.
+// NewClock returns a clock, whose timers fire while Run is running.
 func NewClock() (*Clock, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
 	if err != nil {
@@ -42,7 +42,7 @@ func NewClock() (*Clock, error) {
 	return c, nil
 }
 
-// Run fires alarms until ctx is done.
+// Run fires timers until ctx is done.
 func (c *Clock) Run(ctx context.Context) error {
 	defer c.close()
 	defer context.AfterFunc(ctx, func() { c.file.SetReadDeadline(time.Unix(1, 0)) })()
@@ -64,7 +64,7 @@ func (c *Clock) close() {
 	c.file.Close()
 }
 
-// together is the window in which alarms are coalesced. They fire at its end.
+// together is the window in which timers are coalesced. They fire at its end.
 const together = 20 * time.Microsecond
 
 func (c *Clock) ring() {
@@ -73,13 +73,13 @@ func (c *Clock) ring() {
 	now := time.Now()
 	past := now.Sub(c.base)
 	for len(c.due) > 0 && c.due[0].at <= past {
-		heap.Pop(&c.due).(*Alarm).bell <- now // never blocks: set emptied bell
+		heap.Pop(&c.due).(*Timer).bell <- now // never blocks: set emptied bell
 	}
 	c.armed = 0
 	c.armLocked(past)
 }
 
-func (c *Clock) set(a *Alarm, at time.Duration) {
+func (c *Clock) set(a *Timer, at time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a.clear()
@@ -94,7 +94,7 @@ func (c *Clock) set(a *Alarm, at time.Duration) {
 	}
 }
 
-func (c *Clock) stop(a *Alarm) {
+func (c *Clock) stop(a *Timer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a.clear()
@@ -103,7 +103,7 @@ func (c *Clock) stop(a *Alarm) {
 	}
 }
 
-// armLocked sets the kernel timer for the first alarm, unless it already expires earlier.
+// armLocked sets the kernel timer for the first one due, unless it already expires earlier.
 func (c *Clock) armLocked(now time.Duration) {
 	if c.closed || len(c.due) == 0 {
 		return

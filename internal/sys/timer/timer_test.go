@@ -1,4 +1,4 @@
-package alarm
+package timer
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// each plays a test with a timer for each alarm, and with one for all.
+// each plays a test with a Go timer for each timer, and with one kernel timer for all.
 func each(t *testing.T, play func(*testing.T, *Clock)) {
 	t.Run("own", func(t *testing.T) { play(t, nil) })
 	t.Run("shared", func(t *testing.T) {
@@ -35,14 +35,14 @@ func each(t *testing.T, play func(*testing.T, *Clock)) {
 	})
 }
 
-// heard is how long after from the alarm rang.
-func heard(t *testing.T, a *Alarm, from time.Time) time.Duration {
+// heard is how long after from the timer rang.
+func heard(t *testing.T, a *Timer, from time.Time) time.Duration {
 	t.Helper()
-	wait.Receive(t, "the alarm", a.C)
+	wait.Receive(t, "the timer", a.C)
 	return time.Since(from)
 }
 
-func TestAlarmsRingOnceAndNeverEarly(t *testing.T) {
+func TestTimersRingOnceAndNeverEarly(t *testing.T) {
 	each(t, func(t *testing.T, c *Clock) {
 		var wg sync.WaitGroup
 		for range 50 {
@@ -65,7 +65,7 @@ func TestAlarmsRingOnceAndNeverEarly(t *testing.T) {
 	})
 }
 
-func TestAnAlarmIsSetAgain(t *testing.T) {
+func TestATimerIsSetAgain(t *testing.T) {
 	each(t, func(t *testing.T, c *Clock) {
 		a, other := c.New(), c.New()
 		defer other.Stop()
@@ -81,24 +81,24 @@ func TestAnAlarmIsSetAgain(t *testing.T) {
 		other.Set(now, 0)
 		heard(t, other, now)
 		if len(a.C) > 0 {
-			t.Error("an alarm rings that was set to later")
+			t.Error("a timer rings that was set to later")
 		}
 		a.Set(now, 0)
 		heard(t, a, now)
 		a.Stop()
 		if len(a.C) > 0 {
-			t.Error("an alarm rings that was stopped")
+			t.Error("a timer rings that was stopped")
 		}
 	})
 }
 
-func TestAlarmsAllocateNothing(t *testing.T) {
+func TestTimersAllocateNothing(t *testing.T) {
 	each(t, func(t *testing.T, c *Clock) {
 		a, other := c.New(), c.New()
 		defer other.Stop()
 		other.Set(time.Now(), time.Hour)
 		if n := testing.AllocsPerRun(1000, func() { a.Set(time.Now(), time.Minute) }); n > 0 {
-			t.Errorf("setting an alarm allocates %v times", n)
+			t.Errorf("setting a timer allocates %v times", n)
 		}
 		a.Stop()
 	})

@@ -1,4 +1,0 @@
-// Package alarm provides timers for goroutines that wake frequently. Each Go timer costs the runtime two waits, because
-// it rounds to milliseconds, and wakes the runtime's monitor thread. Here, one kernel timer fires all alarms that are
-// due together.
-package alarm
