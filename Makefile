@@ -15,7 +15,7 @@ NETWORK = faults redis partition
 VALKEY := $(if $(shell command -v valkey-server || command -v micromamba),test-valkey)
 SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration valkey wine)
 
-.PHONY: help build test test-all test-rest $(SUITES) prepare setup setup-quick lint bench-smoke soak mutations \
+.PHONY: help build goflags test test-all test-rest $(SUITES) prepare setup setup-quick lint bench-smoke soak mutations \
 	apidiff govulncheck faults sim sim-coins fuzz fuzz-long hostile newgame console-states fmt release snapshot manifests release-check test-kubernetes
 
 help:
@@ -58,7 +58,7 @@ unexport $(filter-out $(TEST_VARIABLES),$(filter LIMPET_%,$(.VARIABLES)))
 LARGE = github.com/redis/go-redis/v9 github.com/evanw/esbuild modernc.org
 BUILD_FLAGS = -trimpath=false -ldflags=-w -gcflags=all=-dwarf=false $(LARGE:%='-gcflags=%/...=-dwarf=false -l') \
 	'-toolexec=env GOGC=400 GOMEMLIMIT=2GiB'
-prepare $(SUITES): export GOFLAGS := $(shell go env GOFLAGS) $(BUILD_FLAGS)
+goflags prepare $(SUITES): export GOFLAGS := $(shell go env GOFLAGS) $(BUILD_FLAGS)
 prepare $(SUITES): export CGO_ENABLED = 0
 
 # The race detector skips SQLite, which is translated C and would cost as much as everything else, and esbuild.
@@ -90,6 +90,10 @@ test-all:
 
 test-rest:
 	@test/summarize setup $(REST:%=test-%) $(VALKEY)
+
+# For scripts and shells that share the suites' build cache: export GOFLAGS=$(make -s goflags) CGO_ENABLED=0
+goflags:
+	@echo "$$GOFLAGS"
 
 # Compiles while it installs. The suites report what does not compile.
 prepare:
