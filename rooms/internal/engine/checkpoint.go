@@ -34,7 +34,7 @@ type checkpointState struct {
 	refused    bool // it was rejected, so durable acks pause
 	reclaiming bool // the store lost the room, and a new claim is in flight
 	postponed  bool // stale was set by postponeFirstSave
-	repeat     repeatState
+	repeat     bool // it only repeats the previous one
 
 	compression compression
 }
@@ -54,7 +54,7 @@ func (r *room) wantsSave() bool {
 // saveAt returns when the next checkpoint is due, or zero if none is wanted.
 func (r *room) saveAt() time.Time {
 	if !r.wantsSave() {
-		return r.repeatAt()
+		return time.Time{}
 	}
 	if r.wantsCut() && !r.save.again {
 		if r.owes() {
@@ -171,12 +171,14 @@ func (r *room) saved(now time.Time, err error) error {
 		if !s.changed.IsZero() {
 			r.metrics.checkpointAge.Observe(now.Sub(s.changed).Seconds())
 		}
-		s.again, s.refused, s.changed = false, false, time.Time{}
+		if (!s.repeat || s.again) && !r.actor.Dirty() { // a retry can contain new changes
+			r.host.checkpoints.Add(s.encoded, r.id, r.id)
+		}
+		s.repeat, s.again, s.refused, s.changed = false, false, false, time.Time{}
 		if r.actor.Dirty() {
 			s.changed = s.encoded
 		}
 		s.stored = now
-		r.planRepeat()
 		fault.Point("save.before-ack")
 		r.checkpointStored(s.cut.Journal())
 		r.actor.Saved(now, s.cut)

@@ -1,44 +1,40 @@
 package engine
 
-import "time"
+import (
+	"context"
+	"time"
 
-// A store that does not name its server, such as a Redis Cluster, can lose a checkpoint without losing a heartbeat, and
-// then nothing reveals the rollback. A room that changes replaces the checkpoint anyway. One that does not repeats it
-// once, after a heartbeat has followed it.
-
-// repeatState is the progress of that repeat.
-type repeatState uint8
-
-const (
-	repeatNone repeatState = iota
-	repeatPlanned
-	repeatBegun
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/wire"
 )
 
-// planRepeat is called when the store has accepted a checkpoint.
-func (r *room) planRepeat() {
-	if r.save.repeat != repeatBegun && r.host.heartbeat.anonymous.Load() {
-		r.save.repeat = repeatPlanned
-	} else {
-		r.save.repeat = repeatNone
-	}
+// registerCheckpoints makes live rooms repeat their checkpoints, from memory.
+func registerCheckpoints(cfg *Config, rewrites *rewrite.Scheduler, table *roomTable) *rewrite.Log[wire.RoomID, wire.RoomID] {
+	return rewrite.Register[wire.RoomID](rewrites, rewrite.Kind[wire.RoomID]{
+		Name: "checkpoints", Delay: cfg.beatInterval(),
+		Repeat: func(_ context.Context, ids []wire.RoomID) error {
+			for _, id := range ids {
+				if r := table.find(id); r != nil {
+					r.repeatDue.Store(true)
+					r.box.wake()
+				}
+			}
+			return nil
+		},
+		RepeatAll: func(context.Context) error {
+			for _, r := range table.all() {
+				r.post(event{kind: evSaveAgain})
+			}
+			return nil
+		},
+	})
 }
 
-// repeatAt returns when to repeat the last checkpoint, or zero.
-func (r *room) repeatAt() time.Time {
-	if r.save.repeat != repeatPlanned {
-		return time.Time{}
-	}
-	return r.save.stored.Add(r.host.cfg.LeaseTTL / 2)
-}
-
-// repeatIfDue makes a checkpoint due, unless the room has changed since the last.
+// repeatIfDue repeats the last checkpoint, unless the room has changed and will replace it anyway. It must directly
+// precede the checkpoint, so that a repeat contains no new change.
 func (r *room) repeatIfDue(now time.Time) {
-	if at := r.repeatAt(); at.IsZero() || now.Before(at) {
-		return
-	}
-	if r.save.repeat = repeatNone; !r.save.busy && !r.actor.Dirty() {
-		r.save.repeat, r.save.due = repeatBegun, now
+	if r.repeatDue.Load() && r.repeatDue.Swap(false) && !r.save.busy && !r.actor.Dirty() {
 		r.actor.Touch()
+		r.save.due, r.save.repeat = now, r.wantsSave()
 	}
 }

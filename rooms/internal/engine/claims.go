@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -49,12 +50,11 @@ type claimer struct {
 
 	gate         claimGate
 	recentWrites *recentWrites
-	rewriter     *rewriter
 	strays       *strayClaims
 }
 
-func newClaimer(cfg *Config, l *lease.Lease, table *roomTable) *claimer {
-	store, queue, writes := cfg.Store, cfg.MaxActivations, newRecentWrites()
+func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite.Scheduler) *claimer {
+	store, queue := cfg.Store, cfg.MaxActivations
 	return &claimer{
 		cfg: cfg, log: cfg.Log, lease: l, table: table, receipts: snapshot.ReceiptsOf(store),
 		requests:     batch.New("claim rooms", queue, store.Claim),
@@ -63,16 +63,15 @@ func newClaimer(cfg *Config, l *lease.Lease, table *roomTable) *claimer {
 		notes:        batch.New("record failures", queue, store.Note),
 		checks:       batch.New("check claims", queue, store.Check),
 		loads:        batch.New("load rooms", queue, store.Load),
-		recentWrites: writes,
-		rewriter:     &rewriter{store: store, writes: writes, lease: l.Holder, released: lease.Released(cfg.Node), log: cfg.Log},
+		recentWrites: newRecentWrites(cfg, rewrites, l.Holder),
 	}
 }
 
 // run serves the claimer's store calls until ctx is done.
 func (cl *claimer) run(ctx context.Context) error {
 	var eg errgroup.Group
-	goAll(ctx, &eg, cl.requests.Run, cl.closes.Run, cl.handOffs.Run, cl.notes.Run, cl.checks.Run, cl.loads.Run, cl.rewriter.run,
-		cl.audit, cl.strays.run)
+	goAll(ctx, &eg, cl.requests.Run, cl.closes.Run, cl.handOffs.Run, cl.notes.Run, cl.checks.Run, cl.loads.Run, cl.audit,
+		cl.strays.run)
 	return eg.Wait()
 }
 
@@ -129,7 +128,7 @@ func (cl *claimer) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (sn
 		if err != nil {
 			return snapshot.ClaimResult{}, err
 		}
-		if err := cl.rewriter.ensure(ctx, req.Room); err != nil {
+		if err := cl.recentWrites.ensure(ctx, req.Room); err != nil {
 			return snapshot.ClaimResult{}, fmt.Errorf("%w: %s", errRecovering, err.Error()) // not wrapped: it is not the claim's result
 		}
 		guard.Epoch, guard.Unseen = req.Guard.Epoch, req.Guard.Unseen
@@ -246,7 +245,7 @@ func (cl *claimer) tombstone(ctx context.Context, c snapshot.Claim) error {
 		case callErr != nil:
 			err = callErr
 		case err == nil, errors.Is(err, snapshot.ErrMissing):
-			cl.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: c})
+			cl.recentWrites.addTombstone(c, nil)
 			return nil
 		case errors.Is(err, snapshot.ErrFenced), errors.Is(err, snapshot.ErrBadRequest):
 			return err

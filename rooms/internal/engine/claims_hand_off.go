@@ -45,14 +45,14 @@ func (cl *claimer) release(ctx context.Context, c snapshot.Claim) error {
 // releaseIdle passes the claim of an empty, saved room to lease.Idle in the background.
 func (cl *claimer) releaseIdle(c snapshot.Claim) {
 	req := snapshot.HandOffRequest{Claim: c, Holder: lease.Idle, Nonce: newNonce()}
-	if last, ok := cl.recentWrites.of(c.Room); ok && last.Claim == c { // the store may have lost it since
+	if last, ok := cl.recentWrites.kept.Get(c.Room); ok && last.Claim == c { // the store may have lost it since
 		req.Seq, req.Data, req.Journal = last.Seq, last.Data, last.Journal
 	}
 	cl.table.running.Go(func() {
 		ctx := cl.table.runCtx() // when it is done, the lease ends and releases the claim
 		for range storeBackoff.Attempts(ctx) {
 			res, err := cl.handOffs.Do(ctx, req)
-			// A retry could fence a later claim that the store has lost. The rewriter releases a room whose write it has.
+			// A retry could fence a later claim that the store has lost. recentWrites releases a room whose write it has.
 			if req.Seq > 0 || err == nil && !errors.Is(res.Err, snapshot.ErrUnknown) {
 				return
 			}

@@ -19,8 +19,9 @@
 //
 //   - roomTable (table.go): the live and starting rooms.
 //   - gatewayLinks (links*.go): messages from gateways, and backpressure.
-//   - claimer (claims*.go): claims, and repeating writes that the store has lost.
+//   - claimer (claims*.go): claims and tombstones.
 //   - [StoreHealth] and storeHeartbeat (store_*.go): store outages and data loss.
+//   - rewrite.Scheduler: repeats after a data loss. Every kind of write to the store must register with it.
 //   - [Supervisor]: rooms that panic, hang or fail to load (quarantine.go, watchdog.go, broken.go).
 //   - reminders (reminders*.go, tasks*.go): tasks, also those of crashed or closed rooms.
 //   - courier.Courier (messages*.go): messages between rooms.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -262,7 +263,7 @@ func (r *room) stopAndSave() error {
 		err = r.host.claims.tombstone(ctx, r.claim)
 		r.leaveTasks()
 	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() ||
-		time.Since(r.save.stored) < recentWritesFor):
+		time.Since(r.save.stored) < rewrite.Window):
 		err = r.lastSave(r.claim)
 	case r.save.compression.worthRepeating() && !r.host.Health.unavailable():
 		_ = r.lastSave(r.claim) // the store already has this state
@@ -297,10 +298,10 @@ func (r *room) lastSave(c snapshot.Claim) error {
 	err = r.storeNow(req, h.cfg.SaveTimeout)
 	lost := errors.Is(err, snapshot.ErrMissing)
 	if !errors.Is(err, snapshot.ErrFenced) && !errors.Is(err, snapshot.ErrTooBig) && !errors.Is(err, snapshot.ErrBadRequest) {
-		h.claims.recentWrites.add(time.Now(), req)
+		h.claims.recentWrites.addCheckpoint(req)
 	}
 	if lost {
-		err = errors.Join(err, h.claims.rewriter.ensure(context.Background(), r.id)) // immediately: the host may be shutting down
+		err = errors.Join(err, h.claims.recentWrites.ensure(context.Background(), r.id)) // immediately: the host may be shutting down
 	}
 	if err != nil {
 		return fmt.Errorf("store last checkpoint: %w", err)

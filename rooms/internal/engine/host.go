@@ -20,6 +20,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/drain"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -58,6 +59,9 @@ type Host struct {
 	archives  *receiptArchives
 	reminders *reminders
 	courier   *courier.Courier
+
+	rewrites    *rewrite.Scheduler
+	checkpoints *rewrite.Log[wire.RoomID, wire.RoomID] // of live rooms
 }
 
 var _ directory.Host = (*Host)(nil)
@@ -121,10 +125,12 @@ func (h *Host) initStore() {
 		lc.Inherited, lc.Taken = in.Lease, in.Leases
 	}
 	h.Health, h.lease = health, lease.New(lc)
-	h.claims = newClaimer(cfg, h.lease, h.table)
+	h.rewrites = rewrite.New(cfg.beatInterval(), h.log)
+	h.checkpoints = registerCheckpoints(cfg, h.rewrites, h.table)
+	h.claims = newClaimer(cfg, h.lease, h.table, h.rewrites)
 	h.claims.strays = newStrayClaims(h.claims, health, h.clock)
 	h.heartbeat = &storeHeartbeat{cfg: cfg, log: h.log, clock: h.clock, metrics: h.metrics, table: h.table, health: health,
-		claims: h.claims, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
+		claims: h.claims, rewrites: h.rewrites, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
 	health.lease, health.split = h.lease, lease.NewSplitDetector(h.lease, cfg.Peers, h.heartbeat.sum.Load)
 
 	w := cfg.Writer
@@ -132,11 +138,8 @@ func (h *Host) initStore() {
 	w.OnState = func(up bool) { health.setDown(&health.writerDown, !up) }
 	h.writer = snapshot.NewWriter(w)
 	h.appender = batch.NewAppender(cfg.Store, h.metrics.appended)
-	h.archives = newReceiptArchives(cfg, h.clock, h.heartbeat.anonymous.Load, func(id wire.RoomID) bool {
-		return h.table.find(id) != nil || health.down.Load()
-	})
-	h.heartbeat.onBeat = h.archives.repeats.beat
-	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h)
+	h.archives = newReceiptArchives(cfg, h.clock, h.rewrites, func(id wire.RoomID) bool { return h.table.find(id) != nil })
+	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h.rewrites, h)
 }
 
 // initMigration creates the parts that move rooms between hosts and processes.
@@ -204,7 +207,7 @@ func (h *Host) Run(ctx context.Context) error {
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
-		h.heartbeat.run, h.Versions.run, h.archives.run, h.courier.Run)
+		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run)
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.table.open(roomsCtx)
 	eg.Go(func() error { h.Handover.adopt(roomsCtx); return nil })

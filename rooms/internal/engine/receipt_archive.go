@@ -89,7 +89,7 @@ type receiptArchive struct {
 
 	// Guarded by the mu of receiptArchives.
 	users    int
-	lastUsed time.Time
+	lastUsed time.Duration // the store's uptime
 
 	loading chan struct{} // capacity 1; held during a load
 

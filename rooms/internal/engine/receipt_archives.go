@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -33,10 +34,8 @@ const (
 	maxArchivesBytes = 512 << 20 // of a host
 
 	archiveSweepInterval = 10 * time.Second
-	// archiveLinger is how long an unused archive stays in memory. The store may yet lose its last batch.
-	archiveLinger = 2 * recentWritesFor
-	// repairWindow is how long after a data loss other hosts may still be rewriting their batches.
-	repairWindow         = 3 * time.Second
+	// archiveLinger is how much of the store's uptime an unused archive stays in memory, for repairs.
+	archiveLinger        = 2 * rewrite.Window
 	maxConcurrentRepairs = 16
 )
 
@@ -45,17 +44,14 @@ type receiptArchives struct {
 	store snapshot.Receipts // nil if the store keeps none: then archives are in memory only
 	clock *clock.Clock
 	log   zerolog.Logger
-	// inUse reports whether a room runs here or the store is down, in which case a Redis failover may lose its archive.
-	inUse func(wire.RoomID) bool
-	// anonymous reports whether the store does not name its server, so that it can lose a batch unnoticed.
-	anonymous func() bool
+	live  func(wire.RoomID) bool // reports whether a room runs here
+
+	rewrites *rewrite.Scheduler
+	written  *rewrite.Log[uint64, writtenBatch] // by ID
 
 	maxRoomBytes, maxHostBytes int64
 
 	bytes     atomic.Int64
-	lostAt    atomic.Pointer[time.Time] // when the store was last found to have lost data; nil if never
-	lost      chan struct{}             // capacity 1
-	repeats   receiptRepeats
 	refused   *prometheus.CounterVec
 	discarded prometheus.Counter
 
@@ -63,19 +59,26 @@ type receiptArchives struct {
 	all map[wire.RoomID]*receiptArchive
 }
 
-func newReceiptArchives(cfg *Config, clock *clock.Clock, anonymous func() bool, inUse func(wire.RoomID) bool) *receiptArchives {
+// writtenBatch shares its data with the room's archive.
+type writtenBatch struct {
+	snapshot.ReceiptBatch
+	room wire.RoomID
+}
+
+func newReceiptArchives(cfg *Config, clock *clock.Clock, rewrites *rewrite.Scheduler, live func(wire.RoomID) bool) *receiptArchives {
 	f := factory{cfg.Metrics}
 	s := &receiptArchives{
-		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, inUse: inUse, anonymous: anonymous,
-		repeats:      receiptRepeats{wake: make(chan struct{}, 1)},
-		maxRoomBytes: maxArchiveBytes, maxHostBytes: maxArchivesBytes,
-		lost: make(chan struct{}, 1), all: map[wire.RoomID]*receiptArchive{},
+		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, live: live, rewrites: rewrites,
+		maxRoomBytes: maxArchiveBytes, maxHostBytes: maxArchivesBytes, all: map[wire.RoomID]*receiptArchive{},
 		refused: f.counters("limpet_command_keys_refused_total",
 			"Commands with a new idempotency key that were rejected, by which limit was reached.",
 			metric.By("full", "checkpoint", "room", "host")),
 		discarded: f.counter("limpet_command_keys_discarded_total",
 			"Idempotency keys of closing rooms that could not be stored."),
 	}
+	s.written = rewrite.Register[uint64](rewrites, rewrite.Kind[writtenBatch]{
+		Name: "idempotency keys", Repeat: s.repeat, RepeatAll: s.repair, BatchSize: 1, Concurrency: maxConcurrentRepairs,
+	})
 	f.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "limpet_command_keys_bytes",
 		Help: "Memory used by archived idempotency keys and their responses."}, func() float64 { return float64(s.bytes.Load()) }))
 	return s
@@ -98,7 +101,7 @@ func (s *receiptArchives) release(a *receiptArchive) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.users--
-	a.lastUsed = time.Now()
+	a.lastUsed = s.rewrites.Uptime()
 }
 
 // load ensures that an archive has everything that was stored at the given time.
@@ -106,13 +109,7 @@ func (s *receiptArchives) load(ctx context.Context, a *receiptArchive, since tim
 	if s.store == nil {
 		return nil
 	}
-	if repeated := since.Add(repairWindow); s.anonymous() && time.Now().After(repeated) {
-		since = repeated // the room's previous host may have rewritten a batch since
-	}
-	if lost := s.lostAt.Load(); lost != nil {
-		since = later(since, earliest(time.Now(), lost.Add(repairWindow)))
-	}
-	return a.load(ctx, s.store, since)
+	return a.load(ctx, s.store, s.rewrites.ReadAfter(since))
 }
 
 // refusal returns an error if an archive is full.
@@ -143,17 +140,14 @@ func (s *receiptArchives) write(ctx context.Context, room wire.RoomID, list []ac
 		if until := s.clock.At(time.Now()).Add(receiptsFor); b.Expires.Before(until) {
 			b = snapshot.ReceiptBatch{ID: seed(), Expires: until.Add(receiptsSlack).Truncate(time.Millisecond), Data: data}
 		}
-		lostAt := s.lostAt.Load()
+		sent := time.Now()
 		if s.store != nil {
 			err = s.store.AddReceipts(ctx, room, b)
 		}
 		if err == nil {
 			err = a.add(b)
-			if s.store != nil && s.anonymous() {
-				s.repeats.add(room, b)
-			}
-			if s.lostAt.Load() != lostAt { // the repair may have missed this batch
-				s.requestRepair()
+			if s.store != nil {
+				s.written.Add(sent, b.ID, writtenBatch{b, room})
 			}
 			return err
 		}
@@ -165,20 +159,7 @@ func (s *receiptArchives) write(ctx context.Context, room wire.RoomID, list []ac
 	return err
 }
 
-// storeLost schedules a repair of all archives.
-func (s *receiptArchives) storeLost() {
-	s.lostAt.Store(new(time.Now()))
-	s.requestRepair()
-}
-
-func (s *receiptArchives) requestRepair() {
-	select {
-	case s.lost <- struct{}{}:
-	default:
-	}
-}
-
-// run repairs, expires and evicts archives until ctx is done.
+// run expires and evicts archives until ctx is done.
 func (s *receiptArchives) run(ctx context.Context) error {
 	sweep := time.NewTicker(archiveSweepInterval)
 	defer sweep.Stop()
@@ -186,12 +167,6 @@ func (s *receiptArchives) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-s.lost:
-			s.repair(ctx)
-		case <-s.repeats.wake:
-			if s.repeats.write(ctx, s.store) != nil {
-				s.requestRepair()
-			}
 		case <-sweep.C:
 			s.sweep()
 		}
@@ -204,37 +179,38 @@ func (s *receiptArchives) list() []*receiptArchive {
 	return slices.Collect(maps.Values(s.all))
 }
 
-// repair retries until the store has all archives, or ctx ends.
-func (s *receiptArchives) repair(ctx context.Context) {
+// repeat writes batches again, unless they have expired.
+func (s *receiptArchives) repeat(ctx context.Context, batches []writtenBatch) (err error) {
+	for _, b := range batches {
+		if b.Expires.After(s.clock.At(time.Now())) {
+			err = errors.Join(err, s.store.AddReceipts(ctx, b.room, b.ReceiptBatch))
+		}
+	}
+	return err
+}
+
+// repair writes all batches that the store lacks.
+func (s *receiptArchives) repair(ctx context.Context) error {
 	if s.store == nil {
-		return
+		return nil
 	}
-	for range storePoll.Attempts(ctx) {
-		var eg errgroup.Group
-		eg.SetLimit(maxConcurrentRepairs)
-		for _, a := range s.list() {
-			eg.Go(func() error { return a.repair(ctx, s.store) })
-		}
-		err := eg.Wait()
-		if err == nil {
-			return
-		}
-		s.log.Debug().Err(err).Msg("failed to rewrite idempotency keys; retrying")
+	var eg errgroup.Group
+	eg.SetLimit(maxConcurrentRepairs)
+	for _, a := range s.list() {
+		eg.Go(func() error { return a.repair(ctx, s.store) })
 	}
+	return eg.Wait()
 }
 
 func (s *receiptArchives) sweep() {
-	now := time.Now()
+	now, uptime := s.clock.At(time.Now()), s.rewrites.Uptime()
 	for _, a := range s.list() {
-		a.expire(s.clock.At(now))
-		if s.inUse(a.room) {
-			s.mu.Lock()
-			a.lastUsed = now
-			s.mu.Unlock()
-			continue
-		}
+		a.expire(now)
+		live := s.live(a.room)
 		s.mu.Lock()
-		if a.users == 0 && (a.bytes() == 0 || now.Sub(a.lastUsed) >= archiveLinger) {
+		if live {
+			a.lastUsed = uptime
+		} else if a.users == 0 && (a.bytes() == 0 || uptime-a.lastUsed >= archiveLinger) {
 			delete(s.all, a.room)
 			s.bytes.Add(-a.bytes())
 		}

@@ -1,173 +1,163 @@
 package engine
 
 import (
-	"container/list"
-	"sync"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"time"
 
+	"github.com/rs/zerolog"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/limpet-games/limpet/rooms/internal/batch"
+	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Limits on the retained writes. The oldest is evicted.
-const (
-	recentWritesFor     = 10 * time.Second // after a write was verified
-	recentWritesBytes   = 64 << 20
-	recentWriteOverhead = 256 // bytes counted per write in addition to its data
-)
-
-// recentWrites retains the last writes of unloaded rooms, because the store may still roll back. Live rooms need no
-// entry: they are saved again from memory.
-//
-// A heartbeat reveals a rollback only if the previous heartbeat was lost too. So each write is verified once after the
-// next heartbeat, and again after every rollback.
+// recentWrites repeats the last writes of unloaded and closed rooms. It restores each at its original epoch and never
+// raises one, so a room's latest write or live instance wins regardless of which host is first.
 type recentWrites struct {
-	wake chan struct{} // capacity 1: some are due
-
-	mu     sync.Mutex
-	order  list.List                     // of *recentWrite, oldest first; guarded by mu
-	byRoom map[wire.RoomID]*list.Element // guarded by mu
-	bytes  int                           // guarded by mu
-	// evicted is when a write was last evicted for space; zero if it would have expired by now. Guarded by mu.
-	evicted time.Time
+	store    snapshot.Store
+	lease    func() snapshot.Holder // holds a room while it is written
+	released snapshot.Holder        // holds it afterwards
+	log      zerolog.Logger
+	kept     *rewrite.Log[wire.RoomID, recentWrite]
 }
 
-// recentWrite is a checkpoint, or a tombstone if its Seq is 0. All fields but req are guarded by recentWrites.mu.
+// recentWrite is a checkpoint, or a tombstone if its Seq is 0.
 type recentWrite struct {
-	req      snapshot.SaveRequest
-	marker   *snapshot.ReceiptBatch // of a tombstone whose room was never used
-	at       time.Time
-	due      bool      // it has to be verified
-	verified time.Time // zero if it is not
+	snapshot.SaveRequest
+	marker *snapshot.ReceiptBatch // of a tombstone whose room was never used
 }
 
-func newRecentWrites() *recentWrites {
-	return &recentWrites{wake: make(chan struct{}, 1), byRoom: map[wire.RoomID]*list.Element{}}
+func newRecentWrites(cfg *Config, rewrites *rewrite.Scheduler, holder func() snapshot.Holder) *recentWrites {
+	w := &recentWrites{store: cfg.Store, lease: holder, released: lease.Released(cfg.Node), log: cfg.Log}
+	w.kept = rewrite.Register[wire.RoomID](rewrites, rewrite.Kind[recentWrite]{
+		Name: "last writes of rooms", Repeat: w.repeat, BatchSize: 32, Concurrency: batch.Concurrency,
+		Supersedes: func(kept, added recentWrite) bool { return kept.Claim.Epoch > added.Claim.Epoch },
+		Size:       func(write recentWrite) int { return len(write.Data) },
+	})
+	return w
 }
 
-// add keeps a write, unless one of the same room with a higher epoch is kept.
-func (k *recentWrites) add(now time.Time, req snapshot.SaveRequest) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if e := k.byRoom[req.Claim.Room]; e != nil {
-		if e.Value.(*recentWrite).req.Claim.Epoch > req.Claim.Epoch {
-			return
-		}
-		k.removeLocked(e)
+// addCheckpoint keeps a room's last checkpoint. The store need not have accepted it.
+func (w *recentWrites) addCheckpoint(req snapshot.SaveRequest) {
+	w.kept.Add(time.Now(), req.Claim.Room, recentWrite{SaveRequest: req})
+}
+
+// addTombstone keeps the tombstone of a claim, and its marker, which may be nil. The store need not have accepted them.
+func (w *recentWrites) addTombstone(c snapshot.Claim, marker *snapshot.ReceiptBatch) {
+	w.kept.Add(time.Now(), c.Room, recentWrite{snapshot.SaveRequest{Claim: c}, marker})
+}
+
+// ensure returns nil once the store has this host's recent write of a room, or a later one, or if there is none.
+func (w *recentWrites) ensure(ctx context.Context, room wire.RoomID) error {
+	write, kept := w.kept.Get(room)
+	if !kept {
+		return nil
 	}
-	k.byRoom[req.Claim.Room] = k.order.PushBack(&recentWrite{req: req, at: now})
-	k.bytes += len(req.Data) + recentWriteOverhead
-	for k.bytes > recentWritesBytes {
-		k.removeLocked(k.order.Front())
-		k.evicted = now
+	return w.repeat(ctx, []recentWrite{write})
+}
+
+// repeat repeats the writes that no later claim or tombstone has superseded, and releases their rooms. After an error
+// it can be called again.
+func (w *recentWrites) repeat(ctx context.Context, reqs []recentWrite) error {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	claims := make([]snapshot.Claim, len(reqs))
+	for i, req := range reqs {
+		claims[i] = req.Claim
 	}
-}
-
-// covers reports whether all writes of the given time before a rollback are still kept.
-func (k *recentWrites) covers(lost time.Duration) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return lost <= recentWritesFor && k.evicted.IsZero()
-}
-
-func (k *recentWrites) removeLocked(e *list.Element) {
-	req := k.order.Remove(e).(*recentWrite).req
-	delete(k.byRoom, req.Claim.Room)
-	k.bytes -= len(req.Data) + recentWriteOverhead
-}
-
-// of returns the write that is kept of a room.
-func (k *recentWrites) of(room wire.RoomID) (snapshot.SaveRequest, bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if e := k.byRoom[room]; e != nil {
-		return e.Value.(*recentWrite).req, true
+	errs, err := w.store.Check(ctx, claims)
+	if err != nil {
+		return err
 	}
-	return snapshot.SaveRequest{}, false
-}
-
-// setMarker adds a marker to the tombstone of a claim, if that is kept.
-func (k *recentWrites) setMarker(c snapshot.Claim, marker *snapshot.ReceiptBatch) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if w := k.underLocked(c); w != nil {
-		w.marker = marker
-	}
-}
-
-// markerOf returns the marker of a claim's tombstone, or nil.
-func (k *recentWrites) markerOf(c snapshot.Claim) *snapshot.ReceiptBatch {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if w := k.underLocked(c); w != nil {
-		return w.marker
-	}
-	return nil
-}
-
-func (k *recentWrites) underLocked(c snapshot.Claim) *recentWrite {
-	if e := k.byRoom[c.Room]; e != nil && e.Value.(*recentWrite).req.Claim == c {
-		return e.Value.(*recentWrite)
-	}
-	return nil
-}
-
-// beat handles the result of a heartbeat that was sent at the given time. Writes expire only here, so they survive an
-// outage of any length.
-func (k *recentWrites) beat(sent time.Time, rollback bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !rollback && sent.Sub(k.evicted) > recentWritesFor {
-		k.evicted = time.Time{}
-	}
-	for e, next := k.order.Front(), (*list.Element)(nil); e != nil; e = next {
-		next = e.Next()
-		switch w := e.Value.(*recentWrite); {
-		case rollback || w.verified.IsZero() && w.at.Before(sent):
-			k.markDueLocked(w)
-		case !w.verified.IsZero() && sent.Sub(w.verified) > recentWritesFor:
-			k.removeLocked(e)
+	var current, lost []recentWrite
+	for i, err := range errs {
+		switch {
+		case err == nil:
+			current = append(current, reqs[i])
+		case errors.Is(err, snapshot.ErrMissing):
+			w.log.Warn().Str("room", string(reqs[i].Claim.Room)).Bool("closed", reqs[i].Seq == 0).
+				Msg("store lost the room: repeating its last write")
+			lost = append(lost, reqs[i])
+		case !errors.Is(err, snapshot.ErrFenced):
+			return fmt.Errorf("check claim of %s: %w", reqs[i].Claim.Room, err)
 		}
 	}
-}
-
-// verifyAgain makes a room's write due, if one is kept.
-func (k *recentWrites) verifyAgain(room wire.RoomID) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if e := k.byRoom[room]; e != nil {
-		k.markDueLocked(e.Value.(*recentWrite))
+	restored, err := w.restore(ctx, lost, w.lease())
+	if err != nil {
+		return err
 	}
-}
-
-func (k *recentWrites) markDueLocked(w *recentWrite) {
-	w.due, w.verified = true, time.Time{}
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
-
-// takeDue returns the writes to verify. Any that remain unverified are due again after the next heartbeat.
-func (k *recentWrites) takeDue() (due []*recentWrite) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for e := k.order.Front(); e != nil; e = e.Next() {
-		if w := e.Value.(*recentWrite); w.due {
-			w.due = false
-			due = append(due, w)
+	var (
+		unloaded []recentWrite
+		saves    []snapshot.SaveRequest
+		closes   []snapshot.CloseRequest
+		markers  errgroup.Group
+	)
+	for _, req := range append(current, restored...) {
+		if req.Seq > 0 {
+			unloaded, saves = append(unloaded, req), append(saves, req.SaveRequest)
+			continue
+		}
+		closes = append(closes, snapshot.CloseRequest{Claim: req.Claim})
+		if req.marker != nil { // first, because the tombstone would void earlier tickets without it
+			markers.Go(func() error {
+				return snapshot.ReceiptsOf(w.store).AddReceipts(ctx, marksOf(req.Claim.Room), *req.marker)
+			})
 		}
 	}
-	return due
+	if err := markers.Wait(); err != nil {
+		return err
+	}
+	if err := errors.Join(writeAll(ctx, w.store.Close, closes), writeAll(ctx, w.store.Save, saves)); err != nil {
+		return err
+	}
+	_, err = w.restore(ctx, unloaded, w.released)
+	return err
 }
 
-// markVerified records that the store has writes, or later ones. Writes that have become due again stay so.
-func (k *recentWrites) markVerified(now time.Time, writes []*recentWrite) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, w := range writes {
-		if !w.due {
-			w.verified = now
+// restore puts the claims of writes under a holder, with the epoch and nonce that they had. It returns the writes that
+// are not superseded.
+func (w *recentWrites) restore(ctx context.Context, writes []recentWrite, holder snapshot.Holder) (restored []recentWrite,
+	err error) {
+	if len(writes) == 0 {
+		return nil, nil
+	}
+	reqs := make([]snapshot.ClaimRequest, len(writes))
+	for i, write := range writes {
+		c := write.Claim
+		reqs[i] = snapshot.ClaimRequest{
+			Room: c.Room, Holder: holder, Nonce: c.Nonce, Floor: c.Epoch - 1, Incarnation: c.Incarnation, Restore: true,
 		}
 	}
+	results, err := w.store.Claim(ctx, reqs)
+	if err != nil {
+		return nil, err
+	}
+	for i, res := range results {
+		switch write := writes[i]; {
+		case res.Err == nil:
+			write.Journal = max(write.Journal, res.Journal.Last()) // entries of a superseded instance must not be replayed
+			restored = append(restored, write)
+		case !answered(res.Err):
+			return nil, fmt.Errorf("restore claim of %s: %w", write.Claim.Room, res.Err)
+		}
+	}
+	return restored, nil
+}
+
+// writeAll makes one call of the store. A write that a later claim has fenced counts as done.
+func writeAll[Q any](ctx context.Context, call func(context.Context, []Q) ([]error, error), reqs []Q) error {
+	if len(reqs) == 0 {
+		return nil
+	}
+	errs, err := call(ctx, reqs)
+	if err != nil {
+		return err
+	}
+	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, snapshot.ErrFenced) })...)
 }

@@ -7,31 +7,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/lease"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
-
-func TestRecentWritesAreBounded(t *testing.T) {
-	k, now := newRecentWrites(), time.Now()
-	for _, room := range []wire.RoomID{"k/a", "k/b", "k/c", "k/c"} {
-		k.add(now, snapshot.SaveRequest{Claim: snapshot.Claim{Room: room}, Seq: 1, Data: make([]byte, recentWritesBytes/3)})
-	}
-	if _, kept := k.of("k/a"); kept || k.order.Len() != 2 {
-		t.Errorf("%d writes of %d bytes are kept", k.order.Len(), k.bytes)
-	}
-	now = now.Add(2 * recentWritesFor)
-	k.beat(now, false)
-	due := k.takeDue()
-	if len(due) != 2 {
-		t.Fatalf("%d writes are due, want both that were never verified", len(due))
-	}
-	k.markVerified(now, due)
-	k.beat(now.Add(recentWritesFor+1), false)
-	if k.order.Len() != 0 || len(k.byRoom) != 0 || k.bytes != 0 {
-		t.Errorf("%d writes of %d bytes are kept after their time", k.order.Len(), k.bytes)
-	}
-}
 
 // A repeated write does not replace what another host has written since.
 func TestSupersededWriteIsNotRepeated(t *testing.T) {

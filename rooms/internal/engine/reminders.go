@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -43,15 +44,12 @@ type reminders struct {
 }
 
 func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind, table *roomTable, health *StoreHealth,
-	starter roomStarter) *reminders {
+	rewrites *rewrite.Scheduler, starter roomStarter) *reminders {
 	m := &reminders{
 		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter,
 		runner: newTaskRunner(cfg.Metrics, kinds), store: snapshot.RemindersOf(cfg.Store), slots: make(chan struct{}, maxReminded),
 	}
-	m.writer = &reminderWriter{
-		store: m.store, log: cfg.Log, now: m.now, away: health.unavailable, wake: make(chan struct{}, 1),
-		entries: map[remindedOf]*reminderEntry{},
-	}
+	m.writer = newReminderWriter(m.store, m.now, rewrites, cfg.Log)
 	factory{cfg.Metrics}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "limpet_task_reminders", Help: "Task reminders that this host renews, or retains to rewrite after a store" +
 			" rollback.",

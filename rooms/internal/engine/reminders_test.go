@@ -188,7 +188,7 @@ func TestTasksSurviveLossAfterLongOutage(t *testing.T) {
 		l.wait(t, "the close", isGone(7, wire.CodeRoomClosed))
 		synctest.Wait()
 		h.refuse("TakeDue")
-		time.Sleep((rewriteAtSweep + 1) * remindInterval)
+		time.Sleep(3 * remindInterval) // beyond the repeat after a heartbeat
 		h.refuse()
 		time.Sleep(time.Minute)
 		c.store.Flush()

@@ -9,37 +9,45 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms/internal/batch"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
 const (
-	// reminderSweeps is the number of sweeps, one per second, for which a reminder is retained after it was due or
-	// deleted. One without data, which may be due in months, is retained for twice as many at most. Counting sweeps
-	// instead of time keeps an outage or a process pause from using up the window.
-	reminderSweeps = 10
-	// A rollback that loses no heartbeat goes undetected. So a reminder that is not being renewed is written once more
-	// at this sweep, after a heartbeat has followed it.
-	rewriteAtSweep = 2
 	// maxReminderMemory limits the reminders that are retained only for rewriting. The earliest due are evicted first.
 	maxReminderMemory = 64 << 20
 	reminderOverhead  = 256 // bytes counted per reminder in addition to its data
 )
 
 // reminderWriter is a host's only writer of reminders. It keeps the latest version of each, and makes one call at a
-// time so that writes stay in order. It retries failed writes, renews held reminders, and rewrites all after a data
-// loss.
+// time so that writes stay in order. It retries failed writes, renews held reminders, and retains the others while a
+// store rollback may lose them.
 type reminderWriter struct {
 	store snapshot.Reminders // nil if the store keeps none: then nothing is written, and nothing waits
 	log   zerolog.Logger
 	now   func() time.Time // by the cluster's clock
-	away  func() bool      // reports a store outage
 	wake  chan struct{}    // capacity 1
+
+	uptime  func() time.Duration // of the store
+	written *rewrite.Log[*reminderEntry, *reminderEntry]
 
 	mu      sync.Mutex
 	entries map[remindedOf]*reminderEntry // guarded by mu, as are the entries themselves
 	// Entries to write: rooms wait for the urgent ones, which go ahead of renewals and repeats. Guarded by mu.
 	urgent, routine []*reminderEntry
+}
+
+func newReminderWriter(store snapshot.Reminders, now func() time.Time, rewrites *rewrite.Scheduler, log zerolog.Logger) *reminderWriter {
+	w := &reminderWriter{
+		store: store, log: log, now: now, uptime: rewrites.Uptime, wake: make(chan struct{}, 1),
+		entries: map[remindedOf]*reminderEntry{},
+	}
+	// On every store, because a call that timed out can overwrite a later one of the same version.
+	w.written = rewrite.Register[*reminderEntry](rewrites, rewrite.Kind[*reminderEntry]{
+		Name: "reminders", Repeat: w.repeat, RepeatAll: w.repeatAll, Always: true, Delay: remindInterval,
+	})
+	return w
 }
 
 type remindedOf struct {
@@ -52,15 +60,16 @@ func keyOf(r snapshot.Reminder) remindedOf { return remindedOf{r.Room, r.Incarna
 // reminderEntry is the desired stored reminder of one incarnation.
 type reminderEntry struct {
 	snapshot.Reminder
-	held   bool           // it is renewed before it is due
-	dirty  bool           // it is queued
-	write  *reminderWrite // not nil while it is queued as urgent
-	age    int            // sweeps since it was set
-	sweeps int            // since it was due or deleted
+	held    bool           // it is renewed before it is due
+	dirty   bool           // it is queued
+	write   *reminderWrite // not nil while it is queued as urgent
+	checked bool           // it was written a last time since it was set; see sweep
+	since   time.Duration  // the store's uptime when it was last written or needed
 }
 
 // reminderWrite signals when a reminder, or a later one of its incarnation, is stored. A nil write is done.
 type reminderWrite struct {
+	entry  *reminderEntry
 	stored chan struct{}
 	wake   func() // may be nil; does not block
 }
@@ -110,10 +119,10 @@ func (w *reminderWriter) set(r snapshot.Reminder, held bool, wake func()) *remin
 		r.Data = e.Data
 	}
 	if r.Version >= e.Version {
-		e.Reminder, e.held, e.age, e.sweeps = r, held, 0, 0
+		e.Reminder, e.held, e.checked = r, held, false
 	}
 	if e.write == nil {
-		e.write, e.dirty = &reminderWrite{stored: make(chan struct{})}, true
+		e.write, e.dirty = &reminderWrite{entry: e, stored: make(chan struct{})}, true
 		w.urgent = append(w.urgent, e)
 	}
 	if wake != nil {
@@ -160,8 +169,18 @@ func (w *reminderWriter) current(r *snapshot.Reminder) bool {
 	return true
 }
 
-// repeat rewrites all reminders after a data loss. None becomes due before its room can have been rewritten too.
-func (w *reminderWriter) repeat() {
+// repeat writes entries again, as they are now.
+func (w *reminderWriter) repeat(_ context.Context, entries []*reminderEntry) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range entries {
+		w.queueLocked(e)
+	}
+	return nil
+}
+
+// repeatAll writes all reminders again after a data loss. None becomes due before its room can have been rewritten too.
+func (w *reminderWriter) repeatAll(context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	soonest := w.now().Add(remindAhead)
@@ -169,9 +188,9 @@ func (w *reminderWriter) repeat() {
 		if !e.At.IsZero() {
 			e.At = later(e.At, soonest)
 		}
-		e.sweeps = 0
 		w.queueLocked(e)
 	}
+	return nil
 }
 
 // len returns the number of reminders in memory.
@@ -224,9 +243,11 @@ func (w *reminderWriter) flush(ctx context.Context) bool {
 		return false
 	}
 	for range storeBackoff.Attempts(ctx) {
+		sent := time.Now()
 		err := w.send(ctx, batch)
 		if err == nil {
 			for _, write := range writes {
+				w.written.Add(sent, write.entry, write.entry)
 				if close(write.stored); write.wake != nil {
 					write.wake()
 				}
@@ -263,6 +284,7 @@ func (w *reminderWriter) send(ctx context.Context, batch []*reminderEntry) error
 	rs := make([]snapshot.Reminder, 0, len(batch))
 	w.mu.Lock()
 	for _, e := range batch {
+		e.since = w.uptime()
 		if e.held {
 			e.At = later(e.At, w.now().Add(remindAhead))
 		}
@@ -281,26 +303,25 @@ func (w *reminderWriter) send(ctx context.Context, batch []*reminderEntry) error
 
 // sweep queues the held reminders that are due soon, and frees those that need no more repeating.
 func (w *reminderWriter) sweep() {
-	now, away := w.now(), w.away()
+	now, uptime := w.now(), w.uptime()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var spare []*reminderEntry
 	bytes := 0
 	for key, e := range w.entries {
-		switch {
+		if !e.held && e.Data != nil && e.At.After(now) { // it may be the only copy of a closed room's tasks
+			e.since = uptime
+		}
+		switch age := uptime - e.since; {
 		case e.held && e.At.Before(now.Add(remindAhead/2)):
 			w.queueLocked(e)
-		case e.held && !away && e.At.After(now.Add(remindAhead)): // no renewal repairs a lost or overtaken write
-			if e.age++; e.age == rewriteAtSweep || e.age == reminderSweeps {
-				w.queueLocked(e)
-			}
+		case e.held && !e.checked && age >= rewrite.Window: // no renewal repairs a write that a very late one has overwritten
+			e.checked = true
+			w.queueLocked(e)
 		case e.held, e.dirty:
-		case e.sweeps >= reminderSweeps && !away:
+		case age > 2*rewrite.Window, age > rewrite.Window && !e.At.After(now): // an unloaded room is written after its reminder
 			delete(w.entries, key)
 		default:
-			if !away {
-				w.ageLocked(e, now)
-			}
 			spare, bytes = append(spare, e), bytes+reminderOverhead+len(e.Data)
 		}
 	}
@@ -314,15 +335,5 @@ func (w *reminderWriter) sweep() {
 	for ; bytes > maxReminderMemory; spare = spare[1:] {
 		delete(w.entries, keyOf(spare[0].Reminder))
 		bytes -= reminderOverhead + len(spare[0].Data)
-	}
-}
-
-// ageLocked counts a sweep for an entry that is not held.
-func (w *reminderWriter) ageLocked(e *reminderEntry, now time.Time) {
-	if e.age++; e.age == rewriteAtSweep {
-		w.queueLocked(e)
-	}
-	if e.At.Before(now) || e.Data == nil && e.age > reminderSweeps { // a rollback that loses more also loses the room
-		e.sweeps++
 	}
 }

@@ -76,7 +76,7 @@ func (cl *claimer) revalidate(ctx context.Context, part []*room, under snapshot.
 	fault.Point("hold.done")
 	for _, r := range part {
 		if r.over.Load() { // the call may have undone the release of its claim
-			cl.recentWrites.verifyAgain(r.id)
+			cl.recentWrites.kept.RepeatNow(r.id)
 		}
 	}
 	if err == nil && len(errs) != len(reqs) {

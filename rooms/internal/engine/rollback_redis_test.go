@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/storetest"
@@ -31,7 +33,7 @@ func TestLastWritesAreRepeatedOnRedis(t *testing.T) {
 
 	for i, order := range [][]int{{0, 1}, {1, 0}, {1, 0, 1}} {
 		room := wire.Room("k", fmt.Sprint(i))
-		var hosts [2]*rewriter
+		var hosts [2]*recentWrites
 		var last []byte
 		for n := range hosts { // each starts, saves and releases the room; the second checkpoint is stored beside it
 			holder := snapshot.Holder(fmt.Sprintf("h%d#1/1", n))
@@ -41,8 +43,9 @@ func TestLastWritesAreRepeatedOnRedis(t *testing.T) {
 			if err := answer(store.HandOff(ctx, []snapshot.HandOffRequest{rest}))[0].Err; err != nil {
 				t.Fatal(err)
 			}
-			hosts[n] = &rewriter{store: store, writes: newRecentWrites(), lease: func() snapshot.Holder { return holder }, released: lease.Idle}
-			hosts[n].writes.add(time.Now(), snapshot.SaveRequest{Claim: c, Seq: 2, Data: last})
+			cfg := &Config{Node: lease.NodeOf(holder), Store: store}
+			hosts[n] = newRecentWrites(cfg, rewrite.New(time.Second, zerolog.Nop()), func() snapshot.Holder { return holder })
+			hosts[n].addCheckpoint(snapshot.SaveRequest{Claim: c, Seq: 2, Data: last})
 		}
 		for _, lose := range []bool{false, true, true} {
 			if lose {

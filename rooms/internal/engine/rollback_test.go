@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -187,6 +188,29 @@ func TestQuietRoomRepeatsItsCheckpointIfRollbacksCanGoUnnoticed(t *testing.T) {
 	})
 }
 
+// A repeat that no heartbeat precedes can be lost together with the checkpoint.
+func TestCheckpointRepeatWaitsForAHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTaskCluster(t, rooms.Checkpoint(100*time.Millisecond))
+		c.store.HideServer()
+		h := c.start("h#1")
+		time.Sleep(time.Second + 10*time.Millisecond)
+		_, p, _ := joined(t, h.node, ledger)
+		h.refuse("Beat")
+		before := c.store.Snapshot()
+		p.input(1, "first")
+		p.waitAck(t, 1, 1)
+		time.Sleep(3 * time.Second)
+		c.store.Rollback(before)
+		h.reconnect()
+		time.Sleep(3 * time.Second)
+		stored, _ := c.store.Room(ledger)
+		if _, state, err := snapshot.Decode(stored.Data, "tally", 0); err != nil || !bytes.Contains(state, []byte("first")) {
+			t.Errorf("the store lacks a durable input: %q, %v", state, err)
+		}
+	})
+}
+
 // One host repeats the room's last checkpoint, and another its tombstone, in either order.
 func TestStoredRoomStaysClosedAfterARollback(t *testing.T) {
 	for name, lose := range rollbacks {
@@ -278,7 +302,7 @@ func TestRollbackAndOutage(t *testing.T) {
 				time.Sleep(1600 * time.Millisecond)
 			}
 			w.hosts[0].store.fail(errDown)
-			time.Sleep(3 * recentWritesFor)
+			time.Sleep(3 * rewrite.Window)
 			if outageFirst {
 				w.mem.Rollback(before)
 			}

@@ -65,6 +65,7 @@ type room struct {
 	moving     atomic.Bool
 	parked     atomic.Bool // it was unloaded as idle, and is fully saved
 	checked    atomic.Bool // a check whether it was superseded is in flight
+	repeatDue  atomic.Bool // checkpoint_repeat.go
 	status     status
 	calls      *callWatch
 	activation *api.Activation // guarded by roomTable.history

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -23,34 +24,35 @@ const (
 // storeHeartbeat detects a store that has lost this host's writes. The host writes an increasing number. The store
 // responds with the last number that it has, and with its mark (the store ID). A flushed or replaced store has a
 // different mark. After a restart or Redis failover that lost writes, it has an older number or a different server. In
-// each case every room is saved again, and new claims wait for a while.
+// each case package rewrite repeats the writes, and new claims wait for a while.
 type storeHeartbeat struct {
-	cfg     *Config
-	log     zerolog.Logger
-	clock   *clock.Clock
-	metrics *metrics
-	table   *roomTable
-	health  *StoreHealth
-	claims  *claimer
-	onBeat  func(sent time.Time)
-	onLoss  func(what string) // called when the store has lost data, or may have
+	cfg      *Config
+	log      zerolog.Logger
+	clock    *clock.Clock
+	metrics  *metrics
+	table    *roomTable
+	health   *StoreHealth
+	claims   *claimer
+	rewrites *rewrite.Scheduler
+	onLoss   func(what string) // called when the store has lost data, or may have
 
-	n, acked  uint64
-	mark      string
-	server    string
-	sum       atomic.Uint32 // hash of mark; 0 until known
-	failures  int
-	anonymous atomic.Bool // the store does not name its server
-	trips     roundTrips
-	slept     atomic.Int64 // total machine suspend time at the last check
+	n, acked uint64
+	mark     string
+	server   string
+	sum      atomic.Uint32 // hash of mark; 0 until known
+	failures int
+	trips    roundTrips
+	slept    atomic.Int64 // total machine suspend time at the last check
 }
+
+func (c *Config) beatInterval() time.Duration { return c.LeaseTTL / 4 }
 
 func (b *storeHeartbeat) run(ctx context.Context) error {
 	b.slept.Store(int64(clock.Asleep()))
 	rest := time.NewTimer(0)
 	defer rest.Stop()
 	for ctx.Err() == nil {
-		wait := b.cfg.LeaseTTL / 4
+		wait := b.cfg.beatInterval()
 		if err := b.beat(ctx); err == nil {
 			b.failures = 0
 			b.health.setDown(&b.health.beatDown, false)
@@ -101,24 +103,17 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	if got.Mark != b.mark {
 		b.sum.Store(markSum(got.Mark))
 	}
-	if lost == "last_writes" && b.recoverable(got.Last) {
+	if lost == "last_writes" && got.Last > 0 && b.rewrites.Covers(b.acked-got.Last) {
 		b.metrics.storeRecoveries.Inc()
 	}
 	b.n = max(b.n, got.Last) // after a handover, the store has the previous program's count
 	b.mark, b.server, b.acked = got.Mark, got.Server, b.n
-	b.anonymous.Store(got.Server == "")
 	b.claims.gate.beat(snapshot.Guard{Process: string(b.cfg.Node), Beat: b.n, Server: b.server}, lost != "")
-	b.claims.recentWrites.beat(sent, lost != "")
-	b.onBeat(sent)
 	if lost != "" {
 		b.onLoss(lost)
 	}
+	b.rewrites.Beat(rewrite.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != ""})
 	return nil
-}
-
-// recoverable reports whether this host can repeat all its writes since the last heartbeat that the store has.
-func (b *storeHeartbeat) recoverable(last uint64) bool {
-	return last > 0 && b.claims.recentWrites.covers(time.Duration(b.acked-last+1)*b.cfg.LeaseTTL/4)
 }
 
 // sleptFrom is the shortest machine suspend that rooms are notified of.
@@ -154,10 +149,9 @@ func (b *storeHeartbeat) send(ctx context.Context, n uint64) (snapshot.Beat, err
 // lostUnknown stands for a store restart or Redis failover that lost no heartbeat, but may have lost later writes.
 const lostUnknown = "unknown"
 
-// storeLost saves the live rooms and the reminders again.
+// storeLost reports a data loss.
 func (h *Host) storeLost(what string) {
 	h.Health.shaken.Store(new(time.Now()))
-	h.archives.storeLost()
 	if what == lostUnknown {
 		h.log.Warn().Int("rooms", h.Load().Rooms).Msg("store restarted or failed over: saving all rooms again")
 		h.cfg.recordEvent(history.StoreChanged, "", "saves all rooms again: the store has restarted or has a new primary")
@@ -170,10 +164,6 @@ func (h *Host) storeLost(what string) {
 		}
 		h.cfg.recordEvent(history.StoreLost, "", "saves all rooms again: "+text)
 	}
-	for _, r := range h.table.all() {
-		r.post(event{kind: evSaveAgain})
-	}
-	h.reminders.writer.repeat()
 }
 
 // saveAgainSpread is the period over which the saves are spread after a data loss.

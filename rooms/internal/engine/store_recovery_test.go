@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -17,7 +18,7 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 		want    float64
 	}{
 		"short":          {lost: 3 * time.Second, want: 1},
-		"long":           {lost: recentWritesFor + time.Second},
+		"long":           {lost: rewrite.Window + time.Second},
 		"writes evicted": {lost: 3 * time.Second, evicted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -25,10 +26,10 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 				mem := newMemStore()
 				h := start(t, mem, "a#1", tallyKind())
 				evict := func() {
-					h.claims.recentWrites.add(time.Now(), snapshot.SaveRequest{Data: make([]byte, recentWritesBytes)})
+					h.claims.recentWrites.addCheckpoint(snapshot.SaveRequest{Data: make([]byte, rewrite.MaxBytes)})
 				}
 				evict() // too long ago to matter
-				time.Sleep(2 * recentWritesFor)
+				time.Sleep(2 * rewrite.Window)
 				back := mem.image()
 				time.Sleep(tc.lost)
 				if tc.evicted {

@@ -117,7 +117,7 @@ func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) 
 		if err != nil || errors.Is(word, snapshot.ErrUnknown) {
 			unknown = errors.Join(err, word)
 		} else if word == nil && !snapshot.IsAside(id) {
-			s.claims.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: c})
+			s.claims.recentWrites.addTombstone(c, nil)
 		}
 		return errors.Join(err, word)
 	})

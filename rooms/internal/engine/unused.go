@@ -3,9 +3,7 @@ package engine
 import (
 	"context"
 	"fmt"
-	"time"
 
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
@@ -65,11 +63,9 @@ func (r *room) deleteUnused() bool {
 	err := r.storeLeftTasks().wait(ctx)
 	if err == nil {
 		marker := r.markUnused(ctx)
-		if err = r.host.claims.tombstone(ctx, r.claim); err != nil {
-			// The host repeats it after the outage. If that ends in a rollback, the name would otherwise be state_lost.
-			r.host.claims.recentWrites.add(time.Now(), snapshot.SaveRequest{Claim: r.claim})
-		}
-		r.host.claims.recentWrites.setMarker(r.claim, marker)
+		err = r.host.claims.tombstone(ctx, r.claim)
+		// Also after an error: if the outage ends in a rollback, the name would otherwise be state_lost.
+		r.host.claims.recentWrites.addTombstone(r.claim, marker)
 	}
 	if err == nil {
 		r.parked.Store(true)
