@@ -63,6 +63,7 @@ type attempt struct {
 func (s *Store) claimBatch(ctx context.Context, reqs []snapshot.ClaimRequest, left []attempt, out []snapshot.ClaimResult, errs *outcome) []attempt {
 	calls := make([]*call, len(left))
 	ended := s.ended.list()
+	var probed, guarded bool
 	for i, t := range left {
 		r := reqs[t.index]
 		args := []any{string(r.Holder), uint64(r.Nonce), modeWord(r.Mode), uint64(r.Floor), uint64(r.Incarnation), t.proof, "",
@@ -71,13 +72,21 @@ func (s *Store) claimBatch(ctx context.Context, reqs []snapshot.ClaimRequest, le
 			args = append(args, string(h))
 		}
 		calls[i] = &call{script: claimScript, keys: s.roomKeys(r.Room), args: args}
-		if r.Guard.Process != "" && !s.cluster { // in a Cluster, the heartbeat is in another slot
-			calls[i].keys = append(calls[i].keys, beatKey("{"+s.cfg.Prefix+"}", r.Guard.Process))
+		if r.Guard.Process == "" {
+			continue
+		}
+		beat := beatKey("{"+s.cfg.Prefix+"}", r.Guard.Process)
+		if !probed {
+			probed, guarded = true, s.canGuard(ctx, beat)
+		}
+		if guarded {
+			calls[i].keys = append(calls[i].keys, beat)
 		}
 	}
 	s.runClaims(ctx, calls)
 	var held []attempt
 	for i, t := range left {
+		s.slots.observe(calls[i])
 		f := calls[i].fields()
 		switch word := f.text(); word {
 		case "OK":

@@ -22,7 +22,7 @@ const claimGroupSize = 16
 const guardedKeys = 3
 
 // runClaims is pipeline for claims with equally many arguments. It runs guarded claims in groups, because reading the
-// server's ID takes longer than the rest of a claim. Claims in a Cluster are not guarded, so no group spans nodes.
+// server's ID takes longer than the rest of a claim. A server that keeps slots apart gets no guarded claims.
 func (s *Store) runClaims(ctx context.Context, calls []*call) {
 	if len(calls) < 2 || len(calls[0].args)*claimGroupSize > maxArgs ||
 		slices.ContainsFunc(calls, func(c *call) bool { return len(c.keys) != guardedKeys }) {

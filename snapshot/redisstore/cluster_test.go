@@ -24,15 +24,20 @@ const slots = 16384
 // startCluster makes a Cluster of three masters.
 func startCluster(t *testing.T) (url string, nodes []*storetest.Redis) {
 	t.Helper()
+	return startShards(t, 3)
+}
+
+func startShards(t *testing.T, n int) (url string, nodes []*storetest.Redis) {
+	t.Helper()
 	ctx := wait.Context(t)
 	var addrs []string
-	for i := range 3 {
+	for i := range n {
 		_, r := storetest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-node-timeout", "120000",
 			"--cluster-require-full-coverage", "no", "--cluster-port", freePort(t))
 		nodes, addrs = append(nodes, r), append(addrs, r.Addr)
 		c := redis.NewClient(&redis.Options{Addr: r.Addr})
 		defer c.Close()
-		if err := c.ClusterAddSlotsRange(ctx, i*slots/3, (i+1)*slots/3-1).Err(); err != nil {
+		if err := c.ClusterAddSlotsRange(ctx, i*slots/n, (i+1)*slots/n-1).Err(); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Do(ctx, "config", "set", "cluster-announce-ip", "127.0.0.1").Err(); err != nil {

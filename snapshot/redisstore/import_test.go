@@ -191,6 +191,10 @@ func TestImportedStoreBehavesLikeItsSource(t *testing.T) {
 			url, nodes := startCluster(t)
 			return strings.Replace(url, "//", "//"+documentedUser(t, nodes...), 1), Config{}
 		},
+		"one shard": func(t *testing.T) (string, Config) {
+			_, nodes := startShards(t, 1)
+			return nodes[0].URL(), Config{}
+		},
 		"Sentinel": func(t *testing.T) (string, Config) {
 			_, primary := storetest.StartRedis(t, "--repl-diskless-sync-delay", "0")
 			host, port, _ := net.SplitHostPort(primary.Addr)

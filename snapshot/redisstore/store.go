@@ -60,6 +60,7 @@ type Store struct {
 	cluster bool // client is a Cluster client
 	noWait  bool // as in Settings
 	beats   beats
+	slots   slotProbe
 
 	follower *follower // nil without Sentinels
 }

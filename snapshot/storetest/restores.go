@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/limpet-games/limpet/snapshot"
@@ -110,5 +111,25 @@ func testGuardUnseen(t *testing.T, f *fixture) {
 	req.Guard.Unseen++
 	if next := claim(t, f.b, req); next.Err != nil || !next.Created {
 		t.Errorf("claim after the tombstone: %+v", next)
+	}
+}
+
+// testGuardBeat: claims that carry the caller's last heartbeat, as those of a host do, are granted singly and in batches.
+func testGuardBeat(t *testing.T, f *fixture) {
+	beat, err := f.a.Beat(timeout(t), "n1#1", 3)
+	must(t, err)
+	guard, h := snapshot.Guard{Process: "n1#1", Beat: 3, Server: beat.Server}, lease(t, f.a, "n1")
+	for _, n := range []int{40, 1} {
+		reqs := make([]snapshot.ClaimRequest, n)
+		for i := range reqs {
+			room := wire.RoomID(fmt.Sprintf("k/%d-of-%d", i, n))
+			reqs[i] = snapshot.ClaimRequest{Room: room, Holder: h, Nonce: nonce(), Mode: wire.ModeCreate, Guard: guard}
+		}
+		results, err := f.a.Claim(timeout(t), reqs)
+		must(t, err)
+		for _, r := range results {
+			must(t, r.Err)
+			must(t, check(t, f.b, r.Claim))
+		}
 	}
 }

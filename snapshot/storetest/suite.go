@@ -37,6 +37,7 @@ func Run(t *testing.T, open func(t *testing.T) snapshot.Store) {
 		{"restore under another holder", testRestoreReleases},
 		{"claim of a record that is behind", testGuardEpoch},
 		{"claim behind a tombstone", testGuardUnseen},
+		{"claims with the last heartbeat", testGuardBeat},
 		{"claim bad requests", testClaimBadRequests},
 		{"fencing", testFencing},
 		{"save counts", testSaveCounts},
