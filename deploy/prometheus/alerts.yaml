@@ -65,6 +65,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} cannot write to the store: {{ $labels.problem }}"
+      - alert: LimpetClaimsRejected
+        expr: limpet_problems{problem="claims_rejected"} == 1
+        for: 10s
+        labels: { severity: page }
+        annotations:
+          summary: "the store rejects the claims of {{ $labels.instance }}: no rooms start there"
       - alert: LimpetHostWithoutLease
         expr: limpet_host_lease < 1
         for: 15s

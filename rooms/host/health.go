@@ -21,6 +21,7 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	if !h.Health.Leased() {
 		l.Found(health.NoLease, "")
 	}
+	l.Wrong(health.ClaimsRejected, h.CheckClaims())
 	l.Wrong(health.StoresDiffer, h.Health.CheckSplit())
 	l.Wrong(health.ReplicationAsync, h.CheckReplication())
 	l.Wrong(health.KindsDown, isolated.ready())
@@ -46,11 +47,11 @@ func checkStore(l *health.Findings, err error) {
 	switch {
 	case err == nil:
 	case errors.Is(err, snapshot.ErrFull) && known:
-		l.Found(health.StoreFull, t.Why)
+		l.Found(health.StoreFull, t.Error())
 	case errors.Is(err, snapshot.ErrFull):
 		l.Found(health.StoreFull, err.Error())
 	case known:
-		l.Found(health.StoreRefuses, t.Why)
+		l.Found(health.StoreRefuses, t.Error())
 	default:
 		l.Found(health.StoreSilent, rootOf(err))
 	}

@@ -27,6 +27,7 @@ func serveOperations(p *daemon.Wiring, h *engine.Host, cluster *daemon.Cluster, 
 	p.Parts.Add("bans and maintenance", rules.Run)
 	p.Ops.Ready("cluster", cluster.Joined)
 	p.Ops.Ready("rooms", h.Ready)
+	p.Ops.Ready("claims", h.CheckClaims)
 	p.Ops.Warn("clock", cluster.Mesh.Clock().Wrong)
 	p.Ops.Warn("other stores", h.Health.CheckSplit)
 	p.Ops.Ready("store of the cluster", h.Health.CheckMajority)

@@ -33,6 +33,8 @@ type store struct {
 	outages atomic.Int32 // while there is any, calls fail
 	latency atomic.Int64 // one way, as a time.Duration
 	jitter  atomic.Int32 // while it is above 0, calls take random times
+
+	rejectsClaims atomic.Pointer[error] // with this error, while all other calls work
 }
 
 // connect returns a host's connection. reached is called with the point "store.METHOD" before each call.
@@ -43,6 +45,9 @@ func (st *store) connect(p *process, reached func(point string)) *memstore.Clien
 			sleep(ctx, 50*time.Millisecond)
 		}
 		err := st.send(ctx, p.Process, p.IP(), storeIP)
+		if rejection := st.rejectsClaims.Load(); err == nil && rejection != nil && method == "Claim" {
+			err = *rejection
+		}
 		if err == nil {
 			if do(); method == "Claim" && st.jitter.Load() > 0 { // its reply is large
 				sleep(ctx, rand.N(4*maxJitter))

@@ -91,6 +91,10 @@ var (
 		Title: "The store is unreachable: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
 		Status: "no store", causes: []*Condition{StoreSlow},
 		Do: "Restore Redis, or the network between it and the hosts." + keepHosts})
+	ClaimsRejected = condition(byHosts, api.Critical, "claims_rejected", Condition{
+		Title: "The store rejects claims: no rooms start", Runbook: "LimpetClaimsRejected", Status: "not ready",
+		causes: []*Condition{StoreFull, StoreRefuses},
+		Do:     "Fix the error that the store reports. The hosts notice that within seconds, without a restart."})
 	StoresDiffer = condition(byHosts, api.Critical, "stores_differ", Condition{
 		Title: "Hosts use different stores: a room can run twice (split brain)", Runbook: "LimpetStoresDiffer",
 		Status: "other store",
@@ -302,9 +306,9 @@ var (
 
 // Problems that gateways see when hosts have one.
 var (
-	keepPlayersOut = []*Condition{NoHost, StoreFull, StoreRefuses, StoreSlow, StoreSilent, KindWithoutHost, NodeSilent,
-		NoLease, ShortOfResources, NodeLost, NodeDied, CodeSlow, HostBusy, RoomsFailing, RoomsStuck, RoomsBroken, HostsFull,
-		KindsDown, KindQuarantined}
+	keepPlayersOut = []*Condition{NoHost, StoreFull, StoreRefuses, StoreSlow, StoreSilent, ClaimsRejected, KindWithoutHost,
+		NodeSilent, NoLease, ShortOfResources, NodeLost, NodeDied, CodeSlow, HostBusy, RoomsFailing, RoomsStuck, RoomsBroken,
+		HostsFull, KindsDown, KindQuarantined}
 
 	PlayersWithoutRoom = condition(byGateways, api.Critical, "players_without_room", Condition{
 		Title: "Players are waiting for their room", Runbook: "LimpetPlayersWithoutRoom", Counts: "players",

@@ -49,15 +49,15 @@ type claimer struct {
 	loads    *batch.Batcher[wire.RoomID, snapshot.LoadResult]
 
 	gate         claimGate
+	monitor      *claimMonitor
 	recentWrites *recentWrites
 	strays       *strayClaims
 }
 
 func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite.Scheduler) *claimer {
 	store, queue := cfg.Store, cfg.MaxActivations
-	return &claimer{
+	cl := &claimer{
 		cfg: cfg, log: cfg.Log, lease: l, table: table, receipts: snapshot.ReceiptsOf(store),
-		requests:     batch.New("claim rooms", queue, store.Claim),
 		closes:       batch.New("close rooms", queue, store.Close),
 		handOffs:     batch.New("hand off rooms", queue, store.HandOff),
 		notes:        batch.New("record failures", queue, store.Note),
@@ -65,13 +65,16 @@ func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite
 		loads:        batch.New("load rooms", queue, store.Load),
 		recentWrites: newRecentWrites(cfg, rewrites, l.Holder),
 	}
+	cl.monitor = newClaimMonitor(store, lease.Released(cfg.Node), l.Granted, cl.gate.pass, cfg.Log)
+	cl.requests = batch.New("claim rooms", queue, cl.monitor.claim)
+	return cl
 }
 
 // run serves the claimer's store calls until ctx is done.
 func (cl *claimer) run(ctx context.Context) error {
 	var eg errgroup.Group
 	goAll(ctx, &eg, cl.requests.Run, cl.closes.Run, cl.handOffs.Run, cl.notes.Run, cl.checks.Run, cl.loads.Run, cl.audit,
-		cl.strays.run)
+		cl.strays.run, cl.monitor.run)
 	return eg.Wait()
 }
 

@@ -241,7 +241,7 @@ func (h *Host) Ready() error {
 	case !isDone(h.Handover.adoption.done):
 		return errors.New("host is adopting the rooms of its previous process")
 	case !h.lease.Granted():
-		return errors.New("host has no lease in the store")
+		return h.Health.noLease()
 	case len(h.table.live) >= h.cfg.MaxRooms:
 		return fmt.Errorf("host is full: %d rooms", len(h.table.live))
 	case h.pressed():

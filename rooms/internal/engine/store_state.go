@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -132,6 +133,14 @@ func (s *StoreHealth) CheckMoves() error {
 
 // Leased reports whether the host holds a lease in the store.
 func (s *StoreHealth) Leased() bool { return s.lease.Granted() }
+
+// noLease returns the error of a host without a lease, with the store's own error if there is one.
+func (s *StoreHealth) noLease() error {
+	if err := s.Err(); err != nil {
+		return fmt.Errorf("host has no lease in the store: %w", err)
+	}
+	return errors.New("host has no lease in the store")
+}
 
 // errMoveNeedsStore rejects a migration during a store outage.
 var errMoveNeedsStore = errors.New("store outage: rooms cannot migrate without the store")

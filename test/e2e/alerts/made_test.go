@@ -18,6 +18,7 @@ var made = []struct {
 	{"LimpetDrainLasts ticket", []string{`limpet_host_draining 1x300`}},
 	{"", []string{`limpet_host_draining 0x40 1x40 0x220`}},
 
+	{"LimpetClaimsRejected page", []string{`limpet_problems{problem="claims_rejected",severity="critical"} 1x300`}},
 	{"LimpetStoreDoesNotAnswer page", []string{`limpet_problems{problem="store_full",severity="critical"} 1x300`}},
 	{"LimpetStoreFills ticket", []string{`limpet_store_used_bytes{store="redis"} 90x300`, `limpet_store_limit_bytes{store="redis"} 100x300`}},
 	{"", []string{`limpet_store_used_bytes{store="redis"} 90x300`, `limpet_store_limit_bytes{store="redis"} 0x300`}},
