@@ -2,15 +2,15 @@
 //
 // To release:
 //
-//  1. Replace "unreleased" with the date in CHANGELOG.md, run go generate in test/compat, and commit.
+//  1. Replace "unreleased" with the date in CHANGELOG.md, and commit.
 //  2. Run make test-all and make release-check.
 //  3. Tag the commit with "v" and the number.
 //  4. Run make release in a clone, and publish the files in dist.
 //
 // The first commit after a release raises the number, here and in the places that this package's test checks, and
-// records the release's commit in test/e2e/release_test.go.
+// adds the release to test/released/releases.txt.
 package version
 
 // Limpet is the release number of these sources: the current or next tag, without its "v". It differs from a program's
 // build version, which hosts exchange; see [Program].
-const Limpet = "0.9.0"
+const Limpet = "0.10.0"
