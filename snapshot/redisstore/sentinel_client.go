@@ -68,9 +68,11 @@ func (h toPrimary) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessP
 
 // redisSentinel implements sentinelClient.
 type redisSentinel struct {
-	*redis.Client
-	name string // of the group
+	client *redis.Client // not embedded: the compiler would generate a wrapper for each of its many methods
+	name   string        // of the group
 }
+
+func (s redisSentinel) Close() error { return s.client.Close() }
 
 // report requires only the primary's address. If the user may not run the other subcommands, their fields are zero.
 func (s redisSentinel) report(ctx context.Context, discover bool) (sentinelReport, error) {
@@ -84,7 +86,7 @@ func (s redisSentinel) report(ctx context.Context, discover bool) (sentinelRepor
 	if discover {
 		cmds = append(cmds, peers, replicas)
 	}
-	p := s.Pipeline()
+	p := s.client.Pipeline()
 	if err := p.BatchProcess(ctx, cmds...); err != nil {
 		return sentinelReport{}, err
 	}
@@ -117,9 +119,17 @@ func (s redisSentinel) report(ctx context.Context, discover bool) (sentinelRepor
 
 // redisServer implements serverClient.
 type redisServer struct {
-	*redis.Client
+	client      *redis.Client
 	redirectKey string // holds "EPOCH ADDRESS"
 }
+
+func (s redisServer) Process(ctx context.Context, cmd redis.Cmder) error {
+	return s.client.Process(ctx, cmd)
+}
+
+func (s redisServer) Pipeline() redis.Pipeliner { return s.client.Pipeline() }
+
+func (s redisServer) Close() error { return s.client.Close() }
 
 func (s redisServer) status(ctx context.Context) (serverStatus, error) {
 	p := s.Pipeline()
@@ -151,7 +161,7 @@ func parseReplication(text string) serverStatus {
 }
 
 func (s redisServer) setRedirect(ctx context.Context, to primaryConfig) error {
-	err := s.Set(ctx, s.redirectKey, fmt.Sprintf("%d %s", to.epoch, to.addr), redirectTTL).Err()
+	err := s.client.Set(ctx, s.redirectKey, fmt.Sprintf("%d %s", to.epoch, to.addr), redirectTTL).Err()
 	if redis.HasErrorPrefix(err, "READONLY") { // it has been demoted
 		return nil
 	}
