@@ -225,18 +225,11 @@ func TestFigureLoss(t *testing.T) {
 	})
 }
 
-// A thousand hosts and ten million rooms, by formula and from a ring of that
-// size.
+// docs/operations/scaling.md says that the fullest of 1,000 hosts keeps a third more entries than the average one.
 func TestFigureThousandHosts(t *testing.T) {
-	hosts := of(1000, 100)
-	const rooms = 10_000_000
-	all := someHosts(hosts + 1)
-	before, after := newRing(all, Partitions), newRing(slices.Delete(slices.Clone(all), 7, 8), Partitions)
-	s := spreadOf(before)
-	t.Logf("%d hosts: primaries max/mean %.2f, copies %.2f; one host's loss moves %.4f of the primaries",
-		hosts+1, s.primaries, s.copies, movement(after, before))
-	perHost := float64(rooms) * Replicas / float64(hosts)
-	t.Logf("%d rooms: entries a host = rooms * %d / hosts = %.0f on average, %.0f at most", rooms, Replicas, perHost, perHost*s.copies)
-	lost := perHost
-	t.Logf("one host's loss: its %.0f entries are sent anew by %d hosts, in %.0f batches of %d each", lost, hosts-1, lost/float64(hosts-1)/maxBatch+0.5, maxBatch)
+	most := spreadOf(newRing(someHosts(1000), Partitions)).copies
+	t.Logf("1,000 hosts: the fullest keeps %.2f times the average number of entries", most)
+	if most > 1.35 {
+		t.Errorf("the fullest host keeps %.2f times the average, want at most 1.35", most)
+	}
 }
