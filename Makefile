@@ -6,23 +6,36 @@ SHELL = /bin/bash
 # Tests run admin commands, which must not reach the cluster of your current context.
 export LIMPET_CONFIG_DIR = /dev/null
 
+# .ci/setup.sh unpacks missing programs here.
+CACHE = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/limpet-tests
+export PATH := $(PATH):/usr/sbin:/sbin:$(CACHE)/bin
+export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/python3/dist-packages
+
 # The suites of make test, and those that make test-all adds. They run one after the other: no
 # compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = lint race sim fuzz realtime e2e network browser bench hostile systems
+REST = long lint mutations race realtime sim e2e browser fuzz bench hostile network systems valkey
 NETWORK = faults redis partition
-# Debian 12 has no Valkey, so make test-all runs that suite only where Valkey or micromamba is installed.
-VALKEY := $(if $(shell command -v valkey-server || command -v micromamba),test-valkey)
-SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration valkey wine)
+SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine)
+# Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
+UNAVAILABLE := $(if $(shell command -v valkey-server || command -v micromamba),,valkey)
 
-.PHONY: help build goflags test test-all test-rest $(SUITES) prepare setup setup-quick lint bench-smoke soak mutations \
+# The slow suites take turns in .ci/run. The turns are about equally long. A suite that is in none runs every time.
+TURN_1 = race realtime sim
+TURN_2 = e2e browser fuzz bench hostile
+TURN_3 = network systems valkey
+TURNS = 1 2 3
+OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
+SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
+
+.PHONY: help build goflags test test-all test-rest $(SUITES) turns prepare setup setup-quick setup-browser lint bench-smoke soak mutations \
 	apidiff govulncheck faults sim sim-coins fuzz fuzz-long hostile newgame console-states fmt release snapshot manifests release-check test-kubernetes
 
 help:
 	@echo "make build          build the three programs into bin/"
 	@echo "make test           $(QUICK); one suite alone: make test-js"
 	@echo "make test-all       the same, then make test-rest: $(REST)"
-	@echo "make lint           gofmt, golangci-lint and actionlint"
+	@echo "make lint           gofmt, golangci-lint, actionlint, ESLint and the TypeScript compiler"
 	@echo "make apidiff        check that the public Go packages are compatible with the last release"
 	@echo "make govulncheck    check the dependencies for known vulnerabilities; needs the Internet"
 	@echo "make test-wine      the Windows build under Wine: play a game, reload it and kill a host"
@@ -43,7 +56,7 @@ help:
 	@echo "make manifests      generate deploy/kubernetes from the chart in deploy/helm"
 	@echo "make test-kubernetes install and upgrade the chart on a real API server; not part of test-all"
 	@echo "make fmt            format the code"
-	@echo "make setup          install everything that make test-all needs"
+	@echo "make setup          provide the programs that make test-all needs"
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -64,11 +77,11 @@ prepare $(SUITES): export CGO_ENABLED = 0
 # The race detector skips SQLite, which is translated C and would cost as much as everything else, and esbuild.
 UNWATCHED = modernc.org/sqlite/lib modernc.org/libc github.com/evanw/esbuild/...
 RACE = -race $(UNWATCHED:%='-gcflags=%=-race=false -dwarf=false -l')
-# It could find nothing in these packages, whose slow tests use one goroutine.
+# It could find nothing in these packages, whose slow tests use one goroutine. test/concurrent leaves out those that start none.
 SEQUENTIAL = games/limpet/internal|/games/\w+|/internal/(build|typescript|mail|codec|state/statesync)|/starter/\w+/game
 # Those of them that use package unsafe still get the pointer checks that -race implies.
 UNSAFE = ./internal/state/... ./rooms/internal/codec
-RACE_PACKAGES = go list ./... | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$'
+RACE_PACKAGES = test/concurrent | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$'
 test-race test-realtime: export GORACE = atexit_sleep_ms=0
 
 TOOL = go tool -modfile=tools/go.mod
@@ -80,16 +93,28 @@ E2E = $(GOTEST) -tags=integration,e2e -count=1
 # Packages that consist of real-process tests.
 PROCESSES = /test/integration|/test/e2e|/bench/smoke
 
+# What make test leaves to test-long: the limpet command with its bundler, the benchmark and the tools of other
+# suites, which take long to compile; tests that need a browser; and the JavaScript client's hour of play.
+LEFT_OUT = /(cmd/limpet|internal/cli|bench|test/(compat|e2e|harness|programs))(/|$$)
+MAIN_PACKAGES = go list -e -find -tags=integration ./... | grep -Ev '$(LEFT_OUT)'
+OTHER_PACKAGES = go list -e -find -tags=integration ./... | grep -E '$(LEFT_OUT)'
+BROWSER_TESTS = ^TestBrowserPlaysTheDemo$$
+JS_LONG = web/test/unit/heap.test.mjs
+JS_LINT = web/test/unit/lint.test.mjs web/test/unit/types.test.mjs
+NODE_TEST = timeout --foreground 20m node --test --test-concurrency=3 --test-reporter=spec
+
 test:
-	@echo "make test installs Redis and Chromium (with apt-get) and the npm packages of web/test if they are missing."
 	@test/summarize prepare $(QUICK:%=test-%)
 
 test-all:
-	@echo "make test-all installs the Debian packages named in .ci/setup.sh and the npm packages of web/test if they are missing."
-	@test/summarize prepare $(QUICK:%=test-%) setup $(REST:%=test-%) $(VALKEY)
+	@test/summarize prepare $(QUICK:%=test-%) setup $(SELECTED)
 
+# With TURN=N, it leaves out the suites of the other turns.
 test-rest:
-	@test/summarize setup $(REST:%=test-%) $(VALKEY)
+	@test/summarize setup $(SELECTED)
+
+turns:
+	@$(foreach n,$(TURNS),echo $n: $(TURN_$n);)
 
 # For scripts and shells that share the suites' build cache: export GOFLAGS=$(make -s goflags) CGO_ENABLED=0
 goflags:
@@ -97,26 +122,33 @@ goflags:
 
 # Compiles while it installs. The suites report what does not compile.
 prepare:
-	@{ $(TOOL) -n gotestsum & go list -tags=integration -e -export -test -deps ./...; wait; } >/dev/null & \
+	@{ $(TOOL) -n gotestsum & go list -tags=integration -e -export -test -deps $$($(MAIN_PACKAGES)); wait; } >/dev/null & \
 	.ci/setup.sh quick; status=$$?; wait; exit $$status
 
 # The unit and integration tests in one run, so that some compute while others wait. The slowest start first.
 test-go: setup-quick
-	$(GOTEST) -tags=integration -count=1 -p=4 ./test/sim ./snapshot/... ./test/integration ./...
+	$(GOTEST) -tags=integration -count=1 -p=4 -short -skip='$(BROWSER_TESTS)' \
+		./test/sim ./rooms/internal/engine ./snapshot/... ./test/integration $$($(MAIN_PACKAGES))
+
+test-long: setup-browser
+	tests=$$(test/shortened $$($(MAIN_PACKAGES))) && $(GOTEST) -tags=integration -count=1 -p=4 $$tests
+	$(GOTEST) -tags=integration -count=1 -p=4 $$($(OTHER_PACKAGES))
+	$(GOTEST) -tags=integration -count=1 -run='$(BROWSER_TESTS)' ./test/integration
+	$(NODE_TEST) $(JS_LONG)
 
 test-unit:
 	$(GOTEST) -p=4 ./...
 
-test-integration: setup-quick
+test-integration: setup-browser
 	$(GOTEST) -tags=integration -count=1 -timeout=10m $$(test/tagged integration ./...)
 
 test-js: setup-quick
-	timeout --foreground 20m node --test --test-concurrency=3 --test-reporter=spec web/test/unit/*.test.*js
+	$(NODE_TEST) $(filter-out $(JS_LONG) $(JS_LINT),$(wildcard web/test/unit/*.test.*js))
 
 lint: test-lint
 
 # The first run checks all code. The second adds the remaining standard linters, for files added since 9263de48.
-test-lint:
+test-lint: setup-quick
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')) && [[ -z $$unformatted ]] || \
 	{ echo "not formatted (make fmt): $$unformatted"; exit 1; }
 	$(LINT) --config=tools/golangci-all.yaml
@@ -125,6 +157,10 @@ test-lint:
 	go list -export -test -deps ./... >/dev/null # the tests must also compile without tags
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
 	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
+	$(NODE_TEST) $(JS_LINT)
+
+test-mutations: setup-quick
+	test/mutate -sample 4
 
 # test-realtime runs all tests of the gateway with the race detector.
 test-race: setup-quick
@@ -133,18 +169,19 @@ test-race: setup-quick
 	$(GOTEST) '-gcflags=-d=checkptr -dwarf=false' -count=1 $(UNSAFE)
 
 test-sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(GOTEST) -count=1 -skip=^TestScripted ./test/sim
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-$${SEED:-random}} $(GOTEST) -count=1 -skip=^TestScripted ./test/sim
 	test/sim-directory
 
 test-fuzz:
 	test/fuzz
 
-# The wall-clock tests of single packages, one package at a time. Those of RACE_ONLY mostly wait, and check
-# the same with the race detector as without.
-RACE_ONLY = /(cmd/limpet|internal/gatewayd|serve)$$
+# The wall-clock tests of single packages, one package at a time, with the race detector. They run without it
+# where it is left out, and in packages that have such a test which it would disturb.
+NO_RACE = { go list ./... | grep -Ev '$(PROCESSES)' | grep -vxF "$$($(RACE_PACKAGES))"; \
+	git grep --untracked -lE '^//go:build.*(e2e.*!race|!race.*e2e)' '*_test.go' | sed -E 's|(.*)/.*|./\1|'; }
 test-realtime: setup
-	$(E2E) -p=1 $$(test/tagged e2e $$(go list ./... | grep -Ev '$(PROCESSES)|$(RACE_ONLY)'))
-	CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$(test/tagged e2e $$($(RACE_PACKAGES)))
+	tests=$$(test/tagged e2e $$($(NO_RACE))) && $(E2E) -p=1 $$tests
+	tests=$$(test/tagged e2e $$($(RACE_PACKAGES))) && CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$tests
 
 test-e2e: setup
 	$(E2E) -parallel=2 ./test/e2e
@@ -158,7 +195,7 @@ test-network: setup
 $(NETWORK:%=test-%) test-hostile: setup
 	$(E2E) -parallel=8 ./test/e2e/$(@:test-%=%)
 
-test-valkey:
+test-valkey: setup
 	test/with-valkey $(E2E) -p=2 -skip='^TestRedisInTrouble' ./snapshot/redisstore ./test/e2e/redis
 
 # macOS and Windows: their code is compiled and vetted, and what they use instead of Linux's is run here.
@@ -171,7 +208,7 @@ test-wine:
 	@.ci/setup.sh wine
 	test/wine
 
-test-browser: setup-quick
+test-browser: setup-browser
 	timeout --kill-after=10 20m test/browser
 
 test-bench: setup
@@ -242,3 +279,6 @@ setup:
 
 setup-quick:
 	@.ci/setup.sh quick
+
+setup-browser:
+	@.ci/setup.sh browser

@@ -1,12 +1,17 @@
 #!/usr/bin/env bash
-# Installs the packages that the tests need, on Debian and its derivatives. Elsewhere it
-# reports what is missing.
+# Provides the programs that the tests need, and the npm packages of web/test.
 #
-#   setup.sh quick  for make test: a Redis server, Chromium, and the npm packages of web/test
-#   setup.sh        for make test-all as well: a C compiler for the race detector, nftables to cut
-#                   links, nginx and HAProxy, the ACME server Pebble, the checkers of Prometheus
-#                   and systemd, and two Python WebSocket clients
-#   setup.sh wine   for make test-wine: Wine, and a linker for Windows
+#   setup.sh quick    for make test: a Redis server
+#   setup.sh browser  also Chromium
+#   setup.sh          for make test-all: also a C compiler for the race detector, nftables to cut
+#                     links, nginx and HAProxy, the ACME server Pebble, the checkers of Prometheus
+#                     and systemd, and two Python WebSocket clients
+#   setup.sh valkey   for make test-valkey: Valkey
+#   setup.sh wine     for make test-wine: Wine, and a linker for Windows
+#
+# A program on the PATH is used as it is. A missing one is unpacked into ~/.cache/limpet-tests, from
+# the system's apt sources or with micromamba. That needs no privileges and enables no service. Only
+# root installs packages, and only those that are not servers. What is still missing is reported.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -15,56 +20,153 @@ die() {
   exit 1
 }
 
+has() { command -v "$1" >/dev/null; }
+
+level=${1:-all}
+[[ $level =~ ^(quick|browser|all|valkey|wine)$ ]] || die "usage: setup.sh [quick|browser|valkey|wine]"
 for program in go node npm; do
-  command -v "$program" >/dev/null || die "$program is missing: install it first"
+  has "$program" || die "$program is missing: install it first"
 done
 
-PATH=$PATH:/usr/sbin:/sbin # where nft is, and not everybody looks
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/limpet-tests # the Makefile sets the same paths
+export PATH=$PATH:/usr/sbin:/sbin:$cache/bin PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$cache/debian/usr/lib/python3/dist-packages
+mkdir -p "$cache/bin"
+exec 9>"$cache/lock"
+flock 9
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# apt runs apt-get with package lists and downloads of its own.
+apt() {
+  local options=(-qq -o Dir::State::Lists="$work/lists" -o Dir::Cache="$work" -o Debug::NoLocking=true -o APT::Sandbox::User="$(id -un)")
+  has apt-get || return 1
+  if [[ ! -d $work/lists ]]; then
+    mkdir -p "$work/lists/partial" "$work/archives/partial"
+    apt-get "${options[@]}" update >/dev/null || echo "setup: some package lists are missing" >&2
+  fi
+  apt-get "${options[@]}" "$@" >/dev/null
+}
+
+# unpack PACKAGE... unpacks Debian packages, and those of their dependencies that are not installed.
+unpack() {
+  local deb
+  has apt-get || return 1
+  echo "setup: unpacking $* into $cache"
+  apt install --download-only --reinstall --no-install-recommends "$@" || return 1
+  for deb in "$work"/archives/*.deb; do
+    dpkg-deb -x "$deb" "$cache/debian" && rm "$deb" || return 1
+  done
+}
+
+# expose PROGRAM puts an unpacked program on the PATH, as a script that tells it where its libraries are.
+expose() {
+  local root=$cache/debian dir libraries fonts=()
+  libraries=$(find "$root"/{usr/,}lib/*-linux-gnu* -maxdepth 1 -type d -printf '%p:' 2>/dev/null || true)
+  if [[ $1 == chromium && ! -e /etc/fonts/fonts.conf ]]; then
+    echo "<fontconfig><dir>$root/usr/share/fonts</dir><cachedir>$cache/fonts</cachedir></fontconfig>" >"$cache/fonts.conf"
+    fonts=("FONTCONFIG_FILE=$cache/fonts.conf")
+  fi
+  for dir in usr/lib/chromium usr/bin usr/sbin bin sbin; do # usr/bin/chromium works only where it is installed
+    [[ -x $root/$dir/$1 ]] || continue
+    {
+      echo '#!/bin/sh'
+      printf 'export %q\n' "LD_LIBRARY_PATH=${libraries%:}" "${fonts[@]}"
+      printf 'exec %q "$@"\n' "$root/$dir/$1"
+    } >"$work/script"
+    install "$work/script" "$cache/bin/$1"
+    return
+  done
+  return 1
+}
+
+from_conda() { # PROGRAM PACKAGE
+  local prefix=$cache/conda/$2
+  has micromamba || return 1
+  if [[ ! -x $prefix/bin/$1 ]]; then
+    echo "setup: unpacking $2 from conda-forge into $cache"
+    micromamba create -y -q -r "$cache/conda" -p "$prefix" --override-channels -c conda-forge "$2" >/dev/null || return 1
+  fi
+  [[ -x $prefix/bin/$1 ]] && ln -sf "$prefix/bin/$1" "$cache/bin/$1"
+}
+
+as_root() { # PACKAGE...
+  ((EUID == 0)) && has apt-get || return 1
+  echo "setup: installing $*"
+  DEBIAN_FRONTEND=noninteractive apt install --no-install-recommends -o Debug::NoLocking=false "$@"
+}
 
 missing=()
-need() { # PROGRAM PACKAGE
-  command -v "$1" >/dev/null || missing+=("$2")
+
+# server PROGRAM PACKAGES [CONDA-PACKAGE] never installs: the package would enable a service.
+server() {
+  local packages
+  read -ra packages <<<"$2"
+  has "$1" || expose "$1" || { unpack "${packages[@]}" && expose "$1"; } || { [[ -n ${3:-} ]] && from_conda "$1" "$3"; } || missing+=("$1 ($2)")
 }
-need_module() { # MODULE PACKAGE
-  /usr/bin/python3 -c "import $1" 2>/dev/null || missing+=("$2")
+
+tool() { # PROGRAM PACKAGE
+  has "$1" || as_root "$2" || server "$@"
 }
-if [[ ${1:-} == wine ]]; then
-  command -v wine >/dev/null || missing+=(wine wine64)
-  need x86_64-w64-mingw32-ld binutils-mingw-w64-x86-64
-else
-  need redis-server redis-server
-  need "${LIMPET_CHROMIUM:-chromium}" chromium
-fi
-if [[ -z ${1:-} ]]; then
-  need promtool prometheus
-  need gcc gcc
-  need nft nftables
-  need ip iproute2
-  need nginx nginx
-  need haproxy haproxy
-  need pebble pebble
-  need nsenter util-linux
-  need systemd-analyze systemd
-  need_module websockets python3-websockets
-  need_module aiohttp python3-aiohttp
-fi
+
+# system PROGRAM PACKAGE... is for programs that work only where they are installed.
+system() {
+  has "$1" || as_root "${@:2}" || missing+=("$1 (${*:2})")
+}
+
+imports() { /usr/bin/python3 -c "import $1" 2>/dev/null || python3 -c "import $1" 2>/dev/null; }
+
+module() { # MODULE
+  imports "$1" || as_root "python3-$1" || { unpack "python3-$1" && imports "$1"; } || missing+=("the Python module $1 (python3-$1)")
+}
+
+redis() {
+  local part
+  for part in server cli; do
+    if ! has redis-$part && has valkey-$part; then ln -sf "$(command -v valkey-$part)" "$cache/bin/redis-$part"; fi
+  done
+  server redis-server "redis-server redis-tools" redis-server
+}
+
+browser() {
+  test/find-chromium &>/dev/null && return
+  # Ubuntu's package only installs a snap.
+  if [[ -z ${LIMPET_CHROMIUM:-} ]] && ! grep -qsE '^ID=ubuntu|^UBUNTU_CODENAME=' /etc/os-release; then
+    as_root chromium || { unpack chromium chromium-common && expose chromium; } || true
+  fi
+  test/find-chromium >/dev/null || missing+=("Chromium or Google Chrome (chromium)")
+}
+
+case $level in
+  quick) redis ;;
+  browser) redis && browser ;;
+  valkey) has valkey-server || from_conda valkey-server valkey-server || server valkey-server "valkey-server valkey-tools" ;;
+  wine)
+    system wine wine wine64
+    system x86_64-w64-mingw32-ld binutils-mingw-w64-x86-64
+    ;;
+  all)
+    redis
+    browser
+    server redis-cli redis-tools redis-server
+    server promtool prometheus prometheus
+    server nft nftables
+    server nginx nginx nginx
+    server haproxy haproxy
+    server pebble pebble
+    tool ip iproute2
+    tool nsenter util-linux
+    system gcc gcc libc6-dev
+    system systemd-analyze systemd
+    module websockets
+    module aiohttp
+    ;;
+esac
 
 if ((${#missing[@]} > 0)); then
-  command -v apt-get >/dev/null || die "missing: ${missing[*]}; install them with this system's package manager"
-  root=()
-  if ((EUID != 0)); then
-    command -v sudo >/dev/null || die "missing: ${missing[*]}; run as root: apt-get install ${missing[*]}"
-    root=(sudo)
-  fi
-  echo "setup: installing ${missing[*]}"
-  export DEBIAN_FRONTEND=noninteractive
-  "${root[@]}" apt-get -q update >/dev/null || die "apt-get update did not work"
-  # The tests start servers of their own: the packaged service stays off.
-  "${root[@]}" env RUNLEVEL=1 apt-get -qy install --no-install-recommends "${missing[@]}" >/dev/null ||
-    die "could not install ${missing[*]}"
+  die "install these with the system's package manager, or put them on the PATH (Debian's packages are in parentheses):$(printf '\n  %s' "${missing[@]}")"
 fi
 
-[[ ${1:-} != wine ]] || exit 0
+[[ $level != wine && $level != valkey ]] || exit 0
 
 packages=web/test/node_modules/.package-lock.json
 if [[ ! -e $packages || web/test/package-lock.json -nt $packages ]]; then

@@ -46,10 +46,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [lint, race, sim, fuzz, realtime, e2e, network, browser, bench, hostile, systems]
+        suite: [long, lint, mutations, race, realtime, sim, e2e, browser, fuzz, bench, hostile, network, systems, valkey]
     uses: ./.github/workflows/make.yaml
     with:
       command: test/summarize test-${{ matrix.suite }}
+      debian: ${{ matrix.suite == 'valkey' && 'trixie' || 'bookworm' }} # Debian 12 has no Valkey
 
   # This job has never been run: the project has had no Windows or macOS machine. Until it has passed,
   # its failure does not fail the workflow.

@@ -15,7 +15,10 @@ import (
 func TestOtherClients(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, 2)
-	node, python := []string{"node", "clients/client.mjs"}, []string{"/usr/bin/python3", "clients/client.py"}
+	node, python := []string{"node", "clients/client.mjs"}, []string{"python3", "clients/client.py"}
+	if exec.Command("/usr/bin/python3", "-c", "import websockets, aiohttp").Run() == nil { // the PATH may have a Python without them
+		python[0] = "/usr/bin/python3"
+	}
 	for library, program := range map[string][]string{
 		"ws": node, "undici": node, "websockets": python, "aiohttp": python,
 	} {

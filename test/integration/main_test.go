@@ -1,7 +1,7 @@
 //go:build integration
 
 // Package integration tests, with real processes, each mechanism that the simulation cannot reach: Redis, epoll, TLS,
-// exec, shared memory and a browser.
+// exec, shared memory, a browser and the scripts of CI.
 //
 // Nothing here depends on the machine's speed. A step that the product may refuse or abandon on a slow machine is
 // retried, and the only deadline is that of go test.

@@ -111,6 +111,9 @@ func TestSimulation(t *testing.T) {
 	for i, w := range workloadKinds {
 		t.Run(w.name, func(t *testing.T) {
 			sum.add(run(t, scenario{Seed: uint64(2 * i), Workloads: []string{w.name}, Faults: faults}))
+			if testing.Short() {
+				return
+			}
 			sum.add(run(t, scenario{Seed: uint64(2*i + 1), Workloads: []string{w.name}, Faults: []string{
 				"rollback", "rollback-to-point", "crash-at-point", "migrate", "slow-clients",
 			}}))

@@ -1,6 +1,8 @@
+import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 
-export const CHROMIUM = process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium';
+export const CHROMIUM = execFileSync(fileURLToPath(new URL('../../test/find-chromium', import.meta.url)), { encoding: 'utf8' }).trim();
 
 // Parts of a window that Chromium makes as pages of their own: they take three times what opening a test's page does.
 const UNSEEN = 'WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,PreloadTopChromeWebUI,SpareRendererForSitePerProcess';

@@ -68,6 +68,8 @@ func TestMillionSteps(t *testing.T) {
 	worlds, lives := 380, 2000
 	if underRace {
 		worlds, lives = worlds/40, lives/40
+	} else if testing.Short() {
+		worlds, lives = worlds/10, lives/10
 	}
 	t.Run("checkpoints", func(t *testing.T) {
 		t.Parallel()

@@ -1,9 +1,8 @@
 // Plays the page of docs/tutorial/first-game.md in two windows of a real Chromium: one pulls, and the
 // other sees who has won. Usage: first_page.mjs URL
-import { createRequire } from 'node:module'
+import { launch } from '../../../web/test/chromium.mjs'
 
-const { chromium } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('playwright-core')
-const browser = await chromium.launch({ executablePath: process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium', args: ['--no-sandbox', '--disable-gpu'] })
+const browser = await launch()
 try {
   const [ann, bob] = await Promise.all([open(), open()])
   const won = () => /^(1 : 0|0 : 1),/.test(document.querySelector('#score').textContent)

@@ -1,9 +1,8 @@
 // Plays the first release's demo in two windows of a real Chromium: one moves, and the other sees it.
 // Usage: released_page.mjs URL
-import { createRequire } from 'node:module'
+import { launch } from '../../../web/test/chromium.mjs'
 
-const { chromium } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('playwright-core')
-const browser = await chromium.launch({ executablePath: process.env.LIMPET_CHROMIUM ?? '/usr/bin/chromium', args: ['--no-sandbox', '--disable-gpu'] })
+const browser = await launch()
 try {
   const [ann, bob] = await Promise.all(['ann', 'bob'].map(open))
   const place = () => window.limpetDemo.players.find((p) => p.name === 'ann')

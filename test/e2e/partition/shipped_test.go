@@ -253,7 +253,11 @@ func (s *site) start(p shipped.Process) error {
 	}
 	argv := s.network.Enter(s.nodes[p.Name])
 	if p.Program() == "redis-server" {
-		argv = append(append(argv, p.Argv...), "--protected-mode", "no", "--dir", s.dir) // as the image has it
+		server, err := exec.LookPath(p.Argv[0]) // the process gets no PATH
+		if err != nil {
+			return err
+		}
+		argv = append(append(append(argv, server), p.Argv[1:]...), "--protected-mode", "no", "--dir", s.dir) // as the image has it
 	} else {
 		root := filepath.Join(s.dir, p.Name)
 		if err := s.furnish(root, p); err != nil {
