@@ -1,11 +1,11 @@
 import { getGlobal } from './globals.js';
 
 /**
- * Draws the gateway for each attempt: never the last one again, and each of them once before any is
- * repeated. So the clients of a gateway that goes away spread over all others.
+ * Picks a random gateway for each attempt. It tries each once before repeating any, and never the same twice in a row,
+ * so the clients of a failed gateway spread over all others.
  */
 export class Addresses {
-  /** @type {string[]} those that were not tried in this round */
+  /** @type {string[]} those not yet tried in this round */
   #left = [];
   #last = '';
   #all;
@@ -27,7 +27,7 @@ export class Addresses {
     return this.#last;
   }
 
-  /** Starts a new round, after a connection that worked. */
+  /** Starts a new round, after a successful connection. */
   reset() { this.#left = []; }
 }
 
@@ -42,7 +42,10 @@ export function socketURL(given) {
   return `ws${url[1].replace(/^S/, 's')}${url[2].startsWith('/') ? '' : '/'}${url[2]}`;
 }
 
-/** Returns a URL in full, '' if it is invalid, and as it is where nothing can parse it. @param {string} given @returns {string} */
+/**
+ * Returns an absolute URL, or '' if it is invalid. Returns it unchanged if the platform has no URL parser.
+ * @param {string} given @returns {string}
+ */
 function resolve(given) {
   const URL = getGlobal('URL');
   try {

@@ -1,4 +1,4 @@
-/** Full-jitter back-off: each delay is drawn from 0 up to a bound that doubles. */
+/** Exponential backoff with full jitter: each delay is random, up to a bound that doubles. */
 export class Backoff {
   constructor({ base = 250, cap = 10_000, random = Math.random } = {}) {
     this.base = base;
@@ -12,7 +12,7 @@ export class Backoff {
     this.attempt += 1;
     return Math.floor(this.random() * bound);
   }
-  /** A server's advice, or the next delay where it gave none. */
+  /** Returns the server's retry delay with jitter or, if it gave none, the next delay. */
   after(retryMs) { return retryMs > 0 ? retryMs + Math.floor(this.random() * this.base) : this.next(); }
   reset() { this.attempt = 0; }
 }

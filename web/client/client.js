@@ -12,21 +12,21 @@ import { fetchAs } from './http.js';
 import { abortReason } from './joins.js';
 import { memo } from './persist.js';
 import { Probes } from './probes.js';
-import { Refusals } from './refusal.js';
+import { Rejections } from './rejections.js';
 import { Room } from './room.js';
 import { TokenSource } from './token.js';
 import { VERSION } from './version.js';
 import { filterBytes, roomList, Watch } from './watch.js';
 
-const STABLE_MS = 10_000; // a connection this old starts the back-off anew
+const STABLE_MS = 10_000; // a connection of this age resets the backoff
 const REQUEST_MS = 10_000;
 const TOKEN_MS = 10_000;
 const HELLO_MS = 15_000;
-const OPEN_MS = 5_000; // for a gateway to take the connection where there are others; longer with each attempt
+const OPEN_MS = 5_000; // connect timeout if there are other gateways; grows with each attempt
 const MAX_INPUT = 16 << 10;
 const EVENTS = ['open', 'dropped', 'waiting', 'goaway', 'notice', 'closed', 'error'];
 
-/** Keeps up a connection to a cluster, through whichever gateway answers. */
+/** Maintains a connection to a cluster, through any reachable gateway. */
 export class Client extends Emitter {
   #rooms = new Set();
   #lists = new Map(); // ref -> request
@@ -37,11 +37,11 @@ export class Client extends Emitter {
   #addresses;
   #token;
   #guest;
-  #refusals;
+  #rejections;
   #probes;
   #unwatch = () => {};
-  #why = null; // what ended the last connection
-  #over = null; // why there will be no further one
+  #lastFailure = null; // why the last connection ended
+  #closeError = null; // why the client has closed
 
   constructor(urls, options = {}) {
     super(EVENTS);
@@ -59,7 +59,7 @@ export class Client extends Emitter {
     this.#addresses = new Addresses(this.urls, this.env.random);
     this.#token = new TokenSource(options.token, this.env);
     this.#guest = options.guest ? new Guest(options.guest) : null;
-    this.#refusals = new Refusals(this.urls, this.env);
+    this.#rejections = new Rejections(this.urls, this.env);
     this.#probes = new Probes(this.env);
     this.state = 'connecting'; // 'open', 'waiting' for the next attempt, 'closed'
     this.gateway = this.user = '';
@@ -68,7 +68,7 @@ export class Client extends Emitter {
     this.#connect();
   }
 
-  // Vue makes no proxy of an object with a tag of its own.
+  // Vue does not proxy an object with a custom tag.
   get [Symbol.toStringTag]() { return 'LimpetClient'; }
 
   get rtt() { return this.#connection?.rtt ?? null; }
@@ -76,11 +76,11 @@ export class Client extends Emitter {
     return { state: this.state, gateway: this.gateway, url: this.url ?? '', rtt: this.rtt, attempts: this.attempts, rooms: this.#rooms.size };
   }
 
-  /** Becomes a member of a room; rejects with a LimpetError if it may not. */
+  /** Joins a room, or rejects with a LimpetError. */
   join(kind, name = '', { signal, timeout, ...options } = {}) {
-    if (this.state === 'closed') return Promise.reject(this.#over);
+    if (this.state === 'closed') return Promise.reject(this.#closeError);
     if (signal?.aborted) return Promise.reject(abortReason(signal));
-    if (this.#refusals.all) return Promise.reject(this.#refusal);
+    if (this.#rejections.all) return Promise.reject(this.#rejection);
     let room;
     try {
       room = this.#newRoom(kind, name, options);
@@ -105,25 +105,25 @@ export class Client extends Emitter {
     return new Room(this.#link(), { kind, name, mode, filter: filterBytes(filter), data, memo: saves, saved, limits });
   }
 
-  /** Lists joinable rooms of a kind by name, and tells how complete the list is. */
+  /** Lists joinable rooms of a kind by name, and reports how complete the list is. */
   rooms(kind, { most = 100, after = '', filter } = {}) {
     return new Promise((resolve, reject) => {
-      if (this.state === 'closed') { reject(this.#over); return; }
+      if (this.state === 'closed') { reject(this.#closeError); return; }
       const ref = this.#nextRef();
       const query = { ref, kind, most, after, filter: filterBytes(filter) };
       encode.browse(query); // an invalid query throws here, before anything waits
-      const timer = this.env.setTimeout(() => this.#listed(ref, null, new LimpetError(204, this.#obstacle)), REQUEST_MS);
+      const timer = this.env.setTimeout(() => this.#finishList(ref, null, new LimpetError(204, this.#waitReason)), REQUEST_MS);
       this.#lists.set(ref, { resolve, reject, timer, query });
-      if (this.state === 'open') this.#askList(query);
+      if (this.state === 'open') this.#requestList(query);
     });
   }
 
   /**
-   * Shows joinable rooms of a kind, and shows them again whenever they have
-   * changed, about once a second at most. Returns a function that stops it.
+   * Calls show with the joinable rooms of a kind, and again when they change, at most about once per second. Returns a
+   * function that unsubscribes.
    */
   watch(kind, options, show, failed) {
-    if (this.state === 'closed') throw this.#over;
+    if (this.state === 'closed') throw this.#closeError;
     const client = this;
     const w = new Watch({
       env: this.env,
@@ -133,39 +133,39 @@ export class Client extends Emitter {
       forget: (watch) => client.#watches.delete(watch),
     }, kind, options, show, failed);
     this.#watches.add(w);
-    if (this.state === 'open') w.ask();
+    if (this.state === 'open') w.subscribe();
     return () => w.stop();
   }
 
   get #minor() { return this.#connection?.welcome?.minor ?? 0; }
 
-  // Gateways of minor version 0 only have lists.
-  #askList(query) {
+  // Gateways of minor version 0 support neither pages nor filters.
+  #requestList(query) {
     if (this.#minor >= 1) this.#connection.send(encode.browse(query));
     else if (query.filter.length === 0 && query.after === '') this.#connection.send(encode.list(query));
-    else this.#listed(query.ref, null, new LimpetError(203, "the gateway's version does not support filters"));
+    else this.#finishList(query.ref, null, new LimpetError(203, "the gateway's version does not support filters"));
   }
 
   /** Requests one of the game's HTTP routes as this player. */
   fetch(path, init) { return fetchAs(this, this.#guest, path, init); }
 
-  /** Ends the connection and the back-off. Memberships are not left: their places are kept for the grace. */
+  /** Closes the connection and stops reconnecting. Members keep their seats for the grace period. */
   close() {
     if (this.state === 'closed') return;
     this.#saveAll();
     this.#finish(new LimpetError(300, 'the client was closed'));
   }
 
-  /** For tests and demos: kills the socket as a broken network would. */
+  /** Simulates a lost connection, for tests and demos. */
   drop() { this.#connection?.end('dropped on purpose'); }
 
-  /** Tries again now, or checks the connection: the page has become visible, or the network is back. */
+  /** Reconnects immediately, or checks the connection. Called when the page becomes visible or the network returns. */
   wake() {
     if (this.state === 'waiting') this.#connect();
     else this.#connection?.probe(2_000);
   }
 
-  // What a room can use of its client.
+  // Returns the part of the client that a room uses.
   #link() {
     const client = this;
     return {
@@ -177,16 +177,16 @@ export class Client extends Emitter {
       queue: (room) => client.#connection?.queue(room),
       request: (room) => client.#request(room),
       reconnect: (why) => client.#connection?.end(why),
-      forget: (room) => { client.#rooms.delete(room); client.#goOn(); },
-      settled: () => client.#goOn(),
-      get why() { return client.#obstacle; },
+      forget: (room) => { client.#rooms.delete(room); client.#sendQueuedJoins(); },
+      settled: () => client.#sendQueuedJoins(),
+      get why() { return client.#waitReason; },
     };
   }
 
-  // Says why a request has waited for too long.
-  get #obstacle() {
+  // The cause to report when a request times out.
+  get #waitReason() {
     if (this.state === 'open') return 'connected, but no response';
-    return this.#refusals.why(this.url) ?? this.#why ?? `no response from ${this.url} yet`;
+    return this.#rejections.why(this.url) ?? this.#lastFailure ?? `no response from ${this.url} yet`;
   }
 
   #nextRef() { this.#ref = (this.#ref % 0xffffffff) + 1; return this.#ref; }
@@ -200,7 +200,7 @@ export class Client extends Emitter {
     const { agent = `limpet-js/${VERSION}`, tokenMs = TOKEN_MS, helloMs = HELLO_MS, pingMs } = this.options;
     let connection;
     try {
-      if (this.#probes.due(this.url) && !await this.#probes.answered(this.url)) throw new Error(this.#refusals.why(this.url) ?? `no gateway answers at ${this.url}`);
+      if (this.#probes.due(this.url) && !await this.#probes.answered(this.url)) throw new Error(this.#rejections.why(this.url) ?? `no gateway answers at ${this.url}`);
       if (this.state !== 'connecting') return;
       const token = toBytes(await this.#token.get(tokenMs));
       if (this.state !== 'connecting') return;
@@ -215,37 +215,37 @@ export class Client extends Emitter {
       });
       this.#connection = connection;
     } catch (err) {
-      this.#tryLater({ why: String(err?.message ?? err), code: 1006, text: '' });
-      this.#refuse();
+      this.#scheduleRetry({ why: String(err?.message ?? err), code: 1006, text: '' });
+      this.#failIfRejected();
     }
   }
 
   #open(url) {
     try {
       return new this.WebSocket(url, SUBPROTOCOL);
-    } catch (err) { // no further attempt would work
-      this.#refusals.refused(url, `${url}: ${err.message}`);
+    } catch (err) { // a retry would fail too
+      this.#rejections.refused(url, `${url}: ${err.message}`);
       throw err;
     }
   }
 
-  // If every gateway refuses this page, fails all requests that wait for a connection.
-  #refuse() {
-    if (this.state === 'open' || this.state === 'closed' || !this.#refusals.all) return;
-    const err = this.#refusal;
-    for (const room of [...this.#rooms]) if (room.state === 'joining') this.#turnAway(room, err);
-    for (const ref of [...this.#lists.keys()]) this.#listed(ref, null, err);
+  // Fails all requests that wait for a connection, if every gateway rejects this page.
+  #failIfRejected() {
+    if (this.state === 'open' || this.state === 'closed' || !this.#rejections.all) return;
+    const err = this.#rejection;
+    for (const room of [...this.#rooms]) if (room.state === 'joining') this.#endMembership(room, err);
+    for (const ref of [...this.#lists.keys()]) this.#finishList(ref, null, err);
     for (const w of [...this.#watches]) w.failed(err);
     this.emit('error', err);
   }
 
   // Ends a membership for this page. A reload can still resume it.
-  #turnAway(room, err) {
+  #endMembership(room, err) {
     room._memo = null;
-    room._over(err.code, err.text);
+    room._end(err.code, err.text);
   }
 
-  get #refusal() { return new LimpetError(108, this.#refusals.why(this.url)); }
+  get #rejection() { return new LimpetError(108, this.#rejections.why(this.url)); }
 
   #welcomed(connection, welcome) {
     if (this.#guest?.welcomed(welcome.guest) === false) { connection.end('another tab has become the guest first'); return; }
@@ -254,62 +254,62 @@ export class Client extends Emitter {
     this.gateway = welcome.gateway;
     this.inputLimit = welcome.inputLimit;
     this.openedAt = this.env.now();
-    this.#refusals.admitted(connection.url);
+    this.#rejections.admitted(connection.url);
     this.#probes.welcomed(connection.url);
     this.#addresses.reset();
     this.emit('open', { gateway: welcome.gateway, url: connection.url });
     for (const room of this.#rooms) this.#request(room);
-    for (const { query } of [...this.#lists.values()]) this.#askList(query);
-    for (const w of this.#watches) w.ask();
+    for (const { query } of [...this.#lists.values()]) this.#requestList(query);
+    for (const w of this.#watches) w.subscribe();
   }
 
   // Sends a room's request, unless the same room is still being joined or left.
   #request(room) {
     if (this.state !== 'open') return;
     const all = [...this.#rooms], earlier = all.slice(0, all.indexOf(room));
-    room._inLine = earlier.some((r) => r._blocks(room));
+    room._queued = earlier.some((r) => r._blocks(room));
     room._overlaps = earlier.some((r) => r.kind === room.kind && r._unsettled);
-    if (room._inLine) return;
+    if (room._queued) return;
     const bytes = room._request(this.#nextRef());
     if (bytes) this.#connection.send(bytes);
   }
 
-  #goOn() { for (const room of this.#rooms) if (room._inLine) this.#request(room); }
+  #sendQueuedJoins() { for (const room of this.#rooms) if (room._queued) this.#request(room); }
 
   #ended(connection, end) {
     if (connection !== this.#connection) return;
     this.#connection = null;
-    this.env.clearTimeout(this.#leaving);
+    this.env.clearTimeout(this.#goAwayTimer);
     if (this.state === 'closed') return;
     if (this.state === 'open' && this.env.now() - this.openedAt > STABLE_MS) this.backoff.reset();
     const wasOpen = this.state === 'open';
     if (isFinalClose(end.code)) {
-      this.#finish(connection.told?.code === end.code ? connection.told : new LimpetError(end.code, end.text));
+      this.#finish(connection.lastError?.code === end.code ? connection.lastError : new LimpetError(end.code, end.text));
       return;
     }
     if (!connection.opened) this.#probes.failed(connection.url);
-    if (connection.told && !connection.welcome) { // such as too many new guests
-      this.#goAwayIn = connection.told.retryMs ? this.backoff.after(connection.told.retryMs) : null;
-      end = { ...end, why: connection.told.text };
+    if (connection.lastError && !connection.welcome) { // such as too many new guests
+      this.#goAwayIn = connection.lastError.retryMs ? this.backoff.after(connection.lastError.retryMs) : null;
+      end = { ...end, why: connection.lastError.text };
     }
-    this.#tryLater(connection.opened ? end : { ...end, why: this.#refusals.why(connection.url) ?? end.why });
-    if (!connection.opened) this.#refusals.ask(connection.url).then(() => this.#refuse());
+    this.#scheduleRetry(connection.opened ? end : { ...end, why: this.#rejections.why(connection.url) ?? end.why });
+    if (!connection.opened) this.#rejections.diagnose(connection.url).then(() => this.#failIfRejected());
     if (wasOpen) this.emit('dropped', end);
     for (const w of this.#watches) w.dropped();
     for (const room of [...this.#rooms]) this.#roomDropped(room, end);
   }
 
-  // A create whose answer is lost is not repeated: the room may have been created.
+  // A create whose response is lost is not retried, because the room may have been created.
   #roomDropped(room, end) {
     if (room.state === 'joining' && room._ref && room._mode === 'create' && !room._token) {
-      room._over(204, 'the connection was lost before the response arrived');
+      room._end(204, 'the connection was lost before the response arrived');
     } else room._dropped(end);
   }
 
-  #tryLater(end) {
+  #scheduleRetry(end) {
     if (this.state === 'closed') return;
     this.state = 'waiting';
-    this.#why = end.why;
+    this.#lastFailure = end.why;
     const ms = this.#goAwayIn ?? this.backoff.next();
     this.#goAwayIn = null;
     this.emit('waiting', { ...end, ms });
@@ -317,15 +317,15 @@ export class Client extends Emitter {
   }
 
   #goAwayIn = null;
-  #leaving = null;
+  #goAwayTimer = null;
 
-  // The gateway names a time and a spread. The client draws a moment in the spread, and then connects to
-  // another gateway without a further wait.
+  // The gateway gives a delay and a spread. The client picks a random time within the spread, and then connects to
+  // another gateway without backoff.
   #goAway(connection, f) {
     const ms = f.afterMs + Math.floor(this.env.random() * f.spreadMs);
     this.emit('goaway', { ms });
-    this.env.clearTimeout(this.#leaving);
-    this.#leaving = this.env.setTimeout(() => {
+    this.env.clearTimeout(this.#goAwayTimer);
+    this.#goAwayTimer = this.env.setTimeout(() => {
       if (connection !== this.#connection) return;
       this.#goAwayIn = 0;
       connection.end('the gateway is shutting down', 4000);
@@ -336,9 +336,9 @@ export class Client extends Emitter {
     if (connection !== this.#connection) return;
     switch (f.type) {
       case Type.Joined: this.#byRef(f.ref)?._joined(f, this.gateway); break;
-      case Type.Led: (this.#byRef(f.ref) ?? this.#byHandle(f.handle))?._lead(f); break;
-      case Type.Rooms: this.#listed(f.ref, f); break;
-      case Type.Page: this.#paged(f); break;
+      case Type.Led: (this.#byRef(f.ref) ?? this.#byHandle(f.handle))?._transfer(f); break;
+      case Type.Rooms: this.#finishList(f.ref, f); break;
+      case Type.Page: this.#handlePage(f); break;
       case Type.Notice: this.#notice(f); break;
       case Type.GoAway: this.#goAway(connection, f); break;
       case Type.Error: this.#error(connection, f); break;
@@ -349,7 +349,7 @@ export class Client extends Emitter {
   #byRef(ref) { for (const r of this.#rooms) if (ref !== 0 && r._ref === ref) return r; return null; }
   #byHandle(handle) { for (const r of this.#rooms) if (r._handle === handle) return r; return null; }
 
-  // What everybody is told, each room tells as well: a page listens to its room or to the client.
+  // Each room also emits the notices to all players, so a page can listen to either its room or the client.
   #notice({ handle, text }) {
     const everybody = handle === 0;
     if (everybody) this.emit('notice', { text });
@@ -361,20 +361,20 @@ export class Client extends Emitter {
   #error(connection, f) {
     const err = new LimpetError(f.code, f.text, f.retryMs);
     if (f.ref !== 0) {
-      if (this.#lists.has(f.ref)) { this.#listed(f.ref, null, err); return; }
+      if (this.#lists.has(f.ref)) { this.#finishList(f.ref, null, err); return; }
       const watch = this.#watching(f.ref);
       if (watch) { watch.refused(err); return; }
-      this.#byRef(f.ref)?._refused(f.code, f.text, f.retryMs, (ms) => this.backoff.after(ms));
+      this.#byRef(f.ref)?._rejected(f.code, f.text, f.retryMs, (ms) => this.backoff.after(ms));
     } else if (f.handle !== 0) this.#byHandle(f.handle)?._frame(f);
-    else if (isFinalClose(f.code)) connection.told = err; // why it is about to be closed, in full
+    else if (isFinalClose(f.code)) connection.lastError = err; // the full reason for the close that follows
     else {
-      if (!connection.welcome) connection.told = err;
-      else if (isRetryable(f.code)) connection.rest(f.retryMs);
+      if (!connection.welcome) connection.lastError = err;
+      else if (isRetryable(f.code)) connection.pause(f.retryMs);
       this.emit('error', err);
     }
   }
 
-  #listed(ref, f, err) {
+  #finishList(ref, f, err) {
     const request = this.#lists.get(ref);
     if (!request) return;
     this.#lists.delete(ref);
@@ -389,24 +389,24 @@ export class Client extends Emitter {
 
   #watching(ref) { for (const w of this.#watches) if (w.ref === ref) return w; return null; }
 
-  #paged(f) {
-    if (this.#lists.has(f.ref)) this.#listed(f.ref, f);
+  #handlePage(f) {
+    if (this.#lists.has(f.ref)) this.#finishList(f.ref, f);
     else this.#watching(f.ref)?.page(f);
   }
 
   #finish(err) {
     this.state = 'closed';
-    this.#over = err;
+    this.#closeError = err;
     this.env.clearTimeout(this.#retry);
-    this.env.clearTimeout(this.#leaving);
+    this.env.clearTimeout(this.#goAwayTimer);
     this.#unwatch();
     const connection = this.#connection;
     this.#connection = null;
     connection?.end('closed');
-    for (const ref of [...this.#lists.keys()]) this.#listed(ref, null, err);
+    for (const ref of [...this.#lists.keys()]) this.#finishList(ref, null, err);
     for (const w of this.#watches) { w.dropped(); w.failed(err); }
     this.#watches.clear();
-    for (const room of [...this.#rooms]) this.#turnAway(room, err);
+    for (const room of [...this.#rooms]) this.#endMembership(room, err);
     this.emit('closed', { code: err.code, reason: err.reason, text: err.text, retryMs: err.retryMs });
   }
 

@@ -1,14 +1,14 @@
 const FADE_MS = 1_000;
-const JUMP_MS = 500; // a difference this long is no delay on the way
+const JUMP_MS = 500; // a larger difference is a clock change, not network delay
 
-/** A room's clock, made from the versions of its states, which are its time. */
+/** Estimates a room's clock from the versions of its states, which are timestamps. */
 export class RoomClock {
   #offset = NaN; // of the local time from the room's
-  #error = 0; // of what was told before, which fades
+  #error = 0; // of the previous estimate; it fades out
   #since = 0;
 
-  /** Takes a version that has come now. The least delayed ones count. @param {number} version @param {number} now */
-  heard(version, now) {
+  /** Records a version that has just arrived. The least delayed ones weigh most. @param {number} version @param {number} now */
+  observe(version, now) {
     const was = this.at(now), late = now - version - this.#offset;
     if (Math.abs(late) < JUMP_MS) this.#offset += late * (late < 0 ? 0.25 : 0.02);
     else this.#offset = now - version;

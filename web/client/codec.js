@@ -1,6 +1,5 @@
-// The frames of limpet.v1 as docs/reference/protocol.md lays them out: a type byte, then
-// big-endian fields. 64-bit fields are plain numbers: the protocol's
-// counters stay below 2^53, and other frames are refused.
+// The frames of limpet.v1, as specified in docs/reference/protocol.md: a type byte, then big-endian fields. 64-bit
+// fields are plain numbers, because the protocol's counters stay below 2^53. Larger values are rejected.
 
 import * as Type from './frame-types.js';
 import { payloadOf } from './payload.js';
@@ -17,7 +16,7 @@ export const How = Object.freeze(['joined', 'resumed', 'gap', 'rewound']);
 const TWO32 = 2 ** 32;
 const NONE = new Uint8Array(0);
 
-/** Writes the fields of one frame. `long` is the size of those that may have more than 255 bytes. */
+/** Writes the fields of one frame. `long` is the total size of those that may exceed 255 bytes. */
 class Writer {
   constructor(type, long = 0) {
     this.buffer = new Uint8Array(1024 + long);
@@ -45,7 +44,7 @@ class Writer {
   }
 }
 
-/** Reads the fields of one frame; running out of bytes throws. */
+/** Reads the fields of one frame, and throws if it is truncated. */
 class Reader {
   constructor(bytes) {
     this.bytes = bytes;
@@ -78,7 +77,7 @@ export const toBytes = (data) => (data === undefined || data === null ? NONE : p
 
 export const fromBytes = (b) => decodeText(b).replace(/^\ufeff/, '');
 
-/** A payload from a room. `bytes` is valid for as long as it is held. */
+/** A payload from a room. `bytes` may be retained. */
 export class Payload {
   constructor(bytes, fields) { this.bytes = bytes; Object.assign(this, fields); }
   get text() { return fromBytes(this.bytes); }
@@ -164,8 +163,8 @@ const decoders = {
 };
 
 /**
- * Decodes a gateway's frame to {type, ...fields}; null for a type that this
- * version does not know, which a receiver ignores. Payloads alias the message.
+ * Decodes a gateway's frame to {type, ...fields}. Returns null for an unknown type, which the receiver ignores.
+ * Payloads alias the message.
  */
 export function decode(message) {
   const bytes = message instanceof Uint8Array ? message : new Uint8Array(message);

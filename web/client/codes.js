@@ -1,5 +1,4 @@
-// The protocol's codes. Below 4000 they answer a request or tell of a room;
-// from 4000 they close the connection.
+// The protocol's codes. Those below 4000 concern a request or a room; the others close the connection.
 
 /** Names by the first code of their range, in order. */
 const NAMES = {
@@ -15,13 +14,13 @@ const NAMES = {
 
 export const codeName = (code) => NAMES[code - code % 100]?.split(' ')[code % 100] ?? 'unknown';
 
-/** The same request may succeed later. */
+/** Reports whether a retry of the same request may succeed. */
 export const isRetryable = (code) => code >= 200 && code < 300;
 
-/** A connection closed with this code must not be made again as it was. */
+/** Reports whether a close code is permanent, so that the client must not reconnect. */
 export const isFinalClose = (code) => code >= 4500 && code < 5000;
 
-/** What a request or a room was refused with. */
+/** The error with which a request was rejected or a membership ended. */
 export class LimpetError extends Error {
   constructor(code, text = '', retryMs = 0) {
     super(text ? `${codeName(code)}: ${text}` : codeName(code));

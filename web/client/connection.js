@@ -3,22 +3,22 @@ import * as Type from './frame-types.js';
 import { deadline } from './deadline.js';
 import { Outbox } from './outbox.js';
 
-// Browsers don't tell a page which of the two it was.
+// Browsers do not report which of the two is the cause.
 const NEVER_OPENED = 'no gateway answers, or it does not allow this origin (--origins)';
 const NO_ANSWER = 'no gateway answers';
 const CLOSE_MS = 1_000; // from an error to the close that should follow
 const PING_MS = 2_000;
 const GATEWAY_PINGS_SINCE = 3; // the minor version
-const MIN_IDLE_HEARTBEAT = 5_000; // gateways look for idle clients only once per second
+const MIN_IDLE_HEARTBEAT = 5_000; // gateways check for idle clients only once per second
 
 /**
- * One WebSocket from hello to end. It says hello, answers for the heartbeat,
- * measures the round trip, and ends exactly once.
+ * One WebSocket connection. It performs the handshake, sends heartbeats, measures the round-trip time, and ends exactly
+ * once.
  */
 export class Connection {
   #out;
   #timer = null; // of the next beat
-  #lookedAt = 0;
+  #checkedAt = 0;
   #quiet = 0; // ms without a message, as #beat counts them
   #used = true; // since the last beat, for anything but heartbeats
   #usedAt = 0;
@@ -26,21 +26,21 @@ export class Connection {
   /** @type {?number} */
   #rtt = null;
   #pongedAt = 0;
-  #deadlines = new Map(); // what is waited for -> function that cancels the wait
+  #deadlines = new Map(); // name -> function that cancels the deadline
 
   constructor({ url, socket, env, hello, openMs, helloMs, pingMs, onWelcome, onFrame, onEnd }) {
     Object.assign(this, { url, socket, env, pingMs, onWelcome, onFrame, onEnd });
     this.#out = new Outbox(socket, env);
-    this.welcome = this.told = null;
+    this.welcome = this.lastError = null;
     this.opened = this.ended = false;
-    this.heardAt = env.now();
+    this.receivedAt = env.now();
     socket.binaryType = 'arraybuffer';
     socket.onopen = () => this.#opened(hello);
     socket.onmessage = (e) => this.#message(e.data);
     socket.onclose = (e) => this.end(this.opened ? 'closed' : NEVER_OPENED, e?.code ?? 1006, e?.reason ?? '');
     socket.onerror = (e) => this.#failed(e);
-    this.#within(Math.min(openMs, helloMs), 'open', () => { if (!this.opened) this.end(`${NO_ANSWER} within ${openMs / 1000} s`); });
-    this.#within(helloMs, 'welcome', () => this.end('timeout waiting for the welcome frame'));
+    this.#setDeadline(Math.min(openMs, helloMs), 'open', () => { if (!this.opened) this.end(`${NO_ANSWER} within ${openMs / 1000} s`); });
+    this.#setDeadline(helloMs, 'welcome', () => this.end('timeout waiting for the welcome frame'));
   }
 
   /** The smoothed round-trip time. Reading it keeps it up to date. */
@@ -49,27 +49,27 @@ export class Connection {
     return this.#rtt;
   }
 
-  /** Sends a request, ahead of all inputs that wait. */
+  /** Sends a control frame, ahead of all queued inputs. */
   send(frame) {
     this.#used = true;
     if (!this.ended) this.#out.send(frame);
   }
 
-  /** Sends a room's inputs when their turn comes. */
+  /** Queues a room that has inputs to send. */
   queue(room) {
     this.#used = true;
     if (!this.ended) this.#out.queue(room);
   }
 
-  /** Sends no inputs for so many milliseconds. */
-  rest(ms) { this.#out.rest(ms); }
+  /** Pauses inputs for ms milliseconds. */
+  pause(ms) { this.#out.pause(ms); }
 
-  /** Checks the connection: ends it if nothing is heard within ms. */
+  /** Ends the connection unless a message arrives within ms milliseconds. */
   probe(ms) {
     if (this.ended || !this.welcome) return;
-    const asked = this.env.now();
+    const sentAt = this.env.now();
     this.#out.ping();
-    this.#within(ms, 'probe', () => { if (this.heardAt <= asked) this.end('no answer'); });
+    this.#setDeadline(ms, 'probe', () => { if (this.receivedAt <= sentAt) this.end('no answer'); });
   }
 
   end(why, code = 1006, text = '') {
@@ -81,13 +81,13 @@ export class Connection {
     const s = this.socket;
     s.onopen = s.onmessage = s.onclose = null;
     s.onerror = () => {};
-    // The gateway's history shows the reason, of at most 123 bytes. It knows best why it sent the client away.
+    // The gateway's history shows the reason, of at most 123 bytes. If the gateway caused the close, it has its own.
     const reason = why === 'closed' || code === 4000 ? '' : why === 'silent' ? 'nothing received from the gateway' : why;
     try { s.close(1000, reason.replace(/[^ -~]/g, '?').slice(0, 123)); } catch { /* it never opened */ }
     this.onEnd({ why, code, text });
   }
 
-  #within(ms, what, fn) {
+  #setDeadline(ms, what, fn) {
     this.#deadlines.get(what)?.();
     this.#deadlines.set(what, deadline(this.env, ms, fn));
   }
@@ -102,11 +102,11 @@ export class Connection {
   // Outside of browsers the error may have a reason.
   #failed(e) {
     if (!this.opened) this.end(e?.message ? `${NO_ANSWER}: ${e.message}` : NEVER_OPENED);
-    else this.#within(CLOSE_MS, 'close', () => this.end('broken'));
+    else this.#setDeadline(CLOSE_MS, 'close', () => this.end('broken'));
   }
 
   #message(data) {
-    this.heardAt = this.env.now();
+    this.receivedAt = this.env.now();
     this.#quiet = 0;
     let frame;
     try {
@@ -129,17 +129,17 @@ export class Connection {
     this.#deadlines.get('welcome')();
     this.#out.learn(frame);
     this.heartbeat = Math.max(frame.heartbeat, 200);
-    this.#lookedAt = this.env.now();
+    this.#checkedAt = this.env.now();
     this.onWelcome(frame);
     if (!this.ended) this.#beat();
   }
 
-  // One timer keeps the heartbeat and watches for silence. A hidden page's timers
-  // may run once a minute: a late beat counts as one heartbeat, and two in a row without a message end it.
+  // One timer sends heartbeats and detects silence. A hidden page's timers may run only once per minute, so a late beat
+  // counts as one heartbeat interval. Two intervals without a message end the connection.
   #beat() {
     const now = this.env.now();
-    this.#quiet += Math.min(now - this.#lookedAt, this.heartbeat);
-    this.#lookedAt = now;
+    this.#quiet += Math.min(now - this.#checkedAt, this.heartbeat);
+    this.#checkedAt = now;
     if (this.#quiet >= 2 * this.heartbeat) {
       this.end('silent');
       return;
@@ -147,7 +147,7 @@ export class Connection {
     if (this.#used) this.#usedAt = now;
     this.#used = false;
     if (!this.#idle(now) || this.#quiet >= this.heartbeat) this.#out.ping();
-    this.#beatLater();
+    this.#scheduleBeat();
   }
 
   /**
@@ -161,14 +161,14 @@ export class Connection {
 
   // A frame of an unknown type accompanies each WebSocket ping. If they repeat quickly, the gateway is missing the pongs.
   #keptAlive() {
-    const now = this.heardAt;
+    const now = this.receivedAt;
     if (!this.#idle(now)) return;
     if (now - this.#keptAliveAt < this.heartbeat / 2) this.#out.ping();
-    this.#keptAliveAt = this.#lookedAt = now;
-    this.#beatLater();
+    this.#keptAliveAt = this.#checkedAt = now;
+    this.#scheduleBeat();
   }
 
-  #beatLater() {
+  #scheduleBeat() {
     this.env.clearTimeout(this.#timer);
     this.#timer = this.env.setTimeout(() => this.#beat(), Math.min(this.pingMs ?? PING_MS, this.heartbeat / 2));
   }
@@ -178,7 +178,7 @@ export class Connection {
     this.#pongedAt = now;
     if (sample >= 0) this.#rtt = this.#rtt === null || stale ? sample : this.#rtt * 0.7 + sample * 0.3;
     this.#out.ponged(echo);
-    // In hidden pages, browsers slow down timers set by timers, but hardly those set by messages.
-    if (!this.ended) this.#beatLater();
+    // In hidden pages, browsers throttle timers that are set by timers much more than those set by messages.
+    if (!this.ended) this.#scheduleBeat();
   }
 }

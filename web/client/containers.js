@@ -1,5 +1,5 @@
-// State containers (Vue's ref, Svelte's $state, Solid's and MobX's stores) wrap what is put into them in proxies.
-// Private fields cannot be reached through a proxy, and a proxy of a row is not that row.
+// State containers (Vue's ref, Svelte's $state, Solid's and MobX's stores) wrap their contents in proxies. Private
+// fields are inaccessible through a proxy, and a proxy of a row is not identical to the row.
 import { sourceOf } from './shared-state.js';
 import { originalOf } from './snapshot.js';
 
@@ -24,7 +24,7 @@ export const liveRow = (x) => unwrap(originalOf(unwrap(x)));
 
 /** Returns the row, list or map of the shared state that a container's proxy stands for. @param {any} x @returns {any} */
 export function unwrap(x) {
-  while (x?.__v_raw) x = x.__v_raw; // as Vue's toRaw; the other containers leave a row's source alone
+  while (x?.__v_raw) x = x.__v_raw; // like Vue's toRaw; the other containers do not proxy a row's source
   const source = sourceOf(x);
   return source === x ? x : source.shown;
 }

@@ -8,11 +8,11 @@
  */
 
 const LATE_MS = 1_000;
-const NEVER_MS = 2 ** 31; // more than a timer takes
+const NEVER_MS = 2 ** 31; // exceeds the maximum delay of a timer
 
 /**
- * Calls fn after ms. When a page was frozen, asleep or busy, its timers run before the messages that
- * arrived meanwhile: a timer that runs late waits once more, shortly, for those.
+ * Calls fn after ms milliseconds. After a page was frozen, suspended or busy, its timers run before the messages that
+ * arrived in the meantime. So a late timer waits briefly for those.
  * @param {Env} env @param {number} ms Infinity, or anything above 24 days, means never @param {() => void} fn
  * @returns {() => void} cancels it
  */

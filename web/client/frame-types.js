@@ -1,4 +1,4 @@
-// The first byte of each frame. They are single constants, so that bundlers put in the numbers alone.
+// The first byte of each frame. They are separate constants, so that bundlers can inline them.
 
 // From clients.
 export const Hello = 0x01;

@@ -1,5 +1,5 @@
-// What the client takes from the platform. Browsers, workers, Node, React Native and game engines each lack some of
-// it, and a sandboxed frame may throw at the mere mention of a name. Other modules use only timers directly.
+// The platform APIs that the client uses. Browsers, workers, Node, React Native and game engines each lack some, and a
+// sandboxed frame may throw when a global is merely read. Other modules use only timers directly.
 
 /** Returns a global, or undefined if it is missing or forbidden. @param {string} name @returns {any} */
 export function getGlobal(name) {
@@ -24,7 +24,7 @@ export function platformEnv() {
   };
 }
 
-/** Returns a clock that counts from 0, and does not go back when the system's is set back. */
+/** Returns a clock that starts at 0 and never decreases, even if the system clock is set back. */
 function wallClock() {
   let last = Date.now(), elapsed = 0;
   return () => {
@@ -35,7 +35,7 @@ function wallClock() {
   };
 }
 
-/** Draws the name of a client instance. @returns {Uint8Array} */
+/** Generates the ID of a client instance. @returns {Uint8Array} */
 export function newInstance() {
   const bytes = new Uint8Array(16), crypto = getGlobal('crypto');
   // It has to be unique, not secret: a membership is protected by its token.
@@ -43,7 +43,7 @@ export function newInstance() {
 }
 
 /**
- * In a page, calls wake when it becomes visible or is online again, and save when it goes away.
+ * In a page, calls wake when it becomes visible or is online again, and save when it unloads.
  * @param {() => void} wake @param {() => void} save @returns {() => void} stops it
  */
 export function watchPage(wake, save) {

@@ -29,7 +29,7 @@ export class Guest {
   token(signedIn) {
     if (!this.#settled) this.#token = this.#load() || this.#token;
     if (this.#token || signedIn) return this.#token;
-    // Storing the secret before connecting lets other tabs find it. Without secure random numbers, the gateway draws one.
+    // Storing the secret before connecting lets other tabs find it. Without secure random numbers, the gateway generates one.
     const bytes = getGlobal('crypto')?.getRandomValues?.(new Uint8Array(16));
     if (!bytes) return 'new';
     this.#token = Array.from(bytes, (/** @type {number} */ b) => b.toString(16).padStart(2, '0')).join('');

@@ -2,12 +2,11 @@ import { Requests } from './requests.js';
 
 const NONE = new Uint8Array(0);
 const HEAD = 13; // bytes of an input's frame before its payload
-export const VIEW_BYTES = 9; // that a view time adds
+export const VIEW_BYTES = 9; // added by a view time
 
 /**
- * The inputs of one membership, numbered from 1 and kept until they are
- * durable. It is the only queue between client and room. Beyond its bounds the
- * oldest are given up. A room that still wants what is no longer kept is told to skip it.
+ * The inputs of one membership, numbered from 1 and buffered until they are durable. It is the only queue between
+ * client and room. Beyond its limits the oldest are dropped. If the room expects a dropped input, it gets a skip frame.
  */
 export class Inputs {
   constructor({ maxCount = 1024, maxBytes = 1 << 20 } = {}) {
@@ -17,9 +16,9 @@ export class Inputs {
     this.requests = new Requests();
     this.bytes = 0;
     this.next = 1; // number of the next input
-    this.cursor = 1; // number of the next to go over the wire
-    this.sent = 0; // the highest that has ever gone out
-    this.givenUp = 0; // the highest there was no room for
+    this.cursor = 1; // number of the next input to send
+    this.sent = 0; // the highest number that has been sent
+    this.givenUp = 0; // the highest number that was dropped because the buffer was full
     this.applied = 0;
     this.durable = 0;
   }
@@ -28,14 +27,14 @@ export class Inputs {
   get last() { return this.next - 1; }
 
   /**
-   * Keeps a payload, and returns its number. One with a key in latest replaces the one before it with that key,
-   * unless an input without a key came between: that is applied with what was the latest then.
+   * Buffers a payload, and returns its number. An input with a key in latest replaces the previous one with that key,
+   * unless an input without a key came between them, which must see the earlier value.
    */
   push(payload, { latest, request, view } = {}) {
     let i = latest === undefined ? -1 : this.kept.length - 1;
     while (i >= 0 && this.kept[i].latest !== latest) i = this.kept[i].latest === undefined ? -1 : i - 1;
     const old = this.kept[i];
-    if (old?.n > this.sent) { // nobody has seen its number
+    if (old?.n > this.sent) { // it was never sent, so its number can be reused
       this.bytes += payload.length - old.payload.length;
       Object.assign(old, { payload, view });
       return old.n;
@@ -44,7 +43,7 @@ export class Inputs {
     return this.#keep({ n: this.next, payload, latest, request, view });
   }
 
-  /** Adds the end of the membership, behind all inputs. */
+  /** Queues a leave after all inputs. */
   pushLeave() { return this.#keep({ n: this.next, payload: new Uint8Array(0), leave: true }); }
 
   #keep(entry) {
@@ -58,22 +57,22 @@ export class Inputs {
     return entry.n;
   }
 
-  /** No longer keeps the i-th that is kept. */
+  /** Removes the input at index i of the buffer. */
   drop(i) { this.bytes -= this.kept.splice(i, 1)[0].payload.length; }
 
-  /** No longer keeps number n. */
+  /** Removes the input with number n. */
   forget(n) {
     const i = this.kept.findIndex((input) => input.n === n);
     if (i >= 0) this.drop(i);
   }
 
-  /** Takes an ack. Both counters never decrease within an epoch. */
+  /** Applies an ack. Neither counter decreases within an epoch. */
   acknowledge(applied, durable) {
     this.applied = Math.max(this.applied, applied);
     this.#settle(durable);
   }
 
-  /** Takes what the room's owner has. After a restore that may be less than before. */
+  /** Applies the counters of the room's host. After a restore they may be lower than before. */
   attach(applied, durable) {
     this.applied = applied;
     this.#settle(durable);
@@ -81,8 +80,7 @@ export class Inputs {
     this.rewind(applied + 1);
   }
 
-  // The room has inputs of this instance that this page did not send: a page that had it before did.
-  // Goes on behind them.
+  // Continues after the inputs that an earlier page sent under the same instance ID.
   #adopt(next) {
     this.kept = [];
     this.bytes = 0;
@@ -94,14 +92,14 @@ export class Inputs {
     while (this.kept.length > 0 && this.kept[0].n <= durable && !this.kept[0].leave) this.drop(0);
   }
 
-  /** Sends again from number n, and asks again for the answers to requests before it. */
+  /** Resends from number n, and requests the responses to earlier requests again. */
   rewind(n) {
     if (n < 1 || n > this.next) return;
     this.cursor = n;
     this.requests.ask(n);
   }
 
-  // Where the next to send is, or the one behind a gap.
+  // The index of the next input to send or, if that was dropped, of the first one after it.
   get #at() {
     let i = this.kept.length;
     while (i > 0 && this.kept[i - 1].n >= this.cursor) i -= 1;

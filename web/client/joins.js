@@ -8,8 +8,8 @@ import { deadline } from './deadline.js';
 export const abortReason = (signal) => signal?.reason ?? Object.assign(new Error('the join was canceled'), { name: 'AbortError' });
 
 /**
- * Holds the joins that wait for one membership. There may be several, for instance when a page
- * runs an effect twice, and each can be cancelled by itself.
+ * Holds the joins that wait for one membership. There may be several, for example when a page runs an effect twice, and
+ * each can be canceled separately.
  */
 export class PendingJoins {
   /** @type {Set<PendingJoin>} */
@@ -23,8 +23,8 @@ export class PendingJoins {
    * @param {AbortSignal} [options.signal]
    * @param {number} [options.timeout]
    * @param {import('./deadline.js').Env} options.env
-   * @param {() => string} options.why returns what stands in the way
-   * @param {() => void} options.cancelled is called when a join was given up
+   * @param {() => string} options.why returns the cause of a timeout
+   * @param {() => void} options.cancelled is called when a join is canceled or times out
    * @returns {Promise<Room>}
    */
   add({ signal, timeout, env, why, cancelled }) {
@@ -39,7 +39,7 @@ export class PendingJoins {
     });
   }
 
-  /** Gives the room to all joins, and returns their number. @param {Room} room */
+  /** Resolves all joins with the room, and returns their number. @param {Room} room */
   resolve(room) { return this.#settle((join) => join.resolve(room)); }
 
   /** @param {LimpetError} err */

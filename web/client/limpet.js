@@ -5,7 +5,7 @@ export { SUBPROTOCOL } from './codec.js';
 export { VERSION } from './version.js';
 import { Client } from './client.js';
 
-/** Connects to a gateway, or to whichever of several answers: in a page, to the server that it came from. */
+/** Connects to a gateway, or to any reachable one of several. In a page, the default is the page's own server. */
 export function connect(urls = '/', options) {
   const onlyOptions = options === undefined && String(urls) === '[object Object]'; // not a URL object, or a list
   return onlyOptions ? new Client('/', urls) : new Client(urls, options);

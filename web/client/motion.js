@@ -1,17 +1,17 @@
-// How the numbers of a row get from one state to the next: straight, around a range, or by a jump.
+// How a row's numbers move from one state to the next: linearly, wrapping around a range, or by a jump.
 
 const ANGLES = new Map([['radians', 2 * Math.PI], ['degrees', 360]]);
 
-// Where the game declares no teleports, a step is a jump if it is this many times faster than the usual ones.
+// If the game declares no teleports, a step is a jump if it is this many times faster than usual.
 const JUMP = 5;
 const JUMP_BACK = 2.5; // against the direction of the last step, as at the edge of a world that wraps
 const JUMP_ALONG = 1.5; // while another number of the row jumps
 const HALF_LIFE_MS = 30_000; // of movement, for a speed that is no longer reached
 
 /**
- * @typedef {object} Kind what rows of one kind have in common
- * @property {string[][]} ways to the numbers that glide
- * @property {{speed: number, at: number}[]} usual each number's top speed over two steps in a row, and when it last moved
+ * @typedef {object} Kind what rows of one type have in common
+ * @property {string[][]} fieldPaths to the interpolated numbers
+ * @property {{speed: number, at: number}[]} usual each number's top speed over two consecutive steps, and when it last moved
  */
 /** @typedef {{min?: number, size: number}} Range without min, an angle: any multiple of its size may be added */
 
@@ -27,7 +27,7 @@ function rangeOf(name, wrap) {
 export class Motion {
   /** @type {Range[]} by number */
   #ranges = [];
-  /** @type {string | false | undefined} the field that changes with a teleport; undefined if the game does not say */
+  /** @type {string | false | undefined} the field that changes with a teleport; undefined if the game declares none */
   #teleport;
   /** @type {unknown} that field's last value */
   #count;
@@ -39,9 +39,9 @@ export class Motion {
   /** @param {Kind} kind */
   constructor(kind) { this.#kind = kind; }
 
-  /** Takes what the game declares. @param {import('./limpet.js').SmoothOptions} options @param {any} row */
+  /** Validates and applies the game's options. @param {import('./limpet.js').SmoothOptions} options @param {any} row */
   declare(options, row) {
-    const { wrap = {}, teleport, ...others } = options, names = this.#kind.ways.map((way) => way.join('.'));
+    const { wrap = {}, teleport, ...others } = options, names = this.#kind.fieldPaths.map((fieldPath) => fieldPath.join('.'));
     for (const name in others) throw new TypeError(`smooth: unknown option ${name}: want wrap or teleport`);
     /** @type {Range[]} */
     const ranges = [];
@@ -57,7 +57,10 @@ export class Motion {
     this.#teleport = teleport;
   }
 
-  /** Returns the shortest way between two values of number i; 0 if there is none. @param {number} i @param {number} from @param {number} to */
+  /**
+   * Returns the shortest distance between two values of number i, or 0 if it is not finite.
+   * @param {number} i @param {number} from @param {number} to
+   */
   distance(i, from, to) {
     const d = to - from, size = this.#ranges[i]?.size;
     if (!Number.isFinite(d)) return 0;
@@ -71,7 +74,7 @@ export class Motion {
   }
 
   /**
-   * Tells which numbers jump when the row changes.
+   * Reports which numbers jump when the row changes.
    * @param {any} row @param {number[]} was @param {number[]} is @param {number} ms that the change took
    * @param {number} [now] given if it is a step of the row's movement, and not a correction
    */
@@ -83,10 +86,10 @@ export class Motion {
     return jumps.map((jump, i) => jump || !Number.isFinite(is[i] - was[i]) && !Object.is(is[i], was[i]));
   }
 
-  /** @param {number[]} speeds @param {boolean} moving whether this step follows the last one without a rest */
+  /** @param {number[]} speeds @param {boolean} moving whether this step follows the last one without a pause */
   #guess(speeds, moving) {
     const last = this.#last;
-    const ratios = speeds.map((v, i) => { // NaN while nothing is usual
+    const ratios = speeds.map((v, i) => { // NaN until a usual speed is known
       const continues = moving && v / last[i] > 0 && v / last[i] < 2;
       return v === 0 || continues ? 0 : Math.abs(v / (this.#kind.usual[i]?.speed ?? last[i]));
     });
@@ -96,7 +99,7 @@ export class Motion {
   }
 
   /**
-   * Neither a jump nor a single fast step raises what is usual, however many there are.
+   * Updates the usual speeds. Jumps and isolated fast steps never raise them.
    * @param {number[]} speeds @param {boolean[]} jumps @param {number} now
    */
   #learn(speeds, jumps, now) {

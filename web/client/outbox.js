@@ -2,7 +2,7 @@ import { encode } from './codec.js';
 import { Pace } from './pace.js';
 
 const SEND_AHEAD = 256 << 10; // bytes that may wait in the socket before sending pauses
-const SOON_MS = 20; // the shortest pause
+const MIN_PAUSE_MS = 20; // the shortest pause
 
 /**
  * The part of a room that an outbox uses.
@@ -12,8 +12,8 @@ const SOON_MS = 20; // the shortest pause
  */
 
 /**
- * Sends the frames of one connection: requests at once, inputs no faster than the gateway allows and the
- * socket takes them, one of each room in turn.
+ * Sends the frames of one connection. Control frames are sent immediately. Inputs are sent round-robin by room, no
+ * faster than the gateway and the socket allow.
  */
 export class Outbox {
   #socket;
@@ -53,10 +53,10 @@ export class Outbox {
     if (this.#timer !== null) this.#flush();
   }
 
-  /** Holds inputs back for at least ms, after a complaint of the gateway. @param {number} ms */
-  rest(ms) { this.#pace.rest(this.#env.now(), ms, this.ping()); }
+  /** Pauses inputs for at least ms milliseconds, after the gateway has reported a rate limit. @param {number} ms */
+  pause(ms) { this.#pace.pause(this.#env.now(), ms, this.ping()); }
 
-  /** Sends a room's inputs, now or when their turn comes. @param {Sender} room */
+  /** Sends a room's inputs, immediately or in its turn. @param {Sender} room */
   queue(room) {
     this.#rooms.add(room);
     if (this.#timer === null) this.#flush();
@@ -65,24 +65,24 @@ export class Outbox {
   #flush() {
     this.#env.clearTimeout(this.#timer);
     this.#timer = null;
-    for (const room of this.#rooms) { // one that is added again comes up again, behind the others
+    for (const room of this.#rooms) { // a room that is added again is visited again, after the others
       const size = room._due;
       const ms = size > 0 ? this.#wait(size) : 0;
       if (ms > 0) {
-        this.#timer = this.#env.setTimeout(() => this.#flush(), Math.max(ms, SOON_MS));
+        this.#timer = this.#env.setTimeout(() => this.#flush(), Math.max(ms, MIN_PAUSE_MS));
         return;
       }
       this.#rooms.delete(room);
       if (size === 0) continue;
       this.#rooms.add(room);
       this.send(room._take());
-      if (this.#pace.asks) this.ping();
+      if (this.#pace.needsPing) this.ping();
     }
   }
 
   /** @param {number} size */
   #wait(size) {
-    if ((this.#socket.bufferedAmount ?? 0) >= SEND_AHEAD) return SOON_MS;
+    if ((this.#socket.bufferedAmount ?? 0) >= SEND_AHEAD) return MIN_PAUSE_MS;
     return this.#pace.wait(this.#env.now(), size);
   }
 

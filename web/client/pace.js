@@ -1,60 +1,56 @@
-const SHARE = 0.9; // of the allowed pace that is used
-const SLOWER_MS = 10_000; // at half of that after a complaint of the gateway
-const CALM_MS = 1_000; // after the gateway has read everything that was too fast
+const SHARE = 0.9; // the fraction of the allowed rate that is used
+const SLOWER_MS = 10_000; // time at half that rate after exceeding the rate limit
+const COOLDOWN_MS = 1_000; // pause after the gateway has read the excess
 
-/** Limits frames or bytes: to a rate, with up to one second's worth at once. */
-class Budget {
-  /** @param {number} rate a second */
+/** A token bucket for frames or bytes, with a burst of one second. */
+class TokenBucket {
+  /** @param {number} rate per second */
   constructor(rate) { this.rate = this.left = rate; }
 
   /** @param {number} seconds */
   refill(seconds) { this.left = Math.min(this.rate, this.left + seconds * this.rate); }
 
   /** Returns how many seconds it takes until n can be sent. @param {number} n */
-  lacks(n) { return (Math.min(n, this.rate) - this.left) / this.rate; }
+  delay(n) { return (Math.min(n, this.rate) - this.left) / this.rate; }
 
-  /** Returns n as a share of what may be in transit. @param {number} n */
+  /** Returns n as a fraction of what may be in transit. @param {number} n */
   part(n) { return n / (SHARE * this.rate); }
 }
 
 /**
- * Keeps what one connection sends below the rate that its gateway allows, with up to two seconds'
- * worth at once. After a stall, a network delivers at once what was sent meanwhile. So pings tell
- * how much has arrived, and less than a second's worth is kept in transit: it may arrive together
- * with the next second's. Times are in milliseconds.
+ * Keeps a connection below its gateway's rate limit, which allows a burst of two seconds. After a stall, a network
+ * delivers its backlog in a burst. So pings measure how much has arrived, and less than one second's worth is kept in
+ * transit, because it may arrive together with the next second's. Times are in milliseconds.
  */
 export class Pace {
-  #frames = new Budget(100); // what gateways allow by default, less a margin;
-  #bytes = new Budget(48 << 10); // those of minor versions below 2 don't tell
+  #frames = new TokenBucket(100); // the gateways' default limits, less a margin,
+  #bytes = new TokenBucket(48 << 10); // for those before minor version 2, which do not announce theirs
   #sent = { frames: 0, bytes: 0 };
   /** @type {?{frames: number, bytes: number}} what had been sent before the last ping that was answered */
   #arrived = null;
-  /** @type {?{echo: number, sent: {frames: number, bytes: number}}} a ping without an answer, and what was sent before it */
-  #asked = null;
-  #restsUntil = -Infinity;
-  /** @type {?number} the echo of a ping whose answer ends the rest */
-  #restsFor = null;
+  /** @type {?{echo: number, sent: {frames: number, bytes: number}}} an unanswered ping, and what was sent before it */
+  #pendingPing = null;
+  #pausedUntil = -Infinity;
+  /** @type {?number} the echo of a ping whose pong ends the pause */
+  #resumeEcho = null;
   #at;
 
   /** @param {number} now */
   constructor(now) { this.#at = now; }
 
-  /** @param {{frameRate: number, byteRate: number}} welcome what the gateway allows a second; 0 if it does not tell */
+  /** @param {{frameRate: number, byteRate: number}} welcome the gateway's limits per second; 0 if unknown */
   learn({ frameRate, byteRate }) {
-    if (frameRate > 0) this.#frames = new Budget(frameRate);
-    if (byteRate > 0) this.#bytes = new Budget(byteRate);
+    if (frameRate > 0) this.#frames = new TokenBucket(frameRate);
+    if (byteRate > 0) this.#bytes = new TokenBucket(byteRate);
   }
 
-  /**
-   * Returns how long a frame has to wait; 0 if it may go now.
-   * @param {number} now @param {number} size in bytes
-   */
+  /** Returns how long a frame must wait, or 0 if it may be sent now. @param {number} now @param {number} size in bytes */
   wait(now, size) {
     this.#refill(now);
-    if (now < this.#restsUntil) return this.#restsUntil - now;
-    if (this.#restsFor !== null) return 1_000; // or until that pong
+    if (now < this.#pausedUntil) return this.#pausedUntil - now;
+    if (this.#resumeEcho !== null) return 1_000; // or until that pong
     if (this.#inTransit() > 0 && this.#inTransit(1, size) > 1) return 1_000; // or until the next pong
-    return Math.max(0, Math.ceil(Math.max(this.#frames.lacks(1), this.#bytes.lacks(size)) / this.#share(now) * 1_000));
+    return Math.max(0, Math.ceil(Math.max(this.#frames.delay(1), this.#bytes.delay(size)) / this.#share(now) * 1_000));
   }
 
   /**
@@ -69,42 +65,42 @@ export class Pace {
   }
 
   /** True when it is time for a ping, to learn how much has arrived. */
-  get asks() { return !this.#asked && this.#inTransit() > 0.5; }
+  get needsPing() { return !this.#pendingPing && this.#inTransit() > 0.5; }
 
   /** @param {number} echo of a ping that is sent now */
-  pinged(echo) { this.#asked ??= { echo, sent: this.#sent }; }
+  pinged(echo) { this.#pendingPing ??= { echo, sent: this.#sent }; }
 
-  /** @param {number} now @param {number} echo of a ping that was answered, so that all before it has arrived */
+  /** @param {number} now @param {number} echo of a ping that was answered, so everything sent before it has arrived */
   ponged(now, echo) {
-    if (this.#restsFor === echo) this.rest(now, CALM_MS, null);
-    if (this.#asked?.echo !== echo) return;
-    this.#arrived = this.#asked.sent;
-    this.#asked = null;
+    if (this.#resumeEcho === echo) this.pause(now, COOLDOWN_MS, null);
+    if (this.#pendingPing?.echo !== echo) return;
+    this.#arrived = this.#pendingPing.sent;
+    this.#pendingPing = null;
   }
 
   /**
-   * Holds everything back after a complaint of the gateway, for at least ms and until it has read
-   * what was too fast. After that, goes on more slowly for a while.
+   * Pauses after the gateway has reported a rate limit, for at least ms milliseconds and until it has read the excess.
+   * Then continues at a lower rate for a while.
    * @param {number} now @param {number} ms @param {?number} echo of a ping that is sent now
    */
-  rest(now, ms, echo) {
-    this.#restsUntil = Math.max(this.#restsUntil, now + ms);
-    this.#restsFor = this.#arrived && echo;
+  pause(now, ms, echo) {
+    this.#pausedUntil = Math.max(this.#pausedUntil, now + ms);
+    this.#resumeEcho = this.#arrived && echo;
     this.#frames.left = this.#bytes.left = 0;
   }
 
   /** @param {number} now */
-  #share(now) { return now < this.#restsUntil + SLOWER_MS ? SHARE / 2 : SHARE; }
+  #share(now) { return now < this.#pausedUntil + SLOWER_MS ? SHARE / 2 : SHARE; }
 
   /** @param {number} now */
   #refill(now) {
-    const seconds = Math.max(0, now - Math.max(this.#at, this.#restsUntil)) / 1_000 * this.#share(now);
+    const seconds = Math.max(0, now - Math.max(this.#at, this.#pausedUntil)) / 1_000 * this.#share(now);
     this.#at = now;
     this.#frames.refill(seconds);
     this.#bytes.refill(seconds);
   }
 
-  /** The share in use of what may be in transit, with this much more; 0 before the first pong. */
+  /** The fraction of the transit limit that would be in use with this much more; 0 before the first pong. */
   #inTransit(frames = 0, bytes = 0) {
     if (!this.#arrived) return 0;
     return Math.max(this.#frames.part(this.#sent.frames - this.#arrived.frames + frames), this.#bytes.part(this.#sent.bytes - this.#arrived.bytes + bytes));

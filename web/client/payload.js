@@ -3,8 +3,8 @@ import { encodeText } from './utf8.js';
 const HINTS = new Map([['Blob', 'its bytes: await blob.arrayBuffer()'], ['File', 'its bytes: await file.arrayBuffer()'], ['Promise', 'its result: await it']]);
 
 /**
- * Encodes a value in memory of its own: bytes as they are, text as UTF-8, the rest as JSON. Throws a
- * TypeError that names what JSON would silently leave out.
+ * Encodes a value into a new buffer: bytes unchanged, strings as UTF-8, everything else as JSON. Throws a TypeError
+ * that names anything that JSON would silently drop.
  * @param {any} data
  * @returns {Uint8Array}
  */
@@ -13,15 +13,15 @@ export function payloadOf(data) {
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice();
   if (isBytes(data)) return new Uint8Array(data).slice();
   const text = JSON.stringify(data, (key, value) => {
-    if (typeof value === 'bigint' || isLost(value)) throw refusal(value, key);
+    if (typeof value === 'bigint' || isLost(value)) throw unsendable(value, key);
     return value;
   });
-  if (text === undefined) throw refusal(data);
+  if (text === undefined) throw unsendable(data);
   return encodeText(text);
 }
 
 /** @param {any} data */
-export const isBytes = (data) => ArrayBuffer.isView(data) || /^(Shared)?ArrayBuffer$/.test(className(data)); // of any window
+export const isBytes = (data) => ArrayBuffer.isView(data) || /^(Shared)?ArrayBuffer$/.test(className(data)); // from any realm
 
 /** @param {any} value */
 const className = (value) => Object.prototype.toString.call(value).slice(8, -1);
@@ -37,7 +37,7 @@ function isLost(value) {
 }
 
 /** @param {any} value @param {string} [key] */
-function refusal(value, key) {
+function unsendable(value, key) {
   const what = typeof value === 'object' ? className(value) : typeof value;
   const name = value === undefined ? 'undefined' : `${/^[aeiou]/i.test(what) ? 'an' : 'a'} ${what}`;
   return new TypeError(`${name} can't be sent${key ? ` (${key})` : ''}: want ${HINTS.get(what) ?? 'bytes, text, or a JSON value'}`);

@@ -1,5 +1,4 @@
-// Keeps what a reload needs to resume a membership. Goes on without if the storage refuses (private mode,
-// full).
+// Stores what a reload needs to resume a membership. Storage errors (private mode, quota) are ignored.
 
 /** @param {Storage} storage @param {string} key */
 export function memo(storage, key) {

@@ -6,20 +6,20 @@ import { connect as connectToPage, LimpetError } from './limpet.js';
 /** @typedef {import('./limpet.js').Client} Client */
 /** @typedef {import('./limpet.js').JoinOptions} JoinOptions */
 /** @typedef {import('./limpet.js').Room<any>} Room */
-/** @typedef {{state: string, room: Room | null, error: LimpetError | null, rejoin: () => void}} Seen what components see of a membership */
+/** @typedef {{state: string, room: Room | null, error: LimpetError | null, rejoin: () => void}} Seen a membership as components see it */
 /** @typedef {import('./react.js').Rooms} Rooms */
 
-const IDLE_MS = 5_000; // a connection that no component needs: the next one may, and what is left has to be told
+const IDLE_MS = 5_000; // until an unused connection closes: another component may need it, and leaves must be sent
 const BAD_REQUEST = 101;
 /** @type {Seen} */
 const JOINING = { state: 'joining', room: null, error: null, rejoin: () => {} };
 /** @type {Rooms} */
 const NO_ROOMS = { rooms: null, error: null };
 
-/** A mistake of the page, such as an invalid URL, is shown as a refusal, too. @param {any} err @returns {LimpetError} */
-const refusal = (err) => (err instanceof LimpetError ? err : new LimpetError(BAD_REQUEST, err?.message));
+/** Converts a programming error, such as an invalid URL, into a rejection. @param {any} err @returns {LimpetError} */
+const toLimpetError = (err) => (err instanceof LimpetError ? err : new LimpetError(BAD_REQUEST, err?.message));
 
-/** The part of an AbortController and its signal that a join uses, which not every platform has. */
+/** The part of AbortController and AbortSignal that a join uses. Some platforms lack them. */
 class Cancellation {
   /** @type {Set<() => void>} */
   #listeners = new Set();
@@ -37,7 +37,7 @@ class Cancellation {
   }
 }
 
-/** A client for as long as components need it. */
+/** Owns a client for as long as components need it. */
 class Connection {
   #connect;
   /** @type {Client | undefined} */
@@ -45,23 +45,23 @@ class Connection {
   #users = 0;
   /** @type {any} */
   #idle;
-  /** By what was asked for. @type {Map<string, Membership>} */
+  /** By the arguments of the join. @type {Map<string, Membership>} */
   memberships = new Map();
-  /** What to call when there is another client after one that had ended. @type {Set<() => void>} */
+  /** Called when a new client replaces one that has closed. @type {Set<() => void>} */
   renewed = new Set();
 
   /** @param {() => Client} connect */
   constructor(connect) { this.#connect = connect; }
 
-  /** The client: another one after an end like that by an invalid token. */
+  /** The client. It is replaced if it has closed, for example because of an invalid token. */
   get client() {
     if (this.#client?.state !== 'closed') return this.#client ??= this.#connect();
     this.#client = this.#connect();
-    if (this.#client.state !== 'closed') for (const tell of [...this.renewed]) soon(tell);
+    if (this.#client.state !== 'closed') for (const notify of [...this.renewed]) soon(notify);
     return this.#client;
   }
 
-  /** Keeps the client. Returns a function to call once it is needed no more. */
+  /** Keeps the client open. Returns a function that releases it. */
   use() {
     clearTimeout(this.#idle);
     this.#users += 1;
@@ -72,11 +72,11 @@ class Connection {
   }
 }
 
-/** A membership that components share, from when the first one asks for it until the last one is gone. */
+/** A membership that components share, from when the first one mounts until the last one unmounts. */
 class Membership {
-  /** The components: what to call when something has changed, and their options. @type {Map<() => void, () => JoinOptions>} */
+  /** Each component's change callback and options. @type {Map<() => void, () => JoinOptions>} */
   #users = new Map();
-  #over = new Cancellation();
+  #cancellation = new Cancellation();
   #connection;
   #join;
   seen = JOINING;
@@ -85,8 +85,8 @@ class Membership {
   constructor(connection, join) {
     this.#connection = connection;
     this.#join = join;
-    this.#over.addEventListener('abort', connection.use());
-    soon(() => this.#begin()); // then all components of a render are there
+    this.#cancellation.addEventListener('abort', connection.use());
+    soon(() => this.#begin()); // by then all components of a render have subscribed
   }
 
   /** @param {() => void} changed @param {() => JoinOptions} options @param {() => void} ended */
@@ -94,16 +94,16 @@ class Membership {
     this.#users.set(changed, options);
     return () => {
       this.#users.delete(changed);
-      soon(() => { // StrictMode is back by then, or another component has taken over
-        if (this.#users.size > 0 || this.#over.aborted) return;
+      soon(() => { // by then StrictMode has remounted, or another component has subscribed
+        if (this.#users.size > 0 || this.#cancellation.aborted) return;
         ended();
-        this.#over.abort();
+        this.#cancellation.abort();
       });
     };
   }
 
   async #begin() {
-    const signal = this.#over;
+    const signal = this.#cancellation;
     if (this.#users.size === 0) return;
     try {
       const options = [...this.#users.values()].map((of) => of());
@@ -117,7 +117,7 @@ class Membership {
       signal.addEventListener('abort', () => room.leave());
       if (signal.aborted) room.leave();
     } catch (err) {
-      this.#show({ state: 'refused', room: null, error: refusal(err), rejoin: this.#rejoin });
+      this.#show({ state: 'refused', room: null, error: toLimpetError(err), rejoin: this.#rejoin });
     }
   }
 
@@ -142,7 +142,7 @@ export function LimpetProvider({ connect, children }) {
   return createElement(Context.Provider, { value: connection }, children);
 }
 
-/** Returns a function that gives what was last rendered. @template T @param {T} value */
+/** Returns a function that returns the most recently rendered value. @template T @param {T} value */
 function useLatest(value) {
   const latest = useRef(value);
   useEffect(() => { latest.current = value; });
@@ -157,7 +157,7 @@ export function useRoom(kind, name, options = {}) {
     const { memberships } = connection;
     let membership = memberships.get(key);
     if (!membership) {
-      membership = new Membership(connection, (client, said) => client.join(kind, name, said));
+      membership = new Membership(connection, (client, joinOptions) => client.join(kind, name, joinOptions));
       memberships.set(key, membership);
     }
     return membership.add(changed, latest, () => memberships.delete(key));
@@ -189,7 +189,10 @@ export function useShared(room, pick) {
 
 const never = () => () => {};
 
-/** Reports whether two values hold the same. Of other than plain data, each value is its own. @param {any} a @param {any} b @returns {boolean} */
+/**
+ * Reports whether two values are deeply equal. Anything but plain data is compared by identity.
+ * @param {any} a @param {any} b @returns {boolean}
+ */
 function same(a, b) {
   if (Object.is(a, b)) return true;
   const of = a && b && typeof a === 'object' && Object.getPrototypeOf(a);
@@ -216,7 +219,7 @@ export function useRooms(kind, options = {}) {
     try {
       stop = connection.client.watch(kind, options, (list) => show({ ...list, error: null }), (error) => show({ rooms: null, error }));
     } catch (err) {
-      show({ rooms: null, error: refusal(err) });
+      show({ rooms: null, error: toLimpetError(err) });
     }
     const again = () => setTurn({});
     connection.renewed.add(again);

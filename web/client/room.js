@@ -9,24 +9,23 @@ import { PendingJoins } from './joins.js';
 import { checkNames } from './names.js';
 import { payloadOf } from './payload.js';
 import { Sharing } from './sharing.js';
-import { Unheard } from './unheard.js';
+import { EventBuffer } from './event-buffer.js';
 import { View } from './view.js';
 
 const MAX_JOIN_DATA = 4 << 10;
-const FIRST_STATE_MS = 100; // for state behind a gateway that doesn't say whether the room shares
-const STATE_MS = 1_000; // the same where it has
-const STUCK_MS = 5_000; // without an ack for what was sent: send it again
+const FIRST_STATE_MS = 100; // timeout for the first state, if the gateway does not report whether the room shares any
+const STATE_MS = 1_000; // the same, after the join has resolved
+const ACK_TIMEOUT_MS = 5_000; // without an ack, inputs are resent after this time
 const EVENTS = ['message', 'latest', 'ephemeral', 'ack', 'dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store',
   'failed', 'skipped', 'led', 'notice', 'left', 'error'];
-const FORGIVEN_EVERY = 10_000; // ms between requests for full state after missed messages
-const SHARES_SINCE = 2; // minor version; so do rooms answer requests
+const RESYNC_INTERVAL_MS = 10_000; // ms between requests for full state after missed messages
+const SHARES_SINCE = 2; // the minor version that added shared state and requests
 const TIMED_SINCE = 3, SPECTATORS_SINCE = 3;
 
 const equal = (a, b) => a.length === b.length && a.every((v, i) => v === b[i]);
 
 /**
- * One membership of one room. It outlives connections: members whose names
- * start with an underscore belong to the client that made it.
+ * A membership in a room. It outlives connections. Properties that start with an underscore are private to the package.
  */
 export class Room extends View {
   constructor(link, { kind, name, mode, filter, data, memo, saved, limits }) {
@@ -35,7 +34,7 @@ export class Room extends View {
     this.kind = kind;
     this.name = name;
     this.member = 0;
-    this.state = 'joining'; // then 'joined', 'dropped' in between, 'left' at the end
+    this.state = 'joining'; // then 'joined', 'dropped' while reconnecting, and finally 'left'
     this.host = '';
     this.epoch = 0;
     this.incarnation = 0;
@@ -51,40 +50,40 @@ export class Room extends View {
     this._limits = limits;
     this._inputs = new Inputs(limits);
     this._at = { epoch: 0, seq: 0 }; // the last reliable message delivered
-    this._got = 0; // the last one received: it may wait for its state
+    this._received = 0; // the last one received, which may be waiting for its state
     this._count = 0;
     this._token = null;
-    this._ref = 0; // of the request under way
+    this._ref = 0; // of the request in flight
     this._overlaps = false; // that request was sent while another room of the kind was being joined or left
     this._handle = null;
     this._expected = { n: 0, at: -Infinity };
-    this._forgiven = -Infinity;
+    this._resyncedAt = -Infinity;
     this._fresh = false;
     this._joins = new PendingJoins();
     this._sharers = 0; // joins that received this room in the current turn
-    this._unheard = new Unheard();
-    this._holding = null; // the timer that will deliver waiting events; 0 until whoever awaits the join has the room
-    this._begun = false; // then it has it
+    this._unheard = new EventBuffer();
+    this._holding = null; // the timer that delivers buffered events; 0 until the join has resolved
+    this._begun = false; // the join has resolved
     this._sharing = new Sharing((event, value) => this._deliver(event, value));
     this.shared = this._sharing.shown;
-    this._next = null; // where the room has led the member, until that shows its state
-    this._said = { kind, name, _data: this._data }; // what the page asked for, in case a saved membership is over
+    this._next = null; // the destination of a transfer, until its state arrives
+    this._requested = { kind, name, _data: this._data }; // the join's arguments, in case a saved membership has ended
     if (saved) this._restore(saved);
   }
 
-  // Vue makes no proxy of an object with a tag of its own.
+  // Vue does not proxy an object with a custom tag.
   get [Symbol.toStringTag]() { return 'LimpetRoom'; }
 
   get id() { return `${this.kind}/${this.name}`; }
   get seq() { return this._at.seq; }
   get applied() { return this._inputs.applied; }
   get durable() { return this._inputs.durable; }
-  /** The number that the next send will take. */
+  /** The number of the next input. */
   get nextInput() { return this._inputs.next; }
-  /** How many inputs are kept because they are not durable yet. */
+  /** The number of inputs that are buffered because they are not durable yet. */
   get kept() { return this._inputs.kept.length; }
 
-  /** Sends one input and returns its number. While there is no connection it is kept and sent later. */
+  /** Sends an input and returns its number. Without a connection, it is buffered and sent later. */
   send(data, { latest, viewTime } = {}) {
     const view = this._viewTime(viewTime);
     const payload = this._payload(arguments.length === 0 ? '' : data, this._link.inputLimit - (view ? VIEW_BYTES : 0));
@@ -94,7 +93,7 @@ export class Room extends View {
     return n;
   }
 
-  /** Sends an input that the room answers. Resolves with the answer, or rejects with why there is none. */
+  /** Sends a request (RPC). Resolves with the room's response, or rejects with a LimpetError. */
   request(data, { viewTime } = {}) {
     return new Promise((resolve, reject) => {
       const view = this._viewTime(viewTime);
@@ -104,11 +103,11 @@ export class Room extends View {
     });
   }
 
-  _payload(data, most) {
+  _payload(data, max) {
     if (this.state === 'left' || this._leaving) throw new LimpetError(300, 'the membership has ended');
     if (this._mode === 'spectate') throw new LimpetError(108, 'spectators cannot send');
     const payload = payloadOf(data);
-    if (payload.length > most) throw new RangeError(`input of ${payload.length} bytes: want at most ${most}`);
+    if (payload.length > max) throw new RangeError(`input of ${payload.length} bytes: want at most ${max}`);
     return payload;
   }
 
@@ -122,26 +121,26 @@ export class Room extends View {
     if (!this._leaving) {
       this._leaving = new Promise((resolve) => { this.once('left', resolve); });
       this._memo?.clear();
-      if (this._token) { this._inputs.pushLeave(); this._pump(); } else this._over(300, '');
+      if (this._token) { this._inputs.pushLeave(); this._pump(); } else this._end(300, '');
     }
     return this._leaving;
   }
 
-  /** Listens. Events that waited for a listener are delivered in the next turn, in order. */
+  /** Adds a listener. Buffered events are delivered in the next turn of the event loop, in order. */
   on(event, fn) {
     const off = super.on(event, fn);
     if (this._unheard.size > 0 || this._unheard.lost) this._hold();
     return off;
   }
 
-  /** Delivers an event, or keeps it until somebody listens. */
+  /** Delivers an event, or buffers it until it has a listener. */
   emit(event, value) {
     this._unheard.syncs = this._holding !== null;
     if (this._holding === null && this.listens(event)) super.emit(event, value);
     else if (this._holding !== null || this._unheard.waits(event, value)) this._unheard.add(event, value);
   }
 
-  // Events wait for the next turn, so that all listeners added in this one hear them in order.
+  // Defers events to the next turn, so that all listeners added in this one receive them in order.
   _hold() { this._holding ??= this._link.env.setTimeout(() => this._release(), 0); }
 
   _release() {
@@ -149,7 +148,7 @@ export class Room extends View {
     this._unheard.release((event) => this.listens(event), (event, value) => super.emit(event, value));
     if (this._unheard.lost && this.listens('message')) {
       this._unheard.lost = false;
-      this._renew('too many messages arrived before a listener was added');
+      this._resync('too many messages arrived before a listener was added');
     }
     if (this._sharers === 0) return;
     this._sharers = 0;
@@ -161,8 +160,8 @@ export class Room extends View {
     return this._joins.add({ signal, timeout, env: this._link.env, why: () => this._link.why, cancelled: () => this._abandon() });
   }
 
-  // Ends a membership that no join waits for any more. A request that was sent is left to its answer,
-  // which another join may use.
+  // Ends a membership whose joins were all canceled. A request in flight is left to complete, because another join may
+  // use its response.
   _abandon() {
     if (this.member !== 0 && !this._begun && this._joins.size === 0) this.leave();
     if (this.state !== 'joining' || this._joins.size > 0 || this._ref !== 0) return false;
@@ -172,11 +171,11 @@ export class Room extends View {
     return true;
   }
 
-  // Reports whether another join asks for the same, and can share this membership. Two joins with mode any
-  // are for two rooms.
+  // Reports whether another join has the same arguments, and can share this membership. Two joins with mode any get two
+  // rooms.
   _shares(other) {
-    return !this._begun && this.state !== 'left' && !this._leaving && this._said.kind === other.kind && this._said.name === other._said.name && this._mode === other._mode &&
-      this._memo?.storage === other._memo?.storage && equal(this._said._data, other._said._data) && equal(this._filter, other._filter) &&
+    return !this._begun && this.state !== 'left' && !this._leaving && this._requested.kind === other.kind && this._requested.name === other._requested.name && this._mode === other._mode &&
+      this._memo?.storage === other._memo?.storage && equal(this._requested._data, other._requested._data) && equal(this._filter, other._filter) &&
       (this._mode !== 'any' || this._joins.size === 0);
   }
 
@@ -194,28 +193,28 @@ export class Room extends View {
     if (saved.at) this._at = saved.at;
   }
 
-  // The request that (re)opens this membership on a new connection; null if the gateway can't take it.
+  // Returns the request that joins or resumes this membership, or null if the gateway does not support it.
   _request(ref) {
     const { _data: data, kind, name } = this;
     this._ref = ref;
     if (this._mode === 'spectate' && this._link.minor < SPECTATORS_SINCE) { // it would reject a token permanently
-      this._refused(203, "the gateway's version does not support spectators", 0, () => STUCK_MS);
+      this._rejected(203, "the gateway's version does not support spectators", 0, () => ACK_TIMEOUT_MS);
       return null;
     }
     if (this._token) return encode.resume({ ref, token: this._token, ...this._at, data, ...this._sharing.at });
     if (this._filter.length === 0) return encode.join({ ref, mode: Mode[this._mode], kind, name, data });
     if (this._link.minor >= 1) return encode.find({ ref, kind, filter: this._filter, data });
-    this._over(203, "the gateway's version does not support filters");
+    this._end(203, "the gateway's version does not support filters");
     return null;
   }
 
-  // The connection is gone.
+  // Handles the loss of the connection.
   _dropped(end) {
     this._handle = null;
     this._ref = 0;
     this._stopTimers();
     this._sharing.drop();
-    this._got = this._at.seq;
+    this._received = this._at.seq;
     if (this._abandon() || this.state !== 'joined') return;
     this.state = 'dropped';
     this._droppedAt = this._link.env.now();
@@ -234,11 +233,11 @@ export class Room extends View {
     this._attach(f, !first && !this._next);
   }
 
-  // The room has led the member on to another: asks for the membership there, which begins anew. What the last room
-  // showed stays until the next one shows its own.
-  _lead({ kind, name, token }) {
-    this._sharing.goOn();
-    this._tellAck();
+  // Handles a transfer: requests the membership in the next room. The previous room's state stays visible until the
+  // next room's arrives.
+  _transfer({ kind, name, token }) {
+    this._sharing.release();
+    this._emitAck();
     this._stopTimers();
     this._inputs.requests.fail(new LimpetError(401, 'the member was transferred before the room responded'));
     this._inputs = new Inputs(this._limits);
@@ -251,8 +250,8 @@ export class Room extends View {
     this._link.request(this);
   }
 
-  // The next room is there, with its state if it shares any. That may be before the join has resolved.
-  _arrive() {
+  // Completes a transfer once the next room's state, if any, has arrived. That may be before the join has resolved.
+  _enterNextRoom() {
     const from = this.id, next = this._next;
     this._next = null;
     if (!next) return;
@@ -261,7 +260,7 @@ export class Room extends View {
     this.emit('led', { from, to: this.id });
   }
 
-  // Gives the room to whoever awaits the join. Events wait until they have added listeners.
+  // Resolves the joins. Events are deferred, so that the callers can add listeners.
   _begin() {
     if (this._begun) return;
     this._begun = true;
@@ -271,7 +270,7 @@ export class Room extends View {
     if (this._sharers === 0) this.leave();
   }
 
-  // Turns away answers of an old owner, or of another room with the same name.
+  // Rejects responses from an earlier epoch, or from another incarnation of the room.
   _isStale(f) {
     const other = this.incarnation !== 0 && f.incarnation !== this.incarnation;
     if (f.epoch >= this.epoch && !other) return false;
@@ -279,42 +278,42 @@ export class Room extends View {
     return true;
   }
 
-  // Takes over what the room's owner, a new one or the old one again, says about this membership.
-  _attach(f, tell) {
+  // Applies the host's view of this membership, after a join, a resume, a migration or a failover.
+  _attach(f, notify) {
     const moved = f.host !== this.host || f.epoch !== this.epoch;
     const before = { host: this.host, epoch: this.epoch };
-    // Asked for full state, a room answers as after a restore; in the same epoch that is a gap.
+    // A room responds to a request for full state as if it had been restored. Within one epoch that is a gap.
     const how = this._fresh && f.epoch === this.epoch && f.how === 'rewound' ? 'gap' : f.how;
     this._fresh = false;
     Object.assign(this, { host: f.host, epoch: f.epoch, incarnation: f.incarnation });
     if (f.token.length > 0) this._token = f.token;
-    const goesOn = f.how === 'resumed' && this._sharing.held.size > 0; // the position is before what is kept back
-    this._at = { epoch: f.epoch, seq: goesOn ? this._at.seq : f.seq };
-    this._got = f.seq;
+    const continues = f.how === 'resumed' && this._sharing.held.size > 0; // held messages are still to be delivered
+    this._at = { epoch: f.epoch, seq: continues ? this._at.seq : f.seq };
+    this._received = f.seq;
     this._count = f.count;
     this._inputs.attach(f.applied, f.durable);
-    this._storeRuns(true);
+    this._setStoreRunning(true);
     this._expected = { n: 0, at: -Infinity };
     this.save();
     if (how === 'rewound') this._diverge(false);
-    if (tell && moved) this.emit('moved', { host: f.host, epoch: f.epoch, from: before });
+    if (notify && moved) this.emit('moved', { host: f.host, epoch: f.epoch, from: before });
     const lost = how === 'joined' && f.from > 0; // messages that were sent while the join was retried
-    if (lost || tell && (how === 'rewound' || how === 'gap')) {
+    if (lost || notify && (how === 'rewound' || how === 'gap')) {
       this.emit(lost ? 'gap' : how, { from: f.from, to: f.to, epoch: f.epoch, host: f.host, applied: f.applied });
     }
     this._share(f.shares || this._link.minor < SHARES_SINCE && (this._sharing.shares || !this._begun), f.how === 'resumed');
     this._pump();
   }
 
-  // Waits for the state that follows, if the room shares any. Older gateways don't say whether it does.
+  // Waits for the state that follows, if the room shares any. Gateways before minor version 2 do not report that.
   _share(shares, resumed) {
     const ends = this._sharing.attached(shares, resumed);
-    if (!shares) this._arrive();
-    if (ends) this._tell();
-    this._unsure?.();
-    if (!shares) this._goOn();
+    if (!shares) this._enterNextRoom();
+    if (ends) this._notify();
+    this._cancelStateWait?.();
+    if (!shares) this._releaseHeld();
     else if (this._link.minor < SHARES_SINCE) {
-      this._unsure = deadline(this._link.env, this._begun ? STATE_MS : FIRST_STATE_MS, () => { if (this._sharing.owed) this._share(false, true); });
+      this._cancelStateWait = deadline(this._link.env, this._begun ? STATE_MS : FIRST_STATE_MS, () => { if (this._sharing.owed) this._share(false, true); });
     }
   }
 
@@ -326,30 +325,30 @@ export class Room extends View {
       this._unreadable(err.message);
       return;
     }
-    this._asked = false;
-    this._arrive();
+    this._stateRequested = false;
+    this._enterNextRoom();
     this._show(f.version, late);
-    this._goOn();
+    this._releaseHeld();
   }
 
-  // A state can't be read: asks for a whole one, by a resume that names none. If it can't read that either,
-  // goes on without until the next one comes.
+  // Handles an undecodable state: requests a full one, by resuming without a state version. If that fails too,
+  // continues without state until the next one arrives.
   _unreadable(why) {
     this.emit('error', new LimpetError(100, why));
-    if (this._asked) this._goOn();
+    if (this._stateRequested) this._releaseHeld();
     else this._link.reconnect(why);
-    this._asked = true;
+    this._stateRequested = true;
   }
 
-  // The state is there, or there is none: delivers what waited for it.
-  _goOn() {
+  // Delivers the events that waited for a state, once it has arrived or none is expected.
+  _releaseHeld() {
     this._begin();
-    this._sharing.goOn();
-    this._at.seq = Math.max(this._at.seq, this._got);
-    this._tellAck();
+    this._sharing.release();
+    this._at.seq = Math.max(this._at.seq, this._received);
+    this._emitAck();
   }
 
-  /** Saves what a reload needs. The client also does so by itself. */
+  /** Saves what a reload needs. The client also does so automatically. */
   save() {
     if (!this._token || this._leaving) return;
     const { first } = this._unheard;
@@ -357,8 +356,8 @@ export class Room extends View {
     this._memo?.save({ token: this._token, data: this._data, name: this.name, at });
   }
 
-  // A join or a resume was refused.
-  _refused(code, text, retryMs, retryIn) {
+  // Handles the rejection of a join or a resume.
+  _rejected(code, text, retryMs, retryIn) {
     this._ref = 0;
     if (this._abandon()) return;
     if (code === 112 && this._mode === 'any' && this._overlaps) { // the user's own room, which may be free soon
@@ -370,18 +369,18 @@ export class Room extends View {
       this.emit('waiting', { code, reason: codeName(code), text, forMs: 0 });
       return;
     }
-    if (this.state === 'joining' && this._token) { // a saved membership is over: join with what the page asked for
-      Object.assign(this, this._said, { _token: null, _at: { epoch: 0, seq: 0 } });
+    if (this.state === 'joining' && this._token) { // the saved membership has ended: join with the original arguments
+      Object.assign(this, this._requested, { _token: null, _at: { epoch: 0, seq: 0 } });
       this._memo?.clear();
       this._link.request(this);
       return;
     }
-    this._over(code, text, retryMs);
+    this._end(code, text, retryMs);
   }
 
-  _over(code, text = '', retryMs = 0) {
-    this._sharing.goOn();
-    this._tellAck();
+  _end(code, text = '', retryMs = 0) {
+    this._sharing.release();
+    this._emitAck();
     if (this.state === 'left') return;
     const err = new LimpetError(code, text, retryMs);
     this._joins.reject(err);
@@ -397,9 +396,9 @@ export class Room extends View {
   }
 
   _stopTimers() {
-    this._unsure?.();
-    for (const t of [this._retry, this._resting, this._watching]) this._link.env.clearTimeout(t);
-    this._resting = this._watching = null;
+    this._cancelStateWait?.();
+    for (const t of [this._retry, this._pauseTimer, this._ackTimer]) this._link.env.clearTimeout(t);
+    this._pauseTimer = this._ackTimer = null;
   }
 
   // Queues the room if it has something to send.
@@ -410,27 +409,27 @@ export class Room extends View {
   }
 
   /** The size of the next frame; 0 if there is nothing to send now. */
-  get _due() { return this._resting || this._handle === null ? 0 : this._inputs.due; }
+  get _due() { return this._pauseTimer || this._handle === null ? 0 : this._inputs.due; }
 
   /** Returns the next frame, which counts as sent. */
   _take() { return this._encode(this._inputs.take()); }
 
-  // Sends inputs again if no ack comes. A room ignores those that it has.
+  // Resends inputs if no ack arrives. A room ignores duplicates.
   _watchAcks() {
     const { _inputs: inputs, _link: { env } } = this;
-    if (this._watching || inputs.applied >= inputs.last && inputs.requests.size === 0) return;
+    if (this._ackTimer || inputs.applied >= inputs.last && inputs.requests.size === 0) return;
     const before = inputs.applied;
-    this._watching = env.setTimeout(() => {
-      this._watching = null;
+    this._ackTimer = env.setTimeout(() => {
+      this._ackTimer = null;
       if (inputs.applied === before) inputs.rewind(before + 1);
       this._pump();
       this._watchAcks();
-    }, STUCK_MS);
+    }, ACK_TIMEOUT_MS);
   }
 
-  _rest(ms) {
-    if (this._resting) return;
-    this._resting = this._link.env.setTimeout(() => { this._resting = null; this._pump(); }, ms);
+  _pause(ms) {
+    if (this._pauseTimer) return;
+    this._pauseTimer = this._link.env.setTimeout(() => { this._pauseTimer = null; this._pump(); }, ms);
   }
 
   _encode({ skip, input }) {
@@ -449,8 +448,8 @@ export class Room extends View {
   _frame(f) {
     switch (f.type) {
       case Type.Message: this._message(f); break;
-      case Type.Latest: this._say('latest', new Payload(f.payload, { key: f.key, epoch: this.epoch })); break;
-      case Type.Ephemeral: this._say('ephemeral', new Payload(f.payload, { epoch: this.epoch })); break;
+      case Type.Latest: this._deliverAfterState('latest', new Payload(f.payload, { key: f.key, epoch: this.epoch })); break;
+      case Type.Ephemeral: this._deliverAfterState('ephemeral', new Payload(f.payload, { epoch: this.epoch })); break;
       case Type.State: this._state(f); break;
       case Type.Owed: this._sharing.owe(); break;
       case Type.Probe: this._link.send(encode.echo(f)); break;
@@ -462,15 +461,15 @@ export class Room extends View {
         if (codeName(f.code) === 'bad_request' && !this.listens('failed')) getGlobal('console')?.warn(`limpet: ${this.id}: ${f.text}`);
         this.emit('failed', { n: f.n, code: f.code, reason: codeName(f.code), text: f.text });
         break;
-      case Type.Answer: this._say('answer', { n: f.n, code: f.code, answer: new Payload(f.payload, { epoch: this.epoch }) }); break;
+      case Type.Answer: this._deliverAfterState('answer', { n: f.n, code: f.code, answer: new Payload(f.payload, { epoch: this.epoch }) }); break;
       case Type.Skipped: this._skipped(f.from, f.to); break;
-      case Type.Store: this._storeRuns(f.running); break;
-      case Type.Left: this._over(f.code, f.text); break;
+      case Type.Store: this._setStoreRunning(f.running); break;
+      case Type.Left: this._end(f.code, f.text); break;
       case Type.Error: this._error(f); break;
     }
   }
 
-  // Inputs that newer ones have replaced are no loss.
+  // Inputs that were replaced by newer ones are not reported as skipped.
   _skipped(from, to) {
     const { givenUp } = this._inputs;
     if (from > givenUp) return;
@@ -478,23 +477,23 @@ export class Room extends View {
     this.emit('skipped', { from, to: Math.min(to, givenUp) });
   }
 
-  _storeRuns(running) {
+  _setStoreRunning(running) {
     if (running === this.storeRunning) return;
     this.storeRunning = running;
     this.emit('store', { running });
   }
 
   _message(f) {
-    if (f.seq <= this._got) return;
-    this._got = f.seq;
+    if (f.seq <= this._received) return;
+    this._received = f.seq;
     this._count += 1;
-    this._say('message', new Payload(f.payload, { seq: f.seq, epoch: this.epoch }));
+    this._deliverAfterState('message', new Payload(f.payload, { seq: f.seq, epoch: this.epoch }));
   }
 
-  // What the room says waits for the state that it belongs to.
-  _say(event, value) {
-    this._sharing.say(event, value);
-    if (this._sharing.held.lost) this._renew('too many messages arrived before their state');
+  // Delivers a message after the state that it belongs to.
+  _deliverAfterState(event, value) {
+    this._sharing.receive(event, value);
+    if (this._sharing.held.lost) this._resync('too many messages arrived before their state');
   }
 
   _deliver(event, value) {
@@ -506,38 +505,37 @@ export class Room extends View {
   _ack(f) {
     this._inputs.acknowledge(f.applied, f.durable);
     this._acked = true;
-    if (!this._sharing.owed) this._tellAck();
+    if (!this._sharing.owed) this._emitAck();
     if (f.count > this._count) this._missed(f.count);
   }
 
-  // Inputs are told of as applied behind the messages that wait for their state.
-  _tellAck() {
+  // An ack is emitted after the messages that wait for their state.
+  _emitAck() {
     if (this._acked) this.emit('ack', { applied: this.applied, durable: this.durable });
     this._acked = false;
   }
 
-  // The room has sent more reliable messages than came: asks for full state, or emits a gap if it has just
-  // asked.
+  // Handles lost reliable messages: requests the full state, or emits a gap if it has recently done so.
   _missed(count) {
     const now = this._link.env.now();
     const missed = count - this._count;
     this._count = count;
-    if (now - this._forgiven < FORGIVEN_EVERY) {
+    if (now - this._resyncedAt < RESYNC_INTERVAL_MS) {
       this.emit('gap', { from: 0, to: 0, epoch: this.epoch, host: this.host, applied: this.applied, missed });
       return;
     }
-    this._forgiven = now;
-    this._renew(`missed ${missed} messages`);
+    this._resyncedAt = now;
+    this._resync(`missed ${missed} messages`);
   }
 
-  // Has the room send full state, by a resume that names no message.
-  _renew(why) {
+  // Requests the full state, by resuming without a sequence number.
+  _resync(why) {
     this._fresh = true;
     this._at = { epoch: 0, seq: 0 };
     this._link.reconnect(why);
   }
 
-  // The room answers every input after a lost one with the same number: sends from there once.
+  // The room reports the same number for every input after a lost one, so inputs are resent only once.
   _expect(next) {
     const now = this._link.env.now();
     const settle = Math.max(100, 2 * (this._link.rtt ?? 0));
@@ -553,9 +551,9 @@ export class Room extends View {
 
   _error(f) {
     this.emit('error', new LimpetError(f.code, f.text, f.retryMs));
-    if (isRetryable(f.code)) { // an input was turned away: send it again
+    if (isRetryable(f.code)) { // an input was rejected: resend it
       this._inputs.rewind(this._inputs.applied + 1);
-      this._rest(Math.max(f.retryMs, 20));
+      this._pause(Math.max(f.retryMs, 20));
     }
   }
 }

@@ -1,6 +1,5 @@
-// What a room shows its members, in the format that docs/reference/state-format.md lays out. Numbers travel
-// as differences. They are added to a copy of the client's own, so that it does no harm if the game
-// writes into the objects that it is shown.
+// Decodes a room's shared state, as specified in docs/reference/state-format.md. Numbers are sent as deltas. They are
+// applied to a private copy, so the game may safely write to the objects that it sees.
 import { decodeText } from './utf8.js';
 
 const BOOL = 1, NUMBER = 2, FLOAT = 3, SINGLE = 4, TEXT = 5, BYTES = 6, LIST = 9, KEYED = 10, MAP = 11;
@@ -10,13 +9,13 @@ const KEY = 4, WIDE_INNER = 32, WIDE_KEYS = 64, WIDE_VALUES = 128; // a field's 
 const MAX_ROWS = 1 << 20;
 
 /**
- * @typedef {object} Form says how a value is written
+ * @typedef {object} Form describes how a value is encoded
  * @property {number} kind
- * @property {number} per steps in one
+ * @property {number} per steps per unit
  * @property {Field[]} fields
  * @property {Form} [of] an optional value, or a row
  * @property {Form} [key] of a map, or the field that is the key of a list's rows
- * @property {boolean} [wide] a text that holds an integer, which is shown as a number if it is a safe one
+ * @property {boolean} [wide] a string that holds an integer, which is exposed as a number if that is exact
  * @typedef {Form & {name: string, marks: number}} Field
  */
 
@@ -24,7 +23,7 @@ const MAX_ROWS = 1 << 20;
 class Struct {
   /** @type {Field[]} */
   fields = [];
-  /** @type {any[]} what the client has of each field: steps of a number, bytes, one of these classes, or null for no value */
+  /** @type {any[]} the private copy of each field: steps of a number, bytes, one of these classes, or null for no value */
   has = [];
   /** @param {Record<string, any>} shown what the game sees */
   constructor(shown) {
@@ -33,7 +32,7 @@ class Struct {
   }
 }
 
-/** Rows of a list, by place, or of a keyed list or a map, by number. */
+/** The rows of a list, by index, or of a keyed list or a map, by number. */
 class Rows {
   /** @type {any[]} */
   has = [];
@@ -45,16 +44,16 @@ class Rows {
   order = [];
   /** @type {any} an array or a Map */
   shown = undefined;
-  /** True while the value is null. Its Map stays, for those who hold it. */
+  /** True while the value is null. Its Map is kept, because the game may hold it. */
   absent = false;
 
-  /** Takes all rows away from who still looks at them. */
+  /** Removes all rows, also from references that the game still holds. */
   end() {
     if (this.shown instanceof Map) this.shown.clear();
     else this.replace([]);
   }
 
-  /** Notes the keys of a list by place. Of rows with the same key, all but the first get one that is made up. */
+  /** Records the keys of a list by index. Rows with a duplicate key get a synthetic one. */
   index() {
     this.numbers = new Map();
     this.order = this.has.map((_, i) => i);
@@ -65,7 +64,7 @@ class Rows {
     });
   }
 
-  /** Shows a list, if it is another one. @param {any[]} list */
+  /** Exposes a list, unless it is unchanged. @param {any[]} list */
   replace(list) {
     if (list.length === this.shown?.length && list.every((row, i) => Object.is(row, this.shown[i]))) return;
     this.shown = list;
@@ -76,7 +75,7 @@ class Rows {
 /** Returns the key of a row of a list. @param {any} row */
 const keyOf = (row) => (row instanceof Struct ? row.has[row.fields.findIndex((f) => f.marks & KEY)] : undefined);
 
-/** Groups rows by their keys, the first of each last. @param {any[]} rows @returns {Map<any, Struct[]>} */
+/** Groups rows by key, each group in reverse order. @param {any[]} rows @returns {Map<any, Struct[]>} */
 function byKey(rows) {
   const all = new Map();
   for (const row of rows.filter((x) => x instanceof Struct).reverse()) {
@@ -86,7 +85,7 @@ function byKey(rows) {
   return all;
 }
 
-/** Marks the texts in a field that hold integers. @param {Field} field */
+/** Marks the strings in a field that hold integers. @param {Field} field */
 function widen(field) {
   const keys = [WIDE_KEYS, WIDE_INNER];
   for (let /** @type {Form | undefined} */ f = field; f; f = f.of) {
@@ -99,26 +98,26 @@ function widen(field) {
 /** @param {string} digits */
 const narrow = (digits) => (Number.isSafeInteger(Number(digits)) ? Number(digits) : digits);
 
-const SOURCE = Symbol('source'); // leads from what the game sees to what the client has of it
+const SOURCE = Symbol('source'); // links an object that the game sees to its private copy
 
 /** @param {object} shown @param {Struct | Rows} value */
 const setSource = (shown, value) => Object.defineProperty(shown, SOURCE, { value, configurable: true });
 
-/** Returns what stays the same while a row is there: a value is another row once it changes. @param {any} row */
+/** Returns a row's identity. A primitive value is its own, so it is a different row once it changes. @param {any} row */
 export const sourceOf = (row) => row?.[SOURCE] ?? row;
 
-/** Returns the fields of an object that is shown. @param {any} shown @returns {Field[]} */
+/** Returns the fields of an object that the game sees. @param {any} shown @returns {Field[]} */
 export const fieldsOf = (shown) => shown[SOURCE]?.fields ?? [];
 
 /** The fields of structs that are rows of lists without keys. @type {WeakSet<Field[]>} */
 const listed = new WeakSet();
 
-/** Reports whether a value is a struct that has nothing but its place in a list to identify it. @param {any} row */
+/** Reports whether a value is a struct that is identified only by its index in a list. @param {any} row */
 export const isUnkeyed = (row) => row != null && listed.has(fieldsOf(row));
 
 /**
- * Returns the rows of a map, or of a list that is or was shown, as they are now: by key, else by place.
- * In a list of the game's own, a row is its key.
+ * Returns the current rows of a map, or of a current or earlier shared list, by key or else by index. In a list that
+ * the game has created, each row is its own key.
  * @param {any} shown @returns {Map<any, any>}
  */
 export function rowsOf(shown) {
@@ -149,7 +148,10 @@ class Reader {
     return n <= Number.MAX_SAFE_INTEGER ? n : fail();
   }
 
-  /** Reads a difference. Its high part goes first, as the whole may be more than a number holds exactly. @param {number} to */
+  /**
+   * Reads a delta and adds it to a number. The high part is added first, because the delta may not be a safe integer.
+   * @param {number} to
+   */
   add(to) {
     let b = this.byte();
     if (b < 0x80) return to + ((b >>> 1) ^ -(b & 1));
@@ -160,10 +162,10 @@ class Reader {
     return Number.isSafeInteger(n) ? n : fail();
   }
 
-  /** @param {number} most */
-  count(most) {
+  /** @param {number} max */
+  count(max) {
     const n = this.uint();
-    return n <= most ? n : fail();
+    return n <= max ? n : fail();
   }
 
   take() {
@@ -196,7 +198,10 @@ class Reader {
     return f;
   }
 
-  /** Reads a whole value. What the client had gives its objects, where it fits. @param {Form} f @param {any} had @returns {any} */
+  /**
+   * Reads a full value. It reuses the objects of the previous value where their types match.
+   * @param {Form} f @param {any} had @returns {any}
+   */
   whole(f, had) {
     switch (f.kind) {
       case BOOL: return this.byte() === 1;
@@ -247,8 +252,8 @@ class Reader {
     x.keys = [];
     x.order = [];
     if (f.kind === LIST) {
-      const come = this.places(f, has);
-      for (let i = 0, n = this.count(MAX_ROWS); i < n; i++) x.has.push(come(has[i]));
+      const readRow = this.places(f, has);
+      for (let i = 0, n = this.count(MAX_ROWS); i < n; i++) x.has.push(readRow(has[i]));
       if (f.key) x.index();
       x.replace(x.has.map((row) => show(of, row)));
       return x;
@@ -261,7 +266,7 @@ class Reader {
   }
 
   /**
-   * Returns a function that reads a row of a list into the objects of the row that had its key, or else its place.
+   * Returns a function that reads a row of a list into the objects of the row that had its key, or else its index.
    * @param {Form} f @param {any[]} gone the rows that are replaced @returns {(had: any) => any}
    */
   places(f, gone) {
@@ -276,7 +281,7 @@ class Reader {
     };
   }
 
-  /** Reads what became of a value. @param {Form} f @param {any} x @returns {any} */
+  /** Reads and applies the change of a value. @param {Form} f @param {any} x @returns {any} */
   change(f, x) {
     switch (f.kind) {
       case NUMBER: return this.add(x);
@@ -307,7 +312,7 @@ class Reader {
     let { at } = this;
     for (let i = 0; i < set.length; i++) {
       const j = set[i], f = fields[j], low = bytes[at], high = bytes[at + 1];
-      if (f.kind === NUMBER && (low < 0x80 || high < 0x80)) { // most of what changes does so by a byte or two
+      if (f.kind === NUMBER && (low < 0x80 || high < 0x80)) { // most deltas take one or two bytes
         const n = low < 0x80 ? low : low & 0x7f | high << 7;
         at += low < 0x80 ? 1 : 2;
         shown[f.name] = (has[j] += n >>> 1 ^ -(n & 1)) / f.per;
@@ -337,12 +342,12 @@ class Reader {
   }
 
   /**
-   * Reads a cut, and returns the list with it.
+   * Reads a splice, and returns the resulting list.
    * @template T @param {T[]} was @param {number} from @param {(gone: T[]) => (had?: T) => T} reader
    */
   cut(was, from, reader) {
-    const gone = this.count(was.length - from), come = reader(was.slice(from, from + gone)), rows = [];
-    for (let i = 0, n = this.count(MAX_ROWS); i < n; i++) rows.push(come(i < gone ? was[from + i] : undefined));
+    const gone = this.count(was.length - from), readRow = reader(was.slice(from, from + gone)), rows = [];
+    for (let i = 0, n = this.count(MAX_ROWS); i < n; i++) rows.push(readRow(i < gone ? was[from + i] : undefined));
     return gone + rows.length > 0 ? was.slice(0, from).concat(rows, was.slice(from + gone)) : was;
   }
 
@@ -362,14 +367,14 @@ class Reader {
   }
 
   /**
-   * Reads what became of rows, and returns whether anything did.
-   * @param {Form} f @param {Rows} x @param {((key: any) => any) | undefined} had returns what there was under a key
+   * Reads and applies the changes of rows, and reports whether there were any.
+   * @param {Form} f @param {Rows} x @param {((key: any) => any) | undefined} had returns the previous row of a key
    */
   heads(f, x, had) {
     const of = /** @type {Form} */ (f.of);
     /** @type {number[] | undefined} */
     let set;
-    const gone = new Map(); // a key may go and come again
+    const gone = new Map(); // a key may be removed and added again
     for (let i = -1; ;) {
       const head = this.uint();
       if (head === 0) return i >= 0;
@@ -409,7 +414,7 @@ class Reader {
       row = this.whole(of, undefined);
       key = row.has[found];
       const old = had(key);
-      if (old) { // it is the same row: once more, into its objects
+      if (old) { // the row exists: decode it again, into its objects
         this.at = at;
         row = this.whole(of, old);
       }
@@ -420,7 +425,7 @@ class Reader {
   }
 }
 
-/** Takes a row away. Its key stays if it stands for another row. @param {Form} f @param {Rows} x @param {number} i */
+/** Removes a row. Its key stays if it now belongs to another row. @param {Form} f @param {Rows} x @param {number} i */
 function leave(f, x, i) {
   const key = x.keys[i];
   if (x.numbers.get(key) === i) {
@@ -449,38 +454,38 @@ function show(f, x) {
 }
 
 /**
- * A room's state as a member sees it. `shown` stays one object, as do the maps and the rows in it,
- * also when all comes anew; plain values and lists are replaced.
+ * A room's state as one member sees it. `shown`, its maps and their rows keep their identity, even across full states.
+ * Primitive values and lists are replaced.
  */
 export class SharedState {
   /** @type {Record<string, any>} */
   shown = {};
-  /** @type {Struct[]} what all see, and what the member alone sees */
+  /** @type {Struct[]} the public part, and the member's private part */
   #parts = [];
   #broken = false;
 
   /**
-   * Takes up a state, or changes.
+   * Applies a full state or a delta.
    * @param {Uint8Array} state
-   * @throws {RangeError} if it is wrong: then only a whole one counts
+   * @throws {RangeError} if it is invalid; then only a full state is accepted
    */
   take(state) {
     const r = new Reader(state), broken = this.#broken;
     this.#broken = true;
-    for (let alone = false; r.at < state.length;) {
+    for (let hasPrivate = false; r.at < state.length;) {
       const flags = r.byte(), which = flags >> 1, had = this.#parts[which];
       if (flags > 3) fail();
       if (flags & 1) {
         const form = r.form();
         if (form.kind !== STRUCT) fail();
-        if (which === 0 && !alone && this.#parts[1]) { // the member alone sees nothing any more
+        if (which === 0 && !hasPrivate && this.#parts[1]) { // the private part is gone
           r.struct({ ...form, fields: [] }, this.#parts[1]);
           this.#parts.pop();
         }
         this.#parts[which] = r.struct(form, had ?? new Struct(this.shown));
         setSource(this.shown, this.#parts[0] ?? this.#parts[1]);
         this.#showAgain(1 - which);
-        alone = which === 1;
+        hasPrivate = which === 1;
       } else {
         if (broken || !had) fail();
         r.fields(had, r.set(had));
@@ -489,7 +494,7 @@ export class SharedState {
     this.#broken = false;
   }
 
-  /** Shows a part's fields: one may have come over from the other part. @param {number} which */
+  /** Exposes a part's fields again, because one may have moved from the other part. @param {number} which */
   #showAgain(which) {
     const part = this.#parts[which];
     part?.fields.forEach((f, i) => { this.shown[f.name] = show(f, part.has[i]); });

@@ -1,12 +1,12 @@
 import { fail, SharedState } from './shared-state.js';
-import { Unheard } from './unheard.js';
+import { EventBuffer } from './event-buffer.js';
 
-const MORE = 1, CATCHES_UP = 4; // flags of a piece
+const MORE = 1, CATCHES_UP = 4; // flags of a fragment
 const MAX_STATE = 4 << 20; // bytes
-const LARGE_SYNC = 32 << 10; // as Unheard counts
+const LARGE_SYNC = 32 << 10; // measured like EventBuffer.cost
 const NONE = { stateEpoch: 0, version: 0 };
 const NO_BYTES = new Uint8Array(0);
-const NOTHING = Uint8Array.of(1, 8, 0); // the state of a room that shows nothing
+const EMPTY_STATE = Uint8Array.of(1, 8, 0); // the encoding of an empty state
 
 /** @param {Uint8Array} a @param {Uint8Array} b */
 function join(a, b) {
@@ -18,33 +18,33 @@ function join(a, b) {
 }
 
 /**
- * Puts together what a room shares, and keeps back what it says until the state to that is there, as
- * docs/reference/protocol.md wants it.
+ * Reassembles a room's shared state, and holds messages until the state that they belong to has arrived, as
+ * docs/reference/protocol.md requires.
  */
 export class Sharing {
   #state = new SharedState();
-  /** What has come of a state that is not complete. @type {Uint8Array} */
-  #begun = NO_BYTES;
-  /** What the room said while state is owed. */
-  held = new Unheard();
-  #late = false; // only a state that catches up counts
+  /** The fragments of an incomplete state. @type {Uint8Array} */
+  #partial = NO_BYTES;
+  /** The messages that wait for a state. */
+  held = new EventBuffer();
+  #late = false; // only a state with CATCHES_UP is accepted
   #deliver;
 
-  /** True if the room has said that it shares, or has done it. */
+  /** True if the room has announced or sent shared state. */
   shares = false;
   /** True while messages wait for a state. */
   owed = false;
   /** The state that the client has. */
   at = NONE;
 
-  /** @param {(event: string, value: any) => void} deliver takes what was kept back */
+  /** @param {(event: string, value: any) => void} deliver receives the messages */
   constructor(deliver) { this.#deliver = deliver; }
 
   get shown() { return this.#state.shown; }
 
   /**
-   * Begins anew behind a joined or an attached. What is kept back stays if nothing was lost. Returns whether there
-   * is nothing to see any more.
+   * Resets after a joined or attached frame. Held messages are kept if none were lost. Returns whether the room has
+   * stopped sharing state.
    * @param {boolean} shares @param {boolean} resumed
    */
   attached(shares, resumed) {
@@ -54,7 +54,7 @@ export class Sharing {
     this.shares = shares;
     this.owe();
     if (shares) return false;
-    if (ends) this.#state.take(NOTHING);
+    if (ends) this.#state.take(EMPTY_STATE);
     this.at = NONE;
     this.owed = false;
     return ends;
@@ -62,25 +62,25 @@ export class Sharing {
 
   /** Waits for a state that catches up. */
   owe() {
-    this.#begun = NO_BYTES;
+    this.#partial = NO_BYTES;
     this.#late = this.owed = true;
   }
 
-  /** Forgets what is kept back: it comes again. */
+  /** Discards the held messages, which the room will resend. */
   drop() {
-    this.#begun = NO_BYTES;
-    this.held = new Unheard();
+    this.#partial = NO_BYTES;
+    this.held = new EventBuffer();
   }
 
   /**
-   * Takes a piece that came in an epoch, and returns whether the state is complete.
-   * @param {{flags: number, version: number, body: Uint8Array}} piece @param {number} epoch
-   * @throws {RangeError} if it can't be read: then only a whole one counts
+   * Adds a fragment that arrived in an epoch, and returns whether the state is complete.
+   * @param {{flags: number, version: number, body: Uint8Array}} fragment @param {number} epoch
+   * @throws {RangeError} if it is invalid; then only a full state is accepted
    */
   take({ flags, version, body }, epoch) {
     if (this.#late && !(flags & CATCHES_UP)) return false;
-    const state = join(this.#begun, body), more = flags & MORE && state.length <= MAX_STATE;
-    this.#begun = more ? state : NO_BYTES;
+    const state = join(this.#partial, body), more = flags & MORE && state.length <= MAX_STATE;
+    this.#partial = more ? state : NO_BYTES;
     if (more) return false;
     this.at = NONE;
     this.#late = true;
@@ -92,15 +92,15 @@ export class Sharing {
     return true;
   }
 
-  /** Takes what the room says, and keeps it back while state is owed. @param {string} event @param {any} value */
-  say(event, value) {
+  /** Delivers a message, or holds it while a state is owed. @param {string} event @param {any} value */
+  receive(event, value) {
     if (!this.owed) this.#deliver(event, value);
     else if (event !== 'ephemeral') this.held.add(event, value);
   }
 
-  /** Delivers what was kept back. */
-  goOn() {
-    // What the room said while a large Sync was on its way comes next, and waits for a state as well.
+  /** Delivers the held messages. */
+  release() {
+    // Messages that were sent while a large Sync was in transit come next, and also wait for a state.
     if (this.owed) this.held.syncs &&= this.held.cost > LARGE_SYNC;
     this.owed = false;
     for (let e = this.held.next(); e; e = this.held.next()) this.#deliver(e.event, e.value);

@@ -1,22 +1,23 @@
-/** From a copy to the object that it was last made of. @type {WeakMap<object, object>} */
+/** Maps each copy to the object that it was last copied from. @type {WeakMap<object, object>} */
 const originals = new WeakMap();
 
-/** Returns what a part of a snapshot is a copy of; anything else as it is. @param {any} x @returns {any} */
+/** Returns the original of a part of a snapshot, and any other value unchanged. @param {any} x @returns {any} */
 export const originalOf = (x) => originals.get(x) ?? x;
 
 /** @param {any} x */
 const isMarked = (x) => typeof x === 'object' && x !== null && Object.getOwnPropertySymbols(x).length > 0;
 
 /**
- * Reports whether a store has made a snapshot its own. Solid's marks what it holds or a page reads with a symbol, and
- * its reconcile overwrites rows: one that came again at another place would be overwritten before it is read.
+ * Reports whether a store has taken ownership of a snapshot. Solid's store marks the objects that it holds or a page
+ * reads with a symbol, and its reconcile overwrites rows. A row that is reused at another index would be overwritten
+ * before it is read.
  * @param {object} [copy]
  */
 export const isAdopted = (copy = {}) => isMarked(copy) || Object.values(copy).some(isMarked);
 
 /**
- * Copies plain data. What is equal to a part of an earlier copy is that part, also a row that has moved in its list.
- * With `adopted`, a row of a list is only reused whole, and at its place.
+ * Copies plain data. Parts that equal those of the earlier copy are reused, including rows that have moved within a
+ * list. With `adopted`, a row of a list is reused only if it is unchanged and at the same index.
  * @param {any} x @param {any} [old] @param {boolean} [adopted] @returns {any}
  */
 export function snapshot(x, old, adopted = false) {
@@ -55,7 +56,7 @@ export function snapshot(x, old, adopted = false) {
     if (moved && !adopted) Object.defineProperty(is, 'id', { value: Symbol('list') });
     same &&= is.length === old?.length;
   } else if (Object.getPrototypeOf(x) !== Object.prototype) {
-    return x; // the game's own, such as a sprite that it keeps in a row
+    return x; // added by the game, such as a sprite that it keeps in a row
   } else {
     if (typeof old !== 'object' || old instanceof Map || Array.isArray(old) || ArrayBuffer.isView(old)) old = undefined;
     is = {};

@@ -3,26 +3,26 @@ import { deadline } from './deadline.js';
 /** @typedef {string | Uint8Array | undefined} Token */
 
 /**
- * Gets the token for each connection. A function is called each time, even if an earlier call has not
- * answered yet. The first answer is used, however late it comes.
+ * Gets the token for each connection. A function is called each time, even if an earlier call is still pending. The
+ * first result is used, however late it arrives.
  */
 export class TokenSource {
-  /** @type {?(token: Token) => void} takes the token for the attempt under way */
-  #wanted = null;
-  /** @type {?{token: Token}} an answer that came when no attempt was under way */
+  /** @type {?(token: Token) => void} receives the token for the current attempt */
+  #waiter = null;
+  /** @type {?{token: Token}} a result that arrived between attempts */
   #late = null;
-  #given;
+  #source;
   #env;
 
   /** @param {Token | (() => Token | Promise<Token>)} given @param {import('./deadline.js').Env} env */
   constructor(given, env) {
-    this.#given = given;
+    this.#source = given;
     this.#env = env;
   }
 
-  /** @param {number} ms the longest wait @returns {Promise<Token>} */
+  /** @param {number} ms the timeout @returns {Promise<Token>} */
   async get(ms) {
-    const given = this.#given;
+    const given = this.#source;
     if (typeof given !== 'function') return given;
     const late = this.#late;
     this.#late = null;
@@ -30,17 +30,17 @@ export class TokenSource {
     return new Promise((resolve, reject) => {
       const off = deadline(this.#env, ms, () => end(() => reject(new Error(`the token function has not returned for ${ms / 1000} s`))));
       /** @param {() => void} settle */
-      const end = (settle) => { off(); if (this.#wanted === take) this.#wanted = null; settle(); };
+      const end = (settle) => { off(); if (this.#waiter === take) this.#waiter = null; settle(); };
       /** @param {Token} token */
       const take = (token) => end(() => resolve(token));
-      this.#wanted = take;
-      new Promise((answer) => { answer(given()); }).then((token) => this.#came(/** @type {Token} */ (token)), (err) => end(() => reject(err)));
+      this.#waiter = take;
+      new Promise((answer) => { answer(given()); }).then((token) => this.#receive(/** @type {Token} */ (token)), (err) => end(() => reject(err)));
     });
   }
 
   /** @param {Token} token */
-  #came(token) {
-    if (this.#wanted) this.#wanted(token);
+  #receive(token) {
+    if (this.#waiter) this.#waiter(token);
     else this.#late = { token };
   }
 }

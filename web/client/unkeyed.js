@@ -5,8 +5,8 @@ import { fieldsOf } from './shared-state.js';
 const MAX_SCROLL = 256; // rows; bounds the search
 
 /**
- * Returns a value as text, for comparisons. It leaves out what the game has added to an object, and maps, which stay
- * up to date by themselves.
+ * Returns a value as a string, for comparisons. It omits properties that the game has added, and maps, which are
+ * updated in place.
  * @param {any} x @returns {string}
  */
 export function print(x) {
@@ -15,17 +15,17 @@ export function print(x) {
   return `[${Array.isArray(x) ? x.map(print) : fieldsOf(x).map(({ name }) => print(x[name]))}]`;
 }
 
-/** Returns the text fields of a row, for comparisons. @param {any} row */
+/** Returns the string fields of a row, for comparisons. @param {any} row */
 export const printText = (row) => print(fieldsOf(row).map(({ name }) => row[name]).filter((x) => typeof x === 'string'));
 
-/** Finds out whether the rows of a list have moved along it. */
+/** Detects whether the rows of a list have shifted. */
 export class Scrolling {
   /** @type {string[]} */
   #was = [];
 
   /**
-   * Takes the rows as they are now. Returns by how many places they have moved toward the start, less than 0 toward
-   * the end, and 0 unless that explains the change with fewer new rows than there are changed places.
+   * Records the current rows, and returns by how many positions they have shifted toward the start (negative: toward
+   * the end). Returns 0 unless a shift explains the change with fewer new rows than there are changed positions.
    * @param {any[]} rows
    */
   take(rows) {
@@ -44,7 +44,7 @@ export class Scrolling {
   }
 }
 
-/** The fields that a function has read of a row, as they were then. */
+/** The fields of a row that a callback has read, with their values at the time. */
 export class Reads {
   /** @type {Map<string, string>} printed */
   #values = new Map();
@@ -52,8 +52,8 @@ export class Reads {
   #list;
 
   /**
-   * Calls fn, and notes what it reads of the row. It uses accessors for that time, because a proxy would not be
-   * the object that the list has.
+   * Calls fn, and records which fields of the row it reads. It installs temporary accessors, because a proxy would not
+   * be identical to the row in the list.
    * @template T @param {Record<string, any>} row @param {() => T} fn
    */
   during(row, fn) {

@@ -1,4 +1,4 @@
-// UTF-8, by the platform's classes where it has them.
+// UTF-8, with the platform's classes where they exist.
 import { getGlobal } from './globals.js';
 
 /** @param {string} name @param {any[]} args */

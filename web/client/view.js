@@ -1,7 +1,7 @@
 import { fromBytes } from './codec.js';
 import { liveRow } from './containers.js';
 import { attempt, Emitter } from './emitter.js';
-import { Followers, want } from './follow.js';
+import { checkFunction, Followers } from './follow.js';
 import { isBytes } from './payload.js';
 import { Prediction } from './predict.js';
 import { Smoother } from './smooth.js';
@@ -9,19 +9,19 @@ import { isAdopted, snapshot } from './snapshot.js';
 
 /** @typedef {{env: import('./deadline.js').Env}} Link */
 
-/** The part of a room by which a game sees what the room shares. */
+/** The part of a room through which a game reads the shared state. */
 export class View extends Emitter {
   #followers = new Followers();
   #smoother = new Smoother();
   /** @type {Set<Prediction>} */
   _predictions = new Set();
-  /** @type {any} the last snapshot, and the same as long as it is right */
+  /** @type {any} the last snapshot; #copied is the same while it is current */
   #copy;
   /** @type {any} */
   #copied;
-  #adopted = false; // a store has taken one of the snapshots
+  #adopted = false; // a store has taken ownership of a snapshot
   #shows = false;
-  /** What the room shows this member. It stays one object. @type {any} */
+  /** The shared state that this member sees. It keeps its identity. @type {any} */
   shared;
 
   /** @param {string[]} events @param {Link} link to the client */
@@ -32,31 +32,34 @@ export class View extends Emitter {
 
   /** Calls fn with the shared state, now and whenever it has changed. @param {(shared: any) => void} fn */
   follow = (fn) => {
-    want('follow', fn);
+    checkFunction('follow', fn);
     return this.#followers.add(() => fn(this.shared), this.#shows);
   };
 
   /**
-   * Calls fn for each row of a shared map or list that is there or comes, and what it returned when that goes.
+   * Calls fn for each existing and future row of a shared map or list, and its cleanup when the row is removed.
    * @param {any} rows @param {(row: any, key: any) => any} fn
    */
   each(rows, fn) { return this.#followers.each(rows, fn, this.#shows); }
 
-  /** Returns a copy of the shared state, in which only what has changed is new. */
+  /** Returns a copy of the shared state, which shares its unchanged parts with the previous copy. */
   snapshot = () => {
     this.#adopted ||= isAdopted(this.#copy);
     return this.#copied ??= this.#copy = snapshot(this.shared, this.#copy, this.#adopted);
   };
 
-  /** The last input that a restored room has, too. */
+  /** The last input that survives a restore. */
   get durable() { return 0; }
 
   get #now() { return this._link.env.now(); }
 
-  /** The room's time in milliseconds, as times in the shared state. */
+  /** The room's clock in milliseconds, the unit of times in the shared state. */
   now() { return this.#smoother.time(this.#now); }
 
-  /** Returns a row of the shared state, if it is there, as it is to be drawn now. @param {any} row @param {any} [options] */
+  /**
+   * Returns a row of the shared state as it should be drawn now. A missing row is returned unchanged.
+   * @param {any} row @param {any} [options]
+   */
   smooth(row, options) {
     if (typeof options !== 'object') options = undefined; // the index, in rows.map(room.smooth)
     if (!row) return row;
@@ -65,10 +68,13 @@ export class View extends Emitter {
     return this.#smoother.view(row, this.#now, options);
   }
 
-  /** Has smooth show a row with all inputs that were sent, each of them a step. @param {() => any} row @param {(row: any, input: any) => void} step */
+  /**
+   * Makes smooth predict a row, by calling step for each input that was sent.
+   * @param {() => any} row @param {(row: any, input: any) => void} step
+   */
   predict(row, step) {
-    want('predict', row, 'a function that returns the row');
-    want('predict', step);
+    checkFunction('predict', row, 'a function that returns the row');
+    checkFunction('predict', step);
     const p = new Prediction(() => liveRow(row()), step);
     p.take(this.durable, this.#now);
     this._predictions.add(p);
@@ -85,28 +91,28 @@ export class View extends Emitter {
     return Math.round(time);
   }
 
-  /** Goes a step ahead. @param {number} n @param {any} data @param {Uint8Array} payload what is sent of it */
+  /** Applies an input to the predictions. @param {number} n @param {any} data @param {Uint8Array} payload its encoding */
   _predict(n, data, payload) {
     if (this._predictions.size === 0) return;
     const input = typeof data === 'string' || data === undefined ? data : isBytes(data) ? payload : JSON.parse(fromBytes(payload));
     for (const p of this._predictions) p.sent(n, input, this.#now);
   }
 
-  /** Notes that the next state is another room's. */
+  /** Records that the next state is another room's. */
   _transferred() { this.#smoother.restart(); }
 
-  /** Notes that the next state does not continue this one. @param {boolean} transferred or else rewound */
+  /** Records that the next state does not continue this one. @param {boolean} transferred or else rewound */
   _diverge(transferred) { this.#followers.diverge(transferred); }
 
-  /** Shows a new state. @param {number} version @param {boolean} late whether states before it are missing */
+  /** Publishes a new state. @param {number} version @param {boolean} late whether states before it are missing */
   _show(version, late) {
     this.#shows = true;
     this.#smoother.take(version, this.#now, late);
-    this._tell();
+    this._notify();
   }
 
-  /** Tells the game that the shared state has changed. */
-  _tell() {
+  /** Notifies the game that the shared state has changed. */
+  _notify() {
     this.#copied = null;
     for (const p of this._predictions) attempt(() => p.take(this.durable, this.#now));
     this.#followers.tell();

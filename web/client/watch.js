@@ -2,7 +2,7 @@ import { encode, fromBytes, toBytes } from './codec.js';
 import { isRetryable, LimpetError } from './codes.js';
 import { soon } from './globals.js';
 
-const LEAST_RETRY_MS = 500;
+const MIN_RETRY_MS = 500;
 
 /** Encodes a filter; no filter gives no bytes. */
 export function filterBytes(filter) {
@@ -16,7 +16,7 @@ export function roomList(f) {
   return f.covered === undefined ? list : { ...list, covered: f.covered / 1000, next: f.next };
 }
 
-/** Keeps a page of rooms up to date, over all connections. Belongs to the client that made it. */
+/** Keeps a page of rooms up to date, across reconnects. It is private to the client. */
 export class Watch {
   #link; // {env, send, minor, nextRef, forget}
   #query;
@@ -32,16 +32,16 @@ export class Watch {
     this.failed = failed ?? (() => {});
   }
 
-  /** Asks on the present connection. */
-  ask() {
+  /** Subscribes on the current connection. */
+  subscribe() {
     this.#link.env.clearTimeout(this.#retry);
     this.ref = this.#link.nextRef();
-    if (this.#link.minor < 1) this.#refuseLater(this.ref);
+    if (this.#link.minor < 1) this.#rejectLater(this.ref);
     else this.#link.send(encode.browse({ ref: this.ref, ...this.#query }));
   }
 
-  // The caller gets the function that stops the watch before it hears of a failure.
-  #refuseLater(ref) {
+  // The caller must receive the function that stops the watch before any failure is reported.
+  #rejectLater(ref) {
     soon(() => {
       if (this.ref === ref) this.refused(new LimpetError(203, "the gateway's version does not support paged room lists"));
     });
@@ -59,12 +59,12 @@ export class Watch {
 
   refused(err) {
     this.ref = 0;
-    if (isRetryable(err.code)) this.#retry = this.#link.env.setTimeout(() => this.ask(), Math.max(err.retryMs, LEAST_RETRY_MS));
+    if (isRetryable(err.code)) this.#retry = this.#link.env.setTimeout(() => this.subscribe(), Math.max(err.retryMs, MIN_RETRY_MS));
     else this.#link.forget(this);
     this.failed(err); // last: it may stop the watch
   }
 
-  /** Notes that the connection is gone. The client asks on the next one. */
+  /** Handles the loss of the connection. The client subscribes again on the next one. */
   dropped() {
     this.#link.env.clearTimeout(this.#retry);
     this.ref = 0;

@@ -1,14 +1,14 @@
 import { getGlobal } from './globals.js';
-import { question } from './question.js';
+import { checkOrigin } from './origin-check.js';
 
 /** @typedef {import('./deadline.js').Env} Env */
 
 /**
- * Finds out why gateways take no connection from a page. Browsers don't tell why a WebSocket failed, but
- * a gateway answers a plain request.
+ * Diagnoses why gateways reject a page's connections. Browsers do not report why a WebSocket failed, but a gateway
+ * responds to an HTTP request.
  */
-export class Refusals {
-  /** @type {Map<string, {refused: boolean, text: string}>} by URL; an empty text once it let the page in */
+export class Rejections {
+  /** @type {Map<string, {refused: boolean, text: string}>} by URL; the text is empty once a connection has succeeded */
   #found = new Map();
   #urls;
   #env;
@@ -19,23 +19,26 @@ export class Refusals {
     this.#env = env;
   }
 
-  /** True if every gateway refuses this page, so that only a change of their settings helps. */
+  /** True if every gateway rejects this page, so that only a configuration change can help. */
   get all() { return this.#urls.every((url) => this.#found.get(url)?.refused); }
 
-  /** @param {string} url @returns {string | undefined} why it takes no connection, if that is known */
+  /** @param {string} url @returns {string | undefined} why it rejects connections, if known */
   why(url) { return this.#found.get(url)?.text || undefined; }
 
-  /** Notes that a gateway has let the page in. @param {string} url */
+  /** Records that a gateway has accepted a connection. @param {string} url */
   admitted(url) { this.#found.set(url, { refused: false, text: '' }); }
 
-  /** Notes that the browser allows no connection, for instance to ws: from a page loaded by https:. @param {string} url @param {string} text */
+  /**
+   * Records that the browser forbids the connection, for example to ws: from an https: page.
+   * @param {string} url @param {string} text
+   */
   refused(url, text) { this.#found.set(url, { refused: true, text }); }
 
-  /** Asks a gateway why it took no connection. Does nothing outside of pages, or if it ever took one. @param {string} url */
-  async ask(url) {
+  /** Asks a gateway why a connection failed. Does nothing outside a page, or if one has ever succeeded. @param {string} url */
+  async diagnose(url) {
     const origin = getGlobal('origin');
     if (!origin || !getGlobal('fetch') || this.#found.get(url)?.text === '') return;
-    const answer = await question(url, origin, this.#env);
+    const answer = await checkOrigin(url, origin, this.#env);
     this.#found.set(url, { refused: answer === 'refused', text: {
       refused: `${url} does not allow the origin ${origin}: its operator must add it (--origins ${origin})`,
       allowed: `the gateway at ${url} is not accepting connections`,

@@ -7,26 +7,26 @@ const BREAKS = new Set(['gap', 'rewound']); // they make the messages before the
 /** @typedef {{event: string, value: any}} Event */
 
 /**
- * Keeps the events of one room that nobody has listened for yet, in order: a page may add its
- * listeners a render after its join, and must not miss the state that came in between. Of latest
- * values, keeps the newest of each key. Gives up all messages when there are too many.
+ * Buffers a room's events, in order, until they can be delivered. A page may add its listeners one render after its
+ * join, and must not miss what arrived in between. Only the newest latest value of each key is kept. On overflow, all
+ * messages are dropped.
  */
-export class Unheard {
+export class EventBuffer {
   /** @type {Event[]} */
   #events = [];
   #taken = 0; // of #events, by next
   #bytes = 0;
-  /** True while a room's Sync may come, and its reader is about to: the bound is higher then. */
+  /** True while a room's Sync may arrive and is about to be read. The limit is then higher. */
   syncs = false;
-  /** True once messages were given up. */
+  /** True once messages were dropped. */
   lost = false;
 
   get size() { return this.#events.length - this.#taken; }
 
-  /** The bytes that are kept, as a Sync is counted. */
+  /** The buffered bytes, counted as for a Sync. */
   get cost() { return this.#bytes + this.size * SYNC_COST; }
 
-  /** The first message that is kept. */
+  /** The first buffered message. */
   get first() { return this.#events.find((e) => e.event === 'message')?.value; }
 
   /** Reports whether an event is worth keeping for a later listener. @param {string} event @param {any} value */
@@ -36,7 +36,7 @@ export class Unheard {
     return event === 'left' || event === 'latest' || event === 'message' && !this.lost;
   }
 
-  /** Takes out the event that has waited for the longest time. */
+  /** Removes and returns the oldest event. */
   next() {
     const e = this.#events.at(this.#taken++); // shifting a long array would copy it each time
     this.#bytes -= size(e?.value);
@@ -64,14 +64,14 @@ export class Unheard {
   /**
    * Delivers the events that have a listener now, in order, and drops those not worth keeping.
    * @param {(event: string) => boolean} listens
-   * @param {(event: string, value: any) => void} tell
+   * @param {(event: string, value: any) => void} deliver
    */
-  release(listens, tell) {
+  release(listens, deliver) {
     const events = this.#events;
     this.#events = [];
     const unheard = events.filter(({ event, value }) => {
       if (!listens(event)) return true; // checked each time: some listen only once
-      tell(event, value);
+      deliver(event, value);
       return false;
     });
     this.#events.unshift(...unheard);
