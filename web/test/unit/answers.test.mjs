@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { harness, say, settle } from './gateway.mjs';
-import { number, Shown, struct } from './states.mjs';
+import { map, number, Shown, struct } from './states.mjs';
 
 const guides = new URL('../../../docs/guides/', import.meta.url);
 const pages = readdirSync(guides).map((name) => readFileSync(new URL(name, guides), 'utf8')).join('\n');
@@ -42,4 +42,38 @@ test('players see what operators tell them', async () => {
   await run('notice.js', { room, banner }, '');
   h.socket.deliver(say.notice('We restart in five minutes'));
   assert.equal(banner.textContent, 'We restart in five minutes');
+});
+
+test('the shop shows receipts and rejections', async () => {
+  const h = await harness();
+  h.socket.up();
+  const running = run('shop.js', { client: h.client }, 'buy');
+  h.socket.deliver(say.joined(h.socket.last('join')));
+  const { buy } = await running, results = Promise.all([buy('oar'), buy('sail')]);
+  assert.deepEqual(JSON.parse(h.socket.last('request').payload), { type: 'Buy', item: 'sail' });
+  h.socket.deliver(say.answer(1, 0, '{"paid":4,"left":6}'), say.answer(2, 111, 'not enough coins'));
+  assert.deepEqual(await results, ['You have 6 coins left.', 'not enough coins']);
+});
+
+test('the field draws a step before the room has applied it', async () => {
+  const h = await harness(), page = {};
+  const host = new Shown(struct({ players: map(number(), struct({ x: number(1, 1), y: number(1, 1), applied: number(1, 2) })) }));
+  const context = { clearRect() {}, fillRect: (x, y) => { page.drawn = [x + 10, y + 10]; } };
+  h.socket.up();
+  const running = run('field.js', {
+    client: h.client,
+    document: { querySelector: () => ({ getContext: () => context }) },
+    addEventListener: (event, fn) => { page[event] = fn; },
+    setInterval: (fn) => { page.step = fn; },
+    requestAnimationFrame: (fn) => { page.frame = fn; },
+  }, '');
+  h.socket.deliver(say.joined({ ...h.socket.last('join'), shares: true }),
+    say.state(6, 1, host.whole({ players: new Map([[42, { x: 300, y: 300, applied: 0 }]]) })));
+  await running;
+  page.keydown({ key: 'ArrowRight' });
+  page.step();
+  await h.clock.pass(200);
+  page.frame();
+  assert.deepEqual(JSON.parse(h.socket.last('input').payload), { type: 'Step', x: 1, y: 0 });
+  assert.deepEqual(page.drawn, [310, 300]);
 });
