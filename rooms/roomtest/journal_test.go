@@ -1,6 +1,7 @@
 package roomtest_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -117,6 +118,46 @@ func TestNondeterminismIsNamed(t *testing.T) {
 			play(rt, rt.Join("ann", nil))
 			rt.Crash()
 			t.Error("the crash did not find that the kind is not deterministic")
+		})
+	}
+}
+
+// till confirms each input once it is durable, after calling its function.
+type till struct {
+	rooms.Base
+	sold int
+	also func(rooms.Room)
+}
+
+func (k *till) State() any               { return &k.sold }
+func (k *till) Timer(rooms.Room, string) {}
+
+func (k *till) Input(r rooms.Room, m rooms.Member, _ []byte) {
+	k.also(r)
+	r.Durable(func() {
+		k.sold++
+		m.Send([]byte("sold"))
+	})
+}
+
+// A checkpoint cannot contain a function of Durable, so it waits for it, as on a host.
+func TestUrgentCheckpointWaitsForDurable(t *testing.T) {
+	for name, also := range map[string]func(rooms.Room){
+		"first task after a replay": func(r rooms.Room) { _ = rooms.RunTask(r, "post", nil) },
+		"first alarm":               func(r rooms.Room) { _ = rooms.SetAlarm(r, "restock", r.Now().Add(time.Hour)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			rt := roomtest.New(t, rooms.Kind{
+				Name: "till", Durability: rooms.Journal(), New: func() rooms.Handler { return &till{also: also} },
+				Tasks: map[string]rooms.TaskFunc{"post": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }},
+			})
+			ann := rt.Join("ann", nil)
+			rt.Crash()
+			ann.Input("buy")
+			rt.Crash()
+			if sold := rt.Handler().(*till).sold; sold != 1 || ann.Next().String() != "sold" {
+				t.Errorf("sold %d, want 1", sold)
+			}
 		})
 	}
 }

@@ -254,6 +254,11 @@ func (rt *Room) Checkpoint() {
 
 func (rt *Room) save() {
 	rt.t.Helper()
+	if rt.actor.JournalAwaitsDurable() {
+		rt.actor.Appended(rt.w.now, rt.actor.Recorded())
+		rt.check()
+		rt.storeEntries()
+	}
 	body, cut, err := rt.actor.Encode()
 	if err != nil {
 		rt.t.Fatalf("%v", err)

@@ -221,6 +221,11 @@ func (r *Room) Durable(f func()) {
 // Waiting returns the number of pending functions of Durable.
 func (r *Room) Waiting() int { return len(r.barriers) }
 
+// JournalAwaitsDurable reports whether a checkpoint must wait until the journal
+// is stored and the pending functions of Durable have run. A checkpoint cannot
+// contain them, so a replay from it would diverge.
+func (r *Room) JournalAwaitsDurable() bool { return r.journal.on && len(r.barriers) > 0 && !r.stopped }
+
 // runBarriers runs the first n pending functions.
 func (r *Room) runBarriers(n int) {
 	due := append([]barrier(nil), r.barriers[:min(n, len(r.barriers))]...)

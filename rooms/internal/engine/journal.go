@@ -146,7 +146,7 @@ func (r *room) wantsCut() bool {
 // holdsCut reports whether a checkpoint must wait for pending Durable callbacks, which it cannot contain and which run
 // within a round trip. A checkpoint that the store needs does not wait, because nothing is stored without it.
 func (r *room) holdsCut() bool {
-	return r.journaled() && r.actor.Journaled() && r.actor.Waiting() > 0 && !r.journal.needsCheckpoint
+	return r.journaled() && r.actor.JournalAwaitsDurable() && !r.journal.needsCheckpoint
 }
 
 // rejournal ends degraded mode with the next checkpoint. Later entries are sent once that is stored.

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -20,6 +21,12 @@ type broker struct{ ticking }
 
 func (b *broker) Input(r rooms.Room, m rooms.Member, data []byte) {
 	switch string(data) {
+	case "post":
+		_ = rooms.RunTask(r, "post", nil)
+		r.Durable(func() { m.Send([]byte("safe")) })
+	case "alarm":
+		_ = rooms.SetAlarm(r, "restock", r.Now().Add(time.Hour))
+		fallthrough
 	case "trade":
 		r.Durable(func() { m.Send([]byte("safe")) })
 	case "chain":
@@ -27,6 +34,8 @@ func (b *broker) Input(r rooms.Room, m rooms.Member, data []byte) {
 	}
 	b.tally.Input(r, m, data)
 }
+
+func (b *broker) Timer(rooms.Room, string) {}
 
 // chain always has a function waiting.
 func (b *broker) chain(r rooms.Room, m rooms.Member) {
@@ -382,5 +391,36 @@ func lateSaver(h *Host, kind rooms.Kind) wire.RoomID {
 		if id := wire.RoomID(fmt.Sprintf("broker/%d", i)); h.spread(id, interval) > interval*9/10 {
 			return id
 		}
+	}
+}
+
+// A checkpoint that an event makes urgent must wait for that event's function of Durable, or a replay could not run it.
+func TestUrgentCheckpointWaitsForDurable(t *testing.T) {
+	for _, input := range []string{"post", "alarm"} {
+		synctest.Test(t, func(t *testing.T) {
+			kind, mem := brokerKind(rooms.Journal()), newMemStore()
+			kind.Tasks = map[string]rooms.TaskFunc{"post": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }}
+			var at wire.Attach
+			for i, node := range []directory.NodeID{"a#1", "b#1", "c#1"} {
+				h := startLinked(t, mem, node, kind)
+				activate(t, h.Host, "broker/one", wire.ModeJoinOrCreate, at.Epoch)
+				g := dialGateway(t, "g"+string(node), string(node), h.addr)
+				p, why := newPlayer(g, g.ear, "broker/one", 7, 100), peer.WhyReattach
+				if i == 0 {
+					why = peer.WhyJoin
+				}
+				if at = p.attach(t, why, at).at; i > 0 && at.How != wire.HowResumed {
+					t.Fatalf("%s: after crash %d the player is attached as %+v", input, i, at)
+				}
+				if i == 1 {
+					p.input(1, input)
+					g.wait(t, "the function of Durable", func(heard) bool { return slices.Contains(g.messages(7), "safe") })
+					at.Seq = wire.Seq(len(g.messages(7)))
+				}
+				synctest.Wait()
+				h.crash()
+				mem.endLease(snapshot.Holder(node + "/1"))
+			}
+		})
 	}
 }
