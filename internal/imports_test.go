@@ -48,8 +48,9 @@ var only = map[string][]string{
 	"rooms/internal/redact": {},
 	"rooms/internal/codec":  {"wire", "internal/state/mirror", otherModules},
 	"rooms/internal/phase":  {},
+	"rooms/internal/commit": {},
 	"rooms/internal/actor": {
-		"rooms", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/redact", "rooms/internal/route", "wire/...", "internal/state/statesync",
+		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/redact", "rooms/internal/route", "wire/...", "internal/state/statesync",
 		"internal/sys/recent", "internal/userroom", otherModules,
 	},
 	"rooms/internal/mail":    {"rooms", "wire"},

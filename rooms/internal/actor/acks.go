@@ -53,7 +53,7 @@ func (r *Room) Flush(now time.Time) {
 	if !r.beginEvent(now) {
 		return
 	}
-	if !r.checkpointed && len(r.barriers) > 0 && r.runs() {
+	if !r.commit.Checkpointed() && len(r.barriers) > 0 && r.runs() {
 		r.runBarriers(len(r.barriers))
 	}
 	r.flushTransits()

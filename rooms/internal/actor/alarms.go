@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 )
 
 // An alarm is a timer for which the host keeps a reminder in the store. The
@@ -20,9 +21,9 @@ const maxAlarmYear = 2200
 // alarms is the state of a room that has had an alarm. The alarms themselves are
 // in Room.timers.
 type alarms struct {
-	removedDue int64   // the earliest due time of the alarms that removal covers
-	removal    Promise // of the last alarm that was removed; zero if none was
-	unmarked   bool    // an alarm was set since the last journal marker
+	removedDue int64          // the earliest due time of the alarms that removal covers
+	removal    commit.Promise // of the last alarm that was removed; zero if none was
+	unmarked   bool           // an alarm was set since the last journal marker
 }
 
 // SetAlarm implements rooms.SetAlarm.
@@ -36,8 +37,9 @@ func (r *Room) SetAlarm(name string, at time.Time) error {
 	}
 	if r.alarms == nil {
 		r.alarms = new(alarms)
-		// Builds without alarms look only at the checkpoint before they expire a room.
-		r.urgent = r.urgent || r.journal.on
+		if r.commit.Journaling() { // builds without alarms look only at the checkpoint before they expire a room
+			r.commit.Unjournaled()
+		}
 	}
 	if at.Before(r.now) {
 		at = r.now
@@ -52,7 +54,7 @@ func (r *Room) checkAlarm(name string, at time.Time) error {
 	switch {
 	case !is[rooms.Timed](r.game.handler):
 		return fmt.Errorf("handler %T has no method Timer(rooms.Room, string)", r.game.handler)
-	case !r.checkpointed:
+	case !r.commit.Checkpointed():
 		return errors.New("the kind's durability is None, so its rooms end when they are unloaded; use SetTimer")
 	case at.Year() > maxAlarmYear:
 		return fmt.Errorf("the year %d is after %d", at.Year(), maxAlarmYear)
@@ -84,7 +86,7 @@ func (r *Room) NextStoredAlarm() time.Time {
 }
 
 // removesAlarms reports whether the removal of an alarm is not durable yet.
-func (r *Room) removesAlarms() bool { return r.alarms != nil && !r.IsDurable(r.alarms.removal) }
+func (r *Room) removesAlarms() bool { return r.alarms != nil && !r.commit.Durable(r.alarms.removal) }
 
 // timerRemoved notes that t has left r.timers.
 func (r *Room) timerRemoved(t timer) {
@@ -94,10 +96,7 @@ func (r *Room) timerRemoved(t timer) {
 	if !r.removesAlarms() || t.Due < r.alarms.removedDue {
 		r.alarms.removedDue = t.Due
 	}
-	r.alarms.removal = r.promise()
-	if r.depth > 0 && r.blame.Call() == "Stop" { // which is not in the journal
-		r.alarms.removal.entry = 0
-	}
+	r.alarms.removal = r.commit.Current()
 }
 
 // markAlarms records that alarms were set. Builds without alarms cannot decode
@@ -106,9 +105,8 @@ func (r *Room) markAlarms() {
 	if r.alarms == nil || !r.alarms.unmarked {
 		return
 	}
-	depends := r.journal.depends
-	r.write(Entry{Kind: EntryAlarm})
-	r.journal.depends, r.alarms.unmarked = depends, false
+	r.note(Entry{Kind: EntryAlarm})
+	r.alarms.unmarked = false
 }
 
 // JournalHasAlarms reports whether a journal may set alarms that its checkpoint
@@ -144,7 +142,7 @@ func (s *saved) flagAlarms() error {
 func (r *Room) restoreAlarms(s *saved) error {
 	switch {
 	case s.RemovedAlarm != 0 && r.from.MigrationState != nil: // after a handover, the store has an older checkpoint
-		r.alarms = &alarms{removedDue: s.RemovedAlarm, removal: Promise{mark: r.checkpoints.last + 1}}
+		r.alarms = &alarms{removedDue: s.RemovedAlarm, removal: r.commit.NextCheckpoint()}
 	case len(s.Alarms) > 0:
 		r.alarms = new(alarms)
 	}

@@ -79,7 +79,7 @@ func (r *Room) refuseNew(p Port, a peer.Attach, e *wire.Error) {
 		in.release(a.Member)
 		in.remember(a.Member, a.Generation+1)
 		r.noteDeparted(a.Member, e.Code)
-		r.listingNew, r.dirty = true, true
+		r.listingChanged()
 	}
 	r.refuse(p, a, e)
 }
@@ -130,7 +130,7 @@ func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
 	if a.Why != peer.WhyJoin {
 		return nil
 	}
-	if len(r.checkpoints.held) >= maxHeld {
+	if len(r.held) >= maxHeld {
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "too many removals are waiting for the store"}
 	}
 	return r.checkOpen()
@@ -342,7 +342,7 @@ func (r *Room) noteTakenOver(m *member) {
 // restarts the input numbers.
 func (r *Room) setHolder(m *member, gen wire.Generation, i wire.Instance, claims []byte) {
 	if m.gen != gen || m.instance != i {
-		r.dirty = true
+		r.commit.Changed()
 	}
 	if r.transfers.in.forgetNewcomer(m.id) {
 		r.dropRedirect(m.id) // of an earlier stay

@@ -13,10 +13,11 @@ import (
 // state. The kind must have passed Check.
 func SharedPlan(k rooms.Kind) (*statesync.Plan, error) {
 	var g game
-	if err := g.make(k); err != nil || g.share == nil {
+	s, err := g.makeShared(k)
+	if s == nil {
 		return nil, err
 	}
-	return g.share.plan, nil
+	return s.plan, nil
 }
 
 // Exposed returns a warning for each field that looks private but is shared

@@ -41,7 +41,7 @@ func (r *Room) EncodeFor(use func(body []byte, c CheckpointMark) error) (c Check
 	if err := use(b.Bytes(), c); err != nil {
 		return CheckpointMark{}, err
 	}
-	r.dirty, r.neverEncoded, r.urgent = false, false, false
+	r.commit.Encoded()
 	if r.journal.digest != nil {
 		r.journal.digest.Reset()
 	}

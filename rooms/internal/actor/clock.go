@@ -49,7 +49,7 @@ func (r *Room) Clock(now time.Time) time.Time {
 // no effect until the room restarts.
 func (r *Room) Slept(now time.Time, d time.Duration, is time.Time) {
 	d = min(d, is.Sub(r.Clock(now)))
-	if r.journal.on || d <= 0 {
+	if r.commit.Journaling() || d <= 0 {
 		return
 	}
 	r.zero = r.zero.Add(-d)

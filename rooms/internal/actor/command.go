@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -40,29 +41,26 @@ func (c *Command) poison() Poison { return Poison{Instance: c.ID, N: commandInpu
 
 // Command handles a command or, for a retry, returns the earlier response. The
 // response may be sent once the promise is durable.
-func (r *Room) Command(now time.Time, c Command) (Answer, Promise) {
+func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	alive := r.beginEvent(now)
 	if known := r.receipts.find(c.ID); known != nil && alive {
-		if !r.IsDurable(known.kept) && known.kept.entry == 0 && known.kept.mark > r.checkpoints.last {
-			r.dirty, r.urgent = true, true // no checkpoint in flight covers it
-		}
+		r.commit.Hurry(known.kept)
 		return known.Repeat(c.Data), known.kept
 	}
 	switch {
 	case !r.runs():
-		return refused(wire.CodeNoRoom, "the room has ended"), Promise{mark: r.checkpoints.closing}
+		return refused(wire.CodeNoRoom, "the room has ended"), r.ending.saved
 	case !is[rooms.Commander](r.game.handler):
-		return refused(wire.CodeBadRequest, fmt.Sprintf("rooms of kind %s do not accept commands", r.Kind())), Promise{}
+		return refused(wire.CodeBadRequest, fmt.Sprintf("rooms of kind %s do not accept commands", r.Kind())), commit.Promise{}
 	case r.isPoison(c.poison()):
-		return commandFailed, Promise{}
+		return commandFailed, commit.Promise{}
 	}
 	what := commandOnce
 	if c.Keyed {
 		what = commandKeyed
 	}
 	r.record(Entry{Kind: EntryCommand, Count: uint64(what), Instance: c.ID, Data: c.Data})
-	r.dirty, r.urgent = true, r.urgent || r.checkpointed && !r.journal.on
-	kept := r.promise()
+	kept := r.commit.Journaled()
 	return r.applyCommand(c, kept), kept
 }
 
@@ -70,7 +68,7 @@ func refused(code wire.Code, text string) Answer { return Answer{Err: wire.Refus
 
 var commandFailed = refused(wire.CodeInputFailed, "the room's handler failed on this command")
 
-func (r *Room) applyCommand(c Command, kept Promise) Answer {
+func (r *Room) applyCommand(c Command, kept commit.Promise) Answer {
 	data, err := r.onCommand(c)
 	if r.failure != nil {
 		return commandFailed
@@ -144,7 +142,7 @@ func (r *Room) replayCommand(e *Entry) {
 		_ = r.applySettings(e.Instance, e.Data) // a room that rejected its settings has no journal
 		return
 	}
-	r.applyCommand(Command{ID: e.Instance, Keyed: e.Count == commandKeyed, Data: e.Data}, Promise{})
+	r.applyCommand(Command{ID: e.Instance, Keyed: e.Count == commandKeyed, Data: e.Data}, commit.Promise{})
 }
 
 func (r *Room) onCommand(c Command) (answer []byte, err error) {

@@ -56,8 +56,8 @@ func TestRepeatedCommandRunsOnce(t *testing.T) {
 		r.Entries() // which it covers
 		r.Saved(start, cut)
 		first, kept := r.Command(start, keyed(1, "a"))
-		if r.IsDurable(kept) || r.Urgent() == r.Journaled() {
-			t.Errorf("%v: kept %t, urgent %t", d, r.IsDurable(kept), r.Urgent())
+		if r.commit.Durable(kept) || r.Urgent() == r.Journaled() {
+			t.Errorf("%v: kept %t, urgent %t", d, r.commit.Durable(kept), r.Urgent())
 		}
 		var next Config
 		if r.Journaled() {
@@ -70,11 +70,11 @@ func TestRepeatedCommandRunsOnce(t *testing.T) {
 			}
 			r.Saved(start, cut)
 		}
-		if !r.IsDurable(kept) {
+		if !r.commit.Durable(kept) {
 			t.Errorf("%v: the command is not kept", d)
 		}
 		for range 2 {
-			if again, kept := r.Command(start, keyed(1, "a")); string(again.Data) != string(first.Data) || !r.IsDurable(kept) {
+			if again, kept := r.Command(start, keyed(1, "a")); string(again.Data) != string(first.Data) || !r.commit.Durable(kept) {
 				t.Errorf("%v: answered %q, then %q", d, first.Data, again.Data)
 			}
 			if other, _ := r.Command(start, keyed(1, "b")); other.Err == nil || other.Err.Code != wire.CodeBadRequest {
@@ -147,10 +147,10 @@ func TestReceiptFromMemoryIsNotDurable(t *testing.T) {
 	}
 	r = newClerk(t, d, Config{Saved: body, MigrationState: baggage, Epoch: 1})
 	_, promise := r.Command(start, keyed(1, "a"))
-	if r.IsDurable(promise) || !r.Urgent() {
-		t.Errorf("kept %t, urgent %t", r.IsDurable(promise), r.Urgent())
+	if r.commit.Durable(promise) || !r.Urgent() {
+		t.Errorf("kept %t, urgent %t", r.commit.Durable(promise), r.Urgent())
 	}
-	if r.Saved(start, r.Mark()); !r.IsDurable(promise) {
+	if r.Saved(start, r.Mark()); !r.commit.Durable(promise) {
 		t.Error("a checkpoint does not make it durable")
 	}
 }
@@ -180,10 +180,10 @@ func TestClosedRoomRefusesOnceTheCloseIsDurable(t *testing.T) {
 	r := newClerk(t, rooms.Checkpoint(time.Second), Config{})
 	r.AdminClose(start, "over")
 	answer, promise := r.Command(start, keyed(1, "a"))
-	if answer.Err == nil || answer.Err.Code != wire.CodeNoRoom || r.IsDurable(promise) {
-		t.Fatalf("answer %v, kept %t; want no_room, not before the close is saved", answer.Err, r.IsDurable(promise))
+	if answer.Err == nil || answer.Err.Code != wire.CodeNoRoom || r.commit.Durable(promise) {
+		t.Fatalf("answer %v, kept %t; want no_room, not before the close is saved", answer.Err, r.commit.Durable(promise))
 	}
-	if r.Saved(start, r.Mark()); !r.IsDurable(promise) {
+	if r.Saved(start, r.Mark()); !r.commit.Durable(promise) {
 		t.Error("the refusal still waits after the save")
 	}
 }

@@ -132,7 +132,7 @@ func (r *Room) Respond(id rooms.ResponseID, data []byte, failure error) error {
 	if !waits {
 		return fmt.Errorf("respond: nothing is waiting for the response %.40q", id)
 	}
-	r.dirty = true
+	r.commit.Changed()
 	if m := r.members[k.Member]; m != nil {
 		code, data := r.responseOf(m, data, failure)
 		r.respond(m, wire.Input(k.N), code, data)

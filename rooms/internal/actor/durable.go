@@ -5,27 +5,18 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// checkpointMarks numbers the points that checkpoints cover, and holds the
-// notifications that wait for a checkpoint to be stored.
-type checkpointMarks struct {
-	last    uint64      // the latest mark
-	spare   []inputMark // reusable memory for the next mark
-	stored  uint64      // the latest mark known to be stored
-	closing uint64      // the first mark that covers the room's close
-	held    []heldRemoval
-}
-
 // heldRemoval is the notification of a removal that is not yet durable.
 type heldRemoval struct {
-	port *port
-	who  peer.Who
-	code wire.Code
-	text string
-	mark uint64 // must be stored first
+	port  *port
+	who   peer.Who
+	code  wire.Code
+	text  string
+	after commit.Promise // must be durable first
 
 	// Set for a transferred member, whose notification waits until the transfer
 	// opens.
@@ -35,13 +26,9 @@ type heldRemoval struct {
 }
 
 // CheckpointMark is the point up to which a checkpoint covers a room's events.
-// Checkpoints may be stored out of order, repeatedly or not at all: a later one
-// covers everything that an earlier one does.
 type CheckpointMark struct {
-	serial uint64
-	inputs []inputMark
-	entry  uint64
-
+	point   commit.Point
+	inputs  []inputMark
 	version uint32
 }
 
@@ -49,7 +36,7 @@ type CheckpointMark struct {
 func (c CheckpointMark) StateVersion() uint32 { return c.version }
 
 // Journal returns the number of the last journal entry that c covers.
-func (c CheckpointMark) Journal() uint64 { return c.entry }
+func (c CheckpointMark) Journal() uint64 { return c.point.Entry() }
 
 // inputMark records the last input of a client instance that a checkpoint
 // covers.
@@ -61,24 +48,23 @@ type inputMark struct {
 
 // Dirty reports whether the contents of a checkpoint may have changed since the
 // last Encode.
-func (r *Room) Dirty() bool { return r.checkpointed && (r.dirty || r.neverEncoded || r.mail.changed()) }
+func (r *Room) Dirty() bool { return r.commit.Dirty() || r.mail.changed() }
 
 // Changed is like Dirty, but ignores changes made only by the handler's Start,
 // which repeats them when the room starts from the previous checkpoint.
-func (r *Room) Changed() bool { return r.checkpointed && (r.dirty || r.mail.changed()) }
+func (r *Room) Changed() bool { return r.commit.Modified() || r.mail.changed() }
 
 // Urgent reports whether the room needs a checkpoint now instead of at the
 // kind's interval, for example to confirm a kick or a close, or to record a
 // poisoned input.
-func (r *Room) Urgent() bool { return r.checkpointed && (r.urgent || r.mail.needsCheckpoint()) }
+func (r *Room) Urgent() bool { return r.commit.Urgent() || r.mail.needsCheckpoint() }
 
 // Mark returns the current point without encoding a checkpoint. The host uses
 // it when the store records a close directly.
 func (r *Room) Mark() CheckpointMark {
-	r.checkpoints.last++
-	c := CheckpointMark{serial: r.checkpoints.last, entry: r.journal.last, inputs: r.checkpoints.spare}
-	r.checkpoints.spare = nil
-	r.mail.markCheckpoint(c.serial)
+	r.mail.markCheckpoint()
+	c := CheckpointMark{point: r.commit.Mark(), inputs: r.spareMarks}
+	r.spareMarks = nil
 	for _, m := range r.order {
 		if !m.gone && m.applied > m.durable {
 			c.inputs = append(c.inputs, inputMark{m, m.instance, m.applied})
@@ -93,15 +79,14 @@ func (r *Room) Saved(now time.Time, c CheckpointMark) {
 	if !r.beginEvent(now) {
 		return
 	}
-	if c.serial > r.checkpoints.stored { // otherwise a later checkpoint has covered it
-		r.checkpoints.stored = c.serial
+	if r.commit.Saved(c.point) {
 		r.ackSaved(c.inputs)
 	}
 	r.sendHeld()
-	if r.journal.on {
-		r.Appended(now, c.entry)
+	if r.commit.Journaling() {
+		r.Appended(now, c.Journal())
 	} else {
-		r.saveBarriers()
+		r.runDueBarriers()
 	}
 	r.announceEnd()
 }
@@ -116,21 +101,21 @@ func (r *Room) ackSaved(marks []inputMark) {
 		}
 	}
 	clear(marks)
-	r.checkpoints.spare = marks[:0]
+	r.spareMarks = marks[:0]
 }
 
 // sendHeld sends the held notifications that are now durable, and the redirects
 // of transfers that are now open.
 func (r *Room) sendHeld() {
-	if r.transfers.out.openReady(r.wall); len(r.checkpoints.held) == 0 {
+	if r.transfers.out.openReady(r.wall); len(r.held) == 0 {
 		return
 	}
 	for _, q := range r.out.portList {
 		q.removed = q.removed[:0]
 	}
-	kept := r.checkpoints.held[:0]
-	for _, h := range r.checkpoints.held {
-		if h.mark > r.checkpoints.stored || h.transfer != nil && !h.transfer.open {
+	kept := r.held[:0]
+	for _, h := range r.held {
+		if !r.commit.Durable(h.after) || h.transfer != nil && !h.transfer.open {
 			h.port.removed = append(h.port.removed, h.who.Member)
 			kept = append(kept, h)
 			continue
@@ -144,43 +129,43 @@ func (r *Room) sendHeld() {
 			h.port.out.Send(peer.KindLeft, peer.AppendLeft(r.out.head[:0], h.who, h.code, h.text), nil)
 		}
 	}
-	clear(r.checkpoints.held[len(kept):])
-	r.checkpoints.held = kept
+	clear(r.held[len(kept):])
+	r.held = kept
 }
 
-// sendRemoval notifies m's connection of its removal, once that is durable. The
+// sendRemoval notifies m's connection of its removal, once after is durable. The
 // connection receives nothing in the meantime.
-func (r *Room) sendRemoval(m *member, code wire.Code, text string) {
-	if !r.checkpointed || r.journal.on {
+func (r *Room) sendRemoval(m *member, code wire.Code, text string, after commit.Promise) {
+	if r.commit.Durable(after) {
 		r.out.sendLeft(m, code, text)
 		return
 	}
-	r.hold(heldRemoval{port: m.port, who: m.who(), code: code, text: text, mark: r.checkpoints.last + 1})
+	r.hold(heldRemoval{port: m.port, who: m.who(), code: code, text: text, after: after})
 }
 
 // hold queues a notification for sendHeld. Its connection receives nothing
 // else.
 func (r *Room) hold(h heldRemoval) {
 	h.port.removed = append(h.port.removed, h.who.Member)
-	r.checkpoints.held = append(r.checkpoints.held, h)
+	r.held = append(r.held, h)
 }
 
 // cancelRedirects turns the held redirects of some of t's guests into plain
-// removals, to be sent once mark is stored.
-func (c *checkpointMarks) cancelRedirects(t *transfer, ids []wire.MemberID, code wire.Code, text string, mark uint64) {
-	for i, h := range c.held {
+// removals, to be sent once after is durable.
+func (r *Room) cancelRedirects(t *transfer, ids []wire.MemberID, code wire.Code, text string, after commit.Promise) {
+	for i, h := range r.held {
 		if h.transfer == t && slices.Contains(ids, h.who.Member) {
-			c.held[i] = heldRemoval{port: h.port, who: h.who, code: code, text: text, mark: mark}
+			r.held[i] = heldRemoval{port: h.port, who: h.who, code: code, text: text, after: after}
 		}
 	}
 }
 
 // forgetHeld drops the notification for a closed connection.
 func (r *Room) forgetHeld(p Port, w peer.Who) {
-	for i, h := range r.checkpoints.held {
+	for i, h := range r.held {
 		if h.port.out == p && h.who.Member == w.Member && h.who.Generation == w.Generation {
 			h.port.forgetRemoved(w.Member)
-			r.checkpoints.held = append(r.checkpoints.held[:i], r.checkpoints.held[i+1:]...)
+			r.held = append(r.held[:i], r.held[i+1:]...)
 			return
 		}
 	}
@@ -198,8 +183,7 @@ func (q *port) forgetRemoved(id wire.MemberID) {
 // barrier is a pending function of Room.Durable.
 type barrier struct {
 	f     func()
-	entry uint64 // the journal entry to wait for, while journaling
-	mark  uint64 // the checkpoint to wait for, otherwise
+	after commit.Promise
 	made  uint64 // identifies the barrier, also in a replay
 }
 
@@ -212,10 +196,7 @@ func (r *Room) Durable(f func()) {
 		panic("too many pending Durable functions")
 	}
 	made := uint64(r.now.UnixNano()) + uint64(r.seq) + uint64(len(r.barriers))
-	r.barriers = append(r.barriers, barrier{f, r.journal.depends, r.checkpoints.last + 1, made})
-	if r.checkpointed && !r.journal.on {
-		r.dirty, r.urgent = true, true
-	}
+	r.barriers = append(r.barriers, barrier{f, r.commit.Barrier(), made})
 }
 
 // Waiting returns the number of pending functions of Durable.
@@ -224,7 +205,9 @@ func (r *Room) Waiting() int { return len(r.barriers) }
 // JournalAwaitsDurable reports whether a checkpoint must wait until the journal
 // is stored and the pending functions of Durable have run. A checkpoint cannot
 // contain them, so a replay from it would diverge.
-func (r *Room) JournalAwaitsDurable() bool { return r.journal.on && len(r.barriers) > 0 && !r.stopped }
+func (r *Room) JournalAwaitsDurable() bool {
+	return r.commit.Journaling() && len(r.barriers) > 0 && !r.stopped
+}
 
 // runBarriers runs the first n pending functions.
 func (r *Room) runBarriers(n int) {
@@ -237,37 +220,17 @@ func (r *Room) runBarriers(n int) {
 	}
 }
 
-// saveBarriers runs the functions whose checkpoint is stored.
-func (r *Room) saveBarriers() {
+// runDueBarriers runs the functions whose events are durable.
+func (r *Room) runDueBarriers() {
 	due := 0
-	for due < len(r.barriers) && r.barriers[due].mark <= r.checkpoints.stored {
+	for due < len(r.barriers) && r.commit.Durable(r.barriers[due].after) {
 		due++
 	}
 	if due > 0 && r.runs() {
+		r.record(Entry{Kind: EntryDurable, Count: uint64(due)})
 		r.runBarriers(due)
 	}
 }
 
-// Promise identifies a change that will become durable; see Room.IsDurable.
-type Promise struct{ mark, entry uint64 }
-
-// promise returns the promise for the most recently recorded event.
-func (r *Room) promise() Promise {
-	p := Promise{mark: r.checkpoints.last + 1}
-	if r.journal.on {
-		p.entry = r.journal.last
-	}
-	return p
-}
-
 // IsDurable reports whether the change that p identifies is durable.
-func (r *Room) IsDurable(p Promise) bool {
-	return !r.checkpointed || r.checkpoints.stored >= p.mark || p.entry > 0 && r.journal.stored >= p.entry
-}
-
-// saveSoon requests an immediate checkpoint, for a change that the journal does
-// not record.
-func (r *Room) saveSoon() Promise {
-	r.dirty, r.urgent = true, r.urgent || r.checkpointed
-	return Promise{mark: r.checkpoints.last + 1}
-}
+func (r *Room) IsDurable(p commit.Promise) bool { return r.commit.Durable(p) }

@@ -15,7 +15,6 @@ import (
 type game struct {
 	handler rooms.Handler
 	ticker  rooms.Ticker
-	share   *stateSync
 	state   any          // pointer to the handler's state, or nil
 	form    *codec.Cache // of state
 
@@ -46,9 +45,6 @@ func (g *game) make(kind rooms.Kind) (err error) {
 	if err := g.useRoutes(kind.Routes); err != nil {
 		return fmt.Errorf("kind %s: %w", kind.Name, err)
 	}
-	if g.share, err = newStateSync(kind, h); err != nil {
-		return fmt.Errorf("kind %s: %w", kind.Name, err)
-	}
 	if s, ok := h.(rooms.Stateful); ok {
 		g.state = s.State()
 		if err := checkState(g.state); err != nil {
@@ -57,6 +53,18 @@ func (g *game) make(kind rooms.Kind) (err error) {
 		g.form = &codec.Cache{Form: codec.FormOf(g.state)}
 	}
 	return nil
+}
+
+// makeShared is like make, and also returns the handler's state sync, or nil.
+func (g *game) makeShared(kind rooms.Kind) (*stateSync, error) {
+	if err := g.make(kind); err != nil {
+		return nil, err
+	}
+	s, err := newStateSync(kind, g.handler)
+	if err != nil {
+		return nil, fmt.Errorf("kind %s: %w", kind.Name, err)
+	}
+	return s, nil
 }
 
 // The types that have passed a check, as keys. A program has a fixed number of types.
@@ -81,7 +89,7 @@ func checkOnce[T any](passed *sync.Map, v T, check func(T) error) error {
 // when a room starts.
 func Check(k rooms.Kind) error {
 	var g game
-	err := g.make(k)
+	_, err := g.makeShared(k)
 	if p := (*Panic)(nil); errors.As(err, &p) {
 		return nil
 	}

@@ -82,9 +82,11 @@ func (r *Room) enterFor(p Poison, blamed bool) {
 
 func (r *Room) guard() {
 	r.depth--
-	r.dirty = r.dirty || !r.starting
 	if !r.readOnly {
 		r.share.invalidate()
+	}
+	if !r.readOnly && !r.starting {
+		r.commit.Changed()
 	}
 	if r.depth > 0 {
 		return
@@ -96,6 +98,11 @@ func (r *Room) guard() {
 	case v != nil:
 		r.failure = &Panic{Value: v, Stack: debug.Stack()}
 	}
+}
+
+// inCall reports whether the outermost running call of the handler is of the given kind.
+func (r *Room) inCall(kind callKind) bool {
+	return r.depth > 0 && r.blame.N == callInput && callKind(r.blame.Instance[0]) == kind
 }
 
 // call runs f, a call of the handler that is not for an input, unless the same
@@ -136,6 +143,7 @@ func (r *Room) onStart(why rooms.Start) {
 }
 
 func (r *Room) onStop() {
+	r.commit.Stop()
 	if h, ok := r.game.handler.(rooms.Stopper); ok {
 		r.call(callOf(callStop, 0, "", 0), "", func() { h.Stop(r) })
 	}

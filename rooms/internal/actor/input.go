@@ -36,13 +36,13 @@ func (r *Room) skipInput(m *member, n wire.Input) {
 	m.applied = n
 	r.share.invalidate()
 	r.ack(m)
-	r.dirty = true
+	r.commit.Changed()
 }
 
 func (r *Room) applyInput(m *member, n wire.Input, payload []byte) {
 	m.applied = n
 	r.ack(m)
-	r.dirty = true
+	r.commit.Changed()
 	r.onInput(m, n, payload)
 }
 
@@ -64,7 +64,7 @@ func (r *Room) Skip(now time.Time, p Port, w peer.Who, from, to wire.Input) {
 		r.recordInput(m, Entry{Kind: EntrySkip, Input: to})
 		m.applied = to
 		r.share.invalidate()
-		r.dirty = true
+		r.commit.Changed()
 	}
 	r.ack(m)
 	r.out.tell(m, wire.Skipped{Handle: m.port.handle, From: from, To: to}.Append(r.out.scratch[:0]))

@@ -17,12 +17,8 @@ import (
 // In a journaled room, Now does not follow the clock. It is the time of the
 // last entry or tick, so that a replay sees the same value.
 type journal struct {
-	on        bool // events are being recorded or replayed
 	replaying bool
 
-	last    uint64 // number of the last entry
-	stored  uint64 // the last entry known to be stored
-	depends uint64 // the last entry that current output depends on
 	entries [][]byte
 	buf     []byte // backing array of entries
 
@@ -55,23 +51,20 @@ func (r *Room) record(e Entry) {
 }
 
 // write is like record, but does not advance the room's time.
-func (r *Room) write(e Entry) {
-	e.Now, e.Tick, e.Seq = r.now, r.ticks.run, r.seq
-	if !r.journal.on || r.journal.replaying {
-		return
+func (r *Room) write(e Entry) { r.commit.DependOn(r.note(e)) }
+
+// note is like write, for an entry on which no output depends. It returns the
+// entry's number, or 0 if the room is not recording.
+func (r *Room) note(e Entry) uint64 {
+	if !r.commit.Journaling() || r.journal.replaying {
+		return 0
 	}
-	r.journal.last++
-	e.Number = r.journal.last
+	e.Number, e.Now, e.Tick, e.Seq = r.commit.Append(), r.now, r.ticks.run, r.seq
 	r.show(e)
 	from := len(r.journal.buf)
 	r.journal.buf = e.append(r.journal.buf)
 	r.journal.entries = append(r.journal.entries, r.journal.buf[from:len(r.journal.buf):len(r.journal.buf)])
-	if e.Kind == EntryReserve {
-		r.journal.reservations = append(r.journal.reservations, reservation{e.Number, e.Count})
-		r.journal.reserved = e.Count
-		return // output does not depend on it until its ticks run
-	}
-	r.journal.depends = e.Number
+	return e.Number
 }
 
 // show passes an entry to the trace before it takes effect.
@@ -89,28 +82,23 @@ func (r *Room) recordInput(m *member, e Entry) {
 		e.Age = r.acceptView(m)
 	}
 	r.record(e)
-	if r.journal.on && !r.journal.replaying {
-		r.journal.marks = append(r.journal.marks, entryMark{r.journal.last, inputMark{m, m.instance, e.Input}})
+	if r.commit.Journaling() && !r.journal.replaying {
+		r.journal.marks = append(r.journal.marks, entryMark{r.commit.LastEntry(), inputMark{m, m.instance, e.Input}})
 	}
 }
 
 // Journaled reports whether events are currently being recorded.
-func (r *Room) Journaled() bool { return r.journal.on }
+func (r *Room) Journaled() bool { return r.commit.Journaling() }
 
 // Depends returns the number of the entry that must be stored before the room's
 // next output may be sent.
-func (r *Room) Depends() uint64 {
-	if !r.journal.on {
-		return 0
-	}
-	return r.journal.depends
-}
+func (r *Room) Depends() uint64 { return r.commit.Depends() }
 
 // Sequence returns the number of the last reliable message.
 func (r *Room) Sequence() wire.Seq { return r.seq }
 
 // Recorded returns the number of the last entry.
-func (r *Room) Recorded() uint64 { return r.journal.last }
+func (r *Room) Recorded() uint64 { return r.commit.LastEntry() }
 
 // Entries returns the entries recorded since the last call, and the number of
 // the first one. The caller owns them.
@@ -119,7 +107,7 @@ func (r *Room) Entries() (first uint64, entries [][]byte) {
 	r.markAlarms()
 	r.mail.markJournal()
 	entries = r.journal.entries
-	first = r.journal.last + 1 - uint64(len(entries))
+	first = r.commit.LastEntry() + 1 - uint64(len(entries))
 	r.journal.entries, r.journal.buf = nil, nil
 	return first, entries
 }
@@ -127,8 +115,8 @@ func (r *Room) Entries() (first uint64, entries [][]byte) {
 // Appended tells the room that the entries up to number n are stored. The room
 // then sends durable acks and runs the pending functions of Durable.
 func (r *Room) Appended(now time.Time, n uint64) {
-	r.journal.stored = max(r.journal.stored, n)
-	if !r.beginEvent(now) || !r.journal.on {
+	r.commit.Appended(n)
+	if !r.beginEvent(now) || !r.commit.Journaling() {
 		return
 	}
 	done := 0
@@ -141,39 +129,31 @@ func (r *Room) Appended(now time.Time, n uint64) {
 		done++
 	}
 	r.journal.marks = append(r.journal.marks[:0], r.journal.marks[done:]...)
-	due := 0
-	for due < len(r.barriers) && r.barriers[due].entry <= n {
-		due++
-	}
-	if due > 0 && r.runs() {
-		r.record(Entry{Kind: EntryDurable, Count: uint64(due)})
-		r.runBarriers(due)
-	}
+	r.runDueBarriers()
 }
 
 // Degrade stops journaling. Until Rejournal, the room behaves like a
 // checkpointed one, and its output does not wait for the store.
 func (r *Room) Degrade(now time.Time) {
-	if !r.beginEvent(now) || !r.journal.on {
+	if !r.beginEvent(now) || !r.commit.Journaling() {
 		return
 	}
-	r.journal.on = false
-	r.journal.last += 1 // so that the next checkpoint supersedes any entry in flight
+	saved := r.commit.Degrade()
 	r.journal.entries, r.journal.buf, r.journal.marks, r.journal.reservations = nil, nil, nil, nil
 	for i := range r.barriers {
-		r.barriers[i].mark = r.checkpoints.last + 1
+		r.barriers[i].after = saved
 	}
-	r.dirty, r.urgent = true, true
 }
 
 // Rejournal resumes journaling from the next checkpoint. It returns false if
 // functions of Durable still wait for a checkpoint, because they must run
 // first.
 func (r *Room) Rejournal() bool {
-	if r.journal.on || len(r.barriers) > 0 || r.failure != nil {
-		return r.journal.on
+	if r.commit.Journaling() || len(r.barriers) > 0 || r.failure != nil {
+		return r.commit.Journaling()
 	}
-	r.journal.on, r.journal.depends, r.journal.reserved = true, r.journal.last, r.ticks.run
+	r.commit.Rejournal()
+	r.journal.reserved = r.ticks.run
 	if r.wall.After(r.now) {
 		r.now = r.wall
 	}
@@ -196,7 +176,7 @@ func (r *Room) runTick() {
 		r.journal.reservations = append(r.journal.reservations[:0], r.journal.reservations[1:]...)
 	}
 	if len(r.journal.reservations) > 0 {
-		r.journal.depends = max(r.journal.depends, r.journal.reservations[0].entry)
+		r.commit.DependOn(r.journal.reservations[0].entry)
 	}
 	r.expire()
 	if r.runs() {
@@ -239,7 +219,9 @@ func (r *Room) tickRecorded() {
 func (r *Room) reserve() {
 	ahead := uint64(max(1, r.cfg.Kind.TickRate/4))
 	if r.ticks.run+ahead/2 >= r.journal.reserved {
-		r.write(Entry{Kind: EntryReserve, Count: r.ticks.run + ahead})
+		r.journal.reserved = r.ticks.run + ahead
+		entry := r.note(Entry{Kind: EntryReserve, Count: r.journal.reserved}) // output depends on it once its ticks run
+		r.journal.reservations = append(r.journal.reservations, reservation{entry, r.journal.reserved})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -20,10 +21,10 @@ const (
 // kickedID records a kicked member, which may not resume. It is part of the
 // checkpoint format.
 type kickedID struct {
-	_    struct{} `cbor:",toarray"`
-	ID   wire.MemberID
-	Text string
-	mark uint64 // durable once this mark is stored
+	_     struct{} `cbor:",toarray"`
+	ID    wire.MemberID
+	Text  string
+	saved commit.Promise
 }
 
 // departedID records an ended membership, so that its token cannot resume it.
@@ -40,7 +41,7 @@ func (r *Room) checkReturn(id wire.MemberID) *wire.Error {
 		if k.ID != id {
 			continue
 		}
-		if k.mark > r.checkpoints.stored {
+		if !r.commit.Durable(k.saved) {
 			return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the room is saving"}
 		}
 		return wire.Refuse(wire.CodeKicked, k.Text)
@@ -147,7 +148,7 @@ func (r *Room) losePort(p Port) {
 	}
 	r.closePort(q)
 	ms := append([]*member(nil), q.members...)
-	if r.journal.on && len(ms) > 0 {
+	if r.commit.Journaling() && len(ms) > 0 {
 		ids := make([]wire.MemberID, len(ms))
 		for i, m := range ms {
 			ids[i] = m.id
@@ -177,13 +178,10 @@ func (r *Room) Kick(who rooms.Member, reason string) {
 	}
 	r.resendMissed()
 	reason = clip(reason)
-	k := kickedID{ID: m.id, Text: reason}
-	if r.checkpointed && !r.journal.on { // otherwise the host holds the output until the entry is stored
-		k.mark, r.urgent = r.checkpoints.last+1, true
-	}
+	k := kickedID{ID: m.id, Text: reason, saved: r.commit.BeforeOutput()}
 	r.kicked = recent.Append(r.kicked, k, maxKicked)
 	if m.port != nil {
-		r.sendRemoval(m, wire.CodeKicked, reason)
+		r.sendRemoval(m, wire.CodeKicked, reason, k.saved)
 		r.share.noteOutput() // this is the member's last chance to get the state
 	}
 	r.removeMember(m)
@@ -204,8 +202,8 @@ func (r *Room) Close(reason string) {
 		r.share.update(true)
 	}
 	r.gallery().close()
-	r.ending = ending{on: true, text: clip(reason)}
-	r.listingNew, r.dirty = true, true
+	r.ending = ending{on: true, text: clip(reason), saved: r.commit.Unjournaled()}
+	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
 	r.mail.close()
 	led := r.departAll()
@@ -215,12 +213,9 @@ func (r *Room) Close(reason string) {
 			left = append(left, m)
 		}
 	}
-	if r.checkpointed {
-		r.checkpoints.closing, r.urgent = r.checkpoints.last+1, true
-	}
 	for _, m := range left {
 		if m.port != nil && r.lingers() { // see announceEnd
-			r.hold(heldRemoval{port: m.port, who: m.who(), code: wire.CodeRoomClosed, text: r.ending.text, mark: r.checkpoints.closing})
+			r.hold(heldRemoval{port: m.port, who: m.who(), code: wire.CodeRoomClosed, text: r.ending.text, after: r.ending.saved})
 		}
 		r.removeMember(m)
 	}
@@ -238,10 +233,10 @@ func (r *Room) Close(reason string) {
 // delayed spectators, so while there are any, the other members are notified
 // individually.
 func (r *Room) announceEnd() {
-	if r.checkpointed && r.receipts != nil { // receipts must be archived before the tombstone frees the name
+	if r.commit.Checkpointed() && r.receipts != nil { // receipts must be archived before the tombstone frees the name
 		return
 	}
-	if !r.ending.on || r.ending.announced || r.checkpoints.closing > r.checkpoints.stored || r.answering || r.ending.held {
+	if !r.ending.on || r.ending.announced || !r.commit.Durable(r.ending.saved) || r.answering || r.ending.held {
 		return
 	}
 	r.ending.announced = true

@@ -64,8 +64,8 @@ func TestConfirmationsOfLostConnectionsAreForgotten(t *testing.T) {
 	st.want(st.b, "")
 	st.All().Send([]byte("x"))
 	st.want(st.b, "all=1:x")
-	if len(st.checkpoints.held) != 0 {
-		t.Errorf("%d confirmations held", len(st.checkpoints.held))
+	if len(st.held) != 0 {
+		t.Errorf("%d confirmations held", len(st.held))
 	}
 }
 

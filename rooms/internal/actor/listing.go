@@ -31,6 +31,12 @@ func (r *Room) Listing() Listing {
 	return l
 }
 
+// listingChanged records a change that affects both the listing and the checkpoint.
+func (r *Room) listingChanged() {
+	r.listingNew = true
+	r.commit.Changed()
+}
+
 // Matches reports whether matchmaking may add members, provided that there are
 // free seats.
 func (r *Room) Matches() bool { return !r.locked && !r.private && !r.cfg.Kind.PerUser && r.runs() }
@@ -62,19 +68,21 @@ func (r *Room) SetLabels(labels map[string]string) {
 		return
 	}
 	r.labels = labels
-	r.listingNew, r.dirty = true, true
+	r.listingChanged()
 }
 
 // SetLocked sets whether the room rejects new members.
 func (r *Room) SetLocked(locked bool) {
 	if r.locked != locked && !r.readOnly {
-		r.locked, r.listingNew, r.dirty = locked, true, true
+		r.locked = locked
+		r.listingChanged()
 	}
 }
 
 // SetPrivate sets whether the room is hidden from matchmaking and room lists.
 func (r *Room) SetPrivate(private bool) {
 	if r.private != private && !r.readOnly {
-		r.private, r.listingNew, r.dirty = private, true, true
+		r.private = private
+		r.listingChanged()
 	}
 }

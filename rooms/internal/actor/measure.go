@@ -24,9 +24,9 @@ func (r *Room) Measure(now time.Time, b []Number) []Number {
 	if !ok || !r.beginEvent(now) || !r.runs() {
 		return b
 	}
-	readOnly, dirty := r.readOnly, r.dirty
+	readOnly := r.readOnly
 	r.readOnly = true
-	defer func() { r.readOnly, r.dirty = readOnly, dirty }()
+	defer func() { r.readOnly = readOnly }()
 	first := len(b)
 	add := func(name string, v float64) {
 		switch {

@@ -65,7 +65,7 @@ func (m *member) count() uint64 { return uint64(int64(m.room.out.toAll) + m.delt
 
 // durableInput returns the last input that the client no longer needs to keep.
 func (m *member) durableInput() wire.Input {
-	if m.room.checkpointed {
+	if m.room.commit.Checkpointed() {
 		return m.durable
 	}
 	return m.applied
@@ -75,7 +75,7 @@ func (m *member) durableInput() wire.Input {
 func (r *Room) addMember(m *member) {
 	r.members[m.id] = m
 	r.order = append(r.order, m)
-	r.listingNew, r.dirty = true, true
+	r.listingChanged()
 	r.memberChanges++
 	r.noteNames(m)
 }
@@ -98,7 +98,7 @@ func (r *Room) removeMember(m *member) {
 	if !r.transfers.out.has(m.id) { // a guest may reconnect to fetch its responses
 		r.responses.forget(m.id, maxInput)
 	}
-	r.listingNew, r.dirty = true, true
+	r.listingChanged()
 	r.memberChanges++
 }
 

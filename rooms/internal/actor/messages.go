@@ -92,14 +92,10 @@ func (r *Room) sendMessage(service mail.Service, to string, data []byte) error {
 
 // checkLasting returns an error in a call whose effects may be discarded.
 func (r *Room) checkLasting() error {
-	call := ""
-	if r.depth > 0 {
-		call = r.blame.Call()
-	}
 	switch {
-	case r.readOnly, call == "Drain":
+	case r.readOnly, r.inCall(callDrain):
 		return errors.New("this call of the handler is read-only")
-	case call == "Stop" && !r.ending.on:
+	case r.inCall(callStop) && !r.ending.on:
 		return errors.New("the room is stopping on this host")
 	}
 	return nil
@@ -179,10 +175,8 @@ func (m *messaging) Commit(e mail.Event) bool {
 
 // note journals the current event, on which no output depends.
 func (m *messaging) note() {
-	r := m.room
-	depends := r.journal.depends
-	r.write(Entry{Kind: EntryMessage, Message: &m.event})
-	r.journal.depends, m.recorded = depends, true
+	m.room.note(Entry{Kind: EntryMessage, Message: &m.event})
+	m.recorded = true
 }
 
 // replayMessage replays an EntryMessage.
@@ -195,7 +189,7 @@ func (r *Room) replayMessage(e *mail.Event) {
 // apply applies the current event.
 func (m *messaging) apply() {
 	e := &m.event
-	m.room.dirty = true
+	m.room.commit.Changed()
 	sent, resolved := m.box.Apply(e)
 	switch {
 	case e.Kind == mail.Received && e.Service == mail.Transfer:

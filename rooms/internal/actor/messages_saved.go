@@ -3,19 +3,20 @@ package actor
 import (
 	"slices"
 
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
 
 // promisedMark is a mark of the box, and what makes it durable.
 type promisedMark struct {
 	mail.Mark
-	promise Promise
+	promise commit.Promise
 }
 
 // markCheckpoint marks the box for the checkpoint that is being made.
-func (m *messaging) markCheckpoint(serial uint64) {
+func (m *messaging) markCheckpoint() {
 	if m != nil && m.box.Changed() {
-		m.marks = append(m.marks, promisedMark{m.box.Mark(), Promise{mark: serial}})
+		m.marks = append(m.marks, promisedMark{m.box.Mark(), m.room.commit.NextCheckpoint()})
 	}
 }
 
@@ -24,7 +25,7 @@ func (m *messaging) markCheckpoint(serial uint64) {
 //
 // A closed room relies on checkpoints alone, because the journal lacks its Stop.
 func (m *messaging) markJournal() {
-	if m == nil || !m.room.journal.on {
+	if m == nil || !m.room.commit.Journaling() {
 		return
 	}
 	if m.box.Changed() && !m.recorded {
@@ -34,17 +35,17 @@ func (m *messaging) markJournal() {
 		return
 	}
 	if m.recorded = false; m.box.Changed() {
-		m.marks = append(m.marks, promisedMark{m.box.Mark(), m.room.promise()})
+		m.marks = append(m.marks, promisedMark{m.box.Mark(), m.room.commit.Current()})
 	}
 }
 
 // advance tells the box what has become durable.
 func (m *messaging) advance() {
-	if !m.room.checkpointed {
-		m.markCheckpoint(0)
+	if !m.room.commit.Checkpointed() {
+		m.markCheckpoint()
 	}
 	n := len(m.marks)
-	for n > 0 && !m.room.IsDurable(m.marks[n-1].promise) {
+	for n > 0 && !m.room.commit.Durable(m.marks[n-1].promise) {
 		n--
 	}
 	for _, k := range m.marks[:n] {
@@ -54,11 +55,13 @@ func (m *messaging) advance() {
 }
 
 // changed reports whether the box has changes that no checkpoint or entry covers.
-func (m *messaging) changed() bool { return m != nil && m.box.Changed() }
+func (m *messaging) changed() bool {
+	return m != nil && m.room.commit.Checkpointed() && m.box.Changed()
+}
 
 // needsCheckpoint reports whether packets wait for a checkpoint.
 func (m *messaging) needsCheckpoint() bool {
-	return m != nil && m.box.Urgent() && (!m.room.journal.on || m.room.ending.on)
+	return m != nil && m.room.commit.Checkpointed() && m.box.Urgent() && (!m.room.commit.Journaling() || m.room.ending.on)
 }
 
 // save adds the messages and deferred responses to a checkpoint.

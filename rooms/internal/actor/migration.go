@@ -202,7 +202,7 @@ func (r *Room) unpackMembers(b *migrationState) {
 // continueMoved resumes a journaled room after a live migration, which leaves
 // nothing to replay.
 func (r *Room) continueMoved(now time.Time) error {
-	r.journal.on, r.journal.last = true, r.from.JournalBase
+	r.commit.SetJournaling(true)
 	r.startClock(now)
 	if err := r.startReplayed(); err != nil {
 		return err
@@ -257,9 +257,9 @@ func (r *Room) ReadyToMove(now time.Time, left time.Duration) (ready bool) {
 // AwaitsCheckpoint reports whether a kick, a close or a function of Durable is
 // waiting for a checkpoint. Pack does not include that pending work.
 func (r *Room) AwaitsCheckpoint() bool {
-	return r.checkpointed && (r.urgent || len(r.checkpoints.held) > 0 || len(r.barriers) > 0)
+	return r.commit.Checkpointed() && (r.commit.Urgent() || len(r.held) > 0 || len(r.barriers) > 0)
 }
 
 // Touch marks the room dirty. The host calls it when the result of Encode was
 // not stored.
-func (r *Room) Touch() { r.dirty = true }
+func (r *Room) Touch() { r.commit.Changed() }

@@ -4,19 +4,20 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // AdminKick kicks a member on behalf of an operator. ok is false if there is no
 // such member or the room has ended.
-func (r *Room) AdminKick(now time.Time, id wire.MemberID, reason string) (p Promise, ok bool) {
+func (r *Room) AdminKick(now time.Time, id wire.MemberID, reason string) (p commit.Promise, ok bool) {
 	m := r.members[id]
 	if !r.beginEvent(now) || !r.runs() || m == nil {
 		return p, false
 	}
 	reason = clip(reason)
 	r.record(Entry{Kind: EntryKick, Member: id, Data: []byte(reason)})
-	p = r.promise()
+	p = r.commit.Current()
 	r.Kick(m, reason)
 	return p, true
 }

@@ -135,7 +135,7 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 	f := wire.Message{Type: typ, Key: key, Payload: payload}
 	if typ == wire.TypeMessage {
 		r.seq++
-		r.dirty = true
+		r.commit.Changed()
 		f.Seq = r.seq
 		r.countReliable(to)
 		r.out.log.add(to.aud, r.out.ids, payload)

@@ -116,7 +116,7 @@ func (r *Room) addPoison(p Poison) {
 		r.poison = slices.Delete(r.poison, max(i, 0), max(i, 0)+1)
 	}
 	r.poison = append(r.poison, p)
-	r.dirty = true
+	r.commit.Changed()
 }
 
 // isPoison reports whether exactly p is in the list.
@@ -196,7 +196,9 @@ func (r *Room) willSettle(p Poison) bool {
 }
 
 func (r *Room) skipCall(p Poison, name string) {
-	r.dirty = true
+	if !r.readOnly {
+		r.commit.Changed()
+	}
 	if i := slices.Index(r.poison, p); i >= 0 && r.isAhead(p) {
 		r.poison = slices.Delete(r.poison, i, i+1)
 		wide := r.widened(p)

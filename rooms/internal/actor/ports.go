@@ -79,13 +79,13 @@ func (r *Room) closePort(q *port) {
 			break
 		}
 	}
-	kept := r.checkpoints.held[:0]
-	for _, h := range r.checkpoints.held {
+	kept := r.held[:0]
+	for _, h := range r.held {
 		if h.port != q {
 			kept = append(kept, h)
 		}
 	}
-	r.checkpoints.held = kept
+	r.held = kept
 }
 
 // who returns the address of m's connection.
@@ -110,7 +110,7 @@ func (o *output) sendLeft(m *member, code wire.Code, text string) {
 
 // StoreRunning notifies members that durable acks have paused or resumed.
 func (r *Room) StoreRunning(now time.Time, running bool) {
-	if !r.beginEvent(now) || r.storeRuns == running || !r.checkpointed {
+	if !r.beginEvent(now) || r.storeRuns == running || !r.commit.Checkpointed() {
 		return
 	}
 	r.storeRuns = running

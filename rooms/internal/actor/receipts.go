@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -36,7 +37,7 @@ type Receipt struct {
 	Answer  []byte
 	Refused wire.Code
 	Text    string
-	kept    Promise
+	kept    commit.Promise
 }
 
 func (a *Receipt) size() int { return len(a.Answer) + len(a.Text) }
@@ -115,7 +116,7 @@ func (r *Room) restoreReceipts(all []Receipt) error {
 		}
 		a.Text = clip(a.Text)
 		if r.from.MigrationState != nil { // the previous instance may have been ahead of the store
-			a.kept = Promise{mark: 1}
+			a.kept = r.commit.NextCheckpoint()
 		}
 		r.remember(a)
 	}
@@ -155,7 +156,7 @@ func (r *Room) Archivable(all bool) []Receipt {
 		n = r.receipts.old()
 	}
 	durable := len(list)
-	for n > 0 && durable > 0 && !r.IsDurable(list[durable-1].kept) {
+	for n > 0 && durable > 0 && !r.commit.Durable(list[durable-1].kept) {
 		durable--
 	}
 	if durable < n && (!all || r.ending.on) {

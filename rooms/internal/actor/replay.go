@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -26,16 +27,15 @@ func (r *Room) replay() error {
 	log := r.log
 	r.log = discard()
 	defer func() { r.log = log }()
-	r.journal.on, r.journal.replaying = true, true
+	r.commit.SetJournaling(true)
+	r.journal.replaying = true
 	if r.live {
 		if err := r.startReplayed(); err != nil {
 			return err
 		}
 	}
-	r.journal.last = r.from.JournalBase
 	for _, b := range r.from.Journal {
-		r.journal.last++
-		e, err := DecodeEntry(r.journal.last, b)
+		e, err := DecodeEntry(r.commit.Append(), b)
 		if err != nil {
 			return err
 		}
@@ -242,17 +242,16 @@ func (r *Room) Diverged() string { return r.journal.diverged }
 func (r *Room) finishReplay(now time.Time) {
 	r.base = origin{Epoch: r.lineage.epoch, Seq: r.seq}
 	r.startClock(now)
-	r.journal.on = r.cfg.Kind.Durability.Journaled()
+	r.commit.SetJournaling(r.cfg.Kind.Durability.Journaled())
 	r.journal.reserved = max(r.journal.reserved, r.ticks.run)
 	if r.journal.diverged != "" {
 		r.lineage = lineage{}
-		r.dirty, r.urgent = true, true
+		r.commit.Unjournaled()
 	}
 	r.record(Entry{Kind: EntryEpoch, Epoch: r.cfg.Epoch})
 	r.changeOwner(r.cfg.Epoch)
 	for i := range r.barriers {
-		r.barriers[i].entry = 0 // their events are in the stored journal
-		r.barriers[i].mark = 0
+		r.barriers[i].after = commit.Promise{} // their events are in the stored journal
 	}
 	r.transfers.out.replayed()
 	if q := r.out.port(discardPort{}); q != nil {

@@ -54,7 +54,7 @@ func (r *Room) Request(now time.Time, p Port, w peer.Who, n, answered wire.Input
 func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	m.applied = n
 	r.ack(m)
-	r.dirty = true
+	r.commit.Changed()
 	h := r.game.requested
 	if h == nil {
 		return

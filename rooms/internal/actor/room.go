@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -89,10 +90,10 @@ type Room struct {
 	cfg           settings
 	from          *Config // nil once the room runs, to release the checkpoint
 	log           *slog.Logger
-	checkpointed  bool   // the kind's Durability is not None
 	storeRuns     bool   // durable acks are not paused
 	admitted      bool   // see Admitted
 	slowTicks     bool   // see TicksTook
+	listingNew    bool   // Listing has changed
 	memberChanges uint32 // see MemberChanges
 
 	// The handler and its calls.
@@ -102,11 +103,14 @@ type Room struct {
 	blamed    bool
 	settles   bool // see Settles
 	answering bool // a request is being handled; a close is announced after its response
-	starting  bool // Start is running; neverEncoded covers its changes
+	starting  bool // Start is running; see commit.Log.Dirty
 	readOnly  bool // the handler's messages and changes to the room are ignored
 	stopped   bool // Stop was called
-	locked    bool // by the handler, like private; both are here to avoid padding
+	locked    bool // by the handler, like private; these five fields are here to avoid padding
 	private   bool
+	live      bool // restored from a running journaled room, which it continues
+	cleanStop bool // restored from a clean stop, so nothing in base's epoch was undone
+	syncs     syncHistory
 	poison    []Poison
 	failure   error // if set, the room ignores all events
 
@@ -145,26 +149,19 @@ type Room struct {
 	ending   ending
 
 	// The room's history.
-	base      origin
-	lineage   lineage
-	live      bool // restored from a running journaled room, which it continues
-	cleanStop bool // restored from a clean stop, so nothing in base's epoch was undone
-	syncs     syncHistory
+	base    origin
+	lineage lineage
 
-	// Change tracking.
-	dirty        bool // something may have changed since the last checkpoint
-	neverEncoded bool // no checkpoint yet, so the changes made by Start are unknown
-	urgent       bool // a checkpoint is needed now
-	listingNew   bool // Listing has changed
-
-	seq         wire.Seq // of the last reliable message
-	out         output
-	share       *stateSync // nil if the handler is not a rooms.Sharer
-	realtime    *realtime  // nil until needed
-	acks        acks
-	ticks       ticks
-	checkpoints checkpointMarks
-	journal     journal
+	seq        wire.Seq // of the last reliable message
+	out        output
+	share      *stateSync // nil if the handler is not a rooms.Sharer
+	realtime   *realtime  // nil until needed
+	acks       acks
+	ticks      ticks
+	held       []heldRemoval
+	spareMarks []inputMark // reusable memory for the next CheckpointMark
+	commit     commit.Log
+	journal    journal
 }
 
 // origin is the position at which an epoch ended or the next one started. It is
@@ -178,6 +175,7 @@ type origin struct {
 // ending records that the room was closed, and why.
 type ending struct {
 	text      string
+	saved     commit.Promise // covers the close
 	on        bool
 	held      bool // see HoldAnnouncement
 	announced bool // gateways have been notified
@@ -208,17 +206,16 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 			Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Host: cfg.Host, Calls: cfg.Calls,
 			StateVersion: cfg.StateVersion, hostHooks: &hostHooks{Writes: cfg.Writes, PerUser: cfg.PerUser},
 		},
-		from:         &cfg,
-		checkpointed: cfg.Kind.Durability.Interval() > 0,
-		log:          cfg.Log,
-		now:          cfg.Time,
-		members:      map[wire.MemberID]*member{},
-		source:       rand.NewPCG(cfg.Seed, seedStream),
-		listingNew:   true,
-		storeRuns:    true,
-		transfers:    &noTransfers,
-		neverEncoded: true,
-		tasks:        &noTasks,
+		from:       &cfg,
+		commit:     commit.New(cfg.Kind.Durability.Interval() > 0, cfg.JournalBase),
+		log:        cfg.Log,
+		now:        cfg.Time,
+		members:    map[wire.MemberID]*member{},
+		source:     rand.NewPCG(cfg.Seed, seedStream),
+		listingNew: true,
+		storeRuns:  true,
+		transfers:  &noTransfers,
+		tasks:      &noTasks,
 	}
 	if r.log == nil {
 		r.log = discard()
@@ -233,7 +230,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	if err := r.load(); err != nil {
 		return nil, fmt.Errorf("start room %s: %w", cfg.Room, err)
 	}
-	r.dirty = false // it matches the checkpoint
+	r.commit.Restored()
 	return r, nil
 }
 
@@ -268,7 +265,7 @@ func (r *Room) activate(now time.Time) error {
 		}
 		return r.failure
 	}
-	r.journal.on, r.journal.last = r.cfg.Kind.Durability.Journaled() && !r.from.Offline, r.from.JournalBase
+	r.commit.SetJournaling(r.cfg.Kind.Durability.Journaled() && !r.from.Offline)
 	r.startClock(now)
 	e := Entry{Kind: EntryStart, Flag: r.from.Saved != nil, Age: r.from.Age, Seed: r.from.Seed, Epoch: r.cfg.Epoch}
 	if r.from.Saved == nil {
@@ -291,11 +288,10 @@ func (r *Room) activate(now time.Time) error {
 }
 
 // load creates the handler and restores the saved state.
-func (r *Room) load() error {
-	if err := r.game.make(*r.cfg.Kind); err != nil {
+func (r *Room) load() (err error) {
+	if r.share, err = r.game.makeShared(*r.cfg.Kind); err != nil {
 		return err
 	}
-	r.share = r.game.share
 	r.share.open(r, knownMembers{r}, &r.out)
 	if r.from.Saved == nil {
 		r.labels = maps.Clone(r.from.Labels)
@@ -311,7 +307,7 @@ func (r *Room) load() error {
 	}
 	for _, p := range r.pardon(r.from.Poisoned, r.from.Build) {
 		r.addPoison(p)
-		r.urgent = r.checkpointed
+		r.commit.Unjournaled()
 	}
 	return nil
 }
@@ -346,7 +342,7 @@ func (r *Room) passTo(now time.Time) bool {
 	if now = r.roomTime(now); now.After(r.wall) {
 		r.wall = now
 	}
-	if !r.journal.on && r.wall.After(r.now) {
+	if !r.commit.Journaling() && r.wall.After(r.now) {
 		r.now = r.wall
 	}
 	r.compactIfDue()
@@ -395,7 +391,7 @@ func (r *Room) Next() time.Time {
 	next = earlier(next, earlier(r.tasks.next(), r.mail.next()))
 	next = earlier(next, r.transfers.next(r.wall))
 	next = earlier(next, earlier(r.lag().next(), r.gallery().next()))
-	if !r.journal.on || r.game.ticker == nil { // otherwise grace periods expire during ticks
+	if !r.commit.Journaling() || r.game.ticker == nil { // otherwise grace periods expire during ticks
 		next = earlier(next, r.away.next(r.cfg.Kind.Grace))
 	}
 	return r.hostTime(next)

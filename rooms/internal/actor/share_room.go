@@ -73,9 +73,9 @@ func (r *Room) wallTime() time.Time { return r.wall }
 // callReadOnly runs f as a read-only call of the handler: what it sends, sets
 // or takes from Rand has no effect.
 func (r *Room) callReadOnly(f func() error) error {
-	readOnly, dirty, source := r.readOnly, r.dirty, *r.source
+	readOnly, source := r.readOnly, *r.source
 	r.readOnly = true
-	defer func() { r.readOnly, r.dirty, *r.source = readOnly, dirty, source }()
+	defer func() { r.readOnly, *r.source = readOnly, source }()
 	r.enter(nil, 0) // a hang is not blamed on an input, and the call is never skipped: members would get no state
 	defer r.guard()
 	return f()

@@ -24,16 +24,12 @@ func (r *Room) RunTask(name string, payload []byte) error {
 		return fmt.Errorf("run task %.70q: %w", name, err)
 	}
 	r.numberTasks()
-	asked, marker := r.promise(), false
-	switch {
-	case r.ending.stopped: // Stop is not in the journal
-		asked.entry = 0
-	case r.journal.on:
-		asked.entry, marker = r.journal.last+1, true // the marker, or an entry that is stored with it
+	asked, marker := r.commit.Journaled(), r.commit.Journaling() && !r.commit.Stopping()
+	if marker {
+		asked = r.commit.NextEntry() // the marker, or an entry that is stored with it
 	}
 	r.tasks.add(&task{Name: name, Payload: slices.Clone(payload), Asked: r.now.UnixNano(), asked: asked}, marker)
-	r.dirty = true
-	r.urgent = r.urgent || r.checkpointed && (!r.journal.on || !r.IsDurable(r.tasks.numbered))
+	r.commit.Hurry(r.tasks.numbered)
 	return nil
 }
 
@@ -46,7 +42,7 @@ func (r *Room) numberTasks() {
 	if r.tasks == &noTasks {
 		r.tasks = new(taskQueue)
 	}
-	r.tasks.number(r.cfg.Incarnation, r.lineage.epoch, r.journal.replaying, Promise{mark: r.checkpoints.last + 1})
+	r.tasks.number(r.cfg.Incarnation, r.lineage.epoch, r.journal.replaying, r.commit.NextCheckpoint())
 }
 
 // markTasks records that tasks are pending, as a result for the nonexistent
@@ -54,9 +50,7 @@ func (r *Room) numberTasks() {
 // journal, just as they reject a checkpoint in tasksFormat.
 func (r *Room) markTasks() {
 	if r.tasks.takeMarker() {
-		depends := r.journal.depends
-		r.write(Entry{Kind: EntryTask})
-		r.journal.depends = depends
+		r.note(Entry{Kind: EntryTask})
 	}
 }
 
@@ -66,7 +60,7 @@ func (r *Room) Attempts(now time.Time) []Attempt {
 	if len(r.tasks.Waiting) == 0 || r.failure != nil {
 		return nil
 	}
-	return r.tasks.due(r.taskOwner(), r.Clock(now), r.IsDurable)
+	return r.tasks.due(r.taskOwner(), r.Clock(now), r.commit.Durable)
 }
 
 func (r *Room) taskOwner() taskOwner {
@@ -83,7 +77,9 @@ func (r *Room) NextTask() time.Time { return r.tasks.next() }
 
 // TasksSettled reports whether all tasks have finished and their results are
 // durable.
-func (r *Room) TasksSettled() bool { return len(r.tasks.Waiting) == 0 && r.IsDurable(r.tasks.settled) }
+func (r *Room) TasksSettled() bool {
+	return len(r.tasks.Waiting) == 0 && r.commit.Durable(r.tasks.settled)
+}
 
 // FinishAttempt handles the outcome of an attempt.
 func (r *Room) FinishAttempt(now time.Time, o Outcome) {
@@ -102,13 +98,13 @@ func (r *Room) finishTask(n uint64, answer []byte, failed *rooms.TaskError) {
 	if t == nil {
 		return
 	}
-	r.dirty = true
+	r.commit.Changed()
 	if h, ok := r.game.handler.(rooms.Tasked); ok && r.runs() {
 		done := r.taskOwner().describe(t, r.now)
 		done.Again = false // a replay would not know the value
 		r.call(callOf(callDone, 0, t.Name, t.N), t.Name, func() { h.Done(r, done, answer, failed) })
 	}
-	r.tasks.settled = r.promise()
+	r.tasks.settled = r.commit.Current()
 }
 
 // holdTasks keeps the tasks of a migrated room from running until the room is
@@ -117,11 +113,9 @@ func (r *Room) holdTasks() {
 	if len(r.tasks.Waiting) == 0 {
 		return
 	}
-	p := Promise{mark: r.checkpoints.last + 1}
 	if r.cfg.Kind.Durability.Journaled() {
-		p.entry = r.from.JournalBase + 1
+		r.tasks.holdUntil(r.commit.NextEntry())
 	} else {
-		r.urgent = r.checkpointed
+		r.tasks.holdUntil(r.commit.Unjournaled())
 	}
-	r.tasks.holdUntil(p)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/redact"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -38,8 +39,8 @@ type task struct {
 	Payload []byte
 	Asked   int64 // room time of RunTask, in Unix nanoseconds
 
-	asked Promise // must be durable before the task runs
-	again bool    // it may have been run before
+	asked commit.Promise // must be durable before the task runs
+	again bool           // it may have been run before
 	runs  bool
 	due   time.Time // time of the next retry; zero before the first attempt
 }

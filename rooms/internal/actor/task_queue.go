@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -14,10 +15,10 @@ import (
 // failover, and runs a task only after the event that created it is durable.
 type taskQueue struct {
 	taskList
-	settled  Promise // covers the last result
-	base     uint64  // epoch of the checkpoint that the room started from, if that had no task numbers
-	numbered Promise // a checkpoint with task numbers, if a replay without it would number them differently
-	unmarked bool    // a task was added since the last journal marker
+	settled  commit.Promise // covers the last result
+	base     uint64         // epoch of the checkpoint that the room started from, if that had no task numbers
+	numbered commit.Promise // a checkpoint with task numbers, if a replay without it would number them differently
+	unmarked bool           // a task was added since the last journal marker
 }
 
 // noTasks is the shared, read-only queue of rooms that have never had a task.
@@ -56,7 +57,7 @@ func (q *taskQueue) saved() *taskList {
 // Earlier builds count from the epoch of the first task, and their journals
 // identify results by those numbers. So a replay counts the same way, and
 // different numbers are used only after nextCheckpoint has stored them.
-func (q *taskQueue) number(incarnation wire.Incarnation, epoch wire.Epoch, replaying bool, nextCheckpoint Promise) {
+func (q *taskQueue) number(incarnation wire.Incarnation, epoch wire.Epoch, replaying bool, nextCheckpoint commit.Promise) {
 	if replaying {
 		q.Last = uint64(epoch)
 		return
@@ -99,7 +100,7 @@ func (q *taskQueue) takeMarker() bool {
 }
 
 // holdUntil keeps the pending tasks from running until p is durable.
-func (q *taskQueue) holdUntil(p Promise) {
+func (q *taskQueue) holdUntil(p commit.Promise) {
 	for _, t := range q.Waiting {
 		t.asked = p
 	}
@@ -107,7 +108,7 @@ func (q *taskQueue) holdUntil(p Promise) {
 
 // due returns an attempt for each task that is durable and due, and marks the
 // task as running.
-func (q *taskQueue) due(o taskOwner, now time.Time, durable func(Promise) bool) []Attempt {
+func (q *taskQueue) due(o taskOwner, now time.Time, durable func(commit.Promise) bool) []Attempt {
 	if !durable(q.numbered) {
 		return nil
 	}

@@ -88,7 +88,7 @@ func (r *Room) Tick(now time.Time) {
 	r.probeAll()
 	r.dropUnfollowed()
 	r.transfers.in.expire(r.wall)
-	if r.journal.on {
+	if r.commit.Journaling() {
 		r.tickRecorded()
 		return
 	}

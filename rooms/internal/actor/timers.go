@@ -40,7 +40,7 @@ func (r *Room) SetTimer(name string, d time.Duration) {
 func (r *Room) addTimer(t timer) {
 	i, _ := slices.BinarySearchFunc(r.timers, t, timer.compare)
 	r.timers = slices.Insert(r.timers, i, t)
-	r.dirty = true
+	r.commit.Changed()
 }
 
 // StopTimer cancels a timer, even if it is already due and queued behind
@@ -53,7 +53,7 @@ func (r *Room) StopTimer(name string) {
 	if i := slices.IndexFunc(r.timers, is); i >= 0 {
 		r.timerRemoved(r.timers[i])
 		r.timers = slices.Delete(r.timers, i, i+1)
-		r.dirty = true
+		r.commit.Changed()
 	}
 	if i := slices.IndexFunc(r.firing, is); i >= 0 {
 		r.firing = slices.Delete(r.firing, i, i+1)
@@ -74,7 +74,7 @@ func (r *Room) runTimers() {
 	}
 	r.firing = append(r.firing[:0], r.timers[:n]...)
 	r.timers = slices.Delete(r.timers, 0, n)
-	r.dirty = true
+	r.commit.Changed()
 	for r.runs() && len(r.firing) > 0 {
 		t := r.firing[0]
 		r.firing = slices.Delete(r.firing, 0, 1)

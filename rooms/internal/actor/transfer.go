@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -45,8 +46,8 @@ var noTransfers transfers
 func (r *Room) ownTransfers() *transfers {
 	if r.transfers == &noTransfers {
 		r.transfers = &transfers{
-			out: departures{room: r, source: r.cfg.Room, incarnation: r.cfg.Incarnation, grace: r.cfg.Kind.Grace},
-			in:  arrivals{room: r, grace: r.cfg.Kind.Grace},
+			out: departures{room: r, commit: &r.commit, source: r.cfg.Room, incarnation: r.cfg.Incarnation, grace: r.cfg.Kind.Grace},
+			in:  arrivals{room: r, commit: &r.commit, grace: r.cfg.Kind.Grace},
 		}
 	}
 	return r.transfers
@@ -147,8 +148,7 @@ func (r *Room) defaultName(to rooms.To, who []rooms.Member) (string, error) {
 // opens.
 func (r *Room) depart(t *transfer, members []*member) {
 	r.resendMissed()
-	t.promise = r.promise()
-	r.dirty, r.urgent = true, r.urgent || r.checkpointed && !r.journal.on
+	t.promise = r.commit.Journaled()
 	for _, m := range members {
 		r.dropRedirect(m.id) // of an earlier stay
 	}
@@ -212,16 +212,13 @@ func (r *Room) FinishSeatRequest(now time.Time, o SeatRequest, a SeatResponse, e
 func (r *Room) guestsRejected(t *transfer, ids []wire.MemberID, reason string) {
 	reason = clip(reason)
 	r.log.Warn("transfer rejected by the target room", "room", t.Room, "members", len(ids), "why", reason)
-	var mark uint64
-	if r.checkpointed {
-		mark = r.saveSoon().mark
-	}
+	saved := r.commit.Unjournaled()
 	for _, id := range ids {
 		if t.guest(id) != nil {
-			r.kicked = recent.Append(r.kicked, kickedID{ID: id, Text: reason, mark: mark}, maxKicked)
+			r.kicked = recent.Append(r.kicked, kickedID{ID: id, Text: reason, saved: saved}, maxKicked)
 		}
 	}
-	r.checkpoints.cancelRedirects(t, ids, wire.CodeKicked, reason, mark)
+	r.cancelRedirects(t, ids, wire.CodeKicked, reason, saved)
 }
 
 // guestsRemoved drops what the room keeps for guests that leave a transfer. The
@@ -238,14 +235,14 @@ func (r *Room) releaseGuests(t *transfer, ids []wire.MemberID) {
 	for _, id := range ids {
 		r.responses.forget(id, maxInput)
 	}
-	r.checkpoints.cancelRedirects(t, ids, wire.CodeReplaced, "", 0) // another connection has followed the transfer
-	r.dirty = true
+	r.cancelRedirects(t, ids, wire.CodeReplaced, "", commit.Promise{}) // another connection has followed the transfer
+	r.commit.Changed()
 }
 
 // Expect reserves seats for the guests of another room's request. For a
 // repeated request, it reports which guests are no longer expected. The
 // response is valid once the promise is durable.
-func (r *Room) ReserveSeats(now time.Time, from wire.RoomID, o SeatRequest) (a SeatResponse, p Promise, err error) {
+func (r *Room) ReserveSeats(now time.Time, from wire.RoomID, o SeatRequest) (a SeatResponse, p commit.Promise, err error) {
 	switch {
 	case !r.beginEvent(now):
 		return a, p, wire.Refuse(wire.CodeBusy, "the room has failed")
@@ -265,7 +262,7 @@ func (r *Room) ReserveSeats(now time.Time, from wire.RoomID, o SeatRequest) (a S
 	a.Incarnation, a.Epoch = r.cfg.Incarnation, r.cfg.Epoch
 	r.sendHeld()
 	if o.Incarnation == 0 && len(a.Come)+len(a.Refused) > 0 { // a write proves that this instance is not superseded
-		return a, r.saveSoon(), nil
+		return a, r.commit.Unjournaled(), nil
 	}
 	return a, in.saved, nil
 }
@@ -306,7 +303,7 @@ func (r *Room) seatReserved(id wire.MemberID) {
 
 func (r *Room) seatExpired(id wire.MemberID) {
 	r.noteDeparted(id, wire.CodeGraceOver)
-	r.listingNew, r.dirty = true, true
+	r.listingChanged()
 }
 
 // forgetEarlierStay drops the records that would reject a returning member.
@@ -353,7 +350,7 @@ func (r *Room) restoreTransfers(s *saved) error {
 		return err
 	}
 	if r.from.MigrationState != nil && inFlight { // the store may not have this checkpoint
-		t.in.saved = r.saveSoon()
+		t.in.saved = r.commit.Unjournaled()
 	}
 	return errors.Join(t.out.restore(s.Leads, t.in.saved), r.restoreTransits(s, t.in.saved))
 }

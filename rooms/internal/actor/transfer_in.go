@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -46,7 +47,6 @@ type expiredSeat struct {
 
 // arrivalRoom is what arrivals needs of its room.
 type arrivalRoom interface {
-	saveSoon() Promise
 	HasReceipt(id wire.Instance) bool
 	hasAdmitted(g Guest) bool
 	checkSeat(named string, ignoreLock bool) *wire.Error
@@ -58,12 +58,13 @@ type arrivalRoom interface {
 // expires seats, and remembers past members so that an old token or a repeated
 // request cannot admit them again.
 type arrivals struct {
-	room  arrivalRoom
-	grace time.Duration
+	room   arrivalRoom
+	commit *commit.Log
+	grace  time.Duration
 
 	active     bool // the room has taken part in a transfer, on either side
 	seats      []seatReservation
-	saved      Promise // covers the latest reservation
+	saved      commit.Promise // covers the latest reservation
 	expired    []expiredSeat
 	past       pastMembers
 	createdBy  wire.Instance // the seat request that created the room, if any
@@ -126,7 +127,7 @@ func (a *arrivals) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Gu
 		return nil, nil
 	case x != nil && x.Guest.Gen == g.Gen:
 		if least < x.least { // the source room has migrated to an older host
-			x.least, a.saved = least, a.room.saveSoon()
+			x.least, a.saved = least, a.commit.Unjournaled()
 		}
 		return x, nil
 	case missed != nil && missed.Gen == g.Gen:
@@ -150,7 +151,7 @@ func (a *arrivals) add(x seatReservation, ignoreLock bool) (*seatReservation, *w
 	a.active = true
 	a.room.seatReserved(x.Guest.ID)
 	a.seats = append(a.seats, x)
-	a.saved = a.room.saveSoon()
+	a.saved = a.commit.Unjournaled()
 	return &a.seats[len(a.seats)-1], nil
 }
 

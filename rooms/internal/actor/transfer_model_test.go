@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -109,7 +110,7 @@ type orderInFlight struct {
 	replier *Room // of the last delivery
 	to      *zone
 	answer  SeatResponse
-	kept    Promise
+	kept    commit.Promise
 	err     error
 }
 
@@ -254,7 +255,7 @@ func (w *atlas) deliver(o *orderInFlight) {
 	if z.incarnation == 0 && o.order.Incarnation == 0 {
 		z.create(o.order.ID)
 	}
-	switch o.replier, o.kept = z.room, (Promise{}); {
+	switch o.replier, o.kept = z.room, (commit.Promise{}); {
 	case z.room != nil:
 		o.answer, o.kept, o.err = z.room.ReserveSeats(w.now, o.from.id, o.order)
 	case z.incarnation == 0:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -73,16 +74,16 @@ type transfer struct {
 	Transit     uint64            `cbor:"10,keyasint,omitempty"` // in a closed room, the transit whose outcome it waits for
 	ForOwner    bool              `cbor:"64,keyasint,omitempty"` // as in SeatRequest
 
-	promise    Promise       // must be durable before the first request
-	answered   Promise       // must be durable before the transfer opens
-	open       bool          // clients are being redirected
-	restored   bool          // an earlier instance of the room started the transfer
-	asked      time.Time     // time of the last request
-	renewed    time.Time     // when the target last renewed the seats
-	rejectedAt time.Time     // start of a series of possibly transient rejections
-	asking     bool          // a request is in flight
-	next       time.Time     // time of the next request
-	pause      time.Duration // current backoff
+	promise    commit.Promise // must be durable before the first request
+	answered   commit.Promise // must be durable before the transfer opens
+	open       bool           // clients are being redirected
+	restored   bool           // an earlier instance of the room started the transfer
+	asked      time.Time      // time of the last request
+	renewed    time.Time      // when the target last renewed the seats
+	rejectedAt time.Time      // start of a series of possibly transient rejections
+	asking     bool           // a request is in flight
+	next       time.Time      // time of the next request
+	pause      time.Duration  // current backoff
 }
 
 func (t *transfer) guest(id wire.MemberID) *Guest {
@@ -114,9 +115,6 @@ func (t *transfer) accept(a SeatResponse) {
 
 // departureRoom is what departures needs of its room.
 type departureRoom interface {
-	IsDurable(Promise) bool
-	saveSoon() Promise
-	Touch()
 	sendHeld()
 	guestsRejected(t *transfer, ids []wire.MemberID, reason string)
 	guestsRemoved(t *transfer, ids []wire.MemberID)
@@ -127,6 +125,7 @@ type departureRoom interface {
 // guests have arrived or were rejected.
 type departures struct {
 	room        departureRoom
+	commit      *commit.Log
 	source      wire.RoomID
 	incarnation wire.Incarnation
 	grace       time.Duration
@@ -188,7 +187,7 @@ func (d *departures) poll(now time.Time, send func(SeatRequest)) {
 }
 
 func (d *departures) mayAsk(t *transfer) bool {
-	return !t.asking && t.Transit == 0 && d.room.IsDurable(t.promise)
+	return !t.asking && t.Transit == 0 && d.commit.Durable(t.promise)
 }
 
 // seatRequestPrefix starts the ID of a seat request, to distinguish it from a
@@ -232,7 +231,7 @@ func (d *departures) finishRequest(now time.Time, t *transfer, a SeatResponse, e
 	}
 	if t.Epoch = a.Epoch; t.Incarnation == 0 {
 		t.accept(a)
-		t.answered, t.pause, t.next = d.room.saveSoon(), minSeatPoll, now.Add(minSeatPoll)
+		t.answered, t.pause, t.next = d.commit.Unjournaled(), minSeatPoll, now.Add(minSeatPoll)
 	}
 	t.renewed = t.asked // the response may have been delayed
 	for _, no := range a.Refused {
@@ -254,8 +253,8 @@ func (d *departures) requestFailed(now time.Time, t *transfer, e *wire.Error, cl
 		over := slices.Contains([]wire.Code{wire.CodeNoRoom, wire.CodeEnded, wire.CodeRoomClosed, wire.CodeStateLost}, e.Code)
 		if over && !t.open && !t.restored && !t.Joined { // no client knows that room, so the next one with its name can be used
 			t.Incarnation, t.renewed = 0, time.Time{}
-			d.room.Touch()
-		} else if over && d.room.IsDurable(t.answered) { // waiting clients learn from the target that it has ended
+			d.commit.Changed()
+		} else if over && d.commit.Durable(t.answered) { // waiting clients learn from the target that it has ended
 			t.open = true
 			d.room.sendHeld()
 			d.removeGuests(t, t.ids())
@@ -283,7 +282,7 @@ func (d *departures) openReady(now time.Time) {
 			t.open = d.confirmed(t)
 			continue
 		}
-		t.open = t.open || !t.renewed.IsZero() && now.Sub(t.renewed) <= fresh && d.room.IsDurable(t.answered)
+		t.open = t.open || !t.renewed.IsZero() && now.Sub(t.renewed) <= fresh && d.commit.Durable(t.answered)
 	}
 }
 
@@ -318,7 +317,7 @@ func (d *departures) forget(ids ...wire.MemberID) {
 
 // restore loads the transfers of a checkpoint. They do not proceed until saved
 // is durable.
-func (d *departures) restore(list []*transfer, saved Promise) error {
+func (d *departures) restore(list []*transfer, saved commit.Promise) error {
 	for _, t := range list {
 		if t == nil {
 			return errors.New("restore transfers: entry is missing")
@@ -336,7 +335,7 @@ func (d *departures) restore(list []*transfer, saved Promise) error {
 // durable.
 func (d *departures) replayed() {
 	for _, t := range d.list {
-		t.promise, t.restored = Promise{}, true
+		t.promise, t.restored = commit.Promise{}, true
 	}
 	for _, t := range d.transits {
 		t.search = targetSearch{restored: true}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -87,8 +88,7 @@ func (r *Room) Transfer(to rooms.To, who []rooms.Member) error {
 	if n := len(r.offerOf(t)); n > maxOfferBytes {
 		return fmt.Errorf("the members' data and names take %d bytes: want at most %d per transfer", n, maxOfferBytes)
 	}
-	t.ID, t.search.promise = r.messaging().box.Number(), r.promise()
-	r.dirty, r.urgent = true, r.urgent || r.checkpointed && !r.journal.on
+	t.ID, t.search.promise = r.messaging().box.Number(), r.commit.Journaled()
 	r.activeTransfers().out.addTransit(t)
 	return nil
 }
@@ -128,7 +128,7 @@ func (r *Room) postponeKick(m *member, reason string) bool {
 	t := r.transfers.out.transitOf[m.id]
 	if t != nil && !slices.ContainsFunc(t.Kicks, func(k kickedID) bool { return k.ID == m.id }) {
 		t.Kicks = append(t.Kicks, kickedID{ID: m.id, Text: clip(reason)})
-		r.dirty, r.urgent = true, r.urgent || r.checkpointed && !r.journal.on
+		r.commit.Journaled()
 	}
 	return t != nil
 }
@@ -190,7 +190,7 @@ func (r *Room) release(t *transit) (members []*member) {
 func (r *Room) takeTransit(t *transit) *transfer {
 	out := &r.transfers.out
 	out.transits = slices.DeleteFunc(out.transits, func(other *transit) bool { return other == t })
-	r.dirty = true
+	r.commit.Changed()
 	for _, held := range out.list {
 		if held.Transit == t.ID {
 			held.Transit = 0
@@ -210,7 +210,7 @@ func (r *Room) completeTransit(t *transit, to wire.RoomID, resp SeatResponse) {
 	case redirect == nil:
 		return
 	default:
-		redirect.promise = r.saveSoon() // a closed room has no journal
+		redirect.promise = r.commit.Unjournaled() // a closed room has no journal
 	}
 	redirect.Room, redirect.Epoch = to, resp.Epoch
 	if redirect.accept(resp); r.ending.on {
@@ -314,7 +314,7 @@ func (r *Room) flushTransits() {
 // confirmed reports whether t's guests are members of its target, and this room
 // has stored that.
 func (d *departures) confirmed(t *transfer) bool {
-	return t.Joined && t.Transit == 0 && d.room.IsDurable(t.promise)
+	return t.Joined && t.Transit == 0 && d.commit.Durable(t.promise)
 }
 
 // dropRedirect removes a member from its transfer, if it has one. Unlike
@@ -343,7 +343,7 @@ func (r *Room) saveTransits(s *saved) {
 
 // restoreTransits loads what saveTransits added. No transit proceeds until
 // saved is durable.
-func (r *Room) restoreTransits(s *saved, saved Promise) error {
+func (r *Room) restoreTransits(s *saved, saved commit.Promise) error {
 	out := &r.transfers.out
 	for _, t := range s.Transits {
 		if t == nil || t.ID == 0 || len(t.Members) == 0 || s.Messages == nil {

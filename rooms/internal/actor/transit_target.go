@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -35,9 +36,9 @@ func (q *TargetRequest) ForOwner() bool {
 
 // targetSearch is the state of a transit's target requests. It is not saved.
 type targetSearch struct {
-	promise  Promise // must be durable first, or a room could be created with the settings of an undone call
-	restored bool    // an earlier instance of the room called Transfer
-	asking   bool    // a request is in flight
+	promise  commit.Promise // must be durable first, or a room could be created with the settings of an undone call
+	restored bool           // an earlier instance of the room called Transfer
+	asking   bool           // a request is in flight
 	failing  time.Time
 	next     time.Time
 	pause    time.Duration
@@ -50,7 +51,7 @@ func (s *targetSearch) backOff(now time.Time) {
 
 // needsTarget reports whether t's next step is a target request.
 func (d *departures) needsTarget(t *transit) bool {
-	return !t.Offered && !t.Abandoned && !t.search.asking && d.room.IsDurable(t.search.promise)
+	return !t.Offered && !t.Abandoned && !t.search.asking && d.commit.Durable(t.search.promise)
 }
 
 // nextTarget returns when the next target request is due, or zero.
@@ -137,7 +138,7 @@ func (r *Room) recordTarget(t *transit, code mail.Code, text string) {
 
 // applyTarget applies an EntryTarget.
 func (r *Room) applyTarget(e *mail.Event) {
-	r.dirty = true
+	r.commit.Changed()
 	switch t := r.transfers.out.transit(e.N); {
 	case t == nil: // the replay has diverged
 	case e.Code == mail.Replied:

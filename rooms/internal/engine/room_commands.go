@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -55,7 +56,7 @@ type roomCommand struct {
 	answer   chan commandAnswer // capacity 1
 	late     atomic.Bool        // the caller has stopped waiting
 	taken    atomic.Bool        // by the loop to execute it, or by the caller to withdraw it
-	kept     actor.Promise
+	kept     commit.Promise
 	entry    uint64         // journal entry that a read's response depends on
 	listed   listed         // result of commandDescribe
 	backlogs []api.Backlog  // likewise

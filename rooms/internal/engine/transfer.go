@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -128,7 +129,7 @@ func (h *Host) expectGuests(ctx context.Context, g *guests) (actor.SeatResponse,
 }
 
 // expect is called by the room's loop.
-func (g *guests) expect(now time.Time, a *actor.Room, kept *actor.Promise) (err error) {
+func (g *guests) expect(now time.Time, a *actor.Room, kept *commit.Promise) (err error) {
 	o := actor.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Guests: g.List}
 	g.answer, *kept, err = a.ReserveSeats(now, g.From, o)
 	return err
