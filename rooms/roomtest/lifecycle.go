@@ -91,22 +91,17 @@ func (rt *Room) seed() uint64 {
 // when it stopped; the others load it.
 func (rt *Room) Loaded() bool { return !rt.unloaded }
 
-// busy reports whether other rooms or their players still depend on this one.
-// Such a room is not unloaded, and keeps its name after it has closed.
-func (rt *Room) busy() bool {
-	return rt.actor.HasDepartures() || rt.actor.HasMessages() || rt.actor.PlaysOut()
-}
-
-// idle reports whether the room could be unloaded.
+// idle reports whether the room could be unloaded. One with work stays loaded,
+// as on a host whose store keeps no reminders.
 func (rt *Room) idle() bool {
-	tasks, _ := rt.actor.WaitingTasks()
-	return rt.Len()+rt.actor.Spectators() == 0 && tasks == 0 && !rt.actor.HasArrivals() && !rt.actor.HasApplicants() && !rt.busy()
+	n := rt.actor.Needs()
+	return !n.InUse && !n.Running && !n.Due
 }
 
 // ended reports whether the room's name is free for a new room.
 func (rt *Room) ended() bool {
 	_, closed := rt.Closed()
-	return closed && !rt.busy() || rt.unloaded && rt.kind.Durability.Interval() == 0
+	return closed && !rt.actor.Needs().Open || rt.unloaded && rt.kind.Durability.Interval() == 0
 }
 
 // noteIdle schedules the unloading of a room that has become idle.
@@ -124,7 +119,7 @@ func (rt *Room) noteIdle() {
 // next returns when wake is due, or zero.
 func (rt *Room) next() time.Time {
 	if rt.unloaded {
-		return rt.actor.NextAlarm()
+		return rt.actor.Needs().Alarm
 	}
 	return earlier(rt.actor.Next(), rt.unloadAt)
 }

@@ -124,7 +124,7 @@ func (w *World) TryJoin(room, user string, data any) (*Player, error) {
 	}
 	created := slices.Index(w.rooms, rt) >= before
 	p, err := rt.TryJoin(user, data)
-	if err != nil && created && rt.idle() {
+	if err != nil && created && (rt.idle() || rt.ended()) {
 		w.remove(rt)
 	}
 	return p, err

@@ -211,3 +211,29 @@ func TestScriptedSeatRequestAfterARollback(t *testing.T) {
 		s.wantOneMembership(ann, target, token)
 	})
 }
+
+// No client asks for a closed room again, so only a reminder can finish its close after a crash.
+func TestScriptedCrashOfAClosedSource(t *testing.T) {
+	for name, durability := range map[string]rooms.Durability{"journal": rooms.Journal(), "checkpoint": rooms.Checkpoint(time.Second)} {
+		for what, after := range map[string]func(*script, *tab, func()){
+			"while its player is away": func(_ *script, tab *tab, lead func()) { tab.Close(); lead() },
+			"before its tombstone": func(s *script, _ *tab, lead func()) {
+				s.current(s.hosts[0]).stuck.Store(&[]string{"Close"})
+				lead()
+			},
+		} {
+			t.Run(name+" "+what, func(t *testing.T) {
+				runScript(t, 1, func(s *script) {
+					const room = "final/one"
+					s.serve(hallKind, rooms.Kind{Name: "final", New: func() rooms.Handler { return &finalHall{} }, Durability: durability})
+					tab, _ := s.openWithToken(s.newPlayer("ann"), room)
+					defer tab.Close()
+					after(s, tab, func() { s.command(room, "match") })
+					time.Sleep(2 * time.Second)
+					s.replace(s.hosts[0])
+					s.wantExpired(room)
+				})
+			})
+		}
+	}
+}

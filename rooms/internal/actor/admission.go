@@ -36,6 +36,13 @@ type admissions struct {
 	lookup lookupState
 }
 
+func (s *admissions) needs() Needs {
+	return Needs{InUse: len(s.waiting) > 0, Undecided: len(s.waiting) > 0}
+}
+
+func (*admissions) next() time.Time { return time.Time{} }
+func (*admissions) markJournal()    {}
+
 func (r *Room) ownAdmissions() *admissions {
 	if r.admissions == nil {
 		r.admissions = new(admissions)
@@ -79,7 +86,7 @@ func (r *Room) withdraw(app *Application) bool {
 // Applications returns the new applications. The host runs each, and passes its
 // result to FinishApplication. Call it after each batch of events.
 func (r *Room) Applications(now time.Time) []*Application {
-	if !r.HasApplicants() {
+	if !r.hasApplicants() {
 		return nil
 	}
 	s := r.admissions
@@ -98,8 +105,8 @@ func (r *Room) FinishApplication(now time.Time, app *Application, result []byte,
 	}
 }
 
-// HasApplicants reports whether players are waiting for Kind.Admit.
-func (r *Room) HasApplicants() bool { return r.admissions != nil && len(r.admissions.waiting) > 0 }
+// hasApplicants reports whether players are waiting for Kind.Admit.
+func (r *Room) hasApplicants() bool { return r.admissions != nil && len(r.admissions.waiting) > 0 }
 
 // awaitedSeats returns how many of the free seats waiting joins may take.
 // Matchmaking must not offer those to others.
@@ -162,7 +169,7 @@ func (r *Room) applyToJoin(p Port, a peer.Attach, from wire.RoomID, data []byte)
 // cancelJoins withdraws the waiting joins that match. Their gateways still expect
 // a response.
 func (r *Room) cancelJoins(match func(*Application) bool) {
-	if !r.HasApplicants() {
+	if !r.hasApplicants() {
 		return
 	}
 	for _, app := range slices.Clone(r.admissions.waiting) {

@@ -64,27 +64,6 @@ func (r *Room) checkAlarm(name string, at time.Time) error {
 	return nil
 }
 
-// NextAlarm returns the room time of the earliest alarm, or zero if none is set.
-func (r *Room) NextAlarm() time.Time {
-	if r.alarms != nil {
-		for _, t := range r.timers {
-			if t.alarm {
-				return time.Unix(0, t.Due)
-			}
-		}
-	}
-	return time.Time{}
-}
-
-// NextStoredAlarm is like NextAlarm, but includes the removed alarms that the
-// store may still have.
-func (r *Room) NextStoredAlarm() time.Time {
-	if !r.removesAlarms() {
-		return r.NextAlarm()
-	}
-	return earlier(r.NextAlarm(), time.Unix(0, r.alarms.removedDue))
-}
-
 // removesAlarms reports whether the removal of an alarm is not durable yet.
 func (r *Room) removesAlarms() bool { return r.alarms != nil && !r.commit.Durable(r.alarms.removal) }
 
@@ -99,14 +78,29 @@ func (r *Room) timerRemoved(t timer) {
 	r.alarms.removal = r.commit.Current()
 }
 
-// markAlarms records that alarms were set. Builds without alarms cannot decode
-// the entry, so they reject the journal instead of dropping the alarms.
-func (r *Room) markAlarms() {
-	if r.alarms == nil || !r.alarms.unmarked {
-		return
+// alarmPart is the part for alarms.
+type alarmPart struct{ r *Room }
+
+func (p alarmPart) needs() (n Needs) {
+	r := p.r
+	if i := slices.IndexFunc(r.timers, func(t timer) bool { return t.alarm }); i >= 0 {
+		n.Alarm = time.Unix(0, r.timers[i].Due)
 	}
-	r.note(Entry{Kind: EntryAlarm})
-	r.alarms.unmarked = false
+	if n.StoredAlarm = n.Alarm; r.removesAlarms() {
+		n.StoredAlarm = earlier(n.Alarm, time.Unix(0, r.alarms.removedDue))
+	}
+	return n
+}
+
+func (alarmPart) next() time.Time { return time.Time{} } // they run as timers
+
+// markJournal records that alarms were set. Builds without alarms cannot decode
+// the entry, so they reject the journal instead of dropping the alarms.
+func (p alarmPart) markJournal() {
+	if r := p.r; r.alarms.unmarked {
+		r.note(Entry{Kind: EntryAlarm})
+		r.alarms.unmarked = false
+	}
 }
 
 // JournalHasAlarms reports whether a journal may set alarms that its checkpoint

@@ -57,17 +57,17 @@ func TestAlarmsInCheckpointsAndJournals(t *testing.T) {
 
 	r.record(Entry{Kind: EntryClock}) // the event in which the handler stops it
 	r.StopTimer("late")
-	if !r.NextAlarm().IsZero() || !r.NextStoredAlarm().Equal(due) {
-		t.Errorf("before the removal is durable, the next alarm is %v, and %v in the store", r.NextAlarm(), r.NextStoredAlarm())
+	if !r.Needs().Alarm.IsZero() || !r.Needs().StoredAlarm.Equal(due) {
+		t.Errorf("before the removal is durable, the next alarm is %v, and %v in the store", r.Needs().Alarm, r.Needs().StoredAlarm)
 	}
 	cfg.MigrationState, err = r.Pack(now)
 	must(err)
-	if n, cfg.Saved = format(); n != checkpointFormat || !r.NextStoredAlarm().IsZero() {
-		t.Errorf("without alarms, the format is %d, and the next stored alarm %v", n, r.NextStoredAlarm())
+	if n, cfg.Saved = format(); n != checkpointFormat || !r.Needs().StoredAlarm.IsZero() {
+		t.Errorf("without alarms, the format is %d, and the next stored alarm %v", n, r.Needs().StoredAlarm)
 	}
 	cfg.Epoch++
 	r, err = New(cfg, now)
-	if must(err); !r.NextStoredAlarm().Equal(due) {
-		t.Errorf("after a handover, which stores nothing, the next stored alarm is %v", r.NextStoredAlarm())
+	if must(err); !r.Needs().StoredAlarm.Equal(due) {
+		t.Errorf("after a handover, which stores nothing, the next stored alarm is %v", r.Needs().StoredAlarm)
 	}
 }

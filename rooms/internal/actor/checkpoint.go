@@ -135,7 +135,7 @@ func (r *Room) fill(s *saved) {
 		Leads:   r.transfers.out.list, Expected: r.transfers.in.seats, Transfers: r.transfers.in.save(),
 	}
 	r.numberTasks()
-	if s.Tasks = r.tasks.saved(); len(r.tasks.Waiting) > 0 || r.HasDepartures() || r.HasArrivals() {
+	if s.Tasks = r.tasks.saved(); len(r.tasks.Waiting) > 0 || r.HasDepartures() || r.hasArrivals() {
 		s.Format = tasksFormat
 	}
 	r.mail.save(s)
@@ -196,7 +196,7 @@ func (r *Room) restore(body []byte) error {
 	r.out.log.reset(s.Seq)
 	r.acks.counted = s.Seq
 	r.locked, r.private = s.Locked, s.Private
-	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed}
+	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed, encoded: s.Closed}
 	if err := errors.Join(r.restoreMembers(s.Members), r.restoreSettings(&s)); err != nil {
 		return err
 	}

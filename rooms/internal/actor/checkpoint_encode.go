@@ -42,6 +42,7 @@ func (r *Room) EncodeFor(use func(body []byte, c CheckpointMark) error) (c Check
 		return CheckpointMark{}, err
 	}
 	r.commit.Encoded()
+	r.ending.encoded = r.ending.on
 	if r.journal.digest != nil {
 		r.journal.digest.Reset()
 	}

@@ -72,7 +72,7 @@ func (r *Room) Skip(now time.Time, p Port, w peer.Who, from, to wire.Input) {
 
 // Leave handles a member's final input, which ends the membership.
 func (r *Room) Leave(now time.Time, p Port, w peer.Who, n wire.Input) {
-	if g := r.gallery(); peer.IsSpectator(w.Member) && r.beginEvent(now) {
+	if g := r.spectators(); peer.IsSpectator(w.Member) && r.beginEvent(now) {
 		g.dismiss(g.holder(p, w), wire.CodeLeft, "")
 		return
 	}

@@ -26,7 +26,7 @@ const (
 )
 
 // lagMeter is the state of lag compensation in a room whose kind has a
-// MaxRewind. forget, next and save accept a nil receiver.
+// MaxRewind. forget and save accept a nil receiver.
 type lagMeter struct {
 	trips   map[wire.MemberID]*roundTrip
 	probeAt time.Time // zero while no member is connected
@@ -69,11 +69,17 @@ func (l *lagMeter) forget(id wire.MemberID) {
 	}
 }
 
-func (l *lagMeter) next() time.Time {
-	if l == nil {
+// lagPart is the part for lag compensation.
+type lagPart struct{ r *Room }
+
+func (lagPart) needs() Needs { return Needs{} }
+func (lagPart) markJournal() {}
+
+func (p lagPart) next() time.Time {
+	if p.r.ending.on {
 		return time.Time{}
 	}
-	return l.probeAt
+	return p.r.lag().probeAt
 }
 
 func (l *lagMeter) rtt(id wire.MemberID) time.Duration {

@@ -107,7 +107,7 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 	}
 	r.forgetHeld(p, w)
 	r.cancelJoin(p, w)
-	r.gallery().remove(r.gallery().holder(p, w))
+	r.spectators().remove(r.spectators().holder(p, w))
 }
 
 // PortDown tells the room that a port was released or its link failed. The
@@ -115,7 +115,7 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 func (r *Room) PortDown(now time.Time, p Port) {
 	if r.beginEvent(now) {
 		r.cancelJoinsAt(p)
-		r.gallery().losePort(p)
+		r.spectators().losePort(p)
 		r.losePort(p)
 	}
 }
@@ -127,7 +127,7 @@ func (r *Room) PortAway(now time.Time, p Port) {
 		return
 	}
 	r.cancelJoinsAt(p)
-	r.gallery().losePort(p)
+	r.spectators().losePort(p)
 	q := r.out.port(p)
 	if q == nil {
 		return
@@ -201,7 +201,7 @@ func (r *Room) Close(reason string) {
 		r.share.invalidate() // the current call may have changed it
 		r.share.update(true)
 	}
-	r.gallery().close()
+	r.spectators().close()
 	r.ending = ending{on: true, text: clip(reason), saved: r.commit.Unjournaled()}
 	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
@@ -213,8 +213,9 @@ func (r *Room) Close(reason string) {
 			left = append(left, m)
 		}
 	}
+	lingers := r.Needs().Lingers
 	for _, m := range left {
-		if m.port != nil && r.lingers() { // see announceEnd
+		if m.port != nil && lingers { // see announceEnd
 			r.hold(heldRemoval{port: m.port, who: m.who(), code: wire.CodeRoomClosed, text: r.ending.text, after: r.ending.saved})
 		}
 		r.removeMember(m)
@@ -240,8 +241,8 @@ func (r *Room) announceEnd() {
 		return
 	}
 	r.ending.announced = true
-	r.gallery().end()
-	if r.sendHeld(); r.lingers() {
+	r.spectators().end()
+	if r.sendHeld(); r.Needs().Lingers {
 		return
 	}
 	for _, q := range r.out.portList {

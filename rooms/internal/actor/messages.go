@@ -304,24 +304,16 @@ func (r *Room) onReply(e *mail.Event, sent rooms.Message, data []byte, err error
 	r.game.replied.Reply(r, sent, data, err)
 }
 
-// next returns the room time at which Packets is due, or zero.
-func (m *messaging) next() time.Time {
-	if m == nil {
-		return time.Time{}
-	}
-	return m.box.Next()
-}
+func (m *messaging) next() time.Time { return m.box.Next() }
 
-// HasMessages reports whether exchanges with other rooms are in progress. Such a
-// room must stay in memory and, if it is closed, must not end in the store.
+// HasMessages reports whether exchanges with other rooms are in progress.
 func (r *Room) HasMessages() bool {
 	return r.mail != nil && (r.mail.box.Busy() || len(r.transfers.out.transits) > 0 || r.ending.on && r.mail.deferred.len() > 0)
 }
 
-// OwesMessages reports whether the room must be started after a crash, to finish
-// sending messages or replies.
-func (r *Room) OwesMessages() bool {
-	return r.mail != nil && (r.mail.box.Owes() || len(r.transfers.out.transits) > 0)
+func (m *messaging) needs() Needs {
+	busy := m.room.HasMessages()
+	return Needs{InUse: busy, Undecided: busy, Open: busy, Unsettled: busy, Due: m.box.Owes() || len(m.room.transfers.out.transits) > 0}
 }
 
 // UsesMessages reports whether this incarnation may have had messages.

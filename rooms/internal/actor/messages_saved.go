@@ -25,7 +25,7 @@ func (m *messaging) markCheckpoint() {
 //
 // A closed room relies on checkpoints alone, because the journal lacks its Stop.
 func (m *messaging) markJournal() {
-	if m == nil || !m.room.commit.Journaling() {
+	if !m.room.commit.Journaling() {
 		return
 	}
 	if m.box.Changed() && !m.recorded {

@@ -33,8 +33,8 @@ type migrationState struct {
 	Behind  []packedBehind `cbor:"9,keyasint,omitempty"`  // members with inputs that are not yet durable
 	Now     int64          `cbor:"10,keyasint,omitempty"` // room time, in Unix nanoseconds
 
-	Gallery *packedGallery `cbor:"80,keyasint,omitempty"`
-	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
+	Spectators *packedSpectators `cbor:"80,keyasint,omitempty"`
+	Syncs      syncHistory       `cbor:"81,keyasint,omitempty"`
 }
 
 type packedBehind struct {
@@ -84,7 +84,7 @@ func (r *Room) pack(now time.Time, logBytes int, saved bool) ([]byte, error) {
 	if !r.cfg.Kind.Durability.Journaled() {
 		r.packLive(&b, at, logBytes)
 	}
-	b.Gallery = r.gallery().pack(r.roomTime(now), logBytes-len(r.out.log.buf)) // at can be ahead after a replay
+	b.Spectators = r.spectators().pack(r.roomTime(now), logBytes-len(r.out.log.buf)) // at can be ahead after a replay
 	for _, m := range r.order {
 		if !saved && !m.gone && m.durable < m.applied {
 			b.Behind = append(b.Behind, packedBehind{ID: m.id, Durable: m.durable})
@@ -140,7 +140,7 @@ func (r *Room) unpack(p []byte) error {
 	} else if r.game.ticker != nil && !r.ticks.due.IsZero() { // older hosts send only the time of the next tick
 		r.continueClock(r.ticks.due.Add(-r.tickLength()))
 	}
-	r.gallery().unpack(b.Gallery)
+	r.spectators().unpack(b.Spectators)
 	if r.live { // the checkpoint had the rest
 		return nil
 	}

@@ -4,9 +4,9 @@ import "github.com/limpet-games/limpet/wire"
 
 // realtime holds the features for action games, which most rooms do not use.
 type realtime struct {
-	lag     *lagMeter
-	gallery *gallery
-	warned  bool // see requireLag
+	lag        *lagMeter
+	spectators *spectators
+	warned     bool // see requireLag
 }
 
 // openRealtime enables the features that the kind uses.
@@ -15,7 +15,7 @@ func (r *Room) openRealtime() {
 		r.ensureRealtime().lag = &lagMeter{trips: map[wire.MemberID]*roundTrip{}}
 	}
 	if r.cfg.Kind.MaxSpectators > 0 {
-		r.ensureRealtime().gallery = newGallery(r)
+		r.ensureRealtime().spectators = newSpectators(r)
 	}
 }
 
@@ -34,17 +34,17 @@ func (r *Room) lag() *lagMeter {
 	return r.realtime.lag
 }
 
-// gallery returns nil unless the kind accepts spectators.
-func (r *Room) gallery() *gallery {
+// spectators returns nil unless the kind accepts spectators.
+func (r *Room) spectators() *spectators {
 	if r.realtime == nil {
 		return nil
 	}
-	return r.realtime.gallery
+	return r.realtime.spectators
 }
 
 // feed returns nil unless the kind accepts spectators.
 func (r *Room) feed() *feed {
-	if g := r.gallery(); g != nil {
+	if g := r.spectators(); g != nil {
 		return &g.feed
 	}
 	return nil

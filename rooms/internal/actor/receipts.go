@@ -3,6 +3,7 @@ package actor
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -66,6 +67,12 @@ type receipts struct {
 	dropped int
 	bytes   int
 }
+
+// needs keeps a closed room's name until the host has archived its receipts.
+func (t *receipts) needs() Needs { return Needs{Open: len(t.list) > 0} }
+
+func (*receipts) next() time.Time { return time.Time{} }
+func (*receipts) markJournal()    {}
 
 func (t *receipts) all() []Receipt {
 	if t == nil {
@@ -170,7 +177,7 @@ func (r *Room) DropReceipts(n int) {
 	t := r.receipts
 	if n == len(t.all()) {
 		r.receipts = nil
-		if r.lingers() { // otherwise the end is announced after the tombstone is written
+		if r.Needs().Lingers { // otherwise the end is announced after the tombstone is written
 			r.announceEnd()
 		}
 		return

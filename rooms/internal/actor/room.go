@@ -180,6 +180,7 @@ type ending struct {
 	held      bool // see HoldAnnouncement
 	announced bool // gateways have been notified
 	stopped   bool // Stop was called, or Start never was
+	encoded   bool // a checkpoint in the store may have the close
 }
 
 // New starts a room: it restores the state, if any, and calls Start. It returns
@@ -376,21 +377,15 @@ func (r *Room) Next() time.Time {
 	if r.failure != nil {
 		return time.Time{}
 	}
-	if r.ending.on {
-		next := earlier(earlier(r.acks.next(r.seq), r.mail.next()), r.transfers.next(r.wall))
-		if r.PlaysOut() {
-			next = earlier(next, earlier(r.gallery().next(), r.tasks.next()))
-		}
-		return r.hostTime(next)
-	}
 	var next time.Time
 	if !r.acksFollowTicks() {
 		next = r.acks.next(r.seq)
 	}
-	next = earlier(earlier(next, r.followUntil), earlier(r.ticks.next(r), r.share.next()))
-	next = earlier(next, earlier(r.tasks.next(), r.mail.next()))
-	next = earlier(next, r.transfers.next(r.wall))
-	next = earlier(next, earlier(r.lag().next(), r.gallery().next()))
+	r.eachPart(func(p part) { next = earlier(next, p.next()) })
+	if r.ending.on {
+		return r.hostTime(next)
+	}
+	next = earlier(earlier(next, r.followUntil), r.ticks.next(r))
 	if !r.commit.Journaling() || r.game.ticker == nil { // otherwise grace periods expire during ticks
 		next = earlier(next, r.away.next(r.cfg.Kind.Grace))
 	}

@@ -28,7 +28,7 @@ type syncRoom interface {
 }
 
 // stateSync replicates the shared state of a rooms.Sharer to its members. open,
-// invalidate, noteOutput, owe, detach and next accept a nil receiver, which
+// invalidate, noteOutput, owe and detach accept a nil receiver, which
 // stands for a room without shared state.
 type stateSync struct {
 	room        syncRoom
@@ -187,9 +187,6 @@ func (s *stateSync) stateDue() bool {
 // next returns when the next update is due if no event occurs.
 func (s *stateSync) next() time.Time {
 	var next time.Time
-	if s == nil {
-		return next
-	}
 	if s.owed > 0 {
 		next = s.servedAt.Add(s.every)
 	}

@@ -11,6 +11,19 @@ import (
 
 // This file connects stateSync to the Room.
 
+// sharePart is the part for state sync.
+type sharePart struct{ r *Room }
+
+func (sharePart) needs() Needs { return Needs{} }
+func (sharePart) markJournal() {}
+
+func (p sharePart) next() time.Time {
+	if p.r.ending.on {
+		return time.Time{}
+	}
+	return p.r.share.next()
+}
+
 // Share sends the state update for a batch of events, if the room shares state,
 // and what is due for spectators.
 // It must be called before the batch's output leaves the host.
@@ -29,7 +42,7 @@ func (r *Room) Share(now time.Time) {
 func (r *Room) Behind(now time.Time, p Port, w peer.Who) {
 	if m := r.holder(now, p, w); m != nil {
 		r.share.owe(m)
-	} else if g := r.gallery(); g != nil {
+	} else if g := r.spectators(); g != nil {
 		g.owe(g.holder(p, w))
 	}
 }

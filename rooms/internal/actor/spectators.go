@@ -13,9 +13,9 @@ import (
 // leads through the delay. A spectator exists only while it is connected. Its
 // resume token and position are enough to continue.
 
-// gallery holds the spectators of a room whose kind accepts any. Methods that
+// spectators holds the spectators of a room whose kind accepts any. Methods that
 // the rest of the room calls accept a nil receiver.
-type gallery struct {
+type spectators struct {
 	r    *Room
 	feed feed
 
@@ -43,9 +43,9 @@ type spectator struct {
 	instance wire.Instance
 }
 
-func newGallery(r *Room) *gallery {
+func newSpectators(r *Room) *spectators {
 	k := r.cfg.Kind
-	return &gallery{
+	return &spectators{
 		r: r, feed: newFeed(r), log: newResumeLog(k.ResumeMessages, k.ResumeBytes),
 		seats: map[wire.MemberID]*spectator{}, ports: map[Port]int{}, owed: map[*spectator]struct{}{},
 	}
@@ -53,22 +53,23 @@ func newGallery(r *Room) *gallery {
 
 // Spectators returns the number of connected spectators.
 func (r *Room) Spectators() int {
-	if g := r.gallery(); g != nil {
+	if g := r.spectators(); g != nil {
 		return len(g.seats)
 	}
 	return 0
 }
 
-// PlaysOut reports whether the room is closed, and its spectators have yet to
+// hasDelayedOutput reports whether the room is closed, and its spectators have yet to
 // see the end.
-func (r *Room) PlaysOut() bool {
-	g := r.gallery()
+func (r *Room) hasDelayedOutput() bool {
+	g := r.spectators()
 	return g != nil && !g.endsAt.IsZero()
 }
 
-// lingers reports whether a closed room stays, and so must notify its members
-// individually.
-func (r *Room) lingers() bool { return r.HasDepartures() || r.PlaysOut() }
+func (g *spectators) needs() Needs {
+	return Needs{InUse: len(g.seats) > 0, Lingers: g.r.hasDelayedOutput()}
+}
+func (*spectators) markJournal() {}
 
 // attachSpectator is attach for a spectator.
 func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
@@ -81,7 +82,7 @@ func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
 			return
 		}
 	}
-	g, gen := r.gallery(), a.Generation
+	g, gen := r.spectators(), a.Generation
 	if s := g.seats[a.Member]; s != nil {
 		if needsConfirmation(a, s.instance, s.who.Generation) {
 			r.refuse(p, a, errConfirmResume)
@@ -115,7 +116,7 @@ func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
 // returns CodeBadRequest, by which gateways recognize older hosts, nor the
 // reason for a close, which may be the result of the match.
 func (r *Room) checkSpectator(a peer.Attach) *wire.Error {
-	g := r.gallery()
+	g := r.spectators()
 	switch {
 	case (a.Why != peer.WhyJoin || a.Incarnation != 0) && a.Incarnation != r.cfg.Incarnation:
 		return wire.Refuse(wire.CodeEnded, "the room has ended")
@@ -123,7 +124,7 @@ func (r *Room) checkSpectator(a peer.Attach) *wire.Error {
 		return wire.Refuse(wire.CodeNone, "the room has a newer owner")
 	case g == nil:
 		return wire.Refuse(wire.CodeRefused, "rooms of this kind accept no spectators")
-	case r.ending.on && (a.Why == peer.WhyJoin || !r.PlaysOut()):
+	case r.ending.on && (a.Why == peer.WhyJoin || !r.hasDelayedOutput()):
 		e := r.closedRefusal()
 		e.Text = ""
 		return e
@@ -134,7 +135,7 @@ func (r *Room) checkSpectator(a peer.Attach) *wire.Error {
 }
 
 // position determines where a spectator's output continues.
-func (g *gallery) position(a peer.Attach) wire.Attach {
+func (g *spectators) position(a peer.Attach) wire.Attach {
 	at := wire.Attach{How: wire.HowGap, Seq: g.log.last()}
 	continues := a.At.Epoch == g.r.cfg.Epoch && a.At.Seq <= at.Seq
 	for _, o := range g.past {
@@ -153,7 +154,7 @@ func (g *gallery) position(a peer.Attach) wire.Attach {
 
 // greet sends Attached and the messages after its position, and schedules the
 // state.
-func (g *gallery) greet(s *spectator, at wire.Attach) {
+func (g *spectators) greet(s *spectator, at wire.Attach) {
 	at.Count = uint64(at.Seq)
 	s.port.Send(peer.KindAttached, peer.AppendAttached(g.r.out.head[:0], s.who, g.r.withRoomInfo(at)), nil)
 	for seq := at.Seq + 1; seq <= g.log.last(); seq++ {
@@ -165,14 +166,14 @@ func (g *gallery) greet(s *spectator, at wire.Attach) {
 }
 
 // owe schedules a full state for s, which may be nil.
-func (g *gallery) owe(s *spectator) {
+func (g *spectators) owe(s *spectator) {
 	if s != nil && g.r.share != nil {
 		g.owed[s] = struct{}{}
 	}
 }
 
 // holder returns the spectator whose connection w identifies, or nil.
-func (g *gallery) holder(p Port, w peer.Who) *spectator {
+func (g *spectators) holder(p Port, w peer.Who) *spectator {
 	if g == nil {
 		return nil
 	}
@@ -183,7 +184,7 @@ func (g *gallery) holder(p Port, w peer.Who) *spectator {
 }
 
 // remove removes s, which may be nil.
-func (g *gallery) remove(s *spectator) {
+func (g *spectators) remove(s *spectator) {
 	if s == nil {
 		return
 	}
@@ -196,7 +197,7 @@ func (g *gallery) remove(s *spectator) {
 }
 
 // dismiss is like remove, and notifies the client.
-func (g *gallery) dismiss(s *spectator, code wire.Code, text string) {
+func (g *spectators) dismiss(s *spectator, code wire.Code, text string) {
 	if s != nil {
 		s.port.Send(peer.KindLeft, peer.AppendLeft(g.r.out.head[:0], s.who, code, text), nil)
 		g.remove(s)
@@ -204,7 +205,7 @@ func (g *gallery) dismiss(s *spectator, code wire.Code, text string) {
 }
 
 // losePort removes the spectators behind p.
-func (g *gallery) losePort(p Port) {
+func (g *spectators) losePort(p Port) {
 	if g == nil || g.ports[p] == 0 {
 		return
 	}
@@ -216,11 +217,11 @@ func (g *gallery) losePort(p Port) {
 }
 
 // watched reports whether a spectator is connected, or may be about to resume.
-func (g *gallery) watched() bool { return len(g.seats) > 0 || g.r.wall.Before(g.awaited) }
+func (g *spectators) watched() bool { return len(g.seats) > 0 || g.r.wall.Before(g.awaited) }
 
 // close ends the feed. With a delay, the room lingers until its spectators have
 // seen all of it.
-func (g *gallery) close() {
+func (g *spectators) close() {
 	if g == nil {
 		return
 	}
@@ -234,7 +235,7 @@ func (g *gallery) close() {
 
 // end notifies the spectators of a close that is durable and has passed the
 // delay.
-func (g *gallery) end() {
+func (g *spectators) end() {
 	if g == nil || !g.r.ending.announced || !g.endsAt.IsZero() {
 		return
 	}

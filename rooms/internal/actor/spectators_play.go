@@ -14,7 +14,7 @@ import (
 // playFeed ends a batch of events for the room's spectators. If eager is set,
 // full states are not throttled.
 func (r *Room) playFeed(now time.Time, eager bool) {
-	if g := r.gallery(); g != nil && !g.moved && r.beginEvent(now) {
+	if g := r.spectators(); g != nil && !g.moved && r.beginEvent(now) {
 		if g.play(); eager {
 			g.serve(true)
 		}
@@ -25,13 +25,13 @@ func (r *Room) playFeed(now time.Time, eager bool) {
 // spectators nothing more, because that instance continues from the packed
 // position.
 func (r *Room) Moved() {
-	if g := r.gallery(); g != nil {
+	if g := r.spectators(); g != nil {
 		g.moved = true
 	}
 }
 
 // play sends what has passed the delay.
-func (g *gallery) play() {
+func (g *spectators) play() {
 	f, now := &g.feed, g.r.wall
 	f.endBatch()
 	for !f.next().IsZero() && !f.next().After(now) {
@@ -53,8 +53,8 @@ func (g *gallery) play() {
 }
 
 // next returns when play is due, or zero.
-func (g *gallery) next() time.Time {
-	if g == nil {
+func (g *spectators) next() time.Time {
+	if g.r.ending.on && !g.r.hasDelayedOutput() {
 		return time.Time{}
 	}
 	next := earlier(g.feed.next(), g.endsAt)
@@ -68,7 +68,7 @@ func (g *gallery) next() time.Time {
 }
 
 // release sends an item to all spectators.
-func (g *gallery) release(it feedItem) {
+func (g *spectators) release(it feedItem) {
 	switch it.Type {
 	case feedGap:
 		g.state = nil
@@ -98,13 +98,13 @@ func (g *gallery) release(it feedItem) {
 	}
 }
 
-func (g *gallery) serveAt() time.Time {
+func (g *spectators) serveAt() time.Time {
 	return g.servedAt.Add(time.Second / time.Duration(g.r.cfg.Kind.ShareRate))
 }
 
 // serve sends the delayed state to the spectators that are owed one, once per
 // gateway. Unless last is set, those behind a congested link wait.
-func (g *gallery) serve(last bool) {
+func (g *spectators) serve(last bool) {
 	if len(g.owed) == 0 || g.state == nil {
 		return
 	}
@@ -132,7 +132,7 @@ func (g *gallery) serve(last bool) {
 }
 
 // sendState calls send for each frame of a state.
-func (g *gallery) sendState(state []byte, flags wire.StateFlags, send func()) {
+func (g *spectators) sendState(state []byte, flags wire.StateFlags, send func()) {
 	for len(state) > 0 && len(g.seats) > 0 {
 		n := min(len(state), wire.MaxPayload)
 		f := wire.State{Flags: flags, Version: g.version, Body: state[:n]}
@@ -144,14 +144,14 @@ func (g *gallery) sendState(state []byte, flags wire.StateFlags, send func()) {
 	}
 }
 
-func (g *gallery) broadcast() {
+func (g *spectators) broadcast() {
 	for p := range g.ports {
 		g.send(p, peer.ToSpectators, nil)
 	}
 }
 
 // send sends the room's current frame.
-func (g *gallery) send(p Port, to peer.Audience, listed []wire.MemberID) {
+func (g *spectators) send(p Port, to peer.Audience, listed []wire.MemberID) {
 	o := &g.r.out
 	binary.BigEndian.PutUint32(o.frame[1:], uint32(p.Handle()))
 	o.head = peer.AppendOutputHead(o.head[:0], p.Handle(), o.epoch, to, listed)
@@ -162,9 +162,9 @@ func (g *gallery) send(p Port, to peer.Audience, listed []wire.MemberID) {
 // meanwhile. The newest part is left out, and becomes a gap.
 const maxPackedFeed = 16 << 20
 
-// packedGallery is part of migrationState. Its times are relative to the moment
+// packedSpectators is part of migrationState. Its times are relative to the moment
 // of packing, so that a difference between clocks cannot shorten the delay.
-type packedGallery struct {
+type packedSpectators struct {
 	Items     []feedItem   `cbor:"0,keyasint,omitempty"`
 	Lost      bool         `cbor:"1,keyasint,omitempty"`
 	Newest    wire.Version `cbor:"2,keyasint,omitempty"` // of the feed
@@ -178,14 +178,14 @@ type packedGallery struct {
 }
 
 // pack returns nil if the spectators' position does not fit into limit bytes.
-func (g *gallery) pack(now time.Time, limit int) *packedGallery {
+func (g *spectators) pack(now time.Time, limit int) *packedSpectators {
 	if g == nil {
 		return nil
 	}
 	if limit = min(limit, maxPackedFeed) - len(g.state) - len(g.log.buf); limit < 0 {
 		return nil
 	}
-	b := &packedGallery{
+	b := &packedSpectators{
 		Lost: g.feed.lost, Newest: g.feed.version, State: g.state, Version: g.version, Floor: g.log.floor,
 		Past: (&lineage{g.r.cfg.Epoch, g.past}).upTo(g.log.last()), Watched: g.watched(),
 	}
@@ -208,7 +208,7 @@ func (g *gallery) pack(now time.Time, limit int) *packedGallery {
 }
 
 // unpack continues a packed feed.
-func (g *gallery) unpack(b *packedGallery) {
+func (g *spectators) unpack(b *packedSpectators) {
 	if g == nil || b == nil {
 		return
 	}

@@ -61,7 +61,7 @@ func TestFeedMigratesAndIsNeverEarly(t *testing.T) {
 		next.attach(next.b, fanID, 1, peer.WhyReattach, wire.Position{Epoch: st.cfg.Epoch})
 		next.wantFan(30*time.Second-1, "resumed:fan.1@0#0(0,0)[0..0] only+fan=1:one")
 		next.wantFan(1, "spectators=2:end left:fan.1:room_closed:over")
-		if next.PlaysOut() {
+		if next.hasDelayedOutput() {
 			t.Error("the room still lingers")
 		}
 

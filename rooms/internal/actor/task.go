@@ -45,11 +45,28 @@ func (r *Room) numberTasks() {
 	r.tasks.number(r.cfg.Incarnation, r.lineage.epoch, r.journal.replaying, r.commit.NextCheckpoint())
 }
 
-// markTasks records that tasks are pending, as a result for the nonexistent
+// taskPart is the part for tasks.
+type taskPart struct{ r *Room }
+
+// needs does not keep a closed room open, because the host takes over its tasks.
+func (p taskPart) needs() Needs {
+	q := p.r.tasks
+	pending := len(q.Waiting) > 0
+	return Needs{Running: q.running() > 0, Due: pending, ResumeAt: q.next(), Unsettled: pending || !p.r.commit.Durable(q.settled)}
+}
+
+func (p taskPart) next() time.Time {
+	if p.r.ending.on && !p.r.hasDelayedOutput() {
+		return time.Time{}
+	}
+	return p.r.tasks.next()
+}
+
+// markJournal records that tasks are pending, as a result for the nonexistent
 // task 0. Builds without tasks cannot decode that entry, so they reject the
 // journal, just as they reject a checkpoint in tasksFormat.
-func (r *Room) markTasks() {
-	if r.tasks.takeMarker() {
+func (p taskPart) markJournal() {
+	if r := p.r; r.tasks.takeMarker() {
 		r.note(Entry{Kind: EntryTask})
 	}
 }
@@ -67,19 +84,8 @@ func (r *Room) taskOwner() taskOwner {
 	return taskOwner{room: r.cfg.Room, incarnation: r.cfg.Incarnation, funcs: r.cfg.Kind.Tasks, log: r.log}
 }
 
-// WaitingTasks returns the number of pending tasks, and how many of them are
-// running.
-func (r *Room) WaitingTasks() (all, run int) { return len(r.tasks.Waiting), r.tasks.running() }
-
-// NextTask returns the room time of the next retry, or zero if none is
-// scheduled.
-func (r *Room) NextTask() time.Time { return r.tasks.next() }
-
-// TasksSettled reports whether all tasks have finished and their results are
-// durable.
-func (r *Room) TasksSettled() bool {
-	return len(r.tasks.Waiting) == 0 && r.commit.Durable(r.tasks.settled)
-}
+// WaitingTasks returns the number of pending tasks.
+func (r *Room) WaitingTasks() int { return len(r.tasks.Waiting) }
 
 // FinishAttempt handles the outcome of an attempt.
 func (r *Room) FinishAttempt(now time.Time, o Outcome) {

@@ -67,8 +67,8 @@ func TestTasksWaitForTheirCheckpoint(t *testing.T) {
 		t.Fatalf("after a crash: %+v, was %+v", again, first)
 	}
 	next.called("done:x:x")
-	if all, _ := next.WaitingTasks(); all != 0 || next.TasksSettled() {
-		t.Errorf("%d tasks wait; settled ahead of the checkpoint: %v", all, next.TasksSettled())
+	if all := next.WaitingTasks(); all != 0 || !next.Needs().Unsettled {
+		t.Errorf("%d tasks wait; settled ahead of the checkpoint: %v", all, !next.Needs().Unsettled)
 	}
 	if err := next.RunTask("do", []byte("x")); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func TestResultOnWhichTheCodeFails(t *testing.T) {
 	next.saves()
 	next.attempts()
 	next.called("done:good:good")
-	if all, _ := next.WaitingTasks(); all != 0 || next.Failure() != nil {
+	if all := next.WaitingTasks(); all != 0 || next.Failure() != nil {
 		t.Errorf("%d tasks wait, failure %v", all, next.Failure())
 	}
 	next.now = next.now.Add(time.Hour)

@@ -61,18 +61,29 @@ func (r *Room) activeTransfers() *transfers {
 	return t
 }
 
+// transferPart is the part for transfers.
+type transferPart struct{ r *Room }
+
+func (p transferPart) needs() Needs {
+	departures := p.r.HasDepartures()
+	return Needs{InUse: departures || p.r.hasArrivals(), Lingers: departures, Due: departures}
+}
+
 // next returns when a request is due or a reservation expires.
-func (t *transfers) next(now time.Time) time.Time {
+func (p transferPart) next() time.Time {
+	t, now := p.r.transfers, p.r.wall
 	return earlier(earlier(t.out.next(now), t.out.nextTarget(now)), t.in.next())
 }
+
+func (transferPart) markJournal() {} // the messages of a transit mark it
 
 // HasDepartures reports whether members are in transit from this room. The room
 // must stay loaded to redirect them until all have arrived.
 func (r *Room) HasDepartures() bool { return len(r.transfers.out.list) > 0 }
 
-// HasArrivals reports whether seats are reserved for members in transit to this
+// hasArrivals reports whether seats are reserved for members in transit to this
 // room.
-func (r *Room) HasArrivals() bool { return len(r.transfers.in.seats) > 0 }
+func (r *Room) hasArrivals() bool { return len(r.transfers.in.seats) > 0 }
 
 // Lead implements rooms.Lead.
 func (r *Room) Lead(to rooms.To, who []rooms.Member) (string, error) {

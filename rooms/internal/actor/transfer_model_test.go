@@ -537,7 +537,7 @@ func (w *atlas) finish() {
 		}
 	}
 	for _, z := range w.zones {
-		if r := z.room; r != nil && (r.HasDepartures() || r.HasArrivals() || r.ending.on) {
+		if r := z.room; r != nil && (r.HasDepartures() || r.hasArrivals() || r.ending.on) {
 			w.t.Fatalf("%s can't be unloaded", z.id)
 		}
 	}

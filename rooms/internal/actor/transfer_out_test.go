@@ -114,7 +114,7 @@ func TestMembersAreLedOn(t *testing.T) {
 		o = lobby.orders()[0]
 		lobby.FinishSeatRequest(lobby.now, o, next.expects(o), nil)
 	}
-	if lobby.orders(); lobby.HasDepartures() || next.HasArrivals() {
+	if lobby.orders(); lobby.HasDepartures() || next.hasArrivals() {
 		t.Error("somebody is still awaited")
 	}
 }

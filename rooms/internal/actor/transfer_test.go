@@ -97,10 +97,10 @@ func TestRepeatedOrderBringsNoOldData(t *testing.T) {
 		for _, wait := range []time.Duration{0, time.Hour} { // the Grace ends in between, or not
 			a, b, c, first, token := ring(t)
 			b.crowd(others)
-			if a.polls(b); a.HasDepartures() || b.HasArrivals() {
+			if a.polls(b); a.HasDepartures() || b.hasArrivals() {
 				t.Errorf("after %d others, a poll has reserved a seat", others)
 			}
-			if b.expects(first); others == 0 && b.HasArrivals() {
+			if b.expects(first); others == 0 && b.hasArrivals() {
 				t.Error("a repeated order has reserved a seat")
 			}
 			b = b.again(b.saves(), &script{}, nil)
@@ -147,7 +147,7 @@ func TestWayLastsAsLongAsTheSeat(t *testing.T) {
 		b := openZone(t, "b", func(k *rooms.Kind) { k.Grace = graces[1] })
 		a.joins(a.a, 1)
 		a.sendTo(b, 1, "")
-		for b.HasArrivals() {
+		for b.hasArrivals() {
 			a.attach(a.b, 1, 1, peer.WhyResume, wire.Position{})
 			a.want(a.b, "led:1.1:zone/b.2")
 			b.sleep(maxSeatPoll)

@@ -20,9 +20,8 @@ func startFor(alarm time.Time) time.Time {
 	return alarm.Add(-alarmLead)
 }
 
-// staysForAlarm reports whether the room must not be unloaded at the given time, because of an alarm.
-func (r *room) staysForAlarm(at time.Time) bool {
-	alarm := r.actor.NextAlarm()
+// staysForAlarm reports whether the room must not be unloaded at the given time, because of an alarm, which may be zero.
+func (r *room) staysForAlarm(alarm, at time.Time) bool {
 	if alarm.IsZero() {
 		return false
 	}
@@ -31,7 +30,7 @@ func (r *room) staysForAlarm(at time.Time) bool {
 
 // remindAfterSave corrects the reminder of an unloaded room, now that the store lacks the alarms that it has removed.
 func (r *room) remindAfterSave() {
-	if next := r.actor.NextAlarm(); r.needsReminders() && !next.Equal(r.actor.NextStoredAlarm()) {
-		r.host.reminders.writer.put(r.unloadedReminder(next))
+	if n := r.actor.Needs(); r.needsReminders() && !n.Alarm.Equal(n.StoredAlarm) {
+		r.host.reminders.writer.put(r.unloadedReminder(n.Alarm))
 	}
 }

@@ -301,7 +301,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 		}
 		r.box.wake() // for the tasks and messages that Stop has started
 	}
-	if ended && !r.actor.HasDepartures() && !r.actor.PlaysOut() && !r.actor.HasMessages() && len(r.actor.Receipts()) == 0 {
+	if ended && !r.actor.Needs().Open {
 		return r.closeRoom(now, code, text)
 	}
 	if ended && (r.actor.HasMessages() || !r.announceAt().IsZero()) {
@@ -312,8 +312,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	}
 	r.checkpoint(now)
 	r.reserved.expire(now)
-	if ended || r.actor.Len() > 0 || r.reserved.taken() > 0 || r.actor.HasDepartures() || r.actor.HasArrivals() ||
-		r.actor.HasMessages() || r.actor.HasApplicants() || r.actor.Spectators() > 0 {
+	if ended || r.reserved.taken() > 0 || r.actor.Needs().InUse {
 		r.emptySince = time.Time{}
 	} else if r.emptySince.IsZero() {
 		r.emptySince = now
@@ -330,8 +329,11 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 // idleAt returns when an empty room is unloaded, or zero. A room that cannot be stored now or owes a response stays
 // loaded, so that nothing is lost.
 func (r *room) idleAt() time.Time {
-	if r.emptySince.IsZero() || len(r.commands) > 0 || r.paused || r.save.reclaiming || r.close.asked ||
-		r.busyWithTasks() || r.staysForAlarm(r.emptySince.Add(r.kind.EmptyAfter)) {
+	if r.emptySince.IsZero() || len(r.commands) > 0 || r.paused || r.save.reclaiming || r.close.asked {
+		return time.Time{}
+	}
+	if n := r.actor.Needs(); n.Running || n.Due && r.host.reminders.store == nil ||
+		r.staysForAlarm(n.Alarm, r.emptySince.Add(r.kind.EmptyAfter)) {
 		return time.Time{}
 	}
 	return r.emptySince.Add(r.actor.EmptyAfter(r.usage != used))

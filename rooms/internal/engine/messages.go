@@ -138,5 +138,5 @@ func (r *room) announceAt() time.Time {
 
 // lingers reports whether a closed room may stay for long, because it waits for other rooms or its spectators.
 func (r *room) lingers() bool {
-	return r.actor.HasDepartures() || r.actor.PlaysOut() || r.messages != nil && r.messages.overdue && r.actor.HasMessages()
+	return r.actor.Needs().Lingers || r.messages != nil && r.messages.overdue && r.actor.HasMessages()
 }

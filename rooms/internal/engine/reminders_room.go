@@ -41,18 +41,13 @@ func (r *room) lastReminder() snapshot.Reminder {
 // needsReminders reports whether the room's work needs a stored reminder.
 func (r *room) needsReminders() bool { return r.durable() && r.host.reminders.store != nil }
 
-// hasWork reports whether the room must be started after a crash, even if no client requests it.
-func (r *room) hasWork() bool {
-	tasks, _ := r.actor.WaitingTasks()
-	return tasks > 0 || r.actor.OwesMessages()
-}
-
 // startAt returns whether the room must be started if its host crashes, and by when. A zero time means immediately.
 func (r *room) startAt() (at time.Time, needed bool) {
-	if r.hasWork() {
+	n := r.actor.Needs()
+	if n.Due {
 		return time.Time{}, true
 	}
-	at = startFor(r.actor.NextStoredAlarm())
+	at = startFor(n.StoredAlarm)
 	return at, !at.IsZero()
 }
 
@@ -69,7 +64,7 @@ func (r *room) remind(now time.Time) {
 		}
 		s.used, s.held, s.until = true, true, at.UnixMilli()
 		s.write = w.holdUntil(r.reminder(), at, r.box.wake)
-	case !s.held && !s.stale.Load(), !r.actor.TasksSettled(), r.actor.HasMessages():
+	case !s.held && !s.stale.Load(), r.actor.Needs().Unsettled:
 	case !needed:
 		s.stale.Store(false)
 		s.used, s.held, s.since = true, false, time.Time{}
@@ -114,11 +109,9 @@ func (r *room) unloadedReminder(alarm time.Time) snapshot.Reminder {
 		least = lastReminderTimeout
 	}
 	rem, soonest := r.lastReminder(), r.host.reminders.now().Add(least)
-	switch rem.At = startFor(alarm); {
-	case r.actor.OwesMessages():
-		rem.At = soonest
-	case r.hasWork():
-		rem.At = earliest(rem.At, later(soonest, r.actor.NextTask()))
+	rem.At = startFor(alarm)
+	if n := r.actor.Needs(); n.Due {
+		rem.At = earliest(rem.At, later(soonest, n.ResumeAt))
 	}
 	if !rem.At.IsZero() {
 		rem.At = later(rem.At, soonest)
@@ -131,7 +124,7 @@ func (r *room) remindLater() {
 	if _, needed := r.startAt(); !needed || !r.needsReminders() {
 		return
 	}
-	write := r.host.reminders.writer.put(r.unloadedReminder(r.actor.NextStoredAlarm()))
+	write := r.host.reminders.writer.put(r.unloadedReminder(r.actor.Needs().StoredAlarm))
 	if !r.awaitsReminder() || r.host.Health.unavailable() {
 		return
 	}

@@ -148,10 +148,10 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 		ports:   map[*port]struct{}{},
 		began:   now, actor: a, calls: p.calls, measures: a.Measures(),
 	}
-	if all, _ := a.WaitingTasks(); all > 0 || len(k.Tasks) > 0 {
+	if a.WaitingTasks() > 0 || len(k.Tasks) > 0 {
 		r.tasks = new(taskState)
 	}
-	if r.tasks != nil || a.HasMessages() { // a previous instance may have left a reminder
+	if r.tasks != nil || a.Needs().Unsettled { // a previous instance may have left a reminder
 		r.reminded.stale.Store(!g.Created || from.body != nil)
 	}
 	r.suspended = time.Duration(h.heartbeat.slept.Load())

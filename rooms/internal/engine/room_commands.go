@@ -171,7 +171,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	switch o.do {
 	case commandDescribe:
 		o.listed, o.backlogs = listedOf(r.actor.Listing(), r.actor.Connected()), r.backlogs(now)
-		o.alarm = r.actor.NextAlarm().UTC()
+		o.alarm = r.actor.Needs().Alarm.UTC()
 		o.answer <- commandAnswer{members: r.actor.MemberInfos(maxMembersListed)}
 		return
 	case commandShow:

@@ -57,7 +57,7 @@ func (r *room) publish() {
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.seq, r.save.changed
 	s.watching = int32(r.actor.Spectators())
 	s.refused, s.bytes = r.save.refused, int(r.save.bytes)
-	tasks, _ := r.actor.WaitingTasks()
+	tasks := r.actor.WaitingTasks()
 	s.tasks = int32(tasks)
 	r.publishMessagesLocked()
 	s.inputs, s.ticks, s.skipped, s.late = r.stats.inputs, r.stats.ticks, r.stats.skipped, r.stats.late

@@ -77,15 +77,3 @@ func (r *room) endTasks() {
 		r.tasks.cancel()
 	}
 }
-
-// runsTasks reports whether a task is running.
-func (r *room) runsTasks() bool {
-	_, run := r.actor.WaitingTasks()
-	return run > 0
-}
-
-// busyWithTasks reports whether the room has to stay in memory for its tasks.
-func (r *room) busyWithTasks() bool {
-	all, run := r.actor.WaitingTasks()
-	return run > 0 || all > 0 && r.host.reminders.store == nil
-}

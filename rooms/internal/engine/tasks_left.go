@@ -23,8 +23,8 @@ func (r *room) storeLeftTasks() *reminderWrite {
 		return nil
 	}
 	s, w, rem := &r.reminded, r.host.reminders.writer, r.lastReminder()
-	if all, _ := r.actor.WaitingTasks(); all == 0 {
-		if !r.actor.NextStoredAlarm().IsZero() { // the close may fail; otherwise the host that takes it deletes it
+	if r.actor.WaitingTasks() == 0 {
+		if _, needed := r.startAt(); needed { // the close may fail; otherwise the host that takes it deletes it
 			s.used, rem.At = true, r.host.reminders.now().Add(remindAhead)
 		}
 		if !s.used && !s.stale.Load() {
@@ -47,7 +47,7 @@ func (r *room) leaveTasks() {
 	}
 	r.tasks.left = true
 	ctx, cancel := r.tasks.ctx, r.tasks.cancel
-	if all, _ := r.actor.WaitingTasks(); all == 0 && !r.tasks.stored {
+	if r.actor.WaitingTasks() == 0 && !r.tasks.stored {
 		if cancel != nil {
 			cancel()
 		}

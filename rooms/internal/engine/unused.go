@@ -37,19 +37,17 @@ func (r *room) noteAttach(a *peer.Attach) {
 	if r.usage == used || r.actor.Failure() != nil {
 		return
 	}
-	tasks, _ := r.actor.WaitingTasks()
-	switch {
+	switch n := r.actor.Needs(); {
 	case r.actor.Admitted() || r.actor.HasDepartures():
 		r.usage = used
-	case a.Why == peer.WhyJoin && !peer.IsSpectator(a.Member) && tasks == 0 && !r.actor.HasApplicants():
+	case a.Why == peer.WhyJoin && !peer.IsSpectator(a.Member) && !n.Due && !n.Undecided:
 		r.usage = refused
 	}
 }
 
 // deletesNow reports whether the room is to be deleted without waiting until it is idle.
 func (r *room) deletesNow() bool {
-	return r.usage == refused && len(r.commands) == 0 && !r.actor.HasMessages() && !r.actor.HasApplicants() &&
-		!r.journal.frozen && !r.save.reclaiming
+	return r.usage == refused && len(r.commands) == 0 && !r.actor.Needs().Undecided && !r.journal.frozen && !r.save.reclaiming
 }
 
 // deleteUnused closes an unused room in the store. The rejection is sent afterwards, so that its client finds the name

@@ -1,0 +1,46 @@
+package actor
+
+import "time"
+
+// part is a feature of a room. Its methods are the duties whose omission would
+// lose a write, or unload a room too early.
+type part interface {
+	// needs returns what the part requires of the host.
+	needs() Needs
+	// next returns the room time at which the part must run again, or zero.
+	next() time.Time
+	// markJournal is called before the host takes the journal's new entries. It
+	// adds one that makes builds without the part reject the journal.
+	markJournal()
+}
+
+// eachPart calls f for the parts that the room uses. It is the only list of them.
+func (r *Room) eachPart(f func(part)) {
+	if r.tasks != &noTasks {
+		f(taskPart{r})
+	}
+	if r.alarms != nil {
+		f(alarmPart{r})
+	}
+	if r.mail != nil {
+		f(r.mail)
+	}
+	if r.transfers != &noTransfers {
+		f(transferPart{r})
+	}
+	if r.admissions != nil {
+		f(r.admissions)
+	}
+	if r.receipts != nil {
+		f(r.receipts)
+	}
+	if r.share != nil {
+		f(sharePart{r})
+	}
+	if r.lag() != nil {
+		f(lagPart{r})
+	}
+	if g := r.spectators(); g != nil {
+		f(g)
+	}
+}
