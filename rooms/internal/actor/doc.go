@@ -19,8 +19,9 @@
 //
 // # Parts
 //
-// Room owns the members, the clock and durability, and delegates to these
-// types:
+// Room owns the members and the clock. Its features are listed in parts.go, and
+// tell the host what they require through [Needs]. Package commit decides when
+// their changes are saved. Room delegates to these types:
 //
 //   - output sends frames to gateways (output.go).
 //   - stateSync replicates shared state (share.go).
