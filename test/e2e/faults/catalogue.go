@@ -16,26 +16,26 @@ import (
 )
 
 var faults = []fault{
-	{"kill-host", "SIGKILL of a host, started again soon", killHost},
+	{"kill-host", "SIGKILL of a host, which soon restarts", killHost},
 	{"kill-two-hosts", "SIGKILL of two of three hosts at once", killTwoHosts},
 	{"kill-gateway", "SIGKILL of a gateway", killGateway},
-	{"kill-host-and-gateway", "SIGKILL of both at once", killHostAndGateway},
+	{"kill-host-and-gateway", "SIGKILL of a host and a gateway at once", killHostAndGateway},
 	{"kill-redis", "SIGKILL of Redis", killRedis},
-	{"stop-redis", "SIGSTOP of Redis for some seconds", stopRedis},
-	{"kill-host-no-redis", "SIGKILL of a host while Redis is stopped", killHostWithoutRedis},
+	{"stop-redis", "SIGSTOP of Redis for a few seconds", stopRedis},
+	{"kill-host-no-redis", "SIGKILL of a host while Redis is suspended", killHostWithoutRedis},
 	{"stop-host", "SIGSTOP of a host for longer than its lease", stopHost},
-	{"cut-links", "a host's link address drops all packets", cutLinks},
-	{"cut-off-host", "a host's links, gossip and way to Redis drop all packets", cutOffHost},
-	{"cut-host-from-redis", "a host's way to Redis drops all packets", cutHostFromRedis},
-	{"drop-clients", "connections of a third of the clients are reset", dropClients},
-	{"close-tabs", "some clients are gone for good, and others come", closeTabs},
+	{"cut-links", "all packets on a host's links are dropped", cutLinks},
+	{"cut-off-host", "all of a host's link, gossip and Redis packets are dropped", cutOffHost},
+	{"cut-host-from-redis", "all packets between a host and Redis are dropped", cutHostFromRedis},
+	{"drop-clients", "the connections of a third of the clients are reset", dropClients},
+	{"close-tabs", "some clients leave permanently, and new ones join", closeTabs},
 	{"drain-host", "a host is drained, and then restarted", drainHost},
-	{"kill-in-drain", "a host drains, and it or one that takes its rooms is killed", killInDrain},
-	{"stop-in-drain", "a host drains, and is stopped for longer than its lease", stopInDrain},
-	{"restart-host", "SIGTERM of a host, and a start", restartHost},
-	{"restart-gateway", "SIGTERM of a gateway, and a start", restartGateway},
-	{"pass-on", "a gateway restarts in place", passOn},
-	{"kill-in-passing", "a gateway restarts in place, and is killed in the midst of it", killInPassing},
+	{"kill-in-drain", "the source or a target of a drain is killed", killInDrain},
+	{"stop-in-drain", "a draining host is suspended for longer than its lease", stopInDrain},
+	{"restart-host", "SIGTERM of a host, followed by a restart", restartHost},
+	{"restart-gateway", "SIGTERM of a gateway, followed by a restart", restartGateway},
+	{"pass-on", "a gateway hands over to a new process", passOn},
+	{"kill-in-passing", "a gateway is killed during its handover", killInPassing},
 }
 
 func all(*load.Player) bool { return true }
@@ -161,7 +161,7 @@ func stopRedis(ctx context.Context, r *campaign, hit hitting) (string, error) {
 
 func killHostWithoutRedis(ctx context.Context, r *campaign, hit hitting) (string, error) {
 	h, before, after := r.host(), r.between(100*time.Millisecond, 2*time.Second), r.between(500*time.Millisecond, 2*time.Second)
-	what := fmt.Sprintf("%s, %.1f s after, %.1f s before the end", h.Name, before.Seconds(), after.Seconds())
+	what := fmt.Sprintf("%s, %.1f s into the outage and %.1f s before its end", h.Name, before.Seconds(), after.Seconds())
 	hit(all)
 	r.c.Redis.Signal(syscall.SIGSTOP)
 	defer r.c.Redis.Signal(syscall.SIGCONT)
@@ -225,7 +225,7 @@ func dropClients(_ context.Context, r *campaign, hit hitting) (string, error) {
 	for _, p := range dropped {
 		p.Cut()
 	}
-	return "every third", nil
+	return "every third client", nil
 }
 
 func closeTabs(_ context.Context, r *campaign, hit hitting) (string, error) {
@@ -244,7 +244,7 @@ func closeTabs(_ context.Context, r *campaign, hit hitting) (string, error) {
 			f.CloseTab(p)
 		}
 	}
-	return "every twentieth", nil
+	return "every twentieth client", nil
 }
 
 func restartHost(ctx context.Context, r *campaign, hit hitting) (string, error) {

@@ -31,7 +31,7 @@ func drainHost(ctx context.Context, r *campaign, hit hitting) (string, error) {
 		return h.Name, err
 	}
 	s, err := cluster.AwaitDrain(ctx, r.c.Gateways[0], h.Name)
-	what := fmt.Sprintf("%s: %d moved, %d left, %d failed", h.Name, s.Moved, s.Left, s.Failures)
+	what := fmt.Sprintf("%s: %d rooms moved, %d remain, %d failed", h.Name, s.Moved, s.Left, s.Failures)
 	if err != nil {
 		return what, err
 	}
@@ -67,7 +67,7 @@ func (r *campaign) order(ctx context.Context, path string, order map[string]any)
 func killInDrain(ctx context.Context, r *campaign, hit hitting) (string, error) {
 	h, victim := r.host(), r.c.Hosts[r.rng.IntN(hosts)]
 	after, down := r.between(20*time.Millisecond, 600*time.Millisecond), r.between(300*time.Millisecond, 3*time.Second)
-	what := fmt.Sprintf("%s drains, %s dies after %.2f s, for %.1f s", h.Name, victim.Name, after.Seconds(), down.Seconds())
+	what := fmt.Sprintf("%s drains, %s is killed after %.2f s, for %.1f s", h.Name, victim.Name, after.Seconds(), down.Seconds())
 	hit(func(p *load.Player) bool { return onHost(h)(p) || onHost(victim)(p) })
 	if err := r.orderDrain(ctx, h, map[string]any{"deadline": drainWithin, "rate": slowly}); err != nil {
 		return what, err
@@ -90,7 +90,7 @@ func killInDrain(ctx context.Context, r *campaign, hit hitting) (string, error) 
 func stopInDrain(ctx context.Context, r *campaign, hit hitting) (string, error) {
 	h := r.host()
 	after, still := r.between(20*time.Millisecond, 600*time.Millisecond), r.between(3*time.Second, 6*time.Second)
-	what := fmt.Sprintf("%s stops after %.2f s, for %.1f s", h.Name, after.Seconds(), still.Seconds())
+	what := fmt.Sprintf("%s is suspended after %.2f s, for %.1f s", h.Name, after.Seconds(), still.Seconds())
 	id := hitProcess(h, hit)
 	if err := r.orderDrain(ctx, h, map[string]any{"deadline": drainWithin, "rate": slowly}); err != nil {
 		return what, err

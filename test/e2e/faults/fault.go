@@ -39,7 +39,7 @@ func newDeck(only string) (deck, error) {
 		}
 	}
 	if len(d.of) == 0 {
-		return d, fmt.Errorf("no fault is named %q; -only list prints those that are", only)
+		return d, fmt.Errorf("unknown fault %q; -only list prints the names", only)
 	}
 	return d, nil
 }
@@ -79,7 +79,7 @@ func (r *campaign) make(ctx context.Context, f fault) error {
 	for s, m := range hit {
 		for !s.HeardSince(mended) {
 			if stall.Since(mended) > recoverWithin {
-				return fmt.Errorf("%s (%s): members of %s rooms hear nothing %s after all was mended%s", f.name, what, m, recoverWithin, r.silent(mended))
+				return fmt.Errorf("%s (%s): members of %s rooms have received no output %s after the repair%s", f.name, what, m, recoverWithin, r.silent(mended))
 			}
 			if err := cluster.Sleep(ctx, 5*time.Millisecond); err != nil {
 				return err
@@ -92,7 +92,7 @@ func (r *campaign) make(ctx context.Context, f fault) error {
 		worst = max(worst, d)
 		r.pauses.add(f.name, m, d)
 	}
-	r.say("%-22s %-40s %4d clients, longest pause %.2f s, over after %.1f s", f.name, what, len(hit), worst.Seconds(), time.Since(began).Seconds())
+	r.say("%-22s %-40s %4d clients, longest pause %.2f s, recovered after %.1f s", f.name, what, len(hit), worst.Seconds(), time.Since(began).Seconds())
 	return nil
 }
 

@@ -37,7 +37,7 @@ func TestSixtySeconds(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !ok {
-		t.Error("a promise was broken")
+		t.Error("a guarantee was violated")
 	}
 }
 

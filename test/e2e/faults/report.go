@@ -18,7 +18,7 @@ func (p pauses) add(fault, mode string, d time.Duration) {
 
 // report prints the whole run's pauses and verdict.
 func (r *campaign) report() {
-	fmt.Fprintf(r.cfg.out, "\npauses that clients saw\n%-22s %-10s %8s %8s %8s %8s\n", "", "rooms", "clients", "p50", "p99", "max")
+	fmt.Fprintf(r.cfg.out, "\ntime without output, per affected client\n%-22s %-10s %8s %8s %8s %8s\n", "", "rooms", "clients", "p50", "p99", "max")
 	for _, f := range faults {
 		for _, m := range modes {
 			r.row(f.name, m.name)

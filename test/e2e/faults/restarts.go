@@ -23,12 +23,12 @@ func passOn(ctx context.Context, r *campaign, hit hitting) (string, error) {
 	defer cancel()
 	s, err := cluster.RestartInPlace(ctx, g, g.Name, func() error { g.Signal(syscall.SIGUSR2); return nil })
 	if err == nil && s.Players == nil {
-		err = fmt.Errorf("%s has ended in its restart: %+v", g.Name, s)
+		err = fmt.Errorf("%s exited during its handover: %+v", g.Name, s)
 	}
 	if err != nil {
 		return g.Name, err
 	}
-	return fmt.Sprintf("%s, %d connections, for %.0f ms", g.Name, s.Players.Connections, s.Players.PauseMS), nil
+	return fmt.Sprintf("%s, %d connections, paused for %.0f ms", g.Name, s.Players.Connections, s.Players.PauseMS), nil
 }
 
 func killInPassing(ctx context.Context, r *campaign, hit hitting) (string, error) {

@@ -193,7 +193,7 @@ func (r *campaign) judge(ctx context.Context, began time.Time) error {
 			return fmt.Errorf("inputs of %s rooms have not become durable: %w", m.name, err)
 		}
 		if err := f.SettleRequests(ctx); err != nil {
-			return fmt.Errorf("in %s rooms %w", m.name, err)
+			return fmt.Errorf("%s rooms: %w", m.name, err)
 		}
 		var books map[string]ledger.Book
 		if !m.fleeting {
@@ -211,7 +211,7 @@ func (r *campaign) judge(ctx context.Context, began time.Time) error {
 	all.Wakes = r.wakes
 	v := check.Judge(all)
 	r.verdict.Add(v)
-	r.say("round over after %.1f s, settled in %.1f s: %d inputs, %d messages, %d problems",
+	r.say("round ended after %.1f s, settled in %.1f s: %d inputs, %d messages, %d violations",
 		time.Since(began).Seconds(), time.Since(asked).Seconds(), v.Sent, v.Messages, len(v.Problems))
 	return nil
 }

@@ -9,11 +9,11 @@ func (c *checker) answers(r *room, rec *record) {
 			awaited[e.N] = true
 		case e.Kind != Answered:
 		case !awaited[e.N]:
-			c.report("answers", r.Name, rec.Client, "an answer to %d came, which was not awaited", e.N)
+			c.report("answers", r.Name, rec.Client, "unexpected response to request %d", e.N)
 		case e.Text != "":
-			c.report("answers", r.Name, rec.Client, "request %d got no answer: %s", e.N, e.Text)
+			c.report("answers", r.Name, rec.Client, "request %d failed: %s", e.N, e.Text)
 		case e.About != Input{rec.Client, e.N}:
-			c.report("answers", r.Name, rec.Client, "request %d got the answer to %s", e.N, e.About)
+			c.report("answers", r.Name, rec.Client, "request %d got the response to %s", e.N, e.About)
 		}
 		if e.Kind == Answered {
 			rec.answered++
@@ -21,6 +21,6 @@ func (c *checker) answers(r *room, rec *record) {
 		}
 	}
 	for n := range awaited {
-		c.report("answers", r.Name, rec.Client, "request %d was not answered", n)
+		c.report("answers", r.Name, rec.Client, "request %d got no response", n)
 	}
 }

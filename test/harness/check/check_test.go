@@ -378,9 +378,9 @@ func TestEveryDefectIsReported(t *testing.T) {
 			for i := range 3 {
 				change("cid", Acked, i, func(e *Event) { e.Durable = 0 })(h)
 			}
-		}, "inputs", "input 1 is missing although input 2, sent after it, is there"},
+		}, "inputs", "input 1 is missing although the later input 2 was applied"},
 		{"input that was not sent", applied(func(a map[string][]uint64) { a["bob"] = append(a["bob"], 99) }), "inputs", "input 99 was applied, but 1 to 4 were sent"},
-		{"inputs of a stranger", applied(func(a map[string][]uint64) { a["eve"] = []uint64{1} }), "inputs", "inputs of a client that there was not"},
+		{"inputs of a stranger", applied(func(a map[string][]uint64) { a["eve"] = []uint64{1} }), "inputs", "inputs of an unknown client"},
 		{"order and lists differ", func(h *History) { h.Rooms[0].Order = h.Rooms[0].Order[1:] }, "history", "the room's order has other inputs"},
 		{"applied going back", change("ann", Acked, 1, func(e *Event) { e.Applied = 1; e.Durable = 1 }), "acks", "applied went from 2 to 1 without a rewind"},
 		{"durable going back", change("ann", Acked, 2, func(e *Event) { e.Durable = 0 }), "durable", "durable went from 2 to 0"},
@@ -388,22 +388,22 @@ func TestEveryDefectIsReported(t *testing.T) {
 		{"ack of what was not sent", change("ann", Acked, 0, func(e *Event) { e.Applied = 9 }), "acks", "applied 9, but only 2 were sent"},
 		{"rewind of applied not announced", remove("ann", Rewound, 0), "acks", "applied went from 4 to 2 without a rewind"},
 		{"rewind of messages not announced", remove("bob", Rewound, 0), "outputs", "an unannounced gap"},
-		{"message twice", repeat("bob", Message, 2), "outputs", "came twice"},
-		{"messages out of order", swap("bob", Message, 1, 2), "outputs", "came after message"},
+		{"message twice", repeat("bob", Message, 2), "outputs", "arrived twice"},
+		{"messages out of order", swap("bob", Message, 1, 2), "outputs", "arrived after message"},
 		{"message missing", remove("bob", Message, 2), "outputs", "a silent gap"},
-		{"message for all missing", remove("bob", Message, 2), "outputs", "which was for all, did not come"},
+		{"message for all missing", remove("bob", Message, 2), "outputs", "a broadcast, did not arrive"},
 		{"message of another epoch", change("bob", Message, 2, func(e *Event) { e.Epoch = 7 }), "outputs", "of epoch 7 in epoch 1000"},
 		{"message before the join", insert("bob", Joined, 0, Event{Kind: Message, Epoch: 1000, Seq: 1}), "outputs", "before the join"},
 		{"other payload", change("bob", Message, 2, func(e *Event) { e.Payload = "forged" }), "outputs", `"forged"`},
 		{"gap at a resume", change("bob", Resumed, 0, func(e *Event) { e.Seq++ }), "outputs", "an unannounced gap"},
-		{"count off at a resume", change("bob", Resumed, 0, func(e *Event) { e.Count++ }), "outputs", "goes on with a count of"},
+		{"count off at a resume", change("bob", Resumed, 0, func(e *Event) { e.Count++ }), "outputs", "resumes with a count of"},
 		{"epoch going back", change("ann", Attached, 0, func(e *Event) { e.Epoch = 999 }), "epochs", "the epoch went from 1000 to 999"},
-		{"no full state after a rewind", remove("bob", Message, 14), "outputs", "is no full state, although a rewind came before it"},
-		{"no full state after a gap", insert("bob", Message, 8, Event{Kind: Gap, Epoch: 1000}), "outputs", "is no full state, although a gap came before it"},
-		{"no full state after the join", change("cid", Message, 0, func(e *Event) { e.State = nil }), "outputs", "is no full state, although a join came before it"},
+		{"no full state after a rewind", remove("bob", Message, 14), "outputs", "is not a full state, although a rewind came before it"},
+		{"no full state after a gap", insert("bob", Message, 8, Event{Kind: Gap, Epoch: 1000}), "outputs", "is not a full state, although a gap came before it"},
+		{"no full state after the join", change("cid", Message, 0, func(e *Event) { e.State = nil }), "outputs", "is not a full state, although a join came before it"},
 		{"joined twice", repeat("ann", Joined, 0), "outputs", "joined twice"},
 		{"resume before the join", func(h *History) { change("ann", Joined, 0, func(e *Event) { e.Kind = Resumed })(h) }, "outputs", "before it joined"},
-		{"own write not to be read", remove("ann", Message, 3), "read your writes", "own input 2 is not to be read"},
+		{"own write not to be read", remove("ann", Message, 3), "read your writes", "own input 2 is not visible"},
 		{"own write not in the state", change("ann", Message, 8, func(e *Event) { e.State = map[string]uint64{"bob": 1} }), "read your writes", "own input 2"},
 		{"state going back", insert("ann", Rewound, 0, Event{Kind: Message, Epoch: 1000, Seq: 99, State: map[string]uint64{}}), "monotonic reads", "after input 4 was read"},
 		{"reading an input again", change("bob", Message, 3, func(e *Event) { e.About.N = 1 }), "monotonic reads", "read of ann:1 after ann:1"},
@@ -412,55 +412,55 @@ func TestEveryDefectIsReported(t *testing.T) {
 			o := h.Rooms[0].Order
 			first, second := slices.Index(o, Input{"ann", 1}), slices.Index(o, Input{"bob", 1})
 			o[first], o[second] = o[second], o[first]
-		}, "writes follow reads", "input 1 stands before ann:1"},
+		}, "writes follow reads", "input 1 is ordered before ann:1"},
 		{"places tell the order", func(h *History) {
 			h.Rooms[0].Order = nil
 			for _, client := range []string{"ann", "bob"} {
 				change(client, Message, 1, func(e *Event) { e.Place = 2 })(h)
 				change(client, Message, 2, func(e *Event) { e.Place = 1 })(h)
 			}
-		}, "writes follow reads", "input 1 stands before ann:1"},
+		}, "writes follow reads", "input 1 is ordered before ann:1"},
 		{"complaint of the client", insert("bob", Acked, 0, Event{Kind: Violated, Text: "message 3 after message 3"}), "protocol", "message 3 after message 3"},
 		{"numbers left out", change("ann", Sent, 1, func(e *Event) { e.N = 5 }), "history", "input 5 sent after 1"},
-		{"two owners of an epoch", change("bob", Joined, 0, func(e *Event) { e.Host = "b" }), "one writer", "epoch 1000 is of"},
+		{"two owners of an epoch", change("bob", Joined, 0, func(e *Event) { e.Host = "b" }), "one writer", "epoch 1000 belongs to"},
 		{"incarnation changing", change("ann", Attached, 0, func(e *Event) { e.Incarnation = 5 }), "epochs", "the incarnation went from 0 to 5"},
-		{"a mixture of two states", change("ann", Shown, 1, func(e *Event) { e.Parts = []uint64{e.Place, e.Place - 1} }), "state", "is a mixture"},
-		{"state going back", swap("ann", Shown, 1, 2), "state", "came after"},
+		{"a mixture of two states", change("ann", Shown, 1, func(e *Event) { e.Parts = []uint64{e.Place, e.Place - 1} }), "state", "mixes two states"},
+		{"state going back", swap("ann", Shown, 1, 2), "state", "arrived after"},
 		{"older state of a newer version", change("ann", Shown, 2, func(e *Event) { e.Place, e.Parts = 0, nil }), "state", "went from input"},
 		{"another state elsewhere", change("ann", Shown, 1, func(e *Event) { e.Place, e.Parts = 99, nil }), "state", "here and at 99 elsewhere"},
-		{"message ahead of its state", remove("ann", Shown, 1), "state", "came ahead of its state"},
+		{"message ahead of its state", remove("ann", Shown, 1), "state", "arrived before its state"},
 		{"rewind of the state not announced", remove("ann", Rewound, 0), "state", "back to"},
-		{"membership ended by the room", insert("ann", Acked, 1, Event{Kind: Left, Text: "ended"}), "membership", "is over: ended"},
+		{"membership ended by the room", insert("ann", Acked, 1, Event{Kind: Left, Text: "ended"}), "membership", "membership ended: ended"},
 		{"message behind the end", func(h *History) {
 			insert("bob", Message, 4, Event{Kind: Left, Text: "ended"})(h)
-		}, "epochs", "message 7 of epoch 1000 came although the membership had ended"},
-		{"ack behind the end", insert("ann", Acked, 1, Event{Kind: Left, Text: "ended"}), "epochs", "an ack came although the membership had ended"},
-		{"resumed behind the end", insert("bob", Resumed, 0, Event{Kind: Left, Text: "ended"}), "epochs", "a new place came although the membership had ended"},
-		{"message of a lost connection", insert("bob", Resumed, 0, Event{Kind: Message, Epoch: 1000, Seq: 6, State: map[string]uint64{}}), "epochs", "message 6 of epoch 1000 came although the connection was lost"},
-		{"ack of a lost connection", insert("bob", Resumed, 0, Event{Kind: Acked, Applied: 1, Durable: 1, Count: 4}), "epochs", "an ack came although the connection was lost"},
-		{"owner told of on a lost connection", change("bob", Resumed, 0, func(e *Event) { e.Kind = Attached }), "epochs", "a new owner came although the connection was lost"},
+		}, "epochs", "message 7 of epoch 1000 arrived although the membership had ended"},
+		{"ack behind the end", insert("ann", Acked, 1, Event{Kind: Left, Text: "ended"}), "epochs", "an ack arrived although the membership had ended"},
+		{"resumed behind the end", insert("bob", Resumed, 0, Event{Kind: Left, Text: "ended"}), "epochs", "a resume arrived although the membership had ended"},
+		{"message of a lost connection", insert("bob", Resumed, 0, Event{Kind: Message, Epoch: 1000, Seq: 6, State: map[string]uint64{}}), "epochs", "message 6 of epoch 1000 arrived although the connection was lost"},
+		{"ack of a lost connection", insert("bob", Resumed, 0, Event{Kind: Acked, Applied: 1, Durable: 1, Count: 4}), "epochs", "an ack arrived although the connection was lost"},
+		{"owner told of on a lost connection", change("bob", Resumed, 0, func(e *Event) { e.Kind = Attached }), "epochs", "a new owner arrived although the connection was lost"},
 		{"gap of messages that were kept", func(h *History) {
 			h.Rooms[0].Window = 100
 			insert("bob", Message, 6, Event{Kind: Gap, Epoch: 1000, From: 3, To: 4})(h)
 		}, "window", "messages 3 to 4"},
 		{"journaled room rewound", func(h *History) { h.Rooms[0].Journaled = true }, "rollback", "was rewound in epoch"},
 		{"journaled room with another message", func(h *History) { h.Rooms[0].Journaled = true }, "rollback", "in another"},
-		{"older value behind a newer one", values("bob", "latest 1", func(v []*Event) { v[0].Value, v[1].Value = v[1].Value, v[0].Value }), "values", "latest 1: value 1 of epoch 1000 came after 2"},
-		{"ephemeral ones reordered", values("bob", Ephemeral, func(v []*Event) { v[1].Value, v[2].Value = v[2].Value, v[1].Value }), "values", "ephemeral: value 2 of epoch 1000 came after 3"},
-		{"ephemeral one twice", values("ann", Ephemeral, func(v []*Event) { v[1].Value = v[0].Value }), "values", "ephemeral: value 1 of epoch 1000 came twice"},
-		{"journaled room going back to a value", func(h *History) { h.Rooms[0].Journaled = true }, "values", "latest 1: value 2 of epoch 2000 came after 3"},
+		{"older value behind a newer one", values("bob", "latest 1", func(v []*Event) { v[0].Value, v[1].Value = v[1].Value, v[0].Value }), "values", "latest 1: value 1 of epoch 1000 arrived after 2"},
+		{"ephemeral ones reordered", values("bob", Ephemeral, func(v []*Event) { v[1].Value, v[2].Value = v[2].Value, v[1].Value }), "values", "ephemeral: value 2 of epoch 1000 arrived after 3"},
+		{"ephemeral one twice", values("ann", Ephemeral, func(v []*Event) { v[1].Value = v[0].Value }), "values", "ephemeral: value 1 of epoch 1000 arrived twice"},
+		{"journaled room going back to a value", func(h *History) { h.Rooms[0].Journaled = true }, "values", "latest 1: value 2 of epoch 2000 arrived after 3"},
 		{"value ahead of what it followed", func(h *History) {
 			r, at := find(h, "bob", Message, 3) // the third input; both values stand behind it
 			r.Events[at], r.Events[at+1] = r.Events[at+1], r.Events[at]
-		}, "values", "latest 1: value 1 of epoch 1000, sent behind input 3 of the room, came when 2 was the last"},
+		}, "values", "latest 1: value 1 of epoch 1000, sent after input 3 of the room, arrived when 2 was the last"},
 		{"value ahead of the state after a rewind", func(h *History) {
 			r, at := find(h, "bob", Rewound, 0)
 			r.Events = slices.Insert(r.Events, at+1, Event{Kind: Message, Epoch: 2000, Stream: "latest 1", Value: 2, Behind: 3})
-		}, "values", "came when 0 was the last"},
-		{"output of a woken host", woken, "one writer", "10ms after a#1 woke"},
+		}, "values", "arrived when 0 was the last"},
+		{"output of a woken host", woken, "one writer", "10ms after a#1 resumed"},
 		{"room unknown", func(h *History) { h.Records[0].Room = "ledger/b" }, "history", "final state is not in the history"},
-		{"client twice", func(h *History) { h.Records = append(h.Records, h.Records[0]) }, "history", "client stands twice"},
-		{"room twice", func(h *History) { h.Rooms = append(h.Rooms, h.Rooms[0]) }, "history", "room stands twice"},
+		{"client twice", func(h *History) { h.Records = append(h.Records, h.Records[0]) }, "history", "client appears twice"},
+		{"room twice", func(h *History) { h.Rooms = append(h.Rooms, h.Rooms[0]) }, "history", "room appears twice"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := good()
@@ -566,7 +566,7 @@ func TestVerdictNamesEachGuarantee(t *testing.T) {
 	v := Judge(h)
 	var out strings.Builder
 	v.Print(&out)
-	if len(v.Problems) > 0 || strings.Contains(out.String(), "BROKEN") {
+	if len(v.Problems) > 0 || strings.Contains(out.String(), "VIOLATED") {
 		t.Errorf("a correct history:\n%s", &out)
 	}
 	if v.Sent != 11 || v.Applied != 10 || v.Undone != 1 || v.Missing+v.Twice+v.Skipped != 0 || v.Owners != 2 {
@@ -581,8 +581,8 @@ func TestVerdictNamesEachGuarantee(t *testing.T) {
 	if v.Missing != 1 || v.Twice != 1 {
 		t.Errorf("counted %+v", v)
 	}
-	for _, want := range []string{"G2 inputs are applied once and in order", "G7 what was confirmed as durable is there"} {
-		if line := lineWith(out.String(), want); !strings.HasSuffix(line, "BROKEN 1 times") {
+	for _, want := range []string{"G2 inputs are applied once and in order", "G7 inputs confirmed as durable are never lost"} {
+		if line := lineWith(out.String(), want); !strings.HasSuffix(line, "VIOLATED (1)") {
 			t.Errorf("%q in:\n%s", line, &out)
 		}
 	}

@@ -197,7 +197,7 @@ func (c *checker) report(rule, room, client, format string, args ...any) {
 
 func (c *checker) addRoom(r *Room) {
 	if c.rooms[r.Name] != nil {
-		c.report("history", r.Name, "", "the room stands twice in the history")
+		c.report("history", r.Name, "", "the room appears twice in the history")
 		return
 	}
 	in := &room{Room: r, byClient: map[string]*record{}, owners: map[uint64]owner{}, states: map[position]uint64{}}
@@ -212,7 +212,7 @@ func (c *checker) addRecord(rec *Record) {
 		c.report("history", rec.Room, rec.Client, "the room's final state is not in the history")
 		return
 	case in.byClient[rec.Client] != nil:
-		c.report("history", rec.Room, rec.Client, "the client stands twice in the history")
+		c.report("history", rec.Room, rec.Client, "the client appears twice in the history")
 		return
 	}
 	r := &record{Record: rec, excused: map[uint64]bool{}}

@@ -8,7 +8,7 @@ import "slices"
 func (c *checker) inputs(r *room) {
 	for client := range r.Applied {
 		if r.byClient[client] == nil {
-			c.report("inputs", r.Name, client, "the room has inputs of a client that there was not")
+			c.report("inputs", r.Name, client, "the room has inputs of an unknown client")
 		}
 	}
 	for _, rec := range r.records {
@@ -52,7 +52,7 @@ func (c *checker) exactlyOnce(r *room, rec *record) {
 		case !rec.Closed:
 			c.report("inputs", r.Name, rec.Client, "input %d is missing and was not announced as skipped", n)
 		default:
-			c.report("inputs", r.Name, rec.Client, "input %d is missing although input %d, sent after it, is there", n, last)
+			c.report("inputs", r.Name, rec.Client, "input %d is missing although the later input %d was applied", n, last)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func (c *checker) sameOrder(r *room) {
 	}
 	for client, applied := range r.Applied {
 		if !slices.Equal(applied, by[client]) {
-			c.report("history", r.Name, client, "the room's order has other inputs of the client than its list")
+			c.report("history", r.Name, client, "the room's order has other inputs than its list for the client")
 		}
 	}
 }

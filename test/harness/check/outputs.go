@@ -24,7 +24,7 @@ func (c *checker) outputs(rec *record) {
 			o.message(e)
 		case Acked:
 			if e.Count > o.count {
-				o.report("the room counts %d messages to this member, %d came: a silent gap before message %d of epoch %d",
+				o.report("the room counts %d messages to this member, %d arrived: a silent gap before message %d of epoch %d",
 					e.Count, o.count, o.seq, o.epoch)
 				o.count = e.Count
 			}
@@ -67,15 +67,15 @@ func (o *output) place(e Event, announced bool) {
 	case e.Kind == Joined && o.joined:
 		o.report("joined twice")
 	case e.Kind != Joined && !o.joined:
-		o.report("taken up again before it joined")
+		o.report("resumed before it joined")
 	case e.Epoch < o.epoch:
 		o.c.report("epochs", o.rec.Room, o.rec.Client, "the epoch went from %d to %d", o.epoch, e.Epoch)
 	case o.joined && e.Incarnation != o.incarnation:
 		o.c.report("epochs", o.rec.Room, o.rec.Client, "the incarnation went from %d to %d", o.incarnation, e.Incarnation)
 	case o.joined && !announced && e.Seq != o.seq:
-		o.report("goes on behind message %d, but %d was the last: an unannounced gap", e.Seq, o.seq)
+		o.report("resumes after message %d, but %d was the last: an unannounced gap", e.Seq, o.seq)
 	case o.joined && !announced && e.Count != o.count:
-		o.report("goes on with a count of %d, but %d came: an unannounced gap", e.Count, o.count)
+		o.report("resumes with a count of %d, but %d arrived: an unannounced gap", e.Count, o.count)
 	}
 	o.joined, o.incarnation = true, e.Incarnation
 	o.epoch, o.seq, o.count = e.Epoch, e.Seq, e.Count
@@ -94,14 +94,14 @@ func (o *output) message(e Event) {
 		o.report("message %d of epoch %d in epoch %d", e.Seq, e.Epoch, o.epoch)
 		return
 	case e.Seq == o.seq:
-		o.report("message %d of epoch %d came twice", e.Seq, e.Epoch)
+		o.report("message %d of epoch %d arrived twice", e.Seq, e.Epoch)
 		return
 	case e.Seq < o.seq:
-		o.report("message %d of epoch %d came after message %d", e.Seq, e.Epoch, o.seq)
+		o.report("message %d of epoch %d arrived after message %d", e.Seq, e.Epoch, o.seq)
 		return
 	}
 	if o.afresh != "" && e.State == nil {
-		o.report("message %d of epoch %d is no full state, although %s came before it", e.Seq, e.Epoch, o.afresh)
+		o.report("message %d of epoch %d is not a full state, although %s came before it", e.Seq, e.Epoch, o.afresh)
 	}
 	o.afresh = ""
 	o.seq = e.Seq
@@ -154,7 +154,7 @@ func (c *checker) complete(r *room, rec *record, s span, all []uint64) {
 			return
 		}
 		if _, saw := slices.BinarySearch(s.toAll, seq); !saw {
-			c.report("outputs", r.Name, rec.Client, "message %d of epoch %d, which was for all, did not come although %d did", seq, s.epoch, s.to)
+			c.report("outputs", r.Name, rec.Client, "message %d of epoch %d, a broadcast, did not arrive although %d did", seq, s.epoch, s.to)
 		}
 	}
 }

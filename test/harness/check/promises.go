@@ -6,7 +6,7 @@ import "fmt"
 func (c *checker) membership(r *room, rec *record) {
 	for _, e := range rec.Events {
 		if e.Kind == Left && !rec.Closed && !r.Lost {
-			c.report("membership", r.Name, rec.Client, "was told that the membership is over: %s", e.Text)
+			c.report("membership", r.Name, rec.Client, "the membership ended: %s", e.Text)
 		}
 	}
 }
@@ -29,7 +29,7 @@ func (c *checker) ends(rec *record) {
 			continue
 		}
 		if what := e.news(); what != "" {
-			c.report("epochs", rec.Room, rec.Client, "%s came although %s", what, end)
+			c.report("epochs", rec.Room, rec.Client, "%s arrived although %s", what, end)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func (e *Event) news() string {
 	case Acked:
 		return "an ack"
 	case Resumed:
-		return "a new place"
+		return "a resume"
 	case Attached:
 		return "a new owner"
 	}
@@ -60,7 +60,7 @@ func (c *checker) gaps(r *room, rec *record) {
 		case Gap:
 			kept := r.Journaled || before == epoch
 			if n := e.To - e.From + 1; kept && e.From > 0 && n < r.Window {
-				c.report("window", r.Name, rec.Client, "messages %d to %d of epoch %d are lost to it, although the room keeps the last %d",
+				c.report("window", r.Name, rec.Client, "messages %d to %d of epoch %d were not replayed, although the room keeps the last %d",
 					e.From, e.To, epoch, r.Window)
 			}
 		}

@@ -24,7 +24,7 @@ func (c *checker) session(r *room, rec *record) {
 			s.whole = false
 		case Acked:
 			s.own = e.Applied
-			s.readsOwn("an ack for it came")
+			s.readsOwn("it was acknowledged")
 		case Message:
 			s.read(e)
 		case Sent:
@@ -124,7 +124,7 @@ func (s *reader) misses(client string, from, to uint64) bool {
 // readsOwn checks that what the room has of this client's inputs can be read.
 func (s *reader) readsOwn(because string) {
 	if seen := s.view[s.rec.Client]; s.whole && seen < s.own && s.misses(s.rec.Client, seen+1, s.own+1) {
-		s.report("read your writes", "own input %d is not to be read, although %s", s.own, because)
+		s.report("read your writes", "own input %d is not visible, although %s", s.own, because)
 		s.whole = false // told once
 	}
 }
@@ -141,7 +141,7 @@ func (c *checker) writesFollowReads(r *room) {
 			}
 			for client, n := range w.read {
 				if read := (Input{client, n}); place[read] > at {
-					c.report("writes follow reads", r.Name, rec.Client, "input %d stands before %s, which was read before it was sent", w.n, read)
+					c.report("writes follow reads", r.Name, rec.Client, "input %d is ordered before %s, which was read before it was sent", w.n, read)
 				}
 			}
 		}

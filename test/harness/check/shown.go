@@ -24,7 +24,7 @@ func (c *checker) shown(r *room, rec *record) {
 			}
 		case Shown:
 			if early != "" {
-				report("message %q of epoch %d came ahead of its state", early, epoch)
+				report("message %q of epoch %d arrived before its state", early, epoch)
 				early = ""
 			}
 			if e.Version == 0 {
@@ -33,12 +33,12 @@ func (c *checker) shown(r *room, rec *record) {
 			}
 			for _, part := range e.Parts {
 				if part != e.Place {
-					report("version %d of epoch %d is a mixture: input %d was the last, and %v", e.Version, epoch, e.Place, e.Parts)
+					report("version %d of epoch %d mixes two states: input %d was the last, and %v", e.Version, epoch, e.Place, e.Parts)
 					break
 				}
 			}
 			if e.Epoch != epoch || e.Version <= version {
-				report("version %d of epoch %d came after %d of %d", e.Version, e.Epoch, version, epoch)
+				report("version %d of epoch %d arrived after %d of %d", e.Version, e.Epoch, version, epoch)
 			}
 			if e.Place < place && !undone {
 				report("the state went from input %d back to %d in epoch %d", place, e.Place, epoch)
@@ -51,6 +51,6 @@ func (c *checker) shown(r *room, rec *record) {
 		}
 	}
 	if early != "" {
-		report("message %q of epoch %d came ahead of its state", early, epoch)
+		report("message %q of epoch %d arrived before its state", early, epoch)
 	}
 }

@@ -24,13 +24,13 @@ func (c *checker) unnumbered(r *room, rec *record) {
 		case e.Kind == Message && e.Stream != "":
 			before, told := last[e.Stream]
 			if e.Value < before {
-				c.report("values", r.Name, rec.Client, "%s: value %d of epoch %d came after %d", e.Stream, e.Value, e.Epoch, before)
+				c.report("values", r.Name, rec.Client, "%s: value %d of epoch %d arrived after %d", e.Stream, e.Value, e.Epoch, before)
 			} else if told && e.Value == before && e.Stream == Ephemeral {
-				c.report("values", r.Name, rec.Client, "%s: value %d of epoch %d came twice", e.Stream, e.Value, e.Epoch)
+				c.report("values", r.Name, rec.Client, "%s: value %d of epoch %d arrived twice", e.Stream, e.Value, e.Epoch)
 			}
 			last[e.Stream] = max(before, e.Value)
 			if e.Behind > place {
-				c.report("values", r.Name, rec.Client, "%s: value %d of epoch %d, sent behind input %d of the room, came when %d was the last that was told",
+				c.report("values", r.Name, rec.Client, "%s: value %d of epoch %d, sent after input %d of the room, arrived when %d was the last input reported",
 					e.Stream, e.Value, e.Epoch, e.Behind, place)
 			}
 		}

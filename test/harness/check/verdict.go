@@ -14,18 +14,18 @@ var guarantees = []struct {
 }{
 	{"G1", "a membership lasts until its client ends it", []string{"membership"}},
 	{"G2", "inputs are applied once and in order", []string{"inputs", "acks"}},
-	{"G2", "each request gets its answer, once", []string{"answers"}},
-	{"G3", "messages come once and in order, or their loss is told", []string{"outputs", "protocol", "window"}},
+	{"G2", "each request gets exactly one response", []string{"answers"}},
+	{"G3", "messages arrive once and in order, or a gap is reported", []string{"outputs", "protocol", "window"}},
 	{"G3", "newer values are not followed by older ones", []string{"values"}},
-	{"G3", "members see what their room shows, ahead of what it says", []string{"state"}},
-	{"G4", "one writer a room", []string{"one writer"}},
-	{"G5", "nobody goes back to an older owner or connection", []string{"epochs"}},
+	{"G3", "shared state arrives before the messages sent after it", []string{"state"}},
+	{"G4", "each room has one writer", []string{"one writer"}},
+	{"G5", "no client returns to an older owner or connection", []string{"epochs"}},
 	{"G6", "read your writes", []string{"read your writes"}},
 	{"G6", "monotonic reads", []string{"monotonic reads"}},
 	{"G6", "monotonic writes", []string{"monotonic writes"}},
 	{"G6", "writes follow reads", []string{"writes follow reads"}},
-	{"G7", "what was confirmed as durable is there", []string{"durable"}},
-	{"G7", "journaled rooms never go back", []string{"rollback"}},
+	{"G7", "inputs confirmed as durable are never lost", []string{"durable"}},
+	{"G7", "journaled rooms never rewind", []string{"rollback"}},
 }
 
 // Verdict says which promises a history keeps, and counts what was judged.
@@ -62,22 +62,22 @@ func (v *Verdict) Add(o Verdict) {
 
 // Print writes the counts, a line for each promise, and the first problems.
 func (v *Verdict) Print(w io.Writer) {
-	fmt.Fprintf(w, "%d rooms (%d journaled, %d kept nowhere), %d memberships, %d events\n",
+	fmt.Fprintf(w, "%d rooms (%d journaled, %d not durable), %d memberships, %d events\n",
 		v.Rooms, v.Journaled, v.Lost, v.Records, v.Events)
 	fmt.Fprintf(w, "inputs: %d sent, %d applied, %d durable, %d lost, %d duplicated, %d out of order, %d skipped, %d ended with their room or tab; %d requests answered\n",
 		v.Sent, v.Applied, v.Durable, v.Missing, v.Twice, v.Disordered, v.Skipped, v.Undone, v.Answered)
-	fmt.Fprintf(w, "clients: %d messages, %d states, %d attaches, %d rewinds, %d gaps, %d connections lost; %d epochs, %d woken hosts\n",
+	fmt.Fprintf(w, "clients: %d messages, %d states, %d attaches, %d rewinds, %d gaps, %d connections lost; %d epochs, %d resumed hosts\n",
 		v.Messages, v.States, v.Attaches, v.Rewinds, v.Gaps, v.Drops, v.Owners, v.Wakes)
 	for _, g := range guarantees {
 		n := v.broken(g.rules)
 		word := "holds"
 		if n > 0 {
-			word = fmt.Sprintf("BROKEN %d times", n)
+			word = fmt.Sprintf("VIOLATED (%d)", n)
 		}
 		fmt.Fprintf(w, "  %s %-55s %s\n", g.name, g.says, word)
 	}
 	if n := v.broken([]string{"history"}); n > 0 {
-		fmt.Fprintf(w, "  the history itself does not fit: %d times\n", n)
+		fmt.Fprintf(w, "  the history itself has %d inconsistencies\n", n)
 	}
 	for i, p := range v.Problems {
 		if i == 40 {

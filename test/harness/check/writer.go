@@ -25,7 +25,7 @@ func (c *checker) oneWriter(r *room, wakes []Wake) {
 			before, known := r.owners[e.Epoch]
 			switch {
 			case known && before.host != e.Host:
-				c.report("one writer", r.Name, rec.Client, "epoch %d is of %s here, of %s for %s", e.Epoch, e.Host, before.host, before.client)
+				c.report("one writer", r.Name, rec.Client, "epoch %d belongs to %s here, but to %s for %s", e.Epoch, e.Host, before.host, before.client)
 			case !known || e.At < before.first:
 				r.owners[e.Epoch] = owner{e.Host, rec.Client, e.At}
 			}
@@ -81,7 +81,7 @@ func (c *checker) woken(r *room, w Wake, old uint64) {
 				epoch = e.Epoch
 			}
 			if e.At > w.At && epoch <= old && epoch > 0 && (e.Kind == Message || e.Kind == Acked) {
-				c.report("one writer", r.Name, rec.Client, "took a message or an ack of epoch %d, %s after %s woke, which had lost the room",
+				c.report("one writer", r.Name, rec.Client, "accepted a message or an ack of epoch %d, %s after %s resumed, which had lost the room",
 					epoch, e.At-w.At, w.Host)
 				return
 			}

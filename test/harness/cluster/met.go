@@ -22,7 +22,7 @@ func (c *Cluster) Met(ctx context.Context) error {
 				break
 			}
 			if err := Sleep(ctx, 20*time.Millisecond); err != nil {
-				return fmt.Errorf("await that %s sees %d hosts and %d gateways, it sees %d and %d: %w",
+				return fmt.Errorf("wait until %s sees %d hosts and %d gateways (it sees %d and %d): %w",
 					p.Name, len(c.Hosts), len(c.Gateways), len(seen.Hosts), len(seen.Gateways), err)
 			}
 		}

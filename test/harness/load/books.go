@@ -46,12 +46,12 @@ func (f *Fleet) Books(ctx context.Context) (map[string]ledger.Book, error) {
 func (f *Fleet) ask(ctx context.Context, c *client.Client, room string, answered func() bool) error {
 	r, err := f.enter(ctx, c, wire.ModeJoin, room)
 	if err != nil {
-		return fmt.Errorf("ask %s for its book: %w", room, err)
+		return fmt.Errorf("read the ledger of %s: %w", room, err)
 	}
 	for !answered() {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("ask %s for its book: %w", room, ctx.Err())
+			return fmt.Errorf("read the ledger of %s: %w", room, ctx.Err())
 		case <-time.After(5 * time.Millisecond):
 		}
 	}

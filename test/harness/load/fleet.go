@@ -255,7 +255,7 @@ func (f *Fleet) SettleRequests(ctx context.Context) error {
 	case <-all:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("requests are without an answer: %w", ctx.Err())
+		return fmt.Errorf("wait for responses: %w", ctx.Err())
 	}
 }
 
