@@ -2,9 +2,7 @@
 
 package main
 
-import (
-	"context"
-)
+import "context"
 
 // The constants of the formulas in docs/operations/scaling.md.
 const (
@@ -42,25 +40,28 @@ func needOf(p plan, delivery float64) need {
 // machine.
 const sampleShare = 4
 
-// capacity plays a plan with few clients, computes from that what it needs with all, and measures that.
-func (r *runner) capacity(ctx context.Context, p plan) ([]need, error) {
-	few := p
-	few.Clients = max(1, p.Clients/sampleShare)
-	sample, err := r.undisturbed(ctx, "limpet", few)
-	if err != nil {
-		return nil, err
-	}
-	r.progress.line("%d clients: %.1f us a delivery", few.Clients, sample.CPU)
-	planned := needOf(p, sample.CPU)
-	whole, err := r.undisturbed(ctx, "limpet", p)
-	if err != nil {
-		return []need{planned}, err
-	}
-	measured := need{What: "measured", Cores: whole.CPUShare / 100, Stored: whole.StoreMiB}
-	for _, proc := range whole.Processes {
-		measured.MiB += proc.AnonMiB
-	}
-	return []need{planned, measured}, nil
+// capacityCommand runs a plan with few clients, predicts from that what it needs with all, and measures that.
+func capacityCommand(r *runner, f *flags) action {
+	return r.scenarioFlags(f, f.peek("scenario", "arena"), nil, func(ctx context.Context, o scenarioOptions) error {
+		few := o.plan
+		few.Clients = max(1, o.Clients/sampleShare)
+		sample, err := r.undisturbed(ctx, "limpet", few)
+		if err != nil {
+			return err
+		}
+		r.progress.line("%d clients: %.1f us per delivery", few.Clients, sample.CPU)
+		needs := []need{needOf(o.plan, sample.CPU)}
+		whole, err := r.undisturbed(ctx, "limpet", o.plan)
+		if err == nil {
+			needs = append(needs, need{What: "measured", Cores: whole.CPUShare / 100, Stored: whole.StoreMiB})
+			for _, proc := range whole.Processes {
+				needs[1].MiB += proc.AnonMiB
+			}
+		}
+		capacityGrid(needs).write(r.out)
+		r.report["needs"] = needs
+		return err
+	})
 }
 
 func capacityGrid(all []need) grid {

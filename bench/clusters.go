@@ -4,63 +4,122 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/bench/system"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/test/kinds/ledger"
 )
 
-// withPrograms builds the test cluster's programs in a temporary directory, and calls f with its configuration.
-func withPrograms(ctx context.Context, hosts, gateways int, f func(cluster.Config) error) error {
-	dir, err := os.MkdirTemp("", "limpet-bench-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	cfg, err := cluster.Build(ctx, dir, hosts, gateways)
-	if err != nil {
-		return err
-	}
-	cfg.Edge = []string{"--accepts", "10000", "--admits", "10000"}
-	return f(cfg)
-}
-
-// startCluster starts a cluster with an empty store, in a new directory below cfg.Dir.
-func startCluster(ctx context.Context, cfg cluster.Config) (c *cluster.Cluster, err error) {
-	if cfg.Dir, err = os.MkdirTemp(cfg.Dir, "cluster-"); err != nil {
+// startCluster starts a cluster with an empty store, and waits until its nodes know each other. Its hosts serve the
+// given set of kinds of bench/roomd. It runs until stopClusters, or the end of the benchmark.
+func (r *runner) startCluster(ctx context.Context, kinds string, cfg cluster.Config) (c *cluster.Cluster, err error) {
+	if err := system.Build(ctx, r.programs, "limpet"); err != nil {
 		return nil, err
 	}
-	return cluster.Start(ctx, cfg)
+	if cfg.Dir, err = os.MkdirTemp(r.dir, "cluster-"); err != nil {
+		return nil, err
+	}
+	cfg.Gatewayd, cfg.Roomd = filepath.Join(r.programs, "gatewayd"), filepath.Join(r.programs, "roomd")
+	cfg.Env = append(cfg.Env, "BENCH_KINDS="+kinds)
+	if c, err = cluster.Start(ctx, cfg); err != nil {
+		return nil, err
+	}
+	r.started = append(r.started, func() { _ = c.Stop() }) // SIGKILL does not fail
+	return c, c.Met(ctx)
 }
 
-// stopCluster stops a cluster before its players, if any, so that the nodes do not handle their departures.
-func stopCluster(c *cluster.Cluster, fleet *load.Fleet) error {
-	err := c.Stop()
-	if fleet != nil {
-		fleet.Close()
+// join connects players to a cluster. They stay until it stops.
+func (r *runner) join(ctx context.Context, c *cluster.Cluster, cfg load.Config) (*load.Fleet, error) {
+	cfg.URLs = c.URLs()
+	fleet, err := load.Join(ctx, cfg)
+	if err == nil {
+		r.started = append(r.started, fleet.Close)
 	}
-	return err
+	return fleet, err
+}
+
+// stopClusters stops each cluster before its players, so that the nodes do not handle their departures.
+func (r *runner) stopClusters() {
+	for _, stop := range r.started {
+		stop()
+	}
+	r.started = nil
+}
+
+// sendInputs makes each player send inputs at a rate, until stop is called.
+func sendInputs(ctx context.Context, fleet *load.Fleet, rate float64) (stop func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan error, 1)
+	go func() { done <- fleet.Play(ctx, rate) }()
+	return func() error { cancel(); return <-done }
+}
+
+// checkInputs waits until all inputs are durable, and verifies that the rooms have applied each once and in order.
+func checkInputs(ctx context.Context, fleet *load.Fleet) (books map[string]ledger.Book, sent uint64, err error) {
+	if err := fleet.Settle(ctx); err != nil {
+		return nil, 0, err
+	}
+	if books, err = fleet.Books(ctx); err != nil {
+		return nil, 0, err
+	}
+	for _, p := range fleet.Players {
+		applied := books[p.RoomName].Applied[p.Name].Numbers()
+		if sent += p.Sent(); uint64(len(applied)) != p.Sent() || !slices.IsSorted(applied) {
+			return nil, 0, fmt.Errorf("%s in %s: sent %d inputs, but the room applied %v", p.Name, p.RoomName, p.Sent(), applied)
+		}
+	}
+	return books, sent, nil
+}
+
+// startAgain starts processes that have exited, and waits until they are ready.
+func startAgain(ctx context.Context, procs ...*cluster.Process) error {
+	for _, p := range procs {
+		if err := p.Start(); err != nil {
+			return err
+		}
+		if err := p.Ready(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// handOver replaces a host's process with SIGUSR2. It follows the progress through the node via.
+func handOver(ctx context.Context, via, host *cluster.Process) (cluster.RestartStatus, error) {
+	return cluster.RestartInPlace(ctx, via, host.Name, func() error { host.Signal(syscall.SIGUSR2); return nil })
 }
 
 // measureCPU starts measuring groups of processes. used returns each group's CPU time since then.
-func measureCPU(groups ...[]*cluster.Process) (used func() ([]time.Duration, error), err error) {
-	before := make([]time.Duration, len(groups))
-	used = func() ([]time.Duration, error) {
-		sums := make([]time.Duration, len(groups))
+func measureCPU[P interface{ Pid() int }](groups ...[]P) (used func() ([]time.Duration, error)) {
+	read := func() (sums []time.Duration, err error) {
+		sums = make([]time.Duration, len(groups))
 		for i, group := range groups {
-			sums[i] = -before[i]
 			for _, p := range group {
-				d, err := system.CPUTime(p.Pid())
-				if err != nil {
-					return nil, err
-				}
-				sums[i] += d
+				d, errCPU := system.CPUTime(p.Pid())
+				sums[i], err = sums[i]+d, errors.Join(err, errCPU)
 			}
 		}
-		return sums, nil
+		return sums, err
 	}
-	before, err = used()
-	return used, err
+	before, errBefore := read()
+	return func() ([]time.Duration, error) {
+		sums, err := read()
+		for i := range sums {
+			sums[i] -= before[i]
+		}
+		return sums, errors.Join(errBefore, err)
+	}
 }
+
+// pid identifies a process for measureCPU.
+type pid int
+
+func (p pid) Pid() int { return int(p) }

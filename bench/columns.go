@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	standingCost     = column[standing]{"CPU s/M", "%.2f", func(v standing) float64 { return v.CPU }}
+	standingCost     = column[standing]{"CPU us/delivery", "%.2f", func(v standing) float64 { return v.CPU }}
 	standingJoinCost = column[standing]{"CPU us/join", "%.0f", func(v standing) float64 { return v.JoinCPU }}
 	standingJoins    = column[standing]{"joins/s", "%.0f", func(v standing) float64 { return v.Joins }}
 	standingJoinP99  = column[standing]{"join p99 ms", "%.1f", func(v standing) float64 { return v.JoinP99 }}
@@ -28,16 +28,16 @@ func standingGrid(p plan, s []standing) grid {
 			[]column[standing]{standingJoinP99, standingShare}))
 	}
 	return gridOf(s, name, slices.Concat(beside(s, standingCost), []column[standing]{
-		{"low", "%.2f", func(v standing) float64 { return v.CPULow }},
-		{"top", "%.2f", func(v standing) float64 { return v.CPUTop }},
-		{"late p99 ms", "%.2f", func(v standing) float64 { return some(v.LateP99) }},
+		{"min", "%.2f", func(v standing) float64 { return v.CPULow }},
+		{"max", "%.2f", func(v standing) float64 { return v.CPUTop }},
+		{"lag p99 ms", "%.2f", func(v standing) float64 { return some(v.LateP99) }},
 		{"input p50 ms", "%.3f", func(v standing) float64 { return some(v.InputP50) }},
 		{"p99 ms", "%.3f", func(v standing) float64 { return some(v.InputP99) }},
 		{"ticks %", "%.2f", func(v standing) float64 { return some(v.Ticks) }},
 		{"lost", "%.0f", func(v standing) float64 { return v.Lost }},
 		{"duplicated", "%.0f", func(v standing) float64 { return v.Duplicated }},
 		standingMemory, standingJoins, standingShare,
-		{"starved", "%.0f", func(v standing) float64 { return some(float64(v.Starved)) }},
+		{"starved rounds", "%.0f", func(v standing) float64 { return some(float64(v.Starved)) }},
 	}))
 }
 
@@ -64,7 +64,7 @@ func spreadGrid(r result) grid {
 		spread
 	}
 	rows := slices.DeleteFunc([]row{
-		{"tick lateness, ms", r.Lateness}, {r.Plan.inputName() + ", ms", r.Input}, {"join, ms", r.Join},
+		{"tick lag, ms", r.Lateness}, {r.Plan.inputName() + ", ms", r.Input}, {"join, ms", r.Join},
 	}, func(v row) bool { return v.Count == 0 })
 	return gridOf(rows, func(v row) string { return v.name }, []column[row]{
 		{"p50", "%.3f", func(v row) float64 { return v.P50 / 1e3 }},
@@ -95,7 +95,7 @@ func processGrid(r result) grid {
 		}
 	}
 	return gridOf(r.Processes, func(v process) string { return v.Name }, []column[process]{
-		{"CPU s/M", "%.2f", delivered(func(v process) float64 { return v.CPU })},
+		{"CPU us/delivery", "%.2f", delivered(func(v process) float64 { return v.CPU })},
 		{"CPU %", "%.1f", func(v process) float64 { return v.CPUShare }},
 		{"RSS MiB", "%.1f", func(v process) float64 { return v.RSSMiB }},
 		{"anon MiB", "%.1f", func(v process) float64 { return v.AnonMiB }},
@@ -103,8 +103,8 @@ func processGrid(r result) grid {
 		{"allocs/delivery", "%.4f", metered(delivered(func(v process) float64 { return v.Allocs }))},
 		{"allocs/s", "%.0f", metered(func(v process) float64 { return v.AllocRate })},
 		{"GCs", "%.0f", metered(func(v process) float64 { return v.GCs })},
-		{"pause us", "%.0f", metered(func(v process) float64 { return v.GCPauseUS })},
-		{"longest", "%.0f", metered(func(v process) float64 { return v.GCTopUS })},
+		{"GC pause us", "%.0f", metered(func(v process) float64 { return v.GCPauseUS })},
+		{"max us", "%.0f", metered(func(v process) float64 { return v.GCTopUS })},
 		{"GC CPU %", "%.1f", metered(func(v process) float64 { return v.GCPercent })},
 		{"assist us/s", "%.1f", metered(func(v process) float64 { return v.AssistUS })},
 		{"goroutines", "%.0f", metered(func(v process) float64 { return v.Routines })},

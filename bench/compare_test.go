@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestComparisonShowsWhatAScenarioIsAbout(t *testing.T) {
 		heads            []string
 	}{
 		{plan{}, "limpet 8.00 2.00 0.00 0.00 0 0 2.00 5000 0", "rawc 4.00 1.00 0.00 0.00 0 0 0.50 20000 0",
-			[]string{"CPU s/M", "x rawc", "lost"}},
+			[]string{"CPU us/delivery", "x rawc", "lost"}},
 		{plan{Echo: true}, "limpet 160 4.00 5000 0.25 2.00 4.00 0.0 0", "rawc 40 1.00 20000 1.00 0.50 1.00 0.0 0",
 			[]string{"CPU us/join", "x rawc", "joins/s", "KiB/member"}},
 	} {
@@ -47,7 +48,7 @@ func TestComparisonShowsWhatAScenarioIsAbout(t *testing.T) {
 				t.Errorf("no %q in %q", head, lines[1])
 			}
 		}
-		for _, head := range []string{"x limpet", "x gorilla", "starved", "late p99"} {
+		for _, head := range []string{"x limpet", "x gorilla", "starved", "lag p99"} {
 			if strings.Contains(lines[1], head) {
 				t.Errorf("%q in %q", head, lines[1])
 			}
@@ -83,8 +84,7 @@ func TestPairsShowTheMedianOfTheirRatios(t *testing.T) {
 	for _, v := range [][2]float64{{1, 2}, {3, 2}, {2.2, 2}} {
 		all = append(all, result{System: "slow", CPU: v[0]}, result{System: "arena", CPU: v[1]})
 	}
-	g := pairGrid("slow", "arena", all)
-	if got := strings.Join(g.Rows[0], " "); got != "CPU s/M 2.20 2.00 1.10 1.10 0.50 1.50" {
+	if got := fmt.Sprint(scenarioFigures("slow", "arena", all)[0].ratios()); got != "[0.5 1.5 1.1]" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -94,8 +94,8 @@ func TestRangesAreOfRatiosWithinARound(t *testing.T) {
 	for _, v := range [][3]float64{{7, 10, 100}, {16, 20, 100}, {9, 15, 100}, {9, 3, 50}} {
 		all = append(all, result{System: "limpet", CPU: v[0], Ticks: 100}, result{System: "gorilla", CPU: v[1], Ticks: v[2]})
 	}
-	g := rangeGrid(ranges(plan{}, []string{"limpet", "gorilla"}, all))
-	if got := strings.Join(g.Rows[1], " "); got != "CPU, x gorilla 0.70 0.60 0.80 3" {
+	f := systemFigures(plan{}, []string{"limpet", "gorilla"}, all)[1]
+	if got := f.Name + " " + withRange(f.Limpet); got != "CPU, x gorilla 0.7 (0.6 to 0.8)" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -3,13 +3,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,174 +18,241 @@ import (
 
 	"github.com/limpet-games/limpet/bench/system"
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/test/harness/check"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// failoverRun measures how the failover of a host grows with its rooms.
+// failoverRun measures how long members wait after a node fails.
 type failoverRun struct {
-	options
-	kind    string
-	members int
-	rate    float64
+	*runner
+	fault, kind           string
+	rooms, large, members int
+	rate                  float64
+
+	cluster *cluster.Cluster
+	fleet   *load.Fleet
+	began   time.Time // of the players' records
+	watch   atomic.Pointer[recoveryWatch]
 }
 
-// measureFailover is the command "bench failover".
-func measureFailover(args []string) error {
-	var m failoverRun
-	f := flag.NewFlagSet("bench failover", flag.ContinueOnError)
-	f.IntVar(&m.rounds, "rounds", 3, "rounds")
-	f.StringVar(&m.json, "json", "", "write results to this file")
-	f.StringVar(&m.profiles, "profiles", "", "write the surviving nodes' CPU profiles of the last kill to this directory")
-	f.StringVar(&m.kind, "kind", "chat", "room kind of test/programs/roomd; ledger ticks at 10 Hz, so two cores cannot run 10,000")
-	f.IntVar(&m.members, "members", 1, "members per room")
-	f.Float64Var(&m.rate, "rate", 0.1, "inputs per second per member")
-	small := f.Int("rooms", 2000, "rooms on the killed host")
-	large := f.Int("large", 10_000, "rooms in a second run, for the ratio; 0 skips it")
-	if err := errors.Join(f.Parse(args), m.prepare()); err != nil {
+// suspendFor is how long -kill stop suspends a host.
+const suspendFor = 10 * time.Second
+
+func failoverCommand(r *runner, f *flags) action {
+	m := &failoverRun{runner: r}
+	m.kind, m.rooms, m.large, m.members, m.rate = "chat", 2000, 10_000, 1, 0.1
+	if f.peek("kill", "") != "" {
+		m.kind, m.rooms, m.large, m.members, m.rate = "ledger", 200, 0, 4, 1
+	}
+	f.choiceVar(&m.fault, "kill", "host", "what to kill; stop suspends a host for 10 s. If given, the defaults are 200 ticking rooms of 4", "host", "gateway", "stop")
+	f.StringVar(&m.kind, "kind", m.kind, "room kind of the end-to-end tests; ledger ticks at 10 Hz, so two cores cannot run 10,000")
+	f.intVar(&m.rooms, "rooms", m.rooms, 1, "number of rooms")
+	f.intVar(&m.large, "large", m.large, 0, "rooms in a second run after each kill of a host, for the ratio; 0 skips it")
+	f.require("large", "0 with -kill gateway", func() bool { return m.large == 0 || m.fault != "gateway" })
+	f.intVar(&m.members, "members", m.members, 1, "members per room")
+	f.Float64Var(&m.rate, "rate", m.rate, "inputs per second per member")
+	f.StringVar(&r.profiles, "profiles", "", "write the surviving nodes' CPU profiles of the last kill to this directory")
+	return func(ctx context.Context) error {
+		if m.fault == "gateway" {
+			return m.killGateways(ctx)
+		}
+		var all []time.Duration
+		err := r.eachRound(func(int) error {
+			waits, err := m.failHost(ctx, m.rooms)
+			if all = append(all, waits...); err == nil && m.large > 0 {
+				if _, err = m.failHost(ctx, m.large); err == nil {
+					r.of(m.figure(m.large)).by(fmt.Sprint(m.rooms, " rooms"), percentile(waits, 99).Seconds())
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return r.addPercentiles(fmt.Sprint(m.rooms, " rooms, all rounds together"), all)
+	}
+}
+
+func (m *failoverRun) figure(rooms int) string {
+	what := map[string]string{"host": "killed", "stop": "suspended"}[m.fault]
+	return fmt.Sprintf("host %s with %d rooms: p99 until members hear from them, s", what, rooms)
+}
+
+// start starts a cluster and fills its rooms. If a host is to fail, all rooms are on the first one.
+func (m *failoverRun) start(ctx context.Context, rooms int) (err error) {
+	cfg := cluster.Config{Hosts: 3, Gateways: 2}
+	if m.fault != "gateway" { // only to shorten the preparation: reconnecting clients must meet the default limits
+		cfg.Edge = []string{"--accepts", "10000", "--admits", "10000"}
+	}
+	if m.cluster, err = m.startCluster(ctx, "e2e", cfg); err != nil {
 		return err
 	}
-	if m.rounds < 1 || m.members < 1 || *small < 1 || *large < 0 {
-		return fmt.Errorf("want at least one round, room and member (%w)", errUsage)
+	var absent []*cluster.Process
+	if m.fault != "gateway" {
+		absent = m.cluster.Hosts[1:]
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	var all figures
-	err := withPrograms(ctx, 3, 2, func(cfg cluster.Config) error {
-		for round := range m.rounds {
-			fmt.Fprintf(os.Stderr, "round %d of %d\n", round+1, m.rounds)
-			p99, err := m.round(ctx, cfg, *small, 0.5, &all)
-			if err != nil {
-				return err
-			}
-			if *large > 0 {
-				if _, err := m.round(ctx, cfg, *large, 0.5*float64(*large)/float64(*small), &all); err != nil {
-					return err
-				}
-				all.of(failoverFigure(*large)).by(fmt.Sprintf("%d rooms", *small), float64(*large)/float64(*small), p99)
-			}
-		}
-		return nil
-	})
-	all.write(os.Stdout)
-	return errors.Join(err, writeJSON(m.options, map[string]any{"figures": all}))
-}
-
-func failoverFigure(rooms int) string {
-	return fmt.Sprintf("host killed with %d rooms: p99 until members hear from them, s", rooms)
-}
-
-// round kills a host that has all rooms of a new cluster, and returns the p99 of the members' waits in seconds.
-func (m *failoverRun) round(ctx context.Context, cfg cluster.Config, rooms int, aim float64, all *figures) (p99 float64, err error) {
-	c, err := startCluster(ctx, cfg)
-	if err != nil {
-		return 0, err
-	}
-	w := &killWatch{waits: make([]time.Duration, rooms*m.members), done: make(chan struct{})}
-	var fleet *load.Fleet
-	defer func() { err = errors.Join(err, stopCluster(c, fleet)) }()
-	victim, others := c.Hosts[0], c.Hosts[1:]
-	for _, h := range others {
+	for _, h := range absent {
 		h.Signal(syscall.SIGTERM)
 	}
-	if fleet, err = load.Join(ctx, load.Config{URLs: c.URLs(), Kind: m.kind, Rooms: rooms, PerRoom: m.members, Insist: true,
-		OnEvent: w.event}); err != nil {
-		return 0, err
+	m.began = time.Now()
+	if m.fleet, err = m.join(ctx, m.cluster, load.Config{
+		Kind: m.kind, Rooms: rooms, PerRoom: m.members, Insist: true, Record: m.fault == "stop", Began: m.began, OnEvent: m.event,
+	}); err != nil {
+		return err
 	}
-	for _, h := range others {
-		if err := h.Start(); err != nil {
-			return 0, err
+	if err := startAgain(ctx, absent...); err != nil {
+		return err
+	}
+	return m.cluster.Met(ctx)
+}
+
+// killGateways kills the two gateways of one cluster in turn.
+func (m *failoverRun) killGateways(ctx context.Context) (err error) {
+	if err := m.start(ctx, m.rooms); err != nil {
+		return err
+	}
+	stop := sendInputs(ctx, m.fleet, m.rate)
+	defer func() { err = errors.Join(err, stop()) }()
+	var all []time.Duration
+	if err := m.eachRound(func(round int) error {
+		victim := m.cluster.Gateways[round%2]
+		if err := cluster.Sleep(ctx, 3*time.Second); err != nil {
+			return err
 		}
-		if err := h.Ready(ctx); err != nil {
-			return 0, err
+		waits, err := m.fail(ctx, victim, syscall.SIGKILL)
+		if err != nil {
+			return err
 		}
+		all = append(all, waits...)
+		return startAgain(ctx, victim)
+	}); err != nil {
+		return err
 	}
-	if err := c.Met(ctx); err != nil {
-		return 0, err
+	return m.addPercentiles("gateway killed, until its clients resume, all rounds together", all)
+}
+
+// failHost kills or suspends a host that has all rooms of a new cluster, and returns the members' waits.
+func (m *failoverRun) failHost(ctx context.Context, rooms int) (waits []time.Duration, err error) {
+	defer m.stopClusters()
+	if err := m.start(ctx, rooms); err != nil {
+		return nil, err
 	}
-	playing, stop := context.WithCancel(ctx)
-	var background errgroup.Group
-	defer func() { stop(); err = errors.Join(err, background.Wait()) }()
-	background.Go(func() error { return fleet.Play(playing, m.rate) })
+	var profiling errgroup.Group
+	stop := sendInputs(ctx, m.fleet, m.rate)
+	defer func() { err = errors.Join(err, stop(), profiling.Wait()) }()
 	if err := cluster.Sleep(ctx, 1500*time.Millisecond); err != nil { // every room saves its members
-		return 0, err
+		return nil, err
 	}
+	c := m.cluster
 	if m.profiles != "" {
-		for _, p := range slices.Concat(others, c.Gateways) {
+		for _, p := range slices.Concat(c.Hosts[1:], c.Gateways) {
 			node := system.Process{Name: p.Name, Ops: strings.TrimPrefix(p.Ops(""), "http://")}
 			file := filepath.Join(m.profiles, p.Name+".pprof")
-			background.Go(func() error { return node.Profile(time.Duration(1+rooms/3000)*time.Second, file) })
+			profiling.Go(func() error { return node.Profile(time.Duration(1+rooms/3000)*time.Second, file) })
 		}
-		if err := cluster.Sleep(ctx, 50*time.Millisecond); err != nil {
-			return 0, err
+		time.Sleep(50 * time.Millisecond)
+	}
+	used, sig := measureCPU(c.Hosts[1:], c.Gateways, []*cluster.Process{c.Redis}), syscall.SIGKILL
+	if m.fault == "stop" {
+		sig = syscall.SIGSTOP
+	}
+	host := m.fleet.Players[0].Room.Status().Host
+	waits, err = m.fail(ctx, c.Hosts[0], sig)
+	cpu, errCPU := used()
+	if err := errors.Join(err, errCPU); err != nil {
+		return nil, err
+	}
+	m.add(m.figure(rooms), percentile(waits, 99).Seconds())
+	m.add(fmt.Sprintf("- %d rooms: p50, s", rooms), percentile(waits, 50).Seconds())
+	m.add(fmt.Sprintf("- %d rooms: the first member, s", rooms), percentile(waits, 0).Seconds())
+	for i, of := range []string{"hosts", "gateways", "Redis"} {
+		m.add(fmt.Sprintf("- %d rooms: CPU of %s per room, us", rooms, of), float64(cpu[i].Microseconds())/float64(rooms))
+	}
+	m.add(fmt.Sprintf("- %d rooms: closed sockets", rooms), float64(m.watch.Load().dropped.Load()))
+	if m.fault == "stop" {
+		err = m.resumeHost(ctx, host)
+	}
+	return waits, err
+}
+
+// resumeHost resumes the suspended host, and verifies that no member accepts output from the rooms that it has lost.
+func (m *failoverRun) resumeHost(ctx context.Context, id string) error {
+	if err := cluster.Sleep(ctx, time.Until(m.watch.Load().failed.Add(suspendFor))); err != nil {
+		return err
+	}
+	wake := check.Wake{Host: id, At: time.Since(m.began)}
+	m.cluster.Hosts[0].Signal(syscall.SIGCONT)
+	if err := cluster.Sleep(ctx, 2*time.Second); err != nil {
+		return err
+	}
+	if stale := check.Woken(m.fleet.History(nil), wake); len(stale) > 0 {
+		return fmt.Errorf("%d members accepted output from the resumed host, for example: %v", len(stale), stale[0])
+	}
+	return nil
+}
+
+// recoveryWatch records when each member that a fault affects has recovered.
+type recoveryWatch struct {
+	failed  time.Time
+	dropped atomic.Int64  // sockets
+	done    chan struct{} // closed when waiting is empty
+
+	mu      sync.Mutex
+	waiting map[*load.Player]wire.Epoch // with the epoch before the fault; guarded by mu, as is waits
+	waits   []time.Duration
+}
+
+// fail sends a signal to a node, and returns how long each of its members took to recover.
+func (m *failoverRun) fail(ctx context.Context, victim *cluster.Process, sig syscall.Signal) ([]time.Duration, error) {
+	w := &recoveryWatch{done: make(chan struct{}), waiting: map[*load.Player]wire.Epoch{}}
+	for _, p := range m.fleet.Players {
+		if gateway, _, _ := strings.Cut(p.Client.Stats().Gateway, "#"); m.fault != "gateway" || gateway == victim.Name {
+			w.waiting[p] = p.Room.Status().Epoch
 		}
 	}
-	used, err := measureCPU(others, c.Gateways, []*cluster.Process{c.Redis})
-	if err != nil {
-		return 0, err
+	if len(w.waiting) == 0 {
+		return nil, nil
 	}
-	w.begin(fleet)
-	victim.Signal(syscall.SIGKILL)
+	w.failed = time.Now()
+	m.watch.Store(w)
+	victim.Signal(sig)
 	select {
 	case <-w.done:
-	case <-time.After(30 * time.Second):
-		return 0, fmt.Errorf("%d members have not heard from their rooms after 30 s", w.left.Load())
+		return w.waits, nil
 	case <-ctx.Done():
-		return 0, ctx.Err()
+		return nil, ctx.Err()
+	case <-time.After(30 * time.Second):
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return nil, fmt.Errorf("%d members have not recovered 30 s after the failure of %s", len(w.waiting), victim.Name)
 	}
-	cpu, err := used()
-	if err != nil {
-		return 0, err
-	}
-	w.mu.Lock()
-	waits := slices.Sorted(slices.Values(w.waits))
-	w.mu.Unlock()
-	p99 = waits[(len(waits)-1)*99/100].Seconds()
-	all.add(failoverFigure(rooms), aim, p99)
-	all.add(fmt.Sprintf("- %d rooms: p50, s", rooms), none, waits[len(waits)/2].Seconds())
-	all.add(fmt.Sprintf("- %d rooms: the first member, s", rooms), none, waits[0].Seconds())
-	for i, of := range []string{"hosts", "gateways", "Redis"} {
-		all.add(fmt.Sprintf("- %d rooms: CPU of %s per room, us", rooms, of), none, float64(cpu[i].Microseconds())/float64(rooms))
-	}
-	return p99, nil
 }
 
-// killWatch records when each member first hears from its room's next instance.
-type killWatch struct {
-	done chan struct{} // closed when all have
-	left atomic.Int64
-
-	mu     sync.Mutex
-	killed time.Time       // guarded by mu, as is the rest
-	epochs []wire.Epoch    // before the kill, by seat
-	waits  []time.Duration // by seat; 0 until the member has heard
-}
-
-func (w *killWatch) begin(fleet *load.Fleet) {
-	epochs := make([]wire.Epoch, len(fleet.Players))
-	for i, p := range fleet.Players {
-		epochs[i] = p.Room.Status().Epoch
+// event notes a member's first output from its room's next instance, or its resume after a gateway's failure.
+func (m *failoverRun) event(p *load.Player, e client.Event) {
+	w := m.watch.Load()
+	if w == nil {
+		return
 	}
-	w.left.Store(int64(len(epochs)))
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.killed, w.epochs = time.Now(), epochs
-}
-
-func (w *killWatch) event(p *load.Player, e client.Event) {
 	var epoch wire.Epoch
+	var resumed bool
 	switch e := e.(type) {
 	case *client.Message:
 		epoch = e.Epoch
 	case *client.Shared:
 		epoch = e.Epoch
+	case *client.Resumed:
+		resumed = m.fault == "gateway"
+	case *client.Dropped:
+		w.dropped.Add(1)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if seat := p.Number(); w.epochs != nil && epoch > w.epochs[seat] && w.waits[seat] == 0 {
-		w.waits[seat] = cmp.Or(time.Since(w.killed), 1)
-		if w.left.Add(-1) == 0 {
+	if before, ok := w.waiting[p]; ok && (resumed || m.fault != "gateway" && epoch > before) {
+		w.waits = append(w.waits, time.Since(w.failed))
+		if delete(w.waiting, p); len(w.waiting) == 0 {
 			close(w.done)
 		}
 	}

@@ -54,10 +54,15 @@ func some(v float64) float64 {
 	return v
 }
 
+// write aligns the rows' names to the left, and the other cells to the right.
 func (g grid) write(w io.Writer) {
+	width := 0
+	for _, cells := range g.Rows {
+		width = max(width, len(cells[0]))
+	}
 	t := tabwriter.NewWriter(w, 2, 0, 2, ' ', tabwriter.AlignRight)
 	for _, cells := range slices.Concat([][]string{g.Head}, g.Rows) {
-		fmt.Fprintf(t, "%s\t\n", strings.Join(cells, "\t"))
+		fmt.Fprintf(t, "%-*s\t%s\t\n", width, cells[0], strings.Join(cells[1:], "\t"))
 	}
 	t.Flush()
 }

@@ -20,9 +20,9 @@ type criterion struct {
 
 // criteria are from the strictest to the loosest.
 var criteria = []criterion{
-	{"late 5, input 55 ms, all ticks", 5, 55, 99.5, true},
-	{"late 50, input 100 ms, 97 % of ticks", 50, 100, 97, false},
-	{"late 50 ms, 97 % of ticks", 50, math.Inf(1), 97, false},
+	{"lag 5 ms, input 55 ms, all ticks", 5, 55, 99.5, true},
+	{"lag 50 ms, input 100 ms, 97% of ticks", 50, 100, 97, false},
+	{"lag 50 ms, 97% of ticks", 50, math.Inf(1), 97, false},
 }
 
 func (c criterion) met(r result) bool {
@@ -60,40 +60,44 @@ func (c *climb) take(r result) {
 	}
 }
 
-// ladder plays with more and more clients, all systems at each step in turn, until
-// each has failed or there are more than top.
-func (r *runner) ladder(ctx context.Context, systems []string, p plan, step, top int) ([]result, []climb, error) {
-	var all []result
-	climbs := make([]climb, len(systems))
-	for i, name := range systems {
-		climbs[i] = climb{name, make([]int, len(criteria)), make([]int, len(criteria))}
-	}
-	for n := 0; p.Clients <= top; p.Clients, n = p.Clients+step, n+1 {
-		for i := range climbs {
-			c := &climbs[(i+n)%len(climbs)]
-			if !c.up() {
-				continue
-			}
-			res, err := r.undisturbed(ctx, c.system, p)
-			if err != nil {
-				return all, climbs, err
-			}
-			r.progress.line("%d clients, %s: CPU %.0f %%, ticks %.1f %%, %s", p.Clients, c.system, res.CPUShare, res.Ticks, res.brief())
-			all = append(all, res)
-			c.take(res)
+// ladderCommand adds clients step by step, and runs all systems at each step, until all have failed or -top is reached.
+func ladderCommand(r *runner, f *flags) action {
+	return r.scenarioFlags(f, f.peek("scenario", "arena"), nil, func(ctx context.Context, o scenarioOptions) error {
+		var climbs []climb
+		for _, name := range o.systems {
+			climbs = append(climbs, climb{name, make([]int, len(criteria)), make([]int, len(criteria))})
 		}
-	}
-	return all, climbs, nil
+		defer func() {
+			ladderTables(r.out, o.plan, r.runs, climbs)
+			r.report["figures"] = systemFigures(o.plan, o.systems, r.runs)
+		}()
+		for p, n := o.plan, 0; p.Clients <= o.top; p.Clients, n = p.Clients+o.step, n+1 {
+			for i := range climbs {
+				c := &climbs[(i+n)%len(climbs)]
+				if !c.up() {
+					continue
+				}
+				res, err := r.undisturbed(ctx, c.system, p)
+				if err != nil {
+					return err
+				}
+				r.progress.line("%d clients, %s: CPU %.0f%%, ticks %.1f%%, %s", p.Clients, c.system, res.CPUShare, res.Ticks, res.brief())
+				r.runs = append(r.runs, res)
+				c.take(res)
+			}
+		}
+		return nil
+	})
 }
 
 // stepGrid has every run of a ladder.
 func stepGrid(all []result) grid {
 	return gridOf(all, func(r result) string { return fmt.Sprintf("%s %d", r.System, r.Plan.Clients) }, []column[result]{
-		{"CPU s/M", "%.2f", func(r result) float64 { return r.CPU }},
+		{"CPU us/delivery", "%.2f", func(r result) float64 { return r.CPU }},
 		{"CPU %", "%.0f", func(r result) float64 { return r.CPUShare }},
-		{"load %", "%.0f", func(r result) float64 { return r.LoadCPU }},
+		{"client CPU %", "%.0f", func(r result) float64 { return r.LoadCPU }},
 		{"ticks %", "%.2f", func(r result) float64 { return r.Ticks }},
-		{"late p50", "%.1f", func(r result) float64 { return r.Lateness.P50 / 1e3 }},
+		{"lag p50", "%.1f", func(r result) float64 { return r.Lateness.P50 / 1e3 }},
 		{"p99 ms", "%.1f", func(r result) float64 { return r.Lateness.P99 / 1e3 }},
 		{"input p50", "%.1f", func(r result) float64 { return r.Input.P50 / 1e3 }},
 		{"p99 ms", "%.1f", func(r result) float64 { return r.Input.P99 / 1e3 }},
@@ -126,8 +130,8 @@ func climbGrid(climbs []climb) grid {
 }
 
 func ladderTables(w io.Writer, p plan, all []result, climbs []climb) {
-	fmt.Fprintf(w, "\n%s with more and more clients, rounds of %s, until %d steps in a row miss\n", p.Scenario, p.Duration, enough)
+	fmt.Fprintf(w, "\n%s with increasing load, in steps of %s, until %d consecutive steps fail\n", p.Scenario, p.Duration, enough)
 	stepGrid(all).write(w)
-	fmt.Fprintln(w, "\nthe most clients, by what was kept to")
+	fmt.Fprintln(w, "\nmaximum number of clients, by p99 limits")
 	climbGrid(climbs).write(w)
 }

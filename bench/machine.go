@@ -29,7 +29,7 @@ func (r *runner) undisturbed(ctx context.Context, name string, p plan) (result, 
 		if err != nil || res.Machine.Others <= mostOthers || again >= r.repeats {
 			return res, err
 		}
-		r.progress.line("%s: other programs used %.0f %% of a CPU: once more", name, res.Machine.Others)
+		r.progress.line("%s: other programs used %.0f%% of a CPU; repeating the run", name, res.Machine.Others)
 	}
 }
 
@@ -107,7 +107,7 @@ func quietness(all []result) string {
 			low = r.Machine.Work
 		}
 	}
-	text := fmt.Sprintf("other programs used at most %.0f %% of a CPU; a fixed piece of work took %.0f to %.0f us", others, low, top)
+	text := fmt.Sprintf("other programs used at most %.0f%% of a CPU; the calibration workload took %.0f to %.0f us", others, low, top)
 	if others > mostOthers || top > 1.25*low {
 		text = "THE MACHINE WAS NOT QUIET: " + text
 	}

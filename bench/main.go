@@ -3,216 +3,116 @@
 // Command bench measures real gateways and room hosts, as child processes with thousands of clients, alone or compared
 // with baselines.
 //
-//	go run ./bench SCENARIO [flags]
-//	go run ./bench compare [-scenario arena] [-rounds 5] [flags]
-//	go run ./bench ladder [-scenario arena] [-step 500] [flags]
-//	go run ./bench capacity [-scenario arena] [flags]
-//	go run ./bench room [-scenario broadcast] [-clients 10000] [flags]
-//	go run ./bench memory [-scenario idle] [flags]
-//	go run ./bench targets [-only NAMES] [-short]
-//	go run ./bench ordinary [-rooms 15] [-per-room 8] [-pin]
-//	go run ./bench accounting [-scenario arena] [-rounds 5] [flags]
-//	go run ./bench shared [-rounds 5] [flags]
-//	go run ./bench messages [-rounds 5] [-senders 100000]
-//	go run ./bench alarms [-rounds 5] [-rooms 100000]
-//	go run ./bench failover [-rounds 3] [-rooms 2000] [-large 10000]
-//	go run ./bench bans [-rounds 5] [-bans 10000] [-rooms 5000]
-//	go run ./bench rows [-rounds 5] [-rows 60000]
-//	go run ./bench shots [-rounds 5]
+//	go run ./bench help       lists the benchmarks
+//	go run ./bench NAME -h    lists the flags of one
+//	go run ./bench NAME       runs it
 //
-// See docs/design/performance.md for the method.
+// See docs/design/benchmarks.md for the method and the results.
 package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
-	"os/exec"
-	"os/signal"
-	"path/filepath"
-	"runtime"
-	"runtime/debug"
-	"strings"
-	"syscall"
-
-	"github.com/limpet-games/limpet/bench/system"
+	"slices"
 )
 
-func main() {
-	switch err := run(os.Args[1:]); {
-	case err == nil, errors.Is(err, flag.ErrHelp):
-	case errors.Is(err, errUsage):
-		fmt.Fprintf(os.Stderr, "bench: %v\n", err)
-		os.Exit(2)
-	default:
-		fmt.Fprintf(os.Stderr, "bench: %v\n", err)
-		os.Exit(1)
-	}
+// command is a benchmark.
+type command struct {
+	name   string
+	rounds int // the default of -rounds; 0 if it has no rounds
+	// define declares the command's own flags, and returns what runs after they are parsed.
+	define func(*runner, *flags) action
+	about  string
 }
 
-func run(args []string) error {
+// action measures. It adds its results to the runner, which reports them even if the action then fails.
+type action func(context.Context) error
+
+// commands lists all benchmarks but the scenarios.
+var commands = []command{
+	{"compare", 5, compareCommand, "runs a scenario on Limpet and on baselines or earlier commits in turn, and prints ratios"},
+	{"ladder", 5, ladderCommand, "does the same with increasing load, and prints each system's maximum number of clients"},
+	{"capacity", 5, capacityCommand, "predicts a scenario's needs from a small run with the sizing formulas, and measures them"},
+	{"room", 5, roomCommand, "measures the host's cost per tick, with all clients in one room and with 10% of them"},
+	{"memory", 5, memoryCommand, "measures memory per member, from runs with all clients and with 10% of them"},
+	{"ordinary", 5, ordinaryCommand, "compares a game of small rooms with the same game on Colyseus (needs Node and npm)"},
+	{"shared", 5, sharedCommand, "compares state sync with @colyseus/schema and with hand-written encoding (needs Node and npm)"},
+	{"rows", 5, rowsCommand, "measures a tick of a room with many shared rows, of which one changes (needs Redis)"},
+	{"shots", 5, shotsCommand, "counts hits on a moving target, with and without lag compensation (needs Node and Redis)"},
+	{"messages", 5, messagesCommand, "compares messages between rooms with inputs, and with tasks that call the backend API (needs Redis)"},
+	{"alarms", 5, alarmsCommand, "measures the memory and lateness of alarms in unloaded rooms (needs Redis)"},
+	{"matchmaking", 5, matchmakingCommand, "measures one pass of the matchmaking queue"},
+	{"latency", 5, latencyCommand, "measures the latency that a journal adds to an input (needs Redis)"},
+	{"ticks", 5, ticksCommand, "measures the tick lag that checkpoints cause (needs Redis)"},
+	{"queries", 10, queriesCommand, "measures queries over all live rooms, also while a host is suspended (needs Redis)"},
+	{"failover", 3, failoverCommand, "kills or suspends a host, or kills a gateway, and measures the recovery (needs Redis)"},
+	{"storm", 0, stormCommand, "kills a gateway with thousands of TLS clients, and measures their reconnection (needs Redis)"},
+	{"drain", 0, drainCommand, "drains, restarts and replaces nodes under load, and checks the clients' history (needs Redis)"},
+	{"restart", 5, restartCommand, "measures the handover of a host with a large state, or of a gateway (needs Redis)"},
+	{"serve", 0, serveCommand, "measures a game's serve command without players: bench serve [flags] EXECUTABLE [flags of serve]"},
+	{"targets", 0, targetsCommand, "runs the main benchmarks, and prints their figures in one table (about 25 minutes)"},
+}
+
+// errUsage marks an error in the command line.
+var errUsage = errors.New("see bench help")
+
+func main() {
+	err := run(os.Args[1:], os.Stdout)
+	if err == nil || errors.Is(err, flag.ErrHelp) {
+		return
+	}
+	fmt.Fprintf(os.Stderr, "bench: %v\n", err)
+	if errors.Is(err, errUsage) {
+		os.Exit(2)
+	}
+	os.Exit(1)
+}
+
+func run(args []string, out io.Writer) error {
 	if len(args) == 0 {
 		usage(os.Stderr)
-		return fmt.Errorf("want a scenario or compare (%w)", errUsage)
+		return fmt.Errorf("want the name of a benchmark (%w)", errUsage)
 	}
-	name := args[0]
-	switch name {
-	case "-h", "-help", "--help", "help":
-		usage(os.Stdout)
+	if slices.Contains([]string{"help", "-h", "-help", "--help"}, args[0]) {
+		usage(out)
 		return nil
-	case "alarms":
-		return measureAlarms(args[1:])
-	case "ordinary":
-		return measureOrdinary(args[1:])
-	case "bans":
-		return measureBans(args[1:])
-	case "failover":
-		return measureFailover(args[1:])
-	case "rows":
-		return measureRows(args[1:])
-	case "targets":
-		return measureTargets(args[1:])
-	case "shots":
-		return measureShots(args[1:])
-	case "matchmaking":
-		return measureMatchmaking(args[1:])
-	case "messages":
-		return measureMessages(args[1:])
-	case "compare", "ladder", "capacity", "accounting":
-		name = scenarioFlag(args[1:], "arena")
-	case "room":
-		name = scenarioFlag(args[1:], "broadcast")
-	case "memory":
-		name = scenarioFlag(args[1:], "idle")
-	case "shared":
-		name = "crowd"
 	}
-	p, err := planned(name)
+	r := &runner{out: out, progress: progressTo(os.Stderr), report: map[string]any{}}
+	measure, err := parse(args, r)
 	if err != nil {
 		return err
 	}
-	if args[0] == "room" {
-		p.largeRoom()
+	return r.execute(measure)
+}
+
+// parse configures r by a command line that starts with the name of a benchmark.
+func parse(args []string, r *runner) (action, error) {
+	all := slices.Concat(commands, scenarioCommands())
+	i := slices.IndexFunc(all, func(c command) bool { return c.name == args[0] })
+	if i < 0 {
+		return nil, fmt.Errorf("unknown benchmark %q (%w)", args[0], errUsage)
 	}
-	o, err := parse(args[1:], &p, os.Stdout)
-	if err != nil {
-		return err
+	f := &flags{FlagSet: flag.NewFlagSet(args[0], flag.ContinueOnError), args: args[1:]}
+	f.StringVar(&r.json, "json", "", "write the results to this file")
+	f.StringVar(&r.programs, "built", "", "directory that caches the built programs")
+	if all[i].rounds > 0 {
+		f.intVar(&r.rounds, "rounds", all[i].rounds, 1, "number of rounds")
 	}
-	switch args[0] {
-	case "compare", "ladder":
-	case "shared", "room", "memory", "accounting":
-		o.systems = "limpet"
-	default:
-		o.systems, o.rounds = "limpet", 1
-	}
-	if err := o.prepare(); err != nil {
-		return err
-	}
-	if p.Pin {
-		if err := pinned(); err != nil {
-			return err
+	return all[i].define(r, f), f.parse(r.out, all[i].about)
+}
+
+func usage(w io.Writer) {
+	list := func(title string, all []command) {
+		fmt.Fprintf(w, "\n%s:\n", title)
+		for _, c := range all {
+			fmt.Fprintf(w, "  %-14s %s\n", c.name, c.about)
 		}
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return measure(ctx, o, p, args[0])
-}
-
-// pinned makes this process run on CPU 1, by starting it again, so that the Go
-// runtime knows.
-func pinned() error {
-	const mark = "BENCH_PINNED"
-	if runtime.GOMAXPROCS(0) == 1 && os.Getenv(mark) != "" {
-		return nil
-	}
-	if _, err := exec.LookPath("taskset"); err != nil || runtime.NumCPU() < 2 {
-		return errors.New("-pin needs taskset and two CPUs")
-	}
-	taskset, _ := exec.LookPath("taskset")
-	nice, err := exec.LookPath("nice")
-	if err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	return syscall.Exec(nice, append([]string{"nice", "-n", "-15", taskset, "-c", "1", self}, os.Args[1:]...), append(os.Environ(), mark+"=1"))
-}
-
-func measure(ctx context.Context, o options, p plan, command string) error {
-	debug.SetGCPercent(400) // the clients' own garbage is little
-	dir, err := os.MkdirTemp("", "limpet-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	systems := strings.Split(o.systems, ",")
-	if o.built == "" {
-		o.built = filepath.Join(dir, "bin")
-	}
-	if err := system.Build(ctx, o.built, systems...); err != nil {
-		return err
-	}
-	r := &runner{dir: dir, programs: o.built, profiles: o.profiles, progress: progressTo(os.Stderr), rounds: command == "compare", repeats: o.repeats}
-	switch command {
-	case "shared":
-		all, err := r.shared(ctx, o, p)
-		all.write(os.Stdout)
-		return errors.Join(err, writeJSON(o, map[string]any{"plan": p, "figures": all}))
-	case "accounting":
-		all, err := r.accounting(ctx, o, p)
-		all.write(os.Stdout)
-		return errors.Join(err, writeJSON(o, map[string]any{"plan": p, "figures": all}))
-	case "room":
-		return r.playRoom(ctx, o, p, os.Stdout)
-	case "memory":
-		return r.playMemory(ctx, o, p, os.Stdout)
-	case "capacity":
-		all, err := r.capacity(ctx, p)
-		capacityGrid(all).write(os.Stdout)
-		return errors.Join(err, writeJSON(o, map[string]any{"plan": p, "needs": all}))
-	case "ladder":
-		all, climbs, err := r.ladder(ctx, systems, p, o.step, o.top)
-		ladderTables(os.Stdout, p, all, climbs)
-		fmt.Println(quietness(all))
-		return errors.Join(err, write(o, p, nil, all))
-	}
-	if o.beside != "" {
-		return r.pairs(ctx, o, p)
-	}
-	all, err := r.compare(ctx, systems, p, o.rounds)
-	if len(all) == 0 {
-		return err
-	}
-	s := standings(systems, all) // of what was played, also where a round failed
-	if command == "compare" {
-		comparison(os.Stdout, p, s, o.rounds)
-		if list := ranges(p, systems, all); len(list) > 0 {
-			fmt.Println("\nLimpet, round by round")
-			rangeGrid(list).write(os.Stdout)
-		}
-	} else {
-		table(os.Stdout, all[0])
-	}
-	fmt.Println(quietness(all))
-	return errors.Join(err, write(o, p, s, all))
-}
-
-func write(o options, p plan, s []standing, all []result) error {
-	return writeJSON(o, map[string]any{"plan": p, "standings": s, "runs": all, "figures": rangeFigures(ranges(p, strings.Split(o.systems, ","), all))})
-}
-
-func writeJSON(o options, report any) error {
-	if o.json == "" {
-		return nil
-	}
-	raw, err := json.MarshalIndent(report, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(o.json, append(raw, '\n'), 0o644)
+	fmt.Fprintln(w, "Usage: bench NAME [flags]. bench NAME -h lists the flags.")
+	list("Benchmarks", commands)
+	list("Scenarios, which run once on Limpet, or as the -scenario of compare, ladder, capacity, room and memory", scenarioCommands())
 }

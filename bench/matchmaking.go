@@ -3,14 +3,13 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -20,44 +19,34 @@ import (
 // ticketsPerRound are divided among different queues, so that the CPU cannot learn a small one's branches.
 const ticketsPerRound = 100_000
 
-// measureMatchmaking is the command "bench matchmaking". It measures the queue's handler, up to its calls of Transfer.
-func measureMatchmaking(args []string) error {
-	var o options
-	f := flag.NewFlagSet("bench matchmaking", flag.ContinueOnError)
-	f.IntVar(&o.rounds, "rounds", 5, "rounds")
-	f.StringVar(&o.json, "json", "", "write results to this file")
-	if err := errors.Join(f.Parse(args), o.prepare()); err != nil {
-		return err
-	}
-	var all figures
-	for _, mix := range []struct {
-		name  string
-		sizes []int // of parties, drawn with equal probability
-	}{
-		{"solo players", []int{1}},
-		{"players and parties", []int{1, 1, 1, 1, 1, 1, 2, 2, 3, 4, 5}},
-		{"parties that never fit", []int{2, 4}},
-	} {
-		rng := rand.New(rand.NewPCG(1, 1))
-		for range o.rounds {
-			small, _, err := timePass(rng, 1000, mix.sizes)
-			if err != nil {
-				return err
+// matchmakingCommand measures the queue's handler, up to its calls of Transfer.
+func matchmakingCommand(r *runner, _ *flags) action {
+	return func(context.Context) error {
+		for _, mix := range []struct {
+			name  string
+			sizes []int // of parties, drawn with equal probability
+		}{
+			{"solo players", []int{1}},
+			{"players and parties", []int{1, 1, 1, 1, 1, 1, 2, 2, 3, 4, 5}},
+			{"parties that never fit", []int{2, 4}},
+		} {
+			rng := rand.New(rand.NewPCG(1, 1))
+			for range r.rounds {
+				small, _, errSmall := timePass(rng, 1000, mix.sizes)
+				large, matches, err := timePass(rng, 10_000, mix.sizes)
+				if err := errors.Join(errSmall, err); err != nil {
+					return err
+				}
+				r.add("a pass over 10,000 tickets, five against five, "+mix.name+": ms of CPU", large).by("1,000 tickets", small)
+				r.add("- matches of "+mix.name, matches)
 			}
-			large, matches, err := timePass(rng, 10_000, mix.sizes)
-			if err != nil {
-				return err
-			}
-			all.add("a pass over 10,000 tickets, five against five, "+mix.name+": ms of CPU", 20, large).by("1,000 tickets", 12, small)
-			all.add("- matches of "+mix.name, none, matches)
 		}
+		return nil
 	}
-	all.write(os.Stdout)
-	return writeJSON(o, map[string]any{"figures": all})
 }
 
 // timePass returns the mean CPU time of a pass in milliseconds, and its mean number of matches.
-func timePass(rng *rand.Rand, tickets int, sizes []int) (ms, matches float64, err error) {
+func timePass(rng *rand.Rand, tickets int, sizes []int) (took, matches float64, err error) {
 	queues := make([]*queueRoom, ticketsPerRound/tickets)
 	for i := range queues {
 		if queues[i], err = newQueueRoom(rng, tickets, sizes); err != nil {
@@ -65,15 +54,13 @@ func timePass(rng *rand.Rand, tickets int, sizes []int) (ms, matches float64, er
 		}
 	}
 	runtime.GC()
-	var before, after syscall.Rusage
-	err = syscall.Getrusage(syscall.RUSAGE_SELF, &before)
+	used := measureCPU([]pid{pid(os.Getpid())})
 	for _, q := range queues {
 		q.handler.(rooms.Timed).Timer(q, q.timer)
 		matches += float64(q.transfers)
 	}
-	err = errors.Join(err, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
-	used := time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
-	return used.Seconds() * 1000 / float64(len(queues)), matches / float64(len(queues)), err
+	cpu, err := used()
+	return ms(cpu[0]) / float64(len(queues)), matches / float64(len(queues)), err
 }
 
 // queueRoom is as much of a room as a queue needs. It only counts transfers.

@@ -49,7 +49,7 @@ func (p *progress) play(system string, s load.Stats) {
 	case !s.Playing:
 		text = fmt.Sprintf("%s: %2.0f s, %d joined", system, s.For.Seconds(), s.Joined)
 	case s.Lateness.TotalCount() > 0:
-		text += fmt.Sprintf(", lateness p99 %.1f ms", float64(s.Lateness.ValueAtPercentile(99))/1e6)
+		text += fmt.Sprintf(", tick lag p99 %.1f ms", float64(s.Lateness.ValueAtPercentile(99))/1e6)
 	case s.Input.TotalCount() > 0:
 		text += fmt.Sprintf(", round trip p99 %.3f ms", float64(s.Input.ValueAtPercentile(99))/1e6)
 	}

@@ -4,6 +4,7 @@ package main
 
 import (
 	"math"
+	"strings"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -208,7 +209,7 @@ func (r *result) addUsage(names []string, empty, before, after, again sample) {
 func (r *result) addGates(names []string, before, after sample) {
 	grew := func(prefix, metric string) (sum float64) {
 		for i, name := range names {
-			if len(name) >= len(prefix) && name[:len(prefix)] == prefix {
+			if strings.HasPrefix(name, prefix) {
 				sum += after.all[i].Metrics.Sum(metric) - before.all[i].Metrics.Sum(metric)
 			}
 		}

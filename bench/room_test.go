@@ -14,11 +14,11 @@ func TestRoomCosts(t *testing.T) {
 			JoinCosts: []joinCost{{Name: "roomd", CPU: 20}, {Name: "gatewayd", CPU: 30}, {Name: "gatewayd-2", CPU: 40}}}
 	}
 	all := []result{run(100, 3), run(10, 2), run(10, 1), run(100, 5), run(100, 4), run(10, 2)}
-	costs := roomCosts(all)
-	if len(costs) != 2 || costs[0].Members != 100 || costs[0].Host != 8 || costs[1].Host != 4 || costs[0].Gateways != 60 || costs[0].JoinGates != 70 {
+	costs := []roomCost{roomCostOf(runsOf("large", all)...), roomCostOf(runsOf("small", all)...)}
+	if costs[0].Members != 100 || costs[0].Host != 8 || costs[1].Host != 4 || costs[0].Gateways != 60 || costs[0].JoinGates != 70 {
 		t.Fatalf("%+v", costs)
 	}
-	if got := fmt.Sprint(roomRanges(all)[2]); got != "{host CPU a tick, x a tenth [1.5 5 2]}" {
+	if got := fmt.Sprint(roomFigures("large", "small", all)[2].ratios()); got != "[1.5 5 2]" {
 		t.Error(got)
 	}
 }

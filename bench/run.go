@@ -9,21 +9,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/bench/load"
 	"github.com/limpet-games/limpet/bench/system"
 )
-
-// runner runs systems.
-type runner struct {
-	dir      string // of logs
-	programs string // directory of the systems' programs
-	profiles string // directory for CPU profiles; empty: none
-	progress *progress
-	rounds   bool // say what each has cost
-	repeats  int  // of a run that other programs have disturbed
-}
 
 // warmUp is played before what counts.
 const warmUp = time.Second
@@ -143,34 +136,23 @@ func names(sys *system.System) (all []string) {
 // profile has every process with an operations listener profiled for d, while the
 // clients play, or in a storm while they join; the function returned waits for that.
 func (r *runner) profile(sys *system.System, d time.Duration) func() error {
-	if r.profiles == "" {
+	if r.profiles == "" || strings.HasPrefix(sys.Name, "limpet@") { // its files would replace Limpet's
 		return func() error { return nil }
 	}
-	ended := make(chan error, len(sys.Procs))
-	n := 0
+	var profiling errgroup.Group
 	for _, proc := range sys.Procs {
-		if proc.Ops == "" {
-			continue
+		if file := filepath.Join(r.profiles, proc.Name); proc.Ops != "" {
+			profiling.Go(func() error { return proc.Profile(max(time.Second, d-time.Second), file+".pprof") })
 		}
-		n++
-		go func() {
-			ended <- proc.Profile(max(time.Second, d-time.Second), filepath.Join(r.profiles, proc.Name+".pprof"))
-		}()
 	}
 	return func() error {
-		for range n {
-			if err := <-ended; err != nil {
-				return err
-			}
-		}
+		err := profiling.Wait()
 		for _, proc := range sys.Procs {
-			if proc.Ops != "" {
-				if err := proc.HeapProfile(filepath.Join(r.profiles, proc.Name+".heap.pprof")); err != nil {
-					return err
-				}
+			if proc.Ops != "" && err == nil {
+				err = proc.HeapProfile(filepath.Join(r.profiles, proc.Name+".heap.pprof"))
 			}
 		}
-		return nil
+		return err
 	}
 }
 
@@ -181,7 +163,7 @@ const catchUp = 300 * time.Millisecond
 // renew takes the CPU time again, and leaves metrics as they were.
 func (s *sample) renew(sys *system.System) error {
 	for i, p := range sys.Procs {
-		cpu, err := p.CPU()
+		cpu, err := system.CPUTime(p.Pid())
 		if err != nil {
 			return fmt.Errorf("usage of %s: %w", p.Name, err)
 		}

@@ -5,8 +5,8 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"sort"
-	"strings"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -60,9 +60,9 @@ func (p plan) play() string {
 	case p.silent():
 		return "no inputs, no ticks"
 	case p.PingPong:
-		return "an input whenever the last was answered"
+		return "an input after each response"
 	case p.Echo:
-		return inputs + ", each answered"
+		return inputs + ", each with a response"
 	}
 	if p.World != "" {
 		return fmt.Sprintf("%s, %d Hz", inputs, p.Tick)
@@ -84,60 +84,51 @@ type scenario struct {
 }
 
 var scenarios = map[string]scenario{
-	"arena": {"rooms of 50; 32-byte inputs at 20/s from each, a 256-byte state at 20 Hz to all",
+	"arena": {"rooms of 50; each member sends 20 inputs of 32 bytes per second, and receives a 256-byte state at 20 Hz",
 		plan{Clients: 1000, PerRoom: 50, Rate: 20}},
-	"broadcast": {"one room of 1,000, a 256-byte state at 20 Hz, no inputs",
+	"broadcast": {"one room of 1,000 that receive a 256-byte state at 20 Hz, and send no inputs",
 		plan{Clients: 1000, PerRoom: 1000}},
-	"echo": {"two clients in one room that answers each input at once: round trips",
+	"echo": {"round trips of two clients in a room that responds to each input immediately",
 		plan{Clients: 2, PerRoom: 2, Echo: true, PingPong: true}},
-	"idle": {"10,000 members, 50 a room, no ticks, from several loopback addresses",
+	"idle": {"10,000 idle members in rooms of 50 that do not tick",
 		plan{Clients: 10_000, PerRoom: 50, Echo: true, Sources: 4}},
-	"joinstorm": {"5,000 clients that join as fast as they can, 50 a room",
+	"joinstorm": {"5,000 clients that join rooms of 50 as fast as they can",
 		plan{Clients: 5000, PerRoom: 50, Echo: true, Joining: 256, Sources: 4, Storm: true}},
-	"churn": {"the arena with 100 connections a second that end and come again",
+	"churn": {"arena with 100 reconnects per second",
 		plan{Clients: 1000, PerRoom: 50, Rate: 20, Churn: 100}},
-	"soak": {"the arena of 500 for ten minutes, 20 connections a second that end and come again: memory must stay flat",
+	"soak": {"arena with 500 clients and 20 reconnects per second for ten minutes, which shows leaks",
 		plan{Clients: 500, PerRoom: 50, Rate: 20, Churn: 20, Watch: true, Duration: 10 * time.Minute}},
-	"slow": {"the arena with 1 % of the clients that hardly read",
+	"slow": {"arena with 1% slow readers",
 		plan{Clients: 1000, PerRoom: 50, Rate: 20, Slow: 0.01}},
-	"bigstate": {"four rooms of 50, a full state of 64 KiB at 2 Hz",
+	"bigstate": {"four rooms of 50 with a 64 KiB state at 2 Hz",
 		plan{Clients: 200, PerRoom: 50, Rate: 2, Tick: 2, Size: maxSize}},
-	"crowd": {"rooms of 50 that share where all are, who all move",
+	"crowd": {"rooms of 50 moving players, whose positions are shared state",
 		plan{Clients: 1000, PerRoom: 50, Rate: 20, World: "crowd"}},
-	"packed-crowd": {"the same, packed by hand",
+	"packed-crowd": {"crowd with hand-written encoding",
 		plan{Clients: 1000, PerRoom: 50, Rate: 20, World: "packed-crowd"}},
-	"hands": {"one room of 1,000, each with a number that it alone sees; one of them changes at each tick",
+	"hands": {"one room of 1,000, each with a private number; one number changes per tick",
 		plan{Clients: 1000, PerRoom: 1000, World: "hands"}},
-	"shooter": {"30 players and 200 bots in a world of 4,000 x 4,000; each is shown what is within 600",
+	"shooter": {"30 players and 200 bots in a world of 4,000 x 4,000, with a view radius of 600",
 		plan{Clients: 30, PerRoom: 30, Rate: 20, World: "shooter"}},
-	"packed-shooter": {"the same, packed by hand",
+	"packed-shooter": {"shooter with hand-written encoding",
 		plan{Clients: 30, PerRoom: 30, Rate: 20, World: "packed-shooter"}},
-	"manyrooms": {"20,000 rooms of one member, ten rooms a connection, 1 Hz",
+	"stands": {"one room of 1,000 that watch 50 moving bodies as shared state",
+		plan{Clients: 1000, PerRoom: 1000, World: "stands"}},
+	"everybody": {"broadcast, with one input per second from each member",
+		plan{Clients: 1000, PerRoom: 1000, Rate: 1}},
+	"manyrooms": {"20,000 rooms of one member at 1 Hz, ten rooms per connection",
 		plan{Clients: 2000, PerRoom: 1, Seats: 10, Rate: 0, Tick: 1, Size: 64, Joining: 8}},
 }
 
-func scenarioNames() []string {
-	var names []string
-	for name := range scenarios {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	return names
-}
+func scenarioNames() []string { return slices.Sorted(maps.Keys(scenarios)) }
 
-// planned is a scenario with its defaults filled in.
-func planned(name string) (plan, error) {
-	s, ok := scenarios[name]
-	if !ok {
-		return plan{}, fmt.Errorf("scenario %q: want one of %s (%w)", name, strings.Join(scenarioNames(), ", "), errUsage)
-	}
-	p := s.plan
+// planned returns a scenario's plan with its defaults filled in.
+func planned(name string) plan {
+	p := scenarios[name].plan
 	p.Scenario = name
 	for v, def := range map[*int]int{&p.Seats: 1, &p.Tick: 20, &p.Size: 256, &p.Messages: 1, &p.Joining: 32, &p.Sources: 1, &p.Gateways: 1} {
-		if *v == 0 {
-			*v = def
-		}
+		*v = cmp.Or(*v, def)
 	}
 	p.Duration = cmp.Or(p.Duration, 10*time.Second)
-	return p, nil
+	return p
 }

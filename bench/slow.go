@@ -48,11 +48,11 @@ func (r *runner) slow(ctx context.Context, p plan, d time.Duration) (age time.Du
 	var s slowReader
 	c, err := client.Dial(ctx, client.Config{URLs: []string{"ws://" + sys.Addrs[0].String()}, OnEvent: s.event, NetDial: dialSlow})
 	if err != nil {
-		return 0, 0, fmt.Errorf("connect slowly: %w", err)
+		return 0, 0, fmt.Errorf("connect the slow client: %w", err)
 	}
 	defer c.Close()
 	if _, err := c.Join(ctx, wire.ModeJoinOrCreate, "reef", "slow", nil); err != nil {
-		return 0, 0, fmt.Errorf("join slowly: %w", err)
+		return 0, 0, fmt.Errorf("join with the slow client: %w", err)
 	}
 	every := time.NewTicker(20 * time.Millisecond)
 	defer every.Stop()
@@ -67,7 +67,7 @@ func (r *runner) slow(ctx context.Context, p plan, d time.Duration) (age time.Du
 		}
 	}
 	if age == 0 {
-		return 0, 0, errors.New("a slow reader was shown nothing")
+		return 0, 0, errors.New("the slow client received no state")
 	}
 	return age, int(s.cut.Load()), nil
 }

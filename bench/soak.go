@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -84,19 +83,12 @@ func growths(trail []moment) (all []growth) {
 	return all
 }
 
-// growthTable prints what a soak is for.
-func growthTable(w io.Writer, trail []moment) {
-	if all := growths(trail); all != nil {
-		growthGrid(all).write(w)
-	}
-}
-
 func growthGrid(all []growth) grid {
 	return gridOf(all, func(g growth) string { return g.Process + " " + g.What }, []column[growth]{
 		{"first third", "%.1f", func(g growth) float64 { return g.Early }},
 		{"last third", "%.1f", func(g growth) float64 { return g.Late }},
-		{"grew %", "%+.1f", growth.percent},
-		{"low", "%.1f", func(g growth) float64 { return g.Low }},
-		{"top", "%.1f", func(g growth) float64 { return g.Top }},
+		{"growth %", "%+.1f", growth.percent},
+		{"min", "%.1f", func(g growth) float64 { return g.Low }},
+		{"max", "%.1f", func(g growth) float64 { return g.Top }},
 	})
 }

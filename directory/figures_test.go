@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// The figures of docs/design/benchmarks.md:
+// The figures of docs/design/benchmarks-features.md:
 //
 //	LIMPET_FIGURES=1 go test -tags e2e -v -count=1 -run '^TestFigure' ./directory
 //

@@ -77,12 +77,12 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 	}
 }
 
-// figureSources locates each row of the README's performance table in benchmarks.md. The two groups of a pattern
-// capture p50 and p99.
+// figureSources locates each row of the README's performance table in the benchmark results. The two groups of a
+// pattern capture p50 and p99.
 var figureSources = map[string]struct{ pattern, unit string }{
-	"failover after a room host is killed": {`bench/failover -alone[^|]*\| ([\d.]+) s, ([\d.]+) s`, "s"},
-	"reconnect after a gateway is killed":  {`bench/failover -kill gateway[^|]*\| ([\d.]+) s, ([\d.]+) s`, "s"},
-	"pause during a live migration":        {`\| pause [^|]*p50, p99[^|]*\| ([\d.]+), ([\d.]+), [\d.]+ ms`, "ms"},
+	"failover after a room host is killed": {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"reconnect after a gateway is killed":  {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"pause during a live migration":        {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
 	"round trip from client to room":       {`\| p50 \| ([\d.]+) ms .*\n\| p99 \| ([\d.]+) ms`, "ms"},
 }
 
@@ -101,17 +101,18 @@ func checkFigures(readme, benchmarks string) error {
 		}
 		m := regexp.MustCompile(source.pattern).FindStringSubmatch(benchmarks)
 		if m == nil {
-			return fmt.Errorf("%s: benchmarks.md does not match %s", row[1], source.pattern)
+			return fmt.Errorf("%s: the benchmark results do not match %s", row[1], source.pattern)
 		}
 		if p50, p99 := m[1]+" "+source.unit, m[2]+" "+source.unit; row[2] != p50 || row[3] != p99 {
-			return fmt.Errorf("%s: README.md has %s and %s, benchmarks.md has %s and %s", row[1], row[2], row[3], p50, p99)
+			return fmt.Errorf("%s: README.md has %s and %s, the benchmark results have %s and %s", row[1], row[2], row[3], p50, p99)
 		}
 	}
 	return nil
 }
 
 func TestReadmeFiguresMatchBenchmarks(t *testing.T) {
-	readme, benchmarks := readPage(t, "README.md"), readPage(t, "docs/design/benchmarks.md")
+	readme := readPage(t, "README.md")
+	benchmarks := readPage(t, "docs/design/benchmarks-load.md") + readPage(t, "docs/design/benchmarks-recovery.md")
 	if err := checkFigures(readme, benchmarks); err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +125,7 @@ func TestReadmeFiguresMatchBenchmarks(t *testing.T) {
 				t.Errorf("%s: a changed %s in README.md passes", label, name)
 			}
 			if at := source[2+2*i]; checkFigures(readme, benchmarks[:at]+"1"+benchmarks[at:]) == nil {
-				t.Errorf("%s: a changed %s in benchmarks.md passes", label, name)
+				t.Errorf("%s: a changed %s in the benchmark results passes", label, name)
 			}
 		}
 	}

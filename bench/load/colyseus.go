@@ -60,7 +60,7 @@ func (p Colyseus) Take(l *Loop, c *Client, in []byte) (int, error) {
 	case msg[0] == colyseusBytes && len(msg) > 2:
 		l.state(c, &c.seats[0], msg[2:])
 	case msg[0] == colyseusError:
-		return n, fmt.Errorf("join was refused: %q", msg)
+		return n, fmt.Errorf("join rejected: %q", msg)
 	}
 	return n, nil
 }
@@ -73,13 +73,13 @@ func reservation(p []byte) (path string, n int, err error) {
 		return "", 0, nil
 	}
 	if !bytes.HasPrefix(p, []byte("HTTP/1.1 200")) {
-		return "", end + 4, fmt.Errorf("seat asked for: answered %.300q", p)
+		return "", end + 4, fmt.Errorf("reserve a seat: unexpected response %.300q", p)
 	}
 	size := 0
 	for _, line := range bytes.Split(p[:end], []byte("\r\n")) {
 		if name, v, _ := bytes.Cut(line, []byte(":")); bytes.EqualFold(name, []byte("Content-Length")) {
 			if size, err = strconv.Atoi(string(bytes.TrimSpace(v))); err != nil {
-				return "", end + 4, fmt.Errorf("length of the answer: %w", err)
+				return "", end + 4, fmt.Errorf("parse the response length: %w", err)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func reservation(p []byte) (path string, n int, err error) {
 	}
 	var seat struct{ SessionID, RoomID, ProcessID string }
 	if err := json.Unmarshal(p[end+4:n], &seat); err != nil || seat.SessionID == "" {
-		return "", n, fmt.Errorf("seat asked for: answered %.300q", p[end+4:n])
+		return "", n, fmt.Errorf("reserve a seat: unexpected response %.300q", p[end+4:n])
 	}
 	return fmt.Sprintf("/%s/%s?sessionId=%s", seat.ProcessID, seat.RoomID, seat.SessionID), n, nil
 }

@@ -44,7 +44,7 @@ func (l *Loop) connect(c *Client) error {
 func dial(addr netip.AddrPort, from [4]byte) (int, error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return -1, fmt.Errorf("make socket: %w", err)
+		return -1, fmt.Errorf("create socket: %w", err)
 	}
 	syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_NODELAY, 1)
 	if from != [4]byte{} {

@@ -52,7 +52,7 @@ func New(cfg Config) (*Loop, error) {
 	cfg.Seats, cfg.Joining, cfg.Sources = max(1, cfg.Seats), max(1, cfg.Joining), max(1, cfg.Sources)
 	epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("make epoll: %w", err)
+		return nil, fmt.Errorf("create epoll instance: %w", err)
 	}
 	l := &Loop{cfg: cfg, epoll: epoll, stats: newStats(), scratch: make([]byte, 0, 4<<10), buf: make([]byte, 256<<10)}
 	if err := l.openHandshakes(); err != nil {
@@ -78,7 +78,7 @@ func (l *Loop) Join(ctx context.Context) error {
 	l.reported = began
 	for l.joinMore(); l.seats < len(l.clients)*l.cfg.Seats; {
 		if err := l.turn(ctx, 100*time.Millisecond); err != nil {
-			return fmt.Errorf("join (%d of %d are in): %w", l.seats, len(l.clients)*l.cfg.Seats, err)
+			return fmt.Errorf("join (%d of %d have joined): %w", l.seats, len(l.clients)*l.cfg.Seats, err)
 		}
 		l.report(began, false)
 	}
@@ -197,7 +197,7 @@ func (l *Loop) sendDue(now time.Time) {
 // trickle reads far less than comes.
 func (l *Loop) trickle(c *Client) {
 	if n, err := socket.Read(uintptr(c.fd), l.buf[:64]); n == 0 || err != nil && err != syscall.EAGAIN {
-		l.broke(c, errors.New("a slow client was cut"))
+		l.broke(c, errors.New("a slow client was disconnected"))
 	}
 }
 
@@ -236,7 +236,7 @@ func (l *Loop) answer(c *Client, s *Seat, p []byte, now int64) {
 	e, ok := state.Input(p)
 	switch {
 	case !ok:
-		l.failure = errors.New("an answer is malformed")
+		l.failure = errors.New("malformed response")
 		return
 	case e.Number <= s.answer:
 		l.stats.Duplicated++
@@ -276,7 +276,7 @@ func (l *Loop) state(c *Client, s *Seat, p []byte) {
 	}
 	began, seq, echoes, ok := state.Head(p)
 	if !ok {
-		l.failure = errors.New("a state is malformed")
+		l.failure = errors.New("malformed state")
 		return
 	}
 	switch {
@@ -352,7 +352,7 @@ func (l *Loop) turn(ctx context.Context, wait time.Duration) error {
 			continue
 		}
 		if c.deaf && ev.Events&(syscall.EPOLLHUP|syscall.EPOLLERR) != 0 {
-			l.broke(c, errors.New("a slow client was cut"))
+			l.broke(c, errors.New("a slow client was disconnected"))
 			continue
 		}
 		if ev.Events&syscall.EPOLLOUT != 0 {

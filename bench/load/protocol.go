@@ -211,7 +211,7 @@ func (p Limpet) appendJoin(b []byte, c *Client, seat int) []byte {
 func (p Limpet) refused(l *Loop, c *Client, f wire.ErrorFrame) error {
 	l.stats.Refused++
 	if f.Error.Code < 200 || f.Error.Code > 299 || int(f.Ref) > len(c.seats) {
-		return fmt.Errorf("a join was refused: %s: %s", f.Error.Code, f.Text)
+		return fmt.Errorf("join rejected: %s: %s", f.Error.Code, f.Text)
 	}
 	l.send(c, p.appendJoin(l.scratch[:0], c, int(f.Ref)-1))
 	return nil
@@ -234,7 +234,7 @@ func upgraded(c *Client, p []byte) (int, error) {
 		return 0, nil
 	}
 	if !bytes.HasPrefix(p, []byte("HTTP/1.1 101")) {
-		return 0, fmt.Errorf("handshake answered %.40q", p)
+		return 0, fmt.Errorf("unexpected handshake response %.40q", p)
 	}
 	c.upgraded = true
 	return end + 4, nil

@@ -42,7 +42,7 @@ const eventID = -1
 func (l *Loop) openHandshakes() (err error) {
 	h := &l.handshakes
 	if h.event, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
-		return fmt.Errorf("make eventfd: %w", err)
+		return fmt.Errorf("create eventfd: %w", err)
 	}
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	ev := syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: eventID}

@@ -1,31 +1,46 @@
-// Command roomd is the benchmark's room host. Environment variables configure its rooms, and roomd's flags its process.
+// Command roomd is the room host of all benchmarks. Environment variables select and configure its kinds of room, and
+// the usual flags configure the process.
 package main
 
 import (
-	"fmt"
+	"cmp"
+	"log"
 	"os"
 	"strconv"
 
 	"github.com/limpet-games/limpet/bench/rooms"
+	"github.com/limpet-games/limpet/bench/shots"
 	"github.com/limpet-games/limpet/rooms/host"
+	"github.com/limpet-games/limpet/test/programs/roomd/served"
 )
 
 func main() {
-	host.Main(rooms.Kinds(rooms.Options{
-		Tick: number("BENCH_TICK", 20), Size: number("BENCH_SIZE", 256),
-		Messages: number("BENCH_MESSAGES", 1), Reliable: number("BENCH_RELIABLE", 0) != 0,
-	})...)
+	// A host serves one benchmark's kinds only, because each kind adds to its metrics and its gossip.
+	switch set := os.Getenv("BENCH_KINDS"); set {
+	case "":
+		host.Main(rooms.Kinds(rooms.Options{
+			Tick: number("BENCH_TICK", 20), Size: number("BENCH_SIZE", 256),
+			Messages: number("BENCH_MESSAGES", 1), Reliable: number("BENCH_RELIABLE", 0) != 0,
+		})...)
+	case "alarms":
+		host.Main(rooms.Alarms()...)
+	case "messages":
+		host.Main(rooms.Messages()...)
+	case "rows":
+		host.Main(rooms.Rows()...)
+	case "shots":
+		host.Main(shots.Kind())
+	case "e2e":
+		host.Main(served.Kinds()...)
+	default:
+		log.Fatalf("BENCH_KINDS=%q: want alarms, messages, rows, shots or e2e", set)
+	}
 }
 
-func number(name string, def int) int {
-	v := os.Getenv(name)
-	if v == "" {
-		return def
-	}
-	n, err := strconv.Atoi(v)
+func number(name string, otherwise int) int {
+	n, err := strconv.Atoi(cmp.Or(os.Getenv(name), strconv.Itoa(otherwise)))
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "roomd: %s=%q: want a whole number\n", name, v)
-		os.Exit(2)
+		log.Fatalf("%s: %v", name, err)
 	}
 	return n
 }

@@ -59,7 +59,7 @@ func Move() (length int, err error) {
 		length = len(wire.State{Handle: 1, Version: 1, Body: s.Changes()}.Append(nil))
 	}
 	if table.Drops != 4 {
-		return 0, fmt.Errorf("play a board: %d discs lie there, not 4", table.Drops)
+		return 0, fmt.Errorf("play a board: got %d discs, want 4", table.Drops)
 	}
 	return length, nil
 }

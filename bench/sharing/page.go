@@ -3,8 +3,6 @@
 package sharing
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -80,11 +78,10 @@ func node(ctx context.Context, args ...string) (c Cost, err error) {
 	return c, json.Unmarshal(out, &c)
 }
 
-// Install puts the newest @colyseus/schema and what makes a page's files small
-// into dir, and returns the former's version.
+// Install installs the latest @colyseus/schema in dir, and returns its version.
 func Install(ctx context.Context, top, dir string) (version string, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("make directory for npm: %w", err)
+		return "", fmt.Errorf("create directory for npm: %w", err)
 	}
 	script, err := os.ReadFile(filepath.Join(top, "bench/sharing/schema.mjs"))
 	if err != nil {
@@ -93,8 +90,7 @@ func Install(ctx context.Context, top, dir string) (version string, err error) {
 	if err := os.WriteFile(filepath.Join(dir, "schema.mjs"), script, 0o644); err != nil {
 		return "", err
 	}
-	cmd := exec.CommandContext(ctx, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", dir,
-		"@colyseus/schema@latest", "esbuild@0.25")
+	cmd := exec.CommandContext(ctx, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", dir, "@colyseus/schema@latest")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("install @colyseus/schema: %w\n%s", err, out)
 	}
@@ -103,28 +99,6 @@ func Install(ctx context.Context, top, dir string) (version string, err error) {
 		return "", err
 	}
 	var p struct{ Version string }
-	return p.Version, json.Unmarshal(raw, &p)
-}
-
-// ClientWithout is how large the page's client was before it knew of shared state,
-// at commit de6e844, by the measure of ClientSize.
-const ClientWithout = 12889
-
-// ClientSize is how many bytes a page loads for the client: in one file, without
-// what only people need, and compressed.
-func ClientSize(ctx context.Context, top, dir string) (int, error) {
-	cmd := exec.CommandContext(ctx, filepath.Join(dir, "node_modules/.bin/esbuild"), filepath.Join(top, "web/client/limpet.js"),
-		"--bundle", "--minify", "--format=esm", "--log-level=error")
-	out, err := cmd.Output()
-	if err != nil {
-		return 0, fmt.Errorf("bundle the client: %w", err)
-	}
-	var size bytes.Buffer
-	z, err := gzip.NewWriterLevel(&size, gzip.BestCompression)
-	if err != nil {
-		return 0, err
-	}
-	_, err = z.Write(out)
-	err = firstOf(err, z.Close())
-	return size.Len(), err
+	err = json.Unmarshal(raw, &p)
+	return p.Version, err
 }

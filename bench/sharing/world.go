@@ -5,6 +5,7 @@
 package sharing
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -101,16 +102,7 @@ func measure(n int, tick func() (bytes int)) (Cost, error) {
 	return Cost{
 		US: (is.CPU - was.CPU).Seconds() * 1e6 / per, Bytes: float64(bytes) / per,
 		Allocs: math.Floor(float64(after.Mallocs-before.Mallocs) / per), // the runtime's own are fewer than ticks
-	}, firstOf(err, err2)
-}
-
-func firstOf(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	}, cmp.Or(err, err2)
 }
 
 func shadow(view any) (*statesync.Shadow, error) {
@@ -134,10 +126,10 @@ func All(n, ticks int, moving bool) (Cost, error) {
 		if moving {
 			w.move()
 		}
-		failed = firstOf(failed, s.Compare(view))
+		failed = cmp.Or(failed, s.Compare(view))
 		return len(s.Changes())
 	})
-	return c, firstOf(failed, err)
+	return c, cmp.Or(failed, err)
 }
 
 // Reach is how far clients see in Near.
@@ -158,7 +150,7 @@ func Near(n, clients, ticks int) (Cost, error) {
 	var failed error
 	c, err := measure(ticks, func() (bytes int) {
 		w.move()
-		failed = firstOf(failed, s.Compare(view))
+		failed = cmp.Or(failed, s.Compare(view))
 		for i := range members {
 			eye := w.all[i]
 			buf = s.AppendAlone(buf[:0], &members[i], statesync.Eye{X: eye.X, Y: eye.Y, Reach: Reach})
@@ -166,5 +158,5 @@ func Near(n, clients, ticks int) (Cost, error) {
 		}
 		return bytes
 	})
-	return c, firstOf(failed, err)
+	return c, cmp.Or(failed, err)
 }

@@ -21,7 +21,7 @@ func certificate(dir string) (cert, key string, err error) {
 	cert, key = dir+"/cert.pem", dir+"/key.pem"
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return "", "", fmt.Errorf("make key: %w", err)
+		return "", "", fmt.Errorf("generate key: %w", err)
 	}
 	about := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "bench"}, DNSNames: []string{"bench"},
@@ -29,7 +29,7 @@ func certificate(dir string) (cert, key string, err error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, about, about, &k.PublicKey, k)
 	if err != nil {
-		return "", "", fmt.Errorf("make certificate: %w", err)
+		return "", "", fmt.Errorf("create certificate: %w", err)
 	}
 	raw, err := x509.MarshalPKCS8PrivateKey(k)
 	if err != nil {

@@ -46,7 +46,7 @@ func start(dir, name string, cpu int, env []string, argv ...string) (*Process, e
 	p := &Process{Name: name, done: make(chan struct{}), log: dir + "/" + name + ".log"}
 	out, err := os.Create(p.log)
 	if err != nil {
-		return nil, fmt.Errorf("make log of %s: %w", name, err)
+		return nil, fmt.Errorf("create log of %s: %w", name, err)
 	}
 	defer out.Close()
 	p.cmd = exec.Command(argv[0], argv[1:]...)
@@ -80,7 +80,7 @@ func (p *Process) await(ctx context.Context, try func() error) error {
 		select {
 		case <-p.done:
 			tail, _ := os.ReadFile(p.log)
-			return fmt.Errorf("%s ended: %s", p.Name, tail[max(0, len(tail)-600):])
+			return fmt.Errorf("%s exited: %s", p.Name, tail[max(0, len(tail)-600):])
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not ready (log in %s): %w", p.Name, p.log, last)
 		case <-time.After(20 * time.Millisecond):
@@ -141,15 +141,15 @@ func (p *Process) Usage() (Usage, error) {
 	if err != nil || p.Ops == "" {
 		return u, err
 	}
-	if u.Metrics, err = scrape("http://" + p.Ops + "/metrics"); err != nil {
+	if u.Metrics, err = Scrape("http://" + p.Ops + "/metrics"); err != nil {
 		return u, err
 	}
 	u.Allocs, err = readAllocs("http://" + p.Ops + "/debug/pprof/allocs?debug=1")
 	return u, err
 }
 
-// CPU is the CPU time that the process has used so far.
-func (p *Process) CPU() (time.Duration, error) { return CPUTime(p.cmd.Process.Pid) }
+// Pid returns the process ID.
+func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
 // CPUTime is the user and system time of a process, of all its threads that are
 // and were. Its clock (clock_getcpuclockid(3)) counts nanoseconds, where
@@ -191,7 +191,8 @@ func kib(status []byte, name string) uint64 {
 // plain asks for no compression: what gzip holds would be counted as members' memory.
 var plain = http.Client{Transport: &http.Transport{DisableCompression: true}}
 
-func scrape(url string) (Metrics, error) {
+// Scrape reads the metrics at a URL.
+func Scrape(url string) (Metrics, error) {
 	resp, err := plain.Get(url)
 	if err != nil {
 		return nil, fmt.Errorf("read metrics: %w", err)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,9 @@ import (
 
 	"github.com/limpet-games/limpet/bench/load"
 )
+
+// colyseus is the one baseline from elsewhere: bench/colyseus has its rooms, and npm the rest.
+const colyseus = "colyseus"
 
 // Params say what a system is started for.
 type Params struct {
@@ -55,7 +59,7 @@ func (s *System) Stop() {
 // Names are the systems that Start knows and that need nothing from elsewhere;
 // the first is Limpet. Colyseus is known too: it comes from npm.
 func Names() []string {
-	names := []string{"limpet", "gorilla", "rawgo"}
+	names := []string{"limpet", "gorilla"}
 	if compiler() != "" {
 		names = append(names, "rawc")
 	}
@@ -80,65 +84,78 @@ func Module(ctx context.Context) (string, error) {
 	return strings.TrimSpace(string(root)), nil
 }
 
-// Build compiles the systems' programs into dir, but for those that are there.
+// Build puts the systems' programs into dir, unless they are already there. The system "limpet@COMMIT" is the gateway
+// and the room host of that commit.
 func Build(ctx context.Context, dir string, names ...string) error {
 	top, err := Module(ctx)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make directory for programs: %w", err)
-	}
 	for _, name := range names {
-		if built(dir, name) {
-			continue
-		}
-		if name == colyseus {
-			if err := installColyseus(ctx, top, dir); err != nil {
-				return err
-			}
-			continue
-		}
-		var cmds [][]string
-		goBuild := []string{"go", "build", "-o", dir + "/"}
-		switch name {
-		case "limpet":
-			cmds = [][]string{append(goBuild, "./cmd/gatewayd", "./bench/roomd")}
-		case "gorilla", "rawgo":
-			cmds = [][]string{append(goBuild, "./bench/baselines/"+name)}
-		case "rawc":
-			cmds = [][]string{{compiler(), "-O2", "-Wall", "-o", dir + "/rawc", filepath.Join(top, "bench/baselines/rawc/rawc.c")}}
-		default:
-			return fmt.Errorf("system %q: want one of %s", name, strings.Join(append(Names(), colyseus), ", "))
-		}
-		for _, argv := range cmds {
-			cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-			cmd.Dir, cmd.Env = top, append(os.Environ(), "CGO_ENABLED=0")
-			if out, err := cmd.CombinedOutput(); err != nil {
-				return fmt.Errorf("build %s: %w\n%s", name, err, out)
-			}
+		if err := build(ctx, top, programs(dir, name), name); err != nil {
+			return fmt.Errorf("build %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// built reports whether a system's programs are there.
-func built(dir, name string) bool {
-	// What is made last; npm writes its own lock file once all else is in place.
-	program := map[string]string{"limpet": "roomd", colyseus: colyseus + "/node_modules/.package-lock.json"}[name]
-	_, err := os.Stat(filepath.Join(dir, cmp.Or(program, name)))
-	return err == nil
+// programs returns the directory of a system's programs.
+func programs(dir, name string) string {
+	if strings.HasPrefix(name, "limpet@") {
+		return filepath.Join(dir, url.PathEscape(name))
+	}
+	return dir
+}
+
+func build(ctx context.Context, top, dir, name string) error {
+	result := name // the file that is written last
+	var cmds [][]string
+	switch commit, earlier := strings.CutPrefix(name, "limpet@"); {
+	case name == "limpet":
+		result, cmds = "roomd", [][]string{{"go", "build", "-o", dir + "/", "./cmd/gatewayd", "./bench/roomd"}}
+	case earlier:
+		result, cmds = "roomd", [][]string{
+			{"git", "archive", "--prefix=src/", "-o", dir + "/src.tar", "--end-of-options", commit},
+			{"tar", "-xf", dir + "/src.tar", "-C", dir},
+			{"go", "build", "-C", dir + "/src", "-buildvcs=false", "-o", dir + "/", "./cmd/gatewayd", "./bench/roomd"},
+		}
+	case name == "gorilla":
+		cmds = [][]string{{"go", "build", "-o", dir + "/", "./bench/baselines/gorilla"}}
+	case name == "rawc":
+		cmds = [][]string{{cmp.Or(compiler(), "cc"), "-O2", "-Wall", "-o", dir + "/rawc", "bench/baselines/rawc/rawc.c"}}
+	case name == colyseus:
+		result, cmds = "colyseus/node_modules/.package-lock.json", [][]string{
+			{"cp", "-R", "bench/colyseus", dir},
+			{"npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", dir + "/colyseus"},
+		}
+	default:
+		return fmt.Errorf("unknown system: want %s, colyseus or limpet@COMMIT", strings.Join(Names(), ", "))
+	}
+	if _, err := os.Stat(filepath.Join(dir, result)); err == nil {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	for _, argv := range cmds {
+		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+		cmd.Dir, cmd.Env = top, append(os.Environ(), "CGO_ENABLED=0")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", argv[0], err, out)
+		}
+	}
+	return nil
 }
 
 // Start runs a system and waits until it takes clients.
 func Start(ctx context.Context, name string, p Params) (*System, error) {
-	dir, err := os.MkdirTemp(p.Dir, name+"-")
+	dir, err := os.MkdirTemp(p.Dir, "run-")
 	if err != nil {
-		return nil, fmt.Errorf("make directory: %w", err)
+		return nil, fmt.Errorf("create directory: %w", err)
 	}
-	p.Dir = dir
+	p.Dir, p.Binaries = dir, programs(p.Binaries, name)
 	s := &System{Name: name}
-	if name == "limpet" {
+	if strings.HasPrefix(name, "limpet") {
 		err = s.startLimpet(ctx, p)
 	} else {
 		err = s.startBaseline(ctx, p)
@@ -176,7 +193,7 @@ func (s *System) startBaseline(ctx context.Context, p Params) error {
 	}
 	if p.TLS {
 		if s.Name != "gorilla" {
-			return errors.New("speaks no TLS")
+			return errors.New("TLS is not supported")
 		}
 		cert, key, err := certificate(p.Dir)
 		if err != nil {

@@ -160,7 +160,7 @@ func TestQueriesAgreeWithTheRoomsOwnRecords(t *testing.T) {
 	if err := judge(a, left); err != nil {
 		t.Errorf("with %s paused: %v", paused.Name, err)
 	}
-	if took > within+300*time.Millisecond { // the machine may be busy; go run ./bench/queries measures
+	if took > within+300*time.Millisecond { // the machine may be busy; go run ./bench queries measures
 		t.Errorf("answered after %s, the deadline was %s", took, within)
 	}
 	h := a.Hosts

@@ -1,6 +1,6 @@
 /* A baseline, the floor: raw TCP in one loop over epoll, one write for each
- * client and message. The same protocol as rawgo: messages behind a u16 length,
- * of which a client's first names its room; integers are big-endian. */
+ * client and message. Each message has a u16 length prefix,
+ * and a client's first message names its room; integers are big-endian. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <endian.h>

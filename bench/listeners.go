@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,8 +20,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// listener is a client that only listens. It takes no more than it must of the processors that the cluster needs: once it
-// has joined, one loop looks at when something comes for any of them, and not at what.
+// listener is a client that only records the gaps between arrivals. After the join, one loop polls all listeners and
+// parses nothing, which leaves the CPUs to the cluster.
 type listener struct {
 	socket  atomic.Int32 // its descriptor, 0 until it has joined
 	last    time.Time    // of something that came; only for hear
@@ -40,15 +39,15 @@ type listeners struct {
 }
 
 const (
-	perRoom   = 50
-	pingEvery = 5 * time.Second
+	listenersPerRoom = 50
+	pingEvery        = 5 * time.Second
 )
 
 // listen has clients join rooms of fifty at a gateway.
 func listen(ctx context.Context, url string, kind rooms.Kind, clients int) (*listeners, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("make epoll: %w", err)
+		return nil, fmt.Errorf("create epoll instance: %w", err)
 	}
 	l := &listeners{all: make([]listener, clients), kind: kind, epoll: epoll}
 	l.done.Go(l.ping)
@@ -75,14 +74,14 @@ func (l *listeners) join(ctx context.Context, url string, i int) error {
 	instance := wire.Instance{byte(i), byte(i >> 8), byte(i >> 16), 1}
 	err = errors.Join(
 		ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: instance}.Append(nil)),
-		ws.WriteMessage(websocket.BinaryMessage, wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: l.kind.Name, Name: fmt.Sprint("room-", i/perRoom)}.Append(nil)))
+		ws.WriteMessage(websocket.BinaryMessage, wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: l.kind.Name, Name: fmt.Sprint("room-", i/listenersPerRoom)}.Append(nil)))
 	for err == nil {
 		var b []byte
 		if _, b, err = ws.ReadMessage(); err == nil && wire.TypeOf(b) == wire.TypeJoined {
 			return l.watch(ws.NetConn().(*net.TCPConn), i)
 		}
 		if wire.TypeOf(b) == wire.TypeError {
-			err = fmt.Errorf("refused: %q", b)
+			err = fmt.Errorf("rejected: %q", b)
 		}
 	}
 	return err
@@ -114,7 +113,7 @@ func (l *listeners) hear() {
 			fd := int(c.socket.Load())
 			if got, err := socket.Read(uintptr(fd), buf); got <= 0 && err != unix.EAGAIN {
 				l.closed.Add(1)
-				unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, fd, nil)
+				_ = unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, fd, nil) // the run has already failed
 			} else if gap := int64(now.Sub(c.last)); !c.last.IsZero() && gap > c.longest.Load() {
 				c.longest.Store(gap)
 			}
@@ -133,26 +132,18 @@ func (l *listeners) ping() {
 				time.Sleep(pingEvery / 100)
 			}
 			if fd := l.all[i].socket.Load(); fd != 0 {
-				socket.Write(uintptr(fd), frame) // hear notices one that is closed
+				_, _ = socket.Write(uintptr(fd), frame) // hear notices one that is closed
 			}
 		}
 	}
 }
 
-// mark forgets the gaps so far.
-func (l *listeners) mark() {
-	for i := range l.all {
-		l.all[i].longest.Store(0)
-	}
-}
-
-// pauses returns each client's longest gap since the mark, less the usual one, in order.
-func (l *listeners) pauses() []time.Duration {
+// takePauses returns each client's longest gap since the previous call, less the tick interval.
+func (l *listeners) takePauses() []time.Duration {
 	all, usual := make([]time.Duration, len(l.all)), time.Second/time.Duration(l.kind.TickRate)
 	for i := range l.all {
-		all[i] = max(0, time.Duration(l.all[i].longest.Load())-usual)
+		all[i] = max(0, time.Duration(l.all[i].longest.Swap(0))-usual)
 	}
-	slices.Sort(all)
 	return all
 }
 
