@@ -41,7 +41,7 @@ func TestScriptedStoreRejectsClaims(t *testing.T) {
 		want("after the repair", false)
 
 		for message, lines := range map[string]int{"failed to claim room": 2, "store rejects claims": 1, "store grants claims again": 1} {
-			if n := strings.Count(s.history.String(), `"message":"`+message); n != lines {
+			if n := strings.Count(s.String(), `"message":"`+message); n != lines {
 				s.t.Errorf("%q is logged %d times, want %d", message, n, lines)
 			}
 		}
