@@ -10,8 +10,6 @@ linters:
   default: standard
   exclusions:
     presets: [std-error-handling]
-    rules:
-      - { path: ^test/compat/, text: ^SA1019 } # these programs use what was deprecated after them
 
 issues:
   new-from-rev: 9263de48

@@ -36,7 +36,7 @@ help:
 	@echo "make test           $(QUICK); one suite alone: make test-js"
 	@echo "make test-all       the same, then make test-rest: $(REST)"
 	@echo "make lint           gofmt, golangci-lint, actionlint, ESLint and the TypeScript compiler"
-	@echo "make apidiff        check that the public Go packages are compatible with the last release"
+	@echo "make apidiff        check that the public Go packages are compatible with every release"
 	@echo "make govulncheck    check the dependencies for known vulnerabilities; needs the Internet"
 	@echo "make test-wine      the Windows build under Wine: play a game, reload it and kill a host"
 	@echo "make soak           the long tests: an hour or more"
@@ -95,7 +95,7 @@ PROCESSES = /test/integration|/test/e2e|/bench/smoke
 
 # What make test leaves to test-long: the limpet command with its bundler, the benchmark and the tools of other
 # suites, which take long to compile; tests that need a browser; and the JavaScript client's hour of play.
-LEFT_OUT = /(cmd/limpet|internal/cli|bench|test/(compat|e2e|harness|programs))(/|$$)
+LEFT_OUT = /(cmd/limpet|internal/cli|bench|test/(released|e2e|harness|programs))(/|$$)
 MAIN_PACKAGES = go list -e -find -tags=integration ./... | grep -Ev '$(LEFT_OUT)'
 OTHER_PACKAGES = go list -e -find -tags=integration ./... | grep -E '$(LEFT_OUT)'
 BROWSER_TESTS = ^TestBrowserPlaysTheDemo$$

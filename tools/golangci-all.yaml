@@ -14,7 +14,6 @@ linters:
     rules:
       - { path: '\.go$', linters: [errcheck, ineffassign] }
       - { linters: [staticcheck], text: ^(QF|ST1023) }
-      - { path: ^test/compat/, text: ^SA1019 } # these programs use what was deprecated after them
       - { path: ^internal/state/schema/json_test\.go$, text: ^SA5008 } # tests malformed tags
 
 issues:
