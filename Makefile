@@ -14,7 +14,7 @@ export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/p
 # The suites of make test, and those that make test-all adds. They run one after the other: no
 # compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = long lint mutations race realtime sim e2e browser fuzz bench hostile network systems valkey
+REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey
 NETWORK = faults redis partition
 SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine)
 # Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
@@ -171,6 +171,9 @@ test-race: setup-quick
 test-sim:
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-$${SEED:-random}} $(GOTEST) -count=1 -skip=^TestScripted ./test/sim
 	test/sim-directory
+
+test-releases: setup-quick
+	test/releases
 
 test-fuzz:
 	test/fuzz
