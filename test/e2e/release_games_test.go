@@ -15,7 +15,7 @@ import (
 )
 
 // playGames makes a module of the release's sample games, as somebody who wrote them would have it, and takes this
-// build's packages for it: its tests pass, and the release's page plays with its host.
+// build's packages for it: the release's page plays with its host. test/releases runs their tests.
 func (r release) playGames(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // it compiles a lot
 	defer cancel()
@@ -42,7 +42,7 @@ func (r release) playGames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, args := range [][]string{{"mod", "init", games}, {"work", "init", ".", root}, {"test", "-vet=off", "./..."}} {
+	for _, args := range [][]string{{"mod", "init", games}, {"work", "init", ".", root}} {
 		goRun(ctx, t, dir, args...)
 	}
 	url := startDev(ctx, t, dir, "--roomd", ".", "--pages", filepath.Join(r.dir, "web/demo"))

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -28,8 +27,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// The workloads of this file stay within what the release promises, however slow the machine is: no player returns to a
-// room, and no bank gets as many keys as the release remembers.
+// keysPerBank is the number of entries in a bank, so that an audit stays small however long the test runs.
 const keysPerBank = 200
 
 // caravan is the backend, the toll service and the players of test/programs/caravan.
@@ -179,9 +177,8 @@ func (c *caravan) closer(name string) *workload {
 	return &workload{name: name, byTask: true, step: func(n int) error {
 		room := fmt.Sprintf("%s-%d", name, n)
 		c.openBank(room)
-		// The release answers a retry with 404. The audit shows whether the room got the command.
 		status, answer := c.post("/rooms/bank/"+room+"/commands", "close", "close")
-		if status != http.StatusOK && status != http.StatusNotFound {
+		if status != http.StatusOK {
 			return fmt.Errorf("close: %d %s", status, answer)
 		}
 		return nil
@@ -226,24 +223,10 @@ func (c *caravan) tellBusyBank(from, to int) {
 	}
 }
 
-// builtCaravan builds test/programs/caravan against the release.
-func (r release) builtCaravan(t *testing.T) string {
-	t.Helper()
-	if err := os.CopyFS(filepath.Join(r.dir, "caravan"), os.DirFS("../programs/caravan")); err != nil {
-		t.Fatal(err)
-	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", "bin/", "./caravan")
-	build.Dir = r.dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build against the release: %v\n%s", err, out)
-	}
-	return filepath.Join(r.dir, "bin", "caravan")
-}
-
 // rollInFlight rolls a cluster from the release to this build and back, while transfers, tasks and commands are in
 // flight. Each takes effect exactly once.
-func (r release) rollInFlight(t *testing.T, old string) {
-	r.roomd = old
+func (r release) rollInFlight(t *testing.T) {
+	r.roomd = r.program("caravan")
 	next := release{roomd: program(t, "test/programs/caravan"), gatewayd: program(t, "cmd/gatewayd")}
 	dir := t.TempDir()
 	roomd, gatewayd := filepath.Join(dir, "roomd"), filepath.Join(dir, "gatewayd")
@@ -308,6 +291,7 @@ func (r release) rollInFlight(t *testing.T, old string) {
 	c.tellBusyBank(0, 700)
 	c.tellBusyBank(0, 10) // from the archive
 	roll(r)
+	c.tellBusyBank(0, 10)
 	c.tellBusyBank(700-keysPerBank, 701)
 
 	stopped.Store(true)

@@ -22,12 +22,20 @@ import (
 	"github.com/limpet-games/limpet/test/harness/load"
 )
 
-// Commits of releases. Programs, clients and stored rooms of the last go together with those of this build, and so do
-// clients and games of the first.
-const (
-	firstRelease = "d1e71f6"
-	lastRelease  = "9263de48"
-)
+// releaseCommits returns the commits of all releases, oldest first.
+func releaseCommits(t *testing.T) (commits []string) {
+	t.Helper()
+	list, err := os.ReadFile("../released/releases.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(list)) {
+		if fields := strings.Fields(line); len(fields) == 2 && fields[0] != "#" {
+			commits = append(commits, fields[1])
+		}
+	}
+	return commits
+}
 
 // release is a tree of the repository, with programs that it has.
 type release struct{ dir, roomd, gatewayd string }
@@ -48,11 +56,19 @@ func sourcesOf(t *testing.T, commit string) release {
 	return r
 }
 
+// upgradedHosts are the programs of test/programs that are built from both the last release and this tree.
+var upgradedHosts = []string{"roomd", "caravan", "coins", "quay", "tower"}
+
+func (r release) program(name string) string { return filepath.Join(r.dir, "bin", name) }
+
 // built returns the release with its programs.
 func (r release) built(t *testing.T) release {
 	t.Helper()
-	r.roomd, r.gatewayd = filepath.Join(r.dir, "bin", "roomd"), filepath.Join(r.dir, "bin", "gatewayd")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", "bin/", "./e2e/roomd", "./cmd/gatewayd", "./cmd/limpet")
+	r.roomd, r.gatewayd = r.program("roomd"), r.program("gatewayd")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", "bin/", "./cmd/gatewayd", "./cmd/limpet")
+	for _, name := range upgradedHosts {
+		build.Args = append(build.Args, "./test/programs/"+name)
+	}
 	build.Dir = r.dir
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the release: %v\n%s", err, out)
@@ -123,7 +139,7 @@ func (r release) mix(ctx context.Context, t *testing.T, first, other release, cl
 		t.Errorf("JavaScript clients: %v\n%s", err, out)
 	}
 	for i, url := range urls {
-		join := exec.CommandContext(ctx, filepath.Join(r.dir, "bin", "limpet"), "join", "tally/go", "--gateway", url)
+		join := exec.CommandContext(ctx, r.program("limpet"), "join", "tally/go", "--gateway", url)
 		join.Stdin = strings.NewReader("play\nplay\n")
 		out, err := join.Output()
 		if n := events(t, out); err != nil || n["joined"] != 1 || n["message"] != 2 || n["left"] != 1 || n["error"] != 0 {
@@ -163,21 +179,23 @@ func (r release) keepsFrames(t *testing.T) {
 // TestRelease builds the last release, and has what belongs to it go together with what belongs to this build.
 func TestRelease(t *testing.T) {
 	// Not parallel: it compiles, which would slow the tests that watch the clock.
-	first, last := sourcesOf(t, firstRelease), sourcesOf(t, lastRelease).built(t)
-	t.Run("first frames", first.keepsFrames)
-	t.Run("frames", last.keepsFrames)
+	var all []release
+	for _, commit := range releaseCommits(t) {
+		all = append(all, sourcesOf(t, commit))
+		t.Run("frames of "+commit[:8], all[len(all)-1].keepsFrames)
+	}
+	first, last := all[0], all[len(all)-1].built(t)
 	t.Run("games", first.playGames)
 
 	// The rest run side by side, once everything is compiled.
-	caravan, coins, tower := last.builtCaravan(t), last.predecessor(t, "coins"), last.predecessor(t, "tower")
-	for _, name := range []string{"caravan", "coins", "quay", "tower"} {
+	for _, name := range upgradedHosts {
 		program(t, "test/programs/"+name)
 	}
-	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t, caravan) })
+	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t) })
 	t.Run("roll", func(t *testing.T) { t.Parallel(); last.roll(t, first) })
-	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t, coins) })
+	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t) })
 	t.Run("transfers", func(t *testing.T) { t.Parallel(); last.transfersBeside(t) })
-	t.Run("spectators and alarms", func(t *testing.T) { t.Parallel(); last.rollTower(t, tower) })
+	t.Run("spectators and alarms", func(t *testing.T) { t.Parallel(); last.rollTower(t) })
 }
 
 // roll rolls a cluster of the last release to this build, and back, under players of both

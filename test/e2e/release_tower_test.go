@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,16 +43,15 @@ func enterTower(ctx context.Context, t *testing.T, url string, mode wire.Mode) (
 	return tc, err
 }
 
-// rollTower rolls a game with spectators and alarms back to the release, and forward again. Meanwhile players play on,
-// new spectators are refused, and an earlier one and an alarm wait.
-func (r release) rollTower(t *testing.T, old string) {
-	next := program(t, "test/programs/tower")
+// rollTower rolls a game with spectators and alarms from the release to this build, and back. Each build fires an alarm
+// that the other has set, and keeps the spectators on the gateways of both.
+func (r release) rollTower(t *testing.T) {
+	old, next := r.program("tower"), program(t, "test/programs/tower")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	dir := cmp.Or(os.Getenv("LIMPET_E2E_LOGS"), t.TempDir())
 	cl, err := cluster.Start(t.Context(), cluster.Config{
-		Dir: dir, Roomd: next, Gatewayd: program(t, "cmd/gatewayd"), Hosts: 1, Gateways: 2, Log: t.Output(),
-		Host: []string{"--log-level", "debug"},
+		Dir: dir, Roomd: old, Gatewayd: program(t, "cmd/gatewayd"), Hosts: 1, Gateways: 2, Log: t.Output(),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -73,54 +73,38 @@ func (r release) rollTower(t *testing.T, old string) {
 		}
 		return tc
 	}
-	refused := func(url string) {
-		t.Helper()
-		_, err := enterTower(ctx, t, url, wire.ModeSpectate)
-		if e, ok := errors.AsType[*wire.Error](err); !ok || !strings.Contains(e.Text, "spectators") {
-			t.Errorf("a spectator got %v, want an error about spectators", err)
-		}
-	}
 	player := enter(oldGateway, wire.ModeJoinOrCreate)
-	play := func(text string, to *towerClient) {
+	spectators := []*towerClient{enter(newGateway, wire.ModeSpectate), enter(oldGateway, wire.ModeSpectate)}
+	play := func(text string) {
 		t.Helper()
-		if _, err := player.Send([]byte(text)); err != nil {
-			t.Fatal(err)
-		}
-		wait.Until(t, "the message "+text, func() bool { return to.latest.Load() == text })
-		if err := player.Settle(ctx); err != nil {
-			t.Fatal(err)
-		}
+		wait.Until(t, "the message "+text, func() bool { // a spectator misses what is sent before it is back
+			if _, err := player.Send([]byte(text)); err != nil {
+				t.Fatal(err)
+			}
+			if err := player.Settle(ctx); err != nil {
+				t.Fatal(err)
+			}
+			return spectators[0].latest.Load() == text && spectators[1].latest.Load() == text
+		})
 	}
-	logged := func(text string) func() bool {
-		return func() bool {
+	play("first")
+	for i, to := range []string{next, old} {
+		name := fmt.Sprint("bell-", i)
+		if err := errors.Join(cl.Create(ctx, "tower/"+name), cl.Command(ctx, "tower/"+name, 4000, nil)); err != nil {
+			t.Fatal(err)
+		}
+		replace(host, to)
+		play(name)
+		wait.Until(t, "the alarm, without a visit to its room", func() bool {
 			log, _ := os.ReadFile(filepath.Join(dir, host.Name+".log"))
-			return strings.Contains(string(log), text)
+			return strings.Contains(string(log), "the alarm of "+name+" fired")
+		})
+		var show, bell struct{ Joins, Alarms int }
+		if err := errors.Join(cl.Command(ctx, "tower/show", 0, &show), cl.Command(ctx, "tower/"+name, 0, &bell)); err != nil {
+			t.Fatal(err)
 		}
-	}
-	refused(oldGateway)
-	spectator := enter(newGateway, wire.ModeSpectate)
-	play("first", spectator)
-	if err := errors.Join(cl.Create(ctx, "tower/bell"), cl.Command(ctx, "tower/bell", 4000, nil)); err != nil {
-		t.Fatal(err)
-	}
-
-	replace(host, old)
-	play("second", player)
-	refused(newGateway)
-	wait.Until(t, "the old host's attempt to start the alarm's room", logged("a room with tasks does not start here"))
-
-	replace(host, next)
-	wait.Until(t, "the alarm, without a visit to its room", logged("the alarm of bell fired"))
-	play("third", enter(newGateway, wire.ModeSpectate))
-	wait.Until(t, "the first spectator's return", func() bool {
-		play("again", player)
-		return spectator.latest.Load() == "again"
-	})
-	var show, bell struct{ Joins, Alarms int }
-	if err := errors.Join(cl.Command(ctx, "tower/show", 0, &show), cl.Command(ctx, "tower/bell", 0, &bell)); err != nil {
-		t.Fatal(err)
-	}
-	if show.Joins != 1 || bell.Alarms != 1 {
-		t.Errorf("got %d joins and %d alarms, want one of each", show.Joins, bell.Alarms)
+		if show.Joins != 1 || bell.Alarms != 1 {
+			t.Errorf("got %d joins and %d alarms, want one of each", show.Joins, bell.Alarms)
+		}
 	}
 }

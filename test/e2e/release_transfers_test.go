@@ -14,22 +14,22 @@ import (
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// transfersBeside has JavaScript clients follow rooms.Transfer through the release's gateway. One of the hosts runs the
-// release too: it owns a part of the directory, and a transfer to one of its rooms must fail.
+// transfersBeside has JavaScript clients follow rooms.Transfer through the release's gateway. One of the two hosts runs
+// the release too.
 func (r release) transfersBeside(t *testing.T) {
 	quay := program(t, "test/programs/quay")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cl, err := cluster.Start(t.Context(), cluster.Config{
-		Dir: cmp.Or(os.Getenv("LIMPET_E2E_LOGS"), t.TempDir()), Roomd: quay, Gatewayd: r.gatewayd, Hosts: 3, Gateways: 1, Log: t.Output(),
+		Dir: cmp.Or(os.Getenv("LIMPET_E2E_LOGS"), t.TempDir()), Roomd: quay, Gatewayd: r.gatewayd, Hosts: 2, Gateways: 1, Log: t.Output(),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cl.Stop() })
-	old := met(ctx, t, cl).Hosts[2]
+	old := met(ctx, t, cl).Hosts[1]
 	old.Signal(syscall.SIGTERM)
-	old.Change(r.roomd)
+	old.Change(r.program("quay"))
 	startAgain(ctx, t, old)
 	players := exec.CommandContext(ctx, "node", append([]string{"clients/quay.mjs"}, met(ctx, t, cl).URLs()...)...)
 	if out, err := players.CombinedOutput(); err != nil {

@@ -15,7 +15,6 @@ async function join() {
   return { room, unread }
 }
 const players = [await join(), await join()]
-let last = '' // message
 
 /** Sends inputs, and checks each player's next messages and room. */
 async function step(inputs, messages, id) {
@@ -23,16 +22,13 @@ async function step(inputs, messages, id) {
   for (const input of inputs) players[0].room.send(input)
   for (const { room, unread } of players) {
     while (unread.length < messages.length) await sleep(10)
-    for (const want of messages) assert.match(last = unread.shift(), want)
+    for (const want of messages) assert.match(unread.shift(), want)
     assert.match(room.id, id)
     assert.equal(room.shared.room, room.id)
   }
 }
 
 await step(['go quay/b refuse', 'waited'], [/^failed: refused$/, /^waited$/], /^quay\/a$/)
-do { // until gossip has announced the old host's kinds
-  await step(['go hall/old'], [/^failed: (no such room|.*finish the rolling upgrade)$/], /^quay\/a$/)
-} while (!last.endsWith('upgrade'))
 await step(['go quay/c go quay/a', 'discarded'], [/^welcome from quay\/c$/], /^quay\/a$/)
 await step(['go quay/d'], [/^welcome from quay\/a$/], /^quay\/d$/)
 for (let n = 0; n < 6; n++) await step(['go quay'], [/^welcome from /], /^quay\//)

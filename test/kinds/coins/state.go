@@ -6,8 +6,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-// Tests also build this file against the last release, so it uses nothing newer.
-
 // Initial is the number of coins in a new purse.
 const Initial = 1_000_000
 
