@@ -72,6 +72,9 @@ type Limits struct {
 	// clients to other gateways. It must exceed the 2 s lease. Default 3 s.
 	CutOff  time.Duration
 	FindFor time.Duration // timeout for finding a room that lost its host; then clients go to other gateways; default 30 s
+
+	// Deprecated: Reattach has no effect.
+	Reattach time.Duration
 }
 
 // maxMessage is the maximum size of a client's message: an input with its frame header.
