@@ -86,7 +86,7 @@ func (s *source) files(t *testing.T, dir string) []*ast.File {
 			if strings.HasSuffix(p, "_test.go") {
 				continue
 			}
-			f, err := parser.ParseFile(token.NewFileSet(), p, nil, parser.SkipObjectResolution)
+			f, err := parser.ParseFile(token.NewFileSet(), p, nil, parser.SkipObjectResolution|parser.ParseComments)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -377,6 +377,9 @@ func limitsFields(t *testing.T, src *source) (names []string) {
 				return true
 			}
 			for _, field := range spec.Type.(*ast.StructType).Fields.List {
+				if strings.HasPrefix(field.Doc.Text(), "Deprecated:") {
+					continue
+				}
 				for _, id := range field.Names {
 					names = append(names, id.Name)
 				}
