@@ -27,6 +27,9 @@ func (s *stall) End() bool {
 	return took < callTimeout
 }
 
+// Returned does nothing: a test sees errors as a member does.
+func (*stall) Returned(actor.Handler, error) {}
+
 // Stall makes the next call of the handler take d of virtual time. That call is
 // the next input, or the next tick if no input comes first. Ticks and timers
 // that become due in the meantime run late, and if ticks are skipped, Tick

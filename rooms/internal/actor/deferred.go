@@ -138,7 +138,7 @@ func (r *Room) Respond(id rooms.ResponseID, data []byte, failure error) error {
 		r.respond(m, wire.Input(k.N), code, data)
 		return nil
 	}
-	code, data := r.outcomeOf(data, failure)
+	code, data := r.outcomeOf(data, r.returned(OnMessage, failure))
 	r.mail.box.Respond(mail.Address{Room: k.From, Incarnation: k.Incarnation}, k.N, code, data)
 	return nil
 }

@@ -45,6 +45,30 @@ type Calls interface {
 	// End returns false if the call has timed out and the host has abandoned this
 	// goroutine. The room then stops, and its Failure is ErrCallTimeout.
 	End() bool
+	// Returned reports the result of a handler that can return an error. It is
+	// not called during a replay.
+	Returned(h Handler, err error)
+}
+
+// Handler is a kind of event for which the game's code can return an error.
+type Handler uint8
+
+// The values of Handler. A lookup counts as a message.
+const (
+	OnInput Handler = iota
+	OnJoin
+	OnRequest
+	OnMessage
+	OnCommand
+	OnConfigure
+)
+
+// returned passes a handler's result to Config.Calls, and returns it.
+func (r *Room) returned(h Handler, err error) error {
+	if r.cfg.Calls != nil && !r.journal.replaying {
+		r.cfg.Calls.Returned(h, err)
+	}
+	return err
 }
 
 // ErrCallTimeout is the failure of a room whose handler did not return in time.
@@ -154,7 +178,7 @@ func (r *Room) onJoin(m *member, data, admitted []byte) error {
 	defer r.setJoiner(nil, nil)
 	r.enter(m, 0)
 	defer r.guard()
-	return r.game.handler.Join(r, m, data)
+	return r.returned(OnJoin, r.game.handler.Join(r, m, data))
 }
 
 // onSync calls Sync. For a new member, a failure is attributed to its join.
@@ -175,7 +199,9 @@ func (r *Room) onSync(m *member, joins bool) {
 func (r *Room) onInput(m *member, n wire.Input, payload []byte) {
 	r.enter(m, n)
 	defer r.guard()
-	r.routeInput(m, n, payload)
+	if err := r.returned(OnInput, r.routeInput(m, payload)); err != nil {
+		r.rejectInput(m, n, err)
+	}
 }
 
 // onLeave calls Leave. A failure is attributed to input n, or to the call

@@ -88,7 +88,7 @@ func (r *Room) applyLookup(l Lookup) LookupReply {
 		err = fmt.Errorf("the reply has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes)
 	}
 	s.lookup = noLookup
-	code, data := r.outcomeOf(data, err)
+	code, data := r.outcomeOf(data, r.returned(OnMessage, err))
 	return LookupReply{code, bytes.Clone(data)}
 }
 

@@ -237,7 +237,7 @@ func (m *messaging) receive(e *mail.Event) {
 			"limit", rooms.MaxMessageBytes)
 		data = nil
 	}
-	code, data := r.outcomeOf(data, err)
+	code, data := r.outcomeOf(data, r.returned(OnMessage, err))
 	m.box.Conclude(e.Peer, e.N, code, data)
 }
 

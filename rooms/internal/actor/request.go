@@ -82,7 +82,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte) {
 	code := wire.CodeNone
 	var refusal *rooms.Refusal
-	switch {
+	switch err := r.returned(OnRequest, err); {
 	case errors.As(err, &refusal):
 		code, data = wire.CodeRefused, []byte(clip(refusal.Text))
 	case isInvalid(err):

@@ -87,13 +87,11 @@ func (rt *router) Reply(r rooms.Room, sent rooms.Message, reply []byte, failure 
 	}
 }
 
-// routeInput passes input n to its function, or to the handler's Input.
-func (r *Room) routeInput(m *member, n wire.Input, payload []byte) {
+// routeInput passes an input to its function, or to the handler's Input.
+func (r *Room) routeInput(m *member, payload []byte) error {
 	if rt := r.game.inputs; rt != nil {
-		if _, err := rt.call(route.Input, route.Event{Room: r, Member: m, Data: payload}); err != nil {
-			r.rejectInput(m, n, err)
-		}
-		return
+		_, err := rt.call(route.Input, route.Event{Room: r, Member: m, Data: payload})
+		return err
 	}
 	rt, typed := r.game.requested.(*router)
 	if typed {
@@ -101,8 +99,9 @@ func (r *Room) routeInput(m *member, n wire.Input, payload []byte) {
 	}
 	r.game.handler.Input(r, m, payload)
 	if typed && rt.ignored { // probably a request that was sent as an input
-		r.rejectInput(m, n, route.Reject(rt.routes, route.Input, payload))
+		return route.Reject(rt.routes, route.Input, payload)
 	}
+	return nil
 }
 
 // IgnoreInput implements the Input of rooms.Base.

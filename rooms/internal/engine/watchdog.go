@@ -62,6 +62,9 @@ func (p *callWatch) End() bool {
 	return mine
 }
 
+// Returned implements actor.Calls.
+func (*callWatch) Returned(actor.Handler, error) {}
+
 // releaseSlot frees the room's slot in the memory that the parent process reads.
 func (p *callWatch) releaseSlot() {
 	p.slot.Release()

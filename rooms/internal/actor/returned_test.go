@@ -1,0 +1,33 @@
+package actor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// results notes what handlers return.
+type results []string
+
+func (*results) Begin()    {}
+func (*results) End() bool { return true }
+
+func (r *results) Returned(h Handler, err error) { *r = append(*r, fmt.Sprint(h, err)) }
+
+func TestCallsSeeWhatHandlersReturn(t *testing.T) {
+	var got results
+	s := &script{}
+	st := open(t, s, func(c *Config) { c.Calls = &got })
+	st.joins(st.a, 1)
+	st.input(st.a, 1, 1, 1, "x")
+	s.join = func(rooms.Room, rooms.Member, []byte) error { return errors.New("no column") }
+	st.attach(st.a, 7, 1, peer.WhyJoin, wire.Position{})
+	if want := (results{fmt.Sprint(OnJoin, nil), fmt.Sprint(OnInput, nil), fmt.Sprint(OnJoin, " no column")}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
