@@ -32,6 +32,11 @@ type Kind struct {
 	// that increases StateVersion is rejected unless OneWay is set or the handler
 	// is a [Downgrader].
 	OneWay bool
+	// Obsolete names the stored data that this build discards on purpose, as
+	// "limpet rehearse" prints it: "State.Players.Gold", for example. A name also
+	// covers the fields within it. Other stored data that the build has no place
+	// for fails the rehearsal.
+	Obsolete []string
 	// Placement selects the host for each new room. The default is [LeastLoaded].
 	Placement Placement
 	// CreatedBy specifies who may create rooms: [Clients] (the default) or the

@@ -25,6 +25,7 @@ type variant struct {
 	Fault        string `json:",omitempty"` // load, start (which a rehearsal does not notice), exit, or later (once a file exists)
 	StateVersion uint32 `json:",omitempty"`
 	OneWay       bool   `json:",omitempty"`
+	Forgets      bool   `json:",omitempty"` // it has no place for the count
 }
 
 const variantBytes = 256
@@ -74,6 +75,9 @@ func (v variant) run() {
 	}
 	kind := rooms.Kind{Name: "count", StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
 		c := &counter{variant: v, word: *word, rehearsal: slices.Contains(args, "rehearse")}
+		if v.Forgets {
+			return struct{ rooms.Handler }{c}
+		}
 		if v.StateVersion > 1 && !v.OneWay {
 			return downgrader{c}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/state/loss"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
 
@@ -52,28 +53,47 @@ func reversible(before, after api.Description) bool {
 	})
 }
 
-// rehearse returns an error if a build cannot load the stored rooms. Rooms that the current build cannot load either
-// do not count, or they would block every fix.
-func (srv *server) rehearse(ctx context.Context, next build, tolerate int, out lines) error {
-	rooms, broken, err := srv.brokenRooms(ctx, next)
+// rehearse returns an error if a build cannot load the stored rooms, or would lose some of their data. What the current
+// build cannot load or loses too does not count, or it would block every fix. Nor does a loss block a rollback, which
+// drops the fields that the current build has added.
+func (srv *server) rehearse(ctx context.Context, next build, r reloadRequest, out lines) error {
+	found, err := srv.rehearsalOf(ctx, next)
 	if err != nil {
 		return fmt.Errorf("build %s failed to load the stored rooms: %w", next.Version, err)
 	}
-	if len(broken) > 0 {
-		_, before, _ := srv.brokenRooms(ctx, srv.current) // if that fails, all count
-		maps.DeleteFunc(broken, func(room, _ string) bool { return before[room] != "" })
+	var before rehearsal
+	if len(found.broken)+len(found.lost) > 0 {
+		before, _ = srv.rehearsalOf(ctx, srv.current) // if that fails, all count
 	}
-	out.printf("rehearsed %d stored rooms: %d would stop loading", rooms, len(broken))
-	if len(broken) <= tolerate {
-		return nil
+	broken := found.broken
+	maps.DeleteFunc(broken, func(room, _ string) bool { return before.broken[room] != "" })
+	var lost loss.Tally
+	for room, names := range found.lost {
+		lost.Add(room, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(before.lost[room], name) }))
 	}
-	first := slices.Min(slices.Collect(maps.Keys(broken)))
-	why, _, _ := strings.Cut(broken[first], "\n")
-	return fmt.Errorf("build %s cannot load %s: %s (use --force to proceed anyway)", next.Version, first, why)
+	out.printf("rehearsed %d stored rooms: %d would stop loading, %d would lose data", found.rooms, len(broken), lost.Rooms)
+	if lost.Rooms > 0 {
+		out.printf("%s", &lost)
+	}
+	switch {
+	case len(broken) > r.Tolerate:
+		first := slices.Min(slices.Collect(maps.Keys(broken)))
+		why, _, _ := strings.Cut(broken[first], "\n")
+		return fmt.Errorf("build %s cannot load %s: %s (use --force to proceed anyway)", next.Version, first, why)
+	case len(broken)+lost.Rooms > r.Tolerate && !r.Undo:
+		return fmt.Errorf("build %s would lose stored data. %s", next.Version, loss.Advice)
+	}
+	return nil
 }
 
-// brokenRooms returns the number of stored rooms, and the errors of those that a build cannot load.
-func (srv *server) brokenRooms(ctx context.Context, b build) (rooms int, broken map[string]string, err error) {
+// rehearsal is the result of loading the stored rooms into a build.
+type rehearsal struct {
+	rooms  int
+	broken map[string]string   // the errors of the rooms that do not load
+	lost   map[string][]string // by room, the data that the build has no place for
+}
+
+func (srv *server) rehearsalOf(ctx context.Context, b build) (rehearsal, error) {
 	args := []string{"rehearse", "--json"}
 	if len(srv.settings.hostArgs) > 0 {
 		var known []flags.Description
@@ -83,23 +103,26 @@ func (srv *server) brokenRooms(ctx context.Context, b build) (rooms int, broken 
 		}
 	}
 	raw, err := srv.offline(ctx, b, args...)
-	broken = map[string]string{}
+	found := rehearsal{broken: map[string]string{}, lost: map[string][]string{}}
 	for line := range bytes.Lines(raw) {
 		var r struct {
 			Room, Error string
 			OK          *bool
+			Lost        []string
 		}
 		if json.Unmarshal(textfile.FindJSON(line, `{"room":`), &r) != nil || r.OK == nil {
 			continue // the game's own output
 		}
-		if rooms++; !*r.OK {
-			broken[r.Room] = r.Error
+		if found.rooms++; len(r.Lost) > 0 {
+			found.lost[r.Room] = r.Lost
+		} else if !*r.OK {
+			found.broken[r.Room] = r.Error
 		}
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && len(broken) > 0 {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && len(found.broken)+len(found.lost) > 0 {
 		err = nil
 	}
-	return rooms, broken, err
+	return found, err
 }
 
 // selectFlags returns the known flags among args, with their values.

@@ -26,7 +26,7 @@ func (a *app) runReload(_ context.Context, args []string, std cli.Streams) int {
 	var data string
 	var r reloadRequest
 	f.String(&data, "data", "", "DIR", dataHelp)
-	f.Bool(&r.Force, "force", "proceed even if stored rooms do not load, kinds are dropped or rollback is impossible")
+	f.Bool(&r.Force, "force", "proceed even if stored rooms do not load or lose data, kinds are dropped or rollback is impossible")
 	f.Bool(&r.Undo, "undo", "return to the build from before the last reload")
 	f.Duration(&r.WatchFor, "watch-for", 5*time.Second, time.Millisecond, time.Hour, "time to monitor each host before continuing")
 	cli.CanaryFlag(f, &r.Canary)

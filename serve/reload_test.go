@@ -32,6 +32,7 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 	}{
 		{`is the game "other"`, variant{Version: "other", Name: "other"}},
 		{"cannot load count/one", variant{Version: "load", Fault: "load"}},
+		{`"State" has data in 1 room, count/one`, variant{Version: "forgets", Forgets: true}},
 		{"build exit crashed", variant{Version: "exit", Fault: "exit"}},
 		{"rollback would be impossib", variant{Version: "jump", StateVersion: 3}},
 		{"build start is failing", variant{Version: "start", Fault: "start"}},
@@ -253,4 +254,17 @@ func TestServeSaysWhatIsWrong(t *testing.T) {
 	m.run(0, "roll out this executable", "--help")
 	m.run(0, "--max-rooms", "roomd", "--help")
 	m.run(2, `use "./mygame serve"`)
+}
+
+// The previous build has no place for what the current one has added.
+func TestUndoListsLossesAndContinues(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1", Forgets: true})
+	m.serve("--hosts", "1")
+	m.upload("mygame", variant{Version: "v2"})
+	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms")
+	ann := m.join(client.NewGuest, 0)
+	ann.play("v2", "")
+	ann.save()
+	m.run(0, "1 would lose data", "reload", "--undo", "--watch-for", "1ms")
 }

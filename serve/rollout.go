@@ -44,7 +44,7 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 		return srv.unchanged(err)
 	}
 	if !r.Force {
-		if err := srv.rehearse(ctx, next, r.Tolerate, out); err != nil {
+		if err := srv.rehearse(ctx, next, r, out); err != nil {
 			return srv.unchanged(err)
 		}
 	}

@@ -46,6 +46,40 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
+// keeper is a handler that only has a state.
+type keeper[S any] struct {
+	rooms.Base
+	state S
+}
+
+func (k *keeper[S]) State() any { return &k.state }
+
+func TestRehearseNamesLostData(t *testing.T) {
+	kind := tallyKind(rooms.Checkpoint(100 * time.Millisecond))
+	dir, _ := played(t, kind, 5)
+	renamed, volatile := kind, kind
+	renamed.New = func() rooms.Handler { return &keeper[struct{ Moves []string }]{} }
+	volatile.Durability = rooms.None()
+	meant := renamed
+	meant.Obsolete = []string{"State.Got"}
+	for _, tt := range []struct {
+		kind   rooms.Kind
+		flag   string
+		status int
+		says   string
+	}{
+		{renamed, "--json=false", 1, `kind tally: "State.Got" has data in 1 room, tally/0, and no place in this build`},
+		{renamed, "--json", 1, `"ok":false,"error":"this build has no place for State.Got","lost":["State.Got"]`},
+		{volatile, "--json", 1, `"lost":["State"]`},
+		{meant, "--json", 0, `"ok":true`},
+	} {
+		var out bytes.Buffer
+		if status := Command([]string{"rehearse", tt.flag, "--data", dir}, &out, &out, tt.kind); status != tt.status || !strings.Contains(out.String(), tt.says) {
+			t.Errorf("status %d, want %d and %s:\n%s", status, tt.status, tt.says, &out)
+		}
+	}
+}
+
 // A store that another build's hosts use is theirs: it stays as it is.
 func TestOfflineLeavesAnOlderStoreAlone(t *testing.T) {
 	kind := tallyKind(rooms.Journal())

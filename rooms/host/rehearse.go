@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/state/loss"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
@@ -26,6 +27,7 @@ type rehearsal struct {
 	Room    wire.RoomID `json:"room"`
 	OK      bool        `json:"ok"`
 	Error   string      `json:"error,omitempty"`
+	Lost    []string    `json:"lost,omitempty"` // if set, the room loads, but is not OK
 	Warning string      `json:"warning,omitempty"`
 	Version uint32      `json:"state_version"`
 	Bytes   int         `json:"bytes"`
@@ -37,8 +39,8 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	var s storeFlags
 	var asJSON, others bool
 	f := flags.New(program,
-		"Loads every stored room into this program, read-only, and lists those that fail. Exits with status 1 if "+
-			"any do. limpet rehearse --roomd PACKAGE-OR-BINARY uses another program, such as your game.")
+		"Loads every stored room into this program, read-only, and lists those that fail and the stored data that "+
+			"the program has no place for. Exits with status 1 if there are any. limpet rehearse --roomd PACKAGE-OR-BINARY uses another program, such as your game.")
 	f.Out, f.Err = out, errOut
 	s.register(f)
 	f.Bool(&asJSON, "json", "print one JSON line per room")
@@ -55,6 +57,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	}
 	defer store.Shut()
 	all, bad, passed := 0, 0, 0
+	var lost loss.Tally
 	err = eachStored(context.Background(), store, func(room wire.RoomID, l snapshot.LoadResult) error {
 		_, served := kinds[room.Kind()]
 		if !served && others {
@@ -63,7 +66,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 		}
 		all++
 		r := rehearseRoom(kinds, room, l)
-		if !r.OK {
+		if lost.Add(string(room), r.Lost); r.broken() {
 			bad++
 		}
 		return r.print(out, asJSON)
@@ -74,19 +77,25 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	}
 	if !asJSON {
 		fmt.Fprintf(out, "%d rooms, %d would not load, %d of other kinds skipped\n", all, bad, passed)
+		if lost.Rooms > 0 {
+			fmt.Fprintf(out, "%s\n%s\n", &lost, loss.Advice)
+		}
 	}
-	if bad > 0 {
+	if bad > 0 || lost.Rooms > 0 {
 		return 1
 	}
 	return 0
 }
+
+// broken reports whether the room would not load.
+func (r rehearsal) broken() bool { return !r.OK && len(r.Lost) == 0 }
 
 func (r rehearsal) print(out io.Writer, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(out).Encode(r)
 	}
 	var err error
-	if !r.OK {
+	if r.broken() {
 		_, err = fmt.Fprintf(out, "%s would not load: %s\n", r.Room, r.Error)
 	} else if r.Warning != "" {
 		_, err = fmt.Fprintf(out, "%s loads, but %s\n", r.Room, r.Warning)
@@ -139,9 +148,10 @@ func rehearseRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.Load
 	if err == nil && !served {
 		err = errors.New("its kind is not served by this program")
 	}
-	if err == nil && k.Durability != rooms.None() {
+	var lost actor.Losses
+	if err == nil && (k.Durability != rooms.None() || l.Data != nil) {
 		var a *actor.Room
-		if a, err = engine.LoadStored(kinds, room, l, nil); err == nil {
+		if a, err = engine.LoadStored(kinds, room, l, &lost, nil); err == nil {
 			if _, _, err = a.Encode(); err != nil {
 				err = fmt.Errorf("its state cannot be saved again: %w", err)
 			}
@@ -152,6 +162,9 @@ func rehearseRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.Load
 				r.Warning = "its replay diverges (members would see a rewind): " + why
 			}
 		}
+	}
+	if err == nil && len(lost) > 0 { // also as an error, which is all that the reload of a 0.9.0 server reads
+		r.Lost, err = lost, fmt.Errorf("this build has no place for %s", lost)
 	}
 	if r.OK = err == nil; !r.OK {
 		r.Error = err.Error()

@@ -150,7 +150,7 @@ func (p *replayer) before(r *actor.Room) error {
 // replay replays a room, and prints its events up to the requested message.
 func (p *replayer) replay(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult) (*actor.Room, error) {
 	var failed error
-	a, err := engine.LoadStored(kinds, room, l, func(e actor.Entry, r *actor.Room) {
+	a, err := engine.LoadStored(kinds, room, l, nil, func(e actor.Entry, r *actor.Room) {
 		if !p.began {
 			p.began, failed = true, p.before(r)
 		}

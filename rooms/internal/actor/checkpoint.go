@@ -224,7 +224,7 @@ func (r *Room) restore(body []byte) error {
 	if err := r.restoreMessages(&s); err != nil {
 		return err
 	}
-	return r.upgradeState(savedState{s.State, s.Marks})
+	return r.restoreGame(&s)
 }
 
 // restoreLive loads what saveLive added.

@@ -44,7 +44,8 @@ type Config struct {
 	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
 	Build       string            // of this program; see FailedIn
 
-	StateVersion uint32 // of Saved's state
+	StateVersion uint32  // of Saved's state
+	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil
 	// Writes returns the state version to encode: the kind's, or the previous one
 	// if the handler is a rooms.Downgrader. If Writes is nil, the kind's version
 	// is used.

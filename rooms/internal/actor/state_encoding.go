@@ -39,7 +39,11 @@ func (r *Room) encodeState() (s savedState, err error) {
 
 // restoreState fills in the handler's state. Fields that are missing from the
 // checkpoint keep the values from New.
-func (r *Room) restoreState(s savedState) (err error) {
+func (r *Room) restoreState(s savedState) error { return r.readState(s, nil) }
+
+// readState is like restoreState. It calls lost, unless that is nil, with the
+// path of each value that the handler's state has no place for.
+func (r *Room) readState(s savedState, lost func(path string)) (err error) {
 	if r.game.state == nil || len(s.cbor) == 0 {
 		return nil
 	}
@@ -47,7 +51,7 @@ func (r *Room) restoreState(s savedState) (err error) {
 	if s.marks == nil { // a missing map may have been omitted because it was empty
 		empty(reflect.ValueOf(r.game.state).Elem())
 	}
-	return r.game.form.Read(s.cbor, s.marks, r.game.state)
+	return r.game.form.Restore(s.cbor, s.marks, r.game.state, lost)
 }
 
 // empty clears the maps and slices that New filled, so that deleted entries

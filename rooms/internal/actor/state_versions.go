@@ -60,22 +60,22 @@ func (r *Room) CheckOlder() error {
 		return err
 	}
 	again.cfg.Kind, again.cfg.StateVersion = k, k.StateVersion-1
-	if err := again.upgradeState(s); err != nil {
+	if err := again.upgradeState(s, nil); err != nil {
 		return fmt.Errorf("read state downgraded to version %d: %w", k.StateVersion-1, err)
 	}
 	return nil
 }
 
 // upgradeState fills in the handler's state, calling Upgrade if the saved state
-// has an older version.
-func (r *Room) upgradeState(s savedState) (err error) {
+// has an older version. What Upgrade does not read is not reported as lost.
+func (r *Room) upgradeState(s savedState, lost func(path string)) (err error) {
 	from, have := r.cfg.StateVersion, r.cfg.Kind.StateVersion
 	if from > have {
 		return fmt.Errorf("state version %d is newer than this build's %d", from, have)
 	}
 	u, ok := r.game.handler.(rooms.Upgrader)
 	if from == have || !ok || r.game.state == nil || len(s.cbor) == 0 {
-		return explainDecodeError(r.restoreState(s), from, have)
+		return explainDecodeError(r.readState(s, lost), from, have)
 	}
 	defer catch(&err)
 	if err := u.Upgrade(from, s.decode); err != nil {

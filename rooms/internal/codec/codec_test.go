@@ -19,7 +19,7 @@ func TestStatesComeBackEqual(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v\n%s\n%+v", err, typ, state)
 		}
-		if err := form.Read(b, &marks, made.Interface()); err != nil {
+		if err := form.Restore(b, &marks, made.Interface(), func(path string) { t.Errorf("%s is lost", path) }); err != nil {
 			t.Fatalf("%v\n%x\n%s\n%+v", err, b, typ, state)
 		}
 		if d := differ(state.Elem(), made.Elem()); d != "" {

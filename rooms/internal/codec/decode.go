@@ -20,6 +20,9 @@ type decoder struct {
 
 	same map[string]reflect.Value // decoded pointers, by their aliasing mark
 	full map[uintptr]bool         // existing pointer targets that have already been filled
+
+	lost func(path string) // may be nil
+	path []*field          // the fields that enclose the next item
 }
 
 // wellFormed validates the subset of CBOR that this package and older builds
@@ -33,11 +36,16 @@ var wellFormed = must(func() (cbor.DecMode, error) {
 // Read decodes a state into the value that v points to. Fields that are missing
 // from the state are unchanged; maps and slices are replaced, not merged. m is
 // nil for a state without Marks.
-func (f Form) Read(b []byte, m *Marks, v any) error {
+func (f Form) Read(b []byte, m *Marks, v any) error { return f.Restore(b, m, v, nil) }
+
+// Restore is like Read. It also calls lost, unless that is nil, for each value
+// that has data and no place in v. The path has the saved names of the enclosing
+// fields, without keys and indexes, as in "State.Players.Gold".
+func (f Form) Restore(b []byte, m *Marks, v any, lost func(path string)) error {
 	if err := wellFormed.Wellformed(b); err != nil {
 		return err
 	}
-	d := decoder{b: b, names: f.types}
+	d := decoder{b: b, names: f.types, lost: lost}
 	if m != nil {
 		var err error
 		if d.marks, err = m.unpack(); err != nil {
@@ -160,6 +168,11 @@ func (d *decoder) value(v reflect.Value, n *node) error {
 		b := d.bytes()
 		v.Set(reflect.MakeSlice(n.t, len(b), len(b)))
 		copy(v.Bytes(), b)
+	case n.class == octets && kind == isBytes:
+		if at := (decoder{b: d.b, off: d.off}); nonZeroFrom(at.bytes(), v.Len()) {
+			d.lose(fmt.Sprintf("[%d:]", v.Len()))
+		}
+		return d.theirs(v)
 	case n.class == complexes && kind == isArray:
 		return d.complex(v)
 	case n.class == list && kind == isArray:
@@ -269,7 +282,9 @@ func (d *decoder) list(v reflect.Value, n *node) error {
 	}
 	for i := range int(length) {
 		if i >= v.Len() {
-			d.off = d.end()
+			if d.skip() {
+				d.lose(fmt.Sprintf("[%d:]", v.Len()))
+			}
 			continue
 		}
 		if err := d.value(v.Index(i), n.elem); err != nil {
@@ -314,19 +329,39 @@ const maxTold = 256
 func (d *decoder) record(v reflect.Value, n *node) error {
 	d.dropEmbedded(v, n)
 	var exact [maxTold]bool
+	var inexact map[int]int // the offset of the key, by field
 	_, entries := d.head()
 	for range entries {
+		key := d.off
 		i, same := d.fieldOf(n)
 		if i < 0 || !same && exact[i%maxTold] {
-			d.off = d.end()
+			d.off = d.loseEntry(key)
 			continue
 		}
-		exact[i%maxTold] = exact[i%maxTold] || same
-		f := &n.fields[i]
-		if err := d.value(target(v, f.index), f.node); err != nil {
-			return within("."+n.t.FieldByIndex(f.index).Name, err)
+		if earlier, overwritten := inexact[i]; overwritten {
+			d.loseEntry(earlier)
+		}
+		if same {
+			exact[i%maxTold] = true
+		} else if inexact == nil {
+			inexact = map[int]int{i: key}
+		} else {
+			inexact[i] = key
+		}
+		if err := d.field(v, n, &n.fields[i]); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// field decodes a field of the struct v.
+func (d *decoder) field(v reflect.Value, n *node, f *field) error {
+	d.path = append(d.path, f)
+	if err := d.value(target(v, f.index), f.node); err != nil {
+		return within("."+n.t.FieldByIndex(f.index).Name, err)
+	}
+	d.path = d.path[:len(d.path)-1]
 	return nil
 }
 
@@ -372,8 +407,8 @@ func (d *decoder) array(v reflect.Value, n *node) error {
 			d.off++ // a field of a nil embedded struct
 			continue
 		}
-		if err := d.value(target(v, f.index), f.node); err != nil {
-			return within("."+n.t.FieldByIndex(f.index).Name, err)
+		if err := d.field(v, n, f); err != nil {
+			return err
 		}
 	}
 	return nil

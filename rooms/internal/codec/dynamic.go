@@ -43,7 +43,8 @@ func plain(x reflect.Value) bool {
 
 // dynamic decodes an interface value, using the type in its mark.
 func (d *decoder) dynamic(v reflect.Value) error {
-	t := d.names.find(d.mark())
+	name := d.mark()
+	t := d.names.find(name)
 	switch {
 	case t != nil && t.AssignableTo(v.Type()):
 		if t.Kind() == reflect.Pointer && !v.IsNil() && v.Elem().Type() == t && !v.Elem().IsNil() && d.b[d.off] != null {
@@ -54,6 +55,9 @@ func (d *decoder) dynamic(v reflect.Value) error {
 		v.Set(x)
 		return err
 	case d.isNull() || v.NumMethod() == 0:
+		if isType(name) && !d.isNull() { // the game's type assertions would fail
+			d.lose(".(" + name + ")")
+		}
 		x, err := d.any()
 		if v.SetZero(); x != nil {
 			v.Set(reflect.ValueOf(x))

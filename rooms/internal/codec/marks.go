@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // mark annotates the CBOR item at an offset.
@@ -18,6 +19,9 @@ const (
 	toNil  = "&" // the null is the target of a non-nil pointer
 	noSuch = "-" // prefix for the name of a nil embedded pointer
 )
+
+// isType reports whether a mark is the type of an interface value.
+func isType(what string) bool { return what != "" && !strings.Contains(toNil+noSuch+"=", what[:1]) }
 
 // sameAs returns the prefix of an aliasing mark, which is followed by a number
 // shared by all pointers to the same target. A pointer to a pointer has the

@@ -173,7 +173,8 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 }
 
 // LoadStored restores a stored room for inspection only. If trace is not nil, it is called for each journal entry.
-func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult,
+// If lost is not nil, it receives the stored data that this build has no place for.
+func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult, lost *actor.Losses,
 	trace func(actor.Entry, *actor.Room)) (a *actor.Room, err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -183,7 +184,7 @@ func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadRe
 	k := kinds[room.Kind()]
 	cfg := actor.Config{
 		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
-		Journal: l.Journal.Entries, JournalBase: l.Journal.Base, Offline: true, Trace: trace,
+		Journal: l.Journal.Entries, JournalBase: l.Journal.Base, Offline: true, Trace: trace, Lost: lost,
 		PerUser: func(kind string) bool { return kinds[kind].PerUser },
 	}
 	if _, cfg.Poisoned, err = decodeNote(l.Note); err != nil {
