@@ -12,9 +12,9 @@ type Room interface {
 	// Kind and Name return the two parts of the room's ID, KIND/NAME.
 	Kind() string
 	Name() string
-	// Now returns the time of the current event. It never decreases, and it
-	// advances steadily across system clock changes, migrations and restores, so
-	// the difference between two results is the elapsed time.
+	// Now returns the time of the current event, in UTC. It never decreases, and
+	// it advances steadily across system clock changes, migrations and restores,
+	// so the difference between two results is the elapsed time.
 	Now() time.Time
 	// Rand returns the room's random number generator. Its state is saved with
 	// the room.

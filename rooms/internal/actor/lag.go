@@ -234,9 +234,9 @@ func (m *member) RTT() time.Duration {
 // ViewTime implements rooms.ViewTime.
 func (m *member) ViewTime() time.Time {
 	if l := m.room.requireLag(); l != nil && l.viewer == m {
-		return m.room.now.Add(-l.rewind)
+		return m.room.Now().Add(-l.rewind)
 	}
-	return m.room.now
+	return m.room.Now()
 }
 
 // requireLag is like lag, but warns once if the kind has no MaxRewind.

@@ -440,8 +440,8 @@ func (r *Room) Kind() string { return r.cfg.Room.Kind() }
 // Name returns the second part of the room's ID.
 func (r *Room) Name() string { return r.cfg.Room.Name() }
 
-// Now returns the time of the event being handled.
-func (r *Room) Now() time.Time { return r.now }
+// Now returns the time of the event being handled, in UTC.
+func (r *Room) Now() time.Time { return r.now.UTC() }
 
 // Rand returns the room's random source.
 func (r *Room) Rand() *rand.Rand { return r.rng }

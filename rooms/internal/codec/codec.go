@@ -4,8 +4,8 @@
 // The encoding and struct tags are those of github.com/fxamacker/cbor, so
 // builds that use only that library can read the result. Separate [Marks]
 // record what CBOR cannot express: zero values that a tag would omit, the
-// dynamic types of interface values, and pointers to nil. A value that would
-// not survive a round trip causes an error that names its field.
+// dynamic types of interface values, pointers to nil, and time zones. A value
+// that would not survive a round trip causes an error that names its field.
 package codec
 
 import (

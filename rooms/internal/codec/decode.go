@@ -173,6 +173,8 @@ func (d *decoder) value(v reflect.Value, n *node) error {
 			d.lose(fmt.Sprintf("[%d:]", v.Len()))
 		}
 		return d.theirs(v)
+	case n.class == moment:
+		return d.moment(v)
 	case n.class == complexes && kind == isArray:
 		return d.complex(v)
 	case n.class == list && kind == isArray:

@@ -122,7 +122,7 @@ func drawStruct(t *rapid.T, deep int) reflect.Type {
 	return reflect.StructOf(fields)
 }
 
-var places = []*time.Location{time.UTC, time.Local, time.FixedZone("", 3600), time.FixedZone("LMT", -3208), time.FixedZone("far", 90_000)}
+var places = []*time.Location{time.UTC, time.Local, time.FixedZone("", 3600), time.FixedZone("LMT", -3208), time.FixedZone("far", 90_000), berlin}
 
 // fill draws a value into v.
 func fill(t *rapid.T, v reflect.Value, deep int) {

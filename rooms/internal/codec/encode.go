@@ -372,12 +372,15 @@ func timeOf(v reflect.Value) time.Time {
 	return v.Interface().(time.Time)
 }
 
-// moment encodes a time in RFC 3339 format, with its offset.
+// moment encodes a time in RFC 3339 format, with its offset, and marks its zone.
 func (e *encoder) moment(v reflect.Value) error {
 	t := timeOf(v)
 	if t.IsZero() && e.zeroed {
 		e.b = append(e.b, null)
 		return nil
+	}
+	if what := zoneMark(t); what != "" {
+		e.marks = append(e.marks, mark{at: len(e.b), what: what})
 	}
 	if _, off := t.Zone(); off <= -24*3600 || off >= 24*3600 {
 		t = t.UTC()

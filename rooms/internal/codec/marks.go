@@ -16,12 +16,16 @@ type mark struct {
 
 // Marks other than the type of an interface value.
 const (
-	toNil  = "&" // the null is the target of a non-nil pointer
-	noSuch = "-" // prefix for the name of a nil embedded pointer
+	toNil    = "&"  // the null is the target of a non-nil pointer
+	noSuch   = "-"  // prefix for the name of a nil embedded pointer
+	inZone   = "@"  // prefix for the name of a time's location
+	atOffset = "@=" // prefix for the name of a time's fixed zone
 )
 
 // isType reports whether a mark is the type of an interface value.
-func isType(what string) bool { return what != "" && !strings.Contains(toNil+noSuch+"=", what[:1]) }
+func isType(what string) bool {
+	return what != "" && !strings.Contains(toNil+noSuch+inZone+"=", what[:1])
+}
 
 // sameAs returns the prefix of an aliasing mark, which is followed by a number
 // shared by all pointers to the same target. A pointer to a pointer has the

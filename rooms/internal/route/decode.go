@@ -59,6 +59,9 @@ func Decode[In any](data []byte) (in In, err error) {
 	if err := json.Unmarshal(data, &in); err != nil {
 		return in, explain(reflect.TypeFor[In]().Name(), err)
 	}
+	if hasTimes(v.Type()) {
+		fixZones(v)
+	}
 	return in, nil
 }
 
