@@ -158,6 +158,7 @@ func rehearseRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.Load
 			if err == nil {
 				err = a.CheckOlder()
 			}
+			lost.AddUndeliverable(a, kinds)
 			if why := a.Diverged(); why != "" {
 				r.Warning = "its replay diverges (members would see a rewind): " + why
 			}

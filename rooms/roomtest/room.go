@@ -181,6 +181,7 @@ func (rt *Room) startWith(settings []byte) error {
 		rt.journal.before, rt.journal.differs, rt.journal.atEnd = "the start", "", false
 	}
 	cfg.StateVersion = rt.kind.StateVersion
+	cfg.Kind.Routes = slices.Clone(rt.kind.Routes) // an instance runs one build, even if the test prepares the next
 	room, err := actor.New(cfg, rt.w.now)
 	if err != nil {
 		return err

@@ -61,6 +61,7 @@ type saved struct {
 	Transfers *savedTransfers   `cbor:"27,keyasint,omitempty"`
 	Messages  *mail.Saved       `cbor:"49,keyasint,omitempty"`
 	Deferred  []deferral        `cbor:"50,keyasint,omitempty"`
+	Replies   replyShapes       `cbor:"90,keyasint,omitempty"`
 
 	Alarms       []int `cbor:"60,keyasint,omitempty"` // indexes of Timers
 	RemovedAlarm int64 `cbor:"61,keyasint,omitempty"` // due time of an alarm that the previous checkpoint may have

@@ -70,6 +70,7 @@ func (m *messaging) save(s *saved) {
 		return
 	}
 	s.Messages, s.Deferred = m.box.Save(), m.deferred.sorted()
+	s.Replies = replyShapesOf(m.room.cfg.Kind, s.Messages)
 	if !s.Messages.Empty() || len(s.Deferred) > 0 {
 		s.Format = extendedFormat
 	}
