@@ -3,6 +3,7 @@ package actor
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -43,7 +44,7 @@ func (a *acks) next(seq wire.Seq) time.Time {
 		next = a.sentAt.Add(ackEvery)
 	}
 	if a.counted != seq {
-		next = earlier(next, a.countAt.Add(countEvery))
+		next = deadline.Earlier(next, a.countAt.Add(countEvery))
 	}
 	return next
 }
@@ -126,6 +127,6 @@ func (r *Room) sendGathered(q *port) {
 	if len(q.acks) == 0 {
 		return
 	}
-	q.out.Send(peer.KindAcks, peer.AppendAcksHead(r.out.head[:0], q.handle, r.cfg.Epoch), q.acks)
+	q.Port.Send(peer.KindAcks, peer.AppendAcksHead(r.out.Head[:0], q.Handle, r.cfg.Epoch), q.acks)
 	q.acks = q.acks[:0]
 }

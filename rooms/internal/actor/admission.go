@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/redact"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -152,7 +153,7 @@ func (r *Room) applyToJoin(p Port, a peer.Attach, from wire.RoomID, data []byte)
 		r.attach(p, a, v)
 	})
 	if e != nil {
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 		return
 	}
 	if app.port, app.attach = p, &a; who.Spectator {
@@ -175,7 +176,7 @@ func (r *Room) cancelJoins(match func(*Application) bool) {
 	for _, app := range slices.Clone(r.admissions.waiting) {
 		if app.attach != nil && match(app) {
 			r.withdraw(app)
-			r.refuse(app.port, *app.attach, &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the join was interrupted"})
+			stream.Refuse(app.port, *app.attach, &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the join was interrupted"})
 		}
 	}
 }
@@ -200,9 +201,9 @@ func (r *Room) rejectApplicant(p Port, a peer.Attach, err error) {
 	_, refused := errors.AsType[*rooms.Refusal](err)
 	switch {
 	case a.Why == peer.WhyJoin:
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 	case !refused && !errors.Is(err, rooms.ErrNoRoom) && r.admissions.failingFor(a.Member, r.wall) < r.cfg.Kind.Grace:
-		r.refuse(p, a, errAdmitLater)
+		stream.Refuse(p, a, errAdmitLater)
 	default:
 		r.refuseNew(p, a, wire.Refuse(wire.CodeRefused, e.Text))
 	}

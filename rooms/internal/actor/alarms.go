@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 )
 
 // An alarm is a timer for which the host keeps a reminder in the store. The
@@ -87,7 +88,7 @@ func (p alarmPart) needs() (n Needs) {
 		n.Alarm = time.Unix(0, r.timers[i].Due)
 	}
 	if n.StoredAlarm = n.Alarm; r.removesAlarms() {
-		n.StoredAlarm = earlier(n.Alarm, time.Unix(0, r.alarms.removedDue))
+		n.StoredAlarm = deadline.Earlier(n.Alarm, time.Unix(0, r.alarms.removedDue))
 	}
 	return n
 }

@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -55,7 +55,7 @@ func (app *Application) Run(ctx context.Context, deliver LookupFunc) (result []b
 	defer cancel()
 	defer func() {
 		if v := recover(); v != nil {
-			result, err = nil, &Panic{Value: v, Stack: debug.Stack()}
+			result, err = nil, panics.New(v)
 		}
 	}()
 	who := app.who

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -41,7 +42,7 @@ func (r *Room) attach(p Port, a peer.Attach, v *verdict) {
 		return
 	}
 	if e := r.checkAttach(a); e != nil {
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 		return
 	}
 	if m := r.members[a.Member]; m != nil {
@@ -54,7 +55,7 @@ func (r *Room) attach(p Port, a peer.Attach, v *verdict) {
 		return
 	}
 	if e := r.checkAdmission(a, x != nil); e != nil {
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 		return
 	}
 	from, data := wire.RoomID(""), a.Data
@@ -67,11 +68,6 @@ func (r *Room) attach(p Port, a peer.Attach, v *verdict) {
 	}
 }
 
-func (r *Room) refuse(p Port, a peer.Attach, e *wire.Error) {
-	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
-	p.Send(peer.KindRefused, peer.AppendRefused(nil, w, e), nil)
-}
-
 // refuseNew rejects a player before Join, and frees the seat that a transfer has
 // reserved for it.
 func (r *Room) refuseNew(p Port, a peer.Attach, e *wire.Error) {
@@ -81,7 +77,7 @@ func (r *Room) refuseNew(p Port, a peer.Attach, e *wire.Error) {
 		r.noteDeparted(a.Member, e.Code)
 		r.listingChanged()
 	}
-	r.refuse(p, a, e)
+	stream.Refuse(p, a, e)
 }
 
 // checkAttach returns an error if this instance cannot serve the attach.
@@ -201,7 +197,7 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID, admitted []byte) {
 			r.noteDeparted(m.id, e.Code)
 			r.transfers.in.remember(m.id, m.gen)
 		}
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 		return
 	}
 	if a.Why != peer.WhyJoin && (from == "" || a.At != (wire.Position{})) {
@@ -230,23 +226,15 @@ func (r *Room) joinRefusal(m *member, err error) *wire.Error {
 	return nil
 }
 
-var errConfirmResume = wire.Refuse(wire.CodeBusy, peer.ConfirmResume)
-
-// needsConfirmation reports whether the resume of the membership's holder may
-// have overtaken a.
-func needsConfirmation(a peer.Attach, holder wire.Instance, gen wire.Generation) bool {
-	return a.Tentative && a.Instance != holder && a.Generation < gen
-}
-
 // reattach binds a known member to a new connection, if that connection is
 // entitled to it.
 func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 	if e := m.checkNamedSeat(a); e != nil {
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 		return
 	}
-	if needsConfirmation(a, m.instance, m.gen) {
-		r.refuse(p, a, errConfirmResume)
+	if stream.NeedsConfirmation(a, m.instance, m.gen) {
+		stream.Refuse(p, a, stream.ErrConfirmResume)
 		return
 	}
 	replaced := "a newer connection holds the membership"
@@ -255,13 +243,13 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 		replaced = peer.ReplacedByItself
 	}
 	if !ok {
-		r.refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
+		stream.Refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
 		return
 	}
 	if m.port != nil && !m.port.discards() {
 		r.resendMissed() // m may be among the members that have just resumed
 	}
-	if m.port != nil && (m.port.out != p || m.gen != gen) {
+	if m.port != nil && (m.port.Port != p || m.gen != gen) {
 		r.share.detach(m)
 		r.out.sendLeft(m, wire.CodeReplaced, replaced)
 	}
@@ -375,7 +363,7 @@ func (r *Room) sendAttached(m *member, at wire.Attach) {
 	at = r.withRoomInfo(at)
 	at.Applied, at.Durable = m.applied, m.durableInput()
 	r.share.owe(m)
-	m.port.out.Send(peer.KindAttached, peer.AppendAttached(r.out.head[:0], m.who(), at), nil)
+	m.port.Port.Send(peer.KindAttached, peer.AppendAttached(r.out.Head[:0], m.who(), at), nil)
 	if !r.storeRuns {
 		r.tellStore(m)
 	}

@@ -12,8 +12,8 @@ func (r *Room) position(m *member, a peer.Attach) (at wire.Attach, missed int) {
 	switch {
 	case a.Why == peer.WhyJoin, a.At == (wire.Position{}) && r.IsNewcomer(m.id):
 		// Join has run, but the client has seen nothing: the response was lost, or a transfer is arriving.
-		if at.How = wire.HowJoined; m.joined >= r.out.log.floor {
-			at.Seq, missed = m.joined, r.out.log.addressed(m, m.joined)
+		if at.How = wire.HowJoined; m.joined >= r.out.log.Floor() {
+			at.Seq, missed = m.joined, r.out.log.Addressed(m.id, m.joined)
 		} else if m.count() > 0 {
 			at.From, at.To = m.joined+1, r.seq
 		}
@@ -29,13 +29,13 @@ func (r *Room) position(m *member, a peer.Attach) (at wire.Attach, missed int) {
 		at.From, at.To = r.undone(a.At)
 	case a.At.Seq > r.seq:
 		at.How = wire.HowGap
-	case max(a.At.Seq, m.joined) < r.out.log.floor:
+	case max(a.At.Seq, m.joined) < r.out.log.Floor():
 		at.How = wire.HowGap
 		at.From, at.To = max(a.At.Seq, m.joined)+1, r.seq
 	default:
 		at.How = wire.HowResumed
 		at.Seq = max(a.At.Seq, m.joined)
-		missed = r.out.log.addressed(m, at.Seq)
+		missed = r.out.log.Addressed(m.id, at.Seq)
 		if a.Why == peer.WhyBehind { // resending everything would overload the client again, and Latest messages are not logged
 			at = wire.Attach{How: wire.HowGap, Seq: r.seq}
 			if missed > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -71,11 +72,11 @@ type saved struct {
 	RTTs      []savedRTT `cbor:"80,keyasint,omitempty"`
 
 	// Journaled kinds only.
-	Live    *savedLive  `cbor:"14,keyasint,omitempty"`
-	Lineage []origin    `cbor:"15,keyasint,omitempty"`
-	Log     []savedLog  `cbor:"16,keyasint,omitempty"`
-	Now     int64       `cbor:"17,keyasint,omitempty"`
-	Syncs   syncHistory `cbor:"81,keyasint,omitempty"`
+	Live    *savedLive     `cbor:"14,keyasint,omitempty"`
+	Lineage stream.Lineage `cbor:"15,keyasint,omitempty"`
+	Log     []savedLog     `cbor:"16,keyasint,omitempty"`
+	Now     int64          `cbor:"17,keyasint,omitempty"`
+	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
 }
 
 type savedMember struct {
@@ -156,9 +157,9 @@ func (r *Room) fill(s *saved) {
 // and to resume its members.
 func (r *Room) saveLive(s *saved) {
 	s.Now, s.Lineage, s.Syncs = r.now.UnixNano(), r.lineage.past, r.syncs
-	for seq := r.out.log.floor + 1; seq <= r.out.log.last(); seq++ {
-		e, payload := r.out.log.get(seq)
-		s.Log = append(s.Log, savedLog{Aud: e.aud, Listed: r.out.log.listed(e), Payload: payload})
+	for seq := r.out.log.Floor() + 1; seq <= r.out.log.Last(); seq++ {
+		e := r.out.log.Get(seq)
+		s.Log = append(s.Log, savedLog{Aud: e.Audience, Listed: e.Listed(), Payload: e.Payload()})
 	}
 	if r.stopped {
 		return
@@ -193,8 +194,8 @@ func (r *Room) restore(body []byte) error {
 	if err := r.source.UnmarshalBinary(s.Rand); err != nil {
 		return err
 	}
-	r.seq, r.base, r.cleanStop = s.Seq, origin{Epoch: s.Epoch, Seq: s.Seq}, s.Stopped
-	r.out.log.reset(s.Seq)
+	r.seq, r.base, r.cleanStop = s.Seq, stream.Origin{Epoch: s.Epoch, Seq: s.Seq}, s.Stopped
+	r.out.log.Reset(s.Seq)
 	r.acks.counted = s.Seq
 	r.locked, r.private = s.Locked, s.Private
 	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed, encoded: s.Closed}
@@ -233,11 +234,11 @@ func (r *Room) restoreLive(s *saved) error {
 	if s.Now == 0 { // not journaled: positions in earlier epochs are not kept
 		return nil
 	}
-	r.lineage, r.syncs = lineage{s.Epoch, newest(s.Lineage, maxLineage)}, s.Syncs
+	r.lineage, r.syncs = lineage{s.Epoch, s.Lineage.Trimmed()}, s.Syncs
 	if n := wire.Seq(len(s.Log)); n > 0 && n <= r.seq {
-		r.out.log.reset(r.seq - n)
+		r.out.log.Reset(r.seq - n)
 		for _, e := range s.Log {
-			r.out.log.add(e.Aud, e.Listed, e.Payload)
+			r.out.log.Add(e.Aud, e.Listed, e.Payload)
 		}
 	}
 	if at := time.Unix(0, s.Now); s.Live != nil || at.After(r.now) {

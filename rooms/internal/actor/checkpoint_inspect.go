@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -44,7 +45,7 @@ func InspectCheckpoint(body []byte) (l CheckpointSummary, err error) {
 	l = CheckpointSummary{Outbox: s.Messages.Pending(), state: s.State}
 	for _, t := range s.Timers {
 		if t.alarm {
-			l.Alarm = earlier(l.Alarm, time.Unix(0, t.Due))
+			l.Alarm = deadline.Earlier(l.Alarm, time.Unix(0, t.Due))
 		}
 	}
 	for _, m := range s.Members {

@@ -111,12 +111,12 @@ func (r *Room) sendHeld() {
 		return
 	}
 	for _, q := range r.out.portList {
-		q.removed = q.removed[:0]
+		q.Removed = q.Removed[:0]
 	}
 	kept := r.held[:0]
 	for _, h := range r.held {
 		if !r.commit.Durable(h.after) || h.transfer != nil && !h.transfer.open {
-			h.port.removed = append(h.port.removed, h.who.Member)
+			h.port.Removed = append(h.port.Removed, h.who.Member)
 			kept = append(kept, h)
 			continue
 		}
@@ -126,7 +126,7 @@ func (r *Room) sendHeld() {
 		if h.transfer != nil {
 			r.sendRedirect(&h)
 		} else {
-			h.port.out.Send(peer.KindLeft, peer.AppendLeft(r.out.head[:0], h.who, h.code, h.text), nil)
+			h.port.Port.Send(peer.KindLeft, peer.AppendLeft(r.out.Head[:0], h.who, h.code, h.text), nil)
 		}
 	}
 	clear(r.held[len(kept):])
@@ -146,7 +146,7 @@ func (r *Room) sendRemoval(m *member, code wire.Code, text string, after commit.
 // hold queues a notification for sendHeld. Its connection receives nothing
 // else.
 func (r *Room) hold(h heldRemoval) {
-	h.port.removed = append(h.port.removed, h.who.Member)
+	h.port.Removed = append(h.port.Removed, h.who.Member)
 	r.held = append(r.held, h)
 }
 
@@ -163,7 +163,7 @@ func (r *Room) cancelRedirects(t *transfer, ids []wire.MemberID, code wire.Code,
 // forgetHeld drops the notification for a closed connection.
 func (r *Room) forgetHeld(p Port, w peer.Who) {
 	for i, h := range r.held {
-		if h.port.out == p && h.who.Member == w.Member && h.who.Generation == w.Generation {
+		if h.port.Port == p && h.who.Member == w.Member && h.who.Generation == w.Generation {
 			h.port.forgetRemoved(w.Member)
 			r.held = append(r.held[:i], r.held[i+1:]...)
 			return
@@ -172,9 +172,9 @@ func (r *Room) forgetHeld(p Port, w peer.Who) {
 }
 
 func (q *port) forgetRemoved(id wire.MemberID) {
-	for i, g := range q.removed {
+	for i, g := range q.Removed {
 		if g == id {
-			q.removed = append(q.removed[:i], q.removed[i+1:]...)
+			q.Removed = append(q.Removed[:i], q.Removed[i+1:]...)
 			return
 		}
 	}

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"runtime/debug"
 	"sync"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/panics"
 )
 
 // game is the room's handler with its frequently called optional methods.
@@ -27,7 +27,7 @@ type game struct {
 func (g *game) make(kind rooms.Kind) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = &Panic{Value: v, Stack: debug.Stack()}
+			err = panics.New(v)
 		}
 	}()
 	h := kind.New()

@@ -2,41 +2,16 @@ package actor
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
-	"runtime/debug"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // Panic is the error of a room whose handler panicked.
-type Panic struct {
-	Value any
-	Stack []byte
-}
-
-// Error returns the panic value, without the stack.
-func (p *Panic) Error() string { return fmt.Sprintf("handler panicked: %v", p.Value) }
-
-// At returns the location of the panic as FUNCTION FILE:LINE: the innermost
-// frame outside the Go runtime.
-func (p *Panic) At() string {
-	lines := strings.Split(string(p.Stack), "\n")
-	from := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "panic(") })
-	for i := from + 2; from >= 0 && i+1 < len(lines); i += 2 {
-		if strings.HasPrefix(lines[i], "runtime.") {
-			continue
-		}
-		function := lines[i][:max(0, strings.LastIndexByte(lines[i], '('))]
-		place, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " ")
-		return function + " " + place
-	}
-	return ""
-}
+type Panic = panics.Error
 
 // Calls observes the start and end of each call of the handler, on the room's
 // goroutine. Nested calls count as part of the outer one.
@@ -120,7 +95,7 @@ func (r *Room) guard() {
 	case r.cfg.Calls != nil && !r.cfg.Calls.End():
 		r.failure = ErrCallTimeout
 	case v != nil:
-		r.failure = &Panic{Value: v, Stack: debug.Stack()}
+		r.failure = panics.New(v)
 	}
 }
 

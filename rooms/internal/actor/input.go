@@ -67,7 +67,7 @@ func (r *Room) Skip(now time.Time, p Port, w peer.Who, from, to wire.Input) {
 		r.commit.Changed()
 	}
 	r.ack(m)
-	r.out.tell(m, wire.Skipped{Handle: m.port.handle, From: from, To: to}.Append(r.out.scratch[:0]))
+	r.out.tell(m, wire.Skipped{Handle: m.port.Handle, From: from, To: to}.Append(r.out.scratch[:0]))
 }
 
 // Leave handles a member's final input, which ends the membership.
@@ -94,7 +94,7 @@ func (r *Room) holder(now time.Time, p Port, w peer.Who) *member {
 		return nil
 	}
 	m := r.members[w.Member]
-	if m == nil || m.port == nil || m.port.out != p || m.gen != w.Generation {
+	if m == nil || m.port == nil || m.port.Port != p || m.gen != w.Generation {
 		return nil
 	}
 	m.proved = m.gen
@@ -131,12 +131,12 @@ func (r *Room) expect(m *member) {
 		r.gaps = map[wire.MemberID]gap{}
 	}
 	r.gaps[m.id] = gap{next, r.wall}
-	r.out.tell(m, wire.Expect{Handle: m.port.handle, Next: next}.Append(r.out.scratch[:0]))
+	r.out.tell(m, wire.Expect{Handle: m.port.Handle, Next: next}.Append(r.out.scratch[:0]))
 }
 
 const failedText = "the room's handler failed on this input"
 
 func (r *Room) tellFailed(m *member, n wire.Input) {
-	f := wire.Failed{Handle: m.port.handle, N: n, Code: wire.CodeInputFailed, Text: failedText}
+	f := wire.Failed{Handle: m.port.Handle, N: n, Code: wire.CodeInputFailed, Text: failedText}
 	r.out.tell(m, f.Append(r.out.scratch[:0]))
 }

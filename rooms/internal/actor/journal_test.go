@@ -312,8 +312,8 @@ func (w *journalWorld) boot() {
 	if r.seq < w.v.top {
 		w.t.Fatalf("message %d was heard, the room is at %d", w.v.top, r.seq)
 	}
-	for seq := r.out.log.floor + 1; seq <= r.out.log.last(); seq++ {
-		_, payload := r.out.log.get(seq)
+	for seq := r.out.log.Floor() + 1; seq <= r.out.log.Last(); seq++ {
+		payload := r.out.log.Get(seq).Payload()
 		if old, ok := w.v.heard[seq]; ok && old != string(payload) {
 			w.t.Fatalf("message %d was heard as %q and is %q", seq, old, payload)
 		}

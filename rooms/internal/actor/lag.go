@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -126,7 +127,7 @@ func (r *Room) startProbes(m *member) {
 
 func (r *Room) probe(m *member, t *roundTrip) {
 	t.nonce, t.sentAt = rand.Uint32(), r.wall
-	r.out.tell(m, wire.Probe{Handle: m.port.handle, Nonce: t.nonce}.Append(r.out.scratch[:0]))
+	r.out.tell(m, wire.Probe{Handle: m.port.Handle, Nonce: t.nonce}.Append(r.out.scratch[:0]))
 }
 
 // probeAll sends the probes that are due.
@@ -197,7 +198,7 @@ func (r *Room) ClaimView(view wire.Version) {
 // recorded, and returns how far back it lies.
 func (r *Room) acceptView(m *member) time.Duration {
 	l, k := r.lag(), r.cfg.Kind
-	now := later(r.now, r.wall)
+	now := deadline.NotBefore(r.now, r.wall)
 	if l == nil || l.claim == 0 || l.claim > wire.Version(now.UnixMilli()) {
 		return 0
 	}
@@ -207,13 +208,6 @@ func (r *Room) acceptView(m *member) time.Duration {
 	}
 	r.setView(m, min(now.Sub(time.UnixMilli(int64(l.claim))), l.rtt(m.id)+2*updates+viewSlack, k.MaxRewind))
 	return l.rewind
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // setView makes m's ViewTime lie rewind before Now. m may be nil.

@@ -126,7 +126,7 @@ func TestAllKicked(t *testing.T) {
 	for m := range st.Members {
 		st.Kick(m, "over")
 	}
-	if n := len(st.roomSide(0).removed); n != st.n/2 {
+	if n := len(st.roomSide(0).Removed); n != st.n/2 {
 		t.Fatalf("%d members wait to be told", n)
 	}
 	st.ports[0].frames = 0
@@ -135,8 +135,8 @@ func TestAllKicked(t *testing.T) {
 		t.Fatal(err)
 	}
 	st.Saved(st.now, c)
-	if st.ports[0].frames != st.n/2 || len(st.roomSide(0).removed) > 0 {
-		t.Errorf("%d of %d were told, %d still wait", st.ports[0].frames, st.n/2, len(st.roomSide(0).removed))
+	if st.ports[0].frames != st.n/2 || len(st.roomSide(0).Removed) > 0 {
+		t.Errorf("%d of %d were told, %d still wait", st.ports[0].frames, st.n/2, len(st.roomSide(0).Removed))
 	}
 }
 

@@ -100,7 +100,7 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 		return
 	}
 	m := r.members[w.Member]
-	if m != nil && m.port != nil && m.port.out == p && m.gen == w.Generation {
+	if m != nil && m.port != nil && m.port.Port == p && m.gen == w.Generation {
 		r.record(Entry{Kind: EntryDrop, Members: []wire.MemberID{m.id}})
 		r.drop(m)
 		return
@@ -246,8 +246,8 @@ func (r *Room) announceEnd() {
 		return
 	}
 	for _, q := range r.out.portList {
-		g := peer.Gone{Handle: q.handle, Epoch: r.cfg.Epoch, Code: wire.CodeRoomClosed, Text: r.ending.text}
-		q.out.Send(peer.KindGone, g.Append(r.out.head[:0]), nil)
+		g := peer.Gone{Handle: q.Handle, Epoch: r.cfg.Epoch, Code: wire.CodeRoomClosed, Text: r.ending.text}
+		q.Port.Send(peer.KindGone, g.Append(r.out.Head[:0]), nil)
 	}
 }
 

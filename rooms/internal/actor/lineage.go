@@ -1,17 +1,16 @@
 package actor
 
-import "github.com/limpet-games/limpet/wire"
-
-// maxLineage limits the previous epochs that a room remembers. A member whose
-// position is in a forgotten epoch gets the full state.
-const maxLineage = 64
+import (
+	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/wire"
+)
 
 // lineage holds the previous epochs that this instance continues without loss,
 // through a live migration or a journal replay. A restore from only a
 // checkpoint rewinds the room, and leaves no lineage.
 type lineage struct {
-	epoch wire.Epoch // the current epoch; 0 if it continues no other
-	past  []origin   // previous epochs with their final sequences, oldest first
+	epoch wire.Epoch     // the current epoch; 0 if it continues no other
+	past  stream.Lineage // previous epochs with their final sequences, oldest first
 }
 
 // descends reports whether a position belongs to this room's history.
@@ -26,16 +25,7 @@ func (r *Room) descends(at wire.Position) bool {
 
 // succeedEpoch ends the current epoch and starts the next one.
 func (r *Room) succeedEpoch(next wire.Epoch) {
-	r.lineage.past = r.lineage.upTo(r.seq)
+	r.lineage.past = r.lineage.past.With(r.lineage.epoch, r.seq)
 	r.lineage.epoch = next
 	r.renewNewcomers(true) // their clients may have had to wait
-}
-
-// upTo returns the lineage for a new epoch that starts at seq.
-func (l *lineage) upTo(seq wire.Seq) []origin {
-	if l.epoch == 0 {
-		return l.past
-	}
-	past := append(l.past[:len(l.past):len(l.past)], origin{Epoch: l.epoch, Seq: seq})
-	return past[max(0, len(past)-maxLineage):]
 }

@@ -1,12 +1,12 @@
 package actor
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -21,17 +21,17 @@ const followTimeout = 3 * time.Second
 // migrationState is what a live migration transfers in addition to the
 // checkpoint. The checkpoint of a journaled room already has most of it.
 type migrationState struct {
-	Format  int            `cbor:"0,keyasint"`
-	Base    origin         `cbor:"1,keyasint"`
-	Past    []origin       `cbor:"2,keyasint,omitempty"`
-	Floor   wire.Seq       `cbor:"3,keyasint"`
-	Log     []packedEntry  `cbor:"4,keyasint,omitempty"`
-	Away    []packedAway   `cbor:"5,keyasint,omitempty"`  // in order of disconnection
-	Tick    int64          `cbor:"6,keyasint,omitempty"`  // time of the next tick, in Unix nanoseconds
-	Skipped int64          `cbor:"7,keyasint,omitempty"`  // ticks skipped before that one
-	Claims  []packedClaims `cbor:"8,keyasint,omitempty"`  // of connected members that have claims
-	Behind  []packedBehind `cbor:"9,keyasint,omitempty"`  // members with inputs that are not yet durable
-	Now     int64          `cbor:"10,keyasint,omitempty"` // room time, in Unix nanoseconds
+	Format  int              `cbor:"0,keyasint"`
+	Base    stream.Origin    `cbor:"1,keyasint"`
+	Past    stream.Lineage   `cbor:"2,keyasint,omitempty"`
+	Floor   wire.Seq         `cbor:"3,keyasint"`
+	Log     []stream.Message `cbor:"4,keyasint,omitempty"`
+	Away    []packedAway     `cbor:"5,keyasint,omitempty"`  // in order of disconnection
+	Tick    int64            `cbor:"6,keyasint,omitempty"`  // time of the next tick, in Unix nanoseconds
+	Skipped int64            `cbor:"7,keyasint,omitempty"`  // ticks skipped before that one
+	Claims  []packedClaims   `cbor:"8,keyasint,omitempty"`  // of connected members that have claims
+	Behind  []packedBehind   `cbor:"9,keyasint,omitempty"`  // members with inputs that are not yet durable
+	Now     int64            `cbor:"10,keyasint,omitempty"` // room time, in Unix nanoseconds
 
 	Spectators *packedSpectators `cbor:"80,keyasint,omitempty"`
 	Syncs      syncHistory       `cbor:"81,keyasint,omitempty"`
@@ -41,13 +41,6 @@ type packedBehind struct {
 	_       struct{} `cbor:",toarray"`
 	ID      wire.MemberID
 	Durable wire.Input
-}
-
-type packedEntry struct {
-	_        struct{} `cbor:",toarray"`
-	Audience peer.Audience
-	Listed   int
-	Record   []byte // the listed members, then the payload
 }
 
 type packedAway struct {
@@ -84,7 +77,7 @@ func (r *Room) pack(now time.Time, logBytes int, saved bool) ([]byte, error) {
 	if !r.cfg.Kind.Durability.Journaled() {
 		r.packLive(&b, at, logBytes)
 	}
-	b.Spectators = r.spectators().pack(r.roomTime(now), logBytes-len(r.out.log.buf)) // at can be ahead after a replay
+	b.Spectators = r.spectators().pack(r.roomTime(now), logBytes-r.out.log.Bytes()) // at can be ahead after a replay
 	for _, m := range r.order {
 		if !saved && !m.gone && m.durable < m.applied {
 			b.Behind = append(b.Behind, packedBehind{ID: m.id, Durable: m.durable})
@@ -98,12 +91,11 @@ func (r *Room) pack(now time.Time, logBytes int, saved bool) ([]byte, error) {
 }
 
 func (r *Room) packLive(b *migrationState, now time.Time, logBytes int) {
-	skip := r.out.log.beyond(logBytes)
-	b.Floor, b.Tick, b.Skipped = r.out.log.floor+wire.Seq(skip), r.ticks.due.UnixNano(), r.ticks.left
-	b.Past, b.Syncs = r.lineage.upTo(r.seq), r.syncs
-	for i := skip; i < r.out.log.n; i++ {
-		e := r.out.log.entries[(r.out.log.first+i)%len(r.out.log.entries)]
-		b.Log = append(b.Log, packedEntry{Audience: e.aud, Listed: e.named, Record: r.out.log.buf[e.off : e.off+e.size]})
+	skip := r.out.log.Beyond(logBytes)
+	b.Floor, b.Tick, b.Skipped = r.out.log.Floor()+wire.Seq(skip), r.ticks.due.UnixNano(), r.ticks.left
+	b.Past, b.Syncs = r.lineage.past.With(r.lineage.epoch, r.seq), r.syncs
+	for seq := b.Floor + 1; seq <= r.out.log.Last(); seq++ {
+		b.Log = append(b.Log, r.out.log.Get(seq))
 	}
 	for a := r.away.first; a != nil; a = a.next {
 		b.Away = append(b.Away, packedAway{ID: a.member.id, For: int64(now.Sub(a.since))})
@@ -147,7 +139,7 @@ func (r *Room) unpack(p []byte) error {
 	if b.Floor > r.seq || r.seq-b.Floor != wire.Seq(len(b.Log)) {
 		return fmt.Errorf("resume log of %d messages from %d: want it to end at %d", len(b.Log), b.Floor, r.seq)
 	}
-	r.lineage.past = newest(b.Past, maxLineage)
+	r.lineage.past = b.Past.Trimmed()
 	if err := r.unpackLog(&b); err != nil {
 		return err
 	}
@@ -156,18 +148,13 @@ func (r *Room) unpack(p []byte) error {
 }
 
 func (r *Room) unpackLog(b *migrationState) error {
-	r.out.log.reset(b.Floor)
+	r.out.log.Reset(b.Floor)
 	r.syncs = b.Syncs
-	var listed []wire.MemberID
 	for _, e := range b.Log {
-		if e.Audience > peer.ToAllBut || e.Listed < 0 || e.Listed > len(e.Record)/8 {
-			return fmt.Errorf("resume log: %d members listed in %d bytes, audience %d", e.Listed, len(e.Record), e.Audience)
+		if e.Audience > peer.ToAllBut || e.Named < 0 || e.Named > len(e.Record)/8 {
+			return fmt.Errorf("resume log: %d members listed in %d bytes, audience %d", e.Named, len(e.Record), e.Audience)
 		}
-		listed = listed[:0]
-		for i := range e.Listed {
-			listed = append(listed, wire.MemberID(binary.BigEndian.Uint64(e.Record[8*i:])))
-		}
-		r.out.log.add(e.Audience, listed, e.Record[8*e.Listed:])
+		r.out.log.Add(e.Audience, e.Listed(), e.Payload())
 	}
 	return nil
 }
@@ -223,7 +210,7 @@ func (r *Room) awaitFollowers() {
 
 // hasNotFollowed reports whether a member has yet to follow a migration.
 func (r *Room) hasNotFollowed(m *member) bool {
-	return !r.followUntil.IsZero() && m.port != nil && m.port.out == Port(discardPort{})
+	return !r.followUntil.IsZero() && m.port != nil && m.port.Port == Port(discardPort{})
 }
 
 // dropUnfollowed disconnects the members that have not followed a migration in

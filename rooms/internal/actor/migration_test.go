@@ -42,7 +42,7 @@ func TestMovedMembersResumeWithoutAGap(t *testing.T) {
 	next := st.moves(&script{})
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 1})
 	m := next.members[1]
-	if m.port == nil || m.port.out != Port(next.a) {
+	if m.port == nil || m.port.Port != Port(next.a) {
 		t.Fatalf("member did not follow: %s", next.a.took())
 	}
 	// What it missed before the move comes from the log that travelled.
@@ -158,8 +158,8 @@ func TestBadBaggage(t *testing.T) {
 		"log too short": func(b *migrationState) { b.Log = nil },
 		"log too long":  func(b *migrationState) { b.Floor = 9 },
 		"audience":      func(b *migrationState) { b.Log[0].Audience = 9 },
-		"listed":        func(b *migrationState) { b.Log[0].Listed = 1 << 40 },
-		"negative":      func(b *migrationState) { b.Log[0].Listed = -1 },
+		"listed":        func(b *migrationState) { b.Log[0].Named = 1 << 40 },
+		"negative":      func(b *migrationState) { b.Log[0].Named = -1 },
 	} {
 		var b migrationState
 		if err := decMode.Unmarshal(good, &b); err != nil {

@@ -1,6 +1,10 @@
 package actor
 
-import "time"
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
+)
 
 // Needs is what a room requires of its host. It is the only answer to whether
 // the room stays loaded, keeps its name, or must be started after a crash. The
@@ -41,7 +45,7 @@ func (n *Needs) add(p Needs) {
 	n.Open = n.Open || p.Open || p.Lingers
 	n.Lingers = n.Lingers || p.Lingers
 	n.Unsettled = n.Unsettled || p.Unsettled
-	n.Alarm, n.StoredAlarm = earlier(n.Alarm, p.Alarm), earlier(n.StoredAlarm, p.StoredAlarm)
+	n.Alarm, n.StoredAlarm = deadline.Earlier(n.Alarm, p.Alarm), deadline.Earlier(n.StoredAlarm, p.StoredAlarm)
 }
 
 // Needs returns what the room and all its parts require. Times are room times.

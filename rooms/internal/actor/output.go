@@ -1,19 +1,19 @@
 package actor
 
 import (
-	"encoding/binary"
 	"math/bits"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // output addresses frames to members and sends them through the room's ports.
 type output struct {
-	epoch    wire.Epoch       // of the room
+	stream.Writer
 	portList []*port          // in order of creation, for determinism
-	log      resumeLog        // for resumes
+	log      stream.Log       // for resumes
 	resuming []resumingMember // members whose missed messages are resent together
 	toAll    uint64           // broadcast count; a member's count is this plus its delta
 	stamp    uint64           // identifies the most recently marked audience
@@ -26,16 +26,14 @@ type output struct {
 	sync syncing
 
 	// Scratch buffers, reused for every message.
-	frame   []byte // the client frame
-	head    []byte // the peer frame's header
 	scratch []byte // small client frames for one member
 	ids     []wire.MemberID
 }
 
 func (o *output) open(r *Room) {
-	o.epoch = r.cfg.Epoch
-	o.log = newResumeLog(r.cfg.Kind.ResumeMessages, r.cfg.Kind.ResumeBytes)
-	o.head = make([]byte, 0, 128)
+	o.Epoch = r.cfg.Epoch
+	o.log = stream.NewLog(r.cfg.Kind.ResumeMessages, r.cfg.Kind.ResumeBytes)
+	o.Head = make([]byte, 0, 128)
 	o.scratch = make([]byte, 0, 64)
 }
 
@@ -138,14 +136,14 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		r.commit.Changed()
 		f.Seq = r.seq
 		r.countReliable(to)
-		r.out.log.add(to.aud, r.out.ids, payload)
+		r.out.log.Add(to.aud, r.out.ids, payload)
 		if r.journal.trace != nil {
 			r.journal.digest.Write(payload)
 		}
 	} else if r.out.sync.to != nil {
 		r.syncs = syncsLossy
 	}
-	r.out.frame = f.Append(r.out.frame[:0])
+	r.out.Frame = f.Append(r.out.Frame[:0])
 	if typ == wire.TypeLatest && !r.followUntil.IsZero() {
 		if r.unseen == nil {
 			r.unseen = new(unseen)
@@ -157,7 +155,7 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		r.feed().addMessage(typ, key, payload)
 	}
 	if j := r.out.joiner; j != nil && r.out.reaches(to, j) {
-		r.out.joinerOutput = append(r.out.joinerOutput, append([]byte(nil), r.out.frame...))
+		r.out.joinerOutput = append(r.out.joinerOutput, append([]byte(nil), r.out.Frame...))
 	}
 }
 
@@ -194,7 +192,7 @@ func (r *Room) tellAudienceOversize(to target) {
 func (o *output) tellOversize(m *member) {
 	if m.port != nil {
 		e := wire.Error{Code: wire.CodeTooBig, Text: "a message from the room was dropped: it exceeds 64 KiB"}
-		o.tell(m, wire.ErrorFrame{Handle: m.port.handle, Error: e}.Append(o.scratch[:0]))
+		o.tell(m, wire.ErrorFrame{Handle: m.port.Handle, Error: e}.Append(o.scratch[:0]))
 	}
 }
 
@@ -242,13 +240,13 @@ func (r *Room) countReliable(to target) {
 	}
 }
 
-// fanOut sends r.out.frame to each port that has recipients, addressing them in
+// fanOut sends r.out.Frame to each port that has recipients, addressing them in
 // the shortest form.
 func (r *Room) fanOut(to target) {
 	switch {
 	case to.aud == peer.ToOnly && to.one != nil:
 		if q := to.one.port; q != nil {
-			q.picked = append(q.picked[:0], to.one.id)
+			q.Picked = append(q.Picked[:0], to.one.id)
 			r.out.sendPicked(q)
 		}
 	case to.aud == peer.ToOnly:
@@ -263,29 +261,21 @@ func (r *Room) fanOut(to target) {
 // fanOutSome sends to the members in r.out.ids.
 func (r *Room) fanOutSome(ms []*member) {
 	for _, q := range r.out.portList {
-		q.picked = q.picked[:0]
+		q.Picked = q.Picked[:0]
 	}
 	for _, id := range r.out.ids {
 		if q := r.members[id].port; q != nil {
-			q.picked = append(q.picked, id)
+			q.Picked = append(q.Picked, id)
 		}
 	}
 	for _, q := range r.out.portList {
-		if len(q.picked) > 0 {
+		if len(q.Picked) > 0 {
 			r.out.sendPicked(q)
 		}
 	}
 }
 
-// maxExcluded is the maximum length of an exclusion list, which the gateway
-// scans once per member. Beyond it, the recipients are listed instead.
-const maxExcluded = 64
-
-// maxListed is the maximum number of members listed in one frame. It is below
-// the limit of the count field.
-const maxListed = 1 << 15
-
-// sendAllBut sends o.frame to all of q's members except one, which may be nil.
+// sendAllBut sends o.Frame to all of q's members except one, which may be nil.
 func (o *output) sendAllBut(q *port, one *member) {
 	n := len(q.members)
 	out := one != nil && one.port == q
@@ -295,59 +285,42 @@ func (o *output) sendAllBut(q *port, one *member) {
 	if n == 0 {
 		return
 	}
-	if !out && len(q.removed) == 0 {
-		o.sendFrame(q, peer.ToAll, nil)
+	if !out && len(q.Removed) == 0 {
+		o.Send(q.Port, q.Handle, peer.ToAll, nil)
 		return
 	}
-	if len(q.removed) >= maxExcluded {
-		o.sendFrame(q, peer.ToOnly, q.pickAllBut(one))
+	if len(q.Removed) >= stream.MaxExcluded {
+		o.Send(q.Port, q.Handle, peer.ToOnly, q.pickAllBut(one))
 		return
 	}
-	q.picked = append(q.picked[:0], q.removed...)
+	q.Picked = append(q.Picked[:0], q.Removed...)
 	if out {
-		q.picked = append(q.picked, one.id)
+		q.Picked = append(q.Picked, one.id)
 	}
-	o.sendFrame(q, peer.ToAllBut, q.picked)
+	o.Send(q.Port, q.Handle, peer.ToAllBut, q.Picked)
 }
 
 // pickAllBut lists all of q's members except one.
 func (q *port) pickAllBut(one *member) []wire.MemberID {
-	q.picked = q.picked[:0]
+	q.Picked = q.Picked[:0]
 	for _, m := range q.members {
 		if m != one {
-			q.picked = append(q.picked, m.id)
+			q.Picked = append(q.Picked, m.id)
 		}
 	}
-	return q.picked
+	return q.Picked
 }
 
-// sendPicked sends o.frame to the members in q.picked, which must be stamped.
+// sendPicked sends o.Frame to the members in q.Picked, which must be stamped.
 func (o *output) sendPicked(q *port) {
-	others := len(q.members) - len(q.picked) + len(q.removed)
-	switch {
-	case others == 0:
-		o.sendFrame(q, peer.ToAll, nil)
-	case len(q.picked) <= others || others > maxExcluded:
-		o.sendFrame(q, peer.ToOnly, q.picked)
-	default:
-		q.picked = append(q.picked[:0], q.removed...)
+	o.SendPicked(&q.Link, len(q.members), func(ids []wire.MemberID) []wire.MemberID {
 		for _, m := range q.members {
 			if m.stamp != o.stamp {
-				q.picked = append(q.picked, m.id)
+				ids = append(ids, m.id)
 			}
 		}
-		o.sendFrame(q, peer.ToAllBut, q.picked)
-	}
-}
-
-// sendFrame writes q's handle into o.frame and sends it.
-func (o *output) sendFrame(q *port, aud peer.Audience, listed []wire.MemberID) {
-	for ; len(listed) > maxListed; listed = listed[maxListed:] { // only recipient lists get this long
-		o.sendFrame(q, aud, listed[:maxListed])
-	}
-	binary.BigEndian.PutUint32(o.frame[1:], uint32(q.handle))
-	o.head = peer.AppendOutputHead(o.head[:0], q.handle, o.epoch, aud, listed)
-	q.out.Send(peer.KindOutput, o.head, o.frame)
+		return ids
+	})
 }
 
 // sendOnly sends a client frame to one member, in order with its other output.
@@ -355,8 +328,12 @@ func (o *output) sendOnly(m *member, frame []byte) {
 	if m.port == nil {
 		return
 	}
-	o.frame = append(o.frame[:0], frame...)
+	o.Frame = append(o.Frame[:0], frame...)
 	o.markAudience(m.target())
-	m.port.picked = append(m.port.picked[:0], m.id)
+	m.port.Picked = append(m.port.Picked[:0], m.id)
 	o.sendPicked(m.port)
 }
+
+// ResumeLogBytes returns the memory that the resume log holds. It grows for a
+// while after a room has started.
+func (r *Room) ResumeLogBytes() int { return r.out.log.Memory() }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -158,10 +159,10 @@ func TestFewAreLeftOutByName(t *testing.T) {
 func TestNamesOfMany(t *testing.T) {
 	st := open(t, &script{}, func(c *Config) { c.Kind.MaxMembers = 100_000 })
 	st.joins(st.a, 1)
-	q, ids := st.out.port(st.a), make([]wire.MemberID, 2*maxListed+5)
+	q, ids := st.out.port(st.a), make([]wire.MemberID, 2*stream.MaxListed+5)
 	f := wire.Message{Type: wire.TypeLatest}
-	st.out.frame = f.Append(nil)
-	st.out.sendFrame(q, peer.ToOnly, ids)
+	st.out.Frame = f.Append(nil)
+	st.out.Send(q.Port, q.Handle, peer.ToOnly, ids)
 	if len(st.a.got) != 3 || strings.Count(strings.Join(st.a.got, ""), "+") != len(ids) {
 		t.Errorf("%d frames name %d of %d", len(st.a.got), strings.Count(strings.Join(st.a.got, ""), "+"), len(ids))
 	}

@@ -3,26 +3,24 @@ package actor
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // port is the room's state for one Port.
 type port struct {
-	out      Port
-	handle   wire.Handle
+	stream.Link
 	members  []*member       // connected through this port
 	views    []view          // parallel to members, if the room shares state
-	removed  []wire.MemberID // removed members that are not yet notified; they receive nothing
 	released []wire.MemberID // members notified in this batch; its delta is sent ahead of that and must exclude them
-	picked   []wire.MemberID // recipients of the current frame
 	acks     []byte          // entries of the current ack flush
 }
 
 // port returns the state for p, or nil. A room has one port per gateway.
 func (o *output) port(p Port) *port {
 	for _, q := range o.portList {
-		if q.out == p {
+		if q.Port == p {
 			return q
 		}
 	}
@@ -33,7 +31,7 @@ func (o *output) port(p Port) *port {
 func (o *output) ownPort(p Port) *port {
 	q := o.port(p)
 	if q == nil {
-		q = &port{out: p, handle: p.Handle()}
+		q = &port{Link: stream.Link{Port: p, Handle: p.Handle()}}
 		o.portList = append(o.portList, q)
 	}
 	return q
@@ -50,7 +48,7 @@ func (r *Room) bind(m *member, p Port) {
 }
 
 // discards reports whether q is a discardPort.
-func (q *port) discards() bool { return q.out == Port(discardPort{}) }
+func (q *port) discards() bool { return q.Port == Port(discardPort{}) }
 
 // unbind disconnects m.
 func (r *Room) unbind(m *member) {
@@ -90,21 +88,21 @@ func (r *Room) closePort(q *port) {
 
 // who returns the address of m's connection.
 func (m *member) who() peer.Who {
-	return peer.Who{Handle: m.port.handle, Member: m.id, Generation: m.gen}
+	return peer.Who{Handle: m.port.Handle, Member: m.id, Generation: m.gen}
 }
 
 // tell sends a client frame to m's connection.
 func (o *output) tell(m *member, frame []byte) {
-	m.port.out.Send(peer.KindTell, peer.AppendTell(o.head[:0], m.who()), frame)
+	m.port.Port.Send(peer.KindTell, peer.AppendTell(o.Head[:0], m.who()), frame)
 }
 
 func (r *Room) tellStore(m *member) {
-	r.out.tell(m, wire.Store{Handle: m.port.handle, Running: r.storeRuns}.Append(r.out.scratch[:0]))
+	r.out.tell(m, wire.Store{Handle: m.port.Handle, Running: r.storeRuns}.Append(r.out.scratch[:0]))
 }
 
 func (o *output) sendLeft(m *member, code wire.Code, text string) {
 	if m.port != nil {
-		m.port.out.Send(peer.KindLeft, peer.AppendLeft(o.head[:0], m.who(), code, text), nil)
+		m.port.Port.Send(peer.KindLeft, peer.AppendLeft(o.Head[:0], m.who(), code, text), nil)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -240,7 +241,7 @@ func (r *Room) Diverged() string { return r.journal.diverged }
 
 // finishReplay starts the new epoch after a replay.
 func (r *Room) finishReplay(now time.Time) {
-	r.base = origin{Epoch: r.lineage.epoch, Seq: r.seq}
+	r.base = stream.Origin{Epoch: r.lineage.epoch, Seq: r.seq}
 	r.startClock(now)
 	r.commit.SetJournaling(r.cfg.Kind.Durability.Journaled())
 	r.journal.reserved = max(r.journal.reserved, r.ticks.run)

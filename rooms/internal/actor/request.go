@@ -73,8 +73,8 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	code, data := r.responseOf(m, data, err)
 	r.respond(m, n, code, data)
 	if m.gone && asker != nil && (r.ending.on || r.transfers.out.has(m.id)) { // after a kick, the kick replaces the response
-		w := peer.Who{Handle: asker.handle, Member: m.id, Generation: m.gen}
-		r.sendResponseTo(asker.out, w, &response{N: n, Code: code, Data: data})
+		w := peer.Who{Handle: asker.Handle, Member: m.id, Generation: m.gen}
+		r.sendResponseTo(asker.Port, w, &response{N: n, Code: code, Data: data})
 	}
 }
 
@@ -138,12 +138,12 @@ func (r *Room) sendResponse(m *member, k *response) {
 		return
 	}
 	r.share.noteOutput()
-	r.out.sendOnly(m, k.appendFrame(r.out.scratch[:0], m.port.handle))
+	r.out.sendOnly(m, k.appendFrame(r.out.scratch[:0], m.port.Handle))
 }
 
 // sendResponseTo is like sendResponse, for a connection whose member has been
 // removed.
 func (r *Room) sendResponseTo(p Port, w peer.Who, k *response) {
 	r.share.noteOutput()
-	p.Send(peer.KindTell, peer.AppendTell(r.out.head[:0], w), k.appendFrame(r.out.scratch[:0], w.Handle))
+	p.Send(peer.KindTell, peer.AppendTell(r.out.Head[:0], w), k.appendFrame(r.out.scratch[:0], w.Handle))
 }

@@ -33,9 +33,9 @@ func (r *Room) resendMissed() {
 		first, follows = min(first, all[i].from), follows || all[i].follows
 	}
 	for seq := first + 1; seq <= r.seq; seq++ {
-		e, payload := r.out.log.get(seq)
-		r.out.sendAgain(wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: payload}, all, func(c *resumingMember) bool {
-			return c.from < seq && r.out.log.addresses(e, c.m.id)
+		e := r.out.log.Get(seq)
+		r.out.sendAgain(wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: e.Payload()}, all, func(c *resumingMember) bool {
+			return c.from < seq && e.Addresses(c.m.id)
 		})
 	}
 	if follows {
@@ -50,17 +50,17 @@ func (r *Room) resendMissed() {
 func (o *output) sendAgain(f wire.Message, all []resumingMember, missed func(*resumingMember) bool) {
 	o.stamp++
 	for _, q := range o.portList {
-		q.picked = q.picked[:0]
+		q.Picked = q.Picked[:0]
 	}
 	for i := range all {
 		if m := all[i].m; missed(&all[i]) {
 			m.stamp = o.stamp
-			m.port.picked = append(m.port.picked, m.id)
+			m.port.Picked = append(m.port.Picked, m.id)
 		}
 	}
-	o.frame = f.Append(o.frame[:0])
+	o.Frame = f.Append(o.Frame[:0])
 	for _, q := range o.portList {
-		if len(q.picked) > 0 {
+		if len(q.Picked) > 0 {
 			o.sendPicked(q)
 		}
 	}

@@ -11,20 +11,13 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// Port carries a room's output to one gateway. It corresponds to one handle on
-// one link. Ports are compared with ==. Send never blocks, and copies head and
-// tail.
-type Port interface {
-	Send(kind peer.Kind, head, tail []byte)
-	// SendAhead is like Send, but inserts a state frame before everything sent
-	// since the last Room.Share.
-	SendAhead(kind peer.Kind, head, tail []byte)
-	Handle() wire.Handle
-}
+// Port carries a room's output to one gateway.
+type Port = stream.Port
 
 // Config configures a room.
 type Config struct {
@@ -150,7 +143,7 @@ type Room struct {
 	ending   ending
 
 	// The room's history.
-	base    origin
+	base    stream.Origin
 	lineage lineage
 
 	seq        wire.Seq // of the last reliable message
@@ -163,14 +156,6 @@ type Room struct {
 	spareMarks []inputMark // reusable memory for the next CheckpointMark
 	commit     commit.Log
 	journal    journal
-}
-
-// origin is the position at which an epoch ended or the next one started. It is
-// part of the checkpoint format.
-type origin struct {
-	_     struct{}   `cbor:",toarray"`
-	Epoch wire.Epoch // 0 for a new room
-	Seq   wire.Seq   // of the last reliable message
 }
 
 // ending records that the room was closed, and why.
@@ -240,7 +225,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 // returns an error if the handler panics or rejects its settings, or if the
 // replay fails.
 func (r *Room) Begin(epoch wire.Epoch, now time.Time) error {
-	r.cfg.Epoch, r.out.epoch = epoch, epoch
+	r.cfg.Epoch, r.out.Epoch = epoch, epoch
 	if err := r.activate(now); err != nil {
 		return fmt.Errorf("start room %s: %w", r.cfg.Room, err)
 	}
@@ -382,23 +367,15 @@ func (r *Room) Next() time.Time {
 	if !r.acksFollowTicks() {
 		next = r.acks.next(r.seq)
 	}
-	r.eachPart(func(p part) { next = earlier(next, p.next()) })
+	r.eachPart(func(p part) { next = deadline.Earlier(next, p.next()) })
 	if r.ending.on {
 		return r.hostTime(next)
 	}
-	next = earlier(earlier(next, r.followUntil), r.ticks.next(r))
+	next = deadline.Earlier(deadline.Earlier(next, r.followUntil), r.ticks.next(r))
 	if !r.commit.Journaling() || r.game.ticker == nil { // otherwise grace periods expire during ticks
-		next = earlier(next, r.away.next(r.cfg.Kind.Grace))
+		next = deadline.Earlier(next, r.away.next(r.cfg.Kind.Grace))
 	}
 	return r.hostTime(next)
-}
-
-// earlier returns the earlier of two times, where zero means never.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // Ended reports whether the room was closed, and why. Members are notified when

@@ -131,7 +131,7 @@ func (r *Room) rejectInput(m *member, n wire.Input, err error) {
 		r.log.Warn("input failed", "member", m.id, "conn", m.conn.String(), "user", m.identity.user, "err", err)
 	}
 	if m.port != nil {
-		f.Handle = m.port.handle
+		f.Handle = m.port.Handle
 		r.out.tell(m, f.Append(r.out.scratch[:0]))
 	}
 }

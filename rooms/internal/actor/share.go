@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -191,7 +192,7 @@ func (s *stateSync) next() time.Time {
 		next = s.servedAt.Add(s.every)
 	}
 	if s.stale && s.shadow != nil && !s.room.Paced() {
-		next = earlier(next, s.at.Add(s.every))
+		next = deadline.Earlier(next, s.at.Add(s.every))
 	}
-	return earlier(next, s.auditAt)
+	return deadline.Earlier(next, s.auditAt)
 }

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
-	"runtime/debug"
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/rooms/internal/panics"
 )
 
 // compareState compares the shared state with the shadow, and reports whether
@@ -91,5 +91,5 @@ func (s *stateSync) updateEye(m *member, v *view) {
 // panicked returns an error with the location of a panic. It must be called
 // from the deferred function that recovered v.
 func panicked(method string, v any) error {
-	return fmt.Errorf("%s panicked: %v at %s", method, v, (&Panic{v, debug.Stack()}).At())
+	return fmt.Errorf("%s panicked: %v at %s", method, v, panics.New(v).At())
 }

@@ -70,7 +70,7 @@ func (s *stateSync) announceFaults() {
 			return false
 		}
 		x.told[f] = s.room.wallTime()
-		s.eachViewer(func(q *port, v *view) { s.tellFault(q, v, f, q.out.SendAhead) })
+		s.eachViewer(func(q *port, v *view) { s.tellFault(q, v, f, q.Port.SendAhead) })
 		return true
 	})
 	if x.eyeFailed || slices.ContainsFunc(x.present, s.shadow.Private) {
@@ -83,7 +83,7 @@ func (s *stateSync) announceFaults() {
 func (s *stateSync) announceOwnFaults(q *port, v *view) {
 	if v.eyeFailed && !v.eyeReported {
 		v.eyeReported = true
-		s.tellFault(q, v, noEye, q.out.SendAhead)
+		s.tellFault(q, v, noEye, q.Port.SendAhead)
 	}
 	switch {
 	case !s.shadow.Affects(v.ID):
@@ -92,7 +92,7 @@ func (s *stateSync) announceOwnFaults(q *port, v *view) {
 	case s.room.wallTime().Sub(v.toldAt) >= faultEvery:
 		for _, f := range s.faults.present {
 			if s.shadow.Private(f) && !f.Harmless() {
-				s.tellFault(q, v, f, q.out.SendAhead)
+				s.tellFault(q, v, f, q.Port.SendAhead)
 			}
 		}
 	}
@@ -113,10 +113,10 @@ func (s *stateSync) eachViewer(do func(*port, *view)) {
 // state.
 func (s *stateSync) tellFaults(q *port, v *view) {
 	for _, f := range s.faults.present {
-		s.tellFault(q, v, f, q.out.Send)
+		s.tellFault(q, v, f, q.Port.Send)
 	}
 	if v.eyeReported = v.eyeFailed; v.eyeFailed {
-		s.tellFault(q, v, noEye, q.out.Send)
+		s.tellFault(q, v, noEye, q.Port.Send)
 	}
 }
 
@@ -134,7 +134,7 @@ func (s *stateSync) tellFault(q *port, v *view, f statesync.Fault, send func(kin
 		}
 		v.comparison, v.toldAt = s.faults.comparisons, s.room.wallTime()
 	}
-	frame := wire.ErrorFrame{Handle: q.handle, Error: wire.Error{Code: code, Text: f.Error()}}
-	head := peer.AppendTell(s.out.head[:0], peer.Who{Handle: q.handle, Member: wire.MemberID(v.ID), Generation: v.gen})
+	frame := wire.ErrorFrame{Handle: q.Handle, Error: wire.Error{Code: code, Text: f.Error()}}
+	head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: q.Handle, Member: wire.MemberID(v.ID), Generation: v.gen})
 	send(peer.KindTell, head, frame.Append(nil))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -72,8 +73,8 @@ func (s *stateSync) oweAll() {
 	for _, q := range s.out.portList {
 		for i, m := range q.members {
 			if v := &q.views[i]; !m.owed && !q.discards() {
-				head := peer.AppendTell(s.out.head[:0], peer.Who{Handle: q.handle, Member: m.id, Generation: v.gen})
-				q.out.SendAhead(peer.KindTell, head, wire.Owed{Handle: q.handle}.Append(s.out.frame[:0]))
+				head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: q.Handle, Member: m.id, Generation: v.gen})
+				q.Port.SendAhead(peer.KindTell, head, wire.Owed{Handle: q.Handle}.Append(s.out.Frame[:0]))
 				s.owe(m)
 			}
 		}
@@ -114,23 +115,23 @@ func (s *stateSync) catchUp(last bool) {
 	}
 }
 
-// sendServed sends s.out.frame to the members of q that are getting a full state.
+// sendServed sends s.out.Frame to the members of q that are getting a full state.
 func (s *stateSync) sendServed(q *port) {
 	s.out.stamp++
-	q.picked = q.picked[:0]
+	q.Picked = q.Picked[:0]
 	for _, m := range q.members {
 		if m.served {
 			m.stamp = s.out.stamp
-			q.picked = append(q.picked, m.id)
+			q.Picked = append(q.Picked, m.id)
 		}
 	}
-	if len(q.picked) > 0 {
-		s.count(s.out.frame)
+	if len(q.Picked) > 0 {
+		s.count(s.out.Frame)
 		s.out.sendPicked(q)
 	}
 }
 
-// pieces splits a part of a state into frames, and yields each in s.out.frame.
+// pieces splits a part of a state into frames, and yields each in s.out.Frame.
 // more is set if another part follows.
 func (s *stateSync) pieces(body []byte, flags wire.StateFlags, more bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
@@ -141,8 +142,8 @@ func (s *stateSync) pieces(body []byte, flags wire.StateFlags, more bool) iter.S
 			if more || len(body) > 0 {
 				f.Flags |= wire.StateMore
 			}
-			s.out.frame = f.Append(s.out.frame[:0])
-			if !yield(s.out.frame) || len(body) == 0 {
+			s.out.Frame = f.Append(s.out.Frame[:0])
+			if !yield(s.out.Frame) || len(body) == 0 {
 				return
 			}
 		}
@@ -168,13 +169,13 @@ func (s *stateSync) sendPrivate(q *port, v *view, flags wire.StateFlags, more bo
 	}
 	s.weigh(s.alone, 1)
 	for frame := range s.pieces(s.alone, flags, more) {
-		binary.BigEndian.PutUint32(frame[1:], uint32(q.handle))
-		head := peer.AppendTell(s.out.head[:0], peer.Who{Handle: q.handle, Member: wire.MemberID(v.ID), Generation: v.gen})
+		binary.BigEndian.PutUint32(frame[1:], uint32(q.Handle))
+		head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: q.Handle, Member: wire.MemberID(v.ID), Generation: v.gen})
 		s.count(frame)
 		if flags&wire.StateCatchesUp != 0 {
-			q.out.Send(peer.KindTell, head, frame)
+			q.Port.Send(peer.KindTell, head, frame)
 		} else {
-			q.out.SendAhead(peer.KindTell, head, frame)
+			q.Port.SendAhead(peer.KindTell, head, frame)
 		}
 	}
 }
@@ -183,25 +184,25 @@ func (s *stateSync) sendPrivate(q *port, v *view, flags wire.StateFlags, more bo
 // connections. Clients that are owed a full state ignore it.
 func (s *stateSync) sendCommon(q *port, frame []byte) {
 	to := peer.ToAll
-	q.picked = q.picked[:0]
-	if len(q.removed)+len(q.released) > maxExcluded {
-		to, q.picked = peer.ToOnly, s.appendDetached(q.pickAllBut(nil), q)
+	q.Picked = q.Picked[:0]
+	if len(q.Removed)+len(q.released) > stream.MaxExcluded {
+		to, q.Picked = peer.ToOnly, s.appendDetached(q.pickAllBut(nil), q)
 	} else {
-		for _, gone := range [...][]wire.MemberID{q.removed, q.released} {
+		for _, gone := range [...][]wire.MemberID{q.Removed, q.released} {
 			for _, id := range gone {
 				if !s.isDetached(q, id) {
-					to, q.picked = peer.ToAllBut, append(q.picked, id)
+					to, q.Picked = peer.ToAllBut, append(q.Picked, id)
 				}
 			}
 		}
 	}
-	binary.BigEndian.PutUint32(frame[1:], uint32(q.handle))
-	for ids, more := q.picked, true; more; more = len(ids) > 0 {
-		n := min(len(ids), maxListed)
-		s.out.head = peer.AppendOutputHead(s.out.head[:0], q.handle, s.out.epoch, to, ids[:n])
+	binary.BigEndian.PutUint32(frame[1:], uint32(q.Handle))
+	for ids, more := q.Picked, true; more; more = len(ids) > 0 {
+		n := min(len(ids), stream.MaxListed)
+		s.out.Head = peer.AppendOutputHead(s.out.Head[:0], q.Handle, s.out.Epoch, to, ids[:n])
 		ids = ids[n:]
 		s.count(frame)
-		q.out.SendAhead(peer.KindOutput, s.out.head, frame)
+		q.Port.SendAhead(peer.KindOutput, s.out.Head, frame)
 	}
 }
 

@@ -1,21 +1,13 @@
 package actor
 
-// Throttle is implemented by a Port whose link applies backpressure to full
-// states.
-type Throttle interface {
-	// Congested reports whether full states should wait.
-	Congested() bool
-	// Reserve accounts for the bytes of a full state being sent, so that other
-	// rooms on the link see them.
-	Reserve(bytes int)
-}
+import "github.com/limpet-games/limpet/rooms/internal/stream"
 
 // serveOwed selects the members of q that get a full state now, and sends their
 // private parts. It stops when the byte counter reaches most or, unless this is
 // the last update, when the link is congested. It reports whether it selected
 // any member.
 func (s *stateSync) serveOwed(q *port, most uint64, last bool) (picked bool) {
-	link, throttled := q.out.(Throttle)
+	link, throttled := q.Port.(stream.Throttle)
 	stopped := false
 	for i, m := range q.members {
 		if m.owed && !stopped && (!picked || s.plan.HasAlone()) { // without private parts, further members cost almost nothing

@@ -3,6 +3,7 @@ package actor
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -32,8 +33,8 @@ type spectators struct {
 	// What has passed the delay.
 	state   []byte // a keyframe and the deltas since; nil if there is none
 	version wire.Version
-	log     resumeLog // its numbers are the spectators' own
-	past    []origin  // earlier epochs of the same feed
+	log     stream.Log     // its numbers are the spectators' own
+	past    stream.Lineage // earlier epochs of the same feed
 }
 
 // spectator is a spectator's connection.
@@ -46,7 +47,7 @@ type spectator struct {
 func newSpectators(r *Room) *spectators {
 	k := r.cfg.Kind
 	return &spectators{
-		r: r, feed: newFeed(r), log: newResumeLog(k.ResumeMessages, k.ResumeBytes),
+		r: r, feed: newFeed(r), log: stream.NewLog(k.ResumeMessages, k.ResumeBytes),
 		seats: map[wire.MemberID]*spectator{}, ports: map[Port]int{}, owed: map[*spectator]struct{}{},
 	}
 }
@@ -74,7 +75,7 @@ func (*spectators) markJournal() {}
 // attachSpectator is attach for a spectator.
 func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
 	if e := r.checkSpectator(a); e != nil {
-		r.refuse(p, a, e)
+		stream.Refuse(p, a, e)
 		return
 	}
 	if a.Why == peer.WhyJoin { // otherwise its token proves that it was admitted
@@ -84,8 +85,8 @@ func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
 	}
 	g, gen := r.spectators(), a.Generation
 	if s := g.seats[a.Member]; s != nil {
-		if needsConfirmation(a, s.instance, s.who.Generation) {
-			r.refuse(p, a, errConfirmResume)
+		if stream.NeedsConfirmation(a, s.instance, s.who.Generation) {
+			stream.Refuse(p, a, stream.ErrConfirmResume)
 			return
 		}
 		replaced := "a newer connection holds the membership"
@@ -93,7 +94,7 @@ func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
 			replaced = peer.ReplacedByItself
 		}
 		if a.Why != peer.WhyResume && a.Generation < s.who.Generation {
-			r.refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
+			stream.Refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
 			return
 		}
 		if gen = max(gen, s.who.Generation); a.Why == peer.WhyResume || s.port != p {
@@ -136,7 +137,7 @@ func (r *Room) checkSpectator(a peer.Attach) *wire.Error {
 
 // position determines where a spectator's output continues.
 func (g *spectators) position(a peer.Attach) wire.Attach {
-	at := wire.Attach{How: wire.HowGap, Seq: g.log.last()}
+	at := wire.Attach{How: wire.HowGap, Seq: g.log.Last()}
 	continues := a.At.Epoch == g.r.cfg.Epoch && a.At.Seq <= at.Seq
 	for _, o := range g.past {
 		continues = continues || a.At.Epoch == o.Epoch && a.At.Seq <= o.Seq
@@ -144,7 +145,7 @@ func (g *spectators) position(a peer.Attach) wire.Attach {
 	switch {
 	case a.Why == peer.WhyJoin:
 		at.How = wire.HowJoined
-	case continues && a.At.Seq >= g.log.floor && a.Why != peer.WhyBehind:
+	case continues && a.At.Seq >= g.log.Floor() && a.Why != peer.WhyBehind:
 		at.How, at.Seq = wire.HowResumed, a.At.Seq
 	case !continues && a.At.Epoch != 0 && !g.r.cfg.Kind.Durability.Journaled():
 		at.How = wire.HowRewound
@@ -156,10 +157,10 @@ func (g *spectators) position(a peer.Attach) wire.Attach {
 // state.
 func (g *spectators) greet(s *spectator, at wire.Attach) {
 	at.Count = uint64(at.Seq)
-	s.port.Send(peer.KindAttached, peer.AppendAttached(g.r.out.head[:0], s.who, g.r.withRoomInfo(at)), nil)
-	for seq := at.Seq + 1; seq <= g.log.last(); seq++ {
-		_, payload := g.log.get(seq)
-		g.r.out.frame = wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: payload}.Append(g.r.out.frame[:0])
+	s.port.Send(peer.KindAttached, peer.AppendAttached(g.r.out.Head[:0], s.who, g.r.withRoomInfo(at)), nil)
+	for seq := at.Seq + 1; seq <= g.log.Last(); seq++ {
+		payload := g.log.Get(seq).Payload()
+		g.r.out.Frame = wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: payload}.Append(g.r.out.Frame[:0])
 		g.send(s.port, peer.ToOnly, []wire.MemberID{s.who.Member})
 	}
 	g.owe(s)
@@ -199,7 +200,7 @@ func (g *spectators) remove(s *spectator) {
 // dismiss is like remove, and notifies the client.
 func (g *spectators) dismiss(s *spectator, code wire.Code, text string) {
 	if s != nil {
-		s.port.Send(peer.KindLeft, peer.AppendLeft(g.r.out.head[:0], s.who, code, text), nil)
+		s.port.Send(peer.KindLeft, peer.AppendLeft(g.r.out.Head[:0], s.who, code, text), nil)
 		g.remove(s)
 	}
 }

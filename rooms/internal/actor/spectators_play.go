@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -57,9 +59,9 @@ func (g *spectators) next() time.Time {
 	if g.r.ending.on && !g.r.hasDelayedOutput() {
 		return time.Time{}
 	}
-	next := earlier(g.feed.next(), g.endsAt)
+	next := deadline.Earlier(g.feed.next(), g.endsAt)
 	if len(g.owed) > 0 && g.state != nil {
-		next = earlier(next, later(g.serveAt(), g.r.wall))
+		next = deadline.Earlier(next, deadline.NotBefore(g.serveAt(), g.r.wall))
 	}
 	if g.r.share != nil && g.feed.needsKeyframe() {
 		next = g.r.wall
@@ -72,9 +74,9 @@ func (g *spectators) release(it feedItem) {
 	switch it.Type {
 	case feedGap:
 		g.state = nil
-		g.log.reset(g.log.last() + 1) // no position before the gap can resume
+		g.log.Reset(g.log.Last() + 1) // no position before the gap can resume
 		for _, s := range g.seats {
-			g.greet(s, wire.Attach{How: wire.HowGap, Seq: g.log.last()})
+			g.greet(s, wire.Attach{How: wire.HowGap, Seq: g.log.Last()})
 		}
 	case wire.TypeState:
 		g.version = it.Version
@@ -91,9 +93,9 @@ func (g *spectators) release(it feedItem) {
 		}
 	default:
 		if it.Type == wire.TypeMessage {
-			g.log.add(peer.ToAll, nil, it.Data)
+			g.log.Add(peer.ToAll, nil, it.Data)
 		}
-		g.r.out.frame = wire.Message{Type: it.Type, Seq: g.log.last(), Key: it.Key, Payload: it.Data}.Append(g.r.out.frame[:0])
+		g.r.out.Frame = wire.Message{Type: it.Type, Seq: g.log.Last(), Key: it.Key, Payload: it.Data}.Append(g.r.out.Frame[:0])
 		g.broadcast()
 	}
 }
@@ -110,7 +112,7 @@ func (g *spectators) serve(last bool) {
 	}
 	g.servedAt = g.r.wall
 	for p := range g.ports {
-		link, throttled := p.(Throttle)
+		link, throttled := p.(stream.Throttle)
 		var ids []wire.MemberID
 		for s := range g.owed {
 			if s.port != p {
@@ -122,7 +124,7 @@ func (g *spectators) serve(last bool) {
 			ids = append(ids, s.who.Member)
 			delete(g.owed, s)
 		}
-		for some := range slices.Chunk(ids, maxListed) {
+		for some := range slices.Chunk(ids, stream.MaxListed) {
 			g.sendState(g.state, catchUpFlags, func() { g.send(p, peer.ToOnly, some) })
 			if throttled {
 				link.Reserve(len(g.state))
@@ -139,7 +141,7 @@ func (g *spectators) sendState(state []byte, flags wire.StateFlags, send func())
 		if state = state[n:]; len(state) > 0 {
 			f.Flags |= wire.StateMore
 		}
-		g.r.out.frame = f.Append(g.r.out.frame[:0])
+		g.r.out.Frame = f.Append(g.r.out.Frame[:0])
 		send()
 	}
 }
@@ -153,9 +155,9 @@ func (g *spectators) broadcast() {
 // send sends the room's current frame.
 func (g *spectators) send(p Port, to peer.Audience, listed []wire.MemberID) {
 	o := &g.r.out
-	binary.BigEndian.PutUint32(o.frame[1:], uint32(p.Handle()))
-	o.head = peer.AppendOutputHead(o.head[:0], p.Handle(), o.epoch, to, listed)
-	p.Send(peer.KindOutput, o.head, o.frame)
+	binary.BigEndian.PutUint32(o.Frame[1:], uint32(p.Handle()))
+	o.Head = peer.AppendOutputHead(o.Head[:0], p.Handle(), o.Epoch, to, listed)
+	p.Send(peer.KindOutput, o.Head, o.Frame)
 }
 
 // maxPackedFeed limits how much of a feed migrates, because the room is paused
@@ -165,16 +167,16 @@ const maxPackedFeed = 16 << 20
 // packedSpectators is part of migrationState. Its times are relative to the moment
 // of packing, so that a difference between clocks cannot shorten the delay.
 type packedSpectators struct {
-	Items     []feedItem   `cbor:"0,keyasint,omitempty"`
-	Lost      bool         `cbor:"1,keyasint,omitempty"`
-	Newest    wire.Version `cbor:"2,keyasint,omitempty"` // of the feed
-	State     []byte       `cbor:"3,keyasint,omitempty"`
-	Version   wire.Version `cbor:"4,keyasint,omitempty"`
-	Floor     wire.Seq     `cbor:"5,keyasint,omitempty"`
-	Log       [][]byte     `cbor:"6,keyasint,omitempty"`
-	Past      []origin     `cbor:"7,keyasint,omitempty"`
-	Watched   bool         `cbor:"8,keyasint,omitempty"`
-	ClosedFor *int64       `cbor:"9,keyasint,omitempty"` // nanoseconds; nil unless the room plays out
+	Items     []feedItem     `cbor:"0,keyasint,omitempty"`
+	Lost      bool           `cbor:"1,keyasint,omitempty"`
+	Newest    wire.Version   `cbor:"2,keyasint,omitempty"` // of the feed
+	State     []byte         `cbor:"3,keyasint,omitempty"`
+	Version   wire.Version   `cbor:"4,keyasint,omitempty"`
+	Floor     wire.Seq       `cbor:"5,keyasint,omitempty"`
+	Log       [][]byte       `cbor:"6,keyasint,omitempty"`
+	Past      stream.Lineage `cbor:"7,keyasint,omitempty"`
+	Watched   bool           `cbor:"8,keyasint,omitempty"`
+	ClosedFor *int64         `cbor:"9,keyasint,omitempty"` // nanoseconds; nil unless the room plays out
 }
 
 // pack returns nil if the spectators' position does not fit into limit bytes.
@@ -182,15 +184,15 @@ func (g *spectators) pack(now time.Time, limit int) *packedSpectators {
 	if g == nil {
 		return nil
 	}
-	if limit = min(limit, maxPackedFeed) - len(g.state) - len(g.log.buf); limit < 0 {
+	if limit = min(limit, maxPackedFeed) - len(g.state) - g.log.Bytes(); limit < 0 {
 		return nil
 	}
 	b := &packedSpectators{
-		Lost: g.feed.lost, Newest: g.feed.version, State: g.state, Version: g.version, Floor: g.log.floor,
-		Past: (&lineage{g.r.cfg.Epoch, g.past}).upTo(g.log.last()), Watched: g.watched(),
+		Lost: g.feed.lost, Newest: g.feed.version, State: g.state, Version: g.version, Floor: g.log.Floor(),
+		Past: g.past.With(g.r.cfg.Epoch, g.log.Last()), Watched: g.watched(),
 	}
-	for seq := g.log.floor + 1; seq <= g.log.last(); seq++ {
-		_, payload := g.log.get(seq)
+	for seq := g.log.Floor() + 1; seq <= g.log.Last(); seq++ {
+		payload := g.log.Get(seq).Payload()
 		b.Log = append(b.Log, payload)
 	}
 	for _, it := range slices.Concat(g.feed.items, g.feed.batch) {
@@ -213,10 +215,10 @@ func (g *spectators) unpack(b *packedSpectators) {
 		return
 	}
 	f, now := &g.feed, g.r.wall
-	g.state, g.version, g.past = b.State, b.Version, newest(b.Past, maxLineage)
-	g.log.reset(b.Floor)
+	g.state, g.version, g.past = b.State, b.Version, b.Past.Trimmed()
+	g.log.Reset(b.Floor)
 	for _, payload := range b.Log {
-		g.log.add(peer.ToAll, nil, payload)
+		g.log.Add(peer.ToAll, nil, payload)
 	}
 	f.items, f.lost, f.version = b.Items, b.Lost, b.Newest
 	for i := range f.items {

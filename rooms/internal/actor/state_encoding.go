@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
-	"runtime/debug"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/panics"
 )
 
 // savedState is the encoded state of a handler.
@@ -102,6 +102,6 @@ func CheckState(kind rooms.Kind, body []byte) error {
 // catch converts a panic in the state's own methods to an error.
 func catch(err *error) {
 	if v := recover(); v != nil {
-		*err = &Panic{Value: v, Stack: debug.Stack()}
+		*err = panics.New(v)
 	}
 }

@@ -88,6 +88,6 @@ func (r *Room) countSync(payload int) bool {
 
 func (r *Room) markSync(m *member, begins bool) {
 	if m.port != nil {
-		m.port.out.Send(peer.KindSync, peer.AppendSync(r.out.head[:0], m.who(), begins), nil)
+		m.port.Port.Send(peer.KindSync, peer.AppendSync(r.out.Head[:0], m.who(), begins), nil)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/redact"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -124,7 +125,7 @@ func (l *taskList) attempts(o taskOwner, at time.Time, may func(*task) bool) (du
 func (l *taskList) next() (at time.Time) {
 	for _, t := range l.Waiting {
 		if !t.runs {
-			at = earlier(at, t.due)
+			at = deadline.Earlier(at, t.due)
 		}
 	}
 	return at

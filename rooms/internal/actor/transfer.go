@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -72,7 +73,7 @@ func (p transferPart) needs() Needs {
 // next returns when a request is due or a reservation expires.
 func (p transferPart) next() time.Time {
 	t, now := p.r.transfers, p.r.wall
-	return earlier(earlier(t.out.next(now), t.out.nextTarget(now)), t.in.next())
+	return deadline.Earlier(deadline.Earlier(t.out.next(now), t.out.nextTarget(now)), t.in.next())
 }
 
 func (transferPart) markJournal() {} // the messages of a transit mark it

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -223,7 +224,7 @@ func (a *arrivals) expire(now time.Time) {
 // next returns when the next reservation expires, or zero if there is none.
 func (a *arrivals) next() (next time.Time) {
 	for _, x := range a.seats {
-		next = earlier(next, x.until)
+		next = deadline.Earlier(next, x.until)
 	}
 	return next
 }

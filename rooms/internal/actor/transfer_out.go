@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -210,7 +211,7 @@ func (d *departures) next(now time.Time) (next time.Time) {
 			if at.Before(now) {
 				at = now
 			}
-			next = earlier(next, at)
+			next = deadline.Earlier(next, at)
 		}
 	}
 	return next

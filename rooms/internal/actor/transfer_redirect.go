@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -39,10 +40,10 @@ func (r *Room) holdFor(m *member, t *transfer) {
 // durable, and so are all inputs before it.
 func (r *Room) sendRedirect(h *heldRemoval) {
 	if h.applied > 0 {
-		ack := wire.Ack{Handle: h.port.handle, Applied: h.applied, Durable: h.applied, Count: h.count}
-		h.port.out.Send(peer.KindTell, peer.AppendTell(r.out.head[:0], h.who), ack.Append(r.out.scratch[:0]))
+		ack := wire.Ack{Handle: h.port.Handle, Applied: h.applied, Durable: h.applied, Count: h.count}
+		h.port.Port.Send(peer.KindTell, peer.AppendTell(r.out.Head[:0], h.who), ack.Append(r.out.scratch[:0]))
 	}
-	h.port.out.Send(peer.KindLeft, h.transfer.appendLeft(r.out.head[:0], h.who), nil)
+	h.port.Port.Send(peer.KindLeft, h.transfer.appendLeft(r.out.Head[:0], h.who), nil)
 }
 
 // redirect handles the attach of a member that is in transit from this room. It
@@ -64,7 +65,7 @@ func (r *Room) redirect(p Port, a peer.Attach) bool {
 		r.hold(heldRemoval{port: r.out.ownPort(p), who: w, transfer: t})
 		r.sendHeld()
 	case !t.open:
-		r.refuse(p, a, &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the next room is being prepared"})
+		stream.Refuse(p, a, &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the next room is being prepared"})
 	case last >= 0:
 		r.attachToRedirect(p, a, t, &t.Departed[last])
 	default:

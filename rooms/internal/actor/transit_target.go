@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -62,7 +63,7 @@ func (d *departures) nextTarget(now time.Time) (next time.Time) {
 		case t.search.next.Before(now):
 			return now
 		default:
-			next = earlier(next, t.search.next)
+			next = deadline.Earlier(next, t.search.next)
 		}
 	}
 	return next

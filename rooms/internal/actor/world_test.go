@@ -414,7 +414,7 @@ func (w *world) race(p *player, g *gate, arg uint32) {
 	if m = w.room.members[p.id]; m == nil {
 		return // its kick, by what was said on its return
 	}
-	if m.port == nil || m.port.out != Port(rival) || m.gen <= first || p.up() {
+	if m.port == nil || m.port.Port != Port(rival) || m.gen <= first || p.up() {
 		w.t.Fatalf("two connections raced with token %d of member %d: held by %v in generation %d after %d", p.token, p.id, m.port, m.gen, first)
 	}
 	w.races++

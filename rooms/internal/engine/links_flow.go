@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -74,9 +74,9 @@ func (l *line) release(p *port, upTo uint64) (more bool) {
 	return more
 }
 
-var _ actor.Throttle = (*port)(nil)
+var _ stream.Throttle = (*port)(nil)
 
-// Congested implements actor.Throttle.
+// Congested implements stream.Throttle.
 func (p *port) Congested() bool {
 	if p.link.Queued() < maxStateBacklog {
 		return false
@@ -85,7 +85,7 @@ func (p *port) Congested() bool {
 	return true
 }
 
-// Reserve implements actor.Throttle.
+// Reserve implements stream.Throttle.
 func (p *port) Reserve(bytes int) {
 	if l, ok := p.link.(*line); ok && bytes > 0 {
 		p.reserves = true

@@ -1,4 +1,4 @@
-package actor
+package stream
 
 import (
 	"encoding/binary"
@@ -7,10 +7,10 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// resumeLog is a ring buffer of the latest reliable messages and their
+// Log is a ring buffer of the latest reliable messages and their
 // audiences, shared by all members. It holds at most maxEntries messages in
 // maxBytes, evicts the oldest, and grows on demand.
-type resumeLog struct {
+type Log struct {
 	maxEntries, maxBytes int
 
 	floor   wire.Seq        // the log holds every message after this one
@@ -29,19 +29,23 @@ type loggedMessage struct {
 	off, size int
 }
 
-func newResumeLog(maxEntries, maxBytes int) resumeLog {
-	return resumeLog{maxEntries: maxEntries, maxBytes: maxBytes}
+// NewLog returns an empty log with the given limits.
+func NewLog(maxEntries, maxBytes int) Log {
+	return Log{maxEntries: maxEntries, maxBytes: maxBytes}
 }
 
-// last returns the newest message's number.
-func (l *resumeLog) last() wire.Seq { return l.floor + wire.Seq(l.n) }
+// Floor returns the number after which the log holds every message.
+func (l *Log) Floor() wire.Seq { return l.floor }
 
-// add appends the next message. A message larger than maxBytes empties the log,
+// Last returns the newest message's number.
+func (l *Log) Last() wire.Seq { return l.floor + wire.Seq(l.n) }
+
+// Add appends the next message. A message larger than maxBytes empties the log,
 // because no client can resume from before it.
-func (l *resumeLog) add(aud peer.Audience, listed []wire.MemberID, payload []byte) {
+func (l *Log) Add(aud peer.Audience, listed []wire.MemberID, payload []byte) {
 	size := 8*len(listed) + len(payload)
 	if size > l.maxBytes {
-		l.reset(l.last() + 1)
+		l.Reset(l.Last() + 1)
 		return
 	}
 	if l.n == l.maxEntries {
@@ -59,12 +63,12 @@ func (l *resumeLog) add(aud peer.Audience, listed []wire.MemberID, payload []byt
 	l.tail = off + max(size, 1)
 }
 
-// reset empties the log. The next message is floor+1.
-func (l *resumeLog) reset(floor wire.Seq) {
+// Reset empties the log. The next message is floor+1.
+func (l *Log) Reset(floor wire.Seq) {
 	l.floor, l.first, l.n, l.tail = floor, 0, 0, 0
 }
 
-func (l *resumeLog) evict() {
+func (l *Log) evict() {
 	l.first = (l.first + 1) % len(l.entries)
 	l.n--
 	l.floor++
@@ -72,7 +76,7 @@ func (l *resumeLog) evict() {
 
 // place returns the offset for a record of size bytes. It makes space by
 // growing the buffer or, at the limit, by evicting.
-func (l *resumeLog) place(size int) int {
+func (l *Log) place(size int) int {
 	for {
 		if off, ok := l.fit(size); ok {
 			return off
@@ -86,7 +90,7 @@ func (l *resumeLog) place(size int) int {
 }
 
 // fit looks for free space for a record.
-func (l *resumeLog) fit(size int) (off int, ok bool) {
+func (l *Log) fit(size int) (off int, ok bool) {
 	if l.n == 0 {
 		return 0, size <= len(l.buf)
 	}
@@ -102,7 +106,7 @@ func (l *resumeLog) fit(size int) (off int, ok bool) {
 }
 
 // growBuf doubles the buffer, up to its limit, and compacts the records.
-func (l *resumeLog) growBuf(size int) {
+func (l *Log) growBuf(size int) {
 	next := make([]byte, min(max(2*len(l.buf), len(l.buf)+size, 512), l.maxBytes))
 	at := 0
 	for i := range l.n {
@@ -114,7 +118,7 @@ func (l *resumeLog) growBuf(size int) {
 	l.buf, l.tail = next, at
 }
 
-func (l *resumeLog) growEntries() {
+func (l *Log) growEntries() {
 	if l.n < len(l.entries) {
 		return
 	}
@@ -125,9 +129,9 @@ func (l *resumeLog) growEntries() {
 	l.entries, l.first = next, 0
 }
 
-// beyond returns how many of the oldest messages must be dropped for the rest
+// Beyond returns how many of the oldest messages must be dropped for the rest
 // to fit in bytes.
-func (l *resumeLog) beyond(bytes int) int {
+func (l *Log) Beyond(bytes int) int {
 	for i := l.n - 1; i >= 0; i-- {
 		if bytes -= l.entries[(l.first+i)%len(l.entries)].size; bytes < 0 {
 			return i + 1
@@ -136,49 +140,61 @@ func (l *resumeLog) beyond(bytes int) int {
 	return 0
 }
 
-// get returns a message that the log holds: floor < seq <= last. The payload
-// is valid until the next add.
-func (l *resumeLog) get(seq wire.Seq) (loggedMessage, []byte) {
+// Get returns a message that the log holds: Floor < seq <= Last. It is valid until the next Add.
+func (l *Log) Get(seq wire.Seq) Message {
 	e := l.entries[(l.first+int(seq-l.floor-1))%len(l.entries)]
-	return e, l.buf[e.off+8*e.named : e.off+e.size]
+	return Message{Audience: e.aud, Named: e.named, Record: l.buf[e.off : e.off+e.size]}
 }
 
-// listed returns the members that a message's audience lists.
-func (l *resumeLog) listed(e loggedMessage) []wire.MemberID {
-	ids := make([]wire.MemberID, e.named)
+// Message is a message in a Log. It is part of the migration format.
+type Message struct {
+	_        struct{} `cbor:",toarray"`
+	Audience peer.Audience
+	Named    int    // the number of members that the audience lists
+	Record   []byte // their IDs, then the payload
+}
+
+// Payload returns the message's payload.
+func (m Message) Payload() []byte { return m.Record[8*m.Named:] }
+
+// Listed returns the members that the message's audience lists.
+func (m Message) Listed() []wire.MemberID {
+	ids := make([]wire.MemberID, m.Named)
 	for i := range ids {
-		ids[i] = wire.MemberID(binary.BigEndian.Uint64(l.buf[e.off+8*i:]))
+		ids[i] = wire.MemberID(binary.BigEndian.Uint64(m.Record[8*i:]))
 	}
 	return ids
 }
 
-// addresses reports whether a message was addressed to a member, assuming that
+// Addresses reports whether the message was addressed to a member, assuming that
 // it had joined by then.
-func (l *resumeLog) addresses(e loggedMessage, id wire.MemberID) bool {
-	if e.aud == peer.ToAll {
+func (m Message) Addresses(id wire.MemberID) bool {
+	if m.Audience == peer.ToAll {
 		return true
 	}
-	for i := range e.named {
-		if wire.MemberID(binary.BigEndian.Uint64(l.buf[e.off+8*i:])) == id {
-			return e.aud == peer.ToOnly
+	for i := range m.Named {
+		if wire.MemberID(binary.BigEndian.Uint64(m.Record[8*i:])) == id {
+			return m.Audience == peer.ToOnly
 		}
 	}
-	return e.aud == peer.ToAllBut
+	return m.Audience == peer.ToAllBut
 }
 
-// addressed counts the messages to m after from.
-func (l *resumeLog) addressed(m *member, from wire.Seq) (n int) {
-	for seq := from + 1; seq <= l.last(); seq++ {
-		if e, _ := l.get(seq); l.addresses(e, m.id) {
+// Addressed counts the messages to a member after from.
+func (l *Log) Addressed(id wire.MemberID, from wire.Seq) (n int) {
+	for seq := from + 1; seq <= l.Last(); seq++ {
+		if l.Get(seq).Addresses(id) {
 			n++
 		}
 	}
 	return n
 }
 
-// ResumeLogBytes returns the memory that the resume log holds. It grows for a
-// while after a room has started.
-func (r *Room) ResumeLogBytes() int {
+// Bytes returns the size of the buffer for records.
+func (l *Log) Bytes() int { return len(l.buf) }
+
+// Memory returns the memory that the log holds.
+func (l *Log) Memory() int {
 	const entryBytes = 32
-	return len(r.out.log.buf) + entryBytes*len(r.out.log.entries)
+	return len(l.buf) + entryBytes*len(l.entries)
 }
