@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 )
 
 // startAdmissions schedules the calls of Kind.Admit. They run between events,
@@ -28,8 +29,8 @@ func (rt *Room) startAdmissions() {
 	}
 }
 
-// lookUp implements actor.LookupFunc. Lookups take no time.
-func (w *World) lookUp(_ context.Context, l actor.Lookup) ([]byte, error) {
+// lookUp implements admit.LookupFunc. Lookups take no time.
+func (w *World) lookUp(_ context.Context, l admit.Lookup) ([]byte, error) {
 	w.lookups.Lock()
 	defer w.lookups.Unlock()
 	if w.lone() && w.byID[l.To] == nil {

@@ -152,7 +152,7 @@ func (p *peerRoom) Commit(e mail.Event) bool {
 			break
 		}
 		delete(p.deferred, e.N)
-		if *d = (Delivery{Done: true, Err: actor.ErrorOf(e.Code, e.Data)}); d.Err == nil {
+		if *d = (Delivery{Done: true, Err: mail.ErrorOf(e.Code, e.Data)}); d.Err == nil {
 			d.Reply = e.Data
 		}
 	}

@@ -58,7 +58,9 @@ func (r *Room) Flush(now time.Time) {
 		r.runBarriers(len(r.barriers))
 	}
 	r.flushTransits()
-	r.expireScreenings()
+	if r.admissions != nil {
+		r.admissions.Flush()
+	}
 	r.mail.failDeferred()
 	r.flushAcks()
 }

@@ -6,14 +6,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
-
-// busyMS is the retry delay, in milliseconds, for a client that waits for a
-// checkpoint.
-const busyMS = 250
 
 // maxGeneration limits the generation in an attach, so that incrementing it
 // cannot overflow.
@@ -33,7 +30,7 @@ func (r *Room) Attach(now time.Time, p Port, a peer.Attach) {
 }
 
 // attach implements Attach. v is nil unless the attach has waited for Kind.Admit.
-func (r *Room) attach(p Port, a peer.Attach, v *verdict) {
+func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 	if peer.IsSpectator(a.Member) {
 		r.attachSpectator(p, a, v)
 		return
@@ -99,7 +96,7 @@ func (r *Room) checkAttach(a peer.Attach) *wire.Error {
 // once that is durable.
 func (r *Room) closedRefusal() *wire.Error {
 	if !r.ending.announced {
-		return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the room is closing"}
+		return stream.Busy("the room is closing")
 	}
 	return wire.Refuse(wire.CodeRoomClosed, r.ending.text)
 }
@@ -127,7 +124,7 @@ func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
 		return nil
 	}
 	if len(r.held) >= maxHeld {
-		return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "too many removals are waiting for the store"}
+		return stream.Busy("too many removals are waiting for the store")
 	}
 	return r.checkOpen()
 }

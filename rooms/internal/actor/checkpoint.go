@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -56,7 +57,7 @@ type saved struct {
 	Stopped   bool              `cbor:"20,keyasint,omitempty"` // the room stopped cleanly: this is the end of its epoch
 	Commands  []Receipt         `cbor:"22,keyasint,omitempty"`
 	Answers   []response        `cbor:"26,keyasint,omitempty"`
-	Tasks     *taskList         `cbor:"23,keyasint,omitempty"`
+	Tasks     *task.List        `cbor:"23,keyasint,omitempty"`
 	Leads     []*transfer       `cbor:"24,keyasint,omitempty"`
 	Expected  []seatReservation `cbor:"25,keyasint,omitempty"`
 	Transfers *savedTransfers   `cbor:"27,keyasint,omitempty"`
@@ -78,6 +79,9 @@ type saved struct {
 	Now     int64          `cbor:"17,keyasint,omitempty"`
 	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
 }
+
+// require makes builds that cannot read the given format reject the checkpoint.
+func (s *saved) require(format int) { s.Format = max(s.Format, format) }
 
 type savedMember struct {
 	_        struct{} `cbor:",toarray"`
@@ -136,9 +140,11 @@ func (r *Room) fill(s *saved) {
 		Answers: r.responses.all(),
 		Leads:   r.transfers.out.list, Expected: r.transfers.in.seats, Transfers: r.transfers.in.save(),
 	}
-	r.numberTasks()
-	if s.Tasks = r.tasks.saved(); len(r.tasks.Waiting) > 0 || r.HasDepartures() || r.hasArrivals() {
-		s.Format = tasksFormat
+	if r.tasks != nil {
+		taskPart{r}.save(s)
+	}
+	if r.HasDepartures() || r.hasArrivals() {
+		s.require(tasksFormat)
 	}
 	r.mail.save(s)
 	r.saveAlarms(s)
@@ -209,11 +215,9 @@ func (r *Room) restore(body []byte) error {
 	if err := r.restoreReceipts(s.Commands); err != nil {
 		return err
 	}
-	tasks, err := restoreTasks(s.Tasks, s.Epoch, len(r.cfg.Kind.Tasks) > 0)
-	if err != nil {
+	if err := (taskPart{r}).restore(&s); err != nil {
 		return err
 	}
-	r.tasks = tasks
 	if err := r.restoreTransfers(&s); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -146,7 +147,7 @@ func TestBadCheckpoints(t *testing.T) {
 		"user":            {change(func(s *saved) { s.Members[0].User = strings.Repeat("x", 129) }), "name of 129 bytes"},
 		"labels":          {change(func(s *saved) { s.Labels["x"] = strings.Repeat("x", 65) }), "at most 64 bytes"},
 		"timers":          {change(func(s *saved) { s.Timers = make([]timer, rooms.MaxTimers+1) }), "257 timers"},
-		"tasks":           {change(func(s *saved) { s.Tasks = &taskList{Last: 1, Waiting: []*task{{N: 2}}} }), "task's number is out of range"},
+		"tasks":           {change(func(s *saved) { s.Tasks = &task.List{Last: 1}; s.Tasks.Waiting = append(s.Tasks.Waiting, nil) }), "task's number is out of range"},
 		"poison":          {change(func(s *saved) { s.Poison[0].Instance = nil }), "poisoned input of member 1"},
 		"handler's state": {change(func(s *saved) { s.State = []byte{0x18, 0x2a} }), "increase StateVersion and implement Upgrade): cbor: cannot unmarshal"},
 	} {

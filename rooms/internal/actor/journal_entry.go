@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -244,7 +245,7 @@ func DecodeEntry(number uint64, b []byte) (Entry, error) {
 	e.Seq = wire.Seq(r.U64("seq"))
 	switch e.Kind {
 	case entryAdmitted:
-		e.Kind, e.Admitted = EntryJoin, r.Bytes16("result", maxAdmitted)
+		e.Kind, e.Admitted = EntryJoin, r.Bytes16("result", admit.MaxResult)
 		e.readMember(&r)
 	case EntryLookup:
 		copy(e.Instance[:], r.Fixed("id", len(e.Instance)))
@@ -273,7 +274,7 @@ func DecodeEntry(number uint64, b []byte) (Entry, error) {
 		e.Data = r.Rest("reason", wire.MaxReasonLen)
 	case EntryAdmitted:
 		e.Member = wire.MemberID(r.U64("member"))
-		e.Data = r.Rest("result", maxAdmitted)
+		e.Data = r.Rest("result", admit.MaxResult)
 	case EntryClose:
 		e.Data = r.Rest("reason", wire.MaxReasonLen)
 	case EntryCommand:

@@ -7,6 +7,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -42,7 +43,7 @@ func (r *Room) checkReturn(id wire.MemberID) *wire.Error {
 			continue
 		}
 		if !r.commit.Durable(k.saved) {
-			return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the room is saving"}
+			return stream.Busy("the room is saving")
 		}
 		return wire.Refuse(wire.CodeKicked, k.Text)
 	}
@@ -106,7 +107,9 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 		return
 	}
 	r.forgetHeld(p, w)
-	r.cancelJoin(p, w)
+	if r.admissions != nil {
+		r.admissions.Disconnect(p, &w)
+	}
 	r.spectators().remove(r.spectators().holder(p, w))
 }
 
@@ -114,7 +117,9 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 // port's members are disconnected.
 func (r *Room) PortDown(now time.Time, p Port) {
 	if r.beginEvent(now) {
-		r.cancelJoinsAt(p)
+		if r.admissions != nil {
+			r.admissions.Disconnect(p, nil)
+		}
 		r.spectators().losePort(p)
 		r.losePort(p)
 	}
@@ -126,7 +131,9 @@ func (r *Room) PortAway(now time.Time, p Port) {
 	if !r.beginEvent(now) {
 		return
 	}
-	r.cancelJoinsAt(p)
+	if r.admissions != nil {
+		r.admissions.Disconnect(p, nil)
+	}
 	r.spectators().losePort(p)
 	q := r.out.port(p)
 	if q == nil {
@@ -251,6 +258,4 @@ func (r *Room) announceEnd() {
 	}
 }
 
-// clip makes s valid UTF-8 and truncates it to the protocol's limit for
-// reasons.
-func clip(s string) string { return wire.Clip(wire.Text(s), wire.MaxReasonLen) }
+func clip(s string) string { return stream.Reason(s) }

@@ -261,26 +261,9 @@ func (r *Room) outcomeOf(data []byte, err error) (mail.Code, []byte) {
 	return code, data
 }
 
-// ErrorOf returns the error that a handler receives for an outcome, or nil.
-func ErrorOf(code mail.Code, data []byte) error {
-	switch code {
-	case mail.Replied:
-		return nil
-	case mail.Refused:
-		return rooms.Refuse(string(data))
-	case mail.NoRoom:
-		return rooms.ErrNoRoom
-	case mail.Full:
-		return rooms.ErrFull
-	case mail.Locked:
-		return rooms.ErrLocked
-	}
-	return errors.New(string(data))
-}
-
 // reply passes the outcome of a message to the service that sent it.
 func (m *messaging) reply(e *mail.Event, sent mail.Message) {
-	r, data, err := m.room, e.Data, ErrorOf(e.Code, e.Data)
+	r, data, err := m.room, e.Data, mail.ErrorOf(e.Code, e.Data)
 	if err != nil {
 		data = nil
 		m.count(&m.counts.Failed)

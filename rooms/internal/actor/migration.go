@@ -123,7 +123,6 @@ func (r *Room) unpack(p []byte) error {
 		}
 	}
 	r.base, r.cleanStop = b.Base, false
-	r.holdTasks()
 	if !r.live && b.Tick != 0 {
 		r.ticks.due, r.ticks.left = time.Unix(0, b.Tick), max(0, b.Skipped)
 	}

@@ -73,7 +73,7 @@ func (r *Room) decideOffer(e *mail.Event) {
 	if err == nil {
 		err = r.checkOffer(&o)
 	}
-	switch s := r.ownTransfers().in.takeScreening(e); {
+	switch s := r.admissions.takeGroup(e); {
 	case errors.Is(err, errNotYet), err == nil && s == nil && r.cfg.Kind.Admit != nil:
 		e.Code, e.Data = mail.NoRoom, nil // the source tries again
 	case errors.Is(err, rooms.ErrFull):
@@ -82,13 +82,13 @@ func (r *Room) decideOffer(e *mail.Event) {
 		e.Code, e.Data = mail.Locked, nil
 	case err != nil:
 		e.Code, e.Data = mail.Failed, []byte(clip(err.Error()))
-	case s != nil && s.code != mail.Replied:
-		e.Code, e.Data = nameRefused(s.refused, s.code, []byte(s.text))
+	case s != nil && s.Code != mail.Replied:
+		e.Code, e.Data = nameRefused(o.Members[s.Failed].ID, s.Code, []byte(s.Text))
 	default:
 		for i := 0; s != nil && i < len(o.Members); i++ { // together they could exceed the size of an entry
-			entry := Entry{Kind: EntryAdmitted, Member: o.Members[i].ID, Data: s.results[i]}
+			entry := Entry{Kind: EntryAdmitted, Member: o.Members[i].ID, Data: s.Results[i]}
 			r.record(entry)
-			r.noteAdmitted(&entry)
+			r.ownAdmissions().apply(&entry)
 		}
 		o.Least = r.transfers.in.past.firstGeneration()
 		e.Data = mustEncode(o)
@@ -138,7 +138,7 @@ func nameRefused(id wire.MemberID, code mail.Code, data []byte) (mail.Code, []by
 func offerError(code mail.Code, data []byte) (wire.MemberID, error) {
 	switch {
 	case code != mail.RefusedMember:
-		return 0, ErrorOf(code, data)
+		return 0, mail.ErrorOf(code, data)
 	case len(data) < 8:
 		return 0, rooms.Refuse("")
 	}
@@ -179,7 +179,7 @@ func (r *Room) UsedByMessages() bool {
 // RejectedCreator reports whether the room was created by a transfer, and has
 // rejected a message. A room with tasks may be waiting for them to admit anyone.
 func (r *Room) RejectedCreator() bool {
-	return r.mail != nil && r.mail.counts.Rejected > 0 && IsTransferID(r.transfers.in.createdBy) && len(r.tasks.Waiting) == 0
+	return r.mail != nil && r.mail.counts.Rejected > 0 && IsTransferID(r.transfers.in.createdBy) && r.tasks.Len() == 0
 }
 
 // offerWait is how long a room waits for the offer of the transfer that created it.
@@ -215,6 +215,7 @@ func (r *Room) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 	defer r.guard()
 	in := &r.activeTransfers().in
 	in.group = g
+	admitted := r.admissions.takeOffered()
 	for _, x := range o.Members {
 		if r.ending.on {
 			g.err = cmp.Or(g.err, errClosedOnJoin)
@@ -224,7 +225,7 @@ func (r *Room) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 		}
 		m := r.addNewcomer(x, max(x.Gen, o.Least), newcomer{From: e.Peer.Room, Incarnation: e.Peer.Incarnation, N: e.N, Hold: o.Hold})
 		g.members, g.joiner = append(g.members, m), m
-		err := r.onJoin(m, x.Data, in.admitted[x.ID])
+		err := r.onJoin(m, x.Data, admitted[x.ID])
 		if g.joiner = nil; err != nil && !m.gone {
 			r.removeMember(m)
 		}
@@ -232,7 +233,7 @@ func (r *Room) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 			g.err, g.refused = err, x.ID
 		}
 	}
-	if in.group, in.admitted = nil, nil; g.err != nil {
+	if in.group = nil; g.err != nil {
 		r.returnGroup(g)
 		return nil, g.err
 	}

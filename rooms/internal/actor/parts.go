@@ -16,7 +16,7 @@ type part interface {
 
 // eachPart calls f for the parts that the room uses. It is the only list of them.
 func (r *Room) eachPart(f func(part)) {
-	if r.tasks != &noTasks {
+	if r.tasks != nil {
 		f(taskPart{r})
 	}
 	if r.alarms != nil {
@@ -29,7 +29,7 @@ func (r *Room) eachPart(f func(part)) {
 		f(transferPart{r})
 	}
 	if r.admissions != nil {
-		f(r.admissions)
+		f(admissionPart{r})
 	}
 	if r.receipts != nil {
 		f(r.receipts)
@@ -44,3 +44,12 @@ func (r *Room) eachPart(f func(part)) {
 		f(g)
 	}
 }
+
+// partRoom is a room as the packages of its parts see it. Each has an interface
+// of its own, which a type that embeds partRoom implements.
+type partRoom struct{ *Room }
+
+// Wall returns the time on the room's clock. Now may be behind it.
+func (r partRoom) Wall() time.Time { return r.wall }
+
+func (r partRoom) Closed() bool { return r.ending.on }

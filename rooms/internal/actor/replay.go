@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
@@ -124,11 +125,11 @@ func (r *Room) replayEntry(e *Entry) error {
 	case EntryCommand:
 		r.replayCommand(e)
 	case EntryTask:
-		r.finishTask(e.Count, e.Data, e.Failed)
+		taskPart{r}.apply(e)
 	case EntryMessage:
 		r.replayMessage(e.Message)
 	case EntryAdmitted:
-		r.noteAdmitted(e)
+		r.ownAdmissions().apply(e)
 	case EntryTarget:
 		r.applyTarget(e.Message)
 	case EntryJoin:
@@ -137,7 +138,7 @@ func (r *Room) replayEntry(e *Entry) error {
 			Claims: e.Claims,
 		}, e.From, e.Admitted)
 	case EntryLookup:
-		r.applyLookup(Lookup{ID: e.Instance, From: e.From, Data: e.Data})
+		r.applyLookup(admit.Lookup{ID: e.Instance, From: e.From, Data: e.Data})
 	default:
 		return r.replayMemberEntry(e)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -138,8 +139,8 @@ type Room struct {
 	alarms   *alarms // nil until needed
 	labels   map[string]string
 	barriers []barrier
-	tasks    *taskQueue
-	mail     *messaging // nil until needed
+	tasks    *task.Queue // nil unless the kind or its checkpoint has tasks
+	mail     *messaging  // nil until needed
 	ending   ending
 
 	// The room's history.
@@ -202,7 +203,6 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 		listingNew: true,
 		storeRuns:  true,
 		transfers:  &noTransfers,
-		tasks:      &noTasks,
 	}
 	if r.log == nil {
 		r.log = discard()
@@ -214,6 +214,9 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	r.rng = rand.New(r.source)
 	r.out.open(r)
 	r.openRealtime()
+	if len(cfg.Kind.Tasks) > 0 {
+		r.tasks = r.newTaskQueue()
+	}
 	if err := r.load(); err != nil {
 		return nil, fmt.Errorf("start room %s: %w", cfg.Room, err)
 	}

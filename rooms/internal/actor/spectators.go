@@ -3,6 +3,7 @@ package actor
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -73,7 +74,7 @@ func (g *spectators) needs() Needs {
 func (*spectators) markJournal() {}
 
 // attachSpectator is attach for a spectator.
-func (r *Room) attachSpectator(p Port, a peer.Attach, v *verdict) {
+func (r *Room) attachSpectator(p Port, a peer.Attach, v *admit.Verdict) {
 	if e := r.checkSpectator(a); e != nil {
 		stream.Refuse(p, a, e)
 		return

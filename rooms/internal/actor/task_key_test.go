@@ -50,7 +50,7 @@ func (st *stage) appends() [][]byte {
 func (st *stage) withoutTasks() []byte {
 	does, tasks := st.cfg.Kind.Tasks, st.tasks
 	defer func() { st.cfg.Kind.Tasks, st.tasks = does, tasks }()
-	st.cfg.Kind.Tasks, st.tasks = nil, &noTasks
+	st.cfg.Kind.Tasks, st.tasks = nil, nil
 	return st.saves()
 }
 

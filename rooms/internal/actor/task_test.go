@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 )
 
 // errand is a script that gets the results of its tasks.
@@ -33,7 +34,7 @@ func errands(t *testing.T, s *script, away *bool) *stage {
 	})
 }
 
-func (st *stage) attempts() (all []Attempt) {
+func (st *stage) attempts() (all []task.Attempt) {
 	all = st.Attempts(st.now)
 	for _, a := range all {
 		st.FinishAttempt(st.now, a.Run(st.t.Context()))
@@ -56,7 +57,7 @@ func TestTasksWaitForTheirCheckpoint(t *testing.T) {
 	if len(first) != 1 || first[0].Task.Again || first[0].Task.Room != "k/x" {
 		t.Fatalf("after the checkpoint: %+v", first)
 	}
-	if next := st.Next(); !next.Equal(st.now.Add(minTaskRetry)) {
+	if next := st.Next(); !next.Equal(st.now.Add(time.Second)) {
 		t.Errorf("it is run again at %s", next)
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -287,7 +288,7 @@ func (r *Room) closingRefusal() *wire.Error {
 	if r.transfers.out.awaitsTarget() {
 		return wire.Refuse(wire.CodeRoomClosed, "the room is closed")
 	}
-	return &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the room is closing"}
+	return stream.Busy("the room is closing")
 }
 
 // hasAdmitted reports whether g is a member, or has arrived and is already

@@ -71,10 +71,8 @@ type arrivals struct {
 	createdBy  wire.Instance // the seat request that created the room, if any
 	joinerFrom wire.RoomID   // the source room of the member that is joining
 
-	newcomers  []newcomer               // see newcomers.go
-	group      *joiningGroup            // nil unless an offer is being handled
-	screenings map[offerID]*screening   // see offer_admit.go
-	admitted   map[wire.MemberID][]byte // the results of Kind.Admit for the offer that is being handled
+	newcomers []newcomer    // see newcomers.go
+	group     *joiningGroup // nil unless an offer is being handled
 }
 
 // reserve finds or reserves a seat for each guest of a request.

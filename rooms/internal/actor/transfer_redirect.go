@@ -65,7 +65,7 @@ func (r *Room) redirect(p Port, a peer.Attach) bool {
 		r.hold(heldRemoval{port: r.out.ownPort(p), who: w, transfer: t})
 		r.sendHeld()
 	case !t.open:
-		stream.Refuse(p, a, &wire.Error{Code: wire.CodeBusy, RetryMS: busyMS, Text: "the next room is being prepared"})
+		stream.Refuse(p, a, stream.Busy("the next room is being prepared"))
 	case last >= 0:
 		r.attachToRedirect(p, a, t, &t.Departed[last])
 	default:

@@ -145,6 +145,6 @@ func (r *Room) applyTarget(e *mail.Event) {
 	case e.Code == mail.Replied:
 		r.sendOffer(t, e.Peer.Room)
 	default:
-		r.failTransit(t, ErrorOf(e.Code, e.Data))
+		r.failTransit(t, mail.ErrorOf(e.Code, e.Data))
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 )
 
 const (
@@ -25,13 +25,13 @@ var errAdmitExited = errors.New("it called runtime.Goexit")
 
 // admitter runs Kind.Admit for the rooms of a host. Its methods are safe for concurrent use.
 type admitter struct {
-	lookUp  actor.LookupFunc
+	lookUp  admit.LookupFunc
 	running map[string]chan struct{} // a semaphore for each kind with Admit
 	calls   *prometheus.CounterVec
 	took    *prometheus.HistogramVec
 }
 
-func newAdmitter(reg prometheus.Registerer, kinds map[string]*rooms.Kind, lookUp actor.LookupFunc) *admitter {
+func newAdmitter(reg prometheus.Registerer, kinds map[string]*rooms.Kind, lookUp admit.LookupFunc) *admitter {
 	a := &admitter{lookUp: lookUp, running: map[string]chan struct{}{}}
 	var names []string
 	for name, k := range kinds {
@@ -49,18 +49,18 @@ func newAdmitter(reg prometheus.Registerer, kinds map[string]*rooms.Kind, lookUp
 
 // admission is the result of an application.
 type admission struct {
-	app    *actor.Application
+	app    *admit.Application
 	result []byte
 	err    error
 }
 
 // start runs an application in a goroutine. It calls report once, unless ctx is done by then.
-func (a *admitter) start(ctx context.Context, kind string, app *actor.Application, report func(*admission)) {
+func (a *admitter) start(ctx context.Context, kind string, app *admit.Application, report func(*admission)) {
 	select {
 	case a.running[kind] <- struct{}{}:
 	default:
 		a.calls.WithLabelValues(kind, "busy").Inc()
-		report(&admission{app: app, err: actor.ErrAdmitBusy})
+		report(&admission{app: app, err: admit.ErrBusy})
 		return
 	}
 	began := time.Now()
@@ -76,7 +76,7 @@ func (a *admitter) start(ctx context.Context, kind string, app *actor.Applicatio
 			report(&admission{app, result, err})
 		})
 	}
-	late := time.AfterFunc(actor.AdmitTimeout+admitOvertime, func() { finish(nil, actor.ErrAdmitTimeout) })
+	late := time.AfterFunc(admit.Timeout+admitOvertime, func() { finish(nil, admit.ErrTimeout) })
 	go func() {
 		result, err := []byte(nil), errAdmitExited
 		defer func() {
@@ -94,7 +94,7 @@ func admitResult(err error) string {
 		return "admitted"
 	case refused:
 		return "refused"
-	case errors.Is(err, actor.ErrAdmitTimeout):
+	case errors.Is(err, admit.ErrTimeout):
 		return "timeout"
 	}
 	return "failed"
@@ -122,7 +122,7 @@ func (r *room) finishAdmission(now time.Time, a *admission) {
 		return
 	}
 	if a.err == nil && p.refusesAttach() {
-		a.err = actor.ErrAdmitBusy
+		a.err = admit.ErrBusy
 	}
 	r.attachWith(p, attach, func() { r.actor.FinishApplication(now, a.app, a.result, a.err) })
 }

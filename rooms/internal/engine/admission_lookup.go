@@ -11,11 +11,11 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/wire"
 )
 
-const callLookup uint8 = 0x36 // actor.Lookup -> actor.LookupReply
+const callLookup uint8 = 0x36 // admit.Lookup -> admit.LookupReply
 
 const (
 	maxRoomLookups = 4096            // in flight to the rooms of a host; further ones are retried
@@ -41,8 +41,8 @@ func newRoomLookups(cfg *Config, table *roomTable, absent func(context.Context, 
 	return ls
 }
 
-// lookUp implements actor.LookupFunc. It retries until it has an outcome or ctx is done.
-func (ls *roomLookups) lookUp(ctx context.Context, l actor.Lookup) ([]byte, error) {
+// lookUp implements admit.LookupFunc. It retries until it has an outcome or ctx is done.
+func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, error) {
 	if ls.cfg.Locate == nil {
 		return nil, errors.New("host has no directory")
 	}
@@ -62,7 +62,7 @@ func (ls *roomLookups) lookUp(ctx context.Context, l actor.Lookup) ([]byte, erro
 }
 
 // try makes one attempt, and updates q for the next.
-func (ls *roomLookups) try(ctx context.Context, q *directory.Request, l actor.Lookup) (reply actor.LookupReply, err error) {
+func (ls *roomLookups) try(ctx context.Context, q *directory.Request, l admit.Lookup) (reply admit.LookupReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupAttempt)
 	defer cancel()
 	at, err := ls.cfg.Locate(ctx, *q)
@@ -85,7 +85,7 @@ func (ls *roomLookups) try(ctx context.Context, q *directory.Request, l actor.Lo
 	return reply, err
 }
 
-func (ls *roomLookups) call(ctx context.Context, at directory.Location, l actor.Lookup) (reply actor.LookupReply, err error) {
+func (ls *roomLookups) call(ctx context.Context, at directory.Location, l admit.Lookup) (reply admit.LookupReply, err error) {
 	if at.Node == ls.cfg.Node {
 		return ls.deliver(ctx, l)
 	}
@@ -97,7 +97,7 @@ func (ls *roomLookups) call(ctx context.Context, at directory.Location, l actor.
 }
 
 func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
-	var l actor.Lookup
+	var l admit.Lookup
 	if err := decodeCall(body, &l); err != nil {
 		return nil, err
 	}
@@ -113,20 +113,20 @@ func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte
 
 // lookupCommand is a lookup in flight through a room's loop.
 type lookupCommand struct {
-	actor.Lookup
-	reply actor.LookupReply
+	admit.Lookup
+	reply admit.LookupReply
 }
 
 // deliver passes a lookup to a live room.
-func (ls *roomLookups) deliver(ctx context.Context, l actor.Lookup) (actor.LookupReply, error) {
+func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.LookupReply, error) {
 	free, err := ls.slots.acquire()
 	if err != nil {
-		return actor.LookupReply{}, err
+		return admit.LookupReply{}, err
 	}
 	defer free()
 	c := &lookupCommand{Lookup: l}
 	if _, err := ls.table.find(l.To).give(ctx, &roomCommand{do: commandLookup, lookup: c}); err != nil {
-		return actor.LookupReply{}, err // the room may still write to c
+		return admit.LookupReply{}, err // the room may still write to c
 	}
 	return c.reply, nil
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -130,7 +130,7 @@ func TestAdmitFailsOnlyItsOwnPlayer(t *testing.T) {
 		b.apply(7, "quick") // the room is neither deleted nor unloaded while others wait
 		b.want(7, "attached")
 		b.want(3, "")
-		time.Sleep(actor.AdmitTimeout)
+		time.Sleep(admit.Timeout)
 		b.want(1, "unavailable")
 		b.want(2, "unavailable")
 		if b.want(3, "attached"); b.joined.Load() != 2 {
@@ -245,7 +245,7 @@ func TestLookupFromAdmit(t *testing.T) {
 		b.host.store.fail(errors.New("down"))
 		time.Sleep(5 * time.Second)
 		b.apply(5, "ask bouncer/missing hello")
-		time.Sleep(actor.AdmitTimeout)
+		time.Sleep(admit.Timeout)
 		b.host.store.fail(nil)
 		time.Sleep(5 * time.Second)
 		for _, h := range b.link.list() {

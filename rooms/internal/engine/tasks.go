@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 )
 
 // taskState is the state of an instance's tasks. The loop owns it, except where noted.
@@ -20,11 +20,11 @@ type taskState struct {
 // taskOutcomes queues the results of task attempts. Its methods are safe for concurrent use.
 type taskOutcomes struct {
 	mu   sync.Mutex
-	list []actor.Outcome // at most one for each task of the room
-	wake func()          // does not block
+	list []task.Outcome // at most one for each task of the room
+	wake func()         // does not block
 }
 
-func (t *taskOutcomes) add(o actor.Outcome) {
+func (t *taskOutcomes) add(o task.Outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.list = append(t.list, o)
@@ -38,7 +38,7 @@ func (t *taskOutcomes) notify(wake func()) {
 	t.wake = wake
 }
 
-func (t *taskOutcomes) take() []actor.Outcome {
+func (t *taskOutcomes) take() []task.Outcome {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	list := t.list

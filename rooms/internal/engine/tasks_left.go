@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -73,7 +73,7 @@ func (m *reminders) finish(ctx context.Context, k *rooms.Kind, rem snapshot.Remi
 		return
 	}
 	log := slog.New(zerolog.NewSlogHandler(m.log.Hook(tag{room: rem.Room})))
-	left, err := actor.ReadOrphanedTasks(*k, rem.Room, rem.Incarnation, rem.Data, log)
+	left, err := task.ReadOrphans(*k, rem.Room, rem.Incarnation, rem.Data, log)
 	if err != nil {
 		m.log.Error().Err(err).Str("room", string(rem.Room)).Msg("failed to decode the tasks of a closed room; they will not run")
 		return
@@ -90,7 +90,7 @@ type leftRun struct {
 	m        *reminders
 	rem      snapshot.Reminder
 	stored   bool // the reminder has been written; without durability, only after an attempt fails
-	tasks    *actor.OrphanedTasks
+	tasks    *task.Orphans
 	outcomes *taskOutcomes // of attempts that the room started; may be nil
 }
 
@@ -110,7 +110,7 @@ func (l *leftRun) run(ctx context.Context) {
 	for {
 		outcomes := l.outcomes.take()
 		for _, o := range outcomes {
-			l.tasks.FinishAttempt(m.now(), o)
+			l.tasks.Finish(m.now(), o)
 		}
 		if ctx.Err() == nil {
 			for _, a := range l.tasks.Attempts(m.now()) {

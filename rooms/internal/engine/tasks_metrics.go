@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
 // taskMetrics count task attempts.
@@ -34,7 +34,7 @@ func newTaskMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *ta
 	return m
 }
 
-func (m *taskMetrics) ran(name taskName, o actor.Outcome, began time.Time) {
+func (m *taskMetrics) ran(name taskName, o task.Outcome, began time.Time) {
 	result := "done"
 	if o.Failed != nil {
 		result = "failed"

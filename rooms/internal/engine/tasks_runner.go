@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 )
 
 const (
@@ -44,8 +44,8 @@ type taskQueue struct {
 
 type taskRun struct {
 	ctx     context.Context
-	attempt actor.Attempt
-	report  func(actor.Outcome)
+	attempt task.Attempt
+	report  func(task.Outcome)
 }
 
 func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *taskRunner {
@@ -53,9 +53,9 @@ func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *tas
 }
 
 // run runs a task's function when its turn comes. report is called once, on any goroutine.
-func (t *taskRunner) run(ctx context.Context, kind string, a actor.Attempt, report func(actor.Outcome)) {
+func (t *taskRunner) run(ctx context.Context, kind string, a task.Attempt, report func(task.Outcome)) {
 	if !t.line(taskName{kind, a.Task.Name}, taskRun{ctx, a, report}) {
-		report(actor.Outcome{N: a.N, Err: actor.ErrManyTasks})
+		report(task.Outcome{N: a.N, Err: task.ErrQueueFull})
 	}
 }
 
@@ -106,13 +106,13 @@ func (t *taskRunner) work(name taskName, line *taskQueue, r taskRun) {
 // returns.
 func (t *taskRunner) try(name taskName, r taskRun) {
 	if err := r.ctx.Err(); err != nil {
-		r.report(actor.Outcome{N: r.attempt.N, Err: err})
+		r.report(task.Outcome{N: r.attempt.N, Err: err})
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, taskTimeout)
 	defer cancel()
 	began := time.Now()
-	var o actor.Outcome
+	var o task.Outcome
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
@@ -126,7 +126,7 @@ func (t *taskRunner) try(name taskName, r taskRun) {
 		t.metrics.ran(name, o, began)
 		r.report(o)
 	case <-late.C:
-		o := actor.Outcome{N: r.attempt.N, Err: errTaskLate}
+		o := task.Outcome{N: r.attempt.N, Err: errTaskLate}
 		t.metrics.ran(name, o, began)
 		r.report(o)
 		<-returned

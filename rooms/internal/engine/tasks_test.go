@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -220,10 +221,10 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, a := range r.Attempts(time.Now()) {
-				runner.run(t.Context(), "tally", a, func(o actor.Outcome) {
+				runner.run(t.Context(), "tally", a, func(o task.Outcome) {
 					mu.Lock()
 					defer mu.Unlock()
-					if done++; errors.Is(o.Err, actor.ErrManyTasks) {
+					if done++; errors.Is(o.Err, task.ErrQueueFull) {
 						late++
 					}
 				})

@@ -91,3 +91,9 @@ func Refuse(p Port, a peer.Attach, e *wire.Error) {
 	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
 	p.Send(peer.KindRefused, peer.AppendRefused(nil, w, e), nil)
 }
+
+// Reason makes s valid UTF-8 and truncates it to the protocol's limit for reasons.
+func Reason(s string) string { return wire.Clip(wire.Text(s), wire.MaxReasonLen) }
+
+// Busy returns the error for a client that must wait briefly, as for a checkpoint.
+func Busy(text string) *wire.Error { return &wire.Error{Code: wire.CodeBusy, RetryMS: 250, Text: text} }

@@ -1,4 +1,4 @@
-package actor
+package task
 
 import (
 	"context"
@@ -7,27 +7,25 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
-	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
-	"github.com/limpet-games/limpet/rooms/internal/redact"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 
 const (
-	minTaskRetry = time.Second // initial backoff, which then doubles
-	maxTaskRetry = 5 * time.Minute
-	maxTaskAge   = 24 * time.Hour // after this, a failing task is abandoned
+	minRetry = time.Second // initial backoff, which then doubles
+	maxRetry = 5 * time.Minute
+	maxAge   = 24 * time.Hour // after this, a failing task is abandoned
 )
 
-// taskList holds pending tasks and schedules their attempts. It is part of the
+// List holds pending tasks and schedules their attempts. It is part of the
 // checkpoint format.
-type taskList struct {
+type List struct {
 	_       struct{} `cbor:",toarray"`
 	Last    uint64   // number of the latest task; 0 before the first
 	Waiting []*task  // oldest first
@@ -46,39 +44,16 @@ type task struct {
 	due   time.Time // time of the next retry; zero before the first attempt
 }
 
-// taskOwner identifies the incarnation of a room that a task belongs to.
-type taskOwner struct {
-	room        wire.RoomID
-	incarnation wire.Incarnation
-	funcs       map[string]rooms.TaskFunc
-	log         *slog.Logger
+// Owner identifies the incarnation of a room that tasks belong to.
+type Owner struct {
+	Room        wire.RoomID
+	Incarnation wire.Incarnation
+	Funcs       map[string]rooms.TaskFunc
+	Log         *slog.Logger
 }
-
-// Attempt is one run of a task's function.
-type Attempt struct {
-	N    uint64 // the task's number
-	Task rooms.Task
-	run  rooms.TaskFunc
-}
-
-// Outcome is the result of an Attempt. If Err is set, the task is retried;
-// otherwise the result is final.
-type Outcome struct {
-	N      uint64
-	Answer []byte
-	Failed *rooms.TaskError
-	Err    error
-	Stack  []byte // set after a panic
-}
-
-var errNoTask = errors.New("the kind has no such task")
-
-// ErrManyTasks is the error for an attempt that the host did not run because
-// too many are queued for the same function.
-var ErrManyTasks = errors.New("too many tasks are queued for this function")
 
 // check validates a decoded list, and marks its tasks as possibly run before.
-func (l *taskList) check() error {
+func (l *List) check() error {
 	for _, t := range l.Waiting {
 		if t == nil || t.N == 0 || t.N > l.Last {
 			return errors.New("a task's number is out of range")
@@ -93,14 +68,14 @@ func (l *taskList) check() error {
 }
 
 // size returns the total size of the payloads.
-func (l *taskList) size() (n int) {
+func (l *List) size() (n int) {
 	for _, t := range l.Waiting {
 		n += len(t.Payload)
 	}
 	return n
 }
 
-func (l *taskList) running() (n int) {
+func (l *List) running() (n int) {
 	for _, t := range l.Waiting {
 		if t.runs {
 			n++
@@ -111,10 +86,10 @@ func (l *taskList) running() (n int) {
 
 // attempts starts an attempt for each task that is due and for which may
 // returns true.
-func (l *taskList) attempts(o taskOwner, at time.Time, may func(*task) bool) (due []Attempt) {
+func (l *List) attempts(o Owner, at time.Time, may func(*task) bool) (due []Attempt) {
 	for _, t := range l.Waiting {
 		if !t.runs && !t.due.After(at) && may(t) {
-			due = append(due, Attempt{N: t.N, Task: o.describe(t, at), run: o.funcs[t.Name]})
+			due = append(due, Attempt{N: t.N, Task: o.describe(t, at), run: o.Funcs[t.Name]})
 			t.runs, t.again = true, true
 		}
 	}
@@ -122,7 +97,7 @@ func (l *taskList) attempts(o taskOwner, at time.Time, may func(*task) bool) (du
 }
 
 // next returns the time of the next retry, or zero if none is scheduled.
-func (l *taskList) next() (at time.Time) {
+func (l *List) next() (at time.Time) {
 	for _, t := range l.Waiting {
 		if !t.runs {
 			at = deadline.Earlier(at, t.due)
@@ -132,7 +107,7 @@ func (l *taskList) next() (at time.Time) {
 }
 
 // take removes and returns task n, or returns nil.
-func (l *taskList) take(n uint64) *task {
+func (l *List) take(n uint64) *task {
 	i := slices.IndexFunc(l.Waiting, func(t *task) bool { return t.N == n })
 	if i < 0 {
 		return nil
@@ -144,19 +119,19 @@ func (l *taskList) take(n uint64) *task {
 
 // tried reports whether an attempt's outcome is final. If not, it schedules a
 // retry after a delay equal to the task's age, which gives exponential backoff.
-func (l *taskList) tried(owner taskOwner, now time.Time, o *Outcome) (final bool) {
+func (l *List) tried(owner Owner, now time.Time, o *Outcome) (final bool) {
 	i := slices.IndexFunc(l.Waiting, func(t *task) bool { return t.N == o.N })
 	if i < 0 {
 		return false
 	}
 	t := l.Waiting[i]
 	t.runs = false
-	log := owner.log.With(slog.String("task", t.Name), slog.String("key", t.key(owner)))
+	log := owner.Log.With(slog.String("task", t.Name), slog.String("key", t.key(owner)))
 	age := now.Sub(time.Unix(0, t.Asked))
-	if o.Err != nil && age >= maxTaskAge {
+	if o.Err != nil && age >= maxAge {
 		o.Failed = &rooms.TaskError{Text: "abandoned after 24 hours: " + o.Err.Error()}
 	} else if o.Err != nil {
-		wait := min(max(age, minTaskRetry), maxTaskRetry)
+		wait := min(max(age, minRetry), maxRetry)
 		if e := (interface{ RetryAfter() time.Duration })(nil); errors.As(o.Err, &e) {
 			wait = max(wait, min(e.RetryAfter(), time.Hour))
 		}
@@ -165,23 +140,23 @@ func (l *taskList) tried(owner taskOwner, now time.Time, o *Outcome) (final bool
 			log = log.With(slog.String("stack", string(o.Stack)))
 		}
 		level := slog.LevelWarn
-		if errors.Is(o.Err, ErrManyTasks) { // the other attempts log the cause
+		if errors.Is(o.Err, ErrQueueFull) { // the other attempts log the cause
 			level = slog.LevelDebug
 		}
-		log.Log(context.Background(), level, "task failed and will be retried", slog.String("error", clip(o.Err.Error())), slog.String("after", wait.Round(time.Second).String()))
+		log.Log(context.Background(), level, "task failed and will be retried", slog.String("error", stream.Reason(o.Err.Error())), slog.String("after", wait.Round(time.Second).String()))
 		return false
 	}
 	if o.Failed != nil {
-		o.Failed = &rooms.TaskError{Status: min(max(o.Failed.Status, 0), 999), Text: clip(o.Failed.Text)}
+		o.Failed = &rooms.TaskError{Status: min(max(o.Failed.Status, 0), 999), Text: stream.Reason(o.Failed.Text)}
 		log.Warn("task failed permanently", slog.Int("status", o.Failed.Status), slog.String("error", o.Failed.Text))
 	}
 	return true
 }
 
 // describe returns a task as its function and the handler see it.
-func (o taskOwner) describe(t *task, now time.Time) rooms.Task {
+func (o Owner) describe(t *task, now time.Time) rooms.Task {
 	return rooms.Task{
-		Room: string(o.room), Name: t.Name, Key: t.key(o), Payload: t.Payload, Again: t.again,
+		Room: string(o.Room), Name: t.Name, Key: t.key(o), Payload: t.Payload, Again: t.again,
 		Age: max(0, now.Sub(time.Unix(0, t.Asked))),
 	}
 }
@@ -189,39 +164,11 @@ func (o taskOwner) describe(t *task, now time.Time) rooms.Task {
 // key returns the task's idempotency key, a version 8 UUID. It also covers the
 // name and payload, because a rewound room may reuse a number for a different
 // task.
-func (t *task) key(o taskOwner) string {
-	b := binary.BigEndian.AppendUint64(nil, uint64(o.incarnation))
+func (t *task) key(o Owner) string {
+	b := binary.BigEndian.AppendUint64(nil, uint64(o.Incarnation))
 	b = binary.BigEndian.AppendUint64(b, t.N)
-	b = wire.AppendStr8(wire.AppendStr8(b, string(o.room)), t.Name)
+	b = wire.AppendStr8(wire.AppendStr8(b, string(o.Room)), t.Name)
 	k := sha256.Sum256(append(b, t.Payload...))
 	k[6], k[8] = k[6]&0x0f|0x80, k[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", k[:4], k[4:6], k[6:8], k[8:10], k[10:16])
-}
-
-// Run runs the task's function. It may be called on any goroutine.
-func (a Attempt) Run(ctx context.Context) (o Outcome) {
-	o.N = a.N
-	defer func() {
-		if v := recover(); v != nil {
-			o.Err, o.Stack = fmt.Errorf("panicked: %v", v), debug.Stack()
-		}
-	}()
-	if a.run == nil { // the task was created by another build
-		o.Err = errNoTask
-		return o
-	}
-	o.Answer, o.Err = a.run(ctx, a.Task)
-	if errors.As(o.Err, &o.Failed) {
-		o.Err = nil
-	}
-	if errors.As(o.Err, new(*url.Error)) { // it contains the URL, and will be logged
-		o.Err = redact.Quoted(o.Err)
-	}
-	if len(o.Answer) > rooms.MaxTaskBytes && o.Err == nil {
-		o.Answer = nil
-		if o.Failed == nil {
-			o.Failed = &rooms.TaskError{Text: fmt.Sprintf("the result exceeds %d bytes", rooms.MaxTaskBytes)}
-		}
-	}
-	return o
 }

@@ -1,30 +1,30 @@
-package actor
+package admit
 
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
 const (
-	// AdmitTimeout is the time that Kind.Admit has. A gateway waits twice as long
+	// Timeout is the time that Kind.Admit has. A gateway waits twice as long
 	// for a join, which leaves time to repeat it after a migration.
-	AdmitTimeout = 5 * time.Second
-	maxAdmitted  = 16 << 10 // bytes in its result
+	Timeout   = 5 * time.Second
+	MaxResult = 16 << 10 // bytes in its result
 )
 
 // Errors of an application, after which the player may try again.
 var (
-	ErrAdmitTimeout = errors.New("timed out after " + AdmitTimeout.String())
-	ErrAdmitBusy    = errors.New("too many calls are running on this host")
+	ErrTimeout = errors.New("timed out after " + Timeout.String())
+	ErrBusy    = errors.New("too many calls are running on this host")
 )
 
 // Application is a pending call of Kind.Admit.
@@ -37,21 +37,18 @@ type Application struct {
 	done  func(result []byte, err error)
 
 	// Of a client's join.
-	port     Port
+	port     stream.Port
 	attach   *peer.Attach
 	seatless bool
 }
 
 // Join returns the port and the attach that wait for the application, or nil if
 // it is not for a client's join.
-func (app *Application) Join() (Port, *peer.Attach) { return app.port, app.attach }
-
-// LookupFunc delivers a lookup to its room, and returns the handler's result.
-type LookupFunc func(ctx context.Context, l Lookup) ([]byte, error)
+func (app *Application) Join() (stream.Port, *peer.Attach) { return app.port, app.attach }
 
 // Run calls Kind.Admit. Unlike the room's methods, it may run on any goroutine.
 func (app *Application) Run(ctx context.Context, deliver LookupFunc) (result []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, AdmitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	defer func() {
 		if v := recover(); v != nil {
@@ -70,38 +67,11 @@ func (app *Application) Run(ctx context.Context, deliver LookupFunc) (result []b
 	deadline, _ := ctx.Deadline() // a derived context may expire before ctx does
 	switch {
 	case err != nil && !refused && !time.Now().Before(deadline):
-		return nil, fmt.Errorf("%w: %w", ErrAdmitTimeout, err)
+		return nil, fmt.Errorf("%w: %w", ErrTimeout, err)
 	case err != nil:
 		return nil, err
-	case len(result) > maxAdmitted:
-		return nil, fmt.Errorf("result of %d bytes: want at most %d", len(result), maxAdmitted)
+	case len(result) > MaxResult:
+		return nil, fmt.Errorf("result of %d bytes: want at most %d", len(result), MaxResult)
 	}
 	return bytes.Clone(result), nil
-}
-
-// lookUp implements Applicant.Lookup.
-func lookUp(ctx context.Context, deliver LookupFunc, from wire.RoomID, to string, msg, reply any) (err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("look up %.200s: %w", to, err)
-		}
-	}()
-	l := Lookup{From: from}
-	if l.To, err = wire.ParseRoom(to); err != nil {
-		return err
-	}
-	if l.Data, err = rooms.Encode(msg); err != nil {
-		return err
-	}
-	if len(l.Data) > rooms.MaxMessageBytes {
-		return fmt.Errorf("the message has %d bytes; the limit is %d", len(l.Data), rooms.MaxMessageBytes)
-	}
-	l.Data = bytes.Clone(l.Data) // the room may handle it after a timeout
-	data, err := deliver(ctx, l)
-	if raw, ok := reply.(*[]byte); ok && err == nil {
-		*raw = data
-	} else if err == nil && reply != nil && len(data) > 0 {
-		return json.Unmarshal(data, reply)
-	}
-	return err
 }

@@ -1,4 +1,4 @@
-package actor
+package task
 
 import (
 	"context"
