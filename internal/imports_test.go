@@ -59,6 +59,8 @@ var only = map[string][]string{
 	"rooms/internal/panics":   {},
 	"rooms/internal/task":     {"rooms", "rooms/internal/commit", "rooms/internal/codec", "rooms/internal/deadline", "rooms/internal/redact", "rooms/internal/stream", "wire"},
 	"rooms/internal/admit":    {"rooms", "rooms/internal/mail", "rooms/internal/panics", "rooms/internal/redact", "rooms/internal/stream", "wire/...", "internal/sys/recent"},
+	"rooms/internal/spectate": {"rooms", "rooms/internal/deadline", "rooms/internal/stream", "wire/...", "internal/state/statesync"},
+	"rooms/internal/share":    {"rooms", "rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/stream", "wire/...", "internal/state/statesync"},
 	"rooms/internal/stream":   {"wire/..."},
 	"rooms/internal/mail":     {"rooms", "wire"},
 	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},

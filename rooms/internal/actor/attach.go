@@ -32,7 +32,7 @@ func (r *Room) Attach(now time.Time, p Port, a peer.Attach) {
 // attach implements Attach. v is nil unless the attach has waited for Kind.Admit.
 func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 	if peer.IsSpectator(a.Member) {
-		r.attachSpectator(p, a, v)
+		spectatorPart{r}.attach(p, a, v)
 		return
 	}
 	if r.redirect(p, a) {
@@ -247,7 +247,7 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach) {
 		r.resendMissed() // m may be among the members that have just resumed
 	}
 	if m.port != nil && (m.port.Port != p || m.gen != gen) {
-		r.share.detach(m)
+		m.detach()
 		r.out.sendLeft(m, wire.CodeReplaced, replaced)
 	}
 	at, missed := r.position(m, a)
@@ -281,7 +281,7 @@ func (r *Room) connect(p Port, m *member, greet func(follows bool), resync bool)
 	r.away.remove(m)
 	r.bind(m, p)
 	r.memberChanges++
-	r.share.invalidate()
+	r.share.Invalidate()
 	greet(follows)
 	if wasAway {
 		r.onBack(m)
@@ -359,7 +359,7 @@ func (r *Room) sendAttached(m *member, at wire.Attach) {
 	r.admitted = true
 	at = r.withRoomInfo(at)
 	at.Applied, at.Durable = m.applied, m.durableInput()
-	r.share.owe(m)
+	m.owe()
 	m.port.Port.Send(peer.KindAttached, peer.AppendAttached(r.out.Head[:0], m.who(), at), nil)
 	if !r.storeRuns {
 		r.tellStore(m)

@@ -1,9 +1,7 @@
 package actor
 
 import (
-	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
@@ -17,7 +15,7 @@ func SharedPlan(k rooms.Kind) (*statesync.Plan, error) {
 	if s == nil {
 		return nil, err
 	}
-	return s.plan, nil
+	return s.Plan(), nil
 }
 
 // Exposed returns a warning for each field that looks private but is shared
@@ -56,40 +54,4 @@ func Uncalled(k rooms.Kind) (methods []string) {
 		methods = append(methods, "Request(rooms.Room, rooms.Member, []byte) ([]byte, error)")
 	}
 	return methods
-}
-
-// newStateSync returns the state sync of a handler, or nil if it is not a
-// rooms.Sharer.
-func newStateSync(k rooms.Kind, h rooms.Handler) (*stateSync, error) {
-	sharer, ok := h.(rooms.Sharer)
-	if !ok {
-		return nil, nil
-	}
-	looker, isLooker := h.(rooms.Looker)
-	t, err := typeOfView(sharer)
-	if err != nil {
-		return nil, err
-	}
-	plan, err := statesync.PlanOf(t, isLooker)
-	if err != nil {
-		return nil, err
-	}
-	if !plan.HasNear() {
-		looker = nil
-	}
-	rate := max(1, k.ShareRate) // 0 if defaults have not been filled in
-	return &stateSync{
-		sharer: sharer, looker: looker, plan: plan, stale: true,
-		every: time.Second / time.Duration(rate), ticks: uint64((k.TickRate + rate - 1) / rate),
-	}, nil
-}
-
-// typeOfView calls Shared on a new handler and returns the type of the result.
-func typeOfView(h rooms.Sharer) (t reflect.Type, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("%s: panicked on a new handler: %v (it is also called before Start)", "Shared", v)
-		}
-	}()
-	return reflect.TypeOf(h.Shared()), nil
 }

@@ -149,7 +149,7 @@ func (r *Room) fill(s *saved) {
 	r.mail.save(s)
 	r.saveAlarms(s)
 	r.saveTransits(s)
-	s.RTTs = r.lag().save(r.order)
+	s.RTTs = r.lag.save(r.order)
 	s.Rand, _ = r.source.AppendBinary(s.Rand) // never fails
 	for _, p := range r.poison {
 		s.Poison = append(s.Poison, savedPoison{Member: p.Member, Instance: p.Instance[:], N: p.N})

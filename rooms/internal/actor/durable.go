@@ -120,8 +120,8 @@ func (r *Room) sendHeld() {
 			kept = append(kept, h)
 			continue
 		}
-		if r.share != nil && !r.ending.on {
-			h.port.released = append(h.port.released, h.who.Member)
+		if !r.ending.on {
+			h.port.viewers.Release(h.who.Member)
 		}
 		if h.transfer != nil {
 			r.sendRedirect(&h)

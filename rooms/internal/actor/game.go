@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
+	"github.com/limpet-games/limpet/rooms/internal/share"
 )
 
 // game is the room's handler with its frequently called optional methods.
@@ -56,11 +57,11 @@ func (g *game) make(kind rooms.Kind) (err error) {
 }
 
 // makeShared is like make, and also returns the handler's state sync, or nil.
-func (g *game) makeShared(kind rooms.Kind) (*stateSync, error) {
+func (g *game) makeShared(kind rooms.Kind) (*share.Sync, error) {
 	if err := g.make(kind); err != nil {
 		return nil, err
 	}
-	s, err := newStateSync(kind, g.handler)
+	s, err := share.New(kind, g.handler)
 	if err != nil {
 		return nil, fmt.Errorf("kind %s: %w", kind.Name, err)
 	}

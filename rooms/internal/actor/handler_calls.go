@@ -82,7 +82,7 @@ func (r *Room) enterFor(p Poison, blamed bool) {
 func (r *Room) guard() {
 	r.depth--
 	if !r.readOnly {
-		r.share.invalidate()
+		r.share.Invalidate()
 	}
 	if !r.readOnly && !r.starting {
 		r.commit.Changed()
@@ -204,8 +204,8 @@ func (r *Room) onBack(m *member) {
 }
 
 func (r *Room) onTick(dt time.Duration) {
-	if s := r.share; s != nil && s.shadow != nil {
-		s.shadow.Prefetch()
+	if r.share != nil {
+		r.share.Prefetch()
 	}
 	r.enter(nil, 0)
 	defer r.guard()

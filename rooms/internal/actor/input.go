@@ -34,7 +34,7 @@ func (r *Room) Input(now time.Time, p Port, w peer.Who, n wire.Input, payload []
 func (r *Room) skipInput(m *member, n wire.Input) {
 	r.recordInput(m, Entry{Kind: EntrySkip, Input: n})
 	m.applied = n
-	r.share.invalidate()
+	r.share.Invalidate()
 	r.ack(m)
 	r.commit.Changed()
 }
@@ -63,7 +63,7 @@ func (r *Room) Skip(now time.Time, p Port, w peer.Who, from, to wire.Input) {
 	if to > m.applied {
 		r.recordInput(m, Entry{Kind: EntrySkip, Input: to})
 		m.applied = to
-		r.share.invalidate()
+		r.share.Invalidate()
 		r.commit.Changed()
 	}
 	r.ack(m)
@@ -72,8 +72,8 @@ func (r *Room) Skip(now time.Time, p Port, w peer.Who, from, to wire.Input) {
 
 // Leave handles a member's final input, which ends the membership.
 func (r *Room) Leave(now time.Time, p Port, w peer.Who, n wire.Input) {
-	if g := r.spectators(); peer.IsSpectator(w.Member) && r.beginEvent(now) {
-		g.dismiss(g.holder(p, w), wire.CodeLeft, "")
+	if r.feed != nil && peer.IsSpectator(w.Member) && r.beginEvent(now) {
+		r.feed.Leave(p, w)
 		return
 	}
 	m := r.due(now, p, w, n)

@@ -78,7 +78,7 @@ func (r *Room) show(e Entry) {
 // counter.
 func (r *Room) recordInput(m *member, e Entry) {
 	e.Member = m.id
-	if r.realtime != nil && e.Kind == EntryInput {
+	if r.lag != nil && e.Kind == EntryInput {
 		e.Age = r.acceptView(m)
 	}
 	r.record(e)

@@ -80,7 +80,7 @@ func (p lagPart) next() time.Time {
 	if p.r.ending.on {
 		return time.Time{}
 	}
-	return p.r.lag().probeAt
+	return p.r.lag.probeAt
 }
 
 func (l *lagMeter) rtt(id wire.MemberID) time.Duration {
@@ -105,7 +105,7 @@ func (l *lagMeter) save(members []*member) (list []savedRTT) {
 // setRTT changes what the handler sees. It does nothing in a build without
 // MaxRewind, which may load the room of one with it.
 func (r *Room) setRTT(id wire.MemberID, rtt time.Duration) {
-	if l := r.lag(); l != nil && r.members[id] != nil {
+	if l := r.lag; l != nil && r.members[id] != nil {
 		l.trip(id).rtt = min(max(rtt, 0), maxRTT)
 	}
 }
@@ -113,7 +113,7 @@ func (r *Room) setRTT(id wire.MemberID, rtt time.Duration) {
 // startProbes starts measuring m's new connection. The previous RTT stands
 // until the first echo.
 func (r *Room) startProbes(m *member) {
-	l := r.lag()
+	l := r.lag
 	if l == nil || m.gone || m.port.discards() {
 		return
 	}
@@ -132,7 +132,7 @@ func (r *Room) probe(m *member, t *roundTrip) {
 
 // probeAll sends the probes that are due.
 func (r *Room) probeAll() {
-	l := r.lag()
+	l := r.lag
 	if l == nil || l.probeAt.IsZero() || l.probeAt.After(r.wall) {
 		return
 	}
@@ -152,7 +152,7 @@ func (r *Room) probeAll() {
 
 // Echo handles a client's response to a probe.
 func (r *Room) Echo(now time.Time, p Port, w peer.Who, nonce uint32) {
-	m, l := r.holder(now, p, w), r.lag()
+	m, l := r.holder(now, p, w), r.lag
 	if m == nil || l == nil {
 		return
 	}
@@ -180,7 +180,7 @@ func (t *roundTrip) median() time.Duration {
 
 // SetRTT sets a member's round-trip time, as a measurement does.
 func (r *Room) SetRTT(now time.Time, id wire.MemberID, rtt time.Duration) {
-	if r.beginEvent(now) && r.runs() && r.lag() != nil && r.members[id] != nil {
+	if r.beginEvent(now) && r.runs() && r.lag != nil && r.members[id] != nil {
 		r.record(Entry{Kind: EntryRTT, Member: id, Age: rtt})
 		r.setRTT(id, rtt)
 	}
@@ -189,7 +189,7 @@ func (r *Room) SetRTT(now time.Time, id wire.MemberID, rtt time.Duration) {
 // ClaimView sets the view time that the client has sent with the next Input or
 // Request. Call it again with 0 after that.
 func (r *Room) ClaimView(view wire.Version) {
-	if l := r.lag(); l != nil {
+	if l := r.lag; l != nil {
 		l.claim, l.viewer = view, nil
 	}
 }
@@ -197,7 +197,7 @@ func (r *Room) ClaimView(view wire.Version) {
 // acceptView limits the claimed view time of m's input, which is about to be
 // recorded, and returns how far back it lies.
 func (r *Room) acceptView(m *member) time.Duration {
-	l, k := r.lag(), r.cfg.Kind
+	l, k := r.lag, r.cfg.Kind
 	now := deadline.NotBefore(r.now, r.wall)
 	if l == nil || l.claim == 0 || l.claim > wire.Version(now.UnixMilli()) {
 		return 0
@@ -212,7 +212,7 @@ func (r *Room) acceptView(m *member) time.Duration {
 
 // setView makes m's ViewTime lie rewind before Now. m may be nil.
 func (r *Room) setView(m *member, rewind time.Duration) {
-	if l := r.lag(); l != nil {
+	if l := r.lag; l != nil {
 		l.viewer, l.rewind = m, rewind
 	}
 }
@@ -235,9 +235,9 @@ func (m *member) ViewTime() time.Time {
 
 // requireLag is like lag, but warns once if the kind has no MaxRewind.
 func (r *Room) requireLag() *lagMeter {
-	if r.lag() == nil && !r.ensureRealtime().warned {
-		r.realtime.warned = true
+	if r.lag == nil && !r.lagWarned {
+		r.lagWarned = true
 		r.log.Warn("rooms.RTT and rooms.ViewTime have no effect: set Kind.MaxRewind")
 	}
-	return r.lag()
+	return r.lag
 }

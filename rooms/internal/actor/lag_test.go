@@ -15,7 +15,7 @@ func withRewind(c *Config) { c.Kind.MaxRewind = time.Second }
 
 // echoes responds to member 1's next probe after a delay, and returns its RTT.
 func (st *stage) echoes(delay time.Duration) time.Duration {
-	trip := st.lag().trips[1]
+	trip := st.lag.trips[1]
 	for trip.sentAt.IsZero() {
 		st.sleep(time.Millisecond)
 	}
@@ -47,7 +47,7 @@ func TestRTTIsTheMedianAndIsLimited(t *testing.T) {
 func TestEchoCountsOnlyOnceAndWithItsNonce(t *testing.T) {
 	st := open(t, &script{}, withRewind)
 	st.joins(st.a, 1)
-	who, nonce := peer.Who{Handle: st.a.handle, Member: 1, Generation: 1}, st.lag().trips[1].nonce
+	who, nonce := peer.Who{Handle: st.a.handle, Member: 1, Generation: 1}, st.lag.trips[1].nonce
 	st.Echo(st.now, st.a, who, nonce+1)
 	if rtt := rooms.RTT(st.Member(1)); rtt != 0 {
 		t.Errorf("RTT %v from a guessed nonce", rtt)
@@ -57,7 +57,7 @@ func TestEchoCountsOnlyOnceAndWithItsNonce(t *testing.T) {
 	}
 	for range 2 * rttSamples {
 		st.sleep(10 * time.Millisecond)
-		st.Echo(st.now, st.a, who, st.lag().trips[1].nonce)
+		st.Echo(st.now, st.a, who, st.lag.trips[1].nonce)
 	}
 	if rtt := rooms.RTT(st.Member(1)); rtt != 50*time.Millisecond {
 		t.Errorf("RTT %v after repeated echoes", rtt)
@@ -72,8 +72,8 @@ func TestProbesEndWithTheLastConnection(t *testing.T) {
 		t.Errorf("%d further probes for a client that never responds, want 2", n)
 	}
 	st.PortDown(st.now, st.a)
-	if st.sleep(time.Minute); !st.Next().IsZero() || len(st.lag().trips) > 0 {
-		t.Errorf("an empty room wakes at %v, and has %d round trips", st.Next(), len(st.lag().trips))
+	if st.sleep(time.Minute); !st.Next().IsZero() || len(st.lag.trips) > 0 {
+		t.Errorf("an empty room wakes at %v, and has %d round trips", st.Next(), len(st.lag.trips))
 	}
 }
 
@@ -86,8 +86,8 @@ func TestKindWithoutMaxRewindMeasuresNothingAndWarns(t *testing.T) {
 	}}
 	st := open(t, s, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 	st.joins(st.a, 1)
-	if !st.Next().IsZero() || st.realtime != nil {
-		t.Errorf("an idle room wakes at %v, and has %+v", st.Next(), st.realtime)
+	if !st.Next().IsZero() || st.lag != nil {
+		t.Errorf("an idle room wakes at %v, and has %+v", st.Next(), st.lag)
 	}
 	st.ClaimView(1)
 	st.input(st.a, 1, 1, 1, "x")

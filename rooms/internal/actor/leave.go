@@ -110,7 +110,9 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 	if r.admissions != nil {
 		r.admissions.Disconnect(p, &w)
 	}
-	r.spectators().remove(r.spectators().holder(p, w))
+	if r.feed != nil {
+		r.feed.Disconnect(p, &w)
+	}
 }
 
 // PortDown tells the room that a port was released or its link failed. The
@@ -120,7 +122,9 @@ func (r *Room) PortDown(now time.Time, p Port) {
 		if r.admissions != nil {
 			r.admissions.Disconnect(p, nil)
 		}
-		r.spectators().losePort(p)
+		if r.feed != nil {
+			r.feed.Disconnect(p, nil)
+		}
 		r.losePort(p)
 	}
 }
@@ -134,7 +138,9 @@ func (r *Room) PortAway(now time.Time, p Port) {
 	if r.admissions != nil {
 		r.admissions.Disconnect(p, nil)
 	}
-	r.spectators().losePort(p)
+	if r.feed != nil {
+		r.feed.Disconnect(p, nil)
+	}
 	q := r.out.port(p)
 	if q == nil {
 		return
@@ -174,7 +180,7 @@ func (r *Room) drop(m *member) {
 func (r *Room) setAway(m *member) {
 	r.away.add(m, r.now)
 	r.memberChanges++
-	r.share.invalidate()
+	r.share.Invalidate()
 }
 
 // Kick removes a member. Its client is notified once the removal is durable.
@@ -189,7 +195,7 @@ func (r *Room) Kick(who rooms.Member, reason string) {
 	r.kicked = recent.Append(r.kicked, k, maxKicked)
 	if m.port != nil {
 		r.sendRemoval(m, wire.CodeKicked, reason, k.saved)
-		r.share.noteOutput() // this is the member's last chance to get the state
+		r.share.NoteOutput() // this is the member's last chance to get the state
 	}
 	r.removeMember(m)
 	r.transfers.in.remember(m.id, m.gen)
@@ -205,10 +211,12 @@ func (r *Room) Close(reason string) {
 	}
 	r.resendMissed()
 	if r.share != nil { // send the final state before Leave removes the members from it
-		r.share.invalidate() // the current call may have changed it
-		r.share.update(true)
+		r.share.Invalidate() // the current call may have changed it
+		r.share.Update(true)
 	}
-	r.spectators().close()
+	if r.feed != nil {
+		r.feed.Close()
+	}
 	r.ending = ending{on: true, text: clip(reason), saved: r.commit.Unjournaled()}
 	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
@@ -248,7 +256,9 @@ func (r *Room) announceEnd() {
 		return
 	}
 	r.ending.announced = true
-	r.spectators().end()
+	if r.feed != nil {
+		r.feed.End()
+	}
 	if r.sendHeld(); r.Needs().Lingers {
 		return
 	}

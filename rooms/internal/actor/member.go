@@ -23,8 +23,6 @@ type member struct {
 	slot     int32  // index in port.members
 	unacked  bool   // queued in acks.dirty
 	gone     bool
-	owed     bool // needs a full state; see share.go
-	served   bool // selected for the full state being sent
 	room     *Room
 	instance wire.Instance
 	joined   wire.Seq    // the room's sequence when it joined
@@ -88,10 +86,10 @@ func (r *Room) removeMember(m *member) {
 	delete(r.gaps, m.id)
 	delete(r.takenOver, m.id)
 	r.away.remove(m)
-	r.share.detach(m)
+	m.detach()
 	r.unbind(m)
 	r.forgetPoison(m.id)
-	r.lag().forget(m.id)
+	r.lag.forget(m.id)
 	r.mail.dropRequests(m.id)
 	r.transfers.out.abandon(m.id)
 	r.transfers.in.forgetNewcomer(m.id)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/spectate"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -33,8 +34,8 @@ type migrationState struct {
 	Behind  []packedBehind   `cbor:"9,keyasint,omitempty"`  // members with inputs that are not yet durable
 	Now     int64            `cbor:"10,keyasint,omitempty"` // room time, in Unix nanoseconds
 
-	Spectators *packedSpectators `cbor:"80,keyasint,omitempty"`
-	Syncs      syncHistory       `cbor:"81,keyasint,omitempty"`
+	Spectators *spectate.Packed `cbor:"80,keyasint,omitempty"`
+	Syncs      syncHistory      `cbor:"81,keyasint,omitempty"`
 }
 
 type packedBehind struct {
@@ -77,7 +78,9 @@ func (r *Room) pack(now time.Time, logBytes int, saved bool) ([]byte, error) {
 	if !r.cfg.Kind.Durability.Journaled() {
 		r.packLive(&b, at, logBytes)
 	}
-	b.Spectators = r.spectators().pack(r.roomTime(now), logBytes-r.out.log.Bytes()) // at can be ahead after a replay
+	if r.feed != nil {
+		b.Spectators = r.feed.Pack(r.roomTime(now), logBytes-r.out.log.Bytes()) // at can be ahead after a replay
+	}
 	for _, m := range r.order {
 		if !saved && !m.gone && m.durable < m.applied {
 			b.Behind = append(b.Behind, packedBehind{ID: m.id, Durable: m.durable})
@@ -131,7 +134,9 @@ func (r *Room) unpack(p []byte) error {
 	} else if r.game.ticker != nil && !r.ticks.due.IsZero() { // older hosts send only the time of the next tick
 		r.continueClock(r.ticks.due.Add(-r.tickLength()))
 	}
-	r.spectators().unpack(b.Spectators)
+	if r.feed != nil {
+		r.feed.Unpack(b.Spectators)
+	}
 	if r.live { // the checkpoint had the rest
 		return nil
 	}

@@ -129,7 +129,7 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 	if to.aud == peer.ToOnly && len(r.out.ids) == 0 || r.out.sync.to != nil && !r.fitsSync(to, len(payload)) {
 		return
 	}
-	r.share.noteOutput()
+	r.share.NoteOutput()
 	f := wire.Message{Type: typ, Key: key, Payload: payload}
 	if typ == wire.TypeMessage {
 		r.seq++
@@ -151,8 +151,8 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		r.unseen.add(key, to.aud, r.out.ids, payload)
 	}
 	r.fanOut(to)
-	if r.realtime != nil && to.aud != peer.ToOnly {
-		r.feed().addMessage(typ, key, payload)
+	if r.feed != nil && to.aud != peer.ToOnly {
+		r.feed.AddMessage(typ, key, payload)
 	}
 	if j := r.out.joiner; j != nil && r.out.reaches(to, j) {
 		r.out.joinerOutput = append(r.out.joinerOutput, append([]byte(nil), r.out.Frame...))

@@ -37,11 +37,11 @@ func (r *Room) eachPart(f func(part)) {
 	if r.share != nil {
 		f(sharePart{r})
 	}
-	if r.lag() != nil {
+	if r.lag != nil {
 		f(lagPart{r})
 	}
-	if g := r.spectators(); g != nil {
-		f(g)
+	if r.feed != nil {
+		f(spectatorPart{r})
 	}
 }
 

@@ -3,6 +3,7 @@ package actor
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/share"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -11,10 +12,9 @@ import (
 // port is the room's state for one Port.
 type port struct {
 	stream.Link
-	members  []*member       // connected through this port
-	views    []view          // parallel to members, if the room shares state
-	released []wire.MemberID // members notified in this batch; its delta is sent ahead of that and must exclude them
-	acks     []byte          // entries of the current ack flush
+	members []*member      // connected through this port
+	viewers *share.Gateway // the same members, for state sync; nil if they get no state
+	acks    []byte         // entries of the current ack flush
 }
 
 // port returns the state for p, or nil. A room has one port per gateway.
@@ -27,24 +27,25 @@ func (o *output) port(p Port) *port {
 	return nil
 }
 
-// ownPort is like port, but adds p if it is new.
-func (o *output) ownPort(p Port) *port {
-	q := o.port(p)
+// ownPort is like output.port, but adds p if it is new.
+func (r *Room) ownPort(p Port) *port {
+	q := r.out.port(p)
 	if q == nil {
 		q = &port{Link: stream.Link{Port: p, Handle: p.Handle()}}
-		o.portList = append(o.portList, q)
+		if r.share != nil && !q.discards() {
+			q.viewers = r.share.AddGateway(&q.Link)
+		}
+		r.out.portList = append(r.out.portList, q)
 	}
 	return q
 }
 
 // bind connects m through p.
 func (r *Room) bind(m *member, p Port) {
-	q := r.out.ownPort(p)
+	q := r.ownPort(p)
 	m.port, m.slot = q, int32(len(q.members))
 	q.members = append(q.members, m)
-	if r.share != nil {
-		q.views = append(q.views, view{})
-	}
+	q.viewers.Add(m)
 }
 
 // discards reports whether q is a discardPort.
@@ -61,16 +62,13 @@ func (r *Room) unbind(m *member) {
 	q.members[m.slot].slot = m.slot
 	q.members[last] = nil
 	q.members = q.members[:last]
-	if r.share != nil {
-		q.views[m.slot], q.views[last] = q.views[last], view{}
-		q.views = q.views[:last]
-		r.share.settle(m)
-	}
+	q.viewers.Remove(int(m.slot))
 	m.port = nil
 }
 
 // closePort removes q and the notifications held for it.
 func (r *Room) closePort(q *port) {
+	q.viewers.Close()
 	for i, o := range r.out.portList {
 		if o == q {
 			r.out.portList = append(r.out.portList[:i], r.out.portList[i+1:]...)

@@ -137,13 +137,13 @@ func (r *Room) sendResponse(m *member, k *response) {
 	if m.port == nil {
 		return
 	}
-	r.share.noteOutput()
+	r.share.NoteOutput()
 	r.out.sendOnly(m, k.appendFrame(r.out.scratch[:0], m.port.Handle))
 }
 
 // sendResponseTo is like sendResponse, for a connection whose member has been
 // removed.
 func (r *Room) sendResponseTo(p Port, w peer.Who, k *response) {
-	r.share.noteOutput()
+	r.share.NoteOutput()
 	p.Send(peer.KindTell, peer.AppendTell(r.out.Head[:0], w), k.appendFrame(r.out.scratch[:0], w.Handle))
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/share"
+	"github.com/limpet-games/limpet/rooms/internal/spectate"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
@@ -69,12 +71,13 @@ type settings struct {
 	Host        string
 	Calls       Calls
 
-	StateVersion uint32
-	*hostHooks   // a pointer, to keep Room small
+	*hostHooks // a pointer, to keep Room small
 }
 
-// hostHooks holds the functions of Config that are rarely called.
+// hostHooks holds the parts of Config that are rarely used.
 type hostHooks struct {
+	StateVersion uint32
+
 	Writes  func() uint32
 	PerUser func(kind string) bool
 	named   func(string) bool // see WatchNames; may be nil
@@ -105,6 +108,7 @@ type Room struct {
 	private   bool
 	live      bool // restored from a running journaled room, which it continues
 	cleanStop bool // restored from a clean stop, so nothing in base's epoch was undone
+	lagWarned bool // see requireLag
 	syncs     syncHistory
 	poison    []Poison
 	failure   error // if set, the room ignores all events
@@ -149,8 +153,9 @@ type Room struct {
 
 	seq        wire.Seq // of the last reliable message
 	out        output
-	share      *stateSync // nil if the handler is not a rooms.Sharer
-	realtime   *realtime  // nil until needed
+	share      *share.Sync    // nil if the handler is not a rooms.Sharer
+	feed       *spectate.Feed // nil unless the kind accepts spectators
+	lag        *lagMeter      // nil unless the kind has a MaxRewind
 	acks       acks
 	ticks      ticks
 	held       []heldRemoval
@@ -192,7 +197,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	r := &Room{
 		cfg: settings{
 			Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Host: cfg.Host, Calls: cfg.Calls,
-			StateVersion: cfg.StateVersion, hostHooks: &hostHooks{Writes: cfg.Writes, PerUser: cfg.PerUser},
+			hostHooks: &hostHooks{StateVersion: cfg.StateVersion, Writes: cfg.Writes, PerUser: cfg.PerUser},
 		},
 		from:       &cfg,
 		commit:     commit.New(cfg.Kind.Durability.Interval() > 0, cfg.JournalBase),
@@ -213,7 +218,9 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	}
 	r.rng = rand.New(r.source)
 	r.out.open(r)
-	r.openRealtime()
+	if cfg.Kind.MaxRewind > 0 {
+		r.lag = &lagMeter{trips: map[wire.MemberID]*roundTrip{}}
+	}
 	if len(cfg.Kind.Tasks) > 0 {
 		r.tasks = r.newTaskQueue()
 	}
@@ -282,7 +289,14 @@ func (r *Room) load() (err error) {
 	if r.share, err = r.game.makeShared(*r.cfg.Kind); err != nil {
 		return err
 	}
-	r.share.open(r, knownMembers{r}, &r.out)
+	var recorder share.Recorder
+	if r.cfg.Kind.MaxSpectators > 0 {
+		r.feed = spectate.New(spectatedRoom{partRoom{r}}, r.cfg.Kind, &r.out.Writer, r.share != nil)
+		recorder = r.feed
+	}
+	if r.share != nil {
+		r.share.Open(sharedRoom{partRoom{r}}, &r.out.Writer, recorder)
+	}
 	if r.from.Saved == nil {
 		r.labels = maps.Clone(r.from.Labels)
 	} else {

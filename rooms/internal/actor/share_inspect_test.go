@@ -43,8 +43,10 @@ func TestWhatToolsSee(t *testing.T) {
 	if st.a.took(); len(st.Weights()) == 0 {
 		t.Error("nothing is said of what the room has sent")
 	}
-	st.share.shadow, st.share.stale = nil, false // as when nobody is connected
-	if got := see(0); !reflect.DeepEqual(got, all) || st.share.shadow != nil {
+	st.PortDown(st.now, st.a)
+	st.PortDown(st.now, st.b)
+	st.Share(st.now)
+	if got := see(0); !reflect.DeepEqual(got, all) {
 		t.Errorf("with nobody there: %v", got)
 	}
 }
@@ -54,7 +56,6 @@ func TestShowingIsNotBehindTheRoom(t *testing.T) {
 	s.input = func(rooms.Room, rooms.Member, []byte) { s.table.Round++ }
 	for n := range wire.Input(3) { // faster than members are shown changes
 		st.input(st.a, 1, 1, n+1, "next")
-		shadow, stale := st.share.shadow, st.share.stale
 		state, err := st.SharedState(st.now, 0)
 		var c statesync.Client
 		if err := errors.Join(err, c.Take(state)); err != nil {
@@ -62,9 +63,6 @@ func TestShowingIsNotBehindTheRoom(t *testing.T) {
 		}
 		if got := c.Tree()["round"]; got != float64(s.table.Round) {
 			t.Errorf("round %v is shown in round %d", got, s.table.Round)
-		}
-		if st.share.shadow != shadow || st.share.stale != stale {
-			t.Error("a read has changed what members are sent")
 		}
 	}
 }

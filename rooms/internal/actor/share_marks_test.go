@@ -39,14 +39,14 @@ func TestMissingMarkIsRepaired(t *testing.T) {
 	st.input(st.a, 1, 1, 1, "marked")
 	st.Share(st.now)
 	st.got(st.a, "all=state")
-	if st.sleep(2 * auditAfter); !st.share.next().IsZero() || strings.Contains(log.String(), "mark") {
-		t.Errorf("after an audit, the next update is at %v; the log has: %s", st.share.next(), &log)
+	if st.sleep(2 * 2 * time.Second); !st.share.Next().IsZero() || strings.Contains(log.String(), "mark") {
+		t.Errorf("after an audit, the next update is at %v; the log has: %s", st.share.Next(), &log)
 	}
 
 	st.input(st.a, 1, 1, 2, "forgotten")
 	st.Share(st.now)
 	st.got(st.a, "")
-	st.sleep(auditAfter)
+	st.sleep(2 * time.Second)
 	st.got(st.a, "all=state")
 	if !strings.Contains(log.String(), `Rows[\"forgotten\"] changed without a mark`) || st.SyncStats().LeftOut != 1 {
 		t.Errorf("%+v; the log has: %s", st.SyncStats(), &log)

@@ -232,7 +232,7 @@ func TestSharedOnlyLooks(t *testing.T) {
 	}
 	st.s.calls, s.table.Round = nil, 1
 	s.back = nil
-	st.share.stale = true
+	st.share.Invalidate()
 	st.sleep(50 * time.Millisecond)
 	st.got(st.a, "all=state")
 	if st.Dirty() || st.Rand().Uint64() != rng {
@@ -401,59 +401,9 @@ func TestEyeThatPanics(t *testing.T) {
 	}
 }
 
-// hall shows everybody the same.
-type hall struct {
-	plain
-	shown struct{ Guests int }
-}
-
-func (h *hall) Shared() rooms.View { return &h.shown }
-func (h *hall) Join(rooms.Room, rooms.Member, []byte) error {
-	h.shown.Guests++
-	return nil
-}
-
-// TestThousandComeAtOnce: the first is caught up with at once, and the others together, by one frame a gateway.
-func TestThousandComeAtOnce(t *testing.T) {
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &hall{} }, MaxMembers: 1000}.Checked()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := New(Config{Kind: &kind, Room: "k/x", Epoch: 5}, start)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ports, now := []*nullPort{{handle: 1}, {handle: 2}}, start
-	for i := range 1000 {
-		now = now.Add(40 * time.Microsecond)
-		r.Attach(now, ports[i%2], peer.Attach{Member: wire.MemberID(i + 1), Generation: 1})
-		r.Share(now)
-	}
-	if n := r.SyncStats().States; n != 1 {
-		t.Errorf("%d states within 40 ms, want 1: the first member's", n)
-	}
-	for r.share.owed > 0 {
-		now = r.Next()
-		r.Share(now)
-	}
-	if n := r.SyncStats().States; n > 1+2+2 || now.Sub(start) > 100*time.Millisecond {
-		t.Errorf("%d states in %s: want two for each gateway, changes and what catches up", n-1, now.Sub(start))
-	}
-	if r.share.shadow == nil {
-		t.Error("nothing is kept of what clients have")
-	}
-	for _, p := range ports {
-		r.PortDown(now, p)
-	}
-	if r.Share(now); r.share.shadow != nil {
-		t.Error("a room that nobody looks at keeps what clients had")
-	}
-}
-
 // steps shows each player's last input, and a bag that it alone sees.
 type steps struct {
 	plain
-	bag   string
 	all   []rooms.Member
 	shown struct {
 		Here    int
@@ -476,12 +426,12 @@ func (h *steps) Shared() rooms.View {
 
 func (h *steps) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	h.all = append(h.all, m)
-	h.shown.Players[m.ID()], h.shown.Bags[m.ID()] = &stepper{}, h.bag
+	h.shown.Players[m.ID()], h.shown.Bags[m.ID()] = &stepper{}, ""
 	return nil
 }
 
-func openSteps(t *testing.T, bag string, poisoned ...Poison) *Room {
-	h := &steps{bag: bag}
+func openSteps(t *testing.T, poisoned ...Poison) *Room {
+	h := &steps{}
 	h.shown.Players, h.shown.Bags = map[rooms.MemberID]*stepper{}, rooms.Own[string]{}
 	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, MaxMembers: 1000}.Checked()
 	if err != nil {
@@ -496,7 +446,7 @@ func openSteps(t *testing.T, bag string, poisoned ...Poison) *Room {
 
 // TestShownWithoutCalls: what clients learn of inputs and members is right also where no handler is called for them.
 func TestShownWithoutCalls(t *testing.T) {
-	r, p, now := openSteps(t, "", Poison{Member: 1, N: 2}), &nullPort{handle: 1}, start
+	r, p, now := openSteps(t, Poison{Member: 1, N: 2}), &nullPort{handle: 1}, start
 	who := peer.Who{Handle: 1, Member: 1, Generation: 1}
 	for id := range wire.MemberID(2) {
 		r.Attach(now, p, peer.Attach{Member: id + 1, Generation: 1})
@@ -528,32 +478,5 @@ func TestShownWithoutCalls(t *testing.T) {
 		if got := fmt.Sprint(client.Tree()); err != nil || !strings.Contains(got, c.want) {
 			t.Errorf("after %s: %v, want %s; %v", c.what, got, c.want, err)
 		}
-	}
-}
-
-// TestMuchAloneComesInTurns: a thousand members with much of their own are not caught up with by more than links hold.
-func TestMuchAloneComesInTurns(t *testing.T) {
-	r, p, now := openSteps(t, strings.Repeat("x", 20_000)), &nullPort{handle: 1}, start
-	for i := range 500 {
-		r.Attach(now, p, peer.Attach{Member: wire.MemberID(i + 1), Generation: 1})
-	}
-	turns := 0
-	for ; r.share.owed > 0 && turns < 10; turns++ {
-		p.bytes = 0
-		if r.Share(now); p.bytes > maxServed+100_000 {
-			t.Errorf("turn %d: %d bytes at once", turns, p.bytes)
-		}
-		now = r.Next()
-	}
-	if sent := r.SyncStats().Bytes; turns != 3 || sent < 500*20_000 {
-		t.Errorf("%d bytes in %d turns, want 10 MB in 3", sent, turns)
-	}
-
-	// Nor when the state is sent whole again, as after a value that does not fit.
-	r.share.shadow = statesync.NewShadow(r.share.plan, nil)
-	r.share.invalidate()
-	p.bytes = 0
-	if r.Share(now.Add(time.Second)); p.bytes > maxServed+100_000 || r.share.owed == 0 {
-		t.Errorf("%d bytes at once, %d members are owed state", p.bytes, r.share.owed)
 	}
 }

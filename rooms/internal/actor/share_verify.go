@@ -19,26 +19,26 @@ import (
 // error if Shared, Eye or At has side effects; that check encodes the state
 // twice.
 func (r *Room) ShareNow(now time.Time, verify bool) error {
-	defer r.playFeed(now, true)
+	defer func() {
+		if r.feed != nil && r.beginEvent(now) {
+			r.feed.Play(true)
+		}
+	}()
 	s := r.share
 	if s == nil || !r.beginEvent(now) || r.ending.on {
 		return nil
 	}
-	compares := s.outdated() && r.share.viewers() > 0
+	compares := s.Pending()
 	var err error
 	if compares && verify {
-		err = r.verify(func() { r.share.update(true) })
+		err = r.verify(func() { r.share.Update(true) })
 	} else {
-		r.share.update(true)
+		r.share.Update(true)
 	}
 	if !compares {
 		return err
 	}
-	fault := errors.Join(s.faultError(), s.faults.unmarked)
-	if fault == nil && s.faults.eyeFailed {
-		fault = noEye
-	}
-	if fault != nil {
+	if fault := s.Fault(); fault != nil {
 		return fmt.Errorf("state sync failed: %w", fault)
 	}
 	return err

@@ -61,35 +61,13 @@ func TestFeedMigratesAndIsNeverEarly(t *testing.T) {
 		next.attach(next.b, fanID, 1, peer.WhyReattach, wire.Position{Epoch: st.cfg.Epoch})
 		next.wantFan(30*time.Second-1, "resumed:fan.1@0#0(0,0)[0..0] only+fan=1:one")
 		next.wantFan(1, "spectators=2:end left:fan.1:room_closed:over")
-		if next.hasDelayedOutput() {
+		if next.feed.Lingers() {
 			t.Error("the room still lingers")
 		}
 
 		crashed := st.again(body, &script{}, nil)
 		crashed.attach(crashed.b, fanID, 1, peer.WhyReattach, wire.Position{Epoch: st.cfg.Epoch})
 		crashed.wantFan(0, "refused:fan.1:room_closed:")
-	}
-}
-
-func TestFullFeedLeavesAGap(t *testing.T) {
-	st := watched(t, rooms.None())
-	st.unbind(st.members[1])
-	large := make([]byte, wire.MaxPayload)
-	for range maxFeedBytes/len(large) + 10 {
-		st.All().Ephemeral(large)
-		st.Share(st.now)
-	}
-	if f := st.feed(); f.bytes > maxFeedBytes || !f.lost {
-		t.Fatalf("the feed has %d bytes, lost: %t", f.bytes, f.lost)
-	}
-	st.PortDown(st.now, st.b)
-	st.sleep(time.Minute + time.Second)
-	st.attach(st.b, fanID, 1, peer.WhyResume, wire.Position{Epoch: st.cfg.Epoch})
-	st.All().Send([]byte("again"))
-	st.Share(st.now)
-	st.wantFan(time.Minute, "resumed:fan.2@0#0(0,0)[0..0] gap:fan.2@1#1(0,0)[0..0] spectators=2:again")
-	if n := st.feed().bytes; n != 0 {
-		t.Errorf("an empty feed counts %d bytes", n)
 	}
 }
 

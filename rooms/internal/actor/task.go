@@ -85,7 +85,7 @@ func (p taskPart) needs() Needs {
 }
 
 func (p taskPart) next() time.Time {
-	if p.r.ending.on && !p.r.hasDelayedOutput() {
+	if p.r.ending.on && !p.r.feed.Lingers() {
 		return time.Time{}
 	}
 	return p.r.tasks.Next()

@@ -62,7 +62,7 @@ func (r *Room) redirect(p Port, a peer.Attach) bool {
 	case a.Why == peer.WhyJoin: // its own Join transferred it, and the response was lost
 		r.forgetHeld(p, w)
 		p.Send(peer.KindAttached, peer.AppendAttached(nil, w, r.withRoomInfo(wire.Attach{How: wire.HowJoined, Seq: r.seq})), nil)
-		r.hold(heldRemoval{port: r.out.ownPort(p), who: w, transfer: t})
+		r.hold(heldRemoval{port: r.ownPort(p), who: w, transfer: t})
 		r.sendHeld()
 	case !t.open:
 		stream.Refuse(p, a, stream.Busy("the next room is being prepared"))

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/share"
 )
 
 // status is what a room's loop publishes for other goroutines.
@@ -202,7 +203,7 @@ type roomStats struct {
 	inputs  uint64
 	ticks   uint64
 	skipped uint64 // ticks
-	shown   actor.SyncStats
+	shown   share.Stats
 	late    windowMax
 	numbers []actor.Number
 	fresh   time.Time // when the numbers were measured

@@ -97,3 +97,6 @@ func Reason(s string) string { return wire.Clip(wire.Text(s), wire.MaxReasonLen)
 
 // Busy returns the error for a client that must wait briefly, as for a checkpoint.
 func Busy(text string) *wire.Error { return &wire.Error{Code: wire.CodeBusy, RetryMS: 250, Text: text} }
+
+// CatchUp has the flags of a full state for a client that is owed one.
+const CatchUp = wire.StateWhole | wire.StateCatchesUp

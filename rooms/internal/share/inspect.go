@@ -1,10 +1,11 @@
-package actor
+package share
 
 import (
 	"errors"
 	"math/rand/v2"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // weightSampler estimates each field's share of the state traffic. It
@@ -22,7 +23,7 @@ const weighEvery = 1 << 20
 
 // weigh counts a part of a state that is sent the given number of times.
 // Sampling at random byte offsets avoids bias when updates follow a pattern.
-func (s *stateSync) weigh(part []byte, times int) {
+func (s *Sync) weigh(part []byte, times int) {
 	w := &s.sampler
 	if w.sent += uint64(len(part) * times); w.sent <= w.next {
 		return
@@ -36,15 +37,15 @@ func (s *stateSync) weigh(part []byte, times int) {
 	w.weighed, w.next = w.sent, w.sent+gap/2+rand.Uint64N(gap+1)
 }
 
-// outdated reports whether the shadow may differ from the handler's state. It
+// Outdated reports whether the shadow may differ from the handler's state. It
 // is missing while no member is connected, and otherwise lags by up to
 // 1/ShareRate.
-func (s *stateSync) outdated() bool { return s.shadow == nil || s.stale || s.hasOutput }
+func (s *Sync) Outdated() bool { return s.shadow == nil || s.stale || s.hasOutput }
 
-// snapshot encodes the full state as m receives it, or only the common part if
-// m is nil. With refresh, it reads the handler's state into a temporary shadow,
+// Snapshot encodes the full state as a member with the given eye receives it, or only the common
+// part if id is 0. With refresh, it reads the handler's state into a temporary shadow,
 // which leaves the deltas for clients unaffected.
-func (s *stateSync) snapshot(m *member, refresh bool) ([]byte, error) {
+func (s *Sync) Snapshot(id wire.MemberID, eye statesync.Eye, refresh bool) ([]byte, error) {
 	if refresh {
 		shadow, stale, hasOutput := s.shadow, s.stale, s.hasOutput
 		defer func() { s.shadow, s.stale, s.hasOutput = shadow, stale, hasOutput }()
@@ -55,12 +56,16 @@ func (s *stateSync) snapshot(m *member, refresh bool) ([]byte, error) {
 		return nil, errors.New("shared state is unavailable: see the host's log")
 	}
 	var state []byte
-	if m != nil && s.plan.HasAlone() {
-		var eye statesync.Eye
-		if m.port != nil {
-			eye = m.port.views[m.slot].eye
-		}
-		state = s.shadow.AppendAlone(nil, &statesync.Member{ID: uint64(m.id)}, eye)
+	if id != 0 && s.plan.HasAlone() {
+		state = s.shadow.AppendAlone(nil, &statesync.Member{ID: uint64(id)}, eye)
 	}
 	return append(state, s.shadow.Whole()...), nil
+}
+
+// Weights returns each field's share of the state traffic, largest first.
+func (s *Sync) Weights() []statesync.Weight {
+	if s.sampler.weights == nil {
+		return nil
+	}
+	return s.sampler.weights.List()
 }

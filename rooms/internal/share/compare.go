@@ -1,4 +1,4 @@
-package actor
+package share
 
 import (
 	"errors"
@@ -13,12 +13,12 @@ import (
 // compareState compares the shared state with the shadow, and reports whether
 // that succeeded. After a failure, members keep the previous state and the room
 // continues.
-func (s *stateSync) compareState() bool {
+func (s *Sync) compareState() bool {
 	if s.shadow == nil {
-		s.shadow = statesync.NewShadow(s.plan, s.members)
+		s.shadow = statesync.NewShadow(s.plan, s.room)
 	}
 	s.stale, s.hasOutput = false, false
-	if s.failure = s.room.callReadOnly(s.compareFunc); s.failure != nil {
+	if s.failure = s.room.CallReadOnly(s.compareFunc); s.failure != nil {
 		s.countOmission(func() error { return s.failure })
 		s.noteFaults(noState)
 		return false
@@ -31,7 +31,7 @@ func (s *stateSync) compareState() bool {
 }
 
 // faultError returns the harmful faults of the last comparison, or nil.
-func (s *stateSync) faultError() error {
+func (s *Sync) faultError() error {
 	all := []error{s.failure}
 	for _, f := range s.faults.present {
 		switch {
@@ -47,7 +47,7 @@ func (s *stateSync) faultError() error {
 
 // countOmission counts a failed or incomplete update. It calls why and logs the
 // result only when the count reaches a power of two.
-func (s *stateSync) countOmission(why func() error) {
+func (s *Sync) countOmission(why func() error) {
 	n := &s.shown.LeftOut
 	if *n++; bits.OnesCount64(*n) == 1 {
 		s.room.Log().Error("state sync failed or omitted a value", "err", why(), "left_out", *n)
@@ -55,7 +55,7 @@ func (s *stateSync) countOmission(why func() error) {
 }
 
 // compare calls Shared and Eye, and compares the view with the shadow.
-func (s *stateSync) compare() (err error) {
+func (s *Sync) compare() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			err = panicked("Shared", v)
@@ -64,27 +64,25 @@ func (s *stateSync) compare() (err error) {
 	s.faults.eyeFailed = false
 	view := s.sharer.Shared()
 	if s.looker != nil {
-		for _, q := range s.out.portList {
-			for i, m := range q.members {
-				if !q.discards() {
-					s.updateEye(m, &q.views[i])
-				}
+		for _, g := range s.gateways {
+			for i := range g.views {
+				s.updateEye(&g.views[i])
 			}
 		}
 	}
 	return s.shadow.Compare(view)
 }
 
-// updateEye updates m's area of interest. If Eye panics, m keeps its previous
+// updateEye updates v's area of interest. If Eye panics, v keeps its previous
 // area and other members are unaffected.
-func (s *stateSync) updateEye(m *member, v *view) {
+func (s *Sync) updateEye(v *view) {
 	defer func() {
 		if p := recover(); p != nil {
 			v.eyeFailed, s.faults.eyeFailed = true, true
 			s.countOmission(func() error { return panicked("Eye", p) })
 		}
 	}()
-	v.eye.X, v.eye.Y, v.eye.Reach = s.looker.Eye(m)
+	v.eye.X, v.eye.Y, v.eye.Reach = s.looker.Eye(v.member)
 	v.eyeFailed, v.eyeReported = false, false
 }
 
@@ -92,4 +90,16 @@ func (s *stateSync) updateEye(m *member, v *view) {
 // from the deferred function that recovered v.
 func panicked(method string, v any) error {
 	return fmt.Errorf("%s panicked: %v at %s", method, v, panics.New(v).At())
+}
+
+// Pending reports whether the next update compares the state for a viewer.
+func (s *Sync) Pending() bool { return s.Outdated() && s.viewers() > 0 }
+
+// Fault returns what kept the last comparison from sharing the state as declared, or nil.
+func (s *Sync) Fault() error {
+	err := errors.Join(s.faultError(), s.faults.unmarked)
+	if err == nil && s.faults.eyeFailed {
+		return noEye
+	}
+	return err
 }

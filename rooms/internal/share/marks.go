@@ -1,4 +1,4 @@
-package actor
+package share
 
 import (
 	"errors"
@@ -10,24 +10,24 @@ import (
 // before all rows are compared.
 const auditAfter = 2 * time.Second
 
-// MarkRow implements rooms.Changed and rooms.ChangedAt for one row.
-func (r *Room) MarkRow(rows unsafe.Pointer, number uint64, text string) {
-	if s := r.share; s != nil && s.shadow != nil {
+// MarkRow records the game's mark for one row. It accepts a nil receiver.
+func (s *Sync) MarkRow(rows unsafe.Pointer, number uint64, text string) {
+	if s != nil && s.shadow != nil {
 		s.shadow.Mark(rows, number, text)
 	}
 }
 
-// MarkRows implements rooms.Changed and rooms.ChangedAt for all rows.
-func (r *Room) MarkRows(rows unsafe.Pointer) {
-	if s := r.share; s != nil && s.shadow != nil {
+// MarkRows records the game's mark for all rows. It accepts a nil receiver.
+func (s *Sync) MarkRows(rows unsafe.Pointer) {
+	if s != nil && s.shadow != nil {
 		s.shadow.MarkAll(rows)
 	}
 }
 
 // requestAudit makes the next comparison an audit if one is due, or if no
 // further update follows. A room without events gets a comparison for it.
-func (s *stateSync) requestAudit(last bool) {
-	due := !s.auditAt.IsZero() && !s.room.wallTime().Before(s.auditAt)
+func (s *Sync) requestAudit(last bool) {
+	due := !s.auditAt.IsZero() && !s.room.Wall().Before(s.auditAt)
 	if s.shadow != nil && (due || last) {
 		s.shadow.Audit()
 		s.stale = s.stale || due
@@ -39,11 +39,11 @@ func (s *stateSync) requestAudit(last bool) {
 
 // noteMarks schedules an audit if the last comparison relied on marks, and
 // reports the marks that it found missing.
-func (s *stateSync) noteMarks() {
+func (s *Sync) noteMarks() {
 	if !s.shadow.Unaudited() {
 		s.auditAt = time.Time{}
 	} else if s.auditAt.IsZero() {
-		s.auditAt = s.room.wallTime().Add(auditAfter)
+		s.auditAt = s.room.Wall().Add(auditAfter)
 	}
 	if s.faults.unmarked = errors.Join(s.shadow.MissingMarks()...); s.faults.unmarked != nil {
 		s.shown.LeftOut++

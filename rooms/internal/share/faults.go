@@ -1,4 +1,4 @@
-package actor
+package share
 
 import (
 	"slices"
@@ -38,7 +38,7 @@ var (
 
 // noteFaults records the faults of a comparison, and logs each the first time
 // that it occurs.
-func (s *stateSync) noteFaults(now []statesync.Fault) {
+func (s *Sync) noteFaults(now []statesync.Fault) {
 	x := &s.faults
 	x.due = slices.DeleteFunc(x.due, func(f statesync.Fault) bool { return !slices.Contains(now, f) })
 	for _, f := range now {
@@ -62,15 +62,15 @@ func (s *stateSync) noteFaults(now []statesync.Fault) {
 
 // announceFaults reports new faults, ahead of the next delta, to the members
 // that are not owed a full state.
-func (s *stateSync) announceFaults() {
+func (s *Sync) announceFaults() {
 	x := &s.faults
 	x.comparisons++
 	x.due = slices.DeleteFunc(x.due, func(f statesync.Fault) bool {
-		if s.room.wallTime().Sub(x.told[f]) < faultEvery {
+		if s.room.Wall().Sub(x.told[f]) < faultEvery {
 			return false
 		}
-		x.told[f] = s.room.wallTime()
-		s.eachViewer(func(q *port, v *view) { s.tellFault(q, v, f, q.Port.SendAhead) })
+		x.told[f] = s.room.Wall()
+		s.eachViewer(func(g *Gateway, v *view) { s.tellFault(g, v, f, g.Port.SendAhead) })
 		return true
 	})
 	if x.eyeFailed || slices.ContainsFunc(x.present, s.shadow.Private) {
@@ -80,30 +80,30 @@ func (s *stateSync) announceFaults() {
 
 // announceOwnFaults reports the faults that newly affect one member, even if
 // other members already had them.
-func (s *stateSync) announceOwnFaults(q *port, v *view) {
+func (s *Sync) announceOwnFaults(g *Gateway, v *view) {
 	if v.eyeFailed && !v.eyeReported {
 		v.eyeReported = true
-		s.tellFault(q, v, noEye, q.Port.SendAhead)
+		s.tellFault(g, v, noEye, g.Port.SendAhead)
 	}
 	switch {
 	case !s.shadow.Affects(v.ID):
 	case v.comparison+1 >= s.faults.comparisons && !v.toldAt.IsZero():
 		v.comparison = s.faults.comparisons
-	case s.room.wallTime().Sub(v.toldAt) >= faultEvery:
+	case s.room.Wall().Sub(v.toldAt) >= faultEvery:
 		for _, f := range s.faults.present {
 			if s.shadow.Private(f) && !f.Harmless() {
-				s.tellFault(q, v, f, q.Port.SendAhead)
+				s.tellFault(g, v, f, g.Port.SendAhead)
 			}
 		}
 	}
 }
 
 // eachViewer calls do for each connected member that is not owed a full state.
-func (s *stateSync) eachViewer(do func(*port, *view)) {
-	for _, q := range s.out.portList {
-		for i, m := range q.members {
-			if !m.owed && !q.discards() {
-				do(q, &q.views[i])
+func (s *Sync) eachViewer(do func(*Gateway, *view)) {
+	for _, g := range s.gateways {
+		for i := range g.views {
+			if v := &g.views[i]; !v.owed {
+				do(g, v)
 			}
 		}
 	}
@@ -111,17 +111,17 @@ func (s *stateSync) eachViewer(do func(*port, *view)) {
 
 // tellFaults reports all current faults to a member that is getting a full
 // state.
-func (s *stateSync) tellFaults(q *port, v *view) {
+func (s *Sync) tellFaults(g *Gateway, v *view) {
 	for _, f := range s.faults.present {
-		s.tellFault(q, v, f, q.Port.Send)
+		s.tellFault(g, v, f, g.Port.Send)
 	}
 	if v.eyeReported = v.eyeFailed; v.eyeFailed {
-		s.tellFault(q, v, noEye, q.Port.Send)
+		s.tellFault(g, v, noEye, g.Port.Send)
 	}
 }
 
 // tellFault sends the error for a fault to a member, if it affects that member.
-func (s *stateSync) tellFault(q *port, v *view, f statesync.Fault, send func(kind peer.Kind, head, tail []byte)) {
+func (s *Sync) tellFault(g *Gateway, v *view, f statesync.Fault, send func(kind peer.Kind, head, tail []byte)) {
 	code := wire.CodeBadState
 	switch {
 	case f.Cause == statesync.LongList:
@@ -132,9 +132,9 @@ func (s *stateSync) tellFault(q *port, v *view, f statesync.Fault, send func(kin
 		if !s.shadow.Affects(v.ID) {
 			return
 		}
-		v.comparison, v.toldAt = s.faults.comparisons, s.room.wallTime()
+		v.comparison, v.toldAt = s.faults.comparisons, s.room.Wall()
 	}
-	frame := wire.ErrorFrame{Handle: q.Handle, Error: wire.Error{Code: code, Text: f.Error()}}
-	head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: q.Handle, Member: wire.MemberID(v.ID), Generation: v.gen})
+	frame := wire.ErrorFrame{Handle: g.Handle, Error: wire.Error{Code: code, Text: f.Error()}}
+	head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
 	send(peer.KindTell, head, frame.Append(nil))
 }

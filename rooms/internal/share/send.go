@@ -1,4 +1,4 @@
-package actor
+package share
 
 import (
 	"encoding/binary"
@@ -14,7 +14,7 @@ import (
 // sendChanges compares the state and sends the delta to the members that have
 // the previous state. Each member's private part is sent first, and the common
 // part completes the update.
-func (s *stateSync) sendChanges() {
+func (s *Sync) sendChanges() {
 	compared := s.compareState()
 	if s.room.Failure() != nil {
 		return
@@ -22,7 +22,9 @@ func (s *stateSync) sendChanges() {
 	if compared {
 		s.noteMarks()
 	}
-	s.room.feed().addState(s.shadow, s.version, compared)
+	if s.recorder != nil {
+		s.recorder.AddState(s.shadow, s.version, compared)
+	}
 	if s.announceFaults(); !compared {
 		return
 	}
@@ -31,29 +33,26 @@ func (s *stateSync) sendChanges() {
 	}
 	all := s.shadow.Changes()
 	if s.plan.HasAlone() {
-		for _, q := range s.out.portList {
-			if q.discards() {
-				continue
-			}
-			for i, m := range q.members {
-				if !m.owed {
-					s.sendPrivate(q, &q.views[i], 0, len(all) > 0)
+		for _, g := range s.gateways {
+			for i := range g.views {
+				if v := &g.views[i]; !v.owed {
+					s.sendPrivate(g, v, 0, len(all) > 0)
 				}
 			}
 		}
 		for i := range s.detached {
 			p := &s.detached[i]
-			s.sendPrivate(p.port, &p.view, 0, len(all) > 0)
+			s.sendPrivate(p.gateway, &p.view, 0, len(all) > 0)
 		}
 	}
 	if len(all) == 0 {
 		return
 	}
-	s.weigh(all, len(s.out.portList))
+	s.weigh(all, len(s.gateways))
 	for frame := range s.pieces(all, 0, false) {
-		for _, q := range s.out.portList {
-			if !q.discards() && (len(q.members) > 0 || s.isDetached(q, 0)) {
-				s.sendCommon(q, frame)
+		for _, g := range s.gateways {
+			if len(g.views) > 0 || s.isDetached(g, 0) {
+				s.sendCommon(g, frame)
 			}
 		}
 	}
@@ -69,28 +68,26 @@ const maxRenewed = maxServed / statesync.MaxOwn
 
 // oweAll schedules a full state for all connected members, and notifies their
 // clients.
-func (s *stateSync) oweAll() {
-	for _, q := range s.out.portList {
-		for i, m := range q.members {
-			if v := &q.views[i]; !m.owed && !q.discards() {
-				head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: q.Handle, Member: m.id, Generation: v.gen})
-				q.Port.SendAhead(peer.KindTell, head, wire.Owed{Handle: q.Handle}.Append(s.out.Frame[:0]))
-				s.owe(m)
+func (s *Sync) oweAll() {
+	for _, g := range s.gateways {
+		for i := range g.views {
+			if v := &g.views[i]; !v.owed {
+				head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
+				g.Port.SendAhead(peer.KindTell, head, wire.Owed{Handle: g.Handle}.Append(s.out.Frame[:0]))
+				g.Owe(i, v.gen)
 			}
 		}
 	}
 }
 
-const catchUpFlags = wire.StateWhole | wire.StateCatchesUp
-
 // catchUp sends a full state to the members that are owed one, sharing the
 // common part between them. If their private parts are large or their link is
 // congested, some wait for the next update.
-func (s *stateSync) catchUp(last bool) {
-	s.servedAt = s.room.wallTime()
+func (s *Sync) catchUp(last bool) {
+	s.servedAt = s.room.Wall()
 	most, picked := s.shown.Bytes+maxServed, false
-	for _, q := range s.out.portList {
-		picked = s.serveOwed(q, most, last) || picked
+	for _, g := range s.gateways {
+		picked = s.serveOwed(g, most, last) || picked
 	}
 	if !picked {
 		return
@@ -101,39 +98,34 @@ func (s *stateSync) catchUp(last bool) {
 	} else { // no comparison has succeeded, but messages must not wait for one
 		whole = s.shadow.Blank()
 	}
-	for range s.pieces(whole, catchUpFlags, false) {
-		for _, q := range s.out.portList {
-			s.sendServed(q)
+	for range s.pieces(whole, stream.CatchUp, false) {
+		for _, g := range s.gateways {
+			s.sendServed(g)
 		}
 	}
-	for _, q := range s.out.portList {
-		for _, m := range q.members {
-			if m.served {
-				s.settle(m)
+	for _, g := range s.gateways {
+		for i := range g.views {
+			if v := &g.views[i]; v.served {
+				g.settle(v)
 			}
 		}
 	}
 }
 
-// sendServed sends s.out.Frame to the members of q that are getting a full state.
-func (s *stateSync) sendServed(q *port) {
-	s.out.stamp++
-	q.Picked = q.Picked[:0]
-	for _, m := range q.members {
-		if m.served {
-			m.stamp = s.out.stamp
-			q.Picked = append(q.Picked, m.id)
-		}
+// sendServed sends the current frame to the members of g that are getting a full state.
+func (s *Sync) sendServed(g *Gateway) {
+	if g.Picked = g.appendIDs(g.Picked[:0], func(v *view) bool { return v.served }); len(g.Picked) == 0 {
+		return
 	}
-	if len(q.Picked) > 0 {
-		s.count(s.out.Frame)
-		s.out.sendPicked(q)
-	}
+	s.count(s.out.Frame)
+	s.out.SendPicked(g.Link, len(g.views), func(ids []wire.MemberID) []wire.MemberID {
+		return g.appendIDs(ids, func(v *view) bool { return !v.served })
+	})
 }
 
 // pieces splits a part of a state into frames, and yields each in s.out.Frame.
 // more is set if another part follows.
-func (s *stateSync) pieces(body []byte, flags wire.StateFlags, more bool) iter.Seq[[]byte] {
+func (s *Sync) pieces(body []byte, flags wire.StateFlags, more bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for {
 			n := min(len(body), wire.MaxPayload)
@@ -151,7 +143,7 @@ func (s *stateSync) pieces(body []byte, flags wire.StateFlags, more bool) iter.S
 }
 
 // flags returns the flags for all frames of the current update.
-func (s *stateSync) flags() (f wire.StateFlags) {
+func (s *Sync) flags() (f wire.StateFlags) {
 	if s.shadow.Renewed() {
 		f |= wire.StateWhole
 	}
@@ -163,68 +155,68 @@ func (s *stateSync) flags() (f wire.StateFlags) {
 
 // sendPrivate sends the part of the state that only one member sees. more is
 // set if the common part follows.
-func (s *stateSync) sendPrivate(q *port, v *view, flags wire.StateFlags, more bool) {
+func (s *Sync) sendPrivate(g *Gateway, v *view, flags wire.StateFlags, more bool) {
 	if s.alone = s.shadow.AppendAlone(s.alone[:0], &v.Member, v.eye); len(s.alone) == 0 {
 		return
 	}
 	s.weigh(s.alone, 1)
 	for frame := range s.pieces(s.alone, flags, more) {
-		binary.BigEndian.PutUint32(frame[1:], uint32(q.Handle))
-		head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: q.Handle, Member: wire.MemberID(v.ID), Generation: v.gen})
+		binary.BigEndian.PutUint32(frame[1:], uint32(g.Handle))
+		head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
 		s.count(frame)
 		if flags&wire.StateCatchesUp != 0 {
-			q.Port.Send(peer.KindTell, head, frame)
+			g.Port.Send(peer.KindTell, head, frame)
 		} else {
-			q.Port.SendAhead(peer.KindTell, head, frame)
+			g.Port.SendAhead(peer.KindTell, head, frame)
 		}
 	}
 }
 
-// sendCommon sends a frame of the common part to q's members and detached
+// sendCommon sends a frame of the common part to g's members and detached
 // connections. Clients that are owed a full state ignore it.
-func (s *stateSync) sendCommon(q *port, frame []byte) {
+func (s *Sync) sendCommon(g *Gateway, frame []byte) {
 	to := peer.ToAll
-	q.Picked = q.Picked[:0]
-	if len(q.Removed)+len(q.released) > stream.MaxExcluded {
-		to, q.Picked = peer.ToOnly, s.appendDetached(q.pickAllBut(nil), q)
+	g.Picked = g.Picked[:0]
+	if len(g.Removed)+len(g.released) > stream.MaxExcluded {
+		to, g.Picked = peer.ToOnly, s.appendDetached(g.appendIDs(g.Picked, func(*view) bool { return true }), g)
 	} else {
-		for _, gone := range [...][]wire.MemberID{q.Removed, q.released} {
+		for _, gone := range [...][]wire.MemberID{g.Removed, g.released} {
 			for _, id := range gone {
-				if !s.isDetached(q, id) {
-					to, q.Picked = peer.ToAllBut, append(q.Picked, id)
+				if !s.isDetached(g, id) {
+					to, g.Picked = peer.ToAllBut, append(g.Picked, id)
 				}
 			}
 		}
 	}
-	binary.BigEndian.PutUint32(frame[1:], uint32(q.Handle))
-	for ids, more := q.Picked, true; more; more = len(ids) > 0 {
+	binary.BigEndian.PutUint32(frame[1:], uint32(g.Handle))
+	for ids, more := g.Picked, true; more; more = len(ids) > 0 {
 		n := min(len(ids), stream.MaxListed)
-		s.out.Head = peer.AppendOutputHead(s.out.Head[:0], q.Handle, s.out.Epoch, to, ids[:n])
+		s.out.Head = peer.AppendOutputHead(s.out.Head[:0], g.Handle, s.out.Epoch, to, ids[:n])
 		ids = ids[n:]
 		s.count(frame)
-		q.Port.SendAhead(peer.KindOutput, s.out.Head, frame)
+		g.Port.SendAhead(peer.KindOutput, s.out.Head, frame)
 	}
 }
 
-// appendDetached appends the members that were detached from q in this batch.
-func (s *stateSync) appendDetached(ids []wire.MemberID, q *port) []wire.MemberID {
+// appendDetached appends the members that were detached from g in this batch.
+func (s *Sync) appendDetached(ids []wire.MemberID, g *Gateway) []wire.MemberID {
 	for i := range s.detached {
-		if p := &s.detached[i]; p.port == q {
-			ids = append(ids, wire.MemberID(p.view.ID))
+		if p := &s.detached[i]; p.gateway == g {
+			ids = append(ids, p.view.id())
 		}
 	}
 	return ids
 }
 
 // isDetached reports whether a member, or any member if id is 0, was detached
-// from q in this batch.
-func (s *stateSync) isDetached(q *port, id wire.MemberID) bool {
+// from g in this batch.
+func (s *Sync) isDetached(g *Gateway, id wire.MemberID) bool {
 	return slices.ContainsFunc(s.detached, func(p detachedConn) bool {
-		return p.port == q && (id == 0 || wire.MemberID(p.view.ID) == id)
+		return p.gateway == g && (id == 0 || p.view.id() == id)
 	})
 }
 
-func (s *stateSync) count(frame []byte) {
+func (s *Sync) count(frame []byte) {
 	s.shown.States++
 	s.shown.Bytes += uint64(len(frame))
 }
