@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -16,7 +17,7 @@ func (p *Player) Room() *Room { return p.rt }
 
 // requestSeats sends the room's seat requests to their targets.
 func (rt *Room) requestSeats() {
-	rt.actor.SeatRequests(rt.w.now, func(o actor.SeatRequest) {
+	rt.actor.SeatRequests(rt.w.now, func(o transfer.SeatRequest) {
 		rt.call(func() func() {
 			a, err := rt.w.reserveSeats(rt.id(), o)
 			return func() { rt.actor.FinishSeatRequest(rt.w.now, o, a, err) }
@@ -24,18 +25,18 @@ func (rt *Room) requestSeats() {
 	})
 }
 
-func (w *World) reserveSeats(from wire.RoomID, o actor.SeatRequest) (actor.SeatResponse, error) {
+func (w *World) reserveSeats(from wire.RoomID, o transfer.SeatRequest) (transfer.SeatResponse, error) {
 	w.t.Helper()
 	var create *creation
 	if o.Incarnation == 0 {
 		if w.kinds[o.Room.Kind()].PerUser && !o.ForOwner && !o.Joined {
-			return actor.SeatResponse{}, actor.ErrStrangers
+			return transfer.SeatResponse{}, actor.ErrStrangers
 		}
 		create = &creation{labels: o.Labels, settings: o.Settings, request: o.ID}
 	}
 	target, err := w.open(o.Room, create)
 	if err != nil {
-		return actor.SeatResponse{}, err
+		return transfer.SeatResponse{}, err
 	}
 	a, saved, err := target.actor.ReserveSeats(w.now, from, o)
 	target.endEvent()

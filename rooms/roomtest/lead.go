@@ -1,7 +1,7 @@
 package roomtest
 
 import (
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -29,8 +29,8 @@ func (p *Player) Led() (to Led, led bool) {
 func (rt *Room) Arrive(user, from string, data any) *Player {
 	rt.t.Helper()
 	p := rt.newPlayer(user, nil, nil)
-	guest := actor.Guest{ID: p.id, Gen: p.gen, Data: payload(rt.t, data)}
-	if a, _, err := rt.actor.ReserveSeats(rt.w.now, wire.RoomID(from), actor.SeatRequest{Guests: []actor.Guest{guest}}); err != nil || len(a.Refused) > 0 {
+	member := transfer.Member{ID: p.id, Gen: p.gen, Data: payload(rt.t, data)}
+	if a, _, err := rt.actor.ReserveSeats(rt.w.now, wire.RoomID(from), transfer.SeatRequest{Members: []transfer.Member{member}}); err != nil || len(a.Refused) > 0 {
 		rt.t.Fatalf("transfer %q to this room: %v %v", user, err, a.Refused)
 	}
 	rt.endEvent()
@@ -49,9 +49,9 @@ func (rt *Room) completeTransfers() (led bool) {
 		rt.requestSeats()
 		return false
 	}
-	rt.actor.SeatRequests(rt.w.now, func(o actor.SeatRequest) {
-		a := actor.SeatResponse{Incarnation: 1, Epoch: 1}
-		for _, g := range o.Guests {
+	rt.actor.SeatRequests(rt.w.now, func(o transfer.SeatRequest) {
+		a := transfer.SeatResponse{Incarnation: 1, Epoch: 1}
+		for _, g := range o.Members {
 			if rt.led == nil {
 				rt.led = map[wire.MemberID]Led{}
 			}

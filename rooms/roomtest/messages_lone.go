@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -137,7 +137,7 @@ func (p *peerRoom) Commit(e mail.Event) bool {
 	switch e.Kind {
 	case mail.Received:
 		if e.Service == mail.Transfer {
-			p.box.Conclude(e.Peer, e.N, mail.Replied, actor.SeatResponse{Incarnation: 1, Epoch: 1}.Reply())
+			p.box.Conclude(e.Peer, e.N, mail.Replied, transfer.SeatResponse{Incarnation: 1, Epoch: 1}.Reply())
 			break
 		}
 		m := sentMessage{rooms.Message{From: string(e.Peer.Room), To: string(p.id), Data: e.Data}, e.Peer, e.N}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -34,7 +35,7 @@ func (rt *Room) FailTransfers(err error) {
 
 // requestTargets carries out the room's target requests.
 func (rt *Room) requestTargets() {
-	rt.actor.TargetRequests(rt.w.now, func(q actor.TargetRequest) {
+	rt.actor.TargetRequests(rt.w.now, func(q transfer.TargetRequest) {
 		rt.call(func() func() {
 			target, err := rt.findTarget(q)
 			return func() { rt.actor.FinishTargetRequest(rt.w.now, q, target, err) }
@@ -42,7 +43,7 @@ func (rt *Room) requestTargets() {
 	})
 }
 
-func (rt *Room) findTarget(q actor.TargetRequest) (wire.RoomID, error) {
+func (rt *Room) findTarget(q transfer.TargetRequest) (wire.RoomID, error) {
 	w := rt.w
 	w.t.Helper()
 	if w.lone() {
@@ -73,7 +74,7 @@ func (rt *Room) findTarget(q actor.TargetRequest) (wire.RoomID, error) {
 }
 
 // findOpen returns the fullest open room that qualifies for q, or nil.
-func (w *World) findOpen(q actor.TargetRequest) (best *Room) {
+func (w *World) findOpen(q transfer.TargetRequest) (best *Room) {
 	filter := wire.Filter{Labels: q.Labels}
 	for _, rt := range w.Rooms(q.Room.Kind()) {
 		l := rt.actor.Listing()
@@ -86,7 +87,7 @@ func (w *World) findOpen(q actor.TargetRequest) (best *Room) {
 }
 
 // playTarget decides a lone room's transfer. A peerRoom accepts its offer.
-func (rt *Room) playTarget(q actor.TargetRequest) error {
+func (rt *Room) playTarget(q transfer.TargetRequest) error {
 	if rt.transferErr != nil {
 		return rt.transferErr
 	}

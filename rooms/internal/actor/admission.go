@@ -6,6 +6,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -88,8 +89,8 @@ func (m *messaging) screenOffer(p *mail.Packet, msg *mail.Message) (*admit.Group
 	q, id := m.room.ownAdmissions(), admit.GroupID{From: p.From, N: msg.N}
 	g := q.Group(id)
 	if g == nil {
-		o, err := decodeOffer(msg.Data)
-		if err != nil || m.room.checkOffer(&o) != nil {
+		o, err := transfer.DecodeOffer(msg.Data)
+		if err != nil || (destination{partRoom{m.room}}).checkOffer(&o) != nil {
 			return nil, true
 		}
 		var members []rooms.Applicant
@@ -135,11 +136,7 @@ func (r admitRoom) Retry(p Port, a peer.Attach, v *admit.Verdict) { r.attach(p, 
 func (r admitRoom) Dismiss(p Port, a peer.Attach, e *wire.Error)  { r.refuseNew(p, a, e) }
 func (r admitRoom) SeatsChanged()                                 { r.listingNew = true }
 
-func (r admitRoom) HoldSeat(id wire.MemberID, until time.Time) {
-	if x := r.transfers.in.seatOf(id); x.until.Before(until) {
-		x.until = until
-	}
-}
+func (r admitRoom) HoldSeat(id wire.MemberID, until time.Time) { r.transfers.in.Hold(id, until) }
 
 // Applications returns the new applications.
 func (r *Room) Applications(time.Time) []*admit.Application {

@@ -12,10 +12,6 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// maxGeneration limits the generation in an attach, so that incrementing it
-// cannot overflow.
-const maxGeneration wire.Generation = 1 << 31
-
 // Attach binds a membership to port p. It admits a new member or reconnects a
 // known one.
 //
@@ -46,7 +42,7 @@ func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 		r.reattach(p, m, a)
 		return
 	}
-	x := r.transfers.in.match(a)
+	x := r.transfers.in.Match(a)
 	if e := r.checkOwner(a.User); e != nil {
 		r.refuseNew(p, a, e)
 		return
@@ -57,7 +53,7 @@ func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 	}
 	from, data := wire.RoomID(""), a.Data
 	if x != nil {
-		from, data = x.From, x.Guest.Data
+		from, data = x.From, x.Member.Data
 	}
 	if admitted, ok := r.screen(p, a, from, data, v); ok {
 		a.Data = data
@@ -68,9 +64,9 @@ func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 // refuseNew rejects a player before Join, and frees the seat that a transfer has
 // reserved for it.
 func (r *Room) refuseNew(p Port, a peer.Attach, e *wire.Error) {
-	if in := &r.transfers.in; in.match(a) != nil {
-		in.release(a.Member)
-		in.remember(a.Member, a.Generation+1)
+	if in := &r.transfers.in; in.Match(a) != nil {
+		in.Release(a.Member)
+		in.Remember(a.Member, a.Generation+1)
 		r.noteDeparted(a.Member, e.Code)
 		r.listingChanged()
 	}
@@ -80,7 +76,7 @@ func (r *Room) refuseNew(p Port, a peer.Attach, e *wire.Error) {
 // checkAttach returns an error if this instance cannot serve the attach.
 func (r *Room) checkAttach(a peer.Attach) *wire.Error {
 	switch {
-	case a.Why > peer.WhyBehind || a.Member == 0 || a.Member > wire.MaxMemberID || a.Generation > maxGeneration:
+	case a.Why > peer.WhyBehind || a.Member == 0 || a.Member > wire.MaxMemberID || a.Generation > stream.MaxGeneration:
 		return wire.Refuse(wire.CodeBadRequest, "attach is out of range")
 	case (a.Why != peer.WhyJoin || a.Incarnation != 0) && a.Incarnation != r.cfg.Incarnation:
 		return wire.Refuse(wire.CodeEnded, "the room has ended")
@@ -114,7 +110,7 @@ func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
 		// It was a member in this history, so it has left, too long ago to still be
 		// in r.departed.
 		return errMembershipOver
-	case r.transfers.in.isStale(a):
+	case r.transfers.in.IsStale(a):
 		return errMembershipOver
 	}
 	if e := r.checkNamedSeatFree(namedSeat(a.Claims)); e != nil {
@@ -138,7 +134,7 @@ func (r *Room) checkOpen() *wire.Error {
 }
 
 func (r *Room) checkSeatFree() *wire.Error {
-	if len(r.members)+len(r.transfers.in.seats) >= r.cfg.Kind.MaxMembers {
+	if len(r.members)+r.transfers.in.Seats() >= r.cfg.Kind.MaxMembers {
 		return wire.Refuse(wire.CodeRoomFull, "no open seat")
 	}
 	return nil
@@ -153,7 +149,7 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID, admitted []byte) {
 	case a.Why == peer.WhyResume:
 		gen++
 	case a.Why == peer.WhyJoin && !r.journal.replaying:
-		gen = max(gen, r.transfers.in.past.firstGeneration())
+		gen = max(gen, r.transfers.in.FirstGeneration())
 	}
 	r.record(Entry{
 		Kind: EntryJoin, Member: a.Member, Generation: gen, Instance: a.Instance, User: a.User, Data: a.Data,
@@ -166,20 +162,20 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID, admitted []byte) {
 	r.noteSeat(m)
 	if from != "" { // older tokens belong to an earlier membership
 		m.proved = gen - 1
-		r.takeSeat(m.id, from)
+		destination{partRoom{r}}.takeSeat(m.id, from)
 	}
 	r.out.joiner = m
 	err := r.onJoin(m, a.Data, admitted)
 	waiting := r.out.joinerOutput
 	r.out.joiner, r.out.joinerOutput = nil, nil
 	if from != "" {
-		r.transfers.in.joinerFrom = ""
+		r.transfers.joinerFrom = ""
 	}
 	if r.failure != nil {
 		return
 	}
 	at := wire.Attach{How: wire.HowJoined, Seq: m.joined}
-	if l := r.transfers.out.of(m.id); l != nil && m.gone { // transferred by its own Join
+	if l := r.transfers.out.Of(m.id); l != nil && m.gone { // transferred by its own Join
 		r.bind(m, p)
 		r.sendAttached(m, at)
 		r.holdFor(m, l)
@@ -192,7 +188,7 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID, admitted []byte) {
 		}
 		if from != "" { // otherwise its token would pass as that of a member lost in a restore
 			r.noteDeparted(m.id, e.Code)
-			r.transfers.in.remember(m.id, m.gen)
+			r.transfers.in.Remember(m.id, m.gen)
 		}
 		stream.Refuse(p, a, e)
 		return
@@ -329,8 +325,8 @@ func (r *Room) setHolder(m *member, gen wire.Generation, i wire.Instance, claims
 	if m.gen != gen || m.instance != i {
 		r.commit.Changed()
 	}
-	if r.transfers.in.forgetNewcomer(m.id) {
-		r.dropRedirect(m.id) // of an earlier stay
+	if r.transfers.in.ForgetNewcomer(m.id) {
+		r.transfers.out.Drop(m.id) // of an earlier stay
 	}
 	m.gen = gen
 	delete(r.gaps, m.id)

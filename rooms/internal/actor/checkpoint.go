@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -37,40 +38,37 @@ const maxSeq wire.Seq = 1 << 60
 
 // saved is the body of a checkpoint, encoded as CBOR.
 type saved struct {
-	Format    int               `cbor:"0,keyasint"`
-	Epoch     wire.Epoch        `cbor:"1,keyasint"`
-	Seq       wire.Seq          `cbor:"2,keyasint"`
-	Members   []savedMember     `cbor:"3,keyasint,omitempty"` // written by appendMembers
-	Rand      []byte            `cbor:"4,keyasint"`
-	Timers    []timer           `cbor:"5,keyasint,omitempty"`
-	Labels    map[string]string `cbor:"6,keyasint,omitempty"`
-	Locked    bool              `cbor:"7,keyasint,omitempty"`
-	Closed    bool              `cbor:"8,keyasint,omitempty"`
-	Reason    string            `cbor:"9,keyasint,omitempty"`
-	Kicked    []kickedID        `cbor:"10,keyasint,omitempty"`
-	Departed  []departedID      `cbor:"11,keyasint,omitempty"`
-	Poison    []savedPoison     `cbor:"12,keyasint,omitempty"`
-	State     rawState          `cbor:"13,keyasint,omitzero"`
-	Marks     *codec.Marks      `cbor:"21,keyasint,omitempty"` // for State; nil in checkpoints of older builds
-	Private   bool              `cbor:"18,keyasint,omitempty"`
-	Seats     []savedSeat       `cbor:"19,keyasint,omitempty"`
-	Stopped   bool              `cbor:"20,keyasint,omitempty"` // the room stopped cleanly: this is the end of its epoch
-	Commands  []Receipt         `cbor:"22,keyasint,omitempty"`
-	Answers   []response        `cbor:"26,keyasint,omitempty"`
-	Tasks     *task.List        `cbor:"23,keyasint,omitempty"`
-	Leads     []*transfer       `cbor:"24,keyasint,omitempty"`
-	Expected  []seatReservation `cbor:"25,keyasint,omitempty"`
-	Transfers *savedTransfers   `cbor:"27,keyasint,omitempty"`
-	Messages  *mail.Saved       `cbor:"49,keyasint,omitempty"`
-	Deferred  []deferral        `cbor:"50,keyasint,omitempty"`
-	Replies   replyShapes       `cbor:"90,keyasint,omitempty"`
+	Format   int               `cbor:"0,keyasint"`
+	Epoch    wire.Epoch        `cbor:"1,keyasint"`
+	Seq      wire.Seq          `cbor:"2,keyasint"`
+	Members  []savedMember     `cbor:"3,keyasint,omitempty"` // written by appendMembers
+	Rand     []byte            `cbor:"4,keyasint"`
+	Timers   []timer           `cbor:"5,keyasint,omitempty"`
+	Labels   map[string]string `cbor:"6,keyasint,omitempty"`
+	Locked   bool              `cbor:"7,keyasint,omitempty"`
+	Closed   bool              `cbor:"8,keyasint,omitempty"`
+	Reason   string            `cbor:"9,keyasint,omitempty"`
+	Kicked   []kickedID        `cbor:"10,keyasint,omitempty"`
+	Departed []departedID      `cbor:"11,keyasint,omitempty"`
+	Poison   []savedPoison     `cbor:"12,keyasint,omitempty"`
+	State    rawState          `cbor:"13,keyasint,omitzero"`
+	Marks    *codec.Marks      `cbor:"21,keyasint,omitempty"` // for State; nil in checkpoints of older builds
+	Private  bool              `cbor:"18,keyasint,omitempty"`
+	Seats    []savedSeat       `cbor:"19,keyasint,omitempty"`
+	Stopped  bool              `cbor:"20,keyasint,omitempty"` // the room stopped cleanly: this is the end of its epoch
+	Commands []Receipt         `cbor:"22,keyasint,omitempty"`
+	Answers  []response        `cbor:"26,keyasint,omitempty"`
+	Tasks    *task.List        `cbor:"23,keyasint,omitempty"`
+	Messages *mail.Saved       `cbor:"49,keyasint,omitempty"`
+	Deferred []deferral        `cbor:"50,keyasint,omitempty"`
+	Replies  replyShapes       `cbor:"90,keyasint,omitempty"`
 
 	Alarms       []int `cbor:"60,keyasint,omitempty"` // indexes of Timers
 	RemovedAlarm int64 `cbor:"61,keyasint,omitempty"` // due time of an alarm that the previous checkpoint may have
 
-	Transits  []*transit `cbor:"68,keyasint,omitempty"`
-	Newcomers []newcomer `cbor:"69,keyasint,omitempty"`
-	RTTs      []savedRTT `cbor:"80,keyasint,omitempty"`
+	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
+
+	transfer.Saved
 
 	// Journaled kinds only.
 	Live    *savedLive     `cbor:"14,keyasint,omitempty"`
@@ -131,24 +129,20 @@ var encMode, decMode = codec.Encoding, codec.Decoding
 
 // fill sets all fields of s except the state and the members.
 func (r *Room) fill(s *saved) {
-	r.responses.expire(r.now, r.cfg.Kind.Grace, r.transfers.out.has)
+	r.responses.expire(r.now, r.cfg.Kind.Grace, r.transfers.out.Has)
 	*s = saved{
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
 		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private,
 		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Commands: r.receipts.all(),
 		Answers: r.responses.all(),
-		Leads:   r.transfers.out.list, Expected: r.transfers.in.seats, Transfers: r.transfers.in.save(),
 	}
 	if r.tasks != nil {
 		taskPart{r}.save(s)
 	}
-	if r.HasDepartures() || r.hasArrivals() {
-		s.require(tasksFormat)
-	}
 	r.mail.save(s)
 	r.saveAlarms(s)
-	r.saveTransits(s)
+	transferPart{r}.save(s)
 	s.RTTs = r.lag.save(r.order)
 	s.Rand, _ = r.source.AppendBinary(s.Rand) // never fails
 	for _, p := range r.poison {
@@ -218,7 +212,7 @@ func (r *Room) restore(body []byte) error {
 	if err := (taskPart{r}).restore(&s); err != nil {
 		return err
 	}
-	if err := r.restoreTransfers(&s); err != nil {
+	if err := (transferPart{r}).restore(&s); err != nil {
 		return err
 	}
 	if err := r.restorePast(&s); err != nil {

@@ -54,7 +54,7 @@ func InspectCheckpoint(body []byte) (l CheckpointSummary, err error) {
 	if s.Tasks != nil {
 		l.Tasks = len(s.Tasks.Waiting)
 	}
-	l.Unfinished = s.Format == tasksFormat || l.Tasks > 0 || len(s.Leads)+len(s.Expected)+len(s.Transits) > 0 || s.Messages.Busy()
+	l.Unfinished = s.Format == tasksFormat || l.Tasks > 0 || s.InFlight() || s.Messages.Busy()
 	return l, nil
 }
 

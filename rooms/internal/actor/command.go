@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -128,8 +129,8 @@ func (r *Room) applySettings(request wire.Instance, settings []byte) (err error)
 	if len(settings) > 0 {
 		err = r.onConfigure(settings)
 	}
-	if isSeatRequestID(request) { // avoid a receipt, which would have to be archived
-		r.activeTransfers().in.createdBy = request
+	if transfer.IsRequestID(request) { // avoid a receipt, which would have to be archived
+		r.activeTransfers().in.CreatedBy = request
 	} else if request != (wire.Instance{}) {
 		r.remember(Receipt{ID: request[:], Sum: xxhash.Sum64(settings)})
 	}

@@ -1,11 +1,11 @@
 package actor
 
 import (
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -20,7 +20,7 @@ type heldRemoval struct {
 
 	// Set for a transferred member, whose notification waits until the transfer
 	// opens.
-	transfer *transfer
+	redirect *transfer.Redirect
 	applied  wire.Input
 	count    uint64
 }
@@ -107,7 +107,7 @@ func (r *Room) ackSaved(marks []inputMark) {
 // sendHeld sends the held notifications that are now durable, and the redirects
 // of transfers that are now open.
 func (r *Room) sendHeld() {
-	if r.transfers.out.openReady(r.wall); len(r.held) == 0 {
+	if r.transfers.out.OpenReady(); len(r.held) == 0 {
 		return
 	}
 	for _, q := range r.out.portList {
@@ -115,7 +115,7 @@ func (r *Room) sendHeld() {
 	}
 	kept := r.held[:0]
 	for _, h := range r.held {
-		if !r.commit.Durable(h.after) || h.transfer != nil && !h.transfer.open {
+		if !r.commit.Durable(h.after) || h.redirect != nil && !h.redirect.Open() {
 			h.port.Removed = append(h.port.Removed, h.who.Member)
 			kept = append(kept, h)
 			continue
@@ -123,7 +123,7 @@ func (r *Room) sendHeld() {
 		if !r.ending.on {
 			h.port.viewers.Release(h.who.Member)
 		}
-		if h.transfer != nil {
+		if h.redirect != nil {
 			r.sendRedirect(&h)
 		} else {
 			h.port.Port.Send(peer.KindLeft, peer.AppendLeft(r.out.Head[:0], h.who, h.code, h.text), nil)
@@ -148,16 +148,6 @@ func (r *Room) sendRemoval(m *member, code wire.Code, text string, after commit.
 func (r *Room) hold(h heldRemoval) {
 	h.port.Removed = append(h.port.Removed, h.who.Member)
 	r.held = append(r.held, h)
-}
-
-// cancelRedirects turns the held redirects of some of t's guests into plain
-// removals, to be sent once after is durable.
-func (r *Room) cancelRedirects(t *transfer, ids []wire.MemberID, code wire.Code, text string, after commit.Promise) {
-	for i, h := range r.held {
-		if h.transfer == t && slices.Contains(ids, h.who.Member) {
-			r.held[i] = heldRemoval{port: h.port, who: h.who, code: code, text: text, after: after}
-		}
-	}
 }
 
 // forgetHeld drops the notification for a closed connection.

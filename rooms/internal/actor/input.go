@@ -111,7 +111,7 @@ func (r *Room) due(now time.Time, p Port, w peer.Who, n wire.Input) *member {
 	case n <= m.applied:
 		r.ack(m)
 		return nil
-	case m.InTransit(): // the client keeps the input, and failTransit asks for it
+	case m.InTransit(): // the client keeps the input, and Stay asks for it
 		return nil
 	case n > m.applied+1:
 		r.expect(m)

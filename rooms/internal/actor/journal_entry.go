@@ -28,7 +28,7 @@ const (
 	EntryInput   EntryKind = 5  // u64 member (with requestMark for a request) | u64 n | rest payload
 	EntrySkip    EntryKind = 6  // u64 member | u64 to: inputs were discarded or skipped
 	EntryLeave   EntryKind = 7  // u64 member | u64 n | u8 skipped
-	EntryDrop    EntryKind = 8  // each: u64 member (with guestMark for a guest removed from its transfer)
+	EntryDrop    EntryKind = 8  // each: u64 member (with redirectMark for a member removed from its redirect)
 	EntryReserve EntryKind = 9  // u64 to: the ticks up to this one will run
 	EntryPass    EntryKind = 10 // u64 n: n ticks were skipped
 	EntryClock   EntryKind = 11 // timers and grace periods expire, in a room without ticks
@@ -74,9 +74,9 @@ func (k EntryKind) String() string {
 // no such member, and skip the request.
 const requestMark wire.MemberID = 1 << 63
 
-// guestMark is set in the member IDs of a drop entry that removes guests from
-// their transfers. Older builds find no such members, and ignore the entry.
-const guestMark wire.MemberID = 1 << 63
+// redirectMark is set in the member IDs of a drop entry that removes members from
+// their redirects. Older builds find no such members, and ignore the entry.
+const redirectMark wire.MemberID = 1 << 63
 
 // Entry is one entry of a room's journal. Every entry starts with
 //
@@ -103,7 +103,7 @@ type Entry struct {
 	Admitted   []byte      // join: the result of Kind.Admit
 	Input      wire.Input
 	Count      uint64        // reserve, pass, durable: the count; command: its type
-	Flag       bool          // attach: resync; drop: guests; input: request; leave: skipped; start: restored
+	Flag       bool          // attach: resync; drop: from redirects; input: request; leave: skipped; start: restored
 	Age        time.Duration // start: of the checkpoint; input: of the view time; round trip: its duration
 	Seed       uint64
 	Epoch      wire.Epoch
@@ -180,7 +180,7 @@ func (e *Entry) append(b []byte) []byte {
 	case EntryDrop:
 		for _, id := range e.Members {
 			if e.Flag {
-				id |= guestMark
+				id |= redirectMark
 			}
 			b = be.AppendUint64(b, uint64(id))
 		}
@@ -267,7 +267,7 @@ func DecodeEntry(number uint64, b []byte) (Entry, error) {
 	case EntryDrop:
 		for r.Err() == nil && r.Len() > 0 {
 			id := wire.MemberID(r.U64("member"))
-			e.Flag, e.Members = id&guestMark != 0, append(e.Members, id&^guestMark)
+			e.Flag, e.Members = id&redirectMark != 0, append(e.Members, id&^redirectMark)
 		}
 	case EntryKick:
 		e.Member = wire.MemberID(r.U64("member"))

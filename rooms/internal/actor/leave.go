@@ -74,7 +74,7 @@ func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
 	r.out.sendLeft(m, wire.CodeLeft, "")
 	r.removeMember(m)
 	r.noteDeparted(m.id, wire.CodeLeft)
-	r.transfers.in.remember(m.id, m.gen)
+	r.transfers.in.Remember(m.id, m.gen)
 	if !poisoned {
 		r.onLeave(m, rooms.Left, n)
 	}
@@ -84,13 +84,13 @@ func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
 func (r *Room) expire() {
 	for r.runs() && r.away.first != nil && !r.away.next(r.cfg.Kind.Grace).After(r.now) {
 		m := r.away.first.member
-		if r.outlastsGrace(m) {
+		if r.transfers.in.Awaits(r.now, m.id) || m.InTransit() {
 			r.extendGrace(m)
 			continue
 		}
 		r.removeMember(m)
 		r.noteDeparted(m.id, wire.CodeGraceOver)
-		r.transfers.in.remember(m.id, m.gen)
+		r.transfers.in.Remember(m.id, m.gen)
 		r.onLeave(m, rooms.GraceOver, 0)
 	}
 }
@@ -186,7 +186,7 @@ func (r *Room) setAway(m *member) {
 // Kick removes a member. Its client is notified once the removal is durable.
 func (r *Room) Kick(who rooms.Member, reason string) {
 	m := r.own(who)
-	if m == nil || m.gone || r.readOnly || r.postponeKick(m, reason) {
+	if m == nil || m.gone || r.readOnly || r.transfers.out.PostponeKick(m.id, reason) {
 		return
 	}
 	r.resendMissed()
@@ -198,7 +198,7 @@ func (r *Room) Kick(who rooms.Member, reason string) {
 		r.share.NoteOutput() // this is the member's last chance to get the state
 	}
 	r.removeMember(m)
-	r.transfers.in.remember(m.id, m.gen)
+	r.transfers.in.Remember(m.id, m.gen)
 	r.onLeave(m, rooms.Kicked, 0)
 }
 
@@ -221,7 +221,7 @@ func (r *Room) Close(reason string) {
 	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
 	r.mail.close()
-	led := r.departAll()
+	led := r.transfers.out.DepartAll()
 	left := make([]*member, 0, len(r.members))
 	for _, m := range r.order {
 		if !m.gone {
@@ -237,7 +237,7 @@ func (r *Room) Close(reason string) {
 	}
 	r.announceEnd()
 	for _, m := range led {
-		r.onLeave(m, rooms.Led, 0)
+		r.onLeave(m.(*member), rooms.Led, 0)
 	}
 	for _, m := range left {
 		r.onLeave(m, rooms.Closed, 0)
@@ -269,3 +269,12 @@ func (r *Room) announceEnd() {
 }
 
 func clip(s string) string { return stream.Reason(s) }
+
+// minGraceExtension keeps a kind with a tiny Grace from waking constantly.
+const minGraceExtension = 100 * time.Millisecond
+
+// extendGrace restarts a disconnected member's grace period.
+func (r *Room) extendGrace(m *member) {
+	r.away.remove(m)
+	r.away.add(m, r.now.Add(max(0, minGraceExtension-r.cfg.Kind.Grace)))
+}

@@ -27,5 +27,5 @@ func (r *Room) descends(at wire.Position) bool {
 func (r *Room) succeedEpoch(next wire.Epoch) {
 	r.lineage.past = r.lineage.past.With(r.lineage.epoch, r.seq)
 	r.lineage.epoch = next
-	r.renewNewcomers(true) // their clients may have had to wait
+	r.transfers.in.RenewNewcomers(r.now, true) // their clients may have had to wait
 }

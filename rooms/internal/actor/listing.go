@@ -23,7 +23,7 @@ func (r *Room) Listing() Listing {
 		Labels:  r.labels,
 		Changed: r.listingNew,
 
-		Expected: len(r.transfers.in.seats),
+		Expected: r.transfers.in.Seats(),
 	}
 	l.Expected += r.admissions.awaitedSeats(l.Max - l.Members - l.Expected)
 	l.Open = r.Matches() && l.Members+l.Expected < l.Max

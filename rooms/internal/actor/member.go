@@ -91,9 +91,9 @@ func (r *Room) removeMember(m *member) {
 	r.forgetPoison(m.id)
 	r.lag.forget(m.id)
 	r.mail.dropRequests(m.id)
-	r.transfers.out.abandon(m.id)
-	r.transfers.in.forgetNewcomer(m.id)
-	if !r.transfers.out.has(m.id) { // a guest may reconnect to fetch its responses
+	r.transfers.out.Abandon(m.id)
+	r.transfers.in.ForgetNewcomer(m.id)
+	if !r.transfers.out.Has(m.id) { // a transferred member may reconnect to fetch its responses
 		r.responses.forget(m.id, maxInput)
 	}
 	r.listingChanged()

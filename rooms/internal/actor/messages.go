@@ -158,12 +158,12 @@ func (m *messaging) Commit(e mail.Event) bool {
 	case m.deferred.len() >= rooms.MaxDeferred:
 		e.Code, e.Data = mail.Failed, []byte(manyDeferred)
 	case e.Service == mail.Transfer:
-		r.decideOffer(&e)
+		destination{partRoom{r}}.decideOffer(&e)
 	}
 	m.event = e
 	switch {
 	case r.ending.on: // see markJournal
-	case e.Visible(), len(r.transfers.in.newcomers) > 0: // renewNewcomers needs the time
+	case e.Visible(), r.transfers.in.Newcomers() > 0: // RenewNewcomers needs the time
 		m.recorded = true
 		r.record(Entry{Kind: EntryMessage, Message: &m.event})
 	default:
@@ -197,7 +197,7 @@ func (m *messaging) apply() {
 	case e.Kind == mail.Received:
 		m.receive(e)
 	case e.Kind == mail.Confirmed, e.Kind == mail.Released:
-		m.room.renewNewcomers(false)
+		m.room.transfers.in.RenewNewcomers(m.room.now, false)
 	case resolved && e.Code != mail.Deferred:
 		m.reply(e, sent)
 	}
@@ -270,7 +270,9 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 	}
 	switch {
 	case sent.Service == mail.Transfer:
-		r.offerResolved(e, sent.Data)
+		if err := r.transfers.out.Resolve(e, sent.Data); err != nil {
+			r.log.Error("outcome of an unknown transfer", "room", e.Peer.Room, "err", err)
+		}
 	case e.Skipped:
 		r.log.Error("skipping a call of Reply that failed before", "to", e.Peer.Room, "sent", clip(string(sent.Data)),
 			"reply", clip(string(data)), "outcome", err)
@@ -291,12 +293,12 @@ func (m *messaging) next() time.Time { return m.box.Next() }
 
 // HasMessages reports whether exchanges with other rooms are in progress.
 func (r *Room) HasMessages() bool {
-	return r.mail != nil && (r.mail.box.Busy() || len(r.transfers.out.transits) > 0 || r.ending.on && r.mail.deferred.len() > 0)
+	return r.mail != nil && (r.mail.box.Busy() || r.transfers.out.Groups() > 0 || r.ending.on && r.mail.deferred.len() > 0)
 }
 
 func (m *messaging) needs() Needs {
 	busy := m.room.HasMessages()
-	return Needs{InUse: busy, Undecided: busy, Open: busy, Unsettled: busy, Due: m.box.Owes() || len(m.room.transfers.out.transits) > 0}
+	return Needs{InUse: busy, Undecided: busy, Open: busy, Unsettled: busy, Due: m.box.Owes() || m.room.transfers.out.Groups() > 0}
 }
 
 // UsesMessages reports whether this incarnation may have had messages.

@@ -31,7 +31,7 @@ func (r *Room) checkNamedSeatFree(seat string) *wire.Error {
 	if seat == "" {
 		return nil
 	}
-	if r.seatHolder(seat) != nil || r.transfers.in.holdsNamedSeat(seat) {
+	if r.seatHolder(seat) != nil || r.transfers.in.HoldsNamedSeat(seat) {
 		return errSeatTaken
 	}
 	return nil

@@ -24,7 +24,7 @@ func (r *Room) AdminKick(now time.Time, id wire.MemberID, reason string) (p comm
 
 // InTransit reports whether a member waits for the outcome of a transfer. A kick
 // then takes effect only if the transfer fails.
-func (r *Room) InTransit(id wire.MemberID) bool { return r.transfers.out.transitOf[id] != nil }
+func (r *Room) InTransit(id wire.MemberID) bool { return r.transfers.out.InTransit(id) }
 
 // AdminClose closes the room on behalf of an operator; see Ended.
 func (r *Room) AdminClose(now time.Time, reason string) {

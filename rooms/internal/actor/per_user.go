@@ -20,5 +20,5 @@ func CheckOwner(perUser bool, room wire.RoomID, user string) *wire.Error {
 }
 
 // ErrStrangers is the result of a seat request for a per-user room, if none of
-// the guests is its user. The room is then neither created nor loaded.
+// the transferred members is its user. The room is then neither created nor loaded.
 var ErrStrangers = wire.Refuse(wire.CodeUnauthorized, "the room belongs to another user")

@@ -118,7 +118,7 @@ func (r *Room) replayEntry(e *Entry) error {
 		r.Close(string(e.Data))
 	case EntryDrop:
 		if e.Flag {
-			r.transfers.out.forget(e.Members...)
+			r.transfers.out.Forget(e.Members...)
 		} else {
 			r.dropMembers(e.Members)
 		}
@@ -131,7 +131,7 @@ func (r *Room) replayEntry(e *Entry) error {
 	case EntryAdmitted:
 		r.ownAdmissions().apply(e)
 	case EntryTarget:
-		r.applyTarget(e.Message)
+		r.ownTransfers().out.ApplyTarget(e.Message)
 	case EntryJoin:
 		r.admit(discardPort{}, peer.Attach{
 			Member: e.Member, Generation: e.Generation, Instance: e.Instance, User: e.User, Data: e.Data,
@@ -255,7 +255,7 @@ func (r *Room) finishReplay(now time.Time) {
 	for i := range r.barriers {
 		r.barriers[i].after = commit.Promise{} // their events are in the stored journal
 	}
-	r.transfers.out.replayed()
+	r.transfers.out.Replayed()
 	if q := r.out.port(discardPort{}); q != nil {
 		r.closePort(q)
 	}

@@ -72,7 +72,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	}
 	code, data := r.responseOf(m, data, err)
 	r.respond(m, n, code, data)
-	if m.gone && asker != nil && (r.ending.on || r.transfers.out.has(m.id)) { // after a kick, the kick replaces the response
+	if m.gone && asker != nil && (r.ending.on || r.transfers.out.Has(m.id)) { // after a kick, the kick replaces the response
 		w := peer.Who{Handle: asker.Handle, Member: m.id, Generation: m.gen}
 		r.sendResponseTo(asker.Port, w, &response{N: n, Code: code, Data: data})
 	}
@@ -108,7 +108,7 @@ func (r *Room) onRequest(h rooms.Requested, m *member, n wire.Input, payload []b
 
 // respond sends the response to a request, and keeps a copy.
 func (r *Room) respond(m *member, n wire.Input, code wire.Code, data []byte) {
-	if m.gone && !r.transfers.out.has(m.id) { // it cannot reconnect to ask for the response
+	if m.gone && !r.transfers.out.Has(m.id) { // it cannot reconnect to ask for the response
 		return
 	}
 	k := response{Member: m.id, N: n, Code: code, Data: bytes.Clone(data), At: r.now.UnixNano()}
@@ -127,7 +127,7 @@ func (r *Room) keepResponse(k response) {
 // must be restored first.
 func (r *Room) restoreResponses(list []response) {
 	for _, k := range list {
-		if (r.members[k.Member] != nil || r.transfers.out.has(k.Member)) && len(k.Data) <= wire.MaxPayload {
+		if (r.members[k.Member] != nil || r.transfers.out.Has(k.Member)) && len(k.Data) <= wire.MaxPayload {
 			r.keepResponse(k)
 		}
 	}

@@ -87,7 +87,7 @@ func (r *Room) Tick(now time.Time) {
 	}
 	r.probeAll()
 	r.dropUnfollowed()
-	r.transfers.in.expire(r.wall)
+	r.transfers.in.Expire(r.wall)
 	if r.commit.Journaling() {
 		r.tickRecorded()
 		return

@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -106,10 +107,10 @@ func (g *zoneGame) Input(r rooms.Room, m rooms.Member, data []byte) {
 type orderInFlight struct {
 	from    *zone
 	asker   *Room // nil once it has an answer, or has timed out
-	order   SeatRequest
+	order   transfer.SeatRequest
 	replier *Room // of the last delivery
 	to      *zone
-	answer  SeatResponse
+	answer  transfer.SeatResponse
 	kept    commit.Promise
 	err     error
 }
@@ -273,14 +274,14 @@ func (w *atlas) reply(o *orderInFlight) {
 
 func (w *atlas) timeOut(o *orderInFlight) {
 	if o != nil {
-		w.answer(o, SeatResponse{}, wire.Refuse(wire.CodeTimeout, "no answer"))
+		w.answer(o, transfer.SeatResponse{}, wire.Refuse(wire.CodeTimeout, "no answer"))
 	}
 }
 
-func (w *atlas) answer(o *orderInFlight, a SeatResponse, err error) {
+func (w *atlas) answer(o *orderInFlight, a transfer.SeatResponse, err error) {
 	if o.asker != nil && o.asker == o.from.room {
 		if wire.CodeOf(err) != nil && wire.CodeOf(err).Code == wire.CodeRoomClosed && o.asker.ending.on { // each waits for the other
-			for _, g := range o.order.Guests {
+			for _, g := range o.order.Members {
 				w.excused[g.ID] = true
 			}
 		}
@@ -400,14 +401,14 @@ func (w *atlas) flush() {
 				w.hear(f.to.tab, f.kind, f.body)
 			}
 		}
-		r.SeatRequests(w.now, func(o SeatRequest) {
+		r.SeatRequests(w.now, func(o transfer.SeatRequest) {
 			w.orders = append(w.orders, &orderInFlight{from: z, asker: r, order: o, to: w.zone(o.Room)})
 		})
-		if r.ending.on {
-			for _, x := range r.transfers.in.seats {
-				w.excused[x.Guest.ID] = true
+		if s := transfer.Save(&r.transfers.out, &r.transfers.in); r.ending.on && s.Incoming != nil {
+			for _, x := range s.Reserved {
+				w.excused[x.Member.ID] = true
 			}
-			for _, x := range r.transfers.in.expired {
+			for _, x := range s.Incoming.Expired {
 				w.excused[x.ID] = true
 			}
 		}
@@ -448,7 +449,7 @@ func (z *zone) save() {
 	if z.append(); z.room == nil {
 		return
 	}
-	done := z.room.ending.on && !z.room.HasDepartures()
+	done := z.room.ending.on && !z.room.HasRedirects()
 	body, cut, err := z.room.Encode()
 	z.w.must(err)
 	z.body, z.base, z.entries = body, cut.Journal(), nil
@@ -494,8 +495,8 @@ func (z *zone) forget() {
 	if z.room == nil {
 		return
 	}
-	for i := range wire.MemberID(2 * pastBlock) {
-		z.room.activeTransfers().in.past.add(pastMember{ID: 1000 + i, Gen: 1})
+	for i := range wire.MemberID(2 * transfer.PastBlock) {
+		z.room.activeTransfers().in.Remember(1000+i, 1)
 	}
 	z.room.departed, z.room.kicked = nil, nil
 }
@@ -537,7 +538,7 @@ func (w *atlas) finish() {
 		}
 	}
 	for _, z := range w.zones {
-		if r := z.room; r != nil && (r.HasDepartures() || r.hasArrivals() || r.ending.on) {
+		if r := z.room; r != nil && (r.HasRedirects() || r.awaitsMembers() || r.ending.on) {
 			w.t.Fatalf("%s can't be unloaded", z.id)
 		}
 	}
@@ -547,7 +548,7 @@ func (w *atlas) finish() {
 func (w *atlas) describe() (text string) {
 	for _, z := range w.zones {
 		if z.room != nil {
-			for _, l := range z.room.transfers.out.list {
+			for _, l := range transfer.Save(&z.room.transfers.out, &z.room.transfers.in).Redirects {
 				text += fmt.Sprintf("\n%s (closed: %t) leads %+v", z.id, z.room.ending.on, *l)
 			}
 		}

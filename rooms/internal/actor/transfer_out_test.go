@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -27,14 +28,16 @@ func (st *stage) lead(to rooms.To, ids ...wire.MemberID) {
 	}
 }
 
+func (r *Room) awaitsMembers() bool { return r.transfers.in.Seats() > 0 }
+
 // orders returns the orders that are due.
-func (st *stage) orders() (all []SeatRequest) {
-	st.SeatRequests(st.now, func(o SeatRequest) { all = append(all, o) })
+func (st *stage) orders() (all []transfer.SeatRequest) {
+	st.SeatRequests(st.now, func(o transfer.SeatRequest) { all = append(all, o) })
 	return all
 }
 
 // expects has the next room take an order, and returns its answer once that is durable.
-func (st *stage) expects(o SeatRequest) SeatResponse {
+func (st *stage) expects(o transfer.SeatRequest) transfer.SeatResponse {
 	st.t.Helper()
 	a, kept, err := st.ReserveSeats(st.now, "k/x", o)
 	if err != nil {
@@ -50,7 +53,7 @@ func (st *stage) expects(o SeatRequest) SeatResponse {
 }
 
 // carryOut has next take the order that is due, and saves its answer.
-func (st *stage) carryOut(next *stage) SeatRequest {
+func (st *stage) carryOut(next *stage) transfer.SeatRequest {
 	st.t.Helper()
 	o := st.orders()[0]
 	st.FinishSeatRequest(st.now, o, next.expects(o), nil)
@@ -101,7 +104,7 @@ func TestMembersAreLedOn(t *testing.T) {
 	lobby.want(lobby.b, "led:3.1:match/x7.2")
 
 	for _, id := range []wire.MemberID{1, 3} {
-		if !lobby.HasDepartures() {
+		if !lobby.HasRedirects() {
 			t.Error("the room forgets members that have not come")
 		}
 		next.attach(next.a, id, 2, peer.WhyResume, wire.Position{})
@@ -110,11 +113,11 @@ func TestMembersAreLedOn(t *testing.T) {
 		if from != "k/x" {
 			t.Errorf("member %d came from %q", id, from)
 		}
-		lobby.now = lobby.now.Add(maxSeatPoll)
+		lobby.now = lobby.now.Add(transfer.MaxSeatPoll)
 		o = lobby.orders()[0]
 		lobby.FinishSeatRequest(lobby.now, o, next.expects(o), nil)
 	}
-	if lobby.orders(); lobby.HasDepartures() || next.hasArrivals() {
+	if lobby.orders(); lobby.HasRedirects() || next.awaitsMembers() {
 		t.Error("somebody is still awaited")
 	}
 }
@@ -174,7 +177,7 @@ func TestNextRoomThatCannotBeMade(t *testing.T) {
 	lobby.joins(lobby.a, 1)
 	lobby.lead(match, 1)
 	lobby.saves()
-	lobby.FinishSeatRequest(lobby.now, lobby.orders()[0], SeatResponse{}, wire.Refuse(wire.CodeUnknownKind, "no host serves it"))
+	lobby.FinishSeatRequest(lobby.now, lobby.orders()[0], transfer.SeatResponse{}, wire.Refuse(wire.CodeUnknownKind, "no host serves it"))
 	lobby.want(lobby.a, "") // as a kick, not before it is durable
 	lobby.saves()
 	lobby.want(lobby.a, "left:1.1:kicked:no host serves it")
@@ -196,7 +199,7 @@ func TestLedOnByOnesOwnJoin(t *testing.T) {
 	lobby.want(lobby.b, "joined:2.1@0#0(0,0)[0..0]")
 	lobby.saves()
 	lobby.a.took()
-	lobby.FinishSeatRequest(lobby.now, lobby.orders()[0], SeatResponse{Incarnation: 8, Epoch: 8}, nil)
+	lobby.FinishSeatRequest(lobby.now, lobby.orders()[0], transfer.SeatResponse{Incarnation: 8, Epoch: 8}, nil)
 	lobby.saves()
 	lobby.want(lobby.a, "led:1.1:match/x7.2")
 	lobby.want(lobby.b, "led:2.1:match/x7.2")
@@ -216,7 +219,7 @@ func TestMemberIsLedBack(t *testing.T) {
 	next.saves()
 	back := next.carryOut(lobby)
 	lobby.attach(lobby.a, 1, 4, peer.WhyResume, wire.Position{})
-	if lobby.Len() != 1 || next.Len() != 0 || lobby.HasDepartures() && len(lobby.transfers.out.list[0].Guests) > 0 {
+	if lobby.Len() != 1 || next.Len() != 0 || lobby.HasRedirects() && lobby.transfers.out.Has(1) {
 		t.Errorf("%d members are back, %d are not", lobby.Len(), next.Len())
 	}
 	lobby.a.took()
@@ -258,7 +261,7 @@ func TestLeadsThatAreRefused(t *testing.T) {
 		"bad name":   {rooms.To{Kind: "match", Name: "a/b"}, one},
 		"bad labels": {rooms.To{Kind: "match", Labels: map[string]string{"map": strings.Repeat("x", 65)}}, one},
 		"long data":  {rooms.To{Kind: "match", Data: long}, one},
-		"settings":   {rooms.To{Kind: "match", Settings: make([]byte, maxSettings+1)}, one},
+		"settings":   {rooms.To{Kind: "match", Settings: make([]byte, transfer.MaxSettings+1)}, one},
 	} {
 		if got, err := lobby.Lead(try.to, try.who); err == nil || lobby.Len() != 1 {
 			t.Errorf("%s: led to %q, %d members left", name, got, lobby.Len())
@@ -269,7 +272,7 @@ func TestLeadsThatAreRefused(t *testing.T) {
 	}
 }
 
-// A replay begins with the places that were kept, and then their guests come.
+// A replay begins with the places that were kept, and then their transferred members come.
 func TestReplayOfAGuestThatCame(t *testing.T) {
 	lobby := open(t, &script{}, nil)
 	lobby.joins(lobby.a, 1)
@@ -293,7 +296,7 @@ func TestLeadWaitsForTheStore(t *testing.T) {
 	lobby.joins(lobby.a, 1)
 	lobby.lead(match, 1)
 	lobby.now = lobby.now.Add(time.Hour)
-	if n := len(lobby.orders()); n != 0 || !lobby.HasDepartures() {
+	if n := len(lobby.orders()); n != 0 || !lobby.HasRedirects() {
 		t.Errorf("%d orders before they are durable", n)
 	}
 	lobby.want(lobby.a, "")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -23,7 +24,7 @@ func openZone(t *testing.T, name string, change func(*rooms.Kind)) *stage {
 }
 
 // sendTo transfers a member to next with data. It returns the order, and the generation of the token.
-func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (SeatRequest, wire.Generation) {
+func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (transfer.SeatRequest, wire.Generation) {
 	st.t.Helper()
 	st.lead(rooms.To{Kind: next.Kind(), Name: next.Name(), Data: func(rooms.Member) []byte { return []byte(data) }}, id)
 	st.saves()
@@ -32,10 +33,10 @@ func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (SeatRequest
 	st.FinishSeatRequest(st.now, o, next.expects(o), nil)
 	st.saves()
 	st.a.took()
-	return o, o.transfer.guest(id).Gen
+	return o, st.transfers.out.Of(id).Member(id).Gen
 }
 
-// arrives has a guest take its seat, and checks what Join gets.
+// arrives has a transferred member take its seat, and checks what Join gets.
 func (st *stage) arrives(id wire.MemberID, gen wire.Generation, data string) {
 	st.t.Helper()
 	st.s.took()
@@ -47,7 +48,7 @@ func (st *stage) arrives(id wire.MemberID, gen wire.Generation, data string) {
 // polls has next answer the orders that are due next.
 func (st *stage) polls(next *stage) {
 	st.t.Helper()
-	st.now = st.now.Add(maxSeatPoll)
+	st.now = st.now.Add(transfer.MaxSeatPoll)
 	for _, o := range st.orders() {
 		st.FinishSeatRequest(st.now, o, next.expects(o), nil)
 	}
@@ -69,11 +70,11 @@ func (st *stage) crowd(n int) {
 		st.joins(st.a, 1000+i)
 		st.lead(match, 1000+i)
 		st.Saved(st.now, st.Mark())
-		st.now = st.now.Add(maxSeatPoll)
+		st.now = st.now.Add(transfer.MaxSeatPoll)
 		for _, o := range st.orders() {
-			st.FinishSeatRequest(st.now, o, SeatResponse{Incarnation: 8}, nil)
+			st.FinishSeatRequest(st.now, o, transfer.SeatResponse{Incarnation: 8}, nil)
 			st.Saved(st.now, st.Mark())
-			st.FinishSeatRequest(st.now, o, SeatResponse{Incarnation: 8, Come: []wire.MemberID{1000 + i}}, nil)
+			st.FinishSeatRequest(st.now, o, transfer.SeatResponse{Incarnation: 8, Come: []wire.MemberID{1000 + i}}, nil)
 		}
 	}
 	st.orders()
@@ -81,7 +82,7 @@ func (st *stage) crowd(n int) {
 }
 
 // ring takes member 1 from a through b to c, and returns a's order and the token for b.
-func ring(t *testing.T) (a, b, c *stage, first SeatRequest, token wire.Generation) {
+func ring(t *testing.T) (a, b, c *stage, first transfer.SeatRequest, token wire.Generation) {
 	a, b, c = openZone(t, "a", nil), openZone(t, "b", nil), openZone(t, "c", nil)
 	a.joins(a.a, 1)
 	first, token = a.sendTo(b, 1, "one")
@@ -93,14 +94,14 @@ func ring(t *testing.T) (a, b, c *stage, first SeatRequest, token wire.Generatio
 }
 
 func TestRepeatedOrderBringsNoOldData(t *testing.T) {
-	for _, others := range []int{0, 3 * pastBlock} {
+	for _, others := range []int{0, 3 * transfer.PastBlock} {
 		for _, wait := range []time.Duration{0, time.Hour} { // the Grace ends in between, or not
 			a, b, c, first, token := ring(t)
 			b.crowd(others)
-			if a.polls(b); a.HasDepartures() || b.hasArrivals() {
+			if a.polls(b); a.HasRedirects() || b.awaitsMembers() {
 				t.Errorf("after %d others, a poll has reserved a seat", others)
 			}
-			if b.expects(first); others == 0 && b.hasArrivals() {
+			if b.expects(first); others == 0 && b.awaitsMembers() {
 				t.Error("a repeated order has reserved a seat")
 			}
 			b = b.again(b.saves(), &script{}, nil)
@@ -114,7 +115,7 @@ func TestRepeatedOrderBringsNoOldData(t *testing.T) {
 }
 
 func TestOldTokenAdmitsNobody(t *testing.T) {
-	for _, others := range []int{0, 3 * pastBlock} {
+	for _, others := range []int{0, 3 * transfer.PastBlock} {
 		a, b, _, _, _ := ring(t)
 		a.polls(b)
 		a.crowd(others)
@@ -128,7 +129,7 @@ func TestOldTokenAdmitsNobody(t *testing.T) {
 // The floor of generations must not bar a join that a restore has undone.
 func TestJoinIsRepeatedInARoomThatHasForgottenMembers(t *testing.T) {
 	a := openZone(t, "a", nil)
-	a.crowd(3 * pastBlock)
+	a.crowd(3 * transfer.PastBlock)
 	body := a.saves()
 	a.joins(a.a, 1)
 	gen := a.members[1].gen
@@ -137,7 +138,7 @@ func TestJoinIsRepeatedInARoomThatHasForgottenMembers(t *testing.T) {
 		t.Errorf("generation %d, and the retry gets %s", gen, got)
 	}
 	a = a.again(body, &script{}, nil)
-	a.crowd(pastBlock)
+	a.crowd(transfer.PastBlock)
 	a.arrives(1, gen, "d")
 }
 
@@ -147,14 +148,14 @@ func TestWayLastsAsLongAsTheSeat(t *testing.T) {
 		b := openZone(t, "b", func(k *rooms.Kind) { k.Grace = graces[1] })
 		a.joins(a.a, 1)
 		a.sendTo(b, 1, "")
-		for b.hasArrivals() {
+		for b.awaitsMembers() {
 			a.attach(a.b, 1, 1, peer.WhyResume, wire.Position{})
 			a.want(a.b, "led:1.1:zone/b.2")
-			b.sleep(maxSeatPoll)
+			b.sleep(transfer.MaxSeatPoll)
 			a.polls(b)
 		}
-		if took := b.now.Sub(start); took != time.Minute || a.HasDepartures() {
-			t.Errorf("the seat lasted for %s, and the way is left: %t", took, a.HasDepartures())
+		if took := b.now.Sub(start); took != time.Minute || a.HasRedirects() {
+			t.Errorf("the seat lasted for %s, and the way is left: %t", took, a.HasRedirects())
 		}
 	}
 }
@@ -166,7 +167,7 @@ func TestDelayLosesNobody(t *testing.T) {
 		a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
 		a.saves()
 		for range 48 {
-			a.FinishSeatRequest(a.now, a.orders()[0], SeatResponse{}, errors.New("no answer"))
+			a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{}, errors.New("no answer"))
 			a.now = a.now.Add(time.Hour)
 		}
 		a.carryOut(b)
@@ -192,7 +193,7 @@ func TestDelayLosesNobody(t *testing.T) {
 		a.joins(a.a, 1)
 		_, gen := a.sendTo(b, 1, "one")
 		b.sleep(time.Hour)
-		b.crowd(3 * pastBlock)
+		b.crowd(3 * transfer.PastBlock)
 		b.SetLocked(true)
 		a = a.again(a.saves(), &script{}, nil)
 		a.carryOut(b)
@@ -211,7 +212,7 @@ func TestSupersededCopyDecidesNoTransfer(t *testing.T) {
 	if _, kept, err := stale.ReserveSeats(stale.now, "zone/a", first); err != nil || stale.IsDurable(kept) {
 		t.Errorf("the stale copy, which still has the member, answers without the store: %v", err)
 	}
-	if a.polls(stale); !a.HasDepartures() {
+	if a.polls(stale); !a.HasRedirects() {
 		t.Error("its answer to a poll has ended the transfer")
 	}
 }
@@ -222,9 +223,9 @@ func TestClosedRoomDoesNotWaitForATargetThatHasEnded(t *testing.T) {
 		a.joins(a.a, 1)
 		a.sendTo(b, 1, "")
 		a.Close("done")
-		a.now = a.now.Add(minSeatPoll)
-		a.FinishSeatRequest(a.now, a.orders()[0], SeatResponse{}, wire.Refuse(code, ""))
-		if a.orders(); a.HasDepartures() {
+		a.now = a.now.Add(transfer.MaxSeatPoll)
+		a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{}, wire.Refuse(code, ""))
+		if a.orders(); a.HasRedirects() {
 			t.Errorf("it stays after %s", code)
 		}
 	}
@@ -235,12 +236,12 @@ func TestTargetThatEndsBeforeTheTransferOpensIsCreatedAgain(t *testing.T) {
 	a.joins(a.a, 1)
 	a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
 	a.saves()
-	a.FinishSeatRequest(a.now, a.orders()[0], SeatResponse{Incarnation: 1}, nil)
+	a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{Incarnation: 1}, nil)
 	a.now = a.now.Add(time.Hour) // without the store
-	a.FinishSeatRequest(a.now, a.orders()[0], SeatResponse{}, wire.Refuse(wire.CodeNoRoom, ""))
+	a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{}, wire.Refuse(wire.CodeNoRoom, ""))
 	a.saves()
 	a.want(a.a, "")
-	a.now = a.now.Add(maxSeatPoll)
+	a.now = a.now.Add(transfer.MaxSeatPoll)
 	b := openZone(t, "b", nil)
 	a.carryOut(b)
 	a.want(a.a, "led:1.1:zone/b.2")
@@ -255,12 +256,12 @@ func TestClosedRoomsDoNotWaitForEachOtherForever(t *testing.T) {
 		pair[0].Close("done")
 		pair[0].saves()
 	}
-	for ; a.HasDepartures(); a.now = a.now.Add(time.Second) {
+	for ; a.HasRedirects(); a.now = a.now.Add(time.Second) {
 		for _, o := range a.orders() {
 			_, _, err := b.ReserveSeats(b.now, "zone/a", o)
-			a.FinishSeatRequest(a.now, o, SeatResponse{}, err)
+			a.FinishSeatRequest(a.now, o, transfer.SeatResponse{}, err)
 		}
-		if a.now.Sub(start) > 2*rejectionTimeout {
+		if a.now.Sub(start) > 2*transfer.RejectionTimeout {
 			t.Fatal("they still wait")
 		}
 	}
@@ -313,7 +314,7 @@ func TestRequestThatTransfersOrClosesIsAnswered(t *testing.T) {
 		for what, want := range map[string]string{"lead": led, "lead, close": led, "close": "gone:room_closed:done"} {
 			st := openPorter(t, d)
 			st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: 1}, 1, 0, []byte(what))
-			if st.saves(); st.HasDepartures() {
+			if st.saves(); st.HasRedirects() {
 				st.carryOut(openMatch(t, &script{}, nil))
 			}
 			st.want(st.a, answer+want)
@@ -364,7 +365,7 @@ func TestPartingMemberGetsNoChangeAfterMissedOnes(t *testing.T) {
 		st.got(st.a, "all=state")
 		change()
 		st.got(st.a, "but+1=state")
-		if st.saves(); st.HasDepartures() {
+		if st.saves(); st.HasRedirects() {
 			st.carryOut(openMatch(t, &script{}, nil))
 		}
 		change()
@@ -384,7 +385,7 @@ func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 	}}
 	lobby := open(t, s, func(c *Config) { c.Kind.Durability = rooms.Journal() })
 	var first []wire.MemberID
-	for id := range wire.MemberID(maxTransferData / wire.MaxJoinData) {
+	for id := range wire.MemberID(transfer.MaxData / wire.MaxJoinData) {
 		first = append(first, id+1)
 	}
 	lobby.joins(lobby.a, first...)
@@ -393,7 +394,7 @@ func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 	o := lobby.carryOut(openMatch(t, &script{}, nil))
 	body, base := lobby.saves(), lobby.Recorded()
 	lobby.Entries()
-	lobby.FinishSeatRequest(lobby.now, o, SeatResponse{Epoch: 8, Come: first}, nil)
+	lobby.FinishSeatRequest(lobby.now, o, transfer.SeatResponse{Epoch: 8, Come: first}, nil)
 	lobby.joins(lobby.a, 99)
 	lobby.input(lobby.a, 99, 1, 1, "")
 	_, entries := lobby.Entries()
@@ -406,26 +407,26 @@ func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 // An older host gives its client the generation that it has ordered, whatever the answer says.
 func TestGuestOfAnOlderHost(t *testing.T) {
 	a, b := openZone(t, "a", nil), openZone(t, "b", nil)
-	b.crowd(3 * pastBlock)
+	b.crowd(3 * transfer.PastBlock)
 	a.joins(a.a, 1)
 	o, _ := a.sendTo(b, 1, "one")
-	b.expects(SeatRequest{Hold: o.Hold, Guests: o.Guests}) // a was restored on one, from before the answer
-	b.arrives(1, o.Guests[0].Gen, "one")
+	b.expects(transfer.SeatRequest{Hold: o.Hold, Members: o.Members}) // a was restored on one, from before the answer
+	b.arrives(1, o.Members[0].Gen, "one")
 }
 
 // A room that reserves no seat has taken part in no transfer, and does not start to remember its past members.
 func TestRejectedSeatRequestLeavesNoTransferState(t *testing.T) {
 	st := openZone(t, "b", nil)
-	o := SeatRequest{Guests: []Guest{{ID: 7, Gen: 2}}}
+	o := transfer.SeatRequest{Members: []transfer.Member{{ID: 7, Gen: 2}}}
 	st.SetLocked(true)
 	if a := st.expects(o); len(a.Refused) != 1 {
 		t.Fatalf("a locked room responded with %+v", a)
 	}
-	if s := st.contents().Transfers; s != nil {
+	if s := st.contents().Incoming; s != nil {
 		t.Errorf("after a rejection, the checkpoint has %+v", s)
 	}
 	st.SetLocked(false)
-	if st.expects(o); st.contents().Transfers == nil {
+	if st.expects(o); st.contents().Incoming == nil {
 		t.Error("after a reservation, the checkpoint has no transfer state")
 	}
 }

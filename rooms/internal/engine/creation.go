@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -21,7 +21,7 @@ func byClient(made *directory.Made) bool {
 }
 
 // byTransfer reports whether a room would be created for a rooms.Transfer.
-func byTransfer(made *directory.Made) bool { return made != nil && actor.IsTransferID(made.ID) }
+func byTransfer(made *directory.Made) bool { return made != nil && transfer.IsGroupID(made.ID) }
 
 const backendCreates = "only the game's backend creates rooms of this kind"
 

@@ -68,7 +68,7 @@ type roomCommand struct {
 	told    actor.Answer
 	made    *actor.Receipt
 
-	guests *guests // for commandExpect
+	seats  *seatCall // for commandExpect
 	lookup *lookupCommand
 
 	reasons   map[string]string // for commandExpel, by user
@@ -215,7 +215,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 			return
 		}
 	case commandExpect:
-		if err := o.guests.expect(now, r.actor, &o.kept); err != nil {
+		if err := o.seats.expect(now, r.actor, &o.kept); err != nil {
 			o.answer <- commandAnswer{err: err}
 			return
 		}

@@ -10,58 +10,59 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// A room can transfer members to another; see actor/transfer_out.go. This file reserves their seats in the destination
+// A room can transfer members to another; see package transfer. This file reserves their seats in the destination
 // room, on whichever host it runs.
 
-const callExpect uint8 = 0x34 // guests -> actor.SeatResponse, once that is durable
+const callExpect uint8 = 0x34 // seatCall -> transfer.SeatResponse, once that is durable
 
 const (
 	transferTimeout  = 5 * time.Second // per transfer
 	transferAttempts = 3               // lookups, if the destination keeps moving
 )
 
-// guests are the members that a room transfers to another.
-type guests struct {
-	Room        wire.RoomID      `cbor:"1,keyasint"`
-	Incarnation wire.Incarnation `cbor:"2,keyasint,omitempty"` // of Room; 0 for any
-	From        wire.RoomID      `cbor:"3,keyasint"`
-	Hold        time.Duration    `cbor:"4,keyasint"`
-	List        []actor.Guest    `cbor:"5,keyasint"`
-	ID          wire.Instance    `cbor:"6,keyasint,omitzero"` // as in actor.SeatRequest, like the rest
-	Renew       bool             `cbor:"7,keyasint,omitempty"`
-	Joined      bool             `cbor:"8,keyasint,omitempty"`
+// seatCall is a transfer.SeatRequest as the target room's host receives it.
+type seatCall struct {
+	Room        wire.RoomID       `cbor:"1,keyasint"`
+	Incarnation wire.Incarnation  `cbor:"2,keyasint,omitempty"` // of Room; 0 for any
+	From        wire.RoomID       `cbor:"3,keyasint"`
+	Hold        time.Duration     `cbor:"4,keyasint"`
+	List        []transfer.Member `cbor:"5,keyasint"`
+	ID          wire.Instance     `cbor:"6,keyasint,omitzero"` // as in transfer.SeatRequest, like the rest
+	Renew       bool              `cbor:"7,keyasint,omitempty"`
+	Joined      bool              `cbor:"8,keyasint,omitempty"`
 
-	answer actor.SeatResponse
+	answer transfer.SeatResponse
 }
 
 // transferResult is the result of a transfer. Its event has the error.
 type transferResult struct {
-	order  actor.SeatRequest
-	answer actor.SeatResponse
+	order  transfer.SeatRequest
+	answer transfer.SeatResponse
 }
 
 // startTransfers requests seats in the destination rooms. The results arrive as events.
 func (r *room) startTransfers(now time.Time) {
-	if !r.actor.HasDepartures() {
+	if !r.actor.HasRedirects() {
 		return
 	}
-	r.actor.SeatRequests(now, func(o actor.SeatRequest) {
+	r.actor.SeatRequests(now, func(o transfer.SeatRequest) {
 		ctx := r.ctx
 		r.host.table.running.Go(func() {
 			a, err := r.host.sendTransfer(ctx, r.id, o)
 			r.post(event{kind: evTransferred, eventData: &eventData{led: &transferResult{o, a}, err: err}})
 		})
 	})
-	if !r.actor.HasDepartures() { // the room may now end or unload, and one without checkpoints has no other reason to wake
+	if !r.actor.HasRedirects() { // the room may now end or unload, and one without checkpoints has no other reason to wake
 		r.box.wake()
 	}
 }
 
 // sendTransfer requests seats in a room. It creates the room if necessary, unless that has responded before.
-func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o actor.SeatRequest) (a actor.SeatResponse, err error) {
+func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.SeatRequest) (a transfer.SeatResponse, err error) {
 	if h.cfg.Locate == nil {
 		return a, errors.New("host has no directory")
 	}
@@ -76,7 +77,7 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o actor.SeatR
 	if o.Incarnation != 0 {
 		q = directory.Request{Room: o.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(o.Incarnation), o.Epoch) - 1}
 	}
-	g := guests{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Guests, ID: o.ID, Renew: o.Renew,
+	g := seatCall{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Members, ID: o.ID, Renew: o.Renew,
 		Joined: o.Joined}
 	for range transferAttempts {
 		var at directory.Location
@@ -93,10 +94,10 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o actor.SeatR
 	return a, wire.Refuse(wire.CodeUnavailable, "destination room was not found on its host")
 }
 
-// expectAt sends guests to the host that runs their destination room.
-func (h *Host) expectAt(ctx context.Context, at directory.Location, g *guests) (a actor.SeatResponse, err error) {
+// expectAt sends a call to the host that runs its destination room.
+func (h *Host) expectAt(ctx context.Context, at directory.Location, g *seatCall) (a transfer.SeatResponse, err error) {
 	if at.Node == h.cfg.Node {
-		return h.expectGuests(ctx, g)
+		return h.expectMembers(ctx, g)
 	}
 	reply, err := h.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, encodeCall(g))
 	if err != nil {
@@ -106,31 +107,31 @@ func (h *Host) expectAt(ctx context.Context, at directory.Location, g *guests) (
 }
 
 func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
-	var g guests
+	var g seatCall
 	if err := decodeCall(body, &g); err != nil {
 		return nil, err
 	}
-	a, err := h.expectGuests(ctx, &g)
+	a, err := h.expectMembers(ctx, &g)
 	if err != nil {
 		return nil, err
 	}
 	return encodeCall(a), nil
 }
 
-// expectGuests reserves seats for guests in a live room, and returns once that is durable.
-func (h *Host) expectGuests(ctx context.Context, g *guests) (actor.SeatResponse, error) {
+// expectMembers reserves seats in a live room, and returns once that is durable.
+func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatResponse, error) {
 	if r := h.table.find(g.Room); r == nil || r.over.Load() {
-		return actor.SeatResponse{}, notHere
+		return transfer.SeatResponse{}, notHere
 	}
-	if _, err := h.table.find(g.Room).give(ctx, &roomCommand{do: commandExpect, guests: g}); err != nil {
-		return actor.SeatResponse{}, err // the room may still write to g
+	if _, err := h.table.find(g.Room).give(ctx, &roomCommand{do: commandExpect, seats: g}); err != nil {
+		return transfer.SeatResponse{}, err // the room may still write to g
 	}
 	return g.answer, nil
 }
 
 // expect is called by the room's loop.
-func (g *guests) expect(now time.Time, a *actor.Room, kept *commit.Promise) (err error) {
-	o := actor.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Guests: g.List}
+func (g *seatCall) expect(now time.Time, a *actor.Room, kept *commit.Promise) (err error) {
+	o := transfer.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Members: g.List}
 	g.answer, *kept, err = a.ReserveSeats(now, g.From, o)
 	return err
 }

@@ -9,22 +9,23 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// This file finds or creates the target of a rooms.Transfer; see actor/transit.go. The members follow in a message.
+// This file finds or creates the target of a rooms.Transfer; see package transfer. The members follow in a message.
 
 const callAcceptsOffers uint8 = 0x39 // nothing -> nothing; older hosts do not know it
 
 // targetResult is the result of a target request. Its event has the error.
 type targetResult struct {
-	request actor.TargetRequest
+	request transfer.TargetRequest
 	room    wire.RoomID
 }
 
 // findTargets starts the room's target requests. The results arrive as events.
 func (r *room) findTargets(now time.Time) {
-	r.actor.TargetRequests(now, func(q actor.TargetRequest) {
+	r.actor.TargetRequests(now, func(q transfer.TargetRequest) {
 		ctx := r.ctx
 		r.host.table.running.Go(func() {
 			room, err := findTarget(ctx, &r.host.cfg, q)
@@ -34,7 +35,7 @@ func (r *room) findTargets(now time.Time) {
 }
 
 // findTarget returns a running room for q, on a host that accepts offers.
-func findTarget(ctx context.Context, cfg *Config, q actor.TargetRequest) (wire.RoomID, error) {
+func findTarget(ctx context.Context, cfg *Config, q transfer.TargetRequest) (wire.RoomID, error) {
 	if cfg.Locate == nil {
 		return "", errors.New("host has no directory")
 	}

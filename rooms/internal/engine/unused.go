@@ -38,7 +38,7 @@ func (r *room) noteAttach(a *peer.Attach) {
 		return
 	}
 	switch n := r.actor.Needs(); {
-	case r.actor.Admitted() || r.actor.HasDepartures():
+	case r.actor.Admitted() || r.actor.HasRedirects():
 		r.usage = used
 	case a.Why == peer.WhyJoin && !peer.IsSpectator(a.Member) && !n.Due && !n.Undecided:
 		r.usage = refused

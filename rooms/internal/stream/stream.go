@@ -100,3 +100,7 @@ func Busy(text string) *wire.Error { return &wire.Error{Code: wire.CodeBusy, Ret
 
 // CatchUp has the flags of a full state for a client that is owed one.
 const CatchUp = wire.StateWhole | wire.StateCatchesUp
+
+// MaxGeneration limits the generation in an attach, so that incrementing it
+// cannot overflow.
+const MaxGeneration wire.Generation = 1 << 31

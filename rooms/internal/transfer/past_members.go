@@ -1,8 +1,9 @@
-package actor
+package transfer
 
 import (
 	"slices"
 
+	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -11,17 +12,17 @@ import (
 // a duplicate seat request: it may be in another room by now. A room that takes
 // part in transfers therefore remembers its past members, the recent ones by ID
 // and all others by a single generation, the floor. Tokens at or below the
-// floor are rejected, and new members and guests get generations above it.
+// floor are rejected, and new members and members get generations above it.
 
 const (
-	// pastBlock is how many past members are forgotten at a time. A room
+	// PastBlock is how many past members are forgotten at a time. A room
 	// remembers between one and two blocks.
-	pastBlock = 512
+	PastBlock = 512
 	// generationSlack allows for resumes that a restore has undone, which put a
 	// token ahead of the room's record.
 	generationSlack = 16
-	// maxFloor leaves space for resumes below maxGeneration.
-	maxFloor = maxGeneration / 2
+	// maxFloor leaves space for resumes below stream.MaxGeneration.
+	maxFloor = stream.MaxGeneration / 2
 )
 
 // pastMembers is part of the checkpoint format.
@@ -34,38 +35,51 @@ type pastMembers struct {
 	NextFloor wire.Generation `cbor:"3,keyasint,omitempty"`
 }
 
-// pastMember is a membership that has ended, or a guest whose seat expired. It
+// pastMember is a membership that has ended, or a member whose seat expired. It
 // is part of the checkpoint format.
 type pastMember struct {
 	_      struct{} `cbor:",toarray"`
 	ID     wire.MemberID
-	Gen    wire.Generation // the member's last generation, or the lowest that could take the guest's seat
-	NoShow bool            // the guest never arrived
+	Gen    wire.Generation // the member's last generation, or the lowest that could take the member's seat
+	NoShow bool            // the member never arrived
 }
 
 func (f *pastMembers) add(m pastMember) {
-	if len(f.Recent) >= 2*pastBlock {
-		f.Recent, f.Floor = slices.Delete(f.Recent, 0, pastBlock), f.NextFloor
+	if len(f.Recent) >= 2*PastBlock {
+		f.Recent, f.Floor = slices.Delete(f.Recent, 0, PastBlock), f.NextFloor
 	}
-	if f.Recent = append(f.Recent, m); len(f.Recent) != pastBlock+1 {
+	if f.Recent = append(f.Recent, m); len(f.Recent) != PastBlock+1 {
 		return
 	}
-	for _, old := range f.Recent[:pastBlock] {
+	for _, old := range f.Recent[:PastBlock] {
 		f.NextFloor = max(f.NextFloor, min(old.Gen+generationSlack, maxFloor))
 	}
 }
 
-// undoArrival records that a member that left with generation gen never arrived
+// UndoArrival records that a member that left with generation gen never arrived
 // with it: its group was rejected.
-func (f *pastMembers) undoArrival(id wire.MemberID, gen wire.Generation) {
-	for i := range f.Recent {
-		m := &f.Recent[i]
+func (a *Incoming) UndoArrival(id wire.MemberID, gen wire.Generation) {
+	for i := range a.past.Recent {
+		m := &a.past.Recent[i]
 		m.NoShow = m.NoShow || m.ID == id && m.Gen == gen
 	}
 }
 
-// firstGeneration returns the lowest generation for a new member or guest.
-func (f *pastMembers) firstGeneration() wire.Generation { return f.NextFloor + 1 }
+// Remember records the end of a membership, if the room takes part in transfers.
+func (a *Incoming) Remember(id wire.MemberID, gen wire.Generation) {
+	if a.active {
+		a.past.add(pastMember{ID: id, Gen: gen})
+	}
+}
+
+// RememberToken is like Remember, but lets a transfer with a lower generation bring
+// the member back.
+func (a *Incoming) RememberToken(id wire.MemberID, gen wire.Generation) {
+	a.past.add(pastMember{ID: id, Gen: gen, NoShow: true})
+}
+
+// FirstGeneration returns the lowest generation for a new member.
+func (a *Incoming) FirstGeneration() wire.Generation { return a.past.NextFloor + 1 }
 
 // forgot reports whether a token with this generation may belong to a forgotten
 // member.
@@ -78,6 +92,6 @@ func (f *pastMembers) has(id wire.MemberID) bool {
 
 // arrived reports whether a recent past member arrived through g's transfer or
 // a later one.
-func (f *pastMembers) arrived(g Guest) bool {
+func (f *pastMembers) arrived(g Member) bool {
 	return slices.ContainsFunc(f.Recent, func(m pastMember) bool { return m.ID == g.ID && !m.NoShow && m.Gen >= g.Gen })
 }

@@ -1,0 +1,26 @@
+// Package transfer moves members between rooms. [Outgoing] is the source's side, and
+// [Incoming] the target's. docs/design/transfers.md has the protocol.
+//
+// A transfer by rooms.Lead has four steps:
+//
+//   - Lead removes the members and records a [Redirect].
+//   - Once that is durable, the host sends a [SeatRequest] to the target room,
+//     which reserves seats.
+//   - The source saves the response. Once that is durable too, the redirect opens
+//     and clients follow it. A restore therefore cannot request new seats for
+//     members that have already taken theirs.
+//   - The host polls the target until it expects none of the members any more.
+//     Until then, the source redirects any of them that reconnects to it.
+//
+// A delay never ends a redirect. Seats are renewed until it opens, and again after
+// a restore, during which clients had to wait.
+//
+// A transfer by rooms.Transfer moves all of its members or none:
+//
+//   - Transfer records a [Group]. Its members stay, but cannot act or leave.
+//   - Once that is durable, the host finds or creates the target for a
+//     [TargetRequest].
+//   - The source sends the target an [Offer], as a message with exactly one
+//     outcome. The target calls Join.
+//   - If it succeeds, the members depart, and are redirected as after Lead.
+package transfer
