@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/matchmaking"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -56,9 +57,9 @@ func fullCheckpoint(t *testing.T, maxMembers int) int {
 			t.Fatal(err)
 		}
 		r.Attach(now, nullPort{}, a)
-		for _, app := range r.Applications(now) {
-			r.FinishApplication(now, app, ticket, nil)
-		}
+		var asked application
+		r.Dispatch(now, &asked)
+		r.Finish(now, actor.AdmitResult{Application: asked.last, Data: ticket})
 	}
 	body, _, err := r.Encode()
 	if err != nil || r.Len() != kind.MaxMembers {
@@ -81,3 +82,11 @@ func TestFullQueueFitsInACheckpoint(t *testing.T) {
 		t.Errorf("10,000 players take %d bytes, too close to 2 MiB", n)
 	}
 }
+
+// application keeps the last call of Admit that a room has asked for.
+type application struct {
+	actor.Outside
+	last *admit.Application
+}
+
+func (a *application) Admit(app *admit.Application) { a.last = app }

@@ -15,16 +15,6 @@ import (
 // followed a transfer.
 func (p *Player) Room() *Room { return p.rt }
 
-// requestSeats sends the room's seat requests to their targets.
-func (rt *Room) requestSeats() {
-	rt.actor.SeatRequests(rt.w.now, func(o transfer.SeatRequest) {
-		rt.call(func() func() {
-			a, err := rt.w.reserveSeats(rt.id(), o)
-			return func() { rt.actor.FinishSeatRequest(rt.w.now, o, a, err) }
-		})
-	})
-}
-
 func (w *World) reserveSeats(from wire.RoomID, o transfer.SeatRequest) (transfer.SeatResponse, error) {
 	w.t.Helper()
 	var create *creation

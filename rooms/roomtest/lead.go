@@ -1,6 +1,7 @@
 package roomtest
 
 import (
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -42,30 +43,27 @@ func (rt *Room) Arrive(user, from string, data any) *Player {
 	return p
 }
 
-// completeTransfers acts as the target of a lone room's transfers, and reports
-// whether there were any. In a world, the targets are real.
-func (rt *Room) completeTransfers() (led bool) {
-	if rt.requestTargets(); !rt.w.lone() {
-		rt.requestSeats()
-		return false
-	}
-	rt.actor.SeatRequests(rt.w.now, func(o transfer.SeatRequest) {
-		a := transfer.SeatResponse{Incarnation: 1, Epoch: 1}
-		for _, g := range o.Members {
+// completeTransfers acts as the target of a lone room's seat requests, and reports
+// whether there were any.
+func (rt *Room) completeTransfers() bool {
+	due := rt.outside.seats
+	rt.outside.seats = nil
+	for _, o := range due {
+		result := actor.SeatResult{Request: o, Response: transfer.SeatResponse{Incarnation: 1, Epoch: 1}}
+		for _, m := range o.Members {
 			if rt.led == nil {
 				rt.led = map[wire.MemberID]Led{}
 			}
 			if !o.Joined { // see playTarget
-				rt.led[g.ID] = Led{Room: string(o.Room), Data: g.Data, Labels: o.Labels, Settings: o.Settings}
+				rt.led[m.ID] = Led{Room: string(o.Room), Data: m.Data, Labels: o.Labels, Settings: o.Settings}
 			}
-			a.Come = append(a.Come, g.ID)
+			result.Response.Come = append(result.Response.Come, m.ID)
 		}
-		rt.actor.FinishSeatRequest(rt.w.now, o, a, nil)
+		rt.actor.Finish(rt.w.now, result)
 		if rt.actor.Urgent() { // players are redirected once the response is saved, and arrive immediately
 			rt.save()
-			rt.actor.FinishSeatRequest(rt.w.now, o, a, nil)
+			rt.actor.Finish(rt.w.now, result)
 		}
-		led = true
-	})
-	return led
+	}
+	return len(due) > 0
 }

@@ -2,24 +2,11 @@ package roomtest
 
 import (
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
 
 // This file carries messages between the rooms of a World.
-
-// sendPackets sends the room's packets. It reports whether the room must be saved
-// for further ones.
-func (rt *Room) sendPackets() bool {
-	rt.t.Helper()
-	w := rt.w
-	for _, p := range rt.actor.Packets(w.now) {
-		w.after(w.net.latency, func() { w.carry(p) })
-	}
-	if rt.actor.UsedByMessages() || rt.Len() > 0 || rt.commands > 0 {
-		rt.unused = false
-	}
-	return rt.actor.Urgent()
-}
 
 // carry passes a packet to its room, which it loads or creates as a host does.
 func (w *World) carry(p *mail.Packet) {
@@ -42,6 +29,6 @@ func (w *World) carry(p *mail.Packet) {
 		return
 	}
 	rt.unused = rt.unused || rt != before
-	rt.actor.HandlePacket(w.now, p)
+	rt.actor.Finish(w.now, actor.Received{Packet: p})
 	rt.endEvent()
 }

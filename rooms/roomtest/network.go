@@ -3,6 +3,8 @@ package roomtest
 import (
 	"slices"
 	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
 // network carries the calls between the rooms of a world. They run after the
@@ -36,16 +38,16 @@ func (w *World) after(d time.Duration, f func()) {
 	n.queue = slices.Insert(n.queue, i, packet{due, f})
 }
 
-// call sends a call from rt to another room. serve runs at the target, and the
-// function that it returns runs back in rt as an event, unless that instance of
+// call sends a call from rt to another room. serve runs at the target, and its
+// result arrives in rt as an event, unless that instance of
 // rt is gone by then.
-func (rt *Room) call(serve func() (finish func())) {
+func (rt *Room) call(serve func() actor.Result) {
 	w, caller := rt.w, rt.actor
 	w.after(w.net.latency, func() {
-		finish := serve()
+		result := serve()
 		w.after(w.net.latency, func() {
 			if rt.actor == caller && !rt.unloaded {
-				finish()
+				caller.Finish(w.now, result)
 				rt.endEvent()
 			}
 		})

@@ -58,6 +58,7 @@ type Room struct {
 	w            *World
 	kind         rooms.Kind
 	actor        *actor.Room
+	outside      outside
 	epoch        wire.Epoch
 	incarnation  wire.Incarnation
 	gateways     [2]*gateway // two, so that audiences are split as in a real cluster
@@ -344,17 +345,14 @@ func (rt *Room) flush() {
 	for ran := 0; ; {
 		rt.check()
 		rt.applyStall()
-		rt.startAdmissions()
 		if rt.actor.Urgent() {
 			rt.save()
 		}
 		rt.actor.Flush(rt.w.now)
 		rt.share()
 		rt.storeEntries()
-		if rt.completeTransfers() {
-			continue
-		}
-		if rt.sendPackets() || rt.stopClosed() {
+		rt.dispatch()
+		if rt.completeTransfers() || rt.actor.Urgent() || rt.stopClosed() {
 			continue
 		}
 		if rt.runTasks() {

@@ -1,18 +1,23 @@
 package roomtest
 
-import "context"
+import (
+	"context"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+)
 
 // runTasks runs the tasks that are due on the test's goroutine, and reports
 // whether there were any.
 func (rt *Room) runTasks() bool {
 	rt.t.Helper()
-	due := rt.actor.Attempts(rt.w.now)
+	due := rt.outside.tasks
+	rt.outside.tasks = nil
 	for _, a := range due {
 		o := a.Run(context.Background())
 		if o.Stack != nil {
 			rt.t.Fatalf("task %s %v\n%s", a.Task.Name, o.Err, o.Stack)
 		}
-		rt.actor.FinishAttempt(rt.w.now, o)
+		rt.actor.Finish(rt.w.now, actor.TaskResult(o))
 	}
 	return len(due) > 0
 }

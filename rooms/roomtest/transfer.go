@@ -33,16 +33,6 @@ func (rt *Room) FailTransfers(err error) {
 	}
 }
 
-// requestTargets carries out the room's target requests.
-func (rt *Room) requestTargets() {
-	rt.actor.TargetRequests(rt.w.now, func(q transfer.TargetRequest) {
-		rt.call(func() func() {
-			target, err := rt.findTarget(q)
-			return func() { rt.actor.FinishTargetRequest(rt.w.now, q, target, err) }
-		})
-	})
-}
-
 func (rt *Room) findTarget(q transfer.TargetRequest) (wire.RoomID, error) {
 	w := rt.w
 	w.t.Helper()

@@ -57,11 +57,7 @@ func (r *Room) Flush(now time.Time) {
 	if !r.commit.Checkpointed() && len(r.barriers) > 0 && r.runs() {
 		r.runBarriers(len(r.barriers))
 	}
-	transferPart{r}.flush()
-	if r.admissions != nil {
-		r.admissions.Flush()
-	}
-	r.mail.failDeferred()
+	r.eachPart(usedParts, part.flush)
 	r.flushAcks()
 }
 

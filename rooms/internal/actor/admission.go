@@ -138,21 +138,6 @@ func (r admitRoom) SeatsChanged()                                 { r.listingNew
 
 func (r admitRoom) HoldSeat(id wire.MemberID, until time.Time) { r.transfers.in.Hold(id, until) }
 
-// Applications returns the new applications.
-func (r *Room) Applications(time.Time) []*admit.Application {
-	if r.admissions == nil {
-		return nil
-	}
-	return r.admissions.Applications()
-}
-
-// FinishApplication handles the result of Application.Run.
-func (r *Room) FinishApplication(now time.Time, app *admit.Application, result []byte, err error) {
-	if r.beginEvent(now) {
-		r.admissions.Finish(app, result, err)
-	}
-}
-
 // admissionPart is the part for admission.
 type admissionPart struct{ r *Room }
 
@@ -161,5 +146,20 @@ func (p admissionPart) needs() Needs {
 	return Needs{InUse: waiting, Undecided: waiting}
 }
 
-func (admissionPart) next() time.Time { return time.Time{} }
-func (admissionPart) markJournal()    {}
+func (p admissionPart) dispatch(o Outside) {
+	for _, app := range p.r.admissions.Applications() {
+		o.Admit(app)
+	}
+}
+
+func (p admissionPart) flush()                          { p.r.admissions.Flush() }
+func (p admissionPart) disconnect(at Port, w *peer.Who) { p.r.admissions.Disconnect(at, w) }
+
+func (admissionPart) next() time.Time               { return time.Time{} }
+func (admissionPart) tick()                         {}
+func (admissionPart) forget(wire.MemberID)          {}
+func (admissionPart) close()                        {}
+func (admissionPart) markJournal()                  {}
+func (admissionPart) save(*saved)                   {}
+func (admissionPart) restore(*saved) error          { return nil }
+func (admissionPart) stored(*saved, [][]byte) Needs { return Needs{} }

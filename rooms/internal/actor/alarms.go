@@ -10,6 +10,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // An alarm is a timer for which the host keeps a reminder in the store. The
@@ -93,8 +95,6 @@ func (p alarmPart) needs() (n Needs) {
 	return n
 }
 
-func (alarmPart) next() time.Time { return time.Time{} } // they run as timers
-
 // markJournal records that alarms were set. Builds without alarms cannot decode
 // the entry, so they reject the journal instead of dropping the alarms.
 func (p alarmPart) markJournal() {
@@ -104,23 +104,46 @@ func (p alarmPart) markJournal() {
 	}
 }
 
-// JournalHasAlarms reports whether a journal may set alarms that its checkpoint
-// lacks.
-func JournalHasAlarms(entries [][]byte) bool {
-	return slices.ContainsFunc(entries, func(e []byte) bool { return len(e) > 0 && EntryKind(e[0]) == EntryAlarm })
-}
-
-// saveAlarms adds to a checkpoint which of its timers are alarms.
-func (r *Room) saveAlarms(s *saved) {
+// save adds to a checkpoint which of its timers are alarms.
+func (p alarmPart) save(s *saved) {
+	r := p.r
 	for i, t := range s.Timers {
 		if t.alarm {
-			s.Alarms, s.Format = append(s.Alarms, i), extendedFormat
+			s.Alarms = append(s.Alarms, i)
+			s.require(extendedFormat)
 		}
 	}
 	if r.removesAlarms() {
 		s.RemovedAlarm = r.alarms.removedDue
 	}
 }
+
+func (p alarmPart) restore(s *saved) error {
+	switch r := p.r; {
+	case s.RemovedAlarm != 0 && r.from.MigrationState != nil: // after a handover, the store has an older checkpoint
+		r.alarms = &alarms{removedDue: s.RemovedAlarm, removal: r.commit.NextCheckpoint()}
+	case len(s.Alarms) > 0:
+		r.alarms = new(alarms)
+	}
+	return nil
+}
+
+// stored counts a journal's alarms as due, because only a replay can tell their times.
+func (alarmPart) stored(s *saved, journal [][]byte) Needs {
+	n := Needs{Due: hasEntry(journal, EntryAlarm)}
+	for _, i := range s.Alarms {
+		n.Alarm = deadline.Earlier(n.Alarm, time.Unix(0, s.Timers[i].Due))
+	}
+	return n
+}
+
+func (alarmPart) next() time.Time            { return time.Time{} } // they run as timers
+func (alarmPart) tick()                      {}
+func (alarmPart) flush()                     {}
+func (alarmPart) dispatch(Outside)           {}
+func (alarmPart) forget(wire.MemberID)       {}
+func (alarmPart) disconnect(Port, *peer.Who) {}
+func (alarmPart) close()                     {}
 
 // flagAlarms sets the alarm flags of a decoded checkpoint's timers.
 func (s *saved) flagAlarms() error {
@@ -131,15 +154,4 @@ func (s *saved) flagAlarms() error {
 		s.Timers[i].alarm = true
 	}
 	return nil
-}
-
-// restoreAlarms loads what saveAlarms added. Call it before restoring the timers.
-func (r *Room) restoreAlarms(s *saved) error {
-	switch {
-	case s.RemovedAlarm != 0 && r.from.MigrationState != nil: // after a handover, the store has an older checkpoint
-		r.alarms = &alarms{removedDue: s.RemovedAlarm, removal: r.commit.NextCheckpoint()}
-	case len(s.Alarms) > 0:
-		r.alarms = new(alarms)
-	}
-	return s.flagAlarms()
 }

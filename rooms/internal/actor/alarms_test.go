@@ -42,11 +42,11 @@ func TestAlarmsInCheckpointsAndJournals(t *testing.T) {
 		return s.Format, body
 	}
 	r.SetTimer("early", time.Minute)
-	if _, entries := r.Entries(); JournalHasAlarms(entries) {
+	if _, entries := r.Entries(); hasEntry(entries, EntryAlarm) {
 		t.Error("a journal without alarms is marked")
 	}
 	must(r.SetAlarm("late", due))
-	if _, entries := r.Entries(); !JournalHasAlarms(entries) {
+	if _, entries := r.Entries(); !hasEntry(entries, EntryAlarm) {
 		t.Error("older builds would replay the journal and drop its alarm")
 	}
 	n, body := format()

@@ -25,11 +25,16 @@ const (
 	extendedFormat   = 3
 )
 
-func checkFormat(format int) error {
-	if format < checkpointFormat || format > extendedFormat {
-		return fmt.Errorf("unsupported format %d: this build reads %d to %d", format, checkpointFormat, extendedFormat)
+// decodeCheckpoint decodes a body in any of these formats.
+func decodeCheckpoint(body []byte) (*saved, error) {
+	s := new(saved)
+	if err := decMode.Unmarshal(body, s); err != nil {
+		return nil, err
 	}
-	return nil
+	if s.Format < checkpointFormat || s.Format > extendedFormat {
+		return nil, fmt.Errorf("unsupported format %d: this build reads %d to %d", s.Format, checkpointFormat, extendedFormat)
+	}
+	return s, s.flagAlarms()
 }
 
 // maxSeq limits a restored sequence number, so that incrementing it cannot
@@ -134,16 +139,9 @@ func (r *Room) fill(s *saved) {
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
 		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private,
 		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped,
-		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Commands: r.receipts.all(),
-		Answers: r.responses.all(),
+		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
-	if r.tasks != nil {
-		taskPart{r}.save(s)
-	}
-	r.mail.save(s)
-	r.saveAlarms(s)
-	transferPart{r}.save(s)
-	s.RTTs = r.lag.save(r.order)
+	r.eachPart(usedParts, func(p part) { p.save(s) })
 	s.Rand, _ = r.source.AppendBinary(s.Rand) // never fails
 	for _, p := range r.poison {
 		s.Poison = append(s.Poison, savedPoison{Member: p.Member, Instance: p.Instance[:], N: p.N})
@@ -181,11 +179,8 @@ func (r *Room) saveLive(s *saved) {
 
 // restore loads the body of a checkpoint. Members start out disconnected.
 func (r *Room) restore(body []byte) error {
-	var s saved
-	if err := decMode.Unmarshal(body, &s); err != nil {
-		return err
-	}
-	if err := checkFormat(s.Format); err != nil {
+	s, err := decodeCheckpoint(body)
+	if err != nil {
 		return err
 	}
 	if s.Seq > maxSeq {
@@ -199,32 +194,23 @@ func (r *Room) restore(body []byte) error {
 	r.acks.counted = s.Seq
 	r.locked, r.private = s.Locked, s.Private
 	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed, encoded: s.Closed}
-	if err := errors.Join(r.restoreMembers(s.Members), r.restoreSettings(&s)); err != nil {
+	if err := r.restoreMembers(s.Members); err != nil {
 		return err
 	}
 	r.restoreSeats(s.Seats)
-	for _, t := range s.RTTs {
-		r.setRTT(t.ID, t.RTT)
-	}
-	if err := r.restoreReceipts(s.Commands); err != nil {
+	err = r.restoreLive(s)
+	r.eachPart(allParts, func(p part) {
+		if err == nil {
+			err = p.restore(s)
+		}
+	})
+	if err != nil {
 		return err
 	}
-	if err := (taskPart{r}).restore(&s); err != nil {
+	if err := errors.Join(r.restoreSettings(s), r.restorePast(s)); err != nil {
 		return err
 	}
-	if err := (transferPart{r}).restore(&s); err != nil {
-		return err
-	}
-	if err := r.restorePast(&s); err != nil {
-		return err
-	}
-	if err := r.restoreLive(&s); err != nil {
-		return err
-	}
-	if err := r.restoreMessages(&s); err != nil {
-		return err
-	}
-	return r.restoreGame(&s)
+	return r.restoreGame(s)
 }
 
 // restoreLive loads what saveLive added.
@@ -310,9 +296,6 @@ func (r *Room) restoreSettings(s *saved) error {
 	r.labels = wire.ClipLabels(s.Labels)
 	if len(s.Timers) > rooms.MaxTimers {
 		return fmt.Errorf("%d timers: the limit is %d per room", len(s.Timers), rooms.MaxTimers)
-	}
-	if err := r.restoreAlarms(s); err != nil {
-		return err
 	}
 	for _, t := range s.Timers {
 		r.StopTimer(t.Name)

@@ -3,10 +3,10 @@ package actor
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,32 +30,30 @@ type SavedMember struct {
 	User string
 }
 
-// InspectCheckpoint summarizes the body of a checkpoint.
-func InspectCheckpoint(body []byte) (l CheckpointSummary, err error) {
-	var s saved
-	if err := decMode.Unmarshal(body, &s); err != nil {
-		return l, err
-	}
-	if err := checkFormat(s.Format); err != nil {
-		return l, err
-	}
-	if err := s.flagAlarms(); err != nil {
-		return l, err
-	}
-	l = CheckpointSummary{Outbox: s.Messages.Pending(), state: s.State}
-	for _, t := range s.Timers {
-		if t.alarm {
-			l.Alarm = deadline.Earlier(l.Alarm, time.Unix(0, t.Due))
+// InspectCheckpoint summarizes the body of a checkpoint, which is nil for a room that
+// has none, and the journal that follows it.
+func InspectCheckpoint(body []byte, journal ...[]byte) (l CheckpointSummary, err error) {
+	s := new(saved)
+	if body != nil {
+		if s, err = decodeCheckpoint(body); err != nil {
+			return l, err
 		}
 	}
+	var n Needs
+	(*Room)(nil).eachPart(allParts, func(p part) { n.add(p.stored(s, journal)) })
+	l = CheckpointSummary{Unfinished: n.Due, Alarm: n.Alarm, Outbox: s.Messages.Pending(), state: s.State}
 	for _, m := range s.Members {
 		l.Members = append(l.Members, SavedMember{m.ID, m.User})
 	}
 	if s.Tasks != nil {
 		l.Tasks = len(s.Tasks.Waiting)
 	}
-	l.Unfinished = s.Format == tasksFormat || l.Tasks > 0 || s.InFlight() || s.Messages.Busy()
 	return l, nil
+}
+
+// hasEntry reports whether a journal has an entry of the given kind.
+func hasEntry(journal [][]byte, kind EntryKind) bool {
+	return slices.ContainsFunc(journal, func(e []byte) bool { return len(e) > 0 && EntryKind(e[0]) == kind })
 }
 
 // State returns the handler's state in a form that can be encoded as JSON, or

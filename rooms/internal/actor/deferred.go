@@ -172,25 +172,6 @@ func (m *messaging) dropRequests(id wire.MemberID) {
 	delete(m.deferred.byMember, id)
 }
 
-// close stops accepting messages.
-func (m *messaging) close() {
-	if m != nil {
-		m.box.Close()
-	}
-}
-
-// failDeferred fails the deferred messages of a closed room. It runs after the
-// event that closed the room, which may still respond to them.
-func (m *messaging) failDeferred() {
-	if m == nil || !m.room.ending.on || m.deferred.len() == 0 {
-		return
-	}
-	for _, k := range m.deferred.sorted() {
-		m.deferred.take(k.ID)
-		m.box.Respond(mail.Address{Room: k.From, Incarnation: k.Incarnation}, k.N, mail.NoRoom, nil)
-	}
-}
-
 func (r *Room) restoreDeferred(list []deferral) error {
 	for _, k := range list {
 		_, twice := r.mail.deferred.byID[k.ID]

@@ -19,15 +19,10 @@
 //
 // # Parts
 //
-// Room owns the members and the clock. Its features are listed in parts.go, and
-// tell the host what they require through [Needs]. Package commit decides when
-// their changes are saved. Room delegates to these types:
+// Room owns the members, the clock and the handler. Every other feature is a part,
+// listed in parts.go. Tasks, admission, spectators, state sync, transfers and
+// messages are packages of their own, and the files here only connect them.
 //
-//   - output sends frames to gateways (output.go).
-//   - stateSync replicates shared state (share.go).
-//   - departures and arrivals are the two sides of a transfer (transfer.go).
-//   - taskQueue holds pending tasks (task_queue.go).
-//   - messaging exchanges messages with other rooms (messages.go), and holds
-//     deferred responses (deferred.go).
-//   - responseCache keeps the responses to requests (responses.go).
+// Parts tell the host what they require through [Needs], and ask for work through
+// [Outside]. Package commit decides when their changes are saved.
 package actor

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -344,4 +346,19 @@ func (st *stage) called(want string) {
 	if got := st.s.took(); got != want {
 		st.t.Errorf("calls %s, want %s", got, want)
 	}
+}
+
+// requests collects what a room asks for.
+type requests struct {
+	Outside
+	tasks []task.Attempt
+	seats []transfer.SeatRequest
+}
+
+func (q *requests) RunTask(a task.Attempt)              { q.tasks = append(q.tasks, a) }
+func (q *requests) RequestSeats(s transfer.SeatRequest) { q.seats = append(q.seats, s) }
+
+func (r *Room) requests(now time.Time) (q requests) {
+	r.Dispatch(now, &q)
+	return q
 }

@@ -103,7 +103,7 @@ func (r *Room) Recorded() uint64 { return r.commit.LastEntry() }
 // Entries returns the entries recorded since the last call, and the number of
 // the first one. The caller owns them.
 func (r *Room) Entries() (first uint64, entries [][]byte) {
-	r.eachPart(part.markJournal)
+	r.eachPart(usedParts, part.markJournal)
 	entries = r.journal.entries
 	first = r.commit.LastEntry() + 1 - uint64(len(entries))
 	r.journal.entries, r.journal.buf = nil, nil

@@ -27,7 +27,7 @@ const (
 )
 
 // lagMeter is the state of lag compensation in a room whose kind has a
-// MaxRewind. forget and save accept a nil receiver.
+// MaxRewind.
 type lagMeter struct {
 	trips   map[wire.MemberID]*roundTrip
 	probeAt time.Time // zero while no member is connected
@@ -64,17 +64,8 @@ func (l *lagMeter) trip(id wire.MemberID) *roundTrip {
 	return t
 }
 
-func (l *lagMeter) forget(id wire.MemberID) {
-	if l != nil {
-		delete(l.trips, id)
-	}
-}
-
 // lagPart is the part for lag compensation.
 type lagPart struct{ r *Room }
-
-func (lagPart) needs() Needs { return Needs{} }
-func (lagPart) markJournal() {}
 
 func (p lagPart) next() time.Time {
 	if p.r.ending.on {
@@ -83,23 +74,56 @@ func (p lagPart) next() time.Time {
 	return p.r.lag.probeAt
 }
 
+// tick sends the probes that are due.
+func (p lagPart) tick() {
+	r, l := p.r, p.r.lag
+	if l.probeAt.IsZero() || l.probeAt.After(r.wall) {
+		return
+	}
+	l.probeAt = time.Time{}
+	for _, q := range r.out.portList {
+		if q.discards() {
+			continue
+		}
+		for _, m := range q.members {
+			l.probeAt = r.wall.Add(probeInterval)
+			if t := l.trip(m.id); t.sentAt.IsZero() || r.wall.Sub(t.sentAt) >= probeTimeout {
+				r.probe(m, t)
+			}
+		}
+	}
+}
+
+func (p lagPart) forget(id wire.MemberID) { delete(p.r.lag.trips, id) }
+
+func (p lagPart) save(s *saved) {
+	for _, m := range p.r.order {
+		if rtt := p.r.lag.rtt(m.id); rtt > 0 && !m.gone {
+			s.RTTs = append(s.RTTs, savedRTT{ID: m.id, RTT: rtt})
+		}
+	}
+}
+
+func (p lagPart) restore(s *saved) error {
+	for _, t := range s.RTTs {
+		p.r.setRTT(t.ID, t.RTT)
+	}
+	return nil
+}
+
+func (lagPart) needs() Needs                  { return Needs{} }
+func (lagPart) flush()                        {}
+func (lagPart) dispatch(Outside)              {}
+func (lagPart) disconnect(Port, *peer.Who)    {}
+func (lagPart) close()                        {}
+func (lagPart) markJournal()                  {}
+func (lagPart) stored(*saved, [][]byte) Needs { return Needs{} }
+
 func (l *lagMeter) rtt(id wire.MemberID) time.Duration {
 	if t := l.trips[id]; t != nil {
 		return t.rtt
 	}
 	return 0
-}
-
-func (l *lagMeter) save(members []*member) (list []savedRTT) {
-	if l == nil {
-		return nil
-	}
-	for _, m := range members {
-		if rtt := l.rtt(m.id); rtt > 0 && !m.gone {
-			list = append(list, savedRTT{ID: m.id, RTT: rtt})
-		}
-	}
-	return list
 }
 
 // setRTT changes what the handler sees. It does nothing in a build without
@@ -128,26 +152,6 @@ func (r *Room) startProbes(m *member) {
 func (r *Room) probe(m *member, t *roundTrip) {
 	t.nonce, t.sentAt = rand.Uint32(), r.wall
 	r.out.tell(m, wire.Probe{Handle: m.port.Handle, Nonce: t.nonce}.Append(r.out.scratch[:0]))
-}
-
-// probeAll sends the probes that are due.
-func (r *Room) probeAll() {
-	l := r.lag
-	if l == nil || l.probeAt.IsZero() || l.probeAt.After(r.wall) {
-		return
-	}
-	l.probeAt = time.Time{}
-	for _, q := range r.out.portList {
-		if q.discards() {
-			continue
-		}
-		for _, m := range q.members {
-			l.probeAt = r.wall.Add(probeInterval)
-			if t := l.trip(m.id); t.sentAt.IsZero() || r.wall.Sub(t.sentAt) >= probeTimeout {
-				r.probe(m, t)
-			}
-		}
-	}
 }
 
 // Echo handles a client's response to a probe.

@@ -107,24 +107,14 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 		return
 	}
 	r.forgetHeld(p, w)
-	if r.admissions != nil {
-		r.admissions.Disconnect(p, &w)
-	}
-	if r.feed != nil {
-		r.feed.Disconnect(p, &w)
-	}
+	r.eachPart(usedParts, func(x part) { x.disconnect(p, new(w)) })
 }
 
 // PortDown tells the room that a port was released or its link failed. The
 // port's members are disconnected.
 func (r *Room) PortDown(now time.Time, p Port) {
 	if r.beginEvent(now) {
-		if r.admissions != nil {
-			r.admissions.Disconnect(p, nil)
-		}
-		if r.feed != nil {
-			r.feed.Disconnect(p, nil)
-		}
+		r.eachPart(usedParts, func(x part) { x.disconnect(p, nil) })
 		r.losePort(p)
 	}
 }
@@ -135,12 +125,7 @@ func (r *Room) PortAway(now time.Time, p Port) {
 	if !r.beginEvent(now) {
 		return
 	}
-	if r.admissions != nil {
-		r.admissions.Disconnect(p, nil)
-	}
-	if r.feed != nil {
-		r.feed.Disconnect(p, nil)
-	}
+	r.eachPart(usedParts, func(x part) { x.disconnect(p, nil) })
 	q := r.out.port(p)
 	if q == nil {
 		return
@@ -210,17 +195,10 @@ func (r *Room) Close(reason string) {
 		return
 	}
 	r.resendMissed()
-	if r.share != nil { // send the final state before Leave removes the members from it
-		r.share.Invalidate() // the current call may have changed it
-		r.share.Update(true)
-	}
-	if r.feed != nil {
-		r.feed.Close()
-	}
+	r.eachPart(usedParts, part.close)
 	r.ending = ending{on: true, text: clip(reason), saved: r.commit.Unjournaled()}
 	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
-	r.mail.close()
 	led := r.transfers.out.DepartAll()
 	left := make([]*member, 0, len(r.members))
 	for _, m := range r.order {

@@ -89,10 +89,7 @@ func (r *Room) removeMember(m *member) {
 	m.detach()
 	r.unbind(m)
 	r.forgetPoison(m.id)
-	r.lag.forget(m.id)
-	r.mail.dropRequests(m.id)
-	r.transfers.out.Abandon(m.id)
-	r.transfers.in.ForgetNewcomer(m.id)
+	r.eachPart(usedParts, func(p part) { p.forget(m.id) })
 	if !r.transfers.out.Has(m.id) { // a transferred member may reconnect to fetch its responses
 		r.responses.forget(m.id, maxInput)
 	}

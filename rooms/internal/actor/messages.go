@@ -107,27 +107,6 @@ func (m *messaging) count(n *uint64) {
 	}
 }
 
-// HandlePacket handles a packet from another room.
-func (r *Room) HandlePacket(now time.Time, p *mail.Packet) {
-	if r.beginEvent(now) {
-		r.messaging().box.Handle(p)
-	}
-}
-
-// Packets returns the packets to send to other rooms. Call it after each batch
-// of events, before Urgent.
-func (r *Room) Packets(now time.Time) []*mail.Packet {
-	if r.mail == nil || !r.passTo(now) {
-		return nil
-	}
-	r.mail.advance()
-	list := r.mail.box.Packets()
-	for _, p := range list {
-		p.Epoch = r.cfg.Epoch
-	}
-	return list
-}
-
 // Values of Poison.N for the calls of Receive and Reply. No input has these numbers.
 const (
 	messageInput wire.Input = 1 << 60
@@ -289,16 +268,9 @@ func (r *Room) onReply(e *mail.Event, sent rooms.Message, data []byte, err error
 	r.game.replied.Reply(r, sent, data, err)
 }
 
-func (m *messaging) next() time.Time { return m.box.Next() }
-
 // HasMessages reports whether exchanges with other rooms are in progress.
 func (r *Room) HasMessages() bool {
 	return r.mail != nil && (r.mail.box.Busy() || r.transfers.out.Groups() > 0 || r.ending.on && r.mail.deferred.len() > 0)
-}
-
-func (m *messaging) needs() Needs {
-	busy := m.room.HasMessages()
-	return Needs{InUse: busy, Undecided: busy, Open: busy, Unsettled: busy, Due: m.box.Owes() || m.room.transfers.out.Groups() > 0}
 }
 
 // UsesMessages reports whether this incarnation may have had messages.

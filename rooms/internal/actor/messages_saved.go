@@ -2,9 +2,12 @@ package actor
 
 import (
 	"slices"
+	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // promisedMark is a mark of the box, and what makes it durable.
@@ -17,25 +20,6 @@ type promisedMark struct {
 func (m *messaging) markCheckpoint() {
 	if m != nil && m.box.Changed() {
 		m.marks = append(m.marks, promisedMark{m.box.Mark(), m.room.commit.NextCheckpoint()})
-	}
-}
-
-// markJournal marks the box for the entries that are about to be stored. They
-// must include an EntryMessage, so that builds without messages reject them.
-//
-// A closed room relies on checkpoints alone, because the journal lacks its Stop.
-func (m *messaging) markJournal() {
-	if !m.room.commit.Journaling() {
-		return
-	}
-	if m.box.Changed() && !m.recorded {
-		m.note()
-	}
-	if m.room.ending.on {
-		return
-	}
-	if m.recorded = false; m.box.Changed() {
-		m.marks = append(m.marks, promisedMark{m.box.Mark(), m.room.commit.Current()})
 	}
 }
 
@@ -64,20 +48,84 @@ func (m *messaging) needsCheckpoint() bool {
 	return m != nil && m.room.commit.Checkpointed() && m.box.Urgent() && (!m.room.commit.Journaling() || m.room.ending.on)
 }
 
-// save adds the messages and deferred responses to a checkpoint.
-func (m *messaging) save(s *saved) {
-	if m == nil {
+// HoldAnnouncement sets whether members must wait to learn that the room has
+// closed, although that is durable. The host holds it while it expects the
+// room's name to become free soon.
+func (r *Room) HoldAnnouncement(hold bool) { r.ending.held = hold }
+
+// Announce notifies members of the room's close, if that is durable.
+func (r *Room) Announce() {
+	r.ending.held = false
+	r.announceEnd()
+}
+
+// messagePart is the part for messages and deferred responses.
+type messagePart struct{ r *Room }
+
+func (p messagePart) needs() Needs {
+	m := p.r.mail
+	busy := m.room.HasMessages()
+	return Needs{InUse: busy, Undecided: busy, Open: busy, Unsettled: busy, Due: m.box.Owes() || m.room.transfers.out.Groups() > 0}
+}
+
+func (p messagePart) next() time.Time { return p.r.mail.box.Next() }
+
+// flush fails the deferred messages of a closed room. It runs after the
+// event that closed the room, which may still respond to them.
+func (p messagePart) flush() {
+	m := p.r.mail
+	if !m.room.ending.on || m.deferred.len() == 0 {
 		return
 	}
-	s.Messages, s.Deferred = m.box.Save(), m.deferred.sorted()
-	s.Replies = replyShapesOf(m.room.cfg.Kind, s.Messages)
-	if !s.Messages.Empty() || len(s.Deferred) > 0 {
-		s.Format = extendedFormat
+	for _, k := range m.deferred.sorted() {
+		m.deferred.take(k.ID)
+		m.box.Respond(mail.Address{Room: k.From, Incarnation: k.Incarnation}, k.N, mail.NoRoom, nil)
 	}
 }
 
-// restoreMessages loads what save added. Members must be restored first.
-func (r *Room) restoreMessages(s *saved) (err error) {
+func (p messagePart) dispatch(o Outside) {
+	p.r.mail.advance()
+	for _, packet := range p.r.mail.box.Packets() {
+		packet.Epoch = p.r.cfg.Epoch
+		o.Send(packet)
+	}
+}
+
+func (p messagePart) forget(id wire.MemberID) { p.r.mail.dropRequests(id) }
+func (p messagePart) close()                  { p.r.mail.box.Close() }
+
+// markJournal marks the box for the entries that are about to be stored. They
+// must include an EntryMessage, so that builds without messages reject them.
+//
+// A closed room relies on checkpoints alone, because the journal lacks its Stop.
+func (p messagePart) markJournal() {
+	m := p.r.mail
+	if !m.room.commit.Journaling() {
+		return
+	}
+	if m.box.Changed() && !m.recorded {
+		m.note()
+	}
+	if m.room.ending.on {
+		return
+	}
+	if m.recorded = false; m.box.Changed() {
+		m.marks = append(m.marks, promisedMark{m.box.Mark(), m.room.commit.Current()})
+	}
+}
+
+// save adds the messages and deferred responses to a checkpoint.
+func (p messagePart) save(s *saved) {
+	m := p.r.mail
+	s.Messages, s.Deferred = m.box.Save(), m.deferred.sorted()
+	s.Replies = replyShapesOf(m.room.cfg.Kind, s.Messages)
+	if !s.Messages.Empty() || len(s.Deferred) > 0 {
+		s.require(extendedFormat)
+	}
+}
+
+func (p messagePart) restore(s *saved) (err error) {
+	r := p.r
 	if s.Messages == nil {
 		return nil
 	}
@@ -92,19 +140,9 @@ func (r *Room) restoreMessages(s *saved) (err error) {
 	return r.restoreDeferred(s.Deferred)
 }
 
-// JournalHasMessages reports whether a journal may hold messages that its
-// checkpoint lacks.
-func JournalHasMessages(entries [][]byte) bool {
-	return slices.ContainsFunc(entries, func(e []byte) bool { return len(e) > 0 && EntryKind(e[0]) == EntryMessage })
+func (messagePart) stored(s *saved, journal [][]byte) Needs {
+	return Needs{Due: s.Messages.Busy() || hasEntry(journal, EntryMessage)}
 }
 
-// HoldAnnouncement sets whether members must wait to learn that the room has
-// closed, although that is durable. The host holds it while it expects the
-// room's name to become free soon.
-func (r *Room) HoldAnnouncement(hold bool) { r.ending.held = hold }
-
-// Announce notifies members of the room's close, if that is durable.
-func (r *Room) Announce() {
-	r.ending.held = false
-	r.announceEnd()
-}
+func (messagePart) tick()                      {}
+func (messagePart) disconnect(Port, *peer.Who) {}

@@ -51,7 +51,7 @@ func (n *Needs) add(p Needs) {
 // Needs returns what the room and all its parts require. Times are room times.
 func (r *Room) Needs() Needs {
 	n := Needs{InUse: len(r.members) > 0}
-	r.eachPart(func(p part) { n.add(p.needs()) })
+	r.eachPart(usedParts, func(p part) { n.add(p.needs()) })
 	// Only a running instance ends a closed room, and nobody may ask for it again.
 	if r.ending.on && (n.Open || r.ending.encoded) {
 		n.add(Needs{Due: true})

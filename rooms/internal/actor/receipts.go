@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A room keeps a receipt for each command with an idempotency key. It never
@@ -68,11 +69,38 @@ type receipts struct {
 	bytes   int
 }
 
-// needs keeps a closed room's name until the host has archived its receipts.
-func (t *receipts) needs() Needs { return Needs{Open: len(t.list) > 0} }
+// receiptPart is the part for receipts.
+type receiptPart struct{ r *Room }
 
-func (*receipts) next() time.Time { return time.Time{} }
-func (*receipts) markJournal()    {}
+// needs keeps a closed room's name until the host has archived its receipts.
+func (p receiptPart) needs() Needs { return Needs{Open: len(p.r.receipts.list) > 0} }
+
+func (p receiptPart) save(s *saved) { s.Commands = p.r.receipts.list }
+
+func (p receiptPart) restore(s *saved) error {
+	r := p.r
+	for _, a := range s.Commands {
+		if len(a.ID) != len(wire.Instance{}) || len(a.Answer) > wire.MaxPayload {
+			return fmt.Errorf("invalid receipt: ID of %d bytes, response of %d bytes", len(a.ID), len(a.Answer))
+		}
+		a.Text = clip(a.Text)
+		if r.from.MigrationState != nil { // the previous instance may have been ahead of the store
+			a.kept = r.commit.NextCheckpoint()
+		}
+		r.remember(a)
+	}
+	return nil
+}
+
+func (receiptPart) next() time.Time               { return time.Time{} }
+func (receiptPart) tick()                         {}
+func (receiptPart) flush()                        {}
+func (receiptPart) dispatch(Outside)              {}
+func (receiptPart) forget(wire.MemberID)          {}
+func (receiptPart) disconnect(Port, *peer.Who)    {}
+func (receiptPart) close()                        {}
+func (receiptPart) markJournal()                  {}
+func (receiptPart) stored(*saved, [][]byte) Needs { return Needs{} }
 
 func (t *receipts) all() []Receipt {
 	if t == nil {
@@ -113,21 +141,6 @@ func (r *Room) remember(a Receipt) {
 	t.index[wire.Instance(a.ID)] = t.dropped + len(t.list)
 	t.list = append(t.list, a)
 	t.bytes += a.size()
-}
-
-// restoreReceipts loads the receipts of a checkpoint.
-func (r *Room) restoreReceipts(all []Receipt) error {
-	for _, a := range all {
-		if len(a.ID) != len(wire.Instance{}) || len(a.Answer) > wire.MaxPayload {
-			return fmt.Errorf("invalid receipt: ID of %d bytes, response of %d bytes", len(a.ID), len(a.Answer))
-		}
-		a.Text = clip(a.Text)
-		if r.from.MigrationState != nil { // the previous instance may have been ahead of the store
-			a.kept = r.commit.NextCheckpoint()
-		}
-		r.remember(a)
-	}
-	return nil
 }
 
 // HasReceipt reports whether the room has the receipt of a command, or of the

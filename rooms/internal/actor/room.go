@@ -384,7 +384,7 @@ func (r *Room) Next() time.Time {
 	if !r.acksFollowTicks() {
 		next = r.acks.next(r.seq)
 	}
-	r.eachPart(func(p part) { next = deadline.Earlier(next, p.next()) })
+	r.eachPart(usedParts, func(p part) { next = deadline.Earlier(next, p.next()) })
 	if r.ending.on {
 		return r.hostTime(next)
 	}

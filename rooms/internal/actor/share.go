@@ -16,15 +16,29 @@ import (
 // sharePart is the part for state sync.
 type sharePart struct{ r *Room }
 
-func (sharePart) needs() Needs { return Needs{} }
-func (sharePart) markJournal() {}
-
 func (p sharePart) next() time.Time {
 	if p.r.ending.on {
 		return time.Time{}
 	}
 	return p.r.share.Next()
 }
+
+// close sends the final state, before Leave removes the members from it.
+func (p sharePart) close() {
+	p.r.share.Invalidate() // the current call may have changed it
+	p.r.share.Update(true)
+}
+
+func (sharePart) needs() Needs                  { return Needs{} }
+func (sharePart) tick()                         {}
+func (sharePart) flush()                        {}
+func (sharePart) dispatch(Outside)              {}
+func (sharePart) forget(wire.MemberID)          {}
+func (sharePart) disconnect(Port, *peer.Who)    {}
+func (sharePart) markJournal()                  {}
+func (sharePart) save(*saved)                   {}
+func (sharePart) restore(*saved) error          { return nil }
+func (sharePart) stored(*saved, [][]byte) Needs { return Needs{} }
 
 // Share sends the state update for a batch of events, if the room shares state,
 // and what is due for spectators.

@@ -64,7 +64,18 @@ func (s spectatorPart) needs() Needs {
 	return Needs{InUse: s.r.feed.Len() > 0, Lingers: s.r.feed.Lingers()}
 }
 func (s spectatorPart) next() time.Time { return s.r.feed.Next() }
-func (spectatorPart) markJournal()      {}
+
+func (s spectatorPart) disconnect(p Port, w *peer.Who) { s.r.feed.Disconnect(p, w) }
+func (s spectatorPart) close()                         { s.r.feed.Close() }
+
+func (spectatorPart) tick()                         {}
+func (spectatorPart) flush()                        {}
+func (spectatorPart) dispatch(Outside)              {}
+func (spectatorPart) forget(wire.MemberID)          {}
+func (spectatorPart) markJournal()                  {}
+func (spectatorPart) save(*saved)                   {}
+func (spectatorPart) restore(*saved) error          { return nil }
+func (spectatorPart) stored(*saved, [][]byte) Needs { return Needs{} }
 
 // spectatedRoom implements spectate.Room.
 type spectatedRoom struct{ partRoom }

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file connects package task to the Room.
@@ -41,29 +43,27 @@ func (r *Room) OrphanedTasks() *task.Orphans {
 	return r.tasks.Orphans()
 }
 
-// Attempts returns the durable tasks that are due to run. The host must call
-// FinishAttempt for each.
-func (r *Room) Attempts(now time.Time) []task.Attempt {
-	if r.tasks.Len() == 0 || r.failure != nil {
-		return nil
+// taskPart is the part for tasks.
+type taskPart struct{ r *Room }
+
+func (p taskPart) dispatch(o Outside) {
+	for _, a := range p.r.tasks.Attempts(deadline.NotBefore(p.r.wall, p.r.now)) {
+		o.RunTask(a)
 	}
-	return r.tasks.Attempts(r.Clock(now))
 }
 
-// FinishAttempt handles the outcome of an attempt.
-func (r *Room) FinishAttempt(now time.Time, o task.Outcome) {
-	if !r.beginEvent(now) || !r.tasks.Tried(r.Clock(now), &o) {
+// finish handles the outcome of an attempt.
+func (p taskPart) finish(o task.Outcome) {
+	r := p.r
+	if !r.tasks.Tried(deadline.NotBefore(r.wall, r.now), &o) {
 		return
 	}
 	e := Entry{Kind: EntryTask, Count: o.N, Data: o.Answer, Failed: o.Failed}
 	if r.runs() {
 		r.record(e)
 	}
-	taskPart{r}.apply(&e)
+	p.apply(&e)
 }
-
-// taskPart is the part for tasks.
-type taskPart struct{ r *Room }
 
 // apply applies an EntryTask: it removes the task and passes its result to the handler.
 func (p taskPart) apply(e *Entry) {
@@ -126,3 +126,13 @@ func (p taskPart) restore(s *saved) error {
 	}
 	return nil
 }
+
+func (taskPart) stored(s *saved, journal [][]byte) Needs {
+	return Needs{Due: s.Tasks != nil && len(s.Tasks.Waiting) > 0 || hasEntry(journal, EntryTask)}
+}
+
+func (taskPart) tick()                      {}
+func (taskPart) flush()                     {}
+func (taskPart) forget(wire.MemberID)       {}
+func (taskPart) disconnect(Port, *peer.Who) {}
+func (taskPart) close()                     {}

@@ -101,12 +101,12 @@ func TestFirstTaskInLaterEpochWaitsForCheckpoint(t *testing.T) {
 	next.joins(next.a, 1)
 	next.input(next.a, 1, 1, 1, "x")
 	journal = append(journal, next.appends()...)
-	if due := next.Attempts(next.now); len(due) != 0 || !next.Urgent() {
+	if due := next.requests(next.now).tasks; len(due) != 0 || !next.Urgent() {
 		t.Errorf("%d tasks are run ahead of the checkpoint; it is urgent: %v", len(due), next.Urgent())
 	}
 	last := next.again(nil, st.s, func(c *Config) { c.Journal = journal })
 	last.appends()
-	if due := last.Attempts(last.now); len(due) != 1 || due[0].N != uint64(next.cfg.Epoch)+1 {
+	if due := last.requests(last.now).tasks; len(due) != 1 || due[0].N != uint64(next.cfg.Epoch)+1 {
 		t.Errorf("replayed tasks of epoch %d: %+v", next.cfg.Epoch, due)
 	}
 }
@@ -124,11 +124,22 @@ func TestJournalShowsThatTasksWait(t *testing.T) {
 	if journal = append(journal, st.appends()...); !slices.ContainsFunc(journal, isTask) {
 		t.Error("nothing in the journal shows that a task waits")
 	}
-	due := st.Attempts(st.now)
+	due := st.requests(st.now).tasks
 	next := st.again(nil, st.s, func(c *Config) { c.Journal = journal })
 	next.appends()
-	again := next.Attempts(next.now)
+	again := next.requests(next.now).tasks
 	if len(due) != 1 || len(again) != 1 || due[0].Task.Key != again[0].Task.Key || next.Diverged() != "" {
 		t.Errorf("ran %+v, and after a replay %+v; diverged: %q", due, again, next.Diverged())
+	}
+}
+
+func TestStoredRoomWithTasksOnlyInItsJournalIsUnfinished(t *testing.T) {
+	st := openAsker(t, rooms.Journal())
+	st.joins(st.a, 1)
+	body := st.saves()
+	before, _ := InspectCheckpoint(body, st.appends()...)
+	st.input(st.a, 1, 1, 1, "x")
+	if after, err := InspectCheckpoint(body, st.appends()...); before.Unfinished || !after.Unfinished {
+		t.Errorf("unfinished before the task: %t, after it: %t (%v)", before.Unfinished, after.Unfinished, err)
 	}
 }

@@ -35,9 +35,9 @@ func errands(t *testing.T, s *script, away *bool) *stage {
 }
 
 func (st *stage) attempts() (all []task.Attempt) {
-	all = st.Attempts(st.now)
+	all = st.requests(st.now).tasks
 	for _, a := range all {
-		st.FinishAttempt(st.now, a.Run(st.t.Context()))
+		st.Finish(st.now, TaskResult(a.Run(st.t.Context())))
 	}
 	return all
 }

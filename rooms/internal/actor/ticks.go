@@ -85,9 +85,8 @@ func (r *Room) Tick(now time.Time) {
 	if !r.beginEvent(now) {
 		return
 	}
-	r.probeAll()
 	r.dropUnfollowed()
-	r.transfers.in.Expire(r.wall)
+	r.eachPart(usedParts, part.tick)
 	if r.commit.Journaling() {
 		r.tickRecorded()
 		return

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file and transfer_*.go connect package transfer to the Room.
@@ -49,34 +50,6 @@ func (r *Room) activeTransfers() *transfers {
 // must stay loaded to redirect them until all have arrived.
 func (r *Room) HasRedirects() bool { return r.transfers.out.Redirects() > 0 }
 
-// SeatRequests calls send for each seat request that is due.
-func (r *Room) SeatRequests(now time.Time, send func(transfer.SeatRequest)) {
-	if r.HasRedirects() && r.beginEvent(now) {
-		r.transfers.out.SeatRequests(send)
-	}
-}
-
-// FinishSeatRequest handles the result of a seat request.
-func (r *Room) FinishSeatRequest(now time.Time, o transfer.SeatRequest, a transfer.SeatResponse, err error) {
-	if r.beginEvent(now) {
-		r.ownTransfers().out.FinishSeats(o, a, err)
-	}
-}
-
-// TargetRequests calls send for each target request that is due.
-func (r *Room) TargetRequests(now time.Time, send func(transfer.TargetRequest)) {
-	if r.transfers.out.Groups() > 0 && r.beginEvent(now) {
-		r.transfers.out.TargetRequests(send)
-	}
-}
-
-// FinishTargetRequest handles the result of a target request.
-func (r *Room) FinishTargetRequest(now time.Time, q transfer.TargetRequest, target wire.RoomID, err error) {
-	if r.beginEvent(now) {
-		r.transfers.out.FinishTarget(q, target, err)
-	}
-}
-
 // transferPart is the part for transfers.
 type transferPart struct{ r *Room }
 
@@ -100,8 +73,6 @@ func (p transferPart) flush() {
 		r.sendHeld()
 	}
 }
-
-func (transferPart) markJournal() {} // the messages of a group mark it
 
 func (p transferPart) save(s *saved) {
 	switch s.Saved = transfer.Save(&p.r.transfers.out, &p.r.transfers.in); {
@@ -130,3 +101,21 @@ func (p transferPart) restore(s *saved) error {
 	}
 	return nil
 }
+
+func (transferPart) stored(s *saved, _ [][]byte) Needs { return Needs{Due: s.InFlight()} }
+
+func (p transferPart) tick() { p.r.transfers.in.Expire(p.r.wall) }
+
+func (p transferPart) dispatch(o Outside) {
+	p.r.transfers.out.TargetRequests(o.FindTarget)
+	p.r.transfers.out.SeatRequests(o.RequestSeats)
+}
+
+func (p transferPart) forget(id wire.MemberID) {
+	p.r.transfers.out.Abandon(id)
+	p.r.transfers.in.ForgetNewcomer(id)
+}
+
+func (transferPart) disconnect(Port, *peer.Who) {}
+func (transferPart) close()                     {} // Room.Close lets its groups depart, because that calls the handler
+func (transferPart) markJournal()               {} // the messages of a group mark it

@@ -285,7 +285,7 @@ func (w *atlas) answer(o *orderInFlight, a transfer.SeatResponse, err error) {
 				w.excused[g.ID] = true
 			}
 		}
-		o.asker.FinishSeatRequest(w.now, o.order, a, err)
+		o.asker.Finish(w.now, SeatResult{o.order, a, err})
 	}
 	o.asker = nil
 }
@@ -401,9 +401,9 @@ func (w *atlas) flush() {
 				w.hear(f.to.tab, f.kind, f.body)
 			}
 		}
-		r.SeatRequests(w.now, func(o transfer.SeatRequest) {
+		for _, o := range r.requests(w.now).seats {
 			w.orders = append(w.orders, &orderInFlight{from: z, asker: r, order: o, to: w.zone(o.Room)})
-		})
+		}
 		if s := transfer.Save(&r.transfers.out, &r.transfers.in); r.ending.on && s.Incoming != nil {
 			for _, x := range s.Reserved {
 				w.excused[x.Member.ID] = true

@@ -32,8 +32,7 @@ func (r *Room) awaitsMembers() bool { return r.transfers.in.Seats() > 0 }
 
 // orders returns the orders that are due.
 func (st *stage) orders() (all []transfer.SeatRequest) {
-	st.SeatRequests(st.now, func(o transfer.SeatRequest) { all = append(all, o) })
-	return all
+	return st.requests(st.now).seats
 }
 
 // expects has the next room take an order, and returns its answer once that is durable.
@@ -56,7 +55,7 @@ func (st *stage) expects(o transfer.SeatRequest) transfer.SeatResponse {
 func (st *stage) carryOut(next *stage) transfer.SeatRequest {
 	st.t.Helper()
 	o := st.orders()[0]
-	st.FinishSeatRequest(st.now, o, next.expects(o), nil)
+	st.Finish(st.now, SeatResult{o, next.expects(o), nil})
 	st.saves()
 	return o
 }
@@ -96,7 +95,7 @@ func TestMembersAreLedOn(t *testing.T) {
 	if l := next.Listing(); l.Members != 0 || l.Expected != 2 {
 		t.Errorf("the next room lists %+v", l)
 	}
-	lobby.FinishSeatRequest(lobby.now, o, a, nil)
+	lobby.Finish(lobby.now, SeatResult{o, a, nil})
 	lobby.want(lobby.a, "") // a restore would order the seats again
 	lobby.saves()
 	lobby.want(lobby.a, "led:1.1:match/x7.2")
@@ -115,7 +114,7 @@ func TestMembersAreLedOn(t *testing.T) {
 		}
 		lobby.now = lobby.now.Add(transfer.MaxSeatPoll)
 		o = lobby.orders()[0]
-		lobby.FinishSeatRequest(lobby.now, o, next.expects(o), nil)
+		lobby.Finish(lobby.now, SeatResult{o, next.expects(o), nil})
 	}
 	if lobby.orders(); lobby.HasRedirects() || next.awaitsMembers() {
 		t.Error("somebody is still awaited")
@@ -140,7 +139,7 @@ func TestCrashesWhileMembersAreLedOn(t *testing.T) {
 		if b := next.expects(again); !slices.Equal(b.Come, a.Come) || next.Listing().Expected != 1 {
 			t.Errorf("asked again, the next room answers %+v", b)
 		}
-		lobby.FinishSeatRequest(lobby.now, again, a, nil)
+		lobby.Finish(lobby.now, SeatResult{again, a, nil})
 		lobby = lobby.again(lobby.saves(), s, nil) // before the client heard
 		lobby.attach(lobby.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 		lobby.want(lobby.a, "refused:1.1:busy:the next room is being prepared") // the seat may have expired
@@ -177,7 +176,7 @@ func TestNextRoomThatCannotBeMade(t *testing.T) {
 	lobby.joins(lobby.a, 1)
 	lobby.lead(match, 1)
 	lobby.saves()
-	lobby.FinishSeatRequest(lobby.now, lobby.orders()[0], transfer.SeatResponse{}, wire.Refuse(wire.CodeUnknownKind, "no host serves it"))
+	lobby.Finish(lobby.now, SeatResult{lobby.orders()[0], transfer.SeatResponse{}, wire.Refuse(wire.CodeUnknownKind, "no host serves it")})
 	lobby.want(lobby.a, "") // as a kick, not before it is durable
 	lobby.saves()
 	lobby.want(lobby.a, "left:1.1:kicked:no host serves it")
@@ -199,7 +198,7 @@ func TestLedOnByOnesOwnJoin(t *testing.T) {
 	lobby.want(lobby.b, "joined:2.1@0#0(0,0)[0..0]")
 	lobby.saves()
 	lobby.a.took()
-	lobby.FinishSeatRequest(lobby.now, lobby.orders()[0], transfer.SeatResponse{Incarnation: 8, Epoch: 8}, nil)
+	lobby.Finish(lobby.now, SeatResult{lobby.orders()[0], transfer.SeatResponse{Incarnation: 8, Epoch: 8}, nil})
 	lobby.saves()
 	lobby.want(lobby.a, "led:1.1:match/x7.2")
 	lobby.want(lobby.b, "led:2.1:match/x7.2")

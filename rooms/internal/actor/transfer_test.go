@@ -30,7 +30,7 @@ func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (transfer.Se
 	st.saves()
 	all := st.orders()
 	o := all[len(all)-1]
-	st.FinishSeatRequest(st.now, o, next.expects(o), nil)
+	st.Finish(st.now, SeatResult{o, next.expects(o), nil})
 	st.saves()
 	st.a.took()
 	return o, st.transfers.out.Of(id).Member(id).Gen
@@ -50,7 +50,7 @@ func (st *stage) polls(next *stage) {
 	st.t.Helper()
 	st.now = st.now.Add(transfer.MaxSeatPoll)
 	for _, o := range st.orders() {
-		st.FinishSeatRequest(st.now, o, next.expects(o), nil)
+		st.Finish(st.now, SeatResult{o, next.expects(o), nil})
 	}
 	st.orders()
 }
@@ -72,9 +72,9 @@ func (st *stage) crowd(n int) {
 		st.Saved(st.now, st.Mark())
 		st.now = st.now.Add(transfer.MaxSeatPoll)
 		for _, o := range st.orders() {
-			st.FinishSeatRequest(st.now, o, transfer.SeatResponse{Incarnation: 8}, nil)
+			st.Finish(st.now, SeatResult{o, transfer.SeatResponse{Incarnation: 8}, nil})
 			st.Saved(st.now, st.Mark())
-			st.FinishSeatRequest(st.now, o, transfer.SeatResponse{Incarnation: 8, Come: []wire.MemberID{1000 + i}}, nil)
+			st.Finish(st.now, SeatResult{o, transfer.SeatResponse{Incarnation: 8, Come: []wire.MemberID{1000 + i}}, nil})
 		}
 	}
 	st.orders()
@@ -167,7 +167,7 @@ func TestDelayLosesNobody(t *testing.T) {
 		a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
 		a.saves()
 		for range 48 {
-			a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{}, errors.New("no answer"))
+			a.Finish(a.now, SeatResult{a.orders()[0], transfer.SeatResponse{}, errors.New("no answer")})
 			a.now = a.now.Add(time.Hour)
 		}
 		a.carryOut(b)
@@ -179,7 +179,7 @@ func TestDelayLosesNobody(t *testing.T) {
 		a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
 		a.saves()
 		o := a.orders()[0]
-		a.FinishSeatRequest(a.now, o, b.expects(o), nil)
+		a.Finish(a.now, SeatResult{o, b.expects(o), nil})
 		a.now = a.now.Add(time.Hour)
 		b.sleep(time.Hour)
 		a.saves()
@@ -224,7 +224,7 @@ func TestClosedRoomDoesNotWaitForATargetThatHasEnded(t *testing.T) {
 		a.sendTo(b, 1, "")
 		a.Close("done")
 		a.now = a.now.Add(transfer.MaxSeatPoll)
-		a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{}, wire.Refuse(code, ""))
+		a.Finish(a.now, SeatResult{a.orders()[0], transfer.SeatResponse{}, wire.Refuse(code, "")})
 		if a.orders(); a.HasRedirects() {
 			t.Errorf("it stays after %s", code)
 		}
@@ -236,9 +236,9 @@ func TestTargetThatEndsBeforeTheTransferOpensIsCreatedAgain(t *testing.T) {
 	a.joins(a.a, 1)
 	a.lead(rooms.To{Kind: "zone", Name: "b"}, 1)
 	a.saves()
-	a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{Incarnation: 1}, nil)
+	a.Finish(a.now, SeatResult{a.orders()[0], transfer.SeatResponse{Incarnation: 1}, nil})
 	a.now = a.now.Add(time.Hour) // without the store
-	a.FinishSeatRequest(a.now, a.orders()[0], transfer.SeatResponse{}, wire.Refuse(wire.CodeNoRoom, ""))
+	a.Finish(a.now, SeatResult{a.orders()[0], transfer.SeatResponse{}, wire.Refuse(wire.CodeNoRoom, "")})
 	a.saves()
 	a.want(a.a, "")
 	a.now = a.now.Add(transfer.MaxSeatPoll)
@@ -259,7 +259,7 @@ func TestClosedRoomsDoNotWaitForEachOtherForever(t *testing.T) {
 	for ; a.HasRedirects(); a.now = a.now.Add(time.Second) {
 		for _, o := range a.orders() {
 			_, _, err := b.ReserveSeats(b.now, "zone/a", o)
-			a.FinishSeatRequest(a.now, o, transfer.SeatResponse{}, err)
+			a.Finish(a.now, SeatResult{o, transfer.SeatResponse{}, err})
 		}
 		if a.now.Sub(start) > 2*transfer.RejectionTimeout {
 			t.Fatal("they still wait")
@@ -394,7 +394,7 @@ func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 	o := lobby.carryOut(openMatch(t, &script{}, nil))
 	body, base := lobby.saves(), lobby.Recorded()
 	lobby.Entries()
-	lobby.FinishSeatRequest(lobby.now, o, transfer.SeatResponse{Epoch: 8, Come: first}, nil)
+	lobby.Finish(lobby.now, SeatResult{o, transfer.SeatResponse{Epoch: 8, Come: first}, nil})
 	lobby.joins(lobby.a, 99)
 	lobby.input(lobby.a, 99, 1, 1, "")
 	_, entries := lobby.Entries()

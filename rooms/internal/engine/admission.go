@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 )
 
@@ -47,20 +48,13 @@ func newAdmitter(reg prometheus.Registerer, kinds map[string]*rooms.Kind, lookUp
 	return a
 }
 
-// admission is the result of an application.
-type admission struct {
-	app    *admit.Application
-	result []byte
-	err    error
-}
-
 // start runs an application in a goroutine. It calls report once, unless ctx is done by then.
-func (a *admitter) start(ctx context.Context, kind string, app *admit.Application, report func(*admission)) {
+func (a *admitter) start(ctx context.Context, kind string, app *admit.Application, report func(actor.AdmitResult)) {
 	select {
 	case a.running[kind] <- struct{}{}:
 	default:
 		a.calls.WithLabelValues(kind, "busy").Inc()
-		report(&admission{app: app, err: admit.ErrBusy})
+		report(actor.AdmitResult{Application: app, Err: admit.ErrBusy})
 		return
 	}
 	began := time.Now()
@@ -73,7 +67,7 @@ func (a *admitter) start(ctx context.Context, kind string, app *admit.Applicatio
 			}
 			a.calls.WithLabelValues(kind, admitResult(err)).Inc()
 			a.took.WithLabelValues(kind).Observe(time.Since(began).Seconds())
-			report(&admission{app, result, err})
+			report(actor.AdmitResult{Application: app, Data: result, Err: err})
 		})
 	}
 	late := time.AfterFunc(admit.Timeout+admitOvertime, func() { finish(nil, admit.ErrTimeout) })
@@ -100,29 +94,16 @@ func admitResult(err error) string {
 	return "failed"
 }
 
-// startAdmissions calls Kind.Admit for the new applicants. The results arrive as events.
-func (r *room) startAdmissions(now time.Time) {
-	for _, app := range r.actor.Applications(now) {
-		ctx, cancel := context.WithCancel(r.ctx)
-		app.Cancel = cancel
-		r.host.gateways.admitter.start(ctx, r.kind.Name, app, func(a *admission) {
-			if _, wake := r.box.put(event{kind: evAdmitted, eventData: &eventData{admission: a}}, nil); wake {
-				r.box.wake()
-			}
-		})
-	}
-}
-
 // finishAdmission continues the join that has waited for Kind.Admit.
-func (r *room) finishAdmission(now time.Time, a *admission) {
-	out, attach := a.app.Join()
+func (r *room) finishAdmission(now time.Time, a actor.AdmitResult) {
+	out, attach := a.Application.Join()
 	p, _ := out.(*port)
 	if p == nil {
-		r.actor.FinishApplication(now, a.app, a.result, a.err)
+		r.actor.Finish(now, a)
 		return
 	}
-	if a.err == nil && p.refusesAttach() {
-		a.err = admit.ErrBusy
+	if a.Err == nil && p.refusesAttach() {
+		a.Err = admit.ErrBusy
 	}
-	r.attachWith(p, attach, func() { r.actor.FinishApplication(now, a.app, a.result, a.err) })
+	r.attachWith(p, attach, func() { r.actor.Finish(now, a) })
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -71,10 +72,9 @@ func (r *room) step(ctx context.Context) error {
 	if err := r.advance(ctx, now); err != nil { // events, then time
 		return err
 	}
-	r.startAdmissions(now)
 	r.remind(now)
-	r.writeJournal()   // before the output that depends on it
-	r.sendPackets(now) // before the checkpoint, which it may request
+	r.writeJournal() // before the output that depends on it
+	r.dispatch(now)  // before the checkpoint, which it may request
 	r.repeatIfDue(now)
 	if err := r.checkpointOrEnd(now); err != nil {
 		return err
@@ -86,9 +86,6 @@ func (r *room) step(ctx context.Context) error {
 	if err := r.emit(ctx); err != nil { // all output of this step
 		return err
 	}
-	r.runTasks(now)
-	r.startTransfers(now)
-	r.findTargets(now)
 	if err := r.measure(now); err != nil {
 		return err
 	}
@@ -190,7 +187,7 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 		}
 		r.attachWith(ev.port, ev.attach, func() { r.actor.Attach(now, ev.port, *ev.attach) })
 	case evAdmitted:
-		r.finishAdmission(now, ev.admission)
+		r.finishAdmission(now, ev.result.(actor.AdmitResult))
 	case evInput, evRequest:
 		if ev.timed {
 			var view wire.Version
@@ -248,10 +245,8 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 	case evHandOver:
 		r.calls.cost.blocked = true
 		return r.handOver(now, ev.handover)
-	case evTransferred:
-		r.actor.FinishSeatRequest(now, ev.led.order, ev.led.answer, ev.err)
-	case evTargetFound:
-		r.actor.FinishTargetRequest(now, ev.target.request, ev.target.room, ev.err)
+	case evTransferred, evTargetFound:
+		r.actor.Finish(now, ev.result)
 	case evPacket:
 		r.handlePacket(now, ev.packet)
 	}

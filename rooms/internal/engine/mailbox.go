@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -30,11 +31,8 @@ type eventData struct {
 	command  *roomCommand
 	handover *handoverRun
 	reserve  *reserveRequest
-	led      *transferResult
-	target   *targetResult
+	result   actor.Result // of outside work
 	packet   *mail.Packet
-
-	admission *admission
 }
 
 type eventKind uint8

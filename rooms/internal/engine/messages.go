@@ -74,18 +74,10 @@ type messageState struct {
 // that time, they find the room's name free afterwards.
 const closeGrace = time.Second
 
-// sendPackets sends the room's packets. Without a lease they are dropped, because the room may also run elsewhere.
-func (r *room) sendPackets(now time.Time) {
-	if !r.actor.UsesMessages() {
-		return
-	}
+// noteMessages accounts for the messages of a batch of events.
+func (r *room) noteMessages() {
 	if r.messages == nil {
 		r.messages = new(messageState)
-	}
-	for _, p := range r.actor.Packets(now) {
-		if r.host.lease.Granted() {
-			r.host.courier.Send(p)
-		}
 	}
 	if r.actor.UsedByMessages() {
 		r.usage = used
@@ -93,7 +85,6 @@ func (r *room) sendPackets(now time.Time) {
 		r.usage = refused
 	}
 	r.reserved.releaseTransferred(r.actor)
-	r.remind(now) // the last lane may have been released
 }
 
 // handlePacket passes a packet to the room, unless its tombstone is in flight. The next room of its name may then exist
@@ -102,7 +93,7 @@ func (r *room) handlePacket(now time.Time, p *mail.Packet) {
 	if r.close.asked {
 		r.returnPacket(p)
 	} else {
-		r.actor.HandlePacket(now, p)
+		r.actor.Finish(now, actor.Received{Packet: p})
 	}
 }
 

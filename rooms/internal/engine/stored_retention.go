@@ -81,11 +81,9 @@ func (retentionHost) Inspect(l snapshot.LoadResult) (look actor.CheckpointSummar
 	if l.Err != nil {
 		return look, saved, l.Err
 	}
-	defer func() {
-		look.Unfinished = look.Unfinished || actor.JournalHasMessages(l.Journal.Entries) || actor.JournalHasAlarms(l.Journal.Entries)
-	}()
 	if l.Data == nil {
-		return look, saved, nil
+		look, err = actor.InspectCheckpoint(nil, l.Journal.Entries...)
+		return look, saved, err
 	}
 	_, state, err := snapshot.Decode(l.Data, l.Claim.Room.Kind(), 0)
 	if err != nil {
@@ -93,7 +91,7 @@ func (retentionHost) Inspect(l snapshot.LoadResult) (look actor.CheckpointSummar
 	}
 	saved, body, err := openState(state)
 	if err == nil {
-		look, err = actor.InspectCheckpoint(body)
+		look, err = actor.InspectCheckpoint(body, l.Journal.Entries...)
 	}
 	return look, saved, err
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 )
 
@@ -46,24 +47,13 @@ func (t *taskOutcomes) take() []task.Outcome {
 	return list
 }
 
-// runTasks starts the tasks that are due.
-func (r *room) runTasks(now time.Time) {
-	for _, a := range r.actor.Attempts(now) {
-		if r.tasks.ctx == nil {
-			r.tasks.ctx, r.tasks.cancel = context.WithCancel(r.host.table.ctx)
-			r.tasks.outcomes = &taskOutcomes{wake: r.box.wake}
-		}
-		r.host.reminders.runner.run(r.tasks.ctx, r.kind.Name, a, r.tasks.outcomes.add)
-	}
-}
-
 // takeOutcomes delivers task results to the actor.
 func (r *room) takeOutcomes(now time.Time) error {
 	if r.tasks == nil || r.tasks.outcomes == nil {
 		return nil
 	}
 	for _, o := range r.tasks.outcomes.take() {
-		r.actor.FinishAttempt(now, o)
+		r.actor.Finish(now, actor.TaskResult(o))
 		if err := r.failed(); err != nil {
 			return err
 		}

@@ -220,7 +220,9 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 			if err := r.RunTask("report", nil); err != nil {
 				t.Fatal(err)
 			}
-			for _, a := range r.Attempts(time.Now()) {
+			var due attempts
+			r.Dispatch(time.Now(), &due)
+			for _, a := range due.list {
 				runner.run(t.Context(), "tally", a, func(o task.Outcome) {
 					mu.Lock()
 					defer mu.Unlock()
@@ -237,3 +239,11 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// attempts collects the tasks that a room asks for.
+type attempts struct {
+	actor.Outside
+	list []task.Attempt
+}
+
+func (a *attempts) RunTask(t task.Attempt) { a.list = append(a.list, t) }

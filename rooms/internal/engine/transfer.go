@@ -38,29 +38,6 @@ type seatCall struct {
 	answer transfer.SeatResponse
 }
 
-// transferResult is the result of a transfer. Its event has the error.
-type transferResult struct {
-	order  transfer.SeatRequest
-	answer transfer.SeatResponse
-}
-
-// startTransfers requests seats in the destination rooms. The results arrive as events.
-func (r *room) startTransfers(now time.Time) {
-	if !r.actor.HasRedirects() {
-		return
-	}
-	r.actor.SeatRequests(now, func(o transfer.SeatRequest) {
-		ctx := r.ctx
-		r.host.table.running.Go(func() {
-			a, err := r.host.sendTransfer(ctx, r.id, o)
-			r.post(event{kind: evTransferred, eventData: &eventData{led: &transferResult{o, a}, err: err}})
-		})
-	})
-	if !r.actor.HasRedirects() { // the room may now end or unload, and one without checkpoints has no other reason to wake
-		r.box.wake()
-	}
-}
-
 // sendTransfer requests seats in a room. It creates the room if necessary, unless that has responded before.
 func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.SeatRequest) (a transfer.SeatResponse, err error) {
 	if h.cfg.Locate == nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
@@ -16,23 +15,6 @@ import (
 // This file finds or creates the target of a rooms.Transfer; see package transfer. The members follow in a message.
 
 const callAcceptsOffers uint8 = 0x39 // nothing -> nothing; older hosts do not know it
-
-// targetResult is the result of a target request. Its event has the error.
-type targetResult struct {
-	request transfer.TargetRequest
-	room    wire.RoomID
-}
-
-// findTargets starts the room's target requests. The results arrive as events.
-func (r *room) findTargets(now time.Time) {
-	r.actor.TargetRequests(now, func(q transfer.TargetRequest) {
-		ctx := r.ctx
-		r.host.table.running.Go(func() {
-			room, err := findTarget(ctx, &r.host.cfg, q)
-			r.post(event{kind: evTargetFound, eventData: &eventData{target: &targetResult{q, room}, err: err}})
-		})
-	})
-}
 
 // findTarget returns a running room for q, on a host that accepts offers.
 func findTarget(ctx context.Context, cfg *Config, q transfer.TargetRequest) (wire.RoomID, error) {

@@ -273,7 +273,7 @@ func TestTransfersNeedTheExtendedFormat(t *testing.T) {
 	forFerryClusters(t, func(t *testing.T, c *ferryCluster) {
 		if c.kind.Durability.Journaled() {
 			c.unreachable.Store(true)
-			if c.tell("tally/a", "b"); !actor.JournalHasMessages(c.load("tally/a").Journal.Entries) {
+			if c.tell("tally/a", "b"); !slices.ContainsFunc(c.load("tally/a").Journal.Entries, func(e []byte) bool { return actor.EntryKind(e[0]) == actor.EntryMessage }) {
 				t.Error("older builds can replay the journal")
 			}
 			return

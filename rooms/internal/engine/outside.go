@@ -1,0 +1,73 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
+)
+
+// dispatch starts the work that the room has asked for.
+func (r *room) dispatch(now time.Time) {
+	redirects := r.actor.HasRedirects()
+	r.actor.Dispatch(now, (*outside)(r))
+	if r.actor.UsesMessages() {
+		r.noteMessages()
+	}
+	if r.messages != nil || redirects { // the last lane or redirect may have been released
+		r.remind(now)
+	}
+}
+
+// outside implements actor.Outside. Its work runs on other goroutines, and the results arrive through the mailbox.
+type outside room
+
+// RunTask passes its result through a queue of its own, which a closed room's tasks take with them.
+func (o *outside) RunTask(a task.Attempt) {
+	if o.tasks.ctx == nil {
+		o.tasks.ctx, o.tasks.cancel = context.WithCancel(o.host.table.ctx)
+		o.tasks.outcomes = &taskOutcomes{wake: o.box.wake}
+	}
+	o.host.reminders.runner.run(o.tasks.ctx, o.kind.Name, a, o.tasks.outcomes.add)
+}
+
+func (o *outside) Admit(app *admit.Application) {
+	ctx, cancel := context.WithCancel(o.ctx)
+	app.Cancel = cancel
+	o.host.gateways.admitter.start(ctx, o.kind.Name, app, func(a actor.AdmitResult) {
+		if _, wake := o.box.put(event{kind: evAdmitted, eventData: &eventData{result: a}}, nil); wake {
+			o.box.wake()
+		}
+	})
+}
+
+func (o *outside) RequestSeats(q transfer.SeatRequest) {
+	o.start(evTransferred, func(ctx context.Context) actor.Result {
+		a, err := o.host.sendTransfer(ctx, o.id, q)
+		return actor.SeatResult{Request: q, Response: a, Err: err}
+	})
+}
+
+func (o *outside) FindTarget(q transfer.TargetRequest) {
+	o.start(evTargetFound, func(ctx context.Context) actor.Result {
+		room, err := findTarget(ctx, &o.host.cfg, q)
+		return actor.TargetResult{Request: q, Room: room, Err: err}
+	})
+}
+
+// Send drops the packet without a lease, because the room may also run elsewhere.
+func (o *outside) Send(p *mail.Packet) {
+	if o.host.lease.Granted() {
+		o.host.courier.Send(p)
+	}
+}
+
+// start runs work in a goroutine, and posts its result.
+func (o *outside) start(kind eventKind, work func(context.Context) actor.Result) {
+	ctx := o.ctx
+	o.host.table.running.Go(func() { (*room)(o).post(event{kind: kind, eventData: &eventData{result: work(ctx)}}) })
+}
