@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// Seat is a seat that this room holds for a member. It is part of the
+// Seat is a reservation for a member. It is part of the
 // checkpoint format.
 type Seat struct {
 	_      struct{} `cbor:",toarray"`

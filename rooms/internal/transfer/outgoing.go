@@ -92,7 +92,7 @@ func (d *Outgoing) SendsOn(x Member) bool {
 	return t != nil && t.Member(x.ID).Gen > x.Gen
 }
 
-// Of returns the redirect that has the member as a member, or nil.
+// Of returns a member's redirect, or nil.
 func (d *Outgoing) Of(id wire.MemberID) *Redirect {
 	for _, t := range d.list {
 		if t.Member(id) != nil {

@@ -23,8 +23,8 @@ type Member struct {
 	Data []byte          // for Join
 }
 
-// Redirect sends the clients of departed members to their next room. The exported fields are part
-// Of the checkpoint format.
+// Redirect sends the clients of departed members to their next room. The
+// exported fields are part of the checkpoint format.
 type Redirect struct {
 	Room        wire.RoomID       `cbor:"1,keyasint"`
 	Labels      map[string]string `cbor:"2,keyasint,omitempty"`
