@@ -180,6 +180,7 @@ func (r *rollout) inPlace(ctx context.Context, h *node, with reloadRequest, onCa
 	err = r.server.app.program.Rollout(ctx, cli.Rollout{
 		Client: client, Nodes: []string{h.Name}, Within: hostTimeout,
 		Force: with.Force, WatchFor: with.WatchFor, Tolerate: with.Tolerate, Canary: with.Canary, OnCanary: onCanary,
+		RollsBack: with.Undo,
 	}, out)
 	return cmp.Or(errors.Unwrap(err), err)
 }

@@ -24,7 +24,8 @@ type Origin struct {
 	Epoch       wire.Epoch       `json:"epoch"`
 	At          time.Time        `json:"at"` // when it was archived
 	Why         string           `json:"why,omitempty"`
-	Note        []byte           `json:"note,omitempty"` // the room's own note, if it fits
+	Note        []byte           `json:"note,omitempty"`   // the room's own note, if it fits
+	Expires     time.Time        `json:"expires,omitzero"` // set only for an original; see KeepOriginal
 }
 
 const (

@@ -124,6 +124,13 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} found a corrupt {{ $labels.what }} in the store and reverted to the state before it"
+      - alert: LimpetDataLost
+        expr: >-
+          increase(limpet_room_originals_total[1h]) > 0
+          or (limpet_room_originals_total unless limpet_room_originals_total offset 10m) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "rooms of kind {{ $labels.kind }} on {{ $labels.instance }} lost stored data; their originals are archived for 7 days"
       - alert: LimpetJournalFrozen
         expr: limpet_journal_frozen_rooms > 0
         for: 10s

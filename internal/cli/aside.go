@@ -64,9 +64,14 @@ func (o *opsFlags) listAsides(ctx context.Context, out io.Writer) error {
 	}
 	return o.say(out, all, func() error {
 		w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
-		fmt.Fprintln(w, "ARCHIVE\tROOM\tSINCE\tBYTES\tREASON")
+		fmt.Fprintln(w, "ARCHIVE\tROOM\tSINCE\tUNTIL\tBYTES\tREASON")
 		for _, k := range all.Rooms.V {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\n", k.As, k.Room, k.At.Local().Format("2006-01-02 15:04"), k.Bytes,
+			const minute = "2006-01-02 15:04"
+			until := "-"
+			if !k.Expires.IsZero() {
+				until = k.Expires.Local().Format(minute)
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n", k.As, k.Room, k.At.Local().Format(minute), until, k.Bytes,
 				printable(k.Why))
 		}
 		return w.Flush()

@@ -33,6 +33,7 @@ type Rollout struct {
 	Client           admin.Client
 	Nodes            []string // names; empty means all
 	DryRun, Force    bool
+	RollsBack        bool // the build is an earlier one, which may have no place for data that later ones have added
 	Confirm          bool // ignored with DryRun
 	Within, WatchFor time.Duration
 	Tolerate         int
@@ -44,7 +45,7 @@ type Rollout struct {
 // environment. If the rollout halts at a node, errors.Unwrap returns the cause, without the advice on rolling back.
 func (p *Program) Rollout(ctx context.Context, r Rollout, out io.Writer) error {
 	o := rolloutFlags{watchFor: cmp.Or(r.WatchFor, rolloutWatch), canary: r.Canary, onCanary: r.OnCanary,
-		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun}
+		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun, rollsBack: r.RollsBack}
 	o.Client, o.program, o.dryRun, o.force, o.within = r.Client, p, r.DryRun, r.Force, cmp.Or(r.Within, rolloutWithin)
 	if err := o.roll(ctx, r.Nodes, out); err != nil {
 		return rolloutError{p.reword(err.Error()), errors.Unwrap(err)}
@@ -71,6 +72,7 @@ type rolloutFlags struct {
 	tolerated int
 	confirm   bool
 	undo      bool
+	rollsBack bool // see Rollout
 
 	// Set by roll.
 	id      string                      // of this rollout

@@ -235,7 +235,7 @@ func (c *canaries) checkFailures(w watched, s api.RestartState) error {
 	}
 	// Rare events vary by the square root of their number.
 	usual := max(own, failures/max(1, seconds)) * time.Since(w.since).Seconds()
-	return failing(s, c.tolerated+int(2*usual+3*math.Sqrt(usual)))
+	return cmp.Or(failing(s, c.tolerated+int(2*usual+3*math.Sqrt(usual))), c.losing(w.name, s))
 }
 
 // finish reports what the trials could not tell, and the problems that began with the new builds without halting the rollout.

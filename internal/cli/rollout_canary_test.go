@@ -32,6 +32,7 @@ func TestCanaryHaltsBadBuildsWithinAMinute(t *testing.T) {
 		"slow tick": {0, slowTick, "build v2 is worse than build v1: rooms of kind reef skip 75% of their ticks (before: 0%; other hosts: 0%)"},
 		"leak":      {0, func(_ time.Duration, s *second) { s.leaked = 2.6 }, "memory keeps growing by 2.6 MiB/s (other hosts: 0.0 MiB/s)"},
 		"panic":     {time.Minute, func(_ time.Duration, s *second) { s.panics = 1 }, "build v2 is failing"},
+		"loss":      {time.Minute, func(_ time.Duration, s *second) { s.lost = 1 }, "build v2 has no place for stored data"},
 		"crash":     {time.Minute, func(_ time.Duration, s *second) { s.crash = true }, "host-1 has crashed"},
 		"lag":       {time.Minute, func(_ time.Duration, s *second) { s.lag = 80 * time.Millisecond }, "rooms of kind reef lag by "},
 		"takes all cores": {0, func(_ time.Duration, s *second) { s.skipped, s.cpu, s.waited, s.stalled = 0.4, 1.5, 1, 0.6 },
@@ -238,4 +239,14 @@ func TestCanaryOfAnUnfinishedRollout(t *testing.T) {
 			c.rollout("--undo", 0, "v1 v1 v1 g1")
 		})
 	}
+}
+
+func TestLostDataHaltsUnlessForced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newModelCluster(t)
+		c.withBuild(func(_ time.Duration, s *second) { s.lost = 1 })
+		c.rollout("--canary 0", 1, "v2 v1 v1 g1", "no place for stored data")
+		c.rollout("--canary 0", 1, "v2 v1 v1 g1", "no place for stored data")
+		c.rollout("--canary 0 --force", 0, "v2 v2 v2 g1")
+	})
 }

@@ -21,7 +21,7 @@ type second struct {
 	lag                  time.Duration
 	cpu, waited, stalled float64
 	leaked               float64 // MiB
-	panics               int64
+	panics, lost         int64
 	crash                bool
 }
 
@@ -124,6 +124,7 @@ func (c *modelCluster) advance(n *modelNode) {
 		v.CPUSeconds, v.WaitedSeconds, v.StalledSeconds = v.CPUSeconds+s.cpu, v.WaitedSeconds+s.waited, v.StalledSeconds+s.stalled
 		v.MemoryBytes += int64(s.leaked * (1 << 20))
 		n.failures.Panics += s.panics
+		n.failures.Lost += s.lost
 	}
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -47,7 +48,7 @@ func (o *rolloutFlags) watch(ctx context.Context, name string, s api.RestartStat
 	lost, why := losses(s)
 	late, end := time.Now().Add(o.within), time.Now().Add(d)
 	for {
-		err := failing(s, o.tolerated)
+		err := cmp.Or(failing(s, o.tolerated), o.losing(name, s))
 		if err != nil {
 			return s, err
 		}
@@ -79,4 +80,15 @@ func failing(s api.RestartState, tolerated int) error {
 	}
 	return fmt.Errorf("build %s is failing: %d rooms did not load or start, %d failed in room code, %d callbacks "+
 		"hung, %d rooms could not be saved", s.Build, f.Loads, f.Panics, f.Stuck, f.Refused)
+}
+
+// losing returns an error if a host's new build has no place for the stored data of more than the tolerated number of
+// rooms. It does not if the host's last good build had such rooms too, which would block every fix.
+func (o *rolloutFlags) losing(name string, s api.RestartState) error {
+	plan := o.plans[name]
+	if s.Failures.Lost <= int64(o.tolerated) || o.force || o.rollsBack || plan.Failures.Lost > 0 && haltOf(plan) == nil {
+		return nil
+	}
+	return fmt.Errorf("build %s has no place for stored data of %d rooms: limpet ps names it, and limpet set-aside lists "+
+		"their originals", s.Build, s.Failures.Lost)
 }

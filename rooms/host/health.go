@@ -28,6 +28,9 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
 		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))
 	}
+	if rooms, latest := h.Originals.Recent(); rooms > 0 {
+		l.Counted(health.DataLost, rooms, 0, latest)
+	}
 	if rooms, most := h.Seats(); rooms >= most {
 		l.Found(health.HostsFull, fmt.Sprintf("%d of at most %d rooms", rooms, most))
 	}

@@ -126,14 +126,17 @@ type Failures struct {
 	Panics  int64 `json:"panics"`  // panics in room code, and crashes of isolated kinds' processes
 	Stuck   int64 `json:"stuck"`   // calls of room code that took more than a second
 	Refused int64 `json:"refused"` // rooms whose checkpoint was too large or could not be encoded
+	// Lost counts the rooms with stored data that the build has no place for. That is normal after a rollback.
+	Lost int64 `json:"lost,omitempty"`
 }
 
-// Total returns the sum of the counts.
+// Total returns the sum of the counts, except Lost.
 func (f Failures) Total() int64 { return f.Loads + f.Panics + f.Stuck + f.Refused }
 
 // Add adds the counts of g to f.
 func (f *Failures) Add(g Failures) {
 	f.Loads, f.Panics, f.Stuck, f.Refused = f.Loads+g.Loads, f.Panics+g.Panics, f.Stuck+g.Stuck, f.Refused+g.Refused
+	f.Lost += g.Lost
 }
 
 // Adoption describes how a host adopted its predecessor's rooms in a handover.

@@ -265,6 +265,15 @@ var (
 		byBuild: true,
 		Do: "The host's log names the rooms and the cause, usually their size. As a stopgap, raise --checkpoint-bytes " +
 			"on all hosts."})
+	DataLost = condition(byHosts, api.Warning, "data_lost", Condition{
+		Title: "Rooms have lost stored data: their originals are archived for 7 days", Runbook: "LimpetDataLost",
+		Status: "loses data", Counts: "rooms", byBuild: true,
+		Do: "Unless the loss is intended, roll back or fix the build. limpet set-aside lists the originals, and limpet " +
+			"put-back restores one."})
+	OriginalsKept = condition(byHosts, api.Hint, "originals_kept", Condition{
+		Title: "The store has originals of rooms that lost data in the last 7 days", Runbook: "LimpetDataLost",
+		Counts: "archives", causes: []*Condition{DataLost},
+		Do: "limpet set-aside lists them. Restore one with limpet put-back before it expires, or delete it with limpet close."})
 	TasksFail = condition(byHosts, api.Warning, "tasks_fail", Condition{
 		Title: "Tasks are failing: a service that rooms call is down", Runbook: "LimpetTasksDoNotWork", Counts: "tries",
 		byBuild: true,

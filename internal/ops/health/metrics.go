@@ -28,7 +28,7 @@ var watchedMetrics = []string{
 	"limpet_host_store_recoveries_total", "limpet_journal_append_seconds", "limpet_journal_frozen_rooms",
 	"limpet_keys_current", "limpet_messages_stalled_seconds", "limpet_pressure_level", "limpet_pressure_used_ratio",
 	"limpet_room_calls_hanging", "limpet_room_endings_total", "limpet_room_lateness_seconds", "limpet_rooms",
-	"limpet_rooms_broken", "limpet_store_round_trip_seconds", "limpet_store_set_aside_total", "limpet_task_runs_total",
+	"limpet_rooms_broken", "limpet_store_originals", "limpet_store_round_trip_seconds", "limpet_store_set_aside_total", "limpet_task_runs_total",
 }
 
 // check adds the problems that the node's metrics indicate.
@@ -85,6 +85,7 @@ func (m *meter) checkRooms(l *Findings) {
 	l.Counted(StoreLostData, max(0, m.increase("limpet_host_store_losses_total")-recoveries), 0, "")
 	l.Counted(StoreRolledBack, recoveries, 0, "")
 	l.Counted(CheckpointsDamaged, m.increase("limpet_store_set_aside_total"), 0, "")
+	l.Counted(OriginalsKept, m.sum("limpet_store_originals"), 0, "")
 	l.Counted(CheckpointsRefused, m.increase("limpet_checkpoint_refused_total"), 0, "")
 	m.each("limpet_checkpoint_unsaved_seconds", func(kind string, age float64) {
 		if age > unsavedThreshold {

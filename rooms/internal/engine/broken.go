@@ -149,6 +149,9 @@ func (s *Supervisor) markBroken(c snapshot.Claim, text string, cause error, wait
 
 // notLoaded returns the error for the callers of a room that failed to load or start.
 func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error {
+	if cause == error(errNotKept) { // the store's fault, not the room's
+		return cause
+	}
 	if refused := (*wire.Error)(nil); errors.As(cause, &refused) && g.isMade() {
 		_ = s.closeUnstarted(g.Claim)
 		return refused

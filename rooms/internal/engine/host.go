@@ -38,6 +38,7 @@ type Host struct {
 	Supervisor *Supervisor
 	Health     *StoreHealth
 	Versions   *Versions
+	Originals  *Originals
 
 	cfg     Config // the parts point to it
 	log     zerolog.Logger
@@ -89,6 +90,7 @@ func New(cfg Config) (*Host, error) {
 	h.initStore()
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
 	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: &h.Health.stalls}
+	h.Originals = newOriginals(&h.cfg, h.clock, h.table, kinds, h.Supervisor)
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initCommands()

@@ -96,6 +96,7 @@ type prepared struct {
 	actor *actor.Room
 	calls *callWatch
 	bytes int // of its checkpoint
+	original
 }
 
 // prepare decodes a room's state, without running the room's code.
@@ -112,7 +113,9 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base,
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
+		Lost: &p.lost,
 	}, now)
+	p.noteMoved(k, c, from, h.clock.At(now))
 	return p, err
 }
 
@@ -138,6 +141,9 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 			h.Supervisor.quarantine.blame(g.Claim.Room, call)
 			err = callFailedError{err}
 		}
+		return nil, err
+	}
+	if err := h.Originals.keep(k, g, p, from); err != nil {
 		return nil, err
 	}
 	r = &room{

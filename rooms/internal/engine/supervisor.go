@@ -28,7 +28,7 @@ type Supervisor struct {
 	breakdowns *breakdowns
 	stuck      stuckRooms
 	lag        lagWatch
-	failures   struct{ loads, panics, stuck, refused atomic.Int64 }
+	failures   struct{ loads, panics, stuck, refused, lost atomic.Int64 }
 }
 
 func newSupervisor(cfg *Config, clock *clock.Clock, table *roomTable, claims *claimer) *Supervisor {
@@ -41,7 +41,8 @@ func newSupervisor(cfg *Config, clock *clock.Clock, table *roomTable, claims *cl
 // Failures counts the failures of room code and room state since the process started.
 func (s *Supervisor) Failures() api.Failures {
 	f := &s.failures
-	return api.Failures{Loads: f.loads.Load(), Panics: f.panics.Load(), Stuck: f.stuck.Load(), Refused: f.refused.Load()}
+	return api.Failures{Loads: f.loads.Load(), Panics: f.panics.Load(), Stuck: f.stuck.Load(), Refused: f.refused.Load(),
+		Lost: s.failures.lost.Load()}
 }
 
 // loadFailed counts a room that failed to load or start.

@@ -201,6 +201,9 @@ func (s *Service) explain(d *api.SavedDetail, unfinished bool) string {
 	switch {
 	case d.Live:
 		return "running on " + d.Host
+	case snapshot.IsOriginal(wire.RoomID(d.Room)):
+		return "the original of a room that has lost data: limpet put-back restores it, until " +
+			d.Used.Add(OriginalsFor).Format(time.RFC3339)
 	case d.Aside:
 		return "archived by an operator: limpet put-back restores it, limpet close deletes it"
 	case unfinished:

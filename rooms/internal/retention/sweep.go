@@ -87,6 +87,7 @@ type Config struct {
 type Service struct {
 	cfg          Config
 	rooms, bytes *prometheus.GaugeVec
+	originals    *prometheus.GaugeVec
 	removed      *prometheus.CounterVec
 }
 
@@ -99,6 +100,8 @@ func New(cfg Config) *Service {
 			Help: "Stored rooms, live or not, by kind. One host counts each kind every 10 minutes."}, kind),
 		bytes: f.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_store_rooms_bytes",
 			Help: "Size of stored rooms' latest checkpoints, by kind. Excludes the previous checkpoints that the store keeps."}, kind),
+		originals: f.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_store_originals",
+			Help: "Archived originals of rooms that have lost data, by kind. One host counts each kind every 10 minutes."}, kind),
 		removed: metric.Counters(prometheus.CounterOpts{Name: "limpet_store_rooms_removed_total",
 			Help: "Unused saved rooms deleted by this host, by kind."},
 			metric.By("kind", slices.AppendSeq([]string{otherKinds}, maps.Keys(cfg.Kinds))...)),
@@ -186,10 +189,10 @@ func (s *Service) sweep(ctx context.Context) error {
 		needed = mine(kind) || needed
 	}
 	if !needed || !s.cfg.Host.StoreUsable() {
-		s.publish(nil)
+		s.publish(nil, nil)
 		return nil
 	}
-	usage := usageByKind{}
+	usage, originals := usageByKind{}, usageByKind{}
 	rem := s.newRemoval(func(id wire.RoomID) (time.Duration, bool) {
 		keep, expires := s.period(id.Kind())
 		return keep, expires && s.cfg.Kinds[id.Kind()] != nil && mine(id.Kind())
@@ -203,6 +206,9 @@ func (s *Service) sweep(ctx context.Context) error {
 		}
 		start := time.Now()
 		page, next, err := s.sweepPage(ctx, cursor, rem)
+		if err == nil {
+			err = rem.expireOriginals(ctx, page, mine, originals)
+		}
 		if err != nil {
 			return err
 		}
@@ -218,7 +224,7 @@ func (s *Service) sweep(ctx context.Context) error {
 			return nil
 		}
 	}
-	s.publish(usage)
+	s.publish(usage, originals)
 	if rem.rooms > 0 {
 		s.cfg.Log.Info().Int64("rooms", rem.rooms).Int64("bytes", rem.bytes).Msg("expired rooms deleted from the store")
 	}
@@ -235,7 +241,11 @@ func (s *Service) sweepPage(ctx context.Context, cursor string, rem *removal) (p
 	return page, next, rem.page(ctx, page)
 }
 
-func (s *Service) publish(usage usageByKind) {
+func (s *Service) publish(usage, originals usageByKind) {
+	s.originals.Reset()
+	for kind, u := range originals {
+		s.originals.WithLabelValues(kind).Set(float64(u.Rooms))
+	}
 	s.rooms.Reset()
 	s.bytes.Reset()
 	for kind, u := range usage {

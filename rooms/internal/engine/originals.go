@@ -1,0 +1,145 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/limpet-games/limpet/internal/cluster/clock"
+	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/retention"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const (
+	keepTimeout = 2 * time.Second // for archiving one original; well within startTimeout
+	// lossReported is how long a host reports a problem after it has archived an original.
+	lossReported = time.Hour
+)
+
+// Originals archives a room's data before an instance starts that would overwrite a part of it for good: the build has no
+// place for that part, or has replayed the journal differently. Its methods are safe for concurrent use.
+type Originals struct {
+	cfg        *Config
+	clock      *clock.Clock
+	table      *roomTable
+	supervisor *Supervisor
+	kept       *prometheus.CounterVec
+
+	mu     sync.Mutex
+	rooms  int       // since the report began; guarded by mu
+	latest string    // guarded by mu
+	at     time.Time // of latest; guarded by mu
+}
+
+func newOriginals(cfg *Config, c *clock.Clock, table *roomTable, kinds map[string]*rooms.Kind, s *Supervisor) *Originals {
+	o := &Originals{cfg: cfg, clock: c, table: table, supervisor: s,
+		kept: metric.Counters(prometheus.CounterOpts{Name: "limpet_room_originals_total",
+			Help: "Rooms whose data this host archived before overwriting it, because the build has no place for a part " +
+				"of it or replayed its journal differently."}, metric.By("kind", slices.Collect(maps.Keys(kinds))...))}
+	factory{cfg.Metrics}.add(o.kept)
+	return o
+}
+
+// Recent returns the number of originals that the host has archived, and describes the latest. The count is 0 if the
+// host has archived none for an hour.
+func (o *Originals) Recent() (rooms int, latest string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if time.Since(o.at) >= lossReported {
+		return 0, ""
+	}
+	return o.rooms, o.latest
+}
+
+// original is what a prepared room would overwrite.
+type original struct {
+	lost actor.Losses
+	// moved is the checkpoint of a room with losses that came from another process's memory, where it may have been
+	// ahead of the store.
+	moved []byte
+}
+
+// noteMoved saves the state of a room that does not come from the store, if it may have to be archived.
+func (o *original) noteMoved(k rooms.Kind, c snapshot.Claim, from startState, now time.Time) {
+	if len(o.lost) > 0 && from.migrationState != nil && k.Durability != rooms.None() {
+		head := snapshot.Header{Kind: k.Name, StateVersion: from.version, Incarnation: c.Incarnation, Epoch: c.Epoch, Seq: 1}
+		o.moved, _ = snapshot.Encode(head, sealState(nil, now, from.body)) // if it is too large, keep takes the store's
+	}
+}
+
+// errNotKept is the error for the callers of a room that must not start before its original is archived.
+var errNotKept = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "failed to archive the room's original"}
+
+// keep archives a room's original if that is necessary, and returns errNotKept if it fails. Call it before the instance
+// writes anything.
+func (o *Originals) keep(k rooms.Kind, g grant, p prepared, from startState) error {
+	why, build := "", o.supervisor.quarantine.build
+	if at := p.actor.Diverged(); len(p.lost) > 0 {
+		why = fmt.Sprintf("build %s has no place for %s", build, p.lost)
+		o.supervisor.failures.lost.Add(1)
+	} else if at != "" {
+		why = fmt.Sprintf("build %s replays the journal differently, %s", build, at)
+	} else {
+		return nil
+	}
+	log := o.cfg.Log.With().Str("room", string(g.Claim.Room)).Str("why", why).Logger()
+	if k.Durability == rooms.None() && g.Data == nil {
+		log.Warn().Msg("room loses data, and has no durability")
+		return nil
+	}
+	now := o.clock.At(time.Now()).Truncate(time.Second)
+	origin := snapshot.Origin{Room: g.Claim.Room, Incarnation: g.Claim.Incarnation, Epoch: g.Claim.Epoch, At: now, Why: why,
+		Note: g.Note, Expires: now.Add(retention.OriginalsFor)}
+	data, j := g.Data, g.Journal
+	if p.moved != nil {
+		data, j = p.moved, from.journal
+	}
+	as, err := o.write(origin, data, j)
+	if err != nil {
+		log.Error().Err(err).Msg("failed to archive the original of a room that would lose data: not starting it")
+		return errNotKept
+	}
+	log.Warn().Str("original", string(as)).Time("until", origin.Expires).Msg("room loses data: its original is archived")
+	o.kept.WithLabelValues(k.Name).Inc()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if time.Since(o.at) >= lossReported {
+		o.rooms = 0
+	}
+	o.rooms, o.at = o.rooms+1, time.Now()
+	o.latest = fmt.Sprintf("%s: %s", g.Claim.Room, wire.Clip(why, maxCause))
+	return nil
+}
+
+// write archives the given data. If there is none, or too much, it archives what the store has.
+func (o *Originals) write(origin snapshot.Origin, data []byte, j snapshot.Journal) (as wire.RoomID, err error) {
+	ctx, cancel := context.WithTimeout(o.table.runCtx(), keepTimeout)
+	defer cancel()
+	err = context.Cause(ctx)
+	for range storePoll.Attempts(ctx) {
+		if data == nil && len(j.Entries) == 0 || errors.Is(err, snapshot.ErrTooBig) {
+			var l []snapshot.LoadResult
+			if l, err = o.cfg.Store.Load(ctx, []wire.RoomID{origin.Room}); err == nil {
+				data, j, err = l[0].Data, l[0].Journal, l[0].Err
+			}
+			if err != nil {
+				continue
+			}
+		}
+		if as, err = snapshot.KeepOriginal(ctx, o.cfg.Store, origin, data, j, lease.Released(o.cfg.Node), newNonce()); err == nil {
+			break
+		}
+	}
+	return as, err
+}

@@ -1,0 +1,50 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// OriginalsFor is how long the store keeps the original of a room that has lost data; see snapshot.KeepOriginal.
+const OriginalsFor = 7 * 24 * time.Hour
+
+// expireOriginals deletes the expired originals in a page of a listing, and counts the others in left, by kind. It
+// ignores the kinds for which mine returns false.
+func (r *removal) expireOriginals(ctx context.Context, page []snapshot.Entry, mine func(kind string) bool, left usageByKind) error {
+	var old []wire.RoomID
+	for _, e := range page {
+		switch id := e.Claim.Room; {
+		case e.Closed || !snapshot.IsOriginal(id) || !mine(id.Kind()):
+		case r.now.Sub(claimTime(e.Claim)) < OriginalsFor:
+			left.add(id.Kind(), 1, e.Bytes)
+		default:
+			old = append(old, id)
+		}
+	}
+	for ids := range slices.Chunk(old, maxLoaded) {
+		loaded, err := r.cfg.Unsealed.Load(ctx, ids)
+		if err != nil {
+			return fmt.Errorf("load originals: %w", err)
+		}
+		var closes []snapshot.CloseRequest
+		var sizes []int64
+		for _, l := range loaded {
+			// An operator's archive has no expiry, whatever its name. A copy that was interrupted may have no note.
+			o, noted := snapshot.ReadOrigin(l.Note)
+			expired := noted && !o.Expires.IsZero() && !o.Expires.After(r.now) || !noted && r.now.Sub(claimTime(l.Claim)) >= OriginalsFor
+			if expired && !l.Closed && (l.Err == nil || errors.Is(l.Err, snapshot.ErrMissing)) {
+				closes, sizes = append(closes, snapshot.CloseRequest{Claim: l.Claim}), append(sizes, int64(len(l.Data)))
+			}
+		}
+		if err := r.close(ctx, closes, sizes); err != nil {
+			return fmt.Errorf("delete originals: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+package sim
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// purse earns one coin for each command but "{}", and responds with its coins.
+type purse[S any] struct {
+	rooms.Base
+	state    S
+	coins    func(*S) *int
+	announce bool
+}
+
+func (p *purse[S]) State() any { return &p.state }
+
+func (p *purse[S]) Command(r rooms.Room, data []byte) ([]byte, error) {
+	if string(data) != "{}" {
+		if *p.coins(&p.state)++; p.announce {
+			r.All().Send(data)
+		}
+	}
+	return fmt.Append(nil, *p.coins(&p.state)), nil
+}
+
+// purses has two builds. The second has renamed the field of the kind "purse", and replays "journaled-purse" differently.
+type purses struct {
+	workload
+	second atomic.Bool // for the processes that start from now on
+}
+
+func (w *purses) kinds(*process) []rooms.Kind {
+	type gold struct{ Gold int }
+	type coins struct{ Coins int }
+	second := w.second.Load()
+	journaled := func() rooms.Handler {
+		return &purse[gold]{coins: func(s *gold) *int { return &s.Gold }, announce: second}
+	}
+	saved := journaled
+	if second {
+		saved = func() rooms.Handler { return &purse[coins]{coins: func(s *coins) *int { return &s.Coins }} }
+	}
+	return []rooms.Kind{
+		{Name: "purse", New: saved, EmptyAfter: 20 * time.Second},
+		{Name: "journaled-purse", New: journaled, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
+	}
+}
+
+// fill creates purses with two coins each.
+func (s *script) fill(purses ...string) {
+	for _, room := range purses {
+		s.createRoom(room)
+		s.command(room, "1")
+		s.command(room, "1")
+	}
+}
+
+// problem returns the cluster's problem or hint with a code, or the zero value.
+func (s *script) problem(code string) api.Problem {
+	var h api.Health
+	s.must(s.get(s.gateways[0], "/v1/health", &h))
+	for _, p := range append(h.Problems, h.Hints...) {
+		if p.Code == code {
+			return p
+		}
+	}
+	return api.Problem{}
+}
+
+// wantOriginals rolls back to the first build. It checks that exactly the given purses have an original, and that the
+// runbook's steps bring their two coins back.
+func (s *script) wantOriginals(w *purses, purses ...string) {
+	s.t.Helper()
+	w.second.Store(false)
+	time.Sleep(30 * time.Second) // the rooms are overwritten, and unload
+	for _, n := range s.hosts {
+		s.replace(n)
+	}
+	time.Sleep(70 * time.Second) // until the first sweep
+	if p := s.problem("originals_kept"); p.Count != len(purses) || s.problem("data_lost").Count > 0 {
+		s.t.Errorf("after the rollback, the hint is %s", mustJSON(p))
+	}
+	var list struct{ Rooms []snapshot.Kept }
+	s.must(json.Unmarshal([]byte(s.request(http.MethodGet, "/v1/aside", "")), &list))
+	var got []string
+	for _, k := range list.Rooms {
+		got = append(got, string(k.Room))
+		s.request(http.MethodPost, "/v1/set-aside", fmt.Sprintf(`{"room":%q}`, k.Room))
+		s.request(http.MethodPost, "/v1/put-back", fmt.Sprintf(`{"room":%q}`, k.As))
+		if coins := s.command(string(k.Room), "{}"); coins != "2" || k.Expires.Sub(k.At) != 7*24*time.Hour {
+			s.t.Errorf("%s came back with %s coins, want 2", mustJSON(k), coins)
+		}
+	}
+	if !slices.Equal(got, purses) {
+		s.t.Errorf("there are originals of %q, want %q", got, purses)
+	}
+}
+
+// Nothing rehearses this deploy. Rooms reach the new build by a migration, from the store, and by a replay.
+func TestScriptedLossyDeployKeepsOriginals(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w, a, b := new(purses), s.hosts[0], s.hosts[1]
+		s.serveKindsOf(w)
+		s.fill("purse/stored", "journaled-purse/unchanged")
+		s.createRoom("purse/empty")
+		time.Sleep(30 * time.Second)
+		w.second.Store(true)
+		s.current(b).kill()
+		time.Sleep(15 * time.Second)
+		s.fill("purse/moved")
+		s.start(b)
+		s.awaitReady()
+		time.Sleep(propagationTime)
+		s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":"purse/moved","to":%q}`, b.name))
+		s.current(b).kill()
+		time.Sleep(15 * time.Second)
+		s.fill("journaled-purse/replayed")
+		s.current(a).kill()
+		s.start(b)
+		s.start(a)
+		s.awaitReady()
+		for _, room := range []string{"journaled-purse/replayed", "journaled-purse/unchanged", "purse/empty", "purse/stored"} {
+			s.command(room, "1")
+		}
+		time.Sleep(3 * time.Second)
+		if p := s.problem("data_lost"); p.Count != 2 || !strings.Contains(p.Detail, "purse/stored: build ") || !strings.Contains(p.Detail, "State.Gold") {
+			t.Errorf("the problem is %s", mustJSON(p))
+		}
+		s.wantOriginals(w, "journaled-purse/replayed", "purse/moved", "purse/stored")
+	})
+}
+
+// The room does not start while its original cannot be written, and a crash in the middle leaves no second one.
+func TestScriptedOriginalIsKeptBeforeTheRoomStarts(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		w, host := new(purses), s.hosts[0]
+		s.serveKindsOf(w)
+		s.fill("purse/one")
+		time.Sleep(30 * time.Second)
+		w.second.Store(true)
+		s.replace(host)
+		time.Sleep(10 * time.Second)
+		earn := func() response { return s.callNode(host, http.MethodPost, commandPath("purse/one"), "", "1") }
+
+		wait := s.at("store.Note", func(p *process) { p.kill() })
+		earn()
+		wait()
+		s.replace(host)
+		time.Sleep(10 * time.Second)
+
+		s.at("claim.granted", func(*process) { s.store.rejectsClaims.Store(new(errors.New("OOM"))) })
+		if res := earn(); res.ok() || strings.Contains(res.body, "broken") {
+			t.Errorf("without an original, the room responds %s", res)
+		}
+		s.store.rejectsClaims.Store(nil)
+		if coins := s.command("purse/one", "1"); coins != "1" {
+			t.Errorf("the second build has %s coins", coins)
+		}
+		s.wantOriginals(w, "purse/one")
+	})
+}
