@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
@@ -39,7 +40,7 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 		out.printf("build %s is already running", next.Version)
 		return nil
 	}
-	roll := rollout{server: srv, request: r, next: next, out: out}
+	roll := rollout{server: srv, request: r, next: next, out: out, compared: map[string]int{}}
 	if roll.kinds, err = srv.describe(ctx, next); err != nil {
 		return srv.unchanged(err)
 	}
@@ -86,11 +87,12 @@ func (e *exactly) Read(p []byte) (int, error) {
 
 // rollout moves hosts to the next build.
 type rollout struct {
-	server  *server
-	request reloadRequest
-	next    build
-	kinds   api.Description // of next
-	out     lines
+	server   *server
+	request  reloadRequest
+	next     build
+	kinds    api.Description // of next
+	out      lines
+	compared map[string]int // see cli.Rollout
 }
 
 // step is the upgrade of one host.
@@ -99,12 +101,13 @@ type step struct {
 	before     build
 	reversible bool // before can read what the next build saves
 	crashed    bool // the next build has run and exited
+	last       bool
 }
 
 var errStopping = errors.New("the server is stopping")
 
 // run upgrades one host after the other. Those that are down come first: the new build may be their fix, and the
-// others restart only when the cluster is whole.
+// others restart only when the cluster is whole. Of those, the one with the fullest room is the first canary.
 func (r *rollout) run(ctx context.Context, hosts []*node) error {
 	var down, up []*step
 	for _, h := range hosts {
@@ -115,6 +118,10 @@ func (r *rollout) run(ctx context.Context, hosts []*node) error {
 		} else {
 			up = append(up, s)
 		}
+	}
+	if client, err := r.server.admin(); err == nil {
+		all, _ := admin.GetCluster.Call(ctx, &client, api.ClusterRequest{Rooms: 1}) // without it, any order will do
+		slices.SortStableFunc(up, func(a, b *step) int { return all.Fullest(b.host.Name, "") - all.Fullest(a.host.Name, "") })
 	}
 	var begun []*step
 	halt := func(s *step, err error) error {
@@ -132,7 +139,7 @@ func (r *rollout) run(ctx context.Context, hosts []*node) error {
 		if ctx.Err() != nil {
 			return errStopping
 		}
-		if i >= len(down) {
+		if s.last = i == len(hosts)-1; i >= len(down) {
 			begun = append(begun, s)
 		}
 		if err := r.upgrade(ctx, s); errors.Is(err, errStopping) {
@@ -152,7 +159,7 @@ func (r *rollout) upgrade(server context.Context, s *step) error {
 	stop := func() bool { return false }
 	defer func() { stop() }()
 	onCanary := func() {
-		r.request.Canary = 0 // one is enough
+		stop()
 		stop = context.AfterFunc(server, func() { cancel(errStopping) })
 	}
 	crashed := func() {
@@ -165,20 +172,20 @@ func (r *rollout) upgrade(server context.Context, s *step) error {
 		return err
 	}
 	s.host.onExit.set(crashed)
-	err := r.inPlace(ctx, s.host, r.request, onCanary, r.out)
+	err := r.inPlace(ctx, s, r.request, onCanary, r.out)
 	s.host.onExit.set(nil)
 	s.crashed = ctx.Err() != nil
 	return cmp.Or(context.Cause(ctx), err)
 }
 
 // inPlace restarts a host in place with the build assigned to it, with the checks of the rollout command.
-func (r *rollout) inPlace(ctx context.Context, h *node, with reloadRequest, onCanary func(), out io.Writer) error {
+func (r *rollout) inPlace(ctx context.Context, s *step, with reloadRequest, onCanary func(), out io.Writer) error {
 	client, err := r.server.admin()
 	if err != nil {
 		return err
 	}
 	err = r.server.app.program.Rollout(ctx, cli.Rollout{
-		Client: client, Nodes: []string{h.Name}, Within: hostTimeout,
+		Client: client, Nodes: []string{s.host.Name}, Within: hostTimeout, Compared: r.compared, Continues: !s.last,
 		Force: with.Force, WatchFor: with.WatchFor, Tolerate: with.Tolerate, Canary: with.Canary, OnCanary: onCanary,
 		RollsBack: with.Undo,
 	}, out)
@@ -234,7 +241,7 @@ func (r *rollout) undo(ctx context.Context, s *step) error {
 	r.out.printf("rolling %s back to build %s", h.Name, s.before.Version)
 	if _, silent := notReady(ctx, h.ops)["process"]; upgraded && !silent {
 		// Forced, because the next build may have added kinds. What counts is which build runs afterwards.
-		_ = r.inPlace(ctx, h, reloadRequest{Force: true, WatchFor: time.Nanosecond}, nil, io.Discard)
+		_ = r.inPlace(ctx, s, reloadRequest{Force: true, WatchFor: time.Nanosecond}, nil, io.Discard)
 	}
 	if runs(h, s.before) {
 		return awaitReady(ctx, h.ops, hostTimeout)

@@ -45,8 +45,8 @@ func (e *echoes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case wire.TypeInput:
 			f, _ := wire.DecodeInput(msg)
 			frames = [][]byte{
-				wire.Message{Type: wire.TypeMessage, Handle: f.Handle, Seq: 1, Payload: f.Payload}.Append(nil),
-				wire.Failed{Handle: f.Handle, N: f.N, Code: wire.CodeRefused}.Append(nil),
+				wire.Message{Type: wire.TypeMessage, Handle: f.Handle, Seq: wire.Seq(f.N), Payload: f.Payload}.Append(nil),
+				wire.Failed{Handle: f.Handle, N: f.N, Code: wire.CodeRefused, Text: string(f.Payload)}.Append(nil),
 				wire.Ack{Handle: f.Handle, Applied: f.N, Durable: f.N, Count: 1}.Append(nil),
 			}
 		case wire.TypeLeave:
@@ -84,6 +84,28 @@ func TestTypedBotPlaysInTwoRooms(t *testing.T) {
 		gateway.all.Wait()
 		if !slices.Equal(got, []string{"text", `{"type":"Wave","To":"bob"}`}) || len(gateway.left) != 2 || len(last.Errors) > 0 {
 			t.Errorf("received %q, left %v, errors %v", got, gateway.left, last.Errors)
+		}
+	})
+}
+
+func TestErrorsOfHandlersAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		play := func(me Player) {
+			me.Input("not your turn")
+			me.Input(inputFailed)
+			me.Sleep(time.Hour)
+		}
+		gateway := &echoes{}
+		url := strings.Replace(localnet.NewServer(t, gateway).URL, "http", "ws", 1)
+		s := newSquad([]Bot{{Kind: "game", Play: play}}, botproto.Order{
+			Gateways: []string{url}, Tokens: []string{"token"}, Bots: 1, For: 3 * time.Second, Room: "one",
+		})
+		s.tally.netDial = localnet.NetDialer(t)
+		var last botproto.Report
+		s.run(t.Context(), func(r botproto.Report) { last = r })
+		gateway.all.Wait()
+		if len(last.Errors) != 1 || last.Errors[errInputFailed.Error()] != 1 {
+			t.Errorf("errors: %v", last.Errors)
 		}
 	})
 }

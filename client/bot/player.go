@@ -16,6 +16,17 @@ import (
 // keptMessages is the maximum number of unread messages per bot. Beyond it, the oldest are dropped.
 const keptMessages = 64
 
+// A refusal is part of the game. A room sends these texts in place of any other error that its handler returns.
+const (
+	inputFailed   = "the room rejected the input"
+	requestFailed = "the room rejected the request"
+)
+
+var (
+	errInputFailed   = errors.New("the game's handler returned an error for an input")
+	errRequestFailed = errors.New("the game's handler returned an error for a request")
+)
+
 // over is the panic value that ends a bot's Play.
 type over struct{ why error }
 
@@ -98,6 +109,8 @@ func (p *player) Ask(data any) ([]byte, error) {
 		return nil, err // the bot was transferred before the request arrived, which is not a failure
 	case !ok || told.Code != wire.CodeRefused:
 		p.must(err)
+	case told.Text == requestFailed:
+		p.tally.fault(errRequestFailed)
 	}
 	p.tally.answered(time.Since(asked))
 	return answer, err
@@ -181,8 +194,10 @@ func (p *player) event(r *client.Room, e client.Event) {
 	case *client.Error:
 		p.tally.fault(&e.Error)
 	case *client.Failed:
-		if e.Code != wire.CodeRefused { // which is part of the game
+		if e.Code != wire.CodeRefused {
 			p.tally.fault(&wire.Error{Code: e.Code, Text: e.Text})
+		} else if e.Text == inputFailed {
+			p.tally.fault(errInputFailed)
 		}
 	case *client.Violation:
 		p.tally.fault(fmt.Errorf("protocol violation: %s", e.Text))

@@ -136,6 +136,9 @@ func (s *loadSettings) play(ctx context.Context, std cli.Streams) (*load.Run, er
 		screen.Show(run)
 	})
 	run.Judge(s.limits)
+	if len(run.Errors)+len(run.KeptOut) > 0 {
+		run.Causes = std.HandlerErrors(context.WithoutCancel(ctx), s.order.Gateways[0])
+	}
 	return run, err
 }
 

@@ -189,6 +189,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "game code of kind {{ $labels.kind }} panicked {{ $value | humanize }} times in 10 minutes"
+      - alert: LimpetHandlersFail
+        expr: limpet_problems{problem="handlers_fail",severity="critical"} == 1
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: "a handler of the game on {{ $labels.instance }} returns an error for nearly every call"
       - alert: LimpetRoomsBroken
         expr: sum by (cluster, namespace, release) (limpet_rooms_broken) > 0
         for: 1m
@@ -243,7 +249,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps growing and is about to run out of memory"
       - alert: LimpetDegrading
-        expr: limpet_problems{problem=~"code_slow|state_large|room_hot|host_busy|store_slow|memory_growing",severity="warning"} == 1
+        expr: limpet_problems{problem=~"code_slow|state_large|room_hot|host_busy|store_slow|memory_growing|handlers_fail",severity="warning"} == 1
         for: 2m
         labels: { severity: ticket }
         annotations:

@@ -38,14 +38,18 @@ type Rollout struct {
 	Within, WatchFor time.Duration
 	Tolerate         int
 	Canary           time.Duration // 0 means no canary
-	OnCanary         func()        // if not nil, called when a canary's trial begins
+	OnCanary         func()        // if not nil, called when a canary's trial, or the wait for the verdict, begins
+
+	// These join several calls, each for some hosts, into one rollout.
+	Compared  map[string]int // shared by the calls: by kind, the members of the fullest room that a canary has had
+	Continues bool           // another call follows, so this one does not wait for the health verdict
 }
 
 // Rollout does what the rollout command does, with the same checks, and prints its progress to out. It ignores the
 // environment. If the rollout halts at a node, errors.Unwrap returns the cause, without the advice on rolling back.
 func (p *Program) Rollout(ctx context.Context, r Rollout, out io.Writer) error {
 	o := rolloutFlags{watchFor: cmp.Or(r.WatchFor, rolloutWatch), canary: r.Canary, onCanary: r.OnCanary,
-		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun, rollsBack: r.RollsBack}
+		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun, rollsBack: r.RollsBack, compared: r.Compared, continues: r.Continues}
 	o.Client, o.program, o.dryRun, o.force, o.within = r.Client, p, r.DryRun, r.Force, cmp.Or(r.Within, rolloutWithin)
 	if err := o.roll(ctx, r.Nodes, out); err != nil {
 		return rolloutError{p.reword(err.Error()), errors.Unwrap(err)}
@@ -72,6 +76,8 @@ type rolloutFlags struct {
 	tolerated int
 	confirm   bool
 	undo      bool
+	compared  map[string]int
+	continues bool
 	rollsBack bool // see Rollout
 
 	// Set by roll.
@@ -83,7 +89,7 @@ type rolloutFlags struct {
 
 func (o *rolloutFlags) flags() *flags.Set {
 	f := flags.New("limpet rollout", "Performs a rolling upgrade to the installed binaries: restarts hosts, then gateways, in "+
-		"place. Halts, with status 1, if the new build fails or if the first host runs worse with it.")
+		"place. Halts, with status 1, if the new build fails, runs worse on a canary, or makes the cluster unhealthy.")
 	f.Operands("[NODE...]", 0, 1024)
 	o.register(f)
 	f.Bool(&o.dryRun, "dry-run", "print each node's new build and its changes")
@@ -103,8 +109,8 @@ func (o *rolloutFlags) flags() *flags.Set {
 
 // CanaryFlag adds --canary to a command that has --watch-for. Call [CanaryTime] after parsing.
 func CanaryFlag(f *flags.Set, d *time.Duration) {
-	f.Duration(d, "canary", RolloutCanary, 0, 24*time.Hour, "time to compare the first host with its past and with the others: tick "+
-		"lag, skipped ticks, failures and memory; 0 disables; follows --watch-for if only that is set")
+	f.Duration(d, "canary", RolloutCanary, 0, 24*time.Hour, "time to compare a canary host with its past and with the others: tick "+
+		"lag, skipped ticks, errors, failures and memory; 0 disables; follows --watch-for if only that is set")
 }
 
 // CanaryTime returns the duration of the canary, given the values of --canary and --watch-for. Scripts that set only
@@ -186,7 +192,10 @@ func (o *rolloutFlags) roll(ctx context.Context, names []string, out io.Writer) 
 			return o.halted(err, at, i, len(hosts))
 		}
 	}
-	trials.finish(ctx)
+	if at, err := trials.awaitVerdict(ctx); err != nil {
+		trials.recordHalt(ctx, at, err)
+		return o.halted(err, at, len(hosts), len(hosts))
+	}
 	if open := o.unconfirmed(ctx, hosts); len(open) > 0 {
 		fmt.Fprintf(out, "rollback is possible: rooms of kind %s are saved in the previous state version until you run "+
 			"%s --confirm\n", strings.Join(open, ", "), o.program.reword("limpet rollout"))
@@ -196,6 +205,7 @@ func (o *rolloutFlags) roll(ctx context.Context, names []string, out io.Writer) 
 			return o.halted(err, n.Name, i, len(gateways))
 		}
 	}
+	trials.finish(ctx)
 	fmt.Fprintf(out, "rolled out: %s\n", nodeNames(slices.Concat(hosts, gateways)))
 	return nil
 }

@@ -16,27 +16,29 @@ import (
 )
 
 const (
-	maxCanaries   = 3 // per rollout
+	maxUndecided  = 3 // trials without a verdict, per rollout
 	maxPeers      = 3 // hosts with which a canary is compared
 	maxCandidates = 8 // hosts that are asked for their rooms, to find a canary or its peers
 	canaryPoll    = canary.MinPeriod
 	canaryWarmUp  = time.Second // at least; rooms catch up after a handover
 )
 
-// canaries runs the trials of a rollout. The first upgraded host with rooms is a canary, and so is a later one that runs
-// other kinds. A nil *canaries runs none.
+// canaries runs the trials of a rollout. The host with the fullest room is the first canary. A later host is one too if it
+// runs other kinds, or much fuller rooms of a kind. A nil *canaries runs none.
 type canaries struct {
 	*rolloutFlags
-	out      io.Writer
-	before   map[string]*api.Vitals // by host, one period after its plan
-	waiting  []string               // hosts that are on trial, and have not restarted yet
-	outside  []string               // some hosts with the previous build that are not part of the rollout
-	upgraded []string               // hosts that have got a new build, and are no canaries
-	passed   []watched
-	compared map[string]bool // kinds
+	out       io.Writer
+	before    map[string]*api.Vitals // by host, one period after its plan
+	waiting   []string               // hosts that are on trial, and have not restarted yet
+	outside   []string               // some hosts with the previous build that are not part of the rollout
+	upgraded  []string               // hosts that have got a new build, and are no canaries
+	passed    []watched
+	restarted []watched // all that have got a new build
+	undecided int
+	problems  []api.Problem // before the rollout
 }
 
-// watched is a canary.
+// watched is a host with the new build.
 type watched struct {
 	name, node string
 	since      time.Time
@@ -45,21 +47,23 @@ type watched struct {
 // newCanaries returns nil if no trial is possible or wanted. Otherwise it measures how the hosts do with their current
 // builds, and moves the best canary to the front.
 func (o *rolloutFlags) newCanaries(ctx context.Context, hosts []api.NodeReport, out io.Writer) (*canaries, error) {
-	c := &canaries{rolloutFlags: o, out: out, before: map[string]*api.Vitals{}, compared: map[string]bool{}}
-	first, most := 0, -1
+	c := &canaries{rolloutFlags: o, out: out, before: map[string]*api.Vitals{}}
+	if o.compared == nil {
+		o.compared = map[string]int{}
+	}
+	first, most := 0, []int{-1}
 	for i, n := range hosts {
 		plan := o.plans[n.Name]
 		if !onTrial(plan) {
 			continue
 		}
 		c.waiting = append(c.waiting, n.Name)
-		rank := max(len(plan.Vitals.LiveKinds()), min(1, n.RoomCount))
+		doubt := 0
 		if halt := haltOf(plan); halt != nil { // its players already have a build in doubt
-			if rank += math.MaxInt / 2; halt.Reason != "" {
-				rank = math.MaxInt
-			}
+			doubt = 1 + min(1, len(halt.Reason))
 		}
-		if rank > most {
+		rank := []int{doubt, o.cluster.Fullest(n.Name, ""), len(plan.Vitals.LiveKinds()), min(1, n.RoomCount)}
+		if slices.Compare(rank, most) > 0 {
 			first, most = i, rank
 		}
 	}
@@ -82,6 +86,8 @@ func (o *rolloutFlags) newCanaries(ctx context.Context, hosts []api.NodeReport, 
 		}
 	}
 	c.before = c.vitals(ctx, slices.Concat(c.waiting, c.outside))
+	h, _ := admin.GetHealth.Call(ctx, &o.Client, admin.Nothing{}) // without it, no problem is excused
+	c.problems = h.Problems
 	return c, nil
 }
 
@@ -113,6 +119,7 @@ func (o *rolloutFlags) rollHost(ctx context.Context, c *canaries, name string, o
 	}
 	if i := slices.Index(c.waiting, name); i >= 0 {
 		c.waiting, c.upgraded = slices.Delete(c.waiting, i, i+1), append(c.upgraded, name)
+		c.restarted = append(c.restarted, watched{name, s.Node, time.Now()})
 	}
 	if _, err = o.watch(ctx, name, s, "", min(max(o.watchFor, canaryWarmUp), rolloutWatch)); err != nil {
 		return name, err
@@ -129,25 +136,42 @@ func (o *rolloutFlags) rollHost(ctx context.Context, c *canaries, name string, o
 	return name, err
 }
 
-// follow checks the earlier canaries after a host's upgrade, and runs a trial if one is due.
-func (c *canaries) follow(ctx context.Context) (at string, err error) {
-	for _, w := range c.passed {
+// checkAll runs checkFailures for some hosts, and returns the name of the first that fails.
+func (c *canaries) checkAll(ctx context.Context, hosts []watched) (at string, err error) {
+	for _, w := range hosts {
 		if s, err := c.state(ctx, w.name); err == nil {
 			if err := c.checkFailures(w, s); err != nil {
 				return w.name, err
 			}
 		}
 	}
+	return "", nil
+}
+
+// follow checks the earlier canaries after a host's upgrade, and runs a trial if one is due.
+func (c *canaries) follow(ctx context.Context) (at string, err error) {
+	if at, err := c.checkAll(ctx, c.passed); err != nil {
+		return at, err
+	}
 	// The rooms of isolated kinds leave a host that restarts, and so reach the new build on an earlier one.
-	for i := len(c.upgraded) - 1; i >= max(0, len(c.upgraded)-maxCandidates) && len(c.passed) < maxCanaries; i-- {
+	for i := len(c.upgraded) - 1; i >= max(0, len(c.upgraded)-maxCandidates) && c.undecided < maxUndecided; i-- {
 		host := c.upgraded[i]
 		s, err := c.state(ctx, host)
-		if err == nil && slices.ContainsFunc(s.Vitals.LiveKinds(), func(kind string) bool { return !c.compared[kind] }) {
+		if err == nil && slices.ContainsFunc(s.Vitals.LiveKinds(), func(kind string) bool { return c.isUntried(host, kind) }) {
 			c.upgraded = slices.Delete(c.upgraded, i, i+1)
-			return host, c.try(ctx, host, s)
+			if err := c.try(ctx, host, s); err != nil {
+				return host, err
+			}
+			break
 		}
 	}
-	return "", nil
+	return c.checkHealth(ctx)
+}
+
+// isUntried reports whether no canary has had rooms of a kind that are about as full as a host's.
+func (c *canaries) isUntried(host, kind string) bool {
+	members, ok := c.compared[kind]
+	return !ok || c.cluster.Fullest(host, kind) > 2*members+2
 }
 
 // try runs the trial of a host whose state is s.
@@ -198,11 +222,12 @@ func (c *canaries) try(ctx context.Context, name string, s api.RestartState) err
 	}
 	c.passed = append(c.passed, w)
 	if trial.Busy() {
+		c.undecided++
 		fmt.Fprintf(c.out, "no verdict on %s: its rooms lagged, but its machine was short of CPU\n", name)
 		return nil
 	}
 	for _, kind := range kinds {
-		c.compared[kind] = true
+		c.compared[kind] = max(c.compared[kind], c.cluster.Fullest(name, kind))
 	}
 	fmt.Fprintf(c.out, "%s shows no regression in rooms of kind %s\n", name, strings.Join(kinds, ", "))
 	return nil
@@ -236,26 +261,4 @@ func (c *canaries) checkFailures(w watched, s api.RestartState) error {
 	// Rare events vary by the square root of their number.
 	usual := max(own, failures/max(1, seconds)) * time.Since(w.since).Seconds()
 	return cmp.Or(failing(s, c.tolerated+int(2*usual+3*math.Sqrt(usual))), c.losing(w.name, s))
-}
-
-// finish reports what the trials could not tell, and the problems that began with the new builds without halting the rollout.
-func (c *canaries) finish(ctx context.Context) {
-	if c == nil {
-		return
-	}
-	if len(c.passed) == 0 {
-		fmt.Fprintln(c.out, "no upgraded host had rooms to compare, so there was no canary")
-	}
-	h, err := admin.GetHealth.Call(ctx, &c.Client, admin.Nothing{})
-	if err != nil {
-		return // limpet ps reports it
-	}
-	for _, p := range slices.Concat(h.Problems, h.Hints) {
-		if p.After != nil && slices.ContainsFunc(p.Nodes, func(node string) bool {
-			plan := c.plans[hostOf(node)]
-			return changes(plan) && plan.Next.Build == p.After.Build
-		}) {
-			fmt.Fprintf(c.out, "warning: %s: %s\n", p.Title, cmp.Or(c.program.reword(p.Detail), strings.Join(p.Nodes, ", ")))
-		}
-	}
 }

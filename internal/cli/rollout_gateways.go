@@ -53,14 +53,18 @@ func (o *rolloutFlags) rollGateway(ctx context.Context, n api.NodeReport, out io
 	}
 	for _, g := range all.Gateways {
 		if g.Name == n.Name {
-			return disconnects(s.Players.Connections, g.Connections)
+			closed := s.Players.Closed
+			if later, err := o.state(ctx, n.Name); err == nil && later.Players != nil { // as recent as the count
+				closed = later.Players.Closed
+			}
+			return disconnects(s.Players.Connections, g.Connections+closed)
 		}
 	}
 	return fmt.Errorf("%s is unreachable", n.Name)
 }
 
 // disconnects returns an error if a gateway has lost more of the handed-over connections than normal churn explains:
-// more than 10, and more than 25%.
+// more than 10, and more than 25%. left includes those that their players have closed.
 func disconnects(passed, left int) error {
 	const some = 10
 	if lost := passed - left; lost > some && lost > passed/4 {

@@ -58,6 +58,7 @@ func TestRolloutOfGatewaysInPlace(t *testing.T) {
 			said        string
 		}{
 			"nothing lost":        {passed, 3900, 0, "4000 connections handed over with a pause of 85 ms, 7 asked to resume"},
+			"players leave":       {strings.Replace(passed, "}", `,"closed":3000}`, 1), 900, 0, "rolled out: gateway-1"},
 			"it drops players":    {passed, 2900, 1, "halted at gateway-1, after 0 of 1 nodes: gateway lost 1100 of 4000 connections"},
 			"it takes no players": {passed + `,"not_ready":"keys: none"`, 4000, 1, "gateway-1 is not ready: keys: none"},
 			"the process died":    {`"node":"gateway-1#2"`, 0, 1, "the process exited during the handover"},

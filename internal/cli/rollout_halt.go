@@ -67,7 +67,20 @@ func (c *canaries) recordHalt(ctx context.Context, name string, cause error) {
 	}
 	reason, _, _ := strings.Cut(cause.Error(), "\n")
 	q := api.HaltRequest{Host: name, Halt: api.Halt{Reason: reason, Baseline: c.baseline(name)}}
-	if _, err := admin.Halt.Call(ctx, &c.Client, q); err != nil {
+	_, err := admin.Halt.Call(ctx, &c.Client, q)
+	if err != nil { // a node of release 0.9.0 may relay the request, or the counts may be too many
+		q.Baseline = api.Baseline{Earlier: withoutCalls(q.Baseline.Earlier), Later: withoutCalls(q.Baseline.Later)}
+		_, err = admin.Halt.Call(ctx, &c.Client, q)
+	}
+	if err != nil {
 		fmt.Fprintf(c.out, "warning: %s has not recorded the halt: %v\n", name, err)
 	}
+}
+
+func withoutCalls(v *api.Vitals) *api.Vitals {
+	if v != nil {
+		v = new(*v)
+		v.Calls = nil
+	}
+	return v
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
@@ -23,13 +25,17 @@ type second struct {
 	leaked               float64 // MiB
 	panics, lost         int64
 	crash                bool
+	calls                []api.Calls
 }
 
 // modelNode is a node of a modelCluster.
 type modelNode struct {
 	name, build, installed string
 	rooms                  int
+	kind                   string // or else reef
+	fullest                int
 	old                    bool // of an earlier release
+	uncounted              bool // build v1 is of release 0.9.0
 	down                   bool
 	broken                 []api.BrokenReport
 
@@ -48,6 +54,7 @@ type modelCluster struct {
 	// behave describes a second of a node, at an age of its program.
 	behave   func(n *modelNode, age time.Duration, s *second)
 	problems []api.Problem
+	diagnose func(*modelNode) []api.Problem
 	plan     api.RestartState // what else the plan of an undo says
 	loads    int64            // rooms that do not load after an undo
 
@@ -105,7 +112,7 @@ func (n *modelNode) start() {
 func (c *modelCluster) advance(n *modelNode) {
 	v := &n.vitals
 	if v.Kinds == nil {
-		v.Kinds, v.MemoryBytes = []api.KindVitals{{Kind: "reef"}}, 40<<20
+		v.Kinds, v.MemoryBytes = []api.KindVitals{{Kind: cmp.Or(n.kind, "reef")}}, 40<<20
 	}
 	k := &v.Kinds[0]
 	defer func() { k.Rooms, k.Members = n.rooms, 10*n.rooms }()
@@ -125,6 +132,9 @@ func (c *modelCluster) advance(n *modelNode) {
 		v.MemoryBytes += int64(s.leaked * (1 << 20))
 		n.failures.Panics += s.panics
 		n.failures.Lost += s.lost
+		if s.calls != nil {
+			v.Calls = callstats.NewTable(append(s.calls, v.Calls...)).Sorted()
+		}
 	}
 }
 
@@ -136,7 +146,13 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/v1/cluster":
 		response = c.overview()
 	case "/v1/health":
-		response = api.Health{Problems: c.problems}
+		h := api.Health{Summary: "All is well", Problems: c.problems}
+		for _, n := range c.nodes {
+			if c.diagnose != nil {
+				h.Problems = append(h.Problems, c.diagnose(n)...)
+			}
+		}
+		response = h
 	case "/v1/rebalance":
 		c.rebalanced, response = true, api.BalanceAnswer{}
 	case "/v1/halt":
@@ -171,7 +187,7 @@ func (c *modelCluster) node(name string) *modelNode {
 func (c *modelCluster) overview() (all api.Overview) {
 	for _, n := range c.nodes {
 		r := api.NodeReport{Name: n.name, Role: "host", Build: n.build, RoomCount: n.rooms - len(n.broken), Broken: n.broken,
-			UpMS: time.Since(n.began).Milliseconds()}
+			UpMS: time.Since(n.began).Milliseconds(), Costs: []api.KindCost{{Kind: cmp.Or(n.kind, "reef"), Fullest: n.fullest}}}
 		switch {
 		case n.down:
 			all.Missing = append(all.Missing, api.Missing{Node: n.name + "#0"})
@@ -197,6 +213,9 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 		s.Last, s.Players = nil, &api.PlayersPassed{Restarts: n.restarts}
 	} else if !n.old {
 		s.Vitals = new(n.vitals)
+		if n.uncounted && n.build == "v1" {
+			s.Vitals.Calls = nil
+		}
 	}
 	if s.Change = n.change; n.change != nil {
 		n.change.AgoMS = time.Since(n.changed).Milliseconds()

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -29,9 +31,10 @@ type restarter struct {
 	wiring   *daemon.Wiring
 	cluster  *daemon.Cluster
 	detector *directory.FailureDetector
-	listener net.Listener  // for players
-	spread   time.Duration // over which TLS clients move to other gateways
-	previous *handover     // from the previous process; nil on a fresh start
+	listener net.Listener        // for players
+	spread   time.Duration       // over which TLS clients move to other gateways
+	closes   prometheus.Gatherer // of limpet_gateway_closes_total
+	previous *handover           // from the previous process; nil on a fresh start
 
 	commands chan daemon.Target // capacity 1
 	running  atomic.Bool
@@ -167,8 +170,21 @@ func (r *restarter) RestartState(context.Context) (api.RestartState, error) {
 		s.State = "starting"
 	}
 	s.Players = &api.PlayersPassed{Restarts: h.Restarts, Build: r.previous.Build, Connections: h.Connections, Resumed: h.Parted,
-		PauseMS: float64(h.Pause.Microseconds()) / 1000}
+		PauseMS: float64(h.Pause.Microseconds()) / 1000, Closed: r.closedByPlayers()}
 	return s, nil
+}
+
+// closedByPlayers returns the number of connections that have ended with a client's close frame.
+func (r *restarter) closedByPlayers() int {
+	families, _ := r.closes.Gather() // the health checks report an error
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			if m.GetLabel()[0].GetValue() == "1000" {
+				return int(m.GetCounter().GetValue())
+			}
+		}
+	}
+	return 0
 }
 
 // inherited returns the previous process's handover, or nil on a fresh start.

@@ -251,7 +251,9 @@ func (s *settings) wire(p *daemon.Wiring) error {
 			p.Log.Error().Err(err).Msg("cannot update resume token keys")
 		}
 	})
-	restarter := &restarter{gateway: g, wiring: p, cluster: cluster, detector: detector, listener: ln, spread: s.spread,
+	restarter := &restarter{
+		closes:  p.Metrics.Subset("limpet_gateway_closes_total"),
+		gateway: g, wiring: p, cluster: cluster, detector: detector, listener: ln, spread: s.spread,
 		site: site, previous: last, commands: make(chan daemon.Target, 1)}
 	cluster.Open()
 	cluster.AddTo(&p.Parts)

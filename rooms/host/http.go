@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
 	"github.com/limpet-games/limpet/internal/site/routes"
 )
@@ -125,11 +126,11 @@ func (noBackend) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // serveRoutes adds the part that runs the game's handlers. It returns nil if there are none.
-func serveRoutes(all []routes.Route, p *daemon.Wiring, cluster *daemon.Cluster) (*routes.Server, error) {
+func serveRoutes(all []routes.Route, p *daemon.Wiring, cluster *daemon.Cluster, calls *callstats.Stats) (*routes.Server, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
-	server, err := routes.NewServer(routes.ServerConfig{Routes: all, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics})
+	server, err := routes.NewServer(routes.ServerConfig{Routes: all, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics, Calls: calls})
 	if err != nil {
 		return nil, err
 	}

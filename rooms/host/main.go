@@ -179,12 +179,12 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	all.restart = &restarter{
 		host: h, wiring: p, cluster: cluster, detector: detector, child: cfg.Isolated, isolated: isolated,
 		served: served, shared: cfg.Shared, timeout: s.restartTimeout, requests: make(chan restartRequest, 1),
-		vitals: canary.NewMeter(p.Metrics),
+		vitals: canary.NewMeter(p.Metrics, h.Calls),
 	}
 	all.add()
 	p.Parts.Add("rooms' places", resolver.Run)
 	serveOperations(p, h, cluster, service, resolver, memory, isolated, all.restart)
-	all.restart.routes, err = serveRoutes(s.routes, p, cluster) // last, so that it stops first
+	all.restart.routes, err = serveRoutes(s.routes, p, cluster, h.Calls) // last, so that it stops first
 	return err
 }
 

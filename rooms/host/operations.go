@@ -40,7 +40,7 @@ func serveOperations(p *daemon.Wiring, h *engine.Host, cluster *daemon.Cluster, 
 	admin.Serve(admin.Node{
 		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Host: isolated.admin(commands{restart}), Rooms: resolver,
 		Members: h.Players,
-		Access:  rules, Pressure: monitor, Costs: h.Costs, Builds: p.Builds,
+		Access:  rules, Pressure: monitor, Costs: h.Costs, Calls: h.Calls, Builds: p.Builds,
 		Check: func(l *health.Findings) { checkHealth(l, h, isolated) },
 		Report: func(r *api.NodeReport) {
 			r.SetRooms(roomReports(h))

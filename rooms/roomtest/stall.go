@@ -28,7 +28,7 @@ func (s *stall) End() bool {
 }
 
 // Returned does nothing: a test sees errors as a member does.
-func (*stall) Returned(actor.Handler, error) {}
+func (*stall) Returned(actor.Handler, string, error) {}
 
 // Stall makes the next call of the handler take d of virtual time. That call is
 // the next input, or the next tick if no input comes first. Ticks and timers

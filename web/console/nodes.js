@@ -12,14 +12,14 @@ import { bytes, count, ms, percent, rate, some, time, visible } from './text.js'
  * @typedef {{memory_bytes: number, memory_limit_bytes: number, cpu_percent: number, cores: number}} Usage
  * @typedef {{kind: string, state: string, node?: string, memory_bytes: number, deaths: number, last_death?: string}} Isolated
  * @typedef {{build: string, up_ms: number, sees: number, connections: number, broken?: import('./rooms.js').Broken[], isolated?: Isolated[],
- *   build_since?: string, previous_build?: string, usage?: Usage, costs?: {kind: string, cost: import('./rooms.js').Cost}[]}} Report older nodes have no usage or costs
+ *   build_since?: string, previous_build?: string, usage?: Usage, errors?: number, costs?: {kind: string, cost: import('./rooms.js').Cost}[]}} Report older nodes have no usage or costs
  * @typedef {{node: string, name: string, role: string, build: string, ops: string, link: string, gossip: string, cpu: number, memory: number, rooms: number, members: number,
  *   kinds?: string[], labels?: Record<string, string>, draining?: boolean, report?: Report, drain?: Drain, error?: string}} FleetNode
  * @typedef {import('./text.js').Amount} Amount
  *
  * What the page shows of a node. part: the kind of an isolated kind's process, HOST~KIND
  * @typedef {{name: string, role: string, status: string, severity: string, cpu?: number, build?: string, up?: number, connections?: number, fleet?: FleetNode,
- *   part?: string, there?: boolean, draining?: boolean, drain?: Drain, rooms?: Amount, players?: Amount, rate?: Amount, late?: Amount, unsaved?: Amount}} Shown
+ *   part?: string, there?: boolean, draining?: boolean, drain?: Drain, rooms?: Amount, players?: Amount, rate?: Amount, errors?: Amount, late?: Amount, unsaved?: Amount}} Shown
  */
 
 const WHAT = {

@@ -7,7 +7,7 @@ import { RoomList, kindList, showBroken } from './rooms.js';
 import { figuresOf, survey } from './survey.js';
 import { few } from './text.js';
 
-const figures = new Figures($('figures'), ['players', 'rooms', 'inputs', 'sent', 'late', 'unsaved', 'cpu', 'memory']);
+const figures = new Figures($('figures'), ['players', 'rooms', 'inputs', 'errors', 'sent', 'late', 'unsaved', 'code', 'cpu', 'memory']);
 const kinds = kindList($('kinds'));
 const rooms = new RoomList($('rooms'), $('found'), () => {
   const part = $('search').value.replace(/[^\w.~/-]/g, ''); // other characters are in no room's name

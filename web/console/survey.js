@@ -46,7 +46,8 @@ function join(health, fleet, { rows: rooms, hosts: { missing } }, now) {
       up: n?.report && n.report.up_ms / 1000, connections: n?.report?.connections,
       draining: n?.draining || n?.drain?.state === 'draining', drain: n?.drain,
       rooms: r?.count ?? idle, players: r?.['sum(connected)'] ?? idle, late: r?.['p99(lateness)'], unsaved: r?.['max(unsaved)'],
-      rate: r ? rates.of(`host ${n?.node}`, r['sum(inputs)'], now) : null };
+      rate: r ? rates.of(`host ${n?.node}`, r['sum(inputs)'], now) : null,
+      errors: n?.report?.errors == null ? null : rates.of(`errors ${n.node}`, n.report.errors, now) };
   });
 }
 
@@ -67,6 +68,7 @@ export function figuresOf(nodes) {
   const of = (/** @type {(x: Shown) => Amount} */ value, role = '') => nodes.filter((x) => !role || x.role === role).map(value), { code, sent } = costOf(nodes);
   return {
     players: sum(of((x) => x.players, 'host')), rooms: sum(of((x) => x.rooms, 'host')), inputs: sum(of((x) => x.rate)), sent, code,
+    errors: sum(of((x) => x.errors)),
     late: top(of((x) => x.late)), unsaved: top(of((x) => x.unsaved)), connections: sum(of((x) => x.connections, 'gateway')),
     cpu: top(of((x) => x.cpu)), memory: top(of((x) => x.fleet?.report?.usage?.memory_bytes)),
   };

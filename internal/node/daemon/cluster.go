@@ -153,6 +153,7 @@ type Cluster struct {
 	seeded bool
 
 	build     atomic.Pointer[Build]
+	kept      keptValues
 	restarted bool // this process took over in a handover
 }
 
@@ -186,6 +187,9 @@ func OpenCluster(settings ClusterFlags, self Self) (*Cluster, error) {
 	c.inheritHistory(in)
 	c.restarted = in != nil
 	c.build.Store(buildAfter(in, version.Build(), c.Began))
+	if c.kept.log = self.Log; in != nil {
+		c.kept.inherited = in.Kept
+	}
 	switch {
 	case in != nil:
 		c.links, err = InheritedListener(in.Link)

@@ -32,6 +32,8 @@ type Inheritance struct {
 	// History is the descriptor of a file with the process's history, or 0.
 	History int             `json:"history,omitempty"`
 	Parts   json.RawMessage `json:"parts"` // state of the process's parts
+	// Kept holds the values of Cluster.Keep.
+	Kept map[string]json.RawMessage `json:"kept,omitempty"`
 }
 
 // inherit returns the predecessor's inheritance, or nil on a fresh start.
@@ -121,7 +123,7 @@ func (w *Wiring) Exec(path string, c *Cluster, parts any) error {
 const maxPeers = 32
 
 func (w *Wiring) inheritance(c *Cluster, parts any) (*Inheritance, error) {
-	in := &Inheritance{PID: os.Getpid(), Boot: c.boot, Gossip: c.Members.Addr(), Build: c.build.Load()}
+	in := &Inheritance{PID: os.Getpid(), Boot: c.boot, Gossip: c.Members.Addr(), Build: c.build.Load(), Kept: c.kept.encode()}
 	if in.Gossip == "" {
 		return in, errNoGossip
 	}

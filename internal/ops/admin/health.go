@@ -68,4 +68,10 @@ func (n *Node) reportUsage(r *api.NodeReport) {
 	if n.Costs != nil {
 		r.Costs = health.ByKind(n.Costs)
 	}
+	if n.Calls != nil {
+		r.Errors = new(int64)
+		for _, c := range n.Calls.Read() {
+			*r.Errors += c.Errors
+		}
+	}
 }

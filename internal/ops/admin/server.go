@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/backend"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/trend"
@@ -31,6 +32,8 @@ type Node struct {
 	Pressure *pressure.Monitor
 	// Costs yields the costs of a host's rooms. It is nil on gateways.
 	Costs iter.Seq[*health.Room]
+	// Calls counts the calls of the game's handlers. It is nil on gateways.
+	Calls *callstats.Stats
 	// Builds keeps the node's previous build. It may be nil.
 	Builds *undo.Keeper
 
@@ -68,10 +71,14 @@ func newServer(n Node) *server {
 	if n.Host != nil {
 		role = directory.RoleHost
 	}
-	watcher := health.NewWatcher(health.Config{
+	var watcher *health.Watcher
+	var baseline []api.Calls
+	n.Cluster.Keep("error rates", &baseline, func() any { return watcher.Baseline() })
+	watcher = health.NewWatcher(health.Config{
 		Self: n.Cluster.ID, Role: role, Members: n.Cluster.Members, Clock: n.Cluster.Mesh.Clock(), Metrics: n.Metrics,
 		Check: n.Check, NotReady: n.Ops.Reasons, Known: n.maintenanceProblems,
 		Usage: n.Pressure.Usage, Rooms: n.Costs, NewBuild: n.newBuild, History: n.Cluster.History,
+		Calls: n.Calls, Baseline: baseline,
 	})
 	return &server{n, newQueries(n.Metrics), watcher, newNoticeKeys(), trend.New(role, n.Metrics, n.Cluster.Mesh.Clock().At)}
 }

@@ -49,6 +49,9 @@ type NodeReport struct {
 
 	Usage Usage      `json:"usage,omitzero"`  // zero from older releases
 	Costs []KindCost `json:"costs,omitempty"` // of a host: one per kind that has rooms, by name
+	// Errors counts the errors that the game's handlers have returned since a host's program started. It is nil for
+	// gateways and older releases.
+	Errors *int64 `json:"errors,omitempty"`
 
 	// Secrets lists the IDs of the cluster secrets that the node accepts, the active one first.
 	Secrets []string `json:"secrets,omitempty"`

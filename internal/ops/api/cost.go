@@ -44,6 +44,19 @@ type KindCost struct {
 	// Costliest is the room with the highest Cost.CPU, as KIND/NAME, and CostliestCPU is that value.
 	Costliest    string  `json:"costliest,omitempty"`
 	CostliestCPU float64 `json:"costliest_cpu_percent,omitempty"`
+	Fullest      int     `json:"fullest,omitempty"` // the most members in one room; 0 from older releases
+}
+
+// Fullest returns the most members in a room of a host or of its isolated kinds. kind may be empty, for all kinds.
+func (o *Overview) Fullest(host, kind string) (members int) {
+	for _, n := range o.Hosts {
+		for _, k := range n.Costs {
+			if (n.Name == host || n.Name == host+"~"+k.Kind) && (kind == "" || k.Kind == kind) {
+				members = max(members, k.Fullest, k.Members/max(1, k.Rooms))
+			}
+		}
+	}
+	return members
 }
 
 // Usage is a process's use of its machine.

@@ -166,6 +166,7 @@ type PlayersPassed struct {
 	Resumed     int     `json:"resumed"`  // could not be handed over, as with TLS, and were asked to resume
 	PauseMS     float64 `json:"pause_ms"` // from the predecessor's last write until all were back in their rooms
 	Error       string  `json:"error,omitempty"`
+	Closed      int     `json:"closed,omitempty"` // connections that players have closed normally since
 }
 
 // Description is the output of a program's describe command.

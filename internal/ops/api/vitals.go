@@ -13,6 +13,8 @@ type Vitals struct {
 	// StalledSeconds is how long a timer that runs no game code was late. It counts only while Vitals are being read.
 	StalledSeconds float64      `json:"stalled_seconds"`
 	Kinds          []KindVitals `json:"kinds,omitempty"` // those that have run
+	// Calls has the handlers that have run. Hosts before release 0.10.0 report none.
+	Calls []Calls `json:"calls,omitempty"`
 }
 
 // KindVitals are the Vitals of one kind.
@@ -34,7 +36,7 @@ func (v *Vitals) With(child *Vitals) *Vitals {
 	return &Vitals{
 		Seconds: v.Seconds, MemoryBytes: v.MemoryBytes + child.MemoryBytes, CPUSeconds: v.CPUSeconds + child.CPUSeconds,
 		WaitedSeconds: v.WaitedSeconds + child.WaitedSeconds, StalledSeconds: max(v.StalledSeconds, child.StalledSeconds),
-		Kinds: slices.Concat(v.Kinds, child.Kinds),
+		Kinds: slices.Concat(v.Kinds, child.Kinds), Calls: slices.Concat(v.Calls, child.Calls),
 	}
 }
 

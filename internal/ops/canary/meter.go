@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/process"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -39,6 +40,7 @@ const (
 // Meter reads a host's vitals. It is safe for concurrent use.
 type Meter struct {
 	metrics prometheus.Gatherer
+	calls   *callstats.Stats
 	began   time.Time
 	read    chan struct{} // capacity 1
 	stalled atomic.Int64  // nanoseconds
@@ -49,8 +51,8 @@ type Meter struct {
 }
 
 // NewMeter returns a Meter for a host's metrics.
-func NewMeter(metrics *metric.Registry) *Meter {
-	return &Meter{began: time.Now(), read: make(chan struct{}, 1),
+func NewMeter(metrics *metric.Registry, calls *callstats.Stats) *Meter {
+	return &Meter{calls: calls, began: time.Now(), read: make(chan struct{}, 1),
 		metrics: metrics.Subset(metricRooms, metricMembers, metricTicks, metricSkipped, metricLateness, metricMemory)}
 }
 
@@ -92,7 +94,7 @@ func (m *Meter) gather() *api.Vitals {
 		return nil // the health checks report it
 	}
 	v := &api.Vitals{Seconds: time.Since(m.began).Seconds(), CPUSeconds: process.CPUTime().Seconds(),
-		WaitedSeconds: waited().Seconds(), StalledSeconds: time.Duration(m.stalled.Load()).Seconds()}
+		WaitedSeconds: waited().Seconds(), StalledSeconds: time.Duration(m.stalled.Load()).Seconds(), Calls: m.calls.Read()}
 	kinds := map[string]api.KindVitals{}
 	for _, f := range families {
 		for _, series := range f.GetMetric() {

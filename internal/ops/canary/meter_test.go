@@ -18,7 +18,7 @@ import (
 func TestMeterReadsTheKindsThatHaveRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := metric.NewRegistry()
-		m := NewMeter(r)
+		m := NewMeter(r, nil)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = m.Run(ctx) }()

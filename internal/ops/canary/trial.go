@@ -39,9 +39,11 @@ var assumedPace = pace{skipped: 0.1, lag: 75 * time.Millisecond}
 
 // Trial compares one host with its own past and with other hosts. It is not safe for concurrent use.
 type Trial struct {
-	before *api.Vitals // the last reading with the previous build; may be nil
-	past   []span      // with the previous build: shortly before the rollout, and since its start
+	baseline api.Baseline
+	before   *api.Vitals // the last reading with the previous build; may be nil
+	past     []span      // with the previous build: shortly before the rollout, and since its start
 
+	first    reading
 	readings []reading         // the last memoryReadings
 	slow     map[string]uint64 // by kind, a bit for each period with a figure; the lowest is the latest
 	periods  int
@@ -56,7 +58,7 @@ type reading struct {
 
 // NewTrial returns a trial of a host.
 func NewTrial(b api.Baseline) *Trial {
-	return &Trial{before: b.Later, past: []span{between(b.Earlier, b.Later), between(&api.Vitals{}, b.Later)}, slow: map[string]uint64{}}
+	return &Trial{baseline: b, before: b.Later, past: []span{between(b.Earlier, b.Later), between(&api.Vitals{}, b.Later)}, slow: map[string]uint64{}}
 }
 
 // Add adds simultaneous readings of the canary and of other hosts. Call it once per [Period]. It returns an error that
@@ -70,6 +72,7 @@ func (t *Trial) Add(own *api.Vitals, others map[string]*api.Vitals) error {
 	}
 	t.readings = append(t.readings[max(0, len(t.readings)+1-memoryReadings):], reading{own, others})
 	if len(t.readings) < 2 {
+		t.first = t.readings[0]
 		return nil
 	}
 	last := t.readings[len(t.readings)-2]
@@ -77,7 +80,7 @@ func (t *Trial) Add(own *api.Vitals, others map[string]*api.Vitals) error {
 	for name, v := range others {
 		peers = append(peers, between(last.others[name], v))
 	}
-	return cmp.Or(t.checkPace(between(last.own, own), peers), t.checkMemory())
+	return cmp.Or(t.checkPace(between(last.own, own), peers), t.checkErrors(own, others), t.checkMemory())
 }
 
 // Busy reports whether the trial is inconclusive, because the machine was short of CPU while rooms were slow.
@@ -102,7 +105,8 @@ func (t *Trial) checkPace(now span, peers []span) error {
 			continue
 		}
 		if t.slow[kind]++; bits.OnesCount64(t.slow[kind]&(1<<lastPeriods-1)) >= badPeriods {
-			return fmt.Errorf("rooms of kind %s %s", kind, symptom)
+			slowest := callsOf(t.readings[len(t.readings)-1].own).Slowest(kind)
+			return fmt.Errorf("rooms of kind %s %s%s", kind, symptom, slowest)
 		}
 	}
 	if excused {

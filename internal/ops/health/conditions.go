@@ -21,6 +21,8 @@ type Condition struct {
 	symptomOf []*Condition
 	// byBuild is set if a bad build can cause the condition.
 	byBuild bool
+	// haltsFrom is the severity from which the condition halts the rollout of a build with which it began, if any does.
+	haltsFrom api.Severity
 	// diagnosed is set for the conditions of diagnose.go. They can be more severe than Severity, are recorded in the
 	// history, and outlast their evidence by lingerChecks.
 	diagnosed bool
@@ -127,7 +129,7 @@ var (
 		Do:     "Replace the files. The nodes reload them automatically."})
 	MemoryGrowing = condition(byAll, api.Warning, "memory_growing", Condition{
 		Title: "Memory keeps growing, although the load does not", Runbook: "LimpetMemoryGrows", Status: "memory grows",
-		diagnosed: true, byBuild: true,
+		diagnosed: true, byBuild: true, haltsFrom: api.Critical,
 		Do: "The node's /debug/pprof/heap shows what holds the memory, and limpet query 'room, state order by state desc' " +
 			"the largest rooms. Restarting the node buys time."})
 	ShortOfResources = condition(byAll, api.Critical, "short_of_resources", Condition{
@@ -149,12 +151,12 @@ const findCostly = "limpet query 'room, cpu, code, tick, state order by cpu desc
 var (
 	CodeSlow = condition(byHosts, api.Warning, "code_slow", Condition{
 		Title: "The game's code is too slow", Runbook: "LimpetCodeSlow", Status: "slow code",
-		diagnosed: true, byBuild: true, lasts: lagLasts,
+		diagnosed: true, byBuild: true, haltsFrom: api.Critical, lasts: lagLasts,
 		Do: findCostly + ". On the host, /debug/pprof/profile shows where they compute, and " +
 			"/debug/pprof/goroutine?debug=1 where they wait. More hosts do not help."})
 	StateLarge = condition(byHosts, api.Warning, "state_large", Condition{
 		Title: "Encoding and sending rooms' state takes too long", Runbook: "LimpetCodeSlow", Status: "large state",
-		diagnosed: true, byBuild: true, lasts: lagLasts,
+		diagnosed: true, byBuild: true, haltsFrom: api.Critical, lasts: lagLasts,
 		Do: findCostly + ". Share or save less state, or less often. More hosts do not help."})
 	HostBusy = condition(byHosts, api.Warning, "host_busy", Condition{
 		Title: "Hosts are short of CPU", Runbook: "LimpetHostBusy", Status: "busy",
@@ -182,6 +184,14 @@ var (
 		Title: "The game's code has panicked or hung in the last two minutes", Runbook: "LimpetRoomsFail", Counts: "times",
 		Status: "rooms fail", diagnosed: true, byBuild: true,
 		Do: "limpet history names the rooms and the panics, and the hosts' logs have the stacks."})
+	HandlersFail = condition(byHosts, api.Warning, "handlers_fail", Condition{
+		Title: "The game's handlers are failing", Runbook: "LimpetHandlersFail", Counts: "calls", Status: "handlers fail",
+		diagnosed: true, byBuild: true, haltsFrom: api.Warning, lasts: 10,
+		Do: "Fix the cause that the error names, such as a service that is down or a setting that is missing. If it is an " +
+			"ordinary rejection, return rooms.Refuse instead."})
+	HandlerErrors = condition(byHosts, api.Hint, "handler_errors", Condition{
+		Title: "The game's handlers have returned errors in the last minute", Runbook: "LimpetHandlersFail", Counts: "calls",
+		Do: "Players do not see these texts. For an ordinary rejection, return rooms.Refuse, which is not counted."})
 	KeysMissing = condition(byGateways, api.Critical, "keys_missing", Condition{
 		Title: "Players cannot log in: gateways have no keys to verify their tokens", Runbook: "LimpetKeysNotLoaded",
 		Status: "no keys",

@@ -35,7 +35,7 @@ func (t kindTable) add(r *Room) {
 		t[r.Kind] = k
 	}
 	k.Rooms++
-	k.Members += r.Members
+	k.Members, k.Fullest = k.Members+r.Members, max(k.Fullest, r.Members)
 	c := &k.Cost
 	c.CPU, c.Code, c.StateBytes, c.Sent = c.CPU+r.CPU, c.Code+r.Code, c.StateBytes+r.StateBytes, c.Sent+r.Sent
 	c.LagMS += (r.LagMS - c.LagMS) / float64(k.Rooms)

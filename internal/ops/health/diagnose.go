@@ -13,9 +13,11 @@ import (
 
 // diagnosis tells slow game code, a busy machine, a slow store and growing memory apart.
 type diagnosis struct {
-	at     time.Time // of the metrics that found is based on
-	trends []memoryTrend
-	found  []api.Problem
+	at       time.Time // of the metrics that found is based on
+	trends   []memoryTrend
+	handlers handlerWatch
+	baseline []api.Calls // of handlers
+	found    []api.Problem
 }
 
 // check adds the problems of the latest sample. They replace those with the same code that m has found.
@@ -29,11 +31,13 @@ func (d *diagnosis) check(l *Findings, cfg *Config, m *meter) {
 			u = cfg.Usage()
 		}
 		d.at = at
+		d.handlers.add(at, cfg.Calls.Read())
 		d.sample(l, newSurvey(cfg.Rooms, u), m)
 	}
 	for _, p := range d.found {
 		l.found = append(slices.DeleteFunc(l.found, func(o api.Problem) bool { return o.Code == p.Code }), p)
 	}
+	d.handlers.nameSlowest(l.found)
 }
 
 func (d *diagnosis) sample(l *Findings, s *survey, m *meter) {
@@ -53,6 +57,8 @@ func (d *diagnosis) sample(l *Findings, s *survey, m *meter) {
 	if p, ok := m.failingRooms(l.node); ok {
 		d.found = append(d.found, p)
 	}
+	d.found = append(d.found, d.handlers.problems(l.node)...)
+	d.baseline = d.handlers.baseline()
 }
 
 func hasCode(all []api.Problem, code string) bool {

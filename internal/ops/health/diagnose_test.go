@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
@@ -27,6 +28,7 @@ type fakeHost struct {
 	rooms   []Room
 	usage   pressure.Usage
 	build   *api.NewBuild
+	calls   callstats.Stats
 	endings *prometheus.CounterVec
 }
 
@@ -40,7 +42,7 @@ func newFakeHost(name string) *fakeHost {
 	c.view.Store(&directory.View{Nodes: []*directory.Node{gatewayNode, h.node}, Hosts: []*directory.Node{h.node}})
 	metrics.MustRegister(h.endings)
 	h.Watcher = NewWatcher(Config{
-		Self: h.node.ID, Role: h.node.Role, Members: c, Clock: c, Metrics: metrics,
+		Self: h.node.ID, Role: h.node.Role, Members: c, Clock: c, Metrics: metrics, Calls: &h.calls,
 		NotReady: func() map[string]string { return nil }, Known: func() []api.Problem { return nil },
 		Usage: func() pressure.Usage { return h.usage }, NewBuild: func() *api.NewBuild { return h.build },
 		Rooms: func(yield func(*Room) bool) {

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
@@ -98,6 +99,9 @@ type Config struct {
 	Usage func() pressure.Usage
 	// Rooms yields the rooms of a host.
 	Rooms iter.Seq[*Room]
+	// Calls counts the calls of a host's handlers. Baseline is from [Watcher.Baseline] of the previous process.
+	Calls    *callstats.Stats
+	Baseline []api.Calls
 	// NewBuild returns the node's build if it has replaced another, with its start by the local clock, or nil.
 	NewBuild func() *api.NewBuild
 	// History receives the diagnoses.
@@ -115,14 +119,16 @@ type Watcher struct {
 	lagCauses lagCauses           // owned by Run
 	shown     []api.Problem       // what the gauge shows; owned by Run
 
-	mu   sync.Mutex
-	last api.NodeHealth // guarded by mu
+	mu       sync.Mutex
+	last     api.NodeHealth // guarded by mu, like baseline
+	baseline []api.Calls
 }
 
 // NewWatcher returns a Watcher and registers the metric limpet_problems.
 func NewWatcher(cfg Config) *Watcher {
 	w := &Watcher{cfg: cfg, meter: meter{from: cfg.Metrics.Subset(watchedMetrics...)},
-		diagnosis: diagnosis{trends: newMemoryTrends()},
+		baseline:  cfg.Baseline,
+		diagnosis: diagnosis{trends: newMemoryTrends(), handlers: handlerWatch{usual: callstats.NewTable(cfg.Baseline)}},
 		last:      api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
 			Help: "1 if this node has the problem or sees it in the cluster, else 0; by code and severity."},
@@ -185,7 +191,7 @@ func (w *Watcher) once(now time.Time) {
 	w.show(append(w.ofCluster(view, h.Gone), found...))
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.last = h
+	w.last, w.baseline = h, w.diagnosis.baseline
 }
 
 // ofCluster returns the cluster-wide problems that this node can detect from its view alone.
@@ -280,4 +286,11 @@ func (w *Watcher) Latest() api.NodeHealth {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.last
+}
+
+// Baseline returns how often the handlers usually fail. It is safe for concurrent use.
+func (w *Watcher) Baseline() []api.Calls {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.baseline
 }

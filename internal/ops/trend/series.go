@@ -38,6 +38,7 @@ var all = [...]series{
 	{name: "rooms", role: host, metric: "limpet_rooms", scale: 1, sum: true},
 	{name: "inputs_per_second", role: host, metric: "limpet_room_events_total", label: [2]string{"type", "input"},
 		method: rate, scale: 1, sum: true},
+	{name: "errors_per_second", role: host, metric: "limpet_handler_errors_total", method: rate, scale: 1, sum: true},
 	{name: "sent_bytes_per_second", role: host, metric: "limpet_room_sent_bytes_total", method: rate, scale: 1, sum: true},
 	{name: "code_percent", role: host, metric: "limpet_room_code_seconds_total", method: rate, scale: 100, sum: true},
 	{name: "lag_ms", role: host, metric: "limpet_room_lateness_seconds", method: p99, scale: 1000},

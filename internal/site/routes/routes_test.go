@@ -3,8 +3,10 @@ package routes_test
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -271,5 +273,26 @@ func TestRollout(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		c.gateway.stop()
 		all.Wait()
+	})
+}
+
+func TestFailingRoutesAreReported(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		host := c.startHost(handlers{
+			"GET /a/scores":  func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "no such table", http.StatusBadGateway) },
+			"GET /a/private": func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "no", http.StatusForbidden) },
+		})
+		for range 10 {
+			c.expect("GET /a/scores", "502 no such table")
+			c.expect("GET /a/private", "403 no")
+		}
+		time.Sleep(15 * time.Second)
+		ops := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return host.Dial(ctx, "10.0.0.2:7402")
+		}}}
+		const want = `"detail":"HTTP route GET /a/scores failed in 10 of 10 calls, most often with \"status 502: no such table\""`
+		if got := text(ops.Get("http://127.0.0.1:7402/v1/health")); !strings.Contains(got, want) || strings.Contains(got, "private") {
+			c.Errorf("health: %s", got)
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +18,8 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/quiet"
 )
 
@@ -28,6 +32,7 @@ type ServerConfig struct {
 	Mesh    *link.Mesh
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer
+	Calls   *callstats.Stats
 }
 
 // Server runs a game's handlers on a room host.
@@ -36,6 +41,7 @@ type Server struct {
 	tunnels *tunnels
 	log     zerolog.Logger
 	panics  prometheus.Counter
+	calls   map[string]*callstats.Counter // by pattern
 }
 
 // NewServer registers a server with the mesh. Call it before Mesh.Run.
@@ -45,10 +51,12 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 		return nil, err
 	}
 	var patterns []string
+	calls := map[string]*callstats.Counter{}
 	for _, r := range cfg.Routes {
 		patterns = append(patterns, r.Pattern)
+		calls[r.Pattern] = cfg.Calls.Counter(api.Handler{Name: "http", Type: r.Pattern})
 	}
-	s := &Server{mux: mux, tunnels: newTunnels(cfg.Mesh), log: quiet.Log(cfg.Log, 5, time.Second),
+	s := &Server{mux: mux, calls: calls, tunnels: newTunnels(cfg.Mesh), log: quiet.Log(cfg.Log, 5, time.Second),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{Name: "limpet_http_panics_total",
 			Help: "Panics in the game's HTTP handlers."})}
 	cfg.Metrics.MustRegister(s.panics)
@@ -106,9 +114,13 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	ip, _, _ := net.SplitHostPort(client.Addr) // the gateway has formatted it
 	r.Header.Set("X-Forwarded-For", ip)
 	r.Header.Set("X-Forwarded-Proto", r.URL.Scheme)
-	out := &response{ResponseWriter: w}
+	_, pattern := s.mux.Handler(r) // not r.Pattern, which a handler with a mux of its own overwrites
+	out, counter := &response{ResponseWriter: w}, s.calls[pattern]
 	defer func() {
 		v := recover()
+		if counter != nil {
+			out.count(counter, v)
+		}
 		if v == nil {
 			return
 		}
@@ -127,21 +139,41 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(out, r)
 }
 
-// response records whether a handler has begun its response.
+// response records whether a handler has begun its response, and whether that reports an error.
 type response struct {
 	http.ResponseWriter
-	begun bool
+	begun   bool
+	failure string // the status if it is 500 or more, and then the start of a plain text body
+	quoted  bool   // failure has the body
+}
+
+// count counts the response of a handler that has returned, or has panicked with v.
+func (w *response) count(c *callstats.Counter, v any) {
+	switch {
+	case v != nil && v != http.ErrAbortHandler:
+		c.Failed(fmt.Sprint("panic: ", v))
+	case w.failure != "":
+		c.Failed(w.failure)
+	default:
+		c.Worked(1)
+	}
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (w *response) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
+	if !w.begun && status >= http.StatusInternalServerError {
+		w.failure = fmt.Sprint("status ", status)
+	}
 	w.begun = w.begun || status >= http.StatusOK
 }
 
 // Write implements http.ResponseWriter.
 func (w *response) Write(p []byte) (int, error) {
 	w.begun = true
+	if w.failure != "" && !w.quoted && strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain") {
+		w.failure, w.quoted = fmt.Sprintf("%s: %.200s", w.failure, bytes.TrimSpace(p)), true
+	}
 	return w.ResponseWriter.Write(p)
 }
 

@@ -75,7 +75,7 @@ func (r *Room) applyCommand(c Command, kept commit.Promise) Answer {
 		return commandFailed
 	}
 	a := Receipt{ID: c.ID[:], Sum: xxhash.Sum64(c.Data), kept: kept}
-	if e := r.commandRefusal(r.returned(OnCommand, err)); e != nil {
+	if e := r.commandRefusal(r.returned(OnCommand, "", err)); e != nil {
 		a.Refused, a.Text = e.Code, clip(e.Text)
 	} else if len(data) > wire.MaxPayload {
 		r.log.Error("command response exceeds the size limit", "bytes", len(data), "limit", wire.MaxPayload)
@@ -159,5 +159,5 @@ func (r *Room) onConfigure(settings []byte) error {
 	}
 	r.enter(nil, 0)
 	defer r.guard()
-	return r.returned(OnConfigure, h.Configure(r, settings))
+	return r.returned(OnConfigure, "", h.Configure(r, settings))
 }

@@ -134,11 +134,11 @@ func (r *Room) Respond(id rooms.ResponseID, data []byte, failure error) error {
 	}
 	r.commit.Changed()
 	if m := r.members[k.Member]; m != nil {
-		code, data := r.responseOf(m, data, failure)
+		code, data := r.responseOf(m, data, r.returned(OnRequest, "", failure))
 		r.respond(m, wire.Input(k.N), code, data)
 		return nil
 	}
-	code, data := r.outcomeOf(data, r.returned(OnMessage, failure))
+	code, data := r.outcomeOf(data, r.returned(OnMessage, "", failure))
 	r.mail.box.Respond(mail.Address{Room: k.From, Incarnation: k.Incarnation}, k.N, code, data)
 	return nil
 }

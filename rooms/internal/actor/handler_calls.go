@@ -20,12 +20,12 @@ type Calls interface {
 	// End returns false if the call has timed out and the host has abandoned this
 	// goroutine. The room then stops, and its Failure is ErrCallTimeout.
 	End() bool
-	// Returned reports the result of a handler that can return an error. It is
-	// not called during a replay.
-	Returned(h Handler, err error)
+	// Returned reports the result of a handler. typ is the name of its route's
+	// type, if it has one. Returned is not called during a replay.
+	Returned(h Handler, typ string, err error)
 }
 
-// Handler is a kind of event for which the game's code can return an error.
+// Handler is a kind of event whose result is reported to Calls.
 type Handler uint8
 
 // The values of Handler. A lookup counts as a message.
@@ -36,12 +36,13 @@ const (
 	OnMessage
 	OnCommand
 	OnConfigure
+	OnTick
 )
 
 // returned passes a handler's result to Config.Calls, and returns it.
-func (r *Room) returned(h Handler, err error) error {
+func (r *Room) returned(h Handler, typ string, err error) error {
 	if r.cfg.Calls != nil && !r.journal.replaying {
-		r.cfg.Calls.Returned(h, err)
+		r.cfg.Calls.Returned(h, typ, err)
 	}
 	return err
 }
@@ -153,7 +154,7 @@ func (r *Room) onJoin(m *member, data, admitted []byte) error {
 	defer r.setJoiner(nil, nil)
 	r.enter(m, 0)
 	defer r.guard()
-	return r.returned(OnJoin, r.game.handler.Join(r, m, data))
+	return r.returned(OnJoin, "", r.game.handler.Join(r, m, data))
 }
 
 // onSync calls Sync. For a new member, a failure is attributed to its join.
@@ -174,7 +175,8 @@ func (r *Room) onSync(m *member, joins bool) {
 func (r *Room) onInput(m *member, n wire.Input, payload []byte) {
 	r.enter(m, n)
 	defer r.guard()
-	if err := r.returned(OnInput, r.routeInput(m, payload)); err != nil {
+	err := r.routeInput(m, payload)
+	if r.returned(OnInput, r.game.inputs.lastType(), err) != nil {
 		r.rejectInput(m, n, err)
 	}
 }
@@ -210,6 +212,7 @@ func (r *Room) onTick(dt time.Duration) {
 	r.enter(nil, 0)
 	defer r.guard()
 	r.game.ticker.Tick(r, dt)
+	_ = r.returned(OnTick, "", nil)
 }
 
 func (r *Room) onDurable(b barrier) { r.call(callOf(callDurable, 0, "", b.made), "", b.f) }

@@ -67,7 +67,7 @@ func (r *Room) applyLookup(l admit.Lookup) admit.LookupReply {
 		err = fmt.Errorf("the reply has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes)
 	}
 	s.lookup = noLookup
-	code, data := r.outcomeOf(data, r.returned(OnMessage, err))
+	code, data := r.outcomeOf(data, r.returned(OnMessage, routedType(r.game.receiver), err))
 	return admit.LookupReply{Code: code, Data: bytes.Clone(data)}
 }
 

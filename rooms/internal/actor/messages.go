@@ -216,7 +216,7 @@ func (m *messaging) receive(e *mail.Event) {
 			"limit", rooms.MaxMessageBytes)
 		data = nil
 	}
-	code, data := r.outcomeOf(data, r.returned(OnMessage, err))
+	code, data := r.outcomeOf(data, r.returned(OnMessage, routedType(r.game.receiver), err))
 	m.box.Conclude(e.Peer, e.N, code, data)
 }
 

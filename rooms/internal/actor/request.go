@@ -70,7 +70,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	if r.mail.endRequest(err) != immediate && (err == nil || !m.gone) {
 		return
 	}
-	code, data := r.responseOf(m, data, err)
+	code, data := r.responseOf(m, data, r.returned(OnRequest, routedType(h), err))
 	r.respond(m, n, code, data)
 	if m.gone && asker != nil && (r.ending.on || r.transfers.out.Has(m.id)) { // after a kick, the kick replaces the response
 		w := peer.Who{Handle: asker.Handle, Member: m.id, Generation: m.gen}
@@ -82,7 +82,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte) {
 	code := wire.CodeNone
 	var refusal *rooms.Refusal
-	switch err := r.returned(OnRequest, err); {
+	switch {
 	case errors.As(err, &refusal):
 		code, data = wire.CodeRefused, []byte(clip(refusal.Text))
 	case isInvalid(err):

@@ -17,7 +17,7 @@ type results []string
 func (*results) Begin()    {}
 func (*results) End() bool { return true }
 
-func (r *results) Returned(h Handler, err error) { *r = append(*r, fmt.Sprint(h, err)) }
+func (r *results) Returned(h Handler, _ string, err error) { *r = append(*r, fmt.Sprint(h, err)) }
 
 func TestCallsSeeWhatHandlersReturn(t *testing.T) {
 	var got results

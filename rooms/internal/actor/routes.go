@@ -13,7 +13,8 @@ import (
 type router struct {
 	routes  []rooms.Route
 	handler rooms.Handler
-	ignored bool // the current input has reached rooms.Base
+	last    string // the type of the route that was called last
+	ignored bool   // the current input has reached rooms.Base
 }
 
 // useRoutes replaces the handler's methods for which the kind has routes.
@@ -56,11 +57,25 @@ func (rt *router) replaces(method, function string) error {
 
 func (rt *router) call(role route.Role, e route.Event) ([]byte, error) {
 	to, err := route.Find(rt.routes, role, e.Data)
-	if err != nil {
+	if rt.last = to.Name(); err != nil {
 		return nil, err
 	}
 	e.Handler = rt.handler
 	return to.Call(e)
+}
+
+// lastType returns the type of the route that was called last. rt may be nil.
+func (rt *router) lastType() string {
+	if rt == nil {
+		return ""
+	}
+	return rt.last
+}
+
+// routedType is lastType for a handler that may be a router.
+func routedType(h any) string {
+	rt, _ := h.(*router)
+	return rt.lastType()
 }
 
 // Request implements rooms.Requested.

@@ -3,15 +3,19 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/redact"
 )
 
 const (
@@ -28,16 +32,18 @@ var errAdmitExited = errors.New("it called runtime.Goexit")
 type admitter struct {
 	lookUp  admit.LookupFunc
 	running map[string]chan struct{} // a semaphore for each kind with Admit
+	counts  map[string]*callstats.Counter
 	calls   *prometheus.CounterVec
 	took    *prometheus.HistogramVec
 }
 
-func newAdmitter(reg prometheus.Registerer, kinds map[string]*rooms.Kind, lookUp admit.LookupFunc) *admitter {
-	a := &admitter{lookUp: lookUp, running: map[string]chan struct{}{}}
+func newAdmitter(reg prometheus.Registerer, stats *callstats.Stats, kinds map[string]*rooms.Kind, lookUp admit.LookupFunc) *admitter {
+	a := &admitter{lookUp: lookUp, running: map[string]chan struct{}{}, counts: map[string]*callstats.Counter{}}
 	var names []string
 	for name, k := range kinds {
 		if k.Admit != nil {
 			a.running[name], names = make(chan struct{}, maxAdmitCalls), append(names, name)
+			a.counts[name] = stats.Counter(api.Handler{Kind: name, Name: "admit"})
 		}
 	}
 	f := factory{reg}
@@ -66,6 +72,11 @@ func (a *admitter) start(ctx context.Context, kind string, app *admit.Applicatio
 				return
 			}
 			a.calls.WithLabelValues(kind, admitResult(err)).Inc()
+			if err == nil || isRefusal(err) {
+				a.counts[kind].Worked(1)
+			} else {
+				a.counts[kind].Failed(fmt.Sprint(redact.Quoted(err)))
+			}
 			a.took.WithLabelValues(kind).Observe(time.Since(began).Seconds())
 			report(actor.AdmitResult{Application: app, Data: result, Err: err})
 		})

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/wire"
@@ -135,6 +137,9 @@ func TestAdmitFailsOnlyItsOwnPlayer(t *testing.T) {
 		b.want(2, "unavailable")
 		if b.want(3, "attached"); b.joined.Load() != 2 {
 			t.Errorf("Join was called %d times", b.joined.Load())
+		}
+		if got := callstats.NewTable(b.host.Calls.Read())[api.Handler{Kind: "bouncer", Name: "admit"}]; got.Calls != 7 || got.Errors != 4 {
+			t.Errorf("counted %+v", got)
 		}
 	})
 }

@@ -97,6 +97,7 @@ func (r *room) account(began time.Time) {
 	busy := max(took, code) // Start runs before the first step
 	c.code, c.late, c.sent, c.blocked = 0, 0, r.out.sent, false
 	r.metrics.cost.add(busy, code, sent)
+	r.calls.counts.flush()
 
 	own, delay := inSeconds(took), inSeconds(took+waited)
 	step := costSums{

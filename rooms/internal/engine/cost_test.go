@@ -85,7 +85,7 @@ func startWatched(t *testing.T, d rooms.Durability) *watched {
 	}
 	cluster := alone{&directory.View{}}
 	w.Watcher = health.NewWatcher(health.Config{
-		Self: "a#1", Role: directory.RoleHost, Members: cluster, Clock: cluster, Metrics: w.metrics, Rooms: w.Costs, History: w.events,
+		Self: "a#1", Role: directory.RoleHost, Members: cluster, Clock: cluster, Metrics: w.metrics, Rooms: w.Costs, Calls: w.Calls, History: w.events,
 		NotReady: func() map[string]string { return nil }, Known: func() []api.Problem { return nil },
 		Check: func(l *health.Findings) { l.Wrong(health.StoreSilent, w.Health.Err()) },
 	})
@@ -192,6 +192,9 @@ func TestSleepingTickIsSlowCode(t *testing.T) {
 		w := startWatched(t, rooms.Checkpoint(time.Second))
 		w.players[2].input(1, "200ms")
 		w.await(t, "code_slow critical [reef/r2], rooms_late critical []")
+		if got := w.Latest().Problems[0].Detail; !strings.HasSuffix(got, "most of its time in tick of kind reef") {
+			t.Errorf("the handler is not named: %s", got)
+		}
 		w.players[2].input(2, "0s")
 		w.await(t, "")
 		var events []history.Event

@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/balance"
@@ -39,6 +40,7 @@ type Host struct {
 	Health     *StoreHealth
 	Versions   *Versions
 	Originals  *Originals
+	Calls      *callstats.Stats
 
 	cfg     Config // the parts point to it
 	log     zerolog.Logger
@@ -82,6 +84,7 @@ func New(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	h.metrics = newMetrics(cfg.Metrics, kinds)
+	h.Calls = &h.metrics.calls
 	if cfg.Mesh != nil {
 		h.clock = cfg.Mesh.Clock()
 	} else {
@@ -96,7 +99,7 @@ func New(cfg Config) (*Host, error) {
 	h.initCommands()
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health}
 	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
-	h.gateways.admitter = newAdmitter(cfg.Metrics, kinds, newRoomLookups(&h.cfg, h.table, targets.Absent).lookUp)
+	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, newRoomLookups(&h.cfg, h.table, targets.Absent).lookUp)
 	factory{cfg.Metrics}.add(&liveCollector{kinds: kinds, table: h.table, stuck: &h.Supervisor.stuck, draining: h.Drainer.Draining})
 	factory{cfg.Metrics}.add(messageCollector{kinds, h.table})
 	factory{cfg.Metrics}.add(costCollector{h.metrics.kinds, h.table})

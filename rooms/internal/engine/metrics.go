@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/migration"
@@ -19,6 +20,7 @@ import (
 
 type metrics struct {
 	kinds map[string]*kindMetrics
+	calls callstats.Stats
 
 	in              [math.MaxUint8 + 1]prometheus.Counter // by peer.Kind; set for gatewayMessages
 	inBytes         prometheus.Counter
@@ -72,6 +74,7 @@ type kindMetrics struct {
 	moveBytes         prometheus.Observer
 	messages          messageCounters
 	cost              kindCost
+	handlers          *kindHandlers
 }
 
 // newMetrics creates the host's metrics and registers them, unless reg is nil.
@@ -130,6 +133,7 @@ func newMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *metric
 		m.moveSteps[name] = steps.WithLabelValues(name)
 	}
 	m.addKinds(f, kinds)
+	f.add(&m.calls)
 	return m
 }
 
@@ -179,6 +183,7 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 			statesLeftOut: leftOut.WithLabelValues(name),
 			frozen:        frozen.WithLabelValues(name), degraded: degraded.WithLabelValues(name),
 			diverged: diverged.WithLabelValues(name),
+			handlers: newKindHandlers(&m.calls, kinds[name]),
 			endings:  endings.MustCurryWith(prometheus.Labels{"kind": name}),
 		}
 		for i, t := range eventNames {

@@ -102,7 +102,7 @@ type prepared struct {
 // prepare decodes a room's state, without running the room's code.
 func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time.Time) (p prepared, err error) {
 	defer recovered(&err)
-	p.calls, p.bytes = &callWatch{}, len(from.body)
+	p.calls, p.bytes = &callWatch{counts: handlerCounts{kind: h.metrics.kinds[k.Name].handlers}}, len(from.body)
 	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,

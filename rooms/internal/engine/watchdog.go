@@ -32,7 +32,8 @@ type callWatch struct {
 	seen  uint64
 	looks int
 
-	cost roomCost
+	cost   roomCost
+	counts handlerCounts
 }
 
 const abandoned = 1<<64 - 1
@@ -58,12 +59,15 @@ func (p *callWatch) End() bool {
 	if mine {
 		p.cost.leaveCode()
 		p.slot.End()
+		if p.counts.samples.Load() > 0 {
+			p.counts.ended(p.actor, true)
+		}
 	}
 	return mine
 }
 
-// Returned implements actor.Calls.
-func (*callWatch) Returned(actor.Handler, error) {}
+// Returned counts a handler's result.
+func (p *callWatch) Returned(h actor.Handler, typ string, err error) { p.counts.returned(h, typ, err) }
 
 // releaseSlot frees the room's slot in the memory that the parent process reads.
 func (p *callWatch) releaseSlot() {
@@ -81,6 +85,13 @@ func (p *callWatch) abandonIfStuck() bool {
 	}
 	p.looks++
 	return p.looks >= stuckAfter && call != abandoned && p.call.CompareAndSwap(call, abandoned)
+}
+
+// sample notes whether the room is in a call. The watchdog calls it.
+func (p *callWatch) sample() {
+	if call := p.call.Load(); call != 0 && call != abandoned {
+		p.counts.samples.Add(1)
+	}
 }
 
 // isAbandoned reports whether the watchdog owns the room.
@@ -105,7 +116,9 @@ func (s *Supervisor) watch(ctx context.Context) error {
 		now, all := time.Now(), s.table.all()
 		s.lag.check(now, all)
 		for _, r := range all {
+			r.calls.sample()
 			if s.stuck.abandon(r) {
+				r.calls.counts.ended(r.calls.actor, false)
 				s.lag.delayed(r, history.CauseRoom, now.Add(-stuckAfter*watchInterval), now, "its code did not return")
 				s.failures.stuck.Add(1)
 				s.table.running.Go(r.abandon)

@@ -20,6 +20,7 @@ type Run struct {
 	botproto.Report          // the last one
 	Broken          []string // descriptions of the failed checks
 	Busy            string   // warning if the load generator itself was overloaded
+	Causes          []string // what the cluster says about the errors of the game's handlers
 	History         []Moment
 }
 
@@ -33,11 +34,12 @@ type Summary struct {
 	Broken  []string         `json:"broken"`
 	Busy    string           `json:"busy,omitempty"`
 	History []Moment         `json:"history"`
+	Causes  []string         `json:"causes,omitempty"`
 }
 
 // Summary returns the JSON report.
 func (r *Run) Summary() Summary {
-	return Summary{r.Players, r.Total, r.Errors, r.Waiting, r.KeptOut, r.Broken, r.Busy, r.History}
+	return Summary{r.Players, r.Total, r.Errors, r.Waiting, r.KeptOut, r.Broken, r.Busy, r.History, r.Causes}
 }
 
 // Moment is one interval of the run, for the charts.

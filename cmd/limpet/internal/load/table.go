@@ -73,6 +73,9 @@ func (r *Run) Each() []string {
 // Remarks returns the errors, the overload warning and the failed checks.
 func (r *Run) Remarks() []string {
 	all := r.troubles()
+	for _, text := range r.Causes {
+		all = append(all, "The cluster reports: "+printable(text))
+	}
 	if r.Busy != "" {
 		all = append(all, r.Busy)
 	}

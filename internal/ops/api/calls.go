@@ -1,0 +1,52 @@
+package api
+
+import "strings"
+
+// Handler identifies a function of the game.
+type Handler struct {
+	Kind string `json:"kind,omitempty"` // empty for an HTTP route
+	// Name is input, join, request, message, command, configure, admit or http, or else one that returns no error, such
+	// as tick.
+	Name string `json:"handler"`
+	Type string `json:"type,omitempty"` // the Go type that a typed handler takes, or the pattern of an HTTP route
+}
+
+// String returns a phrase such as "input Step of kind field".
+func (h Handler) String() string {
+	if h.Kind == "" {
+		return "HTTP route " + h.Type
+	}
+	return strings.TrimSpace(h.Name+" "+h.Type) + " of kind " + h.Kind
+}
+
+// Calls counts the calls of a handler.
+type Calls struct {
+	Handler
+	Calls   int64 `json:"calls"`
+	Errors  int64 `json:"errors,omitempty"`  // the Calls that returned an error other than a rooms.Refusal
+	Invalid int64 `json:"invalid,omitempty"` // players' data that did not reach the handler; not part of Calls
+	// Seconds is an estimate of the time spent in the handler, from samples.
+	Seconds float64 `json:"seconds,omitempty"`
+	// Text is the most frequent text of recent errors. It may contain what players have sent.
+	Text string `json:"text,omitempty"`
+}
+
+// Plus returns c with the counts of o added. It has o's text if o has more errors.
+func (c Calls) Plus(o Calls) Calls {
+	if o.Errors > c.Errors {
+		c.Text = o.Text
+	}
+	c.Calls, c.Errors, c.Invalid, c.Seconds = c.Calls+o.Calls, c.Errors+o.Errors, c.Invalid+o.Invalid, c.Seconds+o.Seconds
+	return c
+}
+
+// Since returns what c has counted since an earlier reading, or c if the counters have restarted.
+func (c Calls) Since(was Calls) Calls {
+	if c.Calls >= was.Calls && c.Errors >= was.Errors && c.Invalid >= was.Invalid && c.Seconds >= was.Seconds {
+		c.Calls, c.Errors, c.Invalid, c.Seconds = c.Calls-was.Calls, c.Errors-was.Errors, c.Invalid-was.Invalid, c.Seconds-was.Seconds
+	}
+	return c
+}
+
+// ErrorRate returns the fraction of the calls that returned an error, or 0 if there were none.
+func (c Calls) ErrorRate() float64 { return float64(c.Errors) / float64(max(1, c.Calls)) }

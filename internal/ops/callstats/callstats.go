@@ -1,0 +1,138 @@
+// Package callstats counts the calls of a game's handlers on a host, and the errors that they return. The metrics, the
+// health checks and the canary of a rollout read these counts.
+package callstats
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+// Stats holds a counter for each handler. It is a prometheus.Collector, and safe for concurrent use. The zero value is
+// ready to use.
+type Stats struct {
+	mu       sync.Mutex
+	counters []*Counter // guarded by mu, like byName
+	byName   map[api.Handler]*Counter
+}
+
+// Counter counts for one handler. It is safe for concurrent use.
+type Counter struct {
+	handler        api.Handler
+	calls, invalid atomic.Int64 // calls without an error
+	time           atomic.Int64 // nanoseconds
+	returns        bool         // the handler can return an error
+
+	mu     sync.Mutex
+	errors int64 // guarded by mu, like texts
+	texts  frequent
+}
+
+// Counter returns the counter of a handler that can return an error. The program must have a fixed number of handlers,
+// so no part of h may come from a player.
+func (s *Stats) Counter(h api.Handler) *Counter { return s.counter(h, true) }
+
+// Timer is like Counter, for a handler of which only the time is counted.
+func (s *Stats) Timer(h api.Handler) *Counter { return s.counter(h, false) }
+
+func (s *Stats) counter(h api.Handler, returns bool) *Counter {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.byName[h]
+	if c == nil {
+		if s.byName == nil {
+			s.byName = map[api.Handler]*Counter{}
+		}
+		c = &Counter{handler: h, returns: returns}
+		s.byName[h], s.counters = c, append(s.counters, c)
+	}
+	return c
+}
+
+// Worked counts n calls that returned nil or a refusal.
+func (c *Counter) Worked(n int) { c.calls.Add(int64(n)) }
+
+// Invalid counts a player's data that the handler could not be called with.
+func (c *Counter) Invalid() { c.invalid.Add(1) }
+
+// Took adds to the time spent in the handler.
+func (c *Counter) Took(d time.Duration) { c.time.Add(int64(d)) }
+
+// Failed counts a call that returned an error with the given text.
+func (c *Counter) Failed(text string) {
+	text = strings.ToValidUTF8(text[:min(len(text), maxText)], "")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.errors++
+	c.texts.add(text, time.Now())
+}
+
+func (c *Counter) read() api.Calls {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return api.Calls{Handler: c.handler, Calls: c.calls.Load() + c.errors, Errors: c.errors, Invalid: c.invalid.Load(),
+		Seconds: time.Duration(c.time.Load()).Seconds(), Text: c.texts.top()}
+}
+
+func (s *Stats) all() []*Counter {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.counters
+}
+
+// Read returns the counts of the handlers that have any, since the program started. s may be nil.
+func (s *Stats) Read() (all []api.Calls) {
+	if s == nil {
+		return nil
+	}
+	for _, c := range s.all() {
+		if counts := c.read(); counts != (api.Calls{Handler: c.handler}) {
+			all = append(all, counts)
+		}
+	}
+	return all
+}
+
+var (
+	labels    = []string{"kind", "handler", "type"}
+	descCalls = prometheus.NewDesc("limpet_handler_calls_total", "Calls of the game's handlers that can return an error.",
+		labels, nil)
+	descErrors = prometheus.NewDesc("limpet_handler_errors_total",
+		"Errors other than refusals that the game's handlers returned; for HTTP routes, panics and statuses from 500.", labels, nil)
+	descInvalid = prometheus.NewDesc("limpet_handler_invalid_total",
+		"Inputs and requests of an unknown type, or with data that does not fit their type.", labels, nil)
+	descSeconds = prometheus.NewDesc("limpet_handler_seconds_total",
+		"Elapsed time that rooms spent in the game's handlers, estimated from four samples a second.", labels, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (s *Stats) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{descCalls, descErrors, descInvalid, descSeconds} {
+		ch <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (s *Stats) Collect(ch chan<- prometheus.Metric) {
+	for _, c := range s.all() {
+		n := c.read()
+		send := func(d *prometheus.Desc, v float64) {
+			ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, n.Kind, n.Name, n.Type)
+		}
+		if c.returns {
+			send(descCalls, float64(n.Calls))
+			send(descErrors, float64(n.Errors))
+		}
+		if n.Name == "input" || n.Name == "request" {
+			send(descInvalid, float64(n.Invalid))
+		}
+		if n.Seconds > 0 {
+			send(descSeconds, n.Seconds)
+		}
+	}
+}

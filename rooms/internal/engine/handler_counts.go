@@ -1,0 +1,123 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/route"
+)
+
+var handlerNames = [...]string{
+	actor.OnInput: "input", actor.OnJoin: "join", actor.OnRequest: "request", actor.OnMessage: "message",
+	actor.OnCommand: "command", actor.OnConfigure: "configure", actor.OnTick: "tick",
+}
+
+// kindHandlers holds the counters of a kind's handlers. It is constant.
+type kindHandlers struct {
+	kind    string
+	stats   *callstats.Stats
+	untyped [len(handlerNames)]*callstats.Counter
+	typed   [len(handlerNames)]map[string]*callstats.Counter
+}
+
+func newKindHandlers(stats *callstats.Stats, k *rooms.Kind) *kindHandlers {
+	all := &kindHandlers{kind: k.Name, stats: stats}
+	stats.Timer(api.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
+	for h, name := range handlerNames {
+		all.untyped[h], all.typed[h] = stats.Counter(api.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
+		for _, r := range k.Routes {
+			if r := route.Route(r); string(r.Role()) == name {
+				all.typed[h][r.Name()] = stats.Counter(api.Handler{Kind: k.Name, Name: name, Type: r.Name()})
+			}
+		}
+	}
+	return all
+}
+
+func (k *kindHandlers) counter(h actor.Handler, typ string) *callstats.Counter {
+	if c := k.typed[h][typ]; c != nil {
+		return c
+	}
+	return k.untyped[h]
+}
+
+// handlerCounts counts a room's calls. It is owned by the goroutine that runs the room, except for samples.
+type handlerCounts struct {
+	kind *kindHandlers
+	// Consecutive inputs of one type that have worked are added at once, because all rooms of a kind share its counter.
+	last   *callstats.Counter
+	worked int32
+	// samples is how often the watchdog has found the room in a call since the last one was attributed.
+	samples atomic.Int32
+}
+
+func (c *handlerCounts) returned(h actor.Handler, typ string, err error) {
+	counter := c.kind.counter(h, typ)
+	if c.samples.Load() > 0 {
+		c.attribute(counter)
+	}
+	if h == actor.OnTick {
+		return
+	}
+	if counter != c.last {
+		c.flush()
+		c.last = counter
+	}
+	switch _, invalid := err.(route.Error); {
+	case err == nil && h == actor.OnInput:
+		c.worked++
+	case err == nil || isRefusal(err):
+		counter.Worked(1)
+	case invalid && h != actor.OnMessage: // a message comes from the game's own code
+		counter.Invalid()
+	default:
+		counter.Failed(fmt.Sprint(err)) // unlike err.Error, it survives a panic
+	}
+}
+
+func isRefusal(err error) bool {
+	_, is := errors.AsType[*rooms.Refusal](err)
+	return is
+}
+
+// flush is called at the end of each step.
+func (c *handlerCounts) flush() {
+	if c.worked > 0 {
+		c.last.Worked(int(c.worked))
+		c.worked = 0
+	}
+}
+
+func (c *handlerCounts) attribute(to *callstats.Counter) {
+	to.Took(time.Duration(c.samples.Swap(0)) * watchInterval)
+}
+
+// ended attributes the samples to the room's current call. If that has returned, and is one that reports its result,
+// it leaves them to returned, which knows the type.
+func (c *handlerCounts) ended(a *actor.Room, returned bool) {
+	name, reports := "other methods", true
+	switch p, blamed := a.Poisoned(); {
+	case !blamed: // such as State and Shared, or a Tick that hangs
+		if reports = false; !returned {
+			name = "tick or state"
+		}
+	case p.Call() == "Receive":
+		name = handlerNames[actor.OnMessage]
+	case p.Call() != "":
+		name, reports = strings.ToLower(p.Call()), p.Call() == "Command"
+	case p.N == 0:
+		name, reports = handlerNames[actor.OnJoin], false
+	default:
+		name = "input or request"
+	}
+	if !returned || !reports {
+		c.attribute(c.kind.stats.Timer(api.Handler{Kind: c.kind.kind, Name: name}))
+	}
+}

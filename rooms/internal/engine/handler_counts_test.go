@@ -1,0 +1,63 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+type (
+	Walk  struct{ Result string }
+	Trade struct{ Result string }
+)
+
+func resultOf(name string) error {
+	switch name {
+	case "refuse":
+		return fmt.Errorf("wrapped: %w", rooms.Refuse("no"))
+	case "fail":
+		return errors.New("no rules")
+	case "block":
+		time.Sleep(3 * watchInterval)
+	}
+	return nil
+}
+
+func TestHandlersAreCountedByType(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newView(newMemStore())
+		n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{
+			Name: "reef", Durability: rooms.Journal(), New: func() rooms.Handler { return &tally{} },
+			Routes: []rooms.Route{
+				rooms.OnInput(func(_ *tally, _ rooms.Room, _ rooms.Member, in Walk) error { return resultOf(in.Result) }),
+				rooms.OnRequest(func(_ *tally, _ rooms.Room, _ rooms.Member, in Trade) (int, error) { return 0, resultOf(in.Result) }),
+			},
+		}}))
+		_, p, _ := joined(t, n, "reef/a")
+		var sent wire.Input
+		for _, result := range []string{"", "refuse", "fail", "fail", "block"} {
+			p.input(sent+1, fmt.Sprintf(`{"type":"Walk","Result":%q}`, result))
+			p.request(sent+2, fmt.Sprintf(`{"type":"Trade","Result":%q}`, result))
+			sent += 2
+		}
+		p.input(sent+1, `{"type":"Fly"}`)
+		time.Sleep(3 * time.Second)
+		got := map[string]string{}
+		for _, c := range n.Calls.Read() {
+			got[c.Handler.String()] = fmt.Sprintf("%d %d %d %t %s", c.Calls, c.Errors, c.Invalid, c.Seconds >= 0.5, c.Text)
+		}
+		want := map[string]string{
+			"join of kind reef": "1 0 0 false ", "input of kind reef": "0 0 1 false ",
+			"input Walk of kind reef": "5 2 0 true no rules", "request Trade of kind reef": "5 2 0 true no rules",
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
