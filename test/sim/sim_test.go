@@ -109,8 +109,15 @@ func TestSimulation(t *testing.T) {
 		faults = append(faults, f.name)
 	}
 	for i, w := range workloadKinds {
+		names := []string{w.name}
+		switch { // an idle cluster is most of what these two cost
+		case testing.Short() && w.name == "operator":
+			continue
+		case testing.Short() && w.name == "alarms":
+			names = append(names, "operator")
+		}
 		t.Run(w.name, func(t *testing.T) {
-			sum.add(run(t, scenario{Seed: uint64(2 * i), Workloads: []string{w.name}, Faults: faults}))
+			sum.add(run(t, scenario{Seed: uint64(2 * i), Workloads: names, Faults: faults}))
 			if testing.Short() {
 				return
 			}
@@ -130,7 +137,7 @@ func TestSimulation(t *testing.T) {
 	for _, what := range []string{
 		"inputs", "register operations", "transfers", "tasks", "states", "timers", "visits", "bans", "migrations", "fault points",
 		"chained messages", "tabs", "late resumes", "panics", "routes", "room messages", "deferred responses", "alarms",
-		"parties moved", "parties stayed",
+		"parties moved", "parties stayed", "repairs",
 		"visits to own rooms", "intrusions", "admissions",
 		"view times", "causes of lag", "spectated states", "spectated messages",
 	} {

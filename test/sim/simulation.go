@@ -68,6 +68,7 @@ var workloadKinds = []workloadKind{
 	{"lag", newLag},
 	{"queue", newQueueing},
 	{"spectators", newSpectators},
+	{"operator", newOperator},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.
