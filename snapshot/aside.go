@@ -37,11 +37,11 @@ const (
 	appendBytes      = 4 << 20
 )
 
-// asideName returns the archive name for the room that c claims.
-func asideName(c Claim) wire.RoomID {
-	suffix := asideMark + strconv.FormatUint(uint64(c.Epoch), 36)
-	name := c.Room.Name()
-	return wire.Room(c.Room.Kind(), name[:min(len(name), wire.MaxRoomNameLen-len(suffix))]+suffix)
+// AsideName returns the name under which SetAside archives an incarnation of a room.
+func AsideName(room wire.RoomID, incarnation wire.Incarnation) wire.RoomID {
+	suffix := asideMark + strconv.FormatUint(uint64(incarnation), 36)
+	name := room.Name()
+	return wire.Room(room.Kind(), name[:min(len(name), wire.MaxRoomNameLen-len(suffix))]+suffix)
 }
 
 // IsAside reports whether room is the name of an archived room.
@@ -89,12 +89,13 @@ var ErrUnsaved = errors.New("room has no saved state")
 func SetAside(ctx context.Context, s Store, c Claim, holder Holder, why string) (wire.RoomID, error) {
 	s = Unsealed(s)
 	l, err := loadOne(ctx, s, c.Room)
+	_, incomplete := ReadOrigin(l.Note) // see Unarchive: it must not replace its own archive
 	switch {
 	case err != nil:
 		return "", err
 	case l.Claim != c || l.Closed:
 		return "", ErrFenced
-	case l.Data == nil && l.Journal.Last() == 0:
+	case l.Data == nil && l.Journal.Last() == 0, incomplete:
 		return "", ErrUnsaved
 	}
 	o := Origin{Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, At: time.Now().Truncate(time.Second), Why: why, Note: l.Note}
@@ -102,13 +103,14 @@ func SetAside(ctx context.Context, s Store, c Claim, holder Holder, why string) 
 	if err != nil {
 		return "", fmt.Errorf("archive room: %w", err)
 	}
-	as := asideName(c)
+	as := AsideName(c.Room, c.Incarnation)
 	if there, err := loadOne(ctx, s, as); err == nil && !there.Closed {
 		if was, is := ReadOrigin(there.Note); is && was.Room != c.Room { // two long names with the same prefix
 			return "", fmt.Errorf("%w: %s", ErrExists, as)
 		}
 	}
-	to, err := claimOne(ctx, s, ClaimRequest{Room: as, Holder: holder, Nonce: c.Nonce, Incarnation: c.Incarnation})
+	// With the epoch as its incarnation, the archive replaces what earlier attempts have left.
+	to, err := claimOne(ctx, s, ClaimRequest{Room: as, Holder: holder, Nonce: c.Nonce, Incarnation: wire.Incarnation(c.Epoch)})
 	if err != nil {
 		return "", err
 	}
@@ -128,10 +130,23 @@ func SetAside(ctx context.Context, s Store, c Claim, holder Holder, why string) 
 	return as, nil
 }
 
-// PutBack unarchives the archived room as, in a new incarnation, and returns the room's original name. It returns
-// ErrExists if a new room has that name, and ErrNoRoom if there is no such archive. It changes nothing if the data is
-// unreadable. holder must have no lease, and nonce is used for the room's next claim.
+// PutBack is Unarchive without a call of prepare.
 func PutBack(ctx context.Context, s Store, as wire.RoomID, holder Holder, nonce Nonce) (wire.RoomID, error) {
+	return Unarchive(ctx, s, as, holder, nonce, func(_ Claim, state []byte, _ Journal) ([]byte, error) { return state, nil })
+}
+
+// Unarchive puts the archived room as back into service, and returns its original name. The room continues its
+// incarnation, by which other rooms and the keys of its tasks know it. An original begins a new one, because its own has
+// run on. Unarchive returns ErrExists if a new room has that name, and ErrNoRoom if there is no such archive. It changes
+// nothing if the data is unreadable. holder must have no lease, and nonce must be new.
+//
+// prepare is called before the room can start, with its new claim, its checkpoint's state (nil if it has none) and its
+// journal. It returns the state to store.
+//
+// Until its data is complete, the room has an Origin in its note, and must not be started. After any other error, such as
+// ErrFenced, another call completes it.
+func Unarchive(ctx context.Context, s Store, as wire.RoomID, holder Holder, nonce Nonce,
+	prepare func(c Claim, state []byte, j Journal) ([]byte, error)) (wire.RoomID, error) {
 	l, err := loadOne(ctx, s, as)
 	o, is := ReadOrigin(l.Note)
 	switch {
@@ -147,25 +162,89 @@ func PutBack(ctx context.Context, s Store, as wire.RoomID, holder Holder, nonce 
 			return "", fmt.Errorf("read archived room: %w", err)
 		}
 	}
-	to, err := claimOne(ctx, s, ClaimRequest{Room: o.Room, Holder: holder, Nonce: nonce, Mode: wire.ModeCreate})
+	to, done, err := reopen(ctx, s, as, o, holder, nonce)
 	if err != nil {
 		return "", err
 	}
-	var data []byte
-	if l.Data != nil {
-		head.Incarnation, head.Epoch, head.Seq = to.Incarnation, to.Epoch, 1
-		if data, err = Encode(head, state); err != nil {
+	if !done {
+		var data []byte
+		if state, err = prepare(to, state, l.Journal); err == nil && l.Data != nil {
+			head.Incarnation, head.Epoch, head.Seq = to.Incarnation, to.Epoch, 1
+			data, err = Encode(head, state)
+		}
+		if err == nil {
+			err = write(ctx, s, to, data, l.Journal)
+		}
+		if err == nil { // the archive may have been deleted or replaced since it was loaded
+			err = stillOpen(ctx, s, l.Claim)
+		}
+		if err == nil {
+			err = only(s.Note(ctx, []NoteRequest{{Claim: to, Number: 2}}))
+		}
+		if err != nil {
 			return "", fmt.Errorf("unarchive room: %w", err)
 		}
-	}
-	if err := write(ctx, s, to, data, l.Journal); err != nil {
-		// Close the room, so that partial data is never loaded.
-		return "", fmt.Errorf("unarchive room: %w", errors.Join(err, only(s.Close(ctx, []CloseRequest{{Claim: to}}))))
 	}
 	if err := only(s.Close(ctx, []CloseRequest{{Claim: l.Claim}})); err != nil {
 		return "", fmt.Errorf("unarchived %s, but could not remove the archive: %w", o.Room, err)
 	}
 	return o.Room, nil
+}
+
+// reopen claims the name of an archived room again, and marks the room as incomplete. It reports done instead if an earlier
+// call of Unarchive has only failed to remove the archive.
+func reopen(ctx context.Context, s Store, as wire.RoomID, o Origin, holder Holder, nonce Nonce) (c Claim, done bool, err error) {
+	l, err := loadOne(ctx, Unsealed(s), o.Room)
+	if err != nil && !errors.Is(err, ErrNoRoom) && !errors.Is(err, ErrMissing) {
+		return c, false, err
+	}
+	restore := func(from Claim) (Claim, error) {
+		c, err := claimOne(ctx, s, ClaimRequest{Room: o.Room, Holder: holder, Nonce: nonce, Floor: from.Epoch, Incarnation: from.Incarnation, Restore: true})
+		if errors.Is(err, ErrNoRoom) { // the name was claimed in between
+			err = ErrFenced
+		}
+		return c, err
+	}
+	mark, incomplete := ReadOrigin(l.Note)
+	switch c = l.Claim; {
+	case l.Closed || l.Data == nil && l.Journal.Last() == 0:
+	case incomplete && mark.Why == string(as) && mark.At.Equal(o.At):
+		if c, err = restore(c); err == nil { // the other call may have finished before it was fenced
+			l, err = loadOne(ctx, Unsealed(s), o.Room)
+			_, incomplete = ReadOrigin(l.Note)
+		}
+		return c, !incomplete, err
+	case !incomplete && c.Incarnation == o.Incarnation && c.Epoch > o.Epoch && as == AsideName(o.Room, o.Incarnation):
+		return c, true, nil
+	}
+	// The first claim takes the name and a new epoch. Only the second can choose the incarnation.
+	c, err = claimOne(ctx, s, ClaimRequest{Room: o.Room, Holder: holder, Nonce: nonce ^ 1<<40, Mode: wire.ModeCreate, Floor: o.Epoch})
+	if errors.As(err, new(*HeldError)) { // a host has tried to start a record without data, and will release it
+		err = ErrFenced
+	}
+	if err != nil {
+		return c, false, err
+	}
+	if o.Expires.IsZero() {
+		c.Incarnation = o.Incarnation
+	}
+	if c, err = restore(c); err != nil {
+		return c, false, err
+	}
+	note, err := Origin{Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, At: o.At, Why: string(as)}.note()
+	if err == nil {
+		err = only(s.Note(ctx, []NoteRequest{{Claim: c, Number: 1, Note: note}}))
+	}
+	return c, false, err
+}
+
+// stillOpen returns ErrFenced unless c is the claim of an open room.
+func stillOpen(ctx context.Context, s Store, c Claim) error {
+	l, err := loadOne(ctx, Unsealed(s), c.Room)
+	if err == nil && (l.Closed || l.Claim != c) {
+		return ErrFenced
+	}
+	return err
 }
 
 // write stores a room's checkpoint and journal under a new claim.

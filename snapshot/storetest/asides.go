@@ -15,7 +15,7 @@ import (
 const nobody = snapshot.Holder("n1#1/nobody")
 
 // testAside: what is stored of a room is kept under another name, whatever it is; the
-// room may begin anew, and what was kept comes back in a new incarnation.
+// room may begin anew, and what was kept comes back in its own incarnation.
 func testAside(t *testing.T, f *fixture) {
 	keys, err := snapshot.ParseKeyring(strings.Repeat("a", 2*snapshot.KeySize), snapshot.SealOptions{Encrypt: true})
 	if err != nil {
@@ -71,20 +71,30 @@ func testAside(t *testing.T, f *fixture) {
 			if errs, err := s.Close(timeout(t), []snapshot.CloseRequest{{Claim: anew.Claim}}); err != nil || errs[0] != nil {
 				t.Fatal(errs, err)
 			}
+			interrupt := func(snapshot.Claim, []byte, snapshot.Journal) ([]byte, error) { return nil, snapshot.ErrUnknown }
+			if _, err := snapshot.Unarchive(timeout(t), s, as, nobody, nonce(), interrupt); !errors.Is(err, snapshot.ErrUnknown) {
+				t.Errorf("%s: an interrupted call returns %v", room, err)
+			}
 			if got, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); err != nil || got != room {
 				t.Fatalf("%s: put back as %s, %v", room, got, err)
 			}
 			back := take(t, s, room, h)
 			head, got, err := snapshot.Decode(back.Data, "k", 0)
-			if err != nil || !bytes.Equal(got, state) || head.StateVersion != 3 || head.Incarnation != back.Claim.Incarnation || back.Claim.Incarnation <= c.Incarnation {
+			if err != nil || !bytes.Equal(got, state) || head.StateVersion != 3 || head.Incarnation != back.Claim.Incarnation || back.Claim.Incarnation != c.Incarnation {
 				t.Errorf("%s: came back as %+v with %d bytes, %v", room, head, len(got), err)
 			}
-			if back.Damage != nil || back.Created {
+			if back.Damage != nil || back.Created || len(back.Note) > 0 || back.Claim.Epoch <= anew.Claim.Epoch {
 				t.Errorf("%s: came back created %t, %v", room, back.Created, back.Damage)
 			}
 			wantJournal(t, back.Journal, 1, "two", "three")
 			if _, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); !errors.Is(err, snapshot.ErrNoRoom) {
 				t.Errorf("%s: put back again: %v", room, err)
+			}
+			if again, err := snapshot.SetAside(timeout(t), s, back.Claim, nobody, ""); err != nil || again != as {
+				t.Fatalf("%s: set aside again as %s, %v", room, again, err)
+			}
+			if _, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); err != nil {
+				t.Errorf("%s: put back its second archive: %v", room, err)
 			}
 		}
 	}

@@ -60,6 +60,9 @@ func testOriginals(t *testing.T, f *fixture) {
 		if _, state, err := snapshot.Decode(back.Data, "k", 0); err != nil || !bytes.Equal(state, []byte{0}) {
 			t.Errorf("%s: came back with state %v, %v", name, state, err)
 		}
+		if back.Claim.Incarnation == c.Incarnation {
+			t.Errorf("%s: came back in the incarnation that has run on", name)
+		}
 		wantJournal(t, back.Journal, 1, "two", "three")
 	}
 }

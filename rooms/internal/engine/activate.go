@@ -234,6 +234,9 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 	if err := h.claims.closeHalfCreated(ctx, f, g); err != nil {
 		return directory.Location{}, refusal(err)
 	}
+	if _, incomplete := snapshot.ReadOrigin(g.Note); incomplete {
+		return directory.Location{}, errUnarchiving
+	}
 	if f.floor > 0 {
 		fault.Point("takeover.granted")
 	}

@@ -62,6 +62,7 @@ type Host struct {
 	archives  *receiptArchives
 	reminders *reminders
 	courier   *courier.Courier
+	gone      *goneCheck
 
 	rewrites    *rewrite.Scheduler
 	checkpoints *rewrite.Log[wire.RoomID, wire.RoomID] // of live rooms
@@ -97,7 +98,8 @@ func New(cfg Config) (*Host, error) {
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initCommands()
-	targets := courierHost{&h.cfg, h.table, h.claims, h.Health}
+	h.gone = newGoneCheck(h.table, h.claims)
+	targets := courierHost{&h.cfg, h.table, h.claims, h.Health, h.gone}
 	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
 	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, newRoomLookups(&h.cfg, h.table, targets.Absent).lookUp)
 	factory{cfg.Metrics}.add(&liveCollector{kinds: kinds, table: h.table, stuck: &h.Supervisor.stuck, draining: h.Drainer.Draining})
@@ -177,7 +179,8 @@ func (h *Host) initCommands() {
 	h.Commands = &Commands{table: h.table, archives: h.archives, operatorSlots: operators,
 		backendSlots: newSlots(maxBackendCommands, "too many concurrent room commands")}
 	h.Stored = &StoredRooms{
-		cfg: cfg, log: h.log, claims: h.claims, archives: h.archives, supervisor: h.Supervisor, operatorSlots: operators,
+		cfg: cfg, log: h.log, claims: h.claims, archives: h.archives, reminders: h.reminders, supervisor: h.Supervisor,
+		operatorSlots: operators,
 		retention: retention.New(retention.Config{
 			Node: cfg.Node, Store: cfg.Store, Unsealed: snapshot.Unsealed(cfg.Store),
 			Kinds: h.kinds, Served: h.Versions.kinds, KeepFor: cfg.KeepRooms, Peers: cfg.Peers,
@@ -212,7 +215,7 @@ func (h *Host) Run(ctx context.Context) error {
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
-		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run)
+		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.run)
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.table.open(roomsCtx)
 	eg.Go(func() error { h.Handover.adopt(roomsCtx); return nil })

@@ -27,10 +27,18 @@ type courierHost struct {
 	table  *roomTable
 	claims *claimer
 	health *StoreHealth
+	gone   *goneCheck
 }
 
 func (h courierHost) Deliver(p *mail.Packet) courier.Delivery {
-	r := h.table.find(p.Destination())
+	if p.Returned == mail.Gone && h.table.find(p.Destination()) != nil {
+		return h.gone.submit(p)
+	}
+	return deliverPacket(h.table, p)
+}
+
+func deliverPacket(table *roomTable, p *mail.Packet) courier.Delivery {
+	r := table.find(p.Destination())
 	if r == nil {
 		return courier.NotHere
 	}

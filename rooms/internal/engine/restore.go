@@ -188,6 +188,9 @@ func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadRe
 		}
 	}()
 	k := kinds[room.Kind()]
+	if o, archived := snapshot.ReadOrigin(l.Note); archived {
+		l.Claim.Incarnation = o.Incarnation
+	}
 	cfg := actor.Config{
 		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
 		Journal: l.Journal.Entries, JournalBase: l.Journal.Base, Offline: true, Trace: trace, Lost: lost,

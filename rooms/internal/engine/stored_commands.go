@@ -21,6 +21,7 @@ type StoredRooms struct {
 	log           zerolog.Logger
 	claims        *claimer
 	archives      *receiptArchives
+	reminders     *reminders
 	supervisor    *Supervisor
 	retention     *retention.Service
 	operatorSlots *slots
@@ -35,17 +36,27 @@ const (
 
 // onStored calls do with a room's current claim, and retries if the room was claimed in the meantime.
 func (s *StoredRooms) onStored(ctx context.Context, id wire.RoomID, do func(snapshot.Claim) error) error {
+	err := s.retryFenced(ctx, func() error {
+		c, err := s.storedClaim(ctx, id)
+		if err != nil {
+			return err
+		}
+		return do(c)
+	})
+	if err == nil {
+		s.supervisor.Forget(id)
+	}
+	return err
+}
+
+// retryFenced calls do until no other claim gets in its way, and returns the error for the operator.
+func (s *StoredRooms) retryFenced(ctx context.Context, do func() error) error {
 	if err := s.awaitRecovery(ctx); err != nil {
 		return storedRefusal(err)
 	}
 	for attempt := range storePoll.Attempts(ctx) {
-		c, err := s.storedClaim(ctx, id)
-		if err == nil {
-			err = do(c)
-		}
-		switch {
+		switch err := do(); {
 		case err == nil:
-			s.supervisor.Forget(id)
 			return nil
 		case !errors.Is(err, snapshot.ErrFenced):
 			return storedRefusal(err)
@@ -160,9 +171,16 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 	if !snapshot.IsAside(as) {
 		return "", wire.Refuse(wire.CodeBadRequest, "not the name of an archived room; limpet set-aside lists them")
 	}
-	id, err := snapshot.PutBack(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), newNonce())
+	var id wire.RoomID
+	err = s.retryFenced(ctx, func() (err error) {
+		id, err = snapshot.Unarchive(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), newNonce(),
+			func(c snapshot.Claim, state []byte, j snapshot.Journal) ([]byte, error) {
+				return s.reminders.prepareUnarchived(ctx, c, state, j)
+			})
+		return err
+	})
 	if err != nil {
-		return "", storedRefusal(err)
+		return "", err
 	}
 	s.supervisor.Forget(id)
 	s.log.Info().Str("room", string(id)).Str("from", string(as)).Msg("operator unarchived a room")

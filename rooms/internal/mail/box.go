@@ -119,7 +119,10 @@ func (b *Box) Close() {
 
 // Busy reports whether the box has exchanges in progress, for which its room must stay in memory.
 func (b *Box) Busy() bool {
-	return len(b.out.lanes) > b.out.parked || len(b.in.senders) > b.in.released || !b.in.renewalDue.IsZero() && !b.state.closed
+	if senders := len(b.in.senders) - b.in.released; senders > b.in.archived || senders > 0 && b.state.closed {
+		return true
+	}
+	return len(b.out.lanes) > b.out.parked || !b.in.renewalDue.IsZero() && !b.state.closed
 }
 
 // Owes reports whether the box has work that no other room would start it for after a crash.

@@ -37,6 +37,7 @@ type inbox struct {
 	bytes    int   // of outcomes
 	released int   // senders
 	late     int   // senders with deferred outcomes to confirm
+	archived int   // senders
 
 	renewalDue time.Time // zero unless it waits for a renewed attempt
 
@@ -65,6 +66,7 @@ type sender struct {
 	scheduled bool // it is in inbox.ready
 	retry     bool // the next ack is a reminder
 	released  bool
+	archived  string // if not empty, the sender is archived, and this tells operators so
 
 	due   time.Time // of the next reminder; if it is released, when it is forgotten
 	since time.Time // of its last change
@@ -158,6 +160,7 @@ func (b *Box) sender(from Address) *sender {
 		s.released = false
 		b.in.released--
 	}
+	b.in.setArchived(s, "")
 	s.since = b.room.Now()
 	b.touchSender(s)
 	return s
@@ -239,6 +242,7 @@ func (b *Box) release(from Address, stamp int64) {
 		return
 	}
 	b.dropOutcomes(from, s.view.seq)
+	b.in.setArchived(s, "")
 	s.released, s.outcomes, s.stamp, s.due = true, nil, max(s.stamp, stamp), b.after(forgetAfter)
 	b.in.released++
 	b.in.expiring = append(b.in.expiring, expiry{s, s.due})
@@ -348,7 +352,24 @@ func (b *Box) ackReturned(p *Packet) {
 	case s == nil || s.released:
 	case p.Returned == Gone:
 		b.room.Commit(Event{Kind: Released, Peer: p.To, Stamp: b.room.Now().UnixMilli()})
+	case p.Returned == Archived:
+		b.in.setArchived(s, p.Reason)
 	case p.Returned == Moved && !s.due.IsZero():
 		s.due = earlier(s.due, b.after(b.backoff(s.since, minResend, maxRemind)))
+	}
+}
+
+// setArchived records whether a sender is archived. Its record then stays, because it would repeat its messages when it
+// returns, but does not keep the room in memory: the sender starts the room again.
+func (in *inbox) setArchived(s *sender, why string) {
+	if s.archived != "" {
+		in.archived--
+	}
+	if s.archived = why; why == "" {
+		return
+	}
+	if in.archived++; s.late != 0 {
+		s.late = 0
+		in.late--
 	}
 }

@@ -81,6 +81,7 @@ const (
 	Moved       Cause = iota + 1 // the room is not on the host that the packet reached
 	Unreachable                  // the room may exist; Reason says why it cannot be reached
 	Gone                         // the store had no such room at some time after the packet was submitted
+	Archived                     // the room has a part in the exchange, and may return; only the origin's host says so
 )
 
 // Attempt identifies one transmission of messages.
@@ -98,7 +99,8 @@ type Packet struct {
 	Attempt  Attempt    // an ack repeats that of the batch that it responds to, if any
 
 	// Last is, in an ack, the last message accepted. Those up to it that have no outcome succeeded without a reply. In
-	// a batch it is the highest such value that the sender has stored.
+	// a batch it is the highest such value that the sender has stored. In a returned batch it is the sender's first
+	// message without an outcome, or 0 if that is unknown.
 	Last uint64
 
 	Prev     uint64 // batch: the unacknowledged message before Messages, or 0
@@ -131,7 +133,11 @@ func (p *Packet) Creates() bool {
 
 // Return returns the packet that tells p's origin why p was not delivered.
 func (p *Packet) Return(cause Cause, reason string) *Packet {
-	return &Packet{Flags: p.Flags, From: p.From, To: p.To, Attempt: p.Attempt, Returned: cause, Reason: wire.Clip(reason, wire.MaxReasonLen)}
+	back := &Packet{Flags: p.Flags, From: p.From, To: p.To, Attempt: p.Attempt, Returned: cause, Reason: wire.Clip(reason, wire.MaxReasonLen)}
+	if p.Prev == 0 && len(p.Messages) > 0 {
+		back.Last = p.Messages[0].N
+	}
+	return back
 }
 
 // Size estimates the memory that p holds, in bytes.

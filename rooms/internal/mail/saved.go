@@ -49,6 +49,16 @@ func (s *Saved) Pending() (n int) {
 	return n
 }
 
+// LastFrom returns the number of the last message that was accepted from a sender, or 0 if it has no record.
+func (s *Saved) LastFrom(from Address) uint64 {
+	for _, e := range s.Senders {
+		if from == (Address{e.Room, e.Incarnation}) {
+			return e.Last
+		}
+	}
+	return 0
+}
+
 // Busy reports whether the room must run again before it may be deleted.
 func (s *Saved) Busy() bool { return s != nil && (len(s.Senders) > 0 || s.Pending() > 0) }
 
@@ -187,8 +197,8 @@ func (b *Box) Backlogs() (list []Backlog) {
 		}
 	}
 	for _, s := range b.sortedSenders() {
-		if b.state.closed || s.late != 0 {
-			list = append(list, Backlog{Room: s.from.Room, Since: s.since, Why: "it has not confirmed this room's replies"})
+		if b.state.closed || s.late != 0 || s.archived != "" {
+			list = append(list, Backlog{Room: s.from.Room, Since: s.since, Why: cmp.Or(s.archived, "it has not confirmed this room's replies")})
 		}
 	}
 	slices.SortStableFunc(list, func(x, y Backlog) int { return x.Since.Compare(y.Since) })
