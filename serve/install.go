@@ -20,11 +20,13 @@ import (
 
 func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) int {
 	s, err := newSettings("install", "Installs this executable as a systemd service that runs limpet serve with these settings, "+
-		"as an unprivileged user, and starts it. Run it again to change the settings, which restarts the service.")
+		"as an unprivileged user, and starts it. Run it again to change the settings, which restarts the service. "+
+		"It rejects a build other than the one that the server runs: use limpet reload for that.")
 	if err != nil {
 		return std.Status("install", err)
 	}
-	var dryRun bool
+	var dryRun, force bool
+	s.flags.Bool(&force, "force", "proceed even if this is not the server's build, or stored rooms do not load or lose data")
 	s.flags.Bool(&dryRun, "dry-run", "print the unit and the other files, and change nothing")
 	if status, ok := s.parse(args, std); !ok {
 		return status
@@ -33,15 +35,20 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 	if err != nil {
 		return s.flags.Bad(err)
 	}
-	// It would turn the unit's other commands into dry runs.
-	v.settings = slices.DeleteFunc(v.settings, func(s string) bool { return strings.HasPrefix(s, setting("dry-run", "")) })
+	// They would turn the unit's other commands into dry runs, or force them.
+	v.settings = slices.DeleteFunc(v.settings, func(s string) bool {
+		return strings.HasPrefix(s, setting("dry-run", "")) || strings.HasPrefix(s, setting("force", ""))
+	})
 	check := exec.CommandContext(ctx, self, "gatewayd", "describe")
 	check.Env, check.Stderr = append(s.gatewayEnv(v.data), setting("pages", "")), std.Err // there may be no pages yet
 	if check.Run() != nil {
 		return flags.ExitUsage
 	}
 	if !dryRun {
-		return std.Status("install", a.install(ctx, v, s, std))
+		return std.Status("install", a.install(ctx, v, s, force, std))
+	}
+	if !force {
+		std.Status("install", v.checkBuild(ctx, s, std.Err)) // only a warning: the files are the same
 	}
 	for _, f := range v.files() {
 		_, _ = fmt.Fprintf(std.Out, "==> %s <==\n%s\n", f.path, f.text)
@@ -52,9 +59,14 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 // certificateWait is how long install waits for the first certificate.
 const certificateWait = time.Minute
 
-func (a *app) install(ctx context.Context, v service, s *settings, std cli.Streams) error {
+func (a *app) install(ctx context.Context, v service, s *settings, force bool, std cli.Streams) error {
 	if err := errors.Join(v.check(s), s.checkStore(v.data)); err != nil {
 		return err
+	}
+	if !force {
+		if err := v.checkBuild(ctx, s, std.Out); err != nil {
+			return err
+		}
 	}
 	if err := v.write(ctx); err != nil {
 		return err

@@ -64,6 +64,10 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 	ann.play("v1", "")
 	m.get("", "page v1")
 	m.run(1, "nothing to undo", "reload", "--undo")
+	m.run(0, "this would replace build v1 with build v2", "install", "--dry-run", "--data", string(m.data))
+	if out := m.run(0, "LIMPET_DATA", "install", "--dry-run", "--force", "--data", string(m.data)); strings.Contains(out, "FORCE") {
+		t.Errorf("the service's reloads would be forced:\n%s", out)
+	}
 
 	// Hosts that have restarted in place still die with the supervisor.
 	children := childrenOf(t, server.Process.Pid)
@@ -79,6 +83,13 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 	if len(children) != 3 {
 		t.Errorf("the children were %v, want three", children)
 	}
+
+	// As after a restore on a new machine, there are rooms but no build.
+	must(t, os.Remove(m.data.Path(currentLink)))
+	m.upload("mygame", variant{Version: "load", Fault: "load"})
+	m.run(0, "build load cannot load count/one", "install", "--dry-run", "--data", string(m.data))
+	m.upload("mygame", variant{Version: "v2"})
+	m.run(0, "0 would stop loading", "install", "--dry-run", "--data", string(m.data))
 	m.serve()
 }
 

@@ -1,0 +1,47 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/version"
+)
+
+// The service runs the installed executable without the checks of a reload. So install accepts only the build that the
+// server already runs or, for its first start, one that passes a rehearsal.
+
+// checkSameBuild returns an error if this executable is not the build with the given ID.
+func (v service) checkSameBuild(bs builds, id string) error {
+	current, err := bs.open(id)
+	if sameContents(current.program, self) {
+		return nil
+	}
+	if err != nil {
+		current.Version = id
+	}
+	keep := "an executable of that build"
+	if sameContents(current.program, v.program()) {
+		keep = v.program()
+	}
+	return fmt.Errorf("this would replace build %s with build %s, without a rehearsal or a canary\n"+
+		"to change only the settings, run install with %s; to change the build, start the server and run limpet reload "+
+		"(or use --force to proceed anyway)", current.Version, version.Program(), keep)
+}
+
+// checkBuild returns an error if this executable has not proved that it can run the service's rooms.
+func (v service) checkBuild(ctx context.Context, s *settings, out io.Writer) error {
+	bs := builds{dir: v.data, name: v.name}
+	if id := bs.linked(currentLink); id != "" {
+		return v.checkSameBuild(bs, id)
+	}
+	if stored, _ := os.ReadDir(v.data.Path(datadir.Store)); len(stored) == 0 && s.redis == "" {
+		return nil
+	}
+	// The rooms are from a backup, or from another server.
+	srv := server{settings: s, builds: bs}
+	own := build{manifest: manifest{Version: version.Program()}, program: self}
+	return srv.rehearse(ctx, own, reloadRequest{}, func(text string) { _, _ = fmt.Fprintln(out, text) })
+}
