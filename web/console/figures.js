@@ -56,7 +56,7 @@ export class Figures {
     /** @type {{node: string, why: string}[]} */
     const missing = a.missing;
     sayOrHide(this.#note, visible([
-      all.flat().some((p) => p.partial) ? 'Dashed lines lack some nodes: each keeps its samples only until it restarts.' : '',
+      all.flat().some((p) => p.partial) ? 'Dashed lines lack some nodes: a node loses its samples when it stops or crashes.' : '',
       missing.length ? `No samples from ${few(missing.map((m) => m.node.split('#')[0]))} (${missing[0].why}).` : '',
     ].filter(Boolean).join(' ')));
   }

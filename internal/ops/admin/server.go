@@ -80,7 +80,11 @@ func newServer(n Node) *server {
 		Usage: n.Pressure.Usage, Rooms: n.Costs, NewBuild: n.newBuild, History: n.Cluster.History,
 		Calls: n.Calls, Baseline: baseline,
 	})
-	return &server{n, newQueries(n.Metrics), watcher, newNoticeKeys(), trend.New(role, n.Metrics, n.Cluster.Mesh.Clock().At)}
+	recorder := trend.New(role, n.Metrics, n.Cluster.Mesh.Clock().At)
+	var samples trend.Kept
+	n.Cluster.Keep("charts", &samples, func() any { return recorder.Keep() })
+	recorder.Restore(samples)
+	return &server{n, newQueries(n.Metrics), watcher, newNoticeKeys(), recorder}
 }
 
 // Serve registers the admin API, the backend API and the console on a node, and starts its health checks with its

@@ -8,7 +8,7 @@ type TrendsRequest struct {
 }
 
 // Trends holds the last hour of some measurements, combined over the nodes that responded. A node keeps its samples in
-// memory, so they start with its process.
+// memory: they survive a handover, but not a crash or a restart.
 type Trends struct {
 	Start  time.Time         `json:"start"` // of the first value, by the cluster's clock
 	Step   float64           `json:"step"`  // seconds between values

@@ -127,8 +127,14 @@ var (
 		Title: "Certificates have expired: connections are rejected", Runbook: "LimpetCertificateExpires",
 		Status: "certificate",
 		Do:     "Replace the files. The nodes reload them automatically."})
+	GoroutinesLeak = condition(byAll, api.Warning, "goroutines_leak", Condition{
+		Title: "Goroutines are leaking", Runbook: "LimpetMemoryGrows", Status: "leaking",
+		diagnosed: true, byBuild: true, haltsFrom: api.Warning,
+		Do: "The first stack in the node's /debug/pprof/goroutine?debug=1 shows where they wait, and which room started " +
+			"them. Restarting the node buys time."})
 	MemoryGrowing = condition(byAll, api.Warning, "memory_growing", Condition{
 		Title: "Memory keeps growing, although the load does not", Runbook: "LimpetMemoryGrows", Status: "memory grows",
+		symptomOf: []*Condition{GoroutinesLeak},
 		diagnosed: true, byBuild: true, haltsFrom: api.Critical,
 		Do: "The node's /debug/pprof/heap shows what holds the memory, and limpet query 'room, state order by state desc' " +
 			"the largest rooms. Restarting the node buys time."})
@@ -226,6 +232,8 @@ var (
 			"KIND/ROOM archives a room so that it starts from scratch."})
 )
 
+const raiseLimit = "As a stopgap, raise --checkpoint-bytes on all hosts."
+
 // Problems that are not urgent, or that explain others.
 var (
 	StoreFilling = condition(byHosts, api.Warning, "store_filling", Condition{
@@ -270,11 +278,18 @@ var (
 		Title: "A drain was left on: the host accepts no new rooms", Runbook: "LimpetDrainLasts",
 		lasts: 15 * 60, // the same wait as the alert's
 		Do:    "Return the host to service with limpet drain HOST --cancel, or stop it."})
+	StateGrowing = condition(byHosts, api.Warning, "state_growing", Condition{
+		Title: "Rooms' state keeps growing toward the size limit, at which saving stops", Runbook: "LimpetCheckpointsRefused",
+		Counts: "rooms", diagnosed: true, byBuild: true,
+		Do: "limpet saved KIND/ROOM --state shows what grows. Limit that in the game. " + raiseLimit})
+	StateNearLimit = condition(byHosts, api.Warning, "state_near_limit", Condition{
+		Title: "Rooms' state is near the size limit, at which saving stops", Runbook: "LimpetCheckpointsRefused",
+		Counts: "rooms", diagnosed: true,
+		Do: "limpet saved KIND/ROOM --state shows what is large. Save less, or split the room. " + raiseLimit})
 	CheckpointsRefused = condition(byHosts, api.Warning, "checkpoints_refused", Condition{
 		Title: "Rooms cannot be checkpointed", Runbook: "LimpetCheckpointsRefused", Counts: "checkpoints",
-		byBuild: true,
-		Do: "The host's log names the rooms and the cause, usually their size. As a stopgap, raise --checkpoint-bytes " +
-			"on all hosts."})
+		byBuild: true, symptomOf: []*Condition{StateGrowing, StateNearLimit},
+		Do: "The host's log names the rooms and the cause, usually their size. " + raiseLimit})
 	DataLost = condition(byHosts, api.Warning, "data_lost", Condition{
 		Title: "Rooms have lost stored data: their originals are archived for 7 days", Runbook: "LimpetDataLost",
 		Status: "loses data", Counts: "rooms", byBuild: true,

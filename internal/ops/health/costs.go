@@ -16,6 +16,7 @@ type Room struct {
 	Players    int // connected members and spectators
 	api.Cost
 	OwnLagMS    float64 // what LagMS would be if the room never had to wait for its turn
+	Fill        float64 // the size of its last checkpoint as a fraction of the limit; 0 if unknown
 	BufferBytes int     // memory that the runtime holds for it, up to a limit
 }
 

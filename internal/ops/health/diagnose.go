@@ -13,11 +13,13 @@ import (
 
 // diagnosis tells slow game code, a busy machine, a slow store and growing memory apart.
 type diagnosis struct {
-	at       time.Time // of the metrics that found is based on
-	trends   []memoryTrend
-	handlers handlerWatch
-	baseline []api.Calls // of handlers
-	found    []api.Problem
+	at         time.Time // of the metrics that found is based on
+	trends     []memoryTrend
+	goroutines []goroutineTrend
+	states     stateWatch
+	handlers   handlerWatch
+	baseline   []api.Calls // of handlers
+	found      []api.Problem
 }
 
 // check adds the problems of the latest sample. They replace those with the same code that m has found.
@@ -54,6 +56,13 @@ func (d *diagnosis) sample(l *Findings, s *survey, m *meter) {
 			d.found, growing = append(d.found, p), true
 		}
 	}
+	for i := range d.goroutines {
+		d.goroutines[i].add(goroutinePoint{d.at, s.usage.Goroutines, point.load[0] + point.load[1]})
+		if p, ok := d.goroutines[i].problem(l.node); ok && !hasCode(d.found, p.Code) {
+			d.found = append(d.found, p)
+		}
+	}
+	d.found = append(d.found, d.states.problems(l.node, d.at, s.large)...)
 	if p, ok := m.failingRooms(l.node); ok {
 		d.found = append(d.found, p)
 	}

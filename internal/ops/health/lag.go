@@ -37,6 +37,7 @@ type survey struct {
 	kinds    kindTable
 	suspects []Room           // those that lag or may be hot, the costliest first
 	cheap    map[string]peers // the others that have players, by kind
+	large    []Room           // those whose checkpoints are worth watching
 	players  int
 	buffers  int64
 	// contended is set if rooms compete for the CPU. Their elapsed times then include waiting, and scale is the part
@@ -60,6 +61,9 @@ func newSurvey(rooms iter.Seq[*Room], u pressure.Usage) *survey {
 		s.players += r.Players
 		s.buffers += int64(r.BufferBytes)
 		elapsed += r.CPU / 100
+		if r.Fill >= watchedFrom {
+			s.large = append(s.large, *r)
+		}
 		if r.lags() || r.CPU >= hotCPU {
 			s.suspects = append(s.suspects, *r)
 		} else if p := s.cheap[r.Kind]; r.Players > 0 {

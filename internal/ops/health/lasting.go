@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -28,7 +29,7 @@ func (w *Watcher) lasting(found []api.Problem, now time.Time) []api.Problem {
 		c := conditionOf(p.Code)
 		at, again := w.seen[p.Code]
 		if !again {
-			at.since = now
+			at.since = cmp.Or(p.Since, now) // a trend begins before it can be found
 		}
 		at.checks, at.missed = at.checks+1, 0
 		if p.Since = at.since; at.checks >= c.lasts {

@@ -104,6 +104,7 @@ func (t *memoryTrend) problem(node string, u pressure.Usage) (p api.Problem, fou
 		return p, false
 	}
 	p = MemoryGrowing.On(node, fmt.Sprintf("grew by %s in %s to %s", byteSize(grown), roughly(took), byteSize(u.Memory)))
+	p.Since = first.at
 	switch {
 	case u.MemoryLimit == 0:
 	case left == 0:

@@ -127,9 +127,10 @@ type Watcher struct {
 // NewWatcher returns a Watcher and registers the metric limpet_problems.
 func NewWatcher(cfg Config) *Watcher {
 	w := &Watcher{cfg: cfg, meter: meter{from: cfg.Metrics.Subset(watchedMetrics...)},
-		baseline:  cfg.Baseline,
-		diagnosis: diagnosis{trends: newMemoryTrends(), handlers: handlerWatch{usual: callstats.NewTable(cfg.Baseline)}},
-		last:      api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
+		baseline: cfg.Baseline,
+		diagnosis: diagnosis{trends: newMemoryTrends(), goroutines: newGoroutineTrends(),
+			handlers: handlerWatch{usual: callstats.NewTable(cfg.Baseline)}},
+		last: api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
 			Help: "1 if this node has the problem or sees it in the cluster, else 0; by code and severity."},
 			[]string{"problem", "severity"})}

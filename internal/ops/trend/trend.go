@@ -122,7 +122,7 @@ func (r *Recorder) Samples(last Slot) Samples {
 		values := make([]*float64, maxSamples)
 		for j := range values {
 			slot := last - maxSamples + 1 + Slot(j)
-			if kept := r.place(slot); kept.slot == slot {
+			if kept := r.place(slot); kept.slot == slot && !math.IsNaN(float64(kept.values[i])) {
 				v := rounded(float64(kept.values[i]))
 				values[j] = &v
 			}

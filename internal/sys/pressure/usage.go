@@ -15,7 +15,8 @@ type Usage struct {
 	Cores               int     // GOMAXPROCS
 	// Demand is the median number of goroutines that were running or ready to run. If it is well above the cores in
 	// use, the process is short of CPU, whether other processes, a container's limit or a hypervisor withhold it.
-	Demand int
+	Demand     int
+	Goroutines int
 }
 
 // SheddingFrom returns the memory use at which load shedding starts, or 0 if it never does.
@@ -45,7 +46,7 @@ func (u *usageMeter) set(now Usage) {
 	u.demands[u.next], u.next = now.Demand, (u.next+1)%len(u.demands)
 	sorted := u.demands
 	slices.Sort(sorted[:])
-	now.Demand, now.Cores = sorted[len(sorted)/2], runtime.GOMAXPROCS(0)
+	now.Demand, now.Cores, now.Goroutines = sorted[len(sorted)/2], runtime.GOMAXPROCS(0), runtime.NumGoroutine()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.last = now

@@ -104,6 +104,7 @@ func takeSubmission(r *room) *submission {
 func (s *submission) seal() (err error) {
 	if s.req, err = s.rest.seal(s.data); err == nil {
 		s.data = s.req.Data
+		s.room.calls.cost.stored.Store(int32(min(len(s.data), math.MaxInt32)))
 	}
 	return err
 }

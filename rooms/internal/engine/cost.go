@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"runtime/pprof"
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -33,6 +34,8 @@ type roomCost struct {
 	wasSpan  time.Duration
 	now, was costSums
 	buffers  int // bytes
+
+	stored atomic.Int32 // bytes of the last checkpoint, which may be sealed on another goroutine
 }
 
 // costSums are the sums of one bucket. Times are in seconds.

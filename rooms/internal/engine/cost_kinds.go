@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/snapshot"
 )
 
 // kindCost holds the cost counters of a kind. They are integers because a Prometheus counter needs a compare-and-swap
@@ -71,6 +73,7 @@ func (c costCollector) Collect(ch chan<- prometheus.Metric) {
 func (h *Host) Costs(yield func(*health.Room) bool) {
 	now := time.Now()
 	var seen health.Room
+	limit := float64(cmp.Or(h.cfg.CheckpointBytes, snapshot.DefaultMaxBytes))
 	for _, r := range h.table.all() {
 		seen = health.Room{Room: string(r.id), Kind: r.kind.Name, TickRate: r.kind.TickRate}
 		r.status.mu.Lock()
@@ -78,6 +81,7 @@ func (h *Host) Costs(yield func(*health.Room) bool) {
 		seen.Members, seen.Players = r.status.listing.Members, int(r.status.connected+r.status.watching)
 		seen.BufferBytes = r.calls.cost.buffers
 		r.status.mu.Unlock()
+		seen.Fill = max(float64(r.calls.cost.stored.Load())/limit, float64(seen.StateBytes)/snapshot.MaxState)
 		if !yield(&seen) {
 			return
 		}

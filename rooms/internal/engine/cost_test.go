@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"math"
 	"runtime/pprof"
@@ -34,6 +35,11 @@ type dawdler struct {
 func (g *dawdler) Input(_ rooms.Room, _ rooms.Member, data []byte) {
 	if string(data) == "slow input" {
 		time.Sleep(10 * time.Millisecond)
+		return
+	}
+	if string(data) == "grow" {
+		g.state.Pad = append(g.state.Pad, make([]byte, 3000)...)
+		_, _ = rand.Read(g.state.Pad) // so that it does not compress
 		return
 	}
 	g.takes, _ = time.ParseDuration(string(data))
@@ -207,6 +213,17 @@ func TestSleepingTickIsSlowCode(t *testing.T) {
 			events[3].What != history.ProblemEnded {
 			t.Errorf("history: %+v", events)
 		}
+	})
+}
+
+func TestGrowingStateIsReportedBeforeItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWatched(t, rooms.Checkpoint(time.Second))
+		for n := range wire.Input(20) {
+			w.players[1].input(n+1, "grow")
+			time.Sleep(5 * time.Second)
+		}
+		w.await(t, "state_growing warning [reef/r1]")
 	})
 }
 
