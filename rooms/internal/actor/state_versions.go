@@ -59,7 +59,7 @@ func (r *Room) CheckOlder() error {
 	if err := again.game.make(*k); err != nil {
 		return err
 	}
-	again.cfg.Kind, again.cfg.StateVersion = k, k.StateVersion-1
+	again.cfg.Kind, again.cfg.hostHooks = k, &hostHooks{StateVersion: k.StateVersion - 1}
 	if err := again.upgradeState(s, nil); err != nil {
 		return fmt.Errorf("read state downgraded to version %d: %w", k.StateVersion-1, err)
 	}
