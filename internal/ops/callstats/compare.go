@@ -74,7 +74,7 @@ func (t Table) Slowest(kinds ...string) string {
 	if most.Seconds < 1 || most.Seconds <= sum/2 {
 		return ""
 	}
-	return "; the game's code spends most of its time in " + most.Handler.String()
+	return "; the game's code spends most of its time in " + most.String()
 }
 
 // MinErrors is the number of errors from which a handler is judged.

@@ -50,7 +50,7 @@ func TestHandlersAreCountedByType(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		got := map[string]string{}
 		for _, c := range n.Calls.Read() {
-			got[c.Handler.String()] = fmt.Sprintf("%d %d %d %t %s", c.Calls, c.Errors, c.Invalid, c.Seconds >= 0.5, c.Text)
+			got[c.String()] = fmt.Sprintf("%d %d %d %t %s", c.Calls, c.Errors, c.Invalid, c.Seconds >= 0.5, c.Text)
 		}
 		want := map[string]string{
 			"join of kind reef": "1 0 0 false ", "input of kind reef": "0 0 1 false ",
