@@ -25,7 +25,7 @@ type Origin struct {
 	At          time.Time        `json:"at"` // when it was archived
 	Why         string           `json:"why,omitempty"`
 	Note        []byte           `json:"note,omitempty"`   // the room's own note, if it fits
-	Expires     time.Time        `json:"expires,omitzero"` // set only for an original; see KeepOriginal
+	Expires     time.Time        `json:"expires,omitzero"` // set only for an original; see KeepOriginals
 }
 
 const (

@@ -25,7 +25,7 @@ const (
 	maxOriginals = 4
 )
 
-// IsOriginal reports whether room has the name of an archive that KeepOriginal has written.
+// IsOriginal reports whether room has the name of an archive that KeepOriginals has written.
 func IsOriginal(room wire.RoomID) bool {
 	return IsAside(room) && strings.HasSuffix(room.Name()[:strings.LastIndex(room.Name(), asideMark)]+asideMark, originalMark)
 }
@@ -42,46 +42,104 @@ func originalNames(room wire.RoomID) (names []wire.RoomID) {
 	return names
 }
 
-// KeepOriginal archives a checkpoint, which may be nil, and its journal, without changing the room that o identifies. It
-// returns the archive's name. The data must not be sealed. o.Expires must be set, holder must have no lease, and nonce
-// must be new.
+// OriginalRequest archives a checkpoint, which may be nil, and its journal. Neither may be sealed.
+type OriginalRequest struct {
+	Origin  Origin // Expires must be set
+	Data    []byte
+	Journal Journal
+	Nonce   Nonce // must be new
+}
+
+// OriginalResult is the name of an original, or the reason why it is not complete.
+type OriginalResult struct {
+	As  wire.RoomID
+	Err error
+}
+
+// KeepOriginals archives originals, without changing their rooms. holder must have no lease.
 //
 // A room has at most four originals; a further one replaces the fourth. Data that is already kept is not copied again, so
-// the call can be retried after any error.
-func KeepOriginal(ctx context.Context, s Store, o Origin, data []byte, j Journal, holder Holder, nonce Nonce) (wire.RoomID, error) {
-	names := originalNames(o.Room)
+// a request can be retried after any error.
+func KeepOriginals(ctx context.Context, s Store, holder Holder, reqs []OriginalRequest) ([]OriginalResult, error) {
+	var names []wire.RoomID
+	for _, r := range reqs {
+		names = append(names, originalNames(r.Origin.Room)...)
+	}
 	there, err := s.Load(ctx, names)
 	if err != nil {
-		return "", fmt.Errorf("load originals: %w", err)
+		return nil, fmt.Errorf("load originals: %w", err)
 	}
-	i, kept, err := chooseOriginal(there, o, data, j)
-	if kept || err != nil {
-		return names[i], err
+	results := make([]OriginalResult, len(reqs))
+	var copies []*originalCopy
+	for i, r := range reqs {
+		n, kept, err := chooseOriginal(there[i*maxOriginals:][:maxOriginals], r.Origin, r.Data, r.Journal)
+		n += i * maxOriginals
+		if results[i] = (OriginalResult{names[n], err}); kept || err != nil {
+			continue
+		}
+		c := &originalCopy{OriginalRequest: r, OriginalResult: &results[i], old: there[n]}
+		c.note, c.Err = r.Origin.note()
+		if sealed, is := s.(*sealedStore); is && c.Err == nil { // under the room's identity, like any archive
+			o := r.Origin
+			c.Data, c.Journal, c.Err = sealed.seal(Claim{Room: o.Room, Incarnation: o.Incarnation, Epoch: o.Epoch}, r.Data, r.Journal)
+		}
+		copies = append(copies, c)
 	}
-	if sealed, is := s.(*sealedStore); is { // under the room's identity, like any archive
-		s = sealed.Store
-		if data, j, err = sealed.seal(Claim{Room: o.Room, Incarnation: o.Incarnation, Epoch: o.Epoch}, data, j); err != nil {
-			return "", fmt.Errorf("seal original: %w", err)
+	writeOriginals(ctx, Unsealed(s), holder, copies)
+	return results, nil
+}
+
+// originalCopy is an original that is being written.
+type originalCopy struct {
+	OriginalRequest
+	*OriginalResult
+	old   LoadResult // what it replaces
+	note  []byte
+	claim Claim
+}
+
+// writeOriginals writes each copy, or sets its Err.
+func writeOriginals(ctx context.Context, s Store, holder Holder, copies []*originalCopy) {
+	copyStep(ctx, copies, s.Close, func(c *originalCopy) (CloseRequest, bool) {
+		return CloseRequest{Claim: c.old.Claim}, c.old.Claim.Epoch > 0 && !c.old.Closed
+	}, setErr)
+	copyStep(ctx, copies, s.Claim, func(c *originalCopy) (ClaimRequest, bool) {
+		return ClaimRequest{Room: c.As, Holder: holder, Nonce: c.Nonce, Mode: wire.ModeCreate}, true
+	}, func(c *originalCopy, r ClaimResult) { c.claim, c.Err = r.Claim, r.Err })
+	copyStep(ctx, copies, s.Note, func(c *originalCopy) (NoteRequest, bool) {
+		return NoteRequest{Claim: c.claim, Number: 1, Note: c.note}, true
+	}, setErr)
+	copyStep(ctx, copies, s.Save, func(c *originalCopy) (SaveRequest, bool) {
+		return SaveRequest{Claim: c.claim, Seq: 1, Data: c.Data, Journal: c.Journal.Base}, c.Data != nil
+	}, setErr)
+	for _, c := range copies {
+		if c.Err == nil {
+			c.Err = write(ctx, s, c.claim, nil, c.Journal)
 		}
 	}
-	note, err := o.note()
-	if old := there[i]; err == nil && old.Claim.Epoch > 0 && !old.Closed {
-		err = only(s.Close(ctx, []CloseRequest{{Claim: old.Claim}}))
+}
+
+func setErr(c *originalCopy, err error) { c.Err = err }
+
+// copyStep makes one call for the copies that need it and have not failed.
+func copyStep[Q, R any](ctx context.Context, copies []*originalCopy, call func(context.Context, []Q) ([]R, error),
+	request func(*originalCopy) (Q, bool), done func(*originalCopy, R)) {
+	var reqs []Q
+	var of []*originalCopy
+	for _, c := range copies {
+		if q, needed := request(c); needed && c.Err == nil {
+			reqs, of = append(reqs, q), append(of, c)
+		}
 	}
-	var c Claim
-	if err == nil {
-		c, err = claimOne(ctx, s, ClaimRequest{Room: names[i], Holder: holder, Nonce: nonce, Mode: wire.ModeCreate})
+	if len(reqs) == 0 {
+		return
 	}
-	if err == nil {
-		err = only(s.Note(ctx, []NoteRequest{{Claim: c, Number: 1, Note: note}}))
+	results, err := call(ctx, reqs)
+	for i, c := range of {
+		if c.Err = err; err == nil {
+			done(c, results[i])
+		}
 	}
-	if err == nil {
-		err = write(ctx, s, c, data, j)
-	}
-	if err != nil {
-		return "", fmt.Errorf("write original: %w", err)
-	}
-	return names[i], nil
 }
 
 // chooseOriginal returns the index of the original that has the given data, or else of the one to write.

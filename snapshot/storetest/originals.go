@@ -28,10 +28,16 @@ func testOriginals(t *testing.T, f *fixture) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			as, err := snapshot.KeepOriginal(timeout(t), s, o, data, snapshot.Journal{Base: 1, Entries: entries[:n]}, nobody, nonce())
-			if err != nil || !snapshot.IsOriginal(as) {
-				t.Fatalf("%s: kept as %s, %v", name, as, err)
+			other := snapshot.Origin{Room: wire.Room("k", name), Incarnation: 1, Epoch: 1, Expires: o.Expires}
+			kept, err := snapshot.KeepOriginals(timeout(t), s, nobody, []snapshot.OriginalRequest{
+				{Origin: other, Journal: snapshot.Journal{Entries: entries}, Nonce: nonce()},
+				{Origin: o, Data: data, Journal: snapshot.Journal{Base: 1, Entries: entries[:n]}, Nonce: nonce()},
+			})
+			if err != nil || kept[0].Err != nil || kept[1].Err != nil || !snapshot.IsOriginal(kept[1].As) {
+				t.Fatalf("%s: kept as %v, %v", name, kept, err)
 			}
+			wantJournal(t, load(t, s, kept[0].As).Journal, 0, "two", "three")
+			as := kept[1].As
 			l := load(t, s, as)
 			if l.Err != nil || !bytes.Equal(l.Data, data) || len(l.Journal.Entries) != n {
 				t.Errorf("%s: state %d is kept as %+v", name, state, l)

@@ -204,7 +204,7 @@ func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *ap
 	for part := range handed {
 		for _, on := range part {
 			eg := &here
-			if on.room.InStore {
+			if on.room.InStore || ho.supervisor.failures.lost.Load() > 0 { // rooms that lose data wait for their originals
 				eg = &stored
 			}
 			eg.Go(func() error {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
@@ -35,6 +37,7 @@ type Originals struct {
 	table      *roomTable
 	supervisor *Supervisor
 	kept       *prometheus.CounterVec
+	writes     *batch.Batcher[snapshot.OriginalRequest, snapshot.OriginalResult]
 
 	mu     sync.Mutex
 	rooms  int       // since the report began; guarded by mu
@@ -48,6 +51,9 @@ func newOriginals(cfg *Config, c *clock.Clock, table *roomTable, kinds map[strin
 			Help: "Rooms whose data this host archived before overwriting it, because the build has no place for a part " +
 				"of it or replayed its journal differently."}, metric.By("kind", slices.Collect(maps.Keys(kinds))...))}
 	factory{cfg.Metrics}.add(o.kept)
+	o.writes = batch.New("archive originals", batch.MaxSize, func(ctx context.Context, reqs []snapshot.OriginalRequest) ([]snapshot.OriginalResult, error) {
+		return snapshot.KeepOriginals(ctx, cfg.Store, lease.Released(cfg.Node), reqs)
+	})
 	return o
 }
 
@@ -123,10 +129,10 @@ func (o *Originals) keep(k rooms.Kind, g grant, p prepared, from startState) err
 }
 
 // write archives the given data. If there is none, or too much, it archives what the store has.
-func (o *Originals) write(origin snapshot.Origin, data []byte, j snapshot.Journal) (as wire.RoomID, err error) {
+func (o *Originals) write(origin snapshot.Origin, data []byte, j snapshot.Journal) (wire.RoomID, error) {
 	ctx, cancel := context.WithTimeout(o.table.runCtx(), keepTimeout)
 	defer cancel()
-	err = context.Cause(ctx)
+	err := context.Cause(ctx)
 	for range storePoll.Attempts(ctx) {
 		if data == nil && len(j.Entries) == 0 || errors.Is(err, snapshot.ErrTooBig) {
 			var l []snapshot.LoadResult
@@ -137,9 +143,11 @@ func (o *Originals) write(origin snapshot.Origin, data []byte, j snapshot.Journa
 				continue
 			}
 		}
-		if as, err = snapshot.KeepOriginal(ctx, o.cfg.Store, origin, data, j, lease.Released(o.cfg.Node), newNonce()); err == nil {
-			break
+		var kept snapshot.OriginalResult
+		kept, err = o.writes.Do(ctx, snapshot.OriginalRequest{Origin: origin, Data: data, Journal: j, Nonce: newNonce()})
+		if err = cmp.Or(err, kept.Err); err == nil {
+			return kept.As, nil
 		}
 	}
-	return as, err
+	return "", err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// OriginalsFor is how long the store keeps the original of a room that has lost data; see snapshot.KeepOriginal.
+// OriginalsFor is how long the store keeps the original of a room that has lost data; see snapshot.KeepOriginals.
 const OriginalsFor = 7 * 24 * time.Hour
 
 // expireOriginals deletes the expired originals in a page of a listing, and counts the others in left, by kind. It

@@ -17,11 +17,11 @@ func TestOriginalsExpire(t *testing.T) {
 		w := newWorld(t)
 		keep := func(room wire.RoomID) wire.RoomID {
 			o := snapshot.Origin{Room: room, Expires: time.Now().Add(OriginalsFor)}
-			as, err := snapshot.KeepOriginal(t.Context(), w.store, o, []byte("empty"), snapshot.Journal{}, lease.Idle, 1)
-			if err != nil {
-				t.Fatal(err)
+			kept, err := snapshot.KeepOriginals(t.Context(), w.store, lease.Idle, []snapshot.OriginalRequest{{Origin: o, Data: []byte("empty"), Nonce: 1}})
+			if err != nil || kept[0].Err != nil {
+				t.Fatal(kept, err)
 			}
-			return as
+			return kept[0].As
 		}
 		old, unserved := keep("forever/old"), keep("unknown/old")
 		w.save("hour/my~original", lease.Idle, "empty")
