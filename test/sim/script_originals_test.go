@@ -16,7 +16,7 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// purse earns one coin for each command but "{}", and responds with its coins.
+// purse earns one coin for each message, and for each command but "{}" and "pay". It responds with its coins.
 type purse[S any] struct {
 	rooms.Base
 	state    S
@@ -27,12 +27,20 @@ type purse[S any] struct {
 func (p *purse[S]) State() any { return &p.state }
 
 func (p *purse[S]) Command(r rooms.Room, data []byte) ([]byte, error) {
+	if string(data) == "pay" {
+		return nil, rooms.Send(r, "journaled-purse/payee", []byte("coin"))
+	}
 	if string(data) != "{}" {
 		if *p.coins(&p.state)++; p.announce {
 			r.All().Send(data)
 		}
 	}
 	return fmt.Append(nil, *p.coins(&p.state)), nil
+}
+
+func (p *purse[S]) Receive(rooms.Room, rooms.Message) ([]byte, error) {
+	*p.coins(&p.state)++
+	return nil, nil
 }
 
 // purses has two builds. The second has renamed the field of the kind "purse", and replays "journaled-purse" differently.
@@ -169,5 +177,26 @@ func TestScriptedOriginalIsKeptBeforeTheRoomStarts(t *testing.T) {
 			t.Errorf("the second build has %s coins", coins)
 		}
 		s.wantOriginals(w, "purse/one")
+	})
+}
+
+// The original has a payment in its outbox, which the room has delivered since.
+func TestScriptedOriginalPaysOnce(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		w, host := new(purses), s.hosts[0]
+		s.serveKindsOf(w)
+		s.fill("purse/payer")
+		time.Sleep(5 * time.Second)
+		w.second.Store(true)
+		wait := s.at("save.stored", func(p *process) { p.kill() })
+		s.callNode(host, http.MethodPost, commandPath("purse/payer"), "", "pay")
+		wait()
+		s.replace(host)
+		time.Sleep(30 * time.Second)
+		s.wantOriginals(w, "purse/payer")
+		time.Sleep(10 * time.Second)
+		if coins := s.command("journaled-purse/payee", "{}"); coins != "1" {
+			t.Errorf("the payee has %s coins, want 1", coins)
+		}
 	})
 }

@@ -151,3 +151,15 @@ func (o *Originals) write(origin snapshot.Origin, data []byte, j snapshot.Journa
 	}
 	return "", err
 }
+
+// withoutSentMessages returns the state with which an archive is put back. The room of an original has run on, and has
+// delivered the messages in its outbox. They stay if a journal follows, whose replay may need them, or if this build cannot
+// read the state.
+func withoutSentMessages(as wire.RoomID, state []byte, j snapshot.Journal) []byte {
+	if at, body, err := openState(state); err == nil && snapshot.IsOriginal(as) && len(j.Entries) == 0 {
+		if body, err = actor.DropSentMessages(body); err == nil {
+			return sealState(nil, at, body)
+		}
+	}
+	return state
+}

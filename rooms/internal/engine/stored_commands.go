@@ -175,7 +175,7 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 	err = s.retryFenced(ctx, func() (err error) {
 		id, err = snapshot.Unarchive(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), newNonce(),
 			func(c snapshot.Claim, state []byte, j snapshot.Journal) ([]byte, error) {
-				return s.reminders.prepareUnarchived(ctx, c, state, j)
+				return s.reminders.prepareUnarchived(ctx, c, withoutSentMessages(as, state, j), j)
 			})
 		return err
 	})
