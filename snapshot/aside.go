@@ -249,8 +249,8 @@ func stillOpen(ctx context.Context, s Store, c Claim) error {
 
 // write stores a room's checkpoint and journal under a new claim.
 func write(ctx context.Context, s Store, c Claim, data []byte, j Journal) error {
-	if data != nil {
-		if err := only(s.Save(ctx, []SaveRequest{{Claim: c, Seq: 1, Data: data, Journal: j.Base}})); err != nil {
+	if data != nil { // a copy of what a store has accepted is never too large
+		if err := only(s.Save(ctx, []SaveRequest{{Claim: c, Seq: 1, Data: data, Journal: j.Base, Extra: len(data)}})); err != nil {
 			return err
 		}
 	}

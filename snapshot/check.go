@@ -59,7 +59,7 @@ func (r SaveRequest) Check(maxBytes int) error {
 	if err := r.Claim.Check(); err != nil {
 		return err
 	}
-	if len(r.Data) > maxBytes {
+	if len(r.Data)-r.Extra > maxBytes {
 		return fmt.Errorf("%w: %d bytes, at most %d", ErrTooBig, len(r.Data), maxBytes)
 	}
 	if r.Journal > maxNumber {
@@ -114,7 +114,7 @@ func (r HandOffRequest) Check(maxBytes int) error {
 	if r.Seq == 0 {
 		return r.Claim.Check()
 	}
-	return SaveRequest{Claim: r.Claim, Seq: r.Seq, Data: r.Data, Journal: r.Journal}.Check(maxBytes)
+	return SaveRequest{Claim: r.Claim, Seq: r.Seq, Data: r.Data, Journal: r.Journal, Extra: r.Extra}.Check(maxBytes)
 }
 
 // Check returns an error if the request is invalid.

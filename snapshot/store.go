@@ -152,6 +152,9 @@ type SaveRequest struct {
 	// Journal is the number of the last journal entry that the checkpoint covers, or 0 if the room has no journal. The
 	// store deletes the entries up to it in the same atomic step.
 	Journal uint64
+	// Extra is the number of bytes by which Data may exceed the store's limit. It is for pending work, which a room can
+	// get rid of only after storing it.
+	Extra int
 }
 
 // NoteRequest replaces a room's note: metadata that the room's next holder needs in addition to the checkpoint. The
@@ -180,6 +183,7 @@ type HandOffRequest struct {
 	Data []byte
 	// Journal is as in SaveRequest: entries up to it are deleted. Later entries stay with the room.
 	Journal uint64
+	Extra   int // as in SaveRequest
 }
 
 // HoldRequest moves a current claim to a later lease of the same process, keeping its epoch and nonce. Any host can

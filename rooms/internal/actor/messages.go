@@ -280,6 +280,7 @@ func (r *Room) UsesMessages() bool { return r.mail != nil }
 type MessageStatus struct {
 	MessageCounts
 	Outbox, Senders, Deferred int
+	Bytes                     int          // at most, in a checkpoint
 	Slowest                   mail.Backlog // zero if no message is late
 }
 
@@ -287,6 +288,7 @@ type MessageStatus struct {
 func (r *Room) MessageStatus() (s MessageStatus) {
 	if m := r.mail; m != nil {
 		s = MessageStatus{MessageCounts: m.counts, Outbox: m.box.Len(), Senders: m.box.Senders(), Deferred: m.deferred.len()}
+		s.Bytes = m.box.Size()
 		s.Slowest, _ = m.box.Slowest()
 	}
 	return s

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -46,8 +47,21 @@ func (r *room) beginSave(now time.Time, c snapshot.Claim, body []byte, cut actor
 	*state = sealState((*state)[:0], later(r.host.clock.At(now), r.actor.Clock(now)), body)
 	return unsealed{
 		version: cut.StateVersion(), state: state, pool: pool, encoder: s.encoder, metrics: r.metrics, kind: r.kind.Name,
-		req: snapshot.SaveRequest{Claim: c, Seq: s.seq, Journal: cut.Journal()},
+		req: snapshot.SaveRequest{Claim: c, Seq: s.seq, Journal: cut.Journal(), Extra: pendingBytes(r.actor)},
 	}
+}
+
+// taskOverhead is an upper bound for the size of a task in a checkpoint, apart from its payload.
+const taskOverhead = 512
+
+// pendingBytes returns an upper bound for the size of a room's messages and tasks in its checkpoint. They do not count
+// toward the store's limit: they leave only once they are stored, so a checkpoint that they made too large would stay so.
+func pendingBytes(a *actor.Room) int {
+	n := a.MessageStatus().Bytes
+	if tasks := a.WaitingTasks(); tasks > 0 {
+		n += rooms.MaxTaskBytes + tasks*taskOverhead
+	}
+	return n
 }
 
 // seal completes the request, appending its data to b.

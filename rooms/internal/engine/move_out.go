@@ -165,7 +165,7 @@ func (r *room) migrate(d *departure, out *encodedRoom) (snapshot.Claim, error) {
 	d.endStep(r, stepSend)
 	fault.Point("move.sent")
 	req := snapshot.HandOffRequest{Claim: r.claim, Holder: holder, Nonce: out.nonce, Seq: out.save.Seq,
-		Data: out.save.Data, Journal: out.save.Journal}
+		Data: out.save.Data, Journal: out.save.Journal, Extra: out.save.Extra}
 	next, err := r.handOff(d, out, req)
 	if err != nil {
 		r.cancelAtTarget(d, out)

@@ -224,8 +224,9 @@ func (b *Box) sweep() {
 	b.next = time.Time{}
 	b.forgetReleased()
 	b.sweepSenders()
+	b.sweepLine()
 	b.sweepLanes()
-	if least := b.room.Now().Add(time.Duration(len(b.out.lanes)+len(b.in.senders)) * sweepCost); !b.next.IsZero() && b.next.Before(least) {
+	if least := b.room.Now().Add(time.Duration(len(b.out.lanes)+len(b.in.senders)+len(b.in.line.waiters)) * sweepCost); !b.next.IsZero() && b.next.Before(least) {
 		b.next = least
 	}
 }

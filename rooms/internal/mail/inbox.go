@@ -6,13 +6,6 @@ import (
 	"time"
 )
 
-// An inbox accepts no message beyond these limits, and the senders retry. One sender may use half of the bytes.
-const (
-	maxSenders      = 4096 // that are not released; as many again may be
-	maxOutcomeBytes = 128 << 10
-	outcomeOverhead = 24
-)
-
 // maxAckBytes limits the outcomes in one packet. Only deferred ones can exceed maxOutcomeBytes.
 const maxAckBytes = 1 << 20
 
@@ -38,6 +31,9 @@ type inbox struct {
 	released int   // senders
 	late     int   // senders with deferred outcomes to confirm
 	archived int   // senders
+
+	stalled, stalledBytes int // senders, and their outcomes
+	line                  line
 
 	renewalDue time.Time // zero unless it waits for a renewed attempt
 
@@ -66,10 +62,12 @@ type sender struct {
 	scheduled bool // it is in inbox.ready
 	retry     bool // the next ack is a reminder
 	released  bool
+	stalled   bool   // it has not responded for stalledAfter
 	archived  string // if not empty, the sender is archived, and this tells operators so
 
 	due   time.Time // of the next reminder; if it is released, when it is forgotten
 	since time.Time // of its last change
+	turn  time.Time // when it last began to count toward maxSenders
 }
 
 // senderView is what a sender can be told.
@@ -100,7 +98,7 @@ func (b *Box) handleBatch(p *Packet) {
 	default:
 		for i := 0; i < len(news) && !b.state.closed && flags == 0; i++ {
 			m := &news[i]
-			if b.in.isFull(p.From) || !b.isReady(p, news[i:]) {
+			if !b.admit(p.From) || !b.isReady(p, news[i:]) {
 				flags = Busy
 			} else if !b.room.Commit(Event{Kind: Received, Peer: p.From, N: m.N, Stamp: p.Attempt.Stamp, Service: m.Service, Data: m.Data}) {
 				return
@@ -110,7 +108,10 @@ func (b *Box) handleBatch(p *Packet) {
 	// A sender that has released this incarnation only checks that it exists. An ack would start it again if it has unloaded.
 	asks := p.Is(Retry) && (!p.Is(Release) || p.Attempt.Bound != b.self.Incarnation)
 	if flags != 0 || asks || len(news) < len(p.Messages) || len(news) > 0 && b.stored.closed {
-		b.ack(p.From, flags, 0).Attempt = p.Attempt
+		ack := b.ack(p.From, flags, 0)
+		if ack.Attempt = p.Attempt; flags == Busy {
+			ack.Reason = b.in.blame(b.self)
+		}
 	}
 }
 
@@ -123,7 +124,9 @@ func (b *Box) handleConfirmation(p *Packet) bool {
 	if len(s.outcomes) > 0 && s.outcomes[0].Seq <= p.Heard && !b.room.Commit(Event{Kind: Confirmed, Peer: p.From, N: p.Heard}) {
 		return false
 	}
-	if p.Is(Release) && s.view.last <= p.Last && len(s.outcomes) == 0 {
+	// A batch with messages has the latest stamp, like a release.
+	releases := p.Is(Release) || len(p.Messages) > 0 && b.turnIsOver(s)
+	if releases && s.view.last <= p.Last && len(s.outcomes) == 0 {
 		return b.room.Commit(Event{Kind: Released, Peer: p.From, Stamp: p.Attempt.Stamp})
 	}
 	return true
@@ -141,24 +144,19 @@ func (b *Box) isReady(p *Packet, next []Message) bool {
 	return !ok || gate.Ready(p, next)
 }
 
-func (in *inbox) isFull(from Address) bool {
-	s := in.senders[from]
-	if s == nil || s.released {
-		return in.bytes >= maxOutcomeBytes || len(in.senders)-in.released >= maxSenders
-	}
-	return in.bytes >= maxOutcomeBytes || s.bytes >= maxOutcomeBytes/2
-}
-
 // sender returns the record of a sender for a change, which it creates if necessary.
 func (b *Box) sender(from Address) *sender {
 	s := b.in.senders[from]
 	switch {
 	case s == nil:
-		s = &sender{from: from}
+		s = &sender{from: from, turn: b.room.Now()}
 		b.in.senders[from] = s
 	case s.released:
-		s.released = false
+		s.released, s.turn = false, b.room.Now()
 		b.in.released--
+	case s.stalled:
+		s.turn = b.room.Now()
+		b.in.setStalled(s, false)
 	}
 	b.in.setArchived(s, "")
 	s.since = b.room.Now()
@@ -211,7 +209,11 @@ func (b *Box) addOutcome(from Address, n uint64, code Code, data []byte) *sender
 	return s
 }
 
-func (in *inbox) count(s *sender, bytes int) { s.bytes, in.bytes = s.bytes+bytes, in.bytes+bytes }
+func (in *inbox) count(s *sender, bytes int) {
+	if s.bytes, in.bytes = s.bytes+bytes, in.bytes+bytes; s.stalled {
+		in.stalledBytes += bytes
+	}
+}
 
 // Unconfirmed reports whether the sender of message n may not have stored its outcome, which must not be an empty reply.
 func (b *Box) Unconfirmed(from Address, n uint64) bool {
@@ -242,6 +244,7 @@ func (b *Box) release(from Address, stamp int64) {
 		return
 	}
 	b.dropOutcomes(from, s.view.seq)
+	b.in.setStalled(s, false)
 	b.in.setArchived(s, "")
 	s.released, s.outcomes, s.stamp, s.due = true, nil, max(s.stamp, stamp), b.after(forgetAfter)
 	b.in.released++
@@ -288,6 +291,7 @@ func (b *Box) sweepSenders() {
 	slices.SortFunc(due, compareSenders)
 	for _, s := range due {
 		s.retry = true
+		b.in.setStalled(s, b.room.Now().Sub(s.since) >= stalledAfter)
 		b.in.schedule(s)
 	}
 }
@@ -324,7 +328,8 @@ func (b *Box) ack(to Address, flags Flags, told uint64) *Packet {
 		return p
 	}
 	known := s.stored
-	crowded := b.in.bytes > maxOutcomeBytes/4 || len(b.in.senders)-b.in.released > maxSenders/2
+	crowded := b.in.bytes-b.in.stalledBytes > maxOutcomeBytes/4 || s.bytes > maxOutcomeBytes/4 ||
+		len(b.in.senders)-b.in.released-b.in.stalled > maxSenders/2 || b.in.line.queued > 0
 	if !s.released && (crowded || s.late != 0 || b.state.closed) {
 		p.Flags |= Hurry
 	}

@@ -1,6 +1,9 @@
 package mail
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // renewAhead is how far a renewed stamp is above the target's floor, which may rise again before the stamp arrives. It
 // is less than forgetAfter, or renewals would push floors ahead of the clock.
@@ -78,7 +81,7 @@ func (b *Box) heed(l *lane, p *Packet) {
 		b.hurry(l)
 		b.out.schedule(l)
 	case p.Is(Busy):
-		b.resendSoon(l, "its inbox is full, or its Admit is running")
+		b.resendSoon(l, cmp.Or(p.Reason, "its inbox is full, or its Admit is running"))
 	}
 	if p.Is(Hurry) {
 		l.confirm, l.release = true, len(l.pending) == 0

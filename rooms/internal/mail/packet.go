@@ -111,8 +111,8 @@ type Packet struct {
 	Floor    int64  // ack
 	Outcomes []Outcome
 
-	Returned Cause // if not 0, this is the header of a packet that goes back to From
-	Reason   string
+	Returned Cause  // if not 0, this is the header of a packet that goes back to From
+	Reason   string // also of a Busy ack, where it may be empty
 }
 
 // Is reports whether p has any of the flags.

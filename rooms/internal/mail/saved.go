@@ -188,8 +188,8 @@ func (b *Box) Slowest() (d Backlog, ok bool) {
 	return d, false
 }
 
-// Backlogs returns all backlogs, the one without progress for longest first. For a closed box they include the senders
-// that it waits for.
+// Backlogs returns all backlogs, the one without progress for longest first. They include the senders that the box waits
+// for.
 func (b *Box) Backlogs() (list []Backlog) {
 	for _, l := range b.sortedLanes() {
 		if len(l.pending)+len(l.open) > 0 {
@@ -197,7 +197,7 @@ func (b *Box) Backlogs() (list []Backlog) {
 		}
 	}
 	for _, s := range b.sortedSenders() {
-		if b.state.closed || s.late != 0 || s.archived != "" {
+		if b.state.closed || s.late != 0 || s.stalled || s.archived != "" {
 			list = append(list, Backlog{Room: s.from.Room, Since: s.since, Why: cmp.Or(s.archived, "it has not confirmed this room's replies")})
 		}
 	}
