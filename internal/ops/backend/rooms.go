@@ -134,6 +134,12 @@ func (s *server) create(ctx context.Context, room wire.RoomID, made directory.Ma
 	find := directory.Request{Room: room, Mode: wire.ModeJoinOrCreate, Make: &made}
 	cmd := api.MadeByOrder{Room: string(room), Request: made.ID[:], Compare: true, Settings: made.Settings}
 	mine, err := atRoom(ctx, s.Rooms, find, s.Hosts.MadeBy, cmd, true, new(dispatch.Delivery))
+	if hasCode(err, wire.CodeStateLost) { // only a request that cannot join replaces a lost room
+		_, err = s.Rooms.Resolve(ctx, directory.Request{Room: room, Mode: wire.ModeCreate, Make: &made})
+		if err == nil || hasCode(err, wire.CodeRoomExists) {
+			mine, err = atRoom(ctx, s.Rooms, find, s.Hosts.MadeBy, cmd, true, new(dispatch.Delivery))
+		}
+	}
 	switch {
 	case err == nil && !mine:
 		return wire.Refuse(wire.CodeRoomExists, "room already exists: "+string(room))
@@ -147,6 +153,8 @@ func (s *server) create(ctx context.Context, room wire.RoomID, made directory.Ma
 	sent := dispatch.Delivery{Unknown: !dispatch.IsNoRoom(missing)}
 	return sent.Outcome(err)
 }
+
+func hasCode(err error, code wire.Code) bool { return err != nil && wire.CodeOf(err).Code == code }
 
 // roomName derives a name of 12 base32 characters, like those that matchmaking generates.
 func roomName(id wire.Instance) string {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
@@ -115,6 +116,9 @@ func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) 
 		return err
 	}
 	defer free()
+	if s.isLost(ctx, id) {
+		return s.closeLost(ctx, id, reason)
+	}
 	var unknown error // why the outcome is unknown
 	err = s.onStored(ctx, id, func(c snapshot.Claim) error {
 		all, err := s.cfg.Store.Load(ctx, []wire.RoomID{id})
@@ -139,6 +143,34 @@ func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) 
 		s.log.Info().Str("room", string(id)).Str("reason", reason).Msg("operator closed a stored room")
 	}
 	return err
+}
+
+// isLost reports whether the store has no record of a room that has existed, which only the directory can tell.
+func (s *StoredRooms) isLost(ctx context.Context, id wire.RoomID) bool {
+	if s.cfg.Locate == nil || snapshot.IsAside(id) {
+		return false
+	}
+	if l, err := s.claims.loadLatest(ctx, id); err != nil || l.Claim.Epoch > 0 {
+		return false
+	}
+	_, err := s.cfg.Locate(ctx, directory.Request{Room: id, Mode: wire.ModeJoin})
+	return err != nil && wire.CodeOf(err).Code == wire.CodeStateLost
+}
+
+// closeLost gives a room that the store has lost a tombstone.
+func (s *StoredRooms) closeLost(ctx context.Context, id wire.RoomID, reason string) error {
+	g, err := s.claims.claim(ctx, snapshot.ClaimRequest{Room: id, Mode: wire.ModeCreate})
+	if err == nil {
+		err = s.claims.tombstone(ctx, g.Claim)
+	}
+	switch {
+	case errors.Is(err, snapshot.ErrExists):
+		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the room has just returned: retry"}
+	case err != nil && !errors.Is(err, snapshot.ErrFenced): // if it is fenced, a waiting request has found the name free
+		return refusal(err)
+	}
+	s.log.Info().Str("room", string(id)).Str("reason", reason).Msg("operator closed a lost room")
+	return nil
 }
 
 // SetAside archives a room that no host runs: it copies the saved state to the returned name, and closes the room.
