@@ -200,7 +200,7 @@ func printDrain(out io.Writer, s api.DrainStatus) error {
 		fmt.Fprintf(out, "%s\n", s.Error)
 	}
 	for _, b := range s.Blockers {
-		fmt.Fprintf(out, "  %s: %s (%d attempts)\n", b.Room, printable(b.Error), b.Tries)
+		fmt.Fprintf(out, "  %s: %s (%d attempts)\n", b.Room, printable(strings.ReplaceAll(b.Error, "\n", "; ")), b.Tries)
 	}
 	return err
 }

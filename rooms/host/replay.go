@@ -31,6 +31,7 @@ type step struct {
 	Member  wire.MemberID   `json:"member,omitempty"`
 	Members []wire.MemberID `json:"members,omitempty"`
 	User    string          `json:"user,omitempty"`
+	Peer    wire.RoomID     `json:"peer,omitempty"` // the other room of a message or a reply
 	N       wire.Input      `json:"n,omitempty"`
 	Count   uint64          `json:"count,omitempty"`
 	Epoch   wire.Epoch      `json:"epoch,omitempty"`
@@ -173,6 +174,9 @@ func (p *replayer) show(e actor.Entry, r *actor.Room) error {
 		Event: e.Kind.String(), Entry: e.Number, At: e.Now.UTC(), Tick: e.Tick, Seq: e.Seq,
 		Member: e.Member, Members: e.Members, User: e.User, N: e.Input, Count: e.Count, Epoch: e.Epoch,
 		Data: readable(e.Data),
+	}
+	if m := e.Message; m != nil {
+		s.Peer, s.N, s.Data = m.Peer.Room, wire.Input(m.N), readable(m.Data)
 	}
 	if p.states {
 		s.State = stateOf(r)

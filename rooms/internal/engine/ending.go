@@ -63,12 +63,14 @@ func (r *room) end(why error) {
 	case errors.As(why, &next):
 		r.continueUnder(next.grant)
 	case errors.As(why, &done):
+		r.departed.Store(true)
 		r.flush()
 		if done.told {
 			clear(r.ports)
 		}
 		r.notifyAndRemove(done.code, done.text, nil)
 	case errors.Is(why, errMoved):
+		r.departed.Store(true)
 		if !r.stop() {
 			return
 		}

@@ -116,8 +116,11 @@ func (p *handoverRun) hand(ctx context.Context, all []*room, until time.Time, at
 		eg.Go(func() error {
 			r.post(event{kind: evHandOver, eventData: &eventData{handover: p}})
 			await(ctx, r.done)
-			if r.parked.Load() { // it was unloaded as idle just before the handover
+			switch { // it may have ended by itself just before its turn
+			case r.parked.Load():
 				p.leftToStore(r, false)
+			case r.departed.Load():
+				p.omit(r)
 			}
 			p.free()
 			return nil
@@ -214,6 +217,13 @@ func (p *handoverRun) handed(r *room, dirty bool) {
 	defer p.mu.Unlock()
 	delete(p.left, r.id)
 	p.kept.add(r.durable(), dirty)
+}
+
+// omit records that a room needs no handover.
+func (p *handoverRun) omit(r *room) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.left, r.id)
 }
 
 // movedAway records that a room has migrated to another host.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
@@ -23,6 +25,9 @@ const (
 	remindInterval = time.Second     // between polls for due reminders
 	remindAhead    = 6 * time.Second // a reminder is due this long after its last renewal
 	maxReminded    = 64              // rooms looked up or started concurrently; running their tasks does not count
+	// mixedInterval replaces remindInterval beside other builds, and reminders are then taken two intervals early. A host
+	// of an earlier release that takes one for a room that it cannot load only postpones it, and would take it every time.
+	mixedInterval = 200 * time.Millisecond
 )
 
 // reminders ensures that tasks run, messages leave and alarms fire even if their room is unloaded or its host crashes, and
@@ -37,6 +42,7 @@ type reminders struct {
 	health  *StoreHealth
 	starter roomStarter
 
+	build  string // of this program
 	runner *taskRunner
 	store  snapshot.Reminders // nil if the store keeps none
 	writer *reminderWriter
@@ -49,6 +55,7 @@ func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind,
 		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter,
 		runner: newTaskRunner(cfg.Metrics, kinds), store: snapshot.RemindersOf(cfg.Store), slots: make(chan struct{}, maxReminded),
 	}
+	m.build = cmp.Or(cfg.build, version.Build())
 	m.writer = newReminderWriter(m.store, m.now, rewrites, cfg.Log)
 	factory{cfg.Metrics}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "limpet_task_reminders", Help: "Task reminders that this host renews, or retains to rewrite after a store" +
@@ -71,12 +78,24 @@ func (m *reminders) run(ctx context.Context) error {
 			kinds = append(kinds, k)
 		}
 	}
+	var paused time.Duration // while the store was available, since it was last stable
 	for round := 0; len(kinds) > 0 && ctx.Err() == nil; round++ {
-		wait := remindInterval
-		// After an outage or a rollback, hosts need time to renew or rewrite their reminders and rooms.
-		if m.health.stableFor(remindAhead) {
+		wait, early := remindInterval, time.Duration(0)
+		if m.hasOtherBuilds() {
+			wait, early = mixedInterval, 2*mixedInterval
+		}
+		// After an outage or a rollback, hosts need time to renew or rewrite their reminders and rooms. A store that
+		// keeps failing briefly does not extend that pause.
+		switch stable := m.health.stableFor(remindAhead); {
+		case m.health.unavailable():
+		case !stable && paused <= remindAhead+remindInterval:
+			paused += wait
+		default:
+			if stable {
+				paused = 0
+			}
 			for i := range kinds { // rotate, so that one kind's backlog cannot hold all slots
-				if m.takeDue(ctx, kinds[(round+i)%len(kinds)]) { // there may be more
+				if m.takeDue(ctx, kinds[(round+i)%len(kinds)], early) { // there may be more
 					wait = remindInterval / 10
 				}
 			}
@@ -86,22 +105,29 @@ func (m *reminders) run(ctx context.Context) error {
 	return nil
 }
 
-// takeDue resumes the rooms of a kind whose reminders are due. It returns true if they fill all free slots.
-func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind) (full bool) {
+// hasOtherBuilds reports whether gossip knows a room host with a different build.
+func (m *reminders) hasOtherBuilds() bool {
+	return m.cfg.Peers != nil && slices.ContainsFunc(m.cfg.Peers(), func(n *directory.Node) bool {
+		return len(n.Kinds) > 0 && n.Build != m.build
+	})
+}
+
+// takeDue resumes the rooms of a kind whose reminders are due within early. It returns true if they fill all free slots.
+func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind, early time.Duration) (full bool) {
 	free := cap(m.slots) - len(m.slots)
 	if free == 0 || m.starter.Ready() != nil {
 		return free == 0
 	}
 	call, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	due, err := m.store.TakeDue(call, k.Name, m.now(), m.now().Add(remindAhead), free)
+	due, err := m.store.TakeDue(call, k.Name, m.now().Add(early), m.now().Add(remindAhead), free)
 	if err != nil {
 		m.log.Debug().Err(err).Msg("failed to poll task reminders")
 	}
 	for _, r := range due {
 		m.slots <- struct{}{}
 		m.table.running.Go(func() {
-			over := m.writer.current(&r) && m.resume(ctx, r)
+			over := m.writer.current(&r) && m.resume(ctx, r) && m.health.stableFor(remindAhead)
 			<-m.slots
 			if over {
 				m.finish(ctx, k, r)
@@ -129,16 +155,21 @@ func (m *reminders) resume(ctx context.Context, rem snapshot.Reminder) (over boo
 		// The peer may have lost only its store connection and still run the room, which a claim would roll back. Or it
 		// may have kept the claim of an unloaded room. The directory finds the room in the first case, and starts it
 		// there in the second.
-		ctx, cancel := context.WithTimeout(ctx, transferTimeout)
-		defer cancel()
-		if _, err := m.cfg.Locate(ctx, directory.Request{Room: rem.Room, Mode: wire.ModeJoin}); err != nil {
-			m.log.Debug().Err(err).Str("room", string(rem.Room)).Msg("failed to locate a room with tasks")
-		}
+		m.locate(ctx, rem.Room)
 		return false
 	}
 	// A room that has closed since the Load does not count as ended, because its reminder has changed too.
 	err := m.start(ctx, rem.Room)
 	return err != nil && wire.CodeOf(err).Code == wire.CodeStateLost
+}
+
+// locate has the directory find a room, and start it if necessary.
+func (m *reminders) locate(ctx context.Context, id wire.RoomID) {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	if _, err := m.cfg.Locate(ctx, directory.Request{Room: id, Mode: wire.ModeJoin}); err != nil {
+		m.log.Debug().Err(err).Str("room", string(id)).Msg("failed to locate a room with tasks")
+	}
 }
 
 // load returns the stored record of a reminder's room, or false if it cannot be trusted. A store that does not know the
@@ -169,6 +200,9 @@ func (m *reminders) heldByPeer(holder snapshot.Holder) bool {
 // start starts a room here, and makes it check its reminder.
 func (m *reminders) start(ctx context.Context, id wire.RoomID) error {
 	at, err := m.starter.activate(ctx, id, wire.ModeJoin, 0, nil)
+	if errors.As(err, new(*directory.HeldElsewhere)) && m.cfg.Locate != nil && m.hasOtherBuilds() { // this one cannot run it
+		m.locate(ctx, id)
+	}
 	if err != nil {
 		m.log.Debug().Err(err).Str("room", string(id)).Msg("failed to start a room with tasks")
 		return err

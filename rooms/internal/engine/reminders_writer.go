@@ -180,12 +180,17 @@ func (w *reminderWriter) repeat(_ context.Context, entries []*reminderEntry) err
 }
 
 // repeatAll writes all reminders again after a data loss. None becomes due before its room can have been rewritten too.
+// An unloaded room may also have reverted to a state with an earlier alarm, so it is started then.
 func (w *reminderWriter) repeatAll(context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	soonest := w.now().Add(remindAhead)
 	for _, e := range w.entries {
-		if !e.At.IsZero() {
+		switch {
+		case e.At.IsZero():
+		case !e.held && e.Data == nil:
+			e.At = soonest
+		default:
 			e.At = later(e.At, soonest)
 		}
 		w.queueLocked(e)

@@ -64,6 +64,7 @@ type room struct {
 	over       atomic.Bool // it is ending, or has ended
 	moving     atomic.Bool
 	parked     atomic.Bool // it was unloaded as idle, and is fully saved
+	departed   atomic.Bool // it has closed or migrated, so this host has nothing of it to lose
 	checked    atomic.Bool // a check whether it was superseded is in flight
 	repeatDue  atomic.Bool // checkpoint_repeat.go
 	status     status

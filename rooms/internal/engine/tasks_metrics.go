@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/task"
 )
 
 // taskMetrics count task attempts.

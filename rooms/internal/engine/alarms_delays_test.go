@@ -1,0 +1,82 @@
+package engine
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// A host of 0.8.0 polls every second, and postpones the reminders of rooms that it cannot load.
+func TestAlarmFiresBesideAnOlderHost(t *testing.T) {
+	forAlarms(t, func(t *testing.T, c *alarmCluster) {
+		h := c.start("a#1", func(cfg *Config) {
+			cfg.Peers = func() []*directory.Node {
+				return []*directory.Node{{ID: "old#1", Build: "0.8.0", Kinds: []string{"tally"}}}
+			}
+		})
+		due := time.Now().Add(20*time.Second + 100*time.Millisecond)
+		c.visit(h, "alarm "+time.Until(due).String())
+		old := c.store.Connect(func(_ context.Context, _ string, do func()) error { do(); return nil })
+		for at := startFor(due); at.Before(due.Add(time.Minute)); at = at.Add(remindInterval) {
+			time.Sleep(time.Until(at))
+			if _, err := old.TakeDue(t.Context(), "tally", time.Now(), time.Now().Add(remindAhead), 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.wantFired(due, onTime)
+	})
+}
+
+func TestAlarmIsPassedToABuildThatLoadsItsRoom(t *testing.T) {
+	forAlarms(t, func(t *testing.T, c *alarmCluster) {
+		older := c.kind
+		c.kind.StateVersion++
+		a, due := c.start("a#1"), time.Now().Add(20*time.Second)
+		a.refuse("TakeDue")
+		c.visit(a, "alarm 20s")
+		peer := &directory.Node{ID: "a#1", Build: "newer", Kinds: []string{"tally"}}
+		c.start("b#1", func(cfg *Config) {
+			cfg.Kinds = []rooms.Kind{older}
+			cfg.Peers = func() []*directory.Node { return []*directory.Node{peer} }
+			cfg.Place = func(directory.Want, func(directory.NodeID) bool) (*directory.Node, error) { return peer, nil }
+			cfg.Locate = func(ctx context.Context, q directory.Request) (directory.Location, error) {
+				return a.Activate(ctx, q.Room, q.Mode, 0)
+			}
+		})
+		c.wantFired(due, onTime)
+	})
+}
+
+func TestAlarmFiresWhileTheStoreKeepsFailing(t *testing.T) {
+	forAlarms(t, func(t *testing.T, c *alarmCluster) {
+		h, due := c.start("a#1"), time.Now().Add(30*time.Second)
+		c.visit(h, "alarm 30s")
+		for range 20 {
+			h.refuse()
+			until(t, "the host notices the outage", h.Health.unavailable)
+			h.reconnect()
+			time.Sleep(4 * time.Second)
+		}
+		c.wantFired(due, 2*remindAhead)
+	})
+}
+
+func TestRoomThatClosesBeforeItsHandoverIsNoLoss(t *testing.T) {
+	forAlarms(t, func(t *testing.T, c *alarmCluster) {
+		h := c.start("a#1")
+		joined(t, h.node, "tally/one")
+		r := h.table.find("tally/one")
+		p := &handoverRun{left: map[wire.RoomID]*leftRoom{r.id: {durable: true, behind: true}}, every: 1}
+		if _, err := h.Commands.command(t.Context(), r.id, &roomCommand{do: commandClose}); err != nil {
+			t.Fatal(err)
+		}
+		<-r.done
+		if p.hand(t.Context(), []*room{r}, time.Now().Add(time.Second), 1); len(p.left) > 0 {
+			t.Errorf("it is reported as %+v", p.left[r.id])
+		}
+	})
+}
