@@ -49,6 +49,7 @@ type node struct {
 type process struct {
 	*simnet.Process
 	node   *node
+	build  int // see simulation.nextBuild
 	daemon *daemon.Embedded
 	stop   context.CancelFunc
 	hurry  func()
@@ -64,7 +65,10 @@ type process struct {
 type network struct {
 	*simnet.Process
 	rejected *atomic.Pointer[route]
+	build    int
 }
+
+func (n network) Build() string { return fmt.Sprint("build-", n.build) }
 
 // route is a direction between two IP addresses.
 type route struct{ from, to string }
@@ -103,6 +107,9 @@ func (s *simulation) start(n *node) {
 	n.process = p
 	s.processes = append(s.processes, p)
 	label := fmt.Sprint(len(s.processes) - 1)
+	if n.host && s.nextBuild != nil {
+		p.build = s.nextBuild()
+	}
 	s.mu.Unlock()
 
 	// Goroutines inherit the labels, which tell a fault point whose goroutine has reached it.
@@ -114,10 +121,10 @@ func (s *simulation) start(n *node) {
 			for _, w := range s.workloads {
 				kinds = append(kinds, w.kinds(p)...)
 			}
-			p.daemon, err = roomd.Embed(s.flags(n), network{p.Process, &s.rejected}, s.store.connect(p, s.reached), log,
+			p.daemon, err = roomd.Embed(s.flags(n), network{p.Process, &s.rejected, p.build}, s.store.connect(p, s.reached), log,
 				s.routesOf(p), kinds...)
 		} else {
-			p.daemon, err = gatewayd.Embed(s.flags(n), network{p.Process, &s.rejected}, log)
+			p.daemon, err = gatewayd.Embed(s.flags(n), network{p.Process, &s.rejected, p.build}, log)
 		}
 		if err != nil {
 			panic(fmt.Sprintf("start %s: %v", n.name, err))

@@ -91,11 +91,17 @@ type queueTicket struct {
 	match string    // that the tab arrived in
 }
 
-func newQueueing(s *simulation, _ random) workload { return &queueing{s: s, bouts: map[string]bool{}} }
+func newQueueing(s *simulation, r random) workload {
+	if r.oneIn(2) {
+		s.mixBuilds()
+	}
+	return &queueing{s: s, bouts: map[string]bool{}}
+}
 
-func (w *queueing) kinds(*process) []rooms.Kind {
+func (w *queueing) kinds(p *process) []rooms.Kind {
 	queue := matchmaking.Kind(matchmaking.Config{
-		Name: "queue", Match: "bout", TeamSize: boutTeamSize, Widen: 50, BotsAfter: 8 * time.Second,
+		Name: "queue", Match: "bout", TeamSize: boutTeamSize, Widen: []int{50, 10, 500}[p.build], BotsAfter: 8*time.Second - time.Duration(p.build)*3*time.Second,
+		Window: []int{0, 1, 2000}[p.build],
 		Ticket: func(_ context.Context, a rooms.Applicant) (t matchmaking.Ticket, err error) {
 			err = json.Unmarshal(a.Data, &t)
 			return t, err

@@ -139,7 +139,7 @@ func TestSimulation(t *testing.T) {
 		"chained messages", "tabs", "late resumes", "panics", "routes", "room messages", "deferred responses", "alarms",
 		"parties moved", "parties stayed", "repairs",
 		"visits to own rooms", "intrusions", "admissions",
-		"view times", "causes of lag", "spectated states", "spectated messages",
+		"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds",
 	} {
 		if sum.Counts[what] == 0 {
 			t.Errorf("the simulation had no %s", what)

@@ -69,6 +69,7 @@ var workloadKinds = []workloadKind{
 	{"queue", newQueueing},
 	{"spectators", newSpectators},
 	{"operator", newOperator},
+	{"deploys", newDeploys},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.
@@ -86,6 +87,7 @@ type simulation struct {
 	faults                 []faultKind
 	delay                  time.Duration // of the network without faults
 	joinRate               int           // per connection and second
+	nextBuild              func() int    // returns the build of a host that starts; nil if all have build 0
 
 	trap          atomic.Pointer[trap]
 	rejected      atomic.Pointer[route] // by a firewall

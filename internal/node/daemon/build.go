@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // Build describes how a node came to run its build.
@@ -48,7 +47,7 @@ func (c *Cluster) learnPreviousBuild(view *directory.View) {
 		return
 	}
 	for _, n := range view.Nodes {
-		if n.Role == self.Role && slices.Equal(n.Kinds, self.Kinds) && n.Build != version.Build() {
+		if n.Role == self.Role && slices.Equal(n.Kinds, self.Kinds) && n.Build != b.Name {
 			c.build.Store(b.beside(n.Build))
 			return
 		}

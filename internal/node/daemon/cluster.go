@@ -21,7 +21,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/keyring"
 	"github.com/limpet-games/limpet/internal/sys/timer"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // ClusterFlags are the settings with which a node joins its cluster.
@@ -186,7 +185,7 @@ func OpenCluster(settings ClusterFlags, self Self) (*Cluster, error) {
 	}
 	c.inheritHistory(in)
 	c.restarted = in != nil
-	c.build.Store(buildAfter(in, version.Build(), c.Began))
+	c.build.Store(buildAfter(in, buildOf(self.Network), c.Began))
 	if c.kept.log = self.Log; in != nil {
 		c.kept.inherited = in.Kept
 	}
@@ -247,7 +246,7 @@ func (c *Cluster) members(settings ClusterFlags, boot uint64, self Self) (*direc
 		BindAddr: bind, BindPort: bound.Port, AdvertiseAddr: advertise,
 		LinkAddr: linkAddr, OpsAddr: self.Ops, Kinds: self.Kinds, Placements: self.Placements, Labels: self.Labels,
 		PerUser: self.PerUser,
-		Build:   version.Build(), Routes: self.Routes,
+		Build:   c.Build().Name, Routes: self.Routes,
 		Cluster: settings.Cluster, Seeds: settings.Join, Transport: self.Network.Gossip(settings.Gossip),
 		Log: self.Log, Metrics: self.Metrics,
 	}

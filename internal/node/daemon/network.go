@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // Network is what a process listens and dials on. Addresses have the form HOST:PORT.
@@ -18,6 +20,14 @@ type Network interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 	// Gossip returns the transport for gossip at addr, or nil for UDP and TCP sockets.
 	Gossip(addr string) memberlist.Transport
+}
+
+// buildOf returns the build of a process on n. A simulated network may name one, so that one program can stand for several.
+func buildOf(n Network) string {
+	if simulated, ok := n.(interface{ Build() string }); ok {
+		return simulated.Build()
+	}
+	return version.Build()
 }
 
 // systemNetwork is the operating system's network.

@@ -134,3 +134,15 @@ func (c *Config) othersAccept(id wire.RoomID) bool {
 	_, err := c.Place(directory.Want{Room: id}, func(n directory.NodeID) bool { return n == c.Node })
 	return err == nil
 }
+
+// gossipedBuild returns the build by which the host's peers know it, or "" if it has none.
+func (c *Config) gossipedBuild() string {
+	if c.build == "" && c.Peers != nil {
+		for _, n := range c.Peers() {
+			if n.ID == c.Node {
+				return n.Build
+			}
+		}
+	}
+	return c.build
+}

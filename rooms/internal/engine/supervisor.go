@@ -33,7 +33,7 @@ type Supervisor struct {
 
 func newSupervisor(cfg *Config, clock *clock.Clock, table *roomTable, claims *claimer) *Supervisor {
 	s := &Supervisor{cfg: cfg, log: cfg.Log, clock: clock, table: table, claims: claims,
-		quarantine: newQuarantine(cfg.build), breakdowns: newBreakdowns()}
+		quarantine: newQuarantine(cfg.gossipedBuild()), breakdowns: newBreakdowns()}
 	s.breakdowns.register(cfg.Metrics)
 	return s
 }
