@@ -52,7 +52,7 @@ var only = map[string][]string{
 	"rooms/internal/actor": {
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
-		"rooms/internal/share", "rooms/internal/transfer", "wire/...", "internal/state/statesync", "internal/sys/recent",
+		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/effect", "wire/...", "internal/state/statesync", "internal/sys/recent",
 		"internal/userroom", otherModules,
 	},
 	"rooms/internal/deadline": {},
@@ -65,6 +65,7 @@ var only = map[string][]string{
 		"rooms", "rooms/internal/codec", "rooms/internal/commit", "rooms/internal/deadline", "rooms/internal/mail", "rooms/internal/stream",
 		"wire/...", "internal/sys/recent", "internal/userroom",
 	},
+	"rooms/internal/effect":  {"wire", otherModules},
 	"rooms/internal/stream":  {"wire/..."},
 	"rooms/internal/mail":    {"rooms", "wire"},
 	"rooms/internal/courier": {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},

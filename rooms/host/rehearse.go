@@ -160,7 +160,7 @@ func rehearseRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.Load
 			}
 			lost.AddUndeliverable(a, kinds)
 			if why := a.Diverged(); why != "" {
-				r.Warning = "its replay diverges (members would see a rewind): " + why
+				r.Warning = "its replay diverges " + why
 			}
 		}
 	}

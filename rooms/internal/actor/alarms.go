@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -38,19 +39,8 @@ func (r *Room) SetAlarm(name string, at time.Time) error {
 	if r.readOnly || r.ending.on {
 		return nil
 	}
-	if r.alarms == nil {
-		r.alarms = new(alarms)
-		if r.commit.Journaling() { // builds without alarms look only at the checkpoint before they expire a room
-			r.commit.Unjournaled()
-		}
-	}
-	if at.Before(r.now) {
-		at = r.now
-	}
-	r.StopTimer(name)
-	r.addTimer(timer{Name: name, Due: at.UnixNano(), alarm: true})
-	r.alarms.unmarked = true
-	return nil
+	_, err := effectPart{r}.issue(effect.Effect{Kind: effect.Alarm, To: name, N: uint64(deadline.NotBefore(at, r.now).UnixNano())})
+	return err
 }
 
 func (r *Room) checkAlarm(name string, at time.Time) error {
@@ -83,6 +73,20 @@ func (r *Room) timerRemoved(t timer) {
 
 // alarmPart is the part for alarms.
 type alarmPart struct{ r *Room }
+
+// set carries out an effect.Alarm.
+func (p alarmPart) set(e *effect.Effect) {
+	r := p.r
+	if r.alarms == nil {
+		r.alarms = new(alarms)
+		if r.commit.Journaling() { // builds without alarms look only at the checkpoint before they expire a room
+			r.commit.Unjournaled()
+		}
+	}
+	r.StopTimer(e.To)
+	r.addTimer(timer{Name: e.To, Due: int64(e.N), alarm: true})
+	r.alarms.unmarked = true
+}
 
 func (p alarmPart) needs() (n Needs) {
 	r := p.r

@@ -73,6 +73,8 @@ type saved struct {
 
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
+	Effects *savedEffects `cbor:"91,keyasint,omitempty"`
+
 	transfer.Saved
 
 	// Journaled kinds only.

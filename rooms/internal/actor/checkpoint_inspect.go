@@ -51,9 +51,12 @@ func InspectCheckpoint(body []byte, journal ...[]byte) (l CheckpointSummary, err
 	return l, nil
 }
 
-// hasEntry reports whether a journal has an entry of the given kind.
+// hasEntry reports whether a journal has an entry of the given kind, or one that looks like it and is damaged.
 func hasEntry(journal [][]byte, kind EntryKind) bool {
-	return slices.ContainsFunc(journal, func(e []byte) bool { return len(e) > 0 && EntryKind(e[0]) == kind })
+	return slices.ContainsFunc(journal, func(b []byte) bool {
+		e, _ := DecodeEntry(0, b)
+		return e.Kind == kind
+	})
 }
 
 // State returns the handler's state in a form that can be encoded as JSON, or

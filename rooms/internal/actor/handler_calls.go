@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -218,6 +219,7 @@ func (r *Room) onTick(dt time.Duration) {
 func (r *Room) onDurable(b barrier) { r.call(callOf(callDurable, 0, "", b.made), "", b.f) }
 
 func (r *Room) onTimer(t timer) {
+	effectPart{r}.record(&effect.Effect{Kind: effect.Timer, To: t.Name, N: uint64(t.Due)})
 	if h, ok := r.game.handler.(rooms.Timed); ok {
 		r.call(callOf(callTimer, 0, t.Name, uint64(t.Due)), t.Name, func() { h.Timer(r, t.Name) })
 	}

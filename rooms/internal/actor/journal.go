@@ -25,7 +25,6 @@ type journal struct {
 	reserved     uint64 // the tick count up to which ticks may run
 	reservations []reservation
 	marks        []entryMark
-	diverged     string
 
 	trace  func(Entry, *Room)
 	digest *xxhash.Digest // hash of all output; nil without a trace
@@ -59,8 +58,18 @@ func (r *Room) note(e Entry) uint64 {
 	if !r.commit.Journaling() || r.journal.replaying {
 		return 0
 	}
+	effectPart{r}.endEvent(false)
+	if e.startsInstance() {
+		r.effects.Begin(r.effects.build)
+	}
+	return r.appendEntry(&e)
+}
+
+func (r *Room) appendEntry(e *Entry) uint64 {
 	e.Number, e.Now, e.Tick, e.Seq = r.commit.Append(), r.now, r.ticks.run, r.seq
-	r.show(e)
+	if e.Kind != EntryEffects {
+		r.show(*e)
+	}
 	from := len(r.journal.buf)
 	r.journal.buf = e.append(r.journal.buf)
 	r.journal.entries = append(r.journal.entries, r.journal.buf[from:len(r.journal.buf):len(r.journal.buf)])
@@ -136,6 +145,7 @@ func (r *Room) Degrade(now time.Time) {
 	if !r.beginEvent(now) || !r.commit.Journaling() {
 		return
 	}
+	effectPart{r}.endEvent(false)
 	saved := r.commit.Degrade()
 	r.journal.entries, r.journal.buf, r.journal.marks, r.journal.reservations = nil, nil, nil, nil
 	for i := range r.barriers {
@@ -161,6 +171,7 @@ func (r *Room) Rejournal() bool {
 // runTick runs one tick at its scheduled time, after expiring the grace periods
 // and timers that are due.
 func (r *Room) runTick() {
+	effectPart{r}.endEvent(false)
 	if r.ticks.due.After(r.now) {
 		r.now = r.ticks.due
 	}

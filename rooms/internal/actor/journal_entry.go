@@ -50,6 +50,11 @@ const (
 	// entryTimed is the encoding of an EntryInput with a view time: u64 age precedes its fields.
 	entryTimed EntryKind = 41
 
+	// Optional entries are stored as an EntryTask for task 0, which older builds ignore. Its result is
+	// u8 kind | u8 flag | rest data.
+
+	EntryEffects EntryKind = 50 // a piece of the effect.Record of the last event or tick; the flag is set if more follow
+
 	// EntryTick is never stored. A trace receives it for each tick.
 	EntryTick EntryKind = 0
 )
@@ -60,6 +65,7 @@ var entryNames = [...]string{
 	EntryAlarm: "alarms set", EntryLookup: "lookup", EntryTarget: "target of a transfer",
 	EntryAdmitted: "result of Admit",
 	EntryRTT:      "round trip",
+	EntryEffects:  "effects",
 }
 
 // String returns the kind's name.
@@ -68,6 +74,16 @@ func (k EntryKind) String() string {
 		return entryNames[k]
 	}
 	return fmt.Sprintf("kind %d", uint8(k))
+}
+
+const (
+	firstOptional    = EntryEffects
+	maxOptionalBytes = rooms.MaxTaskBytes - 2
+)
+
+// startsInstance reports whether e is the first entry that an instance writes.
+func (e *Entry) startsInstance() bool {
+	return e.Kind == EntryStart || e.Kind == EntryEpoch || e.Kind == EntryMoved
 }
 
 // requestMark is set in the member ID of a request's entry. Older builds find
@@ -152,6 +168,9 @@ func (e *Entry) append(b []byte) []byte {
 	if kind == EntryInput && e.Age != 0 {
 		kind = entryTimed
 	}
+	if kind >= firstOptional {
+		kind = EntryTask
+	}
 	b = append(b, byte(kind))
 	b = be.AppendUint64(b, uint64(e.Now.UnixNano()))
 	b = be.AppendUint64(b, e.Tick)
@@ -194,6 +213,9 @@ func (e *Entry) append(b []byte) []byte {
 		failed := cmp.Or(e.Failed, &rooms.TaskError{})
 		b = append(be.AppendUint64(b, e.Count), flag(e.Failed != nil))
 		b = wire.AppendBytes16(be.AppendUint16(b, uint16(failed.Status)), []byte(failed.Text))
+		if e.Kind != kind {
+			b = append(b, byte(e.Kind), flag(e.Flag))
+		}
 		b = append(b, e.Data...)
 	case EntryMessage, EntryTarget:
 		b = e.Message.Append(b)
@@ -288,7 +310,9 @@ func DecodeEntry(number uint64, b []byte) (Entry, error) {
 		if isFailed {
 			e.Failed = &failed
 		}
-		e.Data = r.Rest("answer", rooms.MaxTaskBytes)
+		if e.Data = r.Rest("answer", rooms.MaxTaskBytes); e.Count == 0 && len(e.Data) >= 2 && EntryKind(e.Data[0]) >= firstOptional {
+			e.Kind, e.Flag, e.Data = EntryKind(e.Data[0]), e.Data[1] == 1, e.Data[2:]
+		}
 	case EntryJoin, EntryAttach, EntryInput, EntrySkip, EntryLeave:
 		e.readMember(&r)
 	case EntryMessage, EntryTarget:

@@ -24,9 +24,9 @@ func (r *Room) Measure(now time.Time, b []Number) []Number {
 	if !ok || !r.beginEvent(now) || !r.runs() {
 		return b
 	}
-	readOnly := r.readOnly
+	readOnly, source := r.readOnly, *r.source
 	r.readOnly = true
-	defer func() { r.readOnly = readOnly }()
+	defer func() { r.readOnly, *r.source = readOnly, source }()
 	first := len(b)
 	add := func(name string, v float64) {
 		switch {

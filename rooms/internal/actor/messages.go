@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -63,31 +64,37 @@ func (m *messaging) Epoch() wire.Epoch { return m.room.lineage.epoch }
 func (m *messaging) Now() time.Time { return m.room.wall }
 
 // SendMessage implements rooms.Send.
-func (r *Room) SendMessage(to string, data []byte) error { return r.sendMessage(mail.Game, to, data) }
-
-// sendMessage adds a message for a service of another room to the outbox. Call it
-// only in an event that a replay repeats.
-func (r *Room) sendMessage(service mail.Service, to string, data []byte) error {
-	room, err := wire.ParseRoom(to)
+func (r *Room) SendMessage(to string, data []byte) error {
+	_, err := wire.ParseRoom(to)
 	switch {
 	case err != nil:
 	case len(data) > rooms.MaxMessageBytes:
 		err = fmt.Errorf("the message has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes)
 	default:
 		if err = r.checkLasting(); err == nil {
-			err = r.messaging().box.Send(r.now, room, service, data)
+			_, err = effectPart{r}.issue(effect.Effect{Kind: effect.Message, To: to, Data: data})
 		}
 	}
 	switch {
 	case err == nil:
-		r.mail.count(&r.mail.counts.Sent)
 		return nil
 	case errors.Is(err, rooms.ErrOutboxFull):
-		r.mail.count(&r.mail.counts.Overflow)
+		m := r.messaging()
+		m.count(&m.counts.Overflow)
 	case !r.readOnly:
 		r.log.Error("message not sent", slog.String("to", clip(to)), slog.Any("error", err))
 	}
 	return fmt.Errorf("send to %.200s: %w", to, err)
+}
+
+// send carries out an effect.Message or an effect.Offer.
+func (m *messaging) send(service mail.Service, e *effect.Effect) error {
+	err := m.box.SendAs(e.N, m.room.now, wire.RoomID(e.To), service, e.Data)
+	if err == nil {
+		e.N = m.box.LastNumber()
+		m.count(&m.counts.Sent)
+	}
+	return err
 }
 
 // checkLasting returns an error in a call whose effects may be discarded.
@@ -204,11 +211,12 @@ func (m *messaging) receive(e *mail.Event) {
 	} else {
 		m.count(&m.counts.Accepted)
 	}
-	switch m.deferred.endEvent(err) {
-	case responded:
-		return
-	case waiting:
+	state := m.deferred.endEvent(err)
+	deferred := effectPart{r}.endMessage(e, state == waiting)
+	if deferred {
 		m.box.Conclude(e.Peer, e.N, mail.Deferred, nil)
+	}
+	if state != immediate {
 		return
 	}
 	if err == nil && len(data) > rooms.MaxMessageBytes { // an error would claim that nothing has happened
@@ -217,7 +225,11 @@ func (m *messaging) receive(e *mail.Event) {
 		data = nil
 	}
 	code, data := r.outcomeOf(data, r.returned(OnMessage, routedType(r.game.receiver), err))
-	m.box.Conclude(e.Peer, e.N, code, data)
+	if deferred {
+		m.respond(e.Peer, e.N, code, data)
+	} else {
+		m.box.Conclude(e.Peer, e.N, code, data)
+	}
 }
 
 func (r *Room) onReceive(e *mail.Event) ([]byte, error) {
@@ -234,9 +246,7 @@ func (r *Room) outcomeOf(data []byte, err error) (mail.Code, []byte) {
 	} else if err != nil {
 		code, data = mail.Failed, []byte(clip(err.Error()))
 	}
-	if r.journal.trace != nil {
-		_, _ = r.journal.digest.Write(data) // never fails
-	}
+	r.noteOutput(data)
 	return code, data
 }
 

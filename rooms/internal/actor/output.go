@@ -137,9 +137,7 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		f.Seq = r.seq
 		r.countReliable(to)
 		r.out.log.Add(to.aud, r.out.ids, payload)
-		if r.journal.trace != nil {
-			r.journal.digest.Write(payload)
-		}
+		r.noteOutput(payload)
 	} else if r.out.sync.to != nil {
 		r.syncs = syncsLossy
 	}

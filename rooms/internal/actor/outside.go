@@ -29,7 +29,7 @@ type Outside interface {
 // Dispatch asks o for all work that is due. Call it after each batch of events:
 // after Entries, and before Urgent.
 func (r *Room) Dispatch(now time.Time, o Outside) {
-	if r.passTo(now) {
+	if r.passTo(now) && !(effectPart{r}).holdsWork() {
 		r.eachPart(usedParts, func(p part) { p.dispatch(o) })
 	}
 }

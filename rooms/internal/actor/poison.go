@@ -75,6 +75,15 @@ func (p Poison) Call() string {
 	return ""
 }
 
+// identity identifies p's input or call, apart from the occasion. It returns 0 for the zero Poison.
+func (p Poison) identity() uint64 {
+	if p.N == callInput && callKind(p.Instance[0]) == callTimer {
+		p = p.always()
+	}
+	be := binary.BigEndian
+	return ((uint64(p.Member)*31+be.Uint64(p.Instance[:]))*31+be.Uint64(p.Instance[8:]))*31 + uint64(p.N)
+}
+
 // passed returns the Poison that records that a journaled room has skipped p.
 func (p Poison) passed() Poison {
 	p.N = callInput + 1

@@ -3,7 +3,6 @@ package actor
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -36,17 +35,11 @@ func (r *Room) replay() error {
 			return err
 		}
 	}
-	for _, b := range r.from.Journal {
-		e, err := DecodeEntry(r.commit.Append(), b)
-		if err != nil {
-			return err
-		}
-		if err := r.replayEntry(&e); err != nil {
-			return fmt.Errorf("replay %s: %w", e, err)
-		}
+	if r.effects == nil { // the kind is no longer journaled
+		r.effects = new(effects)
 	}
-	if !r.from.Offline {
-		r.runTo(r.journal.reserved)
+	if err := (replayer{r}).run(); err != nil {
+		return err
 	}
 	r.journal.replaying = false
 	return r.failure
@@ -85,13 +78,8 @@ func (r *Room) runTo(n uint64) {
 
 // replayEntry applies one entry.
 func (r *Room) replayEntry(e *Entry) error {
-	r.runTo(e.Tick)
-	if r.failure != nil {
-		return r.failure
-	}
-	if (e.Seq != r.seq || e.Tick != r.ticks.run) && r.journal.diverged == "" {
-		r.journal.diverged = fmt.Sprintf("before %s: sequence %d at tick %d, was %d at tick %d",
-			e, r.seq, r.ticks.run, e.Seq, e.Tick)
+	if e.Seq != r.seq || e.Tick != r.ticks.run {
+		r.effects.diverge(true, "before %s: sequence %d at tick %d, was %d at tick %d", e, r.seq, r.ticks.run, e.Seq, e.Tick)
 	}
 	r.show(*e)
 	r.now = e.Now
@@ -140,7 +128,9 @@ func (r *Room) replayEntry(e *Entry) error {
 	case EntryLookup:
 		r.applyLookup(admit.Lookup{ID: e.Instance, From: e.From, Data: e.Data})
 	default:
-		return r.replayMemberEntry(e)
+		if e.Kind < firstOptional {
+			return r.replayMemberEntry(e)
+		}
 	}
 	return r.failure
 }
@@ -148,9 +138,7 @@ func (r *Room) replayEntry(e *Entry) error {
 func (r *Room) replayMemberEntry(e *Entry) error {
 	m := r.members[e.Member]
 	if m == nil {
-		if r.journal.diverged == "" {
-			r.journal.diverged = fmt.Sprintf("%s: there is no such member", e)
-		}
+		r.effects.diverge(true, "%s: there is no such member", e)
 		return nil
 	}
 	switch e.Kind {
@@ -237,8 +225,27 @@ func (r *Room) setAllAway(ms []*member) {
 
 // Diverged describes the first event at which a replay differed from the
 // original, or returns "". A replay diverges if the handler is not
-// deterministic or has changed between builds. The room then has no lineage.
-func (r *Room) Diverged() string { return r.journal.diverged }
+// deterministic or has changed between builds. If its output has differed, the
+// room has no lineage.
+func (r *Room) Diverged() string {
+	if r.effects == nil {
+		return ""
+	}
+	return r.effects.diverged
+}
+
+// JournalBuild returns the build that has written the end of the journal, or "" if
+// that is unknown or there is no journal. Call it before Begin.
+func (r *Room) JournalBuild() string {
+	if len(r.from.Journal) == 0 {
+		return ""
+	}
+	steps, err := planReplay(r.from.Journal, r.from.JournalBase, r.effects.writer)
+	if err != nil || len(steps) == 0 { // Begin returns the error
+		return ""
+	}
+	return steps[len(steps)-1].writer
+}
 
 // finishReplay starts the new epoch after a replay.
 func (r *Room) finishReplay(now time.Time) {
@@ -246,8 +253,10 @@ func (r *Room) finishReplay(now time.Time) {
 	r.startClock(now)
 	r.commit.SetJournaling(r.cfg.Kind.Durability.Journaled())
 	r.journal.reserved = max(r.journal.reserved, r.ticks.run)
-	if r.journal.diverged != "" {
+	if r.effects.rewinds {
 		r.lineage = lineage{}
+	}
+	if r.effects.diverged != "" {
 		r.commit.Unjournaled()
 	}
 	r.record(Entry{Kind: EntryEpoch, Epoch: r.cfg.Epoch})

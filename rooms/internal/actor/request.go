@@ -94,9 +94,7 @@ func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte)
 		r.refuseSize(len(data))
 		code, data = wire.CodeTooBig, []byte("the response exceeds the size limit")
 	}
-	if r.journal.trace != nil {
-		r.journal.digest.Write(data)
-	}
+	r.noteOutput(data)
 	return code, data
 }
 

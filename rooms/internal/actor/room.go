@@ -38,7 +38,7 @@ type Config struct {
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
 	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
-	Build       string            // of this program; see FailedIn
+	Build       string            // of this program; without it, the journal gets no records of effects
 
 	StateVersion uint32  // of Saved's state
 	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil
@@ -162,6 +162,7 @@ type Room struct {
 	spareMarks []inputMark // reusable memory for the next CheckpointMark
 	commit     commit.Log
 	journal    journal
+	effects    *effects // nil unless the room has a journal, or replays one
 }
 
 // ending records that the room was closed, and why.
@@ -220,6 +221,11 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	r.out.open(r)
 	if cfg.Kind.MaxRewind > 0 {
 		r.lag = &lagMeter{trips: map[wire.MemberID]*roundTrip{}}
+	}
+	if cfg.Kind.Durability.Journaled() || len(cfg.Journal) > 0 {
+		if r.effects = new(effects); !cfg.Offline {
+			r.effects.build = cfg.Build
+		}
 	}
 	if len(cfg.Kind.Tasks) > 0 {
 		r.tasks = r.newTaskQueue()
@@ -384,7 +390,9 @@ func (r *Room) Next() time.Time {
 	if !r.acksFollowTicks() {
 		next = r.acks.next(r.seq)
 	}
-	r.eachPart(usedParts, func(p part) { next = deadline.Earlier(next, p.next()) })
+	if !(effectPart{r}).holdsWork() {
+		r.eachPart(usedParts, func(p part) { next = deadline.Earlier(next, p.next()) })
+	}
 	if r.ending.on {
 		return r.hostTime(next)
 	}

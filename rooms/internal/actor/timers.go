@@ -81,3 +81,11 @@ func (r *Room) runTimers() {
 		r.onTimer(t)
 	}
 }
+
+// hastenTimer makes a pending timer due no later than due.
+func (r *Room) hastenTimer(name string, due int64) {
+	if i := slices.IndexFunc(r.timers, func(t timer) bool { return t.Name == name && t.Due > due }); i >= 0 {
+		r.timers[i].Due = due
+		slices.SortFunc(r.timers, timer.compare)
+	}
+}

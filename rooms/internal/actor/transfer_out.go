@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -27,9 +28,12 @@ func (r *Room) Lead(to rooms.To, who []rooms.Member) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	source{partRoom{r}}.depart(t, members)
-	for _, m := range members {
-		r.onLeave(m, rooms.Led, 0)
+	issued, err := effectPart{r}.issue(effect.Effect{Kind: effect.Redirect, To: listIDs(members), Data: mustEncode(t)})
+	if err == nil {
+		err = decMode.Unmarshal(issued.Data, t) // a replay keeps the original target
+	}
+	if err != nil {
+		return "", err
 	}
 	return t.Room.Name(), nil
 }
@@ -58,11 +62,30 @@ func (r *Room) Transfer(to rooms.To, who []rooms.Member) error {
 	for _, m := range members {
 		users = append(users, m.identity.user)
 	}
-	if err := r.ownTransfers().out.AddGroup(plan, to, users, func() uint64 { return r.messaging().box.Number() }); err != nil {
-		return err
+	g, err := r.ownTransfers().out.NewGroup(plan, to, users)
+	if err == nil {
+		_, err = effectPart{r}.issue(effect.Effect{Kind: effect.Group, To: listIDs(members), Data: mustEncode(g)})
 	}
-	r.transfers.in.Activate()
-	return nil
+	return err
+}
+
+// listIDs identifies a set of members.
+func listIDs(members []*member) string {
+	ids := make([]wire.MemberID, len(members))
+	for i, m := range members {
+		ids[i] = m.id
+	}
+	slices.Sort(ids)
+	return fmt.Sprint(ids)
+}
+
+// mustEncode encodes a value of a type that always encodes.
+func mustEncode(v any) []byte {
+	b, err := encMode.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return b
 }
 
 // InTransit implements rooms.InTransit.
@@ -142,6 +165,42 @@ func (r source) addMembers(t *transfer.Redirect, data func(rooms.Member) []byte,
 	return members, nil
 }
 
+// canLeave reports whether a transfer can take a member. Only a replay that differs asks for others.
+func (r source) canLeave(id wire.MemberID) bool { return r.members[id] != nil && !r.InTransit(id) }
+
+// lead carries out an effect.Redirect.
+func (r source) lead(e *effect.Effect) error {
+	t := new(transfer.Redirect)
+	if err := decMode.Unmarshal(e.Data, t); err != nil {
+		return err
+	}
+	t.Members = slices.DeleteFunc(t.Members, func(x transfer.Member) bool { return !r.canLeave(x.ID) })
+	var members []*member
+	for _, x := range t.Members {
+		members = append(members, r.members[x.ID])
+	}
+	r.depart(t, members)
+	for _, m := range members {
+		r.onLeave(m, rooms.Led, 0)
+	}
+	return nil
+}
+
+// startGroup carries out an effect.Group.
+func (r source) startGroup(e *effect.Effect) error {
+	g := new(transfer.Group)
+	if err := decMode.Unmarshal(e.Data, g); err != nil {
+		return err
+	}
+	if box := r.messaging().box; e.N == 0 {
+		e.N = box.Number()
+	} else {
+		box.SkipTo(e.N)
+	}
+	r.activeTransfers().out.AddGroup(g, e.N, r.canLeave)
+	return nil
+}
+
 // depart removes t's members without calling Leave. Their clients wait until t
 // opens.
 func (r source) depart(t *transfer.Redirect, members []*member) {
@@ -212,11 +271,7 @@ func (r source) cancelRedirects(t *transfer.Redirect, ids []wire.MemberID, code 
 }
 
 func (r source) SendOffer(to wire.RoomID, offer []byte) error {
-	m := r.messaging()
-	err := m.box.Send(r.now, to, mail.Transfer, offer)
-	if err == nil {
-		m.count(&m.counts.Sent)
-	}
+	_, err := effectPart{r.Room}.issue(effect.Effect{Kind: effect.Offer, To: string(to), Data: offer})
 	return err
 }
 

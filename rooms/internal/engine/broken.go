@@ -149,7 +149,7 @@ func (s *Supervisor) markBroken(c snapshot.Claim, text string, cause error, wait
 
 // notLoaded returns the error for the callers of a room that failed to load or start.
 func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error {
-	if cause == error(errNotKept) { // the store's fault, not the room's
+	if _, passed := cause.(*directory.HeldElsewhere); passed || cause == error(errNotPassedOn) || cause == error(errNotKept) { // not the room's fault
 		return cause
 	}
 	if refused := (*wire.Error)(nil); errors.As(cause, &refused) && g.isMade() {

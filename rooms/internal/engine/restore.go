@@ -64,6 +64,9 @@ func (h *Host) newRoom(k rooms.Kind, g grant, from startState) (*room, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := h.Supervisor.replays.passOn(g.Claim, p.writer); err != nil {
+		return nil, err
+	}
 	return h.start(k, g, p, from, now)
 }
 
@@ -93,9 +96,10 @@ func (h *Host) loadWithoutFailedCalls(k rooms.Kind, g grant) (*room, error) {
 
 // prepared is a room whose code has not run yet.
 type prepared struct {
-	actor *actor.Room
-	calls *callWatch
-	bytes int // of its checkpoint
+	actor  *actor.Room
+	calls  *callWatch
+	bytes  int    // of its checkpoint
+	writer string // the build that has written its journal; "" if it has none, or that is unknown
 	original
 }
 
@@ -115,6 +119,9 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
 		Lost: &p.lost,
 	}, now)
+	if err == nil {
+		p.writer = p.actor.JournalBuild()
+	}
 	p.noteMoved(k, c, from, h.clock.At(now))
 	return p, err
 }
@@ -166,8 +173,7 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 	r.save = checkpointState{seq: from.seq, bytes: int32(p.bytes), due: now.Add(h.spread(r.id, k.Durability.Interval()))}
 	if why := a.Diverged(); why != "" {
 		r.metrics.diverged.Inc()
-		r.log().Error().Str("at", why).Msg("journal replay diverged: the room's code is not deterministic, or is from a" +
-			" different build; members see a rewind")
+		h.Supervisor.replays.report(r.id, p.writer, why)
 	}
 	if k.Durability.Journaled() {
 		r.journal.tail = h.appender.NewTail(r.claim, from.journal.Last(), r.box.wake)

@@ -26,6 +26,7 @@ type Supervisor struct {
 
 	quarantine *quarantine
 	breakdowns *breakdowns
+	replays    *replays
 	stuck      stuckRooms
 	lag        lagWatch
 	failures   struct{ loads, panics, stuck, refused, lost atomic.Int64 }
@@ -34,6 +35,7 @@ type Supervisor struct {
 func newSupervisor(cfg *Config, clock *clock.Clock, table *roomTable, claims *claimer) *Supervisor {
 	s := &Supervisor{cfg: cfg, log: cfg.Log, clock: clock, table: table, claims: claims,
 		quarantine: newQuarantine(cfg.gossipedBuild()), breakdowns: newBreakdowns()}
+	s.replays = newReplays(cfg, s.quarantine, clock, table, claims)
 	s.breakdowns.register(cfg.Metrics)
 	return s
 }

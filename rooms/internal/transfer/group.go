@@ -49,13 +49,15 @@ const (
 	maxOffers     = 8 // repeated to a target that was closing or not ready
 )
 
-func (d *Outgoing) addGroup(g *Group) {
+func (d *Outgoing) addGroup(g *Group, present func(wire.MemberID) bool) {
 	if d.groupOf == nil {
 		d.groupOf = map[wire.MemberID]*Group{}
 	}
 	d.groups = append(d.groups, g)
 	for _, x := range g.Members {
-		d.groupOf[x.ID] = g
+		if present(x.ID) {
+			d.groupOf[x.ID] = g
+		}
 	}
 }
 
@@ -107,20 +109,23 @@ func (g *Group) Result(err error) rooms.TransferResult {
 	return result
 }
 
-// AddGroup starts the group transfer of plan's members, which have the given users. If that
-// is possible, it calls number for an ID that a replay repeats.
-func (d *Outgoing) AddGroup(plan *Redirect, to rooms.To, users []string, number func() uint64) error {
+// NewGroup returns a group of plan's members, which have the given users.
+func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members { // the slack is for resumes during the transfer
 		g.Members = append(g.Members, GroupMember{ID: x.ID, Gen: x.Gen + generationSlack, User: users[i], Seat: x.Seat, Data: x.Data})
 	}
 	if n := len(d.offerOf(g)); n > maxOfferBytes {
-		return fmt.Errorf("the members' data and names take %d bytes: want at most %d per transfer", n, maxOfferBytes)
+		return nil, fmt.Errorf("the members' data and names take %d bytes: want at most %d per transfer", n, maxOfferBytes)
 	}
-	g.ID, g.search.promise = number(), d.commit.Journaled()
-	d.addGroup(g)
-	return nil
+	return g, nil
+}
+
+// AddGroup starts g's transfer. Members for which present returns false are still offered, but do not depart.
+func (d *Outgoing) AddGroup(g *Group, id uint64, present func(wire.MemberID) bool) {
+	g.ID, g.search.promise = id, d.commit.Journaled()
+	d.addGroup(g, present)
 }
 
 // InTransit reports whether a member waits for the outcome of its group.
@@ -252,7 +257,7 @@ func (d *Outgoing) fail(g *Group, err error) {
 
 // FailAbandoned fails one abandoned group, and reports whether there was one.
 func (d *Outgoing) FailAbandoned() bool {
-	i := slices.IndexFunc(d.groups, func(g *Group) bool { return g.Abandoned })
+	i := slices.IndexFunc(d.groups, func(g *Group) bool { return g.Abandoned && !g.Offered })
 	if i >= 0 {
 		d.recordTarget(d.groups[i], mail.Failed, "the join of one of the members was rejected")
 	}

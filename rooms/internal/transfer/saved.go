@@ -88,13 +88,9 @@ func (d *Outgoing) restore(s *Saved, isMember func(wire.MemberID) bool, saved co
 			return err
 		}
 		g.search = targetSearch{promise: saved, restored: true}
-		d.addGroup(g)
-	}
-	for id, g := range d.groupOf {
-		if !isMember(id) {
-			delete(d.groupOf, id)
-			g.Abandoned = g.Abandoned || !d.room.Closed()
-		}
+		d.addGroup(g, isMember)
+		absent := slices.ContainsFunc(g.Members, func(x GroupMember) bool { return !isMember(x.ID) })
+		g.Abandoned = g.Abandoned || absent && !g.Offered && !d.room.Closed()
 	}
 	return nil
 }

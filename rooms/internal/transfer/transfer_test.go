@@ -157,15 +157,18 @@ func TestGroupHasOneOutcomeAfterARestore(t *testing.T) {
 		mail.Full:    {"stay [7] 1", "done zone/b " + rooms.ErrFull.Error()},
 	} {
 		before := newZone("a")
-		if err := before.out.AddGroup(toB(), rooms.To{}, []string{"ann"}, func() uint64 { return 1 }); err != nil {
+		g, err := before.out.NewGroup(toB(), rooms.To{}, []string{"ann"})
+		if err != nil {
 			t.Fatal(err)
 		}
+		present := func(wire.MemberID) bool { return true }
+		before.out.AddGroup(g, 1, present)
 		before.out.PostponeKick(7, "out")
 		before.out.TargetRequests(func(TargetRequest) { t.Error("a target was requested before the group was durable") })
 
 		a, s := newZone("a"), new(Saved)
-		err := codec.Decoding.Unmarshal(mustEncode(Save(&before.out, &before.in)), s)
-		if err := errors.Join(err, s.Restore(a.now, &a.out, &a.in, func(wire.MemberID) bool { return true }, commit.Promise{})); err != nil {
+		err = codec.Decoding.Unmarshal(mustEncode(Save(&before.out, &before.in)), s)
+		if err := errors.Join(err, s.Restore(a.now, &a.out, &a.in, present, commit.Promise{})); err != nil {
 			t.Fatal(err)
 		}
 		offer, outcome := a.offer(t), &mail.Event{Peer: mail.Address{Room: "zone/b"}, Code: code, Data: SeatResponse{Incarnation: 1}.Reply()}

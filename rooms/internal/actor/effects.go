@@ -1,0 +1,199 @@
+package actor
+
+import (
+	"errors"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/effect"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// This file connects package effect to the Room.
+
+// effects is the state of a room that has a journal, or replays one.
+type effects struct {
+	effect.Recorder
+	build string // of this instance; "" if it writes no records
+	// writer is the build that has written the journal up to the current entry, or "" if it writes no records.
+	writer string
+
+	replay   *effect.Replay // nil unless the room is replaying
+	closed   bool           // the journal has all effects of the event that is being replayed
+	diverged string
+	rewinds  bool // the replay's output has differed
+	// stored covers the effects that a replay has issued without a record. Until it is
+	// durable nothing leaves the room, because the next replay may issue others.
+	stored commit.Promise
+}
+
+// savedEffects is part of the checkpoint format. Older builds drop it, and write no records.
+type savedEffects struct {
+	_        struct{} `cbor:",toarray"`
+	Build    string
+	Checksum uint64
+}
+
+// effectPart is the part for effects. Unlike its duties, its other methods may be called in any room.
+type effectPart struct{ r *Room }
+
+var errNotReplayed = errors.New("the journal that is being replayed has no such transfer")
+
+// issue is the only way from the handler to an effect. It returns the effect that has taken place.
+func (p effectPart) issue(e effect.Effect) (effect.Effect, error) {
+	r, s := p.r, p.r.effects
+	if s == nil || s.replay == nil && s.build == "" {
+		return e, p.carryOut(&e)
+	}
+	if e.Call = r.blame.identity(); r.depth == 0 {
+		e.Call = 0
+	}
+	if s.replay == nil || !s.closed {
+		err := p.carryOut(&e)
+		if errors.Is(err, rooms.ErrOutboxFull) {
+			p.record(&effect.Effect{Kind: effect.Overflow, To: e.To})
+		}
+		return e, err
+	}
+	if was := s.replay.Claim(&e); was != nil {
+		return *was, nil
+	}
+	switch {
+	case e.Kind == effect.Alarm: // it leaves the room only when it fires
+		s.replay.Differ("adds", &e)
+		return e, p.carryOut(&e)
+	case e.Kind == effect.Group, e.Kind == effect.Redirect: // the members may have a recorded transfer ahead
+		s.replay.Differ("adds", &e)
+		return e, errNotReplayed
+	case (e.Kind == effect.Message || e.Kind == effect.Offer) && s.replay.Has(effect.Overflow, e.To):
+		return e, rooms.ErrOutboxFull
+	}
+	s.replay.Postpone(e)
+	return e, nil
+}
+
+// carryOut passes an effect to its part, and records it.
+func (p effectPart) carryOut(e *effect.Effect) (err error) {
+	switch r := p.r; e.Kind {
+	case effect.Message:
+		err = r.messaging().send(mail.Game, e)
+	case effect.Offer:
+		err = r.messaging().send(mail.Transfer, e)
+	case effect.Response:
+		err = r.messaging().sendResponse(e)
+	case effect.Task:
+		taskPart{r}.add(e)
+	case effect.Alarm:
+		alarmPart{r}.set(e)
+	case effect.Group:
+		err = source{partRoom{r}}.startGroup(e)
+	case effect.Redirect:
+		p.record(e) // before the effects of Leave
+		return source{partRoom{r}}.lead(e)
+	case effect.Timer:
+		r.hastenTimer(e.To, int64(e.N))
+		return nil
+	}
+	if err == nil {
+		p.record(e)
+	}
+	return err
+}
+
+// record adds an effect to the record of the current event, if the journal has that event.
+func (p effectPart) record(e *effect.Effect) {
+	switch r, s := p.r, p.r.effects; {
+	case s == nil:
+	case s.replay != nil:
+		if !s.closed && e.Kind < effect.Timer && s.build != "" {
+			s.stored = r.commit.Unjournaled()
+		}
+	case s.build == "", !r.commit.Journaling(), r.commit.Stopping(), r.inCall(callDrain), r.ending.on && e.Kind == effect.Offer:
+	default:
+		s.Add(e)
+	}
+}
+
+// endMessage ends the call for a received message, whose reply the handler has deferred or
+// not. It reports whether the sender must be told that it is.
+func (p effectPart) endMessage(m *mail.Event, deferred bool) bool {
+	s := p.r.effects
+	if s == nil || s.replay == nil && !deferred {
+		return deferred
+	}
+	e := effect.Effect{Kind: effect.Deferral, To: messageName(m.Peer, m.N)}
+	if !s.closed {
+		if deferred {
+			p.record(&e)
+		}
+		return deferred
+	}
+	if deferred && s.replay.Claim(&e) == nil {
+		s.replay.Differ("adds", &e)
+	}
+	s.replay.IssueRest() // the outcome's number follows theirs
+	return deferred || s.replay.Has(e.Kind, e.To)
+}
+
+// endEvent journals the record of the last event or tick. If checksum is set, that
+// includes a record without effects, by which a replay compares its output.
+func (p effectPart) endEvent(checksum bool) {
+	r := p.r
+	if r.effects == nil || r.depth > 0 {
+		return
+	}
+	var last uint64
+	if r.mail != nil {
+		last = r.mail.box.LastNumber()
+	}
+	b := r.effects.Take(last, checksum && r.effects.build != "" && r.commit.Journaling() && !r.commit.Stopping())
+	for len(b) > 0 {
+		n := min(len(b), maxOptionalBytes)
+		r.appendEntry(&Entry{Kind: EntryEffects, Data: b[:n], Flag: n < len(b)})
+		b = b[n:]
+	}
+}
+
+// holdsWork reports whether nothing may leave the room yet; see effects.stored.
+func (p effectPart) holdsWork() bool {
+	return p.r.effects != nil && !p.r.commit.Durable(p.r.effects.stored)
+}
+
+// markJournal adds the checksum only to entries that are written anyway.
+func (p effectPart) markJournal() { p.endEvent(len(p.r.journal.entries) > 0) }
+
+func (p effectPart) save(s *saved) {
+	if e := p.r.effects; e.build != "" && p.r.cfg.Kind.Durability.Journaled() {
+		s.Effects = &savedEffects{Build: e.build, Checksum: e.Checksum}
+	}
+}
+
+func (p effectPart) restore(s *saved) error {
+	if e := p.r.effects; e != nil && s.Effects != nil {
+		e.writer, e.Checksum = s.Effects.Build, s.Effects.Checksum
+	}
+	return nil
+}
+
+func (effectPart) needs() Needs                  { return Needs{} }
+func (effectPart) next() time.Time               { return time.Time{} }
+func (effectPart) tick()                         {}
+func (effectPart) flush()                        {}
+func (effectPart) dispatch(Outside)              {}
+func (effectPart) forget(wire.MemberID)          {}
+func (effectPart) disconnect(Port, *peer.Who)    {}
+func (effectPart) close()                        {}
+func (effectPart) stored(*saved, [][]byte) Needs { return Needs{} }
+
+// noteOutput adds a reliable message or a response to the checksums of the room's output.
+func (r *Room) noteOutput(data []byte) {
+	if r.effects != nil {
+		r.effects.Output(data)
+	}
+	if r.journal.trace != nil {
+		_, _ = r.journal.digest.Write(data) // never fails
+	}
+}

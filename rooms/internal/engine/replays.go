@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/cluster/clock"
+	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const (
+	// passOnEvery is how long a host replays a room itself after it has passed that on. The other host may have crashed
+	// together with the room, which gossip does not show at once.
+	passOnEvery = time.Minute
+	maxPassedOn = 32 << 10 // rooms remembered
+)
+
+// errNotPassedOn keeps a room from starting whose claim may have been released.
+var errNotPassedOn = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "failed to release the room to another host"}
+
+// replays decides which host replays a journal, and reports the replays that differ. Its methods are safe for
+// concurrent use.
+type replays struct {
+	cfg        *Config
+	quarantine *quarantine
+	clock      *clock.Clock
+	table      *roomTable
+	claims     *claimer
+
+	mu     sync.Mutex
+	passed recent.Map[wire.RoomID, time.Time] // guarded by mu
+}
+
+func newReplays(cfg *Config, q *quarantine, clock *clock.Clock, table *roomTable, claims *claimer) *replays {
+	return &replays{cfg: cfg, quarantine: q, clock: clock, table: table, claims: claims, passed: recent.NewMap[wire.RoomID, time.Time](maxPassedOn)}
+}
+
+// passOn releases a claimed room to a host of the build that has written its journal, and returns a
+// *directory.HeldElsewhere or errNotPassedOn. It returns nil if this host should replay the journal.
+func (p *replays) passOn(c snapshot.Claim, writer string) error {
+	if writer == "" || writer == p.quarantine.build || p.cfg.Place == nil ||
+		slices.Contains(p.quarantine.buildsFailing(c.Room, p.clock.At(time.Now())), writer) {
+		return nil
+	}
+	to, err := p.cfg.Place(directory.Want{Room: c.Room, Build: writer}, func(id directory.NodeID) bool { return id == p.cfg.Node })
+	if err != nil || !p.firstTime(c.Room) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(p.table.runCtx(), storeTimeout)
+	defer cancel()
+	if err := p.claims.release(ctx, c); err != nil {
+		p.cfg.Log.Warn().Err(err).Str("room", string(c.Room)).Msg("failed to release a room to the build that wrote its journal")
+		return errNotPassedOn
+	}
+	p.cfg.Log.Info().Str("room", string(c.Room)).Str("to", string(to.ID)).Str("build", writer).
+		Msg("room released to a host with the build that wrote its journal")
+	return &directory.HeldElsewhere{Node: to.ID, Epoch: c.Epoch}
+}
+
+func (p *replays) firstTime(id wire.RoomID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if at, ok := p.passed.Get(id); ok && time.Since(at) < passOnEvery {
+		return false
+	}
+	p.passed.Put(id, time.Now())
+	return true
+}
+
+// report reports a replay that has diverged from what the build writer had done.
+func (p *replays) report(id wire.RoomID, writer, where string) {
+	writer, build := cmp.Or(writer, "unknown"), p.quarantine.build
+	p.cfg.Log.Error().Str("room", string(id)).Str("at", where).Str("journal_build", writer).Str("build", build).
+		Msg("journal replay diverged: the room's code is not deterministic, or is from a different build")
+	p.cfg.recordEvent(history.RoomFailed, id, fmt.Sprintf("the replay of %s by build %s diverged from build %s %s", id, build, writer, where))
+}
