@@ -52,7 +52,8 @@ var only = map[string][]string{
 	"rooms/internal/actor": {
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
-		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/effect", "wire/...", "internal/state/statesync", "internal/sys/recent",
+		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/effect",
+		"rooms/internal/failed", "wire/...", "internal/state/statesync", "internal/sys/recent",
 		"internal/userroom", otherModules,
 	},
 	"rooms/internal/deadline": {},
@@ -66,6 +67,7 @@ var only = map[string][]string{
 		"wire/...", "internal/sys/recent", "internal/userroom",
 	},
 	"rooms/internal/effect":  {"wire", otherModules},
+	"rooms/internal/failed":  {"rooms/internal/commit", "rooms/internal/deadline", otherModules},
 	"rooms/internal/stream":  {"wire/..."},
 	"rooms/internal/mail":    {"rooms", "wire"},
 	"rooms/internal/courier": {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},

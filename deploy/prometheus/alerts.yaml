@@ -131,6 +131,18 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "rooms of kind {{ $labels.kind }} on {{ $labels.instance }} lost stored data; their originals are archived for 7 days"
+      - alert: LimpetCallsFailed
+        expr: limpet_rooms_with_failed_calls > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} rooms on {{ $labels.instance }} have timers, replies or results that keep failing"
+      - alert: LimpetTimersSpin
+        expr: limpet_rooms_with_spinning_timers > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} rooms on {{ $labels.instance }} have a timer that keeps setting itself in the past"
       - alert: LimpetJournalFrozen
         expr: limpet_journal_frozen_rooms > 0
         for: 10s

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/balance"
 	"github.com/limpet-games/limpet/rooms/internal/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -106,6 +107,18 @@ func (o commands) Close(ctx context.Context, q api.RoomOrder) error {
 
 func (o commands) Kick(ctx context.Context, q api.RoomOrder) error {
 	return o.host.Commands.Kick(ctx, wire.RoomID(q.Room), wire.MemberID(q.Member), q.Reason)
+}
+
+func (o commands) FailedCalls(ctx context.Context, q api.CallsOrder) (api.FailedCalls, error) {
+	return o.host.Commands.FailedCalls(ctx, q, engine.ListCalls)
+}
+
+func (o commands) RetryCalls(ctx context.Context, q api.CallsOrder) (api.FailedCalls, error) {
+	return o.host.Commands.FailedCalls(ctx, q, engine.RetryCalls)
+}
+
+func (o commands) DiscardCalls(ctx context.Context, q api.CallsOrder) (api.FailedCalls, error) {
+	return o.host.Commands.FailedCalls(ctx, q, engine.DiscardCalls)
 }
 
 func (o commands) Expel(ctx context.Context, reasons map[string]string) ([]wire.RoomID, error) {

@@ -31,6 +31,12 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	if rooms, latest := h.Originals.Recent(); rooms > 0 {
 		l.Counted(health.DataLost, rooms, 0, latest)
 	}
+	if rooms, example := h.Supervisor.Troubles.Count(false); rooms > 0 {
+		l.Counted(health.CallsFailed, rooms, 0, example)
+	}
+	if rooms, example := h.Supervisor.Troubles.Count(true); rooms > 0 {
+		l.Counted(health.TimersSpin, rooms, 0, example)
+	}
 	if rooms, most := h.Seats(); rooms >= most {
 		l.Found(health.HostsFull, fmt.Sprintf("%d of at most %d rooms", rooms, most))
 	}

@@ -51,8 +51,8 @@ func (*fuse) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (*fuse) Input(rooms.Room, rooms.Member, []byte)       {}
 func (*fuse) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
-// panics makes timers of journaled rooms panic. Once a room has restarted, no host may make that call again, and the
-// calls that succeeded must stay.
+// panics makes timers of journaled rooms panic. Once a room has restarted, no host may make that call again before its
+// retry is due, and the calls that succeeded must stay.
 type panics struct {
 	s          *simulation
 	rooms      atomic.Int32
@@ -90,7 +90,7 @@ func (w *panics) panicked(name, command string, p *process, atStart bool) {
 	}
 	count := 1
 	if last := w.last[name]; last != nil {
-		if last.command == command && last.stored {
+		if last.command == command && last.stored && time.Since(last.at) < 900*time.Millisecond {
 			w.s.failf("fuse/"+name, "panics again for %q, on %s", command, p.node.name)
 		}
 		count += last.count
@@ -124,7 +124,7 @@ func (w *panics) poison(r random) {
 		return
 	}
 	count := 0
-	for n, command := range []string{"good", "bad 1", "good", "bad 2", "count"} {
+	for n, command := range []string{"good", "bad 1", "good", "bad 2", "good"} {
 		res := w.s.retry(r, http.MethodPost, commandPath(room), fmt.Sprint("command-", n), command)
 		if res.ok() {
 			time.Sleep(r.between(30*time.Millisecond, 300*time.Millisecond))

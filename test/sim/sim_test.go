@@ -126,7 +126,7 @@ func TestSimulation(t *testing.T) {
 			}}))
 		})
 	}
-	sum.add(run(t, scenario{Seed: 99, Workloads: []string{"panics", "inputs"}, Faults: []string{"poison"}}))
+	sum.add(run(t, scenario{Seed: 99, Workloads: []string{"panics", "bugs", "inputs"}, Faults: []string{"poison"}}))
 	for seed := range uint64(2) {
 		sum.add(run(t, scenario{Seed: 100 + seed}))
 	}
@@ -139,7 +139,7 @@ func TestSimulation(t *testing.T) {
 		"chained messages", "tabs", "late resumes", "panics", "routes", "room messages", "deferred responses", "alarms",
 		"parties moved", "parties stayed", "repairs",
 		"visits to own rooms", "intrusions", "admissions",
-		"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds",
+		"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
 	} {
 		if sum.Counts[what] == 0 {
 			t.Errorf("the simulation had no %s", what)

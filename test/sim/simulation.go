@@ -70,6 +70,7 @@ var workloadKinds = []workloadKind{
 	{"spectators", newSpectators},
 	{"operator", newOperator},
 	{"deploys", newDeploys},
+	{"bugs", newBugs},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.

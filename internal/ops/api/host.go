@@ -26,6 +26,10 @@ type Host interface {
 	ShownState(context.Context, RoomOrder) (ShownState, error)
 	Close(context.Context, RoomOrder) error
 	Kick(context.Context, RoomOrder) error
+	// FailedCalls returns the selected calls. So do RetryCalls, which makes them due, and DiscardCalls.
+	FailedCalls(context.Context, CallsOrder) (FailedCalls, error)
+	RetryCalls(context.Context, CallsOrder) (FailedCalls, error)
+	DiscardCalls(context.Context, CallsOrder) (FailedCalls, error)
 
 	// History lists the room's recent activations on this host.
 	History(context.Context, RoomOrder) ([]Activation, error)

@@ -20,6 +20,27 @@ type RoomOrder struct {
 	Reason string `json:"reason,omitempty"` // shown to players
 }
 
+// CallsOrder selects failed calls of a room.
+type CallsOrder struct {
+	Room string `json:"room"`           // KIND/NAME
+	Call uint64 `json:"call,omitempty"` // 0 for all
+}
+
+// FailedCalls lists the calls of a room's handler that wait for a retry, oldest first.
+type FailedCalls struct {
+	Calls []FailedCall `json:"calls"`
+}
+
+// FailedCall is a call of a timer, a reply, a task's result or a transfer's outcome that has failed.
+type FailedCall struct {
+	ID       uint64    `json:"id"`
+	Method   string    `json:"method"`
+	Name     string    `json:"name"` // of the timer or the task, or the other room
+	Since    time.Time `json:"since"`
+	Failures int       `json:"failures"` // 0 if it is kept without a try, because others have just failed
+	Retry    time.Time `json:"retry"`
+}
+
 // RoomAnswer describes a room's current state and its recent activations.
 type RoomAnswer struct {
 	Room        *Relayed[RoomDetail] `json:"room"`             // nil if the room is not live

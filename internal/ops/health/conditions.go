@@ -299,6 +299,13 @@ var (
 		Title: "The store has originals of rooms that lost data in the last 7 days", Runbook: "LimpetDataLost",
 		Counts: "archives", causes: []*Condition{DataLost},
 		Do: "limpet set-aside lists them. Restore one with limpet put-back before it expires, or delete it with limpet close."})
+	CallsFailed = condition(byHosts, api.Warning, "calls_failed", Condition{
+		Title: "Timers, replies or results have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
+		Do: "The host's log has the stack. Deploy a fix or roll back: the next build retries them. limpet failed KIND/ROOM " +
+			"lists, retries and discards them."})
+	TimersSpin = condition(byHosts, api.Warning, "timers_spin", Condition{
+		Title: "A timer keeps setting itself in the past", Runbook: "LimpetTimersSpin", Counts: "rooms", byBuild: true,
+		Do: "The room's timers are slowed down. Fix the time that its Timer passes to SetTimer or SetAlarm."})
 	TasksFail = condition(byHosts, api.Warning, "tasks_fail", Condition{
 		Title: "Tasks are failing: a service that rooms call is down", Runbook: "LimpetTasksDoNotWork", Counts: "tries",
 		byBuild: true,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/task"
@@ -73,6 +74,7 @@ type saved struct {
 
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
+	Failed  *failed.Saved `cbor:"92,keyasint,omitempty"`
 	Effects *savedEffects `cbor:"91,keyasint,omitempty"`
 
 	transfer.Saved

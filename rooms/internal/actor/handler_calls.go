@@ -220,8 +220,8 @@ func (r *Room) onDurable(b barrier) { r.call(callOf(callDurable, 0, "", b.made),
 
 func (r *Room) onTimer(t timer) {
 	effectPart{r}.record(&effect.Effect{Kind: effect.Timer, To: t.Name, N: uint64(t.Due)})
-	if h, ok := r.game.handler.(rooms.Timed); ok {
-		r.call(callOf(callTimer, 0, t.Name, uint64(t.Due)), t.Name, func() { h.Timer(r, t.Name) })
+	if is[rooms.Timed](r.game.handler) {
+		failedPart{r}.deliver(callOf(callTimer, 0, t.Name, uint64(t.Due)), &delivery{Kind: callTimer, Name: t.Name})
 	}
 }
 

@@ -200,8 +200,7 @@ func (r *Room) runTick() {
 func (r *Room) tickRecorded() {
 	if r.game.ticker == nil {
 		graces := r.away.next(r.cfg.Kind.Grace)
-		late := len(r.timers) > 0 && r.timers[0].Due <= r.wall.UnixNano()
-		if r.runs() && (late || !graces.IsZero() && !graces.After(r.wall)) {
+		if r.runs() && (r.timerDue() || !graces.IsZero() && !graces.After(r.wall)) {
 			r.record(Entry{Kind: EntryClock})
 			r.expire()
 			r.runTimers()

@@ -54,6 +54,7 @@ const (
 	// u8 kind | u8 flag | rest data.
 
 	EntryEffects EntryKind = 50 // a piece of the effect.Record of the last event or tick; the flag is set if more follow
+	EntryRetry   EntryKind = 51 // u64 ID of a failed call; the flag is set if it is discarded, and the ID may then be 0 for all
 
 	// EntryTick is never stored. A trace receives it for each tick.
 	EntryTick EntryKind = 0
@@ -66,6 +67,7 @@ var entryNames = [...]string{
 	EntryAdmitted: "result of Admit",
 	EntryRTT:      "round trip",
 	EntryEffects:  "effects",
+	EntryRetry:    "retry of a failed call",
 }
 
 // String returns the kind's name.

@@ -138,7 +138,7 @@ func (m *messaging) Commit(e mail.Event) bool {
 	poisoned := len(r.poison) > 0 && e.Visible() && r.isPoison(poisonOf(&e))
 	switch {
 	case e.Kind != mail.Received:
-		e.Skipped = poisoned
+		e.Skipped = poisoned && failedPart{r}.fits(rooms.MaxMessageBytes+len(e.Data))
 	case poisoned:
 		e.Code, e.Data = mail.Failed, []byte("the room's handler failed on this message")
 	case m.deferred.len() >= rooms.MaxDeferred:
@@ -252,9 +252,8 @@ func (r *Room) outcomeOf(data []byte, err error) (mail.Code, []byte) {
 
 // reply passes the outcome of a message to the service that sent it.
 func (m *messaging) reply(e *mail.Event, sent mail.Message) {
-	r, data, err := m.room, e.Data, mail.ErrorOf(e.Code, e.Data)
+	r, err := m.room, mail.ErrorOf(e.Code, e.Data)
 	if err != nil {
-		data = nil
 		m.count(&m.counts.Failed)
 	}
 	switch {
@@ -262,20 +261,16 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 		if err := r.transfers.out.Resolve(e, sent.Data); err != nil {
 			r.log.Error("outcome of an unknown transfer", "room", e.Peer.Room, "err", err)
 		}
-	case e.Skipped:
-		r.log.Error("skipping a call of Reply that failed before", "to", e.Peer.Room, "sent", clip(string(sent.Data)),
-			"reply", clip(string(data)), "outcome", err)
 	case sent.Service == mail.Game && r.game.replied != nil && r.runs():
-		r.onReply(e, rooms.Message{From: string(r.cfg.Room), To: string(e.Peer.Room), Data: sent.Data}, data, err)
+		d := delivery{Kind: callReply, Name: string(e.Peer.Room), Sent: sent.Data, Code: e.Code, Data: e.Data}
+		if e.Skipped {
+			failedPart{r}.keep(poisonOf(e), d, true)
+		} else {
+			d.call(r, poisonOf(e))
+		}
 	case err != nil:
 		r.log.Warn("message failed", "to", e.Peer.Room, "err", err)
 	}
-}
-
-func (r *Room) onReply(e *mail.Event, sent rooms.Message, data []byte, err error) {
-	r.enterFor(poisonOf(e), true)
-	defer r.guard()
-	r.game.replied.Reply(r, sent, data, err)
 }
 
 // HasMessages reports whether exchanges with other rooms are in progress.

@@ -49,6 +49,9 @@ func (r *Room) eachPart(all bool, f func(part)) {
 	if all || r.effects != nil {
 		f(effectPart{r})
 	}
+	if all || r.failed != nil {
+		f(failedPart{r})
+	}
 	if all || r.share != nil {
 		f(sharePart{r})
 	}

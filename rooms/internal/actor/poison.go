@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -34,11 +35,13 @@ const (
 	callMeasure
 	callDone
 	callTransferDone
+	callRetry // of a failed call
+	callReply // only in a delivery; see replyInput
 )
 
 var callNames = [...]string{
 	"", "Leave", "Dropped", "Back", "Sync", "Timer", "a function given to Durable", "Drain", "Stop", "Measure", "Done",
-	"TransferDone",
+	"TransferDone", "the retry of a failed call", "Reply",
 }
 
 // callInput is the N of a Poison that identifies a call. Builds that predate
@@ -97,6 +100,11 @@ func (p Poison) always() Poison {
 	return p
 }
 
+// retried reports whether p identifies a call that is kept if it fails, instead of skipped; see failed_calls.go.
+func (p Poison) retried() bool {
+	return slices.Contains([]callKind{callTimer, callDone, callTransferDone, callRetry}, callKind(p.Instance[0]))
+}
+
 // forAll returns the Poison that matches p's method for every member and name.
 func (p Poison) forAll() Poison { return callOf(callKind(p.Instance[0]), 0, "", 0) }
 
@@ -117,7 +125,7 @@ func (r *Room) FailedAtStart() (Poison, bool) {
 const maxPoison = 64
 
 func (r *Room) addPoison(p Poison) {
-	if r.isPoison(p) || p.N == callInput && r.skipsCall(p) {
+	if r.isPoison(p) || p.N == callInput && (r.isPoison(p.passed()) || !p.retried() && r.skipsCall(p)) {
 		return
 	}
 	if len(r.poison) == maxPoison { // evict the oldest, but keep calls that are skipped permanently
@@ -195,6 +203,12 @@ func (r *Room) willSettle(p Poison) bool {
 	if p.N != callInput {
 		return false
 	}
+	switch {
+	case callKind(p.Instance[0]) == callRetry:
+		return true
+	case r.failed != nil && p.retried() && !r.failed.Fits(2*rooms.MaxTaskBytes):
+		return false
+	}
 	ahead := 0
 	for _, q := range r.poison {
 		if r.isAhead(q) && q.Instance[0] == p.Instance[0] {
@@ -204,10 +218,8 @@ func (r *Room) willSettle(p Poison) bool {
 	return ahead < maxSkippedCalls
 }
 
-func (r *Room) skipCall(p Poison, name string) {
-	if !r.readOnly {
-		r.commit.Changed()
-	}
+// markSkipped records that a journaled room has reached a failed call again.
+func (r *Room) markSkipped(p Poison) {
 	if i := slices.Index(r.poison, p); i >= 0 && r.isAhead(p) {
 		r.poison = slices.Delete(r.poison, i, i+1)
 		wide := r.widened(p)
@@ -216,6 +228,13 @@ func (r *Room) skipCall(p Poison, name string) {
 		}
 		r.addPoison(wide)
 	}
+}
+
+func (r *Room) skipCall(p Poison, name string) {
+	if !r.readOnly {
+		r.commit.Changed()
+	}
+	r.markSkipped(p)
 	if k := callKind(p.Instance[0]); k != callMeasure && k != callDrain { // those are periodic, and would flood the log
 		r.log.Warn("skipping a handler call that failed before", slog.String("call", p.Call()),
 			slog.Uint64("member", uint64(p.Member)), slog.String("name", name))

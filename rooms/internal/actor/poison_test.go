@@ -88,47 +88,63 @@ func TestCallsThatFailAreLeftOut(t *testing.T) {
 	}
 }
 
-// TestCallsThatKeepFailing leaves out a timer for good when it failed twice.
+// reconnect makes a member drop and come back.
+func (st *stage) reconnect(id wire.MemberID) {
+	gen := st.members[id].gen
+	st.Detach(st.now, st.a, peer.Who{Handle: st.a.handle, Member: id, Generation: gen})
+	st.attach(st.a, id, gen, peer.WhyResume, wire.Position{})
+}
+
+// TestCallsThatKeepFailing skips a member's Back for good when it has failed twice, and all calls of Back when enough
+// have failed. Each replay skips the same calls as the room did, whether or not a checkpoint was made in between.
 func TestCallsThatKeepFailing(t *testing.T) {
-	s := &script{timer: func(rooms.Room, string) { panic("boom") }}
-	var known []Poison
-	for fails := range 4 {
-		st := open(t, s, func(c *Config) { c.Poisoned = known })
-		st.SetTimer("round", time.Duration(fails+1)*time.Second)
-		st.SetTimer("other", time.Hour)
-		st.sleep(10 * time.Second)
-		if failed := st.Failure() != nil; failed != (fails < 2) {
-			t.Fatalf("copy %d: failure is %v", fails, st.Failure())
-		}
-		if p, ok := st.Poisoned(); ok && fails < 2 {
-			known = append(known, p)
+	all := func(int) bool { return true }
+	for name, tc := range map[string]struct {
+		member func(n int) wire.MemberID
+		panics func(n int) bool
+		fails  int
+	}{
+		"one member":   {func(int) wire.MemberID { return 1 }, all, 2},
+		"many members": {func(n int) wire.MemberID { return wire.MemberID(n) }, all, maxSkippedCalls + 1},
+		"at times":     {func(int) wire.MemberID { return 1 }, func(n int) bool { return n%3 == 1 }, 2},
+	} {
+		for _, checkpoints := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, checkpoints %t", name, checkpoints), func(t *testing.T) {
+				s := &script{}
+				s.input = func(rooms.Room, rooms.Member, []byte) { s.book.Map = map[string]int{"n": s.book.Map["n"] + 1} }
+				s.back = func(r rooms.Room, m rooms.Member) {
+					if m.ID() != 10 && tc.panics(s.book.Map["n"]) {
+						panic("boom")
+					}
+					r.All().Send([]byte("back")) // a replay that skips it diverges
+				}
+				j := openJournaled(t, s, nil)
+				j.joins(j.a, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10)
+				fails := 0
+				for n := 1; n <= 9; n++ {
+					j.reconnect(10)
+					j.input(j.a, 10, j.members[10].gen, wire.Input(n), "")
+					if j.reconnect(tc.member(n)); j.Failure() == nil {
+						continue
+					}
+					fails++
+					j.keep()
+					j.restart()
+					if checkpoints {
+						j.checkpoint()
+					}
+				}
+				if fails != tc.fails {
+					t.Errorf("it came to rest after %d failures, want %d", fails, tc.fails)
+				}
+				j.keep()
+				j.replayed(true)
+			})
 		}
 	}
 }
 
 func logTo(b *strings.Builder) *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
-
-// TestCallsThatFailForAll comes to rest whatever name a timer has.
-func TestCallsThatFailForAll(t *testing.T) {
-	s := &script{timer: func(rooms.Room, string) { panic("boom") }}
-	var known []Poison
-	for fails := 0; ; fails++ {
-		st := open(t, s, func(c *Config) { c.Poisoned = known })
-		st.SetTimer(fmt.Sprint("t", fails), time.Second)
-		st.sleep(10 * time.Second)
-		p, ok := st.Poisoned()
-		if st.Failure() == nil {
-			if fails != maxSkippedCalls+1 {
-				t.Errorf("it came to rest after %d failures", fails)
-			}
-			return
-		}
-		if fails > maxSkippedCalls || !ok || !st.Settles(p) {
-			t.Fatalf("failure %d is for %q", fails, p.Call())
-		}
-		known = append(known, p)
-	}
-}
 
 // TestReplaysLeaveCallsOut fails on a call of a journaled room. The copies after it
 // replay all from the room's beginning.
@@ -180,6 +196,28 @@ type journaled struct {
 	known   []Poison
 }
 
+// openJournaled opens a journaled room of the build "v1", with a first checkpoint.
+func openJournaled(t *testing.T, s *script, change func(*Config)) *journaled {
+	j := &journaled{stage: open(t, s, func(c *Config) {
+		if c.Kind.Durability, c.Build = rooms.Journal(), "v1"; change != nil {
+			change(c)
+		}
+	})}
+	j.checkpoint()
+	return j
+}
+
+// restart replaces a room that has failed, as a host does.
+func (j *journaled) restart() {
+	j.t.Helper()
+	p, ok := j.Poisoned()
+	if !ok || !j.Settles(p) {
+		j.t.Fatalf("the failure in %q would count toward a quarantine", p.Call())
+	}
+	j.known = append(j.known, p)
+	j.stage, _ = j.replayed(false)
+}
+
 func (j *journaled) keep() {
 	_, more := j.Entries()
 	j.entries = append(j.entries, more...)
@@ -194,92 +232,27 @@ func (j *journaled) checkpoint() {
 		j.t.Fatal(err)
 	}
 	j.body, j.base, j.entries = body, cut.Journal(), nil
+	j.Saved(j.now, cut)
 }
 
 // replayed returns a room that did all again, and what it comes to.
 func (j *journaled) replayed(offline bool) (next *stage, sum uint64) {
 	j.t.Helper()
+	newHandler := j.cfg.Kind.New
+	j.s.book.Text, j.s.book.Map = "", nil
 	next = j.again(j.body, j.s, func(c *Config) {
-		c.Kind.New = func() rooms.Handler { return ticking{j.s} }
+		c.Kind.New, c.Time = newHandler, j.now
 		c.Journal, c.JournalBase, c.Poisoned, c.Offline = j.entries, j.base, j.known, offline
 	})
 	if why := next.Diverged(); why != "" || next.Failure() != nil {
 		j.t.Fatalf("the replay went another way: %s (%v)", why, next.Failure())
 	}
+	next.setClock(j.now, j.now)
 	sum, err := next.Digest()
 	if err != nil {
 		j.t.Fatal(err)
 	}
 	return next, sum
-}
-
-// TestJournaledCallsThatKeepFailing leaves out a timer for good when it failed twice, and all timers when enough of
-// them failed. Each replay leaves out the same calls as the room did, whether or not a checkpoint was made in between.
-func TestJournaledCallsThatKeepFailing(t *testing.T) {
-	all := func(int) bool { return true }
-	for name, tc := range map[string]struct {
-		timer  func(n int) string
-		panics func(n int) bool
-		fails  int
-	}{
-		"one name":   {func(int) string { return "round" }, all, 2},
-		"many names": {func(n int) string { return fmt.Sprint("t", n) }, all, maxSkippedCalls + 1},
-		"at times":   {func(int) string { return "round" }, func(n int) bool { return n%3 == 1 }, 2},
-	} {
-		for _, checkpoints := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, checkpoints %t", name, checkpoints), func(t *testing.T) {
-				s := &script{}
-				s.timer = func(r rooms.Room, name string) {
-					if name != "good" && tc.panics(s.book.Map["inputs"]) {
-						panic("boom")
-					}
-					s.book.Text += name
-					r.All().Send([]byte(name)) // a replay that leaves it out has gone another way
-				}
-				s.tick = func(r rooms.Room, _ time.Duration) { s.book.Text = s.book.Text[max(0, len(s.book.Text)-99):] + "t" }
-				s.input = func(r rooms.Room, _ rooms.Member, data []byte) {
-					s.book.Map = map[string]int{"inputs": s.book.Map["inputs"] + 1}
-					r.SetTimer("good", time.Second) // which is left out only once all timers are
-					r.SetTimer(string(data), time.Second)
-				}
-				j := &journaled{stage: open(t, s, func(c *Config) {
-					c.Kind.Durability, c.Kind.New = rooms.Journal(), func() rooms.Handler { return ticking{s} }
-				})}
-				j.checkpoint()
-				j.joins(j.a, 1)
-				fails := 0
-				for n := 1; n <= 9; n++ {
-					j.input(j.a, 1, 1, wire.Input(n), tc.timer(n))
-					j.sleep(2 * time.Second)
-					if j.Failure() == nil {
-						continue
-					}
-					fails++
-					p, ok := j.Poisoned()
-					if !ok || !j.Settles(p) {
-						t.Fatalf("failure %d is for %q", fails, p.Call())
-					}
-					j.known = append(j.known, p)
-					j.keep()
-					j.stage, _ = j.replayed(false)
-					j.attach(j.a, 1, 1, peer.WhyReattach, wire.Position{})
-					j.sleep(time.Second)
-					if checkpoints {
-						j.checkpoint()
-					}
-				}
-				if fails != tc.fails {
-					t.Errorf("it came to rest after %d failures, want %d", fails, tc.fails)
-				}
-				j.input(j.a, 1, 1, 10, "good") // a replay ends there
-				j.keep()
-				here, _ := j.Digest()
-				if next, sum := j.replayed(true); sum != here {
-					t.Errorf("a replay came to %q, the room to %q", next.s.book.Text, s.book.Text)
-				}
-			})
-		}
-	}
 }
 
 // TestLostCallsDoNotSettle fails on ever new occasions, because the store never gets what led to them.

@@ -125,6 +125,8 @@ func (r *Room) replayEntry(e *Entry) error {
 			Member: e.Member, Generation: e.Generation, Instance: e.Instance, User: e.User, Data: e.Data,
 			Claims: e.Claims,
 		}, e.From, e.Admitted)
+	case EntryRetry:
+		failedPart{r}.apply(e)
 	case EntryLookup:
 		r.applyLookup(admit.Lookup{ID: e.Instance, From: e.From, Data: e.Data})
 	default:

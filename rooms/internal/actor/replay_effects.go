@@ -75,7 +75,7 @@ func (p replayer) run() error {
 			return fmt.Errorf("replay %s: %w", steps[i].Entry, err)
 		}
 	}
-	s.closed = false
+	s.closed, s.older = false, false
 	s.replay.Finish()
 	if !r.from.Offline {
 		r.runTo(r.journal.reserved)
@@ -87,6 +87,8 @@ func (p replayer) run() error {
 func (p replayer) step(st *step, followed bool) (err error) {
 	r, s := p.r, p.r.effects
 	isTick := st.Kind == EntryEffects
+	records := s.build != "" || r.from.Offline // tests write none
+	s.older = records && s.writer == "" && !st.startsInstance()
 	s.closed = s.writer != "" && !st.startsInstance() // the ticks before a new instance were only reserved
 	for r.game.ticker != nil && r.runs() && r.ticks.run+uint64(flag(isTick)) < st.Tick {
 		tick := Entry{Kind: EntryTick, Tick: r.ticks.run}
@@ -97,6 +99,7 @@ func (p replayer) step(st *step, followed bool) (err error) {
 	if r.failure != nil {
 		return r.failure
 	}
+	s.older = records && st.writer == ""
 	s.writer, s.closed = st.writer, st.record != nil || st.writer != "" && followed
 	if st.record != nil {
 		s.replay.Begin(st.record.Effects)

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/share"
 	"github.com/limpet-games/limpet/rooms/internal/spectate"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -77,6 +78,7 @@ type settings struct {
 // hostHooks holds the parts of Config that are rarely used.
 type hostHooks struct {
 	StateVersion uint32
+	Build        string
 
 	Writes  func() uint32
 	PerUser func(kind string) bool
@@ -121,7 +123,8 @@ type Room struct {
 	// Members.
 	members     map[wire.MemberID]*member
 	order       []*member // in join order; may contain removed members
-	holes       int       // number of removed members in order
+	holes       int32     // number of removed members in order
+	spins       spinCount // of timers; here to avoid padding
 	away        awayList
 	gaps        map[wire.MemberID]gap    // members with a gap in their inputs; nil until needed
 	takenOver   map[wire.MemberID]bool   // members that a new client has taken over in this instance; nil until needed
@@ -162,7 +165,8 @@ type Room struct {
 	spareMarks []inputMark // reusable memory for the next CheckpointMark
 	commit     commit.Log
 	journal    journal
-	effects    *effects // nil unless the room has a journal, or replays one
+	failed     *failed.List // nil until a call has failed
+	effects    *effects     // nil unless the room has a journal, or replays one
 }
 
 // ending records that the room was closed, and why.
@@ -198,7 +202,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	r := &Room{
 		cfg: settings{
 			Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Host: cfg.Host, Calls: cfg.Calls,
-			hostHooks: &hostHooks{StateVersion: cfg.StateVersion, Writes: cfg.Writes, PerUser: cfg.PerUser},
+			hostHooks: &hostHooks{Build: cfg.Build, StateVersion: cfg.StateVersion, Writes: cfg.Writes, PerUser: cfg.PerUser},
 		},
 		from:       &cfg,
 		commit:     commit.New(cfg.Kind.Durability.Interval() > 0, cfg.JournalBase),
@@ -360,7 +364,7 @@ func (r *Room) passTo(now time.Time) bool {
 }
 
 func (r *Room) compactIfDue() {
-	if r.holes > 16 && r.holes*2 > len(r.order) {
+	if r.holes > 16 && int(r.holes)*2 > len(r.order) {
 		r.compact()
 	}
 }

@@ -82,8 +82,9 @@ func (p taskPart) apply(e *Entry) {
 		return
 	}
 	r.tasks.Finish(r.now, e.Count, func(t rooms.Task) {
-		if h, ok := r.game.handler.(rooms.Tasked); ok && r.runs() {
-			r.call(callOf(callDone, 0, t.Name, e.Count), t.Name, func() { h.Done(r, t, e.Data, e.Failed) })
+		if is[rooms.Tasked](r.game.handler) && r.runs() {
+			d := delivery{Kind: callDone, Name: t.Name, Key: t.Key, Sent: t.Payload, Age: t.Age, Data: e.Data, Failed: e.Failed}
+			failedPart{r}.deliver(callOf(callDone, 0, t.Name, e.Count), &d)
 		}
 	})
 }

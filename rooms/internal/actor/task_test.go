@@ -104,6 +104,9 @@ func TestResultOnWhichTheCodeFails(t *testing.T) {
 	if all := next.WaitingTasks(); all != 0 || next.Failure() != nil {
 		t.Errorf("%d tasks wait, failure %v", all, next.Failure())
 	}
+	if calls := next.FailedCalls(); calls == nil || calls.Calls[0].Method != "Done" {
+		t.Errorf("the result is not kept: %+v", calls)
+	}
 	next.now = next.now.Add(time.Hour)
 	if len(next.attempts()) != 0 {
 		t.Error("a task is run again after its result")

@@ -43,14 +43,10 @@ func (r *Room) tickLength() time.Duration { return time.Second / time.Duration(r
 // next returns when the next tick is due or, in a room without ticks, the next
 // timer.
 func (t *ticks) next(r *Room) time.Time {
-	switch {
-	case r.game.ticker != nil:
+	if r.game.ticker != nil {
 		return t.due
-	case len(r.timers) > 0:
-		return time.Unix(0, r.timers[0].Due)
-	default:
-		return time.Time{}
 	}
+	return r.nextTimer()
 }
 
 // maxPacedTick is the longest tick interval for which inputs may wait for the
@@ -93,7 +89,9 @@ func (r *Room) Tick(now time.Time) {
 	}
 	r.expire()
 	if r.game.ticker == nil {
-		r.runTimers()
+		if r.spins < maxSpins || r.timerDue() {
+			r.runTimers()
+		}
 		return
 	}
 	for n := 0; r.runs() && !r.ticks.due.After(r.now); n++ {

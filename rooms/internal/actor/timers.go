@@ -49,6 +49,7 @@ func (r *Room) StopTimer(name string) {
 	if r.readOnly {
 		return
 	}
+	failedPart{r}.cancelTimer(name)
 	is := func(t timer) bool { return t.Name == name }
 	if i := slices.IndexFunc(r.timers, is); i >= 0 {
 		r.timerRemoved(r.timers[i])
@@ -80,6 +81,7 @@ func (r *Room) runTimers() {
 		r.firing = slices.Delete(r.firing, 0, 1)
 		r.onTimer(t)
 	}
+	r.spins.note(r)
 }
 
 // hastenTimer makes a pending timer due no later than due.
@@ -88,4 +90,49 @@ func (r *Room) hastenTimer(name string, due int64) {
 		r.timers[i].Due = due
 		slices.SortFunc(r.timers, timer.compare)
 	}
+}
+
+const (
+	// maxSpins is how often in a row timers may set a timer that is already due, which they
+	// may need to catch up. After that, a room without ticks runs them every spinPause.
+	maxSpins  = 1000
+	spinPause = 100 * time.Millisecond
+)
+
+// spinCount counts the consecutive runs of timers that have left a timer due.
+type spinCount uint16
+
+// note is called after timers have run.
+func (n *spinCount) note(r *Room) {
+	switch {
+	case len(r.timers) == 0 || r.timers[0].Due > r.now.UnixNano() || r.game.ticker != nil:
+		*n = 0
+	case *n < maxSpins:
+		if *n++; *n == maxSpins {
+			r.log.Error("timer keeps setting itself in the past: slowing the room's timers down", "name", clip(r.timers[0].Name), "pause", spinPause)
+		}
+	}
+}
+
+// nextTimer returns when the first timer may run, or zero.
+func (r *Room) nextTimer() time.Time {
+	if len(r.timers) == 0 {
+		return time.Time{}
+	}
+	due := time.Unix(0, r.timers[0].Due)
+	if r.spins == maxSpins {
+		due = due.Add(spinPause)
+	}
+	return due
+}
+
+// timerDue reports whether the first timer may run now.
+func (r *Room) timerDue() bool { return len(r.timers) > 0 && !r.nextTimer().After(r.wall) }
+
+// SpinningTimer returns the name of a timer that keeps setting itself in the past, and whether there is one.
+func (r *Room) SpinningTimer() (name string, ok bool) {
+	if r.spins < maxSpins || len(r.timers) == 0 {
+		return "", false
+	}
+	return clip(r.timers[0].Name), true
 }

@@ -300,11 +300,13 @@ func (r source) Done(g *transfer.Group, left []rooms.Member, err error) {
 			r.onLeave(m.(*member), rooms.Led, 0)
 		}
 	}
-	switch h, ok := r.game.handler.(rooms.Transferred); {
+	switch {
 	case r.failure != nil:
-	case ok:
+	case is[rooms.Transferred](r.game.handler):
 		result := g.Result(err)
-		r.call(callOf(callTransferDone, 0, "", g.ID), result.Room, func() { h.TransferDone(r.Room, result) })
+		d := delivery{Kind: callTransferDone, Name: result.Room, Members: result.Members, Refused: result.Refused}
+		d.Code, d.Data = mail.OutcomeOf(err)
+		failedPart{r.Room}.deliver(callOf(callTransferDone, 0, "", g.ID), &d)
 	case err != nil:
 		r.log.Warn("transfer failed", "room", g.Room, "members", len(g.Members), "err", err)
 	}

@@ -70,6 +70,7 @@ type roomCommand struct {
 
 	seats  *seatCall // for commandExpect
 	lookup *lookupCommand
+	calls  *callsCommand
 
 	reasons   map[string]string // for commandExpel, by user
 	expelled  int               // members; set before the response
@@ -89,6 +90,7 @@ const (
 	commandExpel
 	commandSync // does nothing, and waits for the journal like a read
 	commandLookup
+	commandCalls
 )
 
 type commandAnswer struct {
@@ -212,6 +214,12 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	case commandExpel:
 		if r.expel(now, o); o.expelled == 0 {
 			o.answer <- commandAnswer{}
+			return
+		}
+	case commandCalls:
+		var err error
+		if o.kept, err = o.calls.run(now, r.actor); err != nil || o.calls.action != DiscardCalls { // a retry may fail the room
+			o.answer <- commandAnswer{err: err}
 			return
 		}
 	case commandExpect:

@@ -26,6 +26,7 @@ type Supervisor struct {
 
 	quarantine *quarantine
 	breakdowns *breakdowns
+	Troubles   *Troubles
 	replays    *replays
 	stuck      stuckRooms
 	lag        lagWatch
@@ -36,6 +37,7 @@ func newSupervisor(cfg *Config, clock *clock.Clock, table *roomTable, claims *cl
 	s := &Supervisor{cfg: cfg, log: cfg.Log, clock: clock, table: table, claims: claims,
 		quarantine: newQuarantine(cfg.gossipedBuild()), breakdowns: newBreakdowns()}
 	s.replays = newReplays(cfg, s.quarantine, clock, table, claims)
+	s.Troubles = newTroubles(cfg.Metrics)
 	s.breakdowns.register(cfg.Metrics)
 	return s
 }

@@ -34,6 +34,8 @@ var made = []struct {
 	{"LimpetCheckpointsDamaged ticket", []string{`limpet_store_set_aside_total{what="checkpoint"} _x40 1x260`}},
 	{"LimpetDataLost page", []string{`limpet_room_originals_total{kind="chat"} 0x40 1x260`}},
 	{"LimpetDataLost page", []string{`limpet_room_originals_total{kind="chat"} _x40 1x260`}},
+	{"LimpetCallsFailed ticket", []string{`limpet_rooms_with_failed_calls 1x300`}},
+	{"LimpetTimersSpin ticket", []string{`limpet_rooms_with_spinning_timers 1x300`}},
 	{"LimpetJournalFrozen page", []string{`limpet_journal_frozen_rooms{kind="chat"} 3x300`}},
 	{"LimpetJournalDiverged ticket", []string{`limpet_journal_diverged_total{kind="chat"} 0x40 1x260`}},
 	{"LimpetJournalDiverged ticket", []string{`limpet_journal_diverged_total{kind="chat"} _x40 1x260`}},

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"text/tabwriter"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+func runFailed(ctx context.Context, args []string, std Streams) int {
+	var retry, discard string
+	return roomCommand(ctx, args, std, "failed", "KIND/ROOM",
+		"Lists a room's timers, replies and results whose calls have failed and wait for a retry. Starts the room if necessary.",
+		func(f *flags.Set) {
+			f.String(&retry, "retry", "", "ID", "retry this call now, or all; needs the drain role", checkCall)
+			f.String(&discard, "discard", "", "ID", "drop this call for good, or all; needs the destroy role", checkCall)
+		},
+		func(ctx context.Context, o *opsFlags, given []string) error {
+			route, done := admin.GetFailedCalls, ""
+			switch {
+			case retry != "" && discard != "":
+				return errors.New("use either --retry or --discard")
+			case retry != "":
+				route, done = admin.RetryCalls, "retrying"
+			case discard != "":
+				route, done = admin.DiscardCalls, "discarded"
+			}
+			id, _ := strconv.ParseUint(retry+discard, 10, 64) // 0 stands for all
+			a, err := route.Call(ctx, &o.Client, api.CallsOrder{Room: given[0], Call: id})
+			if err != nil {
+				return err
+			}
+			return o.say(std.Out, a, func() error { return printFailed(std.Out, given[0], done, a.Calls) })
+		})
+}
+
+func checkCall(s string) error {
+	if n, err := strconv.ParseUint(s, 10, 64); s != "all" && (err != nil || n == 0) {
+		return fmt.Errorf("%q: want all, or an ID as listed by limpet failed", s)
+	}
+	return nil
+}
+
+func printFailed(out io.Writer, room, done string, calls []api.FailedCall) error {
+	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
+	switch {
+	case len(calls) == 0:
+		fmt.Fprintln(w, room, "has no failed calls")
+	case done != "":
+		fmt.Fprintln(w, done, counted(len(calls), "call"), "of", room)
+	default:
+		fmt.Fprintln(w, "ID\tMETHOD\tFOR\tSINCE\tFAILURES\tNEXT RETRY")
+		for _, c := range calls {
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\n", c.ID, c.Method, printable(c.Name), c.Since.Local().Format(time.DateTime), c.Failures,
+				c.Retry.Local().Format(time.TimeOnly))
+		}
+	}
+	return w.Flush()
+}

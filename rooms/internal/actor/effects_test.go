@@ -1,0 +1,130 @@
+package actor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// issued describes what a room has issued.
+func (st *stage) issued() string {
+	s := st.contents()
+	var all []string
+	for _, t := range s.Timers {
+		all = append(all, fmt.Sprint("alarm ", t.Name, " ", time.Duration(t.Due-start.UnixNano())))
+	}
+	for _, b := range st.Backlogs() {
+		all = append(all, fmt.Sprint(b.Pending, " to ", b.Room))
+	}
+	for _, t := range s.Redirects {
+		all = append(all, fmt.Sprint("lead ", t.Members[0].ID, " to ", t.Room))
+	}
+	for _, g := range s.Groups {
+		all = append(all, fmt.Sprint("transfer ", g.Members[0].ID, " to ", g.Room))
+	}
+	if n := st.WaitingTasks(); n > 0 {
+		all = append(all, fmt.Sprint(n, " tasks"))
+	}
+	return strings.Join(all, ", ")
+}
+
+// obeying returns a script that does what words say at each input, such as "send:a lead:1".
+func obeying(words string) *script {
+	return &script{input: func(r rooms.Room, _ rooms.Member, _ []byte) {
+		for word := range strings.FieldsSeq(words) {
+			verb, arg, _ := strings.Cut(word, ":")
+			n, _ := strconv.Atoi(arg)
+			switch verb {
+			case "send":
+				_ = rooms.Send(r, "k/"+arg[:1], []byte(arg))
+			case "large":
+				_ = rooms.Send(r, "k/"+arg, make([]byte, rooms.MaxMessageBytes))
+			case "task":
+				_ = rooms.RunTask(r, "do", []byte(arg))
+			case "alarm":
+				_ = rooms.SetAlarm(r, "a", r.Now().Add(time.Duration(n)*time.Minute))
+			case "lead":
+				_, _ = rooms.Lead(r, match, r.Member(rooms.MemberID(n)))
+			case "transfer":
+				_ = rooms.Transfer(r, match, r.Member(rooms.MemberID(n)))
+			case "say":
+				r.All().Send([]byte(arg))
+			}
+		}
+	}}
+}
+
+func TestReplayByAnotherBuildIssuesWhatTheOriginalDid(t *testing.T) {
+	for _, tc := range []struct{ was, is, want, differs string }{
+		{"send:a send:b", "send:b send:a", "1 to k/a, 1 to k/b", ""},
+		{"large:a large:a large:a large:b", "large:a large:a large:a large:b", "1 to k/b, 2 to k/a", ""}, // the third does not fit
+		{"send:a", "send:b send:a", "1 to k/a, 1 to k/b", "adds a message to k/b"},
+		{"send:a send:b", "send:b", "1 to k/a, 1 to k/b", "omits a message to k/a"},
+		{"send:a10", "send:a9 send:c1", "1 to k/a", "has changed a message to k/a"},
+		{"task:x", "task:y", "1 tasks", "has changed the task do"},
+		{"task:x", "", "1 tasks", "omits the task do"},
+		{"alarm:1", "alarm:2", "alarm a 1m0s", "has changed the alarm a"},
+		{"alarm:1", "", "alarm a 1m0s", "omits the alarm a"},
+		{"lead:2", "lead:3", "lead 2 to match/x7", "adds a transfer of members [3]"},
+		{"transfer:2", "transfer:3", "transfer 2 to match/x7", "adds a transfer of members [3]"},
+		{"say:a", "say:b", "", "sends other messages"},
+	} {
+		t.Run(tc.was+" as "+tc.is, func(t *testing.T) {
+			j := openJournaled(t, obeying(tc.was), func(c *Config) {
+				c.Kind.Tasks = map[string]rooms.TaskFunc{"do": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }}
+			})
+			j.joins(j.a, 1, 2, 3)
+			j.input(j.a, 1, 1, 1, "")
+			j.keep()
+			next := j.again(j.body, obeying(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
+			all := strings.Split(next.issued(), ", ")
+			if slices.Sort(all); strings.Join(all, ", ") != tc.want {
+				t.Errorf("issued %q, want %q", all, tc.want)
+			}
+			if got := next.Diverged(); (got == "") != (tc.differs == "") || !strings.Contains(got, tc.differs) || got != "" && !strings.Contains(got, "input 1 of member 1") {
+				t.Errorf("diverged %q, want %q and the input", got, tc.differs)
+			}
+		})
+	}
+}
+
+// The next replay may issue something else, so what has no record must not leave the room before a checkpoint has it.
+func TestUnrecordedEffectsWaitForACheckpoint(t *testing.T) {
+	tasks := map[string]rooms.TaskFunc{"do": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }}
+	j := openJournaled(t, obeying("task:x"), func(c *Config) { c.Build, c.Kind.Tasks = "", tasks }) // like 0.9.0
+	j.joins(j.a, 1)
+	j.input(j.a, 1, 1, 1, "")
+	j.keep()
+	next := j.again(j.body, j.s, func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
+	if next.appends(); len(next.attempts()) != 0 || !next.Urgent() || next.Diverged() != "" {
+		t.Errorf("the task has run, or no checkpoint is requested (%t); diverged: %q", next.Urgent(), next.Diverged())
+	}
+	if next.saves(); len(next.attempts()) != 1 {
+		t.Error("the task does not run after the checkpoint")
+	}
+}
+
+// 0.9.0 rejects a journal with an unknown kind of entry, and diverges if an entry has another sequence than its room.
+func TestRecordsSuitTheLastRelease(t *testing.T) {
+	j := openJournaled(t, obeying("large:a say:x"), nil)
+	j.joins(j.a, 1)
+	j.input(j.a, 1, 1, 1, "")
+	j.keep()
+	pieces := 0
+	for _, b := range j.entries {
+		if e, err := DecodeEntry(1, b); err != nil || e.Kind == EntryEffects && (EntryKind(b[0]) != EntryTask || e.Count != 0 || e.Seq != j.seq) {
+			t.Errorf("%s is stored as kind %d, for task %d, at sequence %d: %v", e, b[0], e.Count, e.Seq, err)
+		} else if e.Kind == EntryEffects {
+			pieces++
+		}
+	}
+	if pieces != 2 {
+		t.Errorf("the record has %d pieces, want 2", pieces)
+	}
+}

@@ -1,0 +1,239 @@
+package actor
+
+import (
+	"encoding/binary"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/failed"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// This file connects package failed to the Room.
+
+// delivery is a call of the handler that nobody would repeat. It is part of the checkpoint format.
+type delivery struct {
+	Kind callKind `cbor:"1,keyasint"`
+	Name string   `cbor:"2,keyasint,omitempty"` // of the timer or the task, or the other room
+
+	Sent    []byte           `cbor:"3,keyasint,omitempty"` // the message, or the task's payload
+	Code    mail.Code        `cbor:"4,keyasint,omitempty"` // with Data, the outcome
+	Data    []byte           `cbor:"5,keyasint,omitempty"`
+	Key     string           `cbor:"6,keyasint,omitempty"` // this and the next two are of a task
+	Age     time.Duration    `cbor:"7,keyasint,omitempty"`
+	Failed  *rooms.TaskError `cbor:"8,keyasint,omitempty"`
+	Members []rooms.MemberID `cbor:"9,keyasint,omitempty"` // this and the next are of a transfer
+	Refused rooms.MemberID   `cbor:"10,keyasint,omitempty"`
+}
+
+// call makes the call, and attributes a failure to p. It does nothing if this build lacks the method.
+func (d *delivery) call(r *Room, p Poison) {
+	r.enterFor(p, true)
+	defer r.guard()
+	switch h := r.game.handler; d.Kind {
+	case callTimer:
+		if h, ok := h.(rooms.Timed); ok {
+			h.Timer(r, d.Name)
+		}
+	case callDone:
+		if h, ok := h.(rooms.Tasked); ok {
+			h.Done(r, rooms.Task{Room: string(r.cfg.Room), Name: d.Name, Key: d.Key, Payload: d.Sent, Age: d.Age}, d.Data, d.Failed)
+		}
+	case callTransferDone:
+		if h, ok := h.(rooms.Transferred); ok {
+			h.TransferDone(r, rooms.TransferResult{Room: d.Name, Members: d.Members, Refused: d.Refused, Err: mail.ErrorOf(d.Code, d.Data)})
+		}
+	case callReply:
+		data, err := d.Data, mail.ErrorOf(d.Code, d.Data)
+		if err != nil {
+			data = nil
+		}
+		if r.game.replied != nil {
+			r.game.replied.Reply(r, rooms.Message{From: string(r.cfg.Room), To: d.Name, Data: d.Sent}, data, err)
+		}
+	}
+}
+
+// failedPart is the part for failed calls. Unlike its duties, its other methods may be called in any room.
+type failedPart struct{ r *Room }
+
+// deliver makes a call, or keeps it if it has failed before. It is not for replies, whose events record that decision.
+func (f failedPart) deliver(p Poison, d *delivery) {
+	r := f.r
+	if len(r.poison) > 0 || r.failed != nil {
+		if keeps, tried := f.keeps(p, d); keeps {
+			f.keep(p, *d, tried)
+			return
+		}
+	}
+	d.call(r, p)
+}
+
+// keeps reports whether a call is kept instead of made, and whether that is because it has failed.
+func (f failedPart) keeps(p Poison, d *delivery) (keeps, tried bool) {
+	r := f.r
+	if !f.fits(len(d.Sent) + len(d.Data)) {
+		return false, false
+	}
+	if e := r.effects; e != nil && e.replay != nil && e.older { // skip what that release has skipped
+		if !r.skipsCall(p) {
+			return false, false
+		}
+		r.markSkipped(p)
+		return true, true
+	}
+	if r.isPoison(p.passed()) || f.takePoison(p) {
+		return true, true
+	}
+	return r.failed.Pacing(r.now), false
+}
+
+// fits reports whether a call with arguments of so many bytes can be kept. If not, it is made again, and
+// fails again until the room is quarantined.
+func (f failedPart) fits(bytes int) bool { return f.r.failed.Fits(bytes) }
+
+// takePoison reports whether p has failed, and marks that failure as handled. A room without a
+// journal does not repeat its events exactly, so there any failure with the same name counts, and
+// after several, any failure of the method.
+func (f failedPart) takePoison(p Poison) bool {
+	r, found, open := f.r, -1, 0
+	for i, q := range r.poison {
+		switch {
+		case q == p:
+			r.poison[i] = q.passed()
+			return true
+		case q.N != callInput || q.Instance[0] != p.Instance[0] || q.Lasting() || r.cfg.Kind.Durability.Journaled():
+		case q.always() == p.always():
+			found = i
+		default:
+			if open++; open >= maxSkippedCalls && found < 0 {
+				found = i
+			}
+		}
+	}
+	if found >= 0 {
+		r.poison[found] = r.poison[found].passed()
+	}
+	return found >= 0
+}
+
+// keep adds a call to the list.
+func (f failedPart) keep(p Poison, d delivery, tried bool) {
+	r := f.r
+	if r.failed == nil {
+		r.failed, _ = failed.New(nil, r.cfg.Build, &r.commit) // only a saved list can be invalid
+	}
+	id := xxhash.Sum64(fmt.Append(nil, p))>>11 | 1 // it fits a JSON number
+	r.failed.Add(r.now, &failed.Call{ID: id, Method: callNames[d.Kind], Name: clip(d.Name), Args: mustEncode(&d)}, tried)
+	r.log.Warn("handler call is kept for a retry; see limpet failed", slog.String("call", callNames[d.Kind]), slog.String("name", clip(d.Name)))
+}
+
+// cancelTimer drops the failed call of a timer that the handler stops or sets again.
+func (f failedPart) cancelTimer(name string) {
+	if f.r.failed != nil {
+		f.r.failed.Remove(func(c *failed.Call) bool {
+			var d delivery
+			return c.Method == callNames[callTimer] && c.Name == clip(name) && decMode.Unmarshal(c.Args, &d) == nil && d.Name == name
+		})
+	}
+}
+
+// flush retries the calls that are due.
+func (f failedPart) flush() {
+	for r := f.r; r.runs(); {
+		c, at := r.failed.Next()
+		if c == nil || at.After(r.wall) {
+			return
+		}
+		if p := retryOf(c); r.isPoison(p) {
+			r.failed.Failed(r.wall, c)
+			continue
+		}
+		e := Entry{Kind: EntryRetry, Data: binary.BigEndian.AppendUint64(nil, c.ID)}
+		r.record(e)
+		if f.apply(&e); r.failure == nil {
+			r.failed.Succeeded()
+			r.log.Info("failed call has succeeded", slog.String("call", c.Method), slog.String("name", c.Name))
+		}
+	}
+}
+
+func retryOf(c *failed.Call) Poison { return callOf(callRetry, 0, "", c.ID+c.Attempt) }
+
+// apply applies an EntryRetry.
+func (f failedPart) apply(e *Entry) {
+	r := f.r
+	if r.failed == nil || len(e.Data) != 8 { // a release without the list has saved the checkpoint
+		return
+	}
+	id := binary.BigEndian.Uint64(e.Data)
+	for _, c := range r.failed.Remove(func(c *failed.Call) bool { return c.ID == id || id == 0 }) {
+		var d delivery
+		if err := decMode.Unmarshal(c.Args, &d); err != nil || e.Flag {
+			r.log.Warn("failed call discarded", slog.String("call", c.Method), slog.String("name", c.Name), slog.Any("error", err))
+		} else if r.runs() {
+			d.call(r, retryOf(c))
+		}
+	}
+}
+
+// needs has an unloaded room started for its next retry, like for an alarm.
+func (f failedPart) needs() Needs {
+	at := f.r.failed.Saved(f.r.now).Earliest()
+	return Needs{Alarm: at, StoredAlarm: at, Unsettled: !f.r.failed.Settled()}
+}
+
+func (f failedPart) next() time.Time {
+	_, at := f.r.failed.Next()
+	return at
+}
+
+func (f failedPart) close() { f.apply(&Entry{Flag: true, Data: make([]byte, 8)}) }
+
+// save requires no format, so that a rollback to a release that would have skipped the calls still works.
+func (f failedPart) save(s *saved) { s.Failed = f.r.failed.Saved(f.r.now) }
+
+func (f failedPart) restore(s *saved) (err error) {
+	if s.Failed != nil {
+		f.r.failed, err = failed.New(s.Failed, f.r.cfg.Build, &f.r.commit)
+	}
+	return err
+}
+
+func (failedPart) stored(s *saved, _ [][]byte) Needs { return Needs{Alarm: s.Failed.Earliest()} }
+
+func (failedPart) tick()                      {}
+func (failedPart) dispatch(Outside)           {}
+func (failedPart) forget(wire.MemberID)       {}
+func (failedPart) disconnect(Port, *peer.Who) {}
+func (failedPart) markJournal()               {}
+
+// FailedCalls returns the calls that wait for a retry, or nil. They must not be modified. Times are room times.
+func (r *Room) FailedCalls() *failed.Saved {
+	if len(r.failed.Calls()) == 0 {
+		return nil
+	}
+	return r.failed.Saved(r.now)
+}
+
+// ResolveFailed makes a failed call due or discards it, on behalf of an operator. An id of 0 stands for all.
+func (r *Room) ResolveFailed(now time.Time, id uint64, discard bool) (p commit.Promise) {
+	switch {
+	case r.failed == nil, !r.beginEvent(now), !r.runs():
+	case discard:
+		e := Entry{Kind: EntryRetry, Flag: true, Data: binary.BigEndian.AppendUint64(nil, id)}
+		r.record(e)
+		failedPart{r}.apply(&e)
+		return r.commit.Journaled()
+	default:
+		r.failed.Retry(id)
+	}
+	return p
+}

@@ -1,0 +1,137 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/failed"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// CallsAction is what an operator does with failed calls.
+type CallsAction uint8
+
+// The values of CallsAction.
+const (
+	ListCalls CallsAction = iota
+	RetryCalls
+	DiscardCalls
+)
+
+// callsCommand is an operator's command for the failed calls of a room.
+type callsCommand struct {
+	action CallsAction
+	id     uint64
+	calls  []api.FailedCall // set before the response
+}
+
+// FailedCalls applies an action to the failed calls of a live room, and returns them as they were.
+func (cs *Commands) FailedCalls(ctx context.Context, o api.CallsOrder, action CallsAction) (api.FailedCalls, error) {
+	c := &callsCommand{action: action, id: o.Call, calls: []api.FailedCall{}}
+	if _, err := cs.command(ctx, wire.RoomID(o.Room), &roomCommand{do: commandCalls, calls: c}); err != nil {
+		return api.FailedCalls{}, err // the room may still write to c
+	}
+	return api.FailedCalls{Calls: c.calls}, nil
+}
+
+// run is called by the room's loop.
+func (c *callsCommand) run(now time.Time, a *actor.Room) (kept commit.Promise, err error) {
+	if s := a.FailedCalls(); s != nil {
+		for _, x := range s.Calls {
+			if c.id == 0 || x.ID == c.id {
+				c.calls = append(c.calls, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
+					Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC()})
+			}
+		}
+	}
+	if c.id != 0 && len(c.calls) == 0 {
+		return kept, wire.Refuse(wire.CodeBadRequest, "the room has no such failed call")
+	}
+	if c.action != ListCalls {
+		kept = a.ResolveFailed(now, c.id, c.action == DiscardCalls)
+	}
+	return kept, nil
+}
+
+const (
+	maxTroubled = 4096 // rooms remembered
+	// troubleReported is how long a room that has left the host is still reported. By then it has been retried somewhere.
+	troubleReported = failed.MaxBackoff + time.Minute
+)
+
+// Troubles remembers the rooms that have failed calls or a spinning timer. Its methods are safe for concurrent use.
+type Troubles struct {
+	mu    sync.Mutex
+	rooms recent.Map[wire.RoomID, trouble] // guarded by mu
+	any   atomic.Bool                      // rooms may have entries
+}
+
+type trouble struct {
+	spins bool
+	text  string
+	at    time.Time
+}
+
+func newTroubles(reg prometheus.Registerer) *Troubles {
+	t := &Troubles{rooms: recent.NewMap[wire.RoomID, trouble](maxTroubled)}
+	gauge := func(name, help string, spins bool) {
+		factory{reg}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			n, _ := t.Count(spins)
+			return float64(n)
+		}))
+	}
+	gauge("limpet_rooms_with_failed_calls", "Rooms that have recently run here with calls that wait for a retry.", false)
+	gauge("limpet_rooms_with_spinning_timers", "Rooms that have recently run here with a timer that keeps setting itself in the past.", true)
+	return t
+}
+
+// note records the state of a room after a step.
+func (t *Troubles) note(id wire.RoomID, a *actor.Room) {
+	calls := a.FailedCalls()
+	name, spins := a.SpinningTimer()
+	if calls == nil && !spins && !t.any.Load() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.any.Store(true)
+	switch {
+	case calls != nil:
+		t.rooms.Put(id, trouble{text: fmt.Sprintf("%s: %s for %.80q", id, calls.Calls[0].Method, calls.Calls[0].Name), at: time.Now()})
+	case spins:
+		t.rooms.Put(id, trouble{spins: true, text: fmt.Sprintf("%s: timer %.80q", id, name), at: time.Now()})
+	default:
+		t.rooms.Remove(id)
+	}
+}
+
+// Count returns the number of rooms with failed calls or, if spins is set, with a spinning timer. It describes the one
+// that has run last.
+func (t *Troubles) Count(spins bool) (rooms int, example string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var latest time.Time
+	all := maps.Collect(t.rooms.All())
+	t.any.Store(len(all) > 0)
+	for id, x := range all {
+		switch {
+		case time.Since(x.at) >= troubleReported:
+			t.rooms.Remove(id)
+		case x.spins == spins:
+			if rooms++; x.at.After(latest) {
+				latest, example = x.at, x.text
+			}
+		}
+	}
+	return rooms, example
+}
