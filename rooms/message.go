@@ -72,10 +72,8 @@ type Receiver interface {
 // it. It is a [*Refusal] if the target returned one, [ErrNoRoom], or another
 // error that says why. There is no timeout.
 //
-// If Reply panics or hangs, the room is restored to before the call, which is not
-// repeated: the outcome is lost, with any refund or [Respond] that Reply would
-// have made. The host logs the message and its outcome, so that you can repair
-// the state with a command. The failure counts toward a quarantine; see
+// If Reply panics or hangs, the room is restored to before the call, which is
+// retried later. The first failure counts toward a quarantine; see
 // [Receiver].
 //
 // Without Replied, and after the room has closed, replies are discarded and

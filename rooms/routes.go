@@ -85,7 +85,7 @@ func OnMessage[H Handler, In, Out any](f func(h H, r Room, from string, in In) (
 // one of its fields, unless [Kind.Obsolete] names it.
 //
 // A reply that does not fit Out is logged. f then gets the parts that do, and no
-// error, because the message has taken effect. If f panics, the outcome is lost;
+// error, because the message has taken effect. If f panics, it is retried;
 // see [Replied].
 func OnReply[H Handler, In, Out any](f func(h H, r Room, to string, sent In, reply Out, err error)) Route {
 	return Route(route.New[H, In, Out](route.Reply, func(e route.Event) ([]byte, error) {

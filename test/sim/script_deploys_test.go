@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// servePayments starts a cluster whose hosts have the given builds, with the rooms payer/p and payee/p.
+func (s *script) servePayments(builds ...int) {
+	w := newDeploys(s.simulation, s.r)
+	s.nextBuild = func() (build int) {
+		build, builds = builds[0], builds[min(1, len(builds)-1):]
+		return build
+	}
+	s.serveKindsOf(w)
+	s.createRoom("payer/p")
+	s.createRoom("payee/p")
+}
+
+// wantPaidOnce checks the payment "x".
+func (s *script) wantPaidOnce() {
+	s.t.Helper()
+	s.command("payer/p", "list")
+	time.Sleep(5 * time.Second)
+	if got := s.command("payee/p", "list"); !strings.Contains(got, `"x":1`) {
+		s.t.Errorf("the payee has received %s, want x once", got)
+	}
+}
+
+func TestScriptedTimerOfASlowerBuild(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		s.servePayments(1, 2)
+		s.command("payer/p", "timer x")
+		time.Sleep(100 * time.Millisecond)
+		s.replace(s.hosts[0])
+		s.wantPaidOnce()
+		if got := s.request(http.MethodGet, "/v1/history", ""); !strings.Contains(got, "payer/p by build build-2 diverged from build build-1") {
+			t.Errorf("the history does not name the room and both builds: %s", got)
+		}
+	})
+}
+
+func TestScriptedReplayPrefersItsBuild(t *testing.T) {
+	runScript(t, 4, func(s *script) {
+		s.servePayments(0, 1, 1, 0, 1)
+		for n := range 8 { // some of them would start on the other build
+			room := fmt.Sprint("payer/q", n)
+			s.createRoom(room)
+			if s.hostOf(room) != s.hosts[1] {
+				s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, s.hosts[1].name))
+			}
+		}
+		for n := range 8 {
+			s.command(fmt.Sprint("payer/q", n), "list")
+		}
+		s.replace(s.hosts[1])
+		for n := range 8 {
+			room := fmt.Sprint("payer/q", n)
+			if s.command(room, "list"); s.current(s.hostOf(room)).build != 1 {
+				t.Errorf("%s runs on %s, with another build", room, s.hostOf(room).name)
+			}
+		}
+	})
+}
+
+func TestScriptedOperatorHandlesFailedCalls(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w := newBugs(s.simulation, s.r).(*bugs)
+		w.emptyAfter = 100 * time.Millisecond
+		rooms := []string{"errand/retried", "journaled-errand/discarded"}
+		for _, room := range rooms {
+			w.all[room] = &bug{method: "Timer", left: 4}
+		}
+		s.serveKindsOf(w)
+		for _, room := range rooms {
+			s.createRoom(room)
+			s.command(room, "go")
+		}
+		time.Sleep(40 * time.Second)
+		if got := s.request(http.MethodGet, "/v1/health", ""); !strings.Contains(got, "calls_failed") || !strings.Contains(got, "Timer for") {
+			t.Errorf("the health verdict does not name the calls: %s", got)
+		}
+		if got := s.request(http.MethodGet, "/v1/failed?room="+rooms[0], ""); !strings.Contains(got, `"method":"Timer","name":"step"`) {
+			t.Errorf("the call is not listed: %s", got)
+		}
+		s.request(http.MethodPost, "/v1/failed/retry", fmt.Sprintf(`{"room":%q}`, rooms[0]))
+		s.request(http.MethodPost, "/v1/failed/discard", fmt.Sprintf(`{"room":%q}`, rooms[1]))
+		if got := s.command(rooms[0], "list"); !strings.Contains(got, `"Timer":1`) {
+			t.Errorf("after a retry, the room has made the calls %s", got)
+		}
+		time.Sleep(time.Minute)
+		if got := s.command(rooms[1], "list"); strings.Contains(got, "Timer") {
+			t.Errorf("after a discard, the room has made the calls %s", got)
+		}
+	})
+}
