@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -147,12 +148,13 @@ func (f failedPart) cancelTimer(name string) {
 
 // flush retries the calls that are due.
 func (f failedPart) flush() {
+	f.noteFailedRetries()
 	for r := f.r; r.runs(); {
 		c, at := r.failed.Next()
 		if c == nil || at.After(r.wall) {
 			return
 		}
-		if p := retryOf(c); r.isPoison(p) {
+		if r.isPoison(retryOf(c).passed()) { // the room has lost its record of that failure
 			r.failed.Failed(r.wall, c)
 			continue
 		}
@@ -162,6 +164,25 @@ func (f failedPart) flush() {
 			r.failed.Succeeded()
 			r.log.Info("failed call has succeeded", slog.String("call", c.Method), slog.String("name", c.Name))
 		}
+	}
+}
+
+// noteFailedRetries backs off after the retries on which earlier instances have failed.
+func (f failedPart) noteFailedRetries() {
+	r, dropped := f.r, false
+	for i, p := range r.poison {
+		if p.N != callInput || callKind(p.Instance[0]) != callRetry {
+			continue
+		}
+		r.poison[i] = p.passed()
+		if at := slices.IndexFunc(r.failed.Calls(), func(c *failed.Call) bool { return retryOf(c) == p }); at >= 0 {
+			r.failed.Failed(r.wall, r.failed.Calls()[at])
+		} else {
+			dropped = true // as when Start has set the timer again
+		}
+	}
+	if dropped {
+		r.failed.Pause(r.wall)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -202,9 +203,14 @@ func TestPanicsOnMessagesAreSkipped(t *testing.T) {
 		c.tell("tally/b", "log")
 		for _, text := range []string{"one", "panic", "boomerang", "two"} {
 			c.tell("tally/a", "tally/b "+text)
-			time.Sleep(5 * time.Second)
+			time.Sleep(7 * time.Second) // between two retries of the reply, which restart the room
 		}
 		c.failOver()
+		c.tell("tally/a", "log")
+		got, err := c.host.Commands.FailedCalls(t.Context(), api.CallsOrder{Room: "tally/a"}, DiscardCalls)
+		if err != nil || len(got.Calls) != 1 || got.Calls[0].Method != "Reply" || got.Calls[0].Name != "tally/b" {
+			t.Errorf("the failed calls are %+v, %v; want the reply", got, err)
+		}
 		c.settle()
 		c.wantLog("tally/b", "got one, got boomerang, got two")
 		c.wantLog("tally/a", "reply one <nil>, reply  the room's handler failed on this message, reply two <nil>")

@@ -136,10 +136,10 @@ func TestOverdueTimerThatPanicsIsLeftOut(t *testing.T) {
 	}
 }
 
-// metronome has a timer that fires every second.
+// metronome has a timer that fires every second, and a metric.
 type metronome struct {
 	tally
-	beat func()
+	beat, measure func()
 }
 
 func (*metronome) Start(r rooms.Room, _ rooms.Start) { r.SetTimer("beat", time.Second) }
@@ -149,21 +149,28 @@ func (m *metronome) Timer(r rooms.Room, name string) {
 	r.SetTimer(name, time.Second)
 }
 
+func (m *metronome) Measure(rooms.Room, func(string, float64)) { m.measure() }
+
+// A bad build skips Measure for good, and retries Timer ever more rarely, although Start sets it anew.
 func TestAnotherBuildMakesTheCallsThatKeptFailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
 		var at wire.Epoch
 		for i, c := range []struct {
-			build string
-			calls bool
-		}{{"bad", true}, {"bad", false}, {"good", true}, {"good", true}} {
-			var beats atomic.Int32
-			k := rooms.Kind{Name: "beat", Durability: rooms.Checkpoint(time.Second), EmptyAfter: time.Hour, New: func() rooms.Handler {
-				return &metronome{beat: func() {
-					if beats.Add(1); c.build == "bad" {
+			build       string
+			least, most int32 // calls of Timer
+			measures    bool
+		}{{"bad", 1, 5, true}, {"bad", 0, 1, false}, {"good", 15, 20, true}, {"good", 15, 20, true}} {
+			var beats, measures atomic.Int32
+			count := func(n *atomic.Int32) func() {
+				return func() {
+					if n.Add(1); c.build == "bad" {
 						panic("a bad build")
 					}
-				}}
+				}
+			}
+			k := rooms.Kind{Name: "beat", Durability: rooms.Checkpoint(time.Second), EmptyAfter: time.Hour, New: func() rooms.Handler {
+				return &metronome{beat: count(&beats), measure: count(&measures)}
 			}}
 			v := newView(mem)
 			cfg := testConfig(v, directory.NodeID(fmt.Sprint("a#", i+1)), []rooms.Kind{k})
@@ -172,8 +179,8 @@ func TestAnotherBuildMakesTheCallsThatKeptFailing(t *testing.T) {
 			at = activate(t, h.Host, "beat/one", wire.ModeJoinOrCreate, at).Epoch
 			time.Sleep(20 * time.Second)
 			h.stop()
-			if n := beats.Load(); (n > 0) != c.calls || c.build == "good" && n < 15 {
-				t.Errorf("host %d, with build %s, called Timer %d times", i, c.build, n)
+			if n := beats.Load(); n < c.least || n > c.most || (measures.Load() > 0) != c.measures {
+				t.Errorf("host %d, with build %s, called Timer %d times and Measure %d times", i, c.build, n, measures.Load())
 			}
 		}
 	})

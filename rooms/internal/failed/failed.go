@@ -125,8 +125,14 @@ func (l *List) Add(now time.Time, c *Call, tried bool) {
 // Failed schedules the next retry of c.
 func (l *List) Failed(now time.Time, c *Call) {
 	c.Due = now.Add(backoff(c.Failures, MaxBackoff)).UnixNano()
+	c.Failures, c.Attempt = c.Failures+1, c.Attempt+1
+	l.Pause(now)
+}
+
+// Pause delays all retries after a failure.
+func (l *List) Pause(now time.Time) {
 	l.saved.NotBefore = now.Add(backoff(l.saved.Failures, maxPause)).UnixNano()
-	c.Failures, c.Attempt, l.saved.Failures = c.Failures+1, c.Attempt+1, l.saved.Failures+1
+	l.saved.Failures++
 	l.commit.Unjournaled()
 }
 
