@@ -94,8 +94,8 @@ E2E = $(GOTEST) -tags=integration,e2e -count=1
 PROCESSES = /test/integration|/test/e2e|/bench/smoke
 
 # What make test leaves to test-long: the limpet command with its bundler, the benchmark and the tools of other
-# suites, which take long to compile; tests that need a browser; and the JavaScript client's hour of play.
-LEFT_OUT = /(cmd/limpet|internal/cli|bench|test/(released|e2e|harness|programs))(/|$$)
+# suites, which take long to compile; whole clusters, simulated or real; and the JavaScript client's hour of play.
+LEFT_OUT = /(cmd/limpet|internal/cli|bench|test)(/|$$)
 MAIN_PACKAGES = go list -e -find -tags=integration ./... | grep -Ev '$(LEFT_OUT)'
 OTHER_PACKAGES = go list -e -find -tags=integration ./... | grep -E '$(LEFT_OUT)'
 BROWSER_TESTS = ^TestBrowserPlaysTheDemo$$
@@ -125,14 +125,13 @@ prepare:
 	@{ $(TOOL) -n gotestsum & go list -tags=integration -e -export -test -deps $$($(MAIN_PACKAGES)); wait; } >/dev/null & \
 	.ci/setup.sh quick; status=$$?; wait; exit $$status
 
-# The unit and integration tests in one run, so that some compute while others wait. The slowest start first.
+# The unit tests and those of the real stores in one run, so that some compute while others wait. The slowest start first.
 test-go: setup-quick
-	$(GOTEST) -tags=integration -count=1 -p=4 -short -skip='$(BROWSER_TESTS)' \
-		./test/sim ./rooms/internal/engine ./snapshot/... ./test/integration $$($(MAIN_PACKAGES))
+	$(GOTEST) -tags=integration -count=1 -p=4 -short ./snapshot/... ./rooms/internal/engine $$($(MAIN_PACKAGES))
 
 test-long: setup-browser
 	tests=$$(test/shortened $$($(MAIN_PACKAGES))) && $(GOTEST) -tags=integration -count=1 -p=4 $$tests
-	$(GOTEST) -tags=integration -count=1 -p=4 $$($(OTHER_PACKAGES))
+	$(GOTEST) -tags=integration -count=1 -p=4 -skip='$(BROWSER_TESTS)' ./test/sim $$($(OTHER_PACKAGES))
 	$(GOTEST) -tags=integration -count=1 -run='$(BROWSER_TESTS)' ./test/integration
 	$(NODE_TEST) $(JS_LONG)
 
