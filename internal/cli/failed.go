@@ -20,7 +20,7 @@ func runFailed(ctx context.Context, args []string, std Streams) int {
 		"Lists a room's timers, replies and results whose calls have failed and wait for a retry. Starts the room if necessary.",
 		func(f *flags.Set) {
 			f.String(&retry, "retry", "", "ID", "retry this call now, or all; needs the drain role", checkCall)
-			f.String(&discard, "discard", "", "ID", "drop this call for good, or all; needs the destroy role", checkCall)
+			f.String(&discard, "discard", "", "ID", "drop this call permanently, or all; needs the destroy role", checkCall)
 		},
 		func(ctx context.Context, o *opsFlags, given []string) error {
 			route, done := admin.GetFailedCalls, ""

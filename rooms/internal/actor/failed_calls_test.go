@@ -113,7 +113,7 @@ func TestTimersThatAllFailArePaced(t *testing.T) {
 	})
 }
 
-// 0.9.0 skipped such a timer for good.
+// 0.9.0 skipped such a timer permanently.
 func TestTimerSkippedByAnOlderReleaseRunsAgain(t *testing.T) {
 	forDurabilities(t, func(t *testing.T, d rooms.Durability) {
 		j := daily(t, d, new(false))

@@ -95,7 +95,7 @@ func (st *stage) reconnect(id wire.MemberID) {
 	st.attach(st.a, id, gen, peer.WhyResume, wire.Position{})
 }
 
-// TestCallsThatKeepFailing skips a member's Back for good when it has failed twice, and all calls of Back when enough
+// TestCallsThatKeepFailing skips a member's Back permanently when it has failed twice, and all calls of Back when enough
 // have failed. Each replay skips the same calls as the room did, whether or not a checkpoint was made in between.
 func TestCallsThatKeepFailing(t *testing.T) {
 	all := func(int) bool { return true }

@@ -29,7 +29,7 @@ const (
 	lossReported = time.Hour
 )
 
-// Originals archives a room's data before an instance starts that would overwrite a part of it for good: the build has no
+// Originals archives a room's data before an instance starts that would overwrite a part of it permanently: the build has no
 // place for that part, or has replayed the journal differently. Its methods are safe for concurrent use.
 type Originals struct {
 	cfg        *Config

@@ -151,7 +151,7 @@ func (m *metronome) Timer(r rooms.Room, name string) {
 
 func (m *metronome) Measure(rooms.Room, func(string, float64)) { m.measure() }
 
-// A bad build skips Measure for good, and retries Timer ever more rarely, although Start sets it anew.
+// A bad build skips Measure permanently, and retries Timer ever more rarely, although Start sets it again.
 func TestAnotherBuildMakesTheCallsThatKeptFailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()

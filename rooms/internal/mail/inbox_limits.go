@@ -32,7 +32,7 @@ const (
 	waiterTimeout = 2 * maxRetry
 )
 
-// line holds the senders that a full inbox has turned away. It is not stored.
+// line holds the senders that a full inbox has rejected. It is not stored.
 type line struct {
 	waiters map[Address]*waiter
 	queue   []*waiter // those without a reservation, oldest first; may include some that have left
@@ -45,7 +45,7 @@ type waiter struct {
 	left        bool
 }
 
-// join records that a sender was turned away.
+// join records that a sender was rejected.
 func (l *line) join(from Address, now time.Time) {
 	w := l.waiters[from]
 	if w == nil {

@@ -40,7 +40,7 @@ func (c *crowd) add(id wire.RoomID) *crowdRoom {
 	return r
 }
 
-// sender adds a room with the given number of messages under way.
+// sender adds a room with the given number of messages in flight.
 func (c *crowd) sender(messages int) *crowdRoom {
 	r := c.add(wire.RoomID(fmt.Sprint("k/", len(c.all))))
 	for range messages {
