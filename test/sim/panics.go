@@ -68,6 +68,7 @@ type panicked struct {
 	at      time.Time
 	atStart bool // then the next start leaves the call out, and stores that with its first checkpoint
 	stored  bool // its host has restarted the room, and so must have stored the failure
+	retry   bool // the same call has panicked before
 	count   int  // of the room's panics, this one included
 }
 
@@ -88,14 +89,15 @@ func (w *panics) panicked(name, command string, p *process, atStart bool) {
 	if p.Dead() {
 		return
 	}
-	count := 1
+	count, retry := 1, false
 	if last := w.last[name]; last != nil {
-		if last.command == command && last.stored && time.Since(last.at) < 900*time.Millisecond {
+		// A room that has failed in a retry restarts first, and then stores that.
+		if last.command == command && last.stored && (!last.retry || w.s.delayFaults.noneSince(last.at)) && time.Since(last.at) < 900*time.Millisecond {
 			w.s.failf("fuse/"+name, "panics again for %q, on %s", command, p.node.name)
 		}
-		count += last.count
+		count, retry = count+last.count, last.command == command
 	}
-	w.last[name] = &panicked{command: command, process: p, at: time.Now(), atStart: atStart, count: count}
+	w.last[name] = &panicked{command: command, process: p, at: time.Now(), atStart: atStart, count: count, retry: retry}
 	w.s.count("panics", 1)
 }
 

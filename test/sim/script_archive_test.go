@@ -116,3 +116,26 @@ func TestScriptedInterruptedUnarchiving(t *testing.T) {
 		w.verify(s.r, in)
 	})
 }
+
+// A room of the archive's name comes and goes, as one does if an unarchiving is interrupted.
+func TestScriptedArchiveOutlastsALaterRoomOfItsName(t *testing.T) {
+	runRepairs(t, func(s *script, w *operator) {
+		in := incident{payer: "shop/a", payee: "journaled-shop/b", room: "journaled-shop/b"}
+		in.order = order{Payee: in.payee, Payments: 1}
+		s.begin(in)
+		w.broken.Store(in.payer, true)
+		w.broken.Store(in.payee, true)
+		w.crash(s.r, in.payee)
+		w.crash(s.r, in.payer)
+		archive := s.archive(w, in.payee)
+		s.createRoom(in.payee)
+		s.must(w.close(s.r, in.payee))
+		w.broken.Delete(in.payer)
+		time.Sleep(time.Minute)
+		s.command(in.payer, "{}")
+		time.Sleep(20 * time.Second)
+		s.must(w.unarchive(s.r, in.payee, archive))
+		time.Sleep(20 * time.Second)
+		w.verify(s.r, in)
+	})
+}

@@ -184,7 +184,9 @@ func (s *StoredRooms) SetAside(ctx context.Context, id wire.RoomID, reason strin
 		return "", wire.Refuse(wire.CodeBadRequest, "room is already archived")
 	}
 	err = s.onStored(ctx, id, func(c snapshot.Claim) (err error) {
-		as, err = snapshot.SetAside(ctx, s.cfg.Store, c, lease.Released(s.cfg.Node), reason)
+		if err = s.claims.noteArchive(ctx, c); err == nil {
+			as, err = snapshot.SetAside(ctx, s.cfg.Store, c, lease.Released(s.cfg.Node), reason)
+		}
 		return err
 	})
 	if err == nil {

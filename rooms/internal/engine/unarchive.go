@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -93,26 +94,64 @@ func (g *goneCheck) check(ctx context.Context, p *mail.Packet) *mail.Packet {
 	if snapshot.IsAside(peer.Room) || !p.Is(mail.Ack) && p.Attempt.Last == 0 {
 		return p
 	}
-	if !p.Is(mail.Ack) { // a batch is for a name
+	// A batch is for a name. Other incarnations may have had it since the archive's, if only during an unarchiving.
+	incarnations := []wire.Incarnation{peer.Incarnation}
+	if !p.Is(mail.Ack) {
 		l, ok := g.load(ctx, peer.Room)
-		if peer.Incarnation = l.Claim.Incarnation; !ok {
+		archived, err := g.claims.archivesOf(ctx, peer.Room)
+		if !ok || err != nil {
 			return retry
-		} else if peer.Incarnation == 0 {
-			return p
+		}
+		incarnations = slices.DeleteFunc(append(archived, l.Claim.Incarnation), func(i wire.Incarnation) bool { return i == 0 })
+	}
+	for _, i := range incarnations {
+		archive, ok := g.load(ctx, snapshot.AsideName(peer.Room, i))
+		if !ok {
+			return retry
+		}
+		if o, is := snapshot.ReadOrigin(archive.Note); is && !archive.Closed && o.Room == peer.Room && (p.Is(mail.Ack) || hasAccepted(archive, p)) {
+			return p.Return(mail.Archived, "it is archived with unfinished messages: unarchive or close "+string(archive.Claim.Room))
 		}
 	}
-	archive, ok := g.load(ctx, snapshot.AsideName(peer.Room, peer.Incarnation))
-	if !ok {
-		return retry
-	}
-	if o, is := snapshot.ReadOrigin(archive.Note); is && !archive.Closed && o.Room == peer.Room && (p.Is(mail.Ack) || hasAccepted(archive, p)) {
-		return p.Return(mail.Archived, "it is archived with unfinished messages: unarchive or close "+string(archive.Claim.Room))
+	if len(incarnations) == 0 {
+		return p
 	}
 	// An archive is removed after its room has returned, so the room must be read last.
-	if l, ok := g.load(ctx, peer.Room); !ok || !l.Closed && l.Claim.Incarnation == peer.Incarnation {
+	if l, ok := g.load(ctx, peer.Room); !ok || !l.Closed && slices.Contains(incarnations, l.Claim.Incarnation) {
 		return retry
 	}
 	return p
+}
+
+// archivesFor is how long the store records which incarnations of a name were archived.
+const archivesFor = 366 * 24 * time.Hour
+
+// archiveListOf returns the name under which that is stored, as batches of receipts. No room can have it.
+func archiveListOf(id wire.RoomID) wire.RoomID { return id + "/archived" }
+
+// noteArchive records that an incarnation is about to be archived.
+func (cl *claimer) noteArchive(ctx context.Context, c snapshot.Claim) error {
+	if cl.receipts == nil {
+		return nil
+	}
+	return cl.receipts.AddReceipts(ctx, archiveListOf(c.Room), snapshot.ReceiptBatch{
+		ID: uint64(c.Epoch), Expires: time.Now().Add(archivesFor).Truncate(time.Millisecond),
+		Data: binary.BigEndian.AppendUint64(nil, uint64(c.Incarnation)),
+	})
+}
+
+// archivesOf returns the incarnations of a name that may be archived.
+func (cl *claimer) archivesOf(ctx context.Context, id wire.RoomID) (all []wire.Incarnation, err error) {
+	if cl.receipts == nil {
+		return nil, nil
+	}
+	batches, err := cl.receipts.LoadReceipts(ctx, archiveListOf(id), func(uint64) bool { return false })
+	for _, b := range batches {
+		if len(b.Data) == 8 {
+			all = append(all, wire.Incarnation(binary.BigEndian.Uint64(b.Data)))
+		}
+	}
+	return all, err
 }
 
 // load returns a room's record, which is zero if there is none. Its data may be unreadable.
