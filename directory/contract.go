@@ -71,6 +71,8 @@ type Made struct {
 
 	// After is set for a client's ticket: the room is not created if its name has had a later incarnation.
 	After wire.Incarnation `cbor:"6,keyasint,omitempty"`
+
+	ByMessage bool `cbor:"7,keyasint,omitempty"` // a message from another room creates it
 }
 
 // Lasting reports whether m holds data that the room must not lose. Such a room is saved before its creation is

@@ -14,4 +14,7 @@ const (
 	// (with [Lead] or [Transfer]) create rooms. Clients can find and join existing
 	// rooms.
 	Backend
+	// Rooms is like Backend, and also lets a message from another room create its
+	// target. The new room is deleted again if it rejects the message.
+	Rooms
 )

@@ -2,8 +2,10 @@ package rooms
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/route"
@@ -18,6 +20,9 @@ type Kind struct {
 	// The room decodes the data, and "limpet types" generates TypeScript types from
 	// the functions.
 	Routes []Route
+	// Tells lists one value of each type that the room sends with [Tell], for
+	// "limpet types".
+	Tells []any
 
 	TickRate   int        // calls of Ticker.Tick per second: 1 to 128; default 20
 	MaxMembers int        // 1 to 100,000; default 50
@@ -39,9 +44,15 @@ type Kind struct {
 	Obsolete []string
 	// Placement selects the host for each new room. The default is [LeastLoaded].
 	Placement Placement
-	// CreatedBy specifies who may create rooms: [Clients] (the default) or the
-	// [Backend].
+	// CreatedBy specifies who may create rooms: [Clients] (the default), other
+	// [Rooms] or the [Backend].
 	CreatedBy Creator
+	// Names makes the kind's rooms global, like a bank or an auction house. The
+	// rooms with these names, at most 256, always exist: hosts create them when they
+	// start, and again when one that has closed is used. No other room of the kind
+	// can be created, so a misspelt name gives [ErrNoRoom]. Global rooms are joined by
+	// name, and are never listed or found by matchmaking.
+	Names []string
 	// PerUser gives each user one room of this kind, which only that user can
 	// join, such as a profile. Its ID is [UserRoom], and clients join it without a
 	// name. Anonymous players are rejected. Such rooms are never listed or found
@@ -114,12 +125,13 @@ type Kind struct {
 	// Won{Event: "won"}. The types of Routes need not be listed.
 	Inputs, Messages, Requests, Answers []any
 	// Constants holds values that the page needs too, such as the size of the
-	// map. "limpet types" writes them to a JavaScript module, as JSON. A value of
-	// type time.Duration becomes milliseconds.
+	// map. "limpet types" writes them to a JavaScript module, as JSON. Values of
+	// type time.Duration become milliseconds, at any depth.
 	Constants map[string]any
 }
 
 const (
+	maxNames          = 256
 	maxSpectators     = 100_000
 	maxSpectatorDelay = 5 * time.Minute
 )
@@ -203,8 +215,17 @@ func (k Kind) Checked() (Kind, error) {
 	if err := k.Placement.check(); err != nil {
 		return k, fmt.Errorf("kind %s: %w", k.Name, err)
 	}
-	if k.CreatedBy > Backend {
-		return k, fmt.Errorf("kind %s: CreatedBy is %d, want rooms.Clients or rooms.Backend", k.Name, k.CreatedBy)
+	if k.CreatedBy > Rooms {
+		return k, fmt.Errorf("kind %s: CreatedBy is %d, want rooms.Clients or rooms.Backend or rooms.Rooms", k.Name, k.CreatedBy)
+	}
+	if len(k.Names) > maxNames || len(k.Names) > 0 && k.PerUser {
+		return k, fmt.Errorf("kind %s: Names: want at most %d, and none with PerUser", k.Name, maxNames)
+	}
+	if len(k.Names) > 0 && k.KeepFor == 0 {
+		k.KeepFor = ForEver
+	}
+	if err := k.takeAdmit(); err != nil {
+		return k, fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	if k.Durability == (Durability{}) {
 		k.Durability = Checkpoint(time.Second)
@@ -259,6 +280,22 @@ func (k Kind) Checked() (Kind, error) {
 		return k, fmt.Errorf("kind %s: checkpoint interval is %s, want 100ms to 1h", k.Name, d.interval)
 	}
 	return k, nil
+}
+
+// takeAdmit moves the function of an OnAdmit route to k.Admit.
+func (k *Kind) takeAdmit() error {
+	for i, r := range k.Routes {
+		admit, ok := route.Route(r).Admit().(func(context.Context, Applicant) ([]byte, error))
+		if !ok {
+			continue
+		}
+		if k.Admit != nil {
+			return errors.New("both Admit and a route of OnAdmit are set")
+		}
+		k.Admit, k.Routes = admit, slices.Clone(k.Routes)
+		k.Routes[i] = Route(route.Route(r).WithAdmit(nil))
+	}
+	return nil
 }
 
 func checkName(s string) error {

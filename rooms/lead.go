@@ -2,18 +2,21 @@ package rooms
 
 import "errors"
 
-// To describes the target room of a transfer; see [Lead] and [Transfer].
+// To describes the target room of a [Transfer] or a [Lead].
 type To struct {
 	Kind string
 	// An empty Name creates a room with a random name. For a [Kind.PerUser] kind of
 	// this program it selects the members' own room, so they must have one user.
 	Name string
-	// Data returns the data that the target's Join receives for m, such as a team
-	// or a character: at most 4 KiB. If Data is nil, Join receives no data.
-	Data func(m Member) []byte
-	// Labels and Settings apply if the transfer creates the room. Settings, at
-	// most 16 KiB, are passed to its [Configurer].
-	Labels   map[string]string
+	// Join returns the value that the target's [OnJoin] function receives for m,
+	// such as a team or a character: at most 4 KiB of JSON.
+	Join func(m Member) any
+	// Labels and Configure apply if the transfer creates the room. Configure is the
+	// value for its [OnConfigure] function: at most 16 KiB of JSON.
+	Labels    map[string]string
+	Configure any
+	// Data and Settings are Join and Configure as bytes. Set at most one of each pair.
+	Data     func(m Member) []byte
 	Settings []byte
 	// Find, with an empty Name, makes [Transfer] look for an open room that has
 	// these Labels and seats for all members, as matchmaking does. It creates a

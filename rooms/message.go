@@ -13,7 +13,7 @@ import (
 // despite crashes and migrations. A message leaves when the state that sent it
 // is durable, and waits for as long as the target is unreachable, even if the
 // sender closes. It starts a target that is only in the store. It creates a
-// missing target if any client could; see [Kind.CreatedBy] and [Kind.PerUser].
+// missing target, unless [Kind.CreatedBy], [Kind.Names] or [Kind.PerUser] forbid that.
 //
 // Every message has exactly one outcome, a reply or an error, which the sender
 // receives later if it is [Replied]. So to move an item, remove it when Send

@@ -76,6 +76,9 @@ type Room interface {
 	SetPrivate(private bool)
 	// Kick removes a member and calls Leave for it. The player receives at most
 	// 256 bytes of reason.
+	//
+	// A member that is [InTransit] stays until its transfer has an outcome, and is
+	// kicked only if that fails. So delete a member's data in Leave, not after Kick.
 	Kick(m Member, reason string)
 	// Close ends the room permanently and calls Leave for every member. The
 	// players receive at most 256 bytes of reason.
@@ -109,9 +112,9 @@ type Member interface {
 	// is anonymous.
 	User() string
 	// Claims returns the game-specific JSON object from the token of the member's
-	// connection, or nil if there is none. Claims are not saved: after a restore
-	// they are nil until the member reconnects. The caller must not modify the
-	// result.
+	// connection, or nil if there is none. Only journaled rooms save claims: in
+	// others they are nil after a restore, until the member reconnects. The caller
+	// must not modify the result.
 	Claims() []byte
 	// Seat returns the seat named by the token with which the member joined (the
 	// claim limpet.seat), or "" if the token names none. No two members have the

@@ -1,6 +1,11 @@
 package rooms
 
-import "github.com/limpet-games/limpet/rooms/internal/route"
+import (
+	"context"
+	"fmt"
+
+	"github.com/limpet-games/limpet/rooms/internal/route"
+)
 
 // Route is an entry of [Kind.Routes]: a function that handles one type of data.
 // The function is usually a method of the handler:
@@ -37,18 +42,14 @@ func OnInput[H Handler, In any](f func(h H, r Room, m Member, in In) error) Rout
 
 // OnRequest returns a route for requests of type In, which replaces
 // [Requested]. The response is sent as JSON, a []byte as is, and a nil any as no
-// data.
+// data. If JSON cannot carry it, as with NaN, the request fails with "answer_lost".
 func OnRequest[H Handler, In, Out any](f func(h H, r Room, m Member, in In) (Out, error)) Route {
 	return Route(route.New[H, In, Out](route.Request, func(e route.Event) ([]byte, error) {
 		in, err := route.Decode[In](e.Data)
 		if err != nil {
 			return nil, err
 		}
-		out, err := f(e.Handler.(H), e.Room.(Room), e.Member.(Member), in)
-		if err != nil {
-			return nil, err
-		}
-		return route.EncodeResult(out)
+		return route.Result(f(e.Handler.(H), e.Room.(Room), e.Member.(Member), in))
 	}))
 }
 
@@ -56,22 +57,17 @@ func OnRequest[H Handler, In, Out any](f func(h H, r Room, m Member, in In) (Out
 // replaces [Receiver]. from is the sender's ID. The reply is encoded like the
 // response of [OnRequest]; for none, use any as Out and return nil. An error
 // tells the sender that nothing happened, so check first and change afterwards.
+//
+// A reply that JSON cannot carry, such as one with a NaN, counts as an error of f
+// and fails a lookup. The sender of a message gets an empty reply, because an
+// error would make it undo a message that has taken effect.
 func OnMessage[H Handler, In, Out any](f func(h H, r Room, from string, in In) (Out, error)) Route {
 	return Route(route.New[H, In, Out](route.Message, func(e route.Event) ([]byte, error) {
 		in, err := route.Decode[In](e.Data)
 		if err != nil {
 			return nil, err
 		}
-		r := e.Room.(Room)
-		out, err := f(e.Handler.(H), r, e.Peer, in)
-		if err != nil {
-			return nil, err
-		}
-		reply, err := route.EncodeResult(out)
-		if err != nil { // an error would make the sender undo a message that took effect
-			r.Log().Error("reply cannot be encoded: sending an empty one", "to", e.Peer, "err", err)
-		}
-		return reply, nil
+		return route.Result(f(e.Handler.(H), e.Room.(Room), e.Peer, in))
 	}))
 }
 
@@ -97,6 +93,85 @@ func OnReply[H Handler, In, Out any](f func(h H, r Room, to string, sent In, rep
 		f(e.Handler.(H), e.Room.(Room), e.Peer, sent, reply, e.Err)
 		return nil, err
 	}))
+}
+
+// OnCommand returns a route for commands of type In, from the game's HTTP routes
+// or its backend. It replaces [Commander], whose rules apply. The response is
+// encoded as for [OnRequest].
+func OnCommand[H Handler, In, Out any](f func(h H, r Room, in In) (Out, error)) Route {
+	return Route(route.New[H, In, Out](route.Command, func(e route.Event) ([]byte, error) {
+		in, err := route.Decode[In](e.Data)
+		if err != nil {
+			return nil, err
+		}
+		return route.Result(f(e.Handler.(H), e.Room.(Room), in))
+	}))
+}
+
+// OnJoin returns the route for joins, which replaces [Handler.Join]. f receives
+// the join data, which is plain JSON of any type, or the zero value if there is
+// none. The data comes from the client unless [LedFrom] names a room.
+func OnJoin[H Handler, In any](f func(h H, r Room, m Member, data In) error) Route {
+	return Route(route.New[H, In, any](route.Join, func(e route.Event) ([]byte, error) {
+		data, err := route.DecodeResult[In](e.Data)
+		if err != nil {
+			return nil, err
+		}
+		return nil, f(e.Handler.(H), e.Room.(Room), e.Member.(Member), data)
+	}))
+}
+
+// OnAdmit is like [OnJoin], for a kind that looks something up before each join.
+// admit takes the place of [Kind.Admit], whose rules apply, and join receives its
+// result. Use struct{} as In if there is no join data.
+func OnAdmit[H Handler, In, Out any](
+	admit func(ctx context.Context, a Applicant) (Out, error),
+	join func(h H, r Room, m Member, data In, admitted Out) error,
+) Route {
+	return Route(route.New[H, In, Out](route.Join, func(e route.Event) ([]byte, error) {
+		m := e.Member.(Member)
+		data, err := route.DecodeResult[In](e.Data)
+		if err != nil {
+			return nil, err
+		}
+		admitted, err := route.DecodeResult[Out](Admitted(m))
+		if err != nil {
+			return nil, fmt.Errorf("result of the admission: %w", err)
+		}
+		return nil, join(e.Handler.(H), e.Room.(Room), m, data, admitted)
+	}).WithAdmit(func(ctx context.Context, a Applicant) ([]byte, error) {
+		out, err := admit(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		return route.EncodeResult(out)
+	}))
+}
+
+// OnConfigure returns the route for a new room's settings, which are plain JSON
+// of any type. It replaces [Configurer], whose rules apply.
+func OnConfigure[H Handler, In any](f func(h H, r Room, settings In) error) Route {
+	return Route(route.New[H, In, any](route.Configure, func(e route.Event) ([]byte, error) {
+		settings, err := route.DecodeResult[In](e.Data)
+		if err != nil {
+			return nil, err
+		}
+		return nil, f(e.Handler.(H), e.Room.(Room), settings)
+	}))
+}
+
+// Tell sends players a reliable message, encoded as by [Encode]. List its type in
+// [Kind.Tells], so that clients get it too. A message that cannot be encoded is
+// dropped, and an error is logged.
+//
+//	rooms.Tell(r, r.All(), Won{Score: 10})
+func Tell(r Room, to Audience, msg any) {
+	data, err := Encode(msg)
+	if err != nil {
+		r.Log().Error("message to players dropped", "err", err)
+		return
+	}
+	to.Send(data)
 }
 
 // Encode encodes a value for a [Route]. A named struct, or a pointer to one,

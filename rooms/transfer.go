@@ -7,14 +7,16 @@ import "errors"
 // The handler learns the outcome in [Transferred].
 //
 // Until then the members are in transit: they remain members, but their inputs
-// wait, and they do not leave. Do not change what to.Data has copied for them;
-// see [InTransit]. A Kick takes effect if the transfer fails.
+// wait, and they do not leave. Do not change what to.Join has copied for them;
+// see [InTransit]. A Kick takes effect only if the transfer fails.
 //
 // The target's Join is called for all of them in one event, with the data from
-// to.Data; see [LedFrom]. They count as disconnected, and have no claims, until
-// their clients have followed. If the target lacks seats or is locked, Join is
-// not called. If Join rejects one member, those before it leave again with the
-// reason [Returned].
+// to.Join; see [LedFrom]. They count as disconnected until their clients have
+// followed. If the target lacks seats or is locked, Join is not called. If Join
+// rejects one member, those before it leave again with the reason [Returned].
+//
+// The members' claims, guest IDs and addresses reach the target's Admit and Join.
+// If they do not fit into the limit below, an error is logged and they stay behind.
 //
 // On success, Leave is called here for each member with the reason [Led], and
 // inputs that waited are discarded. Despite crashes, exactly one of the two

@@ -37,7 +37,10 @@ import (
 // Bot describes one type of scripted player.
 type Bot struct {
 	Kind string // kind of the rooms to join
-	Data any    // join data: []byte and string unchanged, nothing for nil, anything else as JSON
+	// Alone is the name of the room that a bot joins if its program is started directly, such as the room of the game's
+	// page. By default, and in load tests, bots use matchmaking.
+	Alone string
+	Data  any // join data: []byte and string unchanged, nothing for nil, anything else as JSON
 	// Typed sends inputs and requests with their type's name, as [rooms.Encode] does. Set it if the kind has Routes.
 	Typed bool
 
@@ -98,6 +101,7 @@ func Main(bots ...Bot) {
 	defer stop()
 	told := 0
 	alone := newSquad(bots, botproto.Order{Gateways: []string{*url}, Bots: 1})
+	alone.alone = true
 	alone.user = fmt.Sprintf("bot-%d", os.Getpid()) // unique, since several such programs may run
 	alone.run(ctx, func(r botproto.Report) {
 		if len(r.Errors) > told {

@@ -3,16 +3,21 @@ package bot
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/botproto"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // Join joins another room on the connection of me, such as the bot's profile, and returns that membership. An empty
 // name uses matchmaking. data is encoded like [Bot.Data]. The membership ends with Play, and Play ends if the join fails.
 //
-// me must have been passed to Play by [Main]. In a test, use roomtest.World.Join instead.
+// me must have been passed to Play by [Main], or be a player of a roomtest.World. There the membership outlasts Play.
 func Join(me Player, kind, name string, data any) Player {
+	if s := botproto.Simulate(me); s != nil {
+		return s.Join(strings.TrimSuffix(kind+"/"+name, "/"), data).(Player)
+	}
 	p, ok := me.(*player)
 	if !ok || p.client == nil {
 		panic(fmt.Sprintf("bot.Join: this %T is not the Player that Main passed to Play", me))
@@ -25,6 +30,19 @@ func Join(me Player, kind, name string, data any) Player {
 	p.setJoining(nil)
 	p.must(err)
 	return other
+}
+
+// Room returns the kind and the name of the room that me is in. They change with each transfer.
+func Room(me Player) (kind, name string) {
+	var id wire.RoomID
+	if s := botproto.Simulate(me); s != nil {
+		id = wire.RoomID(s.Room())
+	} else if p, ok := me.(*player); ok {
+		id = p.room.ID()
+	} else {
+		panic(fmt.Sprintf("bot.Room: %T is not a Player of this package or of roomtest", me))
+	}
+	return id.Kind(), id.Name()
 }
 
 func join(ctx context.Context, c *client.Client, kind, name string, filter wire.Filter, data []byte) (*client.Room, error) {

@@ -25,6 +25,7 @@ type squad struct {
 	tally *tally
 
 	user   string      // prefix of the user names in tokens from limpet dev
+	alone  bool        // the program was started directly
 	notDev atomic.Bool // the gateways do not issue dev tokens
 }
 
@@ -216,6 +217,9 @@ func (s *squad) join(ctx context.Context, c *client.Client, b Bot, n int) (*clie
 	name := s.order.Room
 	if s.order.PerRoom > 0 {
 		name = fmt.Sprintf("bots-%d", n/s.order.PerRoom+1)
+	}
+	if s.alone {
+		name = b.Alone
 	}
 	return join(ctx, c, b.Kind, name, s.order.Filter, data)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/mistake"
 )
 
 // description is the output of the describe command.
@@ -48,7 +49,7 @@ func describeKinds(kinds map[string]rooms.Kind) (d description, err error) {
 
 // describeData describes the data that a kind's rooms exchange with clients.
 func describeData(k rooms.Kind, structs *schema.Structs) (*schema.Kind, error) {
-	d := schema.Kind{PerUser: k.PerUser}
+	d := schema.Kind{PerUser: k.PerUser, NoInputs: mistake.RejectsInputs(k)}
 	plan, err := actor.SharedPlan(k)
 	if _, panics := errors.AsType[*actor.Panic](err); err != nil && !panics { // a panic in New is reported when a room starts
 		return nil, err
@@ -72,7 +73,10 @@ func describeData(k rooms.Kind, structs *schema.Structs) (*schema.Kind, error) {
 	if err := describeRoutes(k.Routes, &d, structs); err != nil {
 		return nil, fmt.Errorf("kind %s: Routes: %w", k.Name, err)
 	}
-	if d.Constants, err = describeConstants(k.Constants); err != nil {
+	if err := describeTells(k.Tells, &d, structs); err != nil {
+		return nil, fmt.Errorf("kind %s: %w", k.Name, err)
+	}
+	if d.Constants, err = schema.Constants(k.Constants); err != nil {
 		return nil, fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	return &d, nil

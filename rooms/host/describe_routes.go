@@ -1,32 +1,33 @@
 package host
 
 import (
-	"encoding/json"
 	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/state/schema"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
-// describeRoutes adds the inputs, requests and responses of typed routes to d.
+// describeRoutes adds the join data, inputs, requests and responses of typed routes to d.
 func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Structs) error {
 	for _, r := range routes {
 		r := route.Route(r)
+		in, out := r.Types()
+		if r.Role() == route.Join && !r.Raw() && in.Size() > 0 {
+			t, err := structs.JSONType(in)
+			if err != nil {
+				return err
+			}
+			d.Join = &t
+		}
 		if r.Raw() || r.Role() != route.Input && r.Role() != route.Request {
 			continue
 		}
-		in, out := r.Types()
-		t, err := structs.JSONType(in)
+		t, err := describeTyped(in, structs)
 		if err != nil {
 			return err
 		}
-		if t.Form != schema.Object { // it decodes itself
-			t = schema.Type{Form: schema.Record, Of: &schema.Type{Form: schema.Unknown}}
-		}
-		t.Texts = map[string]string{route.TypeField: in.Name()}
 		if r.Role() == route.Input {
 			d.Inputs = append(d.Inputs, t)
 			continue
@@ -46,18 +47,32 @@ func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Struct
 	return nil
 }
 
-// describeConstants returns a kind's constants as a page sees them.
-func describeConstants(constants map[string]any) (map[string]any, error) {
-	all := map[string]any{}
-	for name, v := range constants {
-		if d, ok := v.(time.Duration); ok {
-			v = float64(d) / float64(time.Millisecond)
+// describeTells adds the types of rooms.Tell to d.
+func describeTells(values []any, d *schema.Kind, structs *schema.Structs) error {
+	for i, v := range values {
+		_, err := rooms.Encode(v)
+		of := reflect.Indirect(reflect.ValueOf(v))
+		if err == nil && of.Kind() != reflect.Struct {
+			err = fmt.Errorf("%T: want a named struct type", v)
 		}
-		raw, err := json.Marshal(v)
 		if err != nil {
-			return nil, fmt.Errorf("constant %q: %w", name, err)
+			return fmt.Errorf("Tells[%d]: %w", i, err)
 		}
-		all[name] = json.RawMessage(raw)
+		t, err := describeTyped(of.Type(), structs)
+		if err != nil {
+			return fmt.Errorf("Tells[%d]: %w", i, err)
+		}
+		d.Messages = append(d.Messages, t)
 	}
-	return all, nil
+	return nil
+}
+
+// describeTyped describes a struct as rooms.Encode encodes it.
+func describeTyped(of reflect.Type, structs *schema.Structs) (schema.Type, error) {
+	t, err := structs.JSONType(of)
+	if t.Form != schema.Object { // it decodes itself
+		t = schema.Type{Form: schema.Record, Of: &schema.Type{Form: schema.Unknown}}
+	}
+	t.Texts = map[string]string{route.TypeField: of.Name()}
+	return t, err
 }

@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
 	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/engine"
 )
 
 // handled holds the arguments of Handle.
@@ -109,6 +110,7 @@ func IssueToken(r *http.Request, user string, validFor time.Duration, data any) 
 type services struct {
 	cluster *daemon.Cluster
 	backend http.RoundTripper
+	lookUp  admit.LookupFunc
 }
 
 type servicesKey struct{}
@@ -126,15 +128,15 @@ func (noBackend) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // serveRoutes adds the part that runs the game's handlers. It returns nil if there are none.
-func serveRoutes(all []routes.Route, p *daemon.Wiring, cluster *daemon.Cluster, calls *callstats.Stats) (*routes.Server, error) {
+func serveRoutes(all []routes.Route, p *daemon.Wiring, cluster *daemon.Cluster, h *engine.Host) (*routes.Server, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
-	server, err := routes.NewServer(routes.ServerConfig{Routes: all, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics, Calls: calls})
+	server, err := routes.NewServer(routes.ServerConfig{Routes: all, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics, Calls: h.Calls})
 	if err != nil {
 		return nil, err
 	}
-	s := &services{cluster, p.Ops.LocalBackend("host.Backend")}
+	s := &services{cluster, p.Ops.LocalBackend("host.Backend"), h.LookUp}
 	p.Parts.Add("HTTP routes", func(ctx context.Context) error { return server.Run(context.WithValue(ctx, servicesKey{}, s)) })
 	return server, nil
 }

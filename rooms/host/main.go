@@ -187,8 +187,9 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	}
 	all.add()
 	p.Parts.Add("rooms' places", resolver.Run)
+	p.Parts.Add("global rooms", func(ctx context.Context) error { return createGlobalRooms(ctx, cfg.Kinds, resolver, p.Log) })
 	serveOperations(p, s.store.redis == "", h, cluster, service, resolver, memory, isolated, all.restart)
-	all.restart.routes, err = serveRoutes(s.routes, p, cluster, h.Calls) // last, so that it stops first
+	all.restart.routes, err = serveRoutes(s.routes, p, cluster, h) // last, so that it stops first
 	return err
 }
 

@@ -3,6 +3,7 @@ package roomtest
 import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,7 +27,7 @@ func (rt *Room) Command(data any) (answer []byte, err error) {
 	rt.t.Helper()
 	rt.load()
 	rt.commands++
-	a, kept := rt.actor.Command(rt.w.now, actor.Command{ID: wire.Instance{0: 1, 15: rt.commands}, Data: payload(rt.t, data)})
+	a, kept := rt.actor.Command(rt.w.now, actor.Command{ID: wire.Instance{0: 1, 15: rt.commands}, Data: rt.encode(route.Command, data)})
 	rt.endEvent()
 	if !rt.actor.IsDurable(kept) {
 		rt.t.Fatalf("the response to the command never became durable")

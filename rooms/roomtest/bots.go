@@ -5,8 +5,41 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/botproto"
 	"github.com/limpet-games/limpet/wire"
 )
+
+func init() {
+	botproto.Simulate = func(player any) botproto.Simulated {
+		if p, ok := player.(*Player); ok {
+			return simulated{p}
+		}
+		return nil
+	}
+}
+
+// simulated implements the functions of package client/bot for a Player.
+type simulated struct{ p *Player }
+
+func (s simulated) Room() string { return s.p.rt.ID() }
+
+// Join ends the calling bot if the join fails, as in a load test.
+func (s simulated) Join(room string, data any) any {
+	w := s.p.rt.w
+	w.t.Helper()
+	if w.lone() {
+		w.t.Fatalf("bot.Join needs a World: a room from New has no other rooms")
+	}
+	other, err := w.join(room, s.p.user, data, s.p.claims)
+	switch {
+	case err == nil:
+		return other
+	case w.running == nil:
+		w.t.Fatalf("join %s as %q: %v", room, s.p.user, err)
+	}
+	w.t.Logf("a bot ends: join %s as %q: %v", room, s.p.user, err)
+	panic(botOver{})
+}
 
 // bot is a coroutine that plays alongside the test. Bots run one at a time, and
 // only during Go or Advance, so tests are deterministic.

@@ -60,6 +60,10 @@ func (p *Player) redirected(kind peer.Kind, body []byte) bool {
 	p.shared = sharedState{states: p.shared.states}
 	clear(p.kept)
 	clear(p.requests)
+	clear(p.lag.views)
+	if p.leaving {
+		p.sent, p.kept[1] = 1, nil
+	}
 	p.reconnectAfter(0)
 	return true
 }

@@ -13,5 +13,11 @@ type Identity struct {
 // TryJoinAs is like [Room.TryJoin], for a player with a guest ID or an address.
 func (rt *Room) TryJoinAs(id Identity, data any) (*Player, error) {
 	rt.t.Helper()
-	return rt.TryJoinWith(id.User, data, peer.WithClient(payload(rt.t, id.Claims), id.Address, id.Guest))
+	return rt.TryJoinWith(id.User, data, id.claims(rt.t))
+}
+
+// claims returns the claims as a gateway passes them on.
+func (id Identity) claims(t T) []byte {
+	t.Helper()
+	return peer.WithClient(payload(t, id.Claims), id.Address, id.Guest)
 }

@@ -11,6 +11,7 @@ type journal struct {
 
 	last      uint64 // digest before the last event
 	ended     uint64 // digest at the time of the crash
+	untraced  bool   // until the next checkpoint, which must precede any crash
 	replaying bool
 	atEnd     bool   // the replay has reached the crash
 	before    string // the last event that replayed identically
@@ -53,6 +54,9 @@ func (rt *Room) noteCrash() {
 // epoch), it compares with the digest at the crash.
 func (rt *Room) trace(e actor.Entry, r *actor.Room) {
 	j := &rt.journal
+	if j.untraced {
+		return
+	}
 	sum, err := r.Digest()
 	if err != nil {
 		rt.t.Fatalf("encode state: %v", err)

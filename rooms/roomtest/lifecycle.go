@@ -34,6 +34,11 @@ func (w *World) open(id wire.RoomID, create *creation) (*Room, error) {
 	if !known {
 		return nil, wire.Refuse(wire.CodeUnknownKind, "the test has no kind "+id.Kind())
 	}
+	if len(kind.Names) > 0 && !slices.Contains(kind.Names, id.Name()) {
+		create = nil
+	} else if len(kind.Names) > 0 && create == nil {
+		create = &creation{}
+	}
 	if create == nil {
 		return nil, wire.Refuse(wire.CodeNoRoom, "no such room")
 	}
@@ -153,6 +158,7 @@ func (rt *Room) stop() {
 	rt.check()
 	if rt.kind.Durability.Interval() > 0 {
 		rt.save()
+		rt.w.observer.stopped(rt)
 	}
 }
 

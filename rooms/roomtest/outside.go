@@ -26,7 +26,7 @@ func (rt *Room) dispatch() {
 		rt.outside = outside{rt: rt, actor: rt.actor}
 	}
 	rt.actor.Dispatch(rt.w.now, &rt.outside)
-	if rt.actor.UsedByMessages() || rt.Len() > 0 || rt.commands > 0 {
+	if rt.actor.UsedByMessages() || rt.Len() > 0 || rt.commands > 0 || len(rt.kind.Names) > 0 {
 		rt.unused = false
 	}
 }

@@ -29,10 +29,10 @@ func payload(t T, v any) []byte {
 	return b
 }
 
-// input encodes an input or a request: with its type's name if the kind has
-// typed routes for it, and otherwise as payload does.
-func (p *Player) input(role route.Role, data any) []byte {
-	p.rt.t.Helper()
+// encode encodes an input, a request or a command: with its type's name if the kind
+// has typed routes for it, and otherwise as payload does.
+func (rt *Room) encode(role route.Role, data any) []byte {
+	rt.t.Helper()
 	typed := func(r rooms.Route) bool {
 		in, _ := route.Route(r).Types()
 		switch of := route.Route(r).Role(); {
@@ -41,15 +41,15 @@ func (p *Player) input(role route.Role, data any) []byte {
 		case of == role:
 			return true
 		default: // a request that is sent as an input, or the reverse
-			return (of == route.Input || of == route.Request) && in == reflect.TypeOf(data)
+			return role != route.Command && (of == route.Input || of == route.Request) && in == reflect.TypeOf(data)
 		}
 	}
-	if slices.ContainsFunc(p.rt.kind.Routes, typed) {
+	if slices.ContainsFunc(rt.kind.Routes, typed) {
 		if b, err := rooms.Encode(data); err == nil && b != nil {
 			return b
 		}
 	}
-	if b := payload(p.rt.t, data); b != nil {
+	if b := payload(rt.t, data); b != nil {
 		return b
 	}
 	return []byte{}

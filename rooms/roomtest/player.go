@@ -23,6 +23,7 @@ type Player struct {
 	conn      *gateway // nil if not connected
 	asking    bool     // waiting to be attached
 	following bool     // in transit from another room
+	leaving   bool     // Leave was called
 	retries   int      // counts scheduled reconnects; only the last one is made
 	gen       wire.Generation
 	at        wire.Position
@@ -105,7 +106,7 @@ func (rt *Room) newPlayer(user string, data, claims any) *Player {
 // the input exceeds 16 KiB or the membership has ended.
 func (p *Player) Input(data any) {
 	p.rt.t.Helper()
-	p.send(p.input(route.Input, data))
+	p.send(p.rt.encode(route.Input, data))
 }
 
 // Failed returns the error with which the room rejected the player's last input,
@@ -131,7 +132,7 @@ func (p *Player) Request(data any) (Message, error) {
 	}
 	p.answer = nil
 	p.requests[p.sent+1] = true
-	p.send(p.input(route.Request, data))
+	p.send(p.rt.encode(route.Request, data))
 	if done := func() bool { return p.answer != nil || p.code != wire.CodeNone }; !done() {
 		p.await(wait{until: done, hint: ": the response to its request is still deferred; " +
 			"if the test must act first, such as with Room.Reply, make the request in Room.Go"})
@@ -146,9 +147,10 @@ func (p *Player) Request(data any) (Message, error) {
 	return Message{Data: a.Payload, t: p.rt.t}, nil
 }
 
-// Leave ends the membership.
+// Leave ends the membership. A player in transit leaves the room in which it ends up.
 func (p *Player) Leave() {
 	p.rt.t.Helper()
+	p.leaving = true
 	p.send(nil)
 }
 

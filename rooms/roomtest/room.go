@@ -25,7 +25,8 @@
 // Kind.Admit runs there too, before the join returns. Its lookups reach the other rooms
 // of a [World]; for a room from New, they fail with [rooms.ErrNoRoom].
 //
-// [New] runs one room, and [NewWorld] several that work together.
+// [New] runs one room, and [NewWorld] several that work together. [Fuzz] plays a game
+// at random, and finds its bugs.
 //
 // A Room and its players must be used only from the test's goroutine.
 package roomtest
@@ -34,11 +35,11 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/mistake"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -104,8 +105,8 @@ func NewWith(t T, kind rooms.Kind, name string, labels map[string]string) *Room 
 	return rt
 }
 
-// checkKind returns kind with its defaults.
-func checkKind(t T, kind rooms.Kind) rooms.Kind {
+// checkKind returns kind with its defaults. all holds the kinds of its world.
+func checkKind(t T, kind rooms.Kind, all ...rooms.Kind) rooms.Kind {
 	t.Helper()
 	checked, err := kind.Checked()
 	if err != nil {
@@ -122,6 +123,9 @@ func checkKind(t T, kind rooms.Kind) rooms.Kind {
 	}
 	for _, field := range actor.Exposed(checked) {
 		t.Logf("a shared field looks private: %s", field)
+	}
+	for _, text := range mistake.Find(kind, all) {
+		t.Logf("likely mistake in kind %s: %s", kind.Name, text)
 	}
 	return checked
 }
@@ -171,7 +175,7 @@ func (rt *Room) startWith(settings []byte) error {
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
 		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },
-		Log:     slog.New(slog.NewTextHandler(testLog{rt.t}, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Log:     slog.New(rt.w.observer.log(rt)),
 	}
 	if !rt.w.lone() {
 		cfg.Log = cfg.Log.With("in", rt.id())
@@ -183,7 +187,11 @@ func (rt *Room) startWith(settings []byte) error {
 	}
 	cfg.StateVersion = rt.kind.StateVersion
 	cfg.Kind.Routes = slices.Clone(rt.kind.Routes) // an instance runs one build, even if the test prepares the next
-	room, err := actor.New(cfg, rt.w.now)
+	room, err := actor.Prepare(cfg, rt.w.now)
+	if err == nil {
+		rt.w.observer.restored(rt, room.Handler())
+		err = room.Begin(cfg.Epoch, rt.w.now)
+	}
 	if err == nil {
 		err = room.CheckReplies() // a host would keep the outcome, and report it
 	}
@@ -192,6 +200,7 @@ func (rt *Room) startWith(settings []byte) error {
 	}
 	rt.actor, rt.unloaded = room, false
 	rt.checkReplay()
+	rt.w.observer.started(rt)
 	rt.endEvent()
 	return nil
 }
@@ -202,6 +211,20 @@ func (rt *Room) Now() time.Time { return rt.w.now }
 // Handler returns the room's current handler, for tests in the game's own
 // package. A crash or restart replaces it.
 func (rt *Room) Handler() rooms.Handler { return rt.actor.Handler() }
+
+// State returns the state of a room's current handler, which must be a *T; see [rooms.Stateful].
+func State[T any](rt *Room) *T {
+	rt.t.Helper()
+	var state any
+	if h, saves := rt.Handler().(rooms.Stateful); saves {
+		state = h.State()
+	}
+	typed, is := state.(*T)
+	if !is {
+		rt.t.Fatalf("the state of %s is %T, not %T", rt.ID(), state, typed)
+	}
+	return typed
+}
 
 // Len returns the number of members, including disconnected ones.
 func (rt *Room) Len() int { return rt.actor.Len() }
@@ -335,6 +358,7 @@ func (rt *Room) Restart() {
 func (rt *Room) endEvent() {
 	rt.t.Helper()
 	if !rt.unloaded {
+		rt.w.observer.event(rt)
 		rt.flush()
 		rt.noteIdle()
 	}
@@ -391,12 +415,4 @@ func (rt *Room) fail(err error) {
 		rt.t.Fatalf("%v\n%s", err, p.Stack)
 	}
 	rt.t.Fatalf("%v", err)
-}
-
-// testLog writes the room's log to the test's.
-type testLog struct{ t T }
-
-func (l testLog) Write(p []byte) (int, error) {
-	l.t.Logf("%s", strings.TrimSuffix(string(p), "\n"))
-	return len(p), nil
 }

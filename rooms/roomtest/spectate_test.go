@@ -167,3 +167,16 @@ func TestSpectatorsAreRejected(t *testing.T) {
 	rt = roomtest.New(t, kind)
 	try("test", "refused")
 }
+
+func TestSpectatorOfAnUnloadedRoomDoesNotWaitAgain(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
+		w := roomtest.NewWorld(t, finalKind(d, time.Minute))
+		ann := w.Join("final/a", "ann", nil)
+		ann.Input("goal")
+		ann.Leave()
+		w.Advance(80 * time.Second) // 50 s since it was saved
+		fan := w.Room("final/a").Spectate("fan", nil)
+		w.Advance(10 * time.Second)
+		wantWatched(t, fan, 1, "[]")
+	}
+}

@@ -31,6 +31,8 @@ type World struct {
 	byID  map[wire.RoomID]*Room
 	net   network
 
+	observer observer
+
 	lookups sync.Mutex // Kind.Admit may call Lookup from several goroutines
 
 	players int // number created so far
@@ -39,22 +41,34 @@ type World struct {
 }
 
 func newWorld(t T) *World {
-	return &World{t: t, now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), byID: map[wire.RoomID]*Room{}}
+	return &World{t: t, now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), byID: map[wire.RoomID]*Room{}, observer: logOnly{}}
 }
 
-// NewWorld returns a world without rooms, with its clock at 2030-01-01 00:00
-// UTC. The test fails if a host would reject a kind.
+// NewWorld returns a world that has only the global rooms of [rooms.Kind.Names], with
+// its clock at 2030-01-01 00:00 UTC. The test fails if a host would reject a kind.
 func NewWorld(t T, kinds ...rooms.Kind) *World {
 	t.Helper()
 	w := newWorld(t)
+	w.serve(kinds)
+	return w
+}
+
+// serve adds kinds to a new world.
+func (w *World) serve(kinds []rooms.Kind) {
+	t := w.t
+	t.Helper()
 	w.kinds = map[string]rooms.Kind{}
 	for _, k := range kinds {
 		if _, twice := w.kinds[k.Name]; twice {
 			t.Fatalf("two kinds are named %s", k.Name)
 		}
-		w.kinds[k.Name] = checkKind(t, k)
+		w.kinds[k.Name] = checkKind(t, k, kinds...)
 	}
-	return w
+	for _, k := range kinds {
+		for _, name := range k.Names {
+			w.Room(k.Name + "/" + name)
+		}
+	}
 }
 
 // lone reports whether w holds a single room, whose surroundings the test plays.
@@ -104,6 +118,18 @@ func (w *World) Join(room, user string, data any) *Player {
 // TryJoin is like [World.Join], but returns an error as [Room.TryJoin] does.
 func (w *World) TryJoin(room, user string, data any) (*Player, error) {
 	w.t.Helper()
+	return w.join(room, user, data, nil)
+}
+
+// TryJoinAs is like [World.TryJoin], for a player with claims, a guest ID or an address.
+func (w *World) TryJoinAs(room string, id Identity, data any) (*Player, error) {
+	w.t.Helper()
+	return w.join(room, id.User, data, id.claims(w.t))
+}
+
+// join is TryJoin with the claims of a token.
+func (w *World) join(room, user string, data, claims any) (*Player, error) {
+	w.t.Helper()
 	id := wire.RoomID(room)
 	if w.kinds[room].PerUser {
 		id = wire.RoomID(rooms.UserRoom(room, user))
@@ -114,7 +140,7 @@ func (w *World) TryJoin(room, user string, data any) (*Player, error) {
 		return nil, e
 	}
 	var create *creation
-	if w.kinds[id.Kind()].CreatedBy != rooms.Backend {
+	if w.kinds[id.Kind()].CreatedBy < rooms.Backend {
 		create = &creation{}
 	}
 	before := len(w.rooms)
@@ -123,8 +149,8 @@ func (w *World) TryJoin(room, user string, data any) (*Player, error) {
 		return nil, err
 	}
 	created := slices.Index(w.rooms, rt) >= before
-	p, err := rt.TryJoin(user, data)
-	if err != nil && created && (rt.idle() || rt.ended()) {
+	p, err := rt.TryJoinWith(user, data, claims)
+	if err != nil && created && len(rt.kind.Names) == 0 && (rt.idle() || rt.ended()) {
 		w.remove(rt)
 	}
 	return p, err

@@ -24,8 +24,10 @@ type Kind struct {
 	Requests []Type `json:"requests,omitempty"`
 	Answers  []Type `json:"answers,omitempty"`
 
+	Join      *Type           `json:"join,omitempty"`      // the data of a typed join
 	Responses map[string]Type `json:"responses,omitempty"` // of typed requests, by the request's name
 	Constants map[string]any  `json:"constants,omitempty"`
+	NoInputs  bool            `json:"no_inputs,omitempty"` // rooms reject all inputs
 	PerUser   bool            `json:"per_user,omitempty"`
 
 	Exposed []string  `json:"exposed,omitempty"` // warnings about shared fields that look private

@@ -94,8 +94,8 @@ func (m *messaging) screenOffer(p *mail.Packet, msg *mail.Message) (*admit.Group
 			return nil, true
 		}
 		var members []rooms.Applicant
-		for _, x := range o.Members {
-			members = append(members, rooms.Applicant{User: x.User, Data: x.Data, From: string(p.From.Room)})
+		for i, x := range o.Members {
+			members = append(members, rooms.Applicant{User: x.User, Claims: o.ClaimsOf(i), Data: x.Data, From: string(p.From.Room)})
 		}
 		if g = q.ScreenGroup(id, members); g == nil {
 			return nil, false

@@ -212,6 +212,8 @@ func (r *Room) joinRefusal(m *member, err error) *wire.Error {
 		return wire.Refuse(wire.CodeKicked, r.kickedFor(m.id))
 	case errors.As(err, &refusal):
 		return wire.Refuse(wire.CodeRefused, refusal.Text)
+	case isInvalid(err):
+		return wire.Refuse(wire.CodeRefused, "join data: "+r.noteInvalid(m, err))
 	case err != nil:
 		r.log.Warn("join failed", "member", m.id, "conn", m.conn.String(), "user", m.identity.user, "err", err)
 		return wire.Refuse(wire.CodeRefused, "the room rejected the join")

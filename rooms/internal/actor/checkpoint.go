@@ -86,6 +86,7 @@ type saved struct {
 	Log     []savedLog     `cbor:"16,keyasint,omitempty"`
 	Now     int64          `cbor:"17,keyasint,omitempty"`
 	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
+	Claims  []packedClaims `cbor:"94,keyasint,omitempty"` // of Live.Away
 }
 
 // require makes builds that cannot read the given format reject the checkpoint.
@@ -178,6 +179,9 @@ func (r *Room) saveLive(s *saved) {
 	}
 	for a := r.away.first; a != nil; a = a.next {
 		l.Away = append(l.Away, savedAway{ID: a.member.id, Since: a.since.UnixNano()})
+		if claims := a.member.identity.claims; len(claims) > 0 { // a replay must see them, and transfer them
+			s.Claims = append(s.Claims, packedClaims{ID: a.member.id, Claims: claims})
+		}
 	}
 	s.Live = l
 }
@@ -260,6 +264,7 @@ func (r *Room) restoreLive(s *saved) error {
 		r.away.remove(m)
 		r.away.add(m, time.Unix(0, a.Since))
 	}
+	r.restoreClaims(s.Claims)
 	return nil
 }
 

@@ -51,7 +51,7 @@ func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	switch {
 	case !r.runs():
 		return refused(wire.CodeNoRoom, "the room has ended"), r.ending.saved
-	case !is[rooms.Commander](r.game.handler):
+	case r.game.commander(r.cfg.Kind) == nil:
 		return refused(wire.CodeBadRequest, fmt.Sprintf("rooms of kind %s do not accept commands", r.Kind())), commit.Promise{}
 	case r.isPoison(c.poison()):
 		return commandFailed, commit.Promise{}
@@ -70,12 +70,13 @@ func refused(code wire.Code, text string) Answer { return Answer{Err: wire.Refus
 var commandFailed = refused(wire.CodeInputFailed, "the room's handler failed on this command")
 
 func (r *Room) applyCommand(c Command, kept commit.Promise) Answer {
-	data, err := r.onCommand(c)
+	h := r.game.commander(r.cfg.Kind)
+	data, err := r.onCommand(h, c)
 	if r.failure != nil {
 		return commandFailed
 	}
 	a := Receipt{ID: c.ID[:], Sum: xxhash.Sum64(c.Data), kept: kept}
-	if e := r.commandRefusal(r.returned(OnCommand, "", err)); e != nil {
+	if e := r.commandRefusal(r.returned(OnCommand, routedType(h), err)); e != nil {
 		a.Refused, a.Text = e.Code, clip(e.Text)
 	} else if len(data) > wire.MaxPayload {
 		r.log.Error("command response exceeds the size limit", "bytes", len(data), "limit", wire.MaxPayload)
@@ -98,15 +99,20 @@ func (r *Room) commandRefusal(err error) *wire.Error {
 		return nil
 	case errors.As(err, &refusal):
 		return wire.Refuse(wire.CodeRefused, refusal.Text)
+	case isInvalid(err):
+		return wire.Refuse(wire.CodeRefused, clip(err.Error()))
+	case isLost(err):
+		r.log.Error("command was handled, but its response cannot be sent", "err", err)
+		return wire.Refuse(wire.CodeInputFailed, clip("the command was handled, but "+err.Error()))
 	}
 	r.log.Warn("command failed", "err", err)
 	return wire.Refuse(wire.CodeRefused, "the room rejected the command or settings")
 }
 
-// TakesSettings reports whether a kind's handler is a rooms.Configurer.
+// TakesSettings reports whether a kind's rooms accept settings.
 func TakesSettings(k rooms.Kind) bool {
 	var g game
-	return g.make(k) == nil && is[rooms.Configurer](g.handler)
+	return g.make(k) == nil && g.configurer(&k) != nil
 }
 
 // configure applies the settings of a new room, and records the request that
@@ -146,15 +152,15 @@ func (r *Room) replayCommand(e *Entry) {
 	r.applyCommand(Command{ID: e.Instance, Keyed: e.Count == commandKeyed, Data: e.Data}, commit.Promise{})
 }
 
-func (r *Room) onCommand(c Command) (answer []byte, err error) {
+func (r *Room) onCommand(h rooms.Commander, c Command) (answer []byte, err error) {
 	r.enterFor(c.poison(), true)
 	defer r.guard()
-	return r.game.handler.(rooms.Commander).Command(r, c.Data)
+	return h.Command(r, c.Data)
 }
 
 func (r *Room) onConfigure(settings []byte) error {
-	h, takes := r.game.handler.(rooms.Configurer)
-	if !takes {
+	h := r.game.configurer(r.cfg.Kind)
+	if h == nil {
 		return rooms.Refuse(fmt.Sprintf("rooms of kind %s do not accept settings", r.Kind()))
 	}
 	r.enter(nil, 0)

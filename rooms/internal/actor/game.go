@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/rooms/internal/share"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // game is the room's handler with its frequently called optional methods.
@@ -89,6 +90,11 @@ func checkOnce[T any](passed *sync.Map, v T, check func(T) error) error {
 // state that would never be saved. A panic in New is not reported here, but
 // when a room starts.
 func Check(k rooms.Kind) error {
+	for _, name := range k.Names {
+		if err := wire.CheckName(name); err != nil {
+			return fmt.Errorf("kind %s: Names: %w", k.Name, err)
+		}
+	}
 	var g game
 	_, err := g.makeShared(k)
 	if p := (*Panic)(nil); errors.As(err, &p) {

@@ -192,7 +192,7 @@ func (r *Room) onJoin(m *member, data, admitted []byte) error {
 	defer r.setJoiner(nil, nil)
 	r.enter(m, 0)
 	defer r.guard()
-	return r.returned(OnJoin, "", r.game.handler.Join(r, m, data))
+	return r.returned(OnJoin, "", r.game.join(r, m, data))
 }
 
 // onSync calls Sync. For a new member, a failure is attributed to its join.

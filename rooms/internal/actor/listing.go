@@ -39,7 +39,9 @@ func (r *Room) listingChanged() {
 
 // Matches reports whether matchmaking may add members, provided that there are
 // free seats.
-func (r *Room) Matches() bool { return !r.locked && !r.private && !r.cfg.Kind.PerUser && r.runs() }
+func (r *Room) Matches() bool {
+	return !r.locked && !r.private && !r.cfg.Kind.PerUser && len(r.cfg.Kind.Names) == 0 && r.runs()
+}
 
 // Locked reports whether the room rejects new members.
 func (r *Room) Locked() bool { return r.locked }

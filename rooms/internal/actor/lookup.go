@@ -60,6 +60,8 @@ func (r *Room) applyLookup(l admit.Lookup) admit.LookupReply {
 	s.lookup = inLookup
 	data, err := r.onLookup(l)
 	switch {
+	case isLost(err):
+		r.log.Error("reply to a lookup cannot be sent", "to", l.From, "err", err)
 	case err != nil:
 	case s.lookup == deferredLookup:
 		err = errors.New("the reply to a lookup cannot be deferred")

@@ -5,11 +5,10 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// client returns what the gateway has added to the member's claims. Checkpoints
-// omit the claims of disconnected members, so a replay could not reproduce
-// their values.
+// client returns what the gateway has added to the claims of a member that is
+// connected or joining.
 func (m *member) client() (address, guest string) {
-	if m.Connected() {
+	if g := m.room.transfers.group; m.Connected() || g != nil && g.joiner == m {
 		_, address, guest = peer.CutClient(m.identity.claims)
 	}
 	return address, guest

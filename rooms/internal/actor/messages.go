@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -209,6 +210,13 @@ func (m *messaging) receive(e *mail.Event) {
 	if r.failure != nil {
 		return
 	}
+	if err == nil && len(data) > rooms.MaxMessageBytes {
+		err = route.LostResult{Err: fmt.Errorf("it has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes)}
+	}
+	result := err
+	if isLost(err) { // an error would claim that nothing has happened
+		data, err = nil, nil
+	}
 	if err != nil {
 		m.count(&m.counts.Rejected)
 	} else {
@@ -222,12 +230,10 @@ func (m *messaging) receive(e *mail.Event) {
 	if state != immediate {
 		return
 	}
-	if err == nil && len(data) > rooms.MaxMessageBytes { // an error would claim that nothing has happened
-		r.log.Error("reply exceeds the size limit: sending an empty one", "from", e.Peer.Room, "bytes", len(data),
-			"limit", rooms.MaxMessageBytes)
-		data = nil
+	if isLost(r.returned(OnMessage, routedType(r.game.receiver), result)) {
+		r.log.Error("reply cannot be encoded, or exceeds the size limit: sending an empty one", "to", e.Peer.Room, "err", result)
 	}
-	code, data := r.outcomeOf(data, r.returned(OnMessage, routedType(r.game.receiver), err))
+	code, data := r.outcomeOf(data, err)
 	if deferred {
 		m.respond(e.Peer, e.N, code, data)
 	} else {

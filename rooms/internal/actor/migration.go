@@ -30,7 +30,7 @@ type migrationState struct {
 	Away    []packedAway     `cbor:"5,keyasint,omitempty"`  // in order of disconnection
 	Tick    int64            `cbor:"6,keyasint,omitempty"`  // time of the next tick, in Unix nanoseconds
 	Skipped int64            `cbor:"7,keyasint,omitempty"`  // ticks skipped before that one
-	Claims  []packedClaims   `cbor:"8,keyasint,omitempty"`  // of connected members that have claims
+	Claims  []packedClaims   `cbor:"8,keyasint,omitempty"`  // of the members that have any
 	Behind  []packedBehind   `cbor:"9,keyasint,omitempty"`  // members with inputs that are not yet durable
 	Now     int64            `cbor:"10,keyasint,omitempty"` // room time, in Unix nanoseconds
 
@@ -104,7 +104,7 @@ func (r *Room) packLive(b *migrationState, now time.Time, logBytes int) {
 		b.Away = append(b.Away, packedAway{ID: a.member.id, For: int64(now.Sub(a.since))})
 	}
 	for _, m := range r.order {
-		if !m.gone && m.port != nil && len(m.identity.claims) > 0 {
+		if !m.gone && len(m.identity.claims) > 0 {
 			b.Claims = append(b.Claims, packedClaims{ID: m.id, Claims: m.identity.claims})
 		}
 	}
@@ -183,7 +183,11 @@ func (r *Room) unpackMembers(b *migrationState) {
 			r.bind(m, discardPort{})
 		}
 	}
-	for _, c := range b.Claims {
+	r.restoreClaims(b.Claims)
+}
+
+func (r *Room) restoreClaims(list []packedClaims) {
+	for _, c := range list {
 		if m := r.members[c.ID]; m != nil {
 			m.identity = newIdentity(m.identity.user, c.Claims, m.identity.seat)
 		}

@@ -145,14 +145,14 @@ func (r destination) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 	defer r.guard()
 	r.activeTransfers().group = g
 	admitted := r.admissions.takeOffered()
-	for _, x := range o.Members {
+	for i, x := range o.Members {
 		if r.ending.on {
 			g.err = cmp.Or(g.err, errClosedOnJoin)
 		}
 		if g.err != nil {
 			break
 		}
-		m := r.addNewcomer(x, max(x.Gen, o.Least), e, o.Hold)
+		m := r.addNewcomer(x, o.ClaimsOf(i), max(x.Gen, o.Least), e, o.Hold)
 		g.members, g.joiner = append(g.members, m), m
 		err := r.onJoin(m, x.Data, admitted[x.ID])
 		if g.joiner = nil; err != nil && !m.gone {
@@ -170,13 +170,13 @@ func (r destination) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 }
 
 // addNewcomer adds a disconnected member, without calling the handler.
-func (r destination) addNewcomer(x transfer.GroupMember, gen wire.Generation, e *mail.Event, hold time.Duration) *member {
+func (r destination) addNewcomer(x transfer.GroupMember, claims []byte, gen wire.Generation, e *mail.Event, hold time.Duration) *member {
 	if t := r.transfers.out.Of(x.ID); t != nil && !t.Joined {
 		r.transfers.out.Drop(x.ID)
 	}
 	r.forgetEarlierStay(x.ID)
 	r.transfers.in.AddNewcomer(x.ID, e.Peer, e.N, hold)
-	m := r.newMember(x.ID, newIdentity(x.User, nil, x.Seat))
+	m := r.newMember(x.ID, newIdentity(x.User, claims, x.Seat))
 	m.gen, m.proved, m.joined, m.delta = gen, gen, r.seq, -int64(r.out.toAll)
 	r.addMember(m)
 	r.noteSeat(m)

@@ -88,6 +88,9 @@ func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte)
 		code, data = wire.CodeRefused, []byte(clip(refusal.Text))
 	case isInvalid(err):
 		code, data = wire.CodeBadRequest, []byte(r.noteInvalid(m, err))
+	case isLost(err):
+		r.log.Error("request was handled, but its response cannot be sent", "member", m.id, "err", err)
+		code, data = wire.CodeAnswerLost, []byte(clip("the request was handled, but "+err.Error()))
 	case err != nil:
 		r.log.Warn("request failed", "member", m.id, "conn", m.conn.String(), "user", m.identity.user, "err", err)
 		code, data = wire.CodeRefused, []byte("the room rejected the request")

@@ -338,6 +338,9 @@ func (r *Room) start(age time.Duration) {
 		why = rooms.Start{Why: rooms.Moved}
 	}
 	r.onStart(why)
+	if why.Why == rooms.Restored && r.feed != nil && r.share != nil && r.failure == nil {
+		r.feed.Backdate(age, func() { r.share.Update(false) })
+	}
 	r.runTimers()
 }
 

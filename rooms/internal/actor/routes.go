@@ -47,7 +47,53 @@ func (g *game) useRoutes(routes []rooms.Route) error {
 		}
 		g.replied = rt
 	}
+	if route.Has(routes, route.Command) && is[rooms.Commander](g.handler) {
+		return rt.replaces("Command", "OnCommand")
+	}
+	if route.Has(routes, route.Configure) && is[rooms.Configurer](g.handler) {
+		return rt.replaces("Configure", "OnConfigure")
+	}
 	return nil
+}
+
+// join passes a join to its route, or to the handler's Join.
+func (g *game) join(r *Room, m *member, data []byte) error {
+	to, routed := route.First(r.cfg.Kind.Routes, route.Join)
+	if !routed {
+		return g.handler.Join(r, m, data)
+	}
+	_, err := to.Call(route.Event{Handler: g.handler, Room: r, Member: m, Data: data})
+	return err
+}
+
+// commander returns what handles a kind's commands, or nil.
+func (g *game) commander(k *rooms.Kind) rooms.Commander {
+	if route.Has(k.Routes, route.Command) {
+		return &router{routes: k.Routes, handler: g.handler}
+	}
+	h, _ := g.handler.(rooms.Commander)
+	return h
+}
+
+// configurer returns what handles a kind's settings, or nil.
+func (g *game) configurer(k *rooms.Kind) rooms.Configurer {
+	if route.Has(k.Routes, route.Configure) {
+		return &router{routes: k.Routes, handler: g.handler}
+	}
+	h, _ := g.handler.(rooms.Configurer)
+	return h
+}
+
+// Command implements rooms.Commander.
+func (rt *router) Command(r rooms.Room, data []byte) ([]byte, error) {
+	return rt.call(route.Command, route.Event{Room: r, Data: data})
+}
+
+// Configure implements rooms.Configurer.
+func (rt *router) Configure(r rooms.Room, settings []byte) error {
+	to, _ := route.First(rt.routes, route.Configure)
+	_, err := to.Call(route.Event{Handler: rt.handler, Room: r, Data: settings})
+	return err
 }
 
 func (rt *router) replaces(method, function string) error {
@@ -154,6 +200,13 @@ func (r *Room) rejectInput(m *member, n wire.Input, err error) {
 // isInvalid reports whether err means that data did not reach a route's function.
 func isInvalid(err error) bool {
 	_, ok := err.(route.Error)
+	return ok
+}
+
+// isLost reports whether err means that a route's function has taken effect, but
+// its result cannot be sent.
+func isLost(err error) bool {
+	_, ok := err.(route.LostResult)
 	return ok
 }
 

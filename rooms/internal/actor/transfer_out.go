@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -59,10 +60,11 @@ func (r *Room) Transfer(to rooms.To, who []rooms.Member) error {
 		return err
 	}
 	var users []string
+	var claims [][]byte
 	for _, m := range members {
-		users = append(users, m.identity.user)
+		users, claims = append(users, m.identity.user), append(claims, m.identity.claims)
 	}
-	g, err := r.ownTransfers().out.NewGroup(plan, to, users)
+	g, err := r.ownTransfers().out.NewGroup(plan, to, users, claims)
 	if err == nil {
 		_, err = effectPart{r}.issue(effect.Effect{Kind: effect.Group, To: listIDs(members), Data: mustEncode(g)})
 	}
@@ -103,10 +105,29 @@ func (r *Room) planTransfer(to rooms.To, who []rooms.Member) (t *transfer.Redire
 			return nil, nil, err
 		}
 	}
+	if to.Join != nil && to.Data != nil || to.Configure != nil && to.Settings != nil {
+		return nil, nil, errors.New("cannot transfer with both Join and Data, or both Configure and Settings")
+	}
+	if to.Configure != nil {
+		if to.Settings, err = route.EncodeResult(to.Configure); err != nil {
+			return nil, nil, fmt.Errorf("encode settings: %w", err)
+		}
+	}
 	if t, err = transfer.NewRedirect(r.now, r.cfg.Room, to); err == nil {
-		members, err = s.addMembers(t, to.Data, who)
+		members, err = s.addMembers(t, &to, who)
 	}
 	return t, members, err
+}
+
+// joinData returns the data that a transfer carries for m.
+func joinData(to *rooms.To, m *member) ([]byte, error) {
+	switch {
+	case to.Join != nil:
+		return route.EncodeResult(to.Join(m))
+	case to.Data != nil:
+		return to.Data(m), nil
+	}
+	return nil, nil
 }
 
 // source implements transfer.Source.
@@ -137,7 +158,7 @@ func (r source) defaultName(to rooms.To, who []rooms.Member) (string, error) {
 }
 
 // addMembers adds the members among who to t, and returns them.
-func (r source) addMembers(t *transfer.Redirect, data func(rooms.Member) []byte, who []rooms.Member) (members []*member, err error) {
+func (r source) addMembers(t *transfer.Redirect, to *rooms.To, who []rooms.Member) (members []*member, err error) {
 	for _, w := range who {
 		m := r.own(w)
 		if m == nil || m.gone || slices.Contains(members, m) {
@@ -146,10 +167,11 @@ func (r source) addMembers(t *transfer.Redirect, data func(rooms.Member) []byte,
 		if m.InTransit() {
 			return nil, fmt.Errorf("member %d is already in transit", m.id)
 		}
-		g := transfer.Member{ID: m.id, Gen: m.gen + 1, Seat: m.identity.seat}
-		if data != nil {
-			g.Data = slices.Clone(data(m))
+		data, err := joinData(to, m)
+		if err != nil {
+			return nil, fmt.Errorf("encode data for member %d: %w", m.id, err)
 		}
+		g := transfer.Member{ID: m.id, Gen: m.gen + 1, Seat: m.identity.seat, Data: slices.Clone(data)}
 		if len(g.Data) > wire.MaxJoinData {
 			return nil, fmt.Errorf("data of %d bytes for member %d: want at most %d", len(g.Data), m.id, wire.MaxJoinData)
 		}

@@ -60,7 +60,7 @@ func (app *Application) Run(ctx context.Context, deliver LookupFunc) (result []b
 		inner, cancel := context.WithCancel(inner)
 		defer cancel()
 		defer context.AfterFunc(ctx, cancel)() // the game may pass an unrelated context
-		return lookUp(inner, deliver, wire.RoomID(app.who.Room), to, msg, reply)
+		return LookUp(inner, deliver, wire.RoomID(app.who.Room), to, msg, reply)
 	}
 	result, err = app.admit(ctx, who)
 	_, refused := errors.AsType[*rooms.Refusal](err)

@@ -36,8 +36,8 @@ func (l LookupReply) Result() ([]byte, error) {
 // LookupFunc delivers a lookup to its room, and returns the handler's result.
 type LookupFunc func(ctx context.Context, l Lookup) ([]byte, error)
 
-// lookUp implements Applicant.Lookup.
-func lookUp(ctx context.Context, deliver LookupFunc, from wire.RoomID, to string, msg, reply any) (err error) {
+// LookUp implements Applicant.Lookup.
+func LookUp(ctx context.Context, deliver LookupFunc, from wire.RoomID, to string, msg, reply any) (err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("look up %.200s: %w", to, err)

@@ -80,7 +80,7 @@ func (h *Host) Create(ctx context.Context, id wire.RoomID, floor wire.Epoch, mad
 
 func (h *Host) activate(ctx context.Context, id wire.RoomID, mode wire.Mode, floor wire.Epoch,
 	made *directory.Made) (directory.Location, error) {
-	mode, err := allowedMode(h.kinds[id.Kind()], mode, made)
+	mode, err := allowedMode(h.kinds[id.Kind()], id, mode, made)
 	if err != nil {
 		return directory.Location{}, err
 	}

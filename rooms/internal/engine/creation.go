@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -23,14 +24,24 @@ func byClient(made *directory.Made) bool {
 // byTransfer reports whether a room would be created for a rooms.Transfer.
 func byTransfer(made *directory.Made) bool { return made != nil && transfer.IsGroupID(made.ID) }
 
+// byMessage reports whether a room would be created for a rooms.Send, by a host that knows its kind to allow that.
+func byMessage(made *directory.Made) bool { return made != nil && made.ByMessage }
+
+// forbids reports whether a kind's CreatedBy excludes the origin of a request.
+func forbids(k *rooms.Kind, made *directory.Made) bool {
+	return len(k.Names) == 0 && (k.CreatedBy == rooms.Backend && byMessage(made) || k.CreatedBy >= rooms.Backend && byClient(made))
+}
+
 const backendCreates = "only the game's backend creates rooms of this kind"
 
 // allowedMode returns the effective mode of a request. For some kinds, clients may only join.
-func allowedMode(k *rooms.Kind, mode wire.Mode, made *directory.Made) (wire.Mode, error) {
+func allowedMode(k *rooms.Kind, id wire.RoomID, mode wire.Mode, made *directory.Made) (wire.Mode, error) {
 	switch {
+	case k != nil && len(k.Names) > 0:
+		return globalMode(k, id, mode)
 	case k != nil && k.PerUser && made != nil && made.By != "":
 		return mode, errNoMatchmaking
-	case k == nil || k.CreatedBy != rooms.Backend || !byClient(made):
+	case k == nil || !forbids(k, made):
 	case made != nil && made.By != "":
 		return mode, wire.Refuse(wire.CodeNoRoom, "no room is open, and "+backendCreates)
 	case mode == wire.ModeCreate:
@@ -41,11 +52,24 @@ func allowedMode(k *rooms.Kind, mode wire.Mode, made *directory.Made) (wire.Mode
 	return mode, nil
 }
 
+// globalMode is allowedMode for a kind with Names. Rooms that an earlier build has created under other names can still be joined.
+func globalMode(k *rooms.Kind, id wire.RoomID, mode wire.Mode) (wire.Mode, error) {
+	switch named := slices.Contains(k.Names, id.Name()); {
+	case named && mode == wire.ModeJoin:
+		return wire.ModeJoinOrCreate, nil
+	case named:
+		return mode, nil
+	case mode == wire.ModeCreate:
+		return mode, wire.Refuse(wire.CodeNoRoom, "rooms of this kind have fixed names, such as "+k.Names[0])
+	}
+	return wire.ModeJoin, nil
+}
+
 // closeHalfCreated deletes the record of a room that only the backend creates, if its host crashed between the claim and
 // the first save, and returns snapshot.ErrNoRoom. Otherwise a join would start the room without its settings. A request
 // that may create the room keeps the record, and completes the creation.
 func (cl *claimer) closeHalfCreated(ctx context.Context, f *pendingActivation, g grant) error {
-	if f.kind.CreatedBy != rooms.Backend || !byClient(f.made) || g.Data != nil || g.Damage != nil || len(g.Journal.Entries) > 0 {
+	if !forbids(&f.kind, f.made) || g.Data != nil || g.Damage != nil || len(g.Journal.Entries) > 0 {
 		return nil
 	}
 	if err := cl.tombstone(ctx, g.Claim); err != nil {

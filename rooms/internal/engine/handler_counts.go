@@ -34,7 +34,7 @@ func newKindHandlers(stats *callstats.Stats, k *rooms.Kind, kinds map[string]*ro
 	for h, name := range handlerNames {
 		all.untyped[h], all.typed[h] = stats.Counter(api.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
 		for _, r := range k.Routes {
-			if r := route.Route(r); string(r.Role()) == name {
+			if r := route.Route(r); string(r.Role()) == name && r.Role() != route.Join && r.Role() != route.Configure {
 				all.typed[h][r.Name()] = stats.Counter(api.Handler{Kind: k.Name, Name: name, Type: r.Name()})
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/balance"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/courier"
@@ -41,6 +42,7 @@ type Host struct {
 	Versions   *Versions
 	Originals  *Originals
 	Calls      *callstats.Stats
+	LookUp     admit.LookupFunc
 
 	cfg     Config // the parts point to it
 	log     zerolog.Logger
@@ -101,7 +103,8 @@ func New(cfg Config) (*Host, error) {
 	h.gone = newGoneCheck(h.table, h.claims)
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health, h.gone}
 	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
-	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, newRoomLookups(&h.cfg, h.table, targets.Absent).lookUp)
+	h.LookUp = newRoomLookups(&h.cfg, h.table, targets.Absent).lookUp
+	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, h.LookUp)
 	factory{cfg.Metrics}.add(&liveCollector{kinds: kinds, table: h.table, stuck: &h.Supervisor.stuck, draining: h.Drainer.Draining})
 	factory{cfg.Metrics}.add(messageCollector{kinds, h.table})
 	factory{cfg.Metrics}.add(costCollector{h.metrics.kinds, h.table})

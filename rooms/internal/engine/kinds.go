@@ -7,13 +7,14 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/mistake"
 )
 
 // checkKinds validates kinds, fills in their defaults and indexes them by name.
 func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, error) {
 	kinds := make(map[string]*rooms.Kind, len(all))
-	for _, k := range all {
-		k, err := k.Checked()
+	for _, given := range all {
+		k, err := given.Checked()
 		if err != nil {
 			return nil, fmt.Errorf("room host: %w", err)
 		}
@@ -22,6 +23,9 @@ func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, 
 		}
 		kinds[k.Name] = &k
 		warnAboutKind(k, log)
+		for _, text := range mistake.Find(given, all) {
+			log.Warn().Str("kind", k.Name).Msg("likely mistake: " + text)
+		}
 	}
 	return kinds, nil
 }

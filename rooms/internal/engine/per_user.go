@@ -29,6 +29,11 @@ func (c *Config) kindInfo(kind string) (served, perUser bool) {
 // locateTarget finds the target of a message, which it does not create if that is a user's room.
 func (c *Config) locateTarget(ctx context.Context, q directory.Request) (directory.Location, error) {
 	served, perUser := c.kindInfo(q.Room.Kind())
+	allows := func(k rooms.Kind) bool { return k.Name == q.Room.Kind() && k.CreatedBy == rooms.Rooms && !k.PerUser }
+	if q.Mode == wire.ModeJoinOrCreate && (slices.ContainsFunc(c.Kinds, allows) || slices.ContainsFunc(c.Served, allows)) {
+		q.Make = &directory.Made{ByMessage: true}
+		return c.Locate(ctx, q)
+	}
 	if q.Mode == wire.ModeJoin || served && !perUser {
 		return c.Locate(ctx, q)
 	}

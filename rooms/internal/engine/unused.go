@@ -25,7 +25,7 @@ var errUnused = fmt.Errorf("%w and was never used", errIdle)
 
 // usageOf returns the initial usage of an activation's instance.
 func usageOf(f *pendingActivation, g *grant) usage {
-	if g.Created && (byClient(f.made) || byTransfer(f.made)) || f.unusedUnder == g.holder {
+	if g.Created && len(f.kind.Names) == 0 && (byClient(f.made) || byTransfer(f.made) || byMessage(f.made)) || f.unusedUnder == g.holder {
 		return unused
 	}
 	return used

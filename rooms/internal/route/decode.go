@@ -108,6 +108,24 @@ func EncodeResult(v any) ([]byte, error) {
 	return json.Marshal(v)
 }
 
+// LostResult is the error of a function that has taken effect, but whose result
+// cannot be sent.
+type LostResult struct{ Err error }
+
+func (e LostResult) Error() string { return "its result cannot be sent: " + e.Err.Error() }
+
+// Result returns what a route's function has returned as the result of its call.
+func Result(out any, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	data, err := EncodeResult(out)
+	if err != nil {
+		return nil, LostResult{err}
+	}
+	return data, nil
+}
+
 // DecodeResult reverses EncodeResult.
 func DecodeResult[Out any](data []byte) (out Out, err error) {
 	if len(data) == 0 {

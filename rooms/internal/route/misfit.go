@@ -41,3 +41,23 @@ func (r Route) Misfit(data []byte) string {
 	}
 	return fmt.Sprintf("unknown field %.*s, and no %s", maxQuoted, unknown[0], missing)
 }
+
+// Fits reports whether the JSON of a sent type may decode into another. It
+// compares only the outermost values, and the names of their fields.
+func Fits(sent, want reflect.Type) bool {
+	sent, want = indirect(sent), indirect(want)
+	form := func(t reflect.Type) string {
+		switch k := t.Kind(); {
+		case k == reflect.Interface || encodesItself(t) || t == reflect.TypeFor[[]byte]():
+			return ""
+		case k >= reflect.Int && k <= reflect.Float64:
+			return "a number"
+		}
+		return jsonName(t)
+	}
+	if a, b := form(sent), form(want); a == "" || b == "" || sent.Kind() != reflect.Struct || want.Kind() != reflect.Struct {
+		return a == "" || b == "" || a == b
+	}
+	has := jsonFields(sent)
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(jsonFields(want))), func(name string) bool { return has[name] == nil })
+}

@@ -19,13 +19,20 @@ const (
 	Request Role = "request"
 	Message Role = "message"
 	Reply   Role = "reply"
+	Command Role = "command"
+
+	// A kind has at most one route of each of these roles. Their data does not name its type.
+	Join      Role = "join"
+	Configure Role = "configure"
 )
+
+func (r Role) single() bool { return r == Join || r == Configure }
 
 // Event holds the arguments of a route's function. The fields of type any hold
 // types of package rooms, which imports this package.
 type Event struct {
 	Handler, Room any
-	Member        any    // of an input or a request
+	Member        any    // of an input, a request or a join
 	Peer          string // the other room of a message or a reply
 	Data          []byte // for a reply, the message that was sent
 	Reply         []byte
@@ -40,6 +47,7 @@ type Route struct {
 	handler reflect.Type
 	in, out reflect.Type
 	call    func(Event) ([]byte, error)
+	admit   any // for Join: nil, or a value for rooms.Kind.Admit
 }
 
 // New returns a route for values of type In to handlers of type H.
@@ -47,6 +55,15 @@ func New[H, In, Out any](role Role, call func(Event) ([]byte, error)) Route {
 	in := reflect.TypeFor[In]()
 	return Route{role: role, name: in.Name(), handler: reflect.TypeFor[H](), in: in, out: reflect.TypeFor[Out](), call: call}
 }
+
+// WithAdmit returns r with a function for rooms.Kind.Admit.
+func (r Route) WithAdmit(f any) Route {
+	r.admit = f
+	return r
+}
+
+// Admit returns the argument of WithAdmit, or nil.
+func (r Route) Admit() any { return r.admit }
 
 // Role returns the kind of event that r handles.
 func (r Route) Role() Role { return r.role }
@@ -69,6 +86,7 @@ type Any interface {
 		handler reflect.Type
 		in, out reflect.Type
 		call    func(Event) ([]byte, error)
+		admit   any
 	}
 }
 
@@ -79,12 +97,19 @@ func Check[R Any](routes []R) error {
 		if r.call == nil {
 			return errors.New("a route is empty: create it with a function such as rooms.OnInput")
 		}
-		if !r.Raw() {
+		if r.role.single() {
+			if err := checkFields(r.in, false, map[reflect.Type]bool{}); err != nil {
+				return fmt.Errorf("%s type %v: %w", r.role, r.in, err)
+			}
+			if Has(routes[:i], r.role) {
+				return fmt.Errorf("more than one function handles the %s", r.role)
+			}
+		} else if !r.Raw() {
 			if err := checkType(r.in); err != nil {
 				return fmt.Errorf("%s type %w", r.role, err)
 			}
 		}
-		if err := checkFields(r.out, true, map[reflect.Type]bool{}); err != nil {
+		if err := checkFields(r.out, r.admit == nil, map[reflect.Type]bool{}); err != nil {
 			return fmt.Errorf("result type of %s %v: %w", r.role, r.in, err)
 		}
 		for _, earlier := range routes[:i] {
@@ -108,12 +133,18 @@ func CheckHandler[R Any](routes []R, h any) error {
 
 // Has reports whether a route has the given role.
 func Has[R Any](routes []R, role Role) bool {
+	_, has := First(routes, role)
+	return has
+}
+
+// First returns the first route of the given role, if there is one.
+func First[R Any](routes []R, role Role) (Route, bool) {
 	for i := range routes {
-		if Route(routes[i]).role == role {
-			return true
+		if r := Route(routes[i]); r.role == role {
+			return r, true
 		}
 	}
-	return false
+	return Route{}, false
 }
 
 // Find returns the route of the given role for data, or an Error.

@@ -158,6 +158,20 @@ func (f *Feed) AddState(s *statesync.Shadow, version wire.Version, compared bool
 	f.rec.addState(s, version, compared)
 }
 
+// Backdate records the state of a restored room as of when it was saved, so that
+// spectators do not wait for the delay a second time. update must call AddState.
+func (f *Feed) Backdate(age time.Duration, update func()) {
+	r := &f.rec
+	if !r.needsKeyframe() {
+		return
+	}
+	update()
+	if age = min(age, r.delay); len(r.items) == 1 && age > 0 {
+		r.items[0].At -= int64(age)
+		r.items[0].Version -= min(wire.Version(age.Milliseconds()), r.items[0].Version-1)
+	}
+}
+
 // AddMessage records a message to all members.
 func (f *Feed) AddMessage(typ wire.Type, key uint32, payload []byte) {
 	if r := &f.rec; r.records() {

@@ -38,6 +38,7 @@ type Group struct {
 	Kicks     []Kick            `cbor:"10,keyasint,omitempty"` // to carry out if it fails
 	Abandoned bool              `cbor:"11,keyasint,omitempty"` // the event that called Transfer has rejected a member's join
 	Existing  bool              `cbor:"12,keyasint,omitempty"` // Room must not be created
+	Claims    [][]byte          `cbor:"13,keyasint,omitempty"` // as in Offer
 
 	search  targetSearch
 	refused wire.MemberID // for TransferDone, in the event that fails the group
@@ -109,8 +110,8 @@ func (g *Group) Result(err error) rooms.TransferResult {
 	return result
 }
 
-// NewGroup returns a group of plan's members, which have the given users.
-func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string) (*Group, error) {
+// NewGroup returns a group of plan's members, which have the given users and claims.
+func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members { // the slack is for resumes during the transfer
@@ -118,6 +119,14 @@ func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string) (*Group
 	}
 	if n := len(d.offerOf(g)); n > maxOfferBytes {
 		return nil, fmt.Errorf("the members' data and names take %d bytes: want at most %d per transfer", n, maxOfferBytes)
+	}
+	if slices.ContainsFunc(claims, func(c []byte) bool { return len(c) > 0 }) {
+		g.Claims = claims
+		if n := len(d.offerOf(g)); n > maxOfferBytes {
+			g.Claims = nil
+			d.room.Log().Error("the target's Admit and Join get no claims, guest IDs or addresses: transfer fewer members at a time",
+				"to", g.Room, "bytes", n, "limit", maxOfferBytes)
+		}
 	}
 	return g, nil
 }
@@ -142,7 +151,7 @@ func (d *Outgoing) PostponeKick(id wire.MemberID, reason string) bool {
 }
 
 func (d *Outgoing) offerOf(g *Group) []byte {
-	return Offer{Group: g.ID, Request: g.Request, Hold: d.grace, Members: g.Members}.Encode()
+	return Offer{Group: g.ID, Request: g.Request, Hold: d.grace, Members: g.Members, Claims: g.Claims}.Encode()
 }
 
 // sendOffer offers g's members to a room.

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Offer is the message that asks a room to admit the members of a group. Its
@@ -20,6 +21,15 @@ type Offer struct {
 	Hold    time.Duration   `cbor:"3,keyasint"` // the source's Grace
 	Members []GroupMember   `cbor:"4,keyasint"`
 	Least   wire.Generation `cbor:"5,keyasint,omitempty"` // for all members; added by the target, for its journal
+	Claims  [][]byte        `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach; older builds send none
+}
+
+// ClaimsOf returns the claims of Members[i], or nil.
+func (o *Offer) ClaimsOf(i int) []byte {
+	if i >= len(o.Claims) || len(o.Claims[i]) == 0 {
+		return nil
+	}
+	return o.Claims[i]
 }
 
 // maxOfferBytes is below rooms.MaxMessageBytes, to leave space for the fields
@@ -53,8 +63,9 @@ func DecodeOffer(data []byte) (o Offer, err error) {
 		return o, fmt.Errorf("invalid transfer: %w", err)
 	}
 	seen := map[wire.MemberID]bool{0: true}
-	for _, x := range o.Members {
-		if seen[x.ID] || x.ID > wire.MaxMemberID || x.Gen > stream.MaxGeneration || len(x.User) > wire.MaxUserLen {
+	for i, x := range o.Members {
+		if seen[x.ID] || x.ID > wire.MaxMemberID || x.Gen > stream.MaxGeneration || len(x.User) > wire.MaxUserLen ||
+			len(o.ClaimsOf(i)) > peer.MaxClaims {
 			return o, fmt.Errorf("invalid transfer: member %d is out of range, or listed twice", x.ID)
 		}
 		seen[x.ID] = true

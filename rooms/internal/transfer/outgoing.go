@@ -3,6 +3,7 @@ package transfer
 import (
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ const (
 // Source is what Outgoing needs of its room.
 type Source interface {
 	Wall() time.Time
+	Log() *slog.Logger
 	Closed() bool
 	// SendHeld sends the redirects and removals that may now be sent; see OpenReady.
 	SendHeld()

@@ -3,6 +3,7 @@ package transfer
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,7 @@ func newZone(name string) *zone {
 func (z *zone) note(a ...any) { z.notes = append(z.notes, strings.TrimSpace(fmt.Sprintln(a...))) }
 
 func (z *zone) Wall() time.Time                                     { return z.now }
+func (z *zone) Log() *slog.Logger                                   { return slog.Default() }
 func (z *zone) Closed() bool                                        { return false }
 func (z *zone) SendHeld()                                           { z.out.OpenReady() }
 func (z *zone) Rejected(_ *Redirect, ids []wire.MemberID, s string) { z.note("rejected", ids, s) }
@@ -157,7 +159,7 @@ func TestGroupHasOneOutcomeAfterARestore(t *testing.T) {
 		mail.Full:    {"stay [7] 1", "done zone/b " + rooms.ErrFull.Error()},
 	} {
 		before := newZone("a")
-		g, err := before.out.NewGroup(toB(), rooms.To{}, []string{"ann"})
+		g, err := before.out.NewGroup(toB(), rooms.To{}, []string{"ann"}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
