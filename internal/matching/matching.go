@@ -40,6 +40,7 @@ type Vacancy struct {
 	Seats  int
 	Rating int
 	Waited time.Duration
+	Except []int // groups that it does not take
 }
 
 // Match lists the indexes of each team's groups. Bots take the remaining seats.
@@ -88,15 +89,20 @@ type pass struct {
 type pick struct{ group, team int }
 
 func (p *pass) backfill(v Vacancy) (groups []int) {
-	p.pool.gather(v.Rating, p.window(v.Waited), v.Seats, -1)
+	seats := v.Seats
+	for _, g := range v.Except { // they must not hide others
+		seats += p.groups[g].Size
+	}
+	p.pool.gather(v.Rating, p.window(v.Waited), seats, -1)
 	for free := v.Seats; ; {
 		l := p.pool.nearest(free, 0)
 		if l == nil {
 			return groups
 		}
-		g := l.use()
-		p.pool.take(g)
-		groups, free = append(groups, g), free-l.size
+		if g := l.use(); !slices.Contains(v.Except, g) {
+			p.pool.take(g)
+			groups, free = append(groups, g), free-l.size
+		}
 	}
 }
 
@@ -166,19 +172,4 @@ func (p *pass) search(team, free, size int, largestFirst bool) bool {
 		l.used--
 	}
 	return false
-}
-
-// fillPartly adds the nearest groups that fit, each to the emptiest team.
-func (p *pass) fillPartly(taken int) {
-	players := make([]int, p.Teams)
-	players[0] = taken
-	for {
-		team := slices.Index(players, slices.Min(players))
-		l := p.pool.nearest(p.TeamSize-players[team], 0)
-		if l == nil {
-			return
-		}
-		p.picks = append(p.picks, pick{l.use(), team})
-		players[team] += l.size
-	}
 }

@@ -134,3 +134,19 @@ func TestAgreesWithExhaustiveSearch(t *testing.T) {
 		}
 	}
 }
+
+func TestPartiesThatFitShareAMatchWithBots(t *testing.T) {
+	for _, c := range []struct {
+		teamSize int
+		parties  []int
+	}{{3, []int{1, 1, 3}}, {3, []int{1, 1, 2}}, {5, []int{2, 2, 4}}, {5, []int{1, 1, 1, 1, 5}}, {7, []int{2, 2, 3, 3, 3}}} {
+		var groups []Group
+		for i, size := range c.parties {
+			groups = append(groups, Group{Size: size, Rating: i, Waited: time.Hour - time.Duration(i)})
+		}
+		_, matches := Rules{Teams: 2, TeamSize: c.teamSize, Window: 100, BotsAfter: time.Second}.Pass(groups, nil)
+		if len(matches) != 1 || len(matches[0][0])+len(matches[0][1]) != len(groups) {
+			t.Errorf("parties of %v get the matches %v", c.parties, matches)
+		}
+	}
+}

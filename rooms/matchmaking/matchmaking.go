@@ -30,7 +30,7 @@ import (
 // Config describes a queue. A zero field selects the default.
 type Config struct {
 	Name  string // the queue's kind; each of its rooms is a separate queue
-	Match string // the kind of the matches, whose handler must be a rooms.Configurer; see [Match]
+	Match string // the kind of the matches, which must accept a [Match] as its settings
 
 	Teams    int // default 2
 	TeamSize int // 1 to 64; default 1. A match has at most 256 players.
@@ -42,6 +42,10 @@ type Config struct {
 	// BotsAfter is how long a player waits for a full match. After that, the match
 	// starts with the players in the window, and bots. The default is never.
 	BotsAfter time.Duration
+	// PartyWait is how long an incomplete party waits after one of its players has
+	// joined or left. Those who are there then play without the others. The default
+	// is one minute.
+	PartyWait time.Duration
 
 	// Ticket returns a player's rating and party. It runs outside the room, as
 	// [rooms.Kind.Admit] does, and an error rejects the player. If it is nil, all
@@ -53,32 +57,43 @@ type Config struct {
 type Ticket struct {
 	Rating int // -1,000,000,000 to 1,000,000,000
 	// Players with the same Party, at most 64 bytes, play on one team, with their
-	// mean rating. They wait until PartySize of them are in the queue. Anyone who
-	// has the ID can take a seat in the party, so make it unguessable.
+	// mean rating. They wait until PartySize of them are in the queue; see
+	// [Config.PartyWait]. Anyone who has the ID can take a seat in the party, so make
+	// it unguessable.
 	Party     string
 	PartySize int
+	// Data is the game's own, such as a name or a chosen character, and reaches the
+	// match in the player's [Seat]. Its JSON may have 512 bytes, or 32 KiB divided
+	// among the players of a match if that is less.
+	Data any `json:",omitempty"`
 }
 
-// Match holds the settings of a new match, which its [rooms.Configurer] receives
-// as JSON.
+// Match holds the settings of a new match; see [rooms.OnConfigure].
 type Match struct {
 	Queue  string // the queue's room ID, for [Backfill]
 	Rating int    // mean of the players
 	Bots   []int  // for each team, the number of seats that no player takes
 }
 
-// Seat is the join data of a player in a match, as JSON. Trust it only if
-// [rooms.LedFrom] is [Match.Queue].
+// Seat is the join data of a player in a match; see [rooms.OnJoin]. Trust it only if
+// [rooms.LedFrom] is [Match.Queue]. To receive Data with its type, embed Seat:
+//
+//	type seat struct {
+//		matchmaking.Seat
+//		Data Loadout
+//	}
 type Seat struct {
 	Team   int // from 0
 	Rating int
+	Party  string `json:",omitempty"` // of its ticket
+	Data   any    `json:",omitempty"` // of its ticket
 }
 
 // Backfill is a message with which a running match asks its queue for more
 // players; send it with [rooms.Send]. Each message adds to earlier ones. The
-// seats are offered for two minutes, before any new match, or until the match
-// rejects a player, who then keeps its place in the queue. The match must not be
-// locked.
+// seats are offered for two minutes, before any new match. A player whom the match
+// refuses keeps its place in the queue, and the seat is offered to others. The
+// request ends with the fifth refusal, or if the match is full, locked or closed.
 type Backfill struct {
 	Team   int
 	Seats  int // 1 to Config.TeamSize
@@ -89,6 +104,9 @@ const (
 	maxPlayers    = 256 // per match
 	maxTickets    = 5000
 	maxPartyBytes = 64
+
+	maxDataBytes      = 512
+	maxMatchDataBytes = 32 << 10 // about half of what a transfer carries
 )
 
 // Kind returns the kind of a queue. It is journaled and holds 5,000 players per
@@ -99,12 +117,13 @@ func Kind(c Config) rooms.Kind {
 		Teams: cmp.Or(c.Teams, 2), TeamSize: cmp.Or(c.TeamSize, 1),
 		Window: cmp.Or(c.Window, 100), Widen: cmp.Or(c.Widen, 10), MaxWindow: c.MaxWindow, BotsAfter: c.BotsAfter,
 	}
-	if err := check(c.Match, rules); err != nil {
+	partyWait := cmp.Or(c.PartyWait, time.Minute)
+	if err := check(c.Match, rules, partyWait); err != nil {
 		panic(fmt.Sprintf("matchmaking: queue %s: %v", c.Name, err))
 	}
 	k := rooms.Kind{
 		Name:       c.Name,
-		New:        func() rooms.Handler { return newQueue(c.Match, rules) },
+		New:        func() rooms.Handler { return newQueue(c.Match, rules, partyWait) },
 		MaxMembers: maxTickets,
 		Durability: rooms.Journal(),
 		KeepFor:    time.Hour, // an empty queue holds nothing
@@ -120,13 +139,22 @@ func Kind(c Config) rooms.Kind {
 			if err := t.check(rules.TeamSize); err != nil {
 				return nil, err
 			}
+			if t.Data != nil {
+				data, err := json.Marshal(t.Data)
+				if limit := min(maxDataBytes, maxMatchDataBytes/(rules.Teams*rules.TeamSize)); err == nil && len(data) > limit {
+					err = fmt.Errorf("its JSON has %d bytes; the limit is %d", len(data), limit)
+				}
+				if err != nil {
+					return nil, fmt.Errorf("ticket's Data: %w", err)
+				}
+			}
 			return json.Marshal(t)
 		}
 	}
 	return k
 }
 
-func check(match string, r matching.Rules) error {
+func check(match string, r matching.Rules, partyWait time.Duration) error {
 	switch {
 	case match == "":
 		return errors.New("Config.Match is not set")
@@ -136,6 +164,8 @@ func check(match string, r matching.Rules) error {
 		return fmt.Errorf("want a Window, Widen and MaxWindow of 0 to %d", matching.MaxRating)
 	case r.BotsAfter < 0 || r.BotsAfter > 0 && r.BotsAfter < time.Millisecond: // probably a number without a unit
 		return fmt.Errorf("BotsAfter is %s, want 0, or 1ms or more", r.BotsAfter)
+	case partyWait < time.Millisecond:
+		return fmt.Errorf("PartyWait is %s, want 0, or 1ms or more", partyWait)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package matchmaking
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -24,8 +25,18 @@ func (q *queue) pass(r rooms.Room) {
 	q.expireVacancies(r.Now())
 	groups, players := q.ready(r)
 	var vacancies []matching.Vacancy
+	var groupOf map[string]int // by the result of identify; nil until a vacancy needs it
 	for _, v := range q.state.Vacancies {
-		vacancies = append(vacancies, matching.Vacancy{Seats: v.Seats, Rating: v.Rating, Waited: r.Now().Sub(v.Since)})
+		open := matching.Vacancy{Seats: v.Seats, Rating: v.Rating, Waited: r.Now().Sub(v.Since)}
+		for _, refused := range v.Refused {
+			if groupOf == nil {
+				groupOf = indexGroups(players)
+			}
+			if g, waits := groupOf[refused]; waits {
+				open.Except = append(open.Except, g)
+			}
+		}
+		vacancies = append(vacancies, open)
 	}
 	fills, matches := q.rules.Pass(groups, vacancies)
 	var err error
@@ -44,8 +55,18 @@ func (q *queue) pass(r rooms.Room) {
 	}
 }
 
-// ready returns the players and the complete parties that can be matched now,
-// with the players of each.
+func indexGroups(players [][]player) map[string]int {
+	groupOf := map[string]int{}
+	for g, group := range players {
+		for _, p := range group {
+			groupOf[identify(p)] = g
+		}
+	}
+	return groupOf
+}
+
+// ready returns the players and the parties that can be matched now, with the
+// players of each.
 func (q *queue) ready(r rooms.Room) ([]matching.Group, [][]player) {
 	now, n := r.Now(), r.Len()
 	groups, players := make([]matching.Group, 0, n), make([][]player, 0, n)
@@ -57,6 +78,9 @@ func (q *queue) ready(r rooms.Room) ([]matching.Group, [][]player) {
 			continue
 		}
 		size := max(p.PartySize, 1)
+		if p.PartyHere < p.PartySize && now.Sub(cmp.Or(p.PartySince, p.Since)) >= q.partyWait {
+			size = p.PartyHere
+		}
 		at, reserved := parties[p.Party]
 		if !reserved {
 			at, all = len(all), append(all, make([]player, size)...)
@@ -109,7 +133,7 @@ func (q *queue) start(r rooms.Room, m matching.Match, players [][]player) error 
 		settings.Bots[team] = q.rules.TeamSize - (len(all) - before)
 	}
 	settings.Rating = meanRating(all)
-	return q.transfer(r, "", encode(settings), all)
+	return q.transfer(r, "", settings, all)
 }
 
 // fill transfers players to a running match.
@@ -118,25 +142,50 @@ func (q *queue) fill(r rooms.Room, v *vacancy, players []player) error {
 	err := q.transfer(r, name, nil, players)
 	if err == nil {
 		v.Seats -= len(players)
+		for _, p := range players {
+			v.Coming = append(v.Coming, p.ID())
+		}
 	}
 	return err
 }
 
-func (q *queue) transfer(r rooms.Room, name string, settings []byte, players []player) error {
+func (q *queue) transfer(r rooms.Room, name string, settings any, players []player) error {
 	members := make([]rooms.Member, len(players))
 	for i, p := range players {
 		members[i], p.Backfills = p.Member, name != ""
 	}
-	return rooms.Transfer(r, rooms.To{Kind: q.match, Name: name, Existing: name != "", Settings: settings, Data: func(m rooms.Member) []byte {
+	return rooms.Transfer(r, rooms.To{Kind: q.match, Name: name, Existing: name != "", Configure: settings, Join: func(m rooms.Member) any {
 		p := players[slices.Index(members, m)]
-		return encode(Seat{Team: p.team, Rating: p.Rating})
+		seat := Seat{Team: p.team, Rating: p.Rating, Party: p.Party}
+		if len(p.Data) > 0 {
+			seat.Data = json.RawMessage(p.Data)
+		}
+		return seat
 	}}, members...)
 }
 
-// encode returns the JSON of a Match or a Seat.
-func encode(v any) []byte {
-	b, _ := json.Marshal(v) // strings and integers always encode
-	return b
+// settleVacancies updates the vacancies of the match that a transfer went to. After
+// the refusal of a player, they take others. After other failures, they are removed.
+func (q *queue) settleVacancies(r rooms.Room, t rooms.TransferResult) {
+	refused := r.Member(t.Refused)
+	for i := range q.state.Vacancies {
+		v := &q.state.Vacancies[i]
+		if v.Room != t.Room {
+			continue
+		}
+		before := len(v.Coming)
+		v.Coming = slices.DeleteFunc(v.Coming, func(id rooms.MemberID) bool { return slices.Contains(t.Members, id) })
+		if t.Err != nil && t.Refused != 0 {
+			v.Seats = min(v.Seats+before-len(v.Coming), q.rules.TeamSize)
+		}
+		if refused != nil {
+			v.Refused = append(v.Refused, identify(refused))
+		}
+		if t.Err != nil && (t.Refused == 0 || len(v.Refused) >= maxRejections) {
+			v.Until = r.Now()
+		}
+	}
+	q.expireVacancies(r.Now())
 }
 
 // TransferDone leaves the players of a failed transfer in their places. A
@@ -144,10 +193,9 @@ func encode(v any) []byte {
 // If the failure concerns all, they rest for different times. Only rejections
 // remove a player, not an outage.
 func (q *queue) TransferDone(r rooms.Room, t rooms.TransferResult) {
-	if t.Err == nil {
+	if q.settleVacancies(r, t); t.Err == nil {
 		return
 	}
-	q.state.Vacancies = slices.DeleteFunc(q.state.Vacancies, func(v vacancy) bool { return v.Room == t.Room })
 	reason := "no match could be started"
 	refusal, refused := errors.AsType[*rooms.Refusal](t.Err)
 	if refused {

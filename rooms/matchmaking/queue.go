@@ -15,7 +15,7 @@ const (
 	passInterval  = time.Second
 	backfillFor   = 2 * time.Minute
 	maxVacancies  = 1024            // a further Backfill is rejected
-	maxRejections = 5               // new matches that reject a player before it is removed
+	maxRejections = 5               // after which a player, or a vacancy, is removed
 	rest          = 3 * time.Second // longest pause after a failed transfer; it doubles with each rejection
 )
 
@@ -23,9 +23,10 @@ const (
 // room's members and never over its maps.
 type queue struct {
 	rooms.Base
-	match string
-	rules matching.Rules
-	state queueState
+	match     string
+	rules     matching.Rules
+	partyWait time.Duration
+	state     queueState
 
 	users   map[string]rooms.MemberID   // index of the members that have a user
 	parties map[string][]rooms.MemberID // index of the tickets that have a party
@@ -47,6 +48,8 @@ type place struct {
 	Party      string    `share:"-" cbor:",omitempty"`
 	PartySize  int       `cbor:",omitempty"`
 	PartyHere  int       `cbor:",omitempty"`           // how many of the party are in the queue
+	PartySince time.Time `share:"-" cbor:",omitzero"`  // when PartyHere last changed
+	Data       []byte    `share:"-" cbor:",omitempty"` // JSON
 	Rejections int       `share:"-" cbor:",omitempty"` // by new matches
 	RestUntil  time.Time `share:"-" cbor:",omitzero"`
 	Backfills  bool      `share:"-" cbor:",omitempty"` // its latest transfer was to a running match
@@ -57,11 +60,21 @@ type vacancy struct {
 	Backfill
 	Room         string
 	Since, Until time.Time
+	Coming       []rooms.MemberID `cbor:",omitempty"` // in transit to further seats
+	Refused      []string         `cbor:",omitempty"` // results of identify
 }
 
-func newQueue(match string, rules matching.Rules) *queue {
+// identify returns a name for m that lasts as long as possible.
+func identify(m rooms.Member) string {
+	if m.User() == "" {
+		return fmt.Sprint("member ", m.ID())
+	}
+	return "user " + m.User()
+}
+
+func newQueue(match string, rules matching.Rules, partyWait time.Duration) *queue {
 	return &queue{
-		match: match, rules: rules, state: queueState{Ticket: rooms.Own[*place]{}},
+		match: match, rules: rules, partyWait: partyWait, state: queueState{Ticket: rooms.Own[*place]{}},
 		users: map[string]rooms.MemberID{}, parties: map[string][]rooms.MemberID{},
 	}
 }
@@ -81,21 +94,24 @@ func (q *queue) index(m rooms.Member) {
 	}
 	if party := q.state.Ticket[m.ID()].Party; party != "" {
 		q.parties[party] = append(q.parties[party], m.ID())
-		q.countParty(party)
 	}
 }
 
 // countParty shows a party's players how many of them are in the queue.
-func (q *queue) countParty(party string) {
+func (q *queue) countParty(party string, now time.Time) {
 	for _, id := range q.parties[party] {
-		q.state.Ticket[id].PartyHere = len(q.parties[party])
+		p := q.state.Ticket[id]
+		p.PartyHere, p.PartySince = len(q.parties[party]), now
 	}
 }
 
 // Join adds a player. A user has one place, so that it cannot get two matches: a
 // second tab takes over the place of the first.
 func (q *queue) Join(r rooms.Room, m rooms.Member, _ []byte) error {
-	var t Ticket
+	var t struct {
+		Ticket
+		Data json.RawMessage
+	}
 	if data := rooms.Admitted(m); len(data) > 0 {
 		if err := json.Unmarshal(data, &t); err != nil {
 			return fmt.Errorf("decode ticket: %w", err)
@@ -114,7 +130,7 @@ func (q *queue) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 			return rooms.Refuse("the party is full, or has another size")
 		}
 	}
-	p := &place{Since: r.Now(), Rating: t.Rating, Party: t.Party, PartySize: t.PartySize}
+	p := &place{Since: r.Now(), Rating: t.Rating, Party: t.Party, PartySize: t.PartySize, Data: t.Data}
 	if earlier != nil {
 		p.Since = q.state.Ticket[earlier.ID()].Since
 		r.Kick(earlier, "you joined the queue from another window")
@@ -122,14 +138,15 @@ func (q *queue) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	q.state.Ticket[m.ID()] = p
 	q.state.Waiting = len(q.state.Ticket)
 	q.index(m)
+	q.countParty(t.Party, r.Now())
 	q.schedule(r)
 	return nil
 }
 
-func (q *queue) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) {
+func (q *queue) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
 	party := q.state.Ticket[m.ID()].Party
 	q.parties[party] = slices.DeleteFunc(q.parties[party], func(id rooms.MemberID) bool { return id == m.ID() })
-	if q.countParty(party); len(q.parties[party]) == 0 {
+	if q.countParty(party, r.Now()); len(q.parties[party]) == 0 {
 		delete(q.parties, party)
 	}
 	if q.users[m.User()] == m.ID() {
@@ -156,12 +173,14 @@ func (q *queue) backfill(r rooms.Room, from string, b Backfill) (any, error) {
 	if len(q.state.Vacancies) >= maxVacancies {
 		return nil, rooms.Refuse("too many matches are waiting for players")
 	}
-	q.state.Vacancies = append(q.state.Vacancies, vacancy{b, from, r.Now(), r.Now().Add(backfillFor)})
+	q.state.Vacancies = append(q.state.Vacancies, vacancy{Backfill: b, Room: from, Since: r.Now(), Until: r.Now().Add(backfillFor)})
 	return nil, nil
 }
 
 func (q *queue) expireVacancies(now time.Time) {
-	q.state.Vacancies = slices.DeleteFunc(q.state.Vacancies, func(v vacancy) bool { return v.Seats == 0 || !now.Before(v.Until) })
+	q.state.Vacancies = slices.DeleteFunc(q.state.Vacancies, func(v vacancy) bool {
+		return v.Seats+len(v.Coming) == 0 || !now.Before(v.Until)
+	})
 }
 
 func (q *queue) schedule(r rooms.Room) {

@@ -334,3 +334,66 @@ func TestInvalidConfigPanics(t *testing.T) {
 		}()
 	}
 }
+
+func TestHalfAPartyPlaysAfterItsWait(t *testing.T) {
+	w := newWorld(t, matchmaking.Config{TeamSize: 2, BotsAfter: 10 * time.Second})
+	party := matchmaking.Ticket{Party: "p", PartySize: 2}
+	w.Join("ranked/eu", "ann", party)
+	w.wantAfter(50*time.Second, "")
+	w.Join("ranked/eu", "bob", party).Leave()
+	w.restore()
+	w.wantAfter(50*time.Second, "")
+	w.wantAfter(12*time.Second, "ann ~bot - ~bot ~bot")
+}
+
+func TestRefusedPlayerLeavesTheSeatToOthers(t *testing.T) {
+	w := newWorld(t, matchmaking.Config{TeamSize: 2})
+	leaver := w.queue("ann", 0)
+	for _, user := range []string{"bob", "cy", "dee"} {
+		w.queue(user, 0)
+	}
+	w.Advance(2 * time.Second)
+	match := leaver.Room()
+	leaver.Leave()
+	for range 6 { // it counts as one refusal
+		cheat := w.queue("cheat", 0)
+		w.Advance(2 * time.Second)
+		w.restore()
+		cheat.Leave()
+	}
+	w.queue("cheat", 0)
+	eve := w.queue("eve", 50)
+	if w.Advance(2 * time.Second); eve.Room() != match {
+		t.Errorf("eve is in %s", eve.Room().ID())
+	}
+}
+
+func TestSeatHasThePartyAndTheData(t *testing.T) {
+	type loadout struct{ Gun string }
+	type seat struct {
+		matchmaking.Seat
+		Data loadout
+	}
+	var seats []seat
+	match := rooms.Kind{Name: "arena", New: func() rooms.Handler { return &rooms.Base{} }, CreatedBy: rooms.Backend, Routes: []rooms.Route{
+		rooms.OnConfigure(func(*rooms.Base, rooms.Room, matchmaking.Match) error { return nil }),
+		rooms.OnJoin(func(_ *rooms.Base, _ rooms.Room, _ rooms.Member, s seat) error {
+			seats = append(seats, s)
+			return nil
+		}),
+	}}
+	w := roomtest.NewWorld(t, match, matchmaking.Kind(matchmaking.Config{
+		Name: "ranked", Match: "arena", Teams: 1,
+		Ticket: func(_ context.Context, a rooms.Applicant) (matchmaking.Ticket, error) {
+			return matchmaking.Ticket{Party: "p", PartySize: 1, Data: loadout{string(a.Data)}}, nil
+		},
+	}))
+	if _, err := w.TryJoin("ranked/eu", "bob", strings.Repeat("x", 600)); err == nil {
+		t.Error("the queue has accepted too much data")
+	}
+	w.Join("ranked/eu", "ann", "bow")
+	w.Room("ranked/eu").Restart()
+	if w.Advance(2 * time.Second); len(seats) != 1 || seats[0].Party != "p" || seats[0].Data.Gun != "bow" {
+		t.Errorf("the seats are %+v", seats)
+	}
+}
