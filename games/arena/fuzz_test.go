@@ -1,0 +1,12 @@
+package arena
+
+import (
+	"testing"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/roomtest"
+)
+
+func TestFuzz(t *testing.T) {
+	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{Kind()}})
+}

@@ -1,0 +1,12 @@
+package chat
+
+import (
+	"testing"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/roomtest"
+)
+
+func TestFuzz(t *testing.T) {
+	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{Kind()}, Words: []string{"hi", "good game"}})
+}

@@ -1,0 +1,153 @@
+package roomtest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/mistake"
+)
+
+// Game describes what [Fuzz] plays. Only Kinds is required.
+type Game struct {
+	Kinds []rooms.Kind
+	// Join lists what users join, as for [World.Join]. The default is every kind of which
+	// they can create rooms, and the global rooms. They also try the rooms that arise.
+	Join []string
+	// Bots holds the game's bots, by what they join. They reach states that random
+	// inputs do not, such as the end of a round.
+	Bots map[string]func(*Player)
+	// Words are strings that the game expects in its inputs, such as "draw". For a kind
+	// without types, they are whole inputs.
+	Words []string
+	// Tasks holds fakes for the functions of [rooms.Kind.Tasks], by name. Other tasks
+	// fail, so that no real service is called. Kind.Admit is called as it is.
+	Tasks map[string]rooms.TaskFunc
+	// Setup, if set, runs before each script, for example to create rooms as a backend does.
+	Setup func(*World)
+
+	// Always is an invariant that must hold after every step.
+	Always func(*World) error
+	// AtRest is one that must hold after all players have left and ten minutes have
+	// passed. Check sums here, because items are in messages at other times.
+	AtRest func(*World) error
+}
+
+const (
+	fuzzVariable = "LIMPET_FUZZ"
+	scriptSteps  = 150
+	scriptWork   = 8000 // after which a script ends sooner
+	// fixedWork limits the scripts of an ordinary test run to about half a second. Unlike a time, it gives every machine
+	// the same ones.
+	fixedWork = 30_000
+)
+
+// Fuzz plays random scripts against a game: inputs and requests of its routes' types,
+// its bots, joins, second tabs, disconnects, latency, restarts and crashes. The test
+// fails on a panic, a call that hangs, state that a restart loses, a NaN in the state, a
+// replay that diverges, a failed message or transfer that no function handles, data that
+// cannot be sent, state that a player can grow without limit, or a broken invariant.
+//
+//	func TestFuzz(t *testing.T) { roomtest.Fuzz(t, roomtest.Game{Kinds: game.Kinds()}) }
+//
+// It shrinks a failing script, prints it, and saves it in testdata/limpet-fuzz. Every
+// run plays the saved scripts first, so commit them.
+//
+// By default Fuzz plays the same scripts each time, for less than a second. If the
+// variable LIMPET_FUZZ holds a duration, such as 10m, it plays new ones for that long.
+func Fuzz(t T, g Game) {
+	t.Helper()
+	search, err := time.ParseDuration(os.Getenv(fuzzVariable))
+	if os.Getenv(fuzzVariable) != "" && (err != nil || search <= 0) {
+		t.Fatalf("%s=%s: want a duration, such as 30s or 10m", fuzzVariable, os.Getenv(fuzzVariable))
+	}
+	if err := g.prepare(); err != nil {
+		t.Fatalf("%v", err)
+	}
+	dir := scriptDir(t)
+	scripts, err := readScripts(dir)
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+	for _, file := range slices.Sorted(maps.Keys(scripts)) {
+		if f := g.replay(scripts[file]); f != nil {
+			t.Fatalf("the script %s fails:\n\n%v\n%s", file, scripts[file], f.details())
+		}
+	}
+	seed, end := uint64(0), time.Now().Add(search)
+	if search > 0 {
+		seed = rand.Uint64()
+	}
+	played := 0
+	for work := 0; work < fixedWork || time.Now().Before(end); played++ {
+		r := g.explore(seed + uint64(played))
+		if work += r.work; r.failure != nil {
+			t.Fatalf("%s", g.report(r.script, r.failure, dir))
+			return
+		}
+	}
+	t.Logf("played %d saved and %d random scripts", len(scripts), played)
+}
+
+// prepare fills in g's defaults, and replaces its tasks.
+func (g *Game) prepare() error {
+	if len(g.Kinds) == 0 {
+		return fmt.Errorf("Fuzz needs the game's Kinds")
+	}
+	g.Kinds, g.Join = slices.Clone(g.Kinds), slices.Clone(g.Join)
+	given := len(g.Join) > 0
+	for i, k := range g.Kinds {
+		if _, err := k.Checked(); err != nil {
+			return err
+		}
+		if texts := mistake.Find(k, g.Kinds); len(texts) > 0 {
+			return fmt.Errorf("kind %s: %s", k.Name, texts[0])
+		}
+		g.Kinds[i].Tasks = maps.Clone(k.Tasks)
+		for name := range k.Tasks {
+			if g.Kinds[i].Tasks[name] = g.Tasks[name]; g.Tasks[name] == nil {
+				g.Kinds[i].Tasks[name] = failTask
+			}
+		}
+		for _, name := range k.Names {
+			if !given {
+				g.Join = append(g.Join, k.Name+"/"+name)
+			}
+		}
+		if !given && len(k.Names) == 0 && k.CreatedBy < rooms.Backend {
+			g.Join = append(g.Join, k.Name)
+		}
+	}
+	for _, room := range slices.Concat(g.Join, slices.Collect(maps.Keys(g.Bots))) {
+		if !slices.ContainsFunc(g.Kinds, func(k rooms.Kind) bool { return k.Name == kindOf(room) }) {
+			return fmt.Errorf("players cannot join %s: the game has no such kind", room)
+		}
+	}
+	if len(g.Join) == 0 && g.Setup == nil {
+		return fmt.Errorf("players can join no room of this game: create some in Game.Setup")
+	}
+	return nil
+}
+
+func failTask(context.Context, rooms.Task) ([]byte, error) {
+	return nil, &rooms.TaskError{Text: "roomtest.Fuzz runs no real tasks"}
+}
+
+// report shrinks and saves a failing script, and describes the result.
+func (g *Game) report(s script, f *failure, dir string) string {
+	s, f, flaky := g.shrink(s, f)
+	text := fmt.Sprintf("this script fails:\n\n%v\n%s\n", s, f.details())
+	if flaky {
+		text += "It does not fail every time: the game or its bots depend on map order, the system clock or global random numbers.\n"
+	}
+	file, err := s.save(dir, f)
+	if err != nil {
+		return text + fmt.Sprintf("It cannot be saved: %v", err)
+	}
+	return text + "It is saved as " + file + ", and is now part of this test."
+}

@@ -1,0 +1,252 @@
+package roomtest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"reflect"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
+)
+
+// maxGrowth is the default limit of a checkpoint. A script is short, so a state that it grows by that much has no limit.
+const maxGrowth = 1 << 20
+
+const growsForEver = "the state grows without a limit, and a host stops saving a room at 1 MiB"
+
+// checks is the observer of a run.
+type checks struct {
+	run   *run
+	stops map[*Room]*stop
+	sizes map[*Room]*size
+}
+
+// stop holds the values of a room that has stopped, until the next instance has started.
+type stop struct {
+	before, restored map[string]any
+}
+
+// size is that of a room's encoded state.
+type size struct{ first, last int }
+
+func (c *checks) event(rt *Room) {
+	c.run.events.Add(1)
+	c.run.work += c.cost(rt)
+}
+
+// cost estimates the work of an event in a room.
+func (c *checks) cost(rt *Room) int {
+	work := 1 + rt.Len()/3
+	if s := c.sizes[rt]; s != nil {
+		work += s.last >> 8 * (1 + rt.Len()/4)
+	}
+	return work
+}
+
+func (c *checks) stopped(rt *Room) { c.stops[rt] = &stop{before: valuesOf(rt.Handler())} }
+
+func (c *checks) restored(rt *Room, h rooms.Handler) {
+	if s := c.stops[rt]; s != nil {
+		s.restored = valuesOf(h)
+	}
+}
+
+// started fails the run if a value was neither restored nor rebuilt by Start.
+func (c *checks) started(rt *Room) {
+	s := c.stops[rt]
+	c.run.work += 20 * c.cost(rt)
+	if delete(c.stops, rt); c.sizes[rt] == nil {
+		c.measure(rt)
+	}
+	if s == nil || s.restored == nil || maps.Equal(s.before, s.restored) {
+		return
+	}
+	after := valuesOf(rt.Handler())
+	for _, path := range slices.Sorted(maps.Keys(s.before)) {
+		if was := s.before[path]; was != s.restored[path] && was != after[path] && after[path] == s.restored[path] {
+			c.run.fail("a restart of %s loses %s, which was %.100s: save it in exported fields of State, rebuild it in Start, "+
+				"or tag it cbor:\"-\" if it may be lost", rt.ID(), path, fmt.Sprint(was))
+		}
+	}
+}
+
+// states checks the state of all running rooms, and returns its size.
+func (c *checks) states() (total int) {
+	for _, rt := range c.run.w.rooms {
+		if !rt.running() {
+			continue
+		}
+		walk(rt.Handler(), func(path func() string, v reflect.Value) {
+			if v.CanFloat() && math.IsNaN(v.Float()) {
+				c.run.fail("%s of %s is NaN", path(), rt.ID())
+			}
+		})
+		s := c.measure(rt)
+		if total += s.last; s.last-s.first > maxGrowth {
+			c.run.fail("%s\nThat of %s has %d bytes.", growsForEver, rt.ID(), s.last)
+		}
+	}
+	return total
+}
+
+func (c *checks) measure(rt *Room) *size {
+	n := 0
+	if s, saves := rt.Handler().(rooms.Stateful); saves {
+		cache := codec.Cache{Form: codec.FormOf(s.State())}
+		b, _, _ := cache.Save(nil, s.State()) // the next checkpoint reports an error
+		n = len(b)
+	}
+	if c.sizes[rt] == nil {
+		c.sizes[rt] = &size{first: n}
+	}
+	c.sizes[rt].last, c.run.work = n, c.run.work+n>>7
+	return c.sizes[rt]
+}
+
+// stateOf returns what a handler saves and shares.
+func stateOf(h rooms.Handler) (all []reflect.Value) {
+	defer func() { _ = recover() }() // Shared may rely on Start; otherwise the room reports its panic
+	all = []reflect.Value{{}, {}}
+	if s, saves := h.(rooms.Stateful); saves {
+		all[0] = reflect.ValueOf(s.State())
+	}
+	if s, shares := h.(rooms.Sharer); shares {
+		if v := reflect.ValueOf(s.Shared()); !v.Equal(all[0]) {
+			all[1] = v
+		}
+	}
+	return all
+}
+
+// valuesOf returns the scalars of a handler's state that are not zero, by path.
+func valuesOf(h rooms.Handler) map[string]any {
+	values := map[string]any{}
+	walk(h, func(path func() string, v reflect.Value) {
+		switch {
+		case v.IsZero():
+		case v.CanFloat():
+			values[path()] = fmt.Sprint(v.Float()) // unlike NaN, its text equals itself
+		case v.CanInt():
+			values[path()] = v.Int()
+		case v.CanUint():
+			values[path()] = v.Uint()
+		case v.Kind() == reflect.String:
+			values[path()] = v.String()
+		case v.Kind() == reflect.Bool:
+			values[path()] = true
+		}
+	})
+	return values
+}
+
+// walk visits the scalars that a handler saves and shares, including unexported ones. It skips fields tagged cbor:"-",
+// and the structs of the standard library and those that encode themselves.
+func walk(h rooms.Handler, visit func(path func() string, v reflect.Value)) {
+	var steps []any // names of fields, indexes and keys
+	path := func() string {
+		var b strings.Builder
+		for _, s := range steps {
+			if name, field := s.(string); field {
+				b.WriteString("." + name)
+			} else {
+				fmt.Fprintf(&b, "[%v]", s)
+			}
+		}
+		return b.String()[1:]
+	}
+	open := map[uintptr]bool{}
+	var enter func(step any, v reflect.Value)
+	enter = func(step any, v reflect.Value) {
+		for (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface) && !v.IsNil() {
+			if v.Kind() == reflect.Pointer && open[v.Pointer()] && v.Elem().Kind() == reflect.Struct { // a cycle
+				return
+			} else if v.Kind() == reflect.Pointer {
+				open[v.Pointer()] = true
+				defer delete(open, v.Pointer())
+			}
+			v = v.Elem()
+		}
+		if !v.IsValid() || len(steps) > 32 || isOpaque(v.Type()) {
+			return
+		}
+		steps = append(steps, step)
+		switch v.Kind() {
+		case reflect.Struct:
+			for f, x := range v.Fields() {
+				if f.Tag.Get("cbor") != "-" {
+					enter(f.Name, x)
+				}
+			}
+		case reflect.Slice, reflect.Array:
+			for i := range v.Len() {
+				enter(i, v.Index(i))
+			}
+		case reflect.Map:
+			for key, x := range v.Seq2() {
+				if key.Kind() != reflect.Pointer {
+					enter(key, x)
+				}
+			}
+		default:
+			visit(path, v)
+		}
+		steps = steps[:len(steps)-1]
+	}
+	for i, v := range stateOf(h) {
+		enter([]string{"State", "Shared"}[i], v)
+	}
+}
+
+func isOpaque(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || t.PkgPath() == "" {
+		return false
+	}
+	p := reflect.PointerTo(t)
+	return slices.Contains([]string{"time", "sync", "sync/atomic", "bytes", "strings", "math/rand/v2", "log/slog"}, t.PkgPath()) ||
+		p.Implements(reflect.TypeFor[interface{ MarshalBinary() ([]byte, error) }]()) ||
+		p.Implements(reflect.TypeFor[interface{ MarshalCBOR() ([]byte, error) }]()) ||
+		t.PkgPath() == "github.com/limpet-games/limpet/rooms/internal/actor"
+}
+
+func (c *checks) log(rt *Room) slog.Handler { return strictLog{c.run, rt} }
+
+var runtimeFunction = regexp.MustCompile(`^github\.com/limpet-games/limpet/rooms(\.|/internal/|/matchmaking\.)`)
+
+// strictLog fails a run for what Limpet can only log on a host.
+type strictLog struct {
+	run *run
+	rt  *Room
+}
+
+func (strictLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+func (l strictLog) WithAttrs([]slog.Attr) slog.Handler             { return l }
+func (l strictLog) WithGroup(string) slog.Handler                  { return l }
+
+// Handle implements slog.Handler.
+func (l strictLog) Handle(_ context.Context, r slog.Record) error {
+	caller, _ := runtime.CallersFrames([]uintptr{r.PC}).Next()
+	text := r.Message
+	r.Attrs(func(a slog.Attr) bool {
+		text += fmt.Sprintf(" %s=%q", a.Key, a.Value)
+		return true
+	})
+	switch {
+	case !runtimeFunction.MatchString(caller.Function), r.Message == "message not sent": // the game has got that error
+	case r.Message == "message failed":
+		if l.rt.actor == nil || l.rt.running() {
+			l.run.fail("%s does not handle an outcome: %s\nAdd a route of rooms.OnReply, which may do nothing.", l.rt.ID(), text)
+		}
+	case r.Message == "transfer failed":
+		l.run.fail("%s does not handle an outcome: %s\nAdd a method TransferDone.", l.rt.ID(), text)
+	case r.Level >= slog.LevelError:
+		l.run.fail("%s: %s", l.rt.ID(), text)
+	}
+	return nil
+}

@@ -1,0 +1,198 @@
+package roomtest
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
+)
+
+// actions lists what random scripts do. Each script omits some of the optional ones, which finds more than one fixed mix.
+var actions = []struct {
+	name     string
+	weight   int
+	optional bool
+}{
+	{"join", 12, false}, {"send", 70, false}, {"wait", 20, false}, {"back", 4, false},
+	{"leave", 3, true}, {"drop", 2, true}, {"tab", 3, true}, {"visit", 1, true}, {"spectate", 1, true}, {"bot", 2, true}, {"crowd", 1, true},
+	{"flood", 2, true}, {"latency", 2, true}, {"checkpoint", 4, true}, {"crash", 3, true}, {"restart", 3, true},
+}
+
+var users = []string{"ann", "bob", "cyd", "dee"}
+
+const (
+	maxCrowd = 24
+	maxBots  = 3
+)
+
+// explorer chooses the steps of a random script.
+type explorer struct {
+	*run
+	rng     *rand.Rand
+	weights []int // of actions
+	users   []string
+	waits   []time.Duration
+}
+
+// explore plays the script that a seed determines.
+func (g *Game) explore(seed uint64) *run {
+	x := &explorer{run: new(run), rng: rand.New(rand.NewPCG(seed, 1))}
+	for _, a := range actions {
+		factor := x.rng.IntN(3)
+		if !a.optional {
+			factor = max(factor, 1)
+		}
+		x.weights = append(x.weights, a.weight*factor)
+	}
+	x.users = users[:2+x.rng.IntN(len(users)-1)]
+	x.waits = []time.Duration{10, 10, 50, 50, 50, 200, 200, 1000, 1000, 4000, 4000, 15_000, 70_000}[:pick(x.rng, []int{7, 10, 10, 12, 13})]
+	return g.play(x.run, func() (step, bool) { return x.choose(), len(x.script) < scriptSteps && x.work < scriptWork })
+}
+
+func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
+
+func (x *explorer) choose() step {
+	action, total := "", 0
+	for i, a := range actions {
+		if total += x.weights[i]; x.weights[i] > 0 && x.rng.IntN(total) < x.weights[i] {
+			action = a.name
+		}
+	}
+	s := step{action: action, user: pick(x.rng, x.users)}
+	switch action {
+	case "wait":
+		return step{action: action, wait: min(pick(x.rng, x.waits)*time.Millisecond, x.longestWait())}
+	case "latency":
+		return step{action: action, wait: pick(x.rng, []time.Duration{0, 5, 60}) * time.Millisecond}
+	case "checkpoint", "crash", "restart":
+		return step{action: action, room: x.anyRoom()}
+	case "crowd":
+		if x.crowded == 0 {
+			room := x.entrance()
+			return step{action: action, room: room, size: 1 + x.rng.IntN(min(x.w.kinds[kindOf(room)].MaxMembers+1, maxCrowd))}
+		}
+	case "spectate":
+		if s.room = x.anyRoom(); x.w.kinds[kindOf(s.room)].MaxSpectators > 0 {
+			return s
+		}
+	case "bot":
+		if len(x.Bots) > 0 && len(x.w.bots) < maxBots {
+			s.room = pick(x.rng, slices.Sorted(maps.Keys(x.Bots)))
+			return s
+		}
+	case "flood":
+		if n := len(x.accepted); n > 0 && x.rng.IntN(4) > 0 {
+			s = x.accepted[n-1-x.rng.IntN(min(n, 4))]
+			s.action = "flood-" + s.action
+			return s
+		}
+	case "visit":
+		return x.joinStep(s.user, "join", x.anyRoom())
+	case "join":
+		return x.joinStep(s.user, action, x.entrance())
+	}
+	return x.ofMember(s)
+}
+
+// longestWait returns the time in which the rooms' ticks would use up a script's work.
+func (x *explorer) longestWait() time.Duration {
+	perSecond := 1
+	for _, rt := range x.w.rooms {
+		if _, ticks := rt.Handler().(rooms.Ticker); ticks && rt.running() {
+			perSecond += rt.kind.TickRate * x.checks.cost(rt)
+		}
+	}
+	return max(1, scriptWork/time.Duration(perSecond)) * time.Second
+}
+
+// ofMember completes a step for a random membership of its user, who joins if it has none.
+func (x *explorer) ofMember(s step) step {
+	var joined []string
+	for m := range x.players {
+		if m.user == s.user && x.member(step{user: m.user, room: m.room}) != nil {
+			joined = append(joined, m.room)
+		}
+	}
+	if len(joined) == 0 {
+		return x.joinStep(s.user, "join", x.entrance())
+	}
+	slices.Sort(joined)
+	switch s.room = pick(x.rng, joined); s.action {
+	case "tab":
+		return x.joinStep(s.user, s.action, s.room)
+	case "leave", "drop":
+		return s
+	case "back":
+		if !x.member(s).Connected() {
+			return s
+		}
+	}
+	return x.sendStep(s)
+}
+
+// entrance returns something that users join.
+func (x *explorer) entrance() string {
+	if len(x.Join) == 0 {
+		return x.anyRoom()
+	}
+	return pick(x.rng, x.Join)
+}
+
+// anyRoom returns the name of a room that exists, or of the first that may. Each kind is as likely as the others.
+func (x *explorer) anyRoom() string {
+	kind := pick(x.rng, x.Kinds).Name
+	return fmt.Sprint(kind, "#", 1+x.rng.IntN(max(1, min(len(x.w.Rooms(kind)), len(users)))))
+}
+
+func (x *explorer) joinStep(user, action, room string) step {
+	s := step{user: user, action: action, room: room}
+	to, typed := route.First(x.w.kinds[kindOf(room)].Routes, route.Join)
+	if in, _ := to.Types(); typed && !to.Raw() && in.Size() > 0 && x.rng.IntN(8) > 0 {
+		x.invent(&s, x.newValue(in), nil, false)
+	} else if !typed && len(x.Words) > 0 && x.rng.IntN(8) == 0 {
+		s.data = pick(x.rng, x.Words)
+	}
+	return s
+}
+
+// sendStep completes an input or a request of a type that the player's room declares.
+func (x *explorer) sendStep(s step) step {
+	type choice struct {
+		role  route.Role
+		value func() fresh // nil for bytes
+	}
+	var choices []choice
+	rt := x.member(s).rt
+	for _, r := range rt.kind.Routes {
+		r := route.Route(r)
+		if in, _ := r.Types(); r.Role() != route.Input && r.Role() != route.Request {
+			continue
+		} else if r.Raw() {
+			choices = append(choices, choice{r.Role(), nil})
+		} else {
+			choices = append(choices, choice{r.Role(), func() fresh { return x.newValue(in).withType() }})
+		}
+	}
+	for i, examples := range [][]any{rt.kind.Inputs, rt.kind.Requests} {
+		for _, v := range examples {
+			choices = append(choices, choice{[]route.Role{route.Input, route.Request}[i], func() fresh { return copyOf(v) }})
+		}
+	}
+	if len(choices) == 0 || x.rng.IntN(50) == 0 {
+		choices = []choice{{route.Input, nil}, {route.Input, nil}, {route.Request, nil}}
+	}
+	c, floods := pick(x.rng, choices), s.action == "flood"
+	if s.action = string(c.role); floods {
+		s.action = "flood-" + s.action
+	}
+	if c.value == nil {
+		s.data = pick(x.rng, slices.Concat(x.Words, x.Words, x.Words, []string{"", "{}", "null", "hello"}))
+	} else {
+		x.invent(&s, c.value(), rt, floods)
+	}
+	return s
+}

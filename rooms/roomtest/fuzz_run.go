@@ -1,0 +1,357 @@
+package roomtest
+
+import (
+	"fmt"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// failure is the reason why a script fails.
+type failure struct {
+	text string
+	hung bool // the run is still going on, and must not be repeated
+}
+
+func (f *failure) summary() string {
+	line, _, _ := strings.Cut(f.text, "\n")
+	return fmt.Sprintf("%.300s", line)
+}
+
+var particulars = regexp.MustCompile(`"[^"]*"|/[^\s:]+|[-+]?\d+`)
+
+// like reports whether two failures are the same but for their numbers and names.
+func (f *failure) like(other *failure) bool {
+	return other != nil && particulars.ReplaceAllString(f.summary(), "") == particulars.ReplaceAllString(other.summary(), "")
+}
+
+// stackFrames matches the frames of a stack that say nothing about the game.
+var stackFrames = regexp.MustCompile(`(?m)^(goroutine \d+ .*\n|(created by )?(runtime[./]|panic\(|testing\.|iter\.|` +
+	`github\.com/limpet-games/limpet/rooms(\.|/internal/|/roomtest\.)).*\n\t.*\n?)`)
+
+func (f *failure) details() string {
+	return strings.TrimSpace(stackFrames.ReplaceAllString(f.text, ""))
+}
+
+// run is one execution of a script. It is also the T of its world: a failure ends the run, not the test.
+type run struct {
+	*Game
+	w             *World
+	checks        checks
+	players       map[membership]*Player
+	cleanups      []func()
+	accepted      script // inputs and requests
+	crowded       int    // number of users that crowds have had
+	thorough      bool   // check the state after every step
+	adapts        bool   // see adapt
+	floodsBriefly bool   // growth counts as endless after shortFlood inputs
+
+	script  script // the steps so far
+	failure *failure
+	work    int // roughly, in tens of microseconds
+	events  atomic.Int64
+}
+
+// membership identifies a player in a script.
+type membership struct{ user, room string }
+
+func (r *run) Helper()                           {}
+func (r *run) Logf(string, ...any)               {}
+func (r *run) Errorf(format string, args ...any) { r.Fatalf(format, args...) }
+func (r *run) Cleanup(f func())                  { r.cleanups = append(r.cleanups, f) }
+
+func (r *run) Fatalf(format string, args ...any) {
+	r.fail(format, args...)
+	panic(r)
+}
+
+// fail records a failure, unless there is one. Unlike Fatalf, it may be called within a handler.
+func (r *run) fail(format string, args ...any) {
+	if r.failure == nil {
+		r.failure = &failure{text: fmt.Sprintf(format, args...)}
+	}
+}
+
+// A run hangs if it makes no progress during hungAfter ticks. Ticks are dropped while the process is not running.
+const (
+	watchInterval = 100 * time.Millisecond
+	hungAfter     = 30
+)
+
+// play runs the steps that next returns, and then lets the world come to rest.
+func (g *Game) play(r *run, next func() (step, bool)) *run {
+	r.Game, r.players = g, map[membership]*Player{}
+	var progress atomic.Pointer[script]
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer r.end()
+		r.begin()
+		for s, more := next(); more; s, more = next() {
+			r.script = append(r.script, r.adapt(s))
+			progress.Store(new(r.script))
+			r.step(r.script[len(r.script)-1])
+		}
+		r.rest()
+	}()
+	watch := time.NewTicker(watchInterval)
+	defer watch.Stop()
+	for seen, stuck := int64(-1), 0; stuck < hungAfter; stuck++ {
+		select {
+		case <-done:
+			return r
+		case <-watch.C:
+		}
+		if now := r.events.Load(); now != seen {
+			seen, stuck = now, 0
+		}
+	}
+	hung := &run{failure: &failure{text: "a call of the handler does not return; a host would stop it after one second", hung: true}}
+	if s := progress.Load(); s != nil {
+		hung.script = *s
+	}
+	return hung
+}
+
+// replay runs a script as it is, and returns its failure or nil.
+func (g *Game) replay(s script) *failure { return g.play(&run{thorough: true}, s.steps()).failure }
+
+func (s script) steps() func() (step, bool) {
+	return func() (first step, ok bool) {
+		if ok = len(s) > 0; ok {
+			first, s = s[0], s[1:]
+		}
+		return first, ok
+	}
+}
+
+func (r *run) begin() {
+	r.checks = checks{run: r, stops: map[*Room]*stop{}, sizes: map[*Room]*size{}}
+	r.w = newWorld(r)
+	r.w.observer = &r.checks
+	if r.w.serve(r.Kinds); r.Setup != nil {
+		r.Setup(r.w)
+	}
+}
+
+// end must be deferred.
+func (r *run) end() {
+	if v := recover(); v != nil && v != any(r) {
+		r.fail("panic: %v\n%s", v, debug.Stack())
+	}
+	for _, f := range r.cleanups {
+		f()
+	}
+}
+
+func (r *run) step(s step) {
+	r.events.Add(1)
+	r.work += 5
+	if r.do(s); r.thorough || len(r.script)%16 == 0 {
+		r.checks.states()
+	}
+	r.check("Always", r.Always)
+}
+
+// check ends the run if it has failed, or if an invariant, which may be nil, does not hold.
+func (r *run) check(name string, invariant func(*World) error) {
+	if r.failure == nil && invariant != nil {
+		if err := invariant(r.w); err != nil {
+			r.fail("%s: %v", name, err)
+		}
+	}
+	if r.failure != nil {
+		panic(r)
+	}
+}
+
+// rest ends a run: it replays all journals, lets all players leave, and loads the rooms again.
+func (r *run) rest() {
+	r.checks.states()
+	for _, b := range r.w.bots {
+		b.ended = true
+	}
+	for _, rt := range slices.Clone(r.w.rooms) {
+		if rt.running() && rt.kind.Durability.Journaled() {
+			rt.Crash()
+		}
+		if rt.running() && rt.kind.Durability.Interval() > 0 {
+			rt.Restart()
+		}
+	}
+	r.check("Always", r.Always)
+	for _, rt := range slices.Clone(r.w.rooms) {
+		for _, p := range rt.players {
+			if p.code == wire.CodeNone && !p.leaving {
+				p.Leave()
+			}
+		}
+	}
+	if r.AtRest != nil {
+		r.w.Advance(10 * time.Minute)
+	} else {
+		r.w.Advance(time.Second)
+	}
+	r.checks.states()
+	r.check("Always", r.Always)
+	r.check("AtRest", r.AtRest)
+}
+
+func (rt *Room) running() bool {
+	_, closed := rt.Closed()
+	return !rt.unloaded && !closed
+}
+
+// find returns the room that a step names, or nil.
+func (r *run) find(room string) *Room {
+	kind, number, numbered := strings.Cut(room, "#")
+	if !numbered {
+		return r.w.byID[wire.RoomID(room)]
+	}
+	n, _ := strconv.Atoi(number) // 0 after an error
+	if all := r.w.Rooms(kind); n > 0 && n <= len(all) {
+		return all[n-1]
+	}
+	return nil
+}
+
+// member returns the player of a step, or nil if it is not a member.
+func (r *run) member(s step) *Player {
+	if p := r.players[membership{s.user, s.room}]; p != nil && p.code == wire.CodeNone && !p.leaving {
+		return p
+	}
+	return nil
+}
+
+// join returns a new player, or nil if it is rejected.
+func (r *run) join(user, room, data string) *Player {
+	if rt := r.find(room); rt != nil {
+		room = rt.ID()
+	} else if strings.Contains(room, "#") {
+		return nil
+	}
+	p, _ := r.w.TryJoin(room, user, data)
+	return p
+}
+
+func (r *run) do(s step) {
+	p, rt := r.member(s), r.find(s.room)
+	switch s.action {
+	case "join", "tab":
+		if p != nil && s.action == "join" {
+			return
+		}
+		if p := r.join(s.user, s.room, s.data); p != nil {
+			r.players[membership{s.user, s.room}] = p
+		}
+	case "bot":
+		if play := r.Bots[s.room]; play != nil {
+			if p := r.join(s.user, s.room, ""); p != nil {
+				r.w.Go(func() { play(p) })
+			}
+		}
+	case "crowd":
+		for range s.size {
+			r.crowded++
+			r.join(fmt.Sprint("user", r.crowded), s.room, "")
+		}
+	case "wait":
+		r.w.Advance(s.wait)
+	case "latency":
+		r.w.SetLatency(s.wait)
+	case "spectate", "checkpoint", "crash", "restart":
+		if rt != nil && rt.running() {
+			r.disturb(s, rt)
+		}
+	default:
+		if p != nil {
+			r.act(s, p)
+		}
+	}
+}
+
+func (r *run) disturb(s step, rt *Room) {
+	switch {
+	case s.action == "spectate":
+		_, _ = rt.TrySpectate(s.user, nil, nil) // the room may reject it
+	case s.action == "crash":
+		rt.Crash()
+	case rt.kind.Durability.Interval() == 0: // a migration keeps its members, but Restart cannot
+	case s.action == "checkpoint":
+		rt.Checkpoint()
+	default:
+		rt.Restart()
+	}
+}
+
+func (r *run) act(s step, p *Player) {
+	switch s.action {
+	case "input", "request":
+		p.requests[p.sent+1] = s.action == "request" // without waiting for the response
+		p.answer = nil
+		p.send(append([]byte{}, s.data...))
+		if p.unread = nil; p.Connected() && p.failed == nil && (p.answer == nil || p.answer.Code == wire.CodeNone) {
+			r.accepted = append(r.accepted, s)
+		}
+	case "flood-input", "flood-request":
+		r.flood(s, p)
+	case "leave":
+		p.Leave()
+	case "drop":
+		if p.Connected() {
+			p.Drop()
+		}
+	case "back":
+		if !p.Connected() && !p.following {
+			p.Back()
+		}
+	}
+}
+
+// A flood has up to maxFlood inputs, which arrive floodBatch at a time, or fewer if they are large.
+const (
+	maxFlood        = 32 << 10
+	shortFlood      = 256
+	floodBatch      = 32
+	floodBatchBytes = 32 << 10
+)
+
+// flood repeats an input for as long as the world's state grows.
+func (r *run) flood(s step, p *Player) {
+	traced := slices.Clone(r.w.rooms)
+	for _, rt := range traced { // comparing each event with its replay would take quadratic time
+		rt.journal.untraced = true
+	}
+	batch := max(1, min(floodBatch, floodBatchBytes/(len(s.data)+1)))
+	for sent, measureAt, before := 0, batch, r.checks.states(); r.member(s) != nil && p.Connected(); {
+		for n := 0; n < batch && p.Connected(); n++ {
+			p.sent++
+			p.requests[p.sent], p.kept[p.sent] = s.action == "flood-request", append([]byte{}, s.data...)
+			p.transmit(p.sent, p.kept[p.sent])
+		}
+		p.rt.endEvent()
+		p.unread = nil
+		if r.work, sent = r.work+batch/4, sent+batch; sent < measureAt {
+			continue
+		}
+		r.w.Advance(2 * r.w.net.latency)
+		after := r.checks.states()
+		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
+			break
+		}
+		if before, measureAt = after, 2*sent; sent >= maxFlood || sent >= shortFlood && r.floodsBriefly {
+			r.Fatalf("%s\nIt has grown with each of %d inputs.", growsForEver, sent)
+		}
+	}
+	for _, rt := range traced {
+		if rt.journal.untraced = false; rt.running() && rt.kind.Durability.Interval() > 0 {
+			rt.Checkpoint()
+		}
+	}
+}
