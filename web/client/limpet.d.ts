@@ -24,6 +24,9 @@ export type Answer<K> = KindTypes<K> extends { answers: infer A } ? A : any;
 export type Responses<K> = KindTypes<K> extends { responses: infer R } ? R : {};
 /** A JSON message from a room of kind K. */
 export type Message<K> = KindTypes<K> extends { messages: infer M } ? M : any;
+/** The data for joining a room of kind K. */
+export type JoinData<K> = KindTypes<K> extends { join: infer J } ? J : Data;
+type KindWithoutJoinType = { [K in KindName]: KindTypes<K> extends { join: unknown } ? never : K }[KindName];
 
 export type JoinMode = 'join' | 'create' | 'joinOrCreate' | 'any' | 'spectate';
 
@@ -120,9 +123,9 @@ export interface SmoothOptions {
   teleport?: string | false;
 }
 
-export interface JoinOptions {
-  /** Data for the room's `Join` handler; at most 4 KiB. */
-  data?: Data;
+export interface JoinOptions<D = Data> {
+  /** Data for the room's join handler; at most 4 KiB. */
+  data?: D;
   /**
    * Default: 'joinOrCreate' with a name, and 'any' (matchmaking) without one. 'spectate' watches an existing room without
    * taking a seat; `send` and `request` then fail.
@@ -217,6 +220,7 @@ type Given<Row> = unknown extends Row ? any : NonNullable<Row>;
 
 /** A membership in a room of kind K. */
 export interface Room<K extends string = string> {
+  /** It changes with a transfer; see AnyRoom. */
   readonly kind: string;
   readonly name: string;
   /** KIND/NAME. */
@@ -274,7 +278,7 @@ export interface Room<K extends string = string> {
   predict<Row extends object>(row: () => Row | null | undefined, step: (row: Row, input: StepInput<K>) => void): Stop;
   /**
    * Sends an input and returns its number. Throws if the membership has ended, and throws a TypeError for data that
-   * cannot be sent unchanged, such as a Blob.
+   * cannot be sent unchanged, such as a Blob or NaN. During a transfer, until `led`, it drops the input and returns 0.
    */
   send(data: Input<K>, options?: SendOptions): number;
   /**
@@ -297,6 +301,19 @@ export interface Room<K extends string = string> {
   once<E extends keyof RoomEvents>(event: E, fn: (value: RoomEvents<Message<K>>[E]) => void): Stop;
   off<E extends keyof RoomEvents>(event: E, fn: (value: RoomEvents<Message<K>>[E]) => void): void;
 }
+
+type OfKind = 'shared' | 'send' | 'request';
+type AnyMessage = { [K in KindName]: KindTypes<K> extends { messages: infer M } ? M : never }[KindName];
+
+/**
+ * A membership that transfers move between kinds. Comparing its `kind` narrows `shared`, `send` and `request`:
+ *
+ *     const room = await client.join('harbor') as AnyRoom;
+ *     if (room.kind === 'duel') room.send({ type: 'Attack' });
+ */
+export type AnyRoom = Omit<Room, 'kind' | 'on' | OfKind> & {
+  on<E extends keyof RoomEvents>(event: E, fn: (value: RoomEvents<[AnyMessage] extends [never] ? any : AnyMessage>[E]) => void): Stop;
+} & { [K in KindName]: { readonly kind: K } & Pick<Room<K>, OfKind> }[KindName];
 
 export interface RoomInfo {
   room: string;
@@ -367,7 +384,8 @@ export interface Client {
    * is in flight returns the same room. If the room shares state, the first state has arrived when the promise
    * resolves.
    */
-  join<K extends KindName>(kind: K, name?: string, options?: JoinOptions): Promise<Room<K>>;
+  join<K extends KindWithoutJoinType>(kind: K, name?: string, options?: JoinOptions): Promise<Room<K>>;
+  join<K extends KindName>(kind: K, name?: string, options?: JoinOptions<JoinData<K>>): Promise<Room<K>>;
   join<K extends string>(kind: string extends K ? K : never, name?: string, options?: JoinOptions): Promise<Room>;
   /** Lists joinable rooms of a kind by name, at most `most` (default 100). */
   rooms(kind: string, options?: ListOptions): Promise<RoomList>;

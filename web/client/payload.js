@@ -4,7 +4,7 @@ const HINTS = new Map([['Blob', 'its bytes: await blob.arrayBuffer()'], ['File',
 
 /**
  * Encodes a value into a new buffer: bytes unchanged, strings as UTF-8, everything else as JSON. Throws a TypeError
- * that names anything that JSON would silently drop.
+ * that names anything that JSON would silently drop, or turn into null.
  * @param {any} data
  * @returns {Uint8Array}
  */
@@ -13,7 +13,7 @@ export function payloadOf(data) {
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice();
   if (isBytes(data)) return new Uint8Array(data).slice();
   const text = JSON.stringify(data, (key, value) => {
-    if (typeof value === 'bigint' || isLost(value)) throw unsendable(value, key);
+    if (typeof value === 'bigint' || typeof value === 'number' && !Number.isFinite(value) || isLost(value)) throw unsendable(value, key);
     return value;
   });
   if (text === undefined) throw unsendable(data);
@@ -39,6 +39,6 @@ function isLost(value) {
 /** @param {any} value @param {string} [key] */
 function unsendable(value, key) {
   const what = typeof value === 'object' ? className(value) : typeof value;
-  const name = value === undefined ? 'undefined' : `${/^[aeiou]/i.test(what) ? 'an' : 'a'} ${what}`;
+  const name = value === undefined || typeof value === 'number' ? String(value) : `${/^[aeiou]/i.test(what) ? 'an' : 'a'} ${what}`;
   return new TypeError(`${name} can't be sent${key ? ` (${key})` : ''}: want ${HINTS.get(what) ?? 'bytes, text, or a JSON value'}`);
 }

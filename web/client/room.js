@@ -19,6 +19,7 @@ const ACK_TIMEOUT_MS = 5_000; // without an ack, inputs are resent after this ti
 const EVENTS = ['message', 'latest', 'ephemeral', 'ack', 'dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store',
   'failed', 'skipped', 'led', 'notice', 'left', 'error'];
 const RESYNC_INTERVAL_MS = 10_000; // ms between requests for full state after missed messages
+const TRANSFERRED = 'the member was transferred before the room responded';
 const SHARES_SINCE = 2; // the minor version that added shared state and requests
 const TIMED_SINCE = 3, SPECTATORS_SINCE = 3;
 
@@ -87,6 +88,7 @@ export class Room extends View {
   send(data, { latest, viewTime } = {}) {
     const view = this._viewTime(viewTime);
     const payload = this._payload(arguments.length === 0 ? '' : data, this._link.inputLimit - (view ? VIEW_BYTES : 0));
+    if (this._next) return 0; // it is meant for the room that the page still shows
     const n = this._inputs.push(payload, { latest, view });
     this._predict(n, data, payload);
     this._pump();
@@ -98,6 +100,7 @@ export class Room extends View {
     return new Promise((resolve, reject) => {
       const view = this._viewTime(viewTime);
       const payload = this._payload(data, this._link.inputLimit - 8 - (view ? VIEW_BYTES : 0));
+      if (this._next) throw new LimpetError(401, TRANSFERRED);
       this._inputs.requests.add(this._inputs.push(payload, { request: true, view }), resolve, reject);
       this._pump();
     });
@@ -239,7 +242,7 @@ export class Room extends View {
     this._sharing.release();
     this._emitAck();
     this._stopTimers();
-    this._inputs.requests.fail(new LimpetError(401, 'the member was transferred before the room responded'));
+    this._inputs.requests.fail(new LimpetError(401, TRANSFERRED));
     this._inputs = new Inputs(this._limits);
     for (const p of this._predictions) p.restart();
     this._diverge(true);

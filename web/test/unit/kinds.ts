@@ -1,5 +1,5 @@
 // A page whose kinds have types, as `limpet types` writes them.
-import { connect, type Room } from '../../client/limpet.js';
+import { connect, type AnyRoom, type Room } from '../../client/limpet.js';
 
 interface Player { x: number; name: string }
 interface Pool { players: Map<number, Player>; queue: Player[]; hand: string[] | null }
@@ -8,6 +8,7 @@ declare global {
   interface LimpetKinds {
     arena: { shared: Pool; inputs: { dx: number }; messages: { event: 'won'; by: number } | { event: 'hi' } };
     chat: { shared: { topic: string } };
+    shop: { join: { hat: string }; inputs: never; requests: { type: 'Buy' }; responses: { Buy: number } };
   }
 }
 
@@ -46,3 +47,19 @@ room.predict(() => room.shared.players.get(1), (p, { dy }) => { p.x += dy; });
 room.on('message', ({ json }) => json.event === 'lost');
 // @ts-expect-error no such kind
 await client.join('arnea');
+
+const shop = await client.join('shop', '', { data: { hat: 'fez' } });
+// @ts-expect-error no such join data
+await client.join('shop', '', { data: { cap: 'fez' } });
+// @ts-expect-error it takes only requests
+shop.send({ type: 'Buy' });
+
+const place = await client.join('arena') as AnyRoom;
+place.on('led', () => place.follow(() => {}));
+if (place.kind === 'chat') console.log(place.shared.topic);
+if (place.kind === 'arena') place.send({ dx: place.shared.queue.length });
+if (place.kind === 'shop') (await place.request({ type: 'Buy' })).json.toFixed();
+// @ts-expect-error no such kind
+console.log(place.kind === 'caht');
+// @ts-expect-error not a field of that kind
+if (place.kind === 'chat') console.log(place.shared.queue);

@@ -16,8 +16,10 @@ test('a room goes on where its member is led', async () => {
   assert.equal(room.id, 'arena/lobby');
   const { ref, ...resume } = h.socket.last('resume');
   assert.deepEqual(resume, { is: 'resume', token: 'there', epoch: 0, seq: 0, data: 'hi' });
-  assert.equal(room.send('first'), 1);
+  assert.equal(room.send('meant for the lobby'), 0);
+  await assert.rejects(room.request('likewise'), { reason: 'answer_lost' });
   h.socket.deliver(say.joined({ ref, member: 42, ...there }));
+  assert.equal(room.send('first'), 1);
   assert.deepEqual(told, [{ from: 'arena/lobby', to: 'match/x7' }]);
   assert.equal(room.id, 'match/x7');
   await h.clock.pass(0);
@@ -87,4 +89,10 @@ test('each tells rows apart that have the same key after a rewind or a transfer'
   h.socket.deliver(say.led({ handle: 5 }));
   h.socket.deliver(say.joined({ ref: h.socket.last('resume').ref, shares: true, ...there }), whole(400, [[1, 'a', 9], [2, 'd', 0]], there.handle));
   assert.deepEqual([log, heard], [['-a', '-c', 'a', 'd'], ['d']]);
+});
+
+test('a number that JSON would turn into null is not sent', async () => {
+  const room = await (await harness()).join();
+  assert.throws(() => room.send({ to: { x: 0 / 0 } }), { name: 'TypeError', message: /^NaN can't be sent \(x\)/ });
+  await assert.rejects(room.request([1 / 0]), /Infinity/);
 });
