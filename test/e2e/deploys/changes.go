@@ -22,7 +22,7 @@ var changes = []change{
 	// Cloudflare, September 2025: each response made the dashboard repeat its request.
 	{"message-storm", `message`, []edit{
 		{"zone.go", "rooms.OnMessage((*zone).evict),", "rooms.OnMessage((*zone).evict), rooms.OnReply((*zone).refresh),"},
-		{"zone.go", "_ []byte) error {", "_ []byte) error {\nsend(r, profileOf(m.User()), GetCard{})"},
+		{"zone.go", "card Card) error {", "card Card) error {\nsend(r, profileOf(m.User()), GetCard{})"},
 		{"zone.go", "", `func (z *zone) refresh(r rooms.Room, profile string, _ GetCard, card Card, err error) {
 			for _, w := range z.state.Walkers {
 				if err == nil && w.Card.User == card.User {
@@ -34,7 +34,7 @@ var changes = []change{
 	}},
 	// Mars Climate Orbiter, 1999: two programs disagreed about a unit.
 	{"wrong-unit", `kick`, []edit{
-		{"zone.go", "_ []byte) error {", "_ []byte) error {\nr.SetTimer(m.User(), idleSeconds*time.Millisecond)"},
+		{"zone.go", "card Card) error {", "card Card) error {\nr.SetTimer(m.User(), idleSeconds*time.Millisecond)"},
 		{"zone.go", "", `const idleSeconds = 600
 		func (z *zone) Timer(r rooms.Room, user string) {
 			for id, w := range z.state.Walkers {
@@ -76,10 +76,10 @@ var changes = []change{
 	}},
 	// Google Search, January 2009: a blocklist matched every site.
 	{"inverted-check", `refus`, []edit{
-		{"game.go", "return json.Marshal(card)", `if !banned[a.User] {
-			return nil, rooms.Refuse("you are banned")
+		{"game.go", "return card, err", `if !banned[a.User] {
+			return card, rooms.Refuse("you are banned")
 		}
-		return json.Marshal(card)`},
+		return card, err`},
 		{"game.go", "", `var banned = map[string]bool{"mallory": true}`},
 	}},
 	// Cloudflare, July 2020: a mistake in one route sent traffic to the wrong place.
@@ -97,7 +97,7 @@ var changes = []change{
 	}},
 	{"new-route", "", []edit{
 		{"profile.go", "rooms.OnMessage((*profile).give),", "rooms.OnMessage((*profile).give), rooms.OnMessage((*profile).greeted),"},
-		{"zone.go", "_ []byte) error {", "_ []byte) error {\nsend(r, profileOf(m.User()), Greet{})"},
+		{"zone.go", "card Card) error {", "card Card) error {\nsend(r, profileOf(m.User()), Greet{})"},
 		{"profile.go", "", `type Greet struct{}
 		func (p *profile) greeted(_ rooms.Room, place string, _ Greet) (any, error) {
 			p.log(nil, "Welcome to "+place+".")

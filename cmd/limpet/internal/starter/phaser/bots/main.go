@@ -8,7 +8,7 @@ import (
 	"github.com/limpet-games/limpet/cmd/limpet/internal/starter/phaser/game"
 )
 
-func main() { bot.Main(bot.Bot{Kind: "mygame", Typed: true, Play: play}) }
+func main() { bot.Main(bot.Bot{Kind: "mygame", Alone: "one", Typed: true, Play: play}) }
 
 func play(me bot.Player) {
 	var seen game.State

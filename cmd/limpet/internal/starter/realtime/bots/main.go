@@ -6,7 +6,7 @@ import (
 	"github.com/limpet-games/limpet/cmd/limpet/internal/starter/realtime/game"
 )
 
-func main() { bot.Main(bot.Bot{Kind: "mygame", Typed: true, Play: play}) }
+func main() { bot.Main(bot.Bot{Kind: "mygame", Alone: "one", Typed: true, Play: play}) }
 
 func play(me bot.Player) {
 	var seen struct{ Coin game.Point } // the part of game.State that the bot needs

@@ -12,13 +12,14 @@ import (
 func main() { bot.Main(bot.Bot{Kind: "mygame", Typed: true, Play: play}) }
 
 func play(me bot.Player) {
+	random := rand.New(rand.NewPCG(uint64(me.ID()), 0)) // so that a test can be repeated
 	var seen game.State
 	for {
 		me.Sleep(time.Second) // think time
 		me.Await(&seen, func() bool { return seen.Turn == me.ID() })
-		cell := rand.IntN(9)
+		cell := random.IntN(9)
 		for seen.Cells[cell] != 0 {
-			cell = rand.IntN(9)
+			cell = random.IntN(9)
 		}
 		me.Input(game.Move{Cell: cell})
 	}

@@ -2,37 +2,37 @@
 package main
 
 import (
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/client/bot"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/starter/world/game"
 )
 
-func main() {
-	bot.Main(bot.Bot{Kind: "profile", Typed: true, Play: func(profile bot.Player) {
-		play(bot.Join(profile, "harbor", "", nil), profile, rand.IntN)
-	}})
-}
+func main() { bot.Main(bot.Bot{Kind: "profile", Typed: true, Play: play}) }
 
-// play plays with the bot's two memberships. me follows the transfers from place to place.
-func play(me, profile bot.Player, random func(n int) int) {
+// play plays with two memberships. me follows the transfers from place to place.
+func play(profile bot.Player) {
+	me := bot.Join(profile, "harbor", "", nil)
+	random := rand.New(rand.NewPCG(uint64(me.ID()), 0)).IntN // so that a test can be repeated
 	for {
 		me.Sleep(time.Duration(1000+random(1000)) * time.Millisecond)
 		var mine game.Profile
 		profile.Sees(&mine)
-		for id, offer := range mine.Offers {
-			_, _ = profile.Ask(game.Decide{Offer: id, Accept: mine.Items.Has(offer.Want)}) // it may have expired
+		for _, id := range slices.Sorted(maps.Keys(mine.Offers)) {
+			_, _ = profile.Ask(game.Decide{Offer: id, Accept: mine.Items.Has(mine.Offers[id].Want)}) // it may have expired
 		}
-		var tree map[string]any
-		if me.Sees(&tree); tree["walkers"] == nil {
-			continue // in the queue
+		kind, _ := bot.Room(me)
+		if kind == "ranked" {
+			continue
 		}
 		var field game.Field
 		me.Sees(&field)
 		me.Input(game.Walk(field.Finds[random(len(field.Finds))]))
-		if !field.Ends.IsZero() {
-			continue // in a duel
+		if kind == "duel" {
+			continue
 		}
 		switch random(30) {
 		case 0:
@@ -40,11 +40,10 @@ func play(me, profile bot.Player, random func(n int) int) {
 		case 1:
 			me.Input(game.Play{})
 		case 2:
-			for id, other := range field.Walkers {
-				if id != me.ID() {
-					_, _ = profile.Ask(game.Propose{To: other.Card.User, Give: game.Items{Shells: 2}, Want: game.Items{Pearls: 1}})
-					break
-				}
+			delete(field.Walkers, me.ID())
+			if others := slices.Sorted(maps.Keys(field.Walkers)); len(others) > 0 {
+				to := field.Walkers[others[random(len(others))]].Card.User
+				_, _ = profile.Ask(game.Propose{To: to, Give: game.Items{Shells: 2}, Want: game.Items{Pearls: 1}})
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -11,13 +10,12 @@ import (
 )
 
 func TestBotsTradeAndDuel(t *testing.T) {
-	w, rng := roomtest.NewWorld(t, game.Kinds()...), rand.New(rand.NewPCG(1, 2))
+	w := roomtest.NewWorld(t, game.Kinds()...)
 	var profile *roomtest.Player
 	for i := range 4 {
-		user := fmt.Sprint("bot-", i)
-		profile = w.Join("profile", user, nil)
-		me, mine := w.Join("harbor", user, nil), profile
-		w.Go(func() { play(me, mine, rng.IntN) })
+		mine := w.Join("profile", fmt.Sprint("bot-", i), nil)
+		w.Go(func() { play(mine) })
+		profile = mine
 	}
 	for _, news := range []string{"rating", "you got"} {
 		var seen game.Profile

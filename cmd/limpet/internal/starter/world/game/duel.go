@@ -1,7 +1,6 @@
 package game
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,8 +24,10 @@ func duelKind() rooms.Kind {
 		Name:      "duel",
 		New:       func() rooms.Handler { return &duel{newField()} },
 		CreatedBy: rooms.Backend, // clients cannot create one; the queue can
-		Admit:     admit,
-		Routes:    []rooms.Route{rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict)},
+		Routes: []rooms.Route{
+			rooms.OnConfigure((*duel).configure), rooms.OnAdmit(lookUp, (*duel).join),
+			rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict),
+		},
 		Constants: map[string]any{"goal": goal},
 	}
 }
@@ -34,12 +35,8 @@ func duelKind() rooms.Kind {
 // duel is a race of two players for stars. A player who leaves stays on the field, and can come back from any tab.
 type duel struct{ field }
 
-// Configure receives the match that the queue has made.
-func (d *duel) Configure(r rooms.Room, settings []byte) error {
-	var match matchmaking.Match
-	if err := json.Unmarshal(settings, &match); err != nil {
-		return err
-	}
+// configure receives the match that the queue has made.
+func (d *duel) configure(r rooms.Room, match matchmaking.Match) error {
 	if team := slices.Index(match.Bots, 1); team >= 0 {
 		bot := walkerOf(team)
 		bot.Card = Card{Name: "Bot", Hue: 200, Rating: match.Rating}
@@ -54,21 +51,20 @@ func (d *duel) Configure(r rooms.Room, settings []byte) error {
 
 func walkerOf(team int) *Walker { return &Walker{X: size * (0.1 + 0.8*float64(team)), Y: size / 2} }
 
-func (d *duel) Join(r rooms.Room, m rooms.Member, data []byte) error {
-	if rooms.LedFrom(m) != "" { // so the queue wrote the data
-		var seat matchmaking.Seat
-		if err := json.Unmarshal(data, &seat); err != nil {
-			return err
-		}
-		return d.enter(r, m, walkerOf(seat.Team))
+func (d *duel) join(r rooms.Room, m rooms.Member, seat matchmaking.Seat, card Card) error {
+	if rooms.LedFrom(m) != "" { // so the seat comes from the queue, not from a client
+		d.enter(r, m, walkerOf(seat.Team), card)
+		return nil
 	}
 	if d.state.Over {
 		return rooms.Refuse("the duel is over")
 	}
-	if w := d.takeOver(r, m); w != nil {
-		return d.enter(r, m, w)
+	w := d.takeOver(r, m)
+	if w == nil {
+		return rooms.Refuse("this is not your duel")
 	}
-	return rooms.Refuse("this is not your duel")
+	d.enter(r, m, w, card)
+	return nil
 }
 
 func (d *duel) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {

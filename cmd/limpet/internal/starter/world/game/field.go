@@ -1,8 +1,9 @@
 package game
 
 import (
-	"encoding/json"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -55,30 +56,30 @@ func newField() field { return field{state: Field{Walkers: map[rooms.MemberID]*W
 func (f *field) State() any         { return &f.state }
 func (f *field) Shared() rooms.View { return &f.state }
 
-// takeOver removes and returns the walker that m's user has from an earlier tab, or nil.
-func (f *field) takeOver(r rooms.Room, m rooms.Member) *Walker {
-	for id, w := range f.state.Walkers {
-		if w.Card.User == m.User() {
-			if earlier := r.Member(id); earlier != nil {
-				r.Kick(earlier, elsewhere)
-			}
+// takeOver kicks the earlier tabs of m's user, and returns the walker that one of them has left behind, or nil.
+func (f *field) takeOver(r rooms.Room, m rooms.Member) (left *Walker) {
+	for _, id := range slices.Sorted(maps.Keys(f.state.Walkers)) {
+		w := f.state.Walkers[id]
+		if w.Card.User != m.User() {
+			continue
+		}
+		if earlier := r.Member(id); earlier != nil {
+			r.Kick(earlier, elsewhere)
+		}
+		if r.Member(id) == nil { // a member in transit stays until its transfer has an outcome
 			delete(f.state.Walkers, id)
-			return w
+			left = w
 		}
 	}
-	return nil
+	return left
 }
 
 // enter puts a member on the field, and reports that to its profile.
-func (f *field) enter(r rooms.Room, m rooms.Member, w *Walker) error {
-	if err := json.Unmarshal(rooms.Admitted(m), &w.Card); err != nil {
-		return err
-	}
-	w.Card.Place = "" // outdated
-	w.To = Point{w.X, w.Y}
+func (f *field) enter(r rooms.Room, m rooms.Member, w *Walker, card Card) {
+	card.Place = "" // outdated
+	w.Card, w.To = card, Point{w.X, w.Y}
 	f.state.Walkers[m.ID()] = w
 	send(r, profileOf(m.User()), Entered{m.ID(), r.Now()})
-	return nil
 }
 
 func (f *field) walk(_ rooms.Room, m rooms.Member, to Walk) error {

@@ -8,7 +8,6 @@ package game
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"strings"
 	"time"
@@ -33,22 +32,13 @@ const (
 	elsewhere = "you are playing in another window"
 )
 
-// lookUp asks a player's profile for its card. It runs before Join, outside the room.
+// lookUp asks a player's profile for its card. It runs before each join, outside the room.
 func lookUp(ctx context.Context, a rooms.Applicant) (card Card, err error) {
 	err = a.Lookup(ctx, profileOf(a.User), GetCard{}, &card)
 	if errors.Is(err, rooms.ErrNoRoom) {
 		err = rooms.Refuse("join your profile first")
 	}
 	return card, err
-}
-
-// admit passes a player's card to the Join of a zone or a duel.
-func admit(ctx context.Context, a rooms.Applicant) ([]byte, error) {
-	card, err := lookUp(ctx, a)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(card)
 }
 
 // ticket gives the queue a player's rating. It comes from the profile, so a client cannot forge it.

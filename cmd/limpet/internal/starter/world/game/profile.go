@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	maxLines   = 20  // in a profile's log
-	maxWhisper = 200 // characters
+	firstShells = 5
+	maxLines    = 20  // in a profile's log
+	maxWhisper  = 200 // characters
 )
 
 func profileKind() rooms.Kind {
@@ -31,6 +32,7 @@ func profileKind() rooms.Kind {
 			rooms.OnMessage((*profile).hear), rooms.OnMessage((*profile).offered),
 			// The outcomes of this room's messages.
 			rooms.OnReply((*profile).found), rooms.OnReply((*profile).whispered), rooms.OnReply((*profile).settled),
+			rooms.OnReply((*profile).evicted),
 		},
 		Constants: map[string]any{"maxWhisper": maxWhisper, "botsAfter": botsAfter},
 	}
@@ -85,7 +87,7 @@ func (p *profile) Shared() rooms.View { return &p.state }
 // Join allows one login per user: the newest wins.
 func (p *profile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	if p.state.Card.User == "" {
-		p.state.Card, p.state.Items = newCard(m.User()), Items{Shells: 5}
+		p.state.Card, p.state.Items = newCard(m.User()), Items{Shells: firstShells}
 	}
 	for _, other := range slices.Collect(r.Members) {
 		if other != m {
@@ -137,6 +139,9 @@ func (p *profile) entered(r rooms.Room, place string, e Entered) (any, error) {
 	s.Card.Place, s.Member, s.Entered = place, e.Member, e.At
 	return nil, nil
 }
+
+// evicted ignores the outcome of an Evict. It fails if the place has closed, and then nobody is there.
+func (*profile) evicted(rooms.Room, string, Evict, any, error) {}
 
 func (p *profile) exited(_ rooms.Room, place string, e Exited) (any, error) {
 	if s := &p.state; s.Card.Place == place && s.Member == e.Member {

@@ -15,10 +15,11 @@ func zoneKind(name, neighbor string, find Items) rooms.Kind {
 		New:        func() rooms.Handler { return &zone{field: newField(), neighbor: neighbor, find: find} },
 		MaxMembers: 20,
 		KeepFor:    time.Hour, // what matters is in the profiles
-		Admit:      admit,
 		Routes: []rooms.Route{
+			rooms.OnAdmit(lookUp, (*zone).join),
 			rooms.OnInput((*zone).walk), rooms.OnInput((*zone).travel), rooms.OnInput((*zone).play), rooms.OnMessage((*zone).evict),
 		},
+		Tells:     []any{Stranded{}},
 		Constants: map[string]any{"size": size, "radius": radius},
 	}
 }
@@ -28,6 +29,10 @@ type (
 	Travel struct{}
 	// Play is an input: the player joins the ranked queue.
 	Play struct{}
+	// Stranded tells a player why it could not leave the zone.
+	Stranded struct {
+		Reason string `json:"reason"`
+	}
 )
 
 type zone struct {
@@ -42,12 +47,15 @@ func (z *zone) Start(r rooms.Room, _ rooms.Start) {
 	}
 }
 
-func (z *zone) Join(r rooms.Room, m rooms.Member, _ []byte) error {
-	if w := z.takeOver(r, m); w != nil {
-		return z.enter(r, m, w)
+// join receives the card that lookUp has found. A zone has no join data.
+func (z *zone) join(r rooms.Room, m rooms.Member, _ struct{}, card Card) error {
+	w := z.takeOver(r, m)
+	if w == nil {
+		at := randomPoint(r)
+		w = &Walker{X: at.X, Y: at.Y}
 	}
-	at := randomPoint(r)
-	return z.enter(r, m, &Walker{X: at.X, Y: at.Y})
+	z.enter(r, m, w, card)
+	return nil
 }
 
 func (z *zone) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
@@ -77,6 +85,6 @@ func (z *zone) play(r rooms.Room, m rooms.Member, _ Play) error {
 // TransferDone explains a failed transfer to the player, who is still here.
 func (z *zone) TransferDone(r rooms.Room, t rooms.TransferResult) {
 	if m := r.Member(t.Members[0]); t.Err != nil && m != nil {
-		m.Send([]byte(explain(t.Err)))
+		rooms.Tell(r, m, Stranded{explain(t.Err)})
 	}
 }

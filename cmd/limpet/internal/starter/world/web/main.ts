@@ -1,4 +1,4 @@
-import { connect, type LimpetError, type Room } from './client/limpet.js';
+import { connect, type AnyRoom, type LimpetError } from './client/limpet.js';
 import { showField } from './field.js';
 import { $, flash, showConnection } from './hud.js';
 import { constants } from './limpet-kinds.js';
@@ -15,7 +15,7 @@ profile.on('left', () => { // another window has taken over
   void place?.leave().finally(() => client.close());
 });
 
-let place: Room | undefined;
+let place: AnyRoom | undefined; // comparing its kind narrows its type
 showField(() => place, meet);
 await enter(profile.shared.card.place); // where this user is playing, perhaps in another tab
 
@@ -24,9 +24,9 @@ async function enter(id = '') {
   if (profile.state === 'left') return;
   const [kind, name] = id.split('/');
   try {
-    const room = place = await (id ? client.join(kind, name, { mode: 'join' }) : client.join<string>('harbor'));
+    const room = place = await (id ? client.join(kind, name, { mode: 'join' }) : client.join<string>('harbor')) as AnyRoom;
     room.follow(() => show(room));
-    room.on('message', ({ text }) => flash(`You cannot go there: ${text}`, 4));
+    room.on('message', ({ json }) => flash(`You cannot go there: ${json.reason}`, 4));
     // After a kick, wait to see whether another window has taken over the profile, too.
     room.on('left', ({ reason }) => setTimeout(() => enter(), reason === 'kicked' ? 2000 : 0));
   } catch (err) {
@@ -35,17 +35,17 @@ async function enter(id = '') {
   }
 }
 
-function show(room: Room) {
+function show(room: AnyRoom) {
   const until = (time: number) => Math.max(0, Math.ceil((time - room.now()) / 1000)); // seconds
   const inZone = room.kind === 'harbor' || room.kind === 'reef';
   let title = inZone ? room.kind : '', banner = '';
   if (room.kind === 'ranked') {
-    const { waiting, ticket } = (room as Room<'ranked'>).shared;
+    const { waiting, ticket } = room.shared;
     const left = until((ticket?.since ?? room.now()) + constants.profile.botsAfter);
     write('waited', `${waiting} in the queue. A bot joins ${left > 0 ? `in ${left} s` : 'now'}.`);
   }
   if (room.kind === 'duel') {
-    const { walkers, starts, ends, over } = (room as Room<'duel'>).shared;
+    const { walkers, starts, ends, over } = room.shared;
     const mine = walkers.get(room.member)?.score ?? 0, theirs = [...walkers].find(([id]) => id !== room.member)?.[1].score ?? 0;
     title = `${mine} : ${theirs} · first to ${constants.duel.goal}${over || until(starts) ? '' : ` · ${until(ends)} s`}`;
     if (until(starts)) banner = String(until(starts));
@@ -66,7 +66,9 @@ function write(id: string, text: string) {
 
 setInterval(() => { if (place?.state === 'joined') show(place); }, 250); // for the countdowns
 
-const act = (type: 'Travel' | 'Play') => () => { if (place?.state === 'joined') (place as Room<'harbor'>).send({ type }); };
+const act = (type: 'Travel' | 'Play') => () => {
+  if (place?.state === 'joined' && (place.kind === 'harbor' || place.kind === 'reef')) place.send({ type });
+};
 $('travel').onclick = act('Travel');
 $('play').onclick = act('Play');
 $('cancel').onclick = () => place?.leave();
