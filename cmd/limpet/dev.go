@@ -30,7 +30,7 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 	f.Int(&cfg.Hosts, "hosts", 3, 1, 32, "number of room hosts")
 	f.Int(&cfg.Gateways, "gateways", 1, 1, 16, "number of gateways")
 	f.String(&cfg.Data, "data", "", "DIR", "persistent directory for rooms, logs and keys; defaults to limpet-dev in your cache "+
-		"directory")
+		"directory, where each game has its own store")
 	f.String(&cfg.Redis, "redis", "", "URL", "store rooms in Redis instead of --data")
 	f.String(&cfg.Roomd, "roomd", "", "PACKAGE", "your room host, as a package or binary; without --roomd and --pages, runs the "+
 		"game in this directory with its web folder, or else the samples")
@@ -92,7 +92,7 @@ func startDev(ctx context.Context, cfg dev.Config) (err error) {
 	if cfg.Limpet, err = os.Executable(); err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	if cfg.Data == "" {
+	if cfg.Shared = cfg.Data == ""; cfg.Shared {
 		if cfg.Data, err = dev.DefaultData(); err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ func limpet() *cli.Program {
 		{Name: "new", About: "create a game project", Run: runNew, Operand: cli.Dirs},
 		{Name: "dev", About: "run a development cluster on this machine", Run: runDev, Raw: true},
 		{Name: "build", About: "build a game into one executable or image", Run: runBuild, Raw: true, Operand: cli.Dirs},
+		{Name: "vet", About: "find mistakes in a game's source", Run: runVet, Operand: cli.Dirs},
 		{Name: "types", About: "generate a game's TypeScript types", Run: runTypes, Operand: cli.Files},
 		{Name: "client", About: "install or update the JavaScript client", Run: runClient, Operand: cli.Dirs},
 		cli.Join(),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
@@ -24,7 +25,8 @@ func runTypes(ctx context.Context, args []string, s cli.Streams) int {
 		"to the current package.")
 	f.Out, f.Err = s.Out, s.Err
 	f.Operands("[PACKAGE-OR-BINARY]", 0, 1)
-	f.String(&file, "o", "", "FILE", "output file; defaults to existing generated files below this directory, then "+typesFile, declarationFile)
+	f.String(&file, "o", "", "FILE", "output file; defaults to existing generated files below this directory, then "+typesFile+
+		" in web or here", declarationFile)
 	f.Bool(&check, "check", "only check; exit status 1 if missing or outdated")
 	if status, ok := f.Parse(args); !ok {
 		return status
@@ -66,6 +68,9 @@ func writeTypes(ctx context.Context, game, file string, check bool, s cli.Stream
 		}
 		if files = there.Of(d.Path); len(files) == 0 {
 			files = []string{typesFile}
+			if web, err := os.Stat("web"); err == nil && web.IsDir() {
+				files = []string{filepath.Join("web", typesFile)}
+			}
 		}
 	}
 	var outputs []typescript.Output

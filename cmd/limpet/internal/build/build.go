@@ -117,6 +117,7 @@ func Run(ctx context.Context, c Config) (r Result, err error) {
 	}
 	commit := describe(ctx, g.tool.dir, append(outputNames(g.name), r.File))
 	g.version = cmp.Or(c.Version, commit.version)
+	c.vet(ctx, g, r.Platforms[0])
 	var page *bundle.Page
 	web := c.webDir(g)
 	if web != "" {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
 	"github.com/limpet-games/limpet/internal/ship/notices"
 )
 
@@ -170,4 +171,16 @@ func buildFlags(goflags, platform string, cgo bool) (flags []string) {
 		flags = append(flags, link)
 	}
 	return flags
+}
+
+// vet prints the findings in the game's source. They do not fail the build.
+func (c Config) vet(ctx context.Context, g *game, platform string) {
+	var findings []string
+	packages, err := g.tool.run(ctx, target(platform), "list", g.tool.mod, "-deps", "-json="+vet.ListFields, g.ImportPath)
+	if err == nil {
+		findings, _ = vet.Lines(packages) // the compiler reports syntax errors, like those of go list
+	}
+	for _, line := range findings {
+		c.logf("warning: %s", line)
+	}
 }

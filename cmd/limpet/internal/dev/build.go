@@ -37,7 +37,7 @@ func Program(ctx context.Context, roomd, dir string, out *Terminal, flags ...str
 	binary := filepath.Join(dir, process.Exe("roomd"))
 	out.Event("dev", "building %s", roomd)
 	slow := time.AfterFunc(slowBuild, func() {
-		out.Event("dev", "still building: the first build also compiles Limpet")
+		out.Event("dev", "still building; with an empty build cache, that takes a few minutes")
 	})
 	defer slow.Stop()
 	report, err := goCommand(ctx, roomd, append([]string{"build", "-o", binary}, flags...)...).CombinedOutput()

@@ -149,7 +149,7 @@ func warning(raw []byte) (string, bool) {
 	if json.Unmarshal(raw, &head) != nil {
 		return string(raw), true
 	}
-	if head.Area == "gossip" || slices.Contains(untold, head.Message) {
+	if head.Area == "gossip" || slices.Contains(untold, head.Message) || bytes.Contains(raw, []byte(peerClosed)) {
 		return "", false
 	}
 	switch {
@@ -158,6 +158,9 @@ func warning(raw []byte) (string, bool) {
 	}
 	return "", false
 }
+
+// peerClosed is how a link to a process fails at the moment when that is killed. The warning guesses at other causes.
+const peerClosed = "the peer closed the connection"
 
 // untold are warnings of what each restart and each end of the cluster bring about at no room's cost, and of rooms that
 // a new build can't load, for which advice is given.

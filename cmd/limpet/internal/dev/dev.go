@@ -23,6 +23,7 @@ type Config struct {
 	Hosts    int      // room hosts
 	Gateways int      // gateways
 	Data     string   // directory for the store, logs, keys and state
+	Shared   bool     // other games use Data too, so this one gets its own store in it
 	Redis    string   // URL of the checkpoint store; empty: the embedded one in Data
 	Roomd    string   // package or binary of the room host; empty: the samples
 	Pages    string   // directory of the game's web client; empty: the demo, or the playground if Roomd is set
@@ -112,6 +113,7 @@ func (c *Cluster) prepare(ctx context.Context) error {
 			return setup("write key: %v", err)
 		}
 	}
+	c.noteFormerStore()
 	roomd := []string{c.cfg.Limpet, "roomd"} // with the sample games
 	if (c.cfg.Watch || c.cfg.Debug) && c.cfg.Roomd == "" {
 		return setup("no game in this directory: specify one with --roomd")
@@ -146,6 +148,7 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	c.game = roomd
 	c.writeTypes(ctx, roomd)
 	c.checkVisibility(ctx, roomd)
+	c.vet(ctx)
 	if err := c.openPages(); err != nil {
 		return err
 	}

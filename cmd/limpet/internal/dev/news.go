@@ -14,6 +14,7 @@ type notice struct {
 	Build  string `json:"build"`        // why the game does not build; "" if it does
 	Rooms  string `json:"rooms"`        // which rooms can't run, and why
 	Leaks  string `json:"leaks"`        // which shared fields lack a tag, a line for each
+	Vet    string `json:"vet"`          // the findings of limpet vet, a line for each
 	Pages  uint64 `json:"pages,string"` // changes with the files of the pages
 	Resets int    `json:"anew"`         // number of room resets
 }

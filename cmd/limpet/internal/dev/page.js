@@ -42,6 +42,7 @@ function listen() {
     show('build', news.build);
     show('rooms', news.rooms);
     show('leaks', news.leaks);
+    show('vet', news.vet && `limpet vet has found mistakes. Click to hide them.\n\n${news.vet}`);
   };
   socket.onclose = () => setTimeout(listen, 1000);
 }

@@ -49,7 +49,7 @@ func (c *Cluster) plan(roomd []string) error {
 		args := append(c.common(fmt.Sprintf("gateway-%d", i+1), p),
 			"--listen", p.players, "--drain-spread", "0s", "--max-cpu", "0", "--dev-control",
 			"http://"+c.control.Addr().String())
-		args = append(args, c.cfg.Auth.flags(c.path(tokenKey))...)
+		args = append(args, c.cfg.Auth.flags(c.path(tokenKey), c.cfg.Roomd == "")...)
 		if c.cfg.Pages == "" && c.cfg.Roomd == "" {
 			args = append(args, "--demo") // for the sample games
 		}
@@ -75,7 +75,7 @@ func (c *Cluster) newHosts(slots []hostSlot, roomd []string) (hosts []*child) {
 		if c.cfg.Redis != "" { // it may hold a password, which a command line would show
 			env = append(env, flags.EnvName("redis")+"="+c.cfg.Redis)
 		} else {
-			args = append(args, "--data", c.path("store"))
+			args = append(args, "--data", c.store())
 		}
 		if c.cfg.Debug {
 			env = append(env, flags.EnvName("debugger")+"=true") // older builds ignore the variable

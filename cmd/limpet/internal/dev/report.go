@@ -23,7 +23,7 @@ func (c *Cluster) report(ctx context.Context) error {
 		return err
 	}
 	c.out.Print(c.banner(time.Since(begun)))
-	c.printLeaks() // last, or the banner would push them off the screen
+	c.printFindings() // last, or the banner would push them off the screen
 	if c.cfg.Watch {
 		c.watch(ctx)
 	}
@@ -86,13 +86,6 @@ func (ch *child) ready(ctx context.Context, client *http.Client) bool {
 	}
 	ch.Persist()
 	return true
-}
-
-func (c *Cluster) store() string {
-	if c.cfg.Redis != "" {
-		return "Redis"
-	}
-	return c.path("store")
 }
 
 // banner returns the cluster's addresses and some commands to try.

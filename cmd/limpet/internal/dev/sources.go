@@ -23,6 +23,10 @@ type sources struct {
 const (
 	lookEvery = 100 * time.Millisecond
 	restFor   = 30 * time.Millisecond // quiet period after the last change, before a build starts
+
+	// Many files are looked at less often, so that it takes only one part in idleShare of the time.
+	idleShare    = 100
+	maxLookEvery = 500 * time.Millisecond
 )
 
 // listedPackage is the output of go list for one package.
@@ -133,10 +137,11 @@ func (s *sources) changed(ctx context.Context) bool {
 			return false
 		case <-time.After(pause):
 		}
+		began := time.Now()
 		now := s.sum()
 		switch {
 		case now == s.seen:
-			pause = lookEvery
+			pause = min(max(lookEvery, idleShare*time.Since(began)), maxLookEvery)
 		case now == last:
 			s.seen = now
 			return true

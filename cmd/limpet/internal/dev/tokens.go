@@ -14,14 +14,15 @@ import (
 )
 
 // Auth configures player authentication, like the gatewayd flags of the same names. Without Keys and JWKS, tokens are
-// optional, and clients may ask to be guests. Development tokens are always accepted.
+// optional. Development tokens are always accepted.
 type Auth struct {
 	Keys                   []string
 	JWKS, Issuer, Audience string
 }
 
-// flags returns the gateway's flags, which also accept tokens signed with the secret file.
-func (a *Auth) flags(secret string) []string {
+// flags returns the gateway's flags, which also accept tokens signed with the secret file. Players without a token are
+// guests, as under serve. Those of the samples are anonymous unless they ask to be guests.
+func (a *Auth) flags(secret string, samples bool) []string {
 	flags := []string{"--auth-keys", auth.HS256 + ":" + secret}
 	for _, k := range a.Keys {
 		flags = append(flags, "--auth-keys", k)
@@ -29,7 +30,9 @@ func (a *Auth) flags(secret string) []string {
 	if a.JWKS != "" {
 		flags = append(flags, "--auth-jwks", a.JWKS)
 	} else if len(a.Keys) == 0 {
-		flags = append(flags, "--insecure-anonymous", "--guests")
+		if flags = append(flags, "--guests"); samples {
+			flags = append(flags, "--insecure-anonymous")
+		}
 	}
 	if a.Issuer != "" {
 		flags = append(flags, "--auth-issuer", a.Issuer)

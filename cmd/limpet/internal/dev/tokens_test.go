@@ -41,7 +41,7 @@ func TestTokensForTrying(t *testing.T) {
 		Auth
 		guests bool
 	}{{Auth{}, true}, {Auth{Issuer: "me"}, true}, {Auth{Keys: []string{"ES256:x.pem"}}, false}, {Auth{JWKS: "https://x.example"}, false}} {
-		if flags := a.flags("f"); slices.Contains(flags, "--insecure-anonymous") != a.guests || !slices.Contains(flags, "HS256:f") {
+		if flags := a.flags("f", false); slices.Contains(flags, "--guests") != a.guests || slices.Contains(flags, "--insecure-anonymous") || !slices.Contains(flags, "HS256:f") {
 			t.Errorf("%+v: %q", a.Auth, flags)
 		}
 	}

@@ -1,7 +1,6 @@
 package dev
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -25,12 +24,9 @@ func VisibilityFaults(ctx context.Context, roomd string, d *schema.Program) ([]s
 	if len(types) == 0 || isProgram(roomd) {
 		return nil, nil
 	}
-	var stderr bytes.Buffer
-	list := goCommand(ctx, roomd, "list", "-deps", "-json="+visibility.ListFields)
-	list.Stderr = &stderr
-	packages, err := list.Output()
+	packages, err := List(goCommand(ctx, roomd, "list", "-deps", "-json="+visibility.ListFields))
 	if err != nil {
-		return nil, fmt.Errorf("list the packages of %s: %w: %s", roomd, err, bytes.TrimSpace(stderr.Bytes()))
+		return nil, fmt.Errorf("list the packages of %s: %w", roomd, err)
 	}
 	return visibility.Check(packages, types)
 }
@@ -56,9 +52,12 @@ func (c *Cluster) checkVisibility(ctx context.Context, program []string) {
 	c.news.change(func(n *notice) { n.Leaks = strings.Join(faults, "\n") })
 }
 
-// printLeaks prints what checkVisibility has found.
-func (c *Cluster) printLeaks() {
+// printFindings prints what checkVisibility and vet have found.
+func (c *Cluster) printFindings() {
 	now, _ := c.news.read()
+	for finding := range strings.Lines(now.Vet) {
+		c.out.Event("vet", "%s", strings.TrimSpace(finding))
+	}
 	for fault := range strings.Lines(now.Leaks) {
 		c.out.Event("dev", "error: %s", strings.TrimSpace(fault))
 	}

@@ -36,12 +36,14 @@ func (c *Cluster) watch(ctx context.Context) {
 			c.out.Event("dev", "%v; the previous build keeps running", err)
 		case same:
 			c.out.Event("dev", "the build is unchanged; no reload needed")
+			c.vet(ctx) // a comment may have silenced a finding
 		default:
 			c.plays = sum
 			c.out.Event("dev", "hot reload took %.1f s: the new build plays", time.Since(began).Seconds())
 			c.writeTypes(ctx, []string{program})
 			c.checkVisibility(ctx, []string{program})
-			c.printLeaks()
+			c.vet(ctx)
+			c.printFindings()
 		}
 	}
 }

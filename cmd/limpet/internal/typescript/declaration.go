@@ -59,7 +59,7 @@ type writer struct {
 }
 
 func (w *writer) kind(name string, k *schema.Kind) {
-	if k == nil || k.Shared == nil && len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) == 0 {
+	if k == nil || k.Shared == nil && k.Join == nil && len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) == 0 {
 		fmt.Fprintf(&w.text, "    %s: {};\n", property(name))
 		return
 	}
@@ -67,7 +67,12 @@ func (w *writer) kind(name string, k *schema.Kind) {
 	if k.Shared != nil {
 		fmt.Fprintf(&w.text, "      shared: %s;\n", w.expression(*k.Shared))
 	}
-	w.union("inputs", k.Inputs)
+	if k.Join != nil {
+		fmt.Fprintf(&w.text, "      join: %s;\n", w.expression(*k.Join))
+	}
+	if w.union("inputs", k.Inputs); k.NoInputs && len(k.Inputs) == 0 {
+		w.text.WriteString("      inputs: never;\n")
+	}
 	w.union("messages", k.Messages)
 	w.union("requests", k.Requests)
 	w.union("answers", k.Answers)

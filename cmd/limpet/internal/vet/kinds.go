@@ -1,0 +1,122 @@
+package vet
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+)
+
+// kind holds the values that the game gives to the fields of one rooms.Kind: in its literal, and by assignments.
+type kind struct {
+	fields   map[string][]ast.Expr
+	handlers []*handler // none if they cannot be traced
+	// durability is "rooms.None", "rooms.Checkpoint" or "rooms.Journal", or "" if it is computed.
+	durability string
+}
+
+// findKinds collects the kinds. Assignments to a kind whose literal is unknown, such as a parameter, make up another one.
+func (g *game) findKinds() {
+	byVariable := map[types.Object]*kind{}
+	for lit := range everywhere[*ast.CompositeLit](g) {
+		if !isRooms(g.info.TypeOf(lit), "Kind") {
+			continue
+		}
+		k := &kind{fields: map[string][]ast.Expr{}}
+		g.kinds = append(g.kinds, k)
+		for _, e := range lit.Elts {
+			if kv, is := e.(*ast.KeyValueExpr); is && nameOf(kv.Key) != nil {
+				k.fields[nameOf(kv.Key).Name] = []ast.Expr{kv.Value}
+			}
+		}
+		if s, is := g.parent[lit].(*ast.AssignStmt); is && len(s.Lhs) == 1 {
+			byVariable[g.object(s.Lhs[0])] = k
+		}
+	}
+	for _, file := range g.syntax {
+		for w := range g.writes(file) {
+			field, is := w.to.(*ast.SelectorExpr)
+			if !is || w.value == nil || named(g.info.TypeOf(field.X)) == nil || !isRooms(named(g.info.TypeOf(field.X)), "Kind") {
+				continue
+			}
+			k := byVariable[g.object(field.X)]
+			if k == nil {
+				k = &kind{fields: map[string][]ast.Expr{}}
+				g.kinds, byVariable[g.object(field.X)] = append(g.kinds, k), k
+			}
+			k.fields[field.Sel.Name] = append(k.fields[field.Sel.Name], w.value)
+		}
+	}
+	for _, k := range g.kinds {
+		g.trace(k)
+	}
+}
+
+// trace finds a kind's handlers and durability.
+func (g *game) trace(k *kind) {
+	for _, f := range k.fields["New"] {
+		g.checkNew(g.body(f))
+		for _, t := range g.returned(g.body(f), 0) {
+			if i := slices.IndexFunc(g.handlers, func(h *handler) bool { return h.Named == t }); i >= 0 {
+				k.handlers, g.handlers[i].kinds = append(k.handlers, g.handlers[i]), append(g.handlers[i].kinds, k)
+			}
+		}
+	}
+	switch set := k.fields["Durability"]; len(set) {
+	case 0:
+		k.durability = "rooms.Checkpoint"
+	case 1:
+		for call := range nodes[*ast.CallExpr](set[0]) {
+			if name := g.called(call); name == "rooms.None" || name == "rooms.Checkpoint" || name == "rooms.Journal" {
+				k.durability = name
+			}
+		}
+	}
+}
+
+// mayApply returns the kinds whose settings may apply to a handler's rooms.
+func (g *game) mayApply(h *handler) []*kind {
+	return slices.DeleteFunc(slices.Clone(g.kinds), func(k *kind) bool { return len(k.handlers) > 0 && !slices.Contains(k.handlers, h) })
+}
+
+// neverSets reports whether it is certain that a handler's kinds leave a field at its default.
+func (g *game) neverSets(h *handler, field string) bool {
+	kinds := g.mayApply(h)
+	return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return len(k.fields[field]) > 0 })
+}
+
+// durable reports whether it is certain that a handler's rooms are saved.
+func (g *game) durable(h *handler) bool {
+	kinds := g.mayApply(h)
+	return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return k.durability == "" || k.durability == "rooms.None" })
+}
+
+func (h *handler) journaled() bool {
+	return slices.ContainsFunc(h.kinds, func(k *kind) bool { return k.durability == "rooms.Journal" })
+}
+
+// checkNew reports a function for Kind.New that returns one handler for all rooms. body may be nil.
+func (g *game) checkNew(body *ast.BlockStmt) {
+	if body == nil {
+		return
+	}
+	for e := range results(body) {
+		t := named(g.info.TypeOf(e))
+		if t == nil || !hasData(t) {
+			continue
+		}
+		if address, is := e.(*ast.UnaryExpr); is {
+			e = address.X
+		} else if _, pointer := g.underlying(e).(*types.Pointer); !pointer {
+			continue
+		}
+		if root, _, _ := g.path(e); root != nil && !within(body, root) {
+			g.report(e.Pos(), "New returns the same handler for every room, so all rooms share its data: create a new one in each call")
+		}
+	}
+}
+
+// hasData reports whether a type is anything but an empty struct.
+func hasData(t types.Type) bool {
+	s, is := t.Underlying().(*types.Struct)
+	return !is || slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool { return hasData(f.Type()) })
+}

@@ -1,0 +1,183 @@
+package vet
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"reflect"
+	"slices"
+)
+
+// This file finds data that a room changes, but does not save.
+
+func (g *game) checkState(h *handler) {
+	for _, body := range h.code {
+		g.checkCopies(h, body)
+	}
+	if !g.durable(h) {
+		return
+	}
+	if !g.has(h, "State") {
+		if g.changesItself(h) {
+			g.report(h.Obj().Pos(), "%s has no State method, so its rooms lose their data when they are unloaded, moved or restarted: "+
+				"add State() any, or set the kind's Durability to rooms.None()", h.Obj().Name())
+		}
+		return
+	}
+	body := g.callback(h, "State")
+	if body == nil {
+		return
+	}
+	for e := range results(body) {
+		state, operand := g.info.TypeOf(e), e
+		if address, is := e.(*ast.UnaryExpr); is && address.Op == token.AND {
+			operand = address.X
+		}
+		root, saved, indirect := g.path(operand)
+		_, literal := operand.(*ast.CompositeLit)
+		switch {
+		case literal, root != nil && operand != e && !indirect && within(g.parent[body], root):
+			g.report(e.Pos(), "State returns a pointer to a copy, so nothing is restored: give it a pointer receiver, and return the address of a field")
+		case root != nil && state != nil:
+			g.checkUnsaved(h, state, saved)
+		}
+	}
+}
+
+// checkCopies reports the changes that a handler's method makes to a copy of its receiver.
+func (g *game) checkCopies(h *handler, body *ast.BlockStmt) {
+	decl, _ := g.parent[body].(*ast.FuncDecl)
+	if decl == nil || decl.Recv == nil || decl.Type.Results != nil && named(g.info.TypeOf(decl.Type.Results.List[0].Type)) == h.Named {
+		return
+	}
+	for w := range g.writes(body) {
+		if root, fields, indirect := g.path(w.to); len(fields) > 0 && !indirect && within(decl.Recv, asObject(root)) && root.Type() == h.Named {
+			g.report(w.to.Pos(), "%s changes a copy of the handler: give it the receiver *%s", decl.Name.Name, h.Obj().Name())
+			return
+		}
+	}
+}
+
+func asObject(v *types.Var) types.Object {
+	if v == nil {
+		return nil
+	}
+	return v
+}
+
+// changesItself reports whether a handler changes a field that Start does not rebuild.
+func (g *game) changesItself(h *handler) bool {
+	return slices.ContainsFunc(fieldsOf(h.Named), func(f *types.Var) bool { return g.lostWrite(h, f, false) })
+}
+
+// fieldsOf lists the fields of a struct, with those of embedded structs in their place.
+func fieldsOf(t types.Type) (all []*types.Var) {
+	s, _ := t.Underlying().(*types.Struct)
+	for i := 0; s != nil && i < s.NumFields(); i++ {
+		if f := s.Field(i); f.Embedded() && len(fieldsOf(f.Type())) > 0 {
+			all = append(all, fieldsOf(f.Type())...)
+		} else {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// checkUnsaved reports the fields that a handler changes, but that are outside of its state, or left out of it. saved
+// leads from the handler to the state.
+func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
+	for _, f := range fieldsOf(h.Named) {
+		if len(saved) > 0 && !slices.Contains(saved, f) && !slices.Contains(fieldsOf(saved[0].Type()), f) && g.lostWrite(h, f, true) {
+			g.report(f.Pos(), "%s is not part of the state, so it is lost when the room is unloaded, moved or restarted: "+
+				"move it there, or rebuild it in Start", f.Name())
+		}
+	}
+	seen := map[types.Type]bool{}
+	var visit func(t types.Type)
+	visit = func(t types.Type) {
+		if n := named(t); seen[t] || n != nil && (!g.own[n.Obj().Pkg()] && n.TypeArgs().Len() == 0 || encodesItself(n)) {
+			return
+		}
+		seen[t] = true
+		if container, is := t.Underlying().(interface{ Elem() types.Type }); is {
+			visit(container.Elem())
+		}
+		s, _ := t.Underlying().(*types.Struct)
+		for i := 0; s != nil && i < s.NumFields(); i++ {
+			f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
+			switch {
+			case tag.Get("cbor") == "-":
+			case (f.Exported() || f.Embedded()) && (tag.Get("json") != "-" || tag.Get("cbor") != ""):
+				visit(f.Type())
+			case g.lostWrite(h, f.Origin(), false):
+				g.report(f.Pos(), "%s is not saved, because it is unexported or tagged json:\"-\": export it and hide it with share:\"-\", "+
+					"or tag it cbor:\"-\" if it may be lost", f.Name())
+			}
+		}
+	}
+	visit(state)
+}
+
+func encodesItself(t types.Type) bool {
+	return slices.ContainsFunc([]string{"MarshalBinary", "MarshalCBOR", "MarshalText", "MarshalJSON"}, func(name string) bool {
+		m, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
+		return m != nil
+	})
+}
+
+// lostWrite reports whether a handler keeps something in a field from one call to the next, and does not rebuild that
+// in Start. If accumulated is set, a value that is only replaced, such as a flag, does not count.
+func (g *game) lostWrite(h *handler, field *types.Var, accumulated bool) (lost bool) {
+	is := func(o types.Object) bool { return o == field }
+	if slices.ContainsFunc(g.reach(g.callback(h, "Start")), func(b *ast.BlockStmt) bool { return g.rebuilds(b, field) }) {
+		return false
+	}
+	views := g.reach(g.callback(h, "Shared"))
+	for _, body := range h.code {
+		for n := range nodes[ast.Expr](body) { // scratch space is emptied before each use
+			slice, _ := n.(*ast.SliceExpr)
+			emptied := slice != nil && slice.High != nil && types.ExprString(slice.High) == "0" || g.called(n) == "clear"
+			if emptied && g.mentions(n, is) {
+				return false
+			}
+		}
+		for w := range g.writes(body) {
+			if _, fields, _ := g.path(w.to); !slices.Contains(fields, field) {
+				continue
+			}
+			if slices.Contains(views, body) {
+				return false
+			}
+			lost = lost || (w.accumulates || !accumulated) && !g.fillsCache(w, is)
+		}
+		for kv := range nodes[*ast.KeyValueExpr](body) {
+			lost = lost || !accumulated && g.object(kv.Key) == types.Object(field) && named(g.info.TypeOf(g.parent[kv].(ast.Expr))) != h.Named
+		}
+	}
+	return lost
+}
+
+// rebuilds reports whether code sets a field or its elements, or calls one of its methods.
+func (g *game) rebuilds(body *ast.BlockStmt, field *types.Var) bool {
+	for w := range g.writes(body) {
+		if _, fields, _ := g.path(w.to); len(fields) > 0 && fields[len(fields)-1] == field {
+			return true
+		}
+	}
+	for call := range nodes[*ast.CallExpr](body) {
+		if method, is := call.Fun.(*ast.SelectorExpr); is && g.object(method.X) == types.Object(field) {
+			return true
+		}
+	}
+	return false
+}
+
+// fillsCache reports whether w happens only if its field is nil.
+func (g *game) fillsCache(w write, isField func(types.Object) bool) bool {
+	s, ok := enclosing[*ast.IfStmt](g, w.to)
+	if !ok {
+		return false
+	}
+	test, _ := s.Cond.(*ast.BinaryExpr)
+	return test != nil && test.Op == token.EQL && g.info.Types[test.Y].IsNil() && isField(g.object(test.X)) && same(test.X, w.to)
+}

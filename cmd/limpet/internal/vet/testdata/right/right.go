@@ -1,0 +1,141 @@
+// Package right has correct code that resembles mistakes.
+package right
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+func Kinds() []rooms.Kind {
+	stateless := &relay{}
+	return []rooms.Kind{
+		{Name: "relay", New: func() rooms.Handler { return stateless }},
+		{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: rooms.None()},
+		{
+			Name: "table", New: func() rooms.Handler { return &table{} }, Durability: rooms.Journal(), Tells: []any{Won{}},
+			Routes: []rooms.Route{rooms.OnInput((*table).OnPlay), rooms.OnMessage((*table).Update), rooms.OnReply((*table).told)},
+			Tasks: map[string]rooms.TaskFunc{"clock": func(context.Context, rooms.Task) ([]byte, error) {
+				return time.Now().MarshalText()
+			}},
+		},
+	}
+}
+
+type relay struct{ rooms.Base }
+
+func (*relay) Input(r rooms.Room, _ rooms.Member, data []byte) { r.All().Send(data) }
+
+type lobby struct {
+	rooms.Base
+	codes []string
+}
+
+var (
+	mu     sync.Mutex
+	visits int
+)
+
+func (l *lobby) Input(rooms.Room, rooms.Member, []byte) {
+	l.codes = append(l.codes, rand.Text())
+	mu.Lock()
+	defer mu.Unlock()
+	visits++
+}
+
+type (
+	Play   struct{}
+	Won    struct{ Score int }
+	Result struct{ Score, Rank int }
+)
+
+type table struct {
+	rooms.Base
+	state struct {
+		Scores map[rooms.MemberID]int
+		Order  []rooms.MemberID
+		Winner rooms.MemberID
+		Effect int `cbor:"-"`
+		index  map[string]int
+	}
+	buffer []byte
+	dirty  bool
+	cache  map[int]int
+	users  map[string]bool
+}
+
+func (t *table) State() any                             { return &t.state }
+func (t *table) Input(rooms.Room, rooms.Member, []byte) {}
+func (t *table) debug(r rooms.Room)                     { r.Log().Debug("unused") }
+
+func (t *table) Start(r rooms.Room, _ rooms.Start) {
+	t.state.index = map[string]int{}
+	for m := range r.Members {
+		t.add(m)
+	}
+}
+
+func (t *table) add(m rooms.Member) { t.users[m.User()] = true }
+
+func (t *table) Update(rooms.Room, string, Won) (Result, error) { return Result{}, nil }
+
+func (t *table) told(rooms.Room, string, Won, struct{ Score float64 }, error) {}
+
+func (t *table) OnPlay(r rooms.Room, m rooms.Member, _ Play) error {
+	s := &t.state
+	t.add(m)
+	t.buffer, t.dirty, s.Effect = append(t.buffer[:0], 1), true, 1
+	t.buffer = append(t.buffer, 2)
+	s.index[m.User()]++
+	if t.cache == nil {
+		t.cache = map[int]int{}
+	}
+	total, best, alive := 0, 0, 0
+	var gone []rooms.MemberID
+	for id, score := range s.Scores {
+		s.Scores[id], total = score+1, total+score
+		if score > best {
+			best = score
+		}
+		if score > 0 {
+			alive, s.Winner = alive+1, id
+		} else {
+			gone = append(gone, id)
+		}
+		if id == m.ID() {
+			rooms.Tell(r, m, Won{score})
+		}
+	}
+	for _, id := range gone {
+		delete(s.Scores, id)
+	}
+	for id, score := range s.Scores {
+		if score > best || score == best && id < s.Winner {
+			best, s.Winner = score, id
+		}
+	}
+	for id := range s.Scores {
+		s.Order = append(s.Order, id)
+	}
+	slices.Sort(s.Order)
+	for _, id := range slices.Sorted(maps.Keys(s.Scores)) {
+		r.Member(id).Send(nil)
+	}
+	for id, score := range s.Scores {
+		if score == total {
+			r.Kick(r.Member(id), "")
+			break
+		}
+	}
+	for _, score := range s.Scores {
+		if score > 10 {
+			return rooms.Refuse("the game is over")
+		}
+	}
+	return rooms.Send(r, "table/b", Won{})
+}

@@ -1,0 +1,203 @@
+// Package wrong has one mistake in each line that has a comment "want", followed by a part of its finding.
+package wrong
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+var only = &names{}
+
+func Kinds() []rooms.Kind {
+	ledger := rooms.Kind{Name: "ledger", New: newLedger, Routes: []rooms.Route{rooms.OnInput((*ledger).play)}}
+	ledger.Durability = rooms.Journal().Degrading()
+	return []rooms.Kind{
+		ledger,
+		{Name: "names", New: func() rooms.Handler { return only }}, // want the same handler
+		{Name: "unsaved", New: func() rooms.Handler { return &unsaved{} }},
+		{Name: "copied", New: func() rooms.Handler { return &copied{} }},
+		{Name: "partly", New: func() rooms.Handler { return &partly{} }},
+		{Name: "calls", New: func() rooms.Handler { return &calls{} }, TickRate: 60},
+		{Name: "payer", New: func() rooms.Handler { return &payer{} }, Admit: admit, Routes: []rooms.Route{
+			rooms.OnInput((*payer).pay), rooms.OnMessage((*payer).credit),
+			rooms.OnReply((*payer).paid), // want does not fit string
+		}},
+	}
+}
+
+type State struct {
+	N      int
+	Scores map[rooms.MemberID]int
+	List   []rooms.MemberID
+	Raw    []byte
+	Total  float64
+}
+
+type saved struct {
+	rooms.Base
+	state State
+}
+
+func (s *saved) State() any { return &s.state }
+
+type names struct{ saved }
+
+func (*names) OnJoin(rooms.Room, rooms.Member, []byte) error { return nil } // want rooms call Join(
+func (*names) Left(rooms.Room, rooms.Member, rooms.Reason)   {}             // want rooms call Leave(
+func (*names) Update(rooms.Room, time.Duration)              {}             // want rooms call Tick(
+func (*names) Transferred(rooms.Room, rooms.TransferResult)  {}             // want rooms call TransferDone(
+func (*names) Dropped(rooms.Room, rooms.Member)              {}             // want together with Back(
+func (*names) Expired(rooms.Room, string)                    {}             // want name it as in Timer(
+func (n *names) Shared() any                                 { return n }   // want Shared() rooms.View
+
+type unsaved struct { // want has no State method
+	rooms.Base
+	state State
+}
+
+func (u *unsaved) GetState() any                          { return &u.state } // want rooms call State() any
+func (u *unsaved) Input(rooms.Room, rooms.Member, []byte) { u.state.N++ }
+
+type copied struct {
+	rooms.Base
+	S State
+}
+
+func (c copied) State() any                             { return &c.S } // want a pointer to a copy
+func (c copied) Input(rooms.Room, rooms.Member, []byte) { c.S.N++ }     // want changes a copy
+
+type partly struct {
+	rooms.Base
+	round int // want not part of the state
+	state struct {
+		Rows   map[string]*row
+		Secret int `json:"-"` // want is not saved
+	}
+}
+
+type row struct {
+	Name string
+	gold int // want is not saved
+}
+
+func (p *partly) State() any { return &p.state }
+
+func (p *partly) Input(_ rooms.Room, m rooms.Member, _ []byte) {
+	p.round++
+	p.state.Secret = 4
+	p.state.Rows[m.User()] = &row{gold: 5}
+}
+
+type calls struct{ saved }
+
+var visitors int
+
+func (c *calls) Tick(r rooms.Room, _ time.Duration) {
+	r.All().Send(nil) // want resume window
+}
+
+func (c *calls) Input(r rooms.Room, m rooms.Member, data []byte) {
+	c.state.N = helper()
+	go helper()                 // want a goroutine
+	_ = rand.IntN(6)            // want use r.Rand()
+	_, _ = http.Get("")         // want use rooms.RunTask
+	visitors++                  // want all rooms of a host share
+	c.state.Raw = data          // want bytes.Clone
+	_ = r.Now().Add(30)         // want 30 nanoseconds
+	r.SetTimer("", time.Second) // want cannot fire
+	_ = rooms.ViewTime(m)       // want MaxRewind
+	rooms.Tell(r, m, Pay{})     // want the kind's Tells
+	//limpet:ignore it is only logged
+	r.Log().Info("", "at", time.Now())
+	_ = time.Now() //limpet:ignore likewise
+	_ = time.Now() // want use r.Now()
+}
+
+func helper() int {
+	return time.Now().Second() // want use r.Now()
+}
+
+type (
+	Pay     struct{}
+	Credit  struct{}
+	Refund  struct{}
+	Receipt struct{ Gold int }
+	payer   struct{ saved }
+)
+
+func (p *payer) pay(r rooms.Room, _ rooms.Member, _ Pay) error {
+	_ = rooms.Send(r, "payer/b", Credit{})
+	return rooms.Send(r, "payer/b", Refund{}) // want no kind handles Refund
+}
+
+func (p *payer) credit(r rooms.Room, _ string, _ Credit) (Receipt, error) {
+	rooms.Defer(r) // want never sent
+	return Receipt{}, nil
+}
+
+func (p *payer) paid(rooms.Room, string, Credit, string, error)           {}
+func (p *payer) Input(rooms.Room, rooms.Member, []byte)                   { p.state.N++ }     // want because the kind has a route
+func (p *payer) refund(rooms.Room, string, Refund) (any, error)           { return nil, nil } // want add rooms.OnMessage((*payer).refund)
+func (p *payer) refunded(rooms.Room, string, Refund, any, error)          {}                  // want add rooms.OnReply(
+func balance(*payer, rooms.Room, rooms.Member, struct{}) (Receipt, error) { panic("") }       // want add rooms.OnRequest(balance)
+
+func admit(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+	var reply struct{ Coins int }
+	return nil, a.Lookup(ctx, "payer/b", Credit{}, &reply) // want .Coins
+}
+
+type ledger struct{ saved }
+
+func newLedger() rooms.Handler { return &ledger{} }
+
+func (l *ledger) greet(r rooms.Room, id rooms.MemberID) { r.Member(id).Send(nil) }
+
+func (l *ledger) play(r rooms.Room, _ rooms.Member, _ Pay) error {
+	s := &l.state
+	for id := range s.Scores { // want the call of greet
+		l.greet(r, id)
+	}
+	for id := range s.Scores { // want the call of IntN
+		s.Scores[id] = r.Rand().IntN(6)
+	}
+	for id := range s.Scores { // want the list
+		s.List = append(s.List, id)
+	}
+	s.List = slices.Collect(maps.Keys(s.Scores)) // want the list
+	best := 0
+	for id, score := range s.Scores { // want the winner of a tie
+		if score > best {
+			best, s.N = score, int(id)
+		}
+	}
+	for _, score := range s.Scores { // want the sum
+		s.Total += float64(score) / 3
+	}
+	for id := range s.Scores { // want the number
+		s.Scores[id] = best
+		best++
+	}
+	for id := range s.Scores { // want the choice
+		s.N = int(id)
+		break
+	}
+	for _, id := range l.losers() {
+		r.Kick(r.Member(id), "")
+	}
+	return nil
+}
+
+func (l *ledger) losers() (ids []rooms.MemberID) {
+	for id, score := range l.state.Scores { // want the call of Kick
+		if score == 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
