@@ -30,15 +30,18 @@ func newHTTPRoutes(s *simulation, _ random) workload {
 func (*httpRoutes) kinds(*process) []rooms.Kind { return nil }
 
 // routesOf returns the HTTP routes of a host's process.
-func (s *simulation) routesOf(p *process) []routes.Route {
+func (s *simulation) routesOf(p *process) (all []routes.Route) {
 	for _, w := range s.workloads {
-		if w, ok := w.(*httpRoutes); ok {
-			return []routes.Route{{Pattern: "/echo/{id}", Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		switch w := w.(type) {
+		case *httpRoutes:
+			all = append(all, routes.Route{Pattern: "/echo/{id}", Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 				w.echo(p, out, r)
-			})}}
+			})})
+		case *globals:
+			all = append(all, routes.Route{Pattern: "POST /donate", Handler: http.HandlerFunc(serveDonation)})
 		}
 	}
-	return nil
+	return all
 }
 
 // echo takes long enough for faults to hit it before and during its response.

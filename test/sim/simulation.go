@@ -73,6 +73,7 @@ var workloadKinds = []workloadKind{
 	{"bugs", newBugs},
 	{"renames", newRenames},
 	{"overload", newOverload},
+	{"globals", newGlobals},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.
