@@ -8,7 +8,7 @@ declare global {
   interface LimpetKinds {
     arena: { shared: Pool; inputs: { dx: number }; messages: { event: 'won'; by: number } | { event: 'hi' } };
     chat: { shared: { topic: string } };
-    shop: { join: { hat: string }; inputs: never; requests: { type: 'Buy' }; responses: { Buy: number } };
+    stall: { join: { hat: string }; inputs: never; requests: { type: 'Buy' }; responses: { Buy: number } };
   }
 }
 
@@ -48,9 +48,9 @@ room.on('message', ({ json }) => json.event === 'lost');
 // @ts-expect-error no such kind
 await client.join('arnea');
 
-const shop = await client.join('shop', '', { data: { hat: 'fez' } });
+const shop = await client.join('stall', '', { data: { hat: 'fez' } });
 // @ts-expect-error no such join data
-await client.join('shop', '', { data: { cap: 'fez' } });
+await client.join('stall', '', { data: { cap: 'fez' } });
 // @ts-expect-error it takes only requests
 shop.send({ type: 'Buy' });
 
@@ -58,7 +58,7 @@ const place = await client.join('arena') as AnyRoom;
 place.on('led', () => place.follow(() => {}));
 if (place.kind === 'chat') console.log(place.shared.topic);
 if (place.kind === 'arena') place.send({ dx: place.shared.queue.length });
-if (place.kind === 'shop') (await place.request({ type: 'Buy' })).json.toFixed();
+if (place.kind === 'stall') (await place.request({ type: 'Buy' })).json.toFixed();
 // @ts-expect-error no such kind
 console.log(place.kind === 'caht');
 // @ts-expect-error not a field of that kind
