@@ -1,0 +1,48 @@
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+)
+
+// Backups is the directory of the scheduled backups. They have the format of limpet backup.
+const Backups = "backups"
+
+// backupLayout is the name of a scheduled backup, in UTC. A file gets such a name only once it is complete.
+const backupLayout = "scheduled-20060102T150405Z.tar.gz"
+
+// Backup is a complete scheduled backup.
+type Backup struct {
+	Path string
+	Time time.Time // when it began
+	Size int64
+}
+
+// BackupPath returns the path of the scheduled backup that began at t.
+func (d Dir) BackupPath(t time.Time) string { return d.Path(Backups, t.UTC().Format(backupLayout)) }
+
+// Backups lists the scheduled backups, newest first. It ignores other files.
+func (d Dir) Backups() ([]Backup, error) {
+	entries, err := os.ReadDir(d.Path(Backups))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var all []Backup
+	for _, e := range slices.Backward(entries) {
+		path := d.Path(Backups, e.Name())
+		t, err := time.Parse(backupLayout, e.Name())
+		if err != nil || d.BackupPath(t) != path || !e.Type().IsRegular() { // Parse also accepts fractions of seconds
+			continue
+		}
+		switch info, err := e.Info(); {
+		case err == nil:
+			all = append(all, Backup{Path: path, Time: t, Size: info.Size()})
+		case !errors.Is(err, fs.ErrNotExist): // otherwise it has just expired
+			return nil, err
+		}
+	}
+	return all, nil
+}
