@@ -1,46 +1,46 @@
-// Package rooms is the API for writing game logic. A game implements a
-// [Handler] for each [Kind] of room, and the handler acts on a [Room].
+// Package rooms is the API for writing game logic. A first game needs only these names:
 //
-// # Concurrency
+//   - [Kind] describes a type of room. Its New function returns the room's handler: a
+//     struct that embeds [Base], and whose methods get the [Room] and a [Member].
+//   - [OnJoin], [OnInput] and [OnRequest] route each type of data from players to a
+//     method; list them in [Kind.Routes]. [Refuse] rejects the data with a reason.
+//   - The handler's method State returns what is saved ([Stateful]), and Shared what
+//     players see ([Sharer]). [Own] shows a value to one player, and [Tell] sends an event.
+//   - Its methods Leave, Tick ([Ticker]) and Timer ([Timed]) handle the other events.
 //
-// A room handles one event at a time and never calls its handler concurrently.
-// A handler needs no locks and must not start goroutines. Calls should return
-// within milliseconds, because the room is blocked until they do; a call times
-// out after one second. Use [RunTask] for slow work such as webhooks.
+// Package host runs the kinds, and package roomtest tests them. For a tutorial, see
+// docs/tutorial/first-game.md.
 //
-// # State
+// # Games of several rooms
 //
-// Everything that must survive a crash, a migration or a deployment belongs in
-// the value that [Stateful] returns. Rebuild the rest in Start. Take time,
-// timers and random numbers from the Room, so that tests and replays can
-// control them.
+//   - [Transfer] moves players to another room.
+//   - [Send], [OnMessage] and [OnReply] move data and goods between rooms, exactly once.
+//   - [Kind.PerUser] gives each player a room, such as a profile, and [OnAdmit] reads it
+//     before a join. [Kind.Names] makes rooms global.
+//   - [SetAlarm] starts a room at a given time, and [RunTask] calls other services.
+//   - [OnConfigure] and [OnCommand] handle settings, and commands from HTTP routes.
 //
-// # Optional interfaces
+// # Rules
 //
-// A handler enables a feature by implementing its interface:
+// A room handles one event at a time, so a handler needs no locks. It must not start
+// goroutines, and should return within milliseconds; a call times out after one second.
+// Everything that must survive a crash, a migration or a deployment belongs in the value
+// that State returns. Rebuild the rest in Start. Take time, timers and random numbers from
+// the Room, so that tests and replays can control them. "limpet vet" checks these rules.
+//
+// # Further callbacks
+//
+// A handler enables a callback by implementing its interface:
 //
 //   - Lifecycle: [Starter], [Stopper], [Drainer]
-//   - Game loop and timers: [Ticker], [Timed]
-//   - Persistence and state migration: [Stateful], [Upgrader], [Downgrader]
-//   - State sync and areas of interest: [Sharer], [Looker]
 //   - Reconnects: [Dropper], [Syncer]
-//   - Requests (RPC): [Requested]; or [Kind.Routes], for typed inputs and requests
-//   - Messages between rooms: [Receiver], [Replied]
-//   - Transfers that can fail: [Transferred]
-//   - Backend API: [Configurer], [Commander]
-//   - Task results, for kinds that have Tasks: [Tasked]
-//   - Metrics: [Measured]
+//   - State migration: [Upgrader], [Downgrader]; areas of interest: [Looker]
+//   - Outcomes of transfers and tasks: [Transferred], [Tasked]; metrics: [Measured]
+//   - Raw bytes instead of routes: [Requested], [Receiver], [Replied], [Configurer], [Commander]
 //
-// A host refuses to start if a handler has a method with the name of an
-// optional method but a different signature, or if a kind sets TickRate but has
-// no Tick method. The exceptions are Shared, Eye, Request, Receive, Reply,
-// Configure and Command: with a different signature they are ordinary methods,
-// and the room does not call them.
-//
-// # Testing and running
-//
-// Package roomtest runs a room in an ordinary Go test, and package host serves
-// rooms. For a tutorial, see docs/tutorial/first-game.md.
+// A host refuses to start if a handler has a method with the name of a callback but a
+// different signature, or if a kind sets TickRate but has no Tick method. The exceptions
+// are Shared, Eye and those for raw bytes: the room then does not call them.
 package rooms
 
 import "time"
