@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
@@ -52,6 +53,11 @@ func TestTutorial(t *testing.T) {
 	} {
 		goRun(ctx, t, dir, args...)
 	}
+	vet := exec.CommandContext(ctx, program(t, "cmd/limpet"), "vet", "./game", "./how")
+	vet.Dir = dir
+	if out, err := vet.CombinedOutput(); err != nil {
+		t.Errorf("limpet vet: %v\n%s", err, out)
+	}
 	url := startDev(ctx, t, dir, "--types", "tug.d.ts", "--origins", "https://games.example")
 	if types, err := os.ReadFile(filepath.Join(dir, "tug.d.ts")); !bytes.Contains(types, []byte("    tug: {")) {
 		t.Errorf("the game's types: %v\n%s", err, types)
@@ -70,12 +76,12 @@ func TestTutorial(t *testing.T) {
 		t.Errorf("the game's page: %v\n%s", err, out)
 	}
 	join := exec.CommandContext(ctx, program(t, "cmd/limpet"), "join", "tug/first", "--gateway", url)
-	join.Stdin = strings.NewReader("pull\npull\n")
+	join.Stdin = strings.NewReader(strings.Repeat(`{"type":"Pull"}`+"\n", 2))
 	out, err := join.Output()
 	if err != nil {
 		t.Fatalf("limpet join: %v\n%s", err, out)
 	}
-	if got := events(t, out); got["joined"] != 1 || got["state"] == 0 || got["left"] != 1 {
+	if got := events(t, out); got["joined"] != 1 || got["state"] == 0 || got["failed"] != 0 || got["left"] != 1 {
 		t.Errorf("limpet join printed events %v:\n%s", got, out)
 	}
 }
@@ -101,10 +107,16 @@ func knock(ctx context.Context, t *testing.T, url, origin string) int {
 	return resp.StatusCode
 }
 
-var codeBlock = regexp.MustCompile("(?ms)^```[a-z]+ ([a-z_/]+\\.[a-z]+)$\n(.*?)^```$")
+var codeBlock = regexp.MustCompile("(?ms)^```[a-z]+ ([\\w/-]+\\.[a-z]+)$\n(.*?)^```$")
+
+var (
+	packageClause = regexp.MustCompile(`(?m)^package `)
+	comment       = regexp.MustCompile(`// .*`)
+)
 
 // manualFiles returns the files that the named code blocks of the README, the tutorial and the guides form. Blocks
-// with the same name are concatenated. Fragments under how/ get a package clause, imports and testdata/how's test.
+// with the same name are concatenated. Go fragments get a package clause and imports, and testdata/manual adds what
+// they leave out, and tests.
 func manualFiles(t *testing.T, root string) map[string]string {
 	t.Helper()
 	read := func(name string) string {
@@ -126,26 +138,35 @@ func manualFiles(t *testing.T, root string) map[string]string {
 		}
 	}
 	// The module would still build without these. The test in how/ needs the other fragments.
-	for _, name := range []string{"main.go", "tug_test.go", "cup_test.go", "web/index.html", "how/main.go", "counter/main.go"} {
+	for _, name := range []string{"main.go", "tug_test.go", "game/fuzz_test.go", "bots/main.go", "web/index.html", "how/main.go", "counter/main.go"} {
 		if files[name] == "" {
 			t.Fatalf("the manual has no code block named %s", name)
 		}
 	}
 	const limpet = "github.com/limpet-games/limpet/"
-	imports := []string{"encoding/json", "net/http", "os", "slices", "time", limpet + "rooms", limpet + "rooms/host"}
+	imports := []string{
+		"context", "database/sql", "encoding/json", "errors", "fmt", "maps", "net/http", "os", "regexp", "slices", "strings", "testing",
+		"time", "example.com/tug/physics", limpet + "rooms", limpet + "rooms/host", limpet + "rooms/roomtest",
+	}
 	for name, text := range files {
-		if path.Dir(name) != "how" {
+		if path.Ext(name) != ".go" || packageClause.MatchString(text) {
 			continue
 		}
-		head := "package how\n"
+		head := "package " + path.Dir(name) + "\n"
 		for _, from := range imports {
-			if strings.Contains(text, path.Base(from)+".") {
+			if regexp.MustCompile(`\b` + path.Base(from) + `\.[A-Z]`).MatchString(comment.ReplaceAllString(text, "")) {
 				head += fmt.Sprintf("import %q\n", from)
 			}
 		}
 		files[name] = head + text
 	}
-	files["how/how_test.go"] = read("testdata/how/how_test.go")
+	extra, err := fs.Glob(os.DirFS("testdata/manual"), "*/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range extra {
+		files[name] = read("testdata/manual/" + name)
+	}
 	return files
 }
 

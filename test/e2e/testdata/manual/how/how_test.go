@@ -1,89 +1,125 @@
 package how
 
 import (
-	"context"
+	"maps"
+	"slices"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
 
-// What the answers leave out.
-type match struct {
-	motto string
-	state struct {
-		Rules   struct{ Rounds int }
-		Score   []int
-		Page    int
-		Players []rooms.MemberID
-		Active  map[rooms.MemberID]time.Time
-	}
-}
-
-func (g *match) State() any         { return &g.state }
-func (g *match) Shared() rooms.View { return &g.state }
-
-func (g *match) Input(r rooms.Room, m rooms.Member, data []byte) {
-	if string(data) == "win" {
-		g.state.Score = []int{1, 0}
-		g.end(r)
-	}
-	g.state.Active = map[rooms.MemberID]time.Time{m.ID(): r.Now()}
-}
-func (g *match) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {}
-
-func TestMatch(t *testing.T) {
-	var results []string
-	kind := rooms.Kind{
-		Name: "match", TickRate: 1, New: func() rooms.Handler { return &match{motto: "fair play"} },
-		Tasks: map[string]rooms.TaskFunc{"result": func(_ context.Context, task rooms.Task) ([]byte, error) {
-			results = append(results, string(task.Payload))
-			return nil, nil
-		}},
-	}
-	if _, err := roomtest.Create(t, kind, "many"); err == nil {
-		t.Error("settings that are no JSON are taken")
-	}
-	rt, err := roomtest.Create(t, kind, map[string]int{"rounds": 3})
-	if err != nil {
+// world returns a world in which ann, bob and cyd have joined their profiles.
+func world(t *testing.T) (w *roomtest.World, ann, bob *roomtest.Player) {
+	var err error
+	if berlin, err = time.LoadLocation("Europe/Berlin"); err != nil {
 		t.Fatal(err)
 	}
-	if answer, err := rt.Command("score"); err != nil || string(answer) != "null" {
-		t.Errorf("the score is %s: %v", answer, err)
+	w = roomtest.NewWorld(t, kinds()...)
+	w.Join("profile", "cyd", nil)
+	return w, w.Join("profile", "ann", nil), w.Join("profile", "bob", nil)
+}
+
+func profileOf(w *roomtest.World, user string) *Profile {
+	w.Advance(time.Second)
+	return roomtest.State[Profile](w.Room(rooms.UserRoom("profile", user)))
+}
+
+func TestResetFollowsSummerTime(t *testing.T) {
+	w, _, _ := world(t)
+	quest := func() int { return roomtest.State[Quests](w.Room("quests/daily")).Quest }
+	w.Advance(time.Date(2030, 4, 2, 21, 59, 0, 0, time.UTC).Sub(w.Now()))
+	before := quest()
+	if w.Advance(2 * time.Minute); quest() == before {
+		t.Error("no reset at midnight in Berlin")
 	}
-	ann := rt.Join("ann", nil)
-	rt.Join("bob", nil)
-	rt.Join("cyd", "watch")
+}
+
+func TestEscrow(t *testing.T) {
+	w, ann, bob := world(t)
+	w.Room("auction/sword")
+	ann.Input(Bid{"sword", 10})
+	if gold := profileOf(w, "ann").Gold; gold != 90 {
+		t.Errorf("ann has %d gold during her bid", gold)
+	}
+	bob.Input(Bid{"sword", 20})
+	w.Crash()
+	w.Advance(2 * time.Hour)
+	ann.Input(Bid{"sword", 30})
+	a, b, c := profileOf(w, "ann"), profileOf(w, "bob"), profileOf(w, "cyd")
+	if a.Gold != 100 || b.Gold != 80 || c.Gold != 120 || !slices.Equal(b.Items, []string{"sword"}) {
+		t.Errorf("after the auction: %+v, %+v, %+v", a, b, c)
+	}
+}
+
+func TestNamesAreUnique(t *testing.T) {
+	w, ann, bob := world(t)
+	ann.Input(Rename{"Otter"})
+	w.Advance(time.Hour)
+	bob.Input(Rename{"OTTER"})
+	if a, b := profileOf(w, "ann"), profileOf(w, "bob"); a.Name != "Otter" || b.Name != "" || !b.NameTaken {
+		t.Errorf("got %+v and %+v", a, b)
+	}
+}
+
+func TestFriends(t *testing.T) {
+	w, ann, bob := world(t)
+	expect := func(user string, want map[string]bool) {
+		t.Helper()
+		if got := profileOf(w, user).Friends; !maps.Equal(got, want) {
+			t.Errorf("%s sees %v, want %v", user, got, want)
+		}
+	}
+	ann.Input(AddFriend{"bob"})
+	ann.Input(AddFriend{"nobody"})
+	expect("ann", map[string]bool{"bob": false})
+	bob.Input(AddFriend{"ann"})
+	expect("ann", map[string]bool{"bob": true})
+	expect("bob", map[string]bool{"ann": true})
+	w.Join("profile", "bob", nil).Leave() // a second tab has replaced the first
+	expect("ann", map[string]bool{"bob": false})
+}
+
+func TestWhisper(t *testing.T) {
+	_, ann, bob := world(t)
+	if _, err := ann.Request(Whisper{"bob", "hi"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := bob.Next().String(); got != `{"type":"Heard","From":"ann","Text":"hi"}` {
+		t.Errorf("bob got %s", got)
+	}
+	if _, err := ann.Request(Whisper{"nobody", "hi"}); err == nil || err.Error() != "refused: no such player" {
+		t.Errorf("a whisper to nobody: %v", err)
+	}
+}
+
+func TestMatch(t *testing.T) {
+	w, _, _ := world(t)
+	ann, bob := w.Join("match/one", "ann", nil), w.Join("match/one", "bob", nil)
+	rt := w.Join("match/one", "cyd", Role{Coach: true}).Room()
 	if _, err := rt.TryJoin("dan", nil); err == nil {
 		t.Error("a third player got in")
 	}
 	rt.Crash()
-	if s := rt.Handler().(*match).state; s.Rules.Rounds != 3 || s.Page != newest || len(s.Players) != 2 {
+	if s := roomtest.State[Match](rt); s.Page != newest || len(s.Users) != 2 {
 		t.Errorf("the state is %+v", s)
 	}
-	ann.Input("move")
-	rt.Advance(time.Minute)
-	if n := rt.Len(); n != 3 {
-		t.Errorf("%d members after a minute", n)
+	ann.Input(Move{})
+	if w.Advance(time.Minute); rt.Len() != 3 {
+		t.Errorf("%d members after a minute", rt.Len())
 	}
-	rt.Advance(2 * time.Minute)
-	if n := rt.Len(); n != 2 {
-		t.Errorf("%d members after three minutes", n)
+	if w.Advance(2 * time.Minute); rt.Len() != 2 {
+		t.Errorf("%d members after three minutes", rt.Len())
 	}
-	rt.Join("eve", "watch").Input("win")
-	if code, _ := ann.Ended(); code == "" || len(results) != 1 || results[0] != "[1,0]" {
-		t.Errorf("after the end ann is told %q, and the service %q", code, results)
+	bob.Input(Move{Wins: true})
+	if a, b := profileOf(w, "ann"), profileOf(w, "bob"); a.Wins != 0 || b.Wins != 1 {
+		t.Errorf("after the match: %+v, %+v", a, b)
 	}
 }
 
-type lobby struct{}
-
-func (l *lobby) Join(r rooms.Room, m rooms.Member, data []byte) error { return nil }
-func (l *lobby) Input(r rooms.Room, m rooms.Member, data []byte)      {}
-func (l *lobby) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {}
-
-func TestLobby(t *testing.T) {
+func TestLead(t *testing.T) {
 	rt := roomtest.New(t, rooms.Kind{Name: "lobby", TickRate: 1, New: func() rooms.Handler { return &lobby{} }})
 	ann, _, cyd := rt.Join("ann", nil), rt.Join("bob", nil), rt.Join("cyd", nil)
 	rt.Advance(5 * time.Second)
@@ -96,13 +132,12 @@ func TestLobby(t *testing.T) {
 }
 
 func TestSnap(t *testing.T) {
-	rt := roomtest.New(t, rooms.Kind{Name: "snap", New: func() rooms.Handler { return &Snap{} }})
-	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
-	ann.Input("seven")
-	rt.Crash()
+	w, _, _ := world(t)
+	ann, bob := w.Join("snap", "ann", nil), w.Join("snap", "bob", nil)
+	w.Crash()
 	ann.Leave()
 	var seen Snap
-	if bob.Sees(&seen); len(seen.Seats) != 1 || len(seen.Pile) != 1 {
+	if bob.Sees(&seen); len(seen.Seats) != 1 {
 		t.Errorf("bob sees %+v", seen)
 	}
 }
