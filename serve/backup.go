@@ -112,7 +112,7 @@ func writeBackup(ctx context.Context, found datadir.Found, scratch string, out i
 		return err
 	}
 	defer func() { _ = root.Close() }()
-	compressed := gzip.NewWriter(out)
+	compressed, _ := gzip.NewWriterLevel(out, gzip.BestSpeed) // the level is valid
 	archive := tar.NewWriter(compressed)
 	for _, dir := range []string{datadir.Secrets, datadir.Certificates} {
 		err := fs.WalkDir(root.FS(), dir, func(name string, entry fs.DirEntry, err error) error {

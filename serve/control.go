@@ -19,7 +19,7 @@ import (
 )
 
 // On the control socket, a client sends a reloadRequest as a line of JSON, and then the executable. The server responds
-// with lines of reloadProgress. The two may be of different releases.
+// with lines of reloadProgress. The two may be of different releases. The gateway sends datadir.BackupsRequest instead.
 
 type reloadRequest struct {
 	Size     int64         `json:"size"` // of the executable
@@ -131,7 +131,12 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 	_ = conn.SetReadDeadline(time.Now().Add(controlTimeout))
 	in := bufio.NewReader(conn)
 	var r reloadRequest
-	if line, err := in.ReadSlice('\n'); err != nil || json.Unmarshal(line, &r) != nil {
+	line, err := in.ReadSlice('\n')
+	if string(line) == datadir.BackupsRequest {
+		_ = json.NewEncoder(conn).Encode(srv.backups.Status()) // the gateway asks again
+		return
+	}
+	if err != nil || json.Unmarshal(line, &r) != nil {
 		return
 	}
 	send := func(p reloadProgress) { // the reload continues without its client, whose SSH session may have ended

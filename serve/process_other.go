@@ -5,6 +5,7 @@ package serve
 import (
 	"errors"
 	"io/fs"
+	"os/exec"
 )
 
 func checkSystem() error {
@@ -14,3 +15,7 @@ func checkSystem() error {
 func execute(string) error { return checkSystem() }
 
 func owner(fs.FileInfo) (uid, gid int) { return -1, -1 }
+
+func runAtLowPriority(*exec.Cmd) error { return checkSystem() }
+
+func diskSpace(string) (size, free int64, err error) { return 0, 0, checkSystem() }

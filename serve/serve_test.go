@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"errors"
 	"io/fs"
 	"net/http"
 	"os"
@@ -10,8 +11,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
 // TestLifeOfAServer follows a game from its first start to a restore on another machine.
@@ -71,6 +75,46 @@ func TestLifeOfAServer(t *testing.T) {
 		t.Errorf("the guest was %s, and is %s", first.User, again.User)
 	}
 	other.run(0, "cheater", "bans")
+}
+
+func TestScheduledBackups(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1"})
+	server := m.serve("--hosts", "1", "--backup-every", "1s")
+	ann := m.join(client.NewGuest, 0)
+	ann.play("v1", "")
+	ann.save()
+	saved := time.Now()
+	var backup datadir.Backup
+	wait.Until(t, "there is a later backup", func() bool {
+		all, err := m.data.Backups()
+		if must(t, err); len(all) > 0 {
+			backup = all[0]
+		}
+		return backup.Time.After(saved)
+	})
+	psShows := func(text string) {
+		wait.For(t, "ps shows "+text, func() error {
+			if out, _ := m.command("ps").CombinedOutput(); !strings.Contains(string(out), text) {
+				return errors.New(string(out))
+			}
+			return nil
+		})
+	}
+	psShows(" ago (every 1s)")
+
+	if info, err := os.Stat(backup.Path); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the backup: %v, %v", info, err)
+	}
+	server.stop()
+
+	other := newMachine(t, variant{Version: "v1"})
+	other.run(0, "restored", "restore", backup.Path)
+	other.write(filepath.Join(filepath.Base(string(other.data)), datadir.Backups), nil) // in place of the directory
+	m = other
+	m.serve("--hosts", "1", "--backup-every", "1s")
+	m.join(ann.Guest(), ann.count).play("v1", "")
+	psShows("WARNING  Scheduled backups are failing")
 }
 
 // checkPrivate checks that other users of the machine can neither read the data nor use the admin API.

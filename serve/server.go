@@ -24,6 +24,7 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/serve/internal/autobackup"
 )
 
 const (
@@ -41,6 +42,7 @@ type server struct {
 	spawner  *supervisor.Spawner
 	gateway  *node
 	hosts    []*node
+	backups  *autobackup.Scheduler
 	started  chan struct{} // closed when the children have started
 	stored   bool          // a host has been ready, and so has reached the store; owned by watchStart
 	current  build         // whose pages are served; only the reloader changes it
@@ -97,6 +99,7 @@ func newServer(a *app, s *settings, bs builds, own build, out io.Writer) (*serve
 	if srv.state.Nodes, err = pickAddresses(s, bs.dir); err != nil {
 		return nil, err
 	}
+	srv.backups = srv.newBackups()
 	var seeds []string
 	for _, n := range srv.state.Nodes {
 		seeds = append(seeds, n.Gossip)
@@ -104,7 +107,7 @@ func newServer(a *app, s *settings, bs builds, own build, out io.Writer) (*serve
 	for i, at := range srv.state.Nodes {
 		args, env := s.hostArgs, s.hostEnv(bs.dir)
 		if i == 0 {
-			args, env = []string{"gatewayd"}, s.gatewayEnv(bs.dir)
+			args, env = []string{"gatewayd"}, append(s.gatewayEnv(bs.dir), flags.ServeDataVariable+"="+string(bs.dir))
 		}
 		n := &node{ops: "http://" + at.Ops, Child: &supervisor.Child{
 			Name: at.Name, Command: append([]string{bs.program(at.Name)}, args...),
@@ -226,6 +229,7 @@ func (srv *server) run(ctx context.Context) error {
 	parts.Add("gateway", srv.gateway.Run)
 	parts.Add("liveness", func(ctx context.Context) error { return supervisor.RunAll(ctx, srv.nodes(), (*node).killWhenHung) })
 	parts.Add("reloads", func(ctx context.Context) error { return srv.handleReloads(ctx, control, hangups) })
+	parts.Add("backups", func(ctx context.Context) error { return srv.backups.Run(ctx, srv.started) })
 	parts.Add("startup", srv.watchStart)
 	err = parts.Run(ctx)
 	if failed, ok := errors.AsType[*supervisor.StartError](err); ok {

@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/serve/internal/autobackup"
 )
 
 // settings are the flags of serve and install. The children get them as environment variables, which a process
@@ -30,6 +31,7 @@ type settings struct {
 	hosts        int
 	noGuests     bool
 	confirmAfter time.Duration
+	backups      autobackup.Settings
 	log          daemon.LogFlags
 	hostArgs     []string // those after "--"
 }
@@ -61,6 +63,7 @@ func newSettings(command, about string) (*settings, error) {
 		defaultOps+" if that is free", flags.OptionalAddr)
 	f.Duration(&s.confirmAfter, "confirm-after", 10*time.Minute, 0, 365*24*time.Hour,
 		"confirm new state versions once a build has run this long without a failure; 0 leaves it to limpet rollout --confirm")
+	s.backups.Register(f)
 	s.log.Register(f)
 	return s, nil
 }

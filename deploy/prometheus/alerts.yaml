@@ -93,6 +93,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "the store ({{ $labels.store }}) is {{ $value | humanizePercentage }} full; a full store saves no rooms"
+      - alert: LimpetBackupsFail
+        expr: limpet_problems{problem=~"backups_fail|backups_overdue|backups_too_large"} > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "scheduled backups on {{ $labels.instance }} need attention: {{ $labels.problem }}"
       - alert: LimpetReplicationAsync
         expr: max by (cluster, namespace, release) (limpet_problems{problem="replication_async"}) > 0
         for: 5m

@@ -284,6 +284,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	p.Ops.Ready("hosts", cluster.SomeHost)
 	p.Ops.Ready("bans", rules.Ready)
 	p.Ops.Ready("players", g.Ready)
+	backups := watchBackups(p)
 	admin.Serve(admin.Node{
 		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Believe: describeRoom(g, resolver),
 		Check: func(l *health.Findings) {
@@ -292,9 +293,11 @@ func (s *settings) wire(p *daemon.Wiring) error {
 			https.checkHealth(l)
 			unknown.Check(l)
 			crashes.Check(l)
+			health.CheckBackups(l, backups.status())
 		},
 		Report: func(r *api.NodeReport) {
 			r.Connections, r.TokensUntil = g.Connections(), cluster.Keys.TokensUntil(s.limits.TokenFor)
+			r.Backups = backups.status()
 		},
 		Pressure: pressed, Builds: p.Builds, Rooms: resolver, Access: rules, Gateway: commands{g, restarter, s.cluster.Name},
 	})

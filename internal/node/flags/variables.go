@@ -21,6 +21,8 @@ const (
 	DevSecretVariable = "LIMPET_DEV_SECRET"
 	// DevNodeVariable is set for every node of limpet dev. A flag would break games built with an earlier release.
 	DevNodeVariable = "LIMPET_UNDER_DEV"
+	// ServeDataVariable passes the data directory of serve to its gateway.
+	ServeDataVariable = "LIMPET_UNDER_SERVE"
 	// InheritVariable passes a process's state to its successor in a handover.
 	InheritVariable = "LIMPET_INHERIT"
 )
@@ -31,8 +33,9 @@ const ConfigDirVariable = "LIMPET_CONFIG_DIR"
 // otherVariables are known variables that have no flag: processes set them for their children, or tests read them.
 var otherVariables = []string{
 	DevNodeVariable, DevSecretVariable, InheritVariable, "LIMPET_ISOLATED", "LIMPET_NODE", "LIMPET_CHROMIUM", "LIMPET_E2E_LOGS",
-	"LIMPET_HOSTILE", "LIMPET_SHOTS", "LIMPET_SIM_HOURS", "LIMPET_SIM_SEED", "LIMPET_SOAK", ConfigDirVariable,
+	"LIMPET_HOSTILE", "LIMPET_SHOTS", "LIMPET_SIM_HOURS", "LIMPET_SIM_SEED", "LIMPET_SOAK", ConfigDirVariable, ServeDataVariable,
 	"LIMPET_CONFIRM_AFTER", "LIMPET_NO_GUESTS", // flags of a built game's serve command
+	"LIMPET_BACKUP_EVERY", "LIMPET_BACKUP_KEEP", "LIMPET_BACKUP_LIMIT",
 }
 
 // serviceLink matches the variables that Kubernetes sets for a service called limpet-something.

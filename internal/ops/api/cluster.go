@@ -74,6 +74,8 @@ type NodeReport struct {
 	RoomsLeftOff int          `json:"rooms_left_off,omitempty"`
 
 	Health *NodeHealth `json:"health,omitempty"` // nil from a node of the first release
+
+	Backups *Backups `json:"backups,omitempty"` // only from the gateway of serve
 }
 
 // SetRooms sorts a host's rooms by name, counts them, and keeps the first MaxReportedRooms.

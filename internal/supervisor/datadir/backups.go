@@ -11,6 +11,9 @@ import (
 // Backups is the directory of the scheduled backups. They have the format of limpet backup.
 const Backups = "backups"
 
+// BackupsRequest asks serve, on the control socket, for the status of its backups as JSON.
+const BackupsRequest = "backups\n"
+
 // backupLayout is the name of a scheduled backup, in UTC. A file gets such a name only once it is complete.
 const backupLayout = "scheduled-20060102T150405Z.tar.gz"
 

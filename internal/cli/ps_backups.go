@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+// printBackups describes the scheduled backups of serve, if it runs the cluster.
+func printBackups(out io.Writer, gateways []api.NodeReport) {
+	for _, g := range gateways {
+		if g.Backups != nil {
+			_, _ = fmt.Fprintln(out)
+			put(out, widthOf(out), "", describeBackups(g.Backups))
+		}
+	}
+}
+
+func describeBackups(b *api.Backups) string {
+	text, schedule := "Last backup: none yet", "every "+backupAge(time.Duration(b.EveryMS)*time.Millisecond)
+	if b.EveryMS == 0 {
+		text, schedule = "Last backup: none", "scheduled backups are off"
+	}
+	if b.AgeMS == nil {
+		text += " (" + schedule + ")"
+	} else {
+		age := time.Duration(*b.AgeMS) * time.Millisecond
+		text = fmt.Sprintf("Last backup: %s ago (%s); %d kept, back to %s ago, in %s of %s", backupAge(age), schedule, b.Count,
+			backupAge(age+b.Last.Sub(b.Oldest)), size(b.Bytes), size(b.LimitBytes))
+	}
+	if b.WithoutRooms {
+		text += ". The rooms are in Redis, and NOT in these backups: back up Redis too."
+	}
+	return text
+}
+
+// backupAge formats a duration in its two largest units.
+func backupAge(d time.Duration) string {
+	switch hours := int(d.Hours()); {
+	case hours >= 24:
+		return strings.Replace(fmt.Sprintf("%dd%dh", hours/24, hours%24), "d0h", "d", 1)
+	case hours >= 1:
+		return strings.Replace(fmt.Sprintf("%dh%dm", hours, int(d.Minutes())%60), "h0m", "h", 1)
+	}
+	return strings.Replace(d.Truncate(time.Second).String(), "m0s", "m", 1)
+}

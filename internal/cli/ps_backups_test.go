@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+func TestPsShowsBackups(t *testing.T) {
+	last := time.Date(2001, 1, 9, 0, 0, 0, 0, time.UTC) // the age is by the server's clock
+	for want, b := range map[string]*api.Backups{
+		"Last backup: 12m ago (every 1h); 31 kept, back to 7d3h ago, in 93.0 MiB of 5.0 GiB\n": {
+			EveryMS: 3_600_000, Last: last, AgeMS: new(int64(720_400)), Oldest: last.Add(-171 * time.Hour), Count: 31,
+			Bytes: 93 << 20, LimitBytes: 5 << 30,
+		},
+		"Last backup: none (scheduled backups are off)\n":                         {},
+		"Last backup: none yet (every 1m30s). The rooms are in Redis, and NOT in": {EveryMS: 90_000, WithoutRooms: true},
+	} {
+		var out strings.Builder
+		err := printPs(&out, verdict{}, api.Overview{Gateways: []api.NodeReport{{}, {Backups: b}}})
+		if err != nil || !strings.Contains(out.String(), want) || strings.Count(out.String(), "Last backup") != 1 {
+			t.Errorf("%v; want %q in\n%s", err, want, &out)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package gatewayd
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+)
+
+const (
+	backupsPoll    = 2 * time.Second
+	backupsSilence = time.Minute // after which the lack of a response is a problem
+)
+
+// backupWatch follows the scheduled backups of the serve that has started this gateway, which runs the same build. It
+// asks on the control socket, because a status file could not be written when the disk is full.
+type backupWatch struct{ latest atomic.Pointer[api.Backups] }
+
+func watchBackups(p *daemon.Wiring) *backupWatch {
+	w, dir := new(backupWatch), datadir.Dir(os.Getenv(flags.ServeDataVariable))
+	if dir == "" {
+		return w
+	}
+	p.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "limpet_backup_last_seconds", Help: "Start of the last scheduled backup, as Unix time in seconds, or 0.",
+	}, func() float64 {
+		if b := w.status(); b != nil && !b.Last.IsZero() {
+			return float64(b.Last.Unix())
+		}
+		return 0
+	}))
+	p.Parts.Add("backups", func(ctx context.Context) error {
+		w.run(ctx, func() (api.Backups, error) { return askForBackups(dir) })
+		return nil
+	})
+	return w
+}
+
+func (w *backupWatch) run(ctx context.Context, ask func() (api.Backups, error)) {
+	for heard := time.Now(); ; {
+		if b, err := ask(); err == nil {
+			heard = time.Now()
+			w.latest.Store(&b)
+		} else if last := w.status(); last != nil && time.Since(heard) > backupsSilence {
+			last.Error = "serve does not respond: " + err.Error()
+			w.latest.Store(last)
+		}
+		if !retry.Sleep(ctx, backupsPoll) {
+			return
+		}
+	}
+}
+
+// status returns a copy of the latest status, or nil. It is safe for concurrent use.
+func (w *backupWatch) status() *api.Backups {
+	latest := w.latest.Load()
+	if latest == nil {
+		return nil
+	}
+	b := *latest
+	if !b.Last.IsZero() {
+		b.AgeMS = new(max(0, time.Since(b.Last).Milliseconds()))
+	}
+	return &b
+}
+
+func askForBackups(dir datadir.Dir) (b api.Backups, err error) {
+	conn, err := dir.Dial()
+	if err != nil {
+		return b, err
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetDeadline(time.Now().Add(backupsPoll)) // fails only for a closed connection
+	if _, err = io.WriteString(conn, datadir.BackupsRequest); err == nil {
+		err = json.NewDecoder(conn).Decode(&b)
+	}
+	return b, err
+}

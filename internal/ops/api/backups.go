@@ -1,0 +1,22 @@
+package api
+
+import "time"
+
+// Backups describes the scheduled backups of serve.
+type Backups struct {
+	EveryMS int64 `json:"every_ms"` // 0 if they are off
+
+	Last      time.Time `json:"last,omitzero"`    // when the newest backup began; zero if there is none
+	AgeMS     *int64    `json:"age_ms,omitempty"` // of that backup
+	LastBytes int64     `json:"last_bytes,omitempty"`
+	Oldest    time.Time `json:"oldest,omitzero"`
+
+	Count      int   `json:"count"`
+	Bytes      int64 `json:"bytes"`
+	LimitBytes int64 `json:"limit_bytes,omitempty"` // 0 until the first attempt
+
+	WithoutRooms bool   `json:"without_rooms,omitempty"` // the rooms are in Redis
+	Thinned      bool   `json:"thinned,omitempty"`       // the last attempt removed backups early, for lack of space
+	Overdue      bool   `json:"overdue,omitempty"`
+	Error        string `json:"error,omitempty"` // of the last attempt
+}

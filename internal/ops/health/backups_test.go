@@ -1,0 +1,35 @@
+package health
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+func TestCheckBackups(t *testing.T) {
+	for _, c := range []struct {
+		status *api.Backups
+		want   string
+	}{
+		{nil, ""},
+		{&api.Backups{LastBytes: 9, LimitBytes: 1}, ""}, // they are off
+		{&api.Backups{EveryMS: 1, LastBytes: 5, LimitBytes: 10}, ""},
+		{&api.Backups{EveryMS: 1, Error: "disk error", Overdue: true}, "backups_fail: disk error; there is no backup yet"},
+		{&api.Backups{EveryMS: 1, Overdue: true, AgeMS: new(int64(9_000_000))}, "backups_overdue: the last backup is 2h30m old"},
+		{&api.Backups{EveryMS: 1, LastBytes: 30 << 20, LimitBytes: 20 << 20, Thinned: true},
+			"backups_too_large: the last backup has 30 MiB, and the limit is 20 MiB"},
+		{&api.Backups{EveryMS: 1, Count: 3, Bytes: 18 << 20, LimitBytes: 20 << 20, Thinned: true},
+			"backups_thinned: 3 backups use 18 MiB, and the limit is 20 MiB"},
+	} {
+		var l Findings
+		CheckBackups(&l, c.status)
+		got := ""
+		for _, p := range slices.Concat(l.found, l.hints) {
+			got += p.Code + ": " + p.Detail
+		}
+		if got != c.want {
+			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
+		}
+	}
+}

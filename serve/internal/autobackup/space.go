@@ -1,0 +1,73 @@
+package autobackup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+)
+
+// diskPoll is the time between two checks of the free space while a backup runs.
+const diskPoll = 100 * time.Millisecond
+
+// space describes the disk of the backups, in bytes.
+type space struct {
+	size, free int64
+	store      int64 // the database and its write-ahead log
+	reserve    int64 // what backups leave free for the store
+}
+
+func (s *Scheduler) measure() (d space, err error) {
+	if d.size, d.free, err = s.cfg.Disk(s.cfg.Dir.Path(datadir.Backups)); err != nil {
+		return d, fmt.Errorf("read free disk space: %w", err)
+	}
+	for _, name := range []string{sqlitestore.FileName, sqlitestore.FileName + "-wal"} {
+		if info, err := os.Stat(s.cfg.Dir.Path(datadir.Store, name)); err == nil && !s.cfg.Redis { // Write reports a missing store
+			d.store += info.Size()
+		}
+	}
+	d.reserve = max(min(d.size/10, 1<<30), d.store/4)
+	return d, nil
+}
+
+// makeRoom removes old backups if the disk lacks space for a new one, and reports whether it did. If that would not be
+// enough, it removes none.
+func (s *Scheduler) makeRoom(d space) (thinned bool, err error) {
+	all, err := s.list()
+	if err != nil {
+		return false, err
+	}
+	archive, newest := d.store/2, int64(0) // an estimate; watchDisk catches a larger one
+	if len(all) > 0 {
+		archive, newest = all[0].Size, all[0].Size
+	}
+	need := d.store + archive // the store is copied, and then compressed
+	budget := totalSize(all) + d.free - d.reserve - need
+	if budget < newest {
+		return false, fmt.Errorf("not enough disk space: %s is free, but a backup needs %s and must leave %s for the store",
+			formatSize(d.free), formatSize(need), formatSize(d.reserve))
+	}
+	excess := thin(all, budget, s.cfg.Keep)
+	if len(excess) > 0 {
+		s.cfg.Log.Warn().Int("backups", len(excess)).Msg("removing backups early, because the disk is nearly full")
+	}
+	return len(excess) > 0, remove(excess)
+}
+
+// watchDisk returns an error once the free space is below reserve, or nil when ctx is done.
+func (s *Scheduler) watchDisk(ctx context.Context, reserve int64) error {
+	for retry.Sleep(ctx, diskPoll) {
+		if _, free, err := s.cfg.Disk(s.cfg.Dir.Path(datadir.Backups)); err == nil && free < reserve {
+			return fmt.Errorf("not enough disk space: the backup was stopped to leave %s for the store", formatSize(reserve))
+		}
+	}
+	return nil
+}
+
+func formatSize(n int64) string { return humanize.IBytes(uint64(n)) }
