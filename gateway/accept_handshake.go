@@ -35,7 +35,7 @@ func (g *Gateway) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	case asks:
 		g.serveOriginQuery(w, r, origin)
 	default:
-		g.servePlain(w, r)
+		g.serveCORS(w, r)
 	}
 }
 

@@ -39,7 +39,7 @@ type settings struct {
 // gatewayFlags are the flags of gatewayd that serve offers too. The others are available as variables.
 var gatewayFlags = []string{
 	"domain", "acme-email", "acme-directory", "acme-ca", "listen-http", "tls-cert", "tls-key", "insecure-no-tls",
-	"trusted-proxies", "origins", "cross-origin-isolation", "auth-keys", "auth-jwks", "auth-issuer", "auth-audience",
+	"trusted-proxies", "origins", "canonical-host", "cross-origin-isolation", "auth-keys", "auth-jwks", "auth-issuer", "auth-audience",
 	"auth-tickets", "max-connections", "max-cpu", "address-connections", "address-guests", "log-history",
 }
 

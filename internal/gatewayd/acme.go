@@ -46,14 +46,19 @@ func (a *acmeFlags) register(f *flags.Set) {
 	f.String(&a.ca, "acme-ca", "", "FILE", "PEM CA certificates that verify --acme-directory, instead of the system's")
 }
 
-// config returns the part of the configuration that the flags determine, after checking its files.
-func (a *acmeFlags) config() (autotls.Config, error) {
-	cfg := autotls.Config{Data: a.data, Directory: a.directory, Email: a.email, CheckEvery: renewalCheckInterval}
+// names returns the distinct domains in canonical form.
+func (a *acmeFlags) names() (all []string) {
 	for _, s := range a.domains {
-		if name, err := autotls.ParseDomain(s); err == nil && !slices.Contains(cfg.Domains, name) {
-			cfg.Domains = append(cfg.Domains, name)
+		if name, err := autotls.ParseDomain(s); err == nil && !slices.Contains(all, name) {
+			all = append(all, name)
 		}
 	}
+	return all
+}
+
+// config returns the part of the configuration that the flags determine, after checking its files.
+func (a *acmeFlags) config() (autotls.Config, error) {
+	cfg := autotls.Config{Domains: a.names(), Data: a.data, Directory: a.directory, Email: a.email, CheckEvery: renewalCheckInterval}
 	if err := writable(a.data); err != nil { // a certificate that cannot be stored would still count towards the rate limit
 		return cfg, fmt.Errorf("--acme-data: %w", err)
 	}

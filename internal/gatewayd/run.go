@@ -43,6 +43,8 @@ type settings struct {
 	maxCPU  int           // percent
 	spread  time.Duration // over which a drain moves clients
 	shed    time.Duration // how long an imbalance must last before clients are moved
+
+	canonical string // --canonical-host
 }
 
 func newFlags(s *settings) *flags.Set {
@@ -54,6 +56,8 @@ func newFlags(s *settings) *flags.Set {
 		"allowed web origins besides the gateway's own host: https://game.example, https://*.game.example, "+
 			"capacitor://localhost (packaged app) or null (files)",
 		gateway.CheckOrigin)
+	f.String(&s.canonical, "canonical-host", "", "NAME", "send visitors of this name with or without www. to this name, with their "+
+		"guests, or off; defaults to the first of such a pair in --domain", checkCanonicalHost)
 	s.cluster.Register(f, daemon.GatewayName(flags.HostName()), "127.0.0.1:7410", "")
 	s.auth.register(f)
 	s.registerLimits(f)
@@ -272,6 +276,9 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		p.Ops.Ready("keys", verifier.Ready)
 	}
 	site.forward(g, cluster, p)
+	if s.auth.guests {
+		site.offerGuestCodes(g, cluster, p)
+	}
 	p.Parts.Add("gateway", func(ctx context.Context) error { return g.Run(ctx, ln) })
 	hurry := p.Hurry()
 	p.Parts.Add("HTTP requests", func(ctx context.Context) error { <-ctx.Done(); site.finish(hurry); return nil })

@@ -1,6 +1,8 @@
 package gatewayd
 
 import (
+	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -9,7 +11,10 @@ import (
 	"github.com/limpet-games/limpet/gateway"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/site/autotls"
+	"github.com/limpet-games/limpet/internal/site/canonical"
 	"github.com/limpet-games/limpet/internal/site/fallback"
+	"github.com/limpet-games/limpet/internal/site/guestcode"
 	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -17,6 +22,7 @@ import (
 // site serves the requests that are not WebSocket handshakes.
 type site struct {
 	own    *http.ServeMux // the gateway's own paths
+	front  http.Handler   // own, behind the redirect to the canonical host
 	files  http.Handler
 	routes *routes.Forwarder
 	active atomic.Int64 // calls of serveGame
@@ -43,11 +49,47 @@ func (s *settings) site(p *daemon.Wiring) (*site, error) {
 		t.files = http.NotFoundHandler()
 	}
 	t.own.HandleFunc("/", t.serveGame)
+	t.front = canonical.Handler(s.canonicalHosts(), t.own)
 	return t, nil
 }
 
 // ServeHTTP implements http.Handler.
-func (t *site) ServeHTTP(w http.ResponseWriter, r *http.Request) { t.own.ServeHTTP(w, r) }
+func (t *site) ServeHTTP(w http.ResponseWriter, r *http.Request) { t.front.ServeHTTP(w, r) }
+
+// canonicalHosts returns the names to which visitors of the same name with or without "www." are sent.
+func (s *settings) canonicalHosts() []string {
+	switch s.canonical {
+	case "off":
+		return nil
+	case "":
+		return canonical.Among(s.tls.acme.names())
+	}
+	name, _ := autotls.ParseDomain(s.canonical) // the flag has checked it
+	return []string{name}
+}
+
+func checkCanonicalHost(s string) error {
+	if s == "" || s == "off" {
+		return nil
+	}
+	if name, err := autotls.ParseDomain(s); err != nil || net.ParseIP(name) != nil {
+		return fmt.Errorf("%q: want a domain name such as play.example, or off", s)
+	}
+	return nil
+}
+
+// offerGuestCodes adds the routes with which guests move to another device.
+func (t *site) offerGuestCodes(g *gateway.Gateway, cluster *daemon.Cluster, p *daemon.Wiring) {
+	codes := guestcode.New(guestcode.Config{
+		View: cluster.Members.View, Mesh: cluster.Mesh, Metrics: p.Metrics,
+		Identify: func(r *http.Request) (string, *wire.Error) {
+			c, err := g.Identify(r)
+			return c.Guest, err
+		},
+	})
+	t.own.HandleFunc("POST /limpet/guest/code", codes.Create)
+	t.own.HandleFunc("POST /limpet/guest/redeem", codes.Redeem)
+}
 
 // forward adds the game's routes. Call it before the gateway's part is added, so that the routes outlive it.
 func (t *site) forward(g *gateway.Gateway, cluster *daemon.Cluster, p *daemon.Wiring) {

@@ -8,12 +8,13 @@ import { bindMembers } from './containers.js';
 import { Emitter } from './emitter.js';
 import { getGlobal, newInstance, platformEnv, watchPage } from './globals.js';
 import { Guest } from './guest.js';
-import { fetchAs } from './http.js';
+import { callGateway, fetchAs } from './http.js';
 import { abortReason } from './joins.js';
 import { memo } from './persist.js';
 import { Probes } from './probes.js';
 import { Rejections } from './rejections.js';
 import { Room } from './room.js';
+import { clusterNames, warner } from './storage.js';
 import { TokenSource } from './token.js';
 import { VERSION } from './version.js';
 import { filterBytes, roomList, Watch } from './watch.js';
@@ -37,6 +38,8 @@ export class Client extends Emitter {
   #addresses;
   #token;
   #guest;
+  #names; // of the cluster, in storage
+  #warn = warner();
   #rejections;
   #probes;
   #unwatch = () => {};
@@ -58,7 +61,8 @@ export class Client extends Emitter {
     if (this.instance.length !== 16) throw new RangeError(`instance of ${this.instance.length} bytes: want 16`);
     this.#addresses = new Addresses(this.urls, this.env.random);
     this.#token = new TokenSource(options.token, this.env);
-    this.#guest = options.guest ? new Guest(options.guest) : null;
+    this.#names = clusterNames(this.urls, options.cluster);
+    this.#guest = options.guest ? new Guest(options.guest, this.#names, this.env) : null;
     this.#rejections = new Rejections(this.urls, this.env);
     this.#probes = new Probes(this.env);
     this.state = 'connecting'; // 'open', 'waiting' for the next attempt, 'closed'
@@ -99,7 +103,7 @@ export class Client extends Emitter {
     if (!(mode in Mode)) throw new TypeError(`mode ${mode}: want ${Object.keys(Mode).join(', ')}`);
     if (filter && mode !== 'any') throw new TypeError(`a filter requires mode any, not ${mode}`);
     const storage = persist === true ? getGlobal('sessionStorage') : persist;
-    const saves = storage ? memo(storage, `limpet:${kind}/${name}${mode === 'spectate' ? ':spectate' : ''}`) : null;
+    const saves = storage ? memo(storage, `limpet:${kind}/${name}${mode === 'spectate' ? ':spectate' : ''}`, this.#names, this.#warn) : null;
     const saved = saves?.load() ?? null;
     if (saved && position !== 'kept') saved.at = null;
     return new Room(this.#link(), { kind, name, mode, filter: filterBytes(filter), data, memo: saves, saved, limits });
@@ -148,6 +152,30 @@ export class Client extends Emitter {
 
   /** Requests one of the game's HTTP routes as this player. */
   fetch(path, init) { return fetchAs(this, this.#guest, path, init); }
+
+  /** Returns a short-lived code with which another device becomes this guest. */
+  async createGuestCode() {
+    if (!this.#guest) throw new TypeError('createGuestCode needs the option guest');
+    const { code, seconds } = await callGateway(this, '/limpet/guest/code', { headers: { 'Limpet-Guest': await this.#guest.token(true) } });
+    return { code, expiresInMs: seconds * 1000 };
+  }
+
+  /** Becomes the guest who has created a code. It ends all memberships, and resolves when it has reconnected. */
+  async redeemGuestCode(code) {
+    if (!this.#guest) throw new TypeError('redeemGuestCode needs the option guest');
+    if (this.state === 'closed') throw this.#closeError;
+    const { guest } = await callGateway(this, '/limpet/guest/redeem', { body: String(code) });
+    const saving = this.#guest.replace(guest), why = 'the player has become another guest';
+    for (const room of [...this.#rooms]) room._end(300, why);
+    this.#connection?.end(why);
+    await saving;
+    if (this.state === 'closed') throw this.#closeError;
+    if (this.state === 'open') return;
+    await new Promise((resolve, reject) => {
+      const stops = [this.on('open', () => end(resolve)), this.on('closed', () => end(() => reject(this.#closeError)))];
+      const end = (settle) => { for (const stop of stops) stop(); settle(); };
+    });
+  }
 
   /** Closes the connection and stops reconnecting. Members keep their seats for the grace period. */
   close() {
@@ -205,7 +233,9 @@ export class Client extends Emitter {
       if (this.state !== 'connecting') return;
       const token = toBytes(await this.#token.get(tokenMs));
       if (this.state !== 'connecting') return;
-      const hello = encode.hello({ instance: this.instance, token, agent, guest: this.#guest?.token(token.length > 0) });
+      const guest = this.#guest ? await this.#guest.token(token.length > 0) : undefined;
+      if (this.state !== 'connecting') return;
+      const hello = encode.hello({ instance: this.instance, token, agent, guest });
       const socket = this.#open(this.url);
       connection = new Connection({
         url: this.url, socket, env: this.env, hello, helloMs, pingMs,

@@ -1,39 +1,70 @@
+import { deadline } from './deadline.js';
 import { getGlobal } from './globals.js';
+import { guestStore, secretOf } from './guest-store.js';
+import { isPromise, warner } from './storage.js';
 
-const KEY = 'limpet:guest';
-const TOKEN = /^([0-9a-f]{32})(\.[!-~]{1,200})?$/; // a secret, which determines the guest's ID, and a signature
+const STORAGE_MS = 10_000;
+const UNREADABLE = "cannot read the guest's storage";
+const UNSAVED = 'cannot store the guest, who therefore lasts only as long as this client';
 
-/** @typedef {Pick<Storage, 'getItem' | 'setItem'>} GuestStorage */
+/**
+ * Returns the token in a stored value, or '' if there is none.
+ * @param {unknown} value @returns {string}
+ */
+function tokenIn(value) {
+  if (value !== null && typeof value === 'object') throw new TypeError('getItem must return a string or null');
+  return secretOf(value) ? /** @type {string} */ (value) : '';
+}
 
-/** @param {string} token */
-const secretOf = (token) => TOKEN.exec(token)?.[1];
-
-/** Keeps a guest token in a storage, or in memory if the storage is missing, blocked or full. */
+/**
+ * Keeps a guest token in a storage, or in memory if the storage is missing, blocked or full. A storage that cannot be
+ * read may hold a guest, so it is not written.
+ */
 export class Guest {
   #token = '';
   #settled = false; // memberships depend on the identity, so it no longer follows the storage
   #followed = false;
-  /** @type {GuestStorage | undefined} */
-  #storage;
+  /** @type {Promise<unknown>} the last call of token */
+  #busy = Promise.resolve();
+  #warn = warner();
+  #store;
+  #env;
 
-  /** @param {true | GuestStorage} storage */
-  constructor(storage) {
+  /** @param {true | import('./guest-store.js').GuestStorage} given @param {string[]} names @param {import('./deadline.js').Env} env */
+  constructor(given, names, env) {
     // Outside a page, a localStorage would make all clients of a process one player.
-    this.#storage = storage === true ? getGlobal('document') && getGlobal('localStorage') : storage;
+    const inPage = getGlobal('document'), storage = given === true ? inPage && getGlobal('localStorage') : given;
+    if (!storage && inPage) this.#warn(UNSAVED, 'localStorage is blocked');
+    this.#store = storage ? guestStore(storage, names) : { read: () => null, write: () => {} };
+    this.#env = env;
   }
 
   /**
-   * Returns the token to present. A signed-in player who has never been a guest gets ''.
-   * @param {boolean} signedIn @returns {string}
+   * Returns the token to present. A signed-in player who has never been a guest gets ''. It rejects if an asynchronous
+   * storage fails or hangs, so that the caller tries again.
+   * @param {boolean} signedIn @returns {Promise<string>}
    */
   token(signedIn) {
-    if (!this.#settled) this.#token = this.#load() || this.#token;
+    const token = this.#busy.then(() => this.#find(signedIn));
+    this.#busy = token.catch(() => {});
+    return token;
+  }
+
+  /** @param {boolean} signedIn */
+  async #find(signedIn) {
+    const stored = this.#settled ? '' : await this.#load();
+    if (this.#settled) return this.#token;
+    this.#token = stored || this.#token;
     if (this.#token || signedIn) return this.#token;
     // Storing the secret before connecting lets other tabs find it. Without secure random numbers, the gateway generates one.
     const bytes = getGlobal('crypto')?.getRandomValues?.(new Uint8Array(16));
     if (!bytes) return 'new';
     this.#token = Array.from(bytes, (/** @type {number} */ b) => b.toString(16).padStart(2, '0')).join('');
-    this.#save();
+    const saving = stored === '' && this.#save();
+    if (saving) { // another client may have written meanwhile
+      const last = await saving.then(() => this.#load());
+      if (last && !this.#settled) this.#token = last;
+    }
     return this.#token;
   }
 
@@ -44,28 +75,58 @@ export class Guest {
    */
   welcomed(signed) {
     if (!secretOf(signed)) return true;
-    const stored = secretOf(this.#load());
-    const same = stored === secretOf(signed);
-    if (stored && !same && !this.#settled && !this.#followed) {
+    const first = !this.#settled, stored = this.#load();
+    if (first && !this.#followed && typeof stored === 'string' && stored && secretOf(stored) !== secretOf(signed)) {
       this.#followed = true;
       return false;
     }
     this.#token = signed;
-    if (same || (!stored && !this.#settled)) this.#save(); // a player who clears the storage wants to start over
     this.#settled = true;
+    /** A player who clears the storage wants to start over. @param {string | undefined} held */
+    const keep = (held) => { if (this.#token === signed && (secretOf(held) === secretOf(signed) || (held === '' && first))) this.#save(); };
+    if (isPromise(stored)) stored.then(keep, () => {}); // #load has warned
+    else keep(stored);
     return true;
   }
 
+  /** Replaces the guest at the player's request. @param {string} token */
+  replace(token) {
+    if (!secretOf(token)) throw new TypeError('the response is not a guest token');
+    this.#token = token;
+    this.#settled = true;
+    return this.#save();
+  }
+
+  /** @returns {string | undefined | Promise<string>} undefined if the storage throws */
   #load() {
     try {
-      const token = this.#storage?.getItem(KEY);
-      return typeof token === 'string' && secretOf(token) ? token : '';
-    } catch {
-      return '';
+      const value = this.#store.read();
+      return !isPromise(value) ? tokenIn(value) : this.#inTime(value).then(tokenIn).catch((err) => {
+        this.#warn(UNREADABLE, err);
+        throw new Error(`${UNREADABLE}: ${err?.message ?? err}`);
+      });
+    } catch (err) {
+      this.#warn(`${UNREADABLE}, so this client plays as a temporary guest`, err);
+      return undefined;
     }
   }
 
+  /** @returns {Promise<void> | undefined} a promise if the storage is asynchronous */
   #save() {
-    try { this.#storage?.setItem(KEY, this.#token); } catch { /* the guest lasts as long as this client */ }
+    try {
+      const result = this.#store.write(this.#token);
+      if (isPromise(result)) return this.#inTime(result).catch((err) => this.#warn(UNSAVED, err));
+    } catch (err) {
+      this.#warn(UNSAVED, err);
+    }
+    return undefined;
+  }
+
+  /** @param {PromiseLike<any>} result @returns {Promise<any>} */
+  #inTime(result) {
+    return new Promise((resolve, reject) => {
+      const off = deadline(this.#env, STORAGE_MS, () => reject(new Error(`no result within ${STORAGE_MS / 1000} s`)));
+      Promise.resolve(result).then(resolve, reject).then(off);
+    });
   }
 }

@@ -78,11 +78,15 @@ func simulate(t *testing.T, test func(c *cluster)) {
 			}
 			time.Sleep(time.Minute) // for memberlist's last probes
 		}()
-		c.gateway = c.start(func(ip string, flags []string, n network) (*daemon.Embedded, error) {
-			return gatewayd.Embed(append(flags, "--listen", ip+":8080", "--io-uring", "off", "--insecure-no-tls", "--guests",
-				"--trusted-proxies", "10.9.9.9", "--pages", filepath.Join(dir, "web")), n, zerolog.Nop())
-		})
+		c.gateway = c.startGateway()
 		test(c)
+	})
+}
+
+func (c *cluster) startGateway() *node {
+	return c.start(func(ip string, flags []string, n network) (*daemon.Embedded, error) {
+		return gatewayd.Embed(append(flags, "--listen", ip+":8080", "--io-uring", "off", "--insecure-no-tls", "--guests",
+			"--trusted-proxies", "10.9.9.9", "--origins", "https://*.portal.example", "--pages", filepath.Join(c.dir, "web")), n, zerolog.Nop())
 	})
 }
 
@@ -128,10 +132,13 @@ func (c *cluster) startHost(serves handlers) *node {
 	})
 }
 
-// send sends "METHOD PATH" from an address, with headers of the form "Name: value". It follows no redirect.
+// send sends "METHOD PATH" or "METHOD URL" from an address, with headers of the form "Name: value". It follows no redirect.
 func (c *cluster) send(from, line string, body io.Reader, headers ...string) (*http.Response, error) {
 	method, path, _ := strings.Cut(line, " ")
-	r, err := http.NewRequest(method, gatewayURL+path, body)
+	if strings.HasPrefix(path, "/") {
+		path = gatewayURL + path
+	}
+	r, err := http.NewRequest(method, path, body)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,80 @@
+// Package canonical sends the visitors of www.NAME to NAME, or those of NAME to www.NAME.
+//
+// Browsers keep a guest per origin, so a plain redirect would strand the guests of the other name, the alias. Instead
+// the alias responds with a page that takes its guest along; see move.html. Only navigations are redirected, so pages
+// that are open on the alias keep working.
+package canonical
+
+import (
+	_ "embed"
+	"html/template"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+const (
+	movePath   = "/limpet/guest/move"
+	stayCookie = "limpet-stay" // the browser has a different guest under each name
+)
+
+//go:embed move.html
+var moveHTML string
+
+var movePage = template.Must(template.New("").Parse(moveHTML))
+
+// other returns a name with "www." added or removed.
+func other(name string) string {
+	if bare, ok := strings.CutPrefix(name, "www."); ok {
+		return bare
+	}
+	return "www." + name
+}
+
+// Among returns the first of each pair of names that differ only in "www.".
+func Among(names []string) (first []string) {
+	for i, name := range names {
+		if slices.Contains(names[i+1:], other(name)) {
+			first = append(first, name)
+		}
+	}
+	return first
+}
+
+// Handler redirects to the canonical hosts, which are in lower case, and passes other requests to next. A request's
+// URL.Scheme must be the client's.
+func Handler(hosts []string, next http.Handler) http.Handler {
+	if len(hosts) == 0 {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		at := url.URL{Host: strings.ToLower(r.Host)}
+		name := at.Hostname()
+		alias := slices.Contains(hosts, other(name))
+		if r.Method != http.MethodGet && r.Method != http.MethodHead || !alias && (r.URL.Path != movePath || !slices.Contains(hosts, name)) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		to := url.URL{Scheme: r.URL.Scheme, Host: other(name), Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}
+		if port := at.Port(); port != "" {
+			to.Host = net.JoinHostPort(to.Host, port)
+		}
+		_, noStay := r.Cookie(stayCookie)
+		dest, page := r.Header.Get("Sec-Fetch-Dest"), strings.Contains(r.Header.Get("Accept"), "text/html")
+		switch moves := noStay != nil && (dest == "" || dest == "document"); { // a frame may be denied the cookie that carries the guest
+		case r.URL.Path == movePath || moves && page:
+			w.Header().Set("Content-Type", "text/html; charset=utf-8")
+			w.Header().Set("Cache-Control", "no-store")
+			_ = movePage.Execute(w, map[string]any{ // fails if the client has gone
+				"Alias": alias, "Other": to.Host, "Domain": strings.TrimPrefix(name, "www."), "URL": to.String(), "Path": movePath, "Stay": stayCookie,
+			})
+		case moves && r.URL.Path == "/": // not a browser
+			w.Header().Set("Cache-Control", "no-store")
+			http.Redirect(w, r, to.String(), http.StatusPermanentRedirect)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
