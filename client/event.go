@@ -86,7 +86,7 @@ type Waiting struct {
 }
 
 // Store reports whether inputs are becoming durable. Running is false during a store outage, while Ack.Durable does not
-// advance.
+// advance. Assume true after Joined, Resumed and Attached.
 type Store struct{ Running bool }
 
 // Failed reports that the room rejected input N: its code failed on it (wire.CodeInputFailed) or refused it

@@ -88,8 +88,8 @@ func (r *Room) giveUp(from, to wire.Input) {
 func (r *Room) joined(n *conn, f wire.Joined) error {
 	first := r.token == nil || r.follows
 	r.asked, r.follows = 0, false
-	if f.Epoch < r.epoch {
-		return r.violate("epoch decreased from %d to %d", r.epoch, f.Epoch)
+	if err := r.checkOwner(f.Attach); err != nil {
+		return err
 	}
 	r.name, r.member = f.Name, f.Member
 	r.bound, r.handle = true, f.Handle
@@ -111,8 +111,8 @@ func (r *Room) joined(n *conn, f wire.Joined) error {
 
 // attached handles an Attached frame.
 func (r *Room) attached(n *conn, f wire.Attached) error {
-	if f.Epoch < r.epoch {
-		return r.violate("epoch decreased from %d to %d", r.epoch, f.Epoch)
+	if err := r.checkOwner(f.Attach); err != nil {
+		return err
 	}
 	facts := Facts{Attach: f.Attach, Member: r.member, Gateway: n.welcome.Gateway}
 	if f.How == wire.HowResumed { // withheld messages will still be delivered
@@ -121,6 +121,17 @@ func (r *Room) attached(n *conn, f wire.Attached) error {
 	r.c.emit(r, &Attached{facts})
 	r.attach(n, f.Attach, f.Token, false)
 	r.signal()
+	return nil
+}
+
+// checkOwner returns an error, which closes the connection, if a comes from an earlier owner or from another room.
+func (r *Room) checkOwner(a wire.Attach) error {
+	if a.Epoch < r.epoch {
+		return r.violate("epoch decreased from %d to %d", r.epoch, a.Epoch)
+	}
+	if r.incarnation != 0 && a.Incarnation != r.incarnation {
+		return r.violate("incarnation changed from %d to %d", r.incarnation, a.Incarnation)
+	}
 	return nil
 }
 
@@ -164,9 +175,6 @@ func (r *Room) attach(n *conn, a wire.Attach, token []byte, first bool) {
 
 // inspect reports a Violation if a contradicts what the client already knows.
 func (r *Room) inspect(a wire.Attach) {
-	if a.Incarnation != r.incarnation {
-		r.violate("incarnation changed from %d to %d", r.incarnation, a.Incarnation)
-	}
 	if a.Durable < r.in.durable {
 		r.violate("durable input decreased from %d to %d", r.in.durable, a.Durable)
 	}

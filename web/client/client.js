@@ -319,7 +319,7 @@ export class Client extends Emitter {
       return;
     }
     if (!connection.opened) this.#probes.failed(connection.url);
-    if (connection.lastError && !connection.welcome) { // such as too many new guests
+    if (connection.lastError) { // such as too many new guests
       this.#goAwayIn = connection.lastError.retryMs ? this.backoff.after(connection.lastError.retryMs) : null;
       end = { ...end, why: connection.lastError.text };
     }
@@ -399,7 +399,7 @@ export class Client extends Emitter {
     } else if (f.handle !== 0) this.#byHandle(f.handle)?._frame(f);
     else if (isFinalClose(f.code)) connection.lastError = err; // the full reason for the close that follows
     else {
-      if (!connection.welcome) connection.lastError = err;
+      if (!connection.welcome || f.code >= 4000) connection.lastError = err;
       else if (isRetryable(f.code)) connection.pause(f.retryMs);
       this.emit('error', err);
     }

@@ -90,14 +90,32 @@ func life[T any](e *examples, name string, state *T, eye func() Eye, do ...func(
 		}
 		state := append(s.AppendAlone(nil, &m, at), all...)
 		m.number = s.number
-		take(e.t, &c, state)
-		to := map[string]any{}
-		for _, part := range []held{c.alone, c.all} {
-			if part.form != nil {
-				maps.Copy(to, part.value.exact(part.form).(map[string]any))
-			}
+		x.Steps = append(x.Steps, e.step(&c, state))
+	}
+	e.all = append(e.all, x)
+}
+
+// step records what a client has after it takes a state.
+func (e *examples) step(c *Client, state []byte) step {
+	take(e.t, c, state)
+	to := map[string]any{}
+	for _, part := range []held{c.alone, c.all} {
+		if part.form != nil {
+			maps.Copy(to, part.value.exact(part.form).(map[string]any))
 		}
-		x.Steps = append(x.Steps, step{hex.EncodeToString(state), to})
+	}
+	return step{hex.EncodeToString(state), to}
+}
+
+// given records states that are given in hexadecimal.
+func (e *examples) given(name string, states ...string) {
+	c, x := Client{}, example{Name: name}
+	for _, digits := range states {
+		state, err := hex.DecodeString(strings.ReplaceAll(digits, " ", ""))
+		if err != nil {
+			e.t.Fatal(err)
+		}
+		x.Steps = append(x.Steps, e.step(&c, state))
 	}
 	e.all = append(e.all, x)
 }
@@ -178,6 +196,20 @@ func TestGoldenStates(t *testing.T) {
 		func() { reef.Hand[1] = append(reef.Hand[1], "king"); reef.Crabs[1].X, reef.Crabs[3].X = 2, 4 },
 		func() { x, reef.Turn, e.applied = 13.2, 1, 7 },
 		func() { delete(reef.Hand, 1); delete(reef.Crabs, 2) })
+
+	type item struct{ Count, Wear int }
+	type hero struct {
+		Level int
+		Bag   map[int]*item
+	}
+	nested := &struct{ Heroes map[int]*hero }{map[int]*hero{}}
+	life(e, "a bitmap is reused only within its block of rows", nested, nil,
+		func() { nested.Heroes[1] = &hero{1, map[int]*item{1: {1, 1}}} },
+		func() { nested.Heroes[2] = &hero{2, map[int]*item{1: {2, 2}}} },
+		func() { nested.Heroes[1].Bag[1].Count, nested.Heroes[2].Bag[1].Count = 5, 7 })
+
+	const private, public = "03 0801 0468616e64 00 0905 01 03616365", "01 0801 047475726e 00 0201"
+	e.given("a whole public part alone ends the private state", private+public+"02", public+"04", "00 01 02")
 
 	var b bytes.Buffer
 	b.WriteString("[")

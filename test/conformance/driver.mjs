@@ -1,0 +1,122 @@
+// Drives the JavaScript client for the conformance suite, as docs/reference/conformance.md describes.
+import { createInterface } from 'node:readline';
+import { connect } from '../../web/client/limpet.js';
+
+let outputs = [], client, socket, rooms, limits, unwatch, saved = new Map();
+const report = (output) => outputs.push(output);
+
+let now = 0;
+const timers = new Set();
+const env = {
+  now: () => now,
+  random: Math.random,
+  setTimeout(fn, ms) {
+    const timer = { fn, at: now + ms };
+    timers.add(timer);
+    return timer;
+  },
+  clearTimeout: (timer) => timers.delete(timer),
+};
+
+async function advance(ms) {
+  for (const end = now + ms; ;) {
+    await new Promise(setImmediate);
+    const [next] = [...timers].filter((t) => t.at <= end).sort((a, b) => a.at - b.at);
+    now = Math.max(now, next?.at ?? end);
+    if (!next) return;
+    timers.delete(next);
+    next.fn();
+  }
+}
+
+class Socket {
+  readyState = 0;
+  constructor(url, protocol) {
+    this.protocol = protocol;
+    socket = this;
+    report({ socket: 'connect' });
+  }
+  send(frame) { report({ sent: Buffer.from(frame).toString('hex') }); }
+  close() { report({ socket: 'disconnect' }); }
+}
+
+function exact(x) {
+  if (x instanceof Uint8Array) return { bytes: Buffer.from(x).toString('hex') };
+  if (typeof x === 'number' && !Number.isFinite(x)) return { number: String(x) };
+  if (x === null || typeof x !== 'object') return x;
+  return Array.isArray(x) ? x.map(exact) : Object.fromEntries((x instanceof Map ? [...x] : Object.entries(x)).map(([k, v]) => [k, exact(v)]));
+}
+
+function listen(room, label) {
+  const on = (name, fields, event = name) => room.on(name, (e) => report({ event, room: label, ...fields(e) }));
+  for (const name of ['message', 'latest', 'ephemeral']) on(name, (m) => ({ data: m.text, key: m.key }));
+  for (const name of ['gap', 'rewound', 'skipped', 'ack', 'failed', 'left', 'store', 'notice', 'waiting']) on(name, (e) => e);
+  for (const name of ['dropped', 'resumed']) on(name, () => ({}));
+  on('error', ({ code }) => ({ code }));
+  on('led', ({ to }) => ({ to }), 'transferred');
+  room.follow((shared) => report({ event: 'state', room: label, value: exact(shared) }));
+  rooms.set(label, room);
+}
+
+const codeOf = (err) => (err instanceof RangeError ? 107 : err.code ?? String(err));
+const settle = (id, promise, fields) => promise.then((v) => report({ result: id, ...fields(v) }), (err) => report({ result: id, code: codeOf(err) }));
+const roomsOf = (page) => Object.fromEntries(page.rooms.map((r) => [r.room, r.members]));
+
+const commands = {
+  async start({ token, guest, maxInputs, again }) {
+    client?.close();
+    await advance(0);
+    outputs = [];
+    rooms = new Map();
+    if (!again) saved = new Map();
+    const storage = { getItem: (key) => saved.get(key) ?? null, setItem: (key, value) => saved.set(key, value), removeItem: (key) => saved.delete(key) };
+    client = connect('ws://gateway/', { WebSocket: Socket, env, token, guest: guest ? storage : undefined });
+    client.on('closed', ({ code }) => report({ result: 'start', code }));
+    client.on('full', () => report({ event: 'full' }));
+    limits = { maxCount: maxInputs };
+  },
+  open() {
+    socket.readyState = 1;
+    socket.onopen({});
+  },
+  receive: ({ hex }) => socket.onmessage?.({ data: Uint8Array.from(Buffer.from(hex, 'hex')).buffer }),
+  close({ code }) {
+    socket.readyState = 3;
+    socket.onclose({ code, reason: '' });
+  },
+  wait: ({ ms }) => advance(ms),
+  join({ id, room: label, kind, name, mode, data, filter }) {
+    settle(id, client.join(kind, name, { mode, data, filter, limits: limits }), (room) => {
+      listen(room, label);
+      return { id: room.id, member: room.member };
+    });
+  },
+  send({ room, data, latest, view }) {
+    try {
+      report({ returned: true, n: rooms.get(room).send(data, { latest, viewTime: view }) });
+    } catch (err) {
+      report({ returned: true, code: codeOf(err) });
+    }
+  },
+  request({ id, room, data, view }) { settle(id, rooms.get(room).request(data, { viewTime: view }), (answer) => ({ data: answer.text })); },
+  leave({ id, room }) { settle(id, rooms.get(room).leave(), () => ({})); },
+  list({ id, kind, most, after, filter }) { settle(id, client.rooms(kind, { most, after, filter }), (page) => ({ rooms: roomsOf(page), next: page.next })); },
+  watch({ id, kind, most, after, filter }) {
+    const failed = (err) => { if (!err.retryable) report({ result: id, code: err.code }); };
+    unwatch = client.watch(kind, { most, after, filter }, (page) => report({ event: 'page', rooms: roomsOf(page) }), failed);
+  },
+  unwatch: () => unwatch(),
+  look: ({ room }) => report({ returned: true, user: client.user, id: rooms.get(room)?.id }),
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const command = JSON.parse(line);
+  try {
+    await commands[command.do](command);
+    await advance(0);
+  } catch (err) {
+    report({ exception: err.stack });
+  }
+  console.log(JSON.stringify(outputs));
+  outputs = [];
+}
