@@ -47,6 +47,7 @@ var commands = []command{
 	{"messages", 5, messagesCommand, "compares messages between rooms with inputs, and with tasks that call the backend API (needs Redis)"},
 	{"alarms", 5, alarmsCommand, "measures the memory and lateness of alarms in unloaded rooms (needs Redis)"},
 	{"matchmaking", 5, matchmakingCommand, "measures one pass of the matchmaking queue"},
+	{"leaderboard", 3, leaderboardCommand, "measures scores and ranks on a leaderboard of a million players (needs Redis)"},
 	{"latency", 5, latencyCommand, "measures the latency that a journal adds to an input (needs Redis)"},
 	{"ticks", 5, ticksCommand, "measures the tick lag that checkpoints cause (needs Redis)"},
 	{"queries", 10, queriesCommand, "measures queries over all live rooms, also while a host is suspended (needs Redis)"},

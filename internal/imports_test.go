@@ -21,7 +21,8 @@ const module = "github.com/limpet-games/limpet"
 // may import any tier. The longest matching pattern decides.
 var tiers = [][]string{
 	{"cmd/...", "serve/...", "internal/ship/...", "bench/...", "test/..."},
-	{"internal/cli", "internal/gatewayd", "internal/roomd", "rooms/host", "rooms/roomtest", "rooms/matchmaking", "games/...", "client/..."},
+	{"internal/cli", "internal/gatewayd", "internal/roomd", "rooms/host", "rooms/roomtest", "rooms/matchmaking", "rooms/leaderboard",
+		"games/...", "client/..."},
 	{"gateway/...", "rooms/internal/..."},
 	{"internal/site/...", "internal/ops/..."},
 	{"internal/node/...", "internal/supervisor/..."},
@@ -84,6 +85,7 @@ var only = map[string][]string{
 		"rooms/internal/migration", "directory", "wire", "internal/ops/api", "internal/cluster/history", "internal/sys/...", otherModules,
 	},
 	"rooms/matchmaking": {"rooms", "internal/matching"},
+	"rooms/leaderboard": {"rooms"},
 	"internal/matching": {},
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task",
@@ -106,7 +108,7 @@ var only = map[string][]string{
 	"internal/ops/query":   {otherModules},
 	"internal/ops/ticket":  {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {
-		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "client/bot", "web",
+		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "client/bot", "web",
 	},
 }
 

@@ -24,6 +24,8 @@ func main() {
 		})...)
 	case "alarms":
 		host.Main(rooms.Alarms()...)
+	case "leaderboard":
+		host.Main(rooms.Leaderboard()...)
 	case "messages":
 		host.Main(rooms.Messages()...)
 	case "rows":
@@ -33,7 +35,7 @@ func main() {
 	case "e2e":
 		host.Main(served.Kinds()...)
 	default:
-		log.Fatalf("BENCH_KINDS=%q: want alarms, messages, rows, shots or e2e", set)
+		log.Fatalf("BENCH_KINDS=%q: want alarms, leaderboard, messages, rows, shots or e2e", set)
 	}
 }
 

@@ -217,7 +217,7 @@ func isOpaque(t reflect.Type) bool {
 
 func (c *checks) log(rt *Room) slog.Handler { return strictLog{c.run, rt} }
 
-var runtimeFunction = regexp.MustCompile(`^github\.com/limpet-games/limpet/rooms(\.|/internal/|/matchmaking\.)`)
+var runtimeFunction = regexp.MustCompile(`^github\.com/limpet-games/limpet/rooms(\.|/internal/|/(matchmaking|leaderboard)\.)`)
 
 // strictLog fails a run for what Limpet can only log on a host.
 type strictLog struct {

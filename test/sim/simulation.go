@@ -74,6 +74,7 @@ var workloadKinds = []workloadKind{
 	{"renames", newRenames},
 	{"overload", newOverload},
 	{"globals", newGlobals},
+	{"boards", newBoards},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.

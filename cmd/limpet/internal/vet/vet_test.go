@@ -44,7 +44,7 @@ func TestMistakesAreFound(t *testing.T) {
 func TestCorrectGamesHaveNoFindings(t *testing.T) {
 	for _, patterns := range [][]string{
 		{"./testdata/right"}, {"../starter/realtime/...", "../starter/phaser/...", "../starter/turns/...", "../starter/world/..."},
-		{limpetPath + "/games/...", roomsPath + "/matchmaking"},
+		{limpetPath + "/games/...", roomsPath + "/matchmaking", roomsPath + "/leaderboard"},
 	} {
 		for _, f := range check(t, patterns...) {
 			t.Error(f)

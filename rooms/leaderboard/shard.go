@@ -1,0 +1,193 @@
+package leaderboard
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// shard is the handler of a room that keeps some users' entries, in all seasons.
+type shard struct {
+	rooms.Base
+	board *Board
+	state struct {
+		Layout   string // with which the first score was stored
+		Scores   scores
+		Deleted  []uint64 // fingerprints of deleted users, sorted
+		Reported bool     // a topChanged was sent since the last probes.Watch
+	}
+	number int
+	index  index
+}
+
+func (s *shard) State() any { return &s.state }
+
+// Start panics if the board's layout has changed, which fails the build's rehearsal. Running on would
+// give wrong ranks. A shard that the board no longer has must not prevent going back.
+func (s *shard) Start(r rooms.Room, _ rooms.Start) {
+	s.number, _ = strconv.Atoi(r.Name()) // Kind.Names has only numbers
+	if stored, now := s.state.Layout, s.board.layout(); stored != "" && stored != now && s.number < len(s.board.shards) {
+		panic(fmt.Sprintf("leaderboard %s has scores for %q, but this build has %q: change it back, or give the board a new name",
+			s.board.config.Name, stored, now))
+	}
+	s.index = newIndex(&s.state.Scores, s.number, s.board.sign())
+}
+
+func (s *shard) Join(rooms.Room, rooms.Member, []byte) error {
+	return refuse("players join %s", s.board.Room())
+}
+
+func (s *shard) check(c change) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	if s.board.shardOf(c.user()) != s.number {
+		return refuse("the user belongs to %s", s.board.Shard(c.user()))
+	}
+	return nil
+}
+
+// fingerprint identifies a deleted user without keeping its name.
+func fingerprint(user string) uint64 {
+	sum := sha256.Sum256([]byte(user))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+func (s *shard) score(r rooms.Room, _ string, in Score) (any, error) {
+	if err := s.check(in); err != nil {
+		return nil, err
+	}
+	if _, deleted := slices.BinarySearch(s.state.Deleted, fingerprint(in.User)); deleted {
+		return nil, refuse("the user has been deleted")
+	}
+	c, x := &s.board.config, &s.index
+	season := c.Seasons.at(r.Now())
+	x.dropBefore(season - c.Seasons.Keep)
+
+	old, has := x.score(season, in.User)
+	score := in.Score
+	switch {
+	case c.Mode == Sum:
+		score += old
+	case c.Mode == Best && has && s.board.sign()*old <= s.board.sign()*score:
+		score = old
+	}
+	if err := checkScore(score); err != nil {
+		return nil, err
+	}
+	if !has && s.used() >= 1 {
+		r.Log().Error("leaderboard is full: raise --checkpoint-bytes and Config.CheckpointBytes, or lower Seasons.Keep")
+		return nil, refuse("the leaderboard is full")
+	}
+	if s.state.Layout == "" {
+		s.state.Layout = s.board.layout()
+	}
+	if !has || score != old {
+		s.report(r, x.set(season, in.User, score, r.Now()))
+	}
+	if in.Name != "" {
+		s.report(r, x.rename(in.User, in.Name))
+	}
+	return nil, nil
+}
+
+// used returns the part of the shard's capacity that is taken. An eighth of a checkpoint is left
+// for the room's own data, and for entries that grow.
+func (s *shard) used() float64 {
+	return float64(s.index.bytes+9*len(s.state.Deleted)) / float64(s.board.config.CheckpointBytes/8*7)
+}
+
+func (s *shard) rename(r rooms.Room, _ string, in Rename) (any, error) {
+	if err := s.check(in); err != nil {
+		return nil, err
+	}
+	s.report(r, s.index.rename(in.User, in.Name))
+	return nil, nil
+}
+
+func (s *shard) remove(r rooms.Room, _ string, in Remove) (any, error) {
+	if err := s.check(in); err != nil {
+		return nil, err
+	}
+	s.report(r, s.index.remove(in.User))
+	return nil, nil
+}
+
+func (s *shard) readmit(_ rooms.Room, _ string, in Readmit) (any, error) {
+	if err := s.check(in); err != nil {
+		return nil, err
+	}
+	if i, deleted := slices.BinarySearch(s.state.Deleted, fingerprint(in.User)); deleted {
+		s.state.Deleted = slices.Delete(s.state.Deleted, i, i+1)
+	}
+	return nil, nil
+}
+
+// deleteUser removes a user, and bars the scores that are still on their way.
+func (s *shard) deleteUser(r rooms.Room, in rooms.UserDeleted) (any, error) {
+	if s.board.shardOf(in.User) != s.number {
+		return nil, nil
+	}
+	if i, deleted := slices.BinarySearch(s.state.Deleted, fingerprint(in.User)); !deleted {
+		s.state.Layout, s.state.Deleted = s.board.layout(), slices.Insert(s.state.Deleted, i, fingerprint(in.User))
+	}
+	s.report(r, s.index.remove(in.User))
+	return nil, nil
+}
+
+// exported is a user's entry in an export.
+type exported struct {
+	Season Season    `json:"season"`
+	Name   string    `json:"name"`
+	Score  int64     `json:"score"`
+	At     time.Time `json:"at"`
+}
+
+func (s *shard) exportUser(_ rooms.Room, in rooms.UserExport) (all []exported, err error) {
+	for _, t := range s.state.Scores.Seasons {
+		if row, has := s.index.find(t, in.User); has {
+			at := time.UnixMilli(t.Base + t.At[row]).UTC()
+			all = append(all, exported{s.board.config.Seasons.season(t.Number), s.state.Scores.Names[row], t.Scores[row], at})
+		}
+	}
+	return all, nil
+}
+
+// report tells the main room about a change at a position in the shard's order, if that can be in the top.
+func (s *shard) report(r rooms.Room, position int) {
+	if position < s.board.config.Top && !s.state.Reported {
+		s.state.Reported = rooms.Send(r, s.board.Room(), topChanged{}) == nil // or the next change tries again
+	}
+}
+
+func (s *shard) reported(r rooms.Room, _ string, _ topChanged, _ any, err error) {
+	if err != nil {
+		r.Log().Warn("change of the top was not reported", "err", err)
+		s.state.Reported = false
+	}
+}
+
+func (s *shard) probe(r rooms.Room, _ string, in probes) ([]answer, error) {
+	if in.Watch {
+		s.state.Reported = false
+	}
+	answers := make([]answer, len(in.All))
+	for i, p := range in.All {
+		if season, err := s.board.config.Seasons.resolve(p.Season, r.Now()); err != nil {
+			answers[i].Refusal = err.Error()
+		} else {
+			answers[i] = s.index.answer(p, season)
+		}
+	}
+	return answers, nil
+}
+
+func (s *shard) Measure(_ rooms.Room, set func(string, float64)) {
+	set("users", float64(len(s.state.Scores.Users)))
+	set("percent_full", 100*s.used())
+}
