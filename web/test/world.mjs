@@ -9,7 +9,7 @@ export function checkTypes() {
 }
 
 /**
- * A second guest whispers and trades. Then the first travels, meets it in a duel, and continues that in a new tab.
+ * A second guest chooses a name, whispers and trades. Then the first travels, meets it in a duel, and continues that in a new tab.
  * @param {import('playwright-core').Page} page @param {(err: Error) => void} failed
  */
 export async function meet(page, failed) {
@@ -23,6 +23,15 @@ export async function meet(page, failed) {
   const name = (tab) => tab.locator('#name').innerText(), url = page.url();
   const other = await open(`${url}?new`);
   await other.locator('#people').getByText(await name(page)).first().click();
+  await other.locator('#name').click();
+  await other.locator('#wanted').fill(await name(page));
+  await other.getByText('Save').click();
+  await other.getByText('that name is taken').waitFor();
+  const chosen = `Pat ${Date.now()}`;
+  await other.locator('#wanted').fill(chosen);
+  await other.getByText('Save').click();
+  await page.locator('#people').getByText(chosen).waitFor();
+  await other.getByText('Duel to get a rank').waitFor();
   await other.getByLabel('Whisper').fill('<b>hello</b>');
   await other.getByText('Send').click();
   await page.locator('#log').getByText('<b>hello</b>').waitFor();

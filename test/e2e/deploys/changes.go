@@ -116,16 +116,17 @@ var changes = []change{
 			Log     []Line
 			Member  rooms.MemberID
 			Entered time.Time
+			Claiming string
 		}
 		func (p *profile) Upgrade(_ uint32, decode func(any) error) error {
 			old := profileV0{Offers: p.state.Offers}
 			err := decode(&old)
-			p.state = Profile{old.Card, old.Items, old.Offers, old.Log, old.Member, max(0, old.Entered.UnixMicro()) * 1000}
+			p.state = Profile{old.Card, old.Items, old.Offers, old.Log, old.Member, max(0, old.Entered.UnixMicro()) * 1000, old.Claiming}
 			return err
 		}
 		func (p *profile) Downgrade(uint32) (any, error) {
 			s := p.state
-			return profileV0{s.Card, s.Items, s.Offers, s.Log, s.Member, time.Unix(0, s.Entered).UTC()}, nil
+			return profileV0{s.Card, s.Items, s.Offers, s.Log, s.Member, time.Unix(0, s.Entered).UTC(), s.Claiming}, nil
 		}`},
 	}},
 	{"removal", "", []edit{

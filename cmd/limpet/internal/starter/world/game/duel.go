@@ -26,7 +26,7 @@ func duelKind() rooms.Kind {
 		CreatedBy: rooms.Backend, // clients cannot create one; the queue can
 		Routes: []rooms.Route{
 			rooms.OnConfigure((*duel).configure), rooms.OnAdmit(lookUp, (*duel).join),
-			rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict),
+			rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict), rooms.OnMessage((*duel).rename),
 		},
 		Constants: map[string]any{"goal": goal},
 	}

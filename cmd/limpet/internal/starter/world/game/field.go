@@ -79,7 +79,7 @@ func (f *field) enter(r rooms.Room, m rooms.Member, w *Walker, card Card) {
 	card.Place = "" // outdated
 	w.Card, w.To = card, Point{w.X, w.Y}
 	f.state.Walkers[m.ID()] = w
-	send(r, profileOf(m.User()), Entered{m.ID(), r.Now()})
+	send(r, profileOf(m.User()), Entered{m.ID(), r.Now(), card.Name})
 }
 
 func (f *field) walk(_ rooms.Room, m rooms.Member, to Walk) error {

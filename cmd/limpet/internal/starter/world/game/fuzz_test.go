@@ -13,6 +13,25 @@ func TestFuzzTrades(t *testing.T) {
 	roomtest.Fuzz(t, roomtest.Game{Kinds: Kinds(), Join: []string{"profile"}, Always: keepsLimits, AtRest: keepsItems})
 }
 
+// TestFuzzNames lets players compete for a few names.
+func TestFuzzNames(t *testing.T) {
+	roomtest.Fuzz(t, roomtest.Game{Kinds: Kinds(), Join: []string{"profile"}, Words: []string{"Pat", "p a t", "Sam"}, AtRest: ownsNames})
+}
+
+// ownsNames checks that each player owns its name, and no other.
+func ownsNames(w *roomtest.World) error {
+	owners := map[string]string{}
+	for _, rt := range w.Rooms("name") {
+		owners[rt.ID()] = rt.Handler().(*nameRoom).state.Owner
+	}
+	for _, rt := range w.Rooms("profile") {
+		if name := roomtest.State[Profile](rt).Card.Name; owners[roomOfName(name)] != rt.ID() || len(owners) != len(w.Rooms("profile")) {
+			return fmt.Errorf("%s is called %q, and the names belong to %v", rt.ID(), name, owners)
+		}
+	}
+	return nil
+}
+
 func keepsLimits(w *roomtest.World) error {
 	for _, rt := range w.Rooms("profile") {
 		if s := roomtest.State[Profile](rt); len(s.Offers) > maxOffers || len(s.Log) > maxLines {

@@ -18,13 +18,14 @@ import (
 
 // Kinds returns the game's types of rooms.
 func Kinds() []rooms.Kind {
-	return []rooms.Kind{
+	return append([]rooms.Kind{
 		profileKind(),
+		nameKind(),
 		zoneKind("harbor", "reef", Items{Shells: 1}),
 		zoneKind("reef", "harbor", Items{Pearls: 1}),
 		matchmaking.Kind(matchmaking.Config{Name: "ranked", Match: "duel", BotsAfter: botsAfter, Ticket: ticket}),
 		duelKind(),
-	}
+	}, ranks.Kinds()...)
 }
 
 const (

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
 
@@ -149,6 +151,49 @@ func TestRankedDuel(t *testing.T) {
 	a, b := ann.sees().Card, bob.sees().Card
 	if a.Rating != 1016 || b.Rating != 984 || !strings.HasPrefix(a.Place, "harbor/") || len(w.Rooms("duel")) > 0 {
 		t.Errorf("after the duel: %+v, %+v", a, b)
+	}
+	ann.ask(t, SetName{"Ann"})
+	var result leaderboard.Result
+	bob.ask(t, GetRank{}).JSON(&result)
+	if e := result.Entries; len(e) != 2 || e[0].Name != "Ann" || e[0].Score != 1016 || e[1].User != "bob" || e[1].Rank != 2 {
+		t.Errorf("bob sees the ranks %+v", e)
+	}
+}
+
+func TestNamesAreUnique(t *testing.T) {
+	w := roomtest.NewWorld(t, Kinds()...)
+	ann, bob := logIn(w, "ann"), logIn(w, "bob")
+	ann.ask(t, SetName{" Sea  Dog "})
+	w.Crash()
+	if _, err := bob.profile.Request(SetName{"seadog"}); fmt.Sprint(err) != "refused: that name is taken" {
+		t.Errorf("bob takes ann's name: %v", err)
+	}
+	var f Field
+	if bob.place.Sees(&f); f.Walkers[ann.place.ID()].Card.Name != "Sea Dog" {
+		t.Errorf("bob sees %+v", f.Walkers[ann.place.ID()].Card)
+	}
+	ann.ask(t, SetName{newCard("cyd").Name})
+	if name := logIn(w, "cyd").sees().Card.Name; !strings.HasPrefix(name, ann.sees().Card.Name+" ") {
+		t.Errorf("cyd, whose made-up name was taken, is called %q", name)
+	}
+	w.Advance(10 * time.Second)
+	bob.ask(t, SetName{"seadog"})
+}
+
+func TestDeletingAUserFreesItsNames(t *testing.T) {
+	w := roomtest.NewWorld(t, Kinds()...)
+	ann := w.Join("profile", "ann", nil)
+	w.SetLatency(time.Second)
+	w.Go(func() { _, _ = ann.Request(SetName{"Sea Dog"}) }) // it gets no response
+	w.Advance(time.Millisecond)
+	for range 2 {
+		if _, err := ann.Room().Command(rooms.UserDeleted{User: "ann"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ann.Leave()
+	if w.Advance(time.Minute); len(w.Rooms("name")) > 0 {
+		t.Errorf("%s is still taken", w.Rooms("name")[0].ID())
 	}
 }
 

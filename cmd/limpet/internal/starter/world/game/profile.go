@@ -26,13 +26,17 @@ func profileKind() rooms.Kind {
 			// From the player.
 			rooms.OnRequest((*profile).find), rooms.OnRequest((*profile).whisper),
 			rooms.OnRequest((*profile).propose), rooms.OnRequest((*profile).decide),
+			rooms.OnRequest((*profile).setName), rooms.OnRequest((*profile).getRank),
 			// From other rooms. Players cannot send these.
 			rooms.OnMessage((*profile).card), rooms.OnMessage((*profile).entered), rooms.OnMessage((*profile).exited),
 			rooms.OnMessage((*profile).give), rooms.OnMessage((*profile).rate),
 			rooms.OnMessage((*profile).hear), rooms.OnMessage((*profile).offered),
 			// The outcomes of this room's messages.
 			rooms.OnReply((*profile).found), rooms.OnReply((*profile).whispered), rooms.OnReply((*profile).settled),
-			rooms.OnReply((*profile).evicted),
+			rooms.OnReply((*profile).evicted), rooms.OnReply((*profile).gotRank),
+			rooms.OnReply((*profile).claimed), rooms.OnReply((*profile).released), rooms.OnReply((*profile).renamed),
+			// From Limpet, when an operator deletes the user.
+			rooms.OnCommand((*profile).deleted),
 		},
 		Constants: map[string]any{"maxWhisper": maxWhisper, "botsAfter": botsAfter},
 	}
@@ -50,6 +54,8 @@ type Profile struct {
 
 	Member  rooms.MemberID `share:"-"` // in Card.Place
 	Entered time.Time      `share:"-"`
+
+	Claiming string `share:"-"` // the name that the user has asked for; see names.go
 }
 
 // Card is the public part of a profile.
@@ -88,6 +94,9 @@ func (p *profile) Shared() rooms.View { return &p.state }
 func (p *profile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	if p.state.Card.User == "" {
 		p.state.Card, p.state.Items = newCard(m.User()), Items{Shells: firstShells}
+		if err := p.claim(r, Claim{Name: p.state.Card.Name}); err != nil {
+			return err
+		}
 	}
 	for _, other := range slices.Collect(r.Members) {
 		if other != m {
@@ -112,6 +121,7 @@ type (
 	Entered struct {
 		Member rooms.MemberID
 		At     time.Time
+		Name   string // that the place shows
 	}
 	// Exited reports that the user has left the sender.
 	Exited struct{ Member rooms.MemberID }
@@ -137,6 +147,9 @@ func (p *profile) entered(r rooms.Room, place string, e Entered) (any, error) {
 		send(r, s.Card.Place, Evict{s.Member})
 	}
 	s.Card.Place, s.Member, s.Entered = place, e.Member, e.At
+	if e.Name != s.Card.Name { // it has changed since the place looked it up
+		p.showName(r)
+	}
 	return nil, nil
 }
 
@@ -155,9 +168,10 @@ func (p *profile) give(_ rooms.Room, _ string, g Give) (any, error) {
 	return nil, nil
 }
 
-func (p *profile) rate(_ rooms.Room, _ string, result Rate) (any, error) {
+func (p *profile) rate(r rooms.Room, _ string, result Rate) (any, error) {
 	p.state.Card.Rating += result.Change
 	p.log(nil, result.Text)
+	p.submitRating(r)
 	return nil, nil
 }
 

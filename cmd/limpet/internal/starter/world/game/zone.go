@@ -17,7 +17,8 @@ func zoneKind(name, neighbor string, find Items) rooms.Kind {
 		KeepFor:    time.Hour, // what matters is in the profiles
 		Routes: []rooms.Route{
 			rooms.OnAdmit(lookUp, (*zone).join),
-			rooms.OnInput((*zone).walk), rooms.OnInput((*zone).travel), rooms.OnInput((*zone).play), rooms.OnMessage((*zone).evict),
+			rooms.OnInput((*zone).walk), rooms.OnInput((*zone).travel), rooms.OnInput((*zone).play),
+			rooms.OnMessage((*zone).evict), rooms.OnMessage((*zone).rename),
 		},
 		Tells:     []any{Stranded{}},
 		Constants: map[string]any{"size": size, "radius": radius},

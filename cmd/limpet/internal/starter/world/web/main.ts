@@ -4,6 +4,7 @@ import { $, flash, showConnection } from './hud.js';
 import { constants } from './limpet-kinds.js';
 import { explain } from './players.js';
 import { showProfile } from './profile.js';
+import { offerNames, showRanks } from './ranks.js';
 
 // A guest has a lasting identity without signing in. With ?new, this tab is a guest of its own.
 const client = connect({ guest: location.search === '?new' ? sessionStorage : true });
@@ -11,9 +12,14 @@ const client = connect({ guest: location.search === '?new' ? sessionStorage : tr
 // The player is in two rooms: its own profile, and a place.
 const profile = await showConnection(client, client.join('profile'));
 const meet = showProfile(profile);
+offerNames(profile);
 profile.on('left', () => { // another window has taken over
   void place?.leave().finally(() => client.close());
 });
+
+// Spectators cannot send, but far more of them fit in a room. The profile asks for the player's own rank.
+client.join('ranks', 'main', { mode: 'spectate' })
+  .then((board) => showRanks(profile, board), () => { $('rank').textContent = 'Not available'; });
 
 let place: AnyRoom | undefined; // comparing its kind narrows its type
 showField(() => place, meet);

@@ -5,7 +5,7 @@ import { $, flash } from './hud.js';
 import { constants, type Card, type Items } from './limpet-kinds.js';
 
 /** Creates an element. Strings become text, so that players cannot inject HTML. */
-function element(tag: string, properties: object, ...children: (Node | string)[]) {
+export function element(tag: string, properties: object, ...children: (Node | string)[]) {
   const e = Object.assign(document.createElement(tag), properties);
   e.append(...children);
   return e;
@@ -14,6 +14,7 @@ function element(tag: string, properties: object, ...children: (Node | string)[]
 const refused = (err: LimpetError) => flash(`Sorry, ${err.text}.`, 4);
 const count = (n: number, item: string) => (n ? [`${n} ${item}${n > 1 ? 's' : ''}`] : []);
 const list = ({ shells, pearls }: Items) => [...count(shells, 'shell'), ...count(pearls, 'pearl')].join(' and ') || 'nothing';
+const summary = (cards: Card[]) => cards.map(({ user, name }) => `${user} ${name}`).join();
 
 /** Shows a profile from now on. Returns a function that takes the players nearby. */
 export function showProfile(profile: Room<'profile'>) {
@@ -81,7 +82,7 @@ export function showProfile(profile: Room<'profile'>) {
   };
 
   return (others: Card[]) => {
-    if (others.map(({ user }) => user).join() === nearby.map(({ user }) => user).join()) return;
+    if (summary(others) === summary(nearby)) return;
     nearby = others.map((card) => ({ ...card }));
     if (!chosen && nearby.length > 0) choose(nearby[0]);
     listPeople();

@@ -1,0 +1,158 @@
+package game
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/leaderboard"
+)
+
+// Each display name has a room that remembers its owner. A room handles one message at a time, so of two players who
+// want a name, exactly one gets it. The first claim creates the room, and giving up the name closes it.
+
+const minName, maxName = 3, 20
+
+// validName allows only ASCII, because other scripts have letters that look the same.
+var validName = regexp.MustCompile(`^[A-Za-z0-9]+( [A-Za-z0-9]+)*$`)
+
+func nameKind() rooms.Kind {
+	return rooms.Kind{
+		Name:       "name",
+		New:        func() rooms.Handler { return new(nameRoom) },
+		CreatedBy:  rooms.Rooms,
+		KeepFor:    rooms.ForEver,
+		EmptyAfter: time.Second,
+		Routes:     []rooms.Route{rooms.OnMessage((*nameRoom).claim), rooms.OnMessage((*nameRoom).release)},
+		Constants:  map[string]any{"minName": minName, "maxName": maxName},
+	}
+}
+
+// roomOfName returns the ID of a name's room. Names that differ only in case or spaces have the same.
+func roomOfName(name string) string {
+	return "name/" + strings.ToLower(strings.ReplaceAll(name, " ", ""))
+}
+
+type (
+	// SetName is a request to change the player's name.
+	SetName struct {
+		Name string `json:"name"`
+	}
+	// Claim is the message with which a profile takes a name.
+	Claim struct {
+		Name    string
+		Request rooms.ResponseID // "" for a name that the game has made up
+	}
+	// Release is the message with which it gives one up.
+	Release struct{}
+	// Renamed tells a place the new name of a member.
+	Renamed struct {
+		Member rooms.MemberID
+		Name   string
+	}
+)
+
+type nameRoom struct {
+	rooms.Base
+	state struct{ Owner string } // the ID of a profile
+}
+
+func (n *nameRoom) State() any { return &n.state }
+
+func (*nameRoom) Join(rooms.Room, rooms.Member, []byte) error { return rooms.Refuse("not for players") }
+
+func (n *nameRoom) claim(_ rooms.Room, from string, _ Claim) (any, error) {
+	if n.state.Owner != "" && n.state.Owner != from {
+		return nil, rooms.Refuse("that name is taken")
+	}
+	n.state.Owner = from
+	return nil, nil
+}
+
+func (n *nameRoom) release(r rooms.Room, from string, _ Release) (any, error) {
+	if n.state.Owner != from {
+		return nil, rooms.Refuse("that is not your name")
+	}
+	r.Close("the name is free")
+	return nil, nil
+}
+
+func (p *profile) setName(r rooms.Room, _ rooms.Member, in SetName) (any, error) {
+	name := strings.Join(strings.Fields(in.Name), " ")
+	switch {
+	case len(name) < minName || len(name) > maxName || !validName.MatchString(name):
+		return nil, rooms.Refuse(fmt.Sprintf("a name has %d to %d characters: A to Z, digits and spaces", minName, maxName))
+	case p.state.Claiming != "":
+		return nil, rooms.Refuse("your name is being changed")
+	}
+	return nil, p.claim(r, Claim{name, rooms.Defer(r)})
+}
+
+func (p *profile) claim(r rooms.Room, c Claim) error {
+	err := rooms.Send(r, roomOfName(c.Name), c)
+	if err == nil {
+		p.state.Claiming = c.Name
+	}
+	return err
+}
+
+// claimed takes the new name and releases the old one. If a made-up name is taken, it tries one with a number.
+func (p *profile) claimed(r rooms.Room, room string, c Claim, _ any, err error) {
+	s := &p.state
+	if c.Name != s.Claiming { // the user has been deleted
+		return
+	}
+	if s.Claiming = ""; err == nil {
+		if old := roomOfName(s.Card.Name); old != room {
+			send(r, old, Release{})
+		}
+		s.Card.Name = c.Name
+		send(r, ranks.Shard(s.Card.User), leaderboard.Rename{User: s.Card.User, Name: c.Name})
+		p.showName(r)
+	}
+	switch {
+	case c.Request != "" && errors.Is(err, rooms.ErrNoRoom): // it is closing
+		respond(r, c.Request, nil, rooms.Refuse("that name will be free in a moment"))
+	case c.Request != "":
+		respond(r, c.Request, nil, err)
+	case err != nil:
+		if err := p.claim(r, Claim{Name: fmt.Sprint(s.Card.Name, " ", r.Rand().IntN(100_000))}); err != nil {
+			r.Log().Warn("name was not claimed", "err", err)
+		}
+	}
+}
+
+// showName updates the name in the place where the user plays.
+func (p *profile) showName(r rooms.Room) {
+	if s := &p.state; s.Card.Place != "" {
+		send(r, s.Card.Place, Renamed{s.Member, s.Card.Name})
+	}
+}
+
+func (f *field) rename(_ rooms.Room, _ string, in Renamed) (any, error) {
+	if w := f.state.Walkers[in.Member]; w != nil {
+		w.Card.Name = in.Name
+	}
+	return nil, nil
+}
+
+// released and renamed ignore their outcomes. They fail if the name was not this user's, or the place has closed.
+func (*profile) released(rooms.Room, string, Release, any, error) {}
+func (*profile) renamed(rooms.Room, string, Renamed, any, error)  {}
+
+// deleted frees the user's name, and the one that it may be about to get, before the profile is erased.
+func (p *profile) deleted(r rooms.Room, _ rooms.UserDeleted) (any, error) {
+	for _, name := range []string{p.state.Card.Name, p.state.Claiming} {
+		if name == "" {
+			continue
+		}
+		if err := rooms.Send(r, roomOfName(name), Release{}); err != nil {
+			return nil, err // the deletion tries again
+		}
+	}
+	p.state.Claiming = ""
+	return nil, nil
+}
