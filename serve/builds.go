@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -97,6 +98,38 @@ func (bs builds) running() (build, bool) {
 	return b, err == nil && b.runsIn("self")
 }
 
+// buildID returns the ID of an executable with a SHA-256 hash.
+func buildID(sum hash.Hash) string { return hex.EncodeToString(sum.Sum(nil)[:8]) }
+
+// stored returns the build of an executable if the data directory has an intact copy. It writes nothing, so it works
+// on a full disk.
+func (bs builds) stored(executable string) (build, bool) {
+	sum := hashFile(executable)
+	if sum == nil {
+		return build{}, false
+	}
+	b, err := bs.open(buildID(sum))
+	return b, err == nil && sameContents(b.program, executable)
+}
+
+// hasPages reports whether the pages of a build are the given ones, which may be nil.
+func (bs builds) hasPages(b build, pages fs.FS) bool {
+	dir := bs.dir.Path(buildsDir, b.id, "pages")
+	if pages == nil {
+		return !absent(dir)
+	}
+	return fs.WalkDir(pages, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		want, err := fs.ReadFile(pages, name)
+		if got, _ := os.ReadFile(filepath.Join(dir, name)); err == nil && (got == nil || !bytes.Equal(got, want)) {
+			err = fs.ErrNotExist
+		}
+		return err
+	}) == nil
+}
+
 // unpackTimeout limits how long a new executable may take to write its pages.
 const unpackTimeout = 5 * time.Minute
 
@@ -112,7 +145,7 @@ func (bs builds) add(ctx context.Context, executable io.Reader, inUse ...build) 
 	if err := writeFrom(program, io.TeeReader(executable, sum), 0o700); err != nil {
 		return build{}, fmt.Errorf("copy the executable: %w", err)
 	}
-	id := hex.EncodeToString(sum.Sum(nil)[:8])
+	id := buildID(sum)
 	if i := slices.IndexFunc(inUse, func(b build) bool { return b.id == id }); i >= 0 {
 		return inUse[i], nil
 	}

@@ -73,7 +73,7 @@ func (a *app) install(ctx context.Context, v service, s *settings, force bool, s
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", v.unit()}, {"restart", v.unit()}} {
 		if _, err := output(exec.CommandContext(ctx, "systemctl", args...)); err != nil {
-			return fmt.Errorf("systemctl %s: %w\nthe log has the reason: journalctl -u %s", args[0], err, v.name)
+			return fmt.Errorf("systemctl %s: %w\nthe log has the reason: sudo journalctl -u %s", args[0], err, v.name)
 		}
 	}
 	state, err := v.data.ReadState()
@@ -81,7 +81,7 @@ func (a *app) install(ctx context.Context, v service, s *settings, force bool, s
 		return err
 	}
 	say := lines(func(text string) { _, _ = fmt.Fprintln(std.Out, text) })
-	say.printf("installed %s and started %s; log: journalctl -u %s", v.program(), v.unit(), v.name)
+	say.printf("installed %s and started %s; log: sudo journalctl -u %s", v.program(), v.unit(), v.name)
 	for _, ops := range state.OpsURLs() {
 		if err := awaitReady(ctx, ops, certificateWait); err != nil {
 			return fmt.Errorf("the service is not ready, and keeps trying: %w", err)
@@ -139,8 +139,10 @@ func (v service) write(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = executable.Close() }()
-	if err := installFile(v.program(), executable, 0o755); err != nil {
-		return err
+	if !sameContents(v.program(), self) { // the disk may be too full for a second copy
+		if err := installFile(v.program(), executable, 0o755); err != nil {
+			return err
+		}
 	}
 	if _, err := output(exec.CommandContext(ctx, "systemd-sysusers", v.userFile())); err != nil {
 		return fmt.Errorf("create user %s: %w", v.user(), err)

@@ -79,7 +79,7 @@ func (srv *server) rehearse(ctx context.Context, next build, r reloadRequest, ou
 	case len(broken) > r.Tolerate:
 		first := slices.Min(slices.Collect(maps.Keys(broken)))
 		why, _, _ := strings.Cut(broken[first], "\n")
-		return fmt.Errorf("build %s cannot load %s: %s (use --force to proceed anyway)", next.Version, first, why)
+		return fmt.Errorf("build %s cannot load %s: %s\nfix the build: until then, such rooms would be out of service", next.Version, first, why)
 	case len(broken)+lost.Rooms > r.Tolerate && !r.Undo:
 		return fmt.Errorf("build %s would lose stored data. %s", next.Version, loss.Advice)
 	}

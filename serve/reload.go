@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"os"
 	"os/signal"
@@ -117,18 +118,20 @@ func (a *app) keepForRestart(found datadir.Found, accepted *os.File, out io.Writ
 }
 
 func sameContents(a, b string) bool {
-	sum := func(path string) []byte {
-		file, _, err := openExecutable(path)
-		if err != nil {
-			return nil
-		}
-		defer func() { _ = file.Close() }()
-		h := sha256.New()
-		if _, err := io.Copy(h, file); err != nil {
-			return nil
-		}
-		return h.Sum(nil)
+	first, second := hashFile(a), hashFile(b)
+	return first != nil && second != nil && bytes.Equal(first.Sum(nil), second.Sum(nil))
+}
+
+// hashFile returns the SHA-256 hash of an executable, or nil if it cannot be read.
+func hashFile(path string) hash.Hash {
+	file, _, err := openExecutable(path)
+	if err != nil {
+		return nil
 	}
-	first := sum(a)
-	return first != nil && bytes.Equal(first, sum(b))
+	defer func() { _ = file.Close() }()
+	h := sha256.New()
+	if _, err := io.Copy(h, file); err != nil {
+		return nil
+	}
+	return h
 }

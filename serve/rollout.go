@@ -29,7 +29,13 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 			srv.log.Warn().Err(err).Msg("cannot remove old builds")
 		}
 	}()
-	next, err := srv.builds.add(ctx, &exactly{executable, r.Size}, srv.inUse()...)
+	next, ok := build{}, false
+	if r.Undo { // which must work on a full disk
+		next, ok = srv.builds.stored(srv.builds.dir.Path(previousLink, binDir, srv.builds.name))
+	}
+	if !ok {
+		next, err = srv.builds.add(ctx, &exactly{executable, r.Size}, srv.inUse()...)
+	}
 	if err != nil {
 		return srv.unchanged(err)
 	}

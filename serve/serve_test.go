@@ -68,6 +68,21 @@ func TestLifeOfAServer(t *testing.T) {
 	m.run(1, "is in use by", "restore", "backup.tar.gz")
 	server.stop()
 
+	// A restart reuses the copy of its build, as it must on a full disk, and keeps the history.
+	copied, page := m.data.Path(currentLink, binDir, "serve-test"), m.data.Path(currentLink, "pages", "index.html")
+	before, err := os.Stat(copied)
+	must(t, err)
+	server = m.serve()
+	if after, err := os.Stat(copied); err != nil || !after.ModTime().Equal(before.ModTime()) {
+		t.Errorf("the executable was copied again: %v", err)
+	}
+	m.run(0, "cheater", "history")
+	server.stop()
+	must(t, os.Truncate(page, 0)) // as by a power failure
+	server = m.serve("--hosts", "1")
+	m.get("", "page v2")
+	server.stop()
+
 	other := newMachine(t, variant{Version: "v2"})
 	other.run(0, "restored", "restore", filepath.Join(m.home, "backup.tar.gz"))
 	other.serve("--hosts", "1")

@@ -180,7 +180,7 @@ func (s *settings) environment(defaults ...string) []string {
 // gatewayEnv returns the gateway's variables, except for its addresses in the cluster.
 func (s *settings) gatewayEnv(dir datadir.Dir) []string {
 	// There is no other gateway to which players could move.
-	defaults := []string{setting("drain-spread", "0s"), setting("pages", dir.Path(pagesLink)), memoryShare(gatewayMemory)}
+	defaults := []string{setting("drain-spread", "0s"), setting("pages", dir.Path(pagesLink)), memoryShare(gatewayMemory), historyIn(dir)}
 	if !s.noGuests {
 		defaults = append(defaults, setting("guests", "true"))
 	} else if s.given("auth-keys")+s.given("auth-jwks")+s.given("auth-issuer")+s.given("auth-audience")+variable("insecure-anonymous") == "" {
@@ -202,9 +202,11 @@ func (s *settings) hostEnv(dir datadir.Dir) []string {
 		store = setting("redis", s.redis)
 	}
 	// Hosts stop together, so they save their rooms instead of migrating them.
-	return append(s.environment(setting("drain-deadline", "0s"), memoryShare(hostsMemory/s.hosts)), store,
+	return append(s.environment(setting("drain-deadline", "0s"), memoryShare(hostsMemory/s.hosts), historyIn(dir)), store,
 		setting("cluster-key-file", dir.Path(datadir.ClusterKey)))
 }
+
+func historyIn(dir datadir.Dir) string { return setting("history-dir", dir.Path(datadir.History)) }
 
 // The memory limits of the children, in percent of the machine's memory. Load shedding starts at 70% of each, so all of
 // them shed before the machine runs out.

@@ -57,7 +57,7 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 		if err := checkPorts(s.publicAddrs()); err != nil {
 			return err
 		}
-		return executeCopy(ctx, bs)
+		return executeCopy(ctx, bs, a.game.Pages)
 	}
 	if err := ensureSecrets(dir); err != nil {
 		return fmt.Errorf("generate secrets: %w", err)
@@ -160,15 +160,21 @@ func checkPorts(addrs []string) error {
 }
 
 // executeCopy returns only on failure.
-func executeCopy(ctx context.Context, bs builds) error {
-	executable, err := os.Open(self)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = executable.Close() }()
-	b, err := bs.add(ctx, executable)
-	if err != nil {
-		return err
+func executeCopy(ctx context.Context, bs builds, pages fs.FS) error {
+	b, ok := bs.stored(self)
+	if !ok || !bs.hasPages(b, pages) {
+		executable, err := os.Open(self)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = executable.Close() }()
+		b, err = bs.add(ctx, executable)
+		if last := bs.dir.Path(currentLink, binDir, bs.name); errors.Is(err, syscall.ENOSPC) && !absent(last) {
+			err = fmt.Errorf("%w\nfree some space, or start the build that ran last, which needs no copy: %s", err, last)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return fmt.Errorf("run %s: %w", b.program, execute(b.program))
 }

@@ -9,6 +9,11 @@ import (
 // Served finds the serve command of a game, or of any game if game is empty, for [Program.Local].
 func Served(game, data string) (local Local, err error) {
 	found, err := datadir.Find(game, data)
+	if err == nil && data == "" && !found.Running {
+		if own := datadir.FindForSudo(game); own.Running {
+			found = own
+		}
+	}
 	if found.Dir == "" {
 		return local, err
 	}

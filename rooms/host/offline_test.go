@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/wire"
 )
 
 func TestRehearse(t *testing.T) {
@@ -151,6 +154,26 @@ func TestReplay(t *testing.T) {
 	_, last = run("--to", "3", string(room))
 	if got := last.State.(map[string]any)["Got"].([]any); len(got) != 3 || last.Seq != 3 {
 		t.Errorf("the end at message 3 is %+v", last)
+	}
+}
+
+func TestReplayOfAClosedRoom(t *testing.T) {
+	kind := tallyKind(rooms.Journal())
+	dir, room := played(t, kind, 1)
+	store, err := sqlitestore.Open(t.Context(), dir, sqlitestore.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := store.Load(t.Context(), []wire.RoomID{room})
+	if err == nil {
+		_, err = store.Close(t.Context(), []snapshot.CloseRequest{{Claim: loaded[0].Claim}})
+	}
+	if err := errors.Join(err, store.Shut()); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	if status := Command([]string{"replay", "--data", dir, string(room)}, &out, &out, kind); status != 1 || !strings.Contains(out.String(), "is closed") {
+		t.Errorf("status %d: %s", status, &out)
 	}
 }
 

@@ -107,6 +107,9 @@ func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room w
 	if err != nil {
 		return fmt.Errorf("load room %s: %w", room, err)
 	}
+	if loaded[0].Closed {
+		return fmt.Errorf("room %s is closed: the store no longer has its state", room)
+	}
 	a, err := p.replay(kinds, room, loaded[0])
 	if errors.Is(err, errStopReplay) {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/s2"
@@ -44,6 +45,7 @@ type Log struct {
 	began    time.Time // when recording began, before any handover
 	lists    [numLists]list
 	episodes episodes
+	changed  atomic.Bool // since a File last saved it
 }
 
 // New returns an empty history, which allocates memory as it grows. metrics may be nil.
@@ -73,6 +75,7 @@ func (l *Log) Add(e Event) {
 		l.OnAdd(e)
 	}
 	l.lists[e.list()].add(&e)
+	l.changed.Store(true)
 }
 
 // list stores encoded events in blocks, which the garbage collector does not need to scan. Full blocks are compressed

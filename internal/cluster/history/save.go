@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/s2"
@@ -17,6 +18,11 @@ const saved = "limpet history 3\n"
 // Save writes the history for the next process in a handover. It ends the open lag episodes.
 func (l *Log) Save(w io.Writer) error {
 	l.EndLag()
+	return l.write(w)
+}
+
+// write writes the events so far, without the open lag episodes.
+func (l *Log) write(w io.Writer) error {
 	if _, err := io.WriteString(w, saved); err != nil {
 		return fmt.Errorf("save history: %w", err)
 	}
@@ -37,13 +43,16 @@ func (l *Log) Save(w io.Writer) error {
 // newest event | u32 size | compressed events.
 func (l *list) save(w io.Writer) error {
 	l.mu.Lock()
-	defer l.mu.Unlock()
+	blocks, lost := slices.Clone(l.full), l.lost // full blocks never change
 	if len(l.last.events) > 0 {
-		l.packLocked()
+		blocks = append(blocks, block{s2.Encode(nil, l.last.events), l.last.newest})
 	}
-	out := binary.BigEndian.AppendUint64(nil, uint64(l.lost))
-	out = binary.BigEndian.AppendUint32(out, uint32(len(l.full)))
-	for _, b := range l.full {
+	l.mu.Unlock()
+	old := time.Now().Add(-Keep).UnixMicro()
+	blocks = slices.DeleteFunc(blocks, func(b block) bool { return b.newest < old })
+	out := binary.BigEndian.AppendUint64(nil, uint64(lost))
+	out = binary.BigEndian.AppendUint32(out, uint32(len(blocks)))
+	for _, b := range blocks {
 		out = binary.BigEndian.AppendUint64(out, uint64(b.newest))
 		out = binary.BigEndian.AppendUint32(out, uint32(len(b.events)))
 		if _, err := w.Write(append(out, b.events...)); err != nil {
@@ -112,5 +121,6 @@ func (l *list) load(r io.Reader) error {
 		l.full = append(l.full, b)
 		l.packed += len(b.events)
 	}
+	l.dropLocked(time.Now().Add(-Keep).UnixMicro()) // leaves room for the next block
 	return nil
 }

@@ -30,7 +30,7 @@ type ClusterFlags struct {
 	Gossip, Link, Advertise string
 	Join                    []string
 	LocalLinks              string // auto or off
-	UndoDir                 string
+	UndoDir, HistoryDir     string
 	LogHistory              bool
 
 	// LinkListener, if set, is used instead of listening on Link.
@@ -63,6 +63,7 @@ func (c *ClusterFlags) Register(f *flags.Set, name, gossip, link string) {
 	f.List(&c.Join, "join", "HOST:PORT", "gossip addresses of seed nodes; some may be down", flags.Addr)
 	f.String(&c.UndoDir, "undo-dir", "", "DIR", "where to keep the previous build for limpet rollout --undo, or off; if empty, in "+
 		"systemd's state directory or the user's cache directory")
+	f.String(&c.HistoryDir, "history-dir", "", "DIR", "where to keep the events of limpet history across restarts; if empty, only in memory")
 	f.Bool(&c.LogHistory, "log-history", "log each event of limpet history and limpet player, at any --log-level, to keep it longer")
 }
 
@@ -154,6 +155,8 @@ type Cluster struct {
 	build     atomic.Pointer[Build]
 	kept      keptValues
 	restarted bool // this process took over in a handover
+
+	historyFile *history.File // nil without --history-dir
 }
 
 // OpenCluster listens for links, and creates the member list and the mesh. Handlers can be registered on both until the
@@ -184,6 +187,7 @@ func OpenCluster(settings ClusterFlags, self Self) (*Cluster, error) {
 		c.History.OnAdd = c.logEvent
 	}
 	c.inheritHistory(in)
+	c.openHistoryFile(settings, in != nil)
 	c.restarted = in != nil
 	c.build.Store(buildAfter(in, buildOf(self.Network), c.Began))
 	if c.kept.log = self.Log; in != nil {
@@ -270,6 +274,9 @@ func (c *Cluster) members(settings ClusterFlags, boot uint64, self Self) (*direc
 // AddTo adds links and gossip to the process's parts. Links start first, so that a node that discovers this one can
 // reach it.
 func (c *Cluster) AddTo(parts *Parts) {
+	if c.historyFile != nil {
+		parts.Add("history file", c.keepHistory)
+	}
 	parts.Add("links", func(ctx context.Context) error {
 		c.Opened(ctx) // earlier connections wait in the listen backlog
 		return c.Mesh.Run(ctx, c.links)

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -128,4 +130,23 @@ func (c *Cluster) inheritHistory(in *Inheritance) {
 	if err := c.History.Load(bufio.NewReader(f)); err != nil {
 		c.Log.Warn().Err(err).Msg("cannot load the previous process's history")
 	}
+}
+
+// openHistoryFile loads the history of the node's last process, unless that process has handed it over.
+func (c *Cluster) openHistoryFile(settings ClusterFlags, inherited bool) {
+	if settings.HistoryDir == "" {
+		return
+	}
+	c.historyFile = &history.File{Path: filepath.Join(settings.HistoryDir, url.QueryEscape(settings.Name)+".history"), Log: c.History}
+	if inherited {
+		return
+	}
+	if err := c.historyFile.Load(); err != nil {
+		c.Log.Warn().Err(err).Msg("cannot load the previous process's history")
+	}
+}
+
+func (c *Cluster) keepHistory(ctx context.Context) error {
+	c.historyFile.Run(ctx, func(err error) { c.Log.Warn().Err(err).Msg("cannot save the history") })
+	return nil
 }

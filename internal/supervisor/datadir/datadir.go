@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ const (
 	Secrets      = "secrets"
 	ClusterKey   = Secrets + "/cluster.key"
 	OpsTokens    = Secrets + "/ops-tokens"
+	History      = "history"
 	StateFile    = "serve.json"
 
 	socket = "control.sock"
@@ -185,8 +187,26 @@ type Found struct {
 func Find(game, data string) (Found, error) {
 	dirs := []Dir{Dir(data)}
 	if data == "" {
-		dirs = candidates(game)
+		dirs = candidates(game, ownHomes()...)
 	}
+	return choose(dirs, game, data)
+}
+
+// FindForSudo finds a server of the user who has run sudo. Dir is empty unless exactly one is running.
+func FindForSudo(game string) Found {
+	invoker, err := lookupUser(os.Getenv("SUDO_USER"))
+	if err != nil {
+		return Found{}
+	}
+	found, _ := choose(candidates(game, filepath.Join(invoker.HomeDir, ".local", "state")), "", "")
+	return found
+}
+
+// lookupUser is a variable for tests.
+var lookupUser = user.Lookup
+
+// choose implements Find for a list of directories.
+func choose(dirs []Dir, game, data string) (Found, error) {
 	var running, stopped []Found
 	var denied error
 	for _, d := range dirs {
@@ -214,12 +234,16 @@ func Find(game, data string) (Found, error) {
 	return Found{}, nil
 }
 
-// candidates returns the distinct directories in the default locations. Links come first: they name the one used last.
-func candidates(game string) (dirs []Dir) {
-	homes := []string{systemHome}
+// ownHomes returns the default locations of this user's and the system's data directories.
+func ownHomes() []string {
 	if home, err := userHome(); err == nil {
-		homes = []string{home, systemHome}
+		return []string{home, systemHome}
 	}
+	return []string{systemHome}
+}
+
+// candidates returns the distinct directories in some locations. Links come first: they name the one used last.
+func candidates(game string, homes ...string) (dirs []Dir) {
 	for _, home := range homes {
 		entries, _ := os.ReadDir(home) // it may not exist
 		for _, e := range slices.Backward(entries) {

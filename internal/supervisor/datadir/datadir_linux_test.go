@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -57,5 +58,25 @@ func TestFind(t *testing.T) {
 	check("", "", "", false)
 	if _, err := Find("backups", ""); err == nil && os.Geteuid() != 0 {
 		t.Errorf("a game's own directory without access: %v", err)
+	}
+}
+
+func TestFindForSudo(t *testing.T) {
+	home := t.TempDir()
+	defer func() { lookupUser = user.Lookup }()
+	lookupUser = func(name string) (*user.User, error) { return &user.User{HomeDir: filepath.Join(home, name)}, nil }
+	t.Setenv("SUDO_USER", "ann")
+	d := Dir(filepath.Join(home, "ann", ".local", "state", "limpet-chess"))
+	err := errors.Join(os.MkdirAll(string(d), 0o700), d.WriteState(State{Game: "chess"}))
+	if found := FindForSudo("chess"); found.Dir != "" {
+		t.Errorf("found a stopped server: %+v", found)
+	}
+	ln, listenErr := d.Listen()
+	if err := errors.Join(err, listenErr); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = ln.Close() }()
+	if !FindForSudo("chess").Running || FindForSudo("go").Running {
+		t.Error("the running server is not found, or is taken for another game's")
 	}
 }

@@ -1,0 +1,104 @@
+package history
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/sys/retry"
+)
+
+const (
+	saveInterval = 5 * time.Second
+	// saveRate limits the bytes per second that a large history writes, by lengthening the interval.
+	saveRate = 256 << 10
+	// idleInterval makes events leave the disk when they expire.
+	idleInterval = time.Hour
+	trailerBytes = 1 + 4
+)
+
+// File keeps a Log on disk, for the next process of a node. Its format is that of Save, followed by u8 1 after a
+// shutdown | u32 CRC of all before.
+type File struct {
+	Path string
+	Log  *Log
+}
+
+// Load reads the file, if there is one. Call it before the first Add. If the last process did not shut down, an event
+// says so.
+func (f File) Load() error {
+	raw, err := os.ReadFile(f.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	end := len(raw) - trailerBytes
+	if end < 0 || crc32.ChecksumIEEE(raw[:end+1]) != binary.BigEndian.Uint32(raw[end+1:]) {
+		return fmt.Errorf("%s is damaged", f.Path)
+	}
+	if err := f.Log.Load(bytes.NewReader(raw[:end])); err != nil {
+		return err
+	}
+	if raw[end] == 0 {
+		f.Log.Add(Event{What: NodeLost, Text: "had ended without a shutdown, as in a crash or a power failure; its last events may be missing"})
+	}
+	return nil
+}
+
+// Run saves the log when it has changed, and a last time when ctx is done. It reports the first of each series of
+// failures.
+func (f File) Run(ctx context.Context, report func(error)) {
+	var failing bool
+	var saved time.Time
+	for wait := time.Duration(0); ; {
+		final := !retry.Sleep(ctx, wait) || ctx.Err() != nil
+		wait = saveInterval
+		if !f.Log.changed.Swap(false) && !final && !failing && time.Since(saved) < idleInterval {
+			continue
+		}
+		size, err := f.save(final)
+		if err != nil && !failing {
+			report(err)
+		}
+		if final {
+			return
+		}
+		failing, saved, wait = err != nil, time.Now(), max(wait, time.Duration(size)*time.Second/saveRate)
+	}
+}
+
+// save replaces the file, and returns its size. A failure leaves the previous one.
+func (f File) save(final bool) (size int64, err error) {
+	if err := os.MkdirAll(filepath.Dir(f.Path), 0o700); err != nil {
+		return 0, err
+	}
+	next, err := os.OpenFile(f.Path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	if final {
+		f.Log.EndLag()
+	}
+	sum := crc32.NewIEEE()
+	w := io.MultiWriter(next, sum)
+	err = errors.Join(f.Log.write(w), binary.Write(w, binary.BigEndian, final))
+	err = errors.Join(err, binary.Write(next, binary.BigEndian, sum.Sum32()), next.Sync())
+	size, _ = next.Seek(0, io.SeekCurrent) // only for pacing
+	if err = errors.Join(err, next.Close()); err == nil {
+		err = os.Rename(next.Name(), f.Path)
+	}
+	if err != nil {
+		_ = os.Remove(next.Name()) // the disk may be full
+	}
+	return size, err
+}
