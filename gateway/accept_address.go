@@ -9,6 +9,11 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 )
 
+// sharedAddressAdvice precedes the flags of a limit that an address has reached. Trusting a relay that passes headers
+// on unchanged would let clients choose their address.
+const sharedAddressAdvice = "if it is a proxy or load balancer that reports clients' addresses, add it to --trusted-proxies; " +
+	"if it is Docker's bridge, use a network with IPv6 or --network host instead; if many players share it, raise "
+
 // newAddressLimits creates the limits per client address. Trusted proxies are exempt: connections counted for a proxy
 // belong to many clients that it does not name.
 func newAddressLimits(cfg *Config, connections int, m *metrics, warnings *setupWarnings) *ratelimit.Addresses {
@@ -20,8 +25,8 @@ func newAddressLimits(cfg *Config, connections int, m *metrics, warnings *setupW
 		Warn: func(a netip.Addr, limit string) bool {
 			line := warnings.log.Warn() // nil if sampled out
 			line.Stringer("address", a).Str("what", limit).
-				Msg("address reached its limit, rejecting clients: if it is a proxy or load balancer, add it to " +
-					"--trusted-proxies; if many players share it, raise --address-connections and --address-handshakes")
+				Msg("address reached its limit, rejecting clients: " + sharedAddressAdvice +
+					"--address-connections and --address-handshakes")
 			return line != nil
 		},
 	})

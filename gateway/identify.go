@@ -109,8 +109,8 @@ func (g *Gateway) admitGuest(c credentials) (who identified, err error) {
 	fresh, wait := g.auth.newGuests.Admit(g.playerAddr(c.from), who.guest, time.Now())
 	if wait > 0 {
 		g.metrics.perAddress.WithLabelValues("guests").Inc()
-		g.warnings.log.Warn().Stringer("address", c.from).Msg("address has created too many guests, rejecting new ones: if it " +
-			"is a proxy or load balancer, add it to --trusted-proxies; if many players share it, raise --address-guests")
+		g.warnings.log.Warn().Stringer("address", c.from).Msg("address has created too many guests, rejecting new ones: " +
+			sharedAddressAdvice + "--address-guests")
 		seconds := (wait + time.Second - 1) / time.Second
 		return identified{}, &wire.Error{Code: wire.CodeRateLimited, RetryMS: uint32(seconds) * 1000,
 			Text: fmt.Sprintf("too many new guests from this address: retry in %d s", seconds)}

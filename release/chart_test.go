@@ -191,3 +191,16 @@ func TestAdapterMakesTheMetric(t *testing.T) {
 		t.Errorf("the autoscaler asks for %s, the adapter makes %s", got, adapter.Rules[0].Name.As)
 	}
 }
+
+func TestDownloadsAndUploadsPassTheProxy(t *testing.T) {
+	const values = "image: a\nsecret: {existing: b}\ningress: {host: game.example, tlsSecret: c}\nroute: {host: game.example, parentRefs: [{name: d}]"
+	for more, timeouts := range map[string]bool{"}": true, ", timeouts: null}": false} {
+		files, err := render(load(t), valuesOf(t, values+more))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(files["route.yaml"], "\n      timeouts:\n        request: 0s") != timeouts || !strings.Contains(files["ingress.yaml"], "proxy-body-size: 32m") {
+			t.Errorf("with %q:\n%s\n%s", more, files["route.yaml"], files["ingress.yaml"])
+		}
+	}
+}

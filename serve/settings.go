@@ -38,7 +38,8 @@ type settings struct {
 
 // gatewayFlags are the flags of gatewayd that serve offers too. The others are available as variables.
 var gatewayFlags = []string{
-	"domain", "acme-email", "acme-directory", "acme-ca", "listen-http", "tls-cert", "tls-key", "insecure-no-tls",
+	"domain", "acme-email", "acme-directory", "acme-ca", "acme-profile", "acme-eab-file",
+	"listen-http", "tls-cert", "tls-key", "insecure-no-tls",
 	"trusted-proxies", "origins", "canonical-host", "cross-origin-isolation", "auth-keys", "auth-jwks", "auth-issuer", "auth-audience",
 	"auth-tickets", "max-connections", "max-cpu", "address-connections", "address-guests", "log-history",
 }

@@ -47,7 +47,7 @@ func newService(name string, s *settings) (service, error) {
 		}
 	}
 	var err error
-	for _, flag := range []string{"tls-cert", "tls-key", "acme-ca"} {
+	for _, flag := range []string{"tls-cert", "tls-key", "acme-ca", "acme-eab-file"} {
 		if path := s.given(flag); path != "" && err == nil {
 			values[flags.EnvName(flag)], err = v.copy(path, flag)
 		}

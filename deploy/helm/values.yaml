@@ -81,6 +81,8 @@ omitReplicas: false
 route:
   host: "" # game.example
   parentRefs: [] # such as [{ name: public, namespace: gateway, sectionName: https }]
+  # 0s lets downloads and event streams last; Envoy's default is 15 s. Set it to null if your Gateway rejects timeouts.
+  timeouts: { request: 0s }
   annotations: {}
 
 ingress:
@@ -91,6 +93,8 @@ ingress:
     # Gateways ping idle clients every few seconds. These timeouts matter only if --heartbeat is minutes.
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
+    # The game's HTTP routes accept 32 MiB; the controller's default is 1 MB.
+    nginx.ingress.kubernetes.io/proxy-body-size: 32m
 
 # Restricts the gossip and link ports to hosts and gateways. Without it, only the cluster
 # secret protects them.

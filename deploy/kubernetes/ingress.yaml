@@ -7,6 +7,7 @@ metadata:
   name: limpet-gateways
   namespace: limpet
   annotations:
+    nginx.ingress.kubernetes.io/proxy-body-size: 32m
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
 spec:

@@ -2,13 +2,17 @@ package gatewayd
 
 import (
 	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/mail"
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/site/autotls"
@@ -22,10 +26,11 @@ var renewalCheckInterval = time.Minute
 type acmeFlags struct {
 	domains                    []string
 	data, email, directory, ca string
+	profile, binding, staging  string
 }
 
 func (a *acmeFlags) register(f *flags.Set) {
-	f.List(&a.domains, "domain", "NAME", "obtain and renew certificates for these names with ACME, accepting the certificate "+
+	f.List(&a.domains, "domain", "NAME", "obtain and renew certificates for these names or one IP address with ACME, accepting the certificate "+
 		"authority's terms; --listen then defaults to :443", func(s string) error {
 		_, err := autotls.ParseDomain(s)
 		return err
@@ -37,13 +42,40 @@ func (a *acmeFlags) register(f *flags.Set) {
 		}
 		return nil
 	})
-	f.String(&a.directory, "acme-directory", autotls.LetsEncrypt, "URL", "ACME directory of the certificate authority", func(s string) error {
-		if u, err := url.Parse(s); err != nil || u.Scheme != "https" || u.Host == "" {
-			return fmt.Errorf("%s: want https://HOST/PATH", flags.MaskURL(s))
+	f.String(&a.directory, "acme-directory", autotls.LetsEncrypt, "URL", "ACME directory of the certificate authority", checkDirectory)
+	f.String(&a.staging, "acme-staging", "", "URL", "ACME directory at which to retry until a validation succeeds; defaults to "+
+		"Let's Encrypt's staging server if that is the authority", func(s string) error {
+		if s == "" {
+			return nil
 		}
-		return nil
+		return checkDirectory(s)
 	})
+	f.String(&a.profile, "acme-profile", "", "NAME", "certificate profile; defaults to the authority's own, or to shortlived for an "+
+		"IP address at Let's Encrypt")
+	f.String(&a.binding, "acme-eab-file", "", "FILE", "external account binding, as KEY_ID HMAC_KEY, for authorities that need an account")
 	f.String(&a.ca, "acme-ca", "", "FILE", "PEM CA certificates that verify --acme-directory, instead of the system's")
+}
+
+func checkDirectory(s string) error {
+	if u, err := url.Parse(s); err != nil || u.Scheme != "https" || u.Host == "" {
+		return fmt.Errorf("%s: want https://HOST/PATH", flags.MaskURL(s))
+	}
+	return nil
+}
+
+// readBinding reads the file in --acme-eab-file.
+func readBinding(path string) (*acme.EAB, error) {
+	text, err := textfile.Read(path, 4<<10)
+	if err != nil {
+		return nil, err
+	}
+	if fields := strings.Fields(string(text)); len(fields) == 2 {
+		key := strings.TrimRight(fields[1], "=")
+		if _, err := base64.RawURLEncoding.DecodeString(key); err == nil {
+			return &acme.EAB{KeyID: fields[0], MACKey: key}, nil
+		}
+	}
+	return nil, errors.New(path + ": want the key ID and the HMAC key in base64url, separated by a space")
 }
 
 // names returns the distinct domains in canonical form.
@@ -58,7 +90,14 @@ func (a *acmeFlags) names() (all []string) {
 
 // config returns the part of the configuration that the flags determine, after checking its files.
 func (a *acmeFlags) config() (autotls.Config, error) {
-	cfg := autotls.Config{Domains: a.names(), Data: a.data, Directory: a.directory, Email: a.email, CheckEvery: renewalCheckInterval}
+	cfg := autotls.Config{Domains: a.names(), Data: a.data, Directory: a.directory, Email: a.email,
+		Staging: a.staging, Profile: a.profile, CheckEvery: renewalCheckInterval}
+	if a.binding != "" {
+		var err error
+		if cfg.Binding, err = readBinding(a.binding); err != nil {
+			return cfg, fmt.Errorf("--acme-eab-file: %w", err)
+		}
+	}
 	if err := writable(a.data); err != nil { // a certificate that cannot be stored would still count towards the rate limit
 		return cfg, fmt.Errorf("--acme-data: %w", err)
 	}

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -293,4 +294,64 @@ func TestRateLimitIsReported(t *testing.T) {
 	s.start("--domain", "limited.test", "--acme-directory", limiter.URL+target.Path) // with Pebble's certificate
 	s.awaitReport("limited.test: the certificate authority's rate limit is reached")
 	s.awaitReport("retry after Monday")
+}
+
+func TestRestartsRetryAtTheStagingServer(t *testing.T) {
+	t.Parallel()
+	s := newACMEServer(t)
+	s.ca = pebble.Start(t, pebble.Config{HTTPPort: s.http, TLSPort: s.https})
+	staging := pebble.Start(t, pebble.Config{HTTPPort: s.http, TLSPort: s.https})
+	var orders atomic.Int32
+	target, err := url.Parse(s.ca.Directory)
+	s.must(err)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: target.Host})
+	counter := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/order-plz" {
+			orders.Add(1)
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(counter.Close)
+	proxy.Transport = counter.Client().Transport
+	flags := []string{"--domain", "late.test", "--acme-directory", counter.URL + target.Path, "--acme-staging", staging.Directory}
+	for start := 1; start <= 3; start++ { // on other ports, as if behind a firewall
+		stop := s.start(append(flags, "--listen", local(pebble.FreePort(t)), "--listen-http", local(pebble.FreePort(t)))...)
+		wait.Until(t, "the validation fails", func() bool { return strings.Count(s.logged(), "cannot obtain") >= start })
+		stop()
+	}
+	if n := orders.Load(); n != 2 {
+		t.Errorf("three starts made %d orders at the real authority, want one for each type of challenge", n)
+	}
+	s.start(flags...)
+	s.awaitPage("https", "late.test", s.https, nil)
+}
+
+func TestCertificateForAnAddress(t *testing.T) {
+	t.Parallel()
+	for _, open := range []string{"http", "tls"} {
+		s := newACMEServer(t)
+		cfg := pebble.Config{HTTPPort: s.http, TLSPort: pebble.FreePort(t)}
+		if open == "tls" {
+			cfg = pebble.Config{HTTPPort: pebble.FreePort(t), TLSPort: s.https}
+		}
+		s.ca = pebble.Start(t, cfg)
+		s.start("--domain", "named.test,127.0.0.1")
+		s.awaitPage("http", "127.0.0.1", s.http, nil)
+		s.awaitPage("https", "named.test", s.https, nil)
+	}
+}
+
+func TestAccountBindingAndProfile(t *testing.T) {
+	t.Parallel()
+	s, key, file := newACMEServer(t), strings.Repeat("k3y_", 16), filepath.Join(t.TempDir(), "eab")
+	s.must(os.WriteFile(file, []byte("kid-1 "+key+"\n"), 0o600))
+	s.ca = pebble.Start(t, pebble.Config{HTTPPort: s.http, TLSPort: s.https, Bindings: map[string]string{"kid-1": key}})
+	stop := s.start("--domain", "bound.test")
+	s.awaitReport("set --acme-eab-file")
+	stop()
+	stop = s.start("--domain", "bound.test", "--acme-eab-file", file, "--acme-profile", "nonsense")
+	s.awaitReport("unknown profile name 'nonsense'")
+	stop()
+	s.start("--domain", "bound.test", "--acme-eab-file", file)
+	s.awaitPage("https", "bound.test", s.https, nil)
 }

@@ -2,7 +2,6 @@ package gatewayd
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -72,7 +71,7 @@ func checkCanonicalHost(s string) error {
 	if s == "" || s == "off" {
 		return nil
 	}
-	if name, err := autotls.ParseDomain(s); err != nil || net.ParseIP(name) != nil {
+	if name, err := autotls.ParseDomain(s); err != nil || autotls.IsIP(name) {
 		return fmt.Errorf("%q: want a domain name such as play.example, or off", s)
 	}
 	return nil

@@ -21,6 +21,8 @@ func TestSiteSettingsAreChecked(t *testing.T) {
 		{"--listen :443 is reachable", "--domain", "play.test"},
 		{"needs --acme-data", "--domain", "play.test", "--guests"},
 		{"--domain excludes", "--domain", "play.test", "--guests", "--insecure-no-tls"},
+		{"only one IP address", "--domain", "192.0.2.1,2001:db8::1", "--guests", "--acme-data", dir},
+		{"or off", "--canonical-host", "https://play.test"},
 		{"want an address", "--acme-email", "ops"},
 		{"needs --domain or --tls-cert", "--listen-http", ":80"},
 	} {

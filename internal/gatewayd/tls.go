@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -13,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/keyring"
+	"github.com/limpet-games/limpet/internal/site/autotls"
 )
 
 // tlsFlags configures TLS for client connections.
@@ -56,6 +58,8 @@ func (t *tlsFlags) check(listen string) error {
 		return errors.New("--domain excludes --tls-cert and --insecure-no-tls")
 	case automatic && t.acme.data == "":
 		return errors.New("--domain needs --acme-data, a directory that keeps the certificates across restarts")
+	case len(slices.DeleteFunc(t.acme.names(), func(name string) bool { return !autotls.IsIP(name) })) > 1:
+		return errors.New("--domain takes only one IP address, because clients do not say which one they have asked for")
 	case automatic:
 	case !given && t.plainAddr() != "":
 		return errors.New("--listen-http redirects to HTTPS: it needs --domain or --tls-cert")

@@ -17,5 +17,9 @@ spec:
   rules:
     - backendRefs:
         - { name: {{ $.Release.Name }}-gateways, port: 80 }
+      {{- with .timeouts }}
+      timeouts:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
 {{- end }}
 {{- end }}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3/acme"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 	"golang.org/x/net/idna"
@@ -37,6 +38,9 @@ type Config struct {
 	Directory string         // URL of the certificate authority's ACME directory
 	Roots     *x509.CertPool // verify Directory; nil means the system's
 	Email     string         // may be empty
+	Profile   string         // of the certificates; if empty, the authority's default, or what it needs for an IP address
+	Binding   *acme.EAB      // to an account at the authority; may be nil
+	Staging   string         // directory for retries; if empty, Let's Encrypt's if that is the authority
 
 	// Where this process listens, and responds to challenges. Port 0 turns HTTP challenges off.
 	HTTPS    netip.AddrPort
@@ -64,14 +68,28 @@ type failure struct {
 	replacing *x509.Certificate // nil for the first
 }
 
-// ParseDomain returns a domain name in lower-case ASCII.
+// ParseDomain returns a domain name in lower-case ASCII, or an IP address in canonical form.
 func ParseDomain(s string) (string, error) {
+	if ip, err := netip.ParseAddr(s); err == nil && ip.Zone() == "" && !ip.IsUnspecified() {
+		return ip.Unmap().String(), nil
+	}
 	name, err := idna.Lookup.ToASCII(strings.TrimSuffix(s, "."))
 	if _, notIP := netip.ParseAddr(name); err != nil || notIP == nil || !strings.Contains(name, ".") ||
 		slices.Contains(strings.Split(name, "."), "") {
-		return "", fmt.Errorf("%q: want a domain name such as play.example, without a scheme, port or wildcard", s)
+		return "", fmt.Errorf("%q: want a domain name such as play.example or an IP address, without a scheme, port or wildcard", s)
 	}
 	return name, nil
+}
+
+// IsIP reports whether a result of ParseDomain is an IP address.
+func IsIP(domain string) bool { return net.ParseIP(domain) != nil }
+
+// profile returns the ACME profile to ask for. Let's Encrypt certifies IP addresses only for six days.
+func (cfg Config) profile() string {
+	if cfg.Profile == "" && strings.Contains(cfg.Directory, ".api.letsencrypt.org/") && slices.ContainsFunc(cfg.Domains, IsIP) {
+		return "shortlived"
+	}
+	return cfg.Profile
 }
 
 // New returns a manager without certificates. The caller must call Close.
@@ -87,6 +105,7 @@ func New(cfg Config) *Manager {
 	// CertMagic tries to listen on these ports, finds them in use, and leaves the challenges to us.
 	template := certmagic.ACMEIssuer{
 		CA: cfg.Directory, TrustedRoots: cfg.Roots, Email: cfg.Email, Agreed: true, Logger: log,
+		TestCA: cfg.Staging, Profile: cfg.profile(), ExternalAccount: cfg.Binding,
 		AltTLSALPNPort: int(cfg.HTTPS.Port()), AltHTTPPort: cfg.HTTPPort, DisableHTTPChallenge: cfg.HTTPPort == 0,
 	}
 	if a := cfg.HTTPS.Addr(); !a.IsUnspecified() {
@@ -143,12 +162,15 @@ func (m *Manager) load(ctx context.Context, domain string) error {
 	return err
 }
 
-func (m *Manager) onEvent(_ context.Context, event string, data map[string]any) error {
+func (m *Manager) onEvent(ctx context.Context, event string, data map[string]any) error {
 	domain, _ := data["identifier"].(string)
 	switch err, _ := data["error"].(error); {
+	case event == "cert_obtaining":
+		m.spareLimit(ctx, domain)
 	case event == "cert_obtained":
 		m.cfg.Log.Info().Str("domain", domain).Msg("certificate obtained")
 	case event == "cert_failed" && err != nil && !errors.Is(err, context.Canceled):
+		m.noteRejection(ctx, domain, err)
 		m.failed(domain, err)
 	}
 	return nil
@@ -201,14 +223,25 @@ func (m *Manager) Ready() error {
 	return errors.New("waiting for a certificate for " + strings.Join(m.cfg.Domains, ", "))
 }
 
+const challengeProtocol = "acme-tls/1"
+
 // TLSConfig returns a configuration that presents the certificates, and responds to TLS-ALPN challenges.
 func (m *Manager) TLSConfig() *tls.Config {
 	c := certs.ServerWith(func(original *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		hello := *original
-		hello.ServerName, hello.Conn = m.domainFor(hello.ServerName), noAddresses{}
+		hello.Conn = noAddresses{}
+		switch at := slices.IndexFunc(m.cfg.Domains, IsIP); {
+		case hello.ServerName == "" && at >= 0: // clients do not send an address as the name
+			hello.ServerName = m.cfg.Domains[at]
+		case !slices.Equal(hello.SupportedProtos, []string{challengeProtocol}): // which has a name in .arpa for an address
+			hello.ServerName = m.domainFor(hello.ServerName)
+		}
+		if IsIP(hello.ServerName) { // CertMagic rejects an IPv6 address as a name, but finds it as the local address
+			hello.ServerName, hello.Conn = "", noAddresses{local: net.ParseIP(hello.ServerName)}
+		}
 		return m.magic.GetCertificate(&hello)
 	})
-	c.NextProtos = append(c.NextProtos, "acme-tls/1")
+	c.NextProtos = append(c.NextProtos, challengeProtocol)
 	return c
 }
 
@@ -218,10 +251,13 @@ func (m *Manager) domainFor(name string) string {
 }
 
 // noAddresses replaces a handshake's connection. CertMagic logs its addresses, which a gateway's connection lacks.
-type noAddresses struct{ net.Conn }
+type noAddresses struct {
+	net.Conn
+	local net.IP
+}
 
-func (noAddresses) LocalAddr() net.Addr  { return &net.TCPAddr{} }
-func (noAddresses) RemoteAddr() net.Addr { return &net.TCPAddr{} }
+func (c noAddresses) LocalAddr() net.Addr { return &net.TCPAddr{IP: c.local} }
+func (noAddresses) RemoteAddr() net.Addr  { return &net.TCPAddr{} }
 
 // HTTPHandler responds to HTTP challenges, and redirects other requests to one of the domains.
 func (m *Manager) HTTPHandler() http.Handler {

@@ -15,7 +15,8 @@ import (
 func TestParseDomain(t *testing.T) {
 	for s, want := range map[string]string{
 		"Play.Example.": "play.example", "spül.example": "xn--spl-ioa.example",
-		"": "", "localhost": "", "https://play.example": "", "play.example:443": "", "*.play.example": "", "192.0.2.1": "",
+		"": "", "localhost": "", "https://play.example": "", "play.example:443": "", "*.play.example": "", "192.0.2.1": "192.0.2.1",
+		"2001:DB8:0::1": "2001:db8::1", "0.0.0.0": "", "fe80::1%eth0": "", "192.0.2.1:443": "",
 		"play..example": "", "../play.example": "", "play.example/": "", "a b.example": "",
 	} {
 		if got, err := ParseDomain(s); got != want || (err == nil) != (want != "") {
@@ -50,5 +51,17 @@ func TestBlockedPortsAreExplained(t *testing.T) {
 	got := explain("play.example", acme.Problem{Type: acme.ProblemTypeConnection, Detail: "Timeout during connect"}).Error()
 	if want := "play.example: the certificate authority cannot connect: open ports 80 and 443"; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want the prefix %q", got, want)
+	}
+}
+
+func TestProfileForAnAddress(t *testing.T) {
+	for want, cfg := range map[string]Config{
+		"shortlived": {Directory: LetsEncrypt, Domains: []string{"play.example", "192.0.2.1"}},
+		"tlsserver":  {Directory: LetsEncrypt, Domains: []string{"192.0.2.1"}, Profile: "tlsserver"},
+		"":           {Directory: LetsEncrypt, Domains: []string{"play.example"}},
+	} {
+		if got := cfg.profile(); got != want {
+			t.Errorf("%+v: got %q, want %q", cfg, got, want)
+		}
 	}
 }

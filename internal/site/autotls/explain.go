@@ -23,6 +23,10 @@ func explain(domain string, err error) error {
 	}
 	advice := "the certificate authority rejects the request"
 	switch t := problem.Type; {
+	case t == acme.ProblemTypeRateLimited && strings.Contains(problem.Detail, "failed authorizations"):
+		advice = "too many validations have failed: check the DNS records and the firewall, and wait for the next retry"
+	case t == acme.ProblemTypeExternalAccountRequired:
+		advice = "the certificate authority needs an account: set --acme-eab-file"
 	case t == acme.ProblemTypeRateLimited:
 		advice = "the certificate authority's rate limit is reached: wait, and keep the stored certificates across restarts"
 	case t == acme.ProblemTypeDNS, strings.Contains(strings.ToLower(problem.Detail), "could not resolve"):

@@ -32,6 +32,7 @@ type Config struct {
 	// Addresses has the IPv4 addresses of names, which must be on this machine; "" means that a name does not exist. All
 	// other names resolve to 127.0.0.1.
 	Addresses map[string]string
+	Bindings  map[string]string // HMAC keys by ID; if there are any, an account needs one
 }
 
 // Pebble is a running certificate authority.
@@ -75,6 +76,7 @@ func Start(t testing.TB, cfg Config) *Pebble {
 	settings, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": listen, "managementListenAddress": management, "certificate": p.CAFile, "privateKey": keyFile,
 		"httpPort": cfg.HTTPPort, "tlsPort": cfg.TLSPort, "certificateValidityPeriod": int(cfg.Validity.Seconds()),
+		"externalAccountBindingRequired": len(cfg.Bindings) > 0, "externalAccountMACKeys": cfg.Bindings,
 	}})
 	must(t, errors.Join(err, os.WriteFile(configFile, settings, 0o600)))
 
