@@ -29,7 +29,7 @@ OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
 .PHONY: help build goflags test test-all test-rest $(SUITES) turns prepare setup setup-quick setup-browser lint bench-smoke soak mutations \
-	apidiff govulncheck faults sim sim-coins fuzz fuzz-long hostile newgame console-states deploys fmt release snapshot manifests release-check test-kubernetes
+	apidiff govulncheck faults sim sim-coins fuzz fuzz-long hostile newgame console-states deploys fmt release snapshot manifests release-check install-check test-kubernetes
 
 help:
 	@echo "make build          build the three programs into bin/"
@@ -54,6 +54,7 @@ help:
 	@echo "make release        build a release into dist/, from a tagged commit"
 	@echo "make snapshot       the same from the working tree; PLATFORMS=linux/amd64 for one platform"
 	@echo "make release-check  build a release, install it on a fresh machine by the manual, and play there"
+	@echo "make install-check  follow the deployment tutorial on two machines with a real systemd"
 	@echo "make manifests      generate deploy/kubernetes from the chart in deploy/helm"
 	@echo "make test-kubernetes install and upgrade the chart on a real API server; not part of test-all"
 	@echo "make fmt            format the code"
@@ -270,6 +271,9 @@ snapshot:
 
 release-check:
 	test/release-check
+
+install-check: setup
+	test/install-check
 
 test-kubernetes:
 	test/kubernetes

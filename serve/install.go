@@ -21,31 +21,33 @@ import (
 func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) int {
 	s, err := newSettings("install", "Installs this executable as a systemd service that runs limpet serve with these settings, "+
 		"as an unprivileged user, and starts it. Run it again to change the settings, which restarts the service. "+
-		"It rejects a build other than the one that the server runs: use limpet reload for that.")
+		"It rejects a build other than the one that the server runs: use limpet reload for that. "+
+		"With --join it installs a room host or a gateway of a cluster, or both, in place of serve.")
 	if err != nil {
 		return std.Status("install", err)
 	}
 	var dryRun, force bool
+	var m membership
+	m.register(s.flags)
 	s.flags.Bool(&force, "force", "proceed even if this is not the server's build, or stored rooms do not load or lose data")
 	s.flags.Bool(&dryRun, "dry-run", "print the unit and the other files, and change nothing")
 	if status, ok := s.parse(args, std); !ok {
 		return status
 	}
 	v, err := newService(a.name, s)
-	if err != nil {
+	if err := errors.Join(err, m.resolve(s)); err != nil {
 		return s.flags.Bad(err)
 	}
-	// They would turn the unit's other commands into dry runs, or force them.
-	v.settings = slices.DeleteFunc(v.settings, func(s string) bool {
-		return strings.HasPrefix(s, setting("dry-run", "")) || strings.HasPrefix(s, setting("force", ""))
-	})
+	if m.joins() {
+		v.nodes = m.plan(v, s)
+	}
 	check := exec.CommandContext(ctx, self, "gatewayd", "describe")
 	check.Env, check.Stderr = append(s.gatewayEnv(v.data), setting("pages", "")), std.Err // there may be no pages yet
 	if check.Run() != nil {
 		return flags.ExitUsage
 	}
 	if !dryRun {
-		return std.Status("install", a.install(ctx, v, s, force, std))
+		return std.Status("install", v.install(ctx, s, &m, force, std.Out))
 	}
 	if !force {
 		std.Status("install", v.checkBuild(ctx, s, std.Err)) // only a warning: the files are the same
@@ -59,36 +61,91 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 // certificateWait is how long install waits for the first certificate.
 const certificateWait = time.Minute
 
-func (a *app) install(ctx context.Context, v service, s *settings, force bool, std cli.Streams) error {
-	if err := errors.Join(v.check(s), s.checkStore(v.data)); err != nil {
+func (v service) install(ctx context.Context, s *settings, m *membership, force bool, out io.Writer) (err error) {
+	var secret []byte
+	if err = v.check(s); err == nil && m.joins() {
+		secret, err = m.secret(v.data, force)
+	} else if err == nil {
+		err = s.checkStore(v.data)
+	}
+	if err == nil && !force {
+		err = v.checkBuild(ctx, s, out)
+	}
+	if err != nil {
 		return err
 	}
-	if !force {
-		if err := v.checkBuild(ctx, s, std.Out); err != nil {
-			return err
+	fresh := absent(v.data.Path(datadir.ClusterKey))
+	for _, unit := range v.installed() {
+		if !slices.Contains(v.units(), unit) {
+			err = errors.Join(err, v.remove(ctx, unit))
+		} else if m.joins() {
+			err = errors.Join(err, systemctl(ctx, "stop", unit))
 		}
 	}
-	if err := v.write(ctx); err != nil {
+	if err != nil {
 		return err
 	}
-	for _, args := range [][]string{{"daemon-reload"}, {"enable", v.unit()}, {"restart", v.unit()}} {
-		if _, err := output(exec.CommandContext(ctx, "systemctl", args...)); err != nil {
-			return fmt.Errorf("systemctl %s: %w\nthe log has the reason: sudo journalctl -u %s", args[0], err, v.name)
+	if err := errors.Join(v.write(ctx, secret), systemctl(ctx, "daemon-reload")); err != nil {
+		return err
+	}
+	log := "sudo journalctl -u " + strings.ReplaceAll(strings.Join(v.units(), " -u "), ".service", "")
+	for _, unit := range v.units() {
+		if err := errors.Join(systemctl(ctx, "enable", unit), systemctl(ctx, "restart", unit)); err != nil {
+			return fmt.Errorf("%w\nthe log has the reason: %s", err, log)
 		}
 	}
 	state, err := v.data.ReadState()
 	if err != nil {
 		return err
 	}
-	say := lines(func(text string) { _, _ = fmt.Fprintln(std.Out, text) })
-	say.printf("installed %s and started %s; log: sudo journalctl -u %s", v.program(), v.unit(), v.name)
+	say := lines(func(text string) { _, _ = fmt.Fprintln(out, text) })
+	say.printf("installed %s and started %s; log: %s", v.program(), strings.Join(v.units(), " and "), log)
+	if m.joins() {
+		if err := m.awaitCluster(ctx, v, out); err != nil && fresh { // it would be a second cluster on the same store
+			for _, unit := range v.installed() {
+				err = errors.Join(err, v.remove(ctx, unit))
+			}
+			return errors.Join(err, os.Remove(v.data.Path(datadir.ClusterKey)), errors.New("the units are removed again"))
+		} else if err != nil {
+			return fmt.Errorf("the service keeps trying: %w", err)
+		}
+		state.URL = s.url()
+	}
 	for _, ops := range state.OpsURLs() {
 		if err := awaitReady(ctx, ops, certificateWait); err != nil {
 			return fmt.Errorf("the service is not ready, and keeps trying: %w", err)
 		}
 	}
-	say(serving(state, s))
+	if !m.joins() || s.hasGateway() {
+		say(serving(state, s))
+	}
 	return nil
+}
+
+func systemctl(ctx context.Context, args ...string) error {
+	if _, err := output(exec.CommandContext(ctx, "systemctl", args...)); err != nil {
+		return fmt.Errorf("systemctl %s: %w", strings.Join(args, " "), err)
+	}
+	return nil
+}
+
+// installed returns the game's units that install has written, in the order in which they stop.
+func (v service) installed() (units []string) {
+	for _, unit := range []string{v.unit(), v.nodeUnit(gatewayRole), v.nodeUnit(hostRole)} {
+		// The unit of a game named NAME-host has another user.
+		if text, _ := os.ReadFile(filepath.Join(unitDir, unit)); bytes.HasPrefix(text, []byte(generated)) && bytes.Contains(text, []byte("\nUser="+v.user()+"\n")) {
+			units = append(units, unit)
+		}
+	}
+	return units
+}
+
+// remove stops a unit and deletes it.
+func (v service) remove(ctx context.Context, unit string) error {
+	if err := systemctl(ctx, "disable", "--now", unit); err != nil {
+		return err
+	}
+	return os.Remove(filepath.Join(unitDir, unit))
 }
 
 // check returns an error if the service could not start, or would replace something else.
@@ -99,35 +156,48 @@ func (v service) check(s *settings) error {
 	if absent("/run/systemd/system") {
 		return errors.New("systemd is not running on this machine: run limpet serve under another supervisor")
 	}
-	installed, _ := os.ReadFile(filepath.Join(unitDir, v.unit())) // absent at first
-	if !bytes.HasPrefix(installed, []byte(generated)) {
-		taken := []string{
-			filepath.Join(unitDir, v.unit()), "/lib/systemd/system/" + v.unit(), "/usr/lib/systemd/system/" + v.unit(),
-			"/bin/" + v.name, "/sbin/" + v.name, "/usr/bin/" + v.name, "/usr/sbin/" + v.name, v.program(),
+	installed := v.installed()
+	var taken, addrs []string
+	for _, unit := range v.units() {
+		if !slices.Contains(installed, unit) {
+			taken = append(taken, filepath.Join(unitDir, unit), "/lib/systemd/system/"+unit, "/usr/lib/systemd/system/"+unit)
 		}
-		for _, path := range taken {
-			if !absent(path) && !sameContents(path, self) {
-				return fmt.Errorf("%s exists and is not this game's: remove it, or give the game another name", path)
-			}
+	}
+	if installed == nil {
+		taken = append(taken, "/bin/"+v.name, "/sbin/"+v.name, "/usr/bin/"+v.name, "/usr/sbin/"+v.name, v.program())
+	}
+	for _, path := range taken {
+		if !absent(path) && !sameContents(path, self) {
+			return fmt.Errorf("%s exists and is not this game's: remove it, or give the game another name", path)
 		}
 	}
 	running, _ := datadir.Find(v.name, "")
-	switch {
-	case !running.Running:
-		return checkPorts(s.publicAddrs())
-	case running.State.Program != v.program() || installed == nil:
+	if running.Running && (running.State.Program != v.program() || installed == nil) {
 		return fmt.Errorf("limpet serve is running (pid %d): stop it first", running.State.PID)
 	}
-	return nil
+	if !running.Running && !slices.Contains(installed, v.nodeUnit(gatewayRole)) && (v.nodes == nil || s.hasGateway()) {
+		addrs = s.publicAddrs()
+	}
+	for _, n := range v.nodes {
+		if !slices.Contains(installed, v.nodeUnit(n.role)) {
+			addrs = append(addrs, n.Gossip, n.Link)
+		}
+	}
+	return checkPorts(addrs)
 }
 
 // write installs the executable and the files, and creates the user and the data directory.
-func (v service) write(ctx context.Context) error {
+func (v service) write(ctx context.Context, secret []byte) error {
 	if err := os.MkdirAll(string(v.data), 0o700); err != nil {
 		return err
 	}
 	if err := initData(v.data); err != nil {
 		return err
+	}
+	if v.nodes != nil {
+		if err := v.writeNodeData(secret); err != nil {
+			return err
+		}
 	}
 	for _, f := range v.files() {
 		if err := installFile(f.path, strings.NewReader(f.text), f.mode); err != nil {
@@ -148,7 +218,7 @@ func (v service) write(ctx context.Context) error {
 		return fmt.Errorf("create user %s: %w", v.user(), err)
 	}
 	system := datadir.System(v.name)
-	if v.data != system { // otherwise systemd does it
+	if v.data != system || v.nodes != nil { // otherwise systemd does it
 		if _, err := output(exec.CommandContext(ctx, "chown", "-R", v.user()+":", string(v.data)+"/")); err != nil {
 			return fmt.Errorf("give %s to user %s: %w", v.data, v.user(), err)
 		}

@@ -34,7 +34,13 @@ func (v service) checkSameBuild(bs builds, id string) error {
 // checkBuild returns an error if this executable has not proved that it can run the service's rooms.
 func (v service) checkBuild(ctx context.Context, s *settings, out io.Writer) error {
 	bs := builds{dir: v.data, name: v.name}
-	if id := bs.linked(currentLink); id != "" {
+	if state, _ := v.data.ReadState(); state.Joined && !absent(v.program()) && v.installed() != nil {
+		if sameContents(v.program(), self) {
+			return nil
+		}
+		return fmt.Errorf("this would replace %s without a canary\nto change only the settings, run install with that file; to "+
+			"change the build, copy it there on every machine, and run limpet rollout", v.program())
+	} else if id := bs.linked(currentLink); id != "" {
 		return v.checkSameBuild(bs, id)
 	}
 	if stored, _ := os.ReadDir(v.data.Path(datadir.Store)); len(stored) == 0 && s.redis == "" {

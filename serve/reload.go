@@ -72,6 +72,9 @@ func (a *app) reload(data, path string, r reloadRequest, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if found.State.Joined {
+		return fmt.Errorf("this machine belongs to a cluster: copy the build to %s on every machine, and run limpet rollout", found.State.Program)
+	}
 	if !found.Running {
 		return fmt.Errorf("limpet serve is not running in %s", found.Dir)
 	}

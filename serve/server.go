@@ -136,7 +136,9 @@ func newServer(a *app, s *settings, bs builds, own build, out io.Writer) (*serve
 func pickAddresses(s *settings, dir datadir.Dir) ([]datadir.Node, error) {
 	last, _ := dir.ReadState() // there is none at first
 	nodes := make([]datadir.Node, 1+s.hosts)
-	copy(nodes, last.Nodes)
+	if !last.Joined {
+		copy(nodes, last.Nodes)
+	}
 	var ports supervisor.Ports
 	for i := range nodes {
 		n := &nodes[i]

@@ -119,7 +119,7 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 
 // initData makes a directory private at its first use. It rejects one with other files, which serve might overwrite.
 func initData(dir datadir.Dir) error {
-	if !absent(dir.Path(datadir.ClusterKey)) || !absent(dir.Path(buildsDir)) && !absent(dir.Path(datadir.Secrets)) {
+	if !absent(dir.Path(datadir.ClusterKey)) || (!absent(dir.Path(buildsDir)) || !absent(dir.Path(datadir.StateFile))) && !absent(dir.Path(datadir.Secrets)) {
 		return nil
 	}
 	entries, err := os.ReadDir(string(dir))

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,13 +23,48 @@ type service struct {
 	settings []string    // NAME=VALUE
 	hostArgs []string    // for serve, after "--"
 	copies   [][2]string // from, to: files that the service's user may be unable to read where they are
+	copied   []string    // the settings that name the copies
 	certbot  bool        // certbot renews its certificate
+
+	nodes []clusterNode // if there are any, they run in place of serve
 }
 
 func (v service) user() string    { return "limpet-" + v.name }
 func (v service) program() string { return "/usr/local/bin/" + v.name }
 func (v service) unit() string    { return v.name + ".service" }
 func (v service) config() string  { return "/etc/limpet-" + v.name }
+
+// nodeUnit returns the unit of a cluster's node.
+func (v service) nodeUnit(role string) string { return v.name + "-" + role + ".service" }
+
+// units returns the service's units, in the order in which they start.
+func (v service) units() (all []string) {
+	for _, n := range v.nodes {
+		all = append(all, v.nodeUnit(n.role))
+	}
+	if all == nil {
+		return []string{v.unit()}
+	}
+	return all
+}
+
+// saved returns the LIMPET_ variables of an environment that a unit gets, with the last value of each.
+func saved(env []string) (all []string) {
+	values := map[string]string{}
+	for _, entry := range env {
+		if variable, value, _ := strings.Cut(entry, "="); strings.HasPrefix(variable, "LIMPET_") {
+			values[variable] = value
+		}
+	}
+	// They would turn the unit's other commands into dry runs, or force them.
+	delete(values, flags.EnvName("dry-run"))
+	delete(values, flags.EnvName("force"))
+	for variable, value := range values {
+		all = append(all, variable+"="+value)
+	}
+	slices.Sort(all)
+	return all
+}
 
 // newService returns the service that runs serve with the settings, including other LIMPET_ variables.
 func newService(name string, s *settings) (service, error) {
@@ -40,16 +76,11 @@ func newService(name string, s *settings) (service, error) {
 		}
 		v.data = datadir.Dir(abs)
 	}
-	values := map[string]string{}
-	for _, entry := range slices.Concat(os.Environ(), s.flags.Environment(), []string{setting("data", string(v.data))}) {
-		if variable, value, _ := strings.Cut(entry, "="); strings.HasPrefix(variable, "LIMPET_") {
-			values[variable] = value
-		}
-	}
 	var err error
 	for _, flag := range []string{"tls-cert", "tls-key", "acme-ca", "acme-eab-file"} {
 		if path := s.given(flag); path != "" && err == nil {
-			values[flags.EnvName(flag)], err = v.copy(path, flag)
+			path, err = v.copy(path, flag)
+			v.copied = append(v.copied, setting(flag, path))
 		}
 	}
 	if keys := s.given("auth-keys"); keys != "" {
@@ -59,12 +90,9 @@ func newService(name string, s *settings) (service, error) {
 			path, copyErr := v.copy(path, fmt.Sprint("auth-key-", i+1))
 			copied, err = append(copied, algorithm+":"+path), errors.Join(err, copyErr)
 		}
-		values[flags.EnvName("auth-keys")] = strings.Join(copied, ",")
+		v.copied = append(v.copied, setting("auth-keys", strings.Join(copied, ",")))
 	}
-	for variable, value := range values {
-		v.settings = append(v.settings, variable+"="+value)
-	}
-	slices.Sort(v.settings)
+	v.settings = saved(slices.Concat(os.Environ(), s.flags.Environment(), []string{setting("data", string(v.data))}, v.copied))
 	if i := slices.IndexFunc(v.settings, func(s string) bool { return !utf8.ValidString(s) }); i >= 0 {
 		variable, _, _ := strings.Cut(v.settings[i], "=")
 		return v, fmt.Errorf("%s: systemd accepts only UTF-8", variable)
@@ -101,22 +129,32 @@ const (
 
 func (v service) userFile() string { return "/etc/sysusers.d/" + v.user() + ".conf" }
 
-func (v service) files() []file {
-	var settings strings.Builder
-	for _, entry := range v.settings {
-		variable, value, _ := strings.Cut(entry, "=")
-		settings.WriteString(variable + `="` + escapeValue.Replace(value) + "\"\n")
+func (v service) files() (all []file) {
+	add := func(unit, text, variables string, settings []string) {
+		var lines strings.Builder
+		for _, entry := range settings {
+			variable, value, _ := strings.Cut(entry, "=")
+			lines.WriteString(variable + `="` + escapeValue.Replace(value) + "\"\n")
+		}
+		all = append(all, file{filepath.Join(unitDir, unit), 0o644, generated + text}, file{variables, 0o600, generated + lines.String()})
 	}
-	all := []file{
-		{filepath.Join(unitDir, v.unit()), 0o644, generated + v.unitText()},
-		{v.config() + "/settings.env", 0o600, generated + settings.String()},
-		{v.userFile(), 0o644, generated + "u " + v.user() + " - \"Limpet game server\"\n"},
+	for _, n := range v.nodes {
+		add(v.nodeUnit(n.role), v.nodeUnitText(n), v.settingsFile(n.role), n.settings)
 	}
-	if v.certbot {
+	if v.nodes == nil {
+		add(v.unit(), v.unitText(), v.settingsFile(""), v.settings)
+	}
+	all = append(all, file{v.userFile(), 0o644, generated + "u " + v.user() + " - \"Limpet game server\"\n"})
+	if front := v.units()[len(v.units())-1]; v.certbot {
 		all = append(all, file{"/etc/letsencrypt/renewal-hooks/deploy/" + v.user(), 0o755,
-			"#!/bin/sh\n" + generated + "systemctl is-active --quiet " + v.unit() + " || exit 0\nexec systemctl reload " + v.unit() + "\n"})
+			"#!/bin/sh\n" + generated + "systemctl is-active --quiet " + front + " || exit 0\nexec systemctl reload " + front + "\n"})
 	}
 	return all
+}
+
+// settingsFile returns the environment file of a node, or of serve if role is empty.
+func (v service) settingsFile(role string) string {
+	return v.config() + "/" + cmp.Or(role, "settings") + ".env"
 }
 
 // escapeValue escapes a double-quoted value of an environment file.
@@ -138,27 +176,52 @@ func quote(word string) string {
 	return `"` + b.String() + `"`
 }
 
+// hostWords returns the game's arguments, each after a space.
+func (v service) hostWords() (words string) {
+	for _, arg := range v.hostArgs {
+		words += " " + quote(arg)
+	}
+	return words
+}
+
+// copyCommands returns the lines of a directive that copy the files.
+func (v service) copyCommands(directive string) (lines string) {
+	for _, c := range v.copies {
+		// It runs as root (+). If the original is gone, the last copy stays in use (-).
+		lines += fmt.Sprintf("%s=-+install -m 0640 -g %s %s %s\n", directive, v.user(), quote(c[0]), c[1])
+	}
+	return lines
+}
+
+// unitText returns the unit that runs serve.
 func (v service) unitText() string {
 	start := v.program() + " serve"
 	if len(v.hostArgs) > 0 {
-		start += " --"
+		start += " --" + v.hostWords()
 	}
-	for _, arg := range v.hostArgs {
-		start += " " + quote(arg)
+	return v.unitWith("", v.copyCommands("ExecStartPre")+"ExecStart="+start+"\n"+v.copyCommands("ExecReload")+
+		"# The running build sends the new one, which may be unable to run.\n"+
+		"ExecReload=env ./"+filepath.Join(currentLink, binDir, v.name)+" reload "+v.program()+"\n")
+}
+
+// nodeUnitText returns the unit of a cluster's node. The gateway rereads its files when they change.
+func (v service) nodeUnitText(n clusterNode) string {
+	commands := "ExecStart=" + v.program() + " roomd" + v.hostWords() + "\n"
+	if n.role == gatewayRole {
+		commands = v.copyCommands("ExecStartPre") + "ExecStart=" + v.program() + " gatewayd\n" + v.copyCommands("ExecReload")
 	}
-	var beforeStart, beforeReload string
-	for _, c := range v.copies {
-		// It runs as root (+). If the original is gone, the last copy stays in use (-).
-		command := fmt.Sprintf("=-+install -m 0640 -g %s %s %s\n", v.user(), quote(c[0]), c[1])
-		beforeStart, beforeReload = beforeStart+"ExecStartPre"+command, beforeReload+"ExecReload"+command
-	}
+	return v.unitWith(n.role, commands+"# It tells operators' commands that the node is running.\nRuntimeDirectory="+filepath.Base(n.Runtime)+"\n")
+}
+
+// unitWith returns the unit of a node, or of serve if role is empty.
+func (v service) unitWith(role, commands string) string {
 	data := strings.ReplaceAll(string(v.data), "%", "%%")
 	writable := "StateDirectory=" + filepath.Base(data) + "\nStateDirectoryMode=0700"
 	if v.data != datadir.System(v.name) {
 		writable = `BindPaths="` + data + `"`
 	}
 	return `[Unit]
-Description=` + v.name + `, a Limpet game
+Description=` + strings.TrimSpace(v.name+" "+role) + `, a Limpet game
 After=network-online.target
 Wants=network-online.target
 StartLimitIntervalSec=0
@@ -166,19 +229,16 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 User=` + v.user() + `
-EnvironmentFile=` + v.config() + `/settings.env
+EnvironmentFile=` + v.settingsFile(role) + `
 # The game's own variables, as NAME=VALUE.
 EnvironmentFile=-` + v.config() + `/game.env
 WorkingDirectory=` + data + `
-` + beforeStart + `ExecStart=` + start + `
-` + beforeReload + `# The running build sends the new one, which may be unable to run.
-ExecReload=env ./` + filepath.Join(currentLink, binDir, v.name) + ` reload ` + v.program() + `
-Restart=always
+` + commands + `Restart=always
 RestartSec=5s
 # A reload has this limit too, and it loads every stored room.
 TimeoutStartSec=infinity
 TimeoutStopSec=150s
-# serve stops its children in order, and replaces one that runs out of memory.
+# The process stops its children in order, and replaces one that runs out of memory.
 KillMode=mixed
 OOMPolicy=continue
 LimitNOFILE=524288

@@ -77,3 +77,46 @@ func TestAddressesFollowFromTheSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestUnitsOfAClustersNodes(t *testing.T) {
+	t.Setenv("LIMPET_DRAIN_SPREAD", "7s")
+	const host, gateway = " --redis redis://db", " --domain play.example"
+	for args, c := range map[string]struct{ has, lacks string }{
+		"--join 127.0.0.1 --name one" + host + " -- --word": {
+			`mygame-host.service|roomd "--word"|LIMPET_JOIN="127.0.0.1:7400"|LIMPET_GOSSIP="127.0.0.1:7400"|LIMPET_NAME="one"`,
+			"gateway|mygame.service|LIMPET_MEMORY|LIMPET_DRAIN_DEADLINE|LIMPET_DATA"},
+		"--join ::1,127.0.0.1:7410 --advertise 127.0.0.2 --name one" + gateway: {
+			`LIMPET_JOIN="[::1]:7400,127.0.0.1:7410"|LIMPET_LINK="127.0.0.2:7411"|"one-gateway"|LIMPET_GUESTS="true"|LIMPET_DRAIN_SPREAD="7s"`,
+			"roomd|LIMPET_PAGES"},
+		"--join 127.0.0.1" + host + gateway: {"roomd|gatewayd|LIMPET_MEMORY", " serve\n"},
+		"--join 127.0.0.1":                  {"needs --redis", "Unit"},
+		"--join 127.0.0.1 --hosts 3" + host: {"--hosts is a setting of serve", "Unit"},
+		"--cluster-key-file key" + host:     {"needs --join", "Unit"},
+	} {
+		s, err := newSettings("install", "")
+		must(t, err)
+		var m membership
+		m.register(s.flags)
+		if _, ok := s.parse(strings.Fields(args), cli.Streams{Out: io.Discard, Err: t.Output()}); !ok {
+			t.Fatalf("%q is rejected", args)
+		}
+		v, err := newService("mygame", s)
+		must(t, err)
+		var got string
+		if err := m.resolve(s); err != nil {
+			got = err.Error()
+		} else {
+			v.nodes = m.plan(v, s)
+			for _, f := range v.files() {
+				got += f.path + "\n" + f.text
+			}
+		}
+		for list, want := range map[string]bool{c.has: true, c.lacks: false} {
+			for text := range strings.SplitSeq(list, "|") {
+				if strings.Contains(got, text) != want {
+					t.Errorf("%s: has %s: %t\n%s", args, text, !want, got)
+				}
+			}
+		}
+	}
+}

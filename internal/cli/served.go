@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -19,6 +20,11 @@ func Served(game, data string) (local Local, err error) {
 	}
 	if !found.State.Redis {
 		local.Store = found.Dir.Path(datadir.Store)
+	}
+	for _, n := range found.State.Nodes {
+		if _, err := os.Stat(n.Runtime); err == nil { // otherwise its address may belong to anyone
+			local.Ops, local.TokenFile = append(local.Ops, "http://"+n.Ops), found.Dir.Path(datadir.OpsTokens)
+		}
 	}
 	if !found.Running {
 		return local, nil

@@ -44,15 +44,19 @@ type State struct {
 	Program string `json:"program"`       // the executable from which it was started
 	URL     string `json:"url,omitempty"` // of the game's page, if it is known
 	Redis   bool   `json:"redis,omitempty"`
-	Nodes   []Node `json:"nodes"` // the gateway, then the hosts
+	Nodes   []Node `json:"nodes"` // under serve the gateway, then the hosts
+	// Joined is set if the nodes belong to a cluster, and systemd runs them in place of serve.
+	Joined bool `json:"joined,omitempty"`
 }
 
-// Node holds the loopback addresses of a child.
+// Node holds the addresses of a child, or of a cluster's node.
 type Node struct {
 	Name   string `json:"name"`
 	Gossip string `json:"gossip"`
 	Link   string `json:"link"`
 	Ops    string `json:"ops"`
+	// Runtime is a directory that exists while a cluster's node is running.
+	Runtime string `json:"runtime,omitempty"`
 }
 
 // OpsURLs returns the URLs of the operations listeners.

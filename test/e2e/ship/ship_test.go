@@ -99,6 +99,9 @@ func TestTutorial(t *testing.T) {
 	r.sh(r.server, "sudo rm -r /var/lib/limpet-mygame/store")
 	returns("the move to Redis")
 	b.do("play")
+	for _, name := range []string{"cluster", "join", "rollout"} { // test/install-check runs these, on two machines
+		r.drill(name)
+	}
 	if blocks := strings.Count(r.tutorial, "```sh"); blocks != len(r.used) {
 		t.Errorf("the tutorial has %d blocks of commands, and this test ran %v", blocks, r.used)
 	}

@@ -1,0 +1,212 @@
+package serve
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/node/keyring"
+	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+)
+
+// The roles of the nodes that install sets up.
+const (
+	hostRole    = "host"
+	gatewayRole = "gateway"
+)
+
+// membership holds the flags with which install sets up nodes of a cluster in place of serve.
+type membership struct {
+	seeds                    []string
+	advertise, name, keyFile string
+	first                    bool // this machine is the first seed, which may start the cluster; set by resolve
+}
+
+func (m *membership) register(f *flags.Set) {
+	f.List(&m.seeds, "join", "HOST", "install nodes of the cluster whose room hosts are on these machines: a room host with "+
+		"--redis, and a gateway with --domain, --tls-cert or --listen", func(s string) error { return flags.Addr(seedAddr(s)) })
+	f.String(&m.keyFile, "cluster-key-file", "", "FILE", "with --join, the cluster's secret, which is copied to the data directory")
+	f.String(&m.advertise, "advertise", "", "IP", "with --join, this machine's address in the cluster; defaults to the one "+
+		"from which it reaches --join", flags.IP)
+	f.String(&m.name, "name", flags.HostName(), "NAME", "with --join, the room host's name; the gateway's is NAME-gateway", flags.NodeName)
+}
+
+func (m *membership) joins() bool { return len(m.seeds) > 0 }
+
+// seedAddr adds the gossip port of a room host to a seed without a port.
+func seedAddr(s string) string {
+	if _, _, err := net.SplitHostPort(s); err == nil {
+		return s
+	}
+	return net.JoinHostPort(s, "7400")
+}
+
+// resolve checks the flags, and finds this machine's address.
+func (m *membership) resolve(s *settings) error {
+	for name := range s.flags.Given() {
+		switch forServe := name == "hosts" || name == "confirm-after" || strings.HasPrefix(name, "backup"); {
+		case s.flags.FromEnv(name):
+		case m.joins() && forServe:
+			return fmt.Errorf("--%s is a setting of serve, which --join replaces", name)
+		case !m.joins() && (name == "cluster-key-file" || name == "advertise" || name == "name"):
+			return fmt.Errorf("--%s needs --join", name)
+		}
+	}
+	if !m.joins() {
+		return nil
+	}
+	if s.redis == "" && !s.hasGateway() {
+		return errors.New("--join needs --redis for a room host, or --domain, --tls-cert or --listen for a gateway")
+	}
+	var unreachable error
+	for i, seed := range m.seeds {
+		m.seeds[i] = seedAddr(seed)
+		route, err := net.Dial("udp", m.seeds[i]) // which sends nothing
+		if err != nil {
+			unreachable = err
+			continue
+		}
+		from, to := flags.HostOnly(route.LocalAddr().String()), flags.HostOnly(route.RemoteAddr().String())
+		_ = route.Close()
+		m.advertise, m.first = cmp.Or(m.advertise, from), m.first || i == 0 && from == to
+	}
+	if m.advertise == "" {
+		return fmt.Errorf("--join: %w", unreachable)
+	}
+	return nil
+}
+
+// hasGateway reports whether the settings ask for a gateway on a machine of a cluster.
+func (s *settings) hasGateway() bool { return s.secure() || s.given("listen") != "" }
+
+// clusterNode is a room host or a gateway that has a unit of its own.
+type clusterNode struct {
+	datadir.Node
+	role     string
+	settings []string // NAME=VALUE
+}
+
+// plan returns this machine's nodes: the host, then the gateway.
+func (m *membership) plan(v service, s *settings) (all []clusterNode) {
+	add := func(role, name string, port int, ops string, env []string) {
+		at := func(port int) string { return net.JoinHostPort(m.advertise, fmt.Sprint(port)) }
+		n := datadir.Node{Name: name, Gossip: at(port), Link: at(port + 1), Ops: ops, Runtime: "/run/" + v.user() + "-" + role}
+		all = append(all, clusterNode{n, role, append(env,
+			setting("name", name), setting("gossip", n.Gossip), setting("link", n.Link), setting("ops", ops),
+			setting("join", strings.Join(m.seeds, ",")), setting("ops-token-file", v.data.Path(datadir.OpsTokens)),
+			setting("undo-dir", v.data.Path("previous-builds")))})
+	}
+	// Some defaults of serve do not suit a cluster.
+	unlessSet := func(env []string, drop ...string) []string {
+		return slices.DeleteFunc(env, func(entry string) bool {
+			return slices.ContainsFunc(drop, func(flag string) bool { return strings.HasPrefix(entry, setting(flag, "")) && variable(flag) == "" })
+		})
+	}
+	drop := []string{"drain-deadline", "drain-spread", "pages"}
+	if s.redis == "" || !s.hasGateway() {
+		drop = append(drop, "memory")
+	}
+	hostOps, gatewayOps := "127.0.0.1:7402", cmp.Or(s.ops, defaultOps)
+	if !s.hasGateway() {
+		hostOps = cmp.Or(s.ops, hostOps)
+	}
+	if s.hosts = 1; s.redis != "" {
+		add(hostRole, m.name, 7400, hostOps, unlessSet(s.hostEnv(v.data), drop...))
+	}
+	if s.hasGateway() {
+		add(gatewayRole, daemon.GatewayName(m.name), 7410, gatewayOps, unlessSet(slices.Concat(s.gatewayEnv(v.data), v.copied), drop...))
+	}
+	for i := range all {
+		all[i].settings = saved(all[i].settings)
+	}
+	return all
+}
+
+// secret returns the cluster secret that the data directory must get, or nil if it keeps or generates its own.
+func (m *membership) secret(dir datadir.Dir, force bool) ([]byte, error) {
+	path := dir.Path(datadir.ClusterKey)
+	if m.keyFile == "" {
+		if absent(path) && !m.first {
+			return nil, fmt.Errorf("--join needs --cluster-key-file: copy %s from a machine of the cluster", path)
+		}
+		return nil, nil
+	}
+	given, err := keyring.Open(m.keyFile, zerolog.Nop())
+	if err != nil {
+		return nil, fmt.Errorf("--cluster-key-file: %w", err)
+	}
+	if held, err := keyring.Open(path, zerolog.Nop()); err == nil && !force {
+		if !slices.Contains(held.IDs(), given.IDs()[0]) {
+			return nil, fmt.Errorf("%s holds another secret, perhaps after a rotation: omit --cluster-key-file to keep it, or "+
+				"replace it with --force", path)
+		}
+		return nil, nil
+	}
+	return os.ReadFile(m.keyFile)
+}
+
+// writeNodeData prepares the data directory as serve would. No node may be running, because their user can plant links
+// in it.
+func (v service) writeNodeData(secret []byte) error {
+	state := datadir.State{Game: v.name, Program: v.program(), Redis: true, Joined: true}
+	for _, n := range v.nodes {
+		state.Nodes = append(state.Nodes, n.Node)
+	}
+	raw, err := json.Marshal(state)
+	if err == nil && secret != nil {
+		err = replaceFile(v.data.Path(datadir.ClusterKey), bytes.NewReader(secret), 0o600)
+	}
+	if err == nil {
+		err = replaceFile(v.data.Path(datadir.StateFile), bytes.NewReader(raw), 0o600)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{datadir.ClusterKey, datadir.OpsTokens} {
+		_ = os.Remove(v.data.Path(name + ".new")) // ensureSecrets would follow a link
+	}
+	return ensureSecrets(v.data)
+}
+
+// joinTimeout is how long install waits for its nodes to find those of another machine.
+const joinTimeout = 20 * time.Second
+
+// awaitCluster describes the cluster once the nodes have joined it. A node that finds nobody is ready all the same,
+// because it may be the first.
+func (m *membership) awaitCluster(ctx context.Context, v service, out io.Writer) error {
+	_, token, err := opshttp.ReadTokens(v.data.Path(datadir.OpsTokens))
+	if err != nil {
+		return err
+	}
+	client := admin.Client{URLs: []string{"http://" + v.nodes[0].Ops}, Token: token}
+	elsewhere := func(n api.NodeReport) bool { return flags.HostOnly(n.Link) != m.advertise }
+	for late := time.Now().Add(joinTimeout); ; {
+		all, err := admin.GetCluster.Call(ctx, &client, api.ClusterRequest{Rooms: 1})
+		nodes := slices.Concat(all.Hosts, all.Gateways)
+		if err == nil && (m.first && len(nodes) >= len(v.nodes) || slices.ContainsFunc(nodes, elsewhere)) {
+			_, err = fmt.Fprintf(out, "the cluster's room hosts: %d, gateways: %d\n", len(all.Hosts), len(all.Gateways))
+			return err
+		}
+		if time.Now().After(late) || !retry.Sleep(ctx, time.Second) {
+			return errors.Join(fmt.Errorf("found no node at %s: check that one runs there with the same secret and another --name, "+
+				"and that the machines reach each other's ports 7400 and 7410 (TCP and UDP), 7401 and 7411", strings.Join(m.seeds, ", ")), err)
+		}
+	}
+}
