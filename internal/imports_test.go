@@ -47,7 +47,7 @@ var only = map[string][]string{
 	"internal/userroom":     {},
 	"rooms/internal/route":  {},
 	"rooms/internal/redact": {},
-	"rooms/internal/codec":  {"wire", "internal/state/mirror", otherModules},
+	"rooms/internal/codec":  {"wire", "internal/state/mirror", "internal/state/document", otherModules},
 	"rooms/internal/phase":  {},
 	"rooms/internal/commit": {},
 	"rooms/internal/actor": {
@@ -102,10 +102,10 @@ var only = map[string][]string{
 	"internal/state/...":     {"internal/state/..."},
 	"internal/ops/api": {
 		"directory", "snapshot", "wire", "internal/ops/explain", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
-		"internal/sys/textfile",
+		"internal/state/document", "internal/sys/textfile",
 	},
 	"internal/ops/explain": {},
-	"internal/ops/query":   {otherModules},
+	"internal/ops/query":   {"internal/state/document", otherModules},
 	"internal/ops/ticket":  {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {
 		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "client/bot", "web",

@@ -1,0 +1,81 @@
+package document
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func parse(t *testing.T, text string) any {
+	t.Helper()
+	doc, err := Parse([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doc
+}
+
+func TestParseNamesThePlace(t *testing.T) {
+	for text, want := range map[string]string{
+		"{\n \"é\": 1,,\n}":        "line 2, column 9: invalid character ','",
+		"{\"a\": 1,\n\"a\": 2}":    `line 2, column 3: key "a" is repeated`,
+		"{\"a\":\n\"caf\xe9\"}":    "line 2, column 5: not UTF-8",
+		`{"a": [1`:                 "line 1, column 8: unexpected end",
+		"{} {}":                    "line 1, column 4: invalid character '{' after top-level value",
+		"":                         "line 1, column 1: unexpected end",
+		strings.Repeat("[", 20000): "exceeded max depth",
+	} {
+		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.30q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestPathsComeBackEqual(t *testing.T) {
+	for _, p := range []Path{nil, {"a"}, {"Friends", "ann@example.com", "0"}, {"", `"`, "\x1b[2J", "é"}} {
+		if got, err := ParsePath(p.String()); err != nil || !slices.Equal(got, p) || strings.Contains(p.String(), "\x1b") {
+			t.Errorf("%q as %q: %q, %v", []string(p), p, []string(got), err)
+		}
+	}
+	for _, text := range []string{".", "a..b", "a.", `"a"b`} {
+		if p, err := ParsePath(text); err == nil {
+			t.Errorf("%s is %q", text, []string(p))
+		}
+	}
+}
+
+func TestWithAndCompare(t *testing.T) {
+	const text = `{"Items":{"axe":1},"List":[1,2],"None":null}`
+	old := parse(t, text)
+	for _, c := range []struct{ path, value, want string }{
+		{"Items.axe", "1", "[]"},
+		{"Items.axe", "2", "[{Items.axe 1 2}]"},
+		{"Items.bow", "1", "[{Items.bow  1}]"},
+		{"Items", "{}", "[{Items.axe 1 }]"},
+		{"List.2", "3", "[{List.2  3}]"},
+		{"List", "[0,1,2]", "[{List.0  0}]"},
+		{"None.a", "[]", `[{None null {"a":[]}}]`},
+		{"List.3", "3", "List.3: no such field"},
+		{"items.axe", "3", `items: no such field; there are ["Items" "List" "None"]`},
+	} {
+		p, _ := ParsePath(c.path)
+		next, err := p.With(old, parse(t, c.value))
+		got := fmt.Sprint(Compare(nil, old, next).Changes)
+		if err != nil {
+			got = err.Error()
+		}
+		if got != c.want || string(Encode(old)) != text {
+			t.Errorf("%s = %s: %s, want %s; the original is %s", c.path, c.value, got, c.want, Encode(old))
+		}
+	}
+}
+
+func TestEachLooksThroughReferences(t *testing.T) {
+	doc := parse(t, `{"A":{"N":1},"L":[{"$same":"A"},{"$type":"T","$value":{"N":2}},null]}`)
+	var got []any
+	Path{"L", Any, "N"}.Each(doc, func(v any) { got = append(got, v) })
+	if fmt.Sprint(got) != "[1 2]" {
+		t.Errorf("got %v, want [1 2]", got)
+	}
+}

@@ -1,0 +1,116 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/json"
+	"math"
+	"net/netip"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/limpet-games/limpet/internal/state/document"
+)
+
+// viaBrowser returns a document after a tool has read all its numbers as float64.
+func viaBrowser(t rapid.TB, doc any) any {
+	var rounded any
+	if err := json.Unmarshal(document.Encode(doc), &rounded); err != nil {
+		t.Fatal(err)
+	}
+	doc, err := document.Parse(document.Encode(rounded))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doc
+}
+
+// checkExport verifies that state, exported and imported into made, is the same.
+func checkExport(t rapid.TB, state, made any) string {
+	form := FormOf(made)
+	doc, err := form.Export(state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := document.Encode(doc)
+	if err := form.Import(viaBrowser(t, doc), made); err != nil {
+		t.Fatalf("%v\n%s\n%T", err, text, state)
+	}
+	if d := differ(reflect.ValueOf(state).Elem(), reflect.ValueOf(made).Elem()); d != "" {
+		t.Fatalf("State%s\n%s\n%T", d, text, state)
+	}
+	if again, err := form.Export(made); err != nil || !bytes.Equal(document.Encode(again), text) {
+		t.Fatalf("%s became %s, %v", text, document.Encode(again), err)
+	}
+	return string(text)
+}
+
+func TestExportsComeBackEqual(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		typ := drawState(t)
+		state, made := reflect.New(typ), reflect.New(typ)
+		fill(t, made.Elem(), 6)
+		fill(t, state.Elem(), 6)
+		checkExport(t, state.Interface(), made.Interface())
+	})
+}
+
+type exported struct {
+	Big     int64
+	Small   int8
+	Odd     float64
+	Raw     string
+	When    time.Time
+	Addr    netip.Addr
+	Owner   *square
+	ByID    map[int]*square
+	ByPlace map[[2]int]string
+	Tricky  *map[string]string
+	Held    []any
+	Nowhere *[]int
+}
+
+// Studios keep exported files, so the format must not change.
+func TestExportFormat(t *testing.T) {
+	owner := &square{1.5}
+	state := exported{Big: 1 << 60, Odd: math.Inf(1), Raw: "\xff", When: time.Date(2030, 1, 2, 3, 4, 5, 6, time.FixedZone("CET", 3600)),
+		Addr: netip.MustParseAddr("192.0.2.1"), Owner: owner, ByID: map[int]*square{7: owner}, ByPlace: map[[2]int]string{{1, 2}: "x"},
+		Tricky: &map[string]string{"$same": "Owner"}, Held: []any{1, 1.0, "s", owner}, Nowhere: new([]int)}
+	const want = `{"Addr":"192.0.2.1","Big":"1152921504606846976","ByID":{"7":{"Side":1.5}},"ByPlace":[[[1,2],"x"]],` +
+		`"Held":[{"$type":"int","$value":1},1,"s",{"$type":"*github.com/limpet-games/limpet/rooms/internal/codec.square","$value":{"$same":"ByID.7"}}],` +
+		`"Nowhere":{"$value":null},"Odd":"+Inf","Owner":{"$same":"ByID.7"},"Raw":{"$bytes":"/w=="},"Small":0,"Tricky":[["$same","Owner"]],` +
+		`"When":"2030-01-02T03:04:05.000000006+01:00[=CET]"}`
+	if got := checkExport(t, &state, new(exported)); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestImportNamesWhatDoesNotFit(t *testing.T) {
+	for text, want := range map[string]string{
+		`[]`:                                  "State: [] does not fit",
+		`{"Small":300}`:                       "State.Small: 300 does not fit the type int8",
+		`{"Small":1.5}`:                       "State.Small: 1.5 does not fit",
+		`{"Small":null}`:                      "State.Small: null does not fit",
+		`{"Raw":5}`:                           "State.Raw: 5 does not fit the type string",
+		`{"small":1}`:                         "State.small: no such field; there are ",
+		`{"When":"yesterday"}`:                "State.When: \"yesterday\" does not fit",
+		`{"Addr":"x"}`:                        "State.Addr: not a netip.Addr",
+		`{"ByID":{"x":null}}`:                 "State.ByID.x: \"x\" does not fit the type int",
+		`{"ByID":{"1":null,"01":null}}`:       "State.ByID.1: key is repeated",
+		`{"ByPlace":[[[1],""]]}`:              "State.ByPlace.0.0: has 1 elements: want 2",
+		`{"Owner":{"$same":"ByID.1"}}`:        "State.Owner: refers to ByID.1, where there is no value",
+		`{"Owner":{"$same":"Owner"}}`:         "State.Owner: refers to Owner",
+		`{"Held":[{"$type":"T","$value":1}]}`: `State.Held.0: this build has no type "T"`,
+	} {
+		doc, err := document.Parse([]byte(text))
+		if err == nil {
+			err = FormOf(new(exported)).Import(doc, new(exported))
+		}
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", text, err, want)
+		}
+	}
+}
