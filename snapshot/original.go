@@ -30,8 +30,8 @@ func IsOriginal(room wire.RoomID) bool {
 	return IsAside(room) && strings.HasSuffix(room.Name()[:strings.LastIndex(room.Name(), asideMark)]+asideMark, originalMark)
 }
 
-// originalNames returns the names for a room's originals.
-func originalNames(room wire.RoomID) (names []wire.RoomID) {
+// OriginalNames returns the names under which KeepOriginals archives a room. Rooms with long names may share them.
+func OriginalNames(room wire.RoomID) (names []wire.RoomID) {
 	name, first := room.Name(), uint64(1)
 	if fits := wire.MaxRoomNameLen - len(originalMark) - len("1234567"); len(name) > fits {
 		name, first = name[:fits], 1+maxOriginals*uint64(crc32.ChecksumIEEE([]byte(name))) // long names may share a prefix
@@ -63,7 +63,7 @@ type OriginalResult struct {
 func KeepOriginals(ctx context.Context, s Store, holder Holder, reqs []OriginalRequest) ([]OriginalResult, error) {
 	var names []wire.RoomID
 	for _, r := range reqs {
-		names = append(names, originalNames(r.Origin.Room)...)
+		names = append(names, OriginalNames(r.Origin.Room)...)
 	}
 	there, err := s.Load(ctx, names)
 	if err != nil {

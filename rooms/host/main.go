@@ -154,7 +154,7 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 		EndLease: func(ctx context.Context, node directory.NodeID) error { return lease.EndAll(ctx, store, node) },
 	})
 	cfg := s.host
-	cfg.CheckpointBytes = s.store.maxBytes
+	cfg.CheckpointBytes, cfg.Seal = s.store.maxBytes, s.store.sealed
 	cfg.Store, cfg.Pressure = store, memory.Level
 	if err := s.configure(&cfg, p, cluster, detector); err != nil {
 		return err

@@ -39,8 +39,8 @@ func serveOperations(p *daemon.Wiring, localStore bool, h *engine.Host, cluster 
 	}
 	admin.Serve(admin.Node{
 		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Host: isolated.admin(commands{restart}), Rooms: resolver,
-		Members: h.Players,
-		Access:  rules, Pressure: monitor, Costs: h.Costs, Calls: h.Calls, Builds: p.Builds,
+		Members: h.Players, Data: h.Data, Tables: h.Tables(),
+		Access: rules, Pressure: monitor, Costs: h.Costs, Calls: h.Calls, Builds: p.Builds,
 		Check: func(l *health.Findings) {
 			l.LocalStore = localStore
 			checkHealth(l, h, isolated)

@@ -110,7 +110,7 @@ func (l *Log) settle(over func(*episode) bool) {
 			continue
 		}
 		event := e.event(of)
-		l.lists[event.list()].add(&event) // under mu, so that Find sees it here or there
+		l.keep(&event) // under mu, so that Find sees it here or there
 		ended = append(ended, event)
 		if delete(es.open, of); of.Conn != "" {
 			es.conns--

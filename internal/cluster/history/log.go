@@ -46,6 +46,8 @@ type Log struct {
 	lists    [numLists]list
 	episodes episodes
 	changed  atomic.Bool // since a File last saved it
+
+	forgotten forgotten
 }
 
 // New returns an empty history, which allocates memory as it grows. metrics may be nil.
@@ -74,8 +76,14 @@ func (l *Log) Add(e Event) {
 	if l.OnAdd != nil {
 		l.OnAdd(e)
 	}
-	l.lists[e.list()].add(&e)
-	l.changed.Store(true)
+	l.keep(&e)
+}
+
+func (l *Log) keep(e *Event) {
+	if list := e.list(); list == clusterList || !l.forgotten.has(e.User) {
+		l.lists[list].add(e)
+		l.changed.Store(true)
+	}
 }
 
 // list stores encoded events in blocks, which the garbage collector does not need to scan. Full blocks are compressed

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -17,18 +18,35 @@ const (
 	MaxRequest = 64 << 10
 	maxLogged  = 512 // bytes of a request shown in the audit log
 	maxRoutine = 600 // backend commands and reads logged per minute
+
+	// DataRoutes starts the paths whose requests may hold a room's state. They may have up to maxDataRequest bytes, and
+	// the audit log has what AuditAbout records in place of the body.
+	DataRoutes     = "/v1/data/"
+	maxDataRequest = 3<<20 + 512<<10 // api.MaxStateBytes, and the rest
 )
 
+// RequestLimit returns the maximum size of an admin request's body.
+func RequestLimit(r *http.Request) int {
+	if strings.HasPrefix(r.URL.Path, DataRoutes) {
+		return maxDataRequest
+	}
+	return MaxRequest
+}
+
 // audited serves an operator's request, and logs the token's name, the request and the status. It rejects bodies larger
-// than MaxRequest.
+// than RequestLimit.
 func (o *Server) audited(w http.ResponseWriter, r *http.Request, who Token, next http.Handler) {
-	body, err := ReadBody(r, MaxRequest)
+	body, err := ReadBody(r, RequestLimit(r))
 	if err != nil {
 		o.reject(w, r, "body", http.StatusRequestEntityTooLarge, "request body is too large or truncated")
 		return
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	a := serveAudited(w, r, who, next)
+	if strings.HasPrefix(r.URL.Path, DataRoutes) {
+		a.describe(o.log.Info(), r).Str("about", a.about).Msg("operator")
+		return
+	}
 	a.describe(o.log.Info(), r).Str("body", Logged(body)).Msg("operator")
 }
 

@@ -32,7 +32,7 @@ var errGone = errors.New("the room's host is gone")
 func (s *server) serveBackends() {
 	c := s.Cluster
 	backend.Register(s.Ops, backend.Config{
-		Rooms: s.Rooms, Hosts: backendHosts{s}, Store: backendStore{s}, Admin: backendAdmin{s}, Metrics: s.Metrics,
+		Rooms: s.Rooms, Hosts: backendHosts{s}, Store: backendStore{s}, Admin: backendAdmin{s}, Users: backendAdmin{s}, Metrics: s.Metrics,
 		Now:        func() time.Time { return c.Mesh.Clock().At(time.Now()) },
 		SignTicket: func(claims ticket.Claims) (string, error) { return ticket.Sign(c.Label, c.Keys.Tokens(), claims) },
 	})
@@ -168,4 +168,15 @@ func (b backendAdmin) Unban(ctx context.Context, o api.UnbanOrder) error {
 func (b backendAdmin) Notify(ctx context.Context, n api.Notice, key []byte) (int, error) {
 	a, err := b.s.sendNotice(ctx, noticeCommand{Notice: n, Key: key})
 	return a.Heard, err
+}
+
+func (b backendAdmin) ExportUser(ctx context.Context, o api.UserOrder) (api.UserData, error) {
+	return b.s.exportUser(ctx, o)
+}
+
+func (b backendAdmin) DeleteUser(ctx context.Context, o api.UserOrder) (api.UserDeletion, error) {
+	came := time.Now()
+	a, err := b.s.deleteUser(ctx, o)
+	b.s.recordCommand(ctx, came, "delete-user", o, err)
+	return a, err
 }

@@ -94,7 +94,12 @@ func (c Call[O, A]) atAll(ctx context.Context, s *server, nodes []*directory.Nod
 // atAny executes the command on one host. It prefers this node, then hosts with the same build. It tries the next host
 // if one is unreachable, or runs a release that does not support the command.
 func (c Call[O, A]) atAny(ctx context.Context, s *server, cmd O) (a api.Relayed[A], err error) {
-	hosts := slices.Clone(s.hosts())
+	return c.atOneOf(ctx, s, s.hosts(), cmd)
+}
+
+// atOneOf is like atAny, for some of the hosts.
+func (c Call[O, A]) atOneOf(ctx context.Context, s *server, hosts []*directory.Node, cmd O) (a api.Relayed[A], err error) {
+	hosts = slices.Clone(hosts)
 	mine := version.Build()
 	rank := func(n *directory.Node) int {
 		switch {

@@ -106,6 +106,13 @@ type responseError struct {
 	text        string
 	notExecuted bool // the node rejected this client or this kind of request outright
 	foreign     bool // the response came from a proxy or another program
+	status      int
+}
+
+// IsNotFound reports whether a node has responded that a room does not exist.
+func IsNotFound(err error) bool {
+	r, ok := errors.AsType[*responseError](err)
+	return ok && r.status == http.StatusNotFound
 }
 
 // Error returns the node's error text.
@@ -145,5 +152,5 @@ func (c *Client) ask(ctx context.Context, url string, q request) ([]byte, error)
 	if e.Error == "" {
 		return nil, &responseError{text: fmt.Sprintf("call %s: %s", url, resp.Status), foreign: true}
 	}
-	return nil, &responseError{text: e.Error, notExecuted: notExecuted}
+	return nil, &responseError{text: e.Error, notExecuted: notExecuted, status: resp.StatusCode}
 }

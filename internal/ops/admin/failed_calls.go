@@ -6,8 +6,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/dispatch"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // Routes for a room's failed calls. They start the room if it is only stored.
@@ -21,21 +19,6 @@ func (s *server) hostWithCalls(ctx context.Context, o api.CallsOrder) (*director
 	if err := checkRoom(o.Room); err != nil {
 		return nil, o, err
 	}
-	n, _, err := s.hostOf(ctx, o.Room)
-	if !dispatch.IsNoRoom(err) || s.Rooms == nil {
-		return n, o, err
-	}
-	find := directory.Request{Room: wire.RoomID(o.Room), Mode: wire.ModeJoin}
-	for range 2 { // the first location may be that of an instance that has unloaded
-		at, failed := s.Rooms.Resolve(ctx, find)
-		if failed != nil {
-			return nil, o, failed
-		}
-		if n, _, err = s.hostOf(ctx, o.Room); !dispatch.IsNoRoom(err) {
-			break
-		}
-		s.Rooms.Forget(at.Room, at.Epoch)
-		find.After = at.Epoch
-	}
+	n, err := s.startedHost(ctx, o.Room)
 	return n, o, err
 }

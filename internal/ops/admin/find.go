@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -62,6 +63,27 @@ func (s *server) hostOf(ctx context.Context, room string) (*directory.Node, api.
 		err = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: errGone.Error()}
 	}
 	return n, found.Hosts, err
+}
+
+// startedHost finds the host of a room, and starts the room if it is only stored.
+func (s *server) startedHost(ctx context.Context, room string) (*directory.Node, error) {
+	n, _, err := s.hostOf(ctx, room)
+	if !dispatch.IsNoRoom(err) || s.Rooms == nil {
+		return n, err
+	}
+	find := directory.Request{Room: wire.RoomID(room), Mode: wire.ModeJoin}
+	for range 2 { // the first location may be that of an instance that has unloaded
+		at, failed := s.Rooms.Resolve(ctx, find)
+		if failed != nil {
+			return nil, failed
+		}
+		if n, _, err = s.hostOf(ctx, room); !dispatch.IsNoRoom(err) {
+			break
+		}
+		s.Rooms.Forget(at.Room, at.Epoch)
+		find.After = at.Epoch
+	}
+	return n, err
 }
 
 // checkRoom validates a room name.

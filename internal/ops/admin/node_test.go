@@ -24,6 +24,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/testkit/leaktest"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -63,7 +64,7 @@ func startNodeWith(t *testing.T, name string, role directory.Role, key string, s
 	if role == directory.RoleHost {
 		ops.Warn("clock", func() error { return errors.New("an hour behind") })
 		n.host = &fakeHost{name: name}
-		process.Host = n.host
+		process.Host, process.Data, process.Tables = n.host, noUserRooms{}, memstore.New()
 		process.Check = func(l *health.Findings) { l.Found(health.StoreFull, "redis is out of memory") }
 		process.Report = func(r *api.NodeReport) {
 			r.SetRooms([]api.RoomReport{{Room: "chat/" + name, Host: name, Epoch: 7, Members: 2}})
@@ -194,3 +195,8 @@ func tokenFile(t *testing.T, text string) string {
 	}
 	return path
 }
+
+// noUserRooms is the data of a game in which users have no rooms.
+type noUserRooms struct{ api.Data }
+
+func (noUserRooms) UserRooms(context.Context, api.UserOrder) ([]api.UserRoom, error) { return nil, nil }

@@ -109,7 +109,7 @@ func readRequest(r *http.Request, q any) error {
 	var err error
 	if r.Method == http.MethodPost {
 		var body []byte
-		if body, err = opshttp.ReadBody(r, opshttp.MaxRequest); err == nil {
+		if body, err = opshttp.ReadBody(r, opshttp.RequestLimit(r)); err == nil {
 			_, err = api.DecodeBody(body, q)
 		}
 	} else {

@@ -12,11 +12,13 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/backend"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/trend"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -49,6 +51,9 @@ type Node struct {
 	Access *access.Keeper
 	// Host executes commands on a room host. It is nil on gateways.
 	Host api.Host
+	// Data and Tables are those of a room host. They are nil on gateways.
+	Data   api.Data
+	Tables snapshot.Tables
 	// Members returns up to most memberships, in this host's rooms, of the users that match accepts. It is nil on
 	// gateways.
 	Members func(match func(user string) bool, most int) []api.Place
@@ -63,7 +68,8 @@ type server struct {
 	watcher *health.Watcher
 	notices *noticeKeys
 
-	recorder *trend.Recorder
+	recorder  *trend.Recorder
+	deletions *deletion.Queue // nil on gateways
 }
 
 func newServer(n Node) *server {
@@ -71,6 +77,7 @@ func newServer(n Node) *server {
 	if n.Host != nil {
 		role = directory.RoleHost
 	}
+	s := &server{Node: n}
 	var watcher *health.Watcher
 	var baseline []api.Calls
 	n.Cluster.Keep("error rates", &baseline, func() any { return watcher.Baseline() })
@@ -78,7 +85,7 @@ func newServer(n Node) *server {
 	n.Cluster.Keep("habits", &habits, func() any { return watcher.Habits() })
 	watcher = health.NewWatcher(health.Config{
 		Self: n.Cluster.ID, Role: role, Members: n.Cluster.Members, Clock: n.Cluster.Mesh.Clock(), Metrics: n.Metrics,
-		Check: n.Check, NotReady: n.Ops.Reasons, Known: n.maintenanceProblems,
+		Check: s.check, NotReady: n.Ops.Reasons, Known: n.maintenanceProblems,
 		Usage: n.Pressure.Usage, Rooms: n.Costs, NewBuild: n.newBuild, History: n.Cluster.History,
 		Calls: n.Calls, Baseline: baseline, Habits: habits,
 	})
@@ -86,7 +93,15 @@ func newServer(n Node) *server {
 	var samples trend.Kept
 	n.Cluster.Keep("charts", &samples, func() any { return recorder.Keep() })
 	recorder.Restore(samples)
-	return &server{n, newQueries(n.Metrics), watcher, newNoticeKeys(), recorder}
+	s.queries, s.watcher, s.notices, s.recorder = newQueries(n.Metrics), watcher, newNoticeKeys(), recorder
+	return s
+}
+
+func (s *server) check(l *health.Findings) {
+	if s.Check != nil {
+		s.Check(l)
+	}
+	l.Wrong(health.DeletionOverdue, s.deletions.Overdue())
 }
 
 // Serve registers the admin API, the backend API and the console on a node, and starts its health checks with its
@@ -107,6 +122,7 @@ func Serve(n Node) {
 	}
 	s.serveConsole()
 	s.serveBackends()
+	s.serveDeletions()
 	for _, mount := range routes {
 		mount(s)
 	}

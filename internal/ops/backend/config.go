@@ -20,6 +20,7 @@ type Config struct {
 	Hosts Hosts
 	Store Store
 	Admin Admin
+	Users Users
 
 	// Now returns the current time on the cluster's clock.
 	Now func() time.Time

@@ -325,6 +325,10 @@ var (
 		Title: "Timers, replies or results have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
 		Do: "The host's log has the stack. Deploy a fix or roll back: the next build retries them. limpet failed KIND/ROOM " +
 			"lists, retries and discards them."})
+	DeletionOverdue = condition(byHosts, api.Warning, "deletion_overdue", Condition{
+		Title: "The deletion of a user does not finish",
+		Do: "Hosts keep retrying it. Repair or close the room that it names, bring back the node, or finish the rollout. " +
+			"limpet data delete-user USER shows what it waits for."})
 	TimersSpin = condition(byHosts, api.Warning, "timers_spin", Condition{
 		Title: "A timer keeps setting itself in the past", Runbook: "LimpetTimersSpin", Counts: "rooms", byBuild: true,
 		Do: "The room's timers are slowed down. Fix the time that its Timer passes to SetTimer or SetAlarm."})

@@ -36,6 +36,9 @@ func (r *Room) AdminClose(now time.Time, reason string) {
 	r.Close(reason)
 }
 
+// AdminSave requests a checkpoint on behalf of an operator.
+func (r *Room) AdminSave() commit.Promise { return r.commit.Unjournaled() }
+
 // MemberInfo describes a member for operators.
 type MemberInfo struct {
 	ID         wire.MemberID   `json:"id"`

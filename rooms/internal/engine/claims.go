@@ -90,6 +90,8 @@ type grant struct {
 	snapshot.ClaimResult
 	holder snapshot.Holder
 	made   directory.Made // labels and settings, if the claim creates the room
+
+	imported *stateImport // if the claim is for an import
 }
 
 // isMade reports whether the room starts with labels or settings from its creation, which must not be lost.

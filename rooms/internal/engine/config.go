@@ -49,6 +49,8 @@ type Config struct {
 	KeepRooms time.Duration
 	// Patient disables the watchdog for room code, so that a debugger can pause it.
 	Patient bool
+	// Seal wraps another store with the keys of Store, for reading backups. It may be nil if Store is not sealed.
+	Seal func(snapshot.Store) (snapshot.Store, error)
 	// CheckpointBytes is the store's limit on the size of a checkpoint; default snapshot.DefaultMaxBytes.
 	CheckpointBytes int
 	// Writer limits the checkpoint queue. New overrides its Store, OnState, Log and Metrics.

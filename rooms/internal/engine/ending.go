@@ -314,6 +314,7 @@ func (r *room) lastSave(c snapshot.Claim) error {
 
 // continueUnder passes the room, in memory, to a new instance under another claim.
 func (r *room) continueUnder(g grant) {
+	imported := g.imported.confirm(r)
 	if !r.journaled() && !r.stop() { // a journaled room is encoded before Stop
 		return
 	}
@@ -321,8 +322,9 @@ func (r *room) continueUnder(g grant) {
 	now := time.Now()
 	r.sendGone(wire.CodeNone, "room continues at a new epoch")
 	body, cut, err := r.actor.Encode()
-	var migrationState []byte
+	var migrationState, replaced []byte
 	if err == nil {
+		replaced = imported.encode(r, body, cut.StateVersion())
 		migrationState, err = r.actor.PackUnsaved(now, math.MaxInt)
 	}
 	if r.journaled() {
@@ -331,12 +333,16 @@ func (r *room) continueUnder(g grant) {
 	if r.calls.isAbandoned() {
 		return
 	}
+	from := startState{
+		body: body, seq: r.save.seq, version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout,
+		journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
+	}
 	var n *room
-	if err == nil {
-		n, err = r.host.newRoom(*r.kind, g, startState{
-			body: body, seq: r.save.seq, version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout,
-			journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
-		})
+	if err == nil && replaced != nil {
+		n = imported.start(r, g, from, replaced)
+	}
+	if err == nil && n == nil {
+		n, err = r.host.newRoom(*r.kind, g, from)
 	}
 	if err == nil {
 		n.save.again, n.save.due, n.journal.needsCheckpoint = true, time.Time{}, n.journaled()

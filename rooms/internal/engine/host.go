@@ -41,6 +41,7 @@ type Host struct {
 	Health     *StoreHealth
 	Versions   *Versions
 	Originals  *Originals
+	Data       *Data
 	Calls      *callstats.Stats
 	LookUp     admit.LookupFunc
 
@@ -181,6 +182,10 @@ func (h *Host) initCommands() {
 	operators := newSlots(maxCommands, "too many concurrent operator requests")
 	h.Commands = &Commands{table: h.table, archives: h.archives, operatorSlots: operators,
 		backendSlots: newSlots(maxBackendCommands, "too many concurrent room commands")}
+	h.Data = &Data{cfg: cfg, kinds: map[string]rooms.Kind{}, commands: h.Commands, originals: h.Originals}
+	for name, k := range h.Versions.kinds {
+		h.Data.kinds[name] = *k
+	}
 	h.Stored = &StoredRooms{
 		cfg: cfg, log: h.log, claims: h.claims, archives: h.archives, reminders: h.reminders, supervisor: h.Supervisor,
 		operatorSlots: operators,

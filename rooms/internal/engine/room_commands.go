@@ -72,6 +72,9 @@ type roomCommand struct {
 	lookup *lookupCommand
 	calls  *callsCommand
 
+	exported any // result of commandExport
+	imported *stateImport
+
 	reasons   map[string]string // for commandExpel, by user
 	expelled  int               // members; set before the response
 	inTransit bool              // likewise: a member may escape to another room
@@ -91,6 +94,9 @@ const (
 	commandSync // does nothing, and waits for the journal like a read
 	commandLookup
 	commandCalls
+	commandExport
+	commandImport
+	commandSave // waits for a checkpoint
 )
 
 type commandAnswer struct {
@@ -190,6 +196,18 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 			return
 		}
 		o.entry = r.actor.Depends()
+	case commandExport:
+		var err error
+		if o.exported, err = r.actor.Document(); err != nil || r.failed() != nil {
+			o.answer <- commandAnswer{err: badRequest("%s", brief(errors.Join(err, r.failed())))}
+			return
+		}
+		o.entry = r.actor.Depends()
+	case commandImport:
+		o.answer <- commandAnswer{err: o.imported.begin(now, r)}
+		return
+	case commandSave:
+		o.kept = r.actor.AdminSave()
 	case commandMade:
 		o.made = r.actor.Receipt(o.tell.ID)
 		o.answer <- commandAnswer{}
@@ -253,7 +271,7 @@ func (r *room) commandDone(o *roomCommand) (bool, error) {
 		return r.actor.Announced() && !r.closesSoon(), nil
 	case commandBackend:
 		return r.actor.IsDurable(o.kept) && !r.closesSoon(), nil
-	case commandShow, commandSync, commandLookup:
+	case commandShow, commandSync, commandLookup, commandExport:
 		if !r.actor.Journaled() || o.entry <= r.storedEntry() {
 			return true, nil
 		}
@@ -278,7 +296,7 @@ func (r *room) answerLastCommands(why error) {
 		var a commandAnswer
 		switch {
 		case o.do == commandBackend && (moved || ended && end.told):
-		case o.do == commandBackend, o.do == commandShow, o.do == commandSync, o.do == commandLookup, !ended:
+		case o.do == commandBackend, o.do == commandShow, o.do == commandSync, o.do == commandLookup, o.do == commandExport, !ended:
 			a.err = o.interrupted(true)
 		}
 		o.answer <- a

@@ -1,0 +1,150 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Routes for the state of rooms, including what is hidden from players.
+var (
+	// ExportState returns the state of a room. It starts the room unless the order names another source.
+	ExportState = dataRoute(opshttp.RoleDrain, "export", (*server).exportState)
+	// ImportState replaces the state of a room, which it starts if necessary.
+	ImportState = dataRoute(opshttp.RoleDestroy, "import", (*server).importState)
+	// ScanStates reads stored rooms for about a second. If the response has Next, the scan is incomplete.
+	ScanStates = dataRoute(opshttp.RoleDrain, "scan", (*server).scanStates)
+)
+
+var (
+	hostExport = dataCall("export_state", api.Data.Export)
+	hostImport = dataCall("import_state", api.Data.Import)
+	hostScan   = dataCall("scan_states", api.Data.Scan)
+)
+
+// dataRoute declares an endpoint whose requests may be large and hold players' data. answer audits them.
+func dataRoute[Q, A any](role opshttp.Role, name string, answer func(*server, context.Context, Q) (A, error)) Route[Q, A] {
+	r := serve[Q, A](role, "POST "+opshttp.DataRoutes+name, func(s *server) http.Handler {
+		return jsonHandler(func(r *http.Request) (any, error) {
+			var q Q
+			if err := readRequest(r, &q); err != nil {
+				return nil, err
+			}
+			a, err := answer(s, r.Context(), q)
+			if e, ok := errors.AsType[*wire.Error](err); ok {
+				err = plainError{e}
+			}
+			return a, err
+		})
+	})
+	r.changes = role == opshttp.RoleDestroy
+	return r
+}
+
+// plainError is an error without its code, which the response's status has.
+type plainError struct{ e *wire.Error }
+
+func (p plainError) Error() string { return cmp.Or(p.e.Text, p.e.Error()) }
+func (p plainError) Unwrap() error { return p.e }
+
+// dataCall declares a command that room hosts execute. Its body is not logged.
+func dataCall[O, A any](name string, do func(api.Data, context.Context, O) (A, error)) Call[O, A] {
+	return readCall(name, func(s *server, ctx context.Context, o O) (a A, err error) {
+		if s.Data == nil {
+			return a, wire.Refuse(wire.CodeBadRequest, name+forHosts)
+		}
+		return do(s.Data, ctx, o)
+	})
+}
+
+// hostsOf returns the hosts that serve a kind.
+func (s *server) hostsOf(kind string) ([]*directory.Node, error) {
+	hosts := slices.DeleteFunc(slices.Clone(s.hosts()), func(n *directory.Node) bool { return !n.Serves(kind) })
+	if len(hosts) == 0 && len(s.hosts()) > 0 {
+		return nil, wire.Refuse(wire.CodeUnknownKind, fmt.Sprintf("no host serves the kind %.40q", kind))
+	}
+	return hosts, nil
+}
+
+// atStarted executes a command at a room's host. It starts the room, and follows it if it has just left that host.
+func (c Call[O, A]) atStarted(ctx context.Context, s *server, room string, cmd O) (a A, err error) {
+	for range maxCloseAttempts {
+		n, failed := s.startedHost(ctx, room)
+		if failed != nil {
+			return a, &dispatch.NotSentError{Err: failed}
+		}
+		if a, err = unwrap(c.at(ctx, s, n, cmd)); !dispatch.IsNoRoom(err) || wire.CodeOf(err).Text == api.RoomHasClosed {
+			return a, err
+		}
+	}
+	return a, &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room keeps leaving its host: retry"}
+}
+
+func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Exported, err error) {
+	opshttp.AuditAbout(ctx, strings.TrimSpace(o.Room+" "+o.Field))
+	if err := checkRoom(o.Room); err != nil {
+		return a, err
+	}
+	id := wire.RoomID(o.Room)
+	if o.From == "" && o.Backup == nil {
+		if !snapshot.IsAside(id) {
+			a, err = hostExport.atStarted(ctx, s, o.Room, o)
+			if err == nil || wire.CodeOf(err).Code != wire.CodeRoomBroken {
+				return a, err
+			}
+		}
+		o.From = api.FromStore
+	}
+	hosts, err := s.hostsOf(id.Kind())
+	if err != nil {
+		return a, err
+	}
+	return unwrap(hostExport.atOneOf(ctx, s, hosts, o))
+}
+
+func (s *server) importState(ctx context.Context, o api.ImportOrder) (a api.Imported, err error) {
+	came, summary := time.Now(), o
+	summary.State = nil
+	defer func() {
+		opshttp.AuditAbout(ctx, fmt.Sprintf("%s %s: %d changes, applied: %v", o.Room, o.Field, a.Count, a.Applied))
+		var refused error // the text may quote the state
+		if err != nil {
+			refused = errors.New(wire.CodeOf(err).Code.String())
+		}
+		s.recordCommand(ctx, came, "import", summary, refused)
+	}()
+	switch err := checkRoom(o.Room); {
+	case err != nil:
+		return a, err
+	case snapshot.IsAside(wire.RoomID(o.Room)):
+		return a, wire.Refuse(wire.CodeBadRequest, "an archived room cannot be changed: unarchive it first")
+	case len(o.State) == 0 || len(o.State) > api.MaxStateBytes:
+		return a, wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("state of %d bytes: want 1 to %d, or one field at a time", len(o.State), api.MaxStateBytes))
+	case o.Revision == "" && !o.Force && !o.DryRun:
+		return a, wire.Refuse(wire.CodeBadRequest, "no revision: take it from an export or a dry run")
+	}
+	return hostImport.atStarted(ctx, s, o.Room, o)
+}
+
+func (s *server) scanStates(ctx context.Context, o api.ScanOrder) (a api.ScanPage, err error) {
+	opshttp.AuditAbout(ctx, strings.TrimSpace(o.Kind+o.Mentions+" "+o.Where))
+	hosts := s.hosts()
+	if o.Mentions == "" {
+		if hosts, err = s.hostsOf(o.Kind); err != nil {
+			return a, err
+		}
+	}
+	return unwrap(hostScan.atOneOf(ctx, s, hosts, o))
+}

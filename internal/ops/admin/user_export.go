@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// ExportUser returns all data of a user. It fails unless that is complete.
+var ExportUser = dataRoute(opshttp.RoleDrain, "export-user", (*server).exportUser)
+
+var hostUserRooms = dataCall("user_rooms", api.Data.UserRooms)
+
+func checkUser(user string) error {
+	if user == "" || len(user) > wire.MaxUserLen {
+		return wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("user of %d bytes: want 1 to %d", len(user), wire.MaxUserLen))
+	}
+	return nil
+}
+
+// allReached returns an error unless all nodes have responded.
+func allReached(r api.Reached) error {
+	if len(r.Missing) > 0 {
+		return wire.Refuse(wire.CodeUnavailable, fmt.Sprintf("no response from %s: %s", r.Missing[0].Node, r.Missing[0].Why))
+	}
+	if r.Asked == 0 {
+		return wire.Refuse(wire.CodeUnavailable, "no room host is known")
+	}
+	return nil
+}
+
+// userRooms asks all hosts for the rooms that may have a user's data. The user's own rooms are first.
+func (s *server) userRooms(ctx context.Context, user string) ([]api.UserRoom, error) {
+	byName := map[string]api.UserRoom{}
+	r := reached(hostUserRooms.atAll(ctx, s, s.hosts(), api.UserOrder{User: user}), func(one *api.Relayed[[]api.UserRoom]) {
+		for _, r := range one.V {
+			was := byName[r.Room]
+			byName[r.Room] = api.UserRoom{Room: r.Room, Own: r.Own, Deletes: r.Deletes || was.Deletes, Exports: r.Exports || was.Exports}
+		}
+	})
+	return slices.SortedFunc(maps.Values(byName), func(a, b api.UserRoom) int {
+		if a.Own == b.Own {
+			return cmp.Compare(a.Room, b.Room)
+		} else if a.Own {
+			return -1
+		}
+		return 1
+	}), allReached(r)
+}
+
+// tellAbout sends a room the command rooms.UserDeleted or rooms.UserExport.
+func (s *server) tellAbout(ctx context.Context, room, command, user string) ([]byte, error) {
+	data, err := json.Marshal(struct {
+		Type string `json:"type"`
+		User string
+	}{command, user})
+	if err != nil {
+		return nil, err
+	}
+	var id wire.Instance
+	rand.Read(id[:])
+	return hostCommand.atStarted(ctx, s, room, api.CommandOrder{Room: room, ID: id[:], Data: data})
+}
+
+// inRoom adds a room's name to an error, and keeps its code.
+func inRoom(room string, err error) error {
+	e := wire.CodeOf(err)
+	return &wire.Error{Code: e.Code, RetryMS: e.RetryMS, Text: room + ": " + e.Text}
+}
+
+func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserData, err error) {
+	came := time.Now()
+	defer func() {
+		opshttp.AuditAbout(ctx, o.User)
+		s.recordCommand(ctx, came, "export-user", o, err)
+	}()
+	if err := checkUser(o.User); err != nil {
+		return a, err
+	}
+	all, err := s.userRooms(ctx, o.User)
+	if err != nil {
+		return a, err
+	}
+	a = api.UserData{User: o.User, Exported: came.UTC(), Rooms: map[string]json.RawMessage{}, Global: map[string]json.RawMessage{}}
+	for _, r := range all {
+		var state api.Exported
+		switch {
+		case r.Own:
+			if state, err = s.exportState(ctx, api.ExportOrder{Room: r.Room}); err == nil {
+				a.Rooms[r.Room] = state.State
+			} else if dispatch.IsNoRoom(err) || wire.CodeOf(err).Text == api.NoState {
+				err = nil
+			}
+		case r.Exports:
+			if state.State, err = s.tellAbout(ctx, r.Room, "UserExport", o.User); len(state.State) > 0 && string(state.State) != "null" {
+				a.Global[r.Room] = state.State
+			}
+		}
+		if err != nil {
+			return api.UserData{}, inRoom(r.Room, err)
+		}
+	}
+	events := s.collectEvents(ctx, api.EventsOrder{Period: api.Period{Within: history.Keep.Seconds()}, User: o.User, Most: maxEvents}, nil)
+	a.History = slices.DeleteFunc(append([]api.Event{}, events.Events...), func(e api.Event) bool { return e.User != o.User })
+	return a, allReached(api.Reached{Asked: events.Asked, Missing: events.Missing})
+}

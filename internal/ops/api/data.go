@@ -1,0 +1,141 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// Data reads and replaces the state of rooms, with a host's build of the game.
+type Data interface {
+	// Export returns the state of a room that is live on this host, or else a stored one.
+	Export(context.Context, ExportOrder) (Exported, error)
+	// Import replaces the state of a room that is live on this host, and returns once that is durable.
+	Import(context.Context, ImportOrder) (Imported, error)
+	// Scan reads a part of the stored rooms, without starting them.
+	Scan(context.Context, ScanOrder) (ScanPage, error)
+	// UserRooms lists the rooms of this program's kinds that take part in the export or deletion of a user.
+	UserRooms(context.Context, UserOrder) ([]UserRoom, error)
+	// DeleteOriginals deletes the copies that hosts have kept of a room.
+	DeleteOriginals(context.Context, RoomOrder) error
+}
+
+// MaxStateBytes is the maximum size of a state's JSON, or of a room in a backup. It must fit a link.
+const MaxStateBytes = 3 << 20
+
+// NoState is the text of the error for a kind whose handler has no state.
+const NoState = "rooms of this kind have no state"
+
+// The values of ExportOrder.From, besides "" for the current state.
+const (
+	FromStore  = "store"  // as last saved, without starting the room
+	FromKept   = "kept"   // the latest original that a host has kept because of a deploy
+	FromImport = "import" // before the latest import
+)
+
+// ExportOrder asks for the state of a room.
+type ExportOrder struct {
+	Room   string      `json:"room"`            // KIND/NAME
+	Field  string      `json:"field,omitempty"` // only this part, such as Items.sword
+	From   string      `json:"from,omitempty"`
+	Backup *StoredCopy `json:"backup,omitempty"` // convert this in place of the cluster's data
+}
+
+// StoredCopy is a room as a store has it, which may be sealed.
+type StoredCopy struct {
+	Claim   snapshot.Claim   `json:"claim"`
+	Data    []byte           `json:"data"`
+	Journal snapshot.Journal `json:"journal"`
+	Note    []byte           `json:"note"`
+}
+
+// Exported is the state of a room, or one field of it. It is also the format of exported files.
+type Exported struct {
+	Room     string          `json:"room"`
+	Field    string          `json:"field,omitempty"`
+	Version  uint32          `json:"state_version"`
+	Revision string          `json:"revision,omitempty"` // a hash of State
+	Saved    time.Time       `json:"saved,omitzero"`     // of the checkpoint, unless the state is current
+	Lost     []string        `json:"lost,omitempty"`     // stored data that the build has no place for
+	Found    string          `json:"found,omitempty"`    // in a search, the values that the conditions have met
+	State    json.RawMessage `json:"state,omitempty"`
+}
+
+// ImportOrder replaces the state of a room, or one field of it.
+type ImportOrder struct {
+	Room     string          `json:"room"`
+	Field    string          `json:"field,omitempty"`
+	Version  *uint32         `json:"state_version,omitempty"` // of State; if set, the build must have it
+	Revision string          `json:"revision,omitempty"`      // of what is replaced; required unless Force or DryRun is set
+	Force    bool            `json:"force,omitempty"`
+	DryRun   bool            `json:"dry_run,omitempty"`
+	State    json.RawMessage `json:"state,omitempty"`
+}
+
+// Imported describes what an import has changed or, in a dry run, would change.
+type Imported struct {
+	Room     string `json:"room"`
+	Revision string `json:"revision"` // of what is replaced
+	Applied  bool   `json:"applied"`  // false in a dry run, and if nothing differs
+	document.Difference
+}
+
+// ScanOrder selects stored rooms: those of Kind that meet Where, or those of any kind that mention a user.
+type ScanOrder struct {
+	Kind     string `json:"kind,omitempty"`
+	Where    string `json:"where,omitempty"`
+	Field    string `json:"field,omitempty"`
+	States   bool   `json:"states,omitempty"` // return the states too
+	Mentions string `json:"mentions,omitempty"`
+	After    string `json:"after,omitempty"` // Next of the previous page
+}
+
+// ScanPage is the result of scanning a part of the store. A room may occur in several pages.
+type ScanPage struct {
+	Rooms   []Exported   `json:"rooms"`
+	Failed  []FailedRoom `json:"failed"`
+	Scanned int          `json:"scanned"`
+	// Unknown lists the fields in Where that no room of this page has.
+	Unknown []string `json:"unknown"`
+	Next    string   `json:"next"` // "" if the scan is complete
+}
+
+// FailedRoom is a room that a command could not handle.
+type FailedRoom struct {
+	Room  string `json:"room"`
+	Error string `json:"error"`
+}
+
+// UserOrder names a user.
+type UserOrder struct {
+	User string `json:"user"`
+}
+
+// UserRoom is a room that may have data of a user.
+type UserRoom struct {
+	Room    string `json:"room"`
+	Own     bool   `json:"own"`     // of a kind with one room per user; otherwise it is global
+	Deletes bool   `json:"deletes"` // it has a route for rooms.UserDeleted
+	Exports bool   `json:"exports"` // it has a route for rooms.UserExport
+}
+
+// UserData is the export of a user.
+type UserData struct {
+	User     string                     `json:"user"`
+	Exported time.Time                  `json:"exported"`
+	Rooms    map[string]json.RawMessage `json:"rooms"`  // the state of the user's own rooms
+	Global   map[string]json.RawMessage `json:"global"` // the responses of global rooms to rooms.UserExport
+	History  []Event                    `json:"history"`
+}
+
+// UserDeletion is the progress of a deletion, which continues until it is done.
+type UserDeletion struct {
+	User    string   `json:"user"`
+	Done    bool     `json:"done"`
+	Waiting string   `json:"waiting,omitempty"` // why it is not done
+	Erased  []string `json:"erased"`            // the user's own rooms that this request has found
+	Told    []string `json:"told"`              // the global rooms that have handled rooms.UserDeleted
+}

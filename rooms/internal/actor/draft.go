@@ -1,0 +1,76 @@
+package actor
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// ErrNoState means that a kind's handler has no State method.
+var ErrNoState = errors.New("rooms of this kind have no state")
+
+// Draft is a state in a handler that has not been started.
+type Draft struct{ game game }
+
+// NewDraft returns the state that a room would have after it has imported a document and has been restored.
+func NewDraft(k *rooms.Kind, doc any) (_ *Draft, err error) {
+	defer catch(&err)
+	var g game
+	if err := g.make(*k); err != nil {
+		return nil, err
+	}
+	if g.state == nil {
+		return nil, ErrNoState
+	}
+	if err := g.form.Import(doc, g.state); err != nil {
+		return nil, err
+	}
+	b, marks, err := g.form.Append(nil, g.state)
+	if err != nil {
+		return nil, err
+	}
+	return draftOf(k, savedState{b, &marks}, k.StateVersion, nil)
+}
+
+// ReadDraft returns the state in the body of a checkpoint, in the kind's state version. lost receives the parts that
+// this build has no place for.
+func ReadDraft(k *rooms.Kind, body []byte, version uint32, lost *Losses) (*Draft, error) {
+	s, err := decodeCheckpoint(body)
+	if err != nil {
+		return nil, fmt.Errorf("decode checkpoint: %w", err)
+	}
+	return draftOf(k, savedState{s.State, s.Marks}, version, func(name string) { lost.add(k, name) })
+}
+
+func draftOf(k *rooms.Kind, s savedState, version uint32, lost func(string)) (*Draft, error) {
+	r := Room{cfg: settings{Kind: k, hostHooks: &hostHooks{StateVersion: version}}}
+	if err := r.game.make(*k); err != nil {
+		return nil, err
+	}
+	err := r.upgradeState(s, lost)
+	return &Draft{r.game}, err
+}
+
+// Document returns the state in the form of package document.
+func (d *Draft) Document() (doc any, err error) {
+	if d.game.state == nil {
+		return nil, ErrNoState
+	}
+	defer catch(&err)
+	return d.game.form.Export(d.game.state)
+}
+
+// Encode is like r.Encode, with the draft in place of r's state.
+func (d *Draft) Encode(r *Room) ([]byte, CheckpointMark, error) {
+	defer func(own game) { r.game = own }(r.game)
+	r.game = d.game
+	return r.Encode()
+}
+
+// Document returns the room's state in the form of package document. It counts as a call of the handler.
+func (r *Room) Document() (any, error) {
+	r.enter(nil, 0)
+	defer r.guard()
+	return (&Draft{r.game}).Document()
+}

@@ -1,0 +1,210 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Data implements api.Data. Its methods are safe for concurrent use.
+type Data struct {
+	cfg       *Config
+	kinds     map[string]rooms.Kind // all that the program serves
+	commands  *Commands
+	originals *Originals
+}
+
+var _ api.Data = (*Data)(nil)
+
+func badRequest(format string, args ...any) error {
+	return wire.Refuse(wire.CodeBadRequest, fmt.Sprintf(format, args...))
+}
+
+func (d *Data) kind(name string) (*rooms.Kind, error) {
+	k, ok := d.kinds[name]
+	if !ok {
+		return nil, wire.Refuse(wire.CodeUnknownKind, fmt.Sprintf("this build has no kind %q", name))
+	}
+	return &k, nil
+}
+
+// Export implements api.Data.
+func (d *Data) Export(ctx context.Context, o api.ExportOrder) (s api.Exported, err error) {
+	id := wire.RoomID(o.Room)
+	k, err := d.kind(id.Kind())
+	if err != nil {
+		return s, err
+	}
+	field, err := document.ParsePath(o.Field)
+	if err != nil {
+		return s, badRequest("%v", err)
+	}
+	s = api.Exported{Room: o.Room, Version: k.StateVersion}
+	var doc any
+	if o.From == "" && o.Backup == nil {
+		c := &roomCommand{do: commandExport}
+		if _, err := d.commands.command(ctx, id, c); err != nil {
+			return s, err // the room may still write to c
+		}
+		doc = c.exported
+	} else {
+		l, err := callRetention(ctx, d.commands.operatorSlots, d.load, o)
+		if err != nil {
+			return s, err
+		}
+		if doc, err = d.read(k, l, &s); err != nil {
+			return s, badRequest("read %s: %s", id, brief(err))
+		}
+	}
+	if err := fillState(&s, field, doc); err != nil {
+		return s, badRequest("%v", err)
+	}
+	return s, nil
+}
+
+// fillState sets the state of s to a field of doc.
+func fillState(s *api.Exported, field document.Path, doc any) error {
+	part, err := field.Get(doc)
+	if err != nil {
+		return err
+	}
+	if s.Field, s.State = field.String(), document.Encode(part); sentSize(s.State) > api.MaxStateBytes {
+		return fmt.Errorf("state has %d bytes of JSON, and the limit is %d: select one field at a time", sentSize(s.State), api.MaxStateBytes)
+	}
+	s.Revision = document.Revision(s.State)
+	return nil
+}
+
+// sentSize returns the size of JSON after encoding/json has escaped it for HTML.
+func sentSize(text []byte) int {
+	count := func(s string) int { return bytes.Count(text, []byte(s)) }
+	return len(text) + (len(`\u003c`)-1)*(count("<")+count(">")+count("&"))
+}
+
+// load returns the stored room that an order selects.
+func (d *Data) load(ctx context.Context, o api.ExportOrder) (l snapshot.LoadResult, err error) {
+	id, store := wire.RoomID(o.Room), d.cfg.Store
+	switch {
+	case o.Backup != nil:
+		store = backupStore{room: o.Backup}
+		if d.cfg.Seal != nil {
+			if store, err = d.cfg.Seal(store); err != nil {
+				return l, err
+			}
+		}
+	case o.From == api.FromKept, o.From == api.FromImport:
+		all, err := d.originals.list(ctx, id, o.From == api.FromImport)
+		if err != nil || len(all) == 0 {
+			return l, cmp.Or[error](err, wire.Refuse(wire.CodeNoRoom, "no such copy of the room is kept"))
+		}
+		return all[0], nil
+	case o.From != api.FromStore:
+		return l, badRequest("from %.40q: want %s, %s or %s", o.From, api.FromStore, api.FromKept, api.FromImport)
+	}
+	all, err := store.Load(ctx, []wire.RoomID{id})
+	if err != nil {
+		return l, err
+	}
+	if all[0].Closed {
+		return l, snapshot.ErrNoRoom
+	}
+	return all[0], all[0].Err
+}
+
+// backupStore is a store that can only load one room.
+type backupStore struct {
+	snapshot.Store
+	room *api.StoredCopy
+}
+
+func (s backupStore) Load(context.Context, []wire.RoomID) ([]snapshot.LoadResult, error) {
+	return []snapshot.LoadResult{{Claim: s.room.Claim, Data: s.room.Data, Journal: s.room.Journal, Note: s.room.Note}}, nil
+}
+
+var errNeverSaved = errors.New("room has not been saved yet")
+
+// read returns the state of a stored room, and sets the time and the losses of s.
+func (d *Data) read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (any, error) {
+	lost := (*actor.Losses)(&s.Lost)
+	if len(l.Journal.Entries) > 0 {
+		id := wire.RoomID(s.Room)
+		if o, archived := snapshot.ReadOrigin(l.Note); archived {
+			id = o.Room
+		}
+		a, err := LoadStored(d.kinds, id, l, lost, nil)
+		if err != nil {
+			return nil, err
+		}
+		s.Saved = a.Now()
+		return a.Document()
+	}
+	if l.Data == nil {
+		return nil, errNeverSaved
+	}
+	head, state, err := snapshot.Decode(l.Data, k.Name, 0)
+	if err != nil {
+		return nil, err
+	}
+	at, body, err := openState(state)
+	if err != nil {
+		return nil, err
+	}
+	s.Saved = at.UTC()
+	draft, err := actor.ReadDraft(k, body, head.StateVersion, lost)
+	if err != nil {
+		return nil, err
+	}
+	return draft.Document()
+}
+
+// brief returns an error's text without the stack trace that may follow it.
+func brief(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return wire.Clip(line, 1000)
+}
+
+// beforeImport is the Origin.Why of the original that an import keeps. It is stored, so it must not change.
+const beforeImport = "an operator has replaced its state"
+
+// list returns a room's originals from imports, or the others, latest first.
+func (o *Originals) list(ctx context.Context, id wire.RoomID, ofImports bool) ([]snapshot.LoadResult, error) {
+	all, err := o.cfg.Store.Load(ctx, snapshot.OriginalNames(id))
+	keptAt := func(l snapshot.LoadResult) time.Time {
+		from, _ := snapshot.ReadOrigin(l.Note)
+		return from.At
+	}
+	all = slices.DeleteFunc(all, func(l snapshot.LoadResult) bool {
+		from, _ := snapshot.ReadOrigin(l.Note)
+		if errors.Is(l.Err, snapshot.ErrUnknown) {
+			err = l.Err
+		}
+		return l.Closed || from.Room != id || (from.Why == beforeImport) != ofImports || l.Err == nil && l.Data == nil && len(l.Journal.Entries) == 0
+	})
+	slices.SortFunc(all, func(a, b snapshot.LoadResult) int { return keptAt(b).Compare(keptAt(a)) })
+	return all, err
+}
+
+// remove deletes originals.
+func (o *Originals) remove(ctx context.Context, all []snapshot.LoadResult) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var closes []snapshot.CloseRequest
+	for _, l := range all {
+		closes = append(closes, snapshot.CloseRequest{Claim: l.Claim})
+	}
+	errs, err := o.cfg.Store.Close(ctx, closes)
+	return errors.Join(append(errs, err)...)
+}

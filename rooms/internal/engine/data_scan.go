@@ -1,0 +1,148 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Limits of one page of a scan.
+const (
+	scanTime   = time.Second
+	scanBytes  = 512 << 10 // plus one state of up to api.MaxStateBytes, which must fit a link together
+	scanListed = 250       // rooms per call of List
+	scanLoaded = 25        // rooms per call of Load
+	// After working for scanSlice, a scan rests for half as long, so that it delays no room by much.
+	scanSlice = 2 * time.Millisecond
+)
+
+// scanCursor is the position of a scan.
+type scanCursor struct {
+	Listed []wire.RoomID // but not read yet
+	Next   []byte        // the store's cursor
+	Last   bool          // the listing is complete
+}
+
+// dataScan reads one page.
+type dataScan struct {
+	*Data
+	order  api.ScanOrder
+	kind   *rooms.Kind // nil in a search for mentions
+	filter *query.Filter
+	field  document.Path
+
+	at    scanCursor
+	page  api.ScanPage
+	bytes int
+}
+
+// Scan implements api.Data.
+func (d *Data) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err error) {
+	s := &dataScan{Data: d, order: o, page: api.ScanPage{Rooms: []api.Exported{}, Failed: []api.FailedRoom{}}}
+	if o.Mentions == "" {
+		if s.kind, err = d.kind(o.Kind); err != nil {
+			return s.page, err
+		}
+	}
+	if s.filter, err = query.ParseFilter(o.Where); err == nil {
+		s.field, err = document.ParsePath(o.Field)
+	}
+	if err == nil && o.After != "" {
+		err = json.Unmarshal([]byte(o.After), &s.at)
+	}
+	if err != nil {
+		return s.page, badRequest("%v", err)
+	}
+	return callRetention(ctx, d.commands.operatorSlots, s.run, time.Now().Add(scanTime))
+}
+
+func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, err error) {
+	for worked := time.Now(); err == nil && s.bytes < scanBytes && time.Now().Before(until) && !s.complete(); {
+		if len(s.at.Listed) == 0 {
+			err = s.list(ctx)
+		} else {
+			err = s.readSome(ctx)
+		}
+		if took := time.Since(worked); took >= scanSlice {
+			retry.Sleep(ctx, min(took/2, scanTime))
+			worked = time.Now()
+		}
+	}
+	if s.page.Unknown = s.filter.Unknown(); !s.complete() {
+		next, _ := json.Marshal(s.at) // cannot fail
+		s.page.Next = string(next)
+	}
+	return s.page, err
+}
+
+func (s *dataScan) complete() bool { return s.at.Last && len(s.at.Listed) == 0 }
+
+func (s *dataScan) list(ctx context.Context) error {
+	page, next, err := s.cfg.Store.List(ctx, string(s.at.Next), scanListed)
+	s.at.Next, s.at.Last = []byte(next), next == ""
+	for _, e := range page {
+		if id := e.Claim.Room; !e.Closed && (s.kind == nil || id.Kind() == s.kind.Name && !snapshot.IsAside(id)) {
+			s.at.Listed = append(s.at.Listed, id)
+		}
+	}
+	return err
+}
+
+func (s *dataScan) readSome(ctx context.Context) error {
+	loaded, err := s.cfg.Store.Load(ctx, s.at.Listed[:min(len(s.at.Listed), scanLoaded)])
+	for _, l := range loaded {
+		if s.bytes >= scanBytes {
+			break
+		}
+		if errors.Is(l.Err, snapshot.ErrUnknown) {
+			return l.Err
+		}
+		id := s.at.Listed[0]
+		if s.at.Listed = s.at.Listed[1:]; l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) {
+			continue
+		}
+		s.page.Scanned++
+		switch found, ok, err := s.examine(id, l); {
+		case errors.Is(err, actor.ErrNoState):
+			return badRequest("%v", err)
+		case errors.Is(err, errNeverSaved):
+		case err != nil:
+			s.page.Failed = append(s.page.Failed, api.FailedRoom{Room: string(id), Error: brief(err)})
+			s.bytes += 6*len(brief(err)) + len(id) + 30 // JSON may escape each byte
+		case ok:
+			s.page.Rooms = append(s.page.Rooms, found)
+			s.bytes += sentSize(found.State) + 6*len(found.Found) + len(id) + 150
+		}
+	}
+	return err
+}
+
+// examine reports whether the order selects a room.
+func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exported, ok bool, err error) {
+	if found.Room = string(id); l.Err != nil {
+		return found, false, l.Err
+	}
+	if s.kind == nil {
+		ok, err = mentions(id, l, s.order.Mentions)
+		return found, ok, err
+	}
+	found.Version = s.kind.StateVersion
+	doc, err := s.read(s.kind, l, &found)
+	if err != nil {
+		return found, false, err
+	}
+	if found.Found, ok = s.filter.Match(found.Room, doc); ok && s.order.States {
+		found.Found, err = "", fillState(&found, s.field, doc)
+	}
+	return found, ok, err
+}

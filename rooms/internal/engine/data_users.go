@@ -1,0 +1,113 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// UserRooms implements api.Data.
+func (d *Data) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoom, _ error) {
+	for _, name := range slices.Sorted(maps.Keys(d.kinds)) {
+		k := d.kinds[name]
+		handles := func(command string) bool {
+			_, ok := route.Typed(k.Routes, route.Command, fmt.Appendf(nil, `{"type":%q}`, command))
+			return ok
+		}
+		r := api.UserRoom{Own: k.PerUser, Deletes: handles("UserDeleted"), Exports: handles("UserExport")}
+		if k.PerUser {
+			r.Room = rooms.UserRoom(name, o.User)
+			all = append(all, r)
+		}
+		for _, global := range k.Names {
+			r.Room = name + "/" + global
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// DeleteOriginals implements api.Data.
+func (d *Data) DeleteOriginals(ctx context.Context, o api.RoomOrder) error {
+	for _, ofImports := range []bool{true, false} {
+		all, err := d.originals.list(ctx, wire.RoomID(o.Room), ofImports)
+		if err == nil {
+			err = d.originals.remove(ctx, all)
+		}
+		if err != nil {
+			return storedRefusal(err)
+		}
+	}
+	return nil
+}
+
+// mentions reports whether a stored room has a user's ID, or the name of the user's rooms, in its own name, checkpoint
+// or journal.
+func mentions(id wire.RoomID, l snapshot.LoadResult, user string) (bool, error) {
+	var body []byte
+	if l.Data != nil {
+		_, state, err := snapshot.Decode(l.Data, id.Kind(), 0)
+		if err == nil {
+			_, body, err = openState(state)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	for _, word := range slices.Compact([]string{user, userroom.Name(user)}) {
+		inEntry := func(b []byte) bool { // its fields follow their length, which can look like a letter
+			return hasWord(string(b), word) || bytes.Contains(b, append([]byte{byte(len(word))}, word...))
+		}
+		if hasWord(id.Name(), word) || slices.ContainsFunc(l.Journal.Entries, inEntry) ||
+			bytes.Contains(body, []byte(word)) && holdsWord(codec.Plain(body), word) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// holdsWord reports whether decoded CBOR has a word in any of its strings.
+func holdsWord(v any, word string) bool {
+	switch v := v.(type) {
+	case string:
+		return hasWord(v, word)
+	case []byte: // may be encoded data, in which a length can look like a letter
+		return bytes.Contains(v, []byte(word))
+	case []any:
+		return slices.ContainsFunc(v, func(x any) bool { return holdsWord(x, word) })
+	case map[any]any:
+		for key, x := range v {
+			if holdsWord(key, word) || holdsWord(x, word) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasWord reports whether word occurs in text without a letter or digit next to it.
+func hasWord(text, word string) bool {
+	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+	for from := 0; ; from++ {
+		i := strings.Index(text[from:], word)
+		if i < 0 {
+			return false
+		}
+		if from += i; !inWord(utf8.DecodeLastRuneInString(text[:from])) && !inWord(utf8.DecodeRuneInString(text[from+len(word):])) {
+			return true
+		}
+	}
+}
