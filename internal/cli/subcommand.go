@@ -30,6 +30,17 @@ var subcommandsOf = map[string]subcommands{
 		{"use", "NAME", "make it current; local is this machine's cluster"},
 		{"remove", "NAME", "delete it and its token"},
 	},
+	"data": {
+		{"find", "KIND CONDITIONS", "list stored rooms, as in: find profile state.Name = Ann"},
+		{"export", "KIND[/ROOM]", "print a room's state as JSON, or a kind as JSON lines"},
+		{"set", "KIND/ROOM FIELD VALUE", "change one field, as in: set profile/ann Items.sword 1"},
+		{"import", "FILE [KIND/ROOM]", "replace states with an edited export; - is standard input"},
+		{"restore", "KIND[/ROOM]", "replace states, or one --field, with those of --from"},
+		{"undo", "KIND[/ROOM]", "take back the last set, import or restore"},
+		{"export-user", "USER", "print all data of a user as JSON"},
+		{"delete-user", "USER", "delete a user permanently, and list what mentions the user"},
+		{"mentions", "USER", "list the stored rooms that mention a user"},
+	},
 	"maintenance": {
 		{"on", "", "start maintenance"},
 		{"off", "", "end maintenance"},

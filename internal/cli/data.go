@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const dataAbout = `Finds, exports, repairs and deletes the data of rooms and users, live or stored.
+Changes are shown and confirmed first. Reading needs the drain role, changing the destroy role.`
+
+// dataCommand is one run of limpet data.
+type dataCommand struct {
+	opsFlags
+	std Streams
+
+	where, field, from         string
+	yes, dryRun, force, noScan bool
+}
+
+// dataSubcommand describes what a subcommand takes.
+type dataSubcommand struct {
+	least, most int
+	flags       string
+	run         func(*dataCommand, context.Context, []string) error
+}
+
+var dataSubcommands = map[string]dataSubcommand{
+	"find":        {2, query.MaxText, "", (*dataCommand).find},
+	"export":      {1, 1, "where field from", (*dataCommand).export},
+	"set":         {3, 3, "yes dry-run force", (*dataCommand).set},
+	"import":      {1, 2, "field yes dry-run force", (*dataCommand).importFile},
+	"restore":     {1, 1, "where field from yes dry-run force", (*dataCommand).restore},
+	"undo":        {1, 1, "where field yes dry-run force", (*dataCommand).undo},
+	"export-user": {1, 1, "", (*dataCommand).exportUser},
+	"delete-user": {1, 1, "yes no-scan", (*dataCommand).deleteUser},
+	"mentions":    {1, 1, "", (*dataCommand).mentions},
+}
+
+func runData(ctx context.Context, args []string, std Streams) int {
+	d := dataCommand{std: std}
+	f := newWithSubcommands("data", dataAbout, 1, query.MaxText, args)
+	d.register(f)
+	f.String(&d.where, "where", "", "CONDITIONS", "only these rooms of a kind, as for find", func(s string) error {
+		_, err := query.ParseFilter(s)
+		return err
+	})
+	f.String(&d.field, "field", "", "FIELD", "only this part of the state, such as Items.sword", func(s string) error {
+		_, err := document.ParsePath(s)
+		return err
+	})
+	f.String(&d.from, "from", "", "SOURCE", "a backup or an export; an age such as 1d, for a scheduled backup; an archived room; "+
+		"or kept, for what a host has kept in a deploy")
+	f.Bool(&d.dryRun, "dry-run", "only show the changes")
+	f.Bool(&d.yes, "yes", "skip the confirmation prompt")
+	f.Bool(&d.force, "force", "replace the state even if it has changed since it was read")
+	f.Bool(&d.noScan, "no-scan", "with delete-user: do not search the store for mentions")
+	if status, ok := d.parse(f, args, std); !ok {
+		return status
+	}
+	name, operands := f.Args()[0], f.Args()[1:]
+	if err := subcommandsOf["data"].check(name); err != nil {
+		return f.Bad(err)
+	}
+	sub := dataSubcommands[name]
+	if len(operands) < sub.least || len(operands) > sub.most {
+		i := slices.IndexFunc(subcommandsOf["data"], func(c subcommand) bool { return c.name == name })
+		return f.Bad(fmt.Errorf("want %s", subcommandsOf["data"][i].usage()))
+	}
+	for flag, set := range map[string]bool{"where": d.where != "", "field": d.field != "", "from": d.from != "", "dry-run": d.dryRun,
+		"force": d.force, "no-scan": d.noScan} {
+		if set && !slices.Contains(strings.Fields(sub.flags), flag) {
+			return f.Bad(fmt.Errorf("--%s does not apply to %s", flag, name))
+		}
+	}
+	noteEnv(f, "yes", d.yes && strings.Contains(sub.flags, "yes"), "the confirmation prompt is skipped")
+	noteEnv(f, "force", d.force, "recent changes of the state are overwritten")
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to report the progress, and remove temporary files
+	defer stop()
+	return std.Status("data", sub.run(&d, ctx, operands))
+}
+
+// selection parses KIND or KIND/ROOM. room is empty for a kind.
+func (d *dataCommand) selection(operand string) (kind, room string, err error) {
+	if !strings.Contains(operand, "/") {
+		return operand, "", wire.CheckKind(operand)
+	}
+	id, err := wire.ParseRoom(operand)
+	if err == nil && d.where != "" {
+		err = errors.New("--where selects rooms of a kind, but a room is named")
+	}
+	return id.Kind(), operand, err
+}
+
+// confirm asks a question, unless --yes is set.
+func (d *dataCommand) confirm(ctx context.Context, question string) error {
+	if d.yes {
+		return nil
+	}
+	_, _ = fmt.Fprintf(d.std.Err, "%s [y/N] ", question)
+	answer := make(chan string, 1)
+	go func() { // ends with the process if the prompt is interrupted
+		line, _ := bufio.NewReader(d.std.In).ReadString('\n')
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case a := <-answer:
+		if a == "y" || a == "yes" {
+			return nil
+		}
+	case <-ctx.Done():
+	}
+	return errors.New("nothing was changed; use --yes to skip the prompt")
+}
+
+// notef prints a line on standard error, which leaves standard output to the data.
+func (d *dataCommand) notef(format string, args ...any) {
+	_, _ = fmt.Fprintln(d.std.Err, printable(fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const (
+	progressInterval = 2 * time.Second
+	scanAttempts     = 5 // per page, so that a long scan survives a restart
+)
+
+// scan calls visit once for each stored room that an order selects. It fails at the end if some rooms could not be read.
+func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]api.Exported) error) error {
+	var scanned, found, failed int
+	var unknown []string
+	seen, seed := map[uint64]struct{}{}, maphash.MakeSeed() // Redis may list a room twice
+	for told := time.Now(); ; {
+		page, err := admin.ScanStates.Call(ctx, &d.Client, o)
+		for n := 1; err != nil && o.After != "" && n < scanAttempts && retry.Sleep(ctx, time.Second); n++ {
+			page, err = admin.ScanStates.Call(ctx, &d.Client, o)
+		}
+		if err != nil && o.After != "" {
+			return fmt.Errorf("incomplete after %s: %w", counted(scanned, "room"), err)
+		} else if err != nil {
+			return err
+		}
+		page.Rooms = slices.DeleteFunc(page.Rooms, func(r api.Exported) bool {
+			n := len(seen)
+			seen[maphash.String(seed, r.Room)] = struct{}{}
+			return len(seen) == n
+		})
+		if err := visit(page.Rooms); err != nil {
+			return err
+		}
+		for _, f := range page.Failed {
+			d.notef("%s: %s", f.Room, f.Error)
+		}
+		if o.After == "" {
+			unknown = page.Unknown
+		}
+		unknown = slices.DeleteFunc(unknown, func(name string) bool { return !slices.Contains(page.Unknown, name) })
+		scanned, found, failed = scanned+page.Scanned, found+len(page.Rooms), failed+len(page.Failed)
+		if o.After = page.Next; o.After == "" {
+			break
+		}
+		if time.Since(told) >= progressInterval {
+			told = time.Now()
+			d.notef("%s read, %d selected", counted(scanned, "room"), found)
+		}
+	}
+	if len(unknown) > 0 && scanned > failed {
+		d.notef("no room has %s; limpet data export %s shows the fields", strings.Join(unknown, " or "), o.Kind)
+	}
+	if d.notef("%d of %s", found, counted(scanned, "stored room")); failed > 0 {
+		return &skippedError{failed}
+	}
+	return nil
+}
+
+// skippedError ends a scan that was complete but for some rooms.
+type skippedError struct{ rooms int }
+
+func (e *skippedError) Error() string { return counted(e.rooms, "room") + " could not be read" }
+
+// printLines prints rooms as JSON lines.
+func (d *dataCommand) printLines(rooms []api.Exported) error {
+	var lines []byte
+	for _, r := range rooms {
+		line, err := json.Marshal(r)
+		if err != nil {
+			return err
+		}
+		lines = append(append(lines, line...), '\n')
+	}
+	_, err := terminalJSON{d.std.Out}.Write(lines)
+	return err
+}
+
+// printFound prints the results of a search.
+func (d *dataCommand) printFound(rooms []api.Exported) error {
+	if d.json {
+		return d.printLines(rooms)
+	}
+	for _, r := range rooms {
+		if _, err := fmt.Fprintln(d.std.Out, strings.TrimSpace(r.Room+"  "+printable(r.Found))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *dataCommand) find(ctx context.Context, operands []string) error {
+	o := api.ScanOrder{Kind: operands[0], Where: strings.Join(operands[1:], " ")}
+	_, err := query.ParseFilter(o.Where)
+	if err := errors.Join(err, wire.CheckKind(o.Kind)); err != nil {
+		return err
+	}
+	return d.scan(ctx, o, d.printFound)
+}
+
+func (d *dataCommand) export(ctx context.Context, operands []string) error {
+	kind, room, err := d.selection(operands[0])
+	switch {
+	case err != nil:
+		return err
+	case room == "" && d.from != "":
+		return errors.New("--from requires KIND/ROOM")
+	case room == "":
+		return d.scan(ctx, api.ScanOrder{Kind: kind, Where: d.where, Field: d.field, States: true}, d.printLines)
+	}
+	from, err := d.openSource(ctx, kind)
+	if err != nil {
+		return err
+	}
+	defer from.close()
+	state, err := from.get(ctx, room)
+	if err != nil {
+		return err
+	}
+	d.noteLost(state)
+	return PrintJSON(d.std.Out, state)
+}
+
+func (d *dataCommand) noteLost(s api.Exported) {
+	if len(s.Lost) > 0 {
+		d.notef("%s: left out, because the game's build has no place for it: %s", s.Room, strings.Join(s.Lost, ", "))
+	}
+}

@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/wire"
+)
+
+func (d *dataCommand) exportUser(ctx context.Context, operands []string) error {
+	data, err := admin.ExportUser.Call(ctx, &d.Client, api.UserOrder{User: operands[0]})
+	if err != nil {
+		return err
+	}
+	if len(data.Rooms)+len(data.Global)+len(data.History) == 0 {
+		d.notef("no data of %q was found%s", data.User, userHint(data.User))
+	}
+	return PrintJSON(d.std.Out, data)
+}
+
+// userHint helps those who have passed the room that limpet data find prints.
+func userHint(user string) string {
+	if id, err := wire.ParseRoom(user); err == nil {
+		return fmt.Sprintf("; the user of that room is probably %s", id.Name())
+	} else if strings.HasPrefix(user, "user~") {
+		return "; that is the name of a user's rooms, which is a hash of the user's ID"
+	}
+	return ""
+}
+
+func (d *dataCommand) mentions(ctx context.Context, operands []string) error {
+	if operands[0] == "" {
+		return errors.New("no user")
+	}
+	return d.scan(ctx, api.ScanOrder{Mentions: operands[0]}, d.printFound)
+}
+
+func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err error) {
+	user := operands[0]
+	if strings.HasPrefix(user, "user~") && len(user) == len("user~")+32 {
+		return errors.New("not a user" + userHint(user))
+	}
+	if err := d.confirm(ctx, fmt.Sprintf("Permanently delete the data of %q%s?", user, userHint(user))); err != nil {
+		return err
+	}
+	var result struct {
+		api.UserDeletion
+		Mentions []string `json:"mentions"` // null unless the store was scanned
+	}
+	if result.UserDeletion, err = admin.DeleteUser.Call(ctx, &d.Client, api.UserOrder{User: user}); err != nil {
+		return err
+	}
+	if !result.Done {
+		err = fmt.Errorf("the deletion is recorded, and hosts will finish it; it waits for %s", result.Waiting)
+	} else if !d.noScan {
+		result.Mentions = []string{}
+		err = d.scan(ctx, api.ScanOrder{Mentions: user}, func(rooms []api.Exported) error {
+			for _, r := range rooms {
+				result.Mentions = append(result.Mentions, r.Room)
+			}
+			return nil
+		})
+		if err != nil {
+			err = fmt.Errorf("the user is deleted, but the search for mentions has failed: %w", err)
+		}
+	}
+	return errors.Join(d.say(d.std.Out, result, func() error {
+		var text strings.Builder
+		for _, list := range []struct {
+			verb  string
+			rooms []string
+		}{{"erased", result.Erased}, {"told", result.Told}, {"still mentioned in", result.Mentions}} {
+			for _, room := range list.rooms {
+				text.WriteString(list.verb + " " + room + "\n")
+			}
+		}
+		if result.Done && len(result.Erased) == 0 {
+			text.WriteString("the user has no rooms" + userHint(user) + "\n")
+		}
+		_, err := fmt.Fprint(d.std.Out, text.String())
+		return err
+	}), err)
+}
