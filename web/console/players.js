@@ -1,6 +1,7 @@
 // The page about one player: where they are, what happened to them, and orders about them; and who is banned.
 import { get, post } from './api.js';
 import { act, ask } from './asking.js';
+import { userButtons } from './data.js';
 import { $, h, renew, say, sayOrHide, table } from './dom.js';
 import { coverage, nodeLink, period, roomLink, showEvents, userLink } from './events.js';
 import { showLag } from './lag.js';
@@ -33,7 +34,8 @@ export async function refresh(_, question) {
     fill($('player-form'), question);
     $('player-card').hidden = true;
     say($('player-name'), visible(user));
-    $('player-orders').replaceChildren(order('Kick from all rooms', 'player/kick', '', () => kick(user), 'bad'), order('Ban', 'ban', '', () => ban(user), 'bad'));
+    $('player-orders').replaceChildren(order('Kick from all rooms', 'player/kick', '', () => kick(user), 'bad'), order('Ban', 'ban', '', () => ban(user), 'bad'),
+      ...userButtons(user, () => go('saved', {})));
   }
   await Promise.all([user ? find(question) : null, showBans()]);
   applyRules();

@@ -3,6 +3,7 @@ import { get, post } from './api.js';
 import { act, ask, toast } from './asking.js';
 import { $, fact, h, renew, table } from './dom.js';
 import { nodeLink } from './events.js';
+import { editButton } from './editor.js';
 import { applyRules, order } from './orders.js';
 import { showState } from './state.js';
 import { bytes, clock, count, message, ms, percent, quoted, some, time, traffic, visible } from './text.js';
@@ -73,7 +74,7 @@ function live(r) {
   const host = r.host.split('#')[0];
   members = r.members;
   return [
-    orders(order('Migrate', 'move', host, () => move(r)), order('Close room', 'close', host, () => close(r.room), 'bad')),
+    orders(order('Migrate', 'move', host, () => move(r)), editButton(r.room), order('Close room', 'close', host, () => close(r.room), 'bad')),
     h('div', { class: 'facts' },
       fact('host', nodeLink(host)), fact('build', r.build || '–'), fact('members', `${r.members} of ${r.max}`), fact('connected', r.connected), fact('open', r.open ? 'yes' : 'no'),
       fact('tick lag', ms(r.lateness_ms)), fact('unsaved for', time(r.unsaved)), fact('checkpoints', count(r.saves)), fact('instance age', time(r.age)),

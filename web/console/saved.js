@@ -2,6 +2,7 @@
 import { get, post } from './api.js';
 import { act, ask } from './asking.js';
 import { $, Rows, blank, cells, h, say, table } from './dom.js';
+import { editButton } from './editor.js';
 import { applyRules, order } from './orders.js';
 import { go } from './pages.js';
 import { open } from './room.js';
@@ -86,7 +87,7 @@ async function inspect(room) {
       r.members.length ? `Members: ${r.members.map((/** @type {{id: number, user: string}} */ m) => m.user || m.id).join(', ')}` : 'No members.',
     ].filter(Boolean).map((text) => h('p', { class: 'wrap' }, visible(text))),
     h('pre', { tabindex: 0 }, r.state == null ? '' : visible(JSON.stringify(r.state, null, 2))),
-    h('div', { class: 'line end' }, r.aside ? order('Unarchive', 'put-back', '', () => putBack(room)) : null, order('Remove', 'remove-saved', '', () => remove(room), 'bad')));
+    h('div', { class: 'line end' }, r.aside ? order('Unarchive', 'put-back', '', () => putBack(room)) : editButton(room), order('Remove', 'remove-saved', '', () => remove(room), 'bad')));
   } catch (err) {
     body.replaceChildren(h('p', {}, message(err)));
   }

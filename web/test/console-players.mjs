@@ -85,7 +85,7 @@ export async function removesSaved(browser, at) {
   await visit(page, `${at}#saved`);
   await page.click('#saved-rooms tr:has-text("arena/old")');
   await page.locator('#saved-body pre', { hasText: '"level": "<b>7"' }).waitFor();
-  await page.click('#saved-body button');
+  await page.click('#saved-body button:text("Remove")');
   await page.click('#ask-ok');
   await page.waitForFunction(() => document.querySelectorAll('#saved-rooms tbody tr').length === 0);
   assert.deepEqual(removed, { room: 'arena/old' });

@@ -6,6 +6,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { drawSlowly, launch } from './chromium.mjs';
+import { editsData } from './console-data.mjs';
 import { respectsRoles, showsLag, showsNodes, sortsByCost } from './console-nodes.mjs';
 import { caresForPlayers, removesSaved } from './console-players.mjs';
 import { isPlainForAll, namesHungHost, refusesHarm, tellsThatItIsOld } from './console-trouble.mjs';
@@ -156,7 +157,7 @@ try {
 
   await Promise.all([page, sick, phone, locked].map((p) => p.context().close()));
   await Promise.all([tellsThatItIsOld(browser, at), refusesHarm(browser, at), isPlainForAll(browser, at), caresForPlayers(browser, at, player), removesSaved(browser, at)]);
-  await Promise.all([sortsByCost(browser, at), respectsRoles(browser, at), showsLag(browser, at)]);
+  await Promise.all([sortsByCost(browser, at), respectsRoles(browser, at), showsLag(browser, at), editsData(browser, at, demo, shoot)]);
   await namesHungHost(browser, at, demo, shoot);
 
   assert.deepEqual(errors, []);
