@@ -46,6 +46,7 @@ var commands = []command{
 	{"shots", 5, shotsCommand, "counts hits on a moving target, with and without lag compensation (needs Node and Redis)"},
 	{"messages", 5, messagesCommand, "compares messages between rooms with inputs, and with tasks that call the backend API (needs Redis)"},
 	{"alarms", 5, alarmsCommand, "measures the memory and lateness of alarms in unloaded rooms (needs Redis)"},
+	{"data", 3, dataCommand, "measures exports, searches and deletions among a million stored profiles"},
 	{"matchmaking", 5, matchmakingCommand, "measures one pass of the matchmaking queue"},
 	{"leaderboard", 3, leaderboardCommand, "measures scores and ranks on a leaderboard of a million players (needs Redis)"},
 	{"latency", 5, latencyCommand, "measures the latency that a journal adds to an input (needs Redis)"},

@@ -7,10 +7,13 @@ import (
 	"log"
 	"os"
 	"strconv"
+	"time"
 
 	"github.com/limpet-games/limpet/bench/rooms"
 	"github.com/limpet-games/limpet/bench/shots"
 	"github.com/limpet-games/limpet/rooms/host"
+	"github.com/limpet-games/limpet/test/kinds/ledger"
+	"github.com/limpet-games/limpet/test/kinds/profile"
 	"github.com/limpet-games/limpet/test/programs/roomd/served"
 )
 
@@ -28,6 +31,8 @@ func main() {
 		host.Main(rooms.Leaderboard()...)
 	case "messages":
 		host.Main(rooms.Messages()...)
+	case "profiles":
+		host.Main(append(profile.Kinds(), ledger.Kind("ledger", time.Second))...)
 	case "rows":
 		host.Main(rooms.Rows()...)
 	case "shots":
@@ -35,7 +40,7 @@ func main() {
 	case "e2e":
 		host.Main(served.Kinds()...)
 	default:
-		log.Fatalf("BENCH_KINDS=%q: want alarms, leaderboard, messages, rows, shots or e2e", set)
+		log.Fatalf("BENCH_KINDS=%q: want alarms, leaderboard, messages, profiles, rows, shots or e2e", set)
 	}
 }
 

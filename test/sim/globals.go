@@ -75,7 +75,9 @@ func (p *coffer) settle(_ rooms.Room, _ string, d Donation, _ any, err error) {
 
 func (p *coffer) audit(rooms.Room, Audit) (any, error) { return p.state, nil }
 
-func (p *coffer) count(_ rooms.Room, _ string, d Donate) (int, error) { return p.state.Calls[d.ID], nil }
+func (p *coffer) count(_ rooms.Room, _ string, d Donate) (int, error) {
+	return p.state.Calls[d.ID], nil
+}
 
 func (w *globals) kinds(*process) []rooms.Kind {
 	k := rooms.Kind{Name: "treasury", Names: []string{"main", "donor", "belfry"}, Durability: rooms.Journal(), EmptyAfter: time.Second}

@@ -75,6 +75,8 @@ var workloadKinds = []workloadKind{
 	{"overload", newOverload},
 	{"globals", newGlobals},
 	{"boards", newBoards},
+	{"imports", newImports},
+	{"deletions", newDeletions},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.

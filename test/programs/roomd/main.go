@@ -3,8 +3,17 @@
 package main
 
 import (
+	"os"
+
 	"github.com/limpet-games/limpet/rooms/host"
+	"github.com/limpet-games/limpet/test/kinds/profile"
 	"github.com/limpet-games/limpet/test/programs/roomd/served"
 )
 
-func main() { host.Main(served.Kinds()...) }
+func main() {
+	if os.Getenv("PROFILES") != "" { // their global room would change the counts of other tests
+		host.Main(profile.Kinds()...)
+		return
+	}
+	host.Main(served.Kinds()...)
+}

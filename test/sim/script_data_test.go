@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// A global room keeps a deletion from finishing, until all hosts have crashed.
+func TestScriptedDeletionSurvivesCrashes(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w := &deletions{s: s.simulation, durability: rooms.Checkpoint(time.Second)}
+		w.refuses.Store(true)
+		s.serveKindsOf(w)
+		s.createRoom("locker/ann")
+		s.command(census, `{"type":"UserExport","User":"ann"}`)
+		if got := s.request(http.MethodPost, "/v1/delete-user", `{"user":"ann"}`); !strings.Contains(got, "census/main: not now") {
+			t.Errorf("the deletion was answered %s, want it to wait", got)
+		}
+		time.Sleep(6 * time.Minute)
+		if p := s.problem("deletion_overdue"); !strings.Contains(string(mustJSON(p)), "not now") {
+			t.Errorf("the problem is %s", mustJSON(p))
+		}
+		for _, n := range s.hosts {
+			s.current(n).kill()
+		}
+		w.refuses.Store(false)
+		for _, n := range s.hosts {
+			s.start(n)
+		}
+		time.Sleep(time.Minute)
+		if got := s.command(census, `{"type":"Audit"}`); !strings.Contains(got, `"Users":{},"Inherited":1`) {
+			t.Errorf("the census has %s, want no user, and one message from the deleted room", got)
+		}
+	})
+}
+
+// The room hands on an item while its import waits for the store.
+func TestScriptedImportSeesLateChange(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		s.serve(crateKind(s.simulation, "crate", rooms.Checkpoint(time.Second)))
+		s.createRoom("crate/a")
+		s.createRoom("crate/b")
+		var old api.Exported
+		s.data(s.r, "export", api.ExportOrder{Room: "crate/a"}, &old)
+		order := api.ImportOrder{Room: "crate/a", Revision: old.Revision, State: []byte(strings.Replace(string(old.State), `""`, `"new"`, 1))}
+		s.background.Go(func() { s.outage(s.r, 300*time.Millisecond) })
+		s.background.Go(func() {
+			time.Sleep(100 * time.Millisecond)
+			s.callNode(s.hosts[0], http.MethodPost, commandPath("crate/a"), "", `{"type":"Hand","To":"crate/b"}`)
+		})
+		time.Sleep(time.Nanosecond)
+		res := s.callNode(s.hosts[0], http.MethodPost, "/v1/data/import", "", string(mustJSON(order)))
+		s.background.Wait()
+		if got := s.command("crate/a", `{"type":"Audit"}`); !strings.Contains(res.body, "has changed") || strings.Contains(got, "axe") {
+			t.Errorf("the import was answered %s, and the room has %s", res, got)
+		}
+	})
+}
