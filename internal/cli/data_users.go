@@ -70,13 +70,12 @@ func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err er
 	}
 	return errors.Join(d.say(d.std.Out, result, func() error {
 		var text strings.Builder
-		for _, list := range []struct {
-			verb  string
-			rooms []string
-		}{{"erased", result.Erased}, {"told", result.Told}, {"still mentioned in", result.Mentions}} {
-			for _, room := range list.rooms {
-				text.WriteString(list.verb + " " + room + "\n")
-			}
+		for _, room := range result.Erased {
+			text.WriteString("erased " + room + "\n")
+		}
+		text.WriteString("told " + counted(len(result.Told), "global room") + "\n")
+		for _, room := range result.Mentions {
+			text.WriteString("still mentioned in " + room + "\n")
 		}
 		if result.Done && len(result.Erased) == 0 {
 			text.WriteString("the user has no rooms" + userHint(user) + "\n")

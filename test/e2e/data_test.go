@@ -143,7 +143,7 @@ func (d dataTest) restores(data string) {
 
 func (d dataTest) deletes() {
 	d.run(0, `"sword": 1|"scores/all": 31`, "data", "export-user", "ann")
-	if out := d.run(0, "erased profile/ann|told scores/all|still mentioned in profile/bob", "data", "delete-user", "ann", "--yes"); strings.Count(out, "still") != 2 {
+	if out := d.run(0, "erased profile/ann|told 1 global room|still mentioned in profile/bob", "data", "delete-user", "ann", "--yes"); strings.Count(out, "still") != 2 {
 		d.Errorf("want only profile/bob and its original in\n%s", out)
 	}
 	d.run(0, `"rooms": {}|"scores/all": 0`, "data", "export-user", "ann")

@@ -80,16 +80,23 @@ func (s *server) hostsOf(kind string) ([]*directory.Node, error) {
 
 // atStarted executes a command at a room's host. It starts the room, and follows it if it has just left that host.
 func (c Call[O, A]) atStarted(ctx context.Context, s *server, room string, cmd O) (a A, err error) {
+	find := directory.Request{Room: wire.RoomID(room), Mode: wire.ModeJoin}
 	for range maxCloseAttempts {
-		n, failed := s.startedHost(ctx, room)
+		at, failed := s.Rooms.Resolve(ctx, find)
 		if failed != nil {
-			return a, &dispatch.NotSentError{Err: failed}
+			return a, failed
 		}
-		if a, err = unwrap(c.at(ctx, s, n, cmd)); !dispatch.IsNoRoom(err) || wire.CodeOf(err).Text == api.RoomHasClosed {
+		switch a, err = c.atID(ctx, s, at.Node, cmd); {
+		case errors.As(err, new(*dispatch.NotSentError)):
+			find.Not = at.Node
+		case dispatch.IsNoRoom(err) && wire.CodeOf(err).Text != api.RoomHasClosed:
+			find.Not, find.After = at.Node, at.Epoch
+		default:
 			return a, err
 		}
+		s.Rooms.Forget(at.Room, at.Epoch)
 	}
-	return a, &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room keeps leaving its host: retry"}
+	return a, &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room is not at its host: retry"}
 }
 
 func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Exported, err error) {

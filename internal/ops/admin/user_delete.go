@@ -63,18 +63,14 @@ func (s *server) eraseUser(ctx context.Context, a *api.UserDeletion) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range all {
-		switch {
-		case r.Own:
-			err = s.eraseRoom(ctx, r, a)
-		case r.Deletes && !slices.Contains(a.Told, r.Room):
-			if _, err = s.tellAbout(ctx, r.Room, "UserDeleted", a.User); err == nil {
-				a.Told = append(a.Told, r.Room)
-			}
-		}
-		if err != nil {
+	for _, r := range all.own {
+		if err := s.eraseRoom(ctx, r, a); err != nil {
 			return inRoom(r.Room, err)
 		}
+	}
+	left := slices.DeleteFunc(all.deleting, func(room string) bool { return slices.Contains(a.Told, room) })
+	if err := s.tellAll(ctx, left, "UserDeleted", a.User, func(room string, _ []byte) { a.Told = append(a.Told, room) }); err != nil {
+		return err
 	}
 	return allReached(reached(nodeForgetUser.atAll(ctx, s, s.nodes(), api.UserOrder{User: a.User}), func(*api.Relayed[Nothing]) {}))
 }

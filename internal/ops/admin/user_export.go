@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -9,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
@@ -40,23 +41,60 @@ func allReached(r api.Reached) error {
 	return nil
 }
 
-// userRooms asks all hosts for the rooms that may have a user's data. The user's own rooms are first.
-func (s *server) userRooms(ctx context.Context, user string) ([]api.UserRoom, error) {
+// userRooms are the rooms that may have a user's data.
+type userRooms struct {
+	own                 []api.UserRoom
+	deleting, exporting []string // global rooms with a route for that
+}
+
+// userRooms asks all hosts for them.
+func (s *server) userRooms(ctx context.Context, user string) (all userRooms, err error) {
 	byName := map[string]api.UserRoom{}
-	r := reached(hostUserRooms.atAll(ctx, s, s.hosts(), api.UserOrder{User: user}), func(one *api.Relayed[[]api.UserRoom]) {
+	asked := reached(hostUserRooms.atAll(ctx, s, s.hosts(), api.UserOrder{User: user}), func(one *api.Relayed[[]api.UserRoom]) {
 		for _, r := range one.V {
 			was := byName[r.Room]
 			byName[r.Room] = api.UserRoom{Room: r.Room, Own: r.Own, Deletes: r.Deletes || was.Deletes, Exports: r.Exports || was.Exports}
 		}
 	})
-	return slices.SortedFunc(maps.Values(byName), func(a, b api.UserRoom) int {
-		if a.Own == b.Own {
-			return cmp.Compare(a.Room, b.Room)
-		} else if a.Own {
-			return -1
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		r := byName[name]
+		if r.Own {
+			all.own = append(all.own, r)
+			continue
 		}
-		return 1
-	}), allReached(r)
+		if r.Deletes {
+			all.deleting = append(all.deleting, name)
+		}
+		if r.Exports {
+			all.exporting = append(all.exporting, name)
+		}
+	}
+	return all, allReached(asked)
+}
+
+// toldAtOnce limits the rooms that tellAll waits for.
+const toldAtOnce = 16
+
+// tellAll calls tellAbout for several rooms, and then done with each response. It returns the first error.
+func (s *server) tellAll(ctx context.Context, rooms []string, command, user string, done func(room string, response []byte)) (first error) {
+	responses, errs := make([][]byte, len(rooms)), make([]error, len(rooms))
+	var g errgroup.Group
+	g.SetLimit(toldAtOnce)
+	for i, room := range rooms {
+		g.Go(func() error {
+			responses[i], errs[i] = s.tellAbout(ctx, room, command, user)
+			return nil
+		})
+	}
+	_ = g.Wait() // the errors are in errs
+	for i, room := range rooms {
+		if errs[i] == nil {
+			done(room, responses[i])
+		} else if first == nil {
+			first = inRoom(room, errs[i])
+		}
+	}
+	return first
 }
 
 // tellAbout sends a room the command rooms.UserDeleted or rooms.UserExport.
@@ -93,23 +131,20 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 		return a, err
 	}
 	a = api.UserData{User: o.User, Exported: came.UTC(), Rooms: map[string]json.RawMessage{}, Global: map[string]json.RawMessage{}}
-	for _, r := range all {
-		var state api.Exported
-		switch {
-		case r.Own:
-			if state, err = s.exportState(ctx, api.ExportOrder{Room: r.Room}); err == nil {
-				a.Rooms[r.Room] = state.State
-			} else if dispatch.IsNoRoom(err) || wire.CodeOf(err).Text == api.NoState {
-				err = nil
-			}
-		case r.Exports:
-			if state.State, err = s.tellAbout(ctx, r.Room, "UserExport", o.User); len(state.State) > 0 && string(state.State) != "null" {
-				a.Global[r.Room] = state.State
-			}
-		}
-		if err != nil {
+	for _, r := range all.own {
+		if state, err := s.exportState(ctx, api.ExportOrder{Room: r.Room}); err == nil {
+			a.Rooms[r.Room] = state.State
+		} else if !dispatch.IsNoRoom(err) && wire.CodeOf(err).Text != api.NoState {
 			return api.UserData{}, inRoom(r.Room, err)
 		}
+	}
+	err = s.tellAll(ctx, all.exporting, "UserExport", o.User, func(room string, response []byte) {
+		if len(response) > 0 && string(response) != "null" {
+			a.Global[room] = response
+		}
+	})
+	if err != nil {
+		return api.UserData{}, err
 	}
 	events := s.collectEvents(ctx, api.EventsOrder{Period: api.Period{Within: history.Keep.Seconds()}, User: o.User, Most: maxEvents}, nil)
 	a.History = slices.DeleteFunc(append([]api.Event{}, events.Events...), func(e api.Event) bool { return e.User != o.User })
