@@ -145,7 +145,7 @@ func (w *world) tellAll(command any) (responses []string) {
 	w.t.Helper()
 	for _, rt := range append(w.Rooms("wins.shard"), w.Rooms("wins")...) {
 		response, err := rt.Command(command)
-		if _, export := command.(rooms.UserExport); err != nil && !(export && rt.ID() == w.board.Room()) {
+		if _, export := command.(rooms.UserExport); err != nil && (!export || rt.ID() != w.board.Room()) {
 			w.t.Fatal(err)
 		}
 		if len(response) > 0 && string(response) != "null" {
