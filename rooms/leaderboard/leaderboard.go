@@ -75,8 +75,8 @@ type (
 	Remove struct {
 		User string `json:"user"`
 	}
-	// Readmit lets a user have scores again after [rooms.UserDeleted], for a game that
-	// gives the same ID to a new account.
+	// Readmit lets a user have scores again after [rooms.UserDeleted]. Send it when a
+	// profile is created, because a deleted user may come back with the same ID.
 	Readmit struct {
 		User string `json:"user"`
 	}

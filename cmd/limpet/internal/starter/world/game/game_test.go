@@ -130,6 +130,9 @@ func TestTradesSurviveCrashes(t *testing.T) {
 
 func TestRankedDuel(t *testing.T) {
 	w := roomtest.NewWorld(t, Kinds()...)
+	if _, err := w.Room(ranks.Shard("bob")).Command(rooms.UserDeleted{User: "bob"}); err != nil { // he starts again
+		t.Fatal(err)
+	}
 	ann, bob := logIn(w, "ann"), logIn(w, "bob")
 	ann.place.Input(Play{})
 	bob.place.Input(Play{})

@@ -97,6 +97,7 @@ func (p *profile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 		if err := p.claim(r, Claim{Name: p.state.Card.Name}); err != nil {
 			return err
 		}
+		readmit(r, m.User())
 	}
 	for _, other := range slices.Collect(r.Members) {
 		if other != m {

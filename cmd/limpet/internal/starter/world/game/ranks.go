@@ -14,6 +14,9 @@ var ranks = leaderboard.New(leaderboard.Config{Name: "ranks", Mode: leaderboard.
 // GetRank is a request for the player's rank and its neighbors.
 type GetRank struct{}
 
+// readmit lets a new profile be ranked even if its user was once deleted. Until then, the board refuses that user's scores.
+func readmit(r rooms.Room, user string) { send(r, ranks.Shard(user), leaderboard.Readmit{User: user}) }
+
 func (p *profile) submitRating(r rooms.Room) {
 	card := p.state.Card
 	if err := ranks.Submit(r, leaderboard.Score{User: card.User, Name: card.Name, Score: int64(card.Rating)}); err != nil {
