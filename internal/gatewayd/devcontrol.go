@@ -45,7 +45,10 @@ func newDevControl(to, secret, gateway string, log zerolog.Logger) (*devControl,
 }
 
 // forwarded are the headers that the supervisor gets from a browser.
-var forwarded = []string{"Content-Type", "If-Modified-Since", "Range", "If-Range", "Connection", "Upgrade", "Sec-Websocket-Key", "Sec-Websocket-Version"}
+var forwarded = []string{
+	"Accept", "Content-Type", "If-Modified-Since", "If-None-Match", "Range", "If-Range",
+	"Connection", "Upgrade", "Sec-Websocket-Key", "Sec-Websocket-Version",
+}
 
 func (d *devControl) rewrite(r *httputil.ProxyRequest) {
 	r.SetURL(d.supervisor)

@@ -49,22 +49,30 @@ func (p *pageFlags) handler(log zerolog.Logger) http.Handler {
 	files := p.embedded
 	switch {
 	case p.demo:
-		return web.Serve(web.Demo())
+		return p.withHeaders(web.Serve(web.Demo()))
 	case p.dir != "":
 		files = pages.Dir(p.dir)
 	case files == nil:
 		return nil
 	}
 	game, client := pages.New(files, log), pages.New(web.Demo(), log)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p.isolated {
-			w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
-			w.Header().Set("Cross-Origin-Embedder-Policy", "require-corp")
-		}
+	return p.withHeaders(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/client/") {
 			game.ServeHTTP(w, r)
 		} else if !fallback.Try(game, w, r, http.StatusNotFound) { // as under limpet dev
 			client.ServeHTTP(w, r)
 		}
+	}))
+}
+
+// withHeaders adds the headers that the flags select.
+func (p *pageFlags) withHeaders(h http.Handler) http.Handler {
+	if !p.isolated {
+		return h
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
+		w.Header().Set("Cross-Origin-Embedder-Policy", "require-corp")
+		h.ServeHTTP(w, r)
 	})
 }

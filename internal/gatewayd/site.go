@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/site/canonical"
 	"github.com/limpet-games/limpet/internal/site/fallback"
 	"github.com/limpet-games/limpet/internal/site/guestcode"
+	"github.com/limpet-games/limpet/internal/site/pages"
 	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -39,7 +40,7 @@ func (s *settings) site(p *daemon.Wiring) (*site, error) {
 		t.own.HandleFunc("/dev/", control.command)
 		t.own.HandleFunc("/playground/", control.page)
 		if t.files == nil {
-			t.files = http.HandlerFunc(control.page)
+			t.files = s.pages.withHeaders(http.HandlerFunc(control.page))
 		}
 	} else if s.auth.guests { // a page that fetches a token from limpet dev gets an empty one, and plays as a guest
 		t.own.HandleFunc("GET /dev/token", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", "no-store") })
@@ -103,7 +104,7 @@ func (t *site) forward(g *gateway.Gateway, cluster *daemon.Cluster, p *daemon.Wi
 }
 
 // serveGame serves the paths that belong to the game. A file takes precedence over a route, so that a pattern such as
-// "/{room}" hides no asset.
+// "/{room}" hides no asset. A route takes precedence over the fallback to index.html.
 func (t *site) serveGame(w http.ResponseWriter, r *http.Request) {
 	t.active.Add(1)
 	defer t.active.Add(-1)
@@ -111,7 +112,7 @@ func (t *site) serveGame(w http.ResponseWriter, r *http.Request) {
 	if t.routes.MayServe(r) {
 		// Without a file, /favicon.ico is 204, and limpet dev redirects / to its playground.
 		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0 &&
-			fallback.Try(t.files, w, r, http.StatusNotFound, http.StatusNoContent, http.StatusFound) {
+			fallback.Try(t.files, w, pages.FilesOnly(r), http.StatusNotFound, http.StatusNoContent, http.StatusFound) {
 			return
 		}
 		if t.routes.Serve(w, r) {
@@ -121,7 +122,7 @@ func (t *site) serveGame(w http.ResponseWriter, r *http.Request) {
 	// Clients and caches take 404 for final. For /, it makes package gateway respond with its readiness.
 	if r.URL.Path == "/" || !uninformed && !t.routes.Uninformed(r) {
 		t.files.ServeHTTP(w, r)
-	} else if !fallback.Try(t.files, w, r, http.StatusNotFound) {
+	} else if !fallback.Try(t.files, w, pages.FilesOnly(r), http.StatusNotFound) {
 		t.routes.Unavailable(w)
 	}
 }

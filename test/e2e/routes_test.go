@@ -81,6 +81,7 @@ func (s *scoreSite) request(method, url, token, form string) string {
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Authorization", "Bearer "+token)
+	r.Header.Set("Accept", "text/html") // routes must still take precedence over index.html
 	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: s.roots}}}
 	resp, err := c.Do(r)
 	if err != nil {
@@ -107,6 +108,7 @@ func (s *scoreSite) visit(t *testing.T, origin string) {
 	scheme, _, _ := strings.Cut(origin, ":")
 	for _, c := range [][4]string{
 		{"GET /", "", "", "200 the page"},
+		{"GET /room/crabs", "", "", "200 the page"},
 		{"GET /.env", "", "", "404"},
 		{"GET /client/limpet.js", "", "", "200"},
 		{"GET /client-scheme", "", "", "200 " + scheme},

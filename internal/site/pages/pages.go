@@ -2,6 +2,7 @@
 //
 // Files with a hash in their name may be cached for a year. Browsers revalidate all others by an ETag of their content,
 // which is the same on every gateway. A file NAME may have precompressed siblings, NAME.br and NAME.gz.
+// Unless there is a 404.html, a browser that opens an address without a file gets index.html.
 package pages
 
 import (
@@ -100,7 +101,10 @@ func (h *Handler) serveMissing(w http.ResponseWriter, r *http.Request, name stri
 	}
 	page, err := h.open("404.html")
 	if err != nil {
-		http.Error(w, "404 page not found", http.StatusNotFound)
+		w.Header().Add("Vary", "Accept")
+		if !IsDeepLink(r) || !h.serveDeepLink(w, r) {
+			http.Error(w, "404 page not found", http.StatusNotFound)
+		}
 		return
 	}
 	defer page.close()
