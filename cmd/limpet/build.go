@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/build"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/starter"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -28,8 +29,7 @@ func runBuild(ctx context.Context, args []string, s cli.Streams) int {
 	f.Bool(&cfg.Image, "image", "write an OCI image archive instead; needs no Docker")
 	f.String(&cfg.Version, "tag", "", "VERSION", "the build's version and the image's tag; defaults to the Git tag or commit", build.CheckVersion)
 	f.String(&cfg.Pages, "pages", "", "DIR", "web client, or none; defaults to the game's web directory")
-	f.Choice(&cfg.Bundler, "bundler", build.Bundlers[0], "NAME", "limpet (built in), npm (npm run build), none (take --pages as it is) or "+
-		"auto (npm if the page needs it)", build.Bundlers...)
+	bundlerFlag(f, &cfg.Bundler)
 	f.String(&checkout, "checkout", "", "DIR", "Limpet checkout for a game whose Limpet predates this command; defaults to this "+
 		"program's source")
 	if status, ok := f.Parse(args); !ok {
@@ -52,6 +52,11 @@ func runBuild(ctx context.Context, args []string, s cli.Streams) int {
 			build.Size(r.Bytes), afterBuild(r))
 	}
 	return s.Status("build", err)
+}
+
+func bundlerFlag(f *flags.Set, p *string) {
+	f.Choice(p, "bundler", bundle.Auto, "NAME", "limpet (built in), npm (npm run build), none (take --pages as it is) or "+
+		"auto (limpet.bundler in package.json, or else npm if that has a build script)", bundle.Bundlers...)
 }
 
 // afterBuild returns the commands that usually follow a build.

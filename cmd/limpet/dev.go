@@ -35,6 +35,8 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 	f.String(&cfg.Roomd, "roomd", "", "PACKAGE", "your room host, as a package or binary; without --roomd and --pages, runs the "+
 		"game in this directory with its web folder, or else the samples")
 	f.String(&cfg.Pages, "pages", "", "DIR", "web client to serve instead of the demo; it can import /client/limpet.js")
+	bundlerFlag(f, &cfg.Bundler)
+	f.Bool(&cfg.Isolation, "cross-origin-isolation", "see gatewayd --cross-origin-isolation")
 	f.List(&cfg.Isolate, "isolate", "KIND", "see roomd --isolate")
 	f.List(&cfg.Origins, "origins", "ORIGIN", "additional web origins, such as http://192.168.0.7:5173 (local ones are always "+
 		"allowed); only their hosts, localhost and IP addresses are served", gateway.CheckOrigin)
@@ -63,7 +65,6 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 		cfg.Roomd, cfg.Pages = ownGame()
 	}
 	cfg.Terminal, cfg.Typed = dev.NewTerminal(s.Out), typedLines(s.In)
-	cfg.Module = func(file string) ([]byte, []string, error) { return bundle.Module(cfg.Pages, file) }
 	if err := startDev(ctx, cfg); err != nil {
 		fmt.Fprintf(s.Err, "limpet dev: %v\n", err)
 		if _, ok := errors.AsType[*dev.SetupError](err); ok {
@@ -82,7 +83,7 @@ func ownGame() (roomd, pages string) {
 		!strings.Contains(string(program), `"github.com/limpet-games/limpet/rooms/host"`) { // excludes bots, for example
 		return "", ""
 	}
-	if _, err := os.Stat(filepath.Join("web", "index.html")); err == nil {
+	if bundle.IsProject("web") {
 		pages = "web"
 	}
 	return ".", pages

@@ -26,7 +26,7 @@ import (
 type Config struct {
 	Package   string   // directory of the main package, or one with a single room host below it
 	Pages     string   // web directory, or "none"
-	Bundler   string   // one of Bundlers
+	Bundler   string   // one of bundle.Bundlers
 	Output    string   // file to write
 	Version   string   // see CheckVersion
 	Platforms []string // OS/ARCH; only an image can have several
@@ -130,7 +130,7 @@ func Run(ctx context.Context, c Config) (r Result, err error) {
 		c.logf("compiling for %s; the first time takes a few minutes", platform)
 		system, arch, _ := strings.Cut(platform, "/")
 		program := filepath.Join(work, system+"-"+arch+".exe") // the extension stops the go command from adding one
-		notices, err := g.compile(ctx, platform, page, program)
+		notices, err := g.compile(ctx, platform, page, program, c.logf)
 		if err == nil && web != "" && len(built) == 0 {
 			err = c.checkConstants(ctx, g, web, platform, program)
 		}

@@ -218,11 +218,23 @@ func TestBuildUsesVendorIfItCan(t *testing.T) {
 }
 
 func TestBuildRunsTheGamesBundler(t *testing.T) {
-	run(t, project(t, tree{
-		"main.go": gameMain, "web/package.json": `{"scripts": {"build": "echo bundled"}}`,
-		"web/dist/index.html": "<script src=as-it-is.ts></script>",
-		"web/.npmrc":          "update-notifier=false",
-	}), nil, "bundled\n", "index.html=<script src=as-it-is.ts></script>;")
+	c := project(t, tree{
+		"main.go": gameMain, "web/package.json": `{"scripts": {"build": "cp -r src/. www"}, "dependencies": {"pack": "1"}}`,
+		"web/src/index.html": "<script>fetch('boom.mp3')</script>", "web/boom.mp3": "", "web/index.html": "", "web/second.html": "",
+		"web/dist/index.html": "yesterday", "web/www/old.js": "", "web/.npmrc": "update-notifier=false",
+		"web/node_modules/pack/package.json": `{"dependencies": {"inner": "1"}}`, "web/node_modules/inner/LICENSE": "inner's license",
+	})
+	r, err := Run(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	printed := c.Log.(*bytes.Buffer).String() + output(t, "./"+r.File)
+	for _, want := range []string{"index.html=<script>fetch", "has not written old.js in web/www", "web/second.html is not part",
+		`names web/boom.mp3, which "npm run build" has left out`, "inner's license"} {
+		if !strings.Contains(printed, want) {
+			t.Errorf("no %q in\n%.3000s", want, printed)
+		}
+	}
 }
 
 func TestBuildExplainsWhatItCannotBuild(t *testing.T) {

@@ -127,7 +127,7 @@ func shown(file string) string {
 }
 
 // compile writes the executable for a platform, and returns its notices.
-func (g *game) compile(ctx context.Context, platform string, page *bundle.Page, program string) (string, error) {
+func (g *game) compile(ctx context.Context, platform string, page *bundle.Page, program string, logf func(string, ...any)) (string, error) {
 	t, env := g.tool, target(platform)
 	list, err := t.run(ctx, env, "list", t.mod, "-deps", notices.ListFlag, g.ImportPath, limpet+"/serve")
 	if err != nil {
@@ -149,8 +149,8 @@ func (g *game) compile(ctx context.Context, platform string, page *bundle.Page, 
 	if err != nil {
 		return "", err
 	}
-	args := append([]string{"build", t.mod, "-buildvcs=false", "-overlay", overlay, "-o", program}, buildFlags(t.GOFLAGS, platform, withCgo())...)
-	_, err = t.run(ctx, env, append(args, g.ImportPath)...)
+	args := append([]string{"build", "-v", t.mod, "-buildvcs=false", "-overlay", overlay, "-o", program}, buildFlags(t.GOFLAGS, platform, withCgo())...)
+	_, err = t.runWith(ctx, env, newProgress(list, logf), append(args, g.ImportPath)...)
 	return text, err
 }
 

@@ -3,12 +3,14 @@ package build
 import (
 	"bytes"
 	"crypto/sha256"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
 )
@@ -24,7 +26,6 @@ package ` + generated + `
 
 import (
 	_ "embed"
-	"testing/fstest"
 
 	"` + limpet + `/serve"
 )
@@ -44,15 +45,18 @@ var index = [...]struct {
 func init() {
 	game := serve.Game{Name: %q, Version: %q, Notices: notices}
 	if len(index) > 0 {
-		files := fstest.MapFS{}
+		files := pageFS{}
 		for _, f := range index {
-			files[f.name] = &fstest.MapFile{Data: page[f.start:f.end], Mode: 0o444}
+			files.add(f.name, page[f.start:f.end])
 		}
 		game.Pages = files
 	}
 	serve.Main(game)
 }
 `
+
+//go:embed pagefs.go
+var pageFSSource string
 
 // generate writes the files to add to the game, and returns the overlay that lists them. page may be nil.
 func (g *game) generate(page *bundle.Page, notices string) (overlay string, err error) {
@@ -73,6 +77,7 @@ func (g *game) generate(page *bundle.Page, notices string) (overlay string, err 
 	for name, content := range map[string][]byte{
 		generated + ".go":          fmt.Appendf(nil, "package main\n\nimport _ %q\n", g.ImportPath+"/"+generated),
 		generated + "/main.go":     fmt.Appendf(nil, source, index.Bytes(), g.name, g.version),
+		generated + "/pagefs.go":   []byte(strings.Replace(pageFSSource, "package build", "package "+generated, 1)),
 		generated + "/notices.txt": []byte(notices),
 		generated + "/page.bin":    packed.Bytes(),
 	} {

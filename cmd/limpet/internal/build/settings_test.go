@@ -2,11 +2,15 @@ package build
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 type tree = map[string]string
@@ -73,29 +77,46 @@ func TestBuildFlagsYieldToGOFLAGS(t *testing.T) {
 	}
 }
 
-func TestOnlyPagesThatNeedTheirBundlerUseIt(t *testing.T) {
-	const vite = `{"scripts": {"build": "tsc && vite build"}}`
-	if hasOwnBundler("../starter/project/web") {
-		t.Error("a new game needs Node")
+func TestEmbeddedPageOpensAFileWithoutSearching(t *testing.T) {
+	small, large := pageFS{}, pageFS{}
+	small.add("tiles/1.png", []byte("one"))
+	for i := range 10_000 {
+		large.add(fmt.Sprintf("tiles/%d.png", i), nil)
 	}
-	starter, err := os.ReadFile("../starter/project/web/vite.config.js.txt")
-	if err != nil {
-		t.Fatal(err)
+	if text, err := fs.ReadFile(small, "tiles/1.png"); err != nil || string(text) != "one" {
+		t.Errorf("%q, %v", text, err)
 	}
-	for _, c := range []struct {
-		files tree
-		want  bool
-	}{
-		{tree{"public/a.png": ""}, false},
-		{tree{"package.json": vite, "vite.config.js": string(starter), ".env": "A=1"}, false},
-		{tree{"package.json": vite, "vite.config.ts": "export default { plugins: [vue()] }"}, true},
-		{tree{"package.json": vite, "public/a.png": ""}, true},
-		{tree{"package.json": vite, ".env.production": "VITE_A=1"}, true},
-		{tree{"package.json": "\uFEFF" + `{"scripts": {"build": "webpack"}}`}, true},
-	} {
-		dir := t.TempDir()
-		if write(t, dir, c.files); hasOwnBundler(dir) != c.want {
-			t.Errorf("%v: want %v", c.files, c.want)
+	// The least of many times does not depend on the machine's load. A search takes hundreds of times as long.
+	least := func(files pageFS, name string) time.Duration {
+		least := time.Hour
+		for range 200 {
+			began := time.Now()
+			_, _ = files.Open(name)
+			least = min(least, time.Since(began))
+		}
+		return least
+	}
+	for _, name := range []string{"tiles/1.png", "tiles/1.png.br", "tiles"} {
+		if few, many := least(small, name), least(large, name); many > 10*few+time.Microsecond {
+			t.Errorf("%s: %v among 10,000 files, and %v alone", name, many, few)
 		}
 	}
+}
+
+func TestProgressCountsPackagesAndKeepsErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var told []string
+		p := newProgress([]byte(`{"ImportPath": "io"} {"ImportPath": "a/b"} {"ImportPath": "os"}`), func(format string, args ...any) {
+			told = append(told, fmt.Sprintf(format, args...))
+		})
+		for _, text := range []string{"io\na/", "b\na/" + generated + "\n# a/b\nb.go:3: wrong"} {
+			if _, err := io.WriteString(p, text); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(progressEvery)
+		}
+		if len(told) != 1 || !strings.Contains(told[0], "2 of at most 3") || p.String() != "# a/b\nb.go:3: wrong" {
+			t.Errorf("progress %q, errors %q", told, p)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	goversion "go/version"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,11 +30,20 @@ type tool struct {
 
 // run returns a go command's output. Its error is the command's own report, which names files and lines.
 func (t *tool) run(ctx context.Context, env []string, args ...string) ([]byte, error) {
+	return t.runWith(ctx, env, &bytes.Buffer{}, args...)
+}
+
+// report collects what a go command writes to its standard error.
+type report interface {
+	io.Writer
+	fmt.Stringer
+}
+
+func (t *tool) runWith(ctx context.Context, env []string, report report, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = t.dir
 	cmd.Env = slices.Concat(cmd.Environ(), t.env, env)
-	var report bytes.Buffer
-	cmd.Stderr = &report
+	cmd.Stderr = report
 	out, err := cmd.Output()
 	switch {
 	case ctx.Err() != nil:

@@ -1,98 +1,154 @@
-// Package bundle compiles a game's web client for browsers: one module at a time for development, and the whole page
-// for production.
+// Package bundle turns a game's web directory into the files that browsers get, both for limpet dev and for limpet build.
 package bundle
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
-	"sync"
-
-	"github.com/evanw/esbuild/pkg/api"
 )
 
-// assets are the extensions of files that are imported as URLs.
-var assets = strings.Fields(".png .jpg .jpeg .gif .webp .svg .ico .mp3 .ogg .wav .woff .woff2 .ttf .glb .gltf")
+// The values of Project.Bundler.
+const (
+	Auto    = "auto"   // what package.json selects
+	BuiltIn = "limpet" // this package's bundler
+	NPM     = "npm"    // the project's build script
+	None    = "none"   // the files as they are
+)
 
-// Module bundles a file in the web directory dir and its imports, including node_modules, into one JavaScript module
-// with a source map. Types are stripped, not checked. The error text includes the file, line and source. read lists the
-// files that were loaded, even on failure.
-func Module(dir, file string) (js []byte, read []string, err error) {
-	name, err := filepath.Rel(dir, file)
-	if err != nil {
-		return nil, nil, err
+// Bundlers lists the values of Project.Bundler. The first is the default.
+var Bundlers = []string{Auto, BuiltIn, NPM, None}
+
+// Project is a game's web directory.
+type Project struct {
+	Dir     string
+	Bundler string // "" means Auto
+	// Development selects source maps instead of minification, and the development values of NODE_ENV and
+	// import.meta.env. Files other than code stay on disk.
+	Development bool
+	Log         io.Writer         // receives the build script's output; if nil, an error includes it
+	Reads       func(file string) // if not nil, is told each file of a bundle, even if the build fails; called concurrently
+}
+
+// manifest is a package.json.
+type manifest struct {
+	Scripts      struct{ Build string }
+	Dependencies map[string]string
+	Limpet       struct{ Bundler, Output string }
+}
+
+// readManifest returns the package.json in dir, which is empty if there is none.
+func readManifest(dir string) (m manifest, err error) {
+	file := filepath.Join(dir, "package.json")
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return m, nil
+	} else if err != nil {
+		return m, err
 	}
-	src, err := openSource(dir)
+	if err := json.Unmarshal(bytes.TrimPrefix(text, []byte("\uFEFF")), &m); err != nil {
+		return m, fmt.Errorf("%s: %w", file, err)
+	}
+	return m, nil
+}
+
+// IsProject reports whether dir has an index.html or a build script.
+func IsProject(dir string) bool {
+	m, err := readManifest(dir) // Build reports the error
+	_, missing := os.Stat(filepath.Join(dir, "index.html"))
+	return missing == nil || err == nil && m.Scripts.Build != ""
+}
+
+// checksTypes matches a build script that is no bundler.
+var checksTypes = regexp.MustCompile(`^\s*(tsc( -b| --noEmit)?)?\s*$`)
+
+// Choose returns the bundler that builds the page, and a sentence that says why.
+func (p Project) Choose() (bundler, why string, err error) {
+	if cmp.Or(p.Bundler, Auto) != Auto {
+		return p.Bundler, "", nil
+	}
+	m, err := readManifest(p.Dir)
+	file := filepath.Join(p.Dir, "package.json")
+	switch chosen := cmp.Or(m.Limpet.Bundler, Auto); {
+	case err != nil:
+		return "", "", err
+	case !slices.Contains(Bundlers, chosen):
+		return "", "", fmt.Errorf("%s: limpet.bundler is %q: want one of %s", file, chosen, strings.Join(Bundlers, ", "))
+	case chosen == BuiltIn && m.Scripts.Build != "":
+		return chosen, "Limpet bundles the page, without the build script and its configuration, because limpet.bundler in " + file + " says so", nil
+	case chosen != Auto && chosen != NPM:
+		return chosen, "", nil
+	case chosen == Auto && checksTypes.MatchString(m.Scripts.Build):
+		return BuiltIn, "", nil
+	case chosen == Auto && m.Scripts.Build == "tsc && vite build" && isFile(absolute(p.Dir, "client/limpet.js")) && findPackage(p.Dir, "vite") == "":
+		// Games that limpet new created before 0.10.0 have no limpet.bundler, and need no Node.
+		return BuiltIn, "Limpet bundles the page, because Vite is not installed in " + p.Dir, nil
+	}
+	return NPM, `"npm run build" builds the page, because ` + file + " has that script", nil
+}
+
+// Build builds the page, and checks that it has the files that it refers to.
+func (p Project) Build(ctx context.Context) (*Page, error) {
+	bundler, _, err := p.Choose()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	src, err := p.open(p.Dir)
+	if err != nil {
+		return nil, err
 	}
 	defer src.close()
-	names, _ := src.list(".", src.isPrivate) // an unreadable directory fails only limpet build
-	src.maps = src.importMaps(names)
-	var mu sync.Mutex
-	note := api.Plugin{Name: "read", Setup: func(b api.PluginBuild) {
-		b.OnLoad(api.OnLoadOptions{Filter: ".", Namespace: "file"}, func(a api.OnLoadArgs) (api.OnLoadResult, error) {
-			mu.Lock()
-			defer mu.Unlock()
-			read = append(read, a.Path)
-			return api.OnLoadResult{}, nil // esbuild loads it
-		})
-	}}
-	loaders := map[string]api.Loader{}
-	for _, a := range assets {
-		loaders[a] = api.LoaderDataURL
+	var page *Page
+	switch bundler {
+	case None:
+		page, err = src.copy()
+	case NPM:
+		page, err = p.runScript(ctx)
+	default:
+		page, err = src.bundle()
+		err = p.withAdvice(err)
 	}
-	js, css, err := entry{src, filepath.ToSlash(name), func(string) {}}.run(
-		api.BuildOptions{Sourcemap: api.SourceMapInline, Loader: loaders, Plugins: []api.Plugin{client, note}})
-	return withStyles(js, css), read, err
+	if err != nil {
+		return nil, err
+	}
+	page.Warnings = slices.Concat(page.Warnings, src.warnings, check(page, src, bundler))
+	slices.Sort(page.Warnings)
+	page.Warnings = slices.Compact(page.Warnings)
+	return page, nil
 }
 
-// run bundles the entry. It adds the options that development and production share.
-func (e entry) run(o api.BuildOptions) (js, css []byte, err error) {
-	if o.AbsWorkingDir, err = os.Getwd(); err != nil {
-		return nil, nil, err
+// withAdvice adds the likely remedy to an error of the built-in bundler.
+func (p Project) withAdvice(err error) error {
+	if err == nil {
+		return nil
 	}
-	file := e.src.abs(e.name)
-	o.Plugins = append(o.Plugins, api.Plugin{Name: "entry", Setup: e.setup})
-	o.EntryPoints, o.Outdir = []string{file}, filepath.Dir(file) // nothing is written
-	o.Bundle, o.Format, o.Target, o.LogLevel = true, api.FormatESModule, api.ES2022, api.LogLevelSilent
-	built := api.Build(o)
-	if len(built.Errors) > 0 {
-		return nil, nil, errors.New(strings.TrimSpace(strings.Join(api.FormatMessages(built.Errors, api.FormatMessagesOptions{Kind: api.ErrorMessage}), "")))
-	}
-	for _, f := range built.OutputFiles {
-		if strings.HasSuffix(f.Path, ".css") {
-			css = f.Contents
-		} else {
-			js = f.Contents
+	m, _ := readManifest(p.Dir) // without it, there is no advice
+	unresolved := strings.Contains(err.Error(), "Could not resolve")
+	for name := range m.Dependencies {
+		if unresolved && findPackage(p.Dir, name) == "" {
+			return fmt.Errorf("%w\n\nThe page's packages are not installed: run \"npm install\" in %s", err, p.Dir)
 		}
 	}
-	return js, css, nil
-}
-
-// withStyles returns a module that first adds the style sheets that it imports to the document.
-func withStyles(js, css []byte) []byte {
-	if css == nil {
-		return js
+	if m.Scripts.Build != "" && (unresolved || strings.Contains(err.Error(), "No loader")) {
+		return fmt.Errorf("%w\n\nIf the page needs \"npm run build\", %s", err, useOwnBundler)
 	}
-	text, _ := json.Marshal(string(css)) // a string is always JSON
-	style := fmt.Appendf(nil, "document.head.append(Object.assign(document.createElement('style'), { textContent: %s })); ", text)
-	return append(style, js...) // without a line of its own: the source map counts them
+	return err
 }
 
-// clientFilter matches imports of the JavaScript client.
-const clientFilter = `(^|/)client/[\w-]+\.js$`
+// useOwnBundler is the remedy for what the built-in bundler lacks.
+const useOwnBundler = `give package.json a build script, and no limpet.bundler setting`
 
-// client resolves imports of the JavaScript client to the one that limpet dev serves, if the game has no copy. The
-// React module is excluded, because browsers could not resolve React from there.
-var client = api.Plugin{Name: "client", Setup: func(b api.PluginBuild) {
-	b.OnResolve(api.OnResolveOptions{Filter: clientFilter}, func(a api.OnResolveArgs) (r api.OnResolveResult, err error) {
-		if _, err := os.Stat(filepath.Join(a.ResolveDir, a.Path)); err != nil && filepath.Base(a.Path) != "react.js" {
-			r = api.OnResolveResult{Path: "/client/" + filepath.Base(a.Path), External: true}
-		}
-		return r, nil
-	})
-}}
+// absolute returns the absolute path of a slash-separated name in dir, or "".
+func absolute(dir, name string) string {
+	file, _ := filepath.Abs(filepath.Join(dir, filepath.FromSlash(name)))
+	return file
+}

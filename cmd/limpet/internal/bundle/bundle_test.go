@@ -1,52 +1,162 @@
 package bundle
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
-// TestModule: a page is written as with Vite: types by hand, imports without endings, packages, styles and pictures.
-func TestModule(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{
-		"web/main.ts": "import { connect } from './client/limpet.js';\nimport { double, type Side } from './lib/double';\n" +
-			"import pack from 'pack';\nimport './style.css';\nimport ship from './ship.svg';\n" +
-			"const side: Side | null = 'left';\nconsole.log(connect as unknown, double<number>(2)!, side, pack, ship);\n",
-		"web/lib/double.ts":                  "export type Side = 'left' | 'right';\nexport const double = <T extends number>(n: T): number => 2 * n;\n",
-		"web/style.css":                      "p { content: '\u2028\"' }",
-		"web/ship.svg":                       "<svg/>",
-		"web/node_modules/pack/package.json": `{"main": "pack.js"}`,
-		"web/node_modules/pack/pack.js":      "module.exports = 'packed';",
-		"web/broken.ts":                      "import './main';\nimport './none';\nlet a b;\n",
-		"web/hooks.tsx":                      "import { useRoom } from './client/react.js';\nuseRoom('chat');\n",
-	} {
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
+// warns checks that a page has exactly one warning with each text, and no others.
+func warns(t *testing.T, p *Page, want ...string) {
+	t.Helper()
+	left := slices.Clone(p.Warnings)
+	for _, text := range want {
+		if i := slices.IndexFunc(left, func(w string) bool { return strings.Contains(filepath.ToSlash(w), text) }); i >= 0 {
+			left = slices.Delete(left, i, i+1)
+		} else {
+			t.Errorf("no warning with %s", text)
 		}
 	}
-	js, read, err := Module("web", "web/main.ts")
-	if err != nil {
+	if len(left) > 0 {
+		t.Errorf("other warnings:\n%s", strings.Join(left, "\n"))
+	}
+}
+
+func TestABuildScriptSelectsTheBundler(t *testing.T) {
+	const vite = `{"scripts": {"build": "tsc && vite build"}}`
+	for _, c := range []struct {
+		files      tree
+		flag, want string
+	}{
+		{tree{"vite.config.js": ""}, Auto, BuiltIn},
+		{tree{"package.json": `{"scripts": {"build": "tsc --noEmit"}}`}, Auto, BuiltIn},
+		{tree{"package.json": vite}, Auto, NPM},
+		{tree{"package.json": "\uFEFF" + `{"scripts": {"build": "webpack"}}`}, "", NPM},
+		{tree{"package.json": vite}, None, None},
+		{tree{"package.json": `{"scripts": {"build": "vite build"}, "limpet": {"bundler": "limpet"}}`}, Auto, BuiltIn},
+		{tree{"package.json": `{"limpet": {"bundler": "vite"}}`}, Auto, ""},
+		{tree{"package.json": `{"scripts"`}, Auto, ""},
+		{tree{"package.json": vite, "client/limpet.js": ""}, Auto, BuiltIn}, // created by 0.9.0
+		{tree{"package.json": vite, "client/limpet.js": "", "../node_modules/vite/package.json": ""}, Auto, NPM},
+	} {
+		write(t, c.files)
+		if got, _, err := (Project{Dir: "my web", Bundler: c.flag}).Choose(); got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%v, %q: %q, %v; want %q", c.files, c.flag, got, err, c.want)
+		}
+	}
+}
+
+func TestNewGamesNeedNoNode(t *testing.T) {
+	for _, template := range []string{"project", "react", "phaser"} {
+		if got, _, err := (Project{Dir: "../starter/" + template + "/web"}).Choose(); got != BuiltIn {
+			t.Errorf("%s: %q, %v", template, got, err)
+		}
+	}
+}
+
+func TestOutputIsWhereTheScriptHasWritten(t *testing.T) {
+	const files = "index.html src/index.html src/main.js dist/index.html dist/main.js src/www/index.html src/www/a/index.html src/www/a.js"
+	for _, c := range []struct{ written, newest, want, leftOver string }{
+		{"src/www/a/index.html src/www/index.html src/main.js", "", "src/www", "a.js"},
+		{"dist/main.js", "", "dist", "index.html"},
+		{"", "dist/main.js", "dist", "index.html main.js"},
+		{"", "src/main.js", "", ""},
+		{"index.html", "", "", ""},
+		{"dist/index.html src/www/index.html", "", "", ""},
+	} {
+		all := tree{}
+		for name := range strings.FieldsSeq(files) {
+			all[name] = name
+		}
+		write(t, all)
+		before := takeSnapshot("my web")
+		for name := range strings.FieldsSeq(c.written + " " + c.newest) {
+			touch(t, filepath.Join("my web", name), time.Now().Add(time.Hour))
+		}
+		after := takeSnapshot("my web")
+		if c.written == "" {
+			before = after
+		}
+		written := after.since(before)
+		got, err := after.output(written)
+		if got != c.want || (err != nil) != (c.want == "") || err == nil && strings.Join(after.leftOver(got, written), " ") != c.leftOver {
+			t.Errorf("%+v: %q, %v, left over: %q", c, got, err, after.leftOver(got, written))
+		}
+	}
+}
+
+func touch(t *testing.T, file string, to time.Time) {
+	t.Helper()
+	if err := os.Chtimes(file, to, to); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`from "/client/limpet.js"`, "2 * n", `side = "left"`, "packed", `content: `, "data:image/svg+xml", "sourceMappingURL=data:"} {
-		if !strings.Contains(string(js), want) {
-			t.Errorf("no %s in %s", want, js)
-		}
+}
+
+func TestJavaScriptThatNeedsABundlerGetsOne(t *testing.T) {
+	p := built(t, tree{
+		"index.html": "<script type=module src=main.js></script><script type=module src=plain.js></script>\n" +
+			"<script type=module>import 'inline'; f('</' + 'script>')</script>",
+		"main.js": "import './game.js'; import('./level.js'); new Worker(new URL('./w.js', import.meta.url)); import('node:fs')",
+		"game.js": "import 'pack'", "level.js": "level()", "w.js": "import './rules'", "rules.js": "rules()",
+		"plain.js": "import './lib.js'", "lib.js": "lib()", "unused.js": "import 'pack'",
+		"env.html": "<script type=module src=env.js></script>", "env.js": "f(import.meta.env.MODE, import.meta.url)",
+		"node_modules/pack/index.js": "module.exports = pack(import.meta.url)", "node_modules/inline/index.js": "inline()",
+	})
+	holds(t, p, tree{
+		"index.html": "main.#.js\nsrc=plain.js\ninline()\n<\\/script>", "main.#.js": "pack(\nlevel()\n./w.#.js", "w.#.js": "rules()",
+		"plain.js": "./lib.js", "lib.js": "lib()", "env.html": "env.#.js", "env.#.js": `f("production"`,
+	})
+	warns(t, p, "unused.js is left out")
+}
+
+func TestDevelopmentHasTheSameFilesAndCode(t *testing.T) {
+	production := masked(t, built(t, tree{
+		"index.html": "<script type=module src=main.js></script><link rel=stylesheet href=a.css>", "a.css": "p { background: url(a.png) }",
+		"main.js": "import './hero'; import a from './a.png'; f(a, process.env.NODE_ENV, import.meta.env.DEV)", "a.png": "a", "tls.key": "SECRET",
+		"hero.ts": "class Hero {}\nfunction work() { const cost = function named() { return !0 + 1 }; cost() }\nf(Hero, `${work}`)",
+	}))
+	p := build(t, Project{Development: true})
+	development := masked(t, p)
+	if development["assets/source.#.js.map"] == "" || p.Files["a.png"] != nil {
+		t.Error("development lacks a source map, or has read an image")
 	}
-	if !slices.ContainsFunc(read, func(file string) bool { return filepath.Base(file) == "double.ts" }) {
-		t.Errorf("it has read %q", read)
+	delete(development, "assets/source.#.js.map")
+	if got, want := slices.Sorted(maps.Keys(development)), slices.Sorted(maps.Keys(production)); !slices.Equal(got, want) {
+		t.Errorf("files %q in development, and %q in production", got, want)
 	}
-	_, _, err = Module("web", "web/broken.ts")
-	if err == nil || !strings.Contains(err.Error(), "web/broken.ts:3:6") || !strings.Contains(err.Error(), "let a b") {
-		t.Errorf("a syntax error: %v", err)
+	layout := regexp.MustCompile(`//.*|[\s;]`)
+	want := strings.Replace(layout.ReplaceAllString(production["main.#.js"], ""), `"production",false`, `"development",true`, 1)
+	if got := layout.ReplaceAllString(development["main.#.js"], ""); got != want {
+		t.Errorf("in development:\n%s\nin production:\n%s", got, want)
 	}
-	if _, _, err := Module("web", "web/hooks.tsx"); err == nil || !strings.Contains(err.Error(), `Could not resolve "./client/react.js"`) {
-		t.Errorf("hooks without the client: %v", err)
-	}
+}
+
+func TestWhatWouldFailInABrowserIsNamed(t *testing.T) {
+	warns(t, built(t, tree{
+		"index.html": "<script type=module src=main.ts></script><script type=module src=plain.js></script><script src=old.js></script>\n" +
+			`<img src=gone.png><link rel=icon href=/Icon.svg><a href=Help.html></a><a href=/room/crabs></a><img src="art\a.png"><img src=art/A.png>`,
+		"main.ts": "import './a.css'; import * as lib from './lib'; import './plain.js'; lib.gone(); new Worker('none.js'); fetch(`Art/${n}.png`)\n" +
+			"f(import.meta.env.VITE_KEY, process.env.HOST, 'caf\u00e9.mp3'); load.image('k', 'absent.png'); new Audio('a.png')\n" +
+			"// fetch('comment.png')\nf('frame1.png', cdn + '/far.png', `art/${n}.png`); load.image('k', 'A.png'); f('crab.png'); fetch('/scores')",
+		"lib.ts": "export const a = 1", "plain.js": "import '/api/config.js'", "old.js": "import('pack')",
+		"a.css": "@tailwind base; p { background: url(/nowhere.png) }", "map.json": `{"image": "art/TILES.png"}`,
+		"public/crab.png": "", "postcss.config.js": "", "vite.config.ts": "export default { define: {} }",
+		"icon.svg": "", "help.html": "", "cafe\u0301.mp3": "", "art/a.png": "", "art/A.png": "", "art/tiles.png": "",
+	}), `index.html:2: "gone.png" is not part`, "named icon.svg", "named help.html", "named art/, and", "named art/tiles.png", "Unicode normalization",
+		`main.ts:1: "none.js" is not part`, `"absent.png" is not part`, `main.ts:2: "a.png" is not part`, `"/api/config.js" is not part`,
+		`"pack" cannot be imported`, `Import "gone" will always be undefined`, "import.meta.env.VITE_KEY is not defined", "process.env.HOST is not defined",
+		`main.ts: "@tailwind base" needs`, `a.css: "@tailwind base" needs`, `"/nowhere.png" does not exist`, "their own copy of plain.js",
+		"only Vite serves public/crab.png", "postcss.config.js has settings", "vite.config.ts has settings")
+
+	write(t, tree{
+		"index.html": `<script type=module src=/game/a.js></script><script type=module src=b.js></script><link rel=stylesheet href=a.css>`,
+		"b.js":       "import './c.js'; import('./D.js'); import '/client/limpet.js'", "c.js": "import 'three'", "d.js": "",
+		"a.css": "p { background: url(none.png), url(data:,a) }",
+	})
+	warns(t, build(t, Project{Bundler: None}), `"/game/a.js" is not part`, `c.js: "three" cannot be imported`, "named d.js", `"none.png" is not part`)
 }

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -19,7 +21,7 @@ import (
 	"github.com/limpet-games/limpet/web"
 )
 
-// compiled is a minified bundle of a script or style sheet.
+// compiled is a bundle of a script or style sheet.
 type compiled struct {
 	src     *source
 	js, css []byte
@@ -31,19 +33,113 @@ type compiled struct {
 	lazy     bool // it has a dynamic import
 }
 
-// compile bundles a file for production.
-func (b *builder) compile(name string) (*compiled, error) {
-	c := &compiled{src: b.src, assets: map[string][]byte{}}
-	var err error
-	c.js, c.css, err = entry{b.src, name, c.warn}.run(api.BuildOptions{
-		MinifyWhitespace: true, MinifySyntax: true, MinifyIdentifiers: true, Charset: api.CharsetUTF8,
-		KeepNames: true, // games register components and scenes by their class names
-		Plugins:   []api.Plugin{{Name: "page", Setup: c.setup}},
-	})
-	if err == nil && !hasExt(name, ".css") {
-		c.js = withStyles(c.js, c.css)
+// assets are the extensions of files that are imported as URLs.
+var assets = strings.Fields(`.png .jpg .jpeg .gif .webp .avif .svg .ico .mp3 .ogg .opus .m4a .wav .mp4 .webm .woff .woff2 .ttf .otf
+	.glb .gltf .ktx2 .hdr`)
+
+// options returns all that differs between development and production. Minification only removes white space: games
+// register components by their class names, and esbuild's KeepNames adds calls that fail in a worker that is made from
+// a function's text.
+func options(development bool) api.BuildOptions {
+	o, mode := api.BuildOptions{MinifyWhitespace: true}, `"production"`
+	if development {
+		o, mode = api.BuildOptions{Sourcemap: api.SourceMapExternal}, `"development"`
 	}
-	return c, err
+	env := map[string]any{"MODE": json.RawMessage(mode), "DEV": development, "PROD": !development, "SSR": false, "BASE_URL": "/"}
+	o.Define = map[string]string{"process.env.NODE_ENV": mode, "import.meta.env": jsonOf(env)}
+	for name, value := range env {
+		o.Define["import.meta.env."+name] = jsonOf(value)
+	}
+	return o
+}
+
+// jsonOf encodes a value that is always valid JSON.
+func jsonOf(v any) string {
+	text, _ := json.Marshal(v)
+	return string(text)
+}
+
+// compile bundles a file and its imports, or else inline, which is a script in that HTML file. Types are not checked.
+// The error text includes the file, line and source.
+func (b *builder) compile(name string, inline []byte) (*compiled, error) {
+	c := &compiled{src: b.src, assets: map[string][]byte{}}
+	o := options(b.src.development)
+	o.Plugins = []api.Plugin{{Name: "page", Setup: c.setup}, {Name: "entry", Setup: entry{b.src, name, c.warn, c.asset}.setup}}
+	o.AbsWorkingDir, o.Outdir = b.src.real, b.src.abs("assets") // nothing is written
+	o.Bundle, o.Format, o.Target, o.Charset, o.LogLevel = true, api.FormatESModule, api.ES2022, api.CharsetUTF8, api.LogLevelSilent
+	if inline == nil {
+		o.EntryPoints = []string{b.src.abs(name)}
+	} else {
+		o.Stdin = &api.StdinOptions{Contents: string(inline), Sourcefile: path.Base(name), ResolveDir: b.src.abs(path.Dir(name))}
+	}
+	built := api.Build(o)
+	if err := c.report(built); err != nil {
+		return nil, err
+	}
+	var sourceMap []byte
+	for _, f := range built.OutputFiles {
+		switch {
+		case strings.HasSuffix(f.Path, ".css"):
+			c.css = f.Contents
+		case strings.HasSuffix(f.Path, ".js"):
+			c.js = f.Contents
+		case strings.HasSuffix(f.Path, ".js.map"):
+			sourceMap = f.Contents
+		}
+	}
+	if rule := tailwindRule.Find(c.css); rule != nil {
+		c.warn(fmt.Sprintf("%s: %q needs Tailwind and its bundler: %s", b.src.shown(name), rule, useOwnBundler))
+	}
+	c.js = withStyles(c.js, c.css)
+	if sourceMap != nil {
+		base := hashedName("source", ".js.map", sourceMap)
+		c.assets["assets/"+base], c.js = sourceMap, fmt.Appendf(c.js, "//# sourceMappingURL=/assets/%s\n", base)
+	}
+	return c, nil
+}
+
+// failures are the IDs of esbuild's warnings about code that will fail.
+var failures = strings.Fields("assign-to-constant call-import-namespace commonjs-variable-in-esm different-path-case empty-glob import-is-undefined")
+
+// report records esbuild's warnings, and returns its errors.
+func (c *compiled) report(built api.BuildResult) error {
+	show := func(at *api.Location) {
+		if at != nil && !filepath.IsAbs(at.File) {
+			at.File = filepath.ToSlash(c.src.shown(at.File))
+		}
+	}
+	for _, m := range slices.Concat(built.Errors, built.Warnings) {
+		show(m.Location)
+		for _, note := range m.Notes {
+			show(note.Location)
+		}
+		if m.Location != nil && slices.Contains(failures, m.ID) {
+			c.warn(fmt.Sprintf("%s:%d: %s", m.Location.File, m.Location.Line, m.Text))
+		}
+	}
+	if len(built.Errors) == 0 {
+		return nil
+	}
+	return errors.New(strings.TrimSpace(strings.Join(api.FormatMessages(built.Errors, api.FormatMessagesOptions{Kind: api.ErrorMessage}), "")))
+}
+
+// withStyles returns a module that first adds the style sheets that it imports to the document.
+func withStyles(js, css []byte) []byte {
+	if css == nil {
+		return js
+	}
+	style := fmt.Appendf(nil, "document.head.append(Object.assign(document.createElement('style'), { textContent: %s })); ", jsonOf(string(css)))
+	return append(style, js...) // without a line of its own: the source map counts them
+}
+
+// note records that a file is part of the bundle.
+func (c *compiled) note(file string) {
+	if c.src.reads != nil {
+		c.src.reads(file)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.read = append(c.read, file)
 }
 
 func (c *compiled) warn(text string) {
@@ -58,7 +154,7 @@ func (b *builder) adopt(c *compiled) {
 	b.src.warnings = append(b.src.warnings, c.warnings...)
 	for _, file := range c.read {
 		b.notePackage(file)
-		if rel, err := filepath.Rel(b.src.real, file); err == nil && isJavaScript(rel) {
+		if rel, err := filepath.Rel(b.src.real, file); err == nil && (isJavaScript(rel) || isTypeScript(rel)) {
 			b.inlined[filepath.ToSlash(rel)] = true
 		}
 	}
@@ -88,19 +184,17 @@ func (c *compiled) setup(build api.PluginBuild) {
 		return api.OnLoadResult{Contents: new(string(content)), ResolveDir: c.src.real}, err
 	})
 	build.OnLoad(api.OnLoadOptions{Filter: ".", Namespace: "file"}, func(a api.OnLoadArgs) (api.OnLoadResult, error) {
-		c.mu.Lock()
-		c.read = append(c.read, a.Path)
-		c.mu.Unlock()
+		c.note(a.Path)
 		if a.Suffix == "?raw" || a.Suffix != "?url" && !hasExt(a.Path, assets...) {
 			return api.OnLoadResult{}, nil // esbuild loads it
 		}
 		address, err := c.asset(a.Path)
-		text, _ := json.Marshal(address) // a string is always JSON
-		return api.OnLoadResult{Contents: new(string(text)), Loader: api.LoaderJSON}, err
+		return api.OnLoadResult{Contents: new(jsonOf(address)), Loader: api.LoaderJSON}, err
 	})
 }
 
-var clientImport = regexp.MustCompile(clientFilter)
+// clientImport matches imports of the JavaScript client.
+var clientImport = regexp.MustCompile(`(^|/)client/[\w-]+\.js$`)
 
 // resolveInScript resolves what browsers can import but esbuild cannot: the client, and absolute paths.
 func (c *compiled) resolveInScript(a api.OnResolveArgs) api.OnResolveResult {
@@ -115,8 +209,10 @@ func (c *compiled) resolveInScript(a api.OnResolveArgs) api.OnResolveResult {
 	switch _, err := os.Stat(filepath.Join(a.ResolveDir, a.Path)); {
 	case a.Namespace == embeddedClient && isClient(client):
 		return api.OnResolveResult{Path: client, Namespace: embeddedClient}
+	case a.Kind == api.ResolveJSDynamicImport && nodeModule.MatchString(a.Path) && findPackage(a.ResolveDir, a.Path) == "":
+		return api.OnResolveResult{Path: a.Path, External: true}
 	case absolute && c.src.isFile(name):
-		return api.OnResolveResult{Path: c.src.abs(name)}
+		return api.OnResolveResult{Path: c.src.abs(name), Suffix: viteSuffix.FindString(a.Path)}
 	case err != nil && clientImport.MatchString(a.Path) && isClient(client) && !isFile(a.Path):
 		return api.OnResolveResult{Path: client, Namespace: embeddedClient}
 	case absolute && !isFile(a.Path): // the game's own handler may serve it
@@ -139,10 +235,9 @@ func (c *compiled) resolveInStyles(build api.PluginBuild, a api.OnResolveArgs) (
 	}
 	file := ""
 	if name, ok := localName(".", a.Path); ok && path.IsAbs(u.Path) {
-		if !c.src.isFile(name) {
-			return unchanged, nil
+		if c.src.isFile(name) {
+			file = c.src.abs(name)
 		}
-		file = c.src.abs(name)
 	} else {
 		file = build.Resolve(u.Path, api.ResolveOptions{ResolveDir: a.ResolveDir, Kind: a.Kind, PluginData: true}).Path
 	}
@@ -163,6 +258,7 @@ func (c *compiled) resolveInStyles(build api.PluginBuild, a api.OnResolveArgs) (
 
 // asset adds a file under a hashed name, and returns its URL.
 func (c *compiled) asset(file string) (string, error) {
+	c.note(file)
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
@@ -171,7 +267,6 @@ func (c *compiled) asset(file string) (string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.assets["assets/"+base] = content
-	c.read = append(c.read, file)
 	return "/assets/" + url.PathEscape(base), nil
 }
 

@@ -12,11 +12,12 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 )
 
-// entry is the file from which a bundle starts. Its plugin has the rules that development and production share.
+// entry is the file from which a bundle starts. Its plugin has the rules that depend on that file.
 type entry struct {
-	src  *source
-	name string
-	warn func(text string) // may be called concurrently
+	src   *source
+	name  string
+	warn  func(text string) // may be called concurrently, as asset
+	asset func(file string) (url string, err error)
 }
 
 func (e entry) setup(build api.PluginBuild) {
@@ -43,8 +44,11 @@ func (e entry) setup(build api.PluginBuild) {
 		if err != nil || suffixed {
 			return api.OnLoadResult{Contents: &text, Loader: loader}, err
 		}
-		if viteGlob.MatchString(text) && packageDir(a.Path) == "" {
-			return api.OnLoadResult{}, needsVite("import.meta.glob in " + filepath.Base(a.Path))
+		if packageDir(a.Path) == "" {
+			if strings.Contains(text, "import.meta.glob") && viteGlob.MatchString(text) {
+				return api.OnLoadResult{}, needsVite("import.meta.glob in " + filepath.Base(a.Path))
+			}
+			e.warnOfVariables(a.Path, text)
 		}
 		if rebased := e.rebase(a.Path, text); rebased != text {
 			return api.OnLoadResult{Contents: &rebased, Loader: api.LoaderDefault}, nil
@@ -57,7 +61,22 @@ func (e entry) setup(build api.PluginBuild) {
 var viteGlob = regexp.MustCompile(`(?m)^[^/*\n]*\bimport\.meta\.glob\s*[(<]`)
 
 func needsVite(feature string) error {
-	return fmt.Errorf("%s needs Vite: use npm run dev, and limpet build --bundler npm", feature)
+	return fmt.Errorf("%s needs Vite: %s", feature, useOwnBundler)
+}
+
+var variable = regexp.MustCompile(`(?:import\.meta|process)\.env\.\w+`)
+
+// warnOfVariables warns of the environment variables that a file reads, and that only other bundlers define.
+func (e entry) warnOfVariables(file, text string) {
+	if !strings.Contains(text, ".env.") || strings.Contains(text, "typeof process") {
+		return
+	}
+	for _, name := range variable.FindAllString(text, -1) {
+		if options(false).Define[name] == "" {
+			from, _ := filepath.Rel(e.src.real, file) // both are absolute
+			e.warn(fmt.Sprintf("%s: %s is not defined: to have a bundler define it, %s", e.src.shown(from), name, useOwnBundler))
+		}
+	}
 }
 
 // ownURL matches new URL('PATH', import.meta.url). Its groups are the path, and the part of the expression that is computed.
@@ -100,6 +119,11 @@ func (e entry) rebased(file, ref string, partial bool) string {
 	}
 	rel, _ := filepath.Rel(e.src.abs(path.Dir(e.name)), filepath.Dir(file)) // "" on another drive
 	if name, err := filepath.Rel(e.src.real, target); err != nil || name != "." && strings.Contains("/"+filepath.ToSlash(name), "/.") {
+		if packageDir(target) != "" && !partial { // pnpm and workspaces keep packages there
+			if address, err := e.asset(target); err == nil {
+				return address
+			}
+		}
 		e.warn(file + " refers to " + ref + ", which is hidden or outside " + e.src.dir)
 		return ref
 	}

@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -9,10 +8,11 @@ import (
 // inDevelopment looks for want's lines in the module that limpet dev serves.
 func inDevelopment(t *testing.T, name, want string) {
 	t.Helper()
-	js, _, err := Module("my web", filepath.Join("my web", name))
+	p := build(t, Project{Development: true})
+	js := hash.ReplaceAllString(string(p.Files[p.Bundles[name]]), ".#.")
 	for part := range strings.SplitSeq(want, "\n") {
-		if err != nil || !strings.Contains(string(js), part) {
-			t.Errorf("in development, %s lacks %s: %v\n%.600s", name, part, err, js)
+		if !strings.Contains(js, part) {
+			t.Errorf("in development, %s lacks %s:\n%.600s", name, part, js)
 		}
 	}
 }
@@ -29,7 +29,7 @@ func TestNamesOfAnImportMapStayImports(t *testing.T) {
 		"lib/typed.ts": "import 'three'; typed(1 as number)", "lib/plain.js": "plain()", "lib/unused.ts": "SECRET",
 		"node_modules/both/index.js": "installed()", "node_modules/threefold/index.js": "threefold()", "node_modules/pack/pack.js": "pack()",
 	})
-	check(t, p, tree{
+	holds(t, p, tree{
 		"game/index.html": `"rules": "./rules.#.js"`,
 		"game/main.#.js":  `import"three";import"three/addons/a.js";import"both";import"lib/typed.#.js";import"rules";import"pack"` + "\nthreefold()\nimport(\"scoped\")",
 		"game/rules.#.js": `import"both"`, "game/worker.#.js": "installed()",
@@ -38,11 +38,11 @@ func TestNamesOfAnImportMapStayImports(t *testing.T) {
 	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "game/gone.js, which its import map names") {
 		t.Errorf("warnings %q", p.Warnings)
 	}
-	inDevelopment(t, "game/main.ts", `import "three"`+"\n"+`import "both"`+"\n"+`import "lib/typed.ts"`+"\nthreefold()")
+	inDevelopment(t, "game/main.ts", `import "three"`+"\n"+`import "both"`+"\n"+`import "lib/typed.#.js"`+"\nthreefold()")
 	inDevelopment(t, "game/worker.ts", "installed()")
 
 	// A page without the map needs the package.
-	check(t, built(t, tree{
+	holds(t, built(t, tree{
 		"a.html": `<script type=importmap>{"imports": {"both": "https://cdn.example/both.js"}}</script><script type=module src=main.ts></script>`,
 		"b.html": "<script type=module src=main.ts></script>", "main.ts": "import 'both'", "node_modules/both/index.js": "installed()",
 	}), tree{"a.html": "", "b.html": "", "main.#.js": "installed()"})
@@ -62,18 +62,16 @@ func TestURLsStayRelativeToTheirSourceFile(t *testing.T) {
 	})
 	const urls = `"./../my%20lib/m.wasm?v=1"` + "\n`./../my%20lib/art/${\n" + `"./../my%20lib/art/x"` + "\n" + `"./beside.png"` + "\n" +
 		`"https://a.example/"` + "\n" + `"./../node_modules/pack/p.wasm"`
-	check(t, p, tree{
+	holds(t, p, tree{
 		"index.html": "", "src/main.#.js": urls + "\n./w.#.js", "src/w.#.js": "work()", "src/beside.png": "",
 		"my lib/m.wasm": "m", "my lib/art/1.png": "", "node_modules/pack/p.wasm": "p",
 	})
-	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "b.bin, which is hidden") {
-		t.Errorf("warnings %q", p.Warnings)
-	}
-	inDevelopment(t, "src/main.ts", urls+"\n./w.ts")
+	warns(t, p, "b.bin, which is hidden", `"b.bin" names my web/.hidden/b.bin`, `"./beside.png" is not part`)
+	inDevelopment(t, "src/main.ts", urls+"\n./w.#.js")
 }
 
 func TestComputedAndSuffixedImports(t *testing.T) {
-	check(t, built(t, tree{
+	holds(t, built(t, tree{
 		"index.html": "<script type=module src=main.ts></script>",
 		"main.ts":    "import a from './a.glsl?raw'; import b from './b.wasm?url'; import c from './c.svg?raw'; f(a, b, c, import(`./levels/${name}.ts`))",
 		"a.glsl":     "shader", "b.wasm": "code", "c.svg": "picture", "levels/1.ts": "first()",
@@ -81,12 +79,12 @@ func TestComputedAndSuffixedImports(t *testing.T) {
 		"index.html": "", "main.#.js": `"./levels/1.ts":` + "\nfirst()\n\"shader\"\n/assets/b.#.wasm\n\"picture\"",
 		"a.glsl": "", "b.wasm": "", "c.svg": "", "assets/b.#.wasm": "code",
 	})
-	inDevelopment(t, "main.ts", "\"shader\"\ndata:application/wasm\n\"picture\"")
+	inDevelopment(t, "main.ts", "\"shader\"\n/assets/b.#.wasm\n\"picture\"")
 }
 
 func TestTilesetsAreNotTypeScript(t *testing.T) {
 	const tileset = `<?xml version="1.0"?><tileset/>`
-	check(t, built(t, tree{"index.html": "<script src=main.ts></script>", "main.ts": "fetch('a.tsx')", "a.tsx": tileset, "b.tsx": "\uFEFF" + tileset}),
+	holds(t, built(t, tree{"index.html": "<script src=main.ts></script>", "main.ts": "fetch('a.tsx')", "a.tsx": tileset, "b.tsx": "\uFEFF" + tileset}),
 		tree{"index.html": "", "main.#.js": `"a.tsx"`, "a.tsx": tileset, "b.tsx": tileset})
 }
 
@@ -98,4 +96,11 @@ func TestBundlesThatShareAFileAreReported(t *testing.T) {
 	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "a.ts and b.ts each have their own copy of net.ts") {
 		t.Errorf("warnings %q", p.Warnings)
 	}
+}
+
+func TestFilesOfPackagesOutsideThePageAreShipped(t *testing.T) {
+	holds(t, built(t, tree{
+		"index.html": "<script type=module src=main.js></script>", "main.js": "import 'pack'",
+		"../node_modules/pack/index.js": "f(new URL('p.wasm', import.meta.url))", "../node_modules/pack/p.wasm": "p",
+	}), tree{"index.html": "", "main.#.js": "/assets/p.#.wasm", "assets/p.#.wasm": "p"})
 }

@@ -2,7 +2,9 @@ package bundle
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -78,10 +80,12 @@ func (b *builder) html(name string, text []byte) (out []byte, err error) {
 	from := path.Join(doc.base, path.Base(name))
 	for i, p := range pieces {
 		switch {
+		case p.Type == html.TextToken && i > 0 && pieces[i-1].isScript("module") && b.needsBundler(b.inspect(from, p.raw)):
+			p.raw, err = b.inlineModule(from, p)
 		case p.Type == html.TextToken && i > 0 && pieces[i-1].is("script"):
-			p.raw, err = b.link(from, p.raw, quotedPath)
+			p.raw, err = b.link(from, p.raw, quotedPaths)
 		case p.Type == html.TextToken && i > 0 && pieces[i-1].is("style"):
-			p.raw, err = b.link(from, p.raw, stylePath)
+			p.raw, err = b.link(from, p.raw, stylePaths)
 		default:
 			p.raw, err = b.tag(doc, p)
 		}
@@ -94,7 +98,18 @@ func (b *builder) html(name string, text []byte) (out []byte, err error) {
 	return out, nil
 }
 
-// warnOfCopies warns if two bundles of a page contain the same file, whose variables they then do not share.
+// inlineModule returns the bundle of a script element's text.
+func (b *builder) inlineModule(from string, text piece) ([]byte, error) {
+	out, err := b.compile(from, append(bytes.Repeat([]byte("\n"), text.line-1), text.raw...)) // errors have the file's lines
+	if err != nil {
+		return nil, err
+	}
+	b.adopt(out)
+	b.inline[from] = append(b.inline[from], out.read...)
+	return b.link(from, out.js, quotedPaths)
+}
+
+// warnOfCopies warns if a bundle and another script of a page contain the same file, whose variables they then do not share.
 func (b *builder) warnOfCopies(page string) {
 	in := map[string]string{}
 	i := slices.IndexFunc(b.src.maps, func(m importMap) bool { return m.page == page })
@@ -102,11 +117,19 @@ func (b *builder) warnOfCopies(page string) {
 		return
 	}
 	for _, name := range slices.Sorted(slices.Values(b.src.maps[i].modules)) {
-		if b.modules[name] == nil {
-			continue
+		read := b.inline[name]
+		if m := b.modules[name]; m != nil {
+			read = m.read
+		} else if _, asItIs := b.files[name]; asItIs && isJavaScript(name) {
+			read, _ = b.imported(script{imports: []string{name}}, nil)
+			for i := range read {
+				read[i] = b.src.abs(read[i])
+			}
 		}
-		for _, file := range slices.Sorted(slices.Values(b.modules[name].read)) {
-			if other := in[file]; other != "" && other != name && (isTypeScript(file) || isJavaScript(file)) {
+		bundled := b.modules[name] != nil || b.inline[name] != nil
+		for _, file := range slices.Sorted(slices.Values(read)) {
+			if other := in[file]; other != "" && other != name && (bundled || b.modules[other] != nil || b.inline[other] != nil) &&
+				(isTypeScript(file) || isJavaScript(file)) {
 				b.src.warn("%s: %s and %s each have their own copy of %s: to share it, import both from one script",
 					b.src.shown(page), other, name, filepath.Base(file))
 				return
@@ -129,13 +152,8 @@ func (b *builder) tag(doc document, p piece) ([]byte, error) {
 		var err error
 		switch loads := styles || p.is("script"); {
 		case !b.isServed(name) || strings.HasSuffix(name, "/"):
-			where := fmt.Sprintf("%s:%d", b.src.shown(doc.name), p.line)
-			if other := b.public[strings.ToLower(name)]; other != "" {
-				b.src.warn("%s: %q: the file is named %s, and case matters", where, a.Val, other)
-			} else if loads && isTypeScript(name) {
-				err = fmt.Errorf("%s: %s does not exist", where, b.src.shown(name))
-			} else if loads { // the game's own handler may serve it
-				b.src.warn("%s: %q is not part of the page", where, a.Val)
+			if loads && isTypeScript(name) { // the game's own handler may serve any other file
+				err = fmt.Errorf("%s:%d: %s does not exist", b.src.shown(doc.name), p.line, b.src.shown(name))
 			}
 		case b.src.isModule(name):
 			if loads || p.is("link") {
@@ -145,6 +163,8 @@ func (b *builder) tag(doc document, p piece) ([]byte, error) {
 			if err = b.ship(name); err == nil {
 				b.files[name], err = b.src.read(name)
 			}
+		case isJavaScript(name) && (p.isScript("module") || p.is("link")) && b.fileNeedsBundler(name):
+			hashed, err = b.module(name)
 		case p.isScript("module") && isJavaScript(name):
 			hashed, err = b.plainModule(name, doc.modules == 1)
 		case styles && hasExt(name, ".css"), p.is("script") && isJavaScript(name):
@@ -172,29 +192,44 @@ func (b *builder) hashedCopy(name string) (string, error) {
 	}
 	hashed := hashedName(name, path.Ext(name), content)
 	b.files[hashed] = content
+	if _, ok := b.files[name]; !ok {
+		b.files[name] = content
+	}
 	return hashed, nil
 }
 
-// usesOwnURL matches JavaScript that depends on the URL of its file.
-var usesOwnURL = regexp.MustCompile(`\bimport\s*(\(|\.\s*meta\b)`)
+var (
+	// usesOwnURL matches JavaScript that depends on the URL of its file.
+	usesOwnURL = regexp.MustCompile(`\bimport\s*(\(|\.\s*meta\b)`)
+	// renamedClass matches a class that refers to itself, or whose name is taken. One of its groups is its former name.
+	renamedClass = regexp.MustCompile(`\bclass _(\w+)|\b(\w+?)\d+ ?= ?class\b`)
+)
 
-// plainModule ships a JavaScript module, which limpet dev serves file by file. It returns the name of a bundle, or ""
-// if a bundle could behave differently: if the page has other modules, which may share state with it, or if a file
-// depends on its own URL.
+// renamesClass reports whether a class of the page's own has another name in a bundle.
+func (c *compiled) renamesClass() bool {
+	renamed := renamedClass.FindAllSubmatch(c.js, -1)
+	return slices.ContainsFunc(c.read, func(file string) bool {
+		text, _ := os.ReadFile(file) // it has just been compiled
+		return filepath.Dir(file) != c.src.abs("client") && slices.ContainsFunc(renamed, func(match [][]byte) bool {
+			return bytes.Contains(text, slices.Concat([]byte("class "), match[1], match[2]))
+		})
+	})
+}
+
+// plainModule ships a JavaScript module that browsers can run as it is. It returns the name of a bundle, or "" if a
+// bundle could behave differently, as it may if the page has other modules, which may share state with it.
 func (b *builder) plainModule(name string, alone bool) (string, error) {
 	if !alone {
 		return "", b.ship(name)
 	}
-	out, err := b.compile(name)
+	out, err := b.compile(name, nil)
 	if err != nil {
 		return "", err
 	}
-	if usesOwnURL.Match(out.js) || out.lazy {
+	if out.lazy || usesOwnURL.Match(out.js) || out.renamesClass() {
 		return "", b.ship(name)
 	}
 	b.adopt(out)
-	js, err := b.link(name, out.js, quotedPath)
-	hashed := hashedName(name, ".js", js)
-	b.files[hashed] = js
-	return hashed, err
+	b.modules[name] = cmp.Or(b.modules[name], &module{js: out.js, read: out.read})
+	return b.module(name)
 }

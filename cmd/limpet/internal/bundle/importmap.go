@@ -3,6 +3,7 @@ package bundle
 import (
 	"encoding/json"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 )
@@ -26,20 +27,25 @@ func (s *source) importMaps(names []string) (all []importMap) {
 		if !isHTML(name) {
 			continue
 		}
-		text, _ := s.root.ReadFile(name) // the error recurs when it is served
-		pieces, m := tokenize(text), importMap{page: name}
-		base := baseOf(name, pieces)
-		for i, p := range pieces {
-			if file, ok := localName(base, p.attr("src")); ok && p.isScript("module") {
-				m.modules = append(m.modules, file)
-			}
-			if p.isScript("importmap") && m.add(base, pieces[i+1].raw) != nil { // the last piece is no tag
-				s.warn("%s:%d: the import map is not valid", s.shown(name), p.line)
-			}
-		}
-		all = append(all, m)
+		text, _ := s.root.ReadFile(name) // the error recurs when it is shipped
+		all = append(all, s.importMap(name, tokenize(text)))
 	}
 	return all
+}
+
+func (s *source) importMap(page string, pieces []piece) importMap {
+	m, base := importMap{page: page}, baseOf(page, pieces)
+	for i, p := range pieces {
+		if file, ok := localName(base, p.attr("src")); ok && p.isScript("module") {
+			m.modules = append(m.modules, file)
+		} else if p.isScript("module") && p.attr("src") == "" {
+			m.modules = append(m.modules, path.Join(base, path.Base(page))) // the name of its inline scripts
+		}
+		if p.isScript("importmap") && m.add(base, pieces[i+1].raw) != nil { // the last piece is no tag
+			s.warn("%s:%d: the import map is not valid", s.shown(page), p.line)
+		}
+	}
+	return m
 }
 
 func (m *importMap) add(base string, text []byte) error {
@@ -112,11 +118,11 @@ func (b *builder) shipMapped() error {
 		for _, e := range m.entries {
 			var names []string
 			switch {
-			case e.target == "" || b.src.isModule(e.target): // link has renamed a module
+			case e.target == "" || b.isEntry(e.target): // link has renamed a module
 			case b.isServed(e.target):
 				names = []string{e.target}
 			case e.isPrefix():
-				names = slices.DeleteFunc(slices.Sorted(maps.Values(b.public)), func(name string) bool { return !strings.HasPrefix(name, e.target) })
+				names = slices.DeleteFunc(slices.Sorted(maps.Keys(b.public)), func(name string) bool { return !strings.HasPrefix(name, e.target) })
 			default: // the game's own handler may serve it
 				b.src.warn("%s: %s, which its import map names, is not part of the page", b.src.shown(m.page), e.target)
 			}

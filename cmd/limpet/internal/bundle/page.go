@@ -1,78 +1,94 @@
 package bundle
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"maps"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+	"testing/fstest"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/site/pages"
 )
 
-// Page is a game's web client, ready for production.
+// Page is a game's web client, ready for browsers.
 type Page struct {
-	// Files holds the files by their path. Those named BASE.HASH.EXT, with 16 hexadecimal digits, never change.
+	// Files holds the files by their path. Those named BASE.HASH.EXT, with 16 hexadecimal digits, never change. In
+	// development, a file that stays on disk is nil.
 	Files map[string][]byte
+	// Dir is the directory that the files come from: the project's, or the output of its build script.
+	Dir string
+	// Bundles holds the path of each bundle by that of its first source.
+	Bundles map[string]string
 	// Packages are the directories of the npm packages that Files has code from, sorted.
 	Packages []string
 	// Warnings describe what will probably not work in a browser.
 	Warnings []string
+
+	sources []string // the project's files that it is made of
+	time    time.Time
 }
 
-// Copy returns the output of another bundler, without dotfiles and source maps.
-func Copy(dir string) (*Page, error) {
-	src, err := openSource(dir)
+// Open implements fs.FS, for files only.
+func (p *Page) Open(name string) (fs.File, error) {
+	switch content, ok := p.Files[name]; {
+	case !ok:
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+	case content == nil && !isCode(name):
+		return pages.Dir(p.Dir).Open(name)
+	default:
+		return fstest.MapFS{name: {Data: content, ModTime: p.time}}.Open(name)
+	}
+}
+
+// copy returns the output of another bundler, without dotfiles, installed packages and, in production, source maps.
+func (s *source) copy() (*Page, error) {
+	names, err := s.list(".", func(name string) bool {
+		// Some bundlers keep the paths of packages' files, as in assets/node_modules.
+		written := path.Base(name) == "node_modules" && !s.isFile(path.Join(path.Dir(name), "package.json")) && name != "node_modules"
+		return isNeverPublic(name) && !written && (!s.development || !sourceMap.MatchString(name))
+	})
 	if err != nil {
 		return nil, err
 	}
-	defer src.close()
-	names, err := src.list(".", isNeverPublic)
-	if err != nil {
-		return nil, err
-	}
-	p := &Page{Files: map[string][]byte{}, Warnings: src.warnings}
+	p := &Page{Files: map[string][]byte{}, Dir: s.dir, sources: names, time: time.Now()}
 	for _, name := range names {
-		if p.Files[name], err = src.read(name); err != nil {
+		if p.Files[name], err = s.read(name); err != nil {
 			return nil, err
 		}
 	}
 	return p, nil
 }
 
-// Build bundles the web client in dir so that it behaves as under limpet dev. The scripts and style sheets of HTML
-// files are bundled and get hashed names. Other public files keep their paths, because code may compute those.
-func Build(dir string) (*Page, error) {
-	src, err := openSource(dir)
+// bundle is the built-in bundler. The scripts and style sheets of HTML files are bundled and get hashed names. Other
+// public files keep their paths, because code may compute those.
+func (s *source) bundle() (*Page, error) {
+	names, err := s.list(".", s.isPrivate)
 	if err != nil {
 		return nil, err
 	}
-	defer src.close()
-	names, err := src.list(".", src.isPrivate)
-	if err != nil {
-		return nil, err
-	}
-	src.maps = src.importMaps(names)
+	s.maps = s.importMaps(names)
+	s.warnOfSettings()
 	b := &builder{
-		src: src, files: map[string][]byte{}, public: map[string]string{}, bases: []string{"."},
-		inlined: map[string]bool{}, modules: map[string]*module{}, packages: map[string]bool{},
+		src: s, files: map[string][]byte{}, public: map[string]bool{}, bases: []string{"."},
+		inlined: map[string]bool{}, modules: map[string]*module{}, packages: map[string]bool{}, scripts: map[string]script{},
+		inline: map[string][]string{}, native: map[string]bool{},
 	}
 	for _, name := range names {
-		b.public[strings.ToLower(name)] = name
+		b.public[name] = true
 		if isHTML(name) && !slices.Contains(b.bases, path.Dir(name)) {
 			b.bases = append(b.bases, path.Dir(name))
 		}
 	}
 	// HTML comes first, because it determines which scripts are part of a bundle.
-	for _, first := range []bool{true, false} {
-		for _, name := range names {
-			if isHTML(name) != first || b.inlined[name] {
-				continue
-			}
+	for _, name := range names {
+		if isHTML(name) {
 			if err := b.ship(name); err != nil {
 				return nil, err
 			}
@@ -81,22 +97,46 @@ func Build(dir string) (*Page, error) {
 	if err := b.shipMapped(); err != nil {
 		return nil, err
 	}
-	slices.Sort(src.warnings)
-	return &Page{Files: b.files, Packages: slices.Sorted(maps.Keys(b.packages)), Warnings: slices.Compact(src.warnings)}, nil
+	for _, name := range names {
+		if err := b.shipUnnamed(name); err != nil {
+			return nil, err
+		}
+	}
+	p := &Page{Files: b.files, Dir: s.dir, Bundles: map[string]string{}, Packages: slices.Sorted(maps.Keys(b.packages)), time: time.Now()}
+	for name, m := range b.modules {
+		p.Bundles[name] = m.hashed
+	}
+	p.sources = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(names, maps.Keys(b.inlined)))))
+	return p, nil
 }
 
-// builder holds the state of one Build. Names are slash-separated paths in the web directory.
+// shipUnnamed ships a public file that no page has named, unless it is part of a bundle.
+func (b *builder) shipUnnamed(name string) error {
+	if _, shipped := b.files[name]; shipped || b.inlined[name] {
+		return nil
+	}
+	if isJavaScript(name) && b.fileNeedsBundler(name) { // each unused file would get its own copy of the packages
+		b.src.warn("%s is left out: browsers cannot run it as it is, and no page or script names it", b.src.shown(name))
+		return nil
+	}
+	return b.ship(name)
+}
+
+// builder holds the state of one build. Names are slash-separated paths in the web directory.
 type builder struct {
 	src      *source
 	files    map[string][]byte
-	public   map[string]string  // by lower-case name
-	bases    []string           // directories with HTML files, against which scripts resolve URLs
-	inlined  map[string]bool    // JavaScript modules that are part of a bundle
-	modules  map[string]*module // by source file
+	public   map[string]bool
+	bases    []string            // directories with HTML files, against which scripts resolve URLs
+	inlined  map[string]bool     // scripts that are part of a bundle
+	scripts  map[string]script   // JavaScript files that have been inspected
+	native   map[string]bool     // those that need no bundler, with all their imports
+	modules  map[string]*module  // by source file
+	inline   map[string][]string // by HTML file, the files in the bundles of its script elements
 	packages map[string]bool
 }
 
-// module is a TypeScript or JSX file that a browser loads.
+// module is a script that a browser loads as a bundle.
 type module struct {
 	js     []byte   // before its references are rewritten
 	read   []string // the files in it
@@ -108,6 +148,8 @@ func isHTML(name string) bool { return hasExt(name, ".html", ".htm") }
 func isTypeScript(name string) bool { return hasExt(name, ".ts", ".tsx", ".mts", ".jsx") }
 
 func isJavaScript(name string) bool { return hasExt(name, ".js", ".mjs") }
+
+func isCode(name string) bool { return isHTML(name) || isJavaScript(name) || hasExt(name, ".css") }
 
 func hasExt(name string, extensions ...string) bool {
 	return slices.Contains(extensions, strings.ToLower(path.Ext(name)))
@@ -140,10 +182,12 @@ func (b *builder) prepare(name string) ([]byte, error) {
 	switch {
 	case isHTML(name):
 		return b.html(name, content)
+	case isJavaScript(name) && b.src.development:
+		return b.link(name, content, quotedPaths)
 	case isJavaScript(name):
-		return b.link(name, minify(name, content), quotedPath)
+		return b.link(name, minify(name, content), quotedPaths)
 	case hasExt(name, ".css"):
-		out, err := b.compile(name)
+		out, err := b.compile(name, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -153,7 +197,7 @@ func (b *builder) prepare(name string) ([]byte, error) {
 	return content, nil
 }
 
-// module adds a TypeScript file's bundle to the output, and returns its name. The bundle stays in the file's directory,
+// module adds a script's bundle to the output, and returns its name. The bundle stays in the file's directory,
 // so URLs relative to import.meta.url keep working.
 func (b *builder) module(name string) (string, error) {
 	if m := b.modules[name]; m != nil && m.hashed != "" {
@@ -166,50 +210,44 @@ func (b *builder) module(name string) (string, error) {
 	for i := 0; i < len(reached); i++ {
 		from := reached[i]
 		if b.modules[from] == nil {
-			out, err := b.compile(from)
+			out, err := b.compile(from, nil)
 			if err != nil {
 				return "", err
 			}
 			b.adopt(out)
 			b.modules[from] = &module{js: out.js, read: out.read}
 		}
-		all = append(append(all, from...), b.modules[from].js...)
-		for _, match := range quotedPath.FindAllSubmatch(b.modules[from].js, -1) {
-			if to := b.resolve(from, string(match[1])); b.src.isModule(to) && !slices.Contains(reached, to) {
+		js := b.modules[from].js
+		all = append(append(all, from...), js...)
+		for start, end := range quotedPaths(js) {
+			if to := b.resolve(from, string(js[start:end])); b.isEntry(to) && !slices.Contains(reached, to) {
 				reached = append(reached, to)
 			}
 		}
 	}
 	m := b.modules[name]
 	m.hashed = hashedName(name, ".js", all)
-	js, err := b.link(name, m.js, quotedPath)
+	js, err := b.link(name, m.js, quotedPaths)
 	b.files[m.hashed] = js
 	return m.hashed, err
 }
 
-// These match what may be the path of a file or directory, in a script and in a style sheet.
-var (
-	quotedPath = regexp.MustCompile("[\"'`]([^\"'`\\n\\\\<>?#]+(?:\\.\\w+|/))[?#\"'`]")
-	stylePath  = regexp.MustCompile(`["'(]([^"'()\n\\<>?#]+\.\w+)[?#"')]`)
-)
+// isEntry reports whether a file that a string names, such as a worker, is replaced by a bundle.
+func (b *builder) isEntry(name string) bool {
+	return b.src.isModule(name) || isJavaScript(name) && b.public[name] && b.fileNeedsBundler(name)
+}
 
-// globEntry follows a file's name in the table that esbuild makes for a computed import. The file is in the bundle.
-const globEntry = `":()=>`
-
-// link ships the files that a text names, and replaces the names of TypeScript files by those of their bundles.
-func (b *builder) link(from string, text []byte, paths *regexp.Regexp) ([]byte, error) {
+// link ships the files that a text names, and replaces the names of entries by those of their bundles.
+func (b *builder) link(from string, text []byte, paths func([]byte) iter.Seq2[int, int]) ([]byte, error) {
 	var out []byte
 	done := 0
-	for _, at := range paths.FindAllSubmatchIndex(text, -1) {
-		if bytes.HasPrefix(text[at[3]:], []byte(globEntry)) {
-			continue
-		}
-		ref, err := b.refer(from, string(text[at[2]:at[3]]))
+	for start, end := range paths(text) {
+		ref, err := b.refer(from, string(text[start:end]))
 		if err != nil {
 			return nil, err
 		}
-		out = append(append(out, text[done:at[2]]...), ref...)
-		done = at[3]
+		out = append(append(out, text[done:start]...), ref...)
+		done = end
 	}
 	return append(out, text[done:]...), nil
 }
@@ -218,7 +256,7 @@ func (b *builder) link(from string, text []byte, paths *regexp.Regexp) ([]byte, 
 func (b *builder) refer(from, ref string) (string, error) {
 	switch name := b.resolve(from, ref); {
 	case name == "":
-	case b.src.isModule(name):
+	case b.isEntry(name):
 		hashed, err := b.module(name)
 		return renamed(ref, hashed), err
 	default:
@@ -241,7 +279,7 @@ func (b *builder) shipAll(name string) error {
 
 // isServed reports whether a file is part of the page, at least if something refers to it.
 func (b *builder) isServed(name string) bool {
-	return b.public[strings.ToLower(name)] == name || b.src.isOnDemand(name)
+	return b.public[name] || b.src.isOnDemand(name)
 }
 
 // renamed replaces the file name in a URL.
@@ -259,7 +297,6 @@ func (b *builder) resolve(from, ref string) string {
 	if name := b.belowPrefix(ref); name != "" {
 		return name
 	}
-	other, private := "", ""
 	for _, dir := range append([]string{path.Dir(from)}, b.bases...) {
 		name, ok := localName(dir, ref)
 		if !ok {
@@ -268,25 +305,13 @@ func (b *builder) resolve(from, ref string) string {
 		if b.isServed(name) {
 			return name
 		}
-		listed := b.public[strings.ToLower(name)]
-		if other == "" {
-			other = listed
-		}
-		if listed == "" && b.src.isFile(name) {
-			private = name
-		}
-	}
-	if other != "" {
-		b.src.warn("%s refers to %q, but the file is named %s, and case matters", b.src.shown(from), ref, other)
-	} else if private != "" {
-		b.src.warn("%s refers to %s, which is left out of the page", b.src.shown(from), b.src.shown(private))
 	}
 	return ""
 }
 
 // localName returns the name of the file that a URL in directory dir refers to, unless the URL has a scheme or host.
 func localName(dir, ref string) (name string, ok bool) {
-	u, err := url.Parse(strings.TrimSpace(ref))
+	u, err := url.Parse(strings.ReplaceAll(strings.TrimSpace(ref), `\`, "/"))
 	if err != nil || u.Scheme != "" || u.Host != "" || u.Path == "" {
 		return "", false
 	}

@@ -3,6 +3,7 @@ package bundle
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"io"
 	"maps"
 	"os"
@@ -35,7 +36,13 @@ func write(t *testing.T, files tree) {
 func built(t *testing.T, files tree) *Page {
 	t.Helper()
 	write(t, files)
-	p, err := Build("my web")
+	return build(t, Project{})
+}
+
+func build(t *testing.T, project Project) *Page {
+	t.Helper()
+	project.Dir = "my web"
+	p, err := project.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,8 +67,8 @@ func masked(t *testing.T, p *Page) tree {
 	return files
 }
 
-// check compares the names of a page's files with those in want, and looks for want's lines in them.
-func check(t *testing.T, p *Page, want tree) {
+// holds compares the names of a page's files with those in want, and looks for want's lines in them.
+func holds(t *testing.T, p *Page, want tree) {
 	t.Helper()
 	files := masked(t, p)
 	if got, want := slices.Sorted(maps.Keys(files)), slices.Sorted(maps.Keys(want)); !slices.Equal(got, want) {
@@ -104,15 +111,15 @@ func TestBuildBundlesWhatPagesLoad(t *testing.T) {
 		"package.json": `{"name": "SECRET"}`, "package-lock.json": "SECRET", "tsconfig.json": "{}", "vite.config.js": "SECRET",
 		"old.js.map": "SECRET", "old.test.js": "SECRET", "old.js~": "SECRET", "embed.go": "SECRET", "tls.key": "SECRET", "dist/index.html": "SECRET",
 	})
-	check(t, p, tree{
+	holds(t, p, tree{
 		"index.html": "\uFEFF<!DOCTYPE html>\r\n" + `href="css/site.#.css?v=1"` + "\n" + `src="./main.#.js"` + "\n" + `src="/old.#.js" defer` + "\n" +
 			`<p>Edit "main.ts" &amp; save<img src="a.png">`,
 		"lobby/index.html": `src="../app.#.js"` + "\nimport '/app.#.js'",
-		"main.#.js":        "limpet.v1\npacked\n/assets/ship%20%C3%A9.#.png\nurl(/assets/a.#.png)\n\"plain\"\n\"Hero\"\n\"production\"",
+		"main.#.js":        "limpet.v1\npacked\n/assets/ship%20%C3%A9.#.png\nurl(/assets/a.#.png)\n\"plain\"\nHero=class\n\"production\"",
 		"app.#.js":         `"b",null,"hello"`,
 		"old.#.js":         "var longName=1",
-		"old.js":           "var longName=1", "look.css": "/assets/a.#.png", "css/site.css": "body{margin:0}", "css/base.css": "body{margin:0}",
-		"css/site.#.css": "body{margin:0}\n/assets/ship%20%C3%A9.#.png#x\ndata:,x\nhttps://cdn.example/b.png",
+		"old.js":           "var longName=1", "look.css": "/assets/a.#.png", "css/site.css": "body{margin:0px}", "css/base.css": "body{margin:0px}",
+		"css/site.#.css": "body{margin:0px}\n/assets/ship%20%C3%A9.#.png#x\ndata:,x\nhttps://cdn.example/b.png",
 		"ship é.png":     "ship", "assets/ship é.#.png": "ship", "a.png": "a", "assets/a.#.png": "a", "don't go.mp3": "sound",
 		"levels/1.json": "{}", "game.config.js": "lives=3", "sky.env": "", ".well-known/security.txt": "contact",
 	})
@@ -128,7 +135,7 @@ func TestWorkersAreCompiledAndChangeTheirParentsName(t *testing.T) {
 		"src/worker.ts": "new Worker('worker.ts?nested' as string); postMessage(1)",
 	}
 	first := built(t, files)
-	check(t, first, tree{"index.html": "src/main.#.js", "src/main.#.js": `"./worker.#.js",import.meta.url`, "src/worker.#.js": "worker.#.js?nested"})
+	holds(t, first, tree{"index.html": "src/main.#.js", "src/main.#.js": `"./worker.#.js",import.meta.url`, "src/worker.#.js": "worker.#.js?nested"})
 	if again := built(t, files); !maps.EqualFunc(first.Files, again.Files, bytes.Equal) {
 		t.Error("the same files in another directory give another page")
 	}
@@ -142,16 +149,16 @@ func TestWorkersAreCompiledAndChangeTheirParentsName(t *testing.T) {
 
 func TestPlainModulesAreBundledOnlyIfThatIsSafe(t *testing.T) {
 	const script = `<script type="module" src="main.js"></script>`
-	check(t, built(t, tree{
+	holds(t, built(t, tree{
 		"index.html": script, "lib.js": "export const a = 'lib'",
 		"main.js": "import { connect } from '/client/limpet.js'; import { a } from '/lib.js'; import '/api/config.js'; connect(a)",
 	}), tree{"index.html": "main.#.js", "main.#.js": "limpet.v1\n\"lib\"\nimport\"/api/config.js\""})
 
-	for _, main := range []string{"import('./lib.js')", "import(globalThis.name)", "fetch(new URL('a', import.meta.url))"} {
-		check(t, built(t, tree{"index.html": script, "main.js": main, "lib.js": "a = 1"}), tree{"index.html": script, "main.js": "import", "lib.js": "a=1"})
+	for _, main := range []string{"import('./lib.js')", "import(globalThis.name)", "fetch(new URL('a', import.meta.url))", "class A { f() { return A } }; f(A)"} {
+		holds(t, built(t, tree{"index.html": script, "main.js": main, "lib.js": "a = 1"}), tree{"index.html": script, "main.js": "(", "lib.js": "a=1"})
 	}
 
-	check(t, built(t, tree{
+	holds(t, built(t, tree{
 		"index.html": `<script type="importmap">{"imports": {"three": "./node_modules/three/build/three.js", "addons/": "./node_modules/three/addons/"}}</script>` + script,
 		"main.js":    "import 'three'; import '/client/version.js'",
 
@@ -163,7 +170,7 @@ func TestPlainModulesAreBundledOnlyIfThatIsSafe(t *testing.T) {
 	})
 
 	// A bundled file stays if something else loads it, and a file with a checksum does not change.
-	check(t, built(t, tree{
+	holds(t, built(t, tree{
 		"index.html": script + `<script src="lib.js" integrity="sha256-x"></script>`, "lib.js": "a  =  1",
 		"main.js": "import './rules.js'; new Worker('worker.js')", "worker.js": "import './rules.js'", "rules.js": "rules()",
 	}), tree{"index.html": `src="lib.js"`, "lib.js": "a  =  1", "main.#.js": "rules()", "worker.js": "rules.js", "rules.js": "rules()"})
@@ -178,7 +185,7 @@ func TestErrorsAndWarningsNameTheirPlace(t *testing.T) {
 		"my web/index.html:3:":                   {"index.html": "<p>\n\n<script src=none.ts></script>"},
 	} {
 		write(t, files)
-		if _, err := Build("my web"); err == nil || !strings.Contains(filepath.ToSlash(err.Error()), want) {
+		if _, err := (Project{Dir: "my web"}).Build(t.Context()); err == nil || !strings.Contains(filepath.ToSlash(err.Error()), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -201,11 +208,8 @@ func TestSymbolicLinksStayInsideThePage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p, err := Build("my web")
-	if err != nil {
-		t.Fatal(err)
-	}
-	check(t, p, tree{"index.html": "", "art/a.png": "a", "same/a.png": "a"})
+	p := build(t, Project{})
+	holds(t, p, tree{"index.html": "", "art/a.png": "a", "same/a.png": "a"})
 	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "out.txt is left out") {
 		t.Errorf("warnings %q", p.Warnings)
 	}
@@ -213,15 +217,26 @@ func TestSymbolicLinksStayInsideThePage(t *testing.T) {
 
 func TestCopyAndCompress(t *testing.T) {
 	code := strings.Repeat("console.log( 1 );\n", 100)
-	write(t, tree{"index.html": "<p>", "a.js": code, "a.png": code, "b.wasm": code, "b.wasm.br": "own", "a.js.map": "SECRET", ".vite/manifest.json": "SECRET"})
-	p, err := Copy("my web")
-	if err == nil {
-		err = p.Compress(t.Context())
-	}
-	if err != nil {
+	var quick bytes.Buffer
+	w := brotli.NewWriterLevel(&quick, brotli.BestSpeed)
+	_, err := io.WriteString(w, code)
+	stale, err2 := compress("a.js", ".gz", []byte("yesterday"))
+	if err := errors.Join(err, err2, w.Close()); err != nil {
 		t.Fatal(err)
 	}
-	check(t, p, tree{"index.html": "<p>", "a.js": code, "a.js.gz": "", "a.js.br": "", "a.png": "", "b.wasm": "", "b.wasm.gz": "", "b.wasm.br": "own"})
+	own := quick.String()
+	write(t, tree{"index.html": "<p>", "a.js": code, "a.png": code, "b.wasm": code, "b.wasm.br": own, "a.js.br": own[:len(own)-1], "a.js.gz": string(stale),
+		"assets/node_modules/a/b.ttf": "font", "node_modules/a/b.js": "SECRET", "Build/c.wasm.br": "alone", "a.js.map": "SECRET", ".vite/manifest.json": "SECRET"})
+	p := build(t, Project{Bundler: None})
+	if err := p.Compress(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	holds(t, p, tree{"index.html": "<p>", "a.js": code, "a.js.gz": "", "a.js.br": "", "a.png": "", "b.wasm": "", "b.wasm.gz": "", "b.wasm.br": "", "Build/c.wasm.br": "alone",
+		"assets/node_modules/a/b.ttf": "font"})
+	if string(p.Files["b.wasm.br"]) != own {
+		t.Error("a correct sibling was replaced")
+	}
+	warns(t, p, "a.js.br is not used", "a.js.gz is not used")
 	unzipped, err := gzip.NewReader(bytes.NewReader(p.Files["a.js.gz"]))
 	if err != nil {
 		t.Fatal(err)

@@ -19,8 +19,7 @@ import (
 // maxPageBytes limits the files that are read for a page. Go's linker fails at about twice as much.
 const maxPageBytes = 1 << 30
 
-// source is a web directory as limpet dev serves it: symbolic links cannot escape it, and the JavaScript client is in
-// client/.
+// source is a web directory. Symbolic links cannot escape it, and the JavaScript client is in client/.
 type source struct {
 	dir      string // as the user named it
 	real     string // absolute, without symbolic links
@@ -28,9 +27,12 @@ type source struct {
 	maps     []importMap
 	bytes    int64
 	warnings []string
+
+	development bool
+	reads       func(file string) // may be nil
 }
 
-func openSource(dir string) (*source, error) {
+func (p Project) open(dir string) (*source, error) {
 	real, err := filepath.Abs(dir)
 	if err == nil {
 		real, err = filepath.EvalSymlinks(real)
@@ -39,7 +41,7 @@ func openSource(dir string) (*source, error) {
 		return nil, err
 	}
 	root, err := os.OpenRoot(real)
-	return &source{dir: dir, real: real, root: root}, err
+	return &source{dir: dir, real: real, root: root, development: p.Development, reads: p.Reads}, err
 }
 
 func (s *source) close() { _ = s.root.Close() } // it was only read
@@ -58,7 +60,11 @@ func (s *source) isFile(name string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
+// read returns a file's content. In development it returns nil for a file that is not code, which stays on disk.
 func (s *source) read(name string) ([]byte, error) {
+	if s.development && !isCode(name) {
+		return nil, nil
+	}
 	info, err := s.root.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) && isClient(name) {
 		return fs.ReadFile(web.Demo(), name)
@@ -110,9 +116,13 @@ func (s *source) list(dir string, skip func(name string) bool, parents ...fs.Fil
 			return nil, fmt.Errorf("%s: %w", s.shown(name), errors.Unwrap(err))
 		case !utf8.ValidString(name):
 			s.warn("%q is left out: its name is not UTF-8", s.shown(name))
+		case strings.Contains(name, `\`):
+			s.warn("%s is left out: browsers cannot request a name with a backslash", s.shown(name))
 		case info.Mode().IsRegular():
 			names = append(names, name)
-		case info.IsDir() && !slices.ContainsFunc(parents, func(p fs.FileInfo) bool { return os.SameFile(p, info) }):
+		case !info.IsDir(): // on Windows, also a placeholder of a file in the cloud
+			s.warn("%s is left out: it is not a regular file", s.shown(name))
+		case !slices.ContainsFunc(parents, func(p fs.FileInfo) bool { return os.SameFile(p, info) }):
 			below, err := s.list(name, skip, parents...)
 			if err != nil {
 				return nil, err
@@ -186,4 +196,21 @@ func packageDir(file string) string {
 		return filepath.FromSlash(m[1])
 	}
 	return ""
+}
+
+var viteSetting = regexp.MustCompile(`(?m)^[^/\n]*\b(plugins|define|alias)["']?\s*:`)
+
+// warnOfSettings warns of other bundlers' settings that change a page, and that the built-in one ignores.
+func (s *source) warnOfSettings() {
+	entries, _ := fs.ReadDir(s.root.FS(), ".") // it has just been listed
+	for _, e := range entries {
+		ignored := strings.HasPrefix(e.Name(), "postcss.config.")
+		if strings.HasPrefix(e.Name(), "vite.config.") {
+			config, _ := s.root.ReadFile(e.Name()) // without it, there is nothing to ignore
+			ignored = viteSetting.Match(config)
+		}
+		if ignored {
+			s.warn("%s has settings that Limpet's bundler ignores: to use them, %s", s.shown(e.Name()), useOwnBundler)
+		}
+	}
 }

@@ -38,8 +38,10 @@ type Config struct {
 	Command  string   // how the user invokes this program, for hints
 	Terminal *Terminal
 	Typed    <-chan string // lines typed at the terminal; nil without a terminal
-	// Module bundles a TypeScript file in Pages with its imports. It returns the files it read, even on failure.
-	Module func(file string) (js []byte, read []string, err error)
+	// Bundler builds Pages. It is one of bundle.Bundlers.
+	Bundler string
+	// Isolation serves pages with the headers for cross-origin isolation.
+	Isolation bool
 	// Restart restarts a host in place with the current binary, and waits until it is serving. If it is nil, Watch
 	// migrates the rooms to new hosts instead.
 	Restart func(ctx context.Context, host string) error
@@ -149,7 +151,7 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	c.writeTypes(ctx, roomd)
 	c.checkVisibility(ctx, roomd)
 	c.vet(ctx)
-	if err := c.openPages(); err != nil {
+	if err := c.openPages(ctx); err != nil {
 		return err
 	}
 	if c.control, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
@@ -182,8 +184,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 	parts.Add("gateways", func(ctx context.Context) error { return supervisor.RunAll(ctx, c.gateways, (*child).run) })
 	parts.Add("control", c.serveControl)
 	parts.Add("keys", c.handleResets)
-	if c.cfg.Watch && c.pages != nil {
-		parts.Add("pages", c.watchPages)
+	if c.pages != nil {
+		parts.Add("pages", func(ctx context.Context) error { return c.pages.builder.run(ctx, c.cfg.Watch) })
 	}
 	parts.Add("report", c.report)
 	err := parts.Run(ctx)

@@ -1,12 +1,11 @@
 package dev
 
 import (
-	"bytes"
+	"context"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"html"
 	"io/fs"
 	"net/http"
 	"os"
@@ -14,7 +13,12 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
+	"github.com/limpet-games/limpet/internal/site/fallback"
 	sitepages "github.com/limpet-games/limpet/internal/site/pages"
 	"github.com/limpet-games/limpet/web"
 )
@@ -24,16 +28,16 @@ import (
 //go:embed page.js
 var pageScript []byte
 
-// pages serves the game's web client. It injects a script that displays build errors, and compiles TypeScript on
-// request.
-type pages struct {
-	dir    string
-	root   pageFS
-	files  http.Handler
-	module func(file string) (js []byte, read []string, err error)
-	out    *Terminal
+// pageScriptTag loads pageScript.
+const pageScriptTag = `<script type="module" async src="/dev/page.js"></script>` + "\n"
 
-	imports imports
+// pages serves the page that limpet build would embed, with the handler of production gateways.
+type pages struct {
+	dir     string
+	root    pageFS
+	builder *pageBuilder
+	files   http.Handler
+	out     *Terminal
 
 	mu   sync.Mutex
 	told map[string]string // last error by file; guarded by mu
@@ -64,32 +68,41 @@ func (dir pageFS) Open(name string) (fs.File, error) {
 	return root.FS().Open(name)
 }
 
-// openPages opens the game's web directory, if it has one.
-func (c *Cluster) openPages() error {
+// openPages builds the game's web directory, if it has one. A page that does not build shows its error.
+func (c *Cluster) openPages(ctx context.Context) error {
 	if c.cfg.Pages == "" {
 		return nil
 	}
 	if _, err := os.ReadDir(c.cfg.Pages); err != nil {
 		return setup("open web client directory: %v", err)
 	}
-	root := pageFS(c.cfg.Pages)
-	c.pages = &pages{dir: c.cfg.Pages, root: root, files: http.FileServerFS(root), module: c.cfg.Module, out: c.out, told: map[string]string{}}
+	b := newPageBuilder(bundle.Project{Dir: c.cfg.Pages, Bundler: c.cfg.Bundler}, c.out, &c.news)
+	c.pages = &pages{dir: c.cfg.Pages, root: pageFS(c.cfg.Pages), builder: b, files: sitepages.New(b, zerolog.Nop()), out: c.out, told: map[string]string{}}
 	c.pages.warnOfHidden()
-	return nil
+	b.update(ctx)
+	return ctx.Err()
 }
 
 // site serves everything at the game's address except the demo.
 func (c *Cluster) site() http.Handler {
-	mux := http.NewServeMux()
+	mux, client := http.NewServeMux(), web.Serve(web.Demo())
 	mux.Handle("/playground/", http.StripPrefix("/playground", web.Serve(web.Playground())))
-	mux.Handle("/client/", web.Serve(web.Demo()))
 	if c.pages == nil {
+		mux.Handle("/client/", client)
 		mux.Handle("/{$}", http.RedirectHandler("/playground/", http.StatusFound))
-	} else {
-		mux.Handle("/", web.Fresh(c.pages))
+		return mux
 	}
+	mux.Handle("/", c.pages)
+	mux.HandleFunc("/client/", func(w http.ResponseWriter, r *http.Request) {
+		if !fallback.Try(c.pages.files, w, r, http.StatusNotFound) { // as in production
+			client.ServeHTTP(w, r)
+		}
+	})
 	return mux
 }
+
+// maxBuildWait is how long a request waits for a build. Gateways wait 15 s for a response.
+const maxBuildWait = 10 * time.Second
 
 // ServeHTTP implements http.Handler.
 func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -97,80 +110,49 @@ func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if name == "" || strings.HasSuffix(name, "/") {
 		name += "index.html"
 	}
-	file, err := p.root.Open(name)
-	if name == "favicon.ico" && errors.Is(err, fs.ErrNotExist) { // browsers request it on their own, and would log an error
-		w.WriteHeader(http.StatusNoContent)
+	opened := path.Ext(name) == ".html" || sitepages.IsDeepLink(r)
+	ctx, cancel := context.WithTimeout(r.Context(), maxBuildWait)
+	defer cancel()
+	w.Header().Set("Cache-Control", "no-cache")
+	if (opened || p.isOutdated(name)) && !p.builder.await(ctx) {
+		w.Header().Set("Refresh", "1")
+		http.Error(w, "The page is still being built.", http.StatusServiceUnavailable)
 		return
 	}
-	if err != nil {
-		p.refuse(w, name, err)
+	built := p.builder.last.Load()
+	if _, err := fs.Stat(p.root, name); built.err != nil && opened && (err == nil || name == "index.html" || sitepages.IsDeepLink(r)) {
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		_, _ = fmt.Fprintf(w, errorPage, html.EscapeString(built.err.Error())) // the browser may have left
 		return
 	}
-	defer file.Close()
-	if p.otherCase(name) != "" { // Windows and macOS ignore case, but the game's server will not
-		p.refuse(w, name, fs.ErrNotExist)
+	r = r.Clone(r.Context())
+	r.Header.Del("Accept-Encoding") // limpet build checks compressed siblings
+	if hashed := built.page.Bundles[name]; hashed != "" && built.page.Files[name] == nil {
+		p.tell(name, "is served, but limpet build ships it only as "+hashed)
+		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
+		_, _ = w.Write(built.page.Files[hashed]) // the browser may have left
 		return
 	}
-	switch info, err := file.Stat(); {
-	case err != nil || !info.Mode().IsRegular() || path.Base(r.URL.Path) == "index.html": // which is another address
-	case path.Ext(name) == ".html":
-		p.page(w, r, file, info)
-		return
-	case isScript(name) && !sitepages.IsXML(p.root, name):
-		p.script(w, r, name)
-		return
-	default: // as in production
-		contentType, encoding := sitepages.Type(name)
-		w.Header().Set("Content-Type", contentType)
-		if encoding != "" {
-			w.Header().Set("Content-Encoding", encoding)
-		}
+	if !fallback.Try(p.files, w, r, http.StatusNotFound) {
+		p.refuse(w, r, name, built)
 	}
-	p.files.ServeHTTP(w, r)
 }
 
-// isScript reports whether a file must be compiled for browsers.
-func isScript(name string) bool {
-	switch path.Ext(name) {
-	case ".ts", ".tsx", ".mts", ".jsx":
-		return true
-	}
-	return false
+const errorPage = `<!doctype html><title>The page does not build</title><body style="color:#fff;background:#300">` +
+	`<pre id="limpet-dev" style="padding:1em;font:14px/1.5 ui-monospace,monospace;white-space:pre-wrap">%s</pre>` + pageScriptTag
+
+// isOutdated reports whether a request for a file needs a new build. It looks at no other file.
+func (p *pages) isOutdated(name string) bool {
+	info, err := fs.Stat(p.root, name)
+	built := p.builder.last.Load()
+	content, ok := built.page.Files[name]
+	return err == nil && info.Mode().IsRegular() && (!ok || content != nil && !info.ModTime().Before(built.began))
 }
 
-// page serves an HTML file with pageScript appended.
-func (p *pages) page(w http.ResponseWriter, r *http.Request, file io.Reader, info fs.FileInfo) {
-	text, err := io.ReadAll(file)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	text = append(text, "<script type=\"module\" async src=\"/dev/page.js\"></script>\n"...)
-	http.ServeContent(w, r, info.Name(), info.ModTime(), bytes.NewReader(text))
-}
-
-// script serves a compiled module or, if it does not compile, a module that displays the error.
-func (p *pages) script(w http.ResponseWriter, r *http.Request, name string) {
-	js, read, err := p.module(filepath.Join(p.dir, filepath.FromSlash(name)))
-	p.imports.add(read)
-	if err != nil {
-		text, _ := json.Marshal(err.Error()) // a string is always JSON
-		js = fmt.Appendf(nil, "import { show } from '/dev/page.js';\nshow('script', %s);\n", text)
-	}
-	p.tell(name, err)
-	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
-	w.Write(js)
-}
-
-// tell prints a module's error to the terminal, once per distinct error.
-func (p *pages) tell(name string, err error) {
-	text := ""
-	if err != nil {
-		text = err.Error()
-	}
-	if p.isNews(name, text) && err != nil {
-		p.out.Event("dev", "%s does not compile:", filepath.Join(p.dir, filepath.FromSlash(name)))
-		p.out.Print(text + "\n")
+// tell prints something about a file, unless that was the last thing said about it.
+func (p *pages) tell(name, text string) {
+	if p.isNews(name, text) {
+		p.out.Event("dev", "%s %s", filepath.Join(p.dir, filepath.FromSlash(name)), text)
 	}
 }
 

@@ -1,8 +1,8 @@
 package dev
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
@@ -12,18 +12,29 @@ import (
 	"syscall"
 )
 
-// refuse responds with the reason why a file cannot be served. The reason is also printed to the terminal, unless the
-// file simply does not exist.
-func (p *pages) refuse(w http.ResponseWriter, name string, err error) {
-	status, why := p.whyNot(name, err)
-	if why == "" {
-		http.Error(w, fmt.Sprintf("%s not found in your game's web directory", name), status)
-		return
+// refuse responds with the page's 404.html, or with the reason why a file cannot be served. The reason is also printed
+// to the terminal, unless the file simply does not exist.
+func (p *pages) refuse(w http.ResponseWriter, r *http.Request, name string, built *builtPage) {
+	status, why := http.StatusNotFound, ""
+	switch file, err := p.root.Open(name); {
+	case err != nil:
+		status, why = p.whyNot(name, err)
+	case file.Close() != nil || built.err != nil:
+		why = "the page does not build"
+	default:
+		why = cmp.Or(p.otherCase(name), "it is not part of the built page") // Windows and macOS ignore case
 	}
-	if p.isNews(name, why) {
-		p.out.Event("dev", "%s is not served: %s", filepath.Join(p.dir, filepath.FromSlash(name)), why)
+	if why != "" {
+		p.tell(name, "is not served: "+why)
 	}
-	http.Error(w, name+" is not served: "+why, status)
+	switch _, own := built.page.Files["404.html"]; {
+	case own:
+		p.files.ServeHTTP(w, r)
+	case why == "":
+		http.Error(w, name+" not found in your game's web directory", status)
+	default:
+		http.Error(w, name+" is not served: "+why, status)
+	}
 }
 
 func (p *pages) whyNot(name string, err error) (status int, why string) {
@@ -88,10 +99,8 @@ func (p *pages) otherCase(name string) string {
 
 // warnOfHidden warns about directories that are shadowed by limpet dev's own URL paths.
 func (p *pages) warnOfHidden() {
-	for _, own := range []string{"client", "dev", "playground"} {
-		entries, _ := fs.ReadDir(p.root, own)
-		// limpet client writes a copy of what is served there
-		if _, err := fs.Stat(p.root, own+"/limpet.js"); len(entries) > 0 && (own != "client" || err != nil) {
+	for _, own := range []string{"dev", "playground"} {
+		if entries, _ := fs.ReadDir(p.root, own); len(entries) > 0 {
 			p.out.Event("dev", "%s is not served: /%s/ is reserved by limpet dev; rename the directory", filepath.Join(p.dir, own), own)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,31 +15,61 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
-// newSite has pages of a game, whose module is "ran NAME", or an error if the file holds one.
+// newSite serves the pages of a game.
 func newSite(t *testing.T, files map[string]string) (*Cluster, *text) {
 	t.Helper()
 	dir, out := t.TempDir(), &text{}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		game{t, dir}.write(name, text)
 	}
-	c := &Cluster{out: NewTerminal(out), cfg: Config{Pages: dir, Module: func(file string) ([]byte, []string, error) {
-		if text, _ := os.ReadFile(file); strings.HasPrefix(string(text), "error") {
-			return nil, nil, errors.New(string(text))
-		}
-		return []byte("ran " + filepath.Base(file)), []string{file + ".imported"}, nil
-	}}}
-	if err := c.openPages(); err != nil {
+	c := &Cluster{out: NewTerminal(out), cfg: Config{Pages: dir}}
+	if err := c.openPages(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.close)
+	b, ended := c.pages.builder, make(chan error)
+	go func() { ended <- b.run(t.Context(), false) }()
+	t.Cleanup(func() { <-ended })
 	return c, out
 }
 
+// open requests a path as a browser's address bar does.
+func open(c *Cluster, path string) *httptest.ResponseRecorder {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
+	r.Header.Set("Accept", "text/html")
+	c.site().ServeHTTP(w, r)
+	return w
+}
+
+func TestPagesFollowTheirSources(t *testing.T) {
+	c, out := newSite(t, map[string]string{"index.html": "<script type=module src=/main.ts></script>", "main.ts": "first()"})
+	script := func(path string) string {
+		return regexp.MustCompile(`/main\.\w+\.js`).FindString(open(c, path).Body.String())
+	}
+	g, first := game{t, c.cfg.Pages}, script("/room/crabs")
+	g.write("main.ts", "let a <b>")
+	for range 2 {
+		if got := open(c, "/").Body.String(); !strings.Contains(got, "let a &lt;b&gt;") || !strings.Contains(got, pageScriptTag) {
+			t.Errorf("a page that does not build: %s", got)
+		}
+	}
+	g.write("main.ts", "second(); fetch('gone.png')")
+	for path, want := range map[string]string{script("/"): "second()", first: "first()"} {
+		if got := open(c, path).Body.String(); !strings.Contains(got, want) {
+			t.Errorf("%q lacks %s: %s", path, want, got)
+		}
+	}
+	if s := out.String(); strings.Count(s, "let a <b>") != 1 || !strings.Contains(s, `"gone.png" is not part`) {
+		t.Errorf("the terminal says %q", s)
+	}
+	g.write("404.html", "lost")
+	if w := open(c, "/room/crabs"); w.Code != http.StatusNotFound || !strings.HasPrefix(w.Body.String(), "lost") {
+		t.Errorf("with 404.html: %d %s", w.Code, w.Body)
+	}
+}
+
 func TestPagesOfTheGame(t *testing.T) {
-	c, out := newSite(t, map[string]string{"index.html": "<p>mine</p>", "main.ts": "let x: number", "bad.ts": "error in \"line\" 3", "a.txt": "a",
-		"tiles.tsx": "<?xml?>"})
+	c, out := newSite(t, map[string]string{"index.html": "<p>mine</p>", "b.html": "<script src=main.ts></script>", "main.ts": "ran(1 as number)",
+		"a.txt": "a", "tiles.tsx": "<?xml?>", "tls.key": "secret"})
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("secret"), 0o644); err != nil {
 		t.Fatal(err)
@@ -56,8 +87,9 @@ func TestPagesOfTheGame(t *testing.T) {
 			"/":                 {http.StatusOK, "<p>mine</p><script type=\"module\" async src=\"/dev/page.js\">", "text/html"},
 			"/a.txt":            {http.StatusOK, "a", "text/plain"},
 			"/client/limpet.js": {http.StatusOK, "export ", "text/javascript"},
-			"/main.ts":          {http.StatusOK, "ran main.ts", "text/javascript"},
-			"/bad.ts":           {http.StatusOK, "import { show } from '/dev/page.js';\nshow('script', \"error in \\\"line\\\" 3\");", "text/javascript"},
+			"/main.ts":          {http.StatusOK, "// main.ts\nran(1)", "text/javascript"},
+			"/tls.key":          {http.StatusNotFound, "tls.key is not served: it is not part of the built page", ""},
+			"/A.txt":            {http.StatusNotFound, "A.txt is not served: the file is named a.txt", ""},
 			"/tiles.tsx":        {http.StatusOK, "<?xml?>", ""},
 			"/main.js":          {http.StatusNotFound, "", ""}, // of the demo
 			"/link":             {http.StatusForbidden, "link is not served: link is a symbolic link", ""},
@@ -70,11 +102,11 @@ func TestPagesOfTheGame(t *testing.T) {
 			}
 		}
 	}
-	if s := out.String(); strings.Count(s, `error in "line" 3`) != 1 || !strings.Contains(s, "bad.ts does not compile") {
+	if s := out.String(); strings.Count(s, "tls.key is not served") != 1 {
 		t.Errorf("the terminal says %q", s)
 	}
 	c.cfg.Pages = filepath.Join(c.cfg.Pages, "none")
-	if err := c.openPages(); err == nil || !strings.Contains(err.Error(), "none") {
+	if err := c.openPages(t.Context()); err == nil || !strings.Contains(err.Error(), "none") {
 		t.Errorf("a folder that is not there: %v", err)
 	}
 }
@@ -110,7 +142,7 @@ func TestPagesHearNews(t *testing.T) {
 }
 
 func TestPagesAreWatchedWithWhatTheyImport(t *testing.T) {
-	c, _ := newSite(t, map[string]string{"main.ts": ""})
+	c, _ := newSite(t, map[string]string{"main.ts": "import '../shared'", "../shared.ts": "", "a.html": "<script src=main.ts></script>"})
 	g, links := game{t, c.cfg.Pages}, game{t, t.TempDir()}
 	links.link("web", g.dir)
 	for file, counts := range map[string]bool{"index.html": true, "_parts/a.css": true, "#index.html#": false, "types.d.ts": false} {
@@ -120,10 +152,9 @@ func TestPagesAreWatchedWithWhatTheyImport(t *testing.T) {
 			t.Errorf("%s counts: %t", file, !counts)
 		}
 	}
-	c.site().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/main.ts", nil))
-	before := c.pages.imports.version()
-	if g.write("main.ts.imported", "x"); before != 0 || c.pages.imports.version() != 1 {
-		t.Errorf("version %d, then %d", before, c.pages.imports.version())
+	open(c, "/a.html")
+	if g.write("../shared.ts", "changed()"); !strings.Contains(open(c, "/main.ts").Body.String(), "changed()") {
+		t.Error("a change outside the web directory is not noticed")
 	}
 }
 

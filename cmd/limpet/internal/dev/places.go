@@ -28,6 +28,7 @@ const (
 	moduleTree           // the sources in and below a module's folder
 	embedded             // what the pattern matches in a package's folder
 	pageTree             // the files of pages in and below a folder
+	scriptTree           // those, and what else a build script may read
 )
 
 // sumOf returns a checksum that changes whenever a file in the places is modified, added or removed.
@@ -42,7 +43,9 @@ func sumOf(places ...place) uint64 {
 		case moduleTree:
 			stampAll(sum, p.path, isSource, hasSources)
 		case pageTree:
-			stampAll(sum, p.path, isPage, func(name string) bool { return name[0] != '.' && name != "node_modules" })
+			stampAll(sum, p.path, isPage, hasPages)
+		case scriptTree:
+			stampAll(sum, p.path, isScriptInput, hasPages)
 		case embedded:
 			pattern, all := strings.CutPrefix(p.pattern, "all:")
 			counts := func(name string) bool { return name != ".git" && (all || !ignoredByGo(name)) }
@@ -105,6 +108,14 @@ func isPage(name string) bool {
 	return !editors && !strings.HasSuffix(name, ".d.ts")
 }
 
+func hasPages(folder string) bool {
+	return (folder[0] != '.' || folder == ".well-known") && folder != "node_modules"
+}
+
+func isScriptInput(name string) bool {
+	return isPage(name) || strings.HasSuffix(name, ".d.ts") || strings.HasPrefix(name, ".env") && !strings.HasSuffix(name, ".swp")
+}
+
 // imports are the files that scripts were bundled from, which may be outside of the pages' folder. The zero value is
 // ready, and safe for concurrent use.
 type imports struct {
@@ -116,18 +127,16 @@ type imports struct {
 // maxImports is the maximum number of imported files that are watched.
 const maxImports = 4096
 
-// add starts watching files, without counting that as a change.
-func (i *imports) add(files []string) {
+// add starts watching a file, without counting that as a change.
+func (i *imports) add(file string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.sums == nil {
 		i.sums = map[string]uint64{}
 	}
-	for _, file := range files {
-		installed := strings.Contains(filepath.ToSlash(file), "/node_modules/")
-		if _, known := i.sums[file]; !known && !installed && len(i.sums) < maxImports {
-			i.sums[file] = sumOf(place{path: file})
-		}
+	installed := strings.Contains(filepath.ToSlash(file), "/node_modules/")
+	if _, known := i.sums[file]; !known && !installed && len(i.sums) < maxImports {
+		i.sums[file] = sumOf(place{path: file})
 	}
 }
 

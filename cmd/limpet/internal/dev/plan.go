@@ -53,6 +53,9 @@ func (c *Cluster) plan(roomd []string) error {
 		if c.cfg.Pages == "" && c.cfg.Roomd == "" {
 			args = append(args, "--demo") // for the sample games
 		}
+		if c.cfg.Isolation {
+			args = append(args, "--cross-origin-isolation")
+		}
 		for _, o := range c.cfg.Origins {
 			args = append(args, "--origins", o)
 		}

@@ -147,21 +147,3 @@ func (c *Cluster) mostPlayed(ctx context.Context) []*child {
 	slices.SortStableFunc(hosts, func(a, b *child) int { return members[b.Name] - members[a.Name] })
 	return hosts
 }
-
-// watchPages reloads the open web clients whenever their files change, until ctx is done.
-func (c *Cluster) watchPages(ctx context.Context) error {
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
-	for last := uint64(0); ; {
-		now := sumOf(place{path: c.pages.dir, kind: pageTree}) + c.pages.imports.version()
-		if now == last { // the files have stopped changing
-			c.news.change(func(n *notice) { n.Pages = now })
-		}
-		last = now
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-look.C:
-		}
-	}
-}
