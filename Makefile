@@ -14,7 +14,7 @@ export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/p
 # The suites of make test, and those that make test-all adds. They run one after the other: no
 # compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey
+REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey pages
 NETWORK = faults redis partition
 SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine)
 # Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
@@ -25,7 +25,9 @@ TURN_1 = race realtime sim
 TURN_2 = e2e browser fuzz bench hostile
 TURN_3 = network systems valkey
 TURNS = 1 2 3
-OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
+# These take too long for a turn, and run only in make test-all and the workflows.
+NO_TURN = pages
+OTHER_TURNS = $(if $(TURN),$(NO_TURN) $(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
 .PHONY: help build goflags test test-all test-rest $(SUITES) turns prepare setup setup-quick setup-browser lint bench-smoke soak mutations \
@@ -214,6 +216,9 @@ test-wine:
 
 test-browser: setup-browser
 	timeout --kill-after=10 20m test/browser
+
+test-pages: setup-browser
+	timeout --kill-after=10 30m node web/test/pages.mjs
 
 test-bench: setup
 	$(E2E) ./bench/smoke
