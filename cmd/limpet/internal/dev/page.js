@@ -33,12 +33,16 @@ export function show(part, text) {
 /** @type {string | undefined} */
 let pages;
 
+/** The build that this page is from. Without --watch, the news has none. */
+const built = document.querySelector('script[data-pages]')?.getAttribute('data-pages');
+
 function listen() {
   const socket = new WebSocket(new URL('/dev/page', location.href.replace(/^http/, 'ws')));
   socket.onmessage = ({ data }) => {
     const news = JSON.parse(data);
     const now = `${news.pages} ${news.anew}`;
-    if (now !== (pages ??= now) && !location.pathname.startsWith('/playground/')) location.reload();
+    const outdated = built && news.pages !== '0' && news.pages !== built;
+    if ((now !== (pages ??= now) || outdated) && !location.pathname.startsWith('/playground/')) location.reload();
     show('build', news.build);
     show('rooms', news.rooms);
     show('leaks', news.leaks);

@@ -28,8 +28,10 @@ import (
 //go:embed page.js
 var pageScript []byte
 
-// pageScriptTag loads pageScript.
-const pageScriptTag = `<script type="module" async src="/dev/page.js"></script>` + "\n"
+// pageScriptTag loads pageScript. It names the page's build, because the next may end before the script has connected.
+func pageScriptTag(sum uint64) string {
+	return fmt.Sprintf(`<script type="module" async src="/dev/page.js" data-pages="%d"></script>`+"\n", sum)
+}
 
 // pages serves the page that limpet build would embed, with the handler of production gateways.
 type pages struct {
@@ -122,7 +124,7 @@ func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	built := p.builder.last.Load()
 	if _, err := fs.Stat(p.root, name); built.err != nil && opened && (err == nil || name == "index.html" || sitepages.IsDeepLink(r)) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		_, _ = fmt.Fprintf(w, errorPage, html.EscapeString(built.err.Error())) // the browser may have left
+		_, _ = fmt.Fprintf(w, errorPage, html.EscapeString(built.err.Error()), pageScriptTag(built.sum)) // the browser may have left
 		return
 	}
 	r = r.Clone(r.Context())
@@ -139,7 +141,7 @@ func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 const errorPage = `<!doctype html><title>The page does not build</title><body style="color:#fff;background:#300">` +
-	`<pre id="limpet-dev" style="padding:1em;font:14px/1.5 ui-monospace,monospace;white-space:pre-wrap">%s</pre>` + pageScriptTag
+	`<pre id="limpet-dev" style="padding:1em;font:14px/1.5 ui-monospace,monospace;white-space:pre-wrap">%s</pre>%s`
 
 // isOutdated reports whether a request for a file needs a new build. It looks at no other file.
 func (p *pages) isOutdated(name string) bool {

@@ -36,6 +36,7 @@ type builtPage struct {
 	previous *bundle.Page // browsers that have loaded it may still request its bundles
 	err      error
 	began    time.Time
+	sum      uint64 // of its sources
 }
 
 func newPageBuilder(project bundle.Project, out *Terminal, n *news) *pageBuilder {
@@ -136,12 +137,12 @@ func (b *pageBuilder) update(ctx context.Context) {
 	if bundler == bundle.NPM {
 		sum = b.sum() // with the script's output
 	}
-	switch next.err = err; {
+	switch next.err, next.sum = err, sum; {
 	case ctx.Err() != nil:
 		return
 	case err == nil:
 		next.page, next.previous = page, was.page
-		b.finish(page, was.page.Warnings)
+		b.finish(page, sum, was.page.Warnings)
 		if bundler == bundle.NPM {
 			b.out.Event("dev", "npm run build took %.1f s", time.Since(next.began).Seconds())
 		}
@@ -155,10 +156,10 @@ func (b *pageBuilder) update(ctx context.Context) {
 }
 
 // finish adds pageScript to a page, and prints its new warnings.
-func (b *pageBuilder) finish(page *bundle.Page, told []string) {
+func (b *pageBuilder) finish(page *bundle.Page, sum uint64, told []string) {
 	for name, content := range page.Files {
 		if path.Ext(name) == ".html" {
-			page.Files[name] = append(slices.Clip(content), pageScriptTag...)
+			page.Files[name] = append(slices.Clip(content), pageScriptTag(sum)...)
 		}
 	}
 	for _, w := range page.Warnings {

@@ -48,7 +48,7 @@ func TestPagesFollowTheirSources(t *testing.T) {
 	g, first := game{t, c.cfg.Pages}, script("/room/crabs")
 	g.write("main.ts", "let a <b>")
 	for range 2 {
-		if got := open(c, "/").Body.String(); !strings.Contains(got, "let a &lt;b&gt;") || !strings.Contains(got, pageScriptTag) {
+		if got := open(c, "/").Body.String(); !strings.Contains(got, "let a &lt;b&gt;") || !strings.Contains(got, pageScriptTag(c.pages.builder.last.Load().sum)) {
 			t.Errorf("a page that does not build: %s", got)
 		}
 	}
@@ -84,7 +84,7 @@ func TestPagesOfTheGame(t *testing.T) {
 			begins string
 			kind   string
 		}{
-			"/":                 {http.StatusOK, "<p>mine</p><script type=\"module\" async src=\"/dev/page.js\">", "text/html"},
+			"/":                 {http.StatusOK, "<p>mine</p><script type=\"module\" async src=\"/dev/page.js\"", "text/html"},
 			"/a.txt":            {http.StatusOK, "a", "text/plain"},
 			"/client/limpet.js": {http.StatusOK, "export ", "text/javascript"},
 			"/main.ts":          {http.StatusOK, "// main.ts\nran(1)", "text/javascript"},
