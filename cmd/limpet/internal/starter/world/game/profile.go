@@ -58,14 +58,16 @@ type Profile struct {
 	Claiming string `share:"-"` // the name that the user has asked for; see names.go
 }
 
-// Card is the public part of a profile.
+// Card is the public part of a profile. The cbor tags are the stored names, by which an operator finds a player:
+//
+//	limpet data find profile 'state.Card.Name = "Sea Dog"'
 type Card struct {
-	User   string `json:"user"`
-	Name   string `json:"name"`
-	Hue    int    `json:"hue"`
-	Rating int    `json:"rating"`
-	Online bool   `json:"online"`
-	Place  string `json:"place"` // the ID of the room where the user plays, or ""
+	User   string `json:"user" cbor:"User"`
+	Name   string `json:"name" cbor:"Name"`
+	Hue    int    `json:"hue" cbor:"Hue"`
+	Rating int    `json:"rating" cbor:"Rating"`
+	Online bool   `json:"online" cbor:"Online"`
+	Place  string `json:"place" cbor:"Place"` // the ID of the room where the user plays, or ""
 }
 
 // Line is a whisper or, if From is nil, news from the game.
