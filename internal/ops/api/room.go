@@ -80,8 +80,17 @@ type RoomDetail struct {
 	Outbox   int                `json:"outbox,omitempty"`   // messages to other rooms that have no outcome yet
 	Deferred int                `json:"deferred,omitempty"` // responses that it has postponed
 	Backlogs []Backlog          `json:"backlogs,omitempty"` // the 50 that have stalled longest
+	Messages []MessageStep      `json:"messages,omitempty"` // the latest 16 of this instance, oldest first
 	Alarm    time.Time          `json:"alarm,omitzero"`     // the earliest
 	Cost     Cost               `json:"cost,omitzero"`
+}
+
+// MessageStep is something that happened to a message between a room and another one.
+type MessageStep struct {
+	N    uint64      `json:"n"`    // counts from 1 in each instance
+	Step string      `json:"step"` // received; or, for the room's own: sent, deferred, replied, refused or failed
+	Room wire.RoomID `json:"room"` // the other room
+	Type string      `json:"type"` // "" for raw bytes
 }
 
 // Backlog describes what a room is waiting for from another room.

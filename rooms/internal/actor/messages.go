@@ -27,6 +27,7 @@ type messaging struct {
 	event    mail.Event // being handled; zero between events
 	deferred deferrals
 	counts   MessageCounts
+	history  mail.History
 
 	lostRoutes replyShapes // of earlier builds, for which messages were unresolved when the room was loaded
 
@@ -96,6 +97,7 @@ func (m *messaging) send(service mail.Service, e *effect.Effect) error {
 	if err == nil {
 		e.N = m.box.LastNumber()
 		m.count(&m.counts.Sent)
+		m.remember(mail.StepSent, wire.RoomID(e.To), service, e.Data)
 	}
 	return err
 }
@@ -114,6 +116,12 @@ func (r *Room) checkLasting() error {
 func (m *messaging) count(n *uint64) {
 	if !m.room.journal.replaying {
 		*n++
+	}
+}
+
+func (m *messaging) remember(step mail.Step, peer wire.RoomID, service mail.Service, data []byte) {
+	if !m.room.journal.replaying {
+		m.history.Add(step, peer, service, data)
 	}
 }
 
@@ -181,6 +189,11 @@ func (m *messaging) apply() {
 	e := &m.event
 	m.room.commit.Changed()
 	sent, resolved := m.box.Apply(e)
+	if e.Kind == mail.Received {
+		m.remember(mail.StepReceived, e.Peer.Room, e.Service, e.Data)
+	} else if resolved {
+		m.remember(mail.StepOf(e.Code), e.Peer.Room, sent.Service, sent.Data)
+	}
 	switch {
 	case e.Kind == mail.Received && e.Service == mail.Transfer:
 		m.receiveOffer(e)
@@ -318,4 +331,11 @@ func (r *Room) Backlogs() []mail.Backlog {
 		return nil
 	}
 	return r.mail.box.Backlogs()
+}
+
+// MessageHistory iterates over the latest steps of the room's messages; see [mail.History.All].
+func (r *Room) MessageHistory(yield func(uint64, *mail.Record) bool) {
+	if r.mail != nil {
+		r.mail.history.All(yield)
+	}
 }

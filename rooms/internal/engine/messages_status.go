@@ -75,6 +75,14 @@ func (r *room) backlogs(now time.Time) (list []api.Backlog) {
 	return list
 }
 
+// messageSteps lists the latest steps of the room's messages.
+func (r *room) messageSteps() (list []api.MessageStep) {
+	for n, m := range r.actor.MessageHistory {
+		list = append(list, api.MessageStep{N: n, Step: m.Step.String(), Room: m.Peer, Type: m.Type()})
+	}
+	return list
+}
+
 // messageCounters are the counters of one kind.
 type messageCounters struct{ sent, failed, overflow, accepted, rejected prometheus.Counter }
 

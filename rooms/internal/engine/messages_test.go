@@ -286,6 +286,21 @@ func TestRoomReturnsPacketsWhileItsTombstoneIsInFlight(t *testing.T) {
 	})
 }
 
+func TestDetailsListTheLatestMessages(t *testing.T) {
+	forMessageClusters(t, func(t *testing.T, c *messageCluster) {
+		joined(t, c.host.node, "tally/b")
+		c.tell("tally/a", "tally/b hello")
+		time.Sleep(time.Second)
+		for room, want := range map[wire.RoomID]string{
+			"tally/a": "[{1 sent tally/b } {2 replied tally/b }] <nil>", "tally/b": "[{1 received tally/a }] <nil>",
+		} {
+			if d, err := c.host.Commands.Detail(t.Context(), room); fmt.Sprint(d.Messages, err) != want {
+				t.Errorf("%s: got %v, %v; want %s", room, d.Messages, err, want)
+			}
+		}
+	})
+}
+
 func TestOperatorsSeeStalledMessages(t *testing.T) {
 	forMessageClusters(t, func(t *testing.T, c *messageCluster) {
 		c.unreachable.Store(true)

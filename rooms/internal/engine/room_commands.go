@@ -63,6 +63,8 @@ type roomCommand struct {
 	alarm    time.Time      // likewise
 	shown    api.ShownState // result of commandShow; set before the response, like told and made
 
+	steps []api.MessageStep // result of commandDescribe
+
 	tell    actor.Command   // of a backend
 	archive *receiptArchive // loaded, if tell has a key
 	told    actor.Answer
@@ -179,7 +181,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	switch o.do {
 	case commandDescribe:
 		o.listed, o.backlogs = listedOf(r.actor.Listing(), r.actor.Connected()), r.backlogs(now)
-		o.alarm = r.actor.Needs().Alarm.UTC()
+		o.alarm, o.steps = r.actor.Needs().Alarm.UTC(), r.messageSteps()
 		o.answer <- commandAnswer{members: r.actor.MemberInfos(maxMembersListed)}
 		return
 	case commandShow:
@@ -323,7 +325,7 @@ func (cs *Commands) Detail(ctx context.Context, id wire.RoomID) (api.RoomDetail,
 		Skipped:  seen.Skipped,
 		Lateness: seen.Lateness, Waiting: seen.Waiting, Numbers: map[string]float64{}, Roll: make([]api.MemberInfo, len(members))}
 	o.listed.fill(&d.RoomInfo)
-	d.Outbox, d.Deferred, d.Backlogs, d.Alarm = seen.Outbox, seen.Deferred, o.backlogs, o.alarm
+	d.Outbox, d.Deferred, d.Backlogs, d.Alarm, d.Messages = seen.Outbox, seen.Deferred, o.backlogs, o.alarm, o.steps
 	for i, m := range members {
 		d.Roll[i] = api.MemberInfo(m)
 	}
