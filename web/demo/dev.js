@@ -25,7 +25,7 @@ export class Dev {
   async break(what) {
     if (what === 'drop') { this.said('you dropped your connection'); this.client.drop(); return; }
     const [path, body, text] = what === 'host'
-      ? ['/dev/kill', { node: this.host() }, `you killed ${nameOf(this.host())}`] : ['/dev/restart-gateway', {}, 'you restarted the gateway'];
+      ? ['/dev/kill', { node: this.host() }, `you crashed ${nameOf(this.host())}`] : ['/dev/restart-gateway', {}, 'you restarted the gateway'];
     this.said(text);
     try {
       const answer = await fetch(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
@@ -37,6 +37,7 @@ export class Dev {
     const status = await this.#status();
     if (!status) return;
     document.body.dataset.dev = '';
+    $('session-more').textContent = 'Break it';
     this.#draw(status.nodes);
     setInterval(async () => {
       const s = await this.#status();

@@ -52,7 +52,7 @@ function play(joinedRoom) {
   document.title = `${room.name} · Limpet`;
   lobby.hide();
   listen(room);
-  panel.log('joined', `joined ${room.id} on ${nameOf(room.host)}`, 'good');
+  panel.log('joined', `joined the pool on ${nameOf(room.host)}`, 'good');
   panel.watch(room, tell);
 }
 
@@ -125,7 +125,7 @@ function frame(now) {
   view.draw(now, dt, scene);
   drawStick();
   slow += dt;
-  if (slow > 120 && room) { slow = 0; hud.update(scene); panel.update(); panel.shy(ownPlace()); }
+  if (slow > 120 && room) { slow = 0; hud.update(scene); panel.update(); }
   requestAnimationFrame(frame);
 }
 

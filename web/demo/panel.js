@@ -15,16 +15,16 @@ export class Panel {
 
   watch(room, onEvent) {
     this.room = room;
-    const say = (kind, text, tone, more = '') => { this.log(kind, text + more, tone); onEvent?.(kind, text, tone); };
+    const say = (kind, text, tone) => { this.log(kind, text, tone); onEvent?.(kind, text, tone); };
     room.on('dropped', ({ why }) => say('dropped', `connection lost: ${why}`, 'bad'));
     room.on('resumed', ({ ms, gateway }) => say('resumed', `reconnected after ${ms} ms via ${nameOf(gateway)}`, 'good'));
-    room.on('waiting', ({ forMs }) => { if (this.waiting !== room.epoch) { this.waiting = room.epoch; this.brokeAt = performance.now() - forMs; say('waiting', 'the room is being restored', 'bad'); } });
-    room.on('moved', ({ host, epoch }) => {
+    room.on('waiting', ({ forMs }) => { if (this.waiting !== room.epoch) { this.waiting = room.epoch; this.brokeAt = performance.now() - forMs; say('waiting', 'the pool is being restored', 'bad'); } });
+    room.on('moved', ({ host }) => {
       const took = this.brokeAt ? ` in ${Math.round(performance.now() - this.brokeAt)} ms` : '';
       this.brokeAt = null;
-      say('moved', `room now on ${nameOf(host)}${took}`, 'good', `, epoch ${epoch}`);
+      say('moved', `${nameOf(host)} took over the pool${took}`, 'good');
     });
-    room.on('rewound', ({ applied }) => say('rewound', `restored: inputs after ${applied} are resent`, ''));
+    room.on('rewound', () => say('rewound', 'restored from the last save: your later moves are sent again', ''));
     room.on('gap', () => say('gap', 'messages were missed: full state follows', ''));
     room.on('skipped', ({ from, to }) => say('skipped', `inputs ${from} to ${to} were skipped`, 'bad'));
     room.on('failed', ({ n, text }) => say('failed', `input ${n} failed: ${text}`, 'bad'));
@@ -42,24 +42,15 @@ export class Panel {
     while ($('log').children.length > KEPT) $('log').lastChild.remove();
   }
 
-  /** Gets out of the way of what lies under it. */
-  shy(place) {
-    const box = $('session').getBoundingClientRect();
-    const under = place && place.x > box.left - 20 && place.x < box.right + 20 && place.y > box.top - 20 && place.y < box.bottom + 20;
-    $('session').classList.toggle('shy', Boolean(under));
-  }
-
   update() {
     const { client, room } = this;
     if (!room) return;
     const state = room.state === 'joined' ? 'joined' : client.state === 'waiting' ? 'waiting' : 'dropped';
     const rtt = client.rtt === null ? '–' : `${client.rtt.toFixed(client.rtt < 10 ? 1 : 0)} ms`;
     $('dot').dataset.state = state;
-    $('session-line').textContent = state === 'joined' ? `${rtt} · ${nameOf(room.host)}` : 'reconnecting …';
+    $('session-line').textContent = state === 'joined' ? `Playing on ${nameOf(room.host)} · ping ${rtt}` : 'Reconnecting …';
     if (!$('session').open) return;
-    this.#facts([['state', room.state], ['round trip', rtt], ['gateway', client.gateway], ['room host', room.host], ['epoch', room.epoch],
-      ['sequence', room.seq], ['inputs sent', room.nextInput - 1], ['applied', room.applied],
-      ['durable', room.storeRunning ? room.durable : `${room.durable} (paused)`], ['member', room.member]]);
+    this.#facts([['sent', room.nextInput - 1], ['applied', room.applied], ['saved', room.storeRunning ? room.durable : `${room.durable} (paused)`]]);
   }
 
   #facts(rows) {

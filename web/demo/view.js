@@ -25,16 +25,17 @@ export class View {
     this.quality = 2; // layers of light; fewer where drawing is slow
     this.pace = 16;
     this.resize();
-    addEventListener('resize', () => this.resize());
+    new ResizeObserver(() => { this.resized = true; }).observe(canvas); // by the window or the panel
   }
 
   resize() {
     const ratio = Math.min(devicePixelRatio || 1, this.quality > 1 ? 2 : 1);
-    this.width = innerWidth;
-    this.height = innerHeight;
+    this.width = this.canvas.clientWidth;
+    this.height = this.canvas.clientHeight;
     this.canvas.width = Math.round(this.width * ratio);
     this.canvas.height = Math.round(this.height * ratio);
     this.ratio = ratio;
+    this.resized = false;
   }
 
   /** Where a place of the pool is on the screen. */
@@ -50,6 +51,7 @@ export class View {
   draw(now, dt, scene) {
     const { g } = this;
     this.scene = scene ?? EMPTY;
+    if (this.resized) this.resize(); // that clears the canvas, so it waits for a frame
     this.#ease(dt);
     this.#follow(dt);
     const { camera, ratio } = this;

@@ -154,6 +154,10 @@ try {
   await gather(bob, 2);
   await settle(ann, 0);
   await settle(bob, 1);
+  for (const page of [ann, bob]) {
+    const [field, panel] = await Promise.all(['#pool', '#session'].map((part) => page.locator(part).boundingBox()));
+    assert.ok(field.y + field.height <= panel.y + 1, 'the panel covers the field');
+  }
   await shot(ann, 'playing-wide');
   await shot(bob, 'playing-phone');
 
