@@ -32,7 +32,7 @@ async function tell(what, node) {
 
 /**
  * Shows the processes, and for each of them the players whose room it runs.
- * @param {() => {host: string, element: HTMLElement}[]} players
+ * @param {() => {host: string, user: {hue: number}}[]} players
  */
 export async function watchCluster(players) {
   try {
@@ -42,7 +42,7 @@ export async function watchCluster(players) {
       shown.set(p.name, one);
       one.element.dataset.state = p.state;
       one.element.title = `${p.role}, ${p.state}, PID ${p.pid}`;
-      const hues = here.filter((x) => x.host === p.name).map((x) => x.element.style.getPropertyValue('--hue'));
+      const hues = here.filter((x) => x.host === p.name).map((x) => String(x.user.hue));
       if (one.players.children.length !== hues.length) one.players.replaceChildren(...hues.map(() => h('i', { className: 'dot' })));
       hues.forEach((hue, i) => /** @type {HTMLElement} */ (one.players.children[i]).style.setProperty('--hue', hue));
       if (!one.element.isConnected) $('nodes').append(one.element);

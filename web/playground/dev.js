@@ -4,6 +4,9 @@
 /** @typedef {{name: string, type: Type, omitted?: boolean}} Field */
 /** @typedef {{shared?: Type, inputs?: Type[], requests?: Type[], per_user?: boolean}} Kind */
 /** @typedef {{name: string, role: 'host' | 'gateway', pid: number, state: 'up' | 'down', for_ms: number, ops: string}} Process */
+/** @typedef {{n: number, step: string, room: string, type: string}} MessageStep */
+/** @typedef {{room: string, pending: number, deferred: number, why: string}} Backlog */
+/** @typedef {{room: string, epoch: number, lateness_ms: number, alarm?: string, deferred?: number, backlogs?: Backlog[], messages?: MessageStep[]}} RoomDetail */
 
 /** @type {Record<string, {fields: Field[]}>} */
 let structs = {};
@@ -21,7 +24,7 @@ export const fieldsOf = (type) => structs[type?.struct ?? '']?.fields ?? type?.f
 /** @returns {Promise<Process[]>} */
 export const processes = async () => (await ask('status')).nodes;
 
-/** @param {string} room KIND/NAME */
+/** @param {string} room KIND/NAME @returns {Promise<{room: RoomDetail | null}>} */
 export const about = (room) => ask(`room?room=${encodeURIComponent(room)}`);
 
 /** Breaks a process, or has it do what a deploy does. @param {'kill' | 'drain' | 'restart-gateway'} what @param {string} node */

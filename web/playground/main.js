@@ -4,6 +4,7 @@ import { kinds } from './dev.js';
 import { $, h, memory, say } from './dom.js';
 import { showRooms } from './lobby.js';
 import { Player } from './player.js';
+import { User } from './user.js';
 
 /** @typedef {import('./player.js').Seat} Seat */
 
@@ -59,21 +60,31 @@ function note(text, from) {
 
 /** @param {Seat} seat */
 function sit(seat) {
-  const player = new Player(seat, (kind) => known[kind], (gone) => { players = players.filter((p) => p !== gone); keep(); });
+  const user = (seat.user && players.find((p) => p.seat.user === seat.user)?.user) || new User(seat, () => {
+    $('user').value = seat.user;
+    $('kind').focus();
+  });
+  const player = new Player(seat, user, (kind) => known[kind], (gone) => {
+    players = players.filter((p) => p !== gone);
+    user.fit();
+    keep();
+  });
   players.push(player);
-  $('players').append(player.element);
+  user.element.append(player.element);
+  user.fit();
+  if (!user.element.isConnected) $('players').append(user.element);
   keep();
 }
 
 const keep = () => { memory.set('seats', players.map((p) => p.seat)); document.body.classList.toggle('empty', players.length === 0); };
 
-$('join').onsubmit = (/** @type {Event} */ e) => {
+$('join').onsubmit = (/** @type {SubmitEvent} */ e) => {
   e.preventDefault();
   const [kind, room, user, data] = ['kind', 'room', 'user', 'data'].map((id) => $(id).value.trim());
   memory.set('kind', kind, localStorage);
   memory.set(`join:${kind}`, { room, data }, localStorage);
   const id = Math.max(0, ...players.map((p) => p.seat.id)) + 1;
-  sit({ id, kind, room, user: user || (known[kind]?.per_user ? `player-${id}` : ''), data });
+  sit({ id, kind, room, user: user || (known[kind]?.per_user ? `player-${id}` : ''), data, spectates: e.submitter === $('spectate') });
   players.at(-1)?.element.scrollIntoView({ behavior: 'smooth', block: 'nearest', inline: 'end' });
 };
 

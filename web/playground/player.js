@@ -1,13 +1,14 @@
 // One player: a connection of its own, and what it sees.
 import { connect } from './client/limpet.js';
 import { Composer } from './composer.js';
-import { about, isToken, token } from './dev.js';
+import { about, token } from './dev.js';
 import { button, duration, h, memory, parsed, say } from './dom.js';
+import { Exchanges } from './exchanges.js';
 import { Heard, Sent } from './lists.js';
 import { State } from './state.js';
 
 /** @typedef {import('./dev.js').Kind} Kind */
-/** Who joins what. @typedef {{id: number, kind: string, room: string, user: string, data: string}} Seat */
+/** Who joins what. @typedef {{id: number, kind: string, room: string, user: string, data: string, spectates?: boolean}} Seat */
 
 const EVENTS = /** @type {const} */ (['dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store', 'error']);
 const SAID = /** @type {const} */ (['message', 'latest', 'ephemeral']);
@@ -19,37 +20,43 @@ export class Player {
   #client;
   /** @type {import('./client/limpet.js').Room<string> | undefined} */
   #room;
+  #title = h('h3', { className: 'title' });
   #facts = h('p', { className: 'facts', textContent: 'joining …' });
   #notice = h('p', { className: 'notice' });
   #state = new State();
   #again = button('Join again', 'Join as a new member', () => this.#join());
   #heard = new Heard();
+  #exchanges = new Exchanges();
   #composer = new Composer({ send: (text) => this.#send(text), ask: (text) => this.#ask(text) });
   #sent = new Sent((text) => this.#composer.write(text));
   #kindOf;
   #shows = { changes: 0, since: performance.now(), rate: 0, late: NaN };
   #colour = new CSSStyleSheet(); // of this member's id, wherever it is shown
 
-  /** @param {Seat} seat @param {(name: string) => Kind | undefined} kindOf @param {(player: Player) => void} gone */
-  constructor(seat, kindOf, gone) {
+  /**
+   * @param {Seat} seat @param {import('./user.js').User} user
+   * @param {(name: string) => Kind | undefined} kindOf @param {(player: Player) => void} gone
+   */
+  constructor(seat, user, kindOf, gone) {
     this.seat = seat;
+    this.user = user;
+    this.#title.textContent = seat.room ? `${seat.kind}/${seat.room}` : seat.kind;
     this.#kindOf = kindOf;
     this.#client = this.#connect();
     this.#again.hidden = true;
     this.element = h('section', { className: 'player' },
-      h('header', {}, h('i', { className: 'dot' }), h('h2', { textContent: seat.user && !isToken(seat.user) ? seat.user : `player ${seat.id}` }), this.#again,
+      h('header', {}, this.#title, this.#again,
         button('Disconnect', 'Simulate a network failure', () => this.#client.drop()), button('Leave', 'Leave the room', () => { this.#leave(); gone(this); })),
       this.#facts, this.#notice,
       ...this.#state.elements,
-      h('h3', { textContent: 'Inputs' }), this.#composer.element, this.#sent.element,
+      ...(seat.spectates ? [] : [h('h3', { textContent: 'Inputs' }), this.#composer.element, this.#sent.element]),
+      this.#exchanges.element,
       h('h3', { textContent: 'Messages and events' }), this.#heard.element);
-    this.element.style.setProperty('--hue', String(this.#hue));
     document.adoptedStyleSheets.push(this.#colour);
     this.learn();
     this.#join();
   }
 
-  get #hue() { return (this.seat.id * 137 + 30) % 360; }
   get host() { return nameOf(this.#room?.host ?? ''); }
   get state() { return this.#room?.state ?? 'out'; }
 
@@ -75,7 +82,7 @@ export class Player {
   }
 
   async #join() {
-    const { kind, room: name, data, id } = this.seat;
+    const { kind, room: name, data, id, spectates } = this.seat;
     this.#again.hidden = true;
     say(this.#notice, '');
     if (this.#client.state === 'closed') this.#client = this.#connect(); // a gateway had its last word, on a token, say
@@ -84,12 +91,12 @@ export class Player {
       getItem: (key) => memory.get(`${id}:${key}`), setItem: (key, value) => memory.set(`${id}:${key}`, value), removeItem: (key) => memory.set(`${id}:${key}`, null),
     };
     try {
-      const room = await this.#client.join(kind, name, { data, persist });
+      const room = await this.#client.join(kind, name, spectates ? { data, mode: 'spectate' } : { data, persist });
       this.#room = room;
       say(this.#notice, '');
       this.#listen(room);
     } catch (/** @type {any} */ err) {
-      say(this.#facts, `${kind}/${name}`);
+      say(this.#facts, '');
       this.#over(err.message);
     }
     this.update();
@@ -108,7 +115,7 @@ export class Player {
       this.learn();
       this.#state.begin(room, this.#kind);
       this.#sent.forget();
-      this.#colour.replaceSync(`[data-member="${room.member}"] { --hue: ${this.#hue}; --mark: ""; }`);
+      this.#colour.replaceSync(`[data-member="${room.member}"] { --hue: ${this.user.hue}; --mark: ""; }`);
     };
     begin();
     this.#composer.allow(true);
@@ -156,14 +163,17 @@ export class Player {
       s.since = now;
       this.#measure(room.id);
     }
-    say(this.#facts, [room.id, `member ${room.member}`, nameOf(room.host), rtt === null ? '' : `round trip ${duration(rtt)}`,
+    say(this.#title, room.id);
+    say(this.#facts, [this.seat.spectates ? 'spectator' : `member ${room.member}`, nameOf(room.host), rtt === null ? '' : `round trip ${duration(rtt)}`,
       `${s.rate.toFixed(0)} changes/s`, Number.isNaN(s.late) ? '' : `tick lag up to ${duration(s.late)}`, room.storeRunning ? '' : 'store outage'].filter(Boolean).join(' · '));
   }
 
   /** @param {string} id */
   async #measure(id) {
     try {
-      this.#shows.late = (await about(id)).room.lateness_ms;
+      const { room } = await about(id);
+      this.#shows.late = room?.lateness_ms ?? NaN;
+      if (room && id === this.#room?.id) this.#exchanges.show(room);
     } catch { this.#shows.late = NaN; }
   }
 }

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { drawSlowly, launch } from './chromium.mjs';
 import { WebSocket } from 'ws';
 import { connect } from '../client/limpet.js';
+import { tradesInPlayground } from './playground.mjs';
 import { breakable, fitsAPhone, reconnects, tap } from './starter.mjs';
 import { checkTypes, meet } from './world.mjs';
 
@@ -32,6 +33,7 @@ try {
   if (world) {
     await meet(page, (err) => errors.push(err.stack ?? String(err)));
     if (begun) checkTypes();
+    if (begun) await page.goto(new URL('playground/', url).href).then(() => tradesInPlayground(page));
   } else if (existsSync('web/node_modules/phaser')) {
     await step(page);
   } else if (await page.$('canvas')) {
@@ -121,6 +123,10 @@ async function inPlayground() {
   await page.getByLabel('y', { exact: true }).fill('300');
   await page.getByText('Send', { exact: true }).click();
   await page.locator('.tree').getByText(/x\s*40\s*y\s*300/).first().waitFor();
+  await page.getByText('Spectate').click();
+  const spectator = page.locator('.player', { has: page.locator('.facts', { hasText: 'spectator' }) });
+  await spectator.locator('.tree').getByText(/x\s*40\s*y\s*300/).first().waitFor();
+  assert.equal(await spectator.locator('.composer').count(), 0);
   await page.close();
 }
 

@@ -23,7 +23,7 @@ export async function playsInPlayground(browser, base, shot) {
   await hand(bob).filter({ hasText: /^hand\s*\d.*visible only to you/s }).waitFor();
   const dealt = await Promise.all([ann, bob].map((player) => hand(player).innerText()));
   assert.notEqual(dealt[0], dealt[1], 'both see the same hand');
-  assert.equal(await ann.locator('h2').innerText(), 'Ann <i>'); // by a token
+  assert.equal(await page.locator('.user h2').first().innerText(), 'Ann <i>'); // by a token
   assert.match(await ann.locator('.tree').innerText(), /"Ann <i>"/);
 
   // A player draws a card in its turn, and is told that it can't in the other's.
@@ -40,6 +40,11 @@ export async function playsInPlayground(browser, base, shot) {
   await bob.locator('.heard [data-event=error]', { hasText: 'do not accept requests' }).waitFor();
   await shot(page, 'playground');
 
+  // This kind takes no spectators.
+  await page.click('#spectate');
+  const refused = page.locator('.player', { has: page.locator('.notice', { hasText: 'spectator' }) });
+  await refused.getByText('Leave', { exact: true }).click();
+
   // The table moves to another host, as in a deploy, and then that one dies.
   const host = page.locator('#nodes li', { has: page.locator('.here i:nth-child(2)') });
   const moves = bob.locator('.heard [data-event=moved]');
@@ -55,6 +60,31 @@ export async function playsInPlayground(browser, base, shot) {
   await page.waitForFunction(() => document.querySelectorAll('#nodes li[data-state=up]').length === 4);
   assert.deepEqual(errors, []);
   await page.context().close();
+}
+
+/**
+ * In the world template, a user is in two rooms, and offers a trade that waits for the other.
+ * @param {import('playwright-core').Page} page in the playground
+ */
+export async function tradesInPlayground(page) {
+  const join = async (user, kind) => {
+    await page.fill('#user', user);
+    await page.selectOption('#kind', kind);
+    await page.click('#join button');
+    const room = page.locator('.user', { has: page.locator('h2', { hasText: user }) }).locator('.player[data-state=joined]', { has: page.locator('.title', { hasText: kind }) });
+    await room.waitFor();
+    return room;
+  };
+  const ann = await join('ann', 'profile'), bob = await join('bob', 'profile');
+  await join('ann', 'harbor');
+  assert.deepEqual(await page.locator('.user h2, .title').allInnerTexts(), ['ann', 'profile/ann', 'harbor/one', 'bob', 'profile/bob']);
+  await ann.getByLabel('Input', { exact: true }).fill('{"type":"Propose","to":"bob","give":{"shells":1}}');
+  await ann.locator('.composer .strong').click();
+  await ann.locator('[data-step=deferred]', { hasText: 'Offer → profile/bob' }).waitFor();
+  await ann.getByText('awaits 1 outcome from profile/bob').waitFor();
+  await bob.locator('[data-step=received]', { hasText: 'Offer ← profile/ann' }).waitFor();
+  await bob.getByText(/next alarm in \d+ s · owes 1 deferred response/).waitFor();
+  assert.equal(await bob.locator('[data-step=received]', { hasText: 'Offer' }).count(), 1);
 }
 
 /** Returns what finds a host's name in an event. @param {string} field */

@@ -25,6 +25,8 @@ func Kind() rooms.Kind {
 		TickRate:  20,
 		Routes:    []rooms.Route{rooms.OnInput((*game).walk)},     // a function for each type of input
 		Constants: map[string]any{"size": size, "radius": radius}, // for the page
+
+		MaxSpectators: 100, // they take no seat; try it in the playground
 	}
 }
 
