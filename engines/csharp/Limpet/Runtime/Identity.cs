@@ -1,0 +1,57 @@
+using System;
+using System.Linq;
+using System.Security.Cryptography;
+using System.Threading.Tasks;
+
+namespace Limpet
+{
+    /// <summary>What a client says about itself in hello: its instance, its token and its guest token.</summary>
+    sealed class Identity
+    {
+        public const int Minor = 3;
+        const string Agent = "limpet-csharp/0.10.0";
+
+        readonly ClientOptions options;
+        readonly string[] keys; // one per gateway's address, so that no other cluster gets the guest token
+        readonly byte[] instance = new byte[16];
+        Task<string> token;
+        string guest;
+
+        public Identity(ClientOptions options, string[] urls)
+        {
+            if (options.LoadGuest == null != (options.SaveGuest == null)) throw new ArgumentException("set both LoadGuest and SaveGuest, or neither");
+            this.options = options;
+            keys = urls.Select(url => "limpet:guest:" + new Uri(url).Authority).ToArray();
+            using var random = RandomNumberGenerator.Create();
+            random.GetBytes(instance);
+        }
+
+        /// <summary>Returns hello, or null while the token is pending. It throws what the game's functions throw.</summary>
+        public byte[] Hello(bool overdue)
+        {
+            Task<string> pending = token ??= options.GetToken?.Invoke() ?? Task.FromResult(options.Token);
+            if (!pending.IsCompleted && !overdue) return null;
+            token = null;
+            byte[] bytes = Json.Payload(pending.IsCompleted ? pending.GetAwaiter().GetResult() : throw new TimeoutException("GetToken has not returned"));
+            if (options.LoadGuest != null) guest ??= keys.Select(options.LoadGuest).FirstOrDefault(saved => !string.IsNullOrEmpty(saved));
+            var hello = new FrameWriter(FrameType.Hello).U8(Minor).Rest(instance).Bytes16(bytes).Str8(Agent);
+            return hello.Str8(guest ?? (options.LoadGuest != null && bytes.Length == 0 ? "new" : "")).ToArray();
+        }
+
+        /// <summary>Keeps the guest token of a welcome.</summary>
+        public void Welcomed(string signed, EventQueue events)
+        {
+            if (signed == "" || options.SaveGuest == null) return;
+            string offered = guest;
+            guest = signed;
+            foreach (string key in keys)
+            {
+                events.Post(() =>
+                {
+                    string saved = options.LoadGuest(key) ?? ""; // another guest there is not overwritten
+                    if (saved != signed && (saved == "" || saved == offered)) options.SaveGuest(key, signed);
+                });
+            }
+        }
+    }
+}

@@ -1,0 +1,126 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+
+namespace Limpet
+{
+    /// <summary>An input, a request or a leave.</summary>
+    sealed class BufferedInput
+    {
+        public FrameType Type = FrameType.Input;
+        public long N, View;
+        public byte[] Payload = Array.Empty<byte>();
+        public string Latest;
+
+        /// <summary>Completes a request with its response or an error.</summary>
+        public Action<Message, LimpetException> Settle;
+    }
+
+    /// <summary>The inputs of one membership, numbered from 1 and buffered until they are durable.</summary>
+    sealed class Inputs
+    {
+        readonly ClientOptions limits;
+        readonly EventQueue events;
+        readonly List<BufferedInput> kept = new List<BufferedInput>(), unanswered = new List<BufferedInput>();
+        readonly Queue<long> askAgain = new Queue<long>(); // applied requests whose answers are missing
+        long next = 1, cursor = 1, sent, bytes;
+
+        public Inputs(ClientOptions limits, EventQueue events) => (this.limits, this.events) = (limits, events);
+
+        public long Applied { get; private set; }
+        public long Durable { get; private set; }
+
+        /// <summary>The highest number that was dropped because the buffer was full.</summary>
+        public long GivenUp { get; private set; }
+
+        /// <summary>Whether an ack or an answer is outstanding.</summary>
+        public bool Waits => cursor > Applied + 1 || unanswered.Count > 0;
+
+        /// <summary>
+        /// Buffers an input and returns its number. It replaces the previous one with the same key in Latest, unless an
+        /// input without a key came between them, which must see the earlier value.
+        /// </summary>
+        public long Add(BufferedInput input)
+        {
+            for (int i = kept.Count - 1; input.Latest != null && i >= 0 && kept[i].Latest != null; i--)
+            {
+                if (kept[i].Latest != input.Latest) continue;
+                if (kept[i].N > sent)
+                {
+                    bytes += input.Payload.Length - kept[i].Payload.Length;
+                    (input.N, kept[i]) = (kept[i].N, input);
+                    return input.N;
+                }
+                Remove(i);
+                break;
+            }
+            input.N = next++;
+            kept.Add(input);
+            bytes += input.Payload.Length;
+            if (input.Settle != null) unanswered.Add(input);
+            for (; kept.Count > 1 && (kept.Count > limits.MaxInputs || bytes > limits.MaxInputBytes); Remove(0)) GivenUp = kept[0].N;
+            return input.N;
+        }
+
+        public void Acknowledge(long applied, long durable)
+        {
+            (Applied, Durable) = (Math.Max(Applied, applied), Math.Max(Durable, durable));
+            while (kept.Count > 0 && kept[0].N <= Durable && kept[0].Type != FrameType.Leave) Remove(0);
+        }
+
+        /// <summary>Adopts the counters of the room's host, which are lower after a rewind.</summary>
+        public void Attach(long applied, long durable)
+        {
+            Applied = applied;
+            Acknowledge(applied, durable);
+            Rewind(applied + 1);
+        }
+
+        /// <summary>Resends from number n, and asks again for the answers to earlier requests.</summary>
+        public void Rewind(long n)
+        {
+            if (n < 1 || n > next) return;
+            cursor = n;
+            askAgain.Clear();
+            foreach (BufferedInput request in unanswered.Where(r => r.N < n)) askAgain.Enqueue(request.N);
+        }
+
+        /// <summary>Completes the unanswered requests in a range of numbers.</summary>
+        public void Settle(long from, long to, Message response, LimpetException error)
+        {
+            foreach (BufferedInput request in unanswered.FindAll(r => r.N >= from && r.N <= to))
+            {
+                unanswered.Remove(request);
+                events.Post(() => request.Settle(response, error));
+            }
+        }
+
+        /// <summary>Returns the next frame, which then counts as sent, or null.</summary>
+        public byte[] Take(long handle)
+        {
+            if (askAgain.Count > 0) return Encode(handle, new BufferedInput { Type = FrameType.Request, N = askAgain.Dequeue() });
+            if (cursor >= next) return null;
+            int i = kept.Count;
+            while (i > 0 && kept[i - 1].N >= cursor) i--;
+            long from = cursor;
+            cursor = i < kept.Count ? kept[i].N : next;
+            if (from < cursor) return new FrameWriter(FrameType.Skip).U32(handle).U64(from).U64(cursor - 1).ToArray();
+            sent = Math.Max(sent, cursor++);
+            return Encode(handle, kept[i]);
+        }
+
+        byte[] Encode(long handle, BufferedInput input)
+        {
+            var frame = input.View > 0 ? new FrameWriter(FrameType.Timed).U64(input.View).U8((int)input.Type) : new FrameWriter(input.Type);
+            frame.U32(handle).U64(input.N);
+            if (input.Type == FrameType.Request) frame.U64(Math.Min(input.N, unanswered.Count > 0 ? unanswered[0].N : input.N) - 1);
+            return frame.Rest(input.Payload).ToArray();
+        }
+
+        void Remove(int i)
+        {
+            bytes -= kept[i].Payload.Length;
+            kept.RemoveAt(i);
+        }
+    }
+}

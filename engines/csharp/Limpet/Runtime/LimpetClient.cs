@@ -1,0 +1,286 @@
+using System;
+using System.Collections.Generic;
+using System.Diagnostics;
+using System.IO;
+using System.Linq;
+using System.Threading.Tasks;
+
+namespace Limpet
+{
+    /// <summary>
+    /// A connection to a cluster, which reconnects and resumes its rooms by itself. Call <see cref="Poll"/> once per frame:
+    /// all events are raised, and all tasks complete, inside it. Use a client and its rooms from one thread.
+    /// </summary>
+    public sealed class LimpetClient : IDisposable
+    {
+        const double BackoffMs = 250, MaxBackoffMs = 10_000, StableMs = 10_000, TokenMs = 10_000;
+        const double OpenMs = 5_000; // before another gateway is tried; it grows with each attempt
+        const double MaxStepMs = 1_000; // a longer time between two polls is a pause of the game
+
+        internal readonly ClientOptions Options;
+        internal readonly EventQueue Events = new EventQueue();
+        internal readonly List<Membership> Memberships = new List<Membership>();
+        internal readonly List<RoomWatch> Watches = new List<RoomWatch>();
+        internal readonly Func<double> Clock;
+
+        readonly string[] urls;
+        readonly List<string> untried = new List<string>();
+        readonly Identity identity;
+        readonly Random random = new Random(Guid.NewGuid().GetHashCode());
+        Connection connection;
+        LimpetException closed;
+        string url, lastFailure;
+        double polledAt, connectAt, tokenWait;
+        int attempt, turn;
+        long lastRef;
+        bool polling;
+
+        /// <param name="url">A gateway, such as wss://play.example. The URL of a page that it serves works too.</param>
+        public LimpetClient(string url, ClientOptions options = null) : this(new[] { url }, options) { }
+
+        /// <param name="urls">Gateways of one cluster, which the client tries in random order.</param>
+        public LimpetClient(IEnumerable<string> urls, ClientOptions options = null)
+        {
+            this.urls = urls.Select(SocketUrl).Distinct().ToArray();
+            if (this.urls.Length == 0) throw new ArgumentException("no URL given");
+            Options = options ?? new ClientOptions();
+            identity = new Identity(Options, this.urls);
+            var watch = Stopwatch.StartNew();
+            Clock = Options.Clock ?? (() => watch.Elapsed.TotalMilliseconds);
+            polledAt = Clock();
+        }
+
+        /// <summary>A gateway has accepted the client, for the first time or after <see cref="Disconnected"/>.</summary>
+        public event Action Connected;
+
+        /// <summary>A connection has ended or an attempt has failed. The client will try again.</summary>
+        public event Action<LimpetException> Disconnected;
+
+        /// <summary>A join waits for a place in a full cluster. The text is for the player.</summary>
+        public event Action<string> Full;
+
+        /// <summary>An operator has sent a text to all players.</summary>
+        public event Action<string> Notice;
+
+        /// <summary>The client has stopped for good, for example because its token was rejected.</summary>
+        public event Action<LimpetException> Closed;
+
+        public bool IsConnected => Link != null;
+
+        /// <summary>The player's user name or guest ID, once connected.</summary>
+        public string User { get; private set; } = "";
+
+        /// <summary>The round-trip time to the gateway in milliseconds, including up to one frame of the game.</summary>
+        public double Rtt => Link?.Rtt ?? 0;
+
+        /// <summary>The connection, once it has been welcomed.</summary>
+        internal Connection Link => connection?.Welcomed == true ? connection : null;
+
+        internal long InputLimit { get; private set; } = 16_371;
+
+        /// <summary>The cause to report when a call times out.</summary>
+        internal LimpetException Timeout => new LimpetException(Code.Timeout, IsConnected ? "connected, but no response" : lastFailure ?? $"no response from {url}");
+
+        /// <summary>
+        /// Joins the room with a name, or any room of the kind. The task completes when the first shared state has
+        /// arrived, or fails with a <see cref="LimpetException"/>.
+        /// </summary>
+        public Task<Room<T>> Join<T>(Kind<T> kind, string name = "", JoinOptions options = null) where T : StateObject
+        {
+            if (closed != null) return Task.FromException<Room<T>>(closed);
+            var room = new Room<T>(this, kind, name ?? "", options ?? new JoinOptions());
+            Memberships.Add(room.Membership);
+            return room.Joining.Task;
+        }
+
+        /// <summary>Joins a room without generated types.</summary>
+        public Task<Room<StateObject>> Join(string kind, string name = "", JoinOptions options = null) =>
+            Join(new Kind<StateObject>(kind, new GameTypes()), name, options);
+
+        /// <summary>Lists up to <paramref name="most"/> open rooms of a kind by name, starting after a name.</summary>
+        public Task<RoomPage> List(string kind, Filter filter = null, int most = 50, string after = "")
+        {
+            var result = new TaskCompletionSource<RoomPage>();
+            Start(new RoomWatch(this, false, kind, filter, most, after, result.SetResult, result.SetException));
+            return result.Task;
+        }
+
+        /// <summary>Like <see cref="List"/>, but calls show again after each change, until the result is disposed or fails.</summary>
+        public IDisposable Watch(string kind, Action<RoomPage> show, Action<LimpetException> failed, Filter filter = null, int most = 50, string after = "") =>
+            Start(new RoomWatch(this, true, kind, filter, most, after, show, failed));
+
+        /// <summary>Handles what has arrived and what is due. What an event's handler throws is rethrown at the end.</summary>
+        public void Poll()
+        {
+            if (polling) return;
+            polling = true;
+            try
+            {
+                double passed = Clock() - polledAt, running = Math.Min(passed, MaxStepMs);
+                polledAt += passed;
+                if (connection != null) Receive(connection);
+                if (connection?.Tick(passed, running) is string why) Reconnect(why);
+                if (Clock() >= connection?.MoveAt) Disconnect(new LimpetException(Code.Shutdown, "the gateway is shutting down"), moving: true);
+                if (connection == null && closed == null && Clock() >= connectAt) Connect(running);
+                for (int i = 0; i < Memberships.Count; i++) Memberships[i].Tick(running);
+                for (int i = 0; i < Watches.Count; i++) Watches[i].Tick(running);
+                Memberships.RemoveAll(m => m.Ended != null);
+                Watches.RemoveAll(w => w.Ended);
+                Flush();
+                Events.Run();
+            }
+            finally { polling = false; }
+            Events.Rethrow();
+        }
+
+        /// <summary>Breaks the connection as a network failure would, for tests and demos.</summary>
+        public void Drop() => Reconnect("dropped on purpose");
+
+        /// <summary>Closes the client, and raises its last events. Members keep their seats for the grace period unless they have left.</summary>
+        public void Dispose()
+        {
+            Close(new LimpetException(Code.Left, "the client was closed"));
+            Poll();
+        }
+
+        internal long NextRef() => lastRef = lastRef % uint.MaxValue + 1;
+
+        /// <summary>Returns the delay that the gateway has asked for with jitter, or else an exponential backoff.</summary>
+        internal double Backoff(long retryMs, int failures) =>
+            retryMs > 0 ? retryMs + random.NextDouble() * BackoffMs : random.NextDouble() * Math.Min(MaxBackoffMs, BackoffMs * Math.Pow(2, failures));
+
+        internal void Reconnect(string why)
+        {
+            if (connection != null) Disconnect(new LimpetException(Code.ConnectionLost, why));
+        }
+
+        internal void ReportFull(string text) => Events.Post(() => Full?.Invoke(text));
+
+        /// <summary>Sends the rooms' inputs in turn, as far as the rate limit allows.</summary>
+        internal void Flush()
+        {
+            for (int idle = 0; idle < Memberships.Count && Link?.Ready == true;)
+            {
+                byte[] frame = Memberships[turn = (turn + 1) % Memberships.Count].NextInput();
+                idle = frame == null ? idle + 1 : 0;
+                if (frame != null) Link.Send(frame);
+            }
+        }
+
+        static string SocketUrl(string url)
+        {
+            if (!Uri.TryCreate(url, UriKind.Absolute, out Uri u) || !(u.Scheme is "ws" or "wss" or "http" or "https"))
+                throw new ArgumentException($"{url}: want ws://HOST:PORT or wss://HOST:PORT");
+            return u.Scheme.Replace("http", "ws") + "://" + u.Authority + (u.Scheme[0] == 'h' ? u.AbsolutePath : u.PathAndQuery);
+        }
+
+        RoomWatch Start(RoomWatch watch)
+        {
+            if (closed != null) watch.Fail(closed);
+            else Watches.Add(watch);
+            return watch;
+        }
+
+        void Connect(double running)
+        {
+            try
+            {
+                byte[] hello = identity.Hello(overdue: (tokenWait += running) > TokenMs);
+                if (hello == null) return;
+                if (untried.Count == 0) untried.AddRange(urls.Where(u => u != url || urls.Length == 1));
+                url = untried[random.Next(untried.Count)];
+                untried.Remove(url);
+                connection = new Connection(Options.OpenSocket(url), hello, Clock, urls.Length > 1 ? OpenMs * (1 + attempt) : double.PositiveInfinity);
+            }
+            catch (Exception e) // from the game's functions; Disconnected reports it
+            {
+                Disconnect(new LimpetException(Code.ConnectionLost, e.Message));
+            }
+            tokenWait = 0;
+        }
+
+        void Receive(Connection from)
+        {
+            LimpetException ended = from.Socket.Ended; // read first, so that no message precedes it unseen
+            while (connection == from && from.Socket.Receive() is byte[] message)
+            {
+                try { Handle(new Frame(message)); }
+                catch (InvalidDataException e) { Reconnect(e.Message); }
+                Events.Run();
+            }
+            if (connection == from && ended != null) Disconnect(ended);
+        }
+
+        void Handle(in Frame f)
+        {
+            connection.Received(f);
+            if (f.Ref != 0 || f.Handle != 0)
+            {
+                foreach (RoomWatch w in Watches)
+                    if (f.Ref != 0 && w.Ref == f.Ref) w.Receive(f);
+                Find(f.Ref, f.Ref == 0 || f.Type == FrameType.Led ? f.Handle : 0)?.Receive(f);
+            }
+            else if (f.Type == FrameType.Welcome) Welcome(f);
+            else if (f.Type == FrameType.GoAway) connection.MoveAt = Math.Min(connection.MoveAt, Clock() + f.Ms + random.NextDouble() * f.SpreadMs);
+            else if (f.Type == FrameType.Error && f.Code == Code.RateLimited && IsConnected) connection.Rest();
+            else if (f.Type == FrameType.Error) connection.LastError = f.Error;
+            else if (f.Type == FrameType.Notice) Announce(f.Text);
+        }
+
+        Membership Find(long reference, long handle)
+        {
+            foreach (Membership m in Memberships)
+                if (reference != 0 && m.Ref == reference || handle != 0 && m.Handle == handle) return m;
+            return null;
+        }
+
+        void Announce(string text)
+        {
+            Events.Post(() => Notice?.Invoke(text));
+            foreach (Membership m in Memberships)
+                if (m.Handle != 0) m.Room.OnNotice(text);
+        }
+
+        void Welcome(in Frame f)
+        {
+            if (f.Minor < Identity.Minor)
+            {
+                Close(new LimpetException(Code.BadVersion, $"the gateway at {url} is too old for this client: upgrade it to Limpet 0.9.0 or later"));
+                return;
+            }
+            (User, InputLimit) = (f.User, f.InputLimit);
+            untried.Clear();
+            identity.Welcomed(f.Guest, Events);
+            Events.Post(() => Connected?.Invoke());
+        }
+
+        void Disconnect(LimpetException why, bool moving = false)
+        {
+            if (connection?.LastError is LimpetException told) why = new LimpetException(why.Code, told.Text, told.RetryMs);
+            if (why.Final)
+            {
+                Close(why);
+                return;
+            }
+            if (Clock() - Link?.WelcomedAt > StableMs) attempt = 0;
+            connection?.Socket.Dispose();
+            connection = null;
+            lastFailure = why.Message;
+            connectAt = moving ? 0 : Clock() + Backoff(why.RetryMs, attempt++);
+            Events.Post(() => Disconnected?.Invoke(why));
+            foreach (Membership m in Memberships) m.Drop(why);
+            foreach (RoomWatch w in Watches) w.Ref = 0;
+        }
+
+        void Close(LimpetException why)
+        {
+            if (closed != null) return;
+            closed = why;
+            connection?.Socket.Dispose();
+            connection = null;
+            foreach (Membership m in Memberships) m.End(why);
+            foreach (RoomWatch w in Watches) w.Fail(why);
+            Events.Post(() => Closed?.Invoke(why));
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using System;
+using System.Collections.Concurrent;
+using System.IO;
+using System.Net.WebSockets;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Limpet
+{
+    /// <summary>The socket of every platform but the browser. It reads and writes in the background.</summary>
+    public sealed class NetSocket : ISocket
+    {
+        const string Subprotocol = "limpet.v1";
+        const int MaxMessage = 66_560;
+        const int MaxUnread = 16 << 20, MessageCost = 64; // bytes that may wait while the game does not poll
+        const int CloseMs = 1_000;
+
+        readonly ClientWebSocket socket = new ClientWebSocket();
+        readonly ConcurrentQueue<byte[]> inbox = new ConcurrentQueue<byte[]>(), outbox = new ConcurrentQueue<byte[]>();
+        readonly SemaphoreSlim sendable = new SemaphoreSlim(0);
+        readonly CancellationTokenSource abort = new CancellationTokenSource();
+        volatile bool opened;
+        LimpetException ended;
+        long unread, unsent;
+
+        /// <param name="configure">Sets further options, such as a proxy or the validation of a private certificate.</param>
+        public NetSocket(string url, Action<ClientWebSocketOptions> configure = null)
+        {
+            socket.Options.AddSubProtocol(Subprotocol);
+            configure?.Invoke(socket.Options);
+            Task.Run(() => Run(new Uri(url)));
+        }
+
+        public bool Opened => opened;
+        public LimpetException Ended => Volatile.Read(ref ended);
+        public long Buffered => Interlocked.Read(ref unsent);
+
+        public byte[] Receive()
+        {
+            if (inbox.TryDequeue(out byte[] message)) Interlocked.Add(ref unread, -message.Length - MessageCost);
+            return message;
+        }
+
+        public void Send(byte[] message)
+        {
+            Interlocked.Add(ref unsent, message.Length);
+            outbox.Enqueue(message);
+            sendable.Release();
+        }
+
+        public void Dispose()
+        {
+            sendable.Release(); // without a message, which makes the writer close the socket after the last one
+            abort.CancelAfter(opened ? CloseMs : 0);
+        }
+
+        async Task Run(Uri url)
+        {
+            try
+            {
+                await socket.ConnectAsync(url, abort.Token);
+                if (socket.SubProtocol != Subprotocol) throw new IOException("the server is not a gateway");
+                opened = true;
+                _ = Write();
+                Volatile.Write(ref ended, await Read());
+            }
+            catch (Exception e) // the exceptions differ between runtimes, and all mean that the socket has ended
+            {
+                Volatile.Write(ref ended, new LimpetException(Code.ConnectionLost, $"{url}: {e.GetBaseException().Message}"));
+            }
+            socket.Dispose();
+        }
+
+        async Task<LimpetException> Read()
+        {
+            var buffer = new byte[MaxMessage + 1];
+            for (int size = 0; size <= MaxMessage;)
+            {
+                var part = await socket.ReceiveAsync(new ArraySegment<byte>(buffer, size, buffer.Length - size), abort.Token);
+                if (part.MessageType == WebSocketMessageType.Close)
+                    return new LimpetException((Code?)part.CloseStatus ?? Code.ConnectionLost, part.CloseStatusDescription ?? "");
+                size += part.Count;
+                if (!part.EndOfMessage) continue;
+                if (Interlocked.Add(ref unread, size + MessageCost) > MaxUnread) return new LimpetException(Code.Slow, "the game has not called Poll for too long");
+                inbox.Enqueue(new ArraySegment<byte>(buffer, 0, size).ToArray());
+                size = 0;
+            }
+            throw new IOException("the gateway sent an oversized message");
+        }
+
+        // ClientWebSocket allows only one send at a time.
+        async Task Write()
+        {
+            try
+            {
+                while (await sendable.WaitAsync(Timeout.Infinite, abort.Token) && outbox.TryDequeue(out byte[] message))
+                {
+                    await socket.SendAsync(new ArraySegment<byte>(message), WebSocketMessageType.Binary, true, abort.Token);
+                    Interlocked.Add(ref unsent, -message.Length);
+                }
+                await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, "", abort.Token);
+            }
+            catch (Exception) // the reader reports why, after it has read the gateway's close code
+            {
+                abort.CancelAfter(CloseMs);
+            }
+        }
+    }
+}

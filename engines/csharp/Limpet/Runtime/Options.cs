@@ -1,0 +1,93 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Limpet
+{
+    /// <summary>The settings of a <see cref="LimpetClient"/>. All are optional.</summary>
+    public sealed class ClientOptions
+    {
+        /// <summary>The authentication token, or a ticket.</summary>
+        public string Token;
+
+        /// <summary>Returns a fresh token for each connection, instead of <see cref="Token"/>.</summary>
+        public Func<Task<string>> GetToken;
+
+        /// <summary>
+        /// Makes the player a guest with a lasting identity. It returns the value that <see cref="SaveGuest"/> has stored
+        /// under a key, or null or "" if there is none. If it throws, the client tries again later.
+        /// </summary>
+        public Func<string, string> LoadGuest;
+
+        /// <summary>Stores a value, which is as secret as a password, under a key.</summary>
+        public Action<string, string> SaveGuest;
+
+        /// <summary>The limits of the inputs that a room buffers until they are durable. Beyond them the oldest are dropped.</summary>
+        public int MaxInputs = 1024, MaxInputBytes = 1 << 20;
+
+        /// <summary>Opens a socket to a URL.</summary>
+        public Func<string, ISocket> OpenSocket =
+#if UNITY_WEBGL && !UNITY_EDITOR
+            url => new BrowserSocket(url);
+#else
+            url => new NetSocket(url);
+#endif
+
+        /// <summary>Replaces the clock, in tests. It returns milliseconds, and never decreases.</summary>
+        public Func<double> Clock;
+    }
+
+    public enum JoinMode
+    {
+        /// <summary>The room must exist.</summary>
+        Join,
+        /// <summary>The room must not exist.</summary>
+        Create,
+        JoinOrCreate,
+        /// <summary>Any open room of the kind, or a new one. In a per-user kind it is the user's own room.</summary>
+        Any,
+        /// <summary>Watch a room without being a member.</summary>
+        Spectate,
+    }
+
+    public sealed class JoinOptions
+    {
+        /// <summary>The default is JoinOrCreate with a name, and Any without one.</summary>
+        public JoinMode? Mode;
+
+        /// <summary>What the room's Join receives, encoded like an input.</summary>
+        public object Data;
+
+        /// <summary>Selects a room by matchmaking, with the mode Any.</summary>
+        public Filter Filter;
+
+        /// <summary>How long to wait for a response. Waiting for a place in a full cluster, or for the first state, does not count.</summary>
+        public double TimeoutMs = 20_000;
+
+        public CancellationToken Cancellation;
+    }
+
+    /// <summary>Selects rooms, for matchmaking or for a list.</summary>
+    public sealed class Filter : IJson
+    {
+        /// <summary>The room's pool, and the build of its host.</summary>
+        public string Pool, Build;
+
+        /// <summary>Labels that the room must have.</summary>
+        public Dictionary<string, string> Labels;
+
+        /// <summary>The minimum number of open seats.</summary>
+        public int Seats = 1;
+
+        public object ToJson()
+        {
+            var json = new Dictionary<string, object>();
+            if (Pool != null) json["pool"] = Pool;
+            if (Labels != null) json["labels"] = Labels;
+            if (Seats != 1) json["seats"] = Seats;
+            if (Build != null) json["build"] = Build;
+            return json;
+        }
+    }
+}

@@ -1,0 +1,165 @@
+using System;
+using System.Collections;
+using System.Collections.Generic;
+
+namespace Limpet
+{
+    sealed class Row
+    {
+        public Slot Key, Value;
+        public int Number = -1; // in the state format; -1 while it has none
+        public int Index; // in a list
+    }
+
+    /// <summary>The events of maps and lists, which wait until a whole state has been applied.</summary>
+    sealed class StateChanges
+    {
+        readonly List<(StateCollection Rows, Delegate Handler, Row Row)> pending = new List<(StateCollection, Delegate, Row)>();
+
+        public void Add(StateCollection rows, Delegate handler, Row row)
+        {
+            if (handler != null) pending.Add((rows, handler, row));
+        }
+
+        public void Raise(EventQueue events)
+        {
+            foreach (var (rows, handler, row) in pending)
+            {
+                try { rows.Call(handler, row); }
+                catch (Exception e) { events.Caught(e); }
+            }
+            pending.Clear();
+        }
+    }
+
+    /// <summary>A map or a list in the shared state. It and its rows keep their identity, also across reconnects.</summary>
+    public abstract class StateCollection
+    {
+        internal readonly Dictionary<(long, string), Row> ByKey = new Dictionary<(long, string), Row>();
+        internal readonly List<Row> ByNumber = new List<Row>();
+        internal readonly List<int> Order = new List<int>(); // the row numbers of a keyed list
+        internal List<Row> Items = new List<Row>(); // of any list
+        internal Delegate OnAdded, OnChanged, OnRemoved;
+        internal FormKind Kind;
+        internal bool IsVector;
+
+        private protected StateCollection() { }
+
+        internal abstract void Call(Delegate handler, Row row);
+
+        /// <summary>Copies a vector into an earlier copy, or a new one.</summary>
+        internal StateCollection CopyTo(StateCollection copy)
+        {
+            if (copy == null || copy.Items.Count != Items.Count)
+            {
+                copy = (StateCollection)MemberwiseClone();
+                copy.Items = Items.ConvertAll(_ => new Row());
+            }
+            for (int i = 0; i < Items.Count; i++) copy.Items[i].Value = Items[i].Value;
+            return copy;
+        }
+    }
+
+    /// <summary>A collection with events, whose arguments are a row's key or index, and the row.</summary>
+    public abstract class StateCollection<TKey, T> : StateCollection
+    {
+        private protected StateCollection() { }
+
+        /// <summary>A row was added. A new handler is called at once for the existing rows, so that it sees every row.</summary>
+        public event Action<TKey, T> Added
+        {
+            add
+            {
+                OnAdded = Delegate.Combine(OnAdded, value);
+                foreach (Row row in Kind == FormKind.Map ? ByKey.Values : (IEnumerable<Row>)Items) Call(value, row);
+            }
+            remove => OnAdded = Delegate.Remove(OnAdded, value);
+        }
+
+        /// <summary>A row, or anything within it, has changed.</summary>
+        public event Action<TKey, T> Changed
+        {
+            add => OnChanged = Delegate.Combine(OnChanged, value);
+            remove => OnChanged = Delegate.Remove(OnChanged, value);
+        }
+
+        /// <summary>A row was removed. It keeps its last values.</summary>
+        public event Action<TKey, T> Removed
+        {
+            add => OnRemoved = Delegate.Combine(OnRemoved, value);
+            remove => OnRemoved = Delegate.Remove(OnRemoved, value);
+        }
+    }
+
+    public sealed class StateList<T> : StateCollection<int, T>, IReadOnlyList<T>
+    {
+        readonly Shape<T> shape;
+
+        internal StateList(Shape<T> shape) => (this.shape, Kind) = (shape, FormKind.List);
+
+        public int Count => Items.Count;
+
+        /// <summary>The setter is meant for predicting a vector, which is an array that is tagged smooth.</summary>
+        public T this[int index]
+        {
+            get => shape.Read(Items[index].Value);
+            set => (Items[index].Value.Kind, Items[index].Value.Number) =
+                IsVector ? (ValueKind.Number, shape.Write(value).Number) : throw new InvalidOperationException("only the room changes this list");
+        }
+
+        public IEnumerator<T> GetEnumerator()
+        {
+            foreach (Row row in Items) yield return shape.Read(row.Value);
+        }
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+        internal override void Call(Delegate handler, Row row) => ((Action<int, T>)handler)(row.Index, shape.Read(row.Value));
+    }
+
+    public sealed class StateMap<TKey, T> : StateCollection<TKey, T>, IReadOnlyDictionary<TKey, T>
+    {
+        readonly Shape<TKey> keys;
+        readonly Shape<T> shape;
+
+        internal StateMap(Shape<TKey> keys, Shape<T> shape) => (this.keys, this.shape, Kind) = (keys, shape, FormKind.Map);
+
+        public int Count => ByKey.Count;
+        public IEnumerable<TKey> Keys { get { foreach (Row row in ByKey.Values) yield return keys.Read(row.Key); } }
+        public IEnumerable<T> Values { get { foreach (Row row in ByKey.Values) yield return shape.Read(row.Value); } }
+        public T this[TKey key] => TryGetValue(key, out T row) ? row : throw new KeyNotFoundException($"the map has no key {key}");
+
+        /// <summary>Returns a row, or the default if there is none.</summary>
+        public T Get(TKey key) => TryGetValue(key, out T row) ? row : default;
+
+        public bool ContainsKey(TKey key) => ByKey.ContainsKey(keys.Write(key).Key);
+
+        public bool TryGetValue(TKey key, out T value)
+        {
+            bool found = ByKey.TryGetValue(keys.Write(key).Key, out Row row);
+            value = found ? shape.Read(row.Value) : default;
+            return found;
+        }
+
+        public Enumerator GetEnumerator() => new Enumerator(this);
+        IEnumerator<KeyValuePair<TKey, T>> IEnumerable<KeyValuePair<TKey, T>>.GetEnumerator() => GetEnumerator();
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+        internal override void Call(Delegate handler, Row row) => ((Action<TKey, T>)handler)(keys.Read(row.Key), shape.Read(row.Value));
+
+        /// <summary>Lets foreach run without an allocation.</summary>
+        public struct Enumerator : IEnumerator<KeyValuePair<TKey, T>>
+        {
+            readonly StateMap<TKey, T> map;
+            Dictionary<(long, string), Row>.Enumerator rows;
+
+            internal Enumerator(StateMap<TKey, T> map) => (this.map, rows) = (map, map.ByKey.GetEnumerator());
+
+            public KeyValuePair<TKey, T> Current => new KeyValuePair<TKey, T>(map.keys.Read(rows.Current.Value.Key), map.shape.Read(rows.Current.Value.Value));
+            object IEnumerator.Current => Current;
+            public bool MoveNext() => rows.MoveNext();
+            public void Reset() => rows = map.ByKey.GetEnumerator();
+            public void Dispose() { }
+        }
+    }
+}

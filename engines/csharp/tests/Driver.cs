@@ -1,0 +1,140 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Threading.Tasks;
+using Limpet;
+using Fields = System.Collections.Generic.Dictionary<string, object>;
+
+/// <summary>Drives the client for the conformance suite, as docs/reference/conformance.md describes.</summary>
+sealed class Driver
+{
+    readonly List<Fields> outputs = new List<Fields>();
+    readonly Dictionary<string, Room> rooms = new Dictionary<string, Room>();
+    readonly Dictionary<string, string> saved = new Dictionary<string, string>();
+    LimpetClient client;
+    FakeSocket socket;
+    IDisposable watch;
+    double now;
+
+    public void Run()
+    {
+        using var output = new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true };
+        using var input = new StreamReader(Console.OpenStandardInput());
+        while (input.ReadLine() is string line)
+        {
+            Execute((Fields)Json.Parse(line));
+            client.Poll();
+            output.WriteLine(Json.Write(outputs));
+            outputs.Clear();
+        }
+    }
+
+    void Report(params (string Name, object Value)[] fields) => outputs.Add(fields.ToDictionary(f => f.Name, f => f.Value));
+
+    async void Settle(object id, Func<Task<(string, object)[]>> call)
+    {
+        try { Report((await call()).Append(("result", id)).ToArray()); }
+        catch (LimpetException e) { Report(("result", id), ("code", (int)e.Code)); }
+    }
+
+    void Execute(Fields c)
+    {
+        string Text(string name) => Json.ToText(Json.Field(c, name));
+        long Number(string name) => Json.ToLong(Json.Field(c, name));
+        Room room = rooms.GetValueOrDefault(Text("room"));
+        Filter filter = c.GetValueOrDefault("filter") is Fields f ? new Filter
+        {
+            Pool = (string)Json.Field(f, "pool"),
+            Seats = (int)Math.Max(1, Json.ToLong(Json.Field(f, "seats"))),
+            Labels = f.ContainsKey("labels") ? Json.ToDictionary(f["labels"], Json.ToText) : null,
+        } : null;
+        switch (Text("do"))
+        {
+            case "start": Start(c); break;
+            case "open": socket.Opened = true; break;
+            case "receive": socket.Inbox.Enqueue(FakeSocket.Unhex(Text("hex"))); break;
+            case "close": socket.Ended = new LimpetException((Code)Number("code"), ""); break;
+            case "wait": now += Number("ms"); break;
+            case "join":
+                Settle(c["id"], async () =>
+                {
+                    var options = new JoinOptions { Mode = Enum.Parse<JoinMode>(Text("mode"), true), Data = Text("data"), Filter = filter };
+                    Listen(room = await client.Join(Text("kind"), Text("name"), options), Text("room"));
+                    return new (string, object)[] { ("id", room.Id), ("member", room.Member) };
+                });
+                break;
+            case "send":
+                try { Report(("returned", true), ("n", room.Send(Text("data"), (string)Json.Field(c, "latest"), Number("view")))); }
+                catch (LimpetException e) { Report(("returned", true), ("code", (int)e.Code)); }
+                break;
+            case "request": Settle(c["id"], async () => new (string, object)[] { ("data", (await room.Request(Text("data"), Number("view"))).Text) }); break;
+            case "leave": Settle(c["id"], async () => { await room.Leave(); return new (string, object)[0]; }); break;
+            case "list":
+                Settle(c["id"], async () =>
+                {
+                    RoomPage page = await client.List(Text("kind"), filter, (int)Number("most"), Text("after"));
+                    return new (string, object)[] { ("rooms", Members(page)), ("next", page.Next) };
+                });
+                break;
+            case "watch":
+                watch = client.Watch(Text("kind"), page => Report(("event", "page"), ("rooms", Members(page))),
+                    e => Report(("result", c["id"]), ("code", (int)e.Code)), filter, (int)Number("most"), Text("after"));
+                break;
+            case "unwatch": watch.Dispose(); break;
+            case "look": Report(("returned", true), ("user", client.User), ("id", room?.Id)); break;
+        }
+    }
+
+    void Start(Fields c)
+    {
+        client?.Dispose();
+        outputs.Clear();
+        rooms.Clear();
+        if (!c.ContainsKey("again")) saved.Clear();
+        var options = new ClientOptions { Token = (string)Json.Field(c, "token"), Clock = () => now };
+        if (c.ContainsKey("maxInputs")) options.MaxInputs = (int)Json.ToLong(c["maxInputs"]);
+        if (c.ContainsKey("guest")) (options.LoadGuest, options.SaveGuest) = (key => saved.GetValueOrDefault(key), (key, value) => saved[key] = value);
+        options.OpenSocket = _ =>
+        {
+            Report(("socket", "connect"));
+            return socket = new FakeSocket { OnSend = b => Report(("sent", FakeSocket.Hex(b))), OnDispose = () => Report(("socket", "disconnect")) };
+        };
+        client = new LimpetClient("ws://gateway", options);
+        client.Closed += e => Report(("result", "start"), ("code", (int)e.Code));
+        client.Full += _ => Report(("event", "full"));
+    }
+
+    void Listen(Room room, string label)
+    {
+        void Tell(string name, params (string, object)[] fields) => Report(fields.Append(("event", name)).Append(("room", label)).ToArray());
+        rooms[label] = room;
+        room.Message += m => Tell(new[] { "message", "latest", "ephemeral" }[(int)m.Delivery], ("data", m.Text), ("key", m.Key));
+        room.Changed += () => Tell("state", ("value", Exact(room.State)));
+        room.Gap += (from, to) => Tell("gap", ("from", from), ("to", to));
+        room.Rewound += (from, to) => Tell("rewound", ("from", from), ("to", to));
+        room.Skipped += (from, to) => Tell("skipped", ("from", from), ("to", to));
+        room.Dropped += _ => Tell("dropped");
+        room.Resumed += () => Tell("resumed");
+        room.Transferred += _ => Tell("transferred", ("to", room.Id));
+        room.Waiting += (code, _) => Tell("waiting", ("code", (int)code));
+        room.Acked += () => Tell("ack", ("applied", room.Applied), ("durable", room.Durable));
+        room.StoreChanged += () => Tell("store", ("running", room.StoreRunning));
+        room.Notice += text => Tell("notice", ("text", text));
+        room.Error += e => Tell("error", ("code", (int)e.Code));
+        room.InputFailed += (n, e) => Tell("failed", ("n", n), ("code", (int)e.Code), ("text", e.Text));
+        room.Left += e => Tell("left", ("code", (int)e.Code), ("text", e.Text));
+    }
+
+    static object Members(RoomPage page) => page.Rooms.ToDictionary(r => r.Id, r => r.Members);
+
+    static object Exact(object x) => x switch
+    {
+        byte[] bytes => new Fields { ["bytes"] = FakeSocket.Hex(bytes) },
+        double d when !double.IsFinite(d) => new Fields { ["number"] = double.IsNaN(d) ? "NaN" : "Infinity" },
+        StateObject o => o.FieldNames.ToDictionary(name => name, name => Exact(o[name])),
+        StateMap<object, object> map => map.ToDictionary(row => row.Key, row => Exact(row.Value)),
+        StateList<object> list => list.Select(Exact).ToList(),
+        _ => x,
+    };
+}

@@ -1,0 +1,39 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Threading;
+using Limpet;
+
+/// <summary>Plays with real sockets against the scripted gateway of web/test/engines.mjs, and prints what it has seen.</summary>
+static class Sockets
+{
+    public static void Run(string url, string thumbprint)
+    {
+        var seen = new Dictionary<string, object>();
+        int bytes = 0, thread = Thread.CurrentThread.ManagedThreadId;
+        var options = new ClientOptions();
+        if (thumbprint != "-") options.OpenSocket = u => new NetSocket(u, o => o.RemoteCertificateValidationCallback = (_, c, __, ___) => c.GetCertHashString() == thumbprint);
+        using var client = new LimpetClient(url, options);
+        client.Disconnected += e => { if (e.Text != "no gateway answers") seen["disconnected"] = e.Message; }; // a slow machine gets another try
+        client.Closed += e => seen["closed"] = $"{(int)e.Code} {e.Text}";
+        async void Play()
+        {
+            try
+            {
+                Room room = await client.Join("echo", "a", new JoinOptions { TimeoutMs = 120_000 });
+                room.Message += m =>
+                {
+                    seen["bytes"] = bytes += Thread.CurrentThread.ManagedThreadId == thread ? m.Bytes.Count : 0;
+                    if (bytes == 100 << 16) room.Send("done");
+                };
+                room.Send("{\"ready\":\"é\"}");
+                room.Send(new byte[] { 0, 255 });
+                foreach (int i in Enumerable.Range(0, 50)) room.Send(new byte[16_000]);
+            }
+            catch (LimpetException) { } // Closed reports it
+        }
+        Play();
+        for (; !seen.ContainsKey("closed") && !seen.ContainsKey("disconnected"); Thread.Sleep(5)) client.Poll();
+        Console.WriteLine(Json.Write(seen));
+    }
+}
