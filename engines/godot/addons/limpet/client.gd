@@ -1,0 +1,369 @@
+class_name LimpetClient
+extends Node
+## A connection to a Limpet cluster, which reconnects and resumes its rooms by itself.
+##
+## Add it to the scene tree, usually in an autoload. It connects when it is first used, and also runs while the tree is
+## paused. Freeing it closes the connection without further signals.
+
+## A gateway has accepted the client, for the first time or after [signal disconnected].
+signal connected
+## A connection has ended or an attempt has failed. The client will try again.
+signal disconnected(error: LimpetError)
+## A join waits for a place in a full cluster. The text is for the player.
+signal full(text: String)
+## An operator has sent a text to all players.
+signal notice(text: String)
+## The client has stopped for good, for example because its token was rejected.
+signal closed(error: LimpetError)
+
+enum Mode {
+	JOIN, ## The room must exist.
+	CREATE, ## The room must not exist.
+	JOIN_OR_CREATE,
+	ANY, ## Any open room of the kind, or a new one. In a per-user kind it is the user's own room.
+	SPECTATE, ## Watch a room without being a member.
+}
+
+const Connection := preload("connection.gd")
+const Frames := preload("frames.gd")
+const Guest := preload("guest.gd")
+const Membership := preload("membership.gd")
+const Socket := preload("socket.gd")
+
+const _MINOR := 3
+const _AGENT := "limpet-godot/0.10.0"
+const _BACKOFF_MS := 250.0
+const _MAX_BACKOFF_MS := 10_000.0
+const _STABLE_MS := 10_000.0
+const _TOKEN_MS := 10_000.0
+const _OPEN_MS := 5_000.0 # before another gateway is tried; it grows with each attempt
+const _MAX_STEP_MS := 1_000.0 # a longer time between two polls is a pause of the game
+
+## Gateways of one cluster, such as wss://play.example. The default is the server of the page in a web export, and
+## otherwise that of [code]limpet dev[/code].
+@export var urls := PackedStringArray()
+## Makes the player a guest with a lasting identity, whose secret is kept in [member guest_directory].
+@export var guest := false
+@export var guest_directory := "user://limpet"
+## The limits of the inputs that a room buffers until they are durable. Beyond them the oldest are dropped.
+@export var max_inputs := 1024
+@export var max_input_bytes := 1 << 20
+
+## The authentication token, or a ticket.
+var token := ""
+## Returns a fresh token for each connection, instead of [member token]. It may await. Any result but a string fails the
+## attempt.
+var get_token: Callable
+## Trusts a private certificate, for example. Browsers ignore it.
+var tls_options: TLSOptions
+## The game's generated types: [code]LimpetKinds.new()[/code].
+var types := LimpetTypes.new()
+## The player's user name or guest ID, once connected.
+var user := ""
+## Why the client has stopped for good, or null.
+var error: LimpetError
+## The round-trip time to the gateway in milliseconds, including up to one frame of the game.
+var rtt: float:
+	get:
+		return _connection.rtt if _connection else 0.0
+
+# Tests replace these two.
+var _clock := func() -> float: return Time.get_ticks_usec() / 1_000.0
+var _open_socket := func(url: String) -> RefCounted: return Socket.new(url, tls_options)
+
+var _instance := Crypto.new().generate_random_bytes(16)
+var _random := RandomNumberGenerator.new() # a game may seed the global one
+var _memberships: Array[Membership] = []
+var _lists: Array[LimpetRoomList] = []
+var _events: Array[Callable] = [] # deferred until a frame is handled, so that the game may call the client
+var _connection: Connection
+var _guest: Guest
+var _gateways := PackedStringArray() # empty until the client is used
+var _untried := PackedStringArray()
+var _url := ""
+var _last_failure := ""
+var _token_result: Variant # null, or an array that receives the result of get_token
+var _token_wait: float
+var _polled_at: float
+var _connect_at: float
+var _attempt: int
+var _turn: int
+var _last_ref: int
+var _input_limit := 16_371
+var _polling := false
+
+
+func _init() -> void:
+	process_mode = Node.PROCESS_MODE_ALWAYS
+	process_priority = -1 # other nodes see this frame's state
+
+
+func _process(_delta: float) -> void:
+	poll()
+
+
+func _notification(what: int) -> void:
+	if what == NOTIFICATION_PREDELETE:
+		_close(LimpetError.new(LimpetError.Code.LEFT, "the client was freed"))
+		_events.clear()
+
+
+## Starts connecting. [method join], [method list] and [method watch] do so too.
+func open() -> void:
+	if _gateways or error:
+		return
+	var page: Variant = JavaScriptBridge.eval("location.origin") if urls.is_empty() and OS.has_feature("web") else null
+	for url in urls if urls else PackedStringArray([page if page else "ws://127.0.0.1:8080"]):
+		url = "ws" + url.trim_prefix("http") if url.begins_with("http") else url
+		if not url.get_slice("://", 0) in ["ws", "wss"] or url.get_slice("/", 2).is_empty():
+			_close(LimpetError.new(LimpetError.Code.BAD_REQUEST, "%s: want ws://HOST:PORT or wss://HOST:PORT" % url))
+			return
+		if not url in _gateways:
+			_gateways.append(url)
+	_guest = Guest.new(guest_directory, _gateways) if guest else null
+	_polled_at = _clock.call()
+
+
+## Joins the room with a name, or any room of the kind, and returns when its first shared state has arrived. If the join
+## fails, the room has an [member LimpetRoom.error]. The options are:[br]
+## [code]data[/code]: what the room's Join receives, encoded like an input.[br]
+## [code]mode[/code]: a [enum Mode]; the default is JOIN_OR_CREATE with a name, and ANY without one.[br]
+## [code]filter[/code]: a dictionary with any of pool, labels, seats and build, for matchmaking with the mode ANY.[br]
+## [code]timeout[/code]: seconds to wait for a response, by default 20. Waiting for a place in a full cluster does not count.
+func join(kind: String, room_name: String = "", options: Dictionary = {}) -> LimpetRoom:
+	open()
+	var room := LimpetRoom.new(self, kind, room_name, options)
+	if not room.error:
+		_memberships.append(room._membership)
+		await room._joined
+	return room
+
+
+## Returns a page of the open rooms of a kind. The options are [code]filter[/code], as for [method join],
+## [code]most[/code] (default 50) and [code]after[/code], the name after which the page starts.
+func list(kind: String, options: Dictionary = {}) -> LimpetRoomList:
+	var page := _browse(kind, options, false)
+	if not page.error:
+		await page.updated
+	return page
+
+
+## Like [method list], but returns at once, and keeps the page up to date until [method LimpetRoomList.stop].
+func watch(kind: String, options: Dictionary = {}) -> LimpetRoomList:
+	return _browse(kind, options, true)
+
+
+func is_open() -> bool:
+	return _connection != null and _connection.welcomed
+
+
+## Breaks the connection as a network failure would, for tests and demos.
+func drop() -> void:
+	_reconnect("dropped on purpose")
+
+
+## Stops the client for good. Members keep their seats for the grace period unless they have left.
+func close() -> void:
+	_close(LimpetError.new(LimpetError.Code.LEFT, "the client was closed"))
+	poll()
+
+
+## Handles what has arrived and what is due, and emits all signals. A client in the scene tree calls it by itself.
+func poll() -> void:
+	if _polling or _gateways.is_empty() and not error:
+		return
+	_polling = true
+	var passed: float = _clock.call() - _polled_at
+	var running := minf(passed, _MAX_STEP_MS)
+	_polled_at += passed
+	if _connection:
+		_receive(_connection)
+	var why := _connection.tick(passed, running) if _connection else ""
+	if why:
+		_reconnect(why)
+	if _connection and _polled_at >= _connection.move_at:
+		_disconnect(LimpetError.new(LimpetError.Code.SHUTDOWN, "the gateway is shutting down"))
+		_connect_at = 0
+	if not _connection and not error and _polled_at >= _connect_at:
+		_connect(running)
+	for i in range(_memberships.size() - 1, -1, -1):
+		if _memberships[i].ended:
+			_memberships.remove_at(i)
+	for membership in _memberships:
+		membership.tick(running)
+	for page: LimpetRoomList in _lists.duplicate():
+		page._tick(running)
+	_flush()
+	_run_events()
+	_polling = false
+
+
+func _run_events() -> void:
+	while _events:
+		var batch := _events
+		_events = []
+		for event in batch:
+			event.call()
+
+
+func _browse(kind: String, options: Dictionary, watches: bool) -> LimpetRoomList:
+	open()
+	var page := LimpetRoomList.new(self, kind, options, watches)
+	if not page.error:
+		_lists.append(page)
+	return page
+
+
+func _next_ref() -> int:
+	_last_ref = _last_ref % 0xffff_ffff + 1
+	return _last_ref
+
+
+## Returns the delay that the gateway has asked for with jitter, or else an exponential backoff.
+func _backoff(retry_ms: int, failures: int) -> float:
+	if retry_ms > 0:
+		return retry_ms + _random.randf() * _BACKOFF_MS
+	return _random.randf() * minf(_MAX_BACKOFF_MS, _BACKOFF_MS * pow(2, mini(failures, 30)))
+
+
+func _timeout() -> LimpetError:
+	var why := "connected, but no response" if is_open() else _last_failure
+	return LimpetError.new(LimpetError.Code.TIMEOUT, why if why else "no response from " + _url)
+
+
+## Sends the rooms' inputs in turn, as far as the rate limit allows.
+func _flush() -> void:
+	var idle := 0
+	while idle < _memberships.size() and is_open() and _connection.is_ready():
+		_turn = (_turn + 1) % _memberships.size()
+		var frame := _memberships[_turn].next_input()
+		idle = 0 if frame else idle + 1
+		if frame:
+			_connection.send(frame)
+
+
+func _fetch_token(result: Array) -> void:
+	result.append(await get_token.call() if get_token else token)
+
+
+func _connect(running: float) -> void:
+	if _token_result == null:
+		_token_result = []
+		_token_wait = -running
+		_fetch_token(_token_result)
+	_token_wait += running
+	if _token_result.is_empty() and _token_wait <= _TOKEN_MS:
+		return
+	var given: Variant = _token_result.pop_back()
+	_token_result = null
+	var problem := "get_token has not returned a string" if given is not String else _guest.read() if _guest else ""
+	var hello := PackedByteArray()
+	if not problem:
+		var as_guest := "" if not _guest else _guest.token if _guest.token or given else "new"
+		var fields := {minor = _MINOR, instance = _instance, token = given.to_utf8_buffer(), agent = _AGENT, guest = as_guest}
+		hello = Frames.encode(Frames.Type.HELLO, fields)
+	if not hello:
+		_disconnect(LimpetError.new(LimpetError.Code.CONNECTION_LOST, problem if problem else "the token or guest token is too long"))
+		return
+	if _untried.is_empty():
+		_untried = Array(_gateways).filter(func(url: String) -> bool: return url != _url or _gateways.size() == 1)
+	_url = _untried[_random.randi() % _untried.size()]
+	_untried.remove_at(_untried.find(_url))
+	_connection = Connection.new(_open_socket.call(_url), hello, _clock, _OPEN_MS * (1 + _attempt) if _gateways.size() > 1 else INF)
+
+
+func _receive(from: Connection) -> void:
+	for message: PackedByteArray in from.socket.receive():
+		var frame := Frames.decode(message)
+		if frame:
+			_handle(frame)
+		else:
+			_reconnect("the gateway sent a truncated frame")
+		_run_events()
+		if _connection != from:
+			return
+	if from.socket.ended:
+		_disconnect(from.socket.ended)
+
+
+func _handle(frame: Dictionary) -> void:
+	_connection.received(frame)
+	var ref: int = frame.get(&"ref", 0)
+	var handle: int = frame.get(&"handle", 0) if ref == 0 or frame.type == Frames.Type.LED else 0
+	if ref or handle:
+		for membership in _memberships:
+			if ref and membership.ref == ref or handle and membership.handle == handle:
+				membership.receive(frame)
+				return
+		for page in _lists:
+			if ref and page._ref == ref:
+				page._receive(frame)
+				return
+		return
+	match frame.type:
+		Frames.Type.WELCOME:
+			_welcome(frame)
+		Frames.Type.GO_AWAY:
+			_connection.move_at = minf(_connection.move_at, _clock.call() + frame.after_ms + _random.randf() * frame.spread_ms)
+		Frames.Type.ERROR when frame.code == LimpetError.Code.RATE_LIMITED and is_open():
+			_connection.rest()
+		Frames.Type.ERROR:
+			_connection.last_error = Frames.error_in(frame)
+		Frames.Type.NOTICE:
+			_events.append(notice.emit.bind(frame.text))
+			for membership in _memberships:
+				if membership.handle:
+					membership.receive(frame)
+
+
+func _welcome(frame: Dictionary) -> void:
+	if frame.minor < _MINOR:
+		var why := "the gateway at %s is too old for this client: upgrade it to Limpet 0.9.0 or later" % _url
+		_close(LimpetError.new(LimpetError.Code.BAD_VERSION, why))
+		return
+	user = frame.user
+	_input_limit = frame.input_limit
+	_untried.clear()
+	if _guest and frame.guest:
+		_guest.keep(frame.guest)
+	_events.append(connected.emit)
+
+
+func _reconnect(why: String) -> void:
+	if _connection:
+		_disconnect(LimpetError.new(LimpetError.Code.CONNECTION_LOST, why))
+
+
+func _disconnect(why: LimpetError) -> void:
+	if _connection and _connection.last_error:
+		why = LimpetError.new(why.code, _connection.last_error.text, _connection.last_error.retry_ms)
+	if why.code >= 4500 and why.code < 5000:
+		_close(why)
+		return
+	if is_open() and _clock.call() - _connection.welcomed_at > _STABLE_MS:
+		_attempt = 0
+	if _connection:
+		_connection.socket.close()
+	_connection = null
+	_last_failure = str(why)
+	_connect_at = _clock.call() + _backoff(why.retry_ms, _attempt)
+	_attempt += 1
+	_events.append(disconnected.emit.bind(why))
+	for membership in _memberships:
+		membership.drop(why)
+	for page in _lists:
+		page._ref = 0
+
+
+func _close(why: LimpetError) -> void:
+	if error:
+		return
+	error = why
+	if _connection:
+		_connection.socket.close()
+	_connection = null
+	for membership in _memberships:
+		membership.end(why)
+	for page: LimpetRoomList in _lists.duplicate():
+		page._fail(why)
+	_events.append(closed.emit.bind(why))

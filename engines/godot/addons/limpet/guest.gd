@@ -1,0 +1,40 @@
+extends RefCounted
+## Keeps a guest token in a directory, in one file per gateway's address, so that no other cluster gets it.
+
+var token := ""
+
+var _directory: String
+var _files := PackedStringArray()
+
+
+func _init(directory: String, urls: PackedStringArray) -> void:
+	_directory = directory
+	for url in urls:
+		_files.append(directory.path_join("guest-" + url.get_slice("/", 2).to_lower().uri_encode()))
+
+
+## Reads the token, unless it is known, and returns an error's text or "". A file that cannot be read may hold a guest.
+func read() -> String:
+	for path in _files:
+		if token or not FileAccess.file_exists(path):
+			continue
+		var file := FileAccess.open(path, FileAccess.READ)
+		if not file:
+			return "cannot read %s: %s" % [path, error_string(FileAccess.get_open_error())]
+		token = file.get_as_text().strip_edges()
+	return ""
+
+
+func keep(signed: String) -> void:
+	var offered := token
+	token = signed
+	for path in _files:
+		if FileAccess.file_exists(path) and (offered == signed or FileAccess.get_file_as_string(path).strip_edges() != offered):
+			continue # it is current, or holds another guest
+		DirAccess.make_dir_recursive_absolute(_directory)
+		var file := FileAccess.open(path + ".new", FileAccess.WRITE)
+		var stored := file != null and file.store_string(signed)
+		if file:
+			file.close()
+		if not stored or DirAccess.rename_absolute(path + ".new", path) != OK:
+			push_warning("limpet: cannot write %s, so the guest lasts only as long as this client" % path)

@@ -1,0 +1,428 @@
+extends RefCounted
+## The protocol's rules for one membership: joins, resumes, transfers, and the order of states and messages.
+
+const Frames := preload("frames.gd")
+const Inputs := preload("inputs.gd")
+const Payload := preload("payload.gd")
+
+enum How { JOINED, RESUMED, GAP, REWOUND }
+
+const _MAX_JOIN_DATA := 4096
+const _MAX_STATE := 4 << 20
+const _MAX_HELD := 12 << 20 # bytes, with _HELD_COST for each message
+const _HELD_COST := 64
+const _ACK_MS := 5_000.0
+const _RESYNC_MS := 10_000.0
+const _TRANSFERRED := "the member was transferred before the room responded"
+
+var inputs: Inputs
+## The ref of the join or resume in flight, or 0.
+var ref: int
+## The room's handle on the current connection, or 0.
+var handle: int
+var ended: LimpetError
+
+var _client: LimpetClient
+var _room: LimpetRoom # null once the membership has ended, which breaks the cycle of references
+var _kind: String
+var _name: String
+var _mode: int
+var _data: PackedByteArray
+var _filter: PackedByteArray
+var _timeout_ms: float
+var _token: PackedByteArray # empty until the first joined
+var _member: int
+var _epoch: int
+var _incarnation: int
+var _position_epoch: int
+var _delivered: int # the number of the last reliable message that the game got
+var _received: int
+var _count: int
+var _fragments := PackedByteArray()
+var _held: Array[Dictionary] = [] # messages and answers that wait for their state
+var _held_bytes: int
+var _expected: int
+var _expected_at: float
+var _failures: int
+var _waited: float
+var _unacked: float
+var _retry_at: float
+var _paused_until: float
+var _resynced_at := -INF
+var _owed := false
+var _acked := false # while state is owed
+var _dropped := false
+var _leaving := false
+var _resyncing := false
+var _in_transit := false # the game still sees the previous room
+
+
+func _init(client: LimpetClient, room: LimpetRoom, options: Dictionary) -> void:
+	var data := Payload.new(options.get("data"))
+	var filter := Payload.new(options.get("filter"))
+	_client = client
+	_kind = room.kind
+	_name = room.name
+	_mode = options.get("mode", LimpetClient.Mode.JOIN_OR_CREATE if _name else LimpetClient.Mode.ANY)
+	_data = data.bytes
+	_filter = filter.bytes
+	_timeout_ms = 1_000.0 * options.get("timeout", 20)
+	inputs = Inputs.new(client.max_inputs, client.max_input_bytes)
+	var problem := _check(options)
+	for why: LimpetError in [client.error, data.error, filter.error, LimpetError.new(LimpetError.Code.BAD_REQUEST, problem) if problem else null]:
+		ended = ended if ended else why
+	_room = null if ended else room
+
+
+## Sends an input or a request, and returns an error or null. During a transfer, an input gets no number.
+func send(input: Inputs.Entry) -> LimpetError:
+	if ended or _leaving:
+		return LimpetError.new(LimpetError.Code.LEFT, "the membership has ended")
+	if _mode == LimpetClient.Mode.SPECTATE:
+		return LimpetError.new(LimpetError.Code.UNAUTHORIZED, "spectators cannot send")
+	var is_request := input.type == Frames.Type.REQUEST
+	var limit := _client._input_limit - (8 if is_request else 0) - (9 if input.view > 0 else 0)
+	if input.payload.size() > limit:
+		return LimpetError.new(LimpetError.Code.TOO_BIG, "input of %d bytes: want at most %d" % [input.payload.size(), limit])
+	if _in_transit:
+		return LimpetError.new(LimpetError.Code.ANSWER_LOST, _TRANSFERRED) if is_request else null
+	inputs.add(input)
+	_client._flush()
+	return null
+
+
+func leave() -> void:
+	if not _leaving and not ended:
+		_leaving = true
+		inputs.add(Inputs.Entry.new(Frames.Type.LEAVE))
+		_client._flush()
+
+
+func next_input() -> PackedByteArray:
+	return inputs.take(handle) if handle and _client._clock.call() >= _paused_until else PackedByteArray()
+
+
+func tick(running: float) -> void:
+	if ended:
+		return
+	_waited += running
+	if not _token and not _leaving and _waited > _timeout_ms:
+		_room._end_join(_client._timeout())
+		leave() # in case the join still succeeds
+	if _leaving and not _token and ref == 0:
+		end(LimpetError.new(LimpetError.Code.LEFT))
+		return
+	if handle == 0 and ref == 0 and _client.is_open() and _client._clock.call() >= _retry_at and not _is_blocked():
+		ref = _client._next_ref()
+		_client._connection.send(_request())
+	_unacked = _unacked + running if handle and inputs.waits() else 0.0
+	if _unacked > _ACK_MS:
+		_resend(inputs.applied + 1)
+	_room._tick()
+
+
+## Handles the loss of the connection.
+func drop(why: LimpetError) -> void:
+	if ref and not _token and _mode == LimpetClient.Mode.CREATE:
+		end(LimpetError.new(LimpetError.Code.TIMEOUT, "the connection was lost before the response arrived"))
+	if handle and not _dropped:
+		_dropped = true
+		_room._post(&"dropped", [why])
+	ref = 0
+	handle = 0
+	_received = _delivered
+	_discard()
+
+
+func end(why: LimpetError) -> void:
+	if ended:
+		return
+	_release()
+	ended = why
+	ref = 0
+	handle = 0
+	_fail(inputs.take_requests(), why)
+	_room._on_left(why)
+	_room = null
+
+
+## Resumes without a position, which makes the room send its initial messages again.
+func resync(why: String) -> void:
+	_resyncing = true
+	_position_epoch = 0
+	_delivered = 0
+	_client._reconnect(why)
+
+
+func receive(frame: Dictionary) -> void:
+	match frame.type:
+		Frames.Type.STATE:
+			_take_state(frame)
+		Frames.Type.ACK:
+			_acknowledge(frame)
+		Frames.Type.MESSAGE when frame.seq > _received:
+			_received = frame.seq
+			_count += 1
+			_deliver_or_hold(frame)
+		Frames.Type.LATEST, Frames.Type.EPHEMERAL, Frames.Type.ANSWER:
+			_deliver_or_hold(frame)
+		Frames.Type.JOINED, Frames.Type.ATTACHED:
+			_attach(frame)
+		Frames.Type.OWED:
+			_owe()
+		Frames.Type.EXPECT:
+			_expect(frame.next)
+		Frames.Type.LED:
+			_transfer(frame)
+		Frames.Type.LEFT:
+			end(Frames.error_in(frame))
+		Frames.Type.PROBE:
+			_client._connection.send(Frames.encode(Frames.Type.ECHO, frame))
+		Frames.Type.WAITING:
+			_room._post(&"waiting", [frame.code, frame.for_ms])
+		Frames.Type.FAILED:
+			_room._post(&"input_failed", [frame.n, Frames.error_in(frame)])
+		Frames.Type.STORE:
+			_room._on_store(frame.running != 0)
+		Frames.Type.NOTICE:
+			_room._post(&"notice", [frame.text])
+		Frames.Type.SKIPPED when frame.from <= inputs.given_up: # replaced inputs are no loss
+			var why := LimpetError.new(LimpetError.Code.ANSWER_LOST, "the input buffer overflowed and the request was dropped")
+			_fail(inputs.take_requests(frame.from, frame.to), why)
+			_room._post(&"skipped", [frame.from, mini(frame.to, inputs.given_up)])
+		Frames.Type.ERROR when frame.ref:
+			_rejected(Frames.error_in(frame))
+		Frames.Type.ERROR when Frames.error_in(frame).is_retryable(): # an input was rejected
+			_paused_until = _client._clock.call() + maxi(frame.retry_ms, 20)
+			_resend(inputs.applied + 1)
+		Frames.Type.ERROR:
+			_room._warn(Frames.error_in(frame))
+
+
+func _check(options: Dictionary) -> String:
+	for option: String in options:
+		if not option in ["data", "mode", "filter", "timeout"]:
+			return "unknown option %s: want data, mode, filter or timeout" % option
+	if (_mode == LimpetClient.Mode.ANY) != _name.is_empty():
+		return "the mode ANY takes no room name, and the others need one"
+	if _filter and _mode != LimpetClient.Mode.ANY:
+		return "a filter requires the mode ANY"
+	if _data.size() > _MAX_JOIN_DATA:
+		return "join data of %d bytes: want at most %d" % [_data.size(), _MAX_JOIN_DATA]
+	return "" if _request() else "the kind, the name or the filter is too long"
+
+
+func _request() -> PackedByteArray:
+	var type := Frames.Type.RESUME if _token else Frames.Type.FIND if _filter else Frames.Type.JOIN
+	return Frames.encode(type, {
+		ref = ref, mode = _mode, kind = _kind, name = _name, filter = _filter, data = _data,
+		token = _token, epoch = _position_epoch, seq = _delivered,
+	})
+
+
+# A connection can be in a room only once, so a join waits while what may be the same room is being left.
+func _is_blocked() -> bool:
+	for other in _client._memberships:
+		if not _token and other._leaving and not other.ended and other._kind == _kind and _name in ["", other._name]:
+			return true
+	return false
+
+
+func _rejected(why: LimpetError) -> void:
+	ref = 0
+	if not (why.is_retryable() if _token else why.code == LimpetError.Code.FULL):
+		end(why)
+		return
+	var delay := _client._backoff(why.retry_ms, _failures)
+	_failures += 1
+	_retry_at = _client._clock.call() + delay
+	_waited = -delay
+	if _token:
+		_room._post(&"waiting", [why.code, 0])
+	else:
+		_client._events.append(_client.full.emit.bind(why.text))
+
+
+func _attach(frame: Dictionary) -> void:
+	if frame.epoch < _epoch or _incarnation and frame.incarnation != _incarnation:
+		_client._reconnect("an earlier host or another room responded")
+		return
+	var first := _incarnation == 0
+	var how := mini(frame.how, How.REWOUND)
+	if _resyncing and how == How.REWOUND and frame.epoch == _epoch: # a room responds to a resync as if it had been restored
+		how = How.GAP
+	if frame.type == Frames.Type.JOINED:
+		ref = 0
+		handle = frame.handle
+		_kind = frame.kind
+		_name = frame.name
+		_member = frame.member
+	if frame.token:
+		_token = frame.token
+	if how != How.RESUMED:
+		_discard()
+	if _held.is_empty():
+		_delivered = frame.seq
+	_epoch = frame.epoch
+	_position_epoch = frame.epoch
+	_incarnation = frame.incarnation
+	_received = frame.seq
+	_count = frame.count
+	_resyncing = false
+	_failures = 0
+	_expected = 0
+	_unacked = 0
+	_paused_until = 0
+	inputs.attach(frame.applied, frame.durable)
+	_announce(frame, how, first)
+
+
+## Tells the game about a joined or attached frame.
+func _announce(frame: Dictionary, how: int, first: bool) -> void:
+	if _dropped:
+		_dropped = false
+		_room._post(&"resumed")
+	_room._on_store(true)
+	if not frame.shares:
+		_enter()
+		_room._on_no_state()
+	if frame.from > 0 if how == How.JOINED else not first and how != How.RESUMED:
+		_room._on_break(&"rewound" if how == How.REWOUND else &"gap", frame.from, frame.to)
+	if frame.shares:
+		_owe()
+	else:
+		_release()
+
+
+func _transfer(frame: Dictionary) -> void:
+	_release()
+	_fail(inputs.take_requests(), LimpetError.new(LimpetError.Code.ANSWER_LOST, _TRANSFERRED))
+	inputs = Inputs.new(_client.max_inputs, _client.max_input_bytes)
+	if _leaving:
+		inputs.add(Inputs.Entry.new(Frames.Type.LEAVE))
+	_token = frame.token
+	_kind = frame.kind
+	_name = frame.name
+	_in_transit = true
+	ref = 0
+	handle = 0
+	_epoch = 0
+	_incarnation = 0
+	_position_epoch = 0
+	_delivered = 0
+	_received = 0
+	_retry_at = 0
+
+
+## Shows the game the room that the member is in.
+func _enter() -> void:
+	_room._on_entered(_kind, _name, _member, _in_transit)
+	_in_transit = false
+
+
+func _owe() -> void:
+	_owed = true
+	_fragments.clear()
+
+
+func _take_state(frame: Dictionary) -> void:
+	if _owed and not frame.flags & Frames.CATCHES_UP:
+		return
+	_fragments.append_array(frame.body)
+	if frame.flags & Frames.MORE and _fragments.size() <= _MAX_STATE:
+		return
+	if _owed:
+		_enter()
+	if _fragments.size() > _MAX_STATE or not _room._on_state(_fragments, frame.version, _owed):
+		_room._warn(LimpetError.new(LimpetError.Code.BAD_FRAME, "the room's state cannot be decoded"))
+		_client._reconnect("the room's state cannot be decoded")
+		return
+	_release()
+
+
+func _deliver_or_hold(frame: Dictionary) -> void:
+	if not _owed:
+		_deliver(frame)
+	if not _owed or frame.type == Frames.Type.EPHEMERAL:
+		return
+	for i in range(_held.size() - 1 if frame.type == Frames.Type.LATEST else -1, -1, -1):
+		if _held[i].get(&"key") == frame.key:
+			_held_bytes -= _held.pop_at(i).payload.size() + _HELD_COST
+	_held.append(frame)
+	_held_bytes += frame.payload.size() + _HELD_COST
+	if _held_bytes > _MAX_HELD:
+		resync("too many messages arrived before their state")
+
+
+func _deliver(frame: Dictionary) -> void:
+	var message := LimpetMessage.new()
+	message.bytes = frame.payload
+	if frame.type != Frames.Type.ANSWER:
+		_delivered = frame.get(&"seq", _delivered)
+		message.delivery = frame.type - Frames.Type.MESSAGE
+		message.key = frame.get(&"key", 0)
+		_room._on_message(message)
+	elif frame.code:
+		_fail(inputs.take_requests(frame.n, frame.n), LimpetError.new(frame.code, message.text))
+	else:
+		_settle(inputs.take_requests(frame.n, frame.n), message)
+
+
+func _fail(requests: Array[Inputs.Entry], why: LimpetError) -> void:
+	var response := LimpetMessage.new()
+	response.error = why
+	_settle(requests, response)
+
+
+func _settle(requests: Array[Inputs.Entry], response: LimpetMessage) -> void:
+	for request in requests:
+		_client._events.append(func() -> void: request.settled.emit(response))
+
+
+## Delivers what has waited for a state.
+func _release() -> void:
+	for frame in _held:
+		_deliver(frame)
+	if _acked:
+		_room._post(&"acked")
+	_discard()
+	_owed = false
+	if not _resyncing:
+		_delivered = maxi(_delivered, _received)
+
+
+func _discard() -> void:
+	_held.clear()
+	_fragments.clear()
+	_held_bytes = 0
+	_acked = false
+
+
+func _acknowledge(frame: Dictionary) -> void:
+	if frame.applied > inputs.applied:
+		_unacked = 0
+	inputs.acknowledge(frame.applied, frame.durable)
+	_acked = _owed
+	if not _owed:
+		_room._post(&"acked")
+	if frame.count <= _count:
+		return
+	_count = frame.count
+	if _client._clock.call() - _resynced_at < _RESYNC_MS:
+		_room._on_break(&"gap", 0, 0)
+	else:
+		_resynced_at = _client._clock.call()
+		resync("messages are missing")
+
+
+# The room reports the same number for every input after a lost one, so inputs are resent only once.
+func _expect(n: int) -> void:
+	if n != _expected or _client._clock.call() - _expected_at >= maxf(100, 2 * _client.rtt):
+		_expected = n
+		_expected_at = _client._clock.call()
+		_resend(n)
+
+
+func _resend(from: int) -> void:
+	_unacked = 0
+	inputs.rewind(from)

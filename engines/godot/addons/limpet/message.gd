@@ -1,0 +1,27 @@
+class_name LimpetMessage
+extends RefCounted
+## A message from a room, or its response to a request.
+
+enum Delivery { RELIABLE, LATEST, EPHEMERAL }
+
+var delivery := Delivery.RELIABLE
+## The key of a latest message.
+var key: int
+var bytes := PackedByteArray()
+## Why a request has failed, or null.
+var error: LimpetError
+
+var text: String:
+	get:
+		return bytes.get_string_from_utf8()
+
+## An instance of the generated class if there is one, and otherwise the parsed JSON. It is null without bytes.
+var value: Variant:
+	get:
+		if value == null and not bytes.is_empty():
+			value = JSON.parse_string(text)
+			if _read:
+				value = _read.call(value)
+		return value
+
+var _read: Callable

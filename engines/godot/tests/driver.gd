@@ -1,0 +1,151 @@
+extends SceneTree
+## Drives the addon for the conformance suite, as docs/reference/conformance.md describes.
+
+const FakeSocket := preload("fake_socket.gd")
+const MODES := ["join", "create", "joinOrCreate", "any", "spectate"]
+
+var outputs := []
+var now := 0.0
+var client: LimpetClient
+var socket: FakeSocket
+var rooms := {}
+var watched: LimpetRoomList
+var temporary := DirAccess.create_temp("limpet")
+var starts := 0
+var send_error := 0
+
+
+func _initialize() -> void:
+	while true:
+		var line := OS.read_string_from_stdin(1 << 20)
+		if line.is_empty():
+			break
+		execute(JSON.parse_string(line))
+		client.poll()
+		print(JSON.stringify(outputs, "", false, true))
+		outputs.clear()
+	if client:
+		client.free()
+	quit()
+
+
+func report(output: Dictionary) -> void:
+	outputs.append(output)
+
+
+func settle(c: Dictionary, error: LimpetError, fields: Dictionary = {}) -> void:
+	report({result = c.id, code = error.code} if error else fields.merged({result = c.id}))
+
+
+func only(c: Dictionary, names: Array) -> Dictionary:
+	var options := {}
+	for name: String in names:
+		if c.has(name):
+			options[name] = c[name]
+	return options
+
+
+func execute(c: Dictionary) -> void:
+	var room: LimpetRoom = rooms.get(c.get("room"))
+	var data: String = c.get("data", "")
+	match c.do:
+		"start":
+			start(c)
+		"open":
+			socket.opened = true
+		"receive":
+			socket.inbox.append(c.hex.hex_decode())
+		"close":
+			socket.ended = LimpetError.new(c.code)
+		"wait":
+			now += c.ms
+		"join":
+			room = await client.join(c.kind, c.name, only(c, ["data", "filter"]).merged({mode = MODES.find(c.mode)}))
+			if not room.error:
+				listen(room, c.room)
+			settle(c, room.error, {id = room.id, member = room.member})
+		"send":
+			send_error = 0
+			report({returned = true, n = room.send(data, c.get("latest", ""), c.get("view", 0)), code = send_error})
+		"request":
+			var response := await room.request(data, c.get("view", 0))
+			settle(c, response.error, {data = response.text})
+		"leave":
+			await room.leave()
+			settle(c, null)
+		"list":
+			var page := await client.list(c.kind, only(c, ["filter", "most", "after"]))
+			settle(c, page.error, {rooms = members(page), next = page.next})
+		"watch":
+			watched = client.watch(c.kind, only(c, ["filter", "most", "after"]))
+			watched.updated.connect(func() -> void:
+				report({result = c.id, code = watched.error.code} if watched.error else {event = "page", rooms = members(watched)}))
+		"unwatch":
+			watched.stop()
+		"look":
+			report({returned = true, user = client.user, id = room.id if room else ""})
+
+
+func start(c: Dictionary) -> void:
+	if client:
+		client.free()
+	outputs.clear()
+	rooms.clear()
+	starts += 0 if c.has("again") else 1
+	client = LimpetClient.new()
+	client.token = c.get("token", "")
+	client.guest = c.has("guest")
+	client.guest_directory = temporary.get_current_dir().path_join(str(starts))
+	client.max_inputs = c.get("maxInputs", 1024)
+	client._clock = func() -> float: return now
+	client._open_socket = func(_url: String) -> RefCounted:
+		socket = FakeSocket.new(report)
+		return socket
+	client.closed.connect(func(why: LimpetError) -> void: report({result = "start", code = why.code}))
+	client.full.connect(func(_text: String) -> void: report({event = "full"}))
+	client.open()
+
+
+func listen(room: LimpetRoom, label: String) -> void:
+	rooms[label] = room
+	var tell := func(event: String, fields: Dictionary) -> void: report(fields.merged({event = event, room = label}))
+	room.message.connect(func(m: LimpetMessage) -> void: tell.call(["message", "latest", "ephemeral"][m.delivery], {data = m.text, key = m.key}))
+	room.changed.connect(func() -> void: tell.call("state", {value = exact(rooms[label].state)}))
+	for event: String in ["gap", "rewound", "skipped"]:
+		room.connect(event, func(from: int, to: int) -> void: tell.call(event, {from = from, to = to}))
+	room.dropped.connect(func(_why: LimpetError) -> void: tell.call("dropped", {}))
+	room.resumed.connect(func() -> void: tell.call("resumed", {}))
+	room.transferred.connect(func(_from: String) -> void: tell.call("transferred", {to = rooms[label].id}))
+	room.waiting.connect(func(code: int, _ms: int) -> void: tell.call("waiting", {code = code}))
+	room.acked.connect(func() -> void: tell.call("ack", {applied = rooms[label].applied, durable = rooms[label].durable}))
+	room.store_changed.connect(func(running: bool) -> void: tell.call("store", {running = running}))
+	room.notice.connect(func(text: String) -> void: tell.call("notice", {text = text}))
+	room.warning.connect(func(why: LimpetError) -> void: tell.call("error", {code = why.code}))
+	room.left.connect(func(why: LimpetError) -> void: tell.call("left", {code = why.code, text = why.text}))
+	room.input_failed.connect(func(n: int, why: LimpetError) -> void:
+		if n == 0:
+			send_error = why.code
+		else:
+			tell.call("failed", {n = n, code = why.code, text = why.text}))
+
+
+func members(page: LimpetRoomList) -> Dictionary:
+	var all := {}
+	for room in page.rooms:
+		all[room.room] = room.members
+	return all
+
+
+func exact(x: Variant) -> Variant:
+	if x is PackedByteArray:
+		return {bytes = x.hex_encode()}
+	if x is float and not is_finite(x):
+		return {number = "NaN" if is_nan(x) else "Infinity"}
+	if x is LimpetRows and not x._is_map:
+		return x.values().map(exact)
+	if x is not Object:
+		return x
+	var all := {}
+	for key: Variant in x.keys() if x is LimpetRows else x.extra_fields.keys():
+		all[str(key)] = exact(x.at(key) if x is LimpetRows else x.extra_fields[key])
+	return all

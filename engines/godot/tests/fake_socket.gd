@@ -1,0 +1,30 @@
+extends RefCounted
+## A socket whose other end is a test.
+
+var opened := false
+var ended: LimpetError
+var inbox: Array[PackedByteArray] = []
+var report: Callable
+
+
+func _init(p_report: Callable) -> void:
+	report = p_report
+	report.call({socket = "connect"})
+
+
+func receive() -> Array[PackedByteArray]:
+	var all := inbox
+	inbox = []
+	return all
+
+
+func send(message: PackedByteArray) -> void:
+	report.call({sent = message.hex_encode()})
+
+
+func buffered() -> int:
+	return 0
+
+
+func close() -> void:
+	report.call({socket = "disconnect"})

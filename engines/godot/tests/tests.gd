@@ -1,0 +1,356 @@
+extends SceneTree
+## Tests what the conformance suite cannot: generated types, signals of rows, smoothing, and pauses.
+
+const Decoder := preload("res://addons/limpet/state/decoder.gd")
+const FakeSocket := preload("fake_socket.gd")
+const Frames := preload("res://addons/limpet/frames.gd")
+
+var states: Dictionary = read_json("../testdata/board.json")
+var failures := 0
+var seen := []
+var sent: Array[PackedByteArray] = []
+var client: LimpetClient
+var socket: FakeSocket
+var room: LimpetRoom
+var board: LimpetKinds.NetBoard
+var now := 0.0
+var version := 1_000_000
+
+
+func _initialize() -> void:
+	await process_frame
+	for method in get_method_list():
+		if method.name.begins_with("test_"):
+			await call(method.name)
+			if is_instance_valid(client):
+				client.free()
+			seen.clear()
+			socket = null
+			room = null
+	print("FAIL" if failures else "ok")
+	quit(failures)
+
+
+func test_rows_report_each_change_once() -> void:
+	join()
+	var a := board.queue.at(0)
+	board.players.each(func(id: int, _p: LimpetStruct) -> void: seen.append("+%d" % id),
+		func(id: int, _p: LimpetStruct) -> void: seen.append("-%d:%s" % [id, board.queue.at(0).id]))
+	board.players.changed.connect(func(id: int, p: LimpetKinds.NetPlayer) -> void: seen.append("~%d:%d" % [id, p.x]))
+	board.grid.at(0).removed.connect(func(i: int, n: int) -> void: seen.append("-[%d]%d" % [i, n]))
+	state("move")
+	state("churn")
+	equal(seen, ["+1", "~1:10", "+2", "-1:b", "-[0]1", "-[1]2", "-[2]3"])
+	equal(board.queue.at(1), a)
+
+
+func test_rows_of_the_first_state_reach_a_game_that_keeps_no_reference() -> void:
+	connect_client()
+	var play := func() -> void:
+		var local := await client.join("board", "a")
+		local.state.players.added.connect(func(id: int, _p: LimpetStruct) -> void: seen.append("added %d" % id))
+		local.state.players.each(func(id: int, _p: LimpetStruct) -> void: seen.append("each %d" % id))
+		local.left.connect(func(why: LimpetError) -> void: seen.append(str(why)))
+	play.call()
+	joined()
+	state("first")
+	receive("8d 00000007 012d 0000")
+	equal(seen, ["added 1", "each 1", "kicked"])
+
+
+func test_a_resume_keeps_objects_and_reports_only_differences() -> void:
+	join()
+	var before := [board.players, board.players.at(1), board.queue.at(0)]
+	for event: Signal in [board.players.changed, board.players.removed, board.queue.changed, board.queue.added]:
+		event.connect(func(key: int, _row: LimpetStruct) -> void: seen.append("%s %d" % [event.get_name(), key]))
+	for name: String in ["move", "first", "first"]:
+		state(name)
+	equal(seen, ["changed 1", "changed 1"])
+	equal([board.players, board.players.at(1), board.queue.at(0)], before)
+
+
+func test_types_may_differ_from_the_rooms() -> void:
+	join()
+	equal([board.players.at(1).get("mana"), board.players.at(1).max_hp, board.boss, board.limit, board.board.class_], [7, 0, null, null, ""])
+	board.players.removed.connect(func(id: int, _p: LimpetStruct) -> void: seen.append(id))
+	state("omitted")
+	equal([board.players.size(), board.queue.size(), board.grid.size()], [0, 0, 0])
+	state("first")
+	board.players.at(1).x = 99 # it does not corrupt deltas
+	state("move")
+	equal(board.players.at(1).x, 10.0)
+	state("churn")
+	equal(seen, [1, 1])
+
+
+func test_damaged_states_cause_no_script_errors() -> void:
+	seed(1)
+	for i in 300:
+		var decoder := Decoder.new(LimpetStruct.new())
+		for name: String in ["first", "move", "churn", "first", "omitted", "first"]:
+			var bytes := unhex(states[name])
+			if randi() % 2:
+				bytes[randi() % bytes.size()] = randi() % 12
+			decoder.apply(bytes)
+		equal(decoder.apply(unhex(states.first)), true)
+
+
+func test_generated_classes_encode_and_decode() -> void:
+	join()
+	room.send(LimpetKinds.NetMove.new(-1.5, 2))
+	equal(payload(13), '{"type":"Move","dx":-1.5,"steps":2}')
+	room.send({steps = 2.0, dx = 0.1234567890123})
+	equal(payload(13), '{"steps":2,"dx":0.1234567890123}')
+	var order := LimpetKinds.NetOrder.new([LimpetKinds.NetItem.new("é\"\u000b")], {a = [1]}, 0)
+	order.next = LimpetKinds.NetOrder.new()
+	order.in_ = [[null, true]]
+	(func() -> void: seen.append((await room.request(order)).value[0].item)).call()
+	var text := payload(21)
+	equal(text, '{"type":"Order","items":[{"Item":"é\\"\\u000b","JSON":false}],"table":{"a":[1]},"tip":0,' +
+		'"next":{"type":"Order","items":[],"table":{},"extra":null,"in":[]},"extra":null,"in":[[null,true]]}')
+	room.send(LimpetKinds.NetOrder.from_json(JSON.parse_string(text)))
+	equal(payload(13), text)
+	receive("95 00000007 %016x 0000" % 3 + hex('[{"Item": "oar"}]'))
+	room.message.connect(func(m: LimpetMessage) -> void: seen.append(m.value.text if m.value is LimpetKinds.NetMessage else m.value))
+	receive("83 00000007 %016x" % 1 + hex('{"type":"Message","Text":"hi"}'))
+	receive("83 00000007 %016x" % 2 + hex("[-0.25]"))
+	room.input_failed.connect(func(n: int, why: LimpetError) -> void: seen.append([n, why.code]))
+	room.send({to = Vector2.ONE})
+	equal(seen, ["oar", "hi", [-0.25], [0, LimpetError.Code.BAD_REQUEST]])
+	equal([LimpetKinds.CONSTANTS.board.round, LimpetKinds.CONSTANTS.board.steps[1], LimpetKinds.NetSay.new().do], [60_000, 2.5, "say"])
+
+
+func test_smooth_interpolates_behind_the_room() -> void:
+	join()
+	var p := board.players.at(1)
+	equal(room.smooth(p).x, 0.0)
+	state("move")
+	equal(room.smooth(p).x, 0.0)
+	now += 75
+	var view: LimpetKinds.NetPlayer = room.smooth(p, {angles = {heading = 360}})
+	equal([view.x, view.heading, view.aim.at(0), p.x, p.aim.at(0)].map(roundi), [5, 360, 5, 10, 10])
+	equal(version - room.view_time(), 25)
+	equal(room.smooth(p, {teleport = 9}).x, 10.0)
+
+
+func test_prediction_replays_what_the_state_lacks() -> void:
+	join()
+	var p := board.players.at(1)
+	var stop := room.predict(board.players.at.bind(1), func(copy: LimpetKinds.NetPlayer, move: LimpetKinds.NetMove) -> void: copy.x += move.dx)
+	var settled := func() -> float:
+		now += 200
+		return room.smooth(p).x
+	room.send(LimpetKinds.NetMove.new(5))
+	room.send(LimpetKinds.NetMove.new(1))
+	equal([settled.call(), p.x], [6.0, 0.0])
+	state("applied") # the room has moved by 3 instead of 5
+	equal([room.smooth(p).x, settled.call()], [6.0, 4.0])
+	state("first") # a rewind
+	equal(settled.call(), 6.0)
+	stop.call()
+	equal(settled.call(), 0.0)
+
+
+func test_messages_wait_for_a_connection() -> void:
+	join()
+	receive("83 00000007 %016x" % 1 + hex("a"))
+	receive("85 00000007" + hex("lost"))
+	room.message.connect(func(m: LimpetMessage) -> void: seen.append(m.text))
+	receive("83 00000007 %016x" % 2 + hex("b"))
+	equal(seen, ["a", "b"])
+
+
+func test_a_paused_game_keeps_a_live_connection_and_replaces_a_dead_one() -> void:
+	join()
+	room.dropped.connect(func(_why: LimpetError) -> void: seen.append("dropped"))
+	advance(3_600_000, 3_600_000)
+	advance(1_000)
+	receive("ff")
+	advance(10_000)
+	equal(seen, [])
+	advance(3_600_000, 3_600_000)
+	advance(3_200)
+	equal(seen, ["dropped"])
+
+
+func test_a_paused_tree_still_receives() -> void:
+	join()
+	root.add_child(client)
+	paused = true
+	socket.inbox.append(unhex("93 00000007 00 %016x" % version + states.move))
+	await process_frame
+	await process_frame
+	paused = false
+	equal(board.players.at(1).x, 10.0)
+
+
+func test_joins_always_end() -> void:
+	var attempt := func(options: Dictionary) -> void: seen.append(str((await client.join("board", "a", options)).error))
+	start()
+	attempt.call({})
+	advance(20_100)
+	client.free()
+	connect_client()
+	attempt.call({})
+	joined()
+	receive("8d 00000007 012d 0000")
+	attempt.call({tiemout = 1})
+	attempt.call({timeout = 1})
+	advance(1_100)
+	joined()
+	equal(sent[-1][0], Frames.Type.LEAVE) # it has succeeded too late
+	attempt.call({})
+	client.poll()
+	equal(sent[-1][0], Frames.Type.LEAVE)
+	receive("8d 00000007 012c 0000")
+	equal(sent[-1][0], Frames.Type.JOIN)
+	client.close()
+	equal(seen, ["timeout: connection_lost: no gateway answers", "kicked", "bad_request: unknown option tiemout: want data, mode, filter or timeout",
+		"timeout: connected, but no response", "left: the client was closed"])
+
+
+func test_a_transfer_may_lead_to_another_type_of_state() -> void:
+	join()
+	board.players.removed.connect(func(id: int, _p: LimpetStruct) -> void: seen.append(id))
+	room.transferred.connect(func(from: String) -> void: seen.append(from + " to " + room.id))
+	receive("96 00000000 00000007 06" + hex("2-chat") + "0161 000175")
+	joined("2-chat")
+	state("first")
+	equal(seen, [1, "board/a to 2-chat/a"])
+	equal([board.players.size(), room.state.get("players").at(1).mana], [0, 7])
+
+
+func test_an_older_gateway_is_named() -> void:
+	start()
+	socket.opened = true
+	receive("81 02 00002710 00003ff3 0167")
+	equal([client.error.code, "too old" in client.error.text], [LimpetError.Code.BAD_VERSION, true])
+
+
+func test_each_connection_gets_a_fresh_token() -> void:
+	connect_client()
+	client.get_token = func() -> String:
+		await process_frame
+		return "fresh"
+	client.drop()
+	advance(300)
+	await process_frame
+	await process_frame
+	client.poll()
+	socket.opened = true
+	client.poll()
+	equal(sent[-1].slice(20, 25).get_string_from_utf8(), "fresh")
+
+
+func test_a_guest_goes_only_to_its_cluster() -> void:
+	var directory := DirAccess.create_temp("limpet")
+	LimpetClient.Guest.new(directory.get_current_dir(), ["wss://a.example/x"]).keep("secret")
+	for urls: Array in [["wss://b.example"], ["wss://c.example", "wss://A.example"]]:
+		var guest := LimpetClient.Guest.new(directory.get_current_dir(), urls)
+		seen.append(guest.read() + guest.token)
+	equal(seen, ["", "secret"])
+
+
+func test_frames_match_vectors() -> void:
+	for v: Dictionary in read_json("../../wire/testdata/frames.json"):
+		var layout: Dictionary = Frames._layouts.get(int(v.type), {})
+		var fields := {}
+		for name: StringName in layout:
+			var value: Variant = v.value[name]
+			fields[name] = value.hex_decode() if layout[name] in [Frames.REST, Frames.BYTES16] else int(value) if value is float else value
+		if layout and v.from == "gateway":
+			equal(Frames.decode(v.hex.hex_decode()), fields.merged({type = int(v.type)}))
+		elif layout and not v.value.get("state_epoch"): # which is reserved
+			equal(Frames.encode(v.type, fields).hex_encode(), v.hex + ("00" if v.frame == "hello" and not fields.guest else ""))
+
+
+func test_changes_of_a_thousand_rows() -> void:
+	join()
+	var rows := range(64, 1064).map(func(id: int) -> String: return "07 %02x%02x" % [2 * id & 0x7f | 0x80, 2 * id >> 7] + states.row)
+	state(states.form + "".join(rows) + "00 00000000 00")
+	var delta := unhex("93 00000007 00 %016x 00 01 05 03 10 8002" % version + "06 10 8002".repeat(999) + "00")
+	var began := cpu_ms()
+	for i in 101:
+		socket.inbox.append(delta)
+		client.poll()
+	equal(board.players.at(1063).x, 101.0)
+	print("changes of 1,000 rows: %.1f ms" % ((cpu_ms() - began) / 101))
+
+
+## Returns this thread's CPU time on Linux, and otherwise the time.
+func cpu_ms() -> float:
+	var file := FileAccess.open("/proc/thread-self/schedstat", FileAccess.READ)
+	return file.get_line().get_slice(" ", 0).to_int() / 1e6 if file else Time.get_ticks_usec() / 1e3
+
+
+func equal(got: Variant, want: Variant) -> void:
+	if typeof(got) != typeof(want) or got != want:
+		failures += 1
+		push_error("got %s, want %s" % [got, want])
+
+
+static func read_json(path: String) -> Variant:
+	return JSON.parse_string(FileAccess.get_file_as_string(ProjectSettings.globalize_path("res://").path_join(path)))
+
+
+func hex(text: String) -> String:
+	return text.to_utf8_buffer().hex_encode()
+
+
+func unhex(digits: String) -> PackedByteArray:
+	return digits.replace(" ", "").hex_decode()
+
+
+func payload(offset: int) -> String:
+	return sent[-1].slice(offset).get_string_from_utf8()
+
+
+func start() -> void:
+	client = LimpetClient.new()
+	client.types = LimpetKinds.new()
+	client._clock = func() -> float: return now
+	client._open_socket = func(_url: String) -> RefCounted:
+		socket = FakeSocket.new(func(output: Dictionary) -> void:
+			if output.has("sent"):
+				sent.append(output.sent.hex_decode()))
+		return socket
+	client.open()
+	client.poll()
+
+
+func connect_client() -> void:
+	start()
+	socket.opened = true
+	client.poll()
+	receive("81 03 00002710 00003ff3 0167")
+
+
+func joined(kind: String = "board") -> void:
+	client.poll()
+	var ref: String = sent.filter(func(f: PackedByteArray) -> bool: return f[0] in [2, 3])[-1].slice(1, 5).hex_encode()
+	receive("82 %s 00000007 %02x%s 0161 %016x 00 0168 %016x%016x%096x 000174 01" % [ref, kind.length(), hex(kind), 1, 9, 9, 0])
+
+
+func join() -> void:
+	connect_client()
+	(func() -> void: room = await client.join("board", "a")).call()
+	joined()
+	state("first")
+	board = room.state
+
+
+func state(name: String) -> void:
+	now += 50
+	version += 50
+	receive("93 00000007 04 %016x" % version + states.get(name, name))
+
+
+func receive(frame: String) -> void:
+	socket.inbox.append(unhex(frame))
+	client.poll()
+
+
+func advance(ms: float, step: float = 50) -> void:
+	for i in ceili(ms / step):
+		now += step
+		client.poll()
