@@ -16,7 +16,7 @@ export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/p
 QUICK = go js
 REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey pages
 NETWORK = faults redis partition
-SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine)
+SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine csharp godot)
 # Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
 UNAVAILABLE := $(if $(shell command -v valkey-server || command -v micromamba),,valkey)
 
@@ -41,6 +41,7 @@ help:
 	@echo "make apidiff        check that the public Go packages are compatible with every release"
 	@echo "make govulncheck    check the dependencies for known vulnerabilities; needs the Internet"
 	@echo "make test-wine      the Windows build under Wine: play a game, reload it and kill a host"
+	@echo "make test-csharp    the C# client on .NET and Mono; make test-godot: the Godot addon"
 	@echo "make soak           the long tests: an hour or more"
 	@echo "make sim-coins      1,000 simulated rooms that exchange a million messages under all faults"
 	@echo "make sim            the cluster, then the directory, for LIMPET_SIM_HOURS (default 100) simulated hours each"
@@ -213,6 +214,9 @@ test-systems:
 test-wine:
 	@.ci/setup.sh wine
 	test/wine
+
+test-csharp test-godot: setup-browser
+	test/engines $(@:test-%=%)
 
 test-browser: setup-browser
 	timeout --kill-after=10 20m test/browser

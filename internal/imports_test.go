@@ -30,7 +30,7 @@ var tiers = [][]string{
 	{"internal/cluster/..."},
 	{"internal/state/..."},
 	{"internal/sys/...", "internal/matching"},
-	{"wire/...", "rooms", "rooms/internal/redact", "rooms/internal/route", "internal/userroom", "web", "docs"},
+	{"wire/...", "rooms", "rooms/internal/redact", "rooms/internal/route", "internal/userroom", "web", "engines", "docs"},
 }
 
 // otherModules stands for every third-party package in only.
@@ -42,6 +42,7 @@ var only = map[string][]string{
 	"wire":                  {},
 	"wire/peer":             {"wire"},
 	"web":                   {},
+	"engines":               {},
 	"docs":                  {},
 	"rooms":                 {"rooms/internal/redact", "rooms/internal/route", "internal/userroom"},
 	"internal/userroom":     {},
@@ -108,7 +109,7 @@ var only = map[string][]string{
 	"internal/ops/query":   {"internal/state/document", otherModules},
 	"internal/ops/ticket":  {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {
-		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "client/bot", "web",
+		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "client/bot", "web", "engines",
 	},
 }
 

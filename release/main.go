@@ -93,6 +93,9 @@ func run(sources, out string, platforms []string, snapshot bool) error {
 	if err := r.client(out, work); err != nil {
 		return err
 	}
+	if err := r.engineClients(out, work); err != nil {
+		return err
+	}
 	if err := r.chart(out, staged); err != nil {
 		return err
 	}

@@ -72,6 +72,22 @@ func (r release) client(out, work string) error {
 	return write(out, "limpet-client-"+r.Version+".tgz", func(w io.Writer) error { return archive(w, top, r.Time) })
 }
 
+// engineClients packs the Unity package, for the package manager's "Add package from tarball", and the Godot addon, which is
+// unpacked into a project.
+func (r release) engineClients(out, work string) error {
+	unity, addons := filepath.Join(work, "unity", "package"), filepath.Join(work, "godot", "addons")
+	if err := r.copy(unity, "engines/csharp/Limpet/", "engines/csharp/Limpet"); err != nil {
+		return err
+	}
+	if err := r.copy(filepath.Join(addons, "limpet"), "engines/godot/addons/limpet/", "engines/godot/addons/limpet", "LICENSE"); err != nil {
+		return err
+	}
+	if err := write(out, "limpet-csharp-"+r.Version+".tgz", func(w io.Writer) error { return archive(w, unity, r.Time) }); err != nil {
+		return err
+	}
+	return write(out, "limpet-godot-"+r.Version+".zip", func(w io.Writer) error { return zipArchive(w, addons, r.Time) })
+}
+
 func (r release) image(staged map[string]string) image.Image {
 	return image.Image{
 		Name: "limpet", Version: r.Version, Time: r.Time, Sources: r.Dir, Staged: staged,

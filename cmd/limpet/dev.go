@@ -47,7 +47,7 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 	f.String(&cfg.Auth.JWKS, "auth-jwks", "", "URL", "see gatewayd --auth-jwks")
 	f.String(&cfg.Auth.Issuer, "auth-issuer", "", "TEXT", "see gatewayd --auth-issuer")
 	f.String(&cfg.Auth.Audience, "auth-audience", "", "TEXT", "see gatewayd --auth-audience")
-	f.String(&cfg.Types, "types", "", "FILE", "write TypeScript types here; by default, existing generated files are updated", declarationFile)
+	f.String(&cfg.Types, "types", "", "FILE", "write TypeScript, C# or GDScript types here; by default, existing generated files are updated", declarationFile)
 	f.Bool(&cfg.Watch, "watch", "hot reload: rebuild on changes, keeping players and rooms")
 	f.Bool(&cfg.Debug, "debug", "run one unoptimized host that a debugger can pause")
 	f.Choice(&cfg.LogLevel, "log-level", "info", "LEVEL", "debug, info, warn or error",

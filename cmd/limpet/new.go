@@ -26,7 +26,7 @@ func runNew(ctx context.Context, args []string, s cli.Streams) int {
 	f.Out, f.Err = s.Out, s.Err
 	f.Operands("NAME", 1, 1)
 	f.Choice(&g.Template, "template", g.Template, "NAME", "realtime, turns (turn-based), world (profiles, zones, trades and a ranked queue), "+
-		"phaser (real-time, with Phaser) or "+
+		"godot (real-time, with a Godot project), phaser (real-time, with Phaser) or "+
 		"react (turn-based, with React); the last two need Node and npm",
 		starter.Templates...)
 	f.String(&checkout, "checkout", "", "DIR", "Limpet checkout to build against; defaults to this program's source")
@@ -54,6 +54,11 @@ func makeGame(ctx context.Context, g starter.Game, dir string, s cli.Streams) er
 	if err := firstTypes(g, filepath.Join(dir, "web", typesFile)); err != nil {
 		return err
 	}
+	if g.Template == "godot" {
+		if err := firstTypes(g, defaultFile(dir, typescript.GDScript)); err != nil {
+			return err
+		}
+	}
 	get := exec.CommandContext(ctx, "go", "get", "-t", "./...")
 	get.Dir = dir
 	if report, err := get.CombinedOutput(); err != nil {
@@ -63,6 +68,9 @@ func makeGame(ctx context.Context, g starter.Game, dir string, s cli.Streams) er
 	if g.Template == "world" { // which allows one login per user
 		windows = ""
 	}
+	if g.Template == "godot" {
+		windows = ", and run " + filepath.Join(dir, "godot", "project.godot") + " in Godot"
+	}
 	if g.NeedsPackages() {
 		packages = "  npm install --prefix web\n"
 	}
@@ -71,7 +79,7 @@ func makeGame(ctx context.Context, g starter.Game, dir string, s cli.Streams) er
 	return nil
 }
 
-// firstTypes writes the initial TypeScript types. From then on they are generated from the game's own program.
+// firstTypes writes the initial types. From then on they are generated from the game's own program.
 func firstTypes(g starter.Game, file string) error {
 	var out, errOut bytes.Buffer
 	if status := host.Command([]string{"describe"}, &out, &errOut, g.Kinds()...); status != 0 {
@@ -91,15 +99,24 @@ func firstTypes(g starter.Game, file string) error {
 }
 
 func runClient(_ context.Context, args []string, s cli.Streams) int {
-	f := flags.New("limpet client", "Installs or updates the JavaScript client in DIR (default web/client).")
+	var lang string
+	f := flags.New("limpet client", "Installs or updates a client library in DIR. The default is web/client for JavaScript, Limpet for C#, "+
+		"and addons/limpet for Godot, below godot if that exists.")
 	f.Out, f.Err = s.Out, s.Err
 	f.Operands("[DIR]", 0, 1)
+	f.Choice(&lang, "lang", "javascript", "NAME", "javascript, csharp or gdscript", "javascript", typescript.CSharp, typescript.GDScript)
 	if status, ok := f.Parse(args); !ok {
 		return status
 	}
-	dir := filepath.Join("web", "client")
+	dir, write := filepath.Join("web", "client"), starter.WriteClient
+	switch lang {
+	case typescript.CSharp:
+		dir, write = "Limpet", starter.WriteCSharpClient
+	case typescript.GDScript:
+		dir, write = filepath.Join(filepath.Dir(defaultFile(".", lang)), "addons", "limpet"), starter.WriteGodotAddon
+	}
 	if len(f.Args()) > 0 {
 		dir = f.Args()[0]
 	}
-	return s.Status("client", starter.WriteClient(dir))
+	return s.Status("client", write(dir))
 }

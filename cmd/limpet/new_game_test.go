@@ -5,10 +5,12 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/starter"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 )
 
 func TestNewWritesAGame(t *testing.T) {
@@ -50,9 +52,38 @@ func TestNewWritesAGame(t *testing.T) {
 		if status, _, errOut := say("client"); status != 0 {
 			t.Errorf("the client is not written over itself: %s", errOut)
 		}
+		if template == "godot" {
+			checkGodotProject(t, dir)
+		}
 		t.Chdir("..")
 	}
 	if roomd, _ := ownGame(); roomd != "" {
 		t.Errorf("limpet dev takes %q for a game", roomd)
+	}
+}
+
+// checkGodotProject checks the Godot project in the current directory. make test-godot runs one.
+func checkGodotProject(t *testing.T, name string) {
+	if text, err := os.ReadFile("godot/main.gd"); err != nil || !strings.Contains(string(text), `join("`+name+`"`) {
+		t.Errorf("main.gd does not join %s: %v", name, err)
+	}
+	found, err := typescript.Find(".")
+	if files := found.Of("example.com/" + name); err != nil || !slices.Contains(files, filepath.Join("godot", "limpet_kinds.gd")) {
+		t.Errorf("limpet dev would keep only %v current: %v", files, err)
+	}
+	if err := os.Remove("godot/addons/limpet/room.gd"); err != nil {
+		t.Fatal(err)
+	}
+	for lang, file := range map[string]string{"gdscript": "godot/addons/limpet/room.gd", "csharp": "Limpet/Runtime/Room.cs"} {
+		status, _, errOut := say("client", "--lang", lang)
+		if _, err := os.Stat(file); status != 0 || err != nil {
+			t.Errorf("%s: %v, %s", lang, err, errOut)
+		}
+		if status, _, _ := say("client", "--lang", lang, "game"); status == 0 {
+			t.Errorf("%s is written over other files", lang)
+		}
+	}
+	if status, _, errOut := say("types", "--lang", "csharp", "-o", "kinds.gd"); status == 0 || !strings.Contains(errOut, "LimpetKinds.cs") {
+		t.Errorf("a file of another language: %s", errOut)
 	}
 }

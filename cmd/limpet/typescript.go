@@ -1,13 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
@@ -19,14 +20,16 @@ import (
 const typesFile = "limpet-kinds" + typescript.Suffix
 
 func runTypes(ctx context.Context, args []string, s cli.Streams) int {
-	var file string
+	var file, lang string
 	var check bool
-	f := flags.New("limpet types", "Generates TypeScript types for a game's shared state, inputs and messages. The game defaults "+
-		"to the current package.")
+	f := flags.New("limpet types", "Generates TypeScript, C# or GDScript types for a game's shared state, inputs and messages. "+
+		"The game defaults to the current package.")
 	f.Out, f.Err = s.Out, s.Err
 	f.Operands("[PACKAGE-OR-BINARY]", 0, 1)
+	f.Choice(&lang, "lang", "", "NAME", "typescript, csharp or gdscript; defaults to the languages of the output files, then typescript",
+		typescript.TypeScript, typescript.CSharp, typescript.GDScript)
 	f.String(&file, "o", "", "FILE", "output file; defaults to existing generated files below this directory, then "+typesFile+
-		" in web or here", declarationFile)
+		" in web, LimpetKinds.cs in Assets or limpet_kinds.gd in godot, or else here", declarationFile)
 	f.Bool(&check, "check", "only check; exit status 1 if missing or outdated")
 	if status, ok := f.Parse(args); !ok {
 		return status
@@ -35,18 +38,37 @@ func runTypes(ctx context.Context, args []string, s cli.Streams) int {
 	if len(f.Args()) > 0 {
 		game = f.Args()[0]
 	}
-	return s.Status("types", writeTypes(ctx, game, file, check, s))
+	if file != "" && lang != "" && typescript.LanguageOf(file) != lang {
+		return f.Bad(fmt.Errorf("%s: want a name like %s for --lang %s", file, defaultFiles[lang][1], lang))
+	}
+	return s.Status("types", writeTypes(ctx, game, file, lang, check, s))
+}
+
+// defaultFiles has each language's output file, and the directory that it goes into if that exists.
+var defaultFiles = map[string][2]string{
+	typescript.TypeScript: {"web", typesFile},
+	typescript.CSharp:     {"Assets", "LimpetKinds.cs"},
+	typescript.GDScript:   {"godot", "limpet_kinds.gd"},
+}
+
+// defaultFile returns a language's output file in a project.
+func defaultFile(project, lang string) string {
+	dir, name := filepath.Join(project, defaultFiles[lang][0]), defaultFiles[lang][1]
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		dir = project
+	}
+	return filepath.Join(dir, name)
 }
 
 func declarationFile(path string) error {
-	if !strings.HasSuffix(path, typescript.Suffix) {
-		return fmt.Errorf("%s: want a name that ends with %s", path, typescript.Suffix)
+	if typescript.LanguageOf(path) == "" {
+		return fmt.Errorf("%s: want a name that ends with %s, .cs or .gd", path, typescript.Suffix)
 	}
 	return nil
 }
 
 // writeTypes writes a game's types or, with check, verifies the existing files.
-func writeTypes(ctx context.Context, game, file string, check bool, s cli.Streams) error {
+func writeTypes(ctx context.Context, game, file, lang string, check bool, s cli.Streams) error {
 	dir, err := os.MkdirTemp("", "limpet-types-")
 	if err != nil {
 		return fmt.Errorf("create build directory: %w", err)
@@ -66,11 +88,9 @@ func writeTypes(ctx context.Context, game, file string, check bool, s cli.Stream
 		if err != nil {
 			return err
 		}
-		if files = there.Of(d.Path); len(files) == 0 {
-			files = []string{typesFile}
-			if web, err := os.Stat("web"); err == nil && web.IsDir() {
-				files = []string{filepath.Join("web", typesFile)}
-			}
+		files = slices.DeleteFunc(there.Of(d.Path), func(file string) bool { return lang != "" && typescript.LanguageOf(file) != lang })
+		if len(files) == 0 {
+			files = []string{defaultFile(".", cmp.Or(lang, typescript.TypeScript))}
 		}
 	}
 	var outputs []typescript.Output

@@ -72,7 +72,7 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	case t == timeType:
 		return Type{Form: Text, Note: "a time, as in RFC 3339"}, nil
 	case t == durationType:
-		return Type{Form: Number, Note: "nanoseconds"}, nil
+		return Type{Form: Number, Integer: true, Note: "nanoseconds"}, nil
 	case t == numberType:
 		return Type{Form: Number}, nil
 	case t.Kind() == reflect.Pointer:
@@ -89,7 +89,7 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr,
 		reflect.Float32, reflect.Float64:
-		return Type{Form: Number}, nil
+		return Type{Form: Number, Integer: isInteger(t)}, nil
 	case reflect.String:
 		return Type{Form: Text}, nil
 	case reflect.Interface:

@@ -59,6 +59,8 @@ type Type struct {
 	Struct string  `json:"struct,omitempty"` // key in Program.Structs
 	Fields []Field `json:"fields,omitempty"`
 	Note   string  `json:"note,omitempty"` // additional information, such as a unit
+	// Integer is set if a number is always whole.
+	Integer bool `json:"integer,omitempty"`
 	// Wide is set if numbers beyond 2^53 are strings in JavaScript.
 	Wide bool `json:"wide,omitempty"`
 	// Texts holds the fields with constant string values, which distinguish this

@@ -61,7 +61,8 @@ func (f *form) schema(s *schema.Structs) schema.Type {
 		t, _ := s.Object(f.goType, false, func() ([]schema.Field, error) { return describeFields(f.fields, s), nil })
 		return t
 	}
-	t := schema.Type{Form: schema.Number}
+	goKind := reflect.Kind(f.source)
+	t := schema.Type{Form: schema.Number, Integer: goKind != reflect.Float32 && goKind != reflect.Float64}
 	switch f.source {
 	case fromTime:
 		t.Note = "milliseconds since 1970, as room.now()"

@@ -6,7 +6,7 @@ import (
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 )
 
-// writeTypes writes the game's TypeScript types to the configured file, or updates the existing generated files.
+// writeTypes writes the game's types to the configured file, or updates the existing generated files.
 // Without either, it does not run the program.
 func (c *Cluster) writeTypes(ctx context.Context, program []string) {
 	var there typescript.Files

@@ -1,7 +1,7 @@
 // Package starter creates a game project: a room with its test, a web client and a bot.
 //
 // The directories realtime, turns, phaser and world are complete games, built and tested with the rest of the module. react
-// is another web client for turns. project holds the files common to all templates, and hud those for pages without
+// is another web client for turns, and godot a further client for realtime. project holds the files common to all templates, and hud those for pages without
 // React.
 package starter
 
@@ -24,7 +24,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-//go:embed realtime turns phaser react world hud all:project
+//go:embed realtime turns phaser react world hud all:godot all:project
 var files embed.FS
 
 const (
@@ -33,7 +33,7 @@ const (
 )
 
 // Templates are the names of the project templates.
-var Templates = []string{"realtime", "turns", "phaser", "react", "world"}
+var Templates = []string{"realtime", "turns", "phaser", "react", "world", "godot"}
 
 // Game describes a project to create.
 type Game struct {
@@ -70,6 +70,9 @@ func (g Game) room() string {
 	if g.Template == "react" {
 		return "turns"
 	}
+	if g.Template == "godot" {
+		return "realtime"
+	}
 	return g.Template
 }
 
@@ -85,11 +88,17 @@ func (g Game) Write(dir string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	page := "hud"
+	page, client := "hud", []string{g.Template + "/web"}
+	if g.Template == "godot" {
+		client = []string{"realtime/web", "godot/godot"}
+		if err := WriteGodotAddon(filepath.Join(dir, "godot", "addons", "limpet")); err != nil {
+			return err
+		}
+	}
 	if g.Template == "react" {
 		page = "turns/web/board.css"
 	}
-	for _, from := range []string{"project", page, g.room() + "/main.go", g.room() + "/game", g.room() + "/bots", g.Template + "/web"} {
+	for _, from := range append([]string{"project", page, g.room() + "/main.go", g.room() + "/game", g.room() + "/bots"}, client...) {
 		if err := g.copy(from, dir); err != nil {
 			return err
 		}
@@ -125,7 +134,7 @@ func (g Game) fill(name string, text []byte) ([]byte, error) {
 	if g.NeedsPackages() {
 		fits = append(fits, "**Play**: `", "**Play**: `npm install --prefix web` once, then `")
 	}
-	if g.Name == "game" || g.Name == "web" || g.Name == "bots" { // limpet build avoids the name of a directory
+	if g.Name == "game" || g.Name == "web" || g.Name == "bots" || g.Name == "godot" && g.Template == "godot" { // limpet build avoids the name of a directory
 		fits = append(fits, "scp "+sample, "scp "+g.Name+"-server", "./"+sample+" serve", "./"+g.Name+"-server serve")
 	}
 	if g.Template == "react" {
@@ -139,6 +148,13 @@ func (g Game) fill(name string, text []byte) ([]byte, error) {
 		text = append(text, more...)
 		fits = append(fits, " in two windows.", ". A link there adds a player.", "rules** in `game/game.go`", "rules** in `game/`", "in `game/game.go`, ", "",
 			"Two windows of one browser\nare two members of the room with one user name.", "A second window of one browser\ntakes over from the first.")
+	}
+	if g.Template == "godot" && name == "project/README.md.txt" {
+		more, err := files.ReadFile("godot/README.md.txt")
+		if err != nil {
+			return nil, err
+		}
+		text = append(text, more...)
 	}
 	text = []byte(strings.NewReplacer(fits...).Replace(string(text)))
 	if path.Ext(name) != ".go" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/cmd/limpet/internal/enginetypes"
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
@@ -13,8 +14,15 @@ import (
 type Output struct{ Path, Text string }
 
 // Outputs returns the files for a program: the declaration file at path and, if a kind has constants, the JavaScript
-// module that it declares. A module of an earlier run is emptied, so that a page cannot use outdated values.
+// module that it declares. A module of an earlier run is emptied, so that a page cannot use outdated values. If
+// path names a file of C# or GDScript, that is the only one.
 func Outputs(d *schema.Program, path string) []Output {
+	switch first := generated + d.Path + doNotEdit + "\n"; LanguageOf(path) {
+	case CSharp:
+		return []Output{{path, first + enginetypes.CSharp(d, namesOf(d.Structs))}}
+	case GDScript:
+		return []Output{{path, "#" + strings.TrimPrefix(first, "//") + enginetypes.GDScript(d, namesOf(d.Structs))}}
+	}
 	all := []Output{{path, Declaration(d)}}
 	module, constants := ModuleOf(path), constantsOf(d)
 	if _, exists := programOf(module); exists || len(constants) > 0 {

@@ -1,5 +1,5 @@
 // Package typescript generates and updates TypeScript declaration files for the data that a game's rooms and clients
-// exchange.
+// exchange. It also finds and updates the files that package enginetypes generates.
 package typescript
 
 import (

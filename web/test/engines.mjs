@@ -1,0 +1,161 @@
+// Tests the clients for game engines with real sockets. test/engines runs it:
+//
+//   engines.mjs sockets CLIENT COMMAND...        against a scripted gateway, with and without TLS
+//   engines.mjs jslib                            the socket of Unity's web builds, in Chromium
+//   engines.mjs kills N LIMPET GAME COMMAND...   against the world template, while N nodes are killed
+import assert from 'node:assert/strict';
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { WebSocketServer } from 'ws';
+import { heard, say } from './unit/gateway.mjs';
+
+const work = mkdtempSync(join(tmpdir(), 'limpet-engines-'));
+process.on('exit', () => rmSync(work, { recursive: true, force: true }));
+
+async function listen(server, connected) {
+  new WebSocketServer({ server }).on('connection', connected);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return server.unref().address().port;
+}
+
+const INPUTS = 52, MESSAGES = 100, SIZE = 65_536;
+
+// After the client's inputs, it sends a burst of the largest messages. One more input gets the client banned.
+function scripted(socket) {
+  const inputs = [];
+  socket.on('error', () => {}).on('message', (bytes) => {
+    const f = heard(bytes);
+    if (f.is === 'hello') socket.send(say.welcome({ minor: 3, frameRate: 1000, byteRate: 1 << 24 }));
+    if (f.is === 'join') socket.send(say.joined({ ref: f.ref }));
+    if (f.is === 'ping') socket.send(say.pong(f.echo));
+    if (f.is !== 'input' || f.n !== inputs.length + 1 || inputs.push(bytes.subarray(13)) < INPUTS) return;
+    if (inputs.length > INPUTS) {
+      socket.send(say.error({ code: 4505, text: 'cheating' }));
+      socket.close(4505, 'banned');
+      return;
+    }
+    assert.deepEqual([inputs[0].toString(), [...inputs[1]]], ['{"ready":"é"}', [0, 255]]);
+    for (let seq = 1; seq <= MESSAGES; seq++) socket.send(Buffer.concat([say.message(seq, ''), Buffer.alloc(SIZE)]));
+  });
+}
+
+async function sockets(client, command, ...args) {
+  const [key, cert] = ['key.pem', 'cert.crt'].map((name) => join(work, name));
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert, '-subj', '/CN=localhost',
+    '-addext', 'subjectAltName=DNS:localhost'], { stdio: 'ignore' });
+  const plain = `ws://127.0.0.1:${await listen(http.createServer(), scripted)}`;
+  const secure = `wss://localhost:${await listen(https.createServer({ key: readFileSync(key), cert: readFileSync(cert) }), scripted)}`;
+  const play = async (...more) => {
+    const [line] = (await promisify(execFile)(command, [...args, ...more], { timeout: 120_000 })).stdout.match(/^{.*/m);
+    return JSON.parse(client === 'godot' ? line.replace('banned', 'cheating') : line); // Godot discards what arrives together with a close
+  };
+  const all = { bytes: MESSAGES * SIZE, closed: '4505 cheating' };
+  assert.deepEqual(await play(plain, '-'), all);
+  assert.deepEqual(Object.keys(await play(secure, '-')), ['disconnected'], 'an unknown certificate is rejected');
+  if (client !== 'mono') { // its ClientWebSocket ignores RemoteCertificateValidationCallback
+    assert.deepEqual(await play(secure, client === 'godot' ? cert : new X509Certificate(readFileSync(cert)).fingerprint.replaceAll(':', '')), all);
+  }
+  if (client === 'godot') assert.match((await play(plain, 'overflow')).disconnected, /^4001 /);
+}
+
+async function jslib() {
+  const port = await listen(http.createServer((_, response) => response.end()), (socket) => socket.on('message', (bytes) => {
+    for (let i = 0; i < (bytes[0] === 0 ? 300 : 1); i++) socket.send(bytes[0] === 0 ? Buffer.alloc(SIZE) : bytes);
+    if (bytes[0] === 9) socket.close(4505);
+  }));
+  const browser = await (await import('./chromium.mjs')).launch();
+  try {
+    const page = await browser.newPage();
+    await page.goto(`http://127.0.0.1:${port}/`);
+    const seen = await page.evaluate(async ([source, url]) => {
+      // What Emscripten provides. It copies only the text of a library's functions, so they cannot use the file's variables.
+      const HEAPU8 = new Uint8Array(1 << 20), library = {}, api = {};
+      new Function('mergeInto', 'LibraryManager', 'autoAddDeps', source)(Object.assign, { library }, () => {});
+      for (const [name, fn] of Object.entries(library)) {
+        if (name[0] !== '$') api[name] = new Function('limpet', 'HEAPU8', 'UTF8ToString', `return ${fn}`)(library.$limpet, HEAPU8, String);
+      }
+      const until = async (done) => { while (!done()) await new Promise((resolve) => { setTimeout(resolve, 10); }); };
+      const play = async (address, ...messages) => {
+        const id = api.LimpetOpen(address), received = [];
+        await until(() => api.LimpetOpened(id) || api.LimpetCloseCode(id));
+        for (const m of messages) {
+          HEAPU8.set(m, 64);
+          api.LimpetSend(id, 64, m.length);
+        }
+        await until(() => api.LimpetCloseCode(id)); // without polling for messages, as in a background tab
+        for (let size; (size = api.LimpetNextSize(id)) >= 0;) {
+          api.LimpetReceive(id, 128);
+          received.push(size > 9 ? size : [...HEAPU8.subarray(128, 128 + size)]);
+        }
+        const result = { opened: api.LimpetOpened(id), code: api.LimpetCloseCode(id), buffered: api.LimpetBuffered(id), received };
+        api.LimpetClose(id);
+        return result;
+      };
+      return [await play(url, [1, 255], [9]), await play(url, [0]), await play('ftp://invalid'), Object.keys(library.$limpet.sockets), Object.keys(api)];
+    }, [readFileSync('engines/csharp/Limpet/Runtime/Plugins/Limpet.jslib', 'utf8'), `ws://127.0.0.1:${port}/`]);
+    assert.deepEqual(seen, [
+      { opened: 1, code: 4505, buffered: 0, received: [[1, 255], [9]] },
+      { opened: 1, code: 4001, buffered: 0, received: Array(255).fill(SIZE) },
+      { opened: 0, code: 1006, buffered: 0, received: [] },
+      [],
+      readFileSync('engines/csharp/Limpet/Runtime/BrowserSocket.cs', 'utf8').match(/(?<=extern \w+ )\w+/g),
+    ]);
+  } finally {
+    await browser.close();
+  }
+}
+
+// Returns the first line of a process's output that matches, and passes on the others if they are wanted.
+function lines(child, echo) {
+  const all = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return async (pattern) => {
+    for (let line; !(line = await all.next()).done;) {
+      if (pattern.test(line.value)) return line.value;
+      if (echo) console.log(line.value);
+    }
+    throw new Error(`${child.spawnfile} has ended before it printed ${pattern}`);
+  };
+}
+
+async function kills(count, limpet, game, command, ...args) {
+  const dev = spawn(limpet, ['dev', '--port', '0', '--gateways', '2', '--data', join(work, 'data')], { cwd: game, stdio: ['ignore', 'pipe', 'inherit'] });
+  let players;
+  try {
+    const next = lines(dev), urls = new Set();
+    while (urls.size < 2) for (const url of (await next(/ws:\/\//)).match(/ws:\/\/[\d.:]+/g)) urls.add(url);
+    next(/$^./).catch(() => {}); // keeps the pipe from filling
+    players = spawn(command, [...args, join(work, 'stop'), ...urls], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const output = lines(players, true), status = `${[...urls][0].replace('ws', 'http')}/dev/status`;
+    await output(/^playing/);
+    for (let i = 0; i < count;) {
+      await sleep(3_000);
+      const { nodes } = await fetch(status).then((r) => r.json()).catch(() => ({})); // that gateway may be restarting
+      if (!nodes?.every((n) => n.state === 'up' && n.for_ms > 2_000)) continue;
+      process.kill(nodes[i++ % nodes.length].pid, 'SIGKILL');
+    }
+    await sleep(3_000);
+    writeFileSync(join(work, 'stop'), '');
+    const [a, b] = JSON.parse(await output(/^\[/));
+    console.log(`${count} kills: ${a.sent + b.sent} whispers, ${a.transfers + b.transfers} transfers, ${a.drops + b.drops} lost connections or attempts`);
+    for (const [p, other] of [[a, b], [b, a]]) {
+      assert.deepEqual([p.faults, p.answered, other.heard], [[], p.sent, p.sent]);
+      assert.ok(p.sent > 0 && p.transfers > 0 && (count < 5 || p.drops > 0), JSON.stringify(p));
+    }
+  } finally {
+    players?.kill();
+    if (dev.kill('SIGINT')) await once(dev, 'exit');
+  }
+}
+
+const [mode, ...args] = process.argv.slice(2);
+await { sockets, jslib, kills }[mode](...args);
+console.log(`ok ${mode}`);
