@@ -23,7 +23,7 @@ func TestLeakIsShownUntilItIsFixed(t *testing.T) {
 		c := &Cluster{cfg: Config{Roomd: "../../testdata/leak"}, out: NewTerminal(out)}
 		c.news.change(func(n *notice) { n.Leaks = "of the last build" })
 		c.checkVisibility(t.Context(), []string{game})
-		c.printLeaks()
+		c.printFindings()
 		page, _ := c.news.read()
 		for where, got := range map[string]string{"page": page.Leaks, "terminal": out.String()} {
 			if !strings.Contains(got, build.want) || build.want == "" && got != "" {
