@@ -56,11 +56,11 @@ func describeTells(values []any, d *schema.Kind, structs *schema.Structs) error 
 			err = fmt.Errorf("%T: want a named struct type", v)
 		}
 		if err != nil {
-			return fmt.Errorf("Tells[%d]: %w", i, err)
+			return fmt.Errorf("element %d of Tells: %w", i, err)
 		}
 		t, err := describeTyped(of.Type(), structs)
 		if err != nil {
-			return fmt.Errorf("Tells[%d]: %w", i, err)
+			return fmt.Errorf("element %d of Tells: %w", i, err)
 		}
 		d.Messages = append(d.Messages, t)
 	}

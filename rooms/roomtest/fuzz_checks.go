@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
@@ -87,6 +88,9 @@ func (c *checks) states() (total int) {
 			if v.CanFloat() && math.IsNaN(v.Float()) {
 				c.run.fail("%s of %s is NaN", path(), rt.ID())
 			}
+			if v.Kind() == reflect.String && isCut(v.String()) {
+				c.run.fail("%s of %s is cut inside a character: count runes, not bytes", path(), rt.ID())
+			}
 		})
 		s := c.measure(rt)
 		if total += s.last; s.last-s.first > maxGrowth {
@@ -94,6 +98,16 @@ func (c *checks) states() (total int) {
 		}
 	}
 	return total
+}
+
+// isCut reports whether s is UTF-8 but for an incomplete last character. It ignores short strings, which may be binary.
+func isCut(s string) bool {
+	for n := 1; n < utf8.UTFMax && len(s) >= 16; n++ {
+		if last := s[len(s)-n:]; !utf8.FullRuneInString(last) {
+			return utf8.ValidString(s[:len(s)-n])
+		}
+	}
+	return false
 }
 
 func (c *checks) measure(rt *Room) *size {

@@ -81,6 +81,8 @@ func (g *auction) bid(_ rooms.Room, m rooms.Member, b Bid) (any, error) {
 	switch g.bug {
 	case "panic":
 		s.Sold /= b.Gold
+	case "cut":
+		s.Notes[len(s.Notes)-1] = b.Note[:min(len(b.Note), 20)]
 	case "nan":
 		s.Average = float64(b.Gold) / float64(b.Gold)
 	}
@@ -138,7 +140,7 @@ func TestFuzzFindsBugs(t *testing.T) {
 	bugs := map[string]string{
 		"panic": "divide by zero", "nan": "State.Average of market/1 is NaN", "lost": "loses State.hidden", "clock": "not deterministic",
 		"negative": "Always: a bid has made", "growth": "grows without a limit", "outcome": "does not handle an outcome",
-		"told": "unsupported value",
+		"told": "unsupported value", "cut": "is cut inside a character",
 	}
 	if !testing.Short() {
 		bugs["hang"] = "does not return"

@@ -198,7 +198,7 @@ func (f *filler) fillPlain(v reflect.Value) {
 func (f *filler) fillOdd(v reflect.Value) {
 	switch rng := f.rng; {
 	case v.Kind() == reflect.String:
-		v.SetString(pick(rng, []string{"", "", "nobody", "a/b", " ", "\x00", "é", strings.Repeat("é", 1000)}))
+		v.SetString(pick(rng, []string{"", "", "nobody", "a/b", " ", "\x00", "é", strings.Repeat("é", 1000), "a" + strings.Repeat("😀", 60)}))
 	case v.CanInt():
 		top := int64(math.MaxInt64 >> (64 - v.Type().Bits()))
 		v.SetInt(pick(rng, []int64{-1, -1, -100, 127, min(top, math.MaxInt32), top, -top - 1}))

@@ -320,7 +320,7 @@ var (
 	OriginalsKept = condition(byHosts, api.Hint, "originals_kept", Condition{
 		Title: "The store has originals of rooms that lost data in the last 7 days", Runbook: "LimpetDataLost",
 		Counts: "archives", causes: []*Condition{DataLost},
-		Do: "limpet set-aside lists them. Restore one with limpet put-back before it expires, or delete it with limpet close."})
+		Do: "limpet set-aside lists them. Restore their data with limpet data restore --from kept before they expire, or delete them with limpet close."})
 	CallsFailed = condition(byHosts, api.Warning, "calls_failed", Condition{
 		Title: "Timers, replies or results have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
 		Do: "The host's log has the stack. Deploy a fix or roll back: the next build retries them. limpet failed KIND/ROOM " +

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -175,9 +176,6 @@ func brief(err error) string {
 	return wire.Clip(line, 1000)
 }
 
-// beforeImport is the Origin.Why of the original that an import keeps. It is stored, so it must not change.
-const beforeImport = "an operator has replaced its state"
-
 // list returns a room's originals from imports, or the others, latest first.
 func (o *Originals) list(ctx context.Context, id wire.RoomID, ofImports bool) ([]snapshot.LoadResult, error) {
 	all, err := o.cfg.Store.Load(ctx, snapshot.OriginalNames(id))
@@ -190,7 +188,7 @@ func (o *Originals) list(ctx context.Context, id wire.RoomID, ofImports bool) ([
 		if errors.Is(l.Err, snapshot.ErrUnknown) {
 			err = l.Err
 		}
-		return l.Closed || from.Room != id || (from.Why == beforeImport) != ofImports || l.Err == nil && l.Data == nil && len(l.Journal.Entries) == 0
+		return l.Closed || from.Room != id || (from.Why == retention.BeforeImport) != ofImports || l.Err == nil && l.Data == nil && len(l.Journal.Entries) == 0
 	})
 	slices.SortFunc(all, func(a, b snapshot.LoadResult) int { return keptAt(b).Compare(keptAt(a)) })
 	return all, err

@@ -187,7 +187,7 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 	}
 	if data, err = snapshot.Encode(head, sealState(nil, now, old)); err == nil {
 		_, err = r.host.Originals.write(snapshot.Origin{Room: r.id, Incarnation: head.Incarnation, Epoch: head.Epoch, At: now,
-			Why: beforeImport, Expires: now.Add(retention.OriginalsFor)}, data, snapshot.Journal{})
+			Why: retention.BeforeImport, Expires: now.Add(retention.OriginalsFor)}, data, snapshot.Journal{})
 	}
 	if err != nil {
 		c.done <- wire.Refuse(wire.CodeUnavailable, "failed to keep the previous state, so nothing has changed: "+brief(err))

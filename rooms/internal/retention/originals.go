@@ -14,20 +14,19 @@ import (
 // OriginalsFor is how long the store keeps the original of a room that has lost data; see snapshot.KeepOriginals.
 const OriginalsFor = 7 * 24 * time.Hour
 
-// expireOriginals deletes the expired originals in a page of a listing, and counts the others in left, by kind. It
-// ignores the kinds for which mine returns false.
+// BeforeImport is the Origin.Why of the original that an import keeps. It is stored, so it must not change.
+const BeforeImport = "an operator has replaced its state"
+
+// expireOriginals deletes the expired originals in a page of a listing, and counts the others in left, by kind,
+// except those of imports. It ignores the kinds for which mine returns false.
 func (r *removal) expireOriginals(ctx context.Context, page []snapshot.Entry, mine func(kind string) bool, left usageByKind) error {
-	var old []wire.RoomID
+	var originals []wire.RoomID
 	for _, e := range page {
-		switch id := e.Claim.Room; {
-		case e.Closed || !snapshot.IsOriginal(id) || !mine(id.Kind()):
-		case r.now.Sub(claimTime(e.Claim)) < OriginalsFor:
-			left.add(id.Kind(), 1, e.Bytes)
-		default:
-			old = append(old, id)
+		if id := e.Claim.Room; !e.Closed && snapshot.IsOriginal(id) && mine(id.Kind()) {
+			originals = append(originals, id)
 		}
 	}
-	for ids := range slices.Chunk(old, maxLoaded) {
+	for ids := range slices.Chunk(originals, maxLoaded) {
 		loaded, err := r.cfg.Unsealed.Load(ctx, ids)
 		if err != nil {
 			return fmt.Errorf("load originals: %w", err)
@@ -37,8 +36,13 @@ func (r *removal) expireOriginals(ctx context.Context, page []snapshot.Entry, mi
 		for _, l := range loaded {
 			// An operator's archive has no expiry, whatever its name. A copy that was interrupted may have no note.
 			o, noted := snapshot.ReadOrigin(l.Note)
-			expired := noted && !o.Expires.IsZero() && !o.Expires.After(r.now) || !noted && r.now.Sub(claimTime(l.Claim)) >= OriginalsFor
-			if expired && !l.Closed && (l.Err == nil || errors.Is(l.Err, snapshot.ErrMissing)) {
+			switch {
+			case l.Closed || l.Err != nil && !errors.Is(l.Err, snapshot.ErrMissing):
+			case r.now.Sub(claimTime(l.Claim)) < OriginalsFor:
+				if o.Why != BeforeImport {
+					left.add(l.Claim.Room.Kind(), 1, int64(len(l.Data)))
+				}
+			case !noted || !o.Expires.IsZero() && !o.Expires.After(r.now):
 				closes, sizes = append(closes, snapshot.CloseRequest{Claim: l.Claim}), append(sizes, int64(len(l.Data)))
 			}
 		}

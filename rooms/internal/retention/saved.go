@@ -202,7 +202,7 @@ func (s *Service) explain(d *api.SavedDetail, unfinished bool) string {
 	case d.Live:
 		return "running on " + d.Host
 	case snapshot.IsOriginal(wire.RoomID(d.Room)):
-		return "the original of a room that has lost data: limpet put-back restores it, until " +
+		return "a room's data from before a deploy or an import: limpet data restore or put-back restores it, until " +
 			d.Used.Add(OriginalsFor).Format(time.RFC3339)
 	case d.Aside:
 		return "archived by an operator: limpet put-back restores it, limpet close deletes it"

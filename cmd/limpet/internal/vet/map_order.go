@@ -27,7 +27,7 @@ func (g *game) checkMapOrder(h *handler) {
 		for e := range nodes[ast.Expr](body) {
 			loop, _ := g.parent[e].(*ast.RangeStmt)
 			_, isMap := g.underlying(e).(*types.Map)
-			if name := g.called(e); !(isMap && loop != nil && loop.X == e) && name != "maps.Keys" && name != "maps.Values" && name != "maps.All" {
+			if name := g.called(e); (!isMap || loop == nil || loop.X != e) && name != "maps.Keys" && name != "maps.Values" && name != "maps.All" {
 				continue
 			}
 			if at, what := g.dependsOn(e, 0); at != nil {
