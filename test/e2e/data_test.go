@@ -93,7 +93,7 @@ func TestPlayersData(t *testing.T) {
 
 func (d dataTest) edits() {
 	d.run(0, `profile/ann  Name = "Ann \u001b[2J"|1 of 3 stored rooms`, "data", "find", "profile", "state.Name ~ Ann* and state.Items.* >= 1")
-	d.run(0, "no room has state.name|0 of 3", "data", "find", "profile", "state.name = Bob")
+	d.run(0, "no room has state.Nick|0 of 3", "data", "find", "profile", "state.Nick = Bob")
 	player, err := client.Dial(d.ctx, client.Config{URLs: d.cluster.URLs()})
 	d.must(err)
 	defer player.Close()

@@ -126,7 +126,7 @@ func (w *deletions) run(ctx context.Context, r random) {
 			w.s.failf(user, "is in the census %v, or the scan was answered %s", e.state.Users, res)
 		}
 		for _, found := range page.Rooms {
-			if kindOf(found.Room) == "locker" { // the journals of global rooms have the commands
+			if kindOf(found.Room) == "locker" || found.Room == census {
 				w.s.failf(user, "is still in %s", found.Room)
 			}
 		}

@@ -19,7 +19,7 @@ func TestFilter(t *testing.T) {
 		"state.Gold > 9": true, "state.Gold < 9": false, "state.Gold <= 10": true, "state.Gold > 10": false, "state.Gold > x": false,
 		"state.Big > 9007199254740992": true, "state.Big = 9007199254740992": false, "state.Since < 2026-06": true,
 		"state.Friends.* = cy": true, "state.Friends.* != cy": false, "state.Friends.0 in (al, bob)": true, "state.Friends = bob": false,
-		"state.Pet = null": true, "state.Items.*.Worn = true": true, "state.Nothing = 1": false, "state.Nothing != 1": true,
+		"state.gold = 10": true, "state.Pet = null": true, "state.Items.*.Worn = true": true, "state.Nothing = 1": false, "state.Nothing != 1": true,
 	} {
 		f, err := ParseFilter(text)
 		if err != nil {

@@ -109,7 +109,8 @@ func missing(p Path, parent any) error {
 	return fmt.Errorf("%s: %w", p, ErrMissing)
 }
 
-// Each calls visit for the values at p, which may have the step Any. It looks through Same and Value.
+// Each calls visit for the values at p, which may have the step Any. It looks through Same and Value, and
+// ignores the case of a step that no key equals.
 func (p Path) Each(doc any, visit func(any)) { p.each(doc, doc, visit) }
 
 func (p Path) each(root, doc any, visit func(any)) {
@@ -118,20 +119,20 @@ func (p Path) each(root, doc any, visit func(any)) {
 		visit(doc)
 		return
 	}
-	if p[0] != Any {
-		if next, ok := child(doc, p[0]); ok {
-			p[1:].each(root, next, visit)
-		}
+	if next, ok := child(doc, p[0]); ok && p[0] != Any {
+		p[1:].each(root, next, visit)
 		return
 	}
 	switch parent := doc.(type) {
 	case map[string]any:
-		for _, next := range parent {
-			p[1:].each(root, next, visit)
+		for key, next := range parent {
+			if p[0] == Any || strings.EqualFold(key, p[0]) {
+				p[1:].each(root, next, visit)
+			}
 		}
 	case []any:
-		for _, next := range parent {
-			p[1:].each(root, next, visit)
+		for i := 0; i < len(parent) && p[0] == Any; i++ {
+			p[1:].each(root, parent[i], visit)
 		}
 	}
 }

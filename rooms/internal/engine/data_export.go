@@ -140,11 +140,7 @@ var errNeverSaved = errors.New("room has not been saved yet")
 func (d *Data) read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (any, error) {
 	lost := (*actor.Losses)(&s.Lost)
 	if len(l.Journal.Entries) > 0 {
-		id := wire.RoomID(s.Room)
-		if o, archived := snapshot.ReadOrigin(l.Note); archived {
-			id = o.Room
-		}
-		a, err := LoadStored(d.kinds, id, l, lost, nil)
+		a, err := d.replay(wire.RoomID(s.Room), l, lost)
 		if err != nil {
 			return nil, err
 		}
@@ -168,6 +164,17 @@ func (d *Data) read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (any,
 		return nil, err
 	}
 	return draft.Document()
+}
+
+// replay restores a stored room for inspection.
+func (d *Data) replay(id wire.RoomID, l snapshot.LoadResult, lost *actor.Losses) (*actor.Room, error) {
+	if o, archived := snapshot.ReadOrigin(l.Note); archived {
+		id = o.Room
+	}
+	if _, err := d.kind(id.Kind()); err != nil {
+		return nil, err
+	}
+	return LoadStored(d.kinds, id, l, lost, nil)
 }
 
 // brief returns an error's text without the stack trace that may follow it.

@@ -133,7 +133,7 @@ func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exp
 		return found, false, l.Err
 	}
 	if s.kind == nil {
-		ok, err = mentions(id, l, s.order.Mentions)
+		ok, err = s.mentions(id, l, s.order.Mentions)
 		return found, ok, err
 	}
 	found.Version = s.kind.StateVersion

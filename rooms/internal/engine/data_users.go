@@ -54,9 +54,8 @@ func (d *Data) DeleteOriginals(ctx context.Context, o api.RoomOrder) error {
 	return nil
 }
 
-// mentions reports whether a stored room has a user's ID, or the name of the user's rooms, in its own name, checkpoint
-// or journal.
-func mentions(id wire.RoomID, l snapshot.LoadResult, user string) (bool, error) {
+// mentions reports whether a stored room has a user's ID, or the name of the user's rooms, in its own name or its data.
+func (d *Data) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (bool, error) {
 	var body []byte
 	if l.Data != nil {
 		_, state, err := snapshot.Decode(l.Data, id.Kind(), 0)
@@ -67,16 +66,20 @@ func mentions(id wire.RoomID, l snapshot.LoadResult, user string) (bool, error) 
 			return false, err
 		}
 	}
-	for _, word := range slices.Compact([]string{user, userroom.Name(user)}) {
-		inEntry := func(b []byte) bool { // its fields follow their length, which can look like a letter
-			return hasWord(string(b), word) || bytes.Contains(b, append([]byte{byte(len(word))}, word...))
-		}
-		if hasWord(id.Name(), word) || slices.ContainsFunc(l.Journal.Entries, inEntry) ||
-			bytes.Contains(body, []byte(word)) && holdsWord(codec.Plain(body), word) {
-			return true, nil
+	words, entries := slices.Compact([]string{user, userroom.Name(user)}), l.Journal.Entries
+	has := func(b []byte) bool {
+		return slices.ContainsFunc(words, func(w string) bool { return bytes.Contains(b, []byte(w)) })
+	}
+	if len(entries) > 0 && (has(body) || slices.ContainsFunc(entries, has)) { // the journal may have removed the user
+		if a, err := d.replay(id, l, nil); err == nil {
+			if replayed, _, err := a.Encode(); err == nil {
+				body, entries = replayed, nil
+			}
 		}
 	}
-	return false, nil
+	return slices.ContainsFunc(entries, has) || slices.ContainsFunc(words, func(w string) bool {
+		return hasWord(id.Name(), w) || has(body) && holdsWord(codec.Plain(body), w)
+	}), nil
 }
 
 // holdsWord reports whether decoded CBOR has a word in any of its strings.

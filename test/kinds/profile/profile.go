@@ -55,7 +55,7 @@ func Kinds() []rooms.Kind {
 	return []rooms.Kind{
 		{Name: "profile", New: build, PerUser: true, Durability: rooms.Journal(), Routes: []rooms.Route{set}},
 		{Name: "stash", New: build, Routes: []rooms.Route{set}},
-		{Name: "scores", New: build, Names: []string{"all"},
+		{Name: "scores", New: build, Names: []string{"all"}, Durability: rooms.Journal(),
 			Routes: []rooms.Route{set, rooms.OnCommand((*profile).forget), rooms.OnCommand((*profile).export)}},
 	}
 }
