@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -43,7 +44,7 @@ var dataSubcommands = map[string]dataSubcommand{
 	"restore":     {1, 1, "where field from yes dry-run force", (*dataCommand).restore},
 	"undo":        {1, 1, "where field yes dry-run force", (*dataCommand).undo},
 	"export-user": {1, 1, "", (*dataCommand).exportUser},
-	"delete-user": {1, 1, "yes no-scan", (*dataCommand).deleteUser},
+	"delete-user": {1, 1, "yes dry-run force no-scan", (*dataCommand).deleteUser},
 	"mentions":    {1, 1, "", (*dataCommand).mentions},
 }
 
@@ -63,7 +64,7 @@ func runData(ctx context.Context, args []string, std Streams) int {
 		"or kept, for what a host has kept in a deploy")
 	f.Bool(&d.dryRun, "dry-run", "only show the changes")
 	f.Bool(&d.yes, "yes", "skip the confirmation prompt")
-	f.Bool(&d.force, "force", "replace the state even if it has changed since it was read")
+	f.Bool(&d.force, "force", "replace the state even if it has changed since it was read, or delete a user who has no data")
 	f.Bool(&d.noScan, "no-scan", "with delete-user: do not search the store for mentions")
 	if status, ok := d.parse(f, args, std); !ok {
 		return status
@@ -84,7 +85,7 @@ func runData(ctx context.Context, args []string, std Streams) int {
 		}
 	}
 	noteEnv(f, "yes", d.yes && strings.Contains(sub.flags, "yes"), "the confirmation prompt is skipped")
-	noteEnv(f, "force", d.force, "recent changes of the state are overwritten")
+	noteEnv(f, "force", d.force, "a check is skipped")
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to report the progress, and remove temporary files
 	defer stop()
 	return std.Status("data", sub.run(&d, ctx, operands))
@@ -95,11 +96,20 @@ func (d *dataCommand) selection(operand string) (kind, room string, err error) {
 	if !strings.Contains(operand, "/") {
 		return operand, "", wire.CheckKind(operand)
 	}
+	operand = userRoom(operand)
 	id, err := wire.ParseRoom(operand)
 	if err == nil && d.where != "" {
 		err = errors.New("--where selects rooms of a kind, but a room is named")
 	}
 	return id.Kind(), operand, err
+}
+
+// userRoom converts KIND/USER to the user's room, if USER cannot be a room's name.
+func userRoom(operand string) string {
+	if kind, name, _ := strings.Cut(operand, "/"); name != "" && wire.CheckName(name) != nil {
+		return kind + "/" + userroom.Name(name)
+	}
+	return operand
 }
 
 // confirm asks a question, unless --yes is set.

@@ -48,7 +48,7 @@ func (d *dataCommand) newPlan() *importPlan {
 }
 
 func (d *dataCommand) set(ctx context.Context, operands []string) error {
-	room, field, value := operands[0], operands[1], []byte(operands[2])
+	room, field, value := userRoom(operands[0]), operands[1], []byte(operands[2])
 	if _, err := document.Parse(value); err != nil {
 		if strings.ContainsAny(operands[2], `{["`) {
 			return fmt.Errorf("VALUE: %w", err)

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/admin"
@@ -79,13 +81,13 @@ func (d *dataCommand) scheduledBackup(age time.Duration) (string, error) {
 		return "", err
 	}
 	var all []datadir.Backup
-	if local.Store != "" && len(d.ops) == 0 && (len(d.URLs) == 0 || len(local.Ops) > 0 && d.URLs[0] == local.Ops[0]) {
+	if local.Store != "" && len(d.URLs) > 0 && slices.Contains(local.Ops, strings.TrimSuffix(d.URLs[0], "/")) {
 		if all, err = datadir.Dir(filepath.Dir(local.Store)).Backups(); err != nil {
 			return "", err
 		}
 	}
 	if len(all) == 0 {
-		return "", errors.New("this machine has no scheduled backups of the cluster: name a file with --from")
+		return "", errors.New("found no scheduled backups of this cluster: run this on its server, with --data DIR if necessary, or name a file")
 	}
 	for _, b := range all {
 		if time.Since(b.Time) >= age {
@@ -104,7 +106,10 @@ func (d *dataCommand) openFile(ctx context.Context, name, kind string) (source, 
 	}
 	defer func() { _ = file.Close() }()
 	in := bufio.NewReader(file)
-	head, _ := in.Peek(16) // a shorter file is no backup
+	head, _ := in.Peek(262) // a shorter file is no backup
+	if bytes.HasSuffix(head, []byte("\x00ustar")) {
+		return source{}, fmt.Errorf("%s has been decompressed: compress it with gzip again", name)
+	}
 	isArchive := bytes.HasPrefix(head, []byte("\x1f\x8b"))
 	if !isArchive && !bytes.HasPrefix(head, []byte("SQLite format 3")) {
 		return d.openExport(name, kind)

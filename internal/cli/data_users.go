@@ -1,11 +1,15 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/wire"
@@ -29,7 +33,7 @@ func userHint(user string) string {
 	} else if strings.HasPrefix(user, "user~") {
 		return "; that is the name of a user's rooms, which is a hash of the user's ID"
 	}
-	return ""
+	return "; USER is the exact ID, not a display name"
 }
 
 func (d *dataCommand) mentions(ctx context.Context, operands []string) error {
@@ -41,10 +45,24 @@ func (d *dataCommand) mentions(ctx context.Context, operands []string) error {
 
 func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err error) {
 	user := operands[0]
-	if strings.HasPrefix(user, "user~") && len(user) == len("user~")+32 {
-		return errors.New("not a user" + userHint(user))
+	// A user with a broken room cannot be exported, but the deletion can wait for that room.
+	found, err := admin.ExportUser.Call(ctx, &d.Client, api.UserOrder{User: user})
+	has := slices.AppendSeq(slices.Sorted(maps.Keys(found.Rooms)), maps.Keys(found.Global))
+	played := slices.ContainsFunc(found.History, func(e api.Event) bool { return e.What != history.Order })
+	switch {
+	case err != nil && d.dryRun:
+		return err
+	case err != nil:
+		d.notef("failed to list the user's data: %v", err)
+	case len(has) == 0 && !played && !d.force:
+		return fmt.Errorf("no data of %q was found%s; --force deletes anyway", user, userHint(user))
+	case d.dryRun:
+		return d.say(d.std.Out, map[string][]string{"rooms": append([]string{}, has...)}, func() error {
+			_, err := fmt.Fprintf(d.std.Out, "would delete %s, and data in: %s\n", counted(len(found.History), "event"), cmp.Or(strings.Join(has, ", "), "no room"))
+			return err
+		})
 	}
-	if err := d.confirm(ctx, fmt.Sprintf("Permanently delete the data of %q%s?", user, userHint(user))); err != nil {
+	if err := d.confirm(ctx, fmt.Sprintf("Permanently delete the data of %q?", user)); err != nil {
 		return err
 	}
 	var result struct {
@@ -76,9 +94,6 @@ func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err er
 		text.WriteString("told " + counted(len(result.Told), "global room") + "\n")
 		for _, room := range result.Mentions {
 			text.WriteString("still mentioned in " + room + "\n")
-		}
-		if result.Done && len(result.Erased) == 0 {
-			text.WriteString("the user has no rooms" + userHint(user) + "\n")
 		}
 		_, err := fmt.Fprint(d.std.Out, text.String())
 		return err

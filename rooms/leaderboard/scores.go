@@ -22,6 +22,12 @@ type column struct {
 	At     []int64 // milliseconds since Base; 0 if the row has no entry
 }
 
+func (s *scores) aligned() bool {
+	return len(s.Users) == len(s.Names) && !slices.ContainsFunc(s.Seasons, func(c *column) bool {
+		return c == nil || len(c.Scores) != len(c.At) || len(c.At) > len(s.Users)
+	})
+}
+
 func (c *column) has(row int) bool { return c != nil && row < len(c.At) && c.At[row] != 0 }
 
 const (

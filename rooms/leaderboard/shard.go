@@ -35,6 +35,9 @@ func (s *shard) Start(r rooms.Room, _ rooms.Start) {
 		panic(fmt.Sprintf("leaderboard %s has scores for %q, but this build has %q: change it back, or give the board a new name",
 			s.board.config.Name, stored, now))
 	}
+	if !s.state.Scores.aligned() { // rejects an operator's edit
+		panic("the columns of the leaderboard's scores do not have matching lengths")
+	}
 	s.index = newIndex(&s.state.Scores, s.number, s.board.sign())
 }
 

@@ -84,3 +84,15 @@ func TestCapacity(t *testing.T) {
 		}
 	}
 }
+
+// An import fails if the room does not start with its state.
+func TestMisalignedColumnsStopAShard(t *testing.T) {
+	s := &shard{board: New(Config{Name: "wins"})}
+	s.state.Scores = scores{Users: []string{"ann"}, Names: []string{""}, Seasons: []*column{{Scores: []int64{1, 2}, At: []int64{1, 0}}}}
+	defer func() {
+		if text := fmt.Sprint(recover()); !strings.Contains(text, "matching lengths") {
+			t.Errorf("Start panics with %s", text)
+		}
+	}()
+	s.Start(firstShard{}, rooms.Start{Why: rooms.Moved})
+}

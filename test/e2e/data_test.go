@@ -143,10 +143,13 @@ func (d dataTest) restores(data string) {
 
 func (d dataTest) deletes() {
 	d.run(0, `"sword": 1|"scores/all": 31`, "data", "export-user", "ann")
+	d.run(0, "would delete|profile/ann, scores/all", "data", "delete-user", "ann", "--dry-run")
+	d.run(1, "not a display name", "data", "delete-user", "Ann", "--yes")
+	d.run(0, "1 room changed", "data", "set", "scores/all", "Items.bob", "3", "--yes")
 	if out := d.run(0, "erased profile/ann|told 1 global room|still mentioned in profile/bob", "data", "delete-user", "ann", "--yes"); strings.Count(out, "still") != 2 {
 		d.Errorf("want only profile/bob and its original in\n%s", out)
 	}
-	d.run(0, `"rooms": {}|"scores/all": 0`, "data", "export-user", "ann")
+	d.run(0, `"rooms": {}|"global": {}`, "data", "export-user", "ann")
 	d.run(1, "no earlier state", "data", "undo", "profile/ann", "--yes")
 	d.run(1, "profile/ann: no such room", "data", "restore", "profile/ann", "--from", "old", "--yes")
 	d.run(0, "requested: import stash/a|requested: delete-user ann", "history")

@@ -52,6 +52,9 @@ func (c *crate) Start(r rooms.Room, why rooms.Start) {
 }
 
 func (c *crate) hand(r rooms.Room, h Hand) (any, error) {
+	if c.state.Label == "cursed" {
+		panic("a state that the game does not expect")
+	}
 	if len(c.index) == 0 {
 		return nil, nil
 	}

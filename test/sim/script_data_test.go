@@ -78,3 +78,35 @@ func TestScriptedImportKeepsOneQuietOriginal(t *testing.T) {
 		}
 	})
 }
+
+// An import gives a room a state on which its code keeps failing.
+func TestScriptedImportRepairsBrokenRoom(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
+		runScript(t, 2, func(s *script) {
+			const hand = `{"type":"Hand","To":"crate/b"}`
+			s.serve(crateKind(s.simulation, "crate", d))
+			s.createRoom("crate/a")
+			s.createRoom("crate/b")
+			s.request(http.MethodPost, "/v1/data/import", `{"room":"crate/a","field":"Label","force":true,"state":"cursed"}`)
+			s.command("crate/b", `{"type":"Hand","To":"crate/a"}`)
+			time.Sleep(100 * time.Millisecond)
+			var res response
+			for range 6 {
+				res = s.call(s.r, http.MethodPost, commandPath("crate/a"), "", hand)
+			}
+			if !strings.Contains(res.body, "room_broken") {
+				t.Fatalf("the room is not broken: %s", res)
+			}
+			var now api.Exported
+			s.data(s.r, "export", api.ExportOrder{Room: "crate/a", Field: "Label"}, &now)
+			s.request(http.MethodPost, "/v1/data/import", string(mustJSON(api.ImportOrder{Room: "crate/a", Field: "Label", Revision: now.Revision, State: []byte(`""`)})))
+			s.replace(s.hostAfter(s.hosts[0])) // which knows the failures only from the store
+			s.command("crate/a", hand)
+			time.Sleep(15 * time.Second)
+			a, b := s.command("crate/a", `{"type":"Audit"}`), s.command("crate/b", `{"type":"Audit"}`)
+			if a != `{"Items":{"a-bow":1,"b-axe":1},"Label":"","Handed":0}` || b != `{"Items":{"a-axe":1,"b-bow":1},"Label":"","Handed":0}` {
+				t.Errorf("the rooms have %s and %s", a, b)
+			}
+		})
+	}
+}

@@ -31,6 +31,7 @@ var (
 var (
 	hostExport = dataCall("export_state", api.Data.Export)
 	hostImport = dataCall("import_state", api.Data.Import)
+	hostRepair = dataCall("repair_state", api.Data.Repair)
 	hostScan   = dataCall("scan_states", api.Data.Scan)
 )
 
@@ -142,7 +143,25 @@ func (s *server) importState(ctx context.Context, o api.ImportOrder) (a api.Impo
 	case o.Revision == "" && !o.Force && !o.DryRun:
 		return a, wire.Refuse(wire.CodeBadRequest, "no revision: take it from an export or a dry run")
 	}
-	return hostImport.atStarted(ctx, s, o.Room, o)
+	if a, err = hostImport.atStarted(ctx, s, o.Room, o); err != nil && wire.CodeOf(err).Code == wire.CodeRoomBroken {
+		return s.repair(ctx, o)
+	}
+	return a, err
+}
+
+// repair imports into a broken room.
+func (s *server) repair(ctx context.Context, o api.ImportOrder) (a api.Imported, err error) {
+	if _, asked, err := s.hostOf(ctx, o.Room); !dispatch.IsNoRoom(err) || asked.Answered < asked.Asked { // its unsaved changes would be lost
+		return a, &wire.Error{Code: wire.CodeBusy, RetryMS: 1000, Text: "the room is broken, but may be running: retry"}
+	}
+	hosts, err := s.hostsOf(wire.RoomID(o.Room).Kind())
+	if err != nil {
+		return a, err
+	}
+	if a, err = unwrap(hostRepair.atOneOf(ctx, s, hosts, o)); a.Applied {
+		s.forget(ctx, api.RoomOrder{Room: o.Room})
+	}
+	return a, err
 }
 
 func (s *server) scanStates(ctx context.Context, o api.ScanOrder) (a api.ScanPage, err error) {

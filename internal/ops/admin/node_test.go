@@ -200,3 +200,5 @@ func tokenFile(t *testing.T, text string) string {
 type noUserRooms struct{ api.Data }
 
 func (noUserRooms) UserRooms(context.Context, api.UserOrder) ([]api.UserRoom, error) { return nil, nil }
+
+func (noUserRooms) DeleteOriginals(context.Context, api.OriginalsOrder) error { return nil }

@@ -24,7 +24,7 @@ var (
 		}
 		return s.deletions.Delete(ctx, o.User)
 	})
-	hostDeleteOriginals = dataCall("delete_originals", func(d api.Data, ctx context.Context, o api.RoomOrder) (Nothing, error) {
+	hostDeleteOriginals = dataCall("delete_originals", func(d api.Data, ctx context.Context, o api.OriginalsOrder) (Nothing, error) {
 		return Nothing{}, d.DeleteOriginals(ctx, o)
 	})
 	nodeForgetUser = readCall("forget_user", func(s *server, _ context.Context, o api.UserOrder) (Nothing, error) {
@@ -63,13 +63,18 @@ func (s *server) eraseUser(ctx context.Context, a *api.UserDeletion) error {
 	if err != nil {
 		return err
 	}
+	originals := api.OriginalsOrder{OfImports: slices.Clone(all.deleting)} // an undo would bring the user back
 	for _, r := range all.own {
+		originals.OfImports, originals.OfDeploys = append(originals.OfImports, r.Room), append(originals.OfDeploys, r.Room)
 		if err := s.eraseRoom(ctx, r, a); err != nil {
 			return inRoom(r.Room, err)
 		}
 	}
 	left := slices.DeleteFunc(all.deleting, func(room string) bool { return slices.Contains(a.Told, room) })
 	if err := s.tellAll(ctx, left, "UserDeleted", a.User, func(room string, _ []byte) { a.Told = append(a.Told, room) }); err != nil {
+		return err
+	}
+	if _, err := hostDeleteOriginals.atAny(ctx, s, originals); err != nil {
 		return err
 	}
 	return allReached(reached(nodeForgetUser.atAll(ctx, s, s.nodes(), api.UserOrder{User: a.User}), func(*api.Relayed[Nothing]) {}))
@@ -91,8 +96,7 @@ func (s *server) lockOut(ctx context.Context, user string) error {
 	return allReached(a.Reached)
 }
 
-// eraseRoom closes a user's room, and deletes the copies that hosts have kept. It starts the room first, so that its
-// messages are delivered.
+// eraseRoom closes a user's room. It starts the room first, so that its messages are delivered.
 func (s *server) eraseRoom(ctx context.Context, r api.UserRoom, a *api.UserDeletion) (err error) {
 	if r.Deletes {
 		_, err = s.tellAbout(ctx, r.Room, "UserDeleted", a.User)
@@ -114,6 +118,5 @@ func (s *server) eraseRoom(ctx context.Context, r api.UserRoom, a *api.UserDelet
 	} else if !dispatch.IsNoRoom(err) {
 		return err
 	}
-	_, err = hostDeleteOriginals.atAny(ctx, s, o)
-	return err
+	return nil
 }

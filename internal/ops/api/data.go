@@ -15,12 +15,14 @@ type Data interface {
 	Export(context.Context, ExportOrder) (Exported, error)
 	// Import replaces the state of a room that is live on this host, and returns once that is durable.
 	Import(context.Context, ImportOrder) (Imported, error)
+	// Repair is like Import, for a broken room, which it changes in the store.
+	Repair(context.Context, ImportOrder) (Imported, error)
 	// Scan reads a part of the stored rooms, without starting them.
 	Scan(context.Context, ScanOrder) (ScanPage, error)
 	// UserRooms lists the rooms of this program's kinds that take part in the export or deletion of a user.
 	UserRooms(context.Context, UserOrder) ([]UserRoom, error)
-	// DeleteOriginals deletes the copies that hosts have kept of a room.
-	DeleteOriginals(context.Context, RoomOrder) error
+	// DeleteOriginals deletes the copies that hosts have kept of rooms.
+	DeleteOriginals(context.Context, OriginalsOrder) error
 }
 
 // MaxStateBytes is the maximum size of a state's JSON, or of a room in a backup. It must fit a link.
@@ -107,6 +109,12 @@ type ScanPage struct {
 type FailedRoom struct {
 	Room  string `json:"room"`
 	Error string `json:"error"`
+}
+
+// OriginalsOrder selects the originals of rooms by why they were kept.
+type OriginalsOrder struct {
+	OfImports []string `json:"of_imports"`
+	OfDeploys []string `json:"of_deploys"`
 }
 
 // UserOrder names a user.

@@ -26,6 +26,7 @@ var (
 // Deletion is the progress of a user's deletion.
 type Deletion struct {
 	Done    bool   `json:"done"`
+	Erased  int    `json:"erased"`            // the user's own rooms that this request has found
 	Waiting string `json:"waiting,omitempty"` // why it is not done; hosts retry it
 }
 
@@ -42,5 +43,5 @@ func (s *server) exportUser(r *http.Request, _ Nothing) (raw, error) {
 func (s *server) deleteUser(r *http.Request, _ Nothing) (Deletion, error) {
 	opshttp.AuditAbout(r.Context(), r.PathValue("user"))
 	d, err := s.Users.DeleteUser(r.Context(), api.UserOrder{User: r.PathValue("user")})
-	return Deletion{d.Done, d.Waiting}, err
+	return Deletion{d.Done, len(d.Erased), d.Waiting}, err
 }

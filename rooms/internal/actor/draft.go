@@ -68,6 +68,24 @@ func (d *Draft) Encode(r *Room) ([]byte, CheckpointMark, error) {
 	return r.Encode()
 }
 
+// Into returns the body of a checkpoint with the draft in place of its state.
+func (d *Draft) Into(body []byte) (_ []byte, err error) {
+	defer catch(&err)
+	var fields map[int]rawState
+	if err := decMode.Unmarshal(body, &fields); err != nil {
+		return nil, fmt.Errorf("decode checkpoint: %w", err)
+	}
+	state, marks, err := d.game.form.Append(nil, d.game.state)
+	if err != nil {
+		return nil, err
+	}
+	if fields[marksKey], err = encMode.Marshal(marks); err != nil {
+		return nil, err
+	}
+	fields[stateKey] = state
+	return encMode.Marshal(fields)
+}
+
 // Document returns the room's state in the form of package document. It counts as a call of the handler.
 func (r *Room) Document() (any, error) {
 	r.enter(nil, 0)

@@ -6,15 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,7 +21,9 @@ type Data struct {
 	cfg       *Config
 	kinds     map[string]rooms.Kind // all that the program serves
 	commands  *Commands
+	stored    *StoredRooms
 	originals *Originals
+	versions  *Versions
 }
 
 var _ api.Data = (*Data)(nil)
@@ -181,35 +180,4 @@ func (d *Data) replay(id wire.RoomID, l snapshot.LoadResult, lost *actor.Losses)
 func brief(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return wire.Clip(line, 1000)
-}
-
-// list returns a room's originals from imports, or the others, latest first.
-func (o *Originals) list(ctx context.Context, id wire.RoomID, ofImports bool) ([]snapshot.LoadResult, error) {
-	all, err := o.cfg.Store.Load(ctx, snapshot.OriginalNames(id))
-	keptAt := func(l snapshot.LoadResult) time.Time {
-		from, _ := snapshot.ReadOrigin(l.Note)
-		return from.At
-	}
-	all = slices.DeleteFunc(all, func(l snapshot.LoadResult) bool {
-		from, _ := snapshot.ReadOrigin(l.Note)
-		if errors.Is(l.Err, snapshot.ErrUnknown) {
-			err = l.Err
-		}
-		return l.Closed || from.Room != id || (from.Why == retention.BeforeImport) != ofImports || l.Err == nil && l.Data == nil && len(l.Journal.Entries) == 0
-	})
-	slices.SortFunc(all, func(a, b snapshot.LoadResult) int { return keptAt(b).Compare(keptAt(a)) })
-	return all, err
-}
-
-// remove deletes originals.
-func (o *Originals) remove(ctx context.Context, all []snapshot.LoadResult) error {
-	if len(all) == 0 {
-		return nil
-	}
-	var closes []snapshot.CloseRequest
-	for _, l := range all {
-		closes = append(closes, snapshot.CloseRequest{Claim: l.Claim})
-	}
-	errs, err := o.cfg.Store.Close(ctx, closes)
-	return errors.Join(append(errs, err)...)
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -32,16 +32,24 @@ type stateImport struct {
 	done   chan error  // capacity 1
 }
 
-var errImportUnknown = &wire.Error{Code: wire.CodeTimeout, Text: "the import was not confirmed, and may have taken effect: export the room to see"}
+var errImportUnknown = &wire.Error{Code: wire.CodeTimeout, Text: "the import was not confirmed, and may have taken effect: see limpet ps, and export the room"}
 
-// Import implements api.Data.
-func (d *Data) Import(ctx context.Context, o api.ImportOrder) (_ api.Imported, err error) {
-	c := &stateImport{order: o, done: make(chan error, 1)}
+func newImport(o api.ImportOrder) (c *stateImport, err error) {
+	c = &stateImport{order: o, done: make(chan error, 1)}
 	if c.field, err = document.ParsePath(o.Field); err != nil {
-		return c.result, badRequest("%v", err)
+		return nil, badRequest("%v", err)
 	}
 	if c.value, err = document.Parse(o.State); err != nil {
-		return c.result, badRequest("state: %v", err)
+		return nil, badRequest("state: %v", err)
+	}
+	return c, nil
+}
+
+// Import implements api.Data.
+func (d *Data) Import(ctx context.Context, o api.ImportOrder) (api.Imported, error) {
+	c, err := newImport(o)
+	if err != nil {
+		return api.Imported{}, err
 	}
 	free, err := d.commands.operatorSlots.acquire()
 	if err != nil {
@@ -68,9 +76,7 @@ func (d *Data) Import(ctx context.Context, o api.ImportOrder) (_ api.Imported, e
 	if _, err := c.next.give(ctx, &roomCommand{do: commandSave}); err != nil {
 		return api.Imported{}, errImportUnknown
 	}
-	if all, err := d.originals.list(ctx, r.id, true); err == nil && len(all) > 1 { // to leave room for those of deploys
-		_ = d.originals.remove(ctx, all[1:]) // they expire anyway
-	}
+	d.originals.dropEarlierImports(ctx, r.id)
 	c.result.Applied = true
 	return c.result, nil
 }
@@ -121,16 +127,20 @@ func (c *stateImport) begin(now time.Time, r *room) error {
 
 // compare makes the draft from the room's current state, and lists the changes.
 func (c *stateImport) compare(r *room) error {
-	o := c.order
 	if _, _, ended := r.actor.Ended(); ended {
 		return wire.Refuse(wire.CodeNoRoom, api.RoomHasClosed)
-	}
-	if o.Version != nil && *o.Version != r.kind.StateVersion {
-		return badRequest("the state has version %d, and the room's build has version %d: export it again", *o.Version, r.kind.StateVersion)
 	}
 	old, err := r.actor.Document()
 	if err = cmp.Or(err, r.failed()); err != nil {
 		return badRequest("%s", brief(err))
+	}
+	return c.compareWith(r.kind, old)
+}
+
+func (c *stateImport) compareWith(k *rooms.Kind, old any) error {
+	o := c.order
+	if o.Version != nil && *o.Version != k.StateVersion {
+		return badRequest("the state has version %d, and the room's build has version %d: export it again", *o.Version, k.StateVersion)
 	}
 	replaced, _ := c.field.Get(old) // a new key has the revision of null
 	c.result = api.Imported{Room: o.Room, Revision: document.Revision(document.Encode(replaced))}
@@ -139,7 +149,7 @@ func (c *stateImport) compare(r *room) error {
 	}
 	next, err := c.field.With(old, c.value)
 	if err == nil {
-		c.draft, err = actor.NewDraft(r.kind, next)
+		c.draft, err = actor.NewDraft(k, next)
 	}
 	if err == nil {
 		next, err = c.draft.Document()
@@ -186,11 +196,10 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 		return nil
 	}
 	if data, err = snapshot.Encode(head, sealState(nil, now, old)); err == nil {
-		_, err = r.host.Originals.write(snapshot.Origin{Room: r.id, Incarnation: head.Incarnation, Epoch: head.Epoch, At: now,
-			Why: retention.BeforeImport, Expires: now.Add(retention.OriginalsFor)}, data, snapshot.Journal{})
+		err = r.host.Originals.beforeImport(r.claim, data, snapshot.Journal{})
 	}
 	if err != nil {
-		c.done <- wire.Refuse(wire.CodeUnavailable, "failed to keep the previous state, so nothing has changed: "+brief(err))
+		c.done <- err
 		return nil
 	}
 	return body

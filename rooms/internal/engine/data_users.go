@@ -41,14 +41,16 @@ func (d *Data) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoom
 }
 
 // DeleteOriginals implements api.Data.
-func (d *Data) DeleteOriginals(ctx context.Context, o api.RoomOrder) error {
-	for _, ofImports := range []bool{true, false} {
-		all, err := d.originals.list(ctx, wire.RoomID(o.Room), ofImports)
-		if err == nil {
-			err = d.originals.remove(ctx, all)
-		}
-		if err != nil {
-			return storedRefusal(err)
+func (d *Data) DeleteOriginals(ctx context.Context, o api.OriginalsOrder) error {
+	for ofImports, names := range map[bool][]string{true: o.OfImports, false: o.OfDeploys} {
+		for _, room := range names {
+			all, err := d.originals.list(ctx, wire.RoomID(room), ofImports)
+			if err == nil {
+				err = d.originals.remove(ctx, all)
+			}
+			if err != nil {
+				return storedRefusal(err)
+			}
 		}
 	}
 	return nil

@@ -182,10 +182,6 @@ func (h *Host) initCommands() {
 	operators := newSlots(maxCommands, "too many concurrent operator requests")
 	h.Commands = &Commands{table: h.table, archives: h.archives, operatorSlots: operators,
 		backendSlots: newSlots(maxBackendCommands, "too many concurrent room commands")}
-	h.Data = &Data{cfg: cfg, kinds: map[string]rooms.Kind{}, commands: h.Commands, originals: h.Originals}
-	for name, k := range h.Versions.kinds {
-		h.Data.kinds[name] = *k
-	}
 	h.Stored = &StoredRooms{
 		cfg: cfg, log: h.log, claims: h.claims, archives: h.archives, reminders: h.reminders, supervisor: h.Supervisor,
 		operatorSlots: operators,
@@ -196,6 +192,10 @@ func (h *Host) initCommands() {
 			Host: retentionHost{log: h.log, table: h.table, health: h.Health, claims: h.claims, archives: h.archives,
 				reminders: h.reminders},
 		}),
+	}
+	h.Data = &Data{cfg: cfg, kinds: map[string]rooms.Kind{}, commands: h.Commands, stored: h.Stored, originals: h.Originals, versions: h.Versions}
+	for name, k := range h.Versions.kinds {
+		h.Data.kinds[name] = *k
 	}
 }
 

@@ -43,8 +43,11 @@ func (p *profile) forget(_ rooms.Room, u rooms.UserDeleted) (any, error) {
 	return nil, nil
 }
 
-func (p *profile) export(_ rooms.Room, u rooms.UserExport) (int, error) {
-	return p.state.Items[u.User], nil
+func (p *profile) export(_ rooms.Room, u rooms.UserExport) (any, error) {
+	if n, has := p.state.Items[u.User]; has {
+		return n, nil
+	}
+	return nil, nil
 }
 
 // Kinds returns "profile", of which each user has a room; the checkpointed "stash"; and "scores", whose global room
