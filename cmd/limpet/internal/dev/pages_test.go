@@ -28,7 +28,11 @@ func newSite(t *testing.T, files map[string]string) (*Cluster, *text) {
 	}
 	b, ended := c.pages.builder, make(chan error)
 	go func() { ended <- b.run(t.Context(), false) }()
-	t.Cleanup(func() { <-ended })
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 	return c, out
 }
 
