@@ -6,5 +6,6 @@ declare module 'react-dom/client';
 declare module '*/limpet-kinds.js' {
   export const constants: any;
   export type Card = any;
+  export type Entry = any;
   export type Items = any;
 }
