@@ -14,9 +14,9 @@ export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/p
 # The suites of make test, and those that make test-all adds. They run one after the other: no
 # compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey pages
+REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey
 NETWORK = faults redis partition
-SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine csharp godot)
+SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine csharp godot pages)
 # Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
 UNAVAILABLE := $(if $(shell command -v valkey-server || command -v micromamba),,valkey)
 
@@ -25,9 +25,7 @@ TURN_1 = race realtime sim
 TURN_2 = e2e browser fuzz bench hostile
 TURN_3 = network systems valkey
 TURNS = 1 2 3
-# These take too long for a turn, and run only in make test-all and the workflows.
-NO_TURN = pages
-OTHER_TURNS = $(if $(TURN),$(NO_TURN) $(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
+OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
 .PHONY: help build goflags test test-all test-rest $(SUITES) turns prepare setup setup-quick setup-browser lint bench-smoke soak mutations \
@@ -41,6 +39,7 @@ help:
 	@echo "make apidiff        check that the public Go packages are compatible with every release"
 	@echo "make govulncheck    check the dependencies for known vulnerabilities; needs the Internet"
 	@echo "make test-wine      the Windows build under Wine: play a game, reload it and kill a host"
+	@echo "make test-pages     pages from npm's starters and engines, under limpet dev and after limpet build"
 	@echo "make test-csharp    the C# client on .NET and Mono; make test-godot: the Godot addon"
 	@echo "make soak           the long tests: an hour or more"
 	@echo "make sim-coins      1,000 simulated rooms that exchange a million messages under all faults"
