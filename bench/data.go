@@ -162,9 +162,9 @@ func (m *dataRun) scan(ctx context.Context, name string, want int, args ...strin
 		return err
 	}
 	m.add(name+": s", took.Seconds())
-	m.add("- CPU of the host and the command, s", (cpu[0] + time.Duration(usage.Utime.Nano()+usage.Stime.Nano())).Seconds())
-	m.add("- memory of the command and growth of the host's, MB", (float64(usage.Maxrss)*1024+float64(most.RSS-memory.RSS))/1e6)
-	m.add("- players' round trip: p99, ms", ms(percentile(m.trips.take(), 99))).by("before", ms(percentile(before, 99)))
+	m.add(name+": CPU of the host and the command, s", (cpu[0] + time.Duration(usage.Utime.Nano()+usage.Stime.Nano())).Seconds())
+	m.add(name+": memory of the command and growth of the host's, MB", (float64(usage.Maxrss)*1024+float64(most.RSS-memory.RSS))/1e6)
+	m.add(name+": players' round trip: p99, ms", ms(percentile(m.trips.take(), 99))).by("before", ms(percentile(before, 99)))
 	return nil
 }
 
