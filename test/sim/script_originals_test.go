@@ -76,6 +76,9 @@ func (s *script) wantOriginals(w *purses, purses ...string) {
 	var got []string
 	for _, k := range list.Rooms {
 		got = append(got, string(k.Room))
+		if gold := s.request(http.MethodPost, "/v1/data/export", fmt.Sprintf(`{"room":%q,"from":"kept","field":"Gold"}`, k.Room)); !strings.Contains(gold, `"state":2`) {
+			s.t.Errorf("the kept state of %s is %s, want 2 coins", k.Room, gold)
+		}
 		s.request(http.MethodPost, "/v1/set-aside", fmt.Sprintf(`{"room":%q}`, k.Room))
 		s.request(http.MethodPost, "/v1/put-back", fmt.Sprintf(`{"room":%q}`, k.As))
 		if coins := s.command(string(k.Room), "{}"); coins != "2" || k.Expires.Sub(k.At) != 7*24*time.Hour {
