@@ -33,6 +33,7 @@ func (s simulated) Join(room string, data any) any {
 	other, err := w.join(room, s.p.user, data, s.p.claims)
 	switch {
 	case err == nil:
+		w.observer.botJoined(other, room)
 		return other
 	case w.running == nil:
 		w.t.Fatalf("join %s as %q: %v", room, s.p.user, err)

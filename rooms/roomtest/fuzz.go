@@ -28,11 +28,15 @@ type Game struct {
 	// Tasks holds fakes for the functions of [rooms.Kind.Tasks], by name. Other tasks
 	// fail, so that no real service is called. Kind.Admit is called as it is.
 	Tasks map[string]rooms.TaskFunc
-	// Setup, if set, runs before each script, for example to create rooms as a backend does.
+	// Setup, if set, runs before each script, for example to create rooms as a backend does,
+	// or to reset what an invariant remembers.
 	Setup func(*World)
 
-	// Always is an invariant that must hold after every step.
+	// Always is an invariant that must hold after every step and every tick.
 	Always func(*World) error
+	// Eventually is one that may be broken for a while, as during the pause between two
+	// rounds. It must not return the same error for ten seconds.
+	Eventually func(*World) error
 	// AtRest is one that must hold after all players have left and ten minutes have
 	// passed. Check sums here, because items are in messages at other times.
 	AtRest func(*World) error
@@ -50,8 +54,9 @@ const (
 // Fuzz plays random scripts against a game: inputs and requests of its routes' types,
 // its bots, joins, second tabs, disconnects, latency, restarts and crashes. The test
 // fails on a panic, a call that hangs, state that a restart loses, a NaN in the state, a
-// replay that diverges, a failed message or transfer that no function handles, data that
-// cannot be sent, state that a player can grow without limit, or a broken invariant.
+// replay that diverges, a failed message or transfer that no function handles, a deferred
+// response that is forgotten, data that cannot be sent, state that a player can grow
+// without limit, or a broken invariant.
 //
 //	func TestFuzz(t *testing.T) { roomtest.Fuzz(t, roomtest.Game{Kinds: game.Kinds()}) }
 //
@@ -87,6 +92,7 @@ func Fuzz(t T, g Game) {
 	for work := 0; work < fixedWork || time.Now().Before(end); played++ {
 		r := g.explore(seed + uint64(played))
 		if work += r.work; r.failure != nil {
+			t.Logf("script %d has failed after %d steps; shrinking it", played+1, len(r.script))
 			t.Fatalf("%s", g.report(r.script, r.failure, dir))
 			return
 		}

@@ -11,6 +11,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -24,13 +26,15 @@ const growsForEver = "the state grows without a limit, and a host stops saving a
 
 // checks is the observer of a run.
 type checks struct {
-	run   *run
-	stops map[*Room]*stop
-	sizes map[*Room]*size
+	run     *run
+	stops   map[*Room]*stop
+	sizes   map[*Room]*size
+	initial map[*Room]map[string]any // the values after a room's first Start
 }
 
 // stop holds the values of a room that has stopped, until the next instance has started.
 type stop struct {
+	at               time.Time
 	before, restored map[string]any
 }
 
@@ -51,7 +55,13 @@ func (c *checks) cost(rt *Room) int {
 	return work
 }
 
-func (c *checks) stopped(rt *Room) { c.stops[rt] = &stop{before: valuesOf(rt.Handler())} }
+func (c *checks) botJoined(p *Player, room string) {
+	c.run.players[membership{p.user, room}], c.run.controls[p] = p, c.run.w.running
+}
+
+func (c *checks) stopped(rt *Room) {
+	c.stops[rt] = &stop{at: rt.w.now, before: valuesOf(rt.Handler())}
+}
 
 func (c *checks) restored(rt *Room, h rooms.Handler) {
 	if s := c.stops[rt]; s != nil {
@@ -59,21 +69,30 @@ func (c *checks) restored(rt *Room, h rooms.Handler) {
 	}
 }
 
-// started fails the run if a value was neither restored nor rebuilt by Start.
+// started fails the run if a value was neither restored nor rebuilt by Start, or if Start has reset it.
 func (c *checks) started(rt *Room) {
 	s := c.stops[rt]
+	_, starts := rt.Handler().(rooms.Starter)
 	c.run.work += 20 * c.cost(rt)
 	if delete(c.stops, rt); c.sizes[rt] == nil {
-		c.measure(rt)
+		if c.measure(rt); starts {
+			c.initial[rt] = valuesOf(rt.Handler())
+		}
 	}
-	if s == nil || s.restored == nil || maps.Equal(s.before, s.restored) {
+	if s == nil || s.restored == nil || !starts && maps.Equal(s.before, s.restored) {
 		return
 	}
 	after := valuesOf(rt.Handler())
 	for _, path := range slices.Sorted(maps.Keys(s.before)) {
-		if was := s.before[path]; was != s.restored[path] && was != after[path] && after[path] == s.restored[path] {
+		switch was := s.before[path]; {
+		case was == after[path]:
+		case was != s.restored[path] && after[path] == s.restored[path]:
 			c.run.fail("a restart of %s loses %s, which was %.100s: save it in exported fields of State, rebuild it in Start, "+
 				"or tag it cbor:\"-\" if it may be lost", rt.ID(), path, fmt.Sprint(was))
+		// Start may clear flags for members that are away, and catch up with the time that has passed.
+		case starts && was != true && s.at.Equal(rt.w.now) && after[path] == c.initial[rt][path]:
+			c.run.fail("a restart of %s resets %s, which was %.100s: Start is also called for a restored room, so check that Why is "+
+				"rooms.Created, or tag the field cbor:\"-\" if it may be lost", rt.ID(), path, fmt.Sprint(was))
 		}
 	}
 }
@@ -222,11 +241,23 @@ func isOpaque(t reflect.Type) bool {
 	if t.Kind() != reflect.Struct || t.PkgPath() == "" {
 		return false
 	}
+	if known, ok := opaque.Load(t); ok {
+		return known.(bool)
+	}
 	p := reflect.PointerTo(t)
-	return slices.Contains([]string{"time", "sync", "sync/atomic", "bytes", "strings", "math/rand/v2", "log/slog"}, t.PkgPath()) ||
-		p.Implements(reflect.TypeFor[interface{ MarshalBinary() ([]byte, error) }]()) ||
-		p.Implements(reflect.TypeFor[interface{ MarshalCBOR() ([]byte, error) }]()) ||
-		t.PkgPath() == "github.com/limpet-games/limpet/rooms/internal/actor"
+	is := isForeign(t) || p.Implements(reflect.TypeFor[interface{ MarshalBinary() ([]byte, error) }]()) ||
+		p.Implements(reflect.TypeFor[interface{ MarshalCBOR() ([]byte, error) }]())
+	opaque.Store(t, is)
+	return is
+}
+
+var opaque sync.Map // the results of isOpaque, by type
+
+// isForeign reports whether the fields of a struct are not the game's data.
+func isForeign(t reflect.Type) bool {
+	return slices.Contains([]string{
+		"time", "sync", "sync/atomic", "bytes", "strings", "math/rand/v2", "log/slog", "github.com/limpet-games/limpet/rooms/internal/actor",
+	}, t.PkgPath())
 }
 
 func (c *checks) log(rt *Room) slog.Handler { return strictLog{c.run, rt} }

@@ -17,30 +17,35 @@ var actions = []struct {
 	weight   int
 	optional bool
 }{
-	{"join", 12, false}, {"send", 70, false}, {"wait", 20, false}, {"back", 4, false},
-	{"leave", 3, true}, {"drop", 2, true}, {"tab", 3, true}, {"visit", 1, true}, {"spectate", 1, true}, {"bot", 2, true}, {"crowd", 1, true},
-	{"flood", 2, true}, {"latency", 2, true}, {"checkpoint", 4, true}, {"crash", 3, true}, {"restart", 3, true},
+	{"join", 12, false}, {"send", 70, false}, {"wait", 16, false}, {"seek", 6, false}, {"back", 4, false},
+	{"leave", 3, true}, {"drop", 2, true}, {"tab", 3, true}, {"visit", 1, true}, {"spectate", 1, true}, {"bot", 4, true},
+	{"crowd", 1, true}, {"flood", 3, true}, {"latency", 2, true}, {"checkpoint", 4, true}, {"crash", 3, true}, {"restart", 3, true},
 }
+
+// upsets lists what scripts prefer to do right after a change of phase.
+var upsets = []string{"leave", "leave", "tab", "tab", "drop", "join", "visit", "send", "crash", "restart", "seek", "seek"}
 
 var users = []string{"ann", "bob", "cyd", "dee"}
 
 const (
-	maxCrowd = 24
-	maxBots  = 3
+	maxCrowd    = 24
+	maxBots     = 3
+	longestSeek = 70 * time.Second
 )
 
 // explorer chooses the steps of a random script.
 type explorer struct {
 	*run
-	rng     *rand.Rand
-	weights []int // of actions
-	users   []string
-	waits   []time.Duration
+	rng      *rand.Rand
+	weights  []int // of actions
+	users    []string
+	waits    []time.Duration
+	oddEvery int // one of so many values is odd
 }
 
 // explore plays the script that a seed determines.
 func (g *Game) explore(seed uint64) *run {
-	x := &explorer{run: new(run), rng: rand.New(rand.NewPCG(seed, 1))}
+	x := &explorer{run: &run{seeks: true}, rng: rand.New(rand.NewPCG(seed, 1))}
 	for _, a := range actions {
 		factor := x.rng.IntN(3)
 		if !a.optional {
@@ -48,9 +53,11 @@ func (g *Game) explore(seed uint64) *run {
 		}
 		x.weights = append(x.weights, a.weight*factor)
 	}
+	x.oddEvery = pick(x.rng, []int{3, 10, 30})
 	x.users = users[:2+x.rng.IntN(len(users)-1)]
 	x.waits = []time.Duration{10, 10, 50, 50, 50, 200, 200, 1000, 1000, 4000, 4000, 15_000, 70_000}[:pick(x.rng, []int{7, 10, 10, 12, 13})]
-	return g.play(x.run, func() (step, bool) { return x.choose(), len(x.script) < scriptSteps && x.work < scriptWork })
+	steps := pick(x.rng, []int{scriptSteps / 5, scriptSteps / 2, scriptSteps}) // a short script is quick to shrink
+	return g.play(x.run, func() (step, bool) { return x.choose(), len(x.script) < steps && x.work < scriptWork })
 }
 
 func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
@@ -62,8 +69,14 @@ func (x *explorer) choose() step {
 			action = a.name
 		}
 	}
+	if x.inNewPhase() && x.rng.IntN(4) > 0 {
+		action = pick(x.rng, upsets)
+	}
 	s := step{action: action, user: pick(x.rng, x.users)}
 	switch action {
+	case "seek":
+		limit := min(x.waits[len(x.waits)-1]*20*time.Millisecond, longestSeek, x.longestWait()/2)
+		return step{action: "wait", wait: limit, limit: limit}
 	case "wait":
 		return step{action: action, wait: min(pick(x.rng, x.waits)*time.Millisecond, x.longestWait())}
 	case "latency":
@@ -85,8 +98,8 @@ func (x *explorer) choose() step {
 			return s
 		}
 	case "flood":
-		if n := len(x.accepted); n > 0 && x.rng.IntN(4) > 0 {
-			s = x.accepted[n-1-x.rng.IntN(min(n, 4))]
+		if len(x.accepted) > 0 && x.rng.IntN(4) > 0 {
+			s = x.accepted[pick(x.rng, slices.Sorted(maps.Keys(x.accepted)))]
 			s.action = "flood-" + s.action
 			return s
 		}
@@ -96,6 +109,11 @@ func (x *explorer) choose() step {
 		return x.joinStep(s.user, action, x.entrance())
 	}
 	return x.ofMember(s)
+}
+
+// inNewPhase reports whether one of the last two steps has waited for a change of phase.
+func (x *explorer) inNewPhase() bool {
+	return slices.ContainsFunc(x.script[max(0, len(x.script)-2):], func(s step) bool { return s.limit > 0 })
 }
 
 // longestWait returns the time in which the rooms' ticks would use up a script's work.
@@ -112,8 +130,9 @@ func (x *explorer) longestWait() time.Duration {
 // ofMember completes a step for a random membership of its user, who joins if it has none.
 func (x *explorer) ofMember(s step) step {
 	var joined []string
-	for m := range x.players {
-		if m.user == s.user && x.member(step{user: m.user, room: m.room}) != nil {
+	interrupts := s.action == "tab" || x.inNewPhase() || x.rng.IntN(30) == 0
+	for m, p := range x.players {
+		if b := x.controls[p]; m.user == s.user && x.member(step{user: m.user, room: m.room}) != nil && (b == nil || b.ended || interrupts) {
 			joined = append(joined, m.room)
 		}
 	}
@@ -123,6 +142,9 @@ func (x *explorer) ofMember(s step) step {
 	slices.Sort(joined)
 	switch s.room = pick(x.rng, joined); s.action {
 	case "tab":
+		if x.rng.IntN(2) == 0 { // where it has been transferred
+			s.room = x.nameOf(x.member(s).rt)
+		}
 		return x.joinStep(s.user, s.action, s.room)
 	case "leave", "drop":
 		return s
@@ -142,10 +164,18 @@ func (x *explorer) entrance() string {
 	return pick(x.rng, x.Join)
 }
 
-// anyRoom returns the name of a room that exists, or of the first that may. Each kind is as likely as the others.
+// anyRoom returns the name of a room that exists, or of the first that may. Each kind is as likely as the others, but
+// rooms with members are preferred.
 func (x *explorer) anyRoom() string {
+	if used := slices.DeleteFunc(slices.Clone(x.w.rooms), func(rt *Room) bool { return rt.Len() == 0 }); len(used) > 0 && x.rng.IntN(2) == 0 {
+		return x.nameOf(pick(x.rng, used))
+	}
 	kind := pick(x.rng, x.Kinds).Name
 	return fmt.Sprint(kind, "#", 1+x.rng.IntN(max(1, min(len(x.w.Rooms(kind)), len(users)))))
+}
+
+func (x *explorer) nameOf(rt *Room) string {
+	return fmt.Sprint(rt.kind.Name, "#", 1+slices.Index(x.w.Rooms(rt.kind.Name), rt))
 }
 
 func (x *explorer) joinStep(user, action, room string) step {

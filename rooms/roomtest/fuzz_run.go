@@ -2,6 +2,7 @@ package roomtest
 
 import (
 	"fmt"
+	"hash/maphash"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -16,6 +17,7 @@ import (
 // failure is the reason why a script fails.
 type failure struct {
 	text string
+	late bool // it came after the last step
 	hung bool // the run is still going on, and must not be repeated
 }
 
@@ -24,12 +26,7 @@ func (f *failure) summary() string {
 	return fmt.Sprintf("%.300s", line)
 }
 
-var particulars = regexp.MustCompile(`"[^"]*"|/[^\s:]+|[-+]?\d+`)
-
-// like reports whether two failures are the same but for their numbers and names.
-func (f *failure) like(other *failure) bool {
-	return other != nil && particulars.ReplaceAllString(f.summary(), "") == particulars.ReplaceAllString(other.summary(), "")
-}
+func (f *failure) grows() bool { return f.summary() == growsForEver }
 
 // stackFrames matches the frames of a stack that say nothing about the game.
 var stackFrames = regexp.MustCompile(`(?m)^(goroutine \d+ .*\n|(created by )?(runtime[./]|panic\(|testing\.|iter\.|` +
@@ -45,12 +42,21 @@ type run struct {
 	w             *World
 	checks        checks
 	players       map[membership]*Player
+	controls      map[*Player]*bot // until a step acts for the player
 	cleanups      []func()
-	accepted      script // inputs and requests
-	crowded       int    // number of users that crowds have had
-	thorough      bool   // check the state after every step
-	adapts        bool   // see adapt
-	floodsBriefly bool   // growth counts as endless after shortFlood inputs
+	accepted      map[string]step // the latest input or request of each sort
+	crowded       int             // number of users that crowds have had
+	thorough      bool            // check the state after every step
+	adapts        bool            // see adapt
+	skipsRest     bool            // the run ends with its last step
+	resting       bool            // that step is over
+	seeks         bool            // see step.limit
+	floodsBriefly bool            // growth counts as endless after shortFlood inputs
+
+	unsettled struct { // the result of Eventually; text is "" for nil
+		text  string
+		since time.Time
+	}
 
 	script  script // the steps so far
 	failure *failure
@@ -74,7 +80,7 @@ func (r *run) Fatalf(format string, args ...any) {
 // fail records a failure, unless there is one. Unlike Fatalf, it may be called within a handler.
 func (r *run) fail(format string, args ...any) {
 	if r.failure == nil {
-		r.failure = &failure{text: fmt.Sprintf(format, args...)}
+		r.failure = &failure{text: fmt.Sprintf(format, args...), late: r.resting}
 	}
 }
 
@@ -86,7 +92,7 @@ const (
 
 // play runs the steps that next returns, and then lets the world come to rest.
 func (g *Game) play(r *run, next func() (step, bool)) *run {
-	r.Game, r.players = g, map[membership]*Player{}
+	r.Game, r.players, r.controls, r.accepted = g, map[membership]*Player{}, map[*Player]*bot{}, map[string]step{}
 	var progress atomic.Pointer[script]
 	done := make(chan struct{})
 	go func() {
@@ -94,6 +100,7 @@ func (g *Game) play(r *run, next func() (step, bool)) *run {
 		defer r.end()
 		r.begin()
 		for s, more := next(); more; s, more = next() {
+			s.futile = false
 			r.script = append(r.script, r.adapt(s))
 			progress.Store(new(r.script))
 			r.step(r.script[len(r.script)-1])
@@ -132,7 +139,7 @@ func (s script) steps() func() (step, bool) {
 }
 
 func (r *run) begin() {
-	r.checks = checks{run: r, stops: map[*Room]*stop{}, sizes: map[*Room]*size{}}
+	r.checks = checks{run: r, stops: map[*Room]*stop{}, sizes: map[*Room]*size{}, initial: map[*Room]map[string]any{}}
 	r.w = newWorld(r)
 	r.w.observer = &r.checks
 	if r.w.serve(r.Kinds); r.Setup != nil {
@@ -153,11 +160,90 @@ func (r *run) end() {
 func (r *run) step(s step) {
 	r.events.Add(1)
 	r.work += 5
-	if r.do(s); r.thorough || len(r.script)%16 == 0 {
-		r.checks.states()
+	before := r.events.Load()
+	if r.do(s); r.events.Load() == before && s.action != "latency" && s.action != "wait" {
+		r.script[len(r.script)-1].futile = true
 	}
-	r.check("Always", r.Always)
+	if r.thorough || len(r.script)%8 == 0 {
+		r.checks.states()
+		r.checkResponses()
+	}
+	r.checkRules()
 }
+
+// patience is how long Game.Eventually may return one error.
+const patience = 10 * time.Second
+
+// checkRules ends the run if it has failed, or breaks Always or Eventually.
+func (r *run) checkRules() {
+	if r.check("Always", r.Always); r.Always != nil {
+		r.work += 1 + len(r.w.rooms)/8
+	}
+	if u := r.unsettled; r.Eventually == nil || u.text == "" && r.w.now.Sub(u.since) < time.Second { // while it holds, a sample is enough
+		return
+	}
+	r.settle()
+}
+
+// settle checks Eventually, and reports whether it holds.
+func (r *run) settle() bool {
+	if r.Eventually == nil {
+		return true
+	}
+	err := r.Eventually(r.w)
+	switch u := &r.unsettled; {
+	case err == nil:
+		u.text, u.since = "", r.w.now
+	case err.Error() != u.text:
+		u.text, u.since = err.Error(), r.w.now
+	case r.w.now.Sub(u.since) >= patience:
+		r.Fatalf("Eventually, after %v: %v", patience, err)
+	}
+	return err == nil
+}
+
+// advance advances the clock by d, or until enough, which may be nil, returns true. It checks the rules meanwhile: after
+// every tick, or once a second if all rooms are empty.
+func (r *run) advance(d time.Duration, enough func() bool) (stopped bool) {
+	var checked time.Time
+	stopped = r.w.pass(r.w.now.Add(d), func() bool {
+		if r.w.now.Sub(checked) >= time.Second || slices.ContainsFunc(r.w.rooms, func(rt *Room) bool { return rt.Len() > 0 }) {
+			checked = r.w.now
+			r.checkRules()
+		}
+		return enough != nil && enough()
+	})
+	r.checkRules()
+	return stopped
+}
+
+// wait carries out the script's last step, and records how long it took.
+func (r *run) wait(s *step) {
+	began, before := r.w.now, r.phase()
+	defer func() { s.wait = r.w.now.Sub(began) }() // also after a failure
+	switch {
+	case s.limit == 0 || !r.seeks:
+		r.advance(s.wait, nil)
+	case r.advance(s.limit, func() bool { return r.phase() != before }):
+		r.advance(0, nil) // the rest of this moment, as in a replay
+	default:
+		s.limit = 0
+	}
+}
+
+// phase returns a digest of the rooms' timers and numbers of members. When it changes, a round has ended, a match has
+// begun or a deadline has passed. Many bugs need a step at such a moment.
+func (r *run) phase() (sum uint64) {
+	for i, rt := range r.w.rooms {
+		sum += maphash.Comparable(phaseSeed, i) * uint64(rt.Len())
+		for name := range rt.actor.TimerNames {
+			sum += maphash.String(phaseSeed, name) * uint64(i+1)
+		}
+	}
+	return sum
+}
+
+var phaseSeed = maphash.MakeSeed()
 
 // check ends the run if it has failed, or if an invariant, which may be nil, does not hold.
 func (r *run) check(name string, invariant func(*World) error) {
@@ -171,12 +257,19 @@ func (r *run) check(name string, invariant func(*World) error) {
 	}
 }
 
-// rest ends a run: it replays all journals, lets all players leave, and loads the rooms again.
+// rest ends a run: it lets the world settle, replays all journals, restarts the rooms, and lets all players leave.
 func (r *run) rest() {
 	r.checks.states()
+	r.checkResponses()
+	if r.checkRules(); r.skipsRest {
+		return
+	}
+	r.resting = true
 	for _, b := range r.w.bots {
 		b.ended = true
 	}
+	r.advance(patience, func() bool { return r.settle() && len(r.w.net.queue) == 0 })
+	r.checkResponses()
 	for _, rt := range slices.Clone(r.w.rooms) {
 		if rt.running() && rt.kind.Durability.Journaled() {
 			rt.Crash()
@@ -185,7 +278,7 @@ func (r *run) rest() {
 			rt.Restart()
 		}
 	}
-	r.check("Always", r.Always)
+	r.checkRules()
 	for _, rt := range slices.Clone(r.w.rooms) {
 		for _, p := range rt.players {
 			if p.code == wire.CodeNone && !p.leaving {
@@ -194,12 +287,12 @@ func (r *run) rest() {
 		}
 	}
 	if r.AtRest != nil {
-		r.w.Advance(10 * time.Minute)
+		r.advance(10*time.Minute, nil)
 	} else {
-		r.w.Advance(time.Second)
+		r.advance(time.Second, nil)
+		r.advance(patience, r.settle)
 	}
 	r.checks.states()
-	r.check("Always", r.Always)
 	r.check("AtRest", r.AtRest)
 }
 
@@ -249,11 +342,16 @@ func (r *run) do(s step) {
 		}
 		if p := r.join(s.user, s.room, s.data); p != nil {
 			r.players[membership{s.user, s.room}] = p
+		} else {
+			r.script[len(r.script)-1].futile = true
 		}
 	case "bot":
 		if play := r.Bots[s.room]; play != nil {
 			if p := r.join(s.user, s.room, ""); p != nil {
-				r.w.Go(func() { play(p) })
+				r.w.Go(func() {
+					r.checks.botJoined(p, s.room)
+					play(p)
+				})
 			}
 		}
 	case "crowd":
@@ -262,7 +360,7 @@ func (r *run) do(s step) {
 			r.join(fmt.Sprint("user", r.crowded), s.room, "")
 		}
 	case "wait":
-		r.w.Advance(s.wait)
+		r.wait(&r.script[len(r.script)-1])
 	case "latency":
 		r.w.SetLatency(s.wait)
 	case "spectate", "checkpoint", "crash", "restart":
@@ -282,6 +380,7 @@ func (r *run) disturb(s step, rt *Room) {
 		_, _ = rt.TrySpectate(s.user, nil, nil) // the room may reject it
 	case s.action == "crash":
 		rt.Crash()
+		r.unsettled.text = "" // the room may have gone back
 	case rt.kind.Durability.Interval() == 0: // a migration keeps its members, but Restart cannot
 	case s.action == "checkpoint":
 		rt.Checkpoint()
@@ -291,13 +390,18 @@ func (r *run) disturb(s step, rt *Room) {
 }
 
 func (r *run) act(s step, p *Player) {
+	if b := r.controls[p]; b != nil { // it would not expect what the step does
+		b.ended = true
+	}
 	switch s.action {
 	case "input", "request":
 		p.requests[p.sent+1] = s.action == "request" // without waiting for the response
 		p.answer = nil
 		p.send(append([]byte{}, s.data...))
 		if p.unread = nil; p.Connected() && p.failed == nil && (p.answer == nil || p.answer.Code == wire.CodeNone) {
-			r.accepted = append(r.accepted, s)
+			r.accepted[s.sort()] = s
+		} else if p.Connected() {
+			r.script[len(r.script)-1].futile = true
 		}
 	case "flood-input", "flood-request":
 		r.flood(s, p)
@@ -340,7 +444,7 @@ func (r *run) flood(s step, p *Player) {
 		if r.work, sent = r.work+batch/4, sent+batch; sent < measureAt {
 			continue
 		}
-		r.w.Advance(2 * r.w.net.latency)
+		r.advance(2*r.w.net.latency, nil)
 		after := r.checks.states()
 		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
 			break

@@ -31,6 +31,10 @@ type step struct {
 	wait time.Duration
 	size int
 
+	// limit is set for a wait that ends at the next change of phase, after at most that long. It is saved with the time it took.
+	limit  time.Duration
+	futile bool // it was skipped or rejected
+
 	value reflect.Value // of which data is the encoding; invalid unless it may be adapted to a shorter script
 	typed bool          // the encoding has the name of value's type
 }
@@ -156,17 +160,23 @@ func readScripts(dir string) (map[string]script, error) {
 	return all, nil
 }
 
-// save writes a script, with its failure as a comment, and returns the file's name.
-func (s script) save(dir string, f *failure) (string, error) {
+// text returns the script as it is saved.
+func (s script) text() string {
 	var text strings.Builder
 	for _, x := range s {
 		text.WriteString(x.String() + "\n")
 	}
-	file := filepath.Join(dir, fmt.Sprintf("%08x.txt", crc32.ChecksumIEEE([]byte(text.String()))))
+	return text.String()
+}
+
+// save writes a script, with its failure as a comment, and returns the file's name.
+func (s script) save(dir string, f *failure) (string, error) {
+	text := s.text()
+	file := filepath.Join(dir, fmt.Sprintf("%08x.txt", crc32.ChecksumIEEE([]byte(text))))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	return file, os.WriteFile(file, []byte("# "+f.summary()+"\n"+text.String()), 0o644)
+	return file, os.WriteFile(file, []byte("# "+f.summary()+"\n"+text), 0o644)
 }
 
 // kindOf returns the kind of a step's room.

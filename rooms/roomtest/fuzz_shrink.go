@@ -1,6 +1,8 @@
 package roomtest
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -9,35 +11,30 @@ import (
 // maxShrinkWork limits the shrinking of a script to some seconds; see run.work.
 const maxShrinkWork = 20 * fixedWork
 
-// shrinker holds the shortest script so far that fails as the first one did.
+// shrinker holds the shortest script so far that fails. The failure may change on the way: it is a bug too.
 type shrinker struct {
 	game     *Game
 	script   script
 	failure  *failure
 	attempts int // for each candidate
 	work     int
+	tried    map[string]bool
 }
 
-// shrink returns a short script with a failure like f. flaky is set if it does not fail every time.
+// shrink returns a short script and its failure. flaky is set if it does not fail every time.
 func (g *Game) shrink(s script, f *failure) (_ script, _ *failure, flaky bool) {
 	if f.hung {
 		return s, f, false
 	}
-	k := &shrinker{game: g, script: s, failure: f, attempts: 1}
-	grows := f.summary() == growsForEver // which takes long to prove, so that is done once
-	for n := 0; n < 3 && !grows; n++ {
-		if r := g.play(&run{thorough: true}, k.script.steps()); r.failure == nil || r.failure.hung {
-			flaky, k.attempts = true, 4
-		} else {
-			k.script, k.failure = r.script, r.failure
-		}
-	}
-	for before := len(k.script) + 1; len(k.script) < before && k.work < maxShrinkWork; {
-		before = len(k.script)
-		k.removeGroups()
-		k.removeRanges()
-		k.mergeWaits()
-		k.removePairs()
+	k := &shrinker{game: g, script: s, failure: f, attempts: 1, tried: map[string]bool{}}
+	grows := f.grows() // which takes long to prove, so that is done once
+	k.remove(func(s step) bool { return s.futile })
+	k.remove(func(s step) bool { return s.user == "" && s.action != "wait" })
+	k.removeAll()
+	if !grows && k.isFlaky() {
+		flaky, k.attempts = true, 4
+		clear(k.tried)
+		k.removeAll()
 	}
 	k.shortenWaits()
 	for i := 0; i < len(k.script); i++ {
@@ -47,20 +44,52 @@ func (g *Game) shrink(s script, f *failure) (_ script, _ *failure, flaky bool) {
 		}
 	}
 	if grows {
-		if k.failure = g.replay(k.script); !f.like(k.failure) {
+		if k.failure = g.replay(k.script); k.failure == nil {
 			return s, f, false
 		}
 	}
 	return k.script, k.failure, flaky
 }
 
+// isFlaky reports whether the script sometimes passes.
+func (k *shrinker) isFlaky() bool {
+	for range 3 {
+		if f := k.game.replay(k.script); f == nil || f.hung {
+			return true
+		}
+	}
+	return false
+}
+
+// removeAll removes steps until all are needed.
+func (k *shrinker) removeAll() {
+	for before := len(k.script) + 1; len(k.script) < before && k.work < maxShrinkWork; {
+		before = len(k.script)
+		k.removeGroups()
+		k.mergeWaits()
+		k.removeRanges()
+		k.removePairs()
+	}
+}
+
+func (k *shrinker) remove(matches func(step) bool) {
+	if candidate := slices.DeleteFunc(slices.Clone(k.script), matches); len(candidate) < len(k.script) {
+		k.try(candidate)
+	}
+}
+
 // try keeps a candidate if it fails, up to the step at which it does.
 func (k *shrinker) try(candidate script) bool {
+	key := candidate.text()
+	if k.tried[key] {
+		return false
+	}
+	k.tried[key] = true
 	for n := 0; n < k.attempts && k.work < maxShrinkWork; n++ {
-		r := k.game.play(&run{thorough: true, adapts: true, floodsBriefly: k.failure.summary() == growsForEver}, candidate.steps())
+		r := k.game.play(&run{skipsRest: !k.failure.late, adapts: true, seeks: true, floodsBriefly: k.failure.grows()}, candidate.steps())
 		if k.work += r.work; r.failure != nil && r.failure.hung {
 			k.work = maxShrinkWork
-		} else if k.failure.like(r.failure) {
+		} else if r.failure != nil && r.failure.grows() == k.failure.grows() {
 			k.script, k.failure = r.script, r.failure
 			return true
 		}
@@ -68,17 +97,26 @@ func (k *shrinker) try(candidate script) bool {
 	return false
 }
 
-// removeGroups removes all steps with one action, and all those of one user.
+// removeGroups removes all steps of one user, and all those with one action and type of data, the most frequent first.
 func (k *shrinker) removeGroups() {
-	for _, key := range []func(step) string{func(s step) string { return s.action }, func(s step) string { return s.user }} {
-		tried := map[string]bool{"": true}
+	for _, key := range []func(step) string{func(s step) string { return s.user }, step.sort} {
+		count := map[string]int{}
 		for _, s := range k.script {
-			if !tried[key(s)] {
-				tried[key(s)] = true
-				k.try(slices.DeleteFunc(slices.Clone(k.script), func(other step) bool { return key(other) == key(s) }))
-			}
+			count[key(s)]++
+		}
+		delete(count, "")
+		for _, group := range slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], cmp.Compare(a, b)) }) {
+			k.remove(func(s step) bool { return key(s) == group })
 		}
 	}
+}
+
+// sort returns a step's action, with the type of its data.
+func (s step) sort() string {
+	if typ, _, _ := strings.Cut(s.data, ","); s.typed {
+		return s.action + typ
+	}
+	return s.action
 }
 
 func (k *shrinker) removeRanges() {
@@ -89,26 +127,40 @@ func (k *shrinker) removeRanges() {
 	}
 }
 
-// maxPaired is the longest script for removePairs.
-const maxPaired = 24
+// The shortest and the longest script for removePairs.
+const minPaired, maxPaired = 7, 24
 
 // removePairs removes two steps at once, such as a move of each player.
 func (k *shrinker) removePairs() {
-	for i := 0; i < len(k.script) && len(k.script) <= maxPaired; i++ {
+	for i := 0; i < len(k.script) && len(k.script) >= minPaired && len(k.script) <= maxPaired; i++ {
 		for j := i + 1; j < min(len(k.script), i+4); j++ {
 			k.try(slices.Concat(k.script[:i], k.script[i+1:j], k.script[j+1:]))
 		}
 	}
 }
 
-// mergeWaits adds each wait to the next one.
+// mergeWaits adds each wait to the next one. It first tries that for all neighbors at once.
 func (k *shrinker) mergeWaits() {
-	for i := 0; i < len(k.script); i++ {
+	var merged script
+	for _, s := range k.script {
+		if last := len(merged) - 1; s.action == "wait" && last >= 0 && merged[last].action == "wait" {
+			merged[last] = step{action: "wait", wait: merged[last].wait + s.wait}
+		} else {
+			merged = append(merged, s)
+		}
+	}
+	if len(merged) < len(k.script) {
+		k.try(merged)
+	}
+	for i := 0; i < len(k.script) && len(k.script) <= maxPaired; i++ {
 		next := i + 1 + slices.IndexFunc(k.script[i+1:], func(s step) bool { return s.action == "wait" })
 		if k.script[i].action != "wait" || next == i {
 			continue
 		}
 		candidate := slices.Clone(k.script)
+		if candidate[next].limit > 0 {
+			candidate[next].limit += candidate[i].wait
+		}
 		if candidate[next].wait += candidate[i].wait; k.try(slices.Delete(candidate, i, i+1)) {
 			i--
 		}
@@ -119,6 +171,7 @@ func (k *shrinker) shortenWaits() {
 	for i := 0; i < len(k.script); i++ {
 		for i < len(k.script) && (k.script[i].action == "wait" && k.script[i].wait > 50*time.Millisecond || k.script[i].size > 1) {
 			candidate := slices.Clone(k.script)
+			candidate[i].limit = 0
 			candidate[i].wait, candidate[i].size = (candidate[i].wait / 2).Round(10*time.Millisecond), candidate[i].size/2
 			if !k.try(candidate) {
 				break

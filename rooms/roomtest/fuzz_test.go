@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ type (
 	}
 	Sell    struct{}
 	Invoice struct{}
+	Watch   struct{}
 )
 
 // auction is a correct game, unless it has a bug.
@@ -37,6 +39,8 @@ type auction struct {
 		Sold    int
 		Average float64
 		hidden  int
+		Watcher rooms.ResponseID
+		Paused  bool
 	}
 }
 
@@ -47,7 +51,35 @@ func (g *auction) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 
-func (g *auction) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(g.state.Gold, m.ID()) }
+func (g *auction) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
+	if delete(g.state.Gold, m.ID()); g.bug == "stuck" {
+		r.StopTimer("resume")
+	}
+}
+
+func (g *auction) Start(r rooms.Room, s rooms.Start) {
+	if s.Why == rooms.Created {
+		r.SetTimer("pause", 20*time.Second)
+	} else if g.bug == "reset" && s.Why != rooms.Replayed {
+		clear(g.state.Lots)
+		g.state.Sold = 0
+	}
+}
+
+func (g *auction) Timer(r rooms.Room, name string) {
+	if g.state.Paused = name == "pause"; g.state.Paused {
+		r.SetTimer("resume", 100*time.Millisecond)
+	}
+}
+
+// watch responds when the next player watches, which may be never.
+func (g *auction) watch(r rooms.Room, _ rooms.Member, _ Watch) (any, error) {
+	if g.bug != "forgets" {
+		_ = rooms.Respond(r, g.state.Watcher, nil, nil) // nobody may be waiting
+	}
+	g.state.Watcher = rooms.Defer(r)
+	return nil, nil
+}
 
 func (g *auction) sell(r rooms.Room, _ rooms.Member, _ Sell) error {
 	s := &g.state
@@ -93,7 +125,8 @@ func marketWith(t *testing.T, bug string) roomtest.Game {
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
 	k := rooms.Kind{
-		Name: "market", Durability: rooms.Journal(), Routes: []rooms.Route{rooms.OnInput((*auction).sell), rooms.OnRequest((*auction).bid)},
+		Name: "market", Durability: rooms.Journal(),
+		Routes: []rooms.Route{rooms.OnInput((*auction).sell), rooms.OnRequest((*auction).bid), rooms.OnRequest((*auction).watch)},
 		New: func() rooms.Handler {
 			g := &auction{bug: bug, release: release}
 			g.state.Gold, g.state.Lots = map[rooms.MemberID]int{}, map[rooms.ResponseID]int{}
@@ -101,7 +134,13 @@ func marketWith(t *testing.T, bug string) roomtest.Game {
 		},
 		Tasks: map[string]rooms.TaskFunc{"webhook": func(context.Context, rooms.Task) ([]byte, error) { panic("a real service was called") }},
 	}
-	return roomtest.Game{Kinds: []rooms.Kind{k}, Always: func(w *roomtest.World) error {
+	resumes := func(w *roomtest.World) error {
+		if slices.ContainsFunc(w.Rooms("market"), func(rt *roomtest.Room) bool { return rt.Handler().(*auction).state.Paused }) {
+			return errors.New("the market is paused")
+		}
+		return nil
+	}
+	return roomtest.Game{Kinds: []rooms.Kind{k}, Eventually: resumes, Always: func(w *roomtest.World) error {
 		for _, rt := range w.Rooms("market") {
 			for _, gold := range rt.Handler().(*auction).state.Gold {
 				if gold > 10 {
@@ -140,7 +179,8 @@ func TestFuzzFindsBugs(t *testing.T) {
 	bugs := map[string]string{
 		"panic": "divide by zero", "nan": "State.Average of market/1 is NaN", "lost": "loses State.hidden", "clock": "not deterministic",
 		"negative": "Always: a bid has made", "growth": "grows without a limit", "outcome": "does not handle an outcome",
-		"told": "unsupported value", "cut": "is cut inside a character",
+		"told": "unsupported value", "cut": "is cut inside a character", "forgets": "never responds to a request",
+		"reset": "resets State.Sold", "stuck": "Eventually, after 10s: the market is paused",
 	}
 	if !testing.Short() {
 		bugs["hang"] = "does not return"
@@ -184,5 +224,31 @@ func TestFuzzReadsScriptsAsEditorsSaveThem(t *testing.T) {
 		if got := fuzz(t, marketWith(t, "lost")); !strings.Contains(got, want) || !strings.Contains(got, "a.txt") {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// A step for a bot's player must reach that player, and not surprise the bot.
+func TestFuzzStepsTakeOverFromBots(t *testing.T) {
+	t.Chdir(t.TempDir())
+	dir := filepath.Join("testdata", "limpet-fuzz", t.Name())
+	script := "ann bot market\nann drop market\nwait 40s"
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, "a.txt"), []byte(script), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	g := marketWith(t, "")
+	g.Bots = map[string]func(*roomtest.Player){"market": func(me *roomtest.Player) {
+		for {
+			me.Sleep(time.Second)
+			_, _ = me.Request(Bid{}) // fails the test if the player is disconnected
+		}
+	}}
+	g.Always = func(w *roomtest.World) error {
+		if len(w.Rooms("market")[0].Players()) == 0 {
+			return fmt.Errorf("ann has gone after %d s", w.Now().Second())
+		}
+		return nil
+	}
+	if got := fuzz(t, g); !strings.Contains(got, "ann has gone after 30 s") {
+		t.Errorf("got %q", got)
 	}
 }

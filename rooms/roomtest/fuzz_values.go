@@ -39,7 +39,13 @@ func copyOf(example any) fresh {
 
 // invent fills a value, and makes it the data of s. rt, which may be nil, is its room. If long is set, most texts are.
 func (x *explorer) invent(s *step, v fresh, rt *Room, long bool) {
-	f := filler{rng: x.rng, known: x.knownIn(rt), long: long}
+	f := filler{rng: x.rng, known: x.knownIn(rt), words: [][]string{x.users}, oddEvery: x.oddEvery, long: long}
+	if len(x.Words) > 0 {
+		f.words = append(f.words, x.Words)
+	}
+	if rt != nil {
+		f.limits = limitsOf(rt.kind)
+	}
 	f.fill(v.Value, 0)
 	s.value, s.typed = v.Value, v.typed
 	if s.encode(); f.wasOdd {
@@ -62,7 +68,18 @@ func (s *step) encode() {
 	}
 }
 
-// known holds scalars by type, so that inputs name cards, offers and players that exist.
+// limitsOf returns the constants of a kind that may be the maximum of a length.
+func limitsOf(kind rooms.Kind) (all []int) {
+	for _, c := range kind.Constants {
+		if n, is := c.(int); is && n > 0 && n <= 2000 {
+			all = append(all, n)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// known holds scalars by type, so that inputs name cards, offers, places and players that exist. The entry for nil holds structs.
 type known map[reflect.Type][]reflect.Value
 
 // knownIn collects the values of a room, which may be nil.
@@ -80,10 +97,6 @@ func (r *run) knownIn(rt *Room) known {
 			return true
 		})
 	}
-	k[nil] = nil
-	for _, word := range slices.Concat(users, r.Words, r.Words) {
-		k[nil] = append(k[nil], reflect.ValueOf(word))
-	}
 	return k
 }
 
@@ -95,6 +108,7 @@ func (k known) collect(v reflect.Value, budget *int) {
 	case reflect.Pointer, reflect.Interface:
 		k.collect(v.Elem(), budget)
 	case reflect.Struct:
+		k[nil] = append(k[nil], v)
 		for i := range v.NumField() {
 			k.collect(v.Field(i), budget)
 		}
@@ -134,17 +148,21 @@ func sortedKeys(m reflect.Value) []reflect.Value {
 
 // filler fills a value at random: mostly with what a player might send, and sometimes with odd values.
 type filler struct {
-	rng    *rand.Rand
-	known  known // the entry for nil holds words
-	long   bool
-	wasOdd bool
+	rng      *rand.Rand
+	known    known
+	words    [][]string // by source
+	limits   []int
+	oddEvery int
+	long     bool
+	wasOdd   bool
 }
 
 func (f *filler) fill(v reflect.Value, depth int) {
 	rng := f.rng
-	odd := rng.IntN(10) == 0
+	odd := rng.IntN(f.oddEvery) == 0
 	switch k, known := v.Kind(), f.known[v.Type()]; {
 	case depth > 5 || !v.CanSet() && k != reflect.Struct, k == reflect.String && v.Len() > 0:
+	case k == reflect.Struct && rng.IntN(4) == 0 && f.imitate(v):
 	case k == reflect.Struct:
 		for i := range v.NumField() {
 			f.fill(v.Field(i), depth+1)
@@ -174,10 +192,33 @@ func (f *filler) fill(v reflect.Value, depth int) {
 	case odd:
 		f.fillOdd(v)
 	case len(known) > 0 && (v.Type().PkgPath() != "" || rng.IntN(3) == 0):
-		v.Set(pick(rng, known))
+		if v.Set(pick(rng, known)); v.CanInt() && v.Type().PkgPath() == "" && rng.IntN(3) == 0 {
+			v.SetInt(v.Int() + pick(rng, []int64{-1, 1}))
+		}
 	default:
 		f.fillPlain(v)
 	}
+}
+
+// imitate copies a struct of the room that has all the numbers of v, such as a position, and reports whether there is one.
+func (f *filler) imitate(v reflect.Value) bool {
+	models := slices.DeleteFunc(slices.Clone(f.known[nil]), func(model reflect.Value) bool {
+		for want := range v.Type().Fields() {
+			if has, ok := model.Type().FieldByName(want.Name); !ok || has.Type != want.Type || len(has.Index) > 1 || !want.IsExported() ||
+				want.Type.Kind() > reflect.Float64 {
+				return true
+			}
+		}
+		return false
+	})
+	if len(models) == 0 || !v.CanSet() {
+		return false
+	}
+	model := pick(f.rng, models)
+	for field, x := range v.Fields() {
+		x.Set(model.FieldByName(field.Name))
+	}
+	return true
 }
 
 func (f *filler) fillPlain(v reflect.Value) {
@@ -185,7 +226,7 @@ func (f *filler) fillPlain(v reflect.Value) {
 	case v.Kind() == reflect.Bool:
 		v.SetBool(rng.IntN(2) == 0)
 	case v.Kind() == reflect.String:
-		v.SetString(pick(rng, f.known[nil]).String())
+		v.SetString(pick(rng, pick(rng, f.words)))
 	case v.CanInt():
 		v.SetInt(rng.Int64N(pick(rng, []int64{3, 10, 10, 10, 10, 100})) - int64(rng.IntN(8)/7))
 	case v.CanUint():
@@ -197,8 +238,11 @@ func (f *filler) fillPlain(v reflect.Value) {
 
 func (f *filler) fillOdd(v reflect.Value) {
 	switch rng := f.rng; {
+	case v.Kind() == reflect.String && rng.IntN(2) == 0: // near a limit, in bytes or in characters
+		n := pick(rng, slices.Concat(f.limits, f.limits, []int{16, 61, 1000})) - rng.IntN(2)
+		v.SetString("a" + strings.Repeat(pick(rng, []string{"a", "é", "😀"}), n))
 	case v.Kind() == reflect.String:
-		v.SetString(pick(rng, []string{"", "", "nobody", "a/b", " ", "\x00", "é", strings.Repeat("é", 1000), "a" + strings.Repeat("😀", 60)}))
+		v.SetString(pick(rng, []string{"", "", "nobody", "a/b", " ", "\x00", "é"}))
 	case v.CanInt():
 		top := int64(math.MaxInt64 >> (64 - v.Type().Bits()))
 		v.SetInt(pick(rng, []int64{-1, -1, -100, 127, min(top, math.MaxInt32), top, -top - 1}))

@@ -17,6 +17,8 @@ type observer interface {
 	// restored and started precede and follow the Start of a new instance.
 	restored(*Room, rooms.Handler)
 	started(*Room)
+	// botJoined follows a bot's join of a further room.
+	botJoined(p *Player, room string)
 }
 
 // logOnly is the observer of an ordinary test.
@@ -30,6 +32,7 @@ func (logOnly) event(*Room)                   {}
 func (logOnly) stopped(*Room)                 {}
 func (logOnly) restored(*Room, rooms.Handler) {}
 func (logOnly) started(*Room)                 {}
+func (logOnly) botJoined(*Player, string)     {}
 
 // testLog writes a room's log to the test's.
 type testLog struct{ t T }

@@ -229,6 +229,12 @@ func State[T any](rt *Room) *T {
 // Len returns the number of members, including disconnected ones.
 func (rt *Room) Len() int { return rt.actor.Len() }
 
+// Players returns the room's members, including disconnected ones. An invariant of [Fuzz] can
+// check with them what each player sees.
+func (rt *Room) Players() []*Player {
+	return slices.DeleteFunc(slices.Clone(rt.players), func(p *Player) bool { return p.Member() == nil })
+}
+
 // Labels returns the room's labels. The caller must not modify them.
 func (rt *Room) Labels() map[string]string { return rt.actor.Listing().Labels }
 

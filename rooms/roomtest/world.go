@@ -98,8 +98,13 @@ func (w *World) Room(id string) *Room {
 }
 
 // Rooms returns the rooms of a kind that exist, in order of creation.
-func (w *World) Rooms(kind string) []*Room {
-	return slices.DeleteFunc(slices.Clone(w.rooms), func(rt *Room) bool { return rt.kind.Name != kind || rt.ended() })
+func (w *World) Rooms(kind string) (all []*Room) {
+	for _, rt := range w.rooms {
+		if rt.kind.Name == kind && !rt.ended() {
+			all = append(all, rt)
+		}
+	}
+	return all
 }
 
 // Join adds a player to the room with the given ID, as a client does: it creates
@@ -186,13 +191,18 @@ func (w *World) Crash() {
 // pass advances the clock to end, or until enough returns true.
 func (w *World) pass(end time.Time, enough func() bool) bool {
 	w.t.Helper()
+	var due []*Room
 	for stuck := 0; ; stuck++ {
 		next := earlier(w.runBots(), w.net.next())
 		if enough() {
 			return true
 		}
+		due = due[:0]
 		for _, rt := range w.rooms {
-			next = earlier(next, rt.next())
+			at := rt.next()
+			if next = earlier(next, at); w.lone() || !at.IsZero() && (at.Equal(next) || !at.After(w.now)) {
+				due = append(due, rt)
+			}
 		}
 		if next.IsZero() || next.After(end) {
 			break
@@ -203,7 +213,7 @@ func (w *World) pass(end time.Time, enough func() bool) bool {
 		if stuck > 1000 {
 			w.t.Fatalf("infinite loop of timers with no delay at %s", w.now)
 		}
-		for _, rt := range slices.Clone(w.rooms) {
+		for _, rt := range due { // and some that are not
 			if at := rt.next(); w.lone() || !at.IsZero() && !at.After(w.now) {
 				rt.wake()
 			}

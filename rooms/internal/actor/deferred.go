@@ -116,6 +116,18 @@ func (r *Room) Defer() rooms.ResponseID {
 	return rooms.ResponseID(strconv.FormatUint(d.current, 36))
 }
 
+// Deferred iterates over the responses that are still due, and reports for each whether it is to a request.
+func (r *Room) Deferred(yield func(id rooms.ResponseID, request bool) bool) {
+	if r.mail == nil {
+		return
+	}
+	for _, k := range r.mail.deferred.sorted() {
+		if !yield(rooms.ResponseID(strconv.FormatUint(k.ID, 36)), k.Member != 0) {
+			return
+		}
+	}
+}
+
 // Respond implements rooms.Respond.
 func (r *Room) Respond(id rooms.ResponseID, data []byte, failure error) error {
 	if err := r.checkLasting(); err != nil {

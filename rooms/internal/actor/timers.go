@@ -96,6 +96,15 @@ func (r *Room) runTimers() {
 	r.spins.note(r)
 }
 
+// TimerNames iterates over the pending timers and alarms.
+func (r *Room) TimerNames(yield func(string) bool) {
+	for _, t := range r.timers {
+		if !yield(t.Name) {
+			return
+		}
+	}
+}
+
 // hastenTimer makes a pending timer due no later than due.
 func (r *Room) hastenTimer(name string, due int64) {
 	if i := slices.IndexFunc(r.timers, func(t timer) bool { return t.Name == name && t.Due > due }); i >= 0 {
