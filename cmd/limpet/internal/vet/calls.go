@@ -92,13 +92,33 @@ func (g *game) integer(e ast.Expr) int64 {
 	return 0
 }
 
+// checkUnits checks the durations in the settings of Limpet's packages.
+func (g *game) checkUnits() {
+	for e := range everywhere[ast.Expr](g) {
+		if kv, is := e.(*ast.KeyValueExpr); is {
+			if field, is := g.object(kv.Key).(*types.Var); is && field.IsField() && strings.HasPrefix(field.Pkg().Path(), roomsPath) {
+				g.checkUnit(kv.Value)
+			}
+		} else if call, _ := e.(*ast.CallExpr); g.called(e) == "rooms.Checkpoint" && len(call.Args) == 1 {
+			g.checkUnit(call.Args[0])
+		}
+	}
+}
+
+// checkUnit reports a constant duration that is too short to be meant.
+func (g *game) checkUnit(d ast.Expr) {
+	if n, t := g.integer(d), g.info.TypeOf(d); n > 1 && n < int64(time.Millisecond) && t.String() == "time.Duration" {
+		g.report(d.Pos(), "%s means %d nanoseconds: multiply it by a unit, such as time.Second", types.ExprString(d), n)
+	}
+}
+
 // checkCall checks that a call has what it needs.
 func (g *game) checkCall(h *handler, call *ast.CallExpr) {
 	name := g.called(call)
 	if name == "rooms.Room.SetTimer" || name == "time.Time.Add" {
 		d := call.Args[len(call.Args)-1]
-		if _, literal := d.(*ast.BasicLit); g.integer(d) > 1 && g.integer(d) < int64(time.Millisecond) && (literal || name != "time.Time.Add") {
-			g.report(d.Pos(), "%s means %d nanoseconds: multiply it by a unit, such as time.Second", types.ExprString(d), g.integer(d))
+		if _, literal := d.(*ast.BasicLit); literal || name != "time.Time.Add" {
+			g.checkUnit(d)
 		}
 	}
 	switch name {

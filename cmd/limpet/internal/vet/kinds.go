@@ -53,7 +53,7 @@ func (g *game) findKinds() {
 
 // trace finds a kind's handlers and durability.
 func (g *game) trace(k *kind) {
-	for _, f := range k.fields["New"] {
+	for _, f := range g.passed(k.fields["New"]) {
 		g.checkNew(g.body(f))
 		for _, t := range g.returned(g.body(f), 0) {
 			if i := slices.IndexFunc(g.handlers, func(h *handler) bool { return h.Named == t }); i >= 0 {
@@ -65,12 +65,40 @@ func (g *game) trace(k *kind) {
 	case 0:
 		k.durability = "rooms.Checkpoint"
 	case 1:
+		if _, conditional := enclosing[*ast.IfStmt](g, set[0]); conditional {
+			break
+		}
 		for call := range nodes[*ast.CallExpr](set[0]) {
 			if name := g.called(call); name == "rooms.None" || name == "rooms.Checkpoint" || name == "rooms.Journal" {
 				k.durability = name
 			}
 		}
 	}
+}
+
+// passed replaces the parameters among some values with the arguments of their functions' calls. It keeps a parameter
+// unless all of those are functions of the game.
+func (g *game) passed(values []ast.Expr) (all []ast.Expr) {
+	for _, e := range values {
+		var args []ast.Expr
+		if decl, ok := enclosing[*ast.FuncDecl](g, e); ok && g.info.Defs[decl.Name] != nil {
+			f := g.info.Defs[decl.Name].(*types.Func)
+			i := slices.IndexFunc(slices.Collect(f.Signature().Params().Variables()), func(p *types.Var) bool { return p == g.object(e) })
+			for _, id := range g.uses[f] {
+				call, ok := enclosing[*ast.CallExpr](g, id)
+				if i < 0 || !ok || nameOf(call.Fun) != id || i >= len(call.Args) || g.body(call.Args[i]) == nil {
+					args = nil
+					break
+				}
+				args = append(args, call.Args[i])
+			}
+		}
+		if len(args) == 0 {
+			args = []ast.Expr{e}
+		}
+		all = append(all, args...)
+	}
+	return all
 }
 
 // mayApply returns the kinds whose settings may apply to a handler's rooms.

@@ -136,6 +136,9 @@ func (l loop) dependence() (ast.Node, string) {
 		if acts && !l.happensOnce(call) {
 			return call, "the call of " + nameOf(call.Fun).Name
 		}
+		if _, discarded := l.parent[call].(*ast.ExprStmt); !discarded && !l.happensOnce(call) && l.deals(call) && l.storesPerElement() {
+			return call, "the result of " + nameOf(call.Fun).Name
+		}
 	}
 	for w := range l.writes(l.Body) {
 		if l.varies(w.to) || l.happensOnce(w.to) {
@@ -157,6 +160,26 @@ func (l loop) dependence() (ast.Node, string) {
 	return nil, ""
 }
 
+// deals reports whether a call takes an element from a list that all iterations share.
+func (l loop) deals(call *ast.CallExpr) bool {
+	body := l.body(call.Fun)
+	return body != nil && !l.varies(call) && slices.ContainsFunc(slices.Collect(l.writes(body)), func(w write) bool {
+		_, fields, indirect := l.path(w.to)
+		return shortens(w) && (len(fields) > 0 || indirect)
+	})
+}
+
+// storesPerElement reports whether the loop changes something that depends on the iteration.
+func (l loop) storesPerElement() bool {
+	return slices.ContainsFunc(slices.Collect(l.writes(l.Body)), func(w write) bool { return w.value != nil && l.varies(w.to) })
+}
+
+// shortens reports whether w has the form x = x[i:j].
+func shortens(w write) bool {
+	rest, is := w.value.(*ast.SliceExpr)
+	return is && same(rest.X, w.to) && (rest.High == nil || types.ExprString(rest.High) != "0")
+}
+
 // dependenceOf is dependence for a write to something outside of the loop.
 func (l loop) dependenceOf(w write) (ast.Node, string) {
 	if l.appends(w) {
@@ -166,6 +189,9 @@ func (l loop) dependenceOf(w write) (ast.Node, string) {
 		return l.dependsOnList(w.to, l.depth+1)
 	}
 	target := func(o types.Object) bool { return o == l.object(w.to) }
+	if shortens(w) && l.storesPerElement() {
+		return w.to, "the dealing"
+	}
 	if t, _ := l.underlying(w.to).(*types.Basic); w.accumulates && t != nil {
 		if t.Info()&(types.IsFloat|types.IsString) != 0 && l.varies(w.value) {
 			return w.to, "the sum"

@@ -108,6 +108,9 @@ func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 			switch {
 			case tag.Get("cbor") == "-":
 			case (f.Exported() || f.Embedded()) && (tag.Get("json") != "-" || tag.Get("cbor") != ""):
+				if holdsMember(f.Type(), 0) {
+					g.report(f.Pos(), "%s cannot be saved, because a Member or Room is valid only during a call: keep a rooms.MemberID", f.Name())
+				}
 				visit(f.Type())
 			case g.lostWrite(h, f.Origin(), false):
 				g.report(f.Pos(), "%s is not saved, because it is unexported or tagged json:\"-\": export it and hide it with share:\"-\", "+
@@ -116,6 +119,17 @@ func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 		}
 	}
 	visit(state)
+}
+
+// holdsMember reports whether t is a member or a room, or a collection of them.
+func holdsMember(t types.Type, depth int) bool {
+	if m, is := t.Underlying().(*types.Map); is && isRooms(m.Key(), "Member") {
+		return true
+	}
+	if container, is := t.Underlying().(interface{ Elem() types.Type }); is {
+		return depth < 4 && holdsMember(container.Elem(), depth+1)
+	}
+	return isRooms(t, "Member") || isRooms(t, "Room") || isRooms(t, "Audience")
 }
 
 func encodesItself(t types.Type) bool {

@@ -128,6 +128,11 @@ func isRooms(t types.Type, name string) bool {
 	return n != nil && n.Obj().Name() == name && n.Obj().Pkg() != nil && n.Obj().Pkg().Path() == roomsPath
 }
 
+// fromPackage reports whether o, which may be nil, belongs to package rooms or one below it with the given name.
+func fromPackage(o types.Object, name string) bool {
+	return o != nil && o.Pkg() != nil && o.Pkg().Name() == name && strings.HasPrefix(o.Pkg().Path(), roomsPath)
+}
+
 func isBytes(t types.Type) bool { return types.Identical(t, types.NewSlice(types.Typ[types.Byte])) }
 
 // underlying returns the underlying type of e, or nil.

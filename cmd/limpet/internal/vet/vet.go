@@ -33,6 +33,9 @@ func Check(packages []byte) ([]Finding, error) {
 	g := index(s)
 	g.checkCallbacks()
 	g.checkMessages()
+	g.checkUnits()
+	g.checkTargets()
+	g.checkTasks()
 	for _, h := range g.handlers {
 		g.checkState(h)
 		g.checkCalls(h)

@@ -15,6 +15,7 @@ import (
 func Kinds() []rooms.Kind {
 	stateless := &relay{}
 	return []rooms.Kind{
+		relayKind("relays"),
 		{Name: "relay", New: func() rooms.Handler { return stateless }},
 		{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: rooms.None()},
 		{
@@ -25,6 +26,10 @@ func Kinds() []rooms.Kind {
 			}},
 		},
 	}
+}
+
+func relayKind(name string) rooms.Kind {
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return &relay{} }, Grace: time.Minute, MaxMembers: 60}
 }
 
 type relay struct{ rooms.Base }
@@ -64,6 +69,7 @@ type table struct {
 		index  map[string]int
 	}
 	buffer []byte
+	nearby []rooms.Member
 	dirty  bool
 	cache  map[int]int
 	users  map[string]bool
@@ -137,5 +143,12 @@ func (t *table) OnPlay(r rooms.Room, m rooms.Member, _ Play) error {
 			return rooms.Refuse("the game is over")
 		}
 	}
+	for range s.Scores {
+		s.Order = s.Order[1:]
+	}
+	t.nearby = append(t.nearby[:0], m)
+	_ = rooms.RunTask(r, "clock", nil)
+	_ = rooms.Transfer(r, rooms.To{Kind: "relays", Name: "tables"}, m)
+	_ = rooms.Transfer(r, rooms.To{Kind: "elsewhere"}, m)
 	return rooms.Send(r, "table/b", Won{})
 }

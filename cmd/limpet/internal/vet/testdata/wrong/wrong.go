@@ -15,20 +15,26 @@ import (
 var only = &names{}
 
 func Kinds() []rooms.Kind {
-	ledger := rooms.Kind{Name: "ledger", New: newLedger, Routes: []rooms.Route{rooms.OnInput((*ledger).play)}}
-	ledger.Durability = rooms.Journal().Degrading()
 	return []rooms.Kind{
-		ledger,
+		journaled("ledger", newLedger, rooms.OnInput((*ledger).play)),
 		{Name: "names", New: func() rooms.Handler { return only }}, // want the same handler
 		{Name: "unsaved", New: func() rooms.Handler { return &unsaved{} }},
 		{Name: "copied", New: func() rooms.Handler { return &copied{} }},
 		{Name: "partly", New: func() rooms.Handler { return &partly{} }},
 		{Name: "calls", New: func() rooms.Handler { return &calls{} }, TickRate: 60},
+		{Name: "slow", New: newLedger, Grace: 60},                        // want 60 nanoseconds
+		{Name: "often", New: newLedger, Durability: rooms.Checkpoint(5)}, // want 5 nanoseconds
 		{Name: "payer", New: func() rooms.Handler { return &payer{} }, Admit: admit, Routes: []rooms.Route{
 			rooms.OnInput((*payer).pay), rooms.OnMessage((*payer).credit),
 			rooms.OnReply((*payer).paid), // want does not fit string
 		}},
 	}
+}
+
+func journaled(name string, create func() rooms.Handler, routes ...rooms.Route) rooms.Kind {
+	k := rooms.Kind{Name: name, New: create, Routes: routes}
+	k.Durability = rooms.Journal().Degrading()
+	return k
 }
 
 type State struct {
@@ -77,7 +83,9 @@ type partly struct {
 	round int // want not part of the state
 	state struct {
 		Rows   map[string]*row
-		Secret int `json:"-"` // want is not saved
+		Host   rooms.Member         // want keep a rooms.MemberID
+		Votes  map[rooms.Member]int // want keep a rooms.MemberID
+		Secret int                  `json:"-"` // want is not saved
 	}
 }
 
@@ -131,7 +139,11 @@ type (
 	payer   struct{ saved }
 )
 
-func (p *payer) pay(r rooms.Room, _ rooms.Member, _ Pay) error {
+func (p *payer) pay(r rooms.Room, m rooms.Member, _ Pay) error {
+	_ = rooms.Transfer(r, rooms.To{Kind: "ledgers"}, m) // want did you mean "ledger"
+	_ = rooms.Send(r, "Payer/"+m.User(), Credit{})      // want did you mean "payer"
+	_ = rooms.UserRoom("paeyr", m.User())               // want did you mean "payer"
+	_ = rooms.RunTask(r, "receipt", nil)                // want no task "receipt"
 	_ = rooms.Send(r, "payer/b", Credit{})
 	return rooms.Send(r, "payer/b", Refund{}) // want no kind handles Refund
 }
@@ -187,6 +199,12 @@ func (l *ledger) play(r rooms.Room, _ rooms.Member, _ Pay) error {
 		s.N = int(id)
 		break
 	}
+	for id := range s.Scores { // want the dealing
+		s.Scores[id], s.Raw = int(s.Raw[0]), s.Raw[1:]
+	}
+	for id := range s.Scores { // want the result of draw
+		s.Scores[id] += l.draw()
+	}
 	for _, id := range l.losers() {
 		r.Kick(r.Member(id), "")
 	}
@@ -200,4 +218,10 @@ func (l *ledger) losers() (ids []rooms.MemberID) {
 		}
 	}
 	return ids
+}
+
+func (l *ledger) draw() int {
+	card := l.state.Raw[0]
+	l.state.Raw = l.state.Raw[1:]
+	return int(card)
 }
