@@ -91,7 +91,7 @@ var only = map[string][]string{
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task",
 		"rooms/internal/transfer", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
-		"internal/sys/textfile", "wire/...",
+		"internal/sys/process", "internal/sys/textfile", "wire/...",
 	},
 	"games/...":              {"rooms", "games/..."},
 	"client":                 {"wire", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", otherModules},

@@ -84,12 +84,6 @@ func (r *run) fail(format string, args ...any) {
 	}
 }
 
-// A run hangs if it makes no progress during hungAfter ticks. Ticks are dropped while the process is not running.
-const (
-	watchInterval = 100 * time.Millisecond
-	hungAfter     = 30
-)
-
 // play runs the steps that next returns, and then lets the world come to rest.
 func (g *Game) play(r *run, next func() (step, bool)) *run {
 	r.Game, r.players, r.controls, r.accepted = g, map[membership]*Player{}, map[*Player]*bot{}, map[string]step{}
@@ -107,17 +101,8 @@ func (g *Game) play(r *run, next func() (step, bool)) *run {
 		}
 		r.rest()
 	}()
-	watch := time.NewTicker(watchInterval)
-	defer watch.Stop()
-	for seen, stuck := int64(-1), 0; stuck < hungAfter; stuck++ {
-		select {
-		case <-done:
-			return r
-		case <-watch.C:
-		}
-		if now := r.events.Load(); now != seen {
-			seen, stuck = now, 0
-		}
+	if finishes(done, &r.events) {
+		return r
 	}
 	hung := &run{failure: &failure{text: "a call of the handler does not return; a host would stop it after one second", hung: true}}
 	if s := progress.Load(); s != nil {
