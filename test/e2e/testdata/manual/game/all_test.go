@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
 
@@ -50,5 +51,19 @@ func TestStartedRaceIsNotOffered(t *testing.T) {
 	ann.Leave()
 	if w.Join("race", "eve", nil).Room() == ann.Room() {
 		t.Error("eve took ann's seat")
+	}
+}
+
+func TestSlapIsRanked(t *testing.T) {
+	w := roomtest.NewWorld(t, SlapKinds()...)
+	w.Join("slap", "ann", nil).Input(Slap{})
+	w.Advance(10 * time.Second)
+	response, err := w.Join("wins/main", "ann", nil).Request(leaderboard.Query{Above: 2, Below: 2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got leaderboard.Result
+	if response.JSON(&got); len(got.Entries) != 1 || got.Entries[0].User != "ann" || got.Entries[0].Score != 1 {
+		t.Errorf("got %+v", got)
 	}
 }
