@@ -8,37 +8,40 @@ import (
 )
 
 // shop sells items from a limited stock.
-type shop struct{ Stock map[string]int }
+type shop struct {
+	rooms.Base
+	stock map[string]int
+}
 
-func (s *shop) State() any { return s }
+func (s *shop) State() any { return &s.stock }
 
-func (*shop) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*shop) Input(rooms.Room, rooms.Member, []byte)       {}
-func (*shop) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
+type (
+	Buy     struct{ Item string }
+	Receipt struct{ Left int }
+)
 
-func (s *shop) Request(_ rooms.Room, _ rooms.Member, data []byte) ([]byte, error) {
-	item := string(data)
-	if s.Stock[item] == 0 {
-		return nil, rooms.Refuse("sold out")
+func (s *shop) buy(_ rooms.Room, _ rooms.Member, in Buy) (Receipt, error) {
+	if s.stock[in.Item] == 0 {
+		return Receipt{}, rooms.Refuse("sold out")
 	}
-	s.Stock[item]--
-	return []byte("you bought a " + item), nil
+	s.stock[in.Item]--
+	return Receipt{s.stock[in.Item]}, nil
 }
 
 // A request returns a response or an error to its sender.
-func ExampleRequested() {
-	kind := rooms.Kind{Name: "shop", New: func() rooms.Handler {
-		return &shop{Stock: map[string]int{"sword": 1}}
-	}}
-
-	rt := roomtest.New(t, kind)
+func ExampleOnRequest() {
+	rt := roomtest.New(t, rooms.Kind{
+		Name:   "shop",
+		New:    func() rooms.Handler { return &shop{stock: map[string]int{"sword": 1}} },
+		Routes: []rooms.Route{rooms.OnRequest((*shop).buy)},
+	})
 	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 
-	response, err := ann.Request("sword")
+	response, err := ann.Request(Buy{"sword"})
 	fmt.Println(response, err)
-	_, err = bob.Request("sword")
+	_, err = bob.Request(Buy{"sword"})
 	fmt.Println(err)
 	// Output:
-	// you bought a sword <nil>
+	// {"Left":0} <nil>
 	// refused: sold out
 }

@@ -9,42 +9,45 @@ import (
 
 // Auction is the state of a sealed-bid auction.
 type Auction struct {
-	Bidders int               // visible to all members
-	Bids    rooms.Own[string] // each member sees only its own bid
+	Bidders int            // visible to all members
+	Bids    rooms.Own[int] // each member sees only its own bid
 }
 
-type auction struct{ state Auction }
+type auction struct {
+	rooms.Base
+	state Auction
+}
 
 func (a *auction) State() any         { return &a.state }
 func (a *auction) Shared() rooms.View { return &a.state }
 
-func (*auction) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*auction) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
+type Bid struct{ Gold int }
 
-func (a *auction) Input(_ rooms.Room, m rooms.Member, bid []byte) {
-	a.state.Bids[m.ID()] = string(bid)
+func (a *auction) bid(_ rooms.Room, m rooms.Member, in Bid) error {
+	a.state.Bids[m.ID()] = in.Gold
 	a.state.Bidders = len(a.state.Bids)
+	return nil
 }
 
 // The handler only changes its state. The room sends each member the part that
 // it may see, and restores the state after a crash.
 func ExampleSharer() {
-	kind := rooms.Kind{Name: "auction", New: func() rooms.Handler {
-		return &auction{Auction{Bids: rooms.Own[string]{}}}
-	}}
-
-	rt := roomtest.New(t, kind)
+	rt := roomtest.New(t, rooms.Kind{
+		Name:   "auction",
+		New:    func() rooms.Handler { return &auction{state: Auction{Bids: rooms.Own[int]{}}} },
+		Routes: []rooms.Route{rooms.OnInput((*auction).bid)},
+	})
 	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
-	ann.Input("30 gold")
-	bob.Input("45 gold")
+	ann.Input(Bid{30})
+	bob.Input(Bid{45})
 	rt.Checkpoint()
 	rt.Crash()
 
 	var view Auction
 	ann.Sees(&view)
 	fmt.Println("bidders:", view.Bidders)
-	fmt.Printf("ann sees her own bid as %q and bob's as %q\n", view.Bids[ann.ID()], view.Bids[bob.ID()])
+	fmt.Printf("ann sees her own bid as %d and bob's as %d\n", view.Bids[ann.ID()], view.Bids[bob.ID()])
 	// Output:
 	// bidders: 2
-	// ann sees her own bid as "30 gold" and bob's as ""
+	// ann sees her own bid as 30 and bob's as 0
 }

@@ -11,20 +11,20 @@ import (
 )
 
 // race reports each finisher to a leaderboard service.
-type race struct{}
+type race struct{ rooms.Base }
 
-func (*race) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*race) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
+type (
+	Finish struct{}                    // an input
+	Ranked struct{ User, Rank string } // a message to the players
+)
 
-func (*race) Input(r rooms.Room, m rooms.Member, _ []byte) {
-	if err := rooms.RunTask(r, "report", []byte(m.User())); err != nil {
-		m.Send([]byte("your result was not reported"))
-	}
+func (*race) finish(r rooms.Room, m rooms.Member, _ Finish) error {
+	return rooms.RunTask(r, "report", []byte(m.User()))
 }
 
 func (*race) Done(r rooms.Room, task rooms.Task, rank []byte, failed *rooms.TaskError) {
 	if failed == nil {
-		r.All().Send(fmt.Appendf(nil, "%s has rank %s", task.Payload, rank))
+		rooms.Tell(r, r.All(), Ranked{string(task.Payload), string(rank)})
 	}
 }
 
@@ -39,18 +39,20 @@ func ExampleRunTask() {
 		return []byte("7"), nil
 	}
 	kind := rooms.Kind{
-		Name:  "race",
-		New:   func() rooms.Handler { return &race{} },
-		Tasks: map[string]rooms.TaskFunc{"report": report},
+		Name:   "race",
+		New:    func() rooms.Handler { return &race{} },
+		Routes: []rooms.Route{rooms.OnInput((*race).finish)},
+		Tells:  []any{Ranked{}},
+		Tasks:  map[string]rooms.TaskFunc{"report": report},
 	}
 
 	rt := roomtest.New(t, kind)
 	ann := rt.Join("ann", nil)
-	ann.Input("finish")
+	ann.Input(Finish{})
 	rt.Advance(2 * time.Second)
 	fmt.Println(ann.Next())
 	// Output:
 	// reporting ann, retry: false
 	// reporting ann, retry: true
-	// ann has rank 7
+	// {"type":"Ranked","User":"ann","Rank":"7"}
 }

@@ -7,43 +7,42 @@ import (
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
 
-// relay forwards each input to the other members.
-type relay struct{}
+// relay forwards each line to the other members.
+type relay struct{ rooms.Base }
 
-func (*relay) Join(r rooms.Room, m rooms.Member, _ []byte) error {
+type (
+	Say  struct{ Text string }       // an input
+	Said struct{ User, Text string } // a message to the players
+)
+
+func (*relay) join(_ rooms.Room, m rooms.Member, _ struct{}) error {
 	if m.User() == "" {
 		return rooms.Refuse("sign in first")
 	}
-	r.AllBut(m).Send([]byte(m.User() + " joined"))
 	return nil
 }
 
-func (*relay) Input(r rooms.Room, m rooms.Member, data []byte) {
-	r.AllBut(m).Send(fmt.Appendf(nil, "%s: %s", m.User(), data))
+func (*relay) say(r rooms.Room, m rooms.Member, in Say) error {
+	rooms.Tell(r, r.AllBut(m), Said{m.User(), in.Text})
+	return nil
 }
 
-func (*relay) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
-	r.All().Send([]byte(m.User() + " left"))
-}
-
-// A minimal room implements Join, Input and Leave. Here package roomtest runs
-// it; t is the *testing.T of a test.
+// A room has a route for each type of data that it receives. Here package
+// roomtest runs it; t is the *testing.T of a test.
 func Example() {
-	kind := rooms.Kind{Name: "relay", New: func() rooms.Handler { return &relay{} }}
-
-	rt := roomtest.New(t, kind)
+	rt := roomtest.New(t, rooms.Kind{
+		Name:   "relay",
+		New:    func() rooms.Handler { return &relay{} },
+		Routes: []rooms.Route{rooms.OnJoin((*relay).join), rooms.OnInput((*relay).say)},
+		Tells:  []any{Said{}},
+	})
 	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
-	bob.Input("hello")
-	bob.Leave()
-	for _, m := range ann.Messages() {
-		fmt.Println(m)
-	}
+	bob.Input(Say{"hello"})
+	fmt.Println(ann.Next())
 
 	_, err := rt.TryJoin("", nil)
 	fmt.Println(err)
 	// Output:
-	// bob joined
-	// bob: hello
-	// bob left
+	// {"type":"Said","User":"bob","Text":"hello"}
 	// refused: sign in first
 }

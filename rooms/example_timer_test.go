@@ -9,10 +9,9 @@ import (
 )
 
 // quiz closes its room after a minute without input.
-type quiz struct{}
+type quiz struct{ rooms.Base }
 
-func (*quiz) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*quiz) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
+type Guess struct{ Number int }
 
 func (*quiz) Start(r rooms.Room, start rooms.Start) {
 	if start.Why == rooms.Created { // a restored room still has its timers
@@ -20,8 +19,9 @@ func (*quiz) Start(r rooms.Room, start rooms.Start) {
 	}
 }
 
-func (*quiz) Input(r rooms.Room, _ rooms.Member, _ []byte) {
+func (*quiz) guess(r rooms.Room, _ rooms.Member, _ Guess) error {
 	r.SetTimer("idle", time.Minute) // replaces the pending timer
+	return nil
 }
 
 func (*quiz) Timer(r rooms.Room, name string) {
@@ -32,10 +32,14 @@ func (*quiz) Timer(r rooms.Room, name string) {
 
 // Timers have names, and are saved with the room.
 func ExampleTimed() {
-	rt := roomtest.New(t, rooms.Kind{Name: "quiz", New: func() rooms.Handler { return &quiz{} }})
+	rt := roomtest.New(t, rooms.Kind{
+		Name:   "quiz",
+		New:    func() rooms.Handler { return &quiz{} },
+		Routes: []rooms.Route{rooms.OnInput((*quiz).guess)},
+	})
 	ann := rt.Join("ann", nil)
 	rt.Advance(45 * time.Second)
-	ann.Input("42")
+	ann.Input(Guess{42})
 	rt.Restart() // the room migrates to another host
 
 	rt.Advance(45 * time.Second)

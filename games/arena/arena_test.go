@@ -298,7 +298,7 @@ func FuzzInput(f *testing.F) {
 		p := g.state.Pool.Players[1]
 		p.Budget = 3
 		for range 3 {
-			g.Input(r, m, in)
+			_ = g.untyped(r, m, in)
 			g.Tick(r, tick)
 		}
 		if !(p.X >= 0 && p.X <= Width && p.Y >= 0 && p.Y <= Height) || math.IsNaN(p.VX+p.VY) {

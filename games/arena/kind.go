@@ -31,7 +31,7 @@ func Kind() rooms.Kind {
 		MaxMembers:   MaxPlayers,
 		Durability:   rooms.Checkpoint(time.Second),
 		StateVersion: 1,
-		Inputs:       []any{Step{}},
-		Messages:     []any{Ram{}},
+		Routes:       []rooms.Route{rooms.OnJoin((*pool).join), rooms.OnInput((*pool).step), rooms.OnInput((*pool).untyped)},
+		Tells:        []any{Ram{}},
 	}
 }

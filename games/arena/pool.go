@@ -1,7 +1,6 @@
 package arena
 
 import (
-	"encoding/json"
 	"strconv"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 // pool is the handler of one arena room.
 type pool struct {
+	rooms.Base
 	state State
 
 	listed  listing // the values last written to the labels
@@ -42,12 +42,8 @@ func (g *pool) Start(r rooms.Room, why rooms.Start) {
 	g.relabel(r)
 }
 
-// Join places a new player in open water.
-func (g *pool) Join(r rooms.Room, m rooms.Member, data []byte) error {
-	f, err := readProfile(data)
-	if err != nil {
-		return err
-	}
+// join places a new player in open water.
+func (g *pool) join(r rooms.Room, m rooms.Member, f Profile) error {
 	if len(g.state.Pool.Players) >= MaxPlayers {
 		return rooms.Refuse("this pool is full")
 	}
@@ -56,7 +52,7 @@ func (g *pool) Join(r rooms.Room, m rooms.Member, data []byte) error {
 		hue = *f.Hue % 360
 	}
 	x, y := openWater(r.Rand())
-	g.state.Pool.Players[m.ID()] = &Player{Name: f.Name, Hue: hue, X: x, Y: y, Budget: stepBudget}
+	g.state.Pool.Players[m.ID()] = &Player{Name: cleanName(f.Name), Hue: hue, X: x, Y: y, Budget: stepBudget}
 	g.relabel(r)
 	return nil
 }
@@ -67,18 +63,17 @@ func (g *pool) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
 	g.relabel(r)
 }
 
-// Input applies one step of a player. It ignores invalid data, which harms only
-// the sender.
-func (g *pool) Input(r rooms.Room, m rooms.Member, data []byte) {
+// step applies one step of a player, unless it has sent too many.
+func (g *pool) step(r rooms.Room, m rooms.Member, s Step) error {
 	p := g.state.Pool.Players[m.ID()]
-	var s Step
-	if p == nil || p.Budget < 1 || json.Unmarshal(data, &s) != nil {
-		return
+	if p == nil || p.Budget < 1 {
+		return nil
 	}
 	p.Budget--
 	p.move(s)
 	g.ram(r, m.ID(), p)
 	g.gather(p)
+	return nil
 }
 
 // Tick advances the simulation, including any ticks that the room skipped.

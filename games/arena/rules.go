@@ -1,7 +1,6 @@
 package arena
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -66,11 +65,7 @@ func (g *pool) ram(r rooms.Room, id rooms.MemberID, p *Player) {
 			g.scatter(r, o, hit.Lost)
 		}
 		p.VX, p.VY = p.VX*-0.3, p.VY*-0.3
-		b, err := json.Marshal(hit)
-		if err != nil {
-			panic(err) // unreachable: the message has only numbers
-		}
-		r.All().Send(b)
+		rooms.Tell(r, r.All(), hit)
 		return
 	}
 }

@@ -2,10 +2,9 @@
 // spectators, a turn timer and rematches.
 //
 // Members join with {"name":"ann","seat":"play"}. The seat is "play" or
-// "watch"; by default a member plays if a seat is free. Every action is an
-// input of type [Request]. All members see the [State]. The only message is a
-// [Problem], sent when an input is rejected. The web client is
-// web/demo/board.js.
+// "watch"; by default a member plays if a seat is free. Players send [Drop],
+// [Resign] and [Rematch], and spectators [Sit]. All members see the [State].
+// The web client is web/demo/board.js.
 package board
 
 import (
@@ -25,13 +24,15 @@ func Kind() rooms.Kind {
 	return rooms.Kind{
 		Name: "board",
 		New: func() rooms.Handler {
-			return &table{State{Names: map[rooms.MemberID]string{}, Away: map[rooms.MemberID]bool{}}}
+			return &table{state: State{Names: map[rooms.MemberID]string{}, Away: map[rooms.MemberID]bool{}}}
 		},
 		MaxMembers: 32,
 		Grace:      time.Minute,
 		Durability: rooms.Checkpoint(time.Second),
-		Inputs:     []any{Request{}},
-		Messages:   []any{Problem{}},
+		Routes: []rooms.Route{
+			rooms.OnInput((*table).drop), rooms.OnInput((*table).resign),
+			rooms.OnInput((*table).rematch), rooms.OnInput((*table).takeSeat), rooms.OnInput((*table).untyped),
+		},
 	}
 }
 
@@ -52,18 +53,23 @@ type State struct {
 	Drops int `share:"-"` // number of discs on the board
 }
 
-// Request is the input that members send.
-type Request struct {
-	Do     string `json:"do"`               // "drop", "resign" or "rematch" for players; "sit" for spectators
-	Column int    `json:"column,omitempty"` // for "drop", starting at 0
-}
+type (
+	// Drop is an input: the player drops a disc.
+	Drop struct {
+		Column int `json:"column"` // starting at 0
+	}
+	// Resign is an input: the player gives up the round.
+	Resign struct{}
+	// Rematch is an input: the player asks for another round.
+	Rematch struct{}
+	// Sit is an input: a spectator takes a free seat.
+	Sit struct{}
+)
 
-// Problem is the message that explains why an input was rejected.
-type Problem struct {
-	Error string `json:"error"`
+type table struct {
+	rooms.Base
+	state State
 }
-
-type table struct{ state State }
 
 func (t *table) State() any         { return &t.state }
 func (t *table) Shared() rooms.View { return &t.state }
@@ -144,44 +150,33 @@ func (t *table) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
 // Timer ends the round when a player runs out of time.
 func (t *table) Timer(r rooms.Room, _ string) { t.end(r, 1-t.state.Turn, "time") }
 
-// Input performs a member's action, or replies with a Problem.
-func (t *table) Input(r rooms.Room, m rooms.Member, data []byte) {
-	var in Request
-	problem := "send a JSON object with do"
-	if json.Unmarshal(data, &in) == nil {
-		problem = t.act(r, m, in)
+func (t *table) takeSeat(r rooms.Room, m rooms.Member, _ Sit) error {
+	if t.seatOf(m) >= 0 || t.freeSeat() < 0 {
+		return rooms.Refuse("no seat to take")
 	}
-	if problem != "" {
-		b, _ := json.Marshal(Problem{problem}) // cannot fail for a string
-		m.Send(b)
-	}
+	t.sit(r, m, t.freeSeat())
+	return nil
 }
 
-// act performs an action. It returns the reason if the action is invalid, and
-// otherwise "".
-func (t *table) act(r rooms.Room, m rooms.Member, in Request) string {
-	seat := t.seatOf(m)
-	switch {
-	case in.Do == "sit" && seat < 0 && t.freeSeat() >= 0:
-		t.sit(r, m, t.freeSeat())
-		return ""
-	case in.Do == "sit":
-		return "no seat to take"
-	case seat < 0:
-		return "you are watching"
-	case in.Do == "rematch":
-		return t.rematch(r, seat)
-	case t.state.Phase != "playing":
-		return "no round is being played"
-	case in.Do == "resign":
+func (t *table) resign(r rooms.Room, m rooms.Member, _ Resign) error {
+	seat, err := t.playing(m)
+	if err == nil {
 		t.end(r, 1-seat, "resigned")
-		return ""
-	case in.Do != "drop":
-		return "do must be drop, resign, rematch or sit"
-	case seat != t.state.Turn:
-		return "it is not your turn"
 	}
-	return t.drop(r, seat, in.Column)
+	return err
+}
+
+var errWatching = rooms.Refuse("you are watching")
+
+// playing returns a member's seat in the current round.
+func (t *table) playing(m rooms.Member) (seat int, err error) {
+	if seat = t.seatOf(m); seat < 0 {
+		return 0, errWatching
+	}
+	if t.state.Phase != "playing" {
+		return 0, rooms.Refuse("no round is being played")
+	}
+	return seat, nil
 }
 
 func (t *table) seatOf(m rooms.Member) int { return slices.Index(t.state.Seats[:], m.ID()) }

@@ -197,3 +197,19 @@ func TestNamesAreCut(t *testing.T) {
 		t.Errorf("name %q", got)
 	}
 }
+
+func TestTypedInputs(t *testing.T) {
+	rt, first, second := pair(t)
+	if roomtest.State[State](rt).Seats[roomtest.State[State](rt).Turn] != first.ID() {
+		first, second = second, first
+	}
+	if second.Input(Drop{3}); second.Failed() == nil || second.Failed().Error() != "refused: it is not your turn" {
+		t.Errorf("a move out of turn: %v", second.Failed())
+	}
+	first.Input(Drop{3})
+	second.Input(Resign{})
+	first.Input(Rematch{})
+	if s := roomtest.State[State](rt); s.Cells[Rows-1][3] == 0 || s.Why != "resigned" || s.Rematch[0] == s.Rematch[1] {
+		t.Errorf("got %+v", s)
+	}
+}

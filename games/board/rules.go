@@ -48,29 +48,40 @@ func (t *table) startTurn(r rooms.Room) {
 	r.SetTimer(turnTimer, TurnTime)
 }
 
-func (t *table) rematch(r rooms.Room, seat int) string {
+func (t *table) rematch(r rooms.Room, m rooms.Member, _ Rematch) error {
+	seat := t.seatOf(m)
+	if seat < 0 {
+		return errWatching
+	}
 	if t.state.Phase != "over" || t.freeSeat() >= 0 {
-		return "no round to play again"
+		return rooms.Refuse("no round to play again")
 	}
 	t.state.Rematch[seat] = true
 	if t.state.Rematch == [2]bool{true, true} {
 		t.deal(r)
 	}
-	return ""
+	return nil
 }
 
 // drop drops a disc into a column.
-func (t *table) drop(r rooms.Room, seat, column int) string {
-	s := &t.state
+func (t *table) drop(r rooms.Room, m rooms.Member, in Drop) error {
+	s, column := &t.state, in.Column
+	seat, err := t.playing(m)
+	if err != nil {
+		return err
+	}
+	if seat != s.Turn {
+		return rooms.Refuse("it is not your turn")
+	}
 	if column < 0 || column >= Columns {
-		return "no such column"
+		return rooms.Refuse("no such column")
 	}
 	row := Rows - 1
 	for row >= 0 && s.Cells[row][column] != 0 {
 		row--
 	}
 	if row < 0 {
-		return "that column is full"
+		return rooms.Refuse("that column is full")
 	}
 	s.Cells[row][column] = uint8(seat + 1)
 	s.Drops++
@@ -83,7 +94,7 @@ func (t *table) drop(r rooms.Room, seat, column int) string {
 		s.Turn = 1 - seat
 		t.startTurn(r)
 	}
-	return ""
+	return nil
 }
 
 // wins reports whether the disc at row, column completes a line of four.

@@ -6,7 +6,7 @@
 // played, and its player chooses the next suit. The first player with no cards
 // left wins the round.
 //
-// Members join with {"name":"ann"} and send a [Move] each turn. They see the
+// Members join with {"name":"ann"}, and send [Play] or [Draw] each turn. They see the
 // [Table], where each hand is visible only to its owner. The room is journaled,
 // so a crash never takes back a card that a player has seen. The web client is
 // web/demo/cards.js.
@@ -26,12 +26,13 @@ import (
 func Kind() rooms.Kind {
 	return rooms.Kind{
 		Name:       "cards",
-		New:        func() rooms.Handler { return &game{State{Table: Table{Hand: rooms.Own[[]Card]{}}}} },
+		New:        func() rooms.Handler { return &game{state: State{Table: Table{Hand: rooms.Own[[]Card]{}}}} },
 		MaxMembers: 6,
 		Grace:      time.Minute,
 		Durability: rooms.Journal(),
-		Inputs:     []any{Move{}},
-		Messages:   []any{Problem{}},
+		Routes: []rooms.Route{
+			rooms.OnInput((*game).drawCard), rooms.OnInput((*game).playCard), rooms.OnInput((*game).untyped),
+		},
 	}
 }
 
@@ -61,19 +62,20 @@ type Seat struct {
 	Away   bool // disconnected
 }
 
-// Move is the input that players send.
-type Move struct {
-	Do   string `json:"do"` // "play" or "draw"
-	Card Card   `json:"card,omitempty"`
-	Suit string `json:"suit,omitempty"` // the next suit, when playing an eight
-}
+type (
+	// Play is an input: the player plays a card.
+	Play struct {
+		Card Card   `json:"card"`
+		Suit string `json:"suit,omitempty"` // the next suit, when playing an eight
+	}
+	// Draw is an input: the player draws a card.
+	Draw struct{}
+)
 
-// Problem is the message that explains why a move was rejected.
-type Problem struct {
-	Error string `json:"error"`
+type game struct {
+	rooms.Base
+	state State
 }
-
-type game struct{ state State }
 
 func (g *game) State() any         { return &g.state }
 func (g *game) Shared() rooms.View { return &g.state.Table }
@@ -132,38 +134,27 @@ func (g *game) Timer(r rooms.Room, _ string) {
 	}
 }
 
-// Input applies a player's move, or replies with a Problem.
-func (g *game) Input(r rooms.Room, m rooms.Member, data []byte) {
-	var move Move
-	problem := `send a move, like {"do":"draw"}`
-	if json.Unmarshal(data, &move) == nil {
-		problem = g.move(r, m.ID(), move)
+var errTurn = rooms.Refuse("it is not your turn")
+
+func (g *game) drawCard(r rooms.Room, m rooms.Member, _ Draw) error {
+	if g.state.Table.Turn != m.ID() {
+		return errTurn
 	}
-	if problem != "" {
-		b, _ := json.Marshal(Problem{problem}) // cannot fail for a string
-		m.Send(b)
-	}
+	g.draw(r)
+	return nil
 }
 
-// move applies a move. It returns the reason if the move is invalid, and
-// otherwise "".
-func (g *game) move(r rooms.Room, id rooms.MemberID, move Move) string {
-	t := &g.state.Table
-	switch {
-	case t.Turn != id:
-		return "it is not your turn"
-	case move.Do == "draw":
-		g.draw(r)
-	case move.Do != "play":
-		return `do must be "play" or "draw"`
-	case !slices.Contains(t.Hand[id], move.Card):
-		return "you don't have that card"
-	case !g.fits(move.Card):
-		return "that card does not fit"
-	case move.Card.rank() == "8" && !slices.Contains(suits, move.Suit):
-		return "name the suit that follows the eight"
-	default:
-		g.play(r, move)
+func (g *game) playCard(r rooms.Room, m rooms.Member, in Play) error {
+	switch t := &g.state.Table; {
+	case t.Turn != m.ID():
+		return errTurn
+	case !slices.Contains(t.Hand[m.ID()], in.Card):
+		return rooms.Refuse("you don't have that card")
+	case !g.fits(in.Card):
+		return rooms.Refuse("that card does not fit")
+	case in.Card.rank() == "8" && !slices.Contains(suits, in.Suit):
+		return rooms.Refuse("name the suit that follows the eight")
 	}
-	return ""
+	g.play(r, in)
+	return nil
 }

@@ -74,7 +74,7 @@ func (g *game) fits(c Card) bool {
 }
 
 // play moves a card from the current player's hand to the pile.
-func (g *game) play(r rooms.Room, move Move) {
+func (g *game) play(r rooms.Room, move Play) {
 	t := &g.state.Table
 	s, hand := g.seat(t.Turn), t.Hand[t.Turn]
 	i := slices.Index(hand, move.Card)

@@ -1,10 +1,9 @@
 // Package chat is a sample chat room with names, a limited history and a rate
 // limit per member.
 //
-// Members join with {"name":"ann"} and send plain text. All members see the
-// [State]: the latest lines and the member list. The only message is a
-// [Problem], sent when a line is rejected. A backend can create a room with the
-// settings {"welcome":"..."} and post lines with commands. The web client is
+// Members join with {"name":"ann"} and send a [Say] for each line. All members see the
+// [State]: the latest lines and the member list. A backend can create a room with
+// [Settings], and post lines with the command [Say]. The web client is
 // web/demo/chat.js.
 package chat
 
@@ -38,11 +37,14 @@ const Host = "host"
 func Kind() rooms.Kind {
 	return rooms.Kind{
 		Name:       "chat",
-		New:        func() rooms.Handler { return &chat{State{Members: map[rooms.MemberID]*Talker{}}} },
+		New:        func() rooms.Handler { return &chat{state: State{Members: map[rooms.MemberID]*Talker{}}} },
 		MaxMembers: 200,
 		CreatedBy:  rooms.Clients,
 		Durability: rooms.Checkpoint(time.Second),
-		Messages:   []any{Problem{}},
+		Routes: []rooms.Route{
+			rooms.OnInput((*chat).talk), rooms.OnConfigure((*chat).configure), rooms.OnCommand((*chat).post),
+			rooms.OnInput((*chat).talkText), rooms.OnCommand((*chat).postText),
+		},
 	}
 }
 
@@ -72,12 +74,25 @@ type Talker struct {
 	Since time.Time `share:"-"`
 }
 
-// Problem is the message that explains why a line was rejected.
-type Problem struct {
-	Error string `json:"error"`
-}
+type (
+	// Say is a member's input, or a backend's command.
+	Say struct {
+		Text string `json:"text"`
+	}
+	// Posted is the response to that command.
+	Posted struct {
+		Said uint64 `json:"said"` // total number of lines
+	}
+	// Settings configures a room that a backend creates.
+	Settings struct {
+		Welcome string `json:"welcome"` // the first line
+	}
+)
 
-type chat struct{ state State }
+type chat struct {
+	rooms.Base
+	state State
+}
 
 func (c *chat) State() any         { return &c.state }
 func (c *chat) Shared() rooms.View { return &c.state }
@@ -116,38 +131,35 @@ func (c *chat) unused(name string) string {
 
 func (c *chat) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(c.state.Members, m.ID()) }
 
-func (c *chat) Input(r rooms.Room, m rooms.Member, data []byte) {
-	text := clean(string(data), MaxText)
-	talker := c.state.Members[m.ID()]
-	switch {
-	case text == "":
-		tell(m, "the message is empty")
-	case !talker.allow(r.Now()):
-		tell(m, "slow down: your message was not sent")
-	default:
-		c.say(r, talker.Name, text)
+func (c *chat) talk(r rooms.Room, m rooms.Member, in Say) error {
+	text, talker := clean(in.Text, MaxText), c.state.Members[m.ID()]
+	if text == "" {
+		return rooms.Refuse("the message is empty")
 	}
+	if !talker.allow(r.Now()) {
+		return rooms.Refuse("slow down: your message was not sent")
+	}
+	c.say(r, talker.Name, text)
+	return nil
 }
 
-// Configure posts the backend's welcome line.
-func (c *chat) Configure(r rooms.Room, settings []byte) error {
-	var in struct{ Welcome string }
-	if json.Unmarshal(settings, &in) != nil || clean(in.Welcome, MaxText) == "" {
+// configure posts the backend's welcome line.
+func (c *chat) configure(r rooms.Room, in Settings) error {
+	if clean(in.Welcome, MaxText) == "" {
 		return rooms.Refuse("settings must be a JSON object with welcome")
 	}
 	c.say(r, Host, clean(in.Welcome, MaxText))
 	return nil
 }
 
-// Command posts a line from the backend, and responds with the total number of
-// lines.
-func (c *chat) Command(r rooms.Room, data []byte) ([]byte, error) {
-	text := clean(string(data), MaxText)
+// post posts a line from the backend.
+func (c *chat) post(r rooms.Room, in Say) (Posted, error) {
+	text := clean(in.Text, MaxText)
 	if text == "" {
-		return nil, rooms.Refuse("the message is empty")
+		return Posted{}, rooms.Refuse("the message is empty")
 	}
 	c.say(r, Host, text)
-	return json.Marshal(map[string]uint64{"said": c.state.Said})
+	return Posted{c.state.Said}, nil
 }
 
 func (c *chat) say(r rooms.Room, name, text string) {
@@ -191,9 +203,4 @@ func clean(s string, limit int) string {
 		s = s[:len(s)-n]
 	}
 	return strings.TrimSpace(s)
-}
-
-func tell(m rooms.Member, problem string) {
-	b, _ := json.Marshal(Problem{problem}) // cannot fail for a string
-	m.Send(b)
 }

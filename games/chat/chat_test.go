@@ -147,3 +147,16 @@ func TestBackendSpeaks(t *testing.T) {
 	impostor.Input("It does not")
 	expect(t, impostor, "1 host: Good morning", "2 host: It rains", "3 guest: It does not")
 }
+
+func TestTypedRoutes(t *testing.T) {
+	rt := roomtest.New(t, Kind())
+	ann := rt.Join("ann", nil)
+	if ann.Input(Say{" "}); ann.Failed() == nil {
+		t.Error("an empty line was accepted")
+	}
+	ann.Input(Say{"hello"})
+	if response, err := rt.Command(Say{"It rains"}); err != nil || string(response) != `{"said":2}` {
+		t.Errorf("got %s, %v", response, err)
+	}
+	expect(t, ann, "1 ann: hello", "2 host: It rains")
+}

@@ -5,7 +5,6 @@
 package lantern
 
 import (
-	"encoding/json"
 	"math"
 	"time"
 
@@ -27,7 +26,7 @@ func Kind() rooms.Kind {
 		Name:     "lantern",
 		New:      func() rooms.Handler { return &game{} },
 		TickRate: 20,
-		Inputs:   []any{Way{}},
+		Routes:   []rooms.Route{rooms.OnInput((*game).steer), rooms.OnInput((*game).untyped)},
 	}
 }
 
@@ -67,7 +66,10 @@ type Way struct {
 	Y float64 `json:"y"`
 }
 
-type game struct{ beach Beach }
+type game struct {
+	rooms.Base
+	beach Beach
+}
 
 // State returns the state to save, which in this game is also the shared state.
 func (g *game) State() any { return &g.beach }
@@ -93,7 +95,7 @@ func (g *game) Start(r rooms.Room, why rooms.Start) {
 	}
 }
 
-// Join places a new player on the beach. data is the player's name.
+// Join places a new player on the beach. data is the player's name, as plain text.
 func (g *game) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	if len(data) > 32 {
 		return rooms.Refuse("this name is too long")
@@ -105,16 +107,13 @@ func (g *game) Join(r rooms.Room, m rooms.Member, data []byte) error {
 // Leave removes the player.
 func (g *game) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(g.beach.Players, m.ID()) }
 
-// Input changes the player's direction.
-func (g *game) Input(_ rooms.Room, m rooms.Member, data []byte) {
-	var way Way
-	if json.Unmarshal(data, &way) != nil {
-		return
-	}
+// steer changes the player's direction.
+func (g *game) steer(_ rooms.Room, m rooms.Member, way Way) error {
 	if n := math.Hypot(way.X, way.Y); n > 1 { // enforce the maximum speed
 		way = Way{way.X / n, way.Y / n}
 	}
 	g.beach.Players[m.ID()].Way = way
+	return nil
 }
 
 // Tick moves the players and crabs. A crab that is caught respawns elsewhere.

@@ -11,7 +11,7 @@ enter('board', (room) => {
       square.className = ['', 'first', 'second'][disc];
       square.disabled = !plays;
       square.ariaLabel = `column ${x + 1}`;
-      square.onclick = () => room.send({ do: 'drop', column: x });
+      square.onclick = () => room.send({ type: 'Drop', column: x });
     }));
     $('seats').replaceChildren();
     seats.forEach((id, seat) => {
@@ -23,8 +23,7 @@ enter('board', (room) => {
     $('rematch').hidden = mine < 0 || phase !== 'over' || seats.includes(0) || rematch[mine];
     note('');
   });
-  for (const what of ['sit', 'resign', 'rematch']) $(what).onclick = () => room.send({ do: what });
-  room.on('message', ({ json }) => note(json.error));
+  for (const type of /** @type {const} */ (['Sit', 'Resign', 'Rematch'])) $(type.toLowerCase()).onclick = () => room.send({ type });
   setInterval(() => { $('turn').textContent = says(room); }, 200);
 });
 

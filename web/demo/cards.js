@@ -20,12 +20,11 @@ enter('cards', (room) => {
     for (const card of hand ?? []) {
       const button = show(add($('hand'), 'button'), card);
       button.disabled = turn !== room.member;
-      button.onclick = () => room.send({ do: 'play', card, suit: $('suit').value });
+      button.onclick = () => room.send({ type: 'Play', card, suit: $('suit').value });
     }
     note('');
   });
-  $('draw').onclick = () => room.send({ do: 'draw' });
-  room.on('message', ({ json }) => note(json.error));
+  $('draw').onclick = () => room.send({ type: 'Draw' });
   setInterval(() => { $('turn').textContent = says(room); }, 200);
 });
 

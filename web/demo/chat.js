@@ -11,11 +11,10 @@ enter('chat', (room) => {
     line.scrollIntoView();
     return () => line.remove();
   });
-  room.on('message', ({ json }) => note(json.error));
   $('say').onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
     note('');
-    room.send($('text').value);
+    room.send({ type: 'Say', text: $('text').value });
     $('say').reset();
   };
 });

@@ -9,7 +9,7 @@ export const note = (text) => { $('notice').textContent = text; };
 
 /**
  * Joins when the page's form is sent: the room that the link names, or any with a free seat.
- * @template {keyof LimpetKinds} K
+ * @template {'board' | 'cards' | 'chat'} K
  * @param {K} kind @param {(room: import('./client/limpet.js').Room<K>) => void} play
  */
 export function enter(kind, play) {
@@ -22,6 +22,7 @@ export function enter(kind, play) {
       $('room').hidden = false;
       $('link').href = `#${room.name}`;
       room.on('notice', ({ text }) => note(text));
+      room.on('failed', ({ text }) => note(text));
       room.on('left', ({ text, reason }) => note(`You left the room: ${text || reason}`));
       play(room);
     } catch (/** @type {any} */ err) {

@@ -31,7 +31,7 @@ function play(room) {
   let way = '';
   const walking = setInterval(() => { // says where to walk when that changes
     const { x, y } = controls.wish(), is = `${x} ${y}`;
-    if (is !== way) room.send({ x, y }, { latest: 'way' });
+    if (is !== way) room.send({ type: 'Way', x, y }, { latest: 'way' });
     way = is;
   }, 50);
   room.on('notice', ({ text }) => tell(text));

@@ -27,10 +27,6 @@ export interface Beach {
   crabs: Map<number, Crab>;
 }
 
-export interface BoardProblem {
-  error: string;
-}
-
 export interface BoardState {
   names: Map<number, string>;
   away: Map<number, boolean>;
@@ -45,14 +41,6 @@ export interface BoardState {
   rematch: boolean[];
 }
 
-export interface CardsProblem {
-  error: string;
-}
-
-export interface ChatProblem {
-  error: string;
-}
-
 export interface ChatState {
   lines: Line[];
   members: Map<number, Talker>;
@@ -62,6 +50,13 @@ export interface Crab {
   x: number;
   y: number;
   heading: number;
+}
+
+export interface Draw {
+}
+
+export interface Drop {
+  column: number;
 }
 
 export interface LanternPlayer {
@@ -79,9 +74,8 @@ export interface Line {
   at: number;
 }
 
-export interface Move {
-  do: string;
-  card?: string;
+export interface Play {
+  card: string;
   suit?: string;
 }
 
@@ -91,15 +85,25 @@ export interface Pool {
   shells: Map<number, Shell>;
 }
 
+export interface Profile {
+  name?: string;
+  hue?: number;
+}
+
 export interface Ram {
   by: number;
   on: number;
   lost: number;
 }
 
-export interface Request {
-  do: string;
-  column?: number;
+export interface Rematch {
+}
+
+export interface Resign {
+}
+
+export interface Say {
+  text: string;
 }
 
 export interface Seat {
@@ -114,6 +118,9 @@ export interface Shell {
   x: number;
   y: number;
   pearl: boolean;
+}
+
+export interface Sit {
 }
 
 export interface Step {
@@ -155,26 +162,31 @@ declare global {
   interface LimpetKinds {
     arena: {
       shared: Pool;
-      inputs: Step;
-      messages: Ram;
+      join: Profile;
+      inputs: (Step & { type: 'Step' });
+      messages: (Ram & { type: 'Ram' });
     };
     board: {
       shared: BoardState;
-      inputs: Request;
-      messages: BoardProblem;
+      inputs:
+        | (Drop & { type: 'Drop' })
+        | (Resign & { type: 'Resign' })
+        | (Rematch & { type: 'Rematch' })
+        | (Sit & { type: 'Sit' });
     };
     cards: {
       shared: Table;
-      inputs: Move;
-      messages: CardsProblem;
+      inputs:
+        | (Draw & { type: 'Draw' })
+        | (Play & { type: 'Play' });
     };
     chat: {
       shared: ChatState;
-      messages: ChatProblem;
+      inputs: (Say & { type: 'Say' });
     };
     lantern: {
       shared: Beach;
-      inputs: Way;
+      inputs: (Way & { type: 'Way' });
     };
   }
 }

@@ -132,7 +132,7 @@ function frame(now) {
 function steps(dt) {
   for (owed += dt; owed >= STEP_MS; owed -= STEP_MS) {
     const wish = controls.wish();
-    if (!isResting(scene.me, wish) && room.nextInput - room.applied <= AHEAD) room.send(wish);
+    if (!isResting(scene.me, wish) && room.nextInput - room.applied <= AHEAD) room.send({ type: 'Step', ...wish });
   }
 }
 

@@ -26,9 +26,10 @@ export async function playsInPlayground(browser, base, shot) {
   assert.equal(await page.locator('.user h2').first().innerText(), 'Ann <i>'); // by a token
   assert.match(await ann.locator('.tree').innerText(), /"Ann <i>"/);
 
-  // A player draws a card in its turn, and is told that it can't in the other's.
+  // A player draws a card in its turn, and is told that it can't in the other's: by a message, if the input names no type.
+  assert.equal(await ann.getByLabel('Input', { exact: true }).inputValue(), '{"type":"Draw"}');
   for (const player of [ann, bob]) {
-    await player.locator('.fields label', { hasText: 'do' }).locator('input').fill('draw');
+    await player.getByLabel('Input', { exact: true }).fill('{"do":"draw"}');
     await player.locator('.composer .strong').click();
     await player.locator('.sent li', { hasText: /"do":"draw".*applied .* durable /s }).waitFor();
     await player.locator('.sent button[title="Send again"]').click();
