@@ -2,6 +2,8 @@ package sqlitestore
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 
 	"github.com/limpet-games/limpet/snapshot"
@@ -15,18 +17,19 @@ func (s *Store) Append(ctx context.Context, reqs []snapshot.AppendRequest) ([]er
 		if err := r.Check(); err != nil {
 			return err, nil
 		}
-		if verdict, err := checkClaim(tx, r.Claim, false); verdict != nil || err != nil {
-			return verdict, err
-		}
 		return addEntries(tx, r)
 	})
 }
 
+const journalBounds = `SELECT base, coalesce((SELECT max(n) FROM journal WHERE journal.name = room.name), base) FROM room
+	WHERE name = ? AND epoch = ? AND nonce = ? AND closed = 0`
+
 func addEntries(tx *conn, r snapshot.AppendRequest) (verdict, err error) {
 	var base, last uint64
-	err = tx.queryRow("SELECT base, coalesce((SELECT max(n) FROM journal WHERE journal.name = room.name), base) FROM room WHERE name = ?",
-		string(r.Claim.Room)).Scan(&base, &last)
-	if err != nil {
+	err = tx.queryRow(journalBounds, string(r.Claim.Room), int64(r.Claim.Epoch), int64(r.Claim.Nonce)).Scan(&base, &last)
+	if errors.Is(err, sql.ErrNoRows) {
+		return checkClaim(tx, r.Claim, false) // for the reason
+	} else if err != nil {
 		return nil, err
 	}
 	have := last + 1 - r.First // entries of the request that are already stored

@@ -32,8 +32,12 @@ CREATE TABLE IF NOT EXISTS reminder_version (
 CREATE INDEX IF NOT EXISTS reminder_written ON reminder_version (written);
 `
 
-// versionTTL is how long the version of a reminder is kept after its last write.
-const versionTTL = 2 * time.Hour
+const (
+	// versionTTL is how long the version of a reminder is kept after its last write, at least.
+	versionTTL = 2 * time.Hour
+	// A version's time is written this far ahead, so that renewals need not write it again.
+	versionSlack = 10 * time.Minute
+)
 
 // expireAtOnce limits the expired rows that one call deletes beyond those that it adds. A million may expire together.
 const expireAtOnce = 256
@@ -77,17 +81,20 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 
 func remind(tx *conn, r snapshot.Reminder, now int64) error {
 	var stored uint64
-	err := tx.queryRow("SELECT version FROM reminder_version WHERE name = ? AND incarnation = ?",
-		string(r.Room), int64(r.Incarnation)).Scan(&stored)
+	var written int64
+	err := tx.queryRow("SELECT version, written FROM reminder_version WHERE name = ? AND incarnation = ?",
+		string(r.Room), int64(r.Incarnation)).Scan(&stored, &written)
 	if err != nil && err != sql.ErrNoRows {
 		return err
 	}
 	if r.Version < stored {
 		return nil
 	}
-	if _, err := tx.exec("INSERT OR REPLACE INTO reminder_version (name, incarnation, version, written) VALUES (?, ?, ?, ?)",
-		string(r.Room), int64(r.Incarnation), int64(r.Version), now); err != nil {
-		return err
+	if r.Version > stored || now > written {
+		if _, err := tx.exec("INSERT OR REPLACE INTO reminder_version (name, incarnation, version, written) VALUES (?, ?, ?, ?)",
+			string(r.Room), int64(r.Incarnation), int64(r.Version), now+versionSlack.Milliseconds()); err != nil {
+			return err
+		}
 	}
 	if r.At.IsZero() {
 		_, err := tx.exec("DELETE FROM reminder WHERE name = ? AND incarnation = ?", string(r.Room), int64(r.Incarnation))
