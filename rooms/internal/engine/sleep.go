@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/stack"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
@@ -83,7 +84,7 @@ func (r *room) sleep(due time.Time) bool {
 	if !due.IsZero() {
 		wake = time.AfterFunc(time.Until(due), r.box.wake)
 	}
-	if r.box.sleep(func() { r.awake(wake, due); r.serve() }) {
+	if r.box.sleep(func() { stack.Grow(); r.awake(wake, due); r.serve() }) {
 		return true
 	}
 	r.awake(wake, due)
