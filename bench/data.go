@@ -14,13 +14,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/bench/system"
-	"github.com/limpet-games/limpet/internal/ops/explain"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
 	"github.com/limpet-games/limpet/test/kinds/profile"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // dataRun measures limpet data on one host with many stored profiles.
@@ -36,8 +33,6 @@ const (
 	dataPlayers = 50
 	dataRate    = 200 // inputs per second
 )
-
-func profileName(n int) string { return fmt.Sprintf("player%07d", n) }
 
 func dataCommand(r *runner, f *flags) action {
 	var count int
@@ -59,7 +54,7 @@ func dataCommand(r *runner, f *flags) action {
 			return err
 		}
 		return r.eachRound(func(round int) error {
-			user := profileName(count/2 + round)
+			user := copyName(count/2 + round)
 			return errors.Join(
 				m.scan(ctx, "export", count-round, "export", "profile"),
 				m.scan(ctx, "search", 1, "find", "profile", "state.Name = "+user),
@@ -70,7 +65,7 @@ func dataCommand(r *runner, f *flags) action {
 
 // fill stores copies of a profile that the host has saved, as if their players had left.
 func (m *dataRun) fill(ctx context.Context, dir string, count int) error {
-	model := profile.State{Name: profileName(0), Gold: 1200, Items: map[string]int{"sword": 1, "potion": 3, "map": 1},
+	model := profile.State{Name: copyName(0), Gold: 1200, Items: map[string]int{"sword": 1, "potion": 3, "map": 1},
 		Friends: []string{"ann", "bob"}, Since: time.Now()}
 	if err := cmp.Or(m.cluster.Create(ctx, "stash/model"), m.cluster.Command(ctx, "stash/model", map[string]any{"type": "Set", "State": model}, nil)); err != nil {
 		return err
@@ -80,36 +75,7 @@ func (m *dataRun) fill(ctx context.Context, dir string, count int) error {
 		return err
 	}
 	defer func() { _ = store.Shut() }()
-	saved, err := store.Load(ctx, []wire.RoomID{"stash/model"})
-	if err != nil {
-		return err
-	}
-	_, state, err := snapshot.Decode(saved[0].Data, "stash", 0)
-	const batch = 500
-	for from := 0; from < count && err == nil; from += batch {
-		m.progress.line("storing profile %d of %d", from, count)
-		err = storeProfiles(ctx, store, state, from, min(from+batch, count))
-	}
-	return err
-}
-
-func storeProfiles(ctx context.Context, store snapshot.Store, state []byte, from, to int) error {
-	var claims []snapshot.ClaimRequest
-	for n := from; n < to; n++ {
-		claims = append(claims, snapshot.ClaimRequest{Room: wire.Room("profile", profileName(n)), Holder: explain.Nobody, Nonce: 1, Mode: wire.ModeCreate})
-	}
-	claimed, err := store.Claim(ctx, claims)
-	var saves []snapshot.SaveRequest
-	for _, c := range claimed {
-		data, failed := snapshot.Encode(snapshot.Header{Kind: "profile", Incarnation: c.Claim.Incarnation, Epoch: c.Claim.Epoch, Seq: 1},
-			bytes.Replace(state, []byte(profileName(0)), []byte(c.Claim.Room.Name()), 1))
-		saves, err = append(saves, snapshot.SaveRequest{Claim: c.Claim, Seq: 1, Data: data}), cmp.Or(err, c.Err, failed)
-	}
-	if err != nil {
-		return err
-	}
-	errs, err := store.Save(ctx, saves)
-	return cmp.Or(append(errs, err)...)
+	return m.copyRoom(ctx, store, "stash/model", "profile", count, time.Time{})
 }
 
 // lineCounter counts the lines that are written to it.

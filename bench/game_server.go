@@ -18,12 +18,14 @@ import (
 
 	"github.com/limpet-games/limpet/internal/botproto"
 	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
 type playSettings struct {
 	players int
 	redis   bool
-	sheds   bool // the server keeps its default of --max-cpu
+	sheds   bool     // the server keeps its default of --max-cpu
+	args    []string // further flags of serve
 }
 
 // gameServer is a game's serve command, and its Redis if it has one.
@@ -31,6 +33,8 @@ type gameServer struct {
 	dir, url  string
 	processes []*exec.Cmd
 }
+
+func (s *gameServer) data() datadir.Dir { return datadir.Dir(filepath.Join(s.dir, "data")) }
 
 func (s *gameServer) start(ctx context.Context, game string, set playSettings) error {
 	var ports supervisor.Ports
@@ -42,7 +46,8 @@ func (s *gameServer) start(ctx context.Context, game string, set playSettings) e
 		}
 	}
 	s.url = "ws://" + addrs[0]
-	args := []string{game, "serve", "--data", filepath.Join(s.dir, "data"), "--listen", addrs[0], "--ops", addrs[1], "--log-level", "error"}
+	args := []string{game, "serve", "--data", string(s.data()), "--listen", addrs[0], "--ops", addrs[1], "--log-level", "error"}
+	args = append(args, set.args...)
 	if host, port, _ := net.SplitHostPort(addrs[2]); set.redis {
 		args = append(args, "--redis", "redis://"+addrs[2])
 		if err := s.run(nil, "redis-server", "--bind", host, "--port", port, "--dir", s.dir, "--appendonly", "yes", "--save", ""); err != nil {
@@ -58,7 +63,7 @@ func (s *gameServer) start(ctx context.Context, game string, set playSettings) e
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	return poll(ctx, time.Second, func() (bool, error) {
+	return poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		resp, err := http.Get("http://" + addrs[1] + "/readyz")
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK, nil
 	})
@@ -85,6 +90,7 @@ func (s *gameServer) stop() (err error) {
 type played struct {
 	players         int
 	latencyMS       float64 // p99
+	joinMS          float64 // p50
 	cores, botCores float64
 	written         float64 // bytes per second
 }
@@ -124,6 +130,7 @@ func playBots(ctx context.Context, program, url string, bots int, duration time.
 		switch {
 		case r.Done:
 			p.latencyMS, p.botCores = r.Total.Latency.P99, r.Total.CPU/r.Total.Seconds
+			p.joinMS = r.Total.Joins.P50
 			return p, nil
 		case r.Settled && used == nil:
 			used, began, before = measureCPU(server), time.Now(), written()

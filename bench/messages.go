@@ -58,7 +58,7 @@ func (m *messageRun) measure(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := m.eachRound(func(int) error { return inOrder(ctx, m.latency, m.throughput) }); err != nil {
+	if err := m.eachRound(func(int) error { return inOrder(ctx, m.latency, m.throughput, m.largeTarget) }); err != nil {
 		return err
 	}
 	return m.pastSenders(ctx)
@@ -148,6 +148,27 @@ func (m *messageRun) await(ctx context.Context, room string, calls int) error {
 		}
 	}
 	return nil
+}
+
+// largeTarget measures what messages make a large checkpointed room write.
+func (m *messageRun) largeTarget(ctx context.Context) error {
+	const room, calls, series = "large/to", 5000, "limpet_checkpoint_stored_bytes_total"
+	if err := m.place(ctx, room, 1); err != nil {
+		return err
+	}
+	before, err := system.Scrape(m.cluster.Hosts[1].Ops("/metrics"))
+	began := time.Now()
+	for n := 0; n < roomPairs && err == nil; n++ {
+		err = m.cluster.Command(ctx, fmt.Sprint("journaled/from-", n), rooms.CallRun{To: room, Calls: calls, Window: 2 * callsInFlight}, nil)
+	}
+	for n := 0; n < roomPairs && err == nil; n++ {
+		err = m.await(ctx, fmt.Sprint("journaled/from-", n), calls)
+	}
+	seconds := time.Since(began).Seconds()
+	after, errAfter := system.Scrape(m.cluster.Hosts[1].Ops("/metrics"))
+	m.add(fmt.Sprintf("a checkpointed room of %d rows: messages per second", rooms.LargeRows), roomPairs*calls/seconds)
+	m.add("- checkpoints, MB/s", (after[series]-before[series])/seconds/1e6)
+	return cmp.Or(err, errAfter)
 }
 
 // pastSenders compares a room that has had one sender with the same room after many.

@@ -26,7 +26,7 @@ func main() {
 			Messages: number("BENCH_MESSAGES", 1), Reliable: number("BENCH_RELIABLE", 0) != 0,
 		})...)
 	case "alarms":
-		host.Main(rooms.Alarms()...)
+		host.Main(append(rooms.Alarms(), ledger.Kind("ledger", time.Second))...)
 	case "leaderboard":
 		host.Main(rooms.Leaderboard()...)
 	case "messages":

@@ -33,7 +33,8 @@ type AlarmRun struct {
 type AlarmStatus struct {
 	Visited  int             // rooms of the last AlarmRun
 	Heap     uint64          // bytes in use after a garbage collection
-	Lateness []time.Duration // of the alarms since the last AlarmRun
+	Fired    int             // alarms since the last AlarmRun
+	Lateness []time.Duration // of the first 1,000 of them
 }
 
 // fired holds the lateness of all rooms' alarms, by the system clock.
@@ -86,7 +87,7 @@ func (d *driver) Command(r api.Room, data []byte) ([]byte, error) {
 			d.sendNext(r)
 		}
 	}
-	s := AlarmStatus{Visited: d.visited, Lateness: fired.lateness}
+	s := AlarmStatus{Visited: d.visited, Fired: len(fired.lateness), Lateness: fired.lateness[:min(len(fired.lateness), 1000)]}
 	if run.Heap {
 		runtime.GC()
 		runtime.GC() // the second empties the pools

@@ -19,6 +19,7 @@ func Messages() []api.Kind {
 	return []api.Kind{
 		{Name: "journaled", New: relays, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour},
 		{Name: "checkpointed", New: relays, EmptyAfter: time.Hour},
+		{Name: "large", New: largeRelay, EmptyAfter: time.Hour},
 		{Name: "sender", New: func() api.Handler { return new(sender) }, Durability: api.None()},
 	}
 }
@@ -47,7 +48,19 @@ type relay struct {
 	state struct {
 		Run        CallRun
 		Sent, Done int
+		Rows       []row
 	}
+}
+
+// LargeRows is the number of rows in a room of the kind "large".
+const LargeRows = 40_000
+
+func largeRelay() api.Handler {
+	g := new(relay)
+	for i := range LargeRows {
+		g.state.Rows = append(g.state.Rows, newRow(i))
+	}
+	return g
 }
 
 func (g *relay) State() any { return &g.state }
