@@ -58,7 +58,7 @@ func newSettings(command, about string) (*settings, error) {
 		return nil, err
 	}
 	f.Bool(&s.noGuests, "no-guests", "admit only players who sign in")
-	f.Int(&s.hosts, "hosts", 2, 1, 16, "room hosts")
+	f.Int(&s.hosts, "hosts", 2, 1, 16, "room hosts; a new server with a single CPU has one")
 	f.String(&s.redis, "redis", "", "URL", "Redis store, in place of the embedded one")
 	f.String(&s.ops, "ops", "", "HOST:PORT", "operations listener of the gateway; defaults to that of the last run, at first "+
 		defaultOps+" if that is free", flags.OptionalAddr)
@@ -119,6 +119,14 @@ func (s *settings) parse(args []string, std cli.Streams) (status int, ok bool) {
 			"and --tls-key (or --insecure-no-tls, behind a TLS-terminating proxy)")), false
 	}
 	return 0, true
+}
+
+// chooseHosts sets the default of --hosts, given the nodes of the last run. Two hosts on one CPU would only take turns, and
+// each would discard the other's cache of the store.
+func (s *settings) chooseHosts(cores float64, last []datadir.Node) {
+	if cores <= 1 && len(last) <= 2 && s.given("hosts") == "" { // the gateway is a node too
+		s.hosts = 1
+	}
 }
 
 // given returns a setting as the user gave it, or "".

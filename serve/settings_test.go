@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
 // memoryOf returns the memory limit in an environment, in MiB.
@@ -42,5 +43,31 @@ func TestChildrenShareTheMemory(t *testing.T) {
 	t.Setenv("LIMPET_MEMORY", "300")
 	if got := memoryOf(t, s.hostEnv("data")); got != 300 {
 		t.Errorf("with LIMPET_MEMORY=300, a host's limit is %d MiB", got)
+	}
+}
+
+func TestNewServerWithOneCPUHasOneHost(t *testing.T) {
+	for _, c := range []struct {
+		cores     float64
+		lastHosts int
+		args      []string
+		want      int
+	}{
+		{cores: 1, want: 1},
+		{cores: 0.5, lastHosts: 1, want: 1},
+		{cores: 1, lastHosts: 2, want: 2},
+		{cores: 1, args: []string{"--hosts", "2"}, want: 2},
+		{cores: 2, lastHosts: 1, want: 2},
+	} {
+		s, err := newSettings("serve", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.flags.ParseArgs(c.args); err != nil {
+			t.Fatal(err)
+		}
+		if s.chooseHosts(c.cores, make([]datadir.Node, 1+c.lastHosts)); s.hosts != c.want {
+			t.Errorf("%+v: got %d hosts", c, s.hosts)
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -65,6 +66,8 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 	if err := bs.publish(own); err != nil {
 		return fmt.Errorf("publish pages: %w", err)
 	}
+	last, _ := dir.ReadState() // there is none at first
+	s.chooseHosts(daemon.Cores(), last.Nodes)
 	srv, err := newServer(a, s, bs, own, std.Err)
 	if err != nil {
 		return err

@@ -28,6 +28,12 @@ func (w *Wiring) CPU() func() pressure.CPU {
 	}
 }
 
+// Cores returns the number of CPUs that this process may use. A quota can make it a fraction.
+func Cores() float64 {
+	_, cores := cpuPool(os.DirFS("/"), runtime.NumCPU())
+	return cores
+}
+
 // cpuPool names the CPUs that this process runs on, and returns their number. They are those of its affinity mask, or
 // the lowest quota of its control groups.
 func cpuPool(root fs.FS, allowed int) (name string, cores float64) {
