@@ -311,8 +311,16 @@ func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
 		m.proved = a.Generation
 	}
 	m.proved = max(m.proved, a.Generation)
-	return max(m.gen, a.Generation) + 1, ok
+	gen := max(m.gen, a.Generation) + 1
+	if r := m.room; a.Instance != m.instance && !r.takenOver[m.id] && r.base.Epoch != 0 && !r.cleanStop {
+		gen += lostGenerations
+	}
+	return gen, ok
 }
+
+// lostGenerations is how many generations a member's first takeover skips in a restored room. The lost instance may
+// have issued them to the replaced client, whose tokens would then be taken for the new one's.
+const lostGenerations = 256
 
 func (r *Room) noteTakenOver(m *member) {
 	if r.takenOver == nil {

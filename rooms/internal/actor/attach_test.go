@@ -405,3 +405,22 @@ func TestReplacedClientCannotResumeWithALostGeneration(t *testing.T) {
 		}
 	}
 }
+
+// Nor must such a token pass as the new holder's previous one when another page presents it.
+func TestTokenOfALostInstanceIsRefusedAfterATakeover(t *testing.T) {
+	st := open(t, &script{}, nil)
+	st.joins(st.a, 1)
+	st = st.again(st.saves(), &script{}, nil)
+	newTab := func(gen wire.Generation, instance byte) string {
+		st.Attach(st.now, st.b, peer.Attach{
+			Handle: st.b.handle, Member: 1, Generation: gen, Why: peer.WhyResume, Incarnation: st.cfg.Incarnation,
+			Instance: wire.Instance{instance},
+		})
+		return st.b.took()
+	}
+	newTab(1, 2)
+	newTab(st.members[1].gen, 3)
+	if got := newTab(2, 4); !strings.Contains(got, ":replaced:") {
+		t.Errorf("a token that the lost instance has issued got %s, want a refusal", got)
+	}
+}
