@@ -29,16 +29,15 @@ const (
 	minUnknownTargets         = 3 // transfers to a kind that the host lacks
 )
 
-// A flood is floodFactor times the usual volume at that load, and more than games need.
+// A flood is a multiple of the usual volume at that load, and more than games need.
 const (
-	floodFactor  = 10
 	minFloodTime = 9 // seconds
 	minUsualLoad = 30
 )
 
-// floodRates has the least rates of a flood, in all and for each room and member. Those of messages are lower, because
-// the store paces a loop between rooms.
-var floodRates = map[callstats.Event]struct{ all, each float64 }{sent: {5, 1}, callstats.Logged: {20, 5}}
+// floodRates has that multiple, and the least rates of a flood, in all and for each room and member. Those of messages are
+// lower, because the store paces a loop between rooms.
+var floodRates = map[callstats.Event]struct{ factor, all, each float64 }{sent: {5, 5, 1}, callstats.Logged: {10, 20, 5}}
 
 // counts holds counts by topic.
 type counts map[callstats.Topic]callstats.Count
@@ -184,7 +183,7 @@ func (w *behaviorWatch) flood(topic callstats.Topic, now counts) string {
 	}
 	grown := func(kind string, e callstats.Event) float64 { return now.of(kind, e) / w.usual.of(kind, e) }
 	was := float64(w.usual[topic].Events)
-	if n < floodFactor*was*max(grown("", seconds), grown("", load), grown(topic.Kind, load)) {
+	if n < least.factor*was*max(grown("", seconds), grown("", load), grown(topic.Kind, load)) {
 		return ""
 	}
 	rates := fmt.Sprintf("a second (before: %.1f)", was/w.usual.of("", seconds))

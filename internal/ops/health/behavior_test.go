@@ -56,6 +56,7 @@ func TestNewBuildIsComparedWithThePrevious(t *testing.T) {
 		"a renamed field":        {callstats.Misfit, "input Walk", activity{0, 1, 1}, activity{1, 0, 1}, "samples of input Walk of kind reef"},
 		"a message storm":        {sent, "", activity{2, 0, 1}, activity{200, 0, 1}, "messages a second (before: 2.0)"},
 		"a loop on a slow store": {sent, "", activity{1, 0, 1}, activity{15, 0, 1}, "messages a second"},
+		"a loop in a busy game":  {sent, "", activity{10, 0, 1}, activity{60, 0, 1}, "messages a second"},
 		"a new heartbeat":        {sent, "", activity{0, 0, 10}, activity{80, 0, 10}, ""},
 		"a talkative game":       {sent, "", activity{100, 0, 1}, activity{300, 0, 1}, ""},
 		"a crowd arrives":        {sent, "", activity{100, 0, 1}, activity{3000, 0, 30}, ""},
