@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
+	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
@@ -30,6 +31,8 @@ type messaging struct {
 	history  mail.History
 
 	lostRoutes replyShapes // of earlier builds, for which messages were unresolved when the room was loaded
+
+	unheard []*failed.Call // the outcomes that the handler has missed because the room has closed; see EncodeReopened
 
 	marks    []promisedMark // oldest first
 	recorded bool           // an event was journaled since the last mark
@@ -193,6 +196,9 @@ func (m *messaging) apply() {
 		m.remember(mail.StepReceived, e.Peer.Room, e.Service, e.Data)
 	} else if resolved {
 		m.remember(mail.StepOf(e.Code), e.Peer.Room, sent.Service, sent.Data)
+		if m.room.ending.on {
+			m.miss(e.Peer.Room, sent, e.Code, e.Data)
+		}
 	}
 	switch {
 	case e.Kind == mail.Received && e.Service == mail.Transfer:

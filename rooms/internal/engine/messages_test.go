@@ -90,6 +90,7 @@ type messageCluster struct {
 	host        *taskHost
 	hosts       int
 	unreachable atomic.Bool
+	newBuild    bool // for the hosts that start from now on
 }
 
 func forMessageClusters(t *testing.T, test func(*testing.T, *messageCluster)) {
@@ -105,6 +106,9 @@ func (c *messageCluster) startHost() {
 	c.hosts++
 	var host atomic.Pointer[Host]
 	c.host = c.start(directory.NodeID(fmt.Sprint("h#", c.hosts)), func(cfg *Config) {
+		if c.newBuild {
+			cfg.NewBuild = func() bool { return true }
+		}
 		cfg.Locate = func(ctx context.Context, q directory.Request) (directory.Location, error) {
 			if c.unreachable.Load() || host.Load() == nil {
 				return directory.Location{}, wire.Refuse(wire.CodeRoomBroken, "it is broken")

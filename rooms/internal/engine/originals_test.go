@@ -83,3 +83,32 @@ func TestNewBuildKeepsTheOldRoomsThatItCloses(t *testing.T) {
 		})
 	}
 }
+
+func TestClosedOriginalGetsTheOutcomesThatItMissed(t *testing.T) {
+	forMessageClusters(t, func(t *testing.T, c *messageCluster) {
+		c.tell("tally/a", "log")
+		c.tell("tally/b", "log")
+		c.settle()
+		c.host.stop()
+		time.Sleep(lastingAge)
+		c.newBuild = true
+		c.startHost()
+		c.tell("tally/a", "tally/b defer")
+		time.Sleep(5 * time.Second)
+		c.unreachable.Store(true) // so that the outcome follows the close
+		c.tell("tally/a", "tally/b refuse")
+		c.tell("tally/a", "close")
+		c.unreachable.Store(false)
+		c.settle()
+		kept, err := c.host.Stored.Asides(t.Context())
+		if err != nil || len(kept) != 1 {
+			t.Fatalf("the archives are %+v, %v", kept, err)
+		}
+		if _, err := c.host.Stored.PutBack(t.Context(), kept[0].As); err != nil {
+			t.Fatal(err)
+		}
+		c.settle()
+		c.wantLog("tally/a", "reply  the sender was closed and restored before the reply, reply  no")
+		c.wantLog("tally/b", "got defer, got refuse")
+	})
+}
