@@ -420,7 +420,7 @@ func TestTokenOfALostInstanceIsRefusedAfterATakeover(t *testing.T) {
 	}
 	newTab(1, 2)
 	newTab(st.members[1].gen, 3)
-	if got := newTab(2, 4); !strings.Contains(got, ":replaced:") {
+	if got := newTab(2, 4); !strings.HasPrefix(got, "refused:") {
 		t.Errorf("a token that the lost instance has issued got %s, want a refusal", got)
 	}
 }
