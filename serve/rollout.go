@@ -204,6 +204,12 @@ func (r *rollout) upgrade(server context.Context, s *step) error {
 		stop()
 		stop = context.AfterFunc(server, func() { cancel(errStopping) })
 	}
+	mayRestart := func() error { // another host may have crashed while this one's past was measured
+		if server.Err() != nil {
+			return errStopping
+		}
+		return nil
+	}
 	crashed := func() {
 		r.assignPrevious(s)
 		cancel(r.crashError())
@@ -212,22 +218,23 @@ func (r *rollout) upgrade(server context.Context, s *step) error {
 		return err
 	}
 	s.host.onExit.set(crashed)
-	err := r.inPlace(ctx, s, r.request, onCanary, r.out)
+	err := r.inPlace(ctx, s, r.request, cli.Rollout{OnCanary: onCanary, MayRestart: mayRestart}, r.out)
 	s.host.onExit.set(nil)
 	s.crashed = ctx.Err() != nil
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// inPlace restarts a host in place with the build assigned to it, with the checks of the rollout command.
-func (r *rollout) inPlace(ctx context.Context, s *step, with reloadRequest, onCanary func(), out io.Writer) error {
+// inPlace restarts a host in place with the build assigned to it, with the checks of the rollout command. Of hooks,
+// it uses only the functions.
+func (r *rollout) inPlace(ctx context.Context, s *step, with reloadRequest, hooks cli.Rollout, out io.Writer) error {
 	client, err := r.server.admin()
 	if err != nil {
 		return err
 	}
 	err = r.server.app.program.Rollout(ctx, cli.Rollout{
 		Client: client, Nodes: []string{s.host.Name}, Within: hostTimeout, Compared: r.compared, Continues: !s.last,
-		Force: with.Force, WatchFor: with.WatchFor, Tolerate: with.Tolerate, Canary: with.Canary, OnCanary: onCanary,
-		RollsBack: with.Undo,
+		Force: with.Force, WatchFor: with.WatchFor, Tolerate: with.Tolerate, Canary: with.Canary, RollsBack: with.Undo,
+		OnCanary: hooks.OnCanary, MayRestart: hooks.MayRestart,
 	}, out)
 	return cmp.Or(errors.Unwrap(err), err)
 }
@@ -303,7 +310,7 @@ func (r *rollout) undo(ctx context.Context, s *step) error {
 	r.out.printf("rolling %s back to build %s", h.Name, s.before.Version)
 	if _, silent := notReady(ctx, h.ops)["process"]; upgraded && !silent {
 		// Forced, because the next build may have added kinds. What counts is which build runs afterwards.
-		_ = r.inPlace(ctx, s, reloadRequest{Force: true, WatchFor: time.Nanosecond}, nil, io.Discard)
+		_ = r.inPlace(ctx, s, reloadRequest{Force: true, WatchFor: time.Nanosecond}, cli.Rollout{}, io.Discard)
 	}
 	if runs(h, s.before) {
 		return awaitReady(ctx, h.ops, hostTimeout)

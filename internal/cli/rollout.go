@@ -39,6 +39,7 @@ type Rollout struct {
 	Tolerate         int
 	Canary           time.Duration // 0 means no canary
 	OnCanary         func()        // if not nil, called when a canary's trial, or the wait for the verdict, begins
+	MayRestart       func() error  // if not nil, called just before a host restarts; an error halts the rollout instead
 
 	// These join several calls, each for some hosts, into one rollout.
 	Compared  map[string]int // shared by the calls: by kind, the members of the fullest room that a canary has had
@@ -48,7 +49,7 @@ type Rollout struct {
 // Rollout does what the rollout command does, with the same checks, and prints its progress to out. It ignores the
 // environment. If the rollout halts at a node, errors.Unwrap returns the cause, without the advice on rolling back.
 func (p *Program) Rollout(ctx context.Context, r Rollout, out io.Writer) error {
-	o := rolloutFlags{watchFor: cmp.Or(r.WatchFor, rolloutWatch), canary: r.Canary, onCanary: r.OnCanary,
+	o := rolloutFlags{watchFor: cmp.Or(r.WatchFor, rolloutWatch), canary: r.Canary, onCanary: r.OnCanary, mayRestart: r.MayRestart,
 		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun, rollsBack: r.RollsBack, compared: r.Compared, continues: r.Continues}
 	o.Client, o.program, o.dryRun, o.force, o.within = r.Client, p, r.DryRun, r.Force, cmp.Or(r.Within, rolloutWithin)
 	if err := o.roll(ctx, r.Nodes, out); err != nil {
@@ -69,16 +70,17 @@ func (e rolloutError) Unwrap() error { return e.cause }
 // rolloutFlags are the flags of limpet rollout.
 type rolloutFlags struct {
 	restartFlags
-	command   string
-	watchFor  time.Duration
-	canary    time.Duration
-	onCanary  func()
-	tolerated int
-	confirm   bool
-	undo      bool
-	compared  map[string]int
-	continues bool
-	rollsBack bool // see Rollout
+	command    string
+	watchFor   time.Duration
+	canary     time.Duration
+	onCanary   func()
+	mayRestart func() error
+	tolerated  int
+	confirm    bool
+	undo       bool
+	compared   map[string]int
+	continues  bool
+	rollsBack  bool // see Rollout
 
 	// Set by roll.
 	id      string                      // of this rollout

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -8,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
@@ -261,5 +264,26 @@ func TestLostDataHaltsUnlessForced(t *testing.T) {
 		c.rollout("--canary 0", 1, "v2 v1 v1 g1", "no place for stored data")
 		c.rollout("--canary 0", 1, "v2 v1 v1 g1", "no place for stored data")
 		c.rollout("--canary 0 --force", 0, "v2 v2 v2 g1")
+	})
+}
+
+// serve learns of another host's crash while the canary's past is measured.
+func TestRolloutAsksJustBeforeARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newModelCluster(t)
+		c.install("v2", "g1")
+		crash, crashed := time.Now().Add(time.Second), errors.New("another host has crashed")
+		err := testProgram("limpet").Rollout(t.Context(), Rollout{
+			Client: admin.Client{URLs: []string{c.url}}, Nodes: []string{"host-1"}, Canary: RolloutCanary,
+			MayRestart: func() error {
+				if time.Now().After(crash) {
+					return crashed
+				}
+				return nil
+			},
+		}, io.Discard)
+		if n := c.node("host-1"); !errors.Is(err, crashed) || n.build != "v1" {
+			t.Errorf("the rollout has ended with %v, and the host runs build %s", err, n.build)
+		}
 	})
 }

@@ -13,6 +13,11 @@ import (
 
 // upgrade restarts a node in place with the installed build.
 func (o *rolloutFlags) upgrade(ctx context.Context, name string, out io.Writer) (api.RestartState, error) {
+	if o.mayRestart != nil {
+		if err := o.mayRestart(); err != nil {
+			return api.RestartState{}, err
+		}
+	}
 	plan, order := o.plans[name], api.RestartOrder{Force: o.force || o.dropsUnusedKinds(o.plans[name])}
 	if onTrial(plan) {
 		order.Rollout = o.id
