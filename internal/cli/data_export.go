@@ -26,7 +26,7 @@ const (
 func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]api.Exported) error) error {
 	var scanned, found, failed int
 	var unknown []string
-	seen, seed := map[uint64]struct{}{}, maphash.MakeSeed() // Redis may list a room twice
+	seen := &nameSet{seed: maphash.MakeSeed()} // Redis may list a room twice
 	for told := time.Now(); ; {
 		page, err := admin.ScanStates.Call(ctx, &d.Client, o)
 		for n := 1; err != nil && o.After != "" && n < scanAttempts && retry.Sleep(ctx, time.Second); n++ {
@@ -37,11 +37,7 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 		} else if err != nil {
 			return err
 		}
-		page.Rooms = slices.DeleteFunc(page.Rooms, func(r api.Exported) bool {
-			n := len(seen)
-			seen[maphash.String(seed, r.Room)] = struct{}{}
-			return len(seen) == n
-		})
+		page.Rooms = slices.DeleteFunc(page.Rooms, func(r api.Exported) bool { return !seen.add(r.Room) })
 		if err := visit(page.Rooms); err != nil {
 			return err
 		}
@@ -68,6 +64,23 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 		return &skippedError{failed}
 	}
 	return nil
+}
+
+// nameSet holds the hashes of names, in a quarter of the memory that a map needs while it grows.
+type nameSet struct {
+	seed    maphash.Seed
+	buckets [4096][]uint64 // each sorted
+}
+
+// add reports whether name is new.
+func (s *nameSet) add(name string) bool {
+	h := maphash.String(s.seed, name)
+	bucket := &s.buckets[h%uint64(len(s.buckets))]
+	i, found := slices.BinarySearch(*bucket, h)
+	if !found {
+		*bucket = slices.Insert(*bucket, i, h)
+	}
+	return !found
 }
 
 // skippedError ends a scan that was complete but for some rooms.

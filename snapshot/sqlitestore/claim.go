@@ -21,6 +21,7 @@ type row struct {
 	note               []byte
 	data               []byte
 	hasData            bool
+	hasJournal         bool
 	owed               bool // see schema
 }
 
@@ -31,12 +32,14 @@ func (r *row) stateless(j snapshot.Journal) bool {
 	return r.owed && r.open() && !r.hasData && j.Last() == 0
 }
 
-const selectRoom = "SELECT incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed FROM room WHERE name = ?"
+const selectRoom = `SELECT incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed,
+	EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name) FROM room WHERE name = ?`
 
 func readRoom(q *conn, room wire.RoomID) (row, error) {
 	var r row
 	err := q.queryRow(selectRoom, string(room)).Scan(
-		&r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder, &r.seq, &r.closed, &r.base, &r.note, &r.data, &r.hasData, &r.owed)
+		&r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder, &r.seq, &r.closed, &r.base, &r.note, &r.data, &r.hasData, &r.owed,
+		&r.hasJournal)
 	if errors.Is(err, sql.ErrNoRows) {
 		return row{}, nil
 	}

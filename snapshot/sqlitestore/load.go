@@ -37,7 +37,10 @@ func load(tx *conn, room wire.RoomID) (l snapshot.LoadResult, err error) {
 		},
 		Holder: snapshot.Holder(r.holder), Closed: r.closed > 0, Data: r.data, Note: r.note,
 	}
-	if l.Journal, err = readJournal(tx, room, r.base); r.stateless(l.Journal) {
+	if l.Journal.Base = uint64(r.base); r.hasJournal {
+		l.Journal, err = readJournal(tx, room, r.base)
+	}
+	if r.stateless(l.Journal) {
 		l.Err = snapshot.ErrMissing
 	}
 	return l, err
