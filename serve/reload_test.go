@@ -301,4 +301,9 @@ func TestUndoListsLossesAndContinues(t *testing.T) {
 	ann.play("v2", "")
 	ann.save()
 	m.run(0, "1 would lose data", "reload", "--undo", "--watch-for", "1ms")
+
+	m.upload("mygame", variant{Version: "v3"})
+	m.run(0, "build v3 is running", "reload", "--watch-for", "1ms")
+	m.run(0, "1 room changed", "data", "restore", "count", "--from", "kept", "--yes")
+	ann.play("v3", "")
 }

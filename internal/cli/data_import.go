@@ -126,7 +126,7 @@ func (d *dataCommand) restoreFrom(ctx context.Context, operand string, from sour
 			p.count(&p.report.Missing)
 		case err != nil:
 			p.fail(now.Room, err)
-		case bytes.Equal(now.State, s.State): // which saves starting the room
+		case bytes.Equal(now.State, s.State) && !d.mayRun(ctx, now.Room): // which saves starting the room
 			p.count(&p.report.Unchanged)
 		default:
 			if room != "" && !s.Saved.IsZero() {
@@ -155,6 +155,12 @@ func (d *dataCommand) restoreFrom(ctx context.Context, operand string, from sour
 		return err
 	}
 	return errors.Join(p.apply(ctx, restoreWarning), err)
+}
+
+// mayRun reports whether a room may be live, and so differ from what it has saved.
+func (d *dataCommand) mayRun(ctx context.Context, room string) bool {
+	a, err := admin.GetRoom.Call(ctx, &d.Client, api.RoomName{Room: room})
+	return a.Room != nil || err != nil && !admin.IsNotFound(err)
 }
 
 // each calls do for several items at a time, until ctx is done. If verb is set, it shows the progress.
