@@ -19,7 +19,7 @@ import (
 )
 
 // On the control socket, a client sends a reloadRequest as a line of JSON, and then the executable. The server responds
-// with lines of reloadProgress. The two may be of different releases. The gateway sends datadir.BackupsRequest instead.
+// with lines of reloadProgress. The two may be of different releases. The gateway sends the requests of package datadir instead.
 
 type reloadRequest struct {
 	Size     int64         `json:"size"` // of the executable
@@ -134,6 +134,10 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 	line, err := in.ReadSlice('\n')
 	if string(line) == datadir.BackupsRequest {
 		_ = json.NewEncoder(conn).Encode(srv.backups.Status()) // the gateway asks again
+		return
+	}
+	if request, ok := strings.CutPrefix(string(line), datadir.StateRequest); ok && err == nil {
+		_ = json.NewEncoder(conn).Encode(srv.stateInBackup(ctx, request)) // the gateway reports a missing response
 		return
 	}
 	if err != nil || json.Unmarshal(line, &r) != nil {

@@ -3,7 +3,11 @@
 package serve
 
 import (
+	"bytes"
+	"compress/gzip"
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -14,6 +18,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
@@ -117,6 +124,7 @@ func TestScheduledBackups(t *testing.T) {
 		})
 	}
 	psShows(" ago (every 1s)")
+	readsBackups(m, backup.Path)
 
 	if info, err := os.Stat(backup.Path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the backup: %v, %v", info, err)
@@ -130,6 +138,36 @@ func TestScheduledBackups(t *testing.T) {
 	m.serve("--hosts", "1", "--backup-every", "1s")
 	m.join(ann.Guest(), ann.count).play("v1", "")
 	psShows("WARNING  Scheduled backups are failing")
+}
+
+// readsBackups reads the room count/one in the scheduled backups, as the console does and in the ways that must fail.
+func readsBackups(m *machine, backup string) {
+	t := m.t
+	state, err := m.data.ReadState()
+	must(t, err)
+	_, token, err := opshttp.ReadTokens(m.data.Path(datadir.OpsTokens))
+	must(t, err)
+	gateway := &admin.Client{URLs: state.OpsURLs()[:1], Token: token}
+	wait.For(t, "the room is read", func() error { // retention may delete the backup meanwhile
+		s, err := admin.ExportState.Call(t.Context(), gateway, api.ExportOrder{Room: "count/one", From: "1ms"})
+		if err == nil && (s.Saved.IsZero() || !strings.Contains(string(s.State), "1")) {
+			t.Errorf("the backup has %+v", s)
+		}
+		return err
+	})
+	if _, err := admin.ExportState.Call(t.Context(), gateway, api.ExportOrder{Room: "count/one", From: "7d"}); !strings.Contains(fmt.Sprint(err), "no backup is that old") {
+		t.Errorf("reading last week's backup: %v", err)
+	}
+	m.run(1, "no scheduled backups of this cluster", "data", "export", "count/one", "--from", "1ms", "--ops", "http://"+m.listen)
+
+	compressed, err := os.ReadFile(backup)
+	must(t, err)
+	archive, err := gzip.NewReader(bytes.NewReader(compressed))
+	must(t, err)
+	plain, err := io.ReadAll(archive)
+	must(t, err)
+	m.write("backup.tar", plain)
+	m.run(1, "has been decompressed", "data", "export", "count/one", "--from", "backup.tar")
 }
 
 // checkPrivate checks that other users of the machine can neither read the data nor use the admin API.

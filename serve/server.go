@@ -34,18 +34,19 @@ const (
 
 // server supervises a gateway and room hosts.
 type server struct {
-	app      *app
-	settings *settings
-	builds   builds
-	log      zerolog.Logger
-	state    datadir.State
-	spawner  *supervisor.Spawner
-	gateway  *node
-	hosts    []*node
-	backups  *autobackup.Scheduler
-	started  chan struct{} // closed when the children have started
-	stored   bool          // a host has been ready, and so has reached the store; owned by watchStart
-	current  build         // whose pages are served; only the reloader changes it
+	app           *app
+	settings      *settings
+	builds        builds
+	log           zerolog.Logger
+	state         datadir.State
+	spawner       *supervisor.Spawner
+	gateway       *node
+	hosts         []*node
+	backups       *autobackup.Scheduler
+	readingBackup sync.Mutex    // see stateInBackup
+	started       chan struct{} // closed when the children have started
+	stored        bool          // a host has been ready, and so has reached the store; owned by watchStart
+	current       build         // whose pages are served; only the reloader changes it
 }
 
 // node is a child.

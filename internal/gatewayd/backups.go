@@ -3,6 +3,7 @@ package gatewayd
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/wire"
 )
 
 const (
@@ -85,4 +87,31 @@ func askForBackups(dir datadir.Dir) (b api.Backups, err error) {
 		err = json.NewDecoder(conn).Decode(&b)
 	}
 	return b, err
+}
+
+// backupReader returns the function with which serve is asked for a room in a backup, or nil without serve.
+func backupReader() func(string, time.Duration) (api.Exported, error) {
+	dir := datadir.Dir(os.Getenv(flags.ServeDataVariable))
+	if dir == "" {
+		return nil
+	}
+	return func(room string, age time.Duration) (state api.Exported, err error) {
+		conn, err := dir.Dial()
+		if err != nil {
+			return state, err
+		}
+		defer func() { _ = conn.Close() }()
+		_ = conn.SetDeadline(time.Now().Add(2 * time.Minute)) // serve gives up earlier
+		var r datadir.StateResponse
+		if _, err = fmt.Fprintf(conn, "%s%v %s\n", datadir.StateRequest, age, room); err == nil {
+			err = json.NewDecoder(conn).Decode(&r)
+		}
+		switch {
+		case err != nil:
+			return state, fmt.Errorf("serve does not respond: %w", err)
+		case r.Error != "":
+			return state, wire.Refuse(wire.CodeBadRequest, r.Error)
+		}
+		return state, json.Unmarshal(r.Export, &state)
+	}
 }

@@ -306,6 +306,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 			r.Connections, r.TokensUntil = g.Connections(), cluster.Keys.TokensUntil(s.limits.TokenFor)
 			r.Backups = backups.status()
 		},
+		InBackup: backupReader(),
 		Pressure: pressed, Builds: p.Builds, Rooms: resolver, Access: rules, Gateway: commands{g, restarter, s.cluster.Name},
 	})
 	p.Log.Info().Stringer("listen", ln.Addr()).Msg("accepting players")

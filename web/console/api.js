@@ -31,11 +31,11 @@ export function get(path, question = {}) {
   return call(asked.length ? `${path}?${new URLSearchParams(asked)}` : path, 10);
 }
 
-/** @param {string} path @param {string} body */
-export const postJSON = (path, body) => call(path, 20, { method: 'POST', body });
+/** @param {string} path @param {string} body @param {number} [within] seconds */
+export const postJSON = (path, body, within = 20) => call(path, within, { method: 'POST', body });
 
-/** @param {string} path @param {object} body */
-export const post = (path, body) => postJSON(path, JSON.stringify(body));
+/** @param {string} path @param {object} body @param {number} [within] seconds */
+export const post = (path, body, within) => postJSON(path, JSON.stringify(body), within);
 
 /**
  * Queries all live rooms. Rows are objects by column.

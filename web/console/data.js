@@ -1,8 +1,8 @@
-// Searches in the state of stored rooms, and the export and deletion of a user.
-import { post } from './api.js';
+// Searches in the state of stored rooms, the repair of a field in all of them, and the export and deletion of a user.
+import { post, Refused } from './api.js';
 import { act, ask } from './asking.js';
 import { $, h, say, table } from './dom.js';
-import { download, editButton, formatted } from './editor.js';
+import { download, editButton, formatted, RESTORE_WARNING } from './editor.js';
 import { userLink } from './events.js';
 import { applyRules, order } from './orders.js';
 import { count, message, quoted, some, visible } from './text.js';
@@ -26,7 +26,8 @@ stop.addEventListener('click', () => {
 const asked = () => ({ kind: form.kind.value.trim(), where: form.where.value });
 const findButton = order('Find', 'data/scan', '', () => {}, 'strong');
 findButton.type = 'submit';
-form.append(findButton, order('Download as JSON lines', 'data/scan', '', () => form.reportValidity() && exportKind()), stop);
+form.append(findButton, order('Download as JSON lines', 'data/scan', '', () => form.reportValidity() && exportKind()),
+  order('Restore a field', 'data/import', '', () => form.reportValidity() && restoreField()), stop);
 form.addEventListener('submit', (e) => {
   e.preventDefault();
   scan(asked());
@@ -34,7 +35,7 @@ form.addEventListener('submit', (e) => {
 
 /**
  * Scans the store, and shows the progress and the first results. It resolves with false if it is incomplete.
- * @param {Record<string, unknown>} what @param {(rooms: Found[]) => void} [visit]
+ * @param {Record<string, unknown>} what @param {(rooms: Found[]) => unknown} [visit]
  */
 async function scan(what, visit) {
   const mine = current = {};
@@ -50,7 +51,8 @@ async function scan(what, visit) {
     do {
       const page = await post('/v1/data/scan', { ...what, after });
       if (current !== mine) return false;
-      visit?.(page.rooms);
+      await visit?.(page.rooms);
+      if (current !== mine) return false;
       [scanned, found, failed, after] = [scanned + page.scanned, found + page.rooms.length, failed + page.failed.length, page.next];
       unknown = (unknown ?? page.unknown).filter((/** @type {string} */ name) => page.unknown.includes(name));
       if (shown.length < MOST && page.failed.length + page.rooms.length) show(shown = [...shown, ...page.failed, ...page.rooms].slice(0, MOST));
@@ -85,6 +87,54 @@ async function exportKind() {
     parts.push(lines);
   });
   if (complete) download(`${what.kind}.jsonl`, parts);
+}
+
+/** Gives all selected rooms one field of their originals back, after showing what would change. */
+async function restoreField() {
+  const what = asked();
+  const [field] = await ask({ title: `Restore a field in rooms of the kind ${quoted(what.kind)}`, ok: 'Review changes', fields: [{ label: 'field, such as Items' }],
+    text: 'Each room gets the value that it had before a deploy lost it. Roll back or fix the build first.' }) ?? [];
+  if (!field) return;
+  /** @type {{room: string, revision: string}[]} */
+  const orders = [];
+  /** @type {Found[]} */
+  const changes = [];
+  /** @type {Found[]} */
+  const failed = [];
+  /** @param {string} room @param {() => Promise<unknown>} work */
+  const attempt = (room, work) => work().catch((err) => failed.push({ room, error: message(err) }));
+  /** @param {string} room */
+  const check = async (room) => {
+    const kept = await post('/v1/data/export', { room, field, from: 'kept' }).catch((err) => { if (!(err instanceof Refused && err.status === 404)) throw err; });
+    if (!kept) return;
+    const o = { room, field, state: kept.state, state_version: kept.state_version };
+    const would = await post('/v1/data/import', { ...o, dry_run: true });
+    if (!would.count) return;
+    orders.push({ ...o, revision: would.revision });
+    changes.push({ room, found: would.changes.map((/** @type {any} */ c) => `${c.field}: ${c.old ?? '(none)'} → ${c.new ?? '(none)'}`).join(', ') });
+  };
+  const complete = await scan(what, async (rooms) => {
+    const mine = current;
+    for (let i = 0; i < rooms.length && current === mine; i += 8) await Promise.all(rooms.slice(i, i + 8).map((r) => attempt(r.room, () => check(r.room))));
+  });
+  if (!complete) return;
+  const report = (/** @type {string} */ text) => {
+    show([...failed, ...changes].slice(0, MOST));
+    say($('find-note'), `${text}${failed.length ? `; ${count(failed.length)} failed` : ''}.`);
+  };
+  report(`${some(orders.length, 'room')} would change`);
+  if (!orders.length || !await ask({ title: `Change ${some(orders.length, 'room')}?`, ok: 'Restore', bad: true,
+    text: visible(`For example, ${changes[0].room}: ${changes[0].found?.slice(0, 200)}. ${RESTORE_WARNING}`) })) return;
+  const mine = current = {};
+  let changed = 0;
+  stop.hidden = false;
+  for (const o of orders) {
+    await attempt(o.room, () => post('/v1/data/import', o).then(() => changed++));
+    say($('find-note'), `${count(changed)} of ${some(orders.length, 'room')} changed so far.`);
+    if (current !== mine) break;
+  }
+  stop.hidden = true;
+  report(`${count(changed)} of ${some(orders.length, 'room')} changed`);
 }
 
 /** Makes the buttons for a user's data. @param {string} user @param {() => void} deleted */

@@ -1,6 +1,6 @@
 // The dialog that edits a room's state, or restores an earlier one.
 import { post, postJSON } from './api.js';
-import { act } from './asking.js';
+import { act, ask } from './asking.js';
 import { $, h, say, sayOrHide, table } from './dom.js';
 import { applyRules, order } from './orders.js';
 import { clock, message, some, visible } from './text.js';
@@ -10,7 +10,7 @@ import { clock, message, some, visible } from './text.js';
  * @typedef {{field: string, old?: string, new?: string}} Change
  */
 
-const RESTORE_WARNING = 'Other rooms stay as they are: what this gives back may have been spent or traded since, and then exists twice.';
+export const RESTORE_WARNING = 'Other rooms stay as they are: what this gives back may have been spent or traded since, and then exists twice.';
 
 const text = /** @type {HTMLTextAreaElement} */ ($('editor-text'));
 const file = /** @type {HTMLInputElement} */ ($('editor-file'));
@@ -41,6 +41,7 @@ function edit(room) {
     button('Current', () => attempt(() => read(room))),
     button('Before the last edit', () => attempt(() => readEarlier(room, 'import'))),
     button('Kept in a deploy', () => attempt(() => readEarlier(room, 'kept'))),
+    button('From a backup', () => attempt(() => readBackup(room))),
     button('Open a file', () => file.click()),
     button('Download', () => base && download(`${room}.json`, [formatted(base)])));
   $('editor').showModal();
@@ -80,8 +81,22 @@ async function read(room) {
 /** @param {string} room @param {string} from */
 async function readEarlier(room, from) {
   /** @type {Exported} */
-  const earlier = await post('/v1/data/export', { room, from });
-  await offer(earlier, `The state of ${clock(earlier.saved ?? '')}.`);
+  const earlier = await post('/v1/data/export', { room, from }, 120);
+  if (base?.room === room) await offer(earlier, `The state of ${new Date(earlier.saved ?? '').toLocaleString()}.`);
+}
+
+/** @param {string} room */
+async function readBackup(room) {
+  const [age] = await ask({ title: 'Read a scheduled backup', ok: 'Read', text: 'Nothing changes until you apply the difference.',
+    fields: [{ label: 'the newest that is at least this old, such as 1s, 3h or 1d', value: '1d' }] }) ?? [];
+  if (!age) return;
+  sayOrHide($('editor-note'), 'Reading the backup…');
+  try {
+    await readEarlier(room, age.trim());
+  } catch (err) {
+    sayOrHide($('editor-note'), '');
+    throw err;
+  }
 }
 
 /** Shows what restoring a state would change. @param {Exported} earlier @param {string} note */
@@ -102,7 +117,7 @@ file.addEventListener('change', () => attempt(async () => {
   const bytes = new Uint8Array(await chosen.arrayBuffer());
   file.value = '';
   const encoding = bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : bytes[0] === 0xfe || bytes[0] === 0 ? 'utf-16be' : 'utf-8';
-  if (bytes[0] === 0x1f || bytes[0] === 0x53) throw new Error(`To restore from a backup, use limpet data restore ${base?.room} --from FILE.`);
+  if (bytes[0] === 0x1f || bytes[0] === 0x53) throw new Error(`To restore from this backup, use limpet data restore ${base?.room} --from FILE.`);
   const earlier = JSON.parse(new TextDecoder(encoding, { fatal: true }).decode(bytes));
   if (typeof earlier?.room !== 'string') throw new Error(`${chosen.name} is not the export of a room.`);
   await offer(earlier, `From ${chosen.name}.`);

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
@@ -104,6 +105,12 @@ func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Expo
 	opshttp.AuditAbout(ctx, strings.TrimSpace(o.Room+" "+o.Field))
 	if err := checkRoom(o.Room); err != nil {
 		return a, err
+	}
+	if age, err := flags.ParseDuration(o.From); err == nil && age > 0 && o.Field == "" {
+		if s.InBackup == nil {
+			return a, wire.Refuse(wire.CodeBadRequest, "only the gateway of serve has scheduled backups: use limpet data restore with a file")
+		}
+		return s.InBackup(o.Room, age)
 	}
 	id := wire.RoomID(o.Room)
 	if o.From == "" && o.Backup == nil {

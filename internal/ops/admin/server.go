@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -49,6 +50,8 @@ type Node struct {
 	Rooms backend.Finder
 	// Access holds the bans and the maintenance state.
 	Access *access.Keeper
+	// InBackup returns a room's state in the newest scheduled backup of an age. It is nil except on the gateway of serve.
+	InBackup func(room string, age time.Duration) (api.Exported, error)
 	// Host executes commands on a room host. It is nil on gateways.
 	Host api.Host
 	// Data and Tables are those of a room host. They are nil on gateways.

@@ -31,7 +31,7 @@ const MaxStateBytes = 3 << 20
 // NoState is the text of the error for a kind whose handler has no state.
 const NoState = "rooms of this kind have no state"
 
-// The values of ExportOrder.From, besides "" for the current state.
+// The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a scheduled backup.
 const (
 	FromStore  = "store"  // as last saved, without starting the room
 	FromKept   = "kept"   // the latest original that a host has kept because of a deploy

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -13,6 +14,16 @@ const Backups = "backups"
 
 // BackupsRequest asks serve, on the control socket, for the status of its backups as JSON.
 const BackupsRequest = "backups\n"
+
+// StateRequest, followed by an age, a space, a room and a newline, asks serve for that room's state in the newest backup
+// of that age. The response is a StateResponse.
+const StateRequest = "state "
+
+// StateResponse has the output of limpet data export, or else its error.
+type StateResponse struct {
+	Export json.RawMessage `json:"export,omitempty"`
+	Error  string          `json:"error,omitempty"`
+}
 
 // backupLayout is the name of a scheduled backup, in UTC. A file gets such a name only once it is complete.
 const backupLayout = "scheduled-20060102T150405Z.tar.gz"
