@@ -1,12 +1,17 @@
 package sim
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -106,6 +111,86 @@ func TestScriptedImportRepairsBrokenRoom(t *testing.T) {
 			a, b := s.command("crate/a", `{"type":"Audit"}`), s.command("crate/b", `{"type":"Audit"}`)
 			if a != `{"Items":{"a-bow":1,"b-axe":1},"Label":"","Handed":0}` || b != `{"Items":{"a-axe":1,"b-bow":1},"Label":"","Handed":0}` {
 				t.Errorf("the rooms have %s and %s", a, b)
+			}
+		})
+	}
+}
+
+// depot has a task, an alarm and a transfer on the way when its label is imported. The label "hang" blocks its Start.
+type depot struct {
+	rooms.Base
+	release <-chan struct{}
+	state   struct {
+		Label string
+		Done  []string
+	}
+}
+
+func (d *depot) State() any { return &d.state }
+
+func (d *depot) Start(rooms.Room, rooms.Start) {
+	if d.state.Label == "hang" {
+		<-d.release
+	}
+}
+
+func (d *depot) Command(r rooms.Room, data []byte) ([]byte, error) {
+	if string(data) != "1" {
+		return mustJSON(d.state), nil
+	}
+	return nil, errors.Join(rooms.RunTask(r, "slow", nil), rooms.SetAlarm(r, "alarm", r.Now().Add(10*time.Second)),
+		rooms.Transfer(r, rooms.To{Kind: "gate", Name: "b"}, slices.Collect(r.Members)...))
+}
+
+func (d *depot) Done(_ rooms.Room, t rooms.Task, _ []byte, _ *rooms.TaskError) { d.note(t.Name) }
+func (d *depot) Timer(_ rooms.Room, name string)                               { d.note(name) }
+func (d *depot) TransferDone(_ rooms.Room, t rooms.TransferResult) {
+	d.note(fmt.Sprint("transfer ", t.Err))
+}
+func (d *depot) note(what string) { d.state.Done = append(d.state.Done, what) }
+
+// startDepot returns the player of depot/a, which has begun its work.
+func (s *script) startDepot(d rooms.Durability, release <-chan struct{}) *tab {
+	wait := func(ctx context.Context, d time.Duration) ([]byte, error) { retry.Sleep(ctx, d); return nil, ctx.Err() }
+	s.serve(rooms.Kind{
+		Name: "depot", Durability: d, Grace: longGrace, New: func() rooms.Handler { return &depot{release: release} },
+		Tasks: map[string]rooms.TaskFunc{"slow": func(ctx context.Context, _ rooms.Task) ([]byte, error) { return wait(ctx, 5*time.Second) }},
+	}, rooms.Kind{
+		Name: "gate", New: func() rooms.Handler { return new(depot) },
+		Admit: func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { return wait(ctx, time.Second) },
+	})
+	t, err := s.newPlayer("ann").open("depot/a", nil, nil, nil)
+	s.must(err)
+	s.command("depot/a", "1")
+	return t
+}
+
+const importLabel = `{"room":"depot/a","field":"Label","force":true,"state":%q}`
+
+func TestScriptedImportKeepsWorkInProgress(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
+		runScript(t, 2, func(s *script) {
+			defer s.startDepot(d, nil).Close()
+			s.request(http.MethodPost, "/v1/data/import", fmt.Sprintf(importLabel, "new"))
+			time.Sleep(20 * time.Second)
+			if got := s.command("depot/a", "0"); got != `{"Label":"new","Done":["transfer \u003cnil\u003e","slow","alarm"]}` {
+				t.Errorf("the room has %s", got)
+			}
+		})
+	}
+}
+
+func TestScriptedImportThatHangsChangesNothing(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
+		runScript(t, 2, func(s *script) {
+			release := make(chan struct{})
+			defer close(release)
+			defer s.startDepot(d, release).Close()
+			res := s.callNode(s.hosts[0], http.MethodPost, "/v1/data/import", "", fmt.Sprintf(importLabel, "hang"))
+			time.Sleep(time.Minute)
+			if got := s.command("depot/a", "0"); !strings.Contains(res.body, "nothing has changed") || !strings.Contains(got, `"Label":""`) ||
+				strings.Count(got, "slow") != 1 {
+				t.Errorf("the import was answered %s, and the room has %s", res, got)
 			}
 		})
 	}
