@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -158,4 +159,38 @@ func (a *asker) Command(r rooms.Room, data []byte) ([]byte, error) {
 		return nil, rooms.Send(r, "asker/b", data)
 	}
 	return nil, rooms.Respond(r, a.waiting, data, nil)
+}
+
+// hangsOnArrival blocks in Start after a migration.
+type hangsOnArrival struct {
+	desk
+	release <-chan struct{}
+}
+
+func (h *hangsOnArrival) Start(_ rooms.Room, s rooms.Start) {
+	if s.Why == rooms.Moved {
+		<-h.release
+	}
+}
+
+func TestScriptedStartHangsAfterAMigration(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		release := make(chan struct{})
+		defer close(release)
+		s.serve(rooms.Kind{Name: "desk", Grace: longGrace, New: func() rooms.Handler { return &hangsOnArrival{release: release} }})
+		tab, err := s.newPlayer("ann").open(deskRoom, nil, nil, nil)
+		s.must(err)
+		defer tab.Close()
+		_, err = tab.room.Send([]byte("kept"))
+		s.must(err)
+		s.must(tab.room.Settle(s.t.Context()))
+		for _, n := range s.hosts { // one of them has the room
+			s.callNode(n, http.MethodPost, "/v1/move", "", fmt.Sprintf(`{"room":%q,"to":%q}`, deskRoom, n.name))
+		}
+		ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+		defer cancel()
+		if got, err := tab.room.Request(ctx, nil); string(got) != "kept" {
+			t.Errorf("the room answers %q, %v", got, err)
+		}
+	})
 }

@@ -208,14 +208,11 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 // start creates the instance with the new state. It returns nil, and responds, if the handler fails or hangs.
 func (c *stateImport) start(r *room, g grant, from startState, body []byte) *room {
 	from.body = body
-	var err error
-	if c.next, err = r.host.runWithTimeout(startTimeout, func() (*room, error) {
-		p, err := r.host.prepare(*r.kind, g.Claim, from, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		return r.host.start(*r.kind, g, p, from, time.Now())
-	}); err != nil {
+	p, err := r.host.prepare(*r.kind, g.Claim, from, time.Now())
+	if err == nil {
+		c.next, err = r.host.start(*r.kind, g, p, from, time.Now())
+	}
+	if err != nil {
 		c.done <- badRequest("the room does not start with this state, so nothing has changed: %s", brief(err))
 		return nil
 	}

@@ -67,7 +67,7 @@ func (h *Host) newRoom(k rooms.Kind, g grant, from startState) (*room, error) {
 	if err := h.Supervisor.replays.passOn(g.Claim, p.writer); err != nil {
 		return nil, err
 	}
-	return h.start(k, g, p, from, now)
+	return h.begin(k, g, p, from, now)
 }
 
 // callFailedError means that a start failed in a call, such as an overdue timer, that the next start skips.
@@ -132,8 +132,13 @@ func recovered(err *error) {
 	}
 }
 
-// start creates an instance from a prepared room, and calls the handler's Start.
-func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now time.Time) (r *room, err error) {
+// start is like begin, but gives up after startTimeout.
+func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now time.Time) (*room, error) {
+	return h.runWithTimeout(startTimeout, func() (*room, error) { return h.begin(k, g, p, from, now) })
+}
+
+// begin creates an instance from a prepared room, and calls the handler's Start.
+func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now time.Time) (r *room, err error) {
 	defer recovered(&err)
 	a := p.actor
 	p.calls.slot, p.calls.actor = h.cfg.Isolated.Take(string(g.Claim.Room)), a
