@@ -124,7 +124,7 @@ func (s *settings) parse(args []string, std cli.Streams) (status int, ok bool) {
 // chooseHosts sets the default of --hosts, given the nodes of the last run. Two hosts on one CPU would only take turns, and
 // each would discard the other's cache of the store.
 func (s *settings) chooseHosts(cores float64, last []datadir.Node) {
-	if cores <= 1 && len(last) <= 2 && s.given("hosts") == "" { // the gateway is a node too
+	if cores <= 1 && len(last) <= 2 && !s.flags.IsSet("hosts") { // the gateway is a node too
 		s.hosts = 1
 	}
 }
