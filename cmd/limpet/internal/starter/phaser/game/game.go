@@ -24,8 +24,8 @@ func Kind() rooms.Kind {
 			return &game{state: State{map[rooms.MemberID]*Player{}, Point{size / 2, size / 2}, 0}}
 		},
 		TickRate:  20,
-		Routes:    []rooms.Route{rooms.OnInput((*game).step)},                       // a function for each type of input
-		Constants: map[string]any{"size": size, "radius": radius, "stride": stride}, // for the page
+		Routes:    []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).step)}, // add one for each type of input
+		Constants: map[string]any{"size": size, "radius": radius, "stride": stride},       // for the page
 	}
 }
 
@@ -63,7 +63,8 @@ type game struct {
 func (g *game) State() any         { return &g.state }
 func (g *game) Shared() rooms.View { return &g.state }
 
-func (g *game) Join(r rooms.Room, m rooms.Member, data []byte) error {
+// join admits a player. To receive data from the page, such as a name, replace struct{} with a type of your own.
+func (g *game) join(r rooms.Room, m rooms.Member, _ struct{}) error {
 	seat := g.freeSeat()
 	sin, cos := math.Sincos(2.4 * float64(seat)) // the golden angle spreads any number of players around a circle
 	x, y := math.Round(size*(0.5-0.35*cos)), math.Round(size*(0.5-0.35*sin))

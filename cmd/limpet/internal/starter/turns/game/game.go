@@ -14,8 +14,8 @@ func Kind() rooms.Kind {
 		Name:       "mygame",
 		New:        func() rooms.Handler { return &game{} },
 		MaxMembers: 2,
-		Durability: rooms.Journal(),                            // a crash never rolls back a move that a player has seen
-		Routes:     []rooms.Route{rooms.OnInput((*game).move)}, // a function for each type of input
+		Durability: rooms.Journal(),                                                        // a crash never rolls back a move that a player has seen
+		Routes:     []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).move)}, // add one for each type of input
 	}
 }
 
@@ -49,7 +49,8 @@ type game struct {
 func (g *game) State() any         { return &g.state }
 func (g *game) Shared() rooms.View { return &g.state }
 
-func (g *game) Join(r rooms.Room, m rooms.Member, data []byte) error {
+// join admits a player. To receive data from the page, such as a name, replace struct{} with a type of your own.
+func (g *game) join(r rooms.Room, m rooms.Member, _ struct{}) error {
 	g.state.Players = append(g.state.Players, Player{ID: m.ID()})
 	g.begin(r)
 	return nil

@@ -26,7 +26,7 @@ func nameKind() rooms.Kind {
 		CreatedBy:  rooms.Rooms,
 		KeepFor:    rooms.ForEver,
 		EmptyAfter: time.Second,
-		Routes:     []rooms.Route{rooms.OnMessage((*nameRoom).claim), rooms.OnMessage((*nameRoom).release)},
+		Routes:     []rooms.Route{rooms.OnJoin((*nameRoom).join), rooms.OnMessage((*nameRoom).claim), rooms.OnMessage((*nameRoom).release)},
 		Constants:  map[string]any{"minName": minName, "maxName": maxName},
 	}
 }
@@ -62,7 +62,9 @@ type nameRoom struct {
 
 func (n *nameRoom) State() any { return &n.state }
 
-func (*nameRoom) Join(rooms.Room, rooms.Member, []byte) error { return rooms.Refuse("not for players") }
+func (*nameRoom) join(rooms.Room, rooms.Member, struct{}) error {
+	return rooms.Refuse("not for players")
+}
 
 func (n *nameRoom) claim(_ rooms.Room, from string, _ Claim) (any, error) {
 	if n.state.Owner != "" && n.state.Owner != from {

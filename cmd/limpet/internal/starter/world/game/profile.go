@@ -24,6 +24,7 @@ func profileKind() rooms.Kind {
 		Durability: rooms.Journal(), // a crash never rolls back an item that a player has seen
 		Routes: []rooms.Route{
 			// From the player.
+			rooms.OnJoin((*profile).join),
 			rooms.OnRequest((*profile).find), rooms.OnRequest((*profile).whisper),
 			rooms.OnRequest((*profile).propose), rooms.OnRequest((*profile).decide),
 			rooms.OnRequest((*profile).setName), rooms.OnRequest((*profile).getRank),
@@ -92,8 +93,8 @@ type profile struct {
 func (p *profile) State() any         { return &p.state }
 func (p *profile) Shared() rooms.View { return &p.state }
 
-// Join allows one login per user: the newest wins.
-func (p *profile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
+// join allows one login per user: the newest wins.
+func (p *profile) join(r rooms.Room, m rooms.Member, _ struct{}) error {
 	if p.state.Card.User == "" {
 		p.state.Card, p.state.Items = newCard(m.User()), Items{Shells: firstShells}
 		if err := p.claim(r, Claim{Name: p.state.Card.Name}); err != nil {
