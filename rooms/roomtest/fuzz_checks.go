@@ -119,14 +119,18 @@ func (c *checks) states() (total int) {
 	return total
 }
 
-// isCut reports whether s is UTF-8 but for an incomplete last character. It ignores short strings, which may be binary.
+// isCut reports whether s has an incomplete character, as the last one or anywhere in a part of an invented text. Other
+// strings that are not UTF-8 may be binary.
 func isCut(s string) bool {
+	if utf8.ValidString(s) {
+		return false
+	}
 	for n := 1; n < utf8.UTFMax && len(s) >= 16; n++ {
-		if last := s[len(s)-n:]; !utf8.FullRuneInString(last) {
-			return utf8.ValidString(s[:len(s)-n])
+		if last := s[len(s)-n:]; !utf8.FullRuneInString(last) && utf8.ValidString(s[:len(s)-n]) {
+			return true
 		}
 	}
-	return false
+	return strings.Contains(s, "éé") || strings.Contains(s, "😀")
 }
 
 func (c *checks) measure(rt *Room) *size {

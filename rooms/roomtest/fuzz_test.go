@@ -114,7 +114,7 @@ func (g *auction) bid(_ rooms.Room, m rooms.Member, b Bid) (any, error) {
 	case "panic":
 		s.Sold /= b.Gold
 	case "cut":
-		s.Notes[len(s.Notes)-1] = b.Note[:min(len(b.Note), 20)]
+		s.Notes[len(s.Notes)-1] = b.Note[:min(len(b.Note), 20)] + "..."
 	case "nan":
 		s.Average = float64(b.Gold) / float64(b.Gold)
 	}

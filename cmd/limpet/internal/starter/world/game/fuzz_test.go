@@ -170,7 +170,7 @@ func (h *history) watchFields(w *roomtest.World) error {
 				return fmt.Errorf("a walker in %s plays before the start or after the end: %+v", rt.ID(), p)
 			}
 		}
-		if isDuel(rt) && (len(f.Walkers) > 2 || len(users) < len(f.Walkers) || rt.Len() > len(f.Walkers)) ||
+		if isDuel(rt) && (len(f.Walkers) > 2 || len(f.Walkers) < len(before.walkers) || len(users) < len(f.Walkers) || rt.Len() > len(f.Walkers)) ||
 			!isDuel(rt) && (len(f.Walkers) != rt.Len() || len(f.Finds) != findsPerZone) {
 			return fmt.Errorf("%s has %d walkers of %d users, %d members and %d finds", rt.ID(), len(f.Walkers), len(users), rt.Len(), len(f.Finds))
 		}
