@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/constant"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -59,10 +60,12 @@ func (g *game) checkCalls(h *handler) {
 			}
 		}
 		g.checkGlobals(body)
+		g.checkRangeCopies(body)
 	}
 	for name := range g.callbacks {
 		g.checkRetained(g.callback(h, name))
 	}
+	g.checkTimerNames(h)
 	if tick := g.callback(h, "Tick"); tick != nil {
 		for _, s := range tick.List {
 			if _, branches := s.(*ast.IfStmt); branches {
@@ -110,14 +113,21 @@ func (g *game) checkUnit(d ast.Expr) {
 	if n, t := g.integer(d), g.info.TypeOf(d); n > 1 && n < int64(time.Millisecond) && t.String() == "time.Duration" {
 		g.report(d.Pos(), "%s means %d nanoseconds: multiply it by a unit, such as time.Second", types.ExprString(d), n)
 	}
+	if to, is := d.(*ast.CallExpr); is && g.info.Types[to.Fun].IsType() && len(to.Args) == 1 && nameOf(to.Args[0]) != nil &&
+		hasUnit.MatchString(nameOf(to.Args[0]).Name) && g.info.TypeOf(d).String() == "time.Duration" && g.integer(d) == 0 {
+		g.report(d.Pos(), "%s counts nanoseconds: multiply it by a unit, such as time.Second", types.ExprString(d))
+	}
 }
+
+// hasUnit matches the names of numbers that are not in nanoseconds.
+var hasUnit = regexp.MustCompile(`^(secs?|seconds|ms|millis|minutes)$|[a-z](Secs?|Seconds|Ms|MS|Millis|Minutes)$|^(Seconds|Minutes)$`)
 
 // checkCall checks that a call has what it needs.
 func (g *game) checkCall(h *handler, call *ast.CallExpr) {
 	name := g.called(call)
 	if name == "rooms.Room.SetTimer" || name == "time.Time.Add" {
 		d := call.Args[len(call.Args)-1]
-		if _, literal := d.(*ast.BasicLit); literal || name != "time.Time.Add" {
+		if _, literal := d.(*ast.BasicLit); literal || name != "time.Time.Add" || g.integer(d) == 0 {
 			g.checkUnit(d)
 		}
 	}

@@ -155,7 +155,7 @@ func (g *game) checkTold(call *ast.CallExpr) {
 	for _, h := range g.running(call) {
 		kinds := g.mayApply(h)
 		if t != nil && len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return g.mayList(k.fields["Tells"], t) }) {
-			g.report(call.Args[2].Pos(), "clients get no type for this message: add %s{} to the kind's Tells", t.Obj().Name())
+			g.report(call.Args[2].Pos(), "clients get no type for this message: add %s{} to the kind's Tells", short(t))
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 )
 
-// This file checks the names of kinds and tasks, which are strings to the compiler.
+// This file checks the names of kinds, tasks and timers, which are strings to the compiler.
 
 // text returns the value of a constant string, or "".
 func (g *game) text(e ast.Expr) string {
@@ -100,4 +100,45 @@ func (g *game) mayHaveKey(maps []ast.Expr, key string) bool {
 			return !is || g.text(kv.Key) == "" || g.text(kv.Key) == key
 		})
 	})
+}
+
+// checkTimerNames reports a name that Timer expects, if the handler sets a similar one instead.
+func (g *game) checkTimerNames(h *handler) {
+	body := g.callback(h, "Timer")
+	if body == nil {
+		return
+	}
+	var set []string
+	for _, code := range h.code {
+		for call := range nodes[*ast.CallExpr](code) {
+			if name := g.called(call); (name == "rooms.Room.SetTimer" || name == "rooms.SetAlarm") && len(call.Args) >= 2 {
+				set = append(set, g.text(call.Args[len(call.Args)-2]))
+			}
+		}
+	}
+	if slices.Contains(set, "") { // a name is computed
+		return
+	}
+	isName := func(e ast.Expr) bool {
+		_, plain := e.(*ast.Ident)
+		return plain && within(g.parent[body].(*ast.FuncDecl).Type.Params, g.object(e))
+	}
+	var expected []ast.Expr
+	for n := range ast.Preorder(body) {
+		if test, is := n.(*ast.BinaryExpr); is && isName(test.X) {
+			expected = append(expected, test.Y)
+		} else if choice, is := n.(*ast.SwitchStmt); is && isName(choice.Tag) {
+			for _, c := range choice.Body.List {
+				expected = append(expected, c.(*ast.CaseClause).List...)
+			}
+		}
+	}
+	unhandled := slices.DeleteFunc(slices.Clone(set), func(name string) bool {
+		return slices.ContainsFunc(expected, func(e ast.Expr) bool { return g.text(e) == name })
+	})
+	for _, e := range expected {
+		if meant := flags.Suggest(g.text(e), unhandled); meant != "" && !slices.Contains(set, g.text(e)) {
+			g.report(e.Pos(), "no timer is named %q: did you mean %q?", g.text(e), meant)
+		}
+	}
 }

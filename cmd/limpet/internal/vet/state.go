@@ -1,11 +1,13 @@
 package vet
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // This file finds data that a room changes, but does not save.
@@ -58,6 +60,29 @@ func (g *game) checkCopies(h *handler, body *ast.BlockStmt) {
 	}
 }
 
+// checkRangeCopies reports a loop that changes its copy of an element, and then does not use that copy.
+func (g *game) checkRangeCopies(body *ast.BlockStmt) {
+	for loop := range nodes[*ast.RangeStmt](body) {
+		element, _ := loop.Value.(*ast.Ident)
+		if element == nil || g.info.Defs[element] == nil {
+			continue
+		}
+		uses := g.uses[g.info.Defs[element]]
+		for w := range g.writes(loop.Body) {
+			root, fields, indirect := g.path(w.to)
+			if asObject(root) != g.info.Defs[element] || len(fields) == 0 || indirect {
+				continue
+			}
+			inner, _ := enclosing[*ast.ForStmt](g, w.to)
+			ranged, _ := enclosing[*ast.RangeStmt](g, w.to)
+			repeats := ranged != loop || inner != nil && inner.Pos() > loop.Pos()
+			if !repeats && !slices.ContainsFunc(uses, func(id *ast.Ident) bool { return id.Pos() >= g.parent[w.to].End() }) {
+				g.report(w.to.Pos(), "%s is a copy of the element, so this change is lost: change the element by its index or key, or keep pointers", element.Name)
+			}
+		}
+	}
+}
+
 func asObject(v *types.Var) types.Object {
 	if v == nil {
 		return nil
@@ -87,7 +112,11 @@ func fieldsOf(t types.Type) (all []*types.Var) {
 // leads from the handler to the state.
 func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 	for _, f := range fieldsOf(h.Named) {
-		if len(saved) > 0 && !slices.Contains(saved, f) && !slices.Contains(fieldsOf(saved[0].Type()), f) && g.lostWrite(h, f, true) {
+		switch {
+		case len(saved) == 0 || slices.Contains(saved, f) || slices.Contains(fieldsOf(saved[0].Type()), f):
+		case isRooms(f.Type(), "Member") && g.keepsMember(h, f):
+			g.report(f.Pos(), "%s outlives the call in which a Member is valid: keep a rooms.MemberID in the state", f.Name())
+		case g.lostWrite(h, f, true):
 			g.report(f.Pos(), "%s is not part of the state, so it is lost when the room is unloaded, moved or restarted: "+
 				"move it there, or rebuild it in Start", f.Name())
 		}
@@ -103,8 +132,15 @@ func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 			visit(container.Elem())
 		}
 		s, _ := t.Underlying().(*types.Struct)
+		names := map[string]bool{}
 		for i := 0; s != nil && i < s.NumFields(); i++ {
 			f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
+			if name, _, _ := strings.Cut(cmp.Or(tag.Get("cbor"), tag.Get("json")), ","); name != "" && name != "-" && f.Exported() {
+				if names[name] {
+					g.report(f.Pos(), "another field is saved as %q too, so data is lost: give each a tag of its own", name)
+				}
+				names[name] = true
+			}
 			switch {
 			case tag.Get("cbor") == "-":
 			case (f.Exported() || f.Embedded()) && (tag.Get("json") != "-" || tag.Get("cbor") != ""):
@@ -119,6 +155,20 @@ func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 		}
 	}
 	visit(state)
+}
+
+// keepsMember reports whether a handler tests a field before it sets it, and so relies on the value from an earlier call.
+func (g *game) keepsMember(h *handler, field *types.Var) bool {
+	for _, body := range h.code {
+		for w := range g.writes(body) {
+			test, conditional := enclosing[*ast.IfStmt](g, w.to)
+			if conditional && g.object(w.to) == field && w.value != nil && !g.info.Types[w.value].IsNil() &&
+				g.mentions(test.Cond, func(o types.Object) bool { return o == field }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // holdsMember reports whether t is a member or a room, or a collection of them.

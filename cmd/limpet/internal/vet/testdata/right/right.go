@@ -86,6 +86,17 @@ func (t *table) Start(r rooms.Room, _ rooms.Start) {
 	}
 }
 
+func (t *table) Timer(r rooms.Room, name string) {
+	seconds, results := 3, []Result{{}}
+	for i, result := range results {
+		result.Rank++
+		results[i] = result
+	}
+	if name == "round" || name == "rounds" { // an earlier build has set the second
+		r.SetTimer("round", time.Duration(seconds)*time.Second)
+	}
+}
+
 func (t *table) add(m rooms.Member) { t.users[m.User()] = true }
 
 func (t *table) Update(rooms.Room, string, Won) (Result, error) { return Result{}, nil }

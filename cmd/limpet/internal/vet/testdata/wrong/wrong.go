@@ -80,7 +80,8 @@ func (c copied) Input(rooms.Room, rooms.Member, []byte) { c.S.N++ }     // want 
 
 type partly struct {
 	rooms.Base
-	round int // want not part of the state
+	owner rooms.Member // want outlives the call
+	round int          // want not part of the state
 	state struct {
 		Rows   map[string]*row
 		Host   rooms.Member         // want keep a rooms.MemberID
@@ -90,14 +91,21 @@ type partly struct {
 }
 
 type row struct {
-	Name string
-	gold int // want is not saved
+	Name string `json:"name"`
+	Nick string `json:"name"` // want saved as "name" too
+	gold int    // want is not saved
 }
 
 func (p *partly) State() any { return &p.state }
 
 func (p *partly) Input(_ rooms.Room, m rooms.Member, _ []byte) {
 	p.round++
+	if p.owner == nil {
+		p.owner = m
+	}
+	for _, copied := range []row{} {
+		copied.Name += "!" // want a copy of the element
+	}
 	p.state.Secret = 4
 	p.state.Rows[m.User()] = &row{gold: 5}
 }
@@ -167,6 +175,13 @@ func admit(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 type ledger struct{ saved }
 
 func newLedger() rooms.Handler { return &ledger{} }
+
+func (l *ledger) Timer(r rooms.Room, name string) {
+	switch seconds := l.state.N; name {
+	case "trun": // want did you mean "turn"
+		r.SetTimer("turn", time.Duration(seconds)) // want counts nanoseconds
+	}
+}
 
 func (l *ledger) greet(r rooms.Room, id rooms.MemberID) { r.Member(id).Send(nil) }
 
