@@ -33,7 +33,7 @@ func kinds() []rooms.Kind {
 		New: func() rooms.Handler { return &name{} }, Routes: []rooms.Route{rooms.OnMessage((*name).claim)},
 	}, {
 		Name: "match", TickRate: 1,
-		New:    func() rooms.Handler { return &match{} },
+		New:    func() rooms.Handler { return &match{state: Match{Active: map[rooms.MemberID]time.Time{}}} },
 		Routes: []rooms.Route{rooms.OnJoin((*match).join), rooms.OnInput((*match).move)},
 	}, {
 		Name: "snap", New: func() rooms.Handler { return &Snap{} }, Routes: snapRoutes,
@@ -114,7 +114,7 @@ func (g *match) State() any { return &g.state }
 type Move struct{ Wins bool }
 
 func (g *match) move(r rooms.Room, m rooms.Member, in Move) error {
-	if g.state.Active = map[rooms.MemberID]time.Time{m.ID(): r.Now()}; in.Wins {
+	if g.state.Active[m.ID()] = r.Now(); in.Wins {
 		g.end(r, m.User())
 	}
 	return nil

@@ -97,7 +97,9 @@ func TestWhisper(t *testing.T) {
 
 func TestMatch(t *testing.T) {
 	w, _, _ := world(t)
-	ann, bob := w.Join("match/one", "ann", nil), w.Join("match/one", "bob", nil)
+	w.Join("match/one", "ann", nil).Leave()
+	w.Join("match/one", "ann", nil) // she never moves
+	bob := w.Join("match/one", "bob", nil)
 	rt := w.Join("match/one", "cyd", Role{Coach: true}).Room()
 	if _, err := rt.TryJoin("dan", nil); err == nil {
 		t.Error("a third player got in")
@@ -106,12 +108,12 @@ func TestMatch(t *testing.T) {
 	if s := roomtest.State[Match](rt); s.Page != newest || len(s.Users) != 2 {
 		t.Errorf("the state is %+v", s)
 	}
-	ann.Input(Move{})
-	if w.Advance(time.Minute); rt.Len() != 3 {
-		t.Errorf("%d members after a minute", rt.Len())
+	if w.Advance(90 * time.Second); rt.Len() != 3 {
+		t.Errorf("%d members after 90 s", rt.Len())
 	}
-	if w.Advance(2 * time.Minute); rt.Len() != 2 {
-		t.Errorf("%d members after three minutes", rt.Len())
+	bob.Input(Move{})
+	if w.Advance(90 * time.Second); rt.Len() != 2 || len(roomtest.State[Match](rt).Active) != 1 {
+		t.Errorf("%d members after three minutes, and %+v", rt.Len(), roomtest.State[Match](rt))
 	}
 	bob.Input(Move{Wins: true})
 	if a, b := profileOf(w, "ann"), profileOf(w, "bob"); a.Wins != 0 || b.Wins != 1 {
