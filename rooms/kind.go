@@ -207,6 +207,11 @@ func (k Kind) Checked() (Kind, error) {
 	if err := route.Check(k.Routes); err != nil {
 		return k, fmt.Errorf("kind %s: Routes: %w", k.Name, err)
 	}
+	for i, v := range k.Tells {
+		if err := route.CheckTold(v); err != nil {
+			return k, fmt.Errorf("kind %s: element %d of Tells: %w", k.Name, i, err)
+		}
+	}
 	for name, f := range k.Tasks {
 		if err := checkName(name); err != nil || f == nil {
 			return k, fmt.Errorf("kind %s: Tasks[%q]: want a non-nil function and a name of 1 to 32 characters from a-z, 0-9, '-', '_' and '.'", k.Name, name)

@@ -110,7 +110,8 @@ func OnCommand[H Handler, In, Out any](f func(h H, r Room, in In) (Out, error)) 
 
 // OnJoin returns the route for joins, which replaces [Handler.Join]. f receives
 // the join data, which is plain JSON of any type, or the zero value if there is
-// none. The data comes from the client unless [LedFrom] names a room.
+// none. The data comes from the client unless [LedFrom] names a room. A
+// transfer whose data has none of the fields of In is rejected; struct{} ignores it.
 func OnJoin[H Handler, In any](f func(h H, r Room, m Member, data In) error) Route {
 	return Route(route.New[H, In, any](route.Join, func(e route.Event) ([]byte, error) {
 		data, err := route.DecodeResult[In](e.Data)

@@ -47,18 +47,10 @@ func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Struct
 	return nil
 }
 
-// describeTells adds the types of rooms.Tell to d.
+// describeTells adds the types of rooms.Tell to d. Kind.Checked has accepted them.
 func describeTells(values []any, d *schema.Kind, structs *schema.Structs) error {
 	for i, v := range values {
-		_, err := rooms.Encode(v)
-		of := reflect.Indirect(reflect.ValueOf(v))
-		if err == nil && of.Kind() != reflect.Struct {
-			err = fmt.Errorf("%T: want a named struct type", v)
-		}
-		if err != nil {
-			return fmt.Errorf("element %d of Tells: %w", i, err)
-		}
-		t, err := describeTyped(of.Type(), structs)
+		t, err := describeTyped(reflect.Indirect(reflect.ValueOf(v)).Type(), structs)
 		if err != nil {
 			return fmt.Errorf("element %d of Tells: %w", i, err)
 		}

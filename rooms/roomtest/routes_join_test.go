@@ -53,13 +53,30 @@ func (h *inn) join(r rooms.Room, m rooms.Member, o Outfit, admitted string) erro
 
 func (h *inn) depart(r rooms.Room, _ rooms.Member, d Depart) error {
 	to := rooms.To{Kind: "inn", Name: d.To, Configure: Rules{3}, Join: func(rooms.Member) any { return Outfit{"cap"} }}
-	if d.To == "nan" {
+	type bag struct {
+		Hat  string
+		gold int
+	}
+	switch d.To {
+	case "nan":
 		to.Join = func(rooms.Member) any { return math.NaN() }
+	case "hidden":
+		to.Join = func(rooms.Member) any { return bag{"cap", 7} }
+	case "hidden-settings":
+		to.Configure = bag{"cap", 7}
+	case "other":
+		to.Join = func(rooms.Member) any { return Pass{7} }
 	}
 	if err := rooms.Transfer(r, to, slices.Collect(r.Members)...); err != nil {
 		return rooms.Refuse(err.Error())
 	}
 	return nil
+}
+
+func (h *inn) TransferDone(_ rooms.Room, t rooms.TransferResult) {
+	if t.Err != nil {
+		h.Errors = append(h.Errors, t.Err.Error())
+	}
 }
 
 func (h *inn) promote(_ rooms.Room, p Pass) (float64, error) { return 1 / float64(p.Level), nil }
@@ -216,4 +233,31 @@ func TestWhoCreatesRooms(t *testing.T) {
 		t.Errorf("the outcomes are %q, want %q", got, want)
 	}
 	w.Join("guild/x", "ann", nil)
+}
+
+func TestTransferDoesNotLoseItsData(t *testing.T) {
+	w := roomtest.NewWorld(t, innKind())
+	ann := w.Join("inn/a", "ann", nil)
+	for _, to := range []string{"hidden", "hidden-settings"} {
+		if ann.Input(Depart{to}); !strings.Contains(fmt.Sprint(ann.Failed()), "bag.gold is unexported") {
+			t.Errorf("%s: %v", to, ann.Failed())
+		}
+	}
+	ann.Input(Depart{"other"})
+	w.Advance(time.Second)
+	if got := roomtest.State[inn](w.Room("inn/a")).Errors; ann.Room().ID() != "inn/a" ||
+		!strings.Contains(fmt.Sprint(got), "Outfit has none of the fields Level") {
+		t.Errorf("ann is in %s after %q", ann.Room().ID(), got)
+	}
+}
+
+func TestTellsAreCheckedAsByAHost(t *testing.T) {
+	type Loot struct{ Type string }
+	for want, v := range map[string]any{"is reserved": Loot{}, "want a named struct": []byte{}} {
+		k := innKind()
+		k.Tells = []any{Greeted{}, v}
+		if _, err := k.Checked(); !strings.Contains(fmt.Sprint(err), "element 1 of Tells") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
 }

@@ -62,6 +62,11 @@ func (g *game) join(r *Room, m *member, data []byte) error {
 	if !routed {
 		return g.handler.Join(r, m, data)
 	}
+	if m.LedFrom() != "" { // the source would delete what has not arrived
+		if err := to.CheckOverlap(data); err != nil {
+			return err
+		}
+	}
 	_, err := to.Call(route.Event{Handler: g.handler, Room: r, Member: m, Data: data})
 	return err
 }

@@ -109,7 +109,7 @@ func (r *Room) planTransfer(to rooms.To, who []rooms.Member) (t *transfer.Redire
 		return nil, nil, errors.New("cannot transfer with both Join and Data, or both Configure and Settings")
 	}
 	if to.Configure != nil {
-		if to.Settings, err = route.EncodeResult(to.Configure); err != nil {
+		if to.Settings, err = route.EncodeData(to.Configure); err != nil {
 			return nil, nil, fmt.Errorf("encode settings: %w", err)
 		}
 	}
@@ -123,7 +123,7 @@ func (r *Room) planTransfer(to rooms.To, who []rooms.Member) (t *transfer.Redire
 func joinData(to *rooms.To, m *member) ([]byte, error) {
 	switch {
 	case to.Join != nil:
-		return route.EncodeResult(to.Join(m))
+		return route.EncodeData(to.Join(m))
 	case to.Data != nil:
 		return to.Data(m), nil
 	}

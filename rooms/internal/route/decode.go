@@ -98,12 +98,20 @@ func jsonName(t reflect.Type) string {
 
 // EncodeResult encodes a response or a reply: a []byte as is, nil as no data,
 // and any other value as JSON.
-func EncodeResult(v any) ([]byte, error) {
+func EncodeResult(v any) ([]byte, error) { return encodePlain(v, true) }
+
+// EncodeData is EncodeResult for the data of a transfer, which must not have any field that JSON omits.
+func EncodeData(v any) ([]byte, error) { return encodePlain(v, false) }
+
+func encodePlain(v any, mayHide bool) ([]byte, error) {
 	switch v := v.(type) {
 	case nil:
 		return nil, nil
 	case []byte:
 		return v, nil
+	}
+	if err := checkPlain(reflect.TypeOf(v), mayHide); err != nil {
+		return nil, err
 	}
 	return json.Marshal(v)
 }

@@ -44,6 +44,15 @@ func Encode(v any) ([]byte, error) {
 	return append(b, fields...), nil
 }
 
+// CheckTold returns an error if v cannot stand for a type of message to players.
+func CheckTold(v any) error {
+	_, err := Encode(v)
+	if err == nil && reflect.Indirect(reflect.ValueOf(v)).Kind() != reflect.Struct {
+		err = fmt.Errorf("%T: want a named struct type", v)
+	}
+	return err
+}
+
 // typePrefix starts the output of Encode.
 const typePrefix = `{"` + TypeField + `":"`
 

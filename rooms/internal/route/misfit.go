@@ -42,6 +42,19 @@ func (r Route) Misfit(data []byte) string {
 	return fmt.Sprintf("unknown field %.*s, and no %s", maxQuoted, unknown[0], missing)
 }
 
+// CheckOverlap returns an Error if data has values, but none of the fields of r's type. A type without fields ignores its data.
+func (r Route) CheckOverlap(data []byte) error {
+	var sent map[string]any
+	if r.in.Kind() != reflect.Struct || r.in.Size() == 0 || encodesItself(r.in) || json.Unmarshal(data, &sent) != nil || !hasData(sent) {
+		return nil
+	}
+	names, wanted := slices.Sorted(maps.Keys(sent)), jsonFields(r.in)
+	if slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
+		return nil
+	}
+	return Error(fmt.Sprintf("%v has none of the fields %.*s", r.in, maxQuoted, strings.Join(names, ", ")))
+}
+
 // Fits reports whether the JSON of a sent type may decode into another. It
 // compares only the outermost values, and the names of their fields.
 func Fits(sent, want reflect.Type) bool {
