@@ -11,6 +11,11 @@ const (
 	roomKiB      = 30 // beside twice its state
 	processMiB   = 15
 	savedKiB     = 1.5 // of a saved room in Redis, beside its state
+
+	deliveryUS = 17
+	tickUS     = 80
+	messageUS  = 1500 // of a message between rooms, on SQLite
+	messageKiB = 45   // that it writes to the disk
 )
 
 // need is what a cluster needs while it plays a plan.

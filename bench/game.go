@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
@@ -100,6 +99,10 @@ func (g *gameRun) measure(ctx context.Context, part string) error {
 				g.of(name).by("baseline", value)
 			}
 		}
+		if i == 0 && part == "sqlite" {
+			g.add("sqlite: cores", p.cores).by("formula", (p.states*deliveryUS+p.ticks*tickUS+p.messages*messageUS)/1e6)
+			g.add("sqlite: disk writes, MiB/s", p.written/(1<<20)).by("formula", p.messages*messageKiB/1024)
+		}
 	}
 	return nil
 }
@@ -140,11 +143,7 @@ func (g *gameRun) play(ctx context.Context, game string, s playSettings) (p play
 	if err := server.start(ctx, game, s); err != nil {
 		return p, err
 	}
-	var pids []pid
-	for _, cmd := range server.processes {
-		pids = slices.Concat(pids, family(pid(cmd.Process.Pid)))
-	}
-	p, err = playBots(ctx, g.bots, server.url, s.players, g.duration, pids)
+	p, err = server.playBots(ctx, g.bots, s.players, g.duration)
 	g.progress.line("%s: %d of %d players, p99 %.0f ms, %.0f%% of the CPU", filepath.Base(game), p.players, s.players, p.latencyMS, 100*p.cores)
 	return p, err
 }

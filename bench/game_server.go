@@ -13,10 +13,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/limpet-games/limpet/bench/system"
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -86,6 +89,35 @@ func (s *gameServer) stop() (err error) {
 	return err
 }
 
+// hostCounts sums up the hosts' counters.
+type hostCounts struct {
+	at              time.Time
+	ticks, messages float64
+}
+
+func (s *gameServer) count() (hostCounts, error) {
+	c := hostCounts{at: time.Now()}
+	state, errState := s.data().ReadState()
+	_, token, err := opshttp.ReadTokens(s.data().Path(datadir.OpsTokens))
+	if err := errors.Join(errState, err); err != nil {
+		return c, err
+	}
+	for _, host := range state.Nodes[1:] {
+		metrics, err := system.ScrapeWith("http://"+host.Ops+"/metrics", token)
+		if err != nil {
+			return c, err
+		}
+		for series, n := range metrics {
+			if strings.HasPrefix(series, "limpet_room_ticks_total{") {
+				c.ticks += n
+			} else if strings.HasPrefix(series, `limpet_messages_total{event="sent"`) {
+				c.messages += n
+			}
+		}
+	}
+	return c, nil
+}
+
 // played is what a server did once its bots had joined.
 type played struct {
 	players         int
@@ -93,13 +125,19 @@ type played struct {
 	joinMS          float64 // p50
 	cores, botCores float64
 	written         float64 // bytes per second
+
+	states, ticks, messages float64 // per second
 }
 
 // joinsPerSecond is the rate at which bots arrive.
 const joinsPerSecond = 200
 
 // playBots runs a bot program as limpet load does, and measures the server's processes.
-func playBots(ctx context.Context, program, url string, bots int, duration time.Duration, server []pid) (p played, err error) {
+func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (p played, err error) {
+	var server []pid
+	for _, cmd := range s.processes {
+		server = append(server, family(pid(cmd.Process.Pid))...)
+	}
 	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
 	cmd.Stderr = os.Stderr
 	in, errIn := cmd.StdinPipe()
@@ -108,7 +146,7 @@ func playBots(ctx context.Context, program, url string, bots int, duration time.
 		return p, err
 	}
 	defer func() { err = errors.Join(err, cmd.Wait()) }()
-	order := botproto.Order{Gateways: []string{url}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond, For: duration}
+	order := botproto.Order{Gateways: []string{s.url}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond, For: duration}
 	defer func() { _ = in.Close() }() // it ends the bots, unless they have ended
 	if err := json.NewEncoder(in).Encode(order); err != nil {
 		return p, err
@@ -122,6 +160,7 @@ func playBots(ctx context.Context, program, url string, bots int, duration time.
 	var used func() ([]time.Duration, error)
 	var began time.Time
 	var before int
+	var first, last hostCounts
 	for reports := json.NewDecoder(out); ; {
 		var r botproto.Report
 		if err := reports.Decode(&r); err != nil {
@@ -130,14 +169,24 @@ func playBots(ctx context.Context, program, url string, bots int, duration time.
 		switch {
 		case r.Done:
 			p.latencyMS, p.botCores = r.Total.Latency.P99, r.Total.CPU/r.Total.Seconds
-			p.joinMS = r.Total.Joins.P50
+			p.joinMS, p.states = r.Total.Joins.P50, float64(r.Total.States)/r.Total.Seconds
+			seconds := last.at.Sub(first.at).Seconds()
+			p.ticks, p.messages = (last.ticks-first.ticks)/seconds, (last.messages-first.messages)/seconds
 			return p, nil
 		case r.Settled && used == nil:
+			if first, err = s.count(); err != nil {
+				return p, err
+			}
 			used, began, before = measureCPU(server), time.Now(), written()
 		case r.Settled:
 			cpu, err := used()
 			if err != nil {
 				return p, err
+			}
+			if time.Since(began) > duration-2*time.Second && last.at.IsZero() {
+				if last, err = s.count(); err != nil {
+					return p, err
+				}
 			}
 			seconds := time.Since(began).Seconds()
 			p.players, p.cores, p.written = r.Playing, cpu[0].Seconds()/seconds, float64(written()-before)/seconds

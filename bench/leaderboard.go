@@ -8,6 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -47,10 +51,14 @@ func leaderboardCommand(r *runner, f *flags) action {
 		if err := inOrder(ctx, large.start, small.start); err != nil {
 			return err
 		}
+		fromRoom := func(b *boardRun, ctx context.Context, run rooms.BoardRun) (boardCost, error) {
+			return b.run(ctx, 1, run)
+		}
 		return r.eachRound(func(int) error {
 			return cmp.Or(
-				large.compare(ctx, small, "a score update", rooms.BoardRun{Every: 10 * time.Millisecond}),
-				large.compare(ctx, small, "a player's rank", rooms.BoardRun{Every: 50 * time.Millisecond, Ranks: true}),
+				large.compare(ctx, small, "a score update", fromRoom, rooms.BoardRun{Every: 10 * time.Millisecond}),
+				large.compare(ctx, small, "a player's rank", fromRoom, rooms.BoardRun{Every: 50 * time.Millisecond, Ranks: true}),
+				large.compare(ctx, small, "a rank from an HTTP route", (*boardRun).read, rooms.BoardRun{Every: 50 * time.Millisecond}),
 				large.throughput(ctx, "score updates", rooms.BoardRun{Window: scoresInFlight}),
 				large.throughput(ctx, "ranks", rooms.BoardRun{Window: ranksInFlight, Ranks: true}), large.deletion(ctx))
 		})
@@ -114,13 +122,37 @@ func (b *boardRun) run(ctx context.Context, senders int, run rooms.BoardRun) (c 
 	return c, cmp.Or(err, errCPU)
 }
 
+// read asks an HTTP route for ranks, for a round.
+func (b *boardRun) read(ctx context.Context, run rooms.BoardRun) (c boardCost, err error) {
+	used := measureCPU([]*cluster.Process{b.cluster.Redis, b.cluster.Hosts[0]})
+	for ; c.calls < int(boardRound/run.Every); c.calls++ {
+		began := time.Now()
+		resp, err := http.Get(strings.Replace(b.cluster.URLs()[0], "ws", "http", 1) + "/rank/" + rooms.BoardUser(rand.IntN(b.players)))
+		if err != nil {
+			return c, err
+		}
+		text, err := io.ReadAll(resp.Body)
+		if err := cmp.Or(err, resp.Body.Close()); err != nil || resp.StatusCode != http.StatusOK {
+			return c, cmp.Or(err, fmt.Errorf("%s: %s", resp.Status, text))
+		}
+		c.took = append(c.took, time.Since(began))
+		if err := cluster.Sleep(ctx, run.Every-time.Since(began)); err != nil {
+			return c, err
+		}
+	}
+	cpu, err := used()
+	c.cpu = cpu[0]
+	return c, err
+}
+
 // compare measures calls at a steady rate, on this board and on a smaller one.
-func (b *boardRun) compare(ctx context.Context, small *boardRun, what string, run rooms.BoardRun) error {
-	mine, err := b.run(ctx, 1, run)
+func (b *boardRun) compare(ctx context.Context, small *boardRun, what string,
+	measure func(*boardRun, context.Context, rooms.BoardRun) (boardCost, error), run rooms.BoardRun) error {
+	mine, err := measure(b, ctx, run)
 	if err != nil {
 		return err
 	}
-	other, err := small.run(ctx, 1, run)
+	other, err := measure(small, ctx, run)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (g *storedGame) fill(ctx context.Context) error {
 	var data datadir.Dir
 	if err := g.serve(ctx, func(s *gameServer) error {
 		data = s.data()
-		_, err := playBots(ctx, g.bots, s.url, 1, g.duration, nil)
+		_, err := s.playBots(ctx, g.bots, 1, g.duration)
 		return err
 	}); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (g *storedGame) measure(ctx context.Context) (all figures, err error) {
 	began := time.Now()
 	err = g.serve(ctx, func(s *gameServer) error {
 		all.add("start: ms", ms(time.Since(began)))
-		p, err := playBots(ctx, g.bots, s.url, 100, g.duration, nil)
+		p, err := s.playBots(ctx, g.bots, 100, g.duration)
 		if err != nil {
 			return err
 		}

@@ -4,7 +4,10 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"log"
+	"net/http"
 	"os"
 	"strconv"
 	"time"
@@ -12,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/bench/rooms"
 	"github.com/limpet-games/limpet/bench/shots"
 	"github.com/limpet-games/limpet/rooms/host"
+	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
 	"github.com/limpet-games/limpet/test/kinds/profile"
 	"github.com/limpet-games/limpet/test/programs/roomd/served"
@@ -28,6 +32,7 @@ func main() {
 	case "alarms":
 		host.Main(append(rooms.Alarms(), ledger.Kind("ledger", time.Second))...)
 	case "leaderboard":
+		host.HandleFunc("GET /rank/{user}", rank)
 		host.Main(rooms.Leaderboard()...)
 	case "messages":
 		host.Main(rooms.Messages()...)
@@ -42,6 +47,17 @@ func main() {
 	default:
 		log.Fatalf("BENCH_KINDS=%q: want alarms, leaderboard, messages, profiles, rows, shots or e2e", set)
 	}
+}
+
+// rank responds with a user's rank, as the guide on leaderboards does.
+func rank(w http.ResponseWriter, r *http.Request) {
+	lookup := func(_ context.Context, to string, msg, reply any) error { return host.Lookup(r, to, msg, reply) }
+	result, err := rooms.Board.Read(r.Context(), lookup, leaderboard.Query{Around: r.PathValue("user")})
+	if err != nil || len(result.Entries) != 1 {
+		http.Error(w, fmt.Sprint(len(result.Entries), " entries: ", err), http.StatusServiceUnavailable)
+		return
+	}
+	_, _ = fmt.Fprint(w, result.Entries[0].Rank)
 }
 
 func number(name string, otherwise int) int {

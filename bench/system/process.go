@@ -192,8 +192,18 @@ func kib(status []byte, name string) uint64 {
 var plain = http.Client{Transport: &http.Transport{DisableCompression: true}}
 
 // Scrape reads the metrics at a URL.
-func Scrape(url string) (Metrics, error) {
-	resp, err := plain.Get(url)
+func Scrape(url string) (Metrics, error) { return ScrapeWith(url, "") }
+
+// ScrapeWith is like Scrape, with a token.
+func ScrapeWith(url, token string) (Metrics, error) {
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	resp, err := plain.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("read metrics: %w", err)
 	}
