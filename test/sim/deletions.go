@@ -102,12 +102,12 @@ func (w *deletions) run(ctx context.Context, r random) {
 			strings.Contains(res.body, "waiting") && w.s.delayFaults.noneSince(began) {
 			w.s.failf(user, "the deletion was answered %s", res)
 		}
-		wg.Go(func() { // hosts do not repeat an operator's commands after a rollback
+		wg.Go(func() { // only the host that has accepted a deletion notices that a rollback has lost it
 			time.Sleep(settleTime)
 			eventually(retryFor, func() bool { return w.s.delayFaults.noneSince(time.Now().Add(settleTime)) })
 			mu.Lock()
 			defer mu.Unlock()
-			if w.s.rollbacks.noneSince(began) {
+			if w.s.rollbacks.noneSince(began) || w.s.nodeFaults.noneSince(began) {
 				deleted = append(deleted, user)
 			}
 		})

@@ -195,3 +195,23 @@ func TestScriptedImportThatHangsChangesNothing(t *testing.T) {
 		})
 	}
 }
+
+// The store loses the record of a deletion, and the removal of a copy that an import has kept.
+func TestScriptedDeletionSurvivesARollback(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		s.serveKindsOf(&deletions{s: s.simulation, durability: rooms.Journal()})
+		s.createRoom("locker/ann")
+		s.request(http.MethodPost, "/v1/data/import", `{"room":"locker/ann","field":"Secret","force":true,"state":"edited"}`)
+		time.Sleep(5 * time.Second)
+		replica := s.replicate()
+		s.request(http.MethodPost, "/v1/delete-user", `{"user":"ann"}`)
+		s.failOver(replica)
+		time.Sleep(4 * time.Minute)
+		if got := s.request(http.MethodPost, "/v1/data/scan", `{"mentions":"ann"}`); strings.Contains(got, "locker") {
+			t.Errorf("the user is still in %s", got)
+		}
+		if left, err := s.store.Table(s.t.Context(), "deletions", 0); err != nil || len(left.Rows) > 0 {
+			t.Errorf("the table of deletions has %q, %v", left.Rows, err)
+		}
+	})
+}

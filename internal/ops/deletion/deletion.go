@@ -1,5 +1,6 @@
 // Package deletion records the users that are being deleted in a table of the store, and repeats each deletion until
-// it has succeeded.
+// it has succeeded. A finished deletion leaves a row without the user for a while. If a store rollback loses that, it may
+// have lost any earlier step too, so the host starts again.
 package deletion
 
 import (
@@ -10,6 +11,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,14 +31,16 @@ const (
 	attemptTime  = 8 * time.Second // within the time limit of a request
 	pollInterval = 20 * time.Second
 	overdueAfter = 5 * time.Minute
+	// A finished row is safe from a rollback after safeAfter. It stays for longer, so that all hosts that watch it see it.
+	safeAfter, keepFinished = pollInterval, 4 * pollInterval
 )
 
 var backoff = retry.Backoff{Initial: 50 * time.Millisecond, Max: time.Second, Jitter: 0.5}
 
-// row is an unfinished deletion. The names of rows are random, because an encrypted store does not encrypt them.
+// row is a deletion. The names of rows are random, because an encrypted store does not encrypt them.
 type row struct {
-	User  string    `json:"user"`
-	Since time.Time `json:"since"`
+	User  string    `json:"user"` // "" once it is finished
+	Since time.Time `json:"since,omitzero"`
 }
 
 // Queue runs deletions on one host. Several hosts may run the same one. Its methods are safe for concurrent use.
@@ -45,40 +49,117 @@ type Queue struct {
 	erase   func(context.Context, *api.UserDeletion) error
 	log     zerolog.Logger
 	overdue atomic.Pointer[string]
+
+	finished map[string]time.Time // when Run first saw each finished row; owned by Run
+
+	mu      sync.Mutex
+	watched map[string]string // by row, the users of this host's deletions that a rollback may still lose; guarded by mu
 }
 
 // New returns a Queue that calls erase for a user until that succeeds.
 func New(store snapshot.Tables, erase func(context.Context, *api.UserDeletion) error, log zerolog.Logger) *Queue {
-	return &Queue{store: store, erase: erase, log: log}
+	return &Queue{store: store, erase: erase, log: log, finished: map[string]time.Time{}, watched: map[string]string{}}
 }
 
 // Delete records a deletion, and works on it for a few seconds. Unless it returns an error, the deletion will finish.
 func (q *Queue) Delete(ctx context.Context, user string) (api.UserDeletion, error) {
-	err := q.change(ctx, func(rows map[string]row) (map[string][]byte, error) {
-		if len(rowsOf(rows, user)) > 0 {
-			return nil, nil
-		}
-		if len(rows) >= MaxPending {
-			return nil, fmt.Errorf("%d deletions are unfinished: see limpet ps for the cause", len(rows))
-		}
-		data, err := json.Marshal(row{user, time.Now()})
-		return map[string][]byte{rand.Text(): data}, err
-	})
-	if err != nil {
+	if err := q.record(ctx, user); err != nil {
 		return api.UserDeletion{}, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "record the deletion: " + err.Error()}
 	}
 	return q.attempt(ctx, user), nil
 }
 
-// rowsOf returns the change that removes a user's rows.
-func rowsOf(rows map[string]row, user string) map[string][]byte {
-	found := map[string][]byte{}
+// record adds a row for a user, unless there is one.
+func (q *Queue) record(ctx context.Context, user string) error {
+	var names []string
+	err := q.change(ctx, func(rows map[string]row) (map[string][]byte, error) {
+		if names = rowsOf(rows, user); len(names) > 0 {
+			return nil, nil
+		}
+		if n := len(rows) - len(rowsOf(rows, "")); n >= MaxPending {
+			return nil, fmt.Errorf("%d deletions are unfinished: see limpet ps for the cause", n)
+		}
+		names = []string{rand.Text()}
+		data, err := json.Marshal(row{user, time.Now()})
+		return map[string][]byte{names[0]: data}, err
+	})
+	if err == nil {
+		q.watch(names, user)
+	}
+	return err
+}
+
+// finish removes a user from its rows.
+func (q *Queue) finish(ctx context.Context, user string) error {
+	var names []string
+	err := q.change(ctx, func(rows map[string]row) (map[string][]byte, error) {
+		changes := map[string][]byte{}
+		names = rowsOf(rows, user)
+		for _, name := range names {
+			changes[name] = []byte("{}")
+		}
+		return changes, nil
+	})
+	if err == nil {
+		q.watch(names, user)
+	}
+	return err
+}
+
+func (q *Queue) watch(names []string, user string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, name := range names {
+		q.watched[name] = user
+	}
+}
+
+// rowsOf returns the names of a user's rows, or for "" those of the finished ones.
+func rowsOf(rows map[string]row, user string) (names []string) {
 	for name, r := range rows {
 		if r.User == user {
-			found[name] = nil
+			names = append(names, name)
 		}
 	}
-	return found
+	return names
+}
+
+// verify returns the unfinished rows. It records the watched deletions again that the table lacks, and removes old finished
+// rows.
+func (q *Queue) verify(ctx context.Context) (rows map[string]row, err error) {
+	q.mu.Lock()
+	watched := maps.Clone(q.watched) // before the rows are read, so that they include these
+	q.mu.Unlock()
+	if err := q.change(ctx, func(now map[string]row) (map[string][]byte, error) {
+		old := map[string][]byte{}
+		for _, name := range rowsOf(now, "") {
+			if at, seen := q.finished[name]; !seen {
+				q.finished[name] = time.Now()
+			} else if _, mine := watched[name]; !mine && time.Since(at) >= keepFinished {
+				old[name] = nil
+			}
+		}
+		rows = now
+		return old, nil
+	}); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(q.finished, func(name string, _ time.Time) bool { r, stored := rows[name]; return !stored || r.User != "" })
+	for name, user := range watched {
+		if _, stored := rows[name]; !stored {
+			q.log.Warn().Str("user", user).Msg("store has lost a deletion: repeating it")
+			if err := q.record(ctx, user); err != nil {
+				return nil, err
+			}
+		} else if at, finished := q.finished[name]; !finished || time.Since(at) < safeAfter {
+			continue
+		}
+		q.mu.Lock()
+		delete(q.watched, name)
+		q.mu.Unlock()
+	}
+	maps.DeleteFunc(rows, func(_ string, r row) bool { return r.User == "" })
+	return rows, nil
 }
 
 func (q *Queue) attempt(ctx context.Context, user string) api.UserDeletion {
@@ -88,7 +169,7 @@ func (q *Queue) attempt(ctx context.Context, user string) api.UserDeletion {
 	for range backoff.Attempts(ctx) {
 		err := q.erase(ctx, &d)
 		if err == nil {
-			err = q.change(ctx, func(rows map[string]row) (map[string][]byte, error) { return rowsOf(rows, user), nil })
+			err = q.finish(ctx, user)
 		}
 		if err == nil {
 			d.Done, d.Waiting = true, ""
@@ -142,7 +223,7 @@ func (q *Queue) change(ctx context.Context, edit func(map[string]row) (map[strin
 func (q *Queue) Run(ctx context.Context) error {
 	var before map[string]row
 	for retry.Sleep(ctx, pollInterval) {
-		rows, _, err := q.read(ctx)
+		rows, err := q.verify(ctx)
 		if err != nil { // the host reports a store that fails
 			q.log.Debug().Err(err).Msg("failed to read the pending deletions")
 			continue
@@ -153,7 +234,7 @@ func (q *Queue) Run(ctx context.Context) error {
 				continue
 			}
 			// An earlier attempt may have taken long, and the user may be back by now.
-			if now, _, err := q.read(ctx); err != nil || now[name] == (row{}) {
+			if now, _, err := q.read(ctx); err != nil || now[name].User == "" {
 				continue
 			}
 			r := rows[name]
