@@ -47,7 +47,7 @@ const (
 
 var (
 	parallel = flag.Int("parallel", 4, "servers that run side by side")
-	port     = flag.Int("port", 21000, "first of the loopback ports, two for each deploy")
+	port     = flag.Int("port", 19500, "first of the loopback ports, two for each deploy; serve picks its own from 20000")
 	keep     = flag.Bool("keep", false, "keep the logs even if all deploys pass")
 )
 
