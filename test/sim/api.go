@@ -66,13 +66,13 @@ func (s *simulation) callNode(n *node, method, path, key, body string) response 
 		req.Header.Set("Idempotency-Key", key)
 	}
 	began := time.Now()
-	res := s.do(req)
+	res := roundTrip(s.api, req)
 	s.notef("%s %s %s key=%q via %s, sent at %.3f: %s", method, path, body, key, n.name, began.Sub(s.history.start).Seconds(), res)
 	return res
 }
 
-func (s *simulation) do(req *http.Request) response {
-	resp, err := s.api.Do(req)
+func roundTrip(c *http.Client, req *http.Request) response {
+	resp, err := c.Do(req)
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return response{http.StatusServiceUnavailable, err.Error()}
 	}

@@ -140,7 +140,7 @@ func TestSimulation(t *testing.T) {
 		"parties moved", "parties stayed", "repairs",
 		"visits to own rooms", "intrusions", "admissions",
 		"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
-		"lossy deploys", "joins below the capacity", "donations", "ranks",
+		"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
 	} {
 		if sum.Counts[what] == 0 {
 			t.Errorf("the simulation had no %s", what)

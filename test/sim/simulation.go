@@ -77,6 +77,7 @@ var workloadKinds = []workloadKind{
 	{"boards", newBoards},
 	{"imports", newImports},
 	{"deletions", newDeletions},
+	{"guests", newGuestMoves},
 }
 
 // simulation is one run: a cluster, its faults and its workloads.
