@@ -26,4 +26,7 @@ func TestWorkflowRunsEverySuite(t *testing.T) {
 	if !slices.Equal(suites, jobs) {
 		t.Errorf("make test-rest runs %v, the workflow %v", suites, jobs)
 	}
+	if jobs := list(".github/workflows/test.yaml", `(?s)\njobs:(.+)`); !slices.Contains(jobs, "test-pages") {
+		t.Error("no job runs make test-pages, which is not part of make test-all")
+	}
 }

@@ -41,6 +41,17 @@ jobs:
     with:
       command: make test-wine
 
+  pages:
+    uses: ./.github/workflows/make.yaml
+    with:
+      command: make test-pages
+      minutes: 45
+
+  chart:
+    uses: ./.github/workflows/make.yaml
+    with:
+      command: go -C release test .
+
   rest:
     name: ${{ matrix.suite }}
     strategy:
