@@ -237,7 +237,7 @@ func sharedFile(dir, cluster, name, addr string) string {
 		return ""
 	}
 	id := xxhash.Sum64String(strings.Join([]string{cluster, name, addr}, "\x00"))
-	return filepath.Join(dir, fmt.Sprintf("limpet-%s-%016x", name, id))
+	return filepath.Join(dir, fmt.Sprintf("%s%s-%016x", engine.SharedPrefix, name, id))
 }
 
 // inherited returns the state from the handover that started this process, or nil.

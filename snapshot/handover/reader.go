@@ -60,6 +60,20 @@ func Peek(path string) (Header, error) {
 	return head, nil
 }
 
+// List returns the rooms in the file at path, without changing the file.
+func List(path string) ([]Room, error) {
+	f, err := open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	r := &Reader{file: f}
+	if err := r.load(); err != nil {
+		return nil, fmt.Errorf("read handover file %s: %w", path, err)
+	}
+	return r.Rooms, nil
+}
+
 func readHeader(f *os.File) (Header, index, error) {
 	boot, err := bootID()
 	if err != nil {

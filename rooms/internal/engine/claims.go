@@ -52,6 +52,7 @@ type claimer struct {
 	monitor      *claimMonitor
 	recentWrites *recentWrites
 	strays       *strayClaims
+	neighbors    *neighborRooms
 }
 
 func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite.Scheduler) *claimer {
@@ -67,6 +68,7 @@ func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite
 	}
 	cl.monitor = newClaimMonitor(store, lease.Released(cfg.Node), l.Granted, cl.gate.pass, cfg.Log)
 	cl.requests = batch.New("claim rooms", queue, cl.monitor.claim)
+	cl.neighbors = findNeighborRooms(cfg.Shared, cl.checks.Do)
 	return cl
 }
 
@@ -129,6 +131,9 @@ func (cl *claimer) claim(ctx context.Context, req snapshot.ClaimRequest) (grant,
 // claimOnce sends one claim. A claim that would start a room from stored state fails while that state may be stale.
 func (cl *claimer) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (snapshot.ClaimResult, error) {
 	if !req.Restore {
+		if err := cl.neighbors.pass(ctx, req.Room); err != nil {
+			return snapshot.ClaimResult{}, err
+		}
 		guard, err := cl.gate.pass()
 		if err != nil {
 			return snapshot.ClaimResult{}, err
@@ -275,6 +280,8 @@ func refusal(err error) error {
 		return wire.Refuse(wire.CodeStateLost, "the store has lost the room's state")
 	case errors.Is(err, snapshot.ErrBadRequest):
 		return wire.Refuse(wire.CodeBadRequest, err.Error())
+	case errors.Is(err, errLeftToNeighbor):
+		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "room is waiting for its host to start"}
 	}
 	return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "store is unreachable"}
 }
