@@ -136,6 +136,36 @@ func TestDevelopmentHasTheSameFilesAndCode(t *testing.T) {
 	}
 }
 
+func TestFilesAreCheckedWhereverTheyAreNamed(t *testing.T) {
+	warns(t, built(t, tree{
+		"index.html": `<img srcset="a.png, b.png 2x,c.png 3x, data:image/png;base64,AA== 4x"><p style="background: url(d.png)">` + "\n" +
+			`<style>@import "e.css"; /* url(comment.png) */ p { background: url(a.png), url(f.png) }</style>` + "\n" +
+			`<object data=g.svg></object><svg><use href="h.svg#crab"/><use href="#own"/></svg><script src=main.js></script>`,
+		"main.js": "x.open('GET', 'i.json'); navigator.serviceWorker.register('j.js'); loadImage('k.png'); loadSprite('crab', 'l.png')\n" +
+			"new Howl({ src: ['m.mp3'] }); loadImage('a.png'); download('screenshot.png')",
+		"models/a.gltf": `{"buffers": [{"uri": "n.bin"}, {"uri": "a.bin"}], "name": "crab.001"}`, "models/a.bin": "", "a.png": "",
+	}), `"b.png"`, `"c.png"`, `"d.png"`, `index.html:2: "e.css"`, `"f.png"`, `"g.svg"`, `"h.svg#crab"`, `"i.json"`, `"j.js"`, `"k.png"`,
+		`"l.png"`, `"m.mp3"`, `"n.bin"`)
+}
+
+func TestAddressesThatWorkOnlyInDevelopmentAreNamed(t *testing.T) {
+	warns(t, built(t, tree{
+		"index.html": "<script src=http://cdn.example/a.js></script><img src=http://cdn.example/a.png><img src=http://localhost:3000/b.png>\n" +
+			"<a href=http://example.com/></a><script type=module src=main.ts></script>",
+		"main.ts": "import './aware'\nconst url = 'ws://localhost:8080/'; connect(url); connect('ws://play.example'); fetch('http://api.example/top')\n" +
+			"f('http://www.w3.org/2000/svg', 'wss://play.example', new URL(a, 'http://localhost')) // 'ws://play'",
+		"aware.ts": "connect(import.meta.env.DEV ? 'ws://127.0.0.1:8080' : '/')",
+	}), `"http://cdn.example/a.js" is not encrypted`, `"http://localhost:3000/b.png" works only`, `main.ts:2: "ws://localhost:8080/" works only`,
+		`"ws://play.example" is not encrypted`, `"http://api.example/top" is not encrypted`)
+}
+
+func TestSyntaxErrorsOutsideBundlesAreNamed(t *testing.T) {
+	warns(t, built(t, tree{
+		"index.html": "<script src=old.js></script><script src=sloppy.js></script>\n<script>\nf(</script><script type=text/glsl>void f(</script>",
+		"old.js":     "f()\nlet a: number", "sloppy.js": "with (a) f(010)",
+	}), "old.js:2: syntax error", "index.html:3: syntax error")
+}
+
 func TestWhatWouldFailInABrowserIsNamed(t *testing.T) {
 	warns(t, built(t, tree{
 		"index.html": "<script type=module src=main.ts></script><script type=module src=plain.js></script><script src=old.js></script>\n" +

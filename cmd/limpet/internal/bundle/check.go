@@ -50,16 +50,23 @@ func check(page *Page, project *source, bundler string) []string {
 		case isHTML(name):
 			c.html(name, content)
 		case hasExt(name, ".css") && bundler != BuiltIn: // which has resolved them
-			c.styles(name, content)
+			c.styles(c.shown(name), path.Dir(name), content)
 		case hasExt(name, ".json", ".gltf", ".tmj", ".tsj", ".tmx", ".tsx", ".xml", ".fnt", ".webmanifest") && len(content) <= maxOwnFile:
 			for start, end := range quotedPaths(content) {
-				c.spelling(c.shown(name), string(content[start:end]))
+				ref := string(content[start:end])
+				if file, ok := localName(path.Dir(name), ref); ok && hasExt(name, ".gltf", ".webmanifest") && fileKey.Match(content[max(0, start-16):start]) {
+					c.need(c.shown(name), ref, file)
+				}
+				c.spelling(c.shown(name), ref)
 			}
 		}
 	}
 	c.ownStrings()
 	return c.warnings
 }
+
+// fileKey matches the JSON before the path of a model's buffer or image, or of a manifest's icon.
+var fileKey = regexp.MustCompile(`"(uri|src)"\s*:\s*"$`)
 
 // fold returns what Windows and macOS compare in place of a name.
 func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
@@ -134,7 +141,9 @@ func (c *checker) need(where, ref, name string) {
 
 var (
 	loadingTags  = strings.Fields("script img source audio video track iframe embed")
+	activeTags   = strings.Fields("script link iframe embed object") // browsers upgrade the others to HTTPS
 	loadingLinks = regexp.MustCompile(`(?i)stylesheet|icon|preload|manifest`)
+	candidate    = regexp.MustCompile(`([^\s,]\S*[^\s,])(?:,|\s[^,]*|$)`) // of a srcset
 )
 
 func (c *checker) html(name string, text []byte) {
@@ -144,9 +153,21 @@ func (c *checker) html(name string, text []byte) {
 		where := fmt.Sprintf("%s:%d", c.shown(name), p.line)
 		for _, a := range p.Attr {
 			file, ok := localName(base, a.Val)
+			loads := a.Key == "poster" || a.Key == "data" && p.is("object") || a.Key == "src" && slices.Contains(loadingTags, p.Data) ||
+				a.Key == "href" && (loadingLinks.MatchString(p.attr("rel")) || p.is("use") || p.is("image"))
 			switch {
+			case a.Key == "style":
+				c.styles(where, base, []byte(a.Val))
+			case a.Key == "srcset":
+				for _, match := range candidate.FindAllStringSubmatch(a.Val, -1) {
+					if file, ok := localName(base, match[1]); ok {
+						c.need(where, match[1], file)
+					}
+				}
+			case loads && (isLocalURL.MatchString(a.Val) || strings.HasPrefix(a.Val, "http://") && slices.Contains(activeTags, p.Data)):
+				c.address(where, a.Val)
 			case !ok || p.is("base"):
-			case a.Key == "poster", a.Key == "src" && slices.Contains(loadingTags, p.Data), a.Key == "href" && loadingLinks.MatchString(p.attr("rel")):
+			case loads:
 				c.need(where, a.Val, file)
 				if p.isScript("module") {
 					c.module(m, file, seen)
@@ -158,10 +179,16 @@ func (c *checker) html(name string, text []byte) {
 				c.leftOut(where, a.Val, file)
 			}
 		}
-		if p.Type == html.TextToken && i > 0 && pieces[i-1].isScript("module") {
+		switch {
+		case p.Type != html.TextToken || i == 0:
+		case pieces[i-1].isScript("module"):
+			c.syntax(c.shown(name), p.line, p.raw)
 			c.follow(m, where, base, importsOf(p.raw), seen)
-		} else if p.Type == html.TextToken && i > 0 && pieces[i-1].isScript("") {
+		case pieces[i-1].isScript(""):
+			c.syntax(c.shown(name), p.line, p.raw)
 			c.classic(m, where, importsOf(p.raw))
+		case pieces[i-1].is("style") && pieces[i-1].attr("type") != "text/tailwindcss":
+			c.styles(where, base, p.raw)
 		}
 	}
 }
@@ -207,20 +234,23 @@ func (c *checker) follow(m importMap, where, dir string, imports []imported, see
 }
 
 var (
-	styleURL = regexp.MustCompile(`url\(\s*(?:"([^"]+)"|'([^']+)'|([^"')\s]+))`)
+	styleURL     = regexp.MustCompile(`url\(\s*(?:"([^"]+)"|'([^']+)'|([^"')\s]+))|@import\s*["']([^"']+)`)
+	styleComment = regexp.MustCompile(`(?s)/\*.*?\*/`)
 	// tailwindRule matches the rules that browsers ignore unless Tailwind has replaced them.
 	tailwindRule = regexp.MustCompile(`@(tailwind|apply)\s+[\w-]+`)
 )
 
-func (c *checker) styles(name string, css []byte) {
+// styles checks CSS whose URLs are relative to dir.
+func (c *checker) styles(where, dir string, css []byte) {
+	css = styleComment.ReplaceAll(css, nil)
 	for _, match := range styleURL.FindAllSubmatch(css, -1) {
 		ref := string(slices.Concat(match[1:]...))
-		if file, ok := localName(path.Dir(name), ref); ok {
-			c.need(c.shown(name), ref, file)
+		if file, ok := localName(dir, ref); ok {
+			c.need(where, ref, file)
 		}
 	}
 	if rule := tailwindRule.Find(css); rule != nil {
-		c.warn(c.shown(name), string(rule), "has not been compiled by Tailwind")
+		c.warn(where, string(rule), "has not been compiled by Tailwind")
 	}
 }
 
@@ -229,8 +259,8 @@ const maxOwnFile = 256 << 10
 
 // These match the code before a string.
 var (
-	loadsURL  = regexp.MustCompile(`(\b(fetch|Audio|Worker|SharedWorker|importScripts|addModule)\(|\bsrc\s*=)\s*$`)
-	loadsFile = regexp.MustCompile(`(\bload(Async)?\(|\bload\.\w+\([^()]*,)\s*$`) // a loader may add a directory
+	loadsURL  = regexp.MustCompile(`(\b(fetch|Audio|Worker|SharedWorker|importScripts|addModule|serviceWorker\.register)\(|\.open\(["']GET["'],|\bsrc\s*=)\s*$`)
+	loadsFile = regexp.MustCompile(`(\bload([A-Z]\w*)?\(|\bload(\.\w+|Sprite|Sound)\([^()]*,|\bsrc\s*:\s*\[?)\s*$`) // a loader may add a directory
 	noURL     = regexp.MustCompile(`(\+|\bimport\(|\bfrom|\bimport)\s*$`)
 	withOwn   = regexp.MustCompile("^[^,\n]*,\\s*import\\.meta\\.url") // and this, after it
 )
@@ -256,7 +286,11 @@ func (c *checker) ownStrings() {
 		if len(text) > maxOwnFile {
 			continue
 		}
+		if js, asItIs := c.page.Files[from]; asItIs && isJavaScript(from) {
+			c.syntax(c.shown(from), 1, js)
+		}
 		text = scriptsOf(from, text)
+		c.addresses(from, text)
 		for start, end := range quotedPaths(text) {
 			if ref := constantPart(text[start:end]); kept[ref] && leadingDots.ReplaceAllString(ref, "") != "" {
 				c.ownString(from, 1+bytes.Count(text[:start], []byte("\n")), text[max(0, start-80):start-1], ref, text[end:min(len(text), end+80)])
