@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/net/html"
 	"golang.org/x/text/unicode/norm"
@@ -45,7 +46,11 @@ func check(page *Page, project *source, bundler string) []string {
 		}
 	}
 	for _, name := range names {
-		switch content := page.Files[name]; {
+		content := page.Files[name]
+		if isCode(name) && !pages.Immutable(name) && !utf8.Valid(content) && !hasUTF16Mark(content) {
+			c.warnings = append(c.warnings, c.shown(name)+" is not UTF-8, but is served as that: save it in that encoding")
+		}
+		switch {
 		case packageDir(name) != "":
 		case isHTML(name):
 			c.html(name, content)
@@ -57,12 +62,18 @@ func check(page *Page, project *source, bundler string) []string {
 				if file, ok := localName(path.Dir(name), ref); ok && hasExt(name, ".gltf", ".webmanifest") && fileKey.Match(content[max(0, start-16):start]) {
 					c.need(c.shown(name), ref, file)
 				}
-				c.spelling(c.shown(name), ref)
+				if file, ok := localName(path.Dir(name), ref); !c.spelling(c.shown(name), ref) && ok && bundler == BuiltIn {
+					c.leftOut(c.shown(name), ref, file)
+				}
 			}
 		}
 	}
 	c.ownStrings()
 	return c.warnings
+}
+
+func hasUTF16Mark(text []byte) bool {
+	return bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
 }
 
 // fileKey matches the JSON before the path of a model's buffer or image, or of a manifest's icon.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/limpet-games/limpet/internal/site/pages"
 	"github.com/limpet-games/limpet/web"
 )
 
@@ -187,6 +188,9 @@ func (c *compiled) setup(build api.PluginBuild) {
 		c.note(a.Path)
 		if a.Suffix == "?raw" || a.Suffix != "?url" && !hasExt(a.Path, assets...) {
 			return api.OnLoadResult{}, nil // esbuild loads it
+		}
+		if isTypeScript(a.Path) && !pages.IsData(os.DirFS(filepath.Dir(a.Path)), filepath.Base(a.Path)) {
+			return api.OnLoadResult{}, fmt.Errorf("?url would ship %[1]s uncompiled: write new URL('./%[1]s', import.meta.url)", filepath.Base(a.Path))
 		}
 		address, err := c.asset(a.Path)
 		return api.OnLoadResult{Contents: new(jsonOf(address)), Loader: api.LoaderJSON}, err

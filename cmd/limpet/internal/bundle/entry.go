@@ -32,7 +32,7 @@ func (e entry) setup(build api.PluginBuild) {
 		return api.OnResolveResult{}, nil
 	})
 	build.OnLoad(api.OnLoadOptions{Filter: ".", Namespace: "file"}, func(a api.OnLoadArgs) (api.OnLoadResult, error) {
-		if strings.HasPrefix(a.Suffix, "?worker") || strings.HasPrefix(a.Suffix, "?sharedworker") || a.Suffix == "?init" {
+		if strings.HasPrefix(a.Suffix, "?worker") || strings.HasPrefix(a.Suffix, "?sharedworker") || a.Suffix == "?init" || a.Suffix == "?inline" {
 			return api.OnLoadResult{}, needsVite(a.Suffix)
 		}
 		loader, suffixed := map[string]api.Loader{"?raw": api.LoaderText, "?url": api.LoaderDataURL}[a.Suffix] // as in Vite

@@ -2,9 +2,7 @@ package bundle
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -53,7 +51,7 @@ func (p piece) isScript(kind string) bool {
 type document struct {
 	name    string
 	base    string // directory of relative URLs
-	modules int    // module scripts and import maps
+	modules int    // scripts that are modules or may import some, and import maps
 }
 
 // baseOf returns the directory against which an HTML file's URLs are resolved.
@@ -72,8 +70,8 @@ func baseOf(name string, pieces []piece) string {
 func (b *builder) html(name string, text []byte) (out []byte, err error) {
 	pieces := tokenize(text)
 	doc := document{name: name, base: baseOf(name, pieces)}
-	for _, p := range pieces {
-		if p.isScript("module") || p.isScript("importmap") {
+	for i, p := range pieces {
+		if b.loadsModules(doc.base, pieces[max(0, i-1)], p) {
 			doc.modules++
 		}
 	}
@@ -116,7 +114,7 @@ func (b *builder) warnOfCopies(page string) {
 	if i < 0 { // a page in an npm package
 		return
 	}
-	for _, name := range slices.Sorted(slices.Values(b.src.maps[i].modules)) {
+	for _, name := range b.withImportedLater(b.src.maps[i]) {
 		read := b.inline[name]
 		if m := b.modules[name]; m != nil {
 			read = m.read
@@ -137,6 +135,27 @@ func (b *builder) warnOfCopies(page string) {
 			in[file] = name
 		}
 	}
+}
+
+var (
+	computedImport = regexp.MustCompile(`\bimport\([^"']`)
+	startsWorker   = regexp.MustCompile(`\b(Worker|URL|addModule|register)\(\s*$`)
+)
+
+// withImportedLater returns a page's modules, and those that its bundles may import by a computed name, sorted.
+func (b *builder) withImportedLater(page importMap) []string {
+	all := slices.Clone(page.modules)
+	for _, from := range page.modules {
+		if m := b.modules[from]; m != nil && bytes.Contains(m.js, []byte("import(")) && computedImport.Match(m.js) {
+			for start, end := range quotedPaths(m.js) {
+				to := b.resolve(from, string(m.js[start:end]))
+				if (isJavaScript(to) || b.src.isModule(to)) && packageDir(to) == "" && !startsWorker.Match(m.js[max(0, start-16):start-1]) {
+					all = append(all, to)
+				}
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
 // tag ships the files that a tag refers to, and returns its new text.
@@ -181,55 +200,4 @@ func (b *builder) tag(doc document, p piece) ([]byte, error) {
 		}
 	}
 	return text, nil
-}
-
-// hashedCopy ships a classic script or a style sheet under a hashed name. It keeps its own name too, which scripts
-// and the pages of HTTP routes may use.
-func (b *builder) hashedCopy(name string) (string, error) {
-	content, err := b.prepare(name)
-	if err != nil {
-		return "", err
-	}
-	hashed := hashedName(name, path.Ext(name), content)
-	b.files[hashed] = content
-	if _, ok := b.files[name]; !ok {
-		b.files[name] = content
-	}
-	return hashed, nil
-}
-
-var (
-	// usesOwnURL matches JavaScript that depends on the URL of its file.
-	usesOwnURL = regexp.MustCompile(`\bimport\s*(\(|\.\s*meta\b)`)
-	// renamedClass matches a class that refers to itself, or whose name is taken. One of its groups is its former name.
-	renamedClass = regexp.MustCompile(`\bclass _(\w+)|\b(\w+?)\d+ ?= ?class\b`)
-)
-
-// renamesClass reports whether a class of the page's own has another name in a bundle.
-func (c *compiled) renamesClass() bool {
-	renamed := renamedClass.FindAllSubmatch(c.js, -1)
-	return slices.ContainsFunc(c.read, func(file string) bool {
-		text, _ := os.ReadFile(file) // it has just been compiled
-		return filepath.Dir(file) != c.src.abs("client") && slices.ContainsFunc(renamed, func(match [][]byte) bool {
-			return bytes.Contains(text, slices.Concat([]byte("class "), match[1], match[2]))
-		})
-	})
-}
-
-// plainModule ships a JavaScript module that browsers can run as it is. It returns the name of a bundle, or "" if a
-// bundle could behave differently, as it may if the page has other modules, which may share state with it.
-func (b *builder) plainModule(name string, alone bool) (string, error) {
-	if !alone {
-		return "", b.ship(name)
-	}
-	out, err := b.compile(name, nil)
-	if err != nil {
-		return "", err
-	}
-	if out.lazy || usesOwnURL.Match(out.js) || out.renamesClass() {
-		return "", b.ship(name)
-	}
-	b.adopt(out)
-	b.modules[name] = cmp.Or(b.modules[name], &module{js: out.js, read: out.read})
-	return b.module(name)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -33,6 +34,8 @@ func (s *source) importMaps(names []string) (all []importMap) {
 	return all
 }
 
+var constantImport = regexp.MustCompile(`import\(\s*["']([./][^"']+)["']\s*\)`)
+
 func (s *source) importMap(page string, pieces []piece) importMap {
 	m, base := importMap{page: page}, baseOf(page, pieces)
 	for i, p := range pieces {
@@ -40,6 +43,18 @@ func (s *source) importMap(page string, pieces []piece) importMap {
 			m.modules = append(m.modules, file)
 		} else if p.isScript("module") && p.attr("src") == "" {
 			m.modules = append(m.modules, path.Join(base, path.Base(page))) // the name of its inline scripts
+		}
+		if p.isScript("") { // a classic script may import modules too
+			js, dir := pieces[i+1].raw, base
+			if file, ok := localName(base, p.attr("src")); ok && s.isFile(file) {
+				js, _ = s.root.ReadFile(file) // the error recurs when it is shipped
+				dir = path.Dir(file)
+			}
+			for _, match := range constantImport.FindAllSubmatch(js, -1) {
+				if file, ok := localName(dir, string(match[1])); ok {
+					m.modules = append(m.modules, file)
+				}
+			}
 		}
 		if p.isScript("importmap") && m.add(base, pieces[i+1].raw) != nil { // the last piece is no tag
 			s.warn("%s:%d: the import map is not valid", s.shown(page), p.line)

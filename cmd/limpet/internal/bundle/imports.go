@@ -84,7 +84,7 @@ func (b *builder) inspect(from string, js []byte) (s script) {
 	return s
 }
 
-var viteSuffix = regexp.MustCompile(`\?(raw|url|worker|sharedworker|init)\b`)
+var viteSuffix = regexp.MustCompile(`\?(raw|url|worker|sharedworker|init|inline)\b`)
 
 // needsBundler reports whether a script, or anything that it imports, needs a bundler.
 func (b *builder) needsBundler(s script) bool {

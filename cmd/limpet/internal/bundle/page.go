@@ -78,7 +78,7 @@ func (s *source) bundle() (*Page, error) {
 	b := &builder{
 		src: s, files: map[string][]byte{}, public: map[string]bool{}, bases: []string{"."},
 		inlined: map[string]bool{}, modules: map[string]*module{}, packages: map[string]bool{}, scripts: map[string]script{},
-		inline: map[string][]string{}, native: map[string]bool{},
+		inline: map[string][]string{}, native: map[string]bool{}, mentioned: s.mentions(),
 	}
 	for _, name := range names {
 		b.public[name] = true
@@ -124,16 +124,17 @@ func (b *builder) shipUnnamed(name string) error {
 
 // builder holds the state of one build. Names are slash-separated paths in the web directory.
 type builder struct {
-	src      *source
-	files    map[string][]byte
-	public   map[string]bool
-	bases    []string            // directories with HTML files, against which scripts resolve URLs
-	inlined  map[string]bool     // scripts that are part of a bundle
-	scripts  map[string]script   // JavaScript files that have been inspected
-	native   map[string]bool     // those that need no bundler, with all their imports
-	modules  map[string]*module  // by source file
-	inline   map[string][]string // by HTML file, the files in the bundles of its script elements
-	packages map[string]bool
+	src       *source
+	files     map[string][]byte
+	public    map[string]bool
+	bases     []string            // directories with HTML files, against which scripts resolve URLs
+	inlined   map[string]bool     // scripts that are part of a bundle
+	scripts   map[string]script   // JavaScript files that have been inspected
+	native    map[string]bool     // those that need no bundler, with all their imports
+	modules   map[string]*module  // by source file
+	inline    map[string][]string // by HTML file, the files in the bundles of its script elements
+	packages  map[string]bool
+	mentioned map[string]bool // see source.mentions
 }
 
 // module is a script that a browser loads as a bundle.

@@ -169,11 +169,68 @@ func TestPlainModulesAreBundledOnlyIfThatIsSafe(t *testing.T) {
 		"node_modules/three/build/three.js": "core.js", "node_modules/three/build/core.js": "core()", "node_modules/three/addons/a.js": "a()",
 	})
 
+	for name, files := range map[string]tree{
+		"a classic script imports a module":  {"index.html": script + "<script src=ui.js></script>", "ui.js": "import(name)"},
+		"an inline script does":              {"index.html": script + "<script>import(name)</script>"},
+		"a service worker caches the script": {"sw.js": "cache.addAll(['./', './main.js'])"},
+		"an imported module awaits":          {"lib.js": "await ready"},
+		"a module evaluates text":            {"lib.js": "eval('a')"},
+		"a library looks for CommonJS":       {"lib.js": "if (typeof module === 'object') module.exports = 1; else self.Lib = 1"},
+	} {
+		all := tree{"index.html": script, "main.js": "import './lib.js'; await start()", "lib.js": "async function f() { await g() }"}
+		if len(built(t, all).Bundles) != 1 {
+			t.Fatal("the page is never bundled")
+		}
+		if maps.Copy(all, files); len(built(t, all).Bundles) > 0 {
+			t.Errorf("the page is bundled although %s", name)
+		}
+	}
+
 	// A bundled file stays if something else loads it, and a file with a checksum does not change.
 	holds(t, built(t, tree{
 		"index.html": script + `<script src="lib.js" integrity="sha256-x"></script>`, "lib.js": "a  =  1",
 		"main.js": "import './rules.js'; new Worker('worker.js')", "worker.js": "import './rules.js'", "rules.js": "rules()",
 	}), tree{"index.html": `src="lib.js"`, "lib.js": "a  =  1", "main.#.js": "rules()", "worker.js": "rules.js", "rules.js": "rules()"})
+}
+
+func TestFilesThatScriptsLookForKeepTheirNames(t *testing.T) {
+	const page = "<link rel=stylesheet href=day.css><script src=engine.js></script><script src=loader.js></script>"
+	holds(t, built(t, tree{
+		"index.html": page + "<script type=module src=main.ts></script>", "day.css": "p { color: red }",
+		"main.ts":   `link.href.replace('day.css', name); find('script[src*="engine.js"]')`,
+		"engine.js": "engine()", "loader.js": "f(document.currentScript.src)",
+	}), tree{"index.html": page, "main.#.js": "day.css", "day.css": "red", "engine.js": "engine", "loader.js": "currentScript"})
+}
+
+func TestModulesThatAreImportedLaterAndShareAFileAreNamed(t *testing.T) {
+	files := tree{
+		"index.html": "<script type=module src=main.ts></script>", "state.js": "export const s = {}",
+		"main.ts":  "import { s } from './state.js'; f(s); new Worker('./level.js'); import(name)",
+		"level.js": "import './state.js'",
+	}
+	warns(t, built(t, files))
+	files["index.html"] += "<script>import('./level.js')</script>"
+	warns(t, built(t, files), "level.js and main.ts each have their own copy of state.js")
+	files["index.html"], files["main.ts"] = "<script type=module src=main.ts></script>", files["main.ts"]+"; name = './level.js'"
+	warns(t, built(t, files), "level.js and main.ts each have their own copy of state.js")
+}
+
+func TestDataIsShippedOrNamed(t *testing.T) {
+	p := built(t, tree{
+		"index.html": "<script src=old.js></script>", "old.js": "f('caf\xe9')",
+		"list.json": `["gold.key", "video.ts"]`, "gold.key": "SECRET", "video.ts": "G@\x00\x10",
+	})
+	holds(t, p, tree{"index.html": "", "old.js": "", "old.#.js": "", "list.json": "", "video.ts": "G@"})
+	warns(t, p, "old.js is not UTF-8", "gold.key, which is left out")
+}
+
+func TestImportsThatWouldYieldSomethingElseFail(t *testing.T) {
+	for specifier, want := range map[string]string{"./a.css?inline": "?inline needs Vite", "./a.ts?url": "write new URL('./a.ts', import.meta.url)"} {
+		write(t, tree{"index.html": "<script type=module src=main.js></script>", "main.js": "import a from '" + specifier + "'; f(a)", "a.css": "", "a.ts": ""})
+		if _, err := (Project{Dir: "my web"}).Build(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", specifier, err, want)
+		}
+	}
 }
 
 func TestErrorsAndWarningsNameTheirPlace(t *testing.T) {

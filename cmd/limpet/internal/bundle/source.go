@@ -84,7 +84,7 @@ func (s *source) read(name string) ([]byte, error) {
 
 // isModule reports whether a file must be compiled for browsers.
 func (s *source) isModule(name string) bool {
-	return isTypeScript(name) && !pages.IsXML(s.root.FS(), name)
+	return isTypeScript(name) && !pages.IsData(s.root.FS(), name)
 }
 
 // isClient reports whether name is a module of the JavaScript client.
