@@ -45,6 +45,9 @@ func (c Config) page(ctx context.Context, dir, output string) (p *bundle.Page, e
 		size += len(content)
 	}
 	c.logf("page: %d files from %s, %s", len(p.Files), p.Dir, Size(int64(size)))
+	if len(p.LeftOut) > 0 {
+		c.logf("page: private by their names, and left out: %s", bundle.Some(p.LeftOut))
+	}
 	if _, ok := p.Files["index.html"]; !ok {
 		c.logf("warning: %s has no index.html", p.Dir)
 	}

@@ -46,7 +46,8 @@ func (e entry) setup(build api.PluginBuild) {
 		}
 		if packageDir(a.Path) == "" {
 			if strings.Contains(text, "import.meta.glob") && viteGlob.MatchString(text) {
-				return api.OnLoadResult{}, needsVite("import.meta.glob in " + filepath.Base(a.Path))
+				from, _ := filepath.Rel(e.src.real, a.Path) // both are absolute
+				return api.OnLoadResult{}, needsVite("import.meta.glob in " + e.src.shown(from))
 			}
 			e.warnOfVariables(a.Path, text)
 		}

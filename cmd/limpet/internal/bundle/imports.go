@@ -65,7 +65,8 @@ type script struct {
 
 // inspect examines the JavaScript of a file, or of a script element in the HTML file from.
 func (b *builder) inspect(from string, js []byte) (s script) {
-	s.bundler = packageDir(from) == "" && needsCompiler.Match(js)
+	s.bundler = packageDir(from) == "" && (needsCompiler.Match(js) ||
+		bytes.Contains(js, []byte("process.env.NODE_ENV")) && !bytes.Contains(js, []byte("typeof process")))
 	for _, i := range importsOf(js) {
 		name, _ := localName(path.Dir(from), i.specifier)
 		inMap, _ := mapped(b.src.maps, from, i.specifier)

@@ -93,7 +93,7 @@ func (p Project) runScript(ctx context.Context) (*Page, error) {
 	}
 	if old := after.leftOver(out, written); len(old) > 0 && m.Limpet.Output == "" {
 		src.warn(`"npm run build" has not written %s in %s. They are part of the page: delete them if they are stale, `+
-			`or accept them with "limpet": {"output": %q} in package.json`, some(old), src.dir, out)
+			`or accept them with "limpet": {"output": %q} in package.json`, Some(old), src.dir, out)
 	}
 	page.sources = nil
 	for _, name := range slices.Sorted(maps.Keys(after)) {
@@ -155,7 +155,7 @@ func (s snapshot) output(written []string) (string, error) {
 	case 1:
 		return dirs[0], nil
 	}
-	return "", fmt.Errorf("has written several pages (%s)", some(dirs))
+	return "", fmt.Errorf("has written several pages (%s)", Some(dirs))
 }
 
 // isNewest reports whether no file is newer than the newest in dir.
@@ -192,8 +192,8 @@ func (s snapshot) leftOver(dir string, written []string) (old []string) {
 	return old
 }
 
-// some lists the first few names.
-func some(names []string) string {
+// Some lists the first few names.
+func Some(names []string) string {
 	const most = 5
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)

@@ -28,6 +28,8 @@ type Page struct {
 	Bundles map[string]string
 	// Packages are the directories of the npm packages that Files has code from, sorted.
 	Packages []string
+	// LeftOut lists the files that the built-in bundler takes for sources or secrets, but that may be a game's data.
+	LeftOut []string
 	// Warnings describe what will probably not work in a browser.
 	Warnings []string
 
@@ -69,7 +71,14 @@ func (s *source) copy() (*Page, error) {
 // bundle is the built-in bundler. The scripts and style sheets of HTML files are bundled and get hashed names. Other
 // public files keep their paths, because code may compute those.
 func (s *source) bundle() (*Page, error) {
-	names, err := s.list(".", s.isPrivate)
+	var leftOut []string
+	names, err := s.list(".", func(name string) bool {
+		private := s.isPrivate(name)
+		if private && !isNeverPublic(name) && !isTypeScript(name) && !isJavaScript(name) && (path.Dir(name) != "." || hasExt(name, ".key", ".pem")) {
+			leftOut = append(leftOut, name)
+		}
+		return private
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +111,7 @@ func (s *source) bundle() (*Page, error) {
 			return nil, err
 		}
 	}
-	p := &Page{Files: b.files, Dir: s.dir, Bundles: map[string]string{}, Packages: slices.Sorted(maps.Keys(b.packages)), time: time.Now()}
+	p := &Page{Files: b.files, Dir: s.dir, LeftOut: leftOut, Bundles: map[string]string{}, Packages: slices.Sorted(maps.Keys(b.packages)), time: time.Now()}
 	for name, m := range b.modules {
 		p.Bundles[name] = m.hashed
 	}

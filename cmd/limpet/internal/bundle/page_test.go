@@ -170,12 +170,14 @@ func TestPlainModulesAreBundledOnlyIfThatIsSafe(t *testing.T) {
 	})
 
 	for name, files := range map[string]tree{
-		"a classic script imports a module":  {"index.html": script + "<script src=ui.js></script>", "ui.js": "import(name)"},
-		"an inline script does":              {"index.html": script + "<script>import(name)</script>"},
-		"a service worker caches the script": {"sw.js": "cache.addAll(['./', './main.js'])"},
-		"an imported module awaits":          {"lib.js": "await ready"},
-		"a module evaluates text":            {"lib.js": "eval('a')"},
-		"a library looks for CommonJS":       {"lib.js": "if (typeof module === 'object') module.exports = 1; else self.Lib = 1"},
+		"a classic script imports a module":     {"index.html": script + "<script src=ui.js></script>", "ui.js": "import(name)"},
+		"an inline script does":                 {"index.html": script + "<script>import(name)</script>"},
+		"a service worker caches the script":    {"sw.js": "cache.addAll(['./', './main.js'])"},
+		"an imported module awaits":             {"lib.js": "await ready"},
+		"a module tests for Node":               {"lib.js": "f(typeof require)"},
+		"a module imports a style sheet object": {"lib.js": "import s from './a.css' with {type: 'css'}; f(s)", "a.css": "p { color: red }"},
+		"a module evaluates text":               {"lib.js": "eval('a')"},
+		"a library looks for CommonJS":          {"lib.js": "if (typeof module === 'object') module.exports = 1; else self.Lib = 1"},
 	} {
 		all := tree{"index.html": script, "main.js": "import './lib.js'; await start()", "lib.js": "async function f() { await g() }"}
 		if len(built(t, all).Bundles) != 1 {
@@ -222,6 +224,9 @@ func TestDataIsShippedOrNamed(t *testing.T) {
 	})
 	holds(t, p, tree{"index.html": "", "old.js": "", "old.#.js": "", "list.json": "", "video.ts": "G@"})
 	warns(t, p, "old.js is not UTF-8", "gold.key, which is left out")
+	if !slices.Equal(p.LeftOut, []string{"gold.key"}) {
+		t.Errorf("left out: %q", p.LeftOut)
+	}
 }
 
 func TestImportsThatWouldYieldSomethingElseFail(t *testing.T) {
@@ -235,11 +240,11 @@ func TestImportsThatWouldYieldSomethingElseFail(t *testing.T) {
 
 func TestErrorsAndWarningsNameTheirPlace(t *testing.T) {
 	for want, files := range map[string]tree{
-		"my web/lib.ts:2:6":                      {"index.html": "<script src=main.ts></script>", "main.ts": "import './lib'", "lib.ts": "\nlet a b"},
-		"my web/main.js:1:7":                     {"index.html": "<script type=module src=main.js></script>", "main.js": "import './none.js'"},
-		"?worker needs Vite":                     {"index.html": "<script src=main.ts></script>", "main.ts": "import W from './w.ts?worker'; new W()", "w.ts": ""},
-		"import.meta.glob in main.ts needs Vite": {"index.html": "<script src=main.ts></script>", "main.ts": "f(import.meta.glob('./*.png'))"},
-		"my web/index.html:3:":                   {"index.html": "<p>\n\n<script src=none.ts></script>"},
+		"my web/lib.ts:2:6":         {"index.html": "<script src=main.ts></script>", "main.ts": "import './lib'", "lib.ts": "\nlet a b"},
+		"my web/main.js:1:7":        {"index.html": "<script type=module src=main.js></script>", "main.js": "import './none.js'"},
+		"?worker needs Vite":        {"index.html": "<script src=main.ts></script>", "main.ts": "import W from './w.ts?worker'; new W()", "w.ts": ""},
+		"my web/main.ts needs Vite": {"index.html": "<script src=main.ts></script>", "main.ts": "f(import.meta.glob('./*.png'))"},
+		"my web/index.html:3:":      {"index.html": "<p>\n\n<script src=none.ts></script>"},
 	} {
 		write(t, files)
 		if _, err := (Project{Dir: "my web"}).Build(t.Context()); err == nil || !strings.Contains(filepath.ToSlash(err.Error()), want) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
 )
@@ -63,9 +64,11 @@ func (b *builder) hashedCopy(name string) (string, error) {
 }
 
 var (
-	// differsInBundle matches JavaScript that depends on the URL of its file or on its variables' names, and esbuild's
-	// wrapper for CommonJS, in which a library that supports both sets no global variable.
-	differsInBundle = regexp.MustCompile(`\bimport\s*(\(|\.\s*meta\b)|\beval\(|\b__commonJS\b`)
+	// differsInBundle matches JavaScript that depends on the URL of its file or on its variables' names, or that
+	// tests for Node.
+	differsInBundle = regexp.MustCompile(`\bimport\s*(\(|\.\s*meta\b)|\beval\(|\btypeof __require\b`)
+	// commonJS matches the variable for a file that esbuild takes for CommonJS.
+	commonJS = regexp.MustCompile(`\b(import_\w+) ?= ?__toESM\(`)
 	// renamedClass matches a class that refers to itself, or whose name is taken. One of its groups is its former name.
 	renamedClass = regexp.MustCompile(`\bclass _(\w+)|\b(\w+?)\d+ ?= ?class\b`)
 	importCall   = regexp.MustCompile(`\bimport\s*\(`)
@@ -80,6 +83,12 @@ func (c *compiled) renamesClass() bool {
 			return bytes.Contains(text, slices.Concat([]byte("class "), match[1], match[2]))
 		})
 	})
+}
+
+// hidesGlobal reports whether a library that supports CommonJS is imported only for the global variable that it sets
+// elsewhere.
+func (c *compiled) hidesGlobal() bool {
+	return slices.ContainsFunc(commonJS.FindAllSubmatch(c.js, -1), func(match [][]byte) bool { return bytes.Count(c.js, match[1]) == 1 })
 }
 
 // awaitsAtTopLevel reports whether a module does. Browsers run the modules beside it meanwhile, but a bundle waits.
@@ -105,10 +114,12 @@ func (b *builder) plainModule(name string, alone bool) (string, error) {
 		return "", b.ship(name)
 	}
 	out, err := b.compile(name, nil)
-	if err != nil {
+	if err != nil && strings.Contains(err.Error(), "with a type attribute of") { // browsers have more types than esbuild
+		return "", b.ship(name)
+	} else if err != nil {
 		return "", err
 	}
-	if out.lazy || differsInBundle.Match(out.js) || out.renamesClass() || slices.ContainsFunc(out.read, func(file string) bool {
+	if out.lazy || differsInBundle.Match(out.js) || out.renamesClass() || out.hidesGlobal() || slices.ContainsFunc(out.read, func(file string) bool {
 		return b.mentioned[filepath.Base(file)] || isJavaScript(file) && file != b.src.abs(name) && awaitsAtTopLevel(file)
 	}) {
 		return "", b.ship(name)
