@@ -109,7 +109,12 @@ const pages = {
         }
         new Phaser.Game({ type: Phaser.CANVAS, width: 16, height: 16, audio: { noAudio: true }, scene: Beach });`,
     }),
-    check: reports(['Beach', 255, 0]),
+    async check(page) {
+      await reports(['Beach', 255, 0])(page);
+      const address = page.url();
+      await page.evaluate(() => document.body.appendChild(Object.assign(document.createElement('a'), { href: '#help' })).click());
+      await page.waitForURL(`${address}#help`);
+    },
     paths: ['', 'room/crabs'],
   },
   pixi: {

@@ -27,9 +27,9 @@ func IsDeepLink(r *http.Request) bool {
 		!isFile && !strings.Contains(r.URL.Path, "/.")
 }
 
-// serveDeepLink responds with index.html, and reports whether there is one.
-func (h *Handler) serveDeepLink(w http.ResponseWriter, r *http.Request) bool {
-	index, err := h.open("index.html")
+// serveHTML responds with a file that is depth directories above the request's, and reports whether it exists.
+func (h *Handler) serveHTML(w http.ResponseWriter, r *http.Request, name string, depth int) bool {
+	index, err := h.open(name)
 	if err != nil {
 		return false
 	}
@@ -40,7 +40,7 @@ func (h *Handler) serveDeepLink(w http.ResponseWriter, r *http.Request) bool {
 		return true
 	}
 	w.Header().Set("Content-Type", types[".html"])
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(withBase(text, strings.Count(r.URL.EscapedPath(), "/")-1)))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(withBase(text, depth)))
 	return true
 }
 
@@ -57,5 +57,14 @@ func withBase(page []byte, depth int) []byte {
 		return page
 	}
 	at := len(prologue.Find(page))
-	return slices.Concat(page[:at], []byte(`<base href="`+strings.Repeat("../", depth)+`">`), page[at:])
+	added := `<base href="` + strings.Repeat("../", depth) + `">`
+	if !bytes.Contains(bytes.ToLower(page), []byte("content-security-policy")) { // which would report the script
+		added += keepFragments
+	}
+	return slices.Concat(page[:at], []byte(added), page[at:])
 }
+
+// keepFragments makes a link such as #help stay on the page. With a base, it would lead to the root.
+const keepFragments = `<script>addEventListener("click",e=>{` +
+	`const a=e.composedPath().find(n=>n.matches?.('a[href^="#"]:not([target])'));` +
+	`if(a&&!e.defaultPrevented){e.preventDefault();location.assign(location.href.split("#")[0]+a.getAttribute("href"))}})</script>`

@@ -11,7 +11,7 @@ import (
 const opens = "Accept: text/html,*/*;q=0.8"
 
 func TestDeepLinksOpenTheIndex(t *testing.T) {
-	files := named("index.html", "levels/index.html")
+	files := named("index.html", "levels/index.html", "docs/help.html")
 	h := New(files, zerolog.Nop())
 	for _, c := range []struct {
 		line, accept string
@@ -24,6 +24,9 @@ func TestDeepLinksOpenTheIndex(t *testing.T) {
 		if w := request(h, c.line, c.accept); w.Code != c.status || (w.Body.String() == "index.html") != (c.status == 200) {
 			t.Errorf("%s, %s: %d %q", c.line, c.accept, w.Code, w.Body)
 		}
+	}
+	if w := request(h, "GET /docs/help", opens); w.Code != 200 || w.Body.String() != "docs/help.html" {
+		t.Errorf("a page without its extension: %d %q", w.Code, w.Body)
 	}
 	only := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, FilesOnly(r)) })
 	if w := request(only, "GET /room/crabs", opens); w.Code != 404 {
@@ -38,8 +41,9 @@ func TestDeepLinksOpenTheIndex(t *testing.T) {
 func TestDeepLinksKeepRelativeURLsWorking(t *testing.T) {
 	for _, c := range []struct{ path, page, want string }{
 		{"/a/b/c", "<!-- a --><!DOCTYPE html>\n<html lang=en><head><script src=a.js>", `<!-- a --><!DOCTYPE html>` + "\n" +
-			`<html lang=en><head><base href="../../"><script src=a.js>`},
-		{"/a/b%2Fc", `<header><img src="./a.png">`, `<base href="../"><header><img src="./a.png">`},
+			`<html lang=en><head><base href="../../">` + keepFragments + `<script src=a.js>`},
+		{"/a/b%2Fc", `<header><img src="./a.png">`, `<base href="../">` + keepFragments + `<header><img src="./a.png">`},
+		{"/a/b", `<meta http-equiv=Content-Security-Policy><img src=a.png>`, `<base href="../"><meta http-equiv=Content-Security-Policy><img src=a.png>`},
 		{"/a", "<script src=a.js>", ""},
 		{"/a/b", `<script src="/a.js"></script><a href="#top"><link href="https://a.example/a.css"><link href="data:,">`, ""},
 		{"/a/b", `<base href="/"><script src=a.js>`, ""},

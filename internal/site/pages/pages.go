@@ -99,10 +99,13 @@ func (h *Handler) serveMissing(w http.ResponseWriter, r *http.Request, name stri
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
+	w.Header().Add("Vary", "Accept")
+	if IsDeepLink(r) && h.serveHTML(w, r, name+".html", 0) {
+		return
+	}
 	page, err := h.open("404.html")
 	if err != nil {
-		w.Header().Add("Vary", "Accept")
-		if !IsDeepLink(r) || !h.serveDeepLink(w, r) {
+		if !IsDeepLink(r) || !h.serveHTML(w, r, "index.html", strings.Count(r.URL.EscapedPath(), "/")-1) {
 			http.Error(w, "404 page not found", http.StatusNotFound)
 		}
 		return
