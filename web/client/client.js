@@ -68,7 +68,7 @@ export class Client extends Emitter {
     this.state = 'connecting'; // 'open', 'waiting' for the next attempt, 'closed'
     this.gateway = this.user = '';
     this.attempts = 0;
-    this.#unwatch = watchPage(() => this.wake(), () => this.#saveAll());
+    this.#unwatch = watchPage(() => this.wake(), () => this.#saveAll(), (e) => this.#guest?.follow(e.oldValue) && this.#changeGuest());
     this.#connect();
   }
 
@@ -165,16 +165,25 @@ export class Client extends Emitter {
     if (!this.#guest) throw new TypeError('redeemGuestCode needs the option guest');
     if (this.state === 'closed') throw this.#closeError;
     const { guest } = await callGateway(this, '/limpet/guest/redeem', { body: String(code) });
-    const saving = this.#guest.replace(guest), why = 'the player has become another guest';
-    for (const room of [...this.#rooms]) room._end(300, why);
-    this.#connection?.end(why);
+    const saving = this.#guest.replace(guest);
+    this.#changeGuest();
     await saving;
     if (this.state === 'closed') throw this.#closeError;
-    if (this.state === 'open') return;
-    await new Promise((resolve, reject) => {
-      const stops = [this.on('open', () => end(resolve)), this.on('closed', () => end(() => reject(this.#closeError)))];
-      const end = (settle) => { for (const stop of stops) stop(); settle(); };
-    });
+    if (this.state !== 'open') {
+      await new Promise((resolve, reject) => {
+        const stops = [this.on('open', () => end(resolve)), this.on('closed', () => end(() => reject(this.#closeError)))];
+        const end = (settle) => { for (const stop of stops) stop(); settle(); };
+      });
+    }
+    return { stored: this.guestStored };
+  }
+
+  get guestStored() { return this.#guest?.stored ?? false; }
+
+  #changeGuest() {
+    const why = 'the player has become another guest';
+    for (const room of [...this.#rooms]) room._end(300, why);
+    this.#connection?.end(why);
   }
 
   /** Closes the connection and stops reconnecting. Members keep their seats for the grace period. */
@@ -431,6 +440,7 @@ export class Client extends Emitter {
     this.env.clearTimeout(this.#retry);
     this.env.clearTimeout(this.#goAwayTimer);
     this.#unwatch();
+    this.#guest?.close();
     const connection = this.#connection;
     this.#connection = null;
     connection?.end('closed');

@@ -43,17 +43,19 @@ export function newInstance() {
 }
 
 /**
- * In a page, calls wake when it becomes visible or is online again, and save when it unloads.
- * @param {() => void} wake @param {() => void} save @returns {() => void} stops it
+ * In a page, calls wake when it becomes visible or is online again, save when it unloads, and stored when another tab has
+ * changed the storage.
+ * @param {() => void} wake @param {() => void} save @param {(event: any) => void} stored @returns {() => void} stops it
  */
-export function watchPage(wake, save) {
+export function watchPage(wake, save, stored) {
   const doc = getGlobal('document');
   const seen = () => { if (doc.visibilityState === 'visible') wake(); };
-  const stops = [listen(doc, 'visibilitychange', seen), listen(globalThis, 'online', wake), listen(globalThis, 'pagehide', save)];
+  const stops = [listen(doc, 'visibilitychange', seen), listen(globalThis, 'online', wake), listen(globalThis, 'pagehide', save),
+    listen(globalThis, 'storage', stored)];
   return () => { for (const stop of stops) stop(); };
 }
 
-/** @param {any} target @param {string} event @param {() => void} fn */
+/** @param {any} target @param {string} event @param {(event: any) => void} fn */
 function listen(target, event, fn) {
   try {
     target.addEventListener(event, fn);

@@ -1,9 +1,10 @@
 import { deadline } from './deadline.js';
 import { getGlobal } from './globals.js';
 import { guestStore, secretOf } from './guest-store.js';
-import { isPromise, warner } from './storage.js';
+import { isPromise, isShared, warner } from './storage.js';
 
 const STORAGE_MS = 10_000;
+const RETRY_MS = 2_000; // between attempts to store a guest who has moved here
 const UNREADABLE = "cannot read the guest's storage";
 const UNSAVED = 'cannot store the guest, who therefore lasts only as long as this client';
 
@@ -24,6 +25,13 @@ export class Guest {
   #token = '';
   #settled = false; // memberships depend on the identity, so it no longer follows the storage
   #followed = false;
+  #moved = false; // the token has replaced the stored one, which is not yet overwritten
+  #closed = false;
+  #stopRetry = () => {};
+  #shared;
+  #lasts;
+  /** Whether the storage is known to have the guest. */
+  stored = false;
   /** @type {Promise<unknown>} the last call of token */
   #busy = Promise.resolve();
   #warn = warner();
@@ -36,6 +44,8 @@ export class Guest {
     const inPage = getGlobal('document'), storage = given === true ? inPage && getGlobal('localStorage') : given;
     if (!storage && inPage) this.#warn(UNSAVED, 'localStorage is blocked');
     this.#store = storage ? guestStore(storage, names) : { read: () => null, write: () => {} };
+    this.#shared = isShared(storage);
+    this.#lasts = Boolean(storage);
     this.#env = env;
   }
 
@@ -55,6 +65,7 @@ export class Guest {
     const stored = this.#settled ? '' : await this.#load();
     if (this.#settled) return this.#token;
     this.#token = stored || this.#token;
+    this.stored = Boolean(stored);
     if (this.#token || signedIn) return this.#token;
     // Storing the secret before connecting lets other tabs find it. Without secure random numbers, the gateway generates one.
     const bytes = getGlobal('crypto')?.getRandomValues?.(new Uint8Array(16));
@@ -83,7 +94,7 @@ export class Guest {
     this.#token = signed;
     this.#settled = true;
     /** A player who clears the storage wants to start over. @param {string | undefined} held */
-    const keep = (held) => { if (this.#token === signed && (secretOf(held) === secretOf(signed) || (held === '' && first))) this.#save(); };
+    const keep = (held) => { if (this.#token === signed && (secretOf(held) === secretOf(signed) || (held === '' && (first || !this.stored)))) this.#save(); };
     if (isPromise(stored)) stored.then(keep, () => {}); // #load has warned
     else keep(stored);
     return true;
@@ -93,8 +104,34 @@ export class Guest {
   replace(token) {
     if (!secretOf(token)) throw new TypeError('the response is not a guest token');
     this.#token = token;
-    this.#settled = true;
-    return this.#save();
+    this.#settled = this.#moved = true;
+    this.stored = false;
+    return this.#saveMoved();
+  }
+
+  /** Keeps trying, because the code is spent. @returns {Promise<void>} the first attempt */
+  async #saveMoved() {
+    await this.#save();
+    this.#stopRetry();
+    this.#moved = !this.stored;
+    if (this.#moved && this.#lasts && !this.#closed) this.#stopRetry = deadline(this.#env, RETRY_MS, () => this.#saveMoved());
+  }
+
+  /**
+   * Takes the guest with whom another tab has replaced this one, and reports whether there is one.
+   * @param {unknown} replaced the value that the tab has overwritten
+   */
+  follow(replaced) {
+    const held = this.#shared && this.#settled && !this.#moved && secretOf(replaced) === secretOf(this.#token) && this.#load();
+    if (typeof held !== 'string' || !held || secretOf(held) === secretOf(this.#token)) return false;
+    this.#token = held;
+    this.stored = true;
+    return true;
+  }
+
+  close() {
+    this.#closed = true;
+    this.#stopRetry();
   }
 
   /** @returns {string | undefined | Promise<string>} undefined if the storage throws */
@@ -113,9 +150,11 @@ export class Guest {
 
   /** @returns {Promise<void> | undefined} a promise if the storage is asynchronous */
   #save() {
+    const token = this.#token, saved = () => { if (this.#lasts && secretOf(token) === secretOf(this.#token)) this.stored = true; };
     try {
-      const result = this.#store.write(this.#token);
-      if (isPromise(result)) return this.#inTime(result).catch((err) => this.#warn(UNSAVED, err));
+      const result = this.#store.write(token);
+      if (isPromise(result)) return this.#inTime(result).then(saved, (err) => this.#warn(UNSAVED, err));
+      saved();
     } catch (err) {
       this.#warn(UNSAVED, err);
     }

@@ -389,9 +389,12 @@ export interface Client {
   createGuestCode(): Promise<{ code: string; expiresInMs: number }>;
   /**
    * Replaces this device's guest with the one who has created a code. All memberships end, and it resolves when the client
-   * has reconnected. A wrong, used or expired code rejects with bad_token, and changes nothing.
+   * has reconnected. A wrong, used or expired code rejects with bad_token, and changes nothing. Unless stored is true, the
+   * guest is so far only in this client, which keeps trying to store it.
    */
-  redeemGuestCode(code: string): Promise<void>;
+  redeemGuestCode(code: string): Promise<{ stored: boolean }>;
+  /** Whether the storage has this client's guest. If not, the guest ends with the client. */
+  readonly guestStored: boolean;
   readonly rtt: number | null;
   readonly stats: Stats;
   /**

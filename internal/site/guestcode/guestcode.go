@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -138,11 +139,12 @@ func initial(node string) byte {
 	return alphabet[crc32.ChecksumIEEE([]byte(node))%uint32(len(alphabet))]
 }
 
-var lookalikes = strings.NewReplacer("O", "0", "I", "1", "L", "1", "-", "")
+var lookalikes = strings.NewReplacer("O", "0", "I", "1", "L", "1")
 
 // normalize undoes what people change when they copy a code.
 func normalize(typed string) string {
-	return lookalikes.Replace(strings.ToUpper(strings.Join(strings.Fields(typed), "")))
+	separates := func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Dash, r) } // phones replace hyphens
+	return lookalikes.Replace(strings.ToUpper(strings.Join(strings.FieldsFunc(typed, separates), "")))
 }
 
 // find takes a code from the gateway that has it. Without a token, an error means that the code may exist.

@@ -72,7 +72,7 @@ func TestGuestsMoveWithACode(t *testing.T) {
 		for _, at := range []string{"", "http://10.0.0.2:8080"} {
 			replaced, code := create(at), create(at)
 			redeem(player, replaced, wrong)
-			redeem(player, strings.NewReplacer("-", " ", "0", "o", "1", "l").Replace(strings.ToLower(code))+"\n", moved)
+			redeem(player, strings.NewReplacer("-", " \u2013", "0", "o", "1", "l").Replace(strings.ToLower(code))+"\n", moved)
 			redeem(player, code, wrong)
 			code = create(at)
 			time.Sleep(10 * time.Minute)

@@ -116,3 +116,45 @@ test('a redeemed code replaces the guest and ends its memberships, and a wrong o
   await redeeming;
   assert.deepEqual([h.client.user, room.state, guest.getItem(KEY), h.socket.all('resume')], [`guest~${OTHER}`, 'left', `${OTHER}.signed`, []]);
 });
+
+test('a redeemed guest who cannot be stored is reported, and stored later', async (t) => {
+  warnings(t);
+  const kept = holding(OLD), guest = promising(kept), h = await harness({ guest });
+  admit(h);
+  await settle();
+  assert.equal(h.client.guestStored, true);
+  guest.setItem = () => Promise.reject(new Error('offline'));
+  t.mock.method(globalThis, 'fetch', async () => Response.json({ guest: OTHER }));
+  const redeeming = h.client.redeemGuestCode('RIGHT');
+  while (h.sockets.length === 1) await h.clock.pass(100);
+  admit(h);
+  assert.deepEqual([await redeeming, h.client.guestStored], [{ stored: false }, false]);
+  Object.assign(guest, promising(kept));
+  await h.clock.pass(2_000);
+  await settle();
+  assert.deepEqual([h.client.guestStored, kept.getItem(KEY)], [true, `${OTHER}.signed`]);
+});
+
+test('a page learns that its storage is blocked', async (t) => {
+  warnings(t);
+  inPage(t, null);
+  const h = await harness({ guest: true });
+  admit(h);
+  assert.equal(h.client.guestStored, false);
+});
+
+test('a tab follows the guest that another tab has redeemed', async (t) => {
+  const { localStorage } = inPage(t), events = new EventTarget();
+  globalThis.addEventListener = events.addEventListener.bind(events);
+  t.after(() => { delete globalThis.addEventListener; });
+  const h = await harness({ urls: 'wss://a.example', guest: true });
+  const own = admit(h), room = await h.join();
+  const changed = (oldValue) => events.dispatchEvent(Object.assign(new Event('storage'), { oldValue }));
+  localStorage.setItem(`${KEY}:a.example`, OTHER);
+  changed(null); // the storage was cleared, and that tab is a new guest
+  assert.equal(room.state, 'joined');
+  changed(`${own}.signed`);
+  assert.equal(room.state, 'left');
+  while (h.sockets.length === 1) await h.clock.pass(100);
+  assert.equal(admit(h), OTHER);
+});
