@@ -200,7 +200,12 @@ func (m *membership) awaitCluster(ctx context.Context, v service, out io.Writer)
 	for late := time.Now().Add(joinTimeout); ; {
 		all, err := admin.GetCluster.Call(ctx, &client, api.ClusterRequest{Rooms: 1})
 		nodes := slices.Concat(all.Hosts, all.Gateways)
-		if err == nil && (m.first && len(nodes) >= len(v.nodes) || slices.ContainsFunc(nodes, elsewhere)) {
+		known, otherStore := checkSameStore(all.Hosts, m.name)
+		if otherStore != nil {
+			return otherStore
+		}
+		if err == nil && (known || time.Now().After(late)) && // then it is not ready, which install reports
+			(m.first && len(nodes) >= len(v.nodes) || slices.ContainsFunc(nodes, elsewhere)) {
 			_, err = fmt.Fprintf(out, "the cluster's room hosts: %d, gateways: %d\n", len(all.Hosts), len(all.Gateways))
 			return err
 		}
@@ -209,4 +214,23 @@ func (m *membership) awaitCluster(ctx context.Context, v service, out io.Writer)
 				"and that the machines reach each other's ports 7400 and 7410 (TCP and UDP), 7401 and 7411", strings.Join(m.seeds, ", ")), err)
 		}
 	}
+}
+
+// checkSameStore returns an error if a host shares its store with none of the others. Hosts notice that themselves, but
+// only after it has outlasted a failover. known is false while the host has not reached its store.
+func checkSameStore(hosts []api.NodeReport, name string) (known bool, err error) {
+	i := slices.IndexFunc(hosts, func(n api.NodeReport) bool { return n.Name == name })
+	if i < 0 || hosts[i].StoreID == 0 {
+		return i < 0, nil
+	}
+	for _, n := range hosts {
+		switch {
+		case n.StoreID == 0 || n.Name == name || flags.HostOnly(n.Link) == flags.HostOnly(hosts[i].Link):
+		case n.StoreID == hosts[i].StoreID:
+			return true, nil
+		default:
+			err = fmt.Errorf("--redis is not the store of the host %s: use the same server and database on all machines", n.Name)
+		}
+	}
+	return true, err
 }

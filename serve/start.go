@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/handover"
 )
 
 func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int {
@@ -52,6 +53,10 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 	if err := errors.Join(initData(dir), a.checkOwner(dir), s.checkStore(dir)); err != nil {
 		return err
 	}
+	log, reserve := s.log.New(std.Err, "serve", a.name), dir.Path(reserveFile)
+	if spent, err := spendReserve(reserve, handover.Free(string(dir))); spent || err != nil {
+		log.Warn().Err(err).Msg("the disk is full, so the server starts on its reserve: free some space soon")
+	}
 	bs := builds{dir: dir, name: a.name}
 	own, copied := bs.running()
 	if !copied {
@@ -68,6 +73,9 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 	}
 	last, _ := dir.ReadState() // there is none at first
 	s.chooseHosts(daemon.Cores(), last.Nodes)
+	if err := fillReserve(reserve, handover.Free(string(dir))); err != nil {
+		log.Warn().Err(err).Msg("cannot reserve space for a start on a full disk")
+	}
 	srv, err := newServer(a, s, bs, own, std.Err)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
 func parsed(t *testing.T, args ...string) *settings {
@@ -117,6 +119,20 @@ func TestUnitsOfAClustersNodes(t *testing.T) {
 					t.Errorf("%s: has %s: %t\n%s", args, text, !want, got)
 				}
 			}
+		}
+	}
+}
+
+func TestAJoiningHostMustShareTheStore(t *testing.T) {
+	for stores, want := range map[[3]uint32]string{
+		{1, 1, 0}: "true false", {1, 0, 0}: "true false", {1, 2, 1}: "true false", {0, 2, 2}: "false false", {1, 2, 0}: "true true",
+	} {
+		var hosts []api.NodeReport
+		for i, id := range stores {
+			hosts = append(hosts, api.NodeReport{Name: fmt.Sprint("host-", i), Link: fmt.Sprintf("10.0.0.%d:7401", i), StoreID: id})
+		}
+		if known, err := checkSameStore(hosts, "host-0"); fmt.Sprint(known, err != nil) != want {
+			t.Errorf("stores %v: %t, %v; want %s", stores, known, err, want)
 		}
 	}
 }

@@ -23,10 +23,11 @@ const (
 	// idleInterval makes events leave the disk when they expire.
 	idleInterval = time.Hour
 	trailerBytes = 1 + 4
+	unsaved      = 2 // in the trailer
 )
 
 // File keeps a Log on disk, for the next process of a node. Its format is that of Save, followed by u8 1 after a
-// shutdown | u32 CRC of all before.
+// shutdown, or 2 after one that could not save | u32 CRC of all before.
 type File struct {
 	Path string
 	Log  *Log
@@ -49,7 +50,10 @@ func (f File) Load() error {
 	if err := f.Log.Load(bytes.NewReader(raw[:end])); err != nil {
 		return err
 	}
-	if raw[end] == 0 {
+	switch raw[end] {
+	case unsaved:
+		f.Log.Add(Event{What: NodeEnded, Text: "had shut down, but could not save its last events, as on a full disk"})
+	case 0:
 		f.Log.Add(Event{What: NodeLost, Text: "had ended without a shutdown, as in a crash or a power failure; its last events may be missing"})
 	}
 	return nil
@@ -67,6 +71,9 @@ func (f File) Run(ctx context.Context, report func(error)) {
 			continue
 		}
 		size, err := f.save(final)
+		if err != nil && final {
+			err = errors.Join(err, f.markUnsaved())
+		}
 		if err != nil && !failing {
 			report(err)
 		}
@@ -75,6 +82,20 @@ func (f File) Run(ctx context.Context, report func(error)) {
 		}
 		failing, saved, wait = err != nil, time.Now(), max(wait, time.Duration(size)*time.Second/saveRate)
 	}
+}
+
+// markUnsaved records a shutdown in the last file that was saved. It overwrites the trailer, which needs no free space.
+func (f File) markUnsaved() error {
+	file, err := os.OpenFile(f.Path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	raw, err := io.ReadAll(file)
+	if end := len(raw) - trailerBytes; err == nil && end >= 0 && crc32.ChecksumIEEE(raw[:end+1]) == binary.BigEndian.Uint32(raw[end+1:]) {
+		raw[end] = unsaved
+		_, err = file.WriteAt(binary.BigEndian.AppendUint32([]byte{unsaved}, crc32.ChecksumIEEE(raw[:end+1])), int64(end))
+	}
+	return errors.Join(err, file.Close())
 }
 
 // save replaces the file, and returns its size. A failure leaves the previous one.

@@ -51,6 +51,12 @@ func TestFileOutlivesItsProcess(t *testing.T) {
 		synctest.Wait()
 		next("[drain joined] <nil>")
 
+		if err := os.Mkdir(path+".new", 0o700); err != nil {
+			t.Error(err)
+		}
+		f.Run(ctx, func(error) {})
+		next("[drain node_ended joined] <nil>")
+
 		raw, err := os.ReadFile(path)
 		raw[len(raw)/2] ^= 1
 		if err := errors.Join(err, os.WriteFile(path, raw, 0o600)); err != nil {

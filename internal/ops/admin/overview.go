@@ -64,6 +64,7 @@ func (s *server) report(rooms int) api.NodeReport {
 	}
 	if n := view.Node(c.ID); n != nil {
 		r.Role, r.Ops, r.Kinds, r.Draining = n.Role.String(), n.Ops, n.Kinds, n.Draining
+		r.StoreID = n.Load.Store.Mark
 	}
 	s.reportUsage(&r)
 	latest := s.watcher.Latest()

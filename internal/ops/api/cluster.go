@@ -58,6 +58,9 @@ type NodeReport struct {
 	// TokensUntil holds, by ID of a retired secret, when the last resume token that it signed expires.
 	TokensUntil map[string]time.Time `json:"tokens_until,omitempty"`
 
+	// StoreID is a hash of the ID of a host's store. It is 0 while the host has no lease, and from older releases.
+	StoreID uint32 `json:"store_id,omitempty"`
+
 	Kinds       []string `json:"kinds,omitempty"`
 	Draining    bool     `json:"draining,omitempty"`
 	Connections int      `json:"connections"`
