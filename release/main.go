@@ -1,5 +1,5 @@
-// Command release builds a release: archives, Debian packages, a container image, a Helm chart, the JavaScript
-// client, and their checksums. The build is reproducible on any machine. "make release" runs it.
+// Command release builds a release: archives, Debian packages, a container image, a Helm chart, the client
+// libraries, and their checksums. The build is reproducible on any machine. "make release" runs it.
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/limpet-games/limpet/release/pack"
 	"github.com/limpet-games/limpet/release/source"
 )
 
@@ -71,12 +72,12 @@ func run(sources, out string, platforms []string, snapshot bool) error {
 		if err != nil {
 			return err
 		}
-		pack, ext := archive, "tar.gz"
+		archive, ext := pack.Tar, "tar.gz"
 		if system == "windows" {
-			pack, ext = zipArchive, "zip"
+			archive, ext = pack.Zip, "zip"
 		}
-		if err := write(out, fmt.Sprintf("limpet_%s_%s_%s.%s", r.Version, system, arch, ext), func(w io.Writer) error {
-			return pack(w, top, r.Time)
+		if err := pack.Write(out, fmt.Sprintf("limpet_%s_%s_%s.%s", r.Version, system, arch, ext), func(w io.Writer) error {
+			return archive(w, top, r.Time)
 		}); err != nil {
 			return err
 		}
@@ -87,13 +88,10 @@ func run(sources, out string, platforms []string, snapshot bool) error {
 			}
 		}
 	}
-	if err := write(out, fmt.Sprintf("limpet_%s_image.tar", r.Version), r.image(linux).Write); err != nil {
+	if err := pack.Write(out, fmt.Sprintf("limpet_%s_image.tar", r.Version), r.image(linux).Write); err != nil {
 		return err
 	}
-	if err := r.client(out, work); err != nil {
-		return err
-	}
-	if err := r.engineClients(out, work); err != nil {
+	if err := pack.Clients(r.Release, out, work); err != nil {
 		return err
 	}
 	if err := r.chart(out, staged); err != nil {
@@ -102,27 +100,13 @@ func run(sources, out string, platforms []string, snapshot bool) error {
 	return checksums(out)
 }
 
-// write makes a file of the release and says so.
-func write(dir, name string, content func(io.Writer) error) error {
-	f, err := os.Create(filepath.Join(dir, name))
-	if err != nil {
-		return err
-	}
-	if err := content(f); err != nil {
-		f.Close()
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	fmt.Println(name)
-	return f.Close()
-}
-
 // checksums writes SHA256SUMS, as sha256sum does.
 func checksums(dir string) error {
 	files, err := os.ReadDir(dir) // sorted
 	if err != nil {
 		return err
 	}
-	return write(dir, "SHA256SUMS", func(w io.Writer) error {
+	return pack.Write(dir, "SHA256SUMS", func(w io.Writer) error {
 		for _, f := range files {
 			text, err := os.ReadFile(filepath.Join(dir, f.Name()))
 			if err != nil {

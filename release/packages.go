@@ -15,6 +15,7 @@ import (
 	"github.com/goreleaser/nfpm/v2/deb"
 
 	"github.com/limpet-games/limpet/release/image"
+	"github.com/limpet-games/limpet/release/pack"
 )
 
 // deb makes the Debian package that nfpm.yaml describes. Its sources are in the directory that is staged for the
@@ -36,7 +37,7 @@ func (r release) deb(out, top, arch string) error {
 			c.Source = filepath.Join(top, c.Source)
 		}
 	}
-	return write(out, deb.Default.ConventionalFileName(info), func(w io.Writer) error {
+	return pack.Write(out, deb.Default.ConventionalFileName(info), func(w io.Writer) error {
 		return deb.Default.Package(info, w)
 	})
 }
@@ -61,31 +62,6 @@ func writeGzip(file string, text []byte) error {
 	}
 	_, err = w.Write(text)
 	return errors.Join(err, w.Close(), os.WriteFile(file, packed.Bytes(), 0o644))
-}
-
-// client packs the JavaScript client for npm, which does not install from Git URLs by default.
-func (r release) client(out, work string) error {
-	top := filepath.Join(work, "package")
-	if err := r.copy(top, "web/client/", "web/client", "LICENSE"); err != nil {
-		return err
-	}
-	return write(out, "limpet-client-"+r.Version+".tgz", func(w io.Writer) error { return archive(w, top, r.Time) })
-}
-
-// engineClients packs the Unity package, for the package manager's "Add package from tarball", and the Godot addon, which is
-// unpacked into a project.
-func (r release) engineClients(out, work string) error {
-	unity, addons := filepath.Join(work, "unity", "package"), filepath.Join(work, "godot", "addons")
-	if err := r.copy(unity, "engines/csharp/Limpet/", "engines/csharp/Limpet"); err != nil {
-		return err
-	}
-	if err := r.copy(filepath.Join(addons, "limpet"), "engines/godot/addons/limpet/", "engines/godot/addons/limpet", "LICENSE"); err != nil {
-		return err
-	}
-	if err := write(out, "limpet-csharp-"+r.Version+".tgz", func(w io.Writer) error { return archive(w, unity, r.Time) }); err != nil {
-		return err
-	}
-	return write(out, "limpet-godot-"+r.Version+".zip", func(w io.Writer) error { return zipArchive(w, addons, r.Time) })
 }
 
 func (r release) image(staged map[string]string) image.Image {
