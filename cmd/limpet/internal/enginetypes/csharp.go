@@ -24,14 +24,11 @@ namespace LimpetKinds
 	generic = "System.Collections.Generic."
 )
 
-type csharp struct {
-	*model
-	strings.Builder
-}
+type csharp struct{ writer }
 
 // CSharp returns the source of a program's classes. names has the names of its structs. The output is deterministic.
 func CSharp(d *schema.Program, names map[string]string) string {
-	w := &csharp{model: newModel(d, names, csharpClasses)}
+	w := &csharp{writer{model: newModel(d, names, csharpClasses), indent: "    ", comment: "        /// <summary>%s</summary>"}}
 	w.WriteString(csharpHead)
 	w.writeKinds()
 	constants := map[string]any{}
@@ -53,19 +50,9 @@ func CSharp(d *schema.Program, names map[string]string) string {
 	return w.String()
 }
 
-func (w *csharp) line(depth int, format string, args ...any) {
-	w.WriteString(strings.Repeat("    ", depth) + fmt.Sprintf(format, args...) + "\n")
-}
-
 func (w *csharp) open(depth int, format string, args ...any) {
 	w.line(depth, format, args...)
 	w.line(depth, "{")
-}
-
-func (w *csharp) note(t schema.Type) {
-	if note := noteOf(t); note != "" {
-		w.line(2, "/// <summary>%s</summary>", note)
-	}
 }
 
 func (w *csharp) writeKinds() {
@@ -92,11 +79,7 @@ func (w *csharp) writeKinds() {
 	w.open(2, "public override object ReadMessage(string kind, object json)")
 	for _, k := range w.kinds {
 		for _, t := range k.messages {
-			condition := "kind == " + literal(k.name)
-			for _, field := range slices.Sorted(maps.Keys(t.Texts)) {
-				condition += fmt.Sprintf(" && Limpet.Json.Field(json, %s) is %s", literal(field), literal(t.Texts[field]))
-			}
-			w.line(3, "if (%s) return %s;", condition, w.read(t, "json", 0))
+			w.line(3, "if (%s) return %s;", k.condition(t, " && Limpet.Json.Field(json, %s) is %s"), w.read(t, "json", 0))
 		}
 	}
 	w.line(3, "return json;")

@@ -31,14 +31,13 @@ extends LimpetTypes
 )
 
 type gdscript struct {
-	*model
-	strings.Builder
+	writer
 	rows map[string]string // the class of a collection, by the class of its rows
 }
 
 // GDScript returns the source of a program's classes. names has the names of its structs. The output is deterministic.
 func GDScript(d *schema.Program, names map[string]string) string {
-	w := &gdscript{model: newModel(d, names, ""), rows: map[string]string{}}
+	w := &gdscript{writer: writer{model: newModel(d, names, ""), indent: "\t", comment: "\t## %s"}, rows: map[string]string{}}
 	w.WriteString(gdscriptHead)
 	w.writeKinds()
 	for _, c := range w.sorted() {
@@ -54,10 +53,6 @@ func GDScript(d *schema.Program, names map[string]string) string {
 		w.line(2, "return super(key)")
 	}
 	return w.String()
-}
-
-func (w *gdscript) line(depth int, format string, args ...any) {
-	w.WriteString(strings.Repeat("\t", depth) + fmt.Sprintf(format, args...) + "\n")
 }
 
 // function starts a function of an inner class.
@@ -86,11 +81,7 @@ func (w *gdscript) writeKinds() {
 	w.line(0, "\n\nfunc read_message(kind: String, json: Variant) -> Variant:")
 	for _, k := range w.kinds {
 		for _, t := range k.messages {
-			condition := "kind == " + literal(k.name)
-			for _, field := range slices.Sorted(maps.Keys(t.Texts)) {
-				condition += fmt.Sprintf(" and to_text(field(json, %s)) == %s", literal(field), literal(t.Texts[field]))
-			}
-			w.line(1, "if %s:", condition)
+			w.line(1, "if %s:", k.condition(t, " and to_text(field(json, %s)) == %s"))
 			w.line(2, "return %s", w.read(t, "json", 0))
 		}
 	}
@@ -164,12 +155,6 @@ func (w *gdscript) collection(t schema.Type, asJSON bool) gdscriptType {
 		key = w.describe(*t.Key, false).shape
 	}
 	return gdscriptType{name, name + ".new()", "[" + name + ", " + key + ", " + row.shape + "]", ""}
-}
-
-func (w *gdscript) note(t schema.Type) {
-	if note := noteOf(t); note != "" {
-		w.line(1, "## %s", note)
-	}
 }
 
 func (w *gdscript) stateClass(c *class) {

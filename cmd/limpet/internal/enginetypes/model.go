@@ -4,6 +4,7 @@ package enginetypes
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -157,12 +158,35 @@ func plain(t schema.Type) schema.Type {
 	return t
 }
 
-// noteOf returns the description of a type or its element type.
-func noteOf(t schema.Type) string {
+// condition returns the test that recognizes a message of the kind. and is the format for a field and its constant string.
+func (k kind) condition(message schema.Type, and string) string {
+	condition := "kind == " + literal(k.name)
+	for _, field := range slices.Sorted(maps.Keys(message.Texts)) {
+		condition += fmt.Sprintf(and, literal(field), literal(message.Texts[field]))
+	}
+	return condition
+}
+
+// writer collects the source of a model in one language.
+type writer struct {
+	*model
+	strings.Builder
+	indent  string
+	comment string // the format of a field's documentation
+}
+
+func (w *writer) line(depth int, format string, args ...any) {
+	w.WriteString(strings.Repeat(w.indent, depth) + fmt.Sprintf(format, args...) + "\n")
+}
+
+// note documents a field with the description of its type or its element type.
+func (w *writer) note(t schema.Type) {
 	for t.Note == "" && t.Of != nil {
 		t = *t.Of
 	}
-	return strings.Join(strings.Fields(strings.TrimSuffix(t.Note, ", as room.now()")), " ")
+	if words := strings.Fields(strings.TrimSuffix(t.Note, ", as room.now()")); len(words) > 0 {
+		w.line(0, w.comment, strings.Join(words, " "))
+	}
 }
 
 // scope holds the identifiers that are taken.
