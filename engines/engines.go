@@ -11,5 +11,5 @@ const (
 
 // Files holds the C# package and the Godot addon.
 //
-//go:embed csharp/Limpet godot/addons/limpet
+//go:embed all:csharp/Limpet godot/addons/limpet
 var Files embed.FS

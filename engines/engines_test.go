@@ -12,8 +12,8 @@ import (
 // Unity ignores a file of a package from Git that has no .meta file, and one whose GUID another file has.
 func TestUnityImportsEveryFile(t *testing.T) {
 	guids, guid := map[string]bool{"": true}, regexp.MustCompile(`(?m)^guid: [0-9a-f]{32}$`)
-	err := fs.WalkDir(Files, CSharp, func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || name == CSharp {
+	err := fs.WalkDir(Files, CSharp, func(name string, d fs.DirEntry, err error) error {
+		if err != nil || name == CSharp || strings.HasPrefix(d.Name(), ".") { // Unity ignores hidden files
 			return err
 		}
 		if asset, ok := strings.CutSuffix(name, ".meta"); ok {

@@ -28,12 +28,15 @@ async function listen(server, connected) {
 }
 
 const INPUTS = 52, MESSAGES = 100, SIZE = 65_536;
+let ended, lastFrame; // of the last connection
 
 // After the client's inputs, it sends a burst of the largest messages. One more input gets the client banned.
-function scripted(socket) {
+function scripted(socket, request) {
   const inputs = [];
+  ended = new Promise((resolve) => { socket.on('close', resolve); });
   socket.on('error', () => {}).on('message', (bytes) => {
     const f = heard(bytes);
+    lastFrame = f.is;
     if (f.is === 'hello') socket.send(say.welcome({ minor: 3, frameRate: 1000, byteRate: 1 << 24 }));
     if (f.is === 'join') socket.send(say.joined({ ref: f.ref }));
     if (f.is === 'ping') socket.send(say.pong(f.echo));
@@ -44,13 +47,17 @@ function scripted(socket) {
       return;
     }
     assert.deepEqual([inputs[0].toString(), [...inputs[1]]], ['{"ready":"é"}', [0, 255]]);
+    request.socket.cork(); // these frames of an unknown type arrive at once, on a machine of any speed
+    for (let i = 0; i < 10; i++) socket.send(Buffer.of(0xff));
+    request.socket.uncork();
     for (let seq = 1; seq <= MESSAGES; seq++) socket.send(Buffer.concat([say.message(seq, ''), Buffer.alloc(SIZE)]));
   });
 }
 
 async function sockets(client, command, ...args) {
   const [key, cert] = ['key.pem', 'cert.crt'].map((name) => join(work, name));
-  execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert, '-subj', '/CN=localhost',
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
+    '-nodes', '-keyout', key, '-out', cert, '-subj', '/CN=localhost',
     '-addext', 'subjectAltName=DNS:localhost'], { stdio: 'ignore' });
   const plain = `ws://127.0.0.1:${await listen(http.createServer(), scripted)}`;
   const secure = `wss://localhost:${await listen(https.createServer({ key: readFileSync(key), cert: readFileSync(cert) }), scripted)}`;
@@ -61,9 +68,18 @@ async function sockets(client, command, ...args) {
   const all = { bytes: MESSAGES * SIZE, closed: '4505 cheating' };
   assert.deepEqual(await play(plain, '-'), all);
   assert.deepEqual(Object.keys(await play(secure, '-')), ['disconnected'], 'an unknown certificate is rejected');
-  if (client !== 'mono') { // its ClientWebSocket ignores RemoteCertificateValidationCallback
-    assert.deepEqual(await play(secure, client === 'godot' ? cert : new X509Certificate(readFileSync(cert)).fingerprint.replaceAll(':', '')), all);
+  if (client === 'mono') { // its ClientWebSocket ignores RemoteCertificateValidationCallback, and reads the user's store
+    process.env.XDG_CONFIG_HOME = work;
+    execFileSync('cert-sync', ['--quiet', '--user', cert]);
   }
+  const trust = { godot: cert, dotnet: new X509Certificate(readFileSync(cert)).fingerprint.replaceAll(':', ''), mono: '-' }[client];
+  assert.deepEqual(await play(secure, trust), all);
+  if (client !== 'dotnet') { // there the test's callback decides
+    assert.deepEqual(Object.keys(await play(secure.replace('localhost', '127.0.0.1'), trust)), ['disconnected'], 'another name is rejected');
+  }
+  await assert.rejects(play(plain, 'quit'), { signal: 'SIGKILL' });
+  await ended;
+  assert.equal(lastFrame, 'leave', 'a game that quits has left');
   if (client === 'godot') assert.match((await play(plain, 'overflow')).disconnected, /^4001 /);
 }
 

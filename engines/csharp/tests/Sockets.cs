@@ -5,6 +5,7 @@ using System.Threading;
 using Limpet;
 
 /// <summary>Plays with real sockets against the scripted gateway of web/test/engines.mjs, and prints what it has seen.</summary>
+/// <remarks>The arguments are a URL, and a certificate to trust, "-", or "quit" to leave and exit at once.</remarks>
 static class Sockets
 {
     public static void Run(string url, string thumbprint)
@@ -12,7 +13,7 @@ static class Sockets
         var seen = new Dictionary<string, object>();
         int bytes = 0, thread = Thread.CurrentThread.ManagedThreadId;
         var options = new ClientOptions();
-        if (thumbprint != "-") options.OpenSocket = u => new NetSocket(u, o => o.RemoteCertificateValidationCallback = (_, c, __, ___) => c.GetCertHashString() == thumbprint);
+        if (thumbprint != "-" && thumbprint != "quit") options.OpenSocket = u => new NetSocket(u, o => o.RemoteCertificateValidationCallback = (_, c, __, ___) => c.GetCertHashString() == thumbprint);
         using var client = new LimpetClient(url, options);
         client.Disconnected += e => { if (e.Text != "no gateway answers") seen["disconnected"] = e.Message; }; // a slow machine gets another try
         client.Closed += e => seen["closed"] = $"{(int)e.Code} {e.Text}";
@@ -21,6 +22,12 @@ static class Sockets
             try
             {
                 Room room = await client.Join("echo", "a", new JoinOptions { TimeoutMs = 120_000 });
+                if (thumbprint == "quit") // as in Unity's OnApplicationQuit
+                {
+                    _ = room.Leave();
+                    client.Dispose();
+                    System.Diagnostics.Process.GetCurrentProcess().Kill();
+                }
                 room.Message += m =>
                 {
                     seen["bytes"] = bytes += Thread.CurrentThread.ManagedThreadId == thread ? m.Bytes.Count : 0;

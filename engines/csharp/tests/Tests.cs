@@ -204,6 +204,21 @@ sealed class Tests
         Equal(log, new[] { "changed", "changed" });
     }
 
+    public void ARemovedHandlerIsNotCalledAgain()
+    {
+        Room<Board> room = Join();
+        StateList<long> cells = room.Shared.Grid[0];
+        void Once(int i, long _)
+        {
+            log.Add($"once {i}");
+            cells.Removed -= Once;
+        }
+        cells.Removed += Once;
+        cells.Removed += (i, _) => log.Add($"always {i}");
+        State("churn");
+        Equal(log, new[] { "once 0", "always 0", "always 1", "always 2" });
+    }
+
     public void APausedGameKeepsALiveConnectionAndReplacesADeadOne()
     {
         Room room = Join();
@@ -318,7 +333,7 @@ sealed class Tests
         room.Shared.Players.Changed += (_, p) => sum += p.X;
         State(Hex("form") + string.Concat(Enumerable.Range(64, 1000).Select(id => $"07 {2 * id & 0x7f | 0x80:x2}{2 * id >> 7:x2}" + Hex("row"))) + "00 00000000 00");
         byte[] delta = FakeSocket.Unhex($"93 00000007 00 {version:x16} 00 01 05 03 10 8002" + string.Concat(Enumerable.Repeat("06 10 8002", 999)) + "00");
-        var times = new double[1_000];
+        var times = new double[10_000];
         int allocating = 0;
         for (int i = 0; i < times.Length; i++)
         {
@@ -329,9 +344,9 @@ sealed class Tests
             if (GC.GetAllocatedBytesForCurrentThread() != allocated) allocating++;
         }
         Check(allocating < 5, $"{allocating} polls have allocated"); // the first ones grow buffers
-        Equal(sum, 1000 * 500_500);
+        Equal(sum, 1000L * 50_005_000);
         Array.Sort(times);
-        Console.WriteLine($"changes of 1,000 rows: {times[500]:f3} ms (median)");
+        Console.WriteLine($"changes of 1,000 rows: {times[times.Length / 2]:f3} ms (median)");
     }
 
     static string Hex(string state) => Json.Field(States, state) as string ?? state;

@@ -1,6 +1,7 @@
 extends SceneTree
 ## Plays with real sockets against the scripted gateway of web/test/engines.mjs, and prints what it has seen. The
-## arguments are a URL, and a certificate to trust, "-", or "overflow" for the buffer of a web export.
+## arguments are a URL, and a certificate to trust, "-", "quit" to leave and exit at once, or "overflow" for the buffer of a
+## web export.
 
 
 func _initialize() -> void:
@@ -13,7 +14,7 @@ func _initialize() -> void:
 			var socket := LimpetClient.Socket.new(url, null, 8)
 			socket.drops_when_full = true
 			return socket
-	elif arguments[1] != "-":
+	elif not arguments[1] in ["-", "quit"]:
 		var certificate := X509Certificate.new()
 		certificate.load(arguments[1])
 		client.tls_options = TLSOptions.client(certificate)
@@ -27,6 +28,9 @@ func _initialize() -> void:
 	client.closed.connect(finish.bind("closed"))
 	root.add_child(client)
 	var room := await client.join("echo", "a", {timeout = 120})
+	if arguments[1] == "quit":
+		room.leave()
+		OS.kill(OS.get_process_id())
 	room.message.connect(func(m: LimpetMessage) -> void:
 		seen.bytes = seen.get("bytes", 0) + m.bytes.size()
 		if seen.bytes == 100 << 16:

@@ -1,11 +1,14 @@
+class_name LimpetTests
 extends SceneTree
 ## Tests what the conformance suite cannot: generated types, signals of rows, smoothing, and pauses.
+##
+## Run it in the repository's top directory. It is also the main loop of this project's export.
 
 const Decoder := preload("res://addons/limpet/state/decoder.gd")
 const FakeSocket := preload("fake_socket.gd")
 const Frames := preload("res://addons/limpet/frames.gd")
 
-var states: Dictionary = read_json("../testdata/board.json")
+var states: Dictionary = read_json("engines/testdata/board.json")
 var failures := 0
 var seen := []
 var sent: Array[PackedByteArray] = []
@@ -173,15 +176,27 @@ func test_a_paused_game_keeps_a_live_connection_and_replaces_a_dead_one() -> voi
 	equal(seen, ["dropped"])
 
 
-func test_a_paused_tree_still_receives() -> void:
+func test_a_client_outside_a_paused_tree_still_receives() -> void:
 	join()
-	root.add_child(client)
 	paused = true
 	socket.inbox.append(unhex("93 00000007 00 %016x" % version + states.move))
 	await process_frame
 	await process_frame
 	paused = false
 	equal(board.players.at(1).x, 10.0)
+
+
+func test_a_freed_client_leaks_nothing() -> void:
+	join()
+	room.smooth(board.players.at(1))
+	room.predict(board.players.at.bind(1), func(_p: LimpetStruct, _input: Variant) -> void: pass)
+	room.send("not durable")
+	var objects := [room, board, room._membership, room._membership.inputs._kept[0]].map(weakref)
+	client.free()
+	equal(room.send("late"), 0)
+	room = null
+	board = null
+	equal(objects.map(func(object: WeakRef) -> Variant: return object.get_ref()), [null, null, null, null])
 
 
 func test_joins_always_end() -> void:
@@ -252,7 +267,7 @@ func test_a_guest_goes_only_to_its_cluster() -> void:
 
 
 func test_frames_match_vectors() -> void:
-	for v: Dictionary in read_json("../../wire/testdata/frames.json"):
+	for v: Dictionary in read_json("wire/testdata/frames.json"):
 		var layout: Dictionary = Frames._layouts.get(int(v.type), {})
 		var fields := {}
 		for name: StringName in layout:
@@ -268,19 +283,26 @@ func test_changes_of_a_thousand_rows() -> void:
 	join()
 	var rows := range(64, 1064).map(func(id: int) -> String: return "07 %02x%02x" % [2 * id & 0x7f | 0x80, 2 * id >> 7] + states.row)
 	state(states.form + "".join(rows) + "00 00000000 00")
-	var delta := unhex("93 00000007 00 %016x 00 01 05 03 10 8002" % version + "06 10 8002".repeat(999) + "00")
-	var began := cpu_ms()
+	var same := "00 01 05 03 10 8002" + "06 10 8002".repeat(999) + "00"
+	var mixed := "00 01" + "05 03 10 8002 05 01 10".repeat(500) + "00"
+	var times := [time_of(same), time_of(mixed)]
+	board.players.changed.connect(func(_id: int, _p: LimpetStruct) -> void: pass)
+	times.append(time_of(same))
+	equal([board.players.at(1062).x, board.players.at(1062).heading - board.players.at(1063).heading], [303.0, 101 * 16.0])
+	print("changes of 1,000 rows: %.1f ms; %.1f ms if no two neighbors change the same fields; %.1f ms with a handler (medians)" % times)
+
+
+## Returns the median time of applying a state, in milliseconds.
+func time_of(delta: String) -> float:
+	var frame := unhex("93 00000007 00 %016x" % version + delta)
+	var times := []
 	for i in 101:
-		socket.inbox.append(delta)
+		socket.inbox.append(frame)
+		var began := Time.get_ticks_usec()
 		client.poll()
-	equal(board.players.at(1063).x, 101.0)
-	print("changes of 1,000 rows: %.1f ms" % ((cpu_ms() - began) / 101))
-
-
-## Returns this thread's CPU time on Linux, and otherwise the time.
-func cpu_ms() -> float:
-	var file := FileAccess.open("/proc/thread-self/schedstat", FileAccess.READ)
-	return file.get_line().get_slice(" ", 0).to_int() / 1e6 if file else Time.get_ticks_usec() / 1e3
+		times.append((Time.get_ticks_usec() - began) / 1e3)
+	times.sort()
+	return times[50]
 
 
 func equal(got: Variant, want: Variant) -> void:
@@ -290,7 +312,7 @@ func equal(got: Variant, want: Variant) -> void:
 
 
 static func read_json(path: String) -> Variant:
-	return JSON.parse_string(FileAccess.get_file_as_string(ProjectSettings.globalize_path("res://").path_join(path)))
+	return JSON.parse_string(FileAccess.get_file_as_string(OS.get_environment("PWD").path_join(path)))
 
 
 func hex(text: String) -> String:

@@ -7,7 +7,7 @@ using System.Threading.Tasks;
 
 namespace Limpet
 {
-    /// <summary>The socket of every platform but the browser. It reads and writes in the background.</summary>
+    /// <summary>The socket of every platform but the browser. It reads in the background.</summary>
     public sealed class NetSocket : ISocket
     {
         const string Subprotocol = "limpet.v1";
@@ -16,9 +16,9 @@ namespace Limpet
         const int CloseMs = 1_000;
 
         readonly ClientWebSocket socket = new ClientWebSocket();
-        readonly ConcurrentQueue<byte[]> inbox = new ConcurrentQueue<byte[]>(), outbox = new ConcurrentQueue<byte[]>();
-        readonly SemaphoreSlim sendable = new SemaphoreSlim(0);
+        readonly ConcurrentQueue<byte[]> inbox = new ConcurrentQueue<byte[]>();
         readonly CancellationTokenSource abort = new CancellationTokenSource();
+        Task written = Task.CompletedTask; // the last write; ClientWebSocket allows only one at a time
         volatile bool opened;
         LimpetException ended;
         long unread, unsent;
@@ -44,13 +44,12 @@ namespace Limpet
         public void Send(byte[] message)
         {
             Interlocked.Add(ref unsent, message.Length);
-            outbox.Enqueue(message);
-            sendable.Release();
+            written = Write(written, message);
         }
 
         public void Dispose()
         {
-            sendable.Release(); // without a message, which makes the writer close the socket after the last one
+            if (opened) written = Write(written, null);
             abort.CancelAfter(opened ? CloseMs : 0);
         }
 
@@ -61,7 +60,6 @@ namespace Limpet
                 await socket.ConnectAsync(url, abort.Token);
                 if (socket.SubProtocol != Subprotocol) throw new IOException("the server is not a gateway");
                 opened = true;
-                _ = Write();
                 Volatile.Write(ref ended, await Read());
             }
             catch (Exception e) // the exceptions differ between runtimes, and all mean that the socket has ended
@@ -88,17 +86,16 @@ namespace Limpet
             throw new IOException("the gateway sent an oversized message");
         }
 
-        // ClientWebSocket allows only one send at a time.
-        async Task Write()
+        // Sends a message, or closes the socket if it is null. It usually finishes before it returns, so a game's last
+        // message is sent even if the process exits right away.
+        async Task Write(Task previous, byte[] message)
         {
+            await previous.ConfigureAwait(false);
             try
             {
-                while (await sendable.WaitAsync(Timeout.Infinite, abort.Token) && outbox.TryDequeue(out byte[] message))
-                {
-                    await socket.SendAsync(new ArraySegment<byte>(message), WebSocketMessageType.Binary, true, abort.Token);
-                    Interlocked.Add(ref unsent, -message.Length);
-                }
-                await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, "", abort.Token);
+                await (message == null ? socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, "", abort.Token)
+                    : socket.SendAsync(new ArraySegment<byte>(message), WebSocketMessageType.Binary, true, abort.Token)).ConfigureAwait(false);
+                Interlocked.Add(ref unsent, -message?.Length ?? 0);
             }
             catch (Exception) // the reader reports why, after it has read the gateway's close code
             {

@@ -93,15 +93,6 @@ var _input_limit := 16_371
 var _polling := false
 
 
-func _init() -> void:
-	process_mode = Node.PROCESS_MODE_ALWAYS
-	process_priority = -1 # other nodes see this frame's state
-
-
-func _process(_delta: float) -> void:
-	poll()
-
-
 func _notification(what: int) -> void:
 	if what == NOTIFICATION_PREDELETE:
 		_close(LimpetError.new(LimpetError.Code.LEFT, "the client was freed"))
@@ -112,6 +103,8 @@ func _notification(what: int) -> void:
 func open() -> void:
 	if _gateways or error:
 		return
+	if Engine.get_main_loop() is SceneTree: # this signal precedes _process, and depends on no node being in the tree or running
+		Engine.get_main_loop().process_frame.connect(poll)
 	var page: Variant = JavaScriptBridge.eval("location.origin") if urls.is_empty() and OS.has_feature("web") else null
 	for url in urls if urls else PackedStringArray([page if page else "ws://127.0.0.1:8080"]):
 		url = "ws" + url.trim_prefix("http") if url.begins_with("http") else url
@@ -168,7 +161,7 @@ func close() -> void:
 	poll()
 
 
-## Handles what has arrived and what is due, and emits all signals. A client in the scene tree calls it by itself.
+## Handles what has arrived and what is due, and emits all signals. The client calls it by itself in every frame.
 func poll() -> void:
 	if _polling or _gateways.is_empty() and not error:
 		return

@@ -22,14 +22,12 @@ namespace Limpet
         public byte Byte() => at < end ? bytes[at++] : throw Invalid();
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public long Unsigned() => at < end && bytes[at] < 0x80 ? bytes[at++] : LongUnsigned();
-
-        long LongUnsigned()
+        public long Unsigned()
         {
             long n = 0;
-            for (int shift = 0; shift < 63; shift += 7)
+            for (int shift = 0; shift < 63 && at < end; shift += 7)
             {
-                byte b = Byte();
+                byte b = bytes[at++];
                 n |= (long)(b & 0x7f) << shift;
                 if (b < 0x80) return n;
             }
@@ -43,6 +41,7 @@ namespace Limpet
             return n >> 1 ^ -(n & 1);
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public int Count(int max) => Unsigned() is long n && n <= max ? (int)n : throw Invalid();
 
         public long BigEndian(int size)

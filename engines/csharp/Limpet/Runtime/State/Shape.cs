@@ -28,12 +28,12 @@ namespace Limpet
     /// <summary>The type that a game expects of a value of the shared state. Generated code uses shapes instead of reflection.</summary>
     public abstract class Shape
     {
-        public static readonly Shape<bool> Bool = new Shape<bool>(s => s.Number != 0, v => Of(ValueKind.Bool, v ? 1 : 0));
-        public static readonly Shape<double> Double = new Shape<double>(s => s.Number, v => Of(ValueKind.Number, v));
-        public static readonly Shape<long> Long = new Shape<long>(s => s.Kind == ValueKind.Integer ? s.Steps : (long)s.Number, Integer);
-        public static readonly Shape<string> Text = new Shape<string>(s => s.Object as string ?? "", v => new Slot { Kind = ValueKind.Text, Object = v });
-        public static readonly Shape<byte[]> Bytes = new Shape<byte[]>(s => s.Object as byte[] ?? Array.Empty<byte>(), v => new Slot { Kind = ValueKind.Bytes, Object = v });
-        public static readonly Shape<object> Any = new Shape<object>(s => s.Boxed, v => v is string s ? Text.Write(s) : v is bool b ? Bool.Write(b) :
+        public static readonly Shape<bool> Bool = new Shape<bool>((in Slot s) => s.Number != 0, v => Of(ValueKind.Bool, v ? 1 : 0));
+        public static readonly Shape<double> Double = new Shape<double>((in Slot s) => s.Number, v => Of(ValueKind.Number, v));
+        public static readonly Shape<long> Long = new Shape<long>((in Slot s) => s.Kind == ValueKind.Integer ? s.Steps : (long)s.Number, Integer);
+        public static readonly Shape<string> Text = new Shape<string>((in Slot s) => s.Object as string ?? "", v => new Slot { Kind = ValueKind.Text, Object = v });
+        public static readonly Shape<byte[]> Bytes = new Shape<byte[]>((in Slot s) => s.Object as byte[] ?? Array.Empty<byte>(), v => new Slot { Kind = ValueKind.Bytes, Object = v });
+        public static readonly Shape<object> Any = new Shape<object>((in Slot s) => s.Boxed, v => v is string text ? Text.Write(text) : v is bool b ? Bool.Write(b) :
             v is double or float ? Double.Write(Convert.ToDouble(v)) : Integer(Convert.ToInt64(v, CultureInfo.InvariantCulture)));
 
         internal Func<object> Create; // an empty object or collection
@@ -47,25 +47,27 @@ namespace Limpet
         public static Shape<StateMap<TKey, T>> Map<TKey, T>(Shape<TKey> key, Shape<T> row) => Reference(() => new StateMap<TKey, T>(key, row), key, row);
 
         public static Shape<T?> Optional<T>(Shape<T> of) where T : struct =>
-            new Shape<T?>(s => s.Kind <= ValueKind.Null ? (T?)null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v.Value));
+            new Shape<T?>((in Slot s) => s.Kind <= ValueKind.Null ? (T?)null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v.Value));
 
         public static Shape<T> OrNull<T>(Shape<T> of) where T : class =>
-            new Shape<T>(s => s.Kind <= ValueKind.Null ? null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v)) { Create = of.Create, Nullable = true };
+            new Shape<T>((in Slot s) => s.Kind <= ValueKind.Null ? null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v)) { Create = of.Create, Nullable = true };
 
         internal static Slot Integer(long n) => new Slot { Kind = ValueKind.Integer, Steps = n, Number = n };
 
         static Slot Of(ValueKind kind, double n) => new Slot { Kind = kind, Number = n };
 
         static Shape<T> Reference<T>(Func<T> create, Shape key = null, Shape row = null) where T : class =>
-            new Shape<T>(s => s.Object as T ?? create(), v => new Slot { Kind = ValueKind.Object, Object = v }) { Create = create, Key = key, Row = row };
+            new Shape<T>((in Slot s) => s.Object as T ?? create(), v => new Slot { Kind = ValueKind.Object, Object = v }) { Create = create, Key = key, Row = row };
     }
 
     public sealed class Shape<T> : Shape
     {
-        internal readonly Func<Slot, T> Read;
+        internal delegate T Reader(in Slot s);
+
+        internal readonly Reader Read;
         internal readonly Func<T, Slot> Write;
 
-        internal Shape(Func<Slot, T> read, Func<T, Slot> write) => (Read, Write) = (read, write);
+        internal Shape(Reader read, Func<T, Slot> write) => (Read, Write) = (read, write);
     }
 
     /// <summary>The fields of a generated class, by their names in the shared state.</summary>

@@ -1,6 +1,8 @@
 using System;
 using System.Collections;
 using System.Collections.Generic;
+using System.Linq;
+using System.Runtime.CompilerServices;
 
 namespace Limpet
 {
@@ -14,21 +16,37 @@ namespace Limpet
     /// <summary>The events of maps and lists, which wait until a whole state has been applied.</summary>
     sealed class StateChanges
     {
-        readonly List<(StateCollection Rows, Delegate Handler, Row Row)> pending = new List<(StateCollection, Delegate, Row)>();
+        // Consecutive events mostly have the same handler, which is therefore kept once, with the index of its first row.
+        readonly List<(StateCollection Rows, Delegate Handler, int First)> runs = new List<(StateCollection, Delegate, int)>();
+        Row[] rows = new Row[16];
+        int count;
+        StateCollection lastRows;
+        Delegate lastHandler;
 
-        public void Add(StateCollection rows, Delegate handler, Row row)
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public void Add(StateCollection collection, Delegate handler, Row row)
         {
-            if (handler != null) pending.Add((rows, handler, row));
+            if (handler is null) return;
+            if (!ReferenceEquals(handler, lastHandler) || collection != lastRows) runs.Add((lastRows = collection, lastHandler = handler, count));
+            if (count == rows.Length) Array.Resize(ref rows, 2 * count);
+            rows[count++] = row;
         }
 
         public void Raise(EventQueue events)
         {
-            foreach (var (rows, handler, row) in pending)
+            for (int i = 0; i < runs.Count; i++)
             {
-                try { rows.Call(handler, row); }
-                catch (Exception e) { events.Caught(e); }
+                var (collection, handler, next) = runs[i];
+                for (int end = i + 1 < runs.Count ? runs[i + 1].First : count; next < end;)
+                {
+                    if ((handler = collection.StillSubscribed(handler)) == null) break;
+                    try { collection.Call(handler, rows, ref next, end); }
+                    catch (Exception e) { events.Caught(e); }
+                }
             }
-            pending.Clear();
+            Array.Clear(rows, 0, count);
+            runs.Clear();
+            (count, lastRows, lastHandler) = (0, null, null);
         }
     }
 
@@ -41,11 +59,23 @@ namespace Limpet
         internal List<Row> Items = new List<Row>(); // of any list
         internal Delegate OnAdded, OnChanged, OnRemoved;
         internal FormKind Kind;
-        internal bool IsVector;
+        internal bool IsVector, Unsubscribed;
 
         private protected StateCollection() { }
 
-        internal abstract void Call(Delegate handler, Row row);
+        internal IEnumerable<Row> All => Kind == FormKind.Map ? ByKey.Values : (IEnumerable<Row>)Items;
+
+        /// <summary>Returns a handler without the parts that the game has removed since, or null.</summary>
+        internal Delegate StillSubscribed(Delegate handler)
+        {
+            Unsubscribed = false;
+            if (handler == OnAdded || handler == OnChanged || handler == OnRemoved) return handler;
+            Delegate[] all = Delegate.Combine(OnAdded, OnChanged, OnRemoved)?.GetInvocationList() ?? Array.Empty<Delegate>();
+            return Delegate.Combine(Array.FindAll(handler.GetInvocationList(), all.Contains));
+        }
+
+        /// <summary>Calls a handler for the rows from next on, until it throws or the game removes a handler.</summary>
+        internal abstract void Call(Delegate handler, Row[] rows, ref int next, int end);
 
         /// <summary>Copies a vector into an earlier copy, or a new one.</summary>
         internal StateCollection CopyTo(StateCollection copy)
@@ -71,23 +101,24 @@ namespace Limpet
             add
             {
                 OnAdded = Delegate.Combine(OnAdded, value);
-                foreach (Row row in Kind == FormKind.Map ? ByKey.Values : (IEnumerable<Row>)Items) Call(value, row);
+                Row[] rows = All.ToArray();
+                for (int next = 0; next < rows.Length && StillSubscribed(value) != null;) Call(value, rows, ref next, rows.Length);
             }
-            remove => OnAdded = Delegate.Remove(OnAdded, value);
+            remove => (OnAdded, Unsubscribed) = (Delegate.Remove(OnAdded, value), true);
         }
 
         /// <summary>A row, or anything within it, has changed.</summary>
         public event Action<TKey, T> Changed
         {
             add => OnChanged = Delegate.Combine(OnChanged, value);
-            remove => OnChanged = Delegate.Remove(OnChanged, value);
+            remove => (OnChanged, Unsubscribed) = (Delegate.Remove(OnChanged, value), true);
         }
 
         /// <summary>A row was removed. It keeps its last values.</summary>
         public event Action<TKey, T> Removed
         {
             add => OnRemoved = Delegate.Combine(OnRemoved, value);
-            remove => OnRemoved = Delegate.Remove(OnRemoved, value);
+            remove => (OnRemoved, Unsubscribed) = (Delegate.Remove(OnRemoved, value), true);
         }
     }
 
@@ -114,7 +145,14 @@ namespace Limpet
 
         IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-        internal override void Call(Delegate handler, Row row) => ((Action<int, T>)handler)(row.Index, shape.Read(row.Value));
+        internal override void Call(Delegate handler, Row[] rows, ref int next, int end)
+        {
+            for (var call = (Action<int, T>)handler; next < end && !Unsubscribed;)
+            {
+                Row row = rows[next++];
+                call(row.Index, shape.Read(row.Value));
+            }
+        }
     }
 
     public sealed class StateMap<TKey, T> : StateCollection<TKey, T>, IReadOnlyDictionary<TKey, T>
@@ -145,7 +183,14 @@ namespace Limpet
         IEnumerator<KeyValuePair<TKey, T>> IEnumerable<KeyValuePair<TKey, T>>.GetEnumerator() => GetEnumerator();
         IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-        internal override void Call(Delegate handler, Row row) => ((Action<TKey, T>)handler)(keys.Read(row.Key), shape.Read(row.Value));
+        internal override void Call(Delegate handler, Row[] rows, ref int next, int end)
+        {
+            for (var call = (Action<TKey, T>)handler; next < end && !Unsubscribed;)
+            {
+                Row row = rows[next++];
+                call(keys.Read(row.Key), shape.Read(row.Value));
+            }
+        }
 
         /// <summary>Lets foreach run without an allocation.</summary>
         public struct Enumerator : IEnumerator<KeyValuePair<TKey, T>>

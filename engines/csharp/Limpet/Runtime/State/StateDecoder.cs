@@ -132,7 +132,7 @@ namespace Limpet
 
         void Empty(StateCollection rows)
         {
-            foreach (Row row in rows.Kind == FormKind.List ? rows.Items : (IEnumerable<Row>)rows.ByKey.Values) Report(rows, rows.OnRemoved, row);
+            foreach (Row row in rows.All) Report(rows, rows.OnRemoved, row);
             rows.Items.Clear();
             rows.ByKey.Clear();
             rows.ByNumber.Clear();
@@ -293,7 +293,7 @@ namespace Limpet
                     if (f.Of.Kind != FormKind.Struct) Delta(f.Of, ref row.Value);
                     else if (what == Again && bitmap < 0) throw Invalid();
                     else Fields(f.Of, (StateObject)row.Value.Object, what == Again ? bitmap : bitmap = Bitmap(f.Of));
-                    Report(rows, rows.OnChanged, row);
+                    events.Add(rows, rows.OnChanged, row);
                     continue;
                 }
                 if (f.Kind == FormKind.List) throw Invalid();

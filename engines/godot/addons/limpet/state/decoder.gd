@@ -8,11 +8,12 @@ const Row := LimpetRows.Row
 enum { GONE, CHANGED, AGAIN, NEW } # what has happened to a row
 
 const _MAX_ROWS := 1 << 20
+const _NEXT_AGAIN := 1 << 2 | AGAIN # the next row has the same changed fields
 
 var _root: LimpetStruct
 var _place: Form.Place
 var _parts: Array[Form] = [null, null] # public and private
-var _events := [] # three items for each: the collection, what has happened, and the row
+var _events: Array[Array] = [] # each has a collection, one of its signals, and rows
 var _changes: int # counts values that differ from before
 var _budget: int # of rows, so that a small state cannot exhaust the memory
 
@@ -26,11 +27,8 @@ func _init(root: LimpetStruct) -> void:
 func apply(state: PackedByteArray) -> bool:
 	var broken := failed
 	var has_private := false
-	_bytes = state
-	_at = 0
-	_end = state.size()
+	start(state)
 	_budget = _MAX_ROWS + _end
-	failed = false
 	while _at < _end:
 		var flags := byte()
 		var part := flags >> 1
@@ -62,22 +60,20 @@ func clear() -> void:
 func announce() -> void:
 	var events := _events
 	_events = []
-	for i in range(0, events.size(), 3):
-		var rows: LimpetRows = events[i]
-		var row: Row = events[i + 2]
-		var key: Variant = row.key if rows._is_map else row.index
-		if events[i + 1] == CHANGED:
-			rows.changed.emit(key, row.value)
-		elif events[i + 1] == NEW:
-			row.announced = true
-			rows.added.emit(key, row.value)
-		else:
-			rows.removed.emit(key, row.value)
+	for event in events:
+		var is_map: bool = event[0]._is_map
+		var what: Signal = event[1]
+		var is_new: bool = what == event[0].added
+		for row: Row in event[2]:
+			if is_new:
+				row.announced = true
+			what.emit(row.key if is_map else row.index, row.value)
 
 
-func _report(rows: LimpetRows, what: int, row: Row) -> void:
-	_changes += 1
-	_events.append_array([rows, what, row])
+## Defers a signal of a collection for some of its rows.
+func _report(what: Signal, rows: Array) -> void:
+	_changes += rows.size()
+	_events.append([what.get_object(), what, rows])
 
 
 ## Returns what the game sees of a value.
@@ -158,8 +154,7 @@ func _optional(f: Form, x: Variant) -> Variant:
 ## Empties the objects of a value that is removed, because the game may hold them.
 func _vacate(x: Variant) -> void:
 	if x is LimpetRows:
-		for row: Row in x._all():
-			_report(x, GONE, row)
+		_report(x.removed, x._all().duplicate())
 		for part: Variant in [x._items, x._by_key, x._by_number, x._order]:
 			part.clear()
 	elif x is LimpetStruct:
@@ -198,89 +193,15 @@ static func _put(x: LimpetStruct, field: Form, value: Variant) -> void:
 
 
 ## Reads which fields of a struct have changed.
-func _bitmap(f: Form) -> Array[Form]:
-	var changed: Array[Form] = []
-	for first in range(0, f.fields.size(), 8):
-		var bits := byte()
-		var i := first
-		while bits:
-			if i >= f.fields.size():
-				fail()
-				return []
-			if bits & 1:
-				changed.append(f.fields[i])
-			bits >>= 1
-			i += 1
-	return changed
+func _bitmap(f: Form) -> Form.Selection:
+	var bitmap := take((f.fields.size() + 7) >> 3)
+	var selection: Form.Selection = f.selections.get(bitmap)
+	return selection if selection else f.select(bitmap, self)
 
 
-func _fields(x: LimpetStruct, changed: Array[Form]) -> void:
-	for field in changed:
-		if field.kind == Form.NUMBER:
-			_put(x, field, x._has[field.slot] + signed())
-		else:
-			_put(x, field, _delta(field, _had(x, field)))
-
-
-## Reads the rows after number i for as long as they have the same changed fields, if those are all numbers, and returns
-## the last row's number. Most of a large state is such rows, so this loop avoids calls and lookups.
-func _run_of_rows(rows: LimpetRows, numbered: Array[Row], i: int, changed: Array[Form]) -> int:
-	var slots := PackedInt32Array()
-	var pers := PackedFloat64Array()
-	var properties: Array[StringName] = []
-	for field in changed:
-		if field.kind != Form.NUMBER:
-			return i
-		slots.append(field.slot)
-		pers.append(field.per)
-		properties.append(field.place.property)
-	var declared := changed.all(func(field: Form) -> bool: return field.place.declared)
-	if not declared and changed.any(func(field: Form) -> bool: return field.place.declared):
-		return i
-	var listens := rows.changed.has_connections()
-	var bytes := _bytes
-	var at := _at
-	var fields := slots.size()
-	var size := numbered.size()
-	var last := _end - 9 * fields - 1 # from here on, a row of the longest numbers would be truncated
-	while at < last:
-		var head := bytes[at]
-		if head & 0x83 != AGAIN or head < 4 or i + (head >> 2) >= size:
-			break
-		var row := numbered[i + (head >> 2)]
-		if row == null:
-			break
-		i += head >> 2
-		at += 1
-		var x: Object = row.has
-		var has: Array = x._has
-		for j in fields:
-			var n := bytes[at]
-			at += 1
-			if n >= 0x80:
-				if bytes[at] < 0x80:
-					n = n - 0x80 | bytes[at] << 7
-					at += 1
-				else:
-					_at = at - 1
-					n = unsigned()
-					at = _at
-					if failed:
-						return i
-			var steps: int = has[slots[j]]
-			steps += n >> 1 ^ -(n & 1)
-			has[slots[j]] = steps
-			var per := pers[j]
-			if not declared:
-				x.extra_fields[properties[j]] = steps as Variant if per == 1.0 else steps / per
-			elif per == 1.0:
-				x.set(properties[j], steps)
-			else:
-				x.set(properties[j], steps / per)
-		if listens:
-			_report(rows, CHANGED, row)
-	_at = at
-	return i
+func _fields(x: LimpetStruct, changed: Form.Selection) -> void:
+	for field in changed.fields:
+		_put(x, field, _delta(field, _had(x, field)))
 
 
 func _runs(was: PackedByteArray) -> PackedByteArray:
@@ -304,7 +225,7 @@ func _whole_rows(f: Form, rows: LimpetRows) -> void:
 		for row: Row in rows._items if f.kind == Form.KEYED else []:
 			row.key = _key_in(f, row)
 			if rows._by_key.get_or_add(row.key, row) != row:
-				_report(rows, GONE, row)
+				_report(rows.removed, [row])
 	rows._kind = f.kind
 	rows._is_map = f.kind == Form.MAP
 	rows._is_vector = f.kind == Form.LIST and f.marks & Form.VECTOR
@@ -337,22 +258,20 @@ func _splice(f: Form, rows: LimpetRows, from: int, size: int) -> void:
 	for i in count(_MAX_ROWS):
 		if failed:
 			break
-		var start := _at
+		var offset := _at
 		var old: Row = gone[i] if not f.key and i < size else null
 		var row := old if old else _new_row(f)
 		if f.key:
 			old = by_key.get(_key_in(f, row), []).pop_front()
 		if not old:
-			reports.append([NEW, row])
-		elif _reread(f, old, start):
-			reports.append([CHANGED, old])
+			reports.append([rows.added, [row]])
+		elif _reread(f, old, offset):
+			reports.append([rows.changed, [old]])
 		come.append(old if old else row)
 		come[-1].number = 0
-	for row: Row in gone:
-		if row.number < 0:
-			_report(rows, GONE, row)
+	_report(rows.removed, gone.filter(func(row: Row) -> bool: return row.number < 0))
 	for report: Array in reports:
-		_report(rows, report[0], report[1])
+		_report(report[0], report[1])
 	_arrange(rows, rows._items.slice(0, from) + come + rows._items.slice(from + size))
 
 
@@ -377,64 +296,117 @@ func _new_row(f: Form) -> Row:
 
 
 ## Reads the value at an offset into a row, and returns whether that has changed it.
-func _reread(f: Form, row: Row, start: int) -> bool:
+func _reread(f: Form, row: Row, offset: int) -> bool:
 	var before := _changes
 	if not failed:
-		_at = start
+		_at = offset
 	row.has = _whole(f.of, row.has)
 	row.value = _shown(f.of, row.has)
 	return _changes != before
 
 
-## Reads a block of rows. Loose rows have lost their number, and are removed unless they get another.
+## Reads a block of rows. Loose rows have lost their number, and are removed unless they get another.[br]
+## Most of a large state is rows in which only numbers change. A call costs as much as reading a number, so they make none.
 func _rows(f: Form, rows: LimpetRows, loose: Array) -> void:
 	var numbered := rows._items if f.kind == Form.LIST else rows._by_number
+	var size := numbered.size()
 	var renumbered := not loose.is_empty()
-	var of_structs := f.of.kind == Form.STRUCT
-	var changed: Array[Form] = []
-	var has_bitmap := false
+	var listens := rows.changed.has_connections()
+	var of := f.of
+	var divisors := of.divisors
+	var properties := of.properties
+	var untyped := of.place.shape is not Script
+	var changed: Form.Selection
+	var numbers: PackedInt32Array
+	var only_numbers := false
 	var i := -1
+	var head: int
+	var n: int
+	var row: Row
+	var target: Variant
+	var has: Array
 	while true:
-		var head := unsigned()
-		if head == 0:
+		head = _bytes[_at]
+		if head < 0x80:
+			_at += 1
+		else:
+			head = unsigned()
+		if head < 4:
+			if head != 0:
+				fail()
 			break
 		i += head >> 2
-		var what := head & 3
-		var row: Row = numbered[i] if head >= 4 and i < numbered.size() else null
-		if row and (what == AGAIN and has_bitmap or what == CHANGED):
-			if not of_structs:
-				row.has = _delta(f.of, row.has)
-				row.value = _shown(f.of, row.has)
-			else:
-				if what == CHANGED:
-					changed = _bitmap(f.of)
-					has_bitmap = true
-				_fields(row.has, changed)
-			if rows.changed.has_connections():
-				_report(rows, CHANGED, row)
-			if of_structs and _at < _end and _bytes[_at] & 3 == AGAIN:
-				i = _run_of_rows(rows, numbered, i, changed)
-		elif f.kind != Form.LIST and head >= 4 and i < 2 * _MAX_ROWS and (what == NEW or what == GONE and row):
-			if row and row.number == i: # otherwise its key has moved to a lower number
-				row.number = -1
-				loose.append(row)
-			numbered.resize(maxi(numbered.size(), i + 1))
-			numbered[i] = _insert(f, rows, i) if what == NEW else null
-			renumbered = true
-		else:
+		row = numbered[i] if i < size else null
+		if head & 3 != AGAIN:
+			if head & 3 != CHANGED:
+				_renumber(f, rows, i, head & 3, loose)
+				size = numbered.size()
+				renumbered = true
+				continue
+			if of.kind == Form.STRUCT:
+				changed = _bitmap(of)
+				numbers = changed.numbers
+				only_numbers = not numbers.is_empty()
+		var first := i
+		while row and only_numbers:
+			target = row.has
+			has = target._has
+			if untyped:
+				target = target.extra_fields
+			for slot in numbers:
+				n = _bytes[_at]
+				_at += 1
+				if n >= 0x80:
+					if _bytes[_at] < 0x80:
+						n += (_bytes[_at] - 1) << 7
+						_at += 1
+					else:
+						_at -= 1
+						n = unsigned()
+				n = has[slot] + (n >> 1 ^ -(n & 1))
+				has[slot] = n
+				target[properties[slot]] = n / divisors[slot]
+			if _bytes[_at] != _NEXT_AGAIN:
+				break
+			_at += 1
+			i += 1
+			row = numbered[i] if i < size else null
+		if not row or not changed and head & 3 == AGAIN:
 			fail()
-	for row: Row in loose:
-		if row.number < 0 and rows._by_key.erase(row.key):
-			_report(rows, GONE, row)
+			break
+		if not changed:
+			row.has = _delta(of, row.has)
+			row.value = _shown(of, row.has)
+		elif not only_numbers:
+			_fields(row.has, changed)
+		if listens:
+			_report(rows.changed, numbered.slice(first, i + 1))
+	for gone: Row in loose:
+		if gone.number < 0 and rows._by_key.erase(gone.key):
+			_report(rows.removed, [gone])
 	if f.kind == Form.KEYED:
 		_reorder(rows, renumbered)
+
+
+## Frees the number i of a map or a keyed list, and reads the row that gets it if that is new.
+func _renumber(f: Form, rows: LimpetRows, i: int, what: int, loose: Array) -> void:
+	var numbered := rows._by_number
+	var row: Row = numbered[i] if i < numbered.size() else null
+	if f.kind == Form.LIST or i >= 2 * _MAX_ROWS or what == GONE and not row:
+		fail()
+		return
+	if row and row.number == i: # otherwise its key has moved to a lower number
+		row.number = -1
+		loose.append(row)
+	numbered.resize(maxi(numbered.size(), i + 1))
+	numbered[i] = _insert(f, rows, i) if what == NEW else null
 
 
 func _insert(f: Form, rows: LimpetRows, number: int) -> Row:
 	var before := _changes
 	var key: Variant = _shown(f.key, _whole(f.key, null)) if f.kind == Form.MAP else null
 	_changes = before
-	var start := _at
+	var offset := _at
 	var fresh := _new_row(f) if f.kind == Form.KEYED else null
 	if fresh:
 		key = _key_in(f, fresh)
@@ -442,9 +414,9 @@ func _insert(f: Form, rows: LimpetRows, number: int) -> Row:
 	if not row:
 		row = fresh if fresh else _new_row(f)
 		rows._by_key[key] = row
-		_report(rows, NEW, row)
-	elif _reread(f, row, start):
-		_report(rows, CHANGED, row)
+		_report(rows.added, [row])
+	elif _reread(f, row, offset):
+		_report(rows.changed, [row])
 	row.key = key
 	row.number = number
 	return row

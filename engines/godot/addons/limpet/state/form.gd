@@ -8,6 +8,7 @@ enum { BOOL = 1, NUMBER, FLOAT, SINGLE, TEXT, BYTES, OPTIONAL, STRUCT, LIST, KEY
 enum { SMOOTH = 1, APPLIED = 2, KEY = 4, VECTOR = 8, WIDE_INNER_KEYS = 32, WIDE_KEYS = 64, WIDE_TEXTS = 128 } # marks
 
 const _MAX_DEPTH := 100
+const _MAX_SELECTIONS := 256
 
 
 ## A path in the shared state. It gives each field a slot by its name, so that objects outlive changes of their form, and
@@ -49,6 +50,12 @@ class Place:
 		return place
 
 
+## The fields of a struct that have changed.
+class Selection:
+	var fields: Array[Form] = []
+	var numbers: PackedInt32Array # their slots, if all are numbers that can be assigned directly
+
+
 var kind: int
 var place: Place
 var marks: int # of the enclosing field
@@ -58,6 +65,10 @@ var of: Form
 var key: Form # of a map, or the field that is the key of a list's rows
 var fields: Array[Form] = []
 var slot: int # of a field
+var selections := {} # by bitmap
+# Of the fields in Selection.numbers, by slot.
+var properties: Array[StringName] = []
+var divisors := [] # per as a float, or the integer 1
 
 
 func _init(reader: Reader, p_place: Place, p_marks: int = 0, depth: int = 0) -> void:
@@ -79,6 +90,29 @@ func _init(reader: Reader, p_place: Place, p_marks: int = 0, depth: int = 0) -> 
 ## Returns the form without an optional around it.
 func inner() -> Form:
 	return of if kind == OPTIONAL else self
+
+
+## Returns the fields that a bitmap selects.
+func select(bitmap: PackedByteArray, reader: Reader) -> Selection:
+	var selection := Selection.new()
+	if reader.failed or fields.size() % 8 and bitmap[-1] >> fields.size() % 8:
+		reader.fail()
+		return selection
+	for i in fields.size():
+		if bitmap[i >> 3] >> (i & 7) & 1:
+			selection.fields.append(fields[i])
+	properties.resize(place.fields.size())
+	divisors.resize(place.fields.size())
+	for field in selection.fields:
+		if field.kind != NUMBER or place.shape is Script and not field.place.shape in [TYPE_INT, TYPE_FLOAT]:
+			selection.numbers.clear()
+			break
+		selection.numbers.append(field.slot)
+		properties[field.slot] = field.place.property
+		divisors[field.slot] = 1 as Variant if field.per == 1 else float(field.per)
+	if selections.size() < _MAX_SELECTIONS:
+		selections[bitmap] = selection
+	return selection
 
 
 func _read_details(reader: Reader, depth: int) -> void:

@@ -3,9 +3,16 @@ extends RefCounted
 
 var failed := false
 
-var _bytes: PackedByteArray
+var _bytes: PackedByteArray # with two bytes after the end that end no number, so that looking ahead needs no check
 var _at: int
 var _end: int
+
+
+func start(bytes: PackedByteArray) -> void:
+	_bytes = bytes + PackedByteArray([0x80, 0x80])
+	_at = 0
+	_end = bytes.size()
+	failed = false
 
 
 func fail() -> int:
@@ -23,7 +30,7 @@ func byte() -> int:
 
 func unsigned() -> int:
 	var n := 0
-	if _at < _end and _bytes[_at] < 0x80:
+	if _bytes[_at] < 0x80:
 		_at += 1
 		return _bytes[_at - 1]
 	for shift in range(0, 63, 7):

@@ -5,22 +5,24 @@ const RADIUS: float = LimpetKinds.CONSTANTS["mygame"].radius # from game/game.go
 
 var room: LimpetRoom
 @onready var client: LimpetClient = $LimpetClient
-@onready var status: Label = $Status
 
 
 func _ready() -> void:
 	client.types = LimpetKinds.new()
-	client.disconnected.connect(func(why: LimpetError) -> void: status.text = "Connecting… %s" % why.text)
-	room = await client.join("mygame", "one")
+	client.disconnected.connect(func(why: LimpetError) -> void: $Status.text = "Connecting… %s" % why.text)
+	while not room or room.error.code in [LimpetError.Code.GRACE_OVER, LimpetError.Code.ENDED]: # again after a long pause
+		room = await client.join("mygame", "one")
+		if not room.error:
+			await room.left
 
 
 func _physics_process(_delta: float) -> void:
 	queue_redraw()
 	var me: LimpetKinds.NetPlayer = room.state.players.at(room.member) if room and room.is_open() else null
 	if not me:
-		status.text = "You cannot play: %s" % room.error if room and room.error else status.text
+		$Status.text = "You cannot play: %s" % room.error if room and room.error else $Status.text
 		return
-	status.text = "Your coins: %d. Click, or use the arrow keys." % me.coins
+	$Status.text = "Your coins: %d. Click, or use the arrow keys." % me.coins
 	var keys := Input.get_vector("ui_left", "ui_right", "ui_up", "ui_down")
 	if keys or Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT):
 		var to := Vector2(me.x, me.y) + 60 * keys if keys else get_global_mouse_position()
