@@ -159,7 +159,7 @@ test-lint: setup-quick
 	for patch in test/mutations/*.patch; do patch --dry-run -f -s -p1 -F1 -i $$patch || { echo "$$patch does not apply"; exit 1; }; done
 	go list -export -test -deps ./... >/dev/null # the tests must also compile without tags
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
-	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image
+	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image ./pack
 	$(NODE_TEST) $(JS_LINT)
 
 test-mutations: setup-quick
@@ -215,6 +215,7 @@ test-wine:
 	test/wine
 
 test-csharp test-godot: setup-browser
+	@.ci/setup.sh $(@:test-%=%)
 	test/engines $(@:test-%=%)
 
 test-browser: setup-browser

@@ -8,6 +8,8 @@
 #                     and systemd, and two Python WebSocket clients
 #   setup.sh valkey   for make test-valkey: Valkey
 #   setup.sh wine     for make test-wine: Wine, and a linker for Windows
+#   setup.sh csharp   for make test-csharp: the .NET 8 SDK and Mono, with micromamba
+#   setup.sh godot    for make test-godot: Godot 4 and its export template, from Debian testing
 #
 # A program on the PATH is used as it is. A missing one is unpacked into ~/.cache/limpet-tests, from
 # the system's apt sources or with micromamba. That needs no privileges and enables no service. Only
@@ -23,7 +25,7 @@ die() {
 has() { command -v "$1" >/dev/null; }
 
 level=${1:-all}
-[[ $level =~ ^(quick|browser|all|valkey|wine)$ ]] || die "usage: setup.sh [quick|browser|valkey|wine]"
+[[ $level =~ ^(quick|browser|all|valkey|wine|csharp|godot)$ ]] || die "usage: setup.sh [quick|browser|valkey|wine|csharp|godot]"
 for program in go node npm; do
   has "$program" || die "$program is missing: install it first"
 done
@@ -79,14 +81,15 @@ expose() {
   return 1
 }
 
-from_conda() { # PROGRAM PACKAGE
-  local prefix=$cache/conda/$2
+from_conda() { # PROGRAM PACKAGE [DIRECTORY]
+  local prefix=$cache/conda/${2%=*}
+  local program=$prefix/${3:-bin}/$1
   has micromamba || return 1
-  if [[ ! -x $prefix/bin/$1 ]]; then
+  if [[ ! -x $program ]]; then
     echo "setup: unpacking $2 from conda-forge into $cache"
     micromamba create -y -q -r "$cache/conda" -p "$prefix" --override-channels -c conda-forge "$2" >/dev/null || return 1
   fi
-  [[ -x $prefix/bin/$1 ]] && ln -sf "$prefix/bin/$1" "$cache/bin/$1"
+  [[ -x $program ]] && ln -sf "$program" "$cache/bin/$1"
 }
 
 as_root() { # PACKAGE...
@@ -136,6 +139,29 @@ browser() {
   test/find-chromium >/dev/null || missing+=("Chromium or Google Chrome (chromium)")
 }
 
+# Only Debian testing has Godot 4. It needs that release's C library, so all its dependencies are unpacked beside it.
+unpack_godot() {
+  local root=$cache/godot mirror deb loader program
+  grep -qsx ID=debian /etc/os-release || return 1
+  echo "setup: unpacking Godot from Debian testing into $cache"
+  # shellcheck disable=SC2016 # apt expands it
+  mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -v security | sed -n 1p)
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror testing main" >"$work/sources.list"
+  : >"$work/status"
+  printf 'Dir::%s "%s";\n' Etc::sourcelist "$work/sources.list" Etc::sourceparts - State::status "$work/status" >"$work/apt.conf"
+  APT_CONFIG=$work/apt.conf apt install --download-only --no-install-recommends godot godot-template-release || return 1
+  for deb in "$work"/archives/*.deb; do dpkg-deb -x "$deb" "$root" || return 1; done
+  loader=$(find "$root"/usr/lib/*-linux-gnu/ -maxdepth 1 -name 'ld-linux*')
+  for program in godot godot-template-release; do
+    {
+      # An exported game is a copy of the template, and looks for its data beside the executable, which is the loader.
+      printf '#!/bin/sh\ncp -u %q "$0.ld"\n' "$loader"
+      printf 'exec "$0.ld" --library-path %q %q "$@"\n' "${loader%/*}:${loader%/*}/pulseaudio" "$root/usr/bin/$program"
+    } >"$work/script"
+    install "$work/script" "$cache/bin/$program"
+  done
+}
+
 case $level in
   quick) redis ;;
   browser) redis && browser ;;
@@ -144,6 +170,11 @@ case $level in
     system wine wine wine64
     system x86_64-w64-mingw32-ld binutils-mingw-w64-x86-64
     ;;
+  csharp)
+    has dotnet || from_conda dotnet dotnet-sdk=8 lib/dotnet || missing+=("the .NET 8 SDK, or micromamba")
+    has mono || { from_conda mono mono && from_conda cert-sync mono; } || missing+=("Mono (mono-complete)")
+    ;;
+  godot) { has godot && has godot-template-release; } || unpack_godot || missing+=("Godot 4.4 or later, and its Linux release template as godot-template-release") ;;
   all)
     redis
     browser
@@ -166,7 +197,7 @@ if ((${#missing[@]} > 0)); then
   die "install these with the system's package manager, or put them on the PATH (Debian's packages are in parentheses):$(printf '\n  %s' "${missing[@]}")"
 fi
 
-[[ $level != wine && $level != valkey ]] || exit 0
+[[ $level =~ ^(quick|browser|all)$ ]] || exit 0
 
 packages=web/test/node_modules/.package-lock.json
 if [[ ! -e $packages || web/test/package-lock.json -nt $packages ]]; then

@@ -18,6 +18,10 @@ on:
         description: the code name of a Debian release
         type: string
         default: bookworm
+      micromamba:
+        description: whether the command needs programs from conda-forge
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -40,6 +44,10 @@ jobs:
           go-version: ${{ inputs.go }}
           go-version-file: ${{ inputs.go == '' && 'go.mod' || '' }}
           cache-dependency-path: "**/go.sum"
+      - if: inputs.micromamba
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: ${{ inputs.command }}
         run: bash -c "$COMMAND"
         env:

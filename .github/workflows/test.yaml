@@ -52,6 +52,17 @@ jobs:
     with:
       command: go -C release test .
 
+  engines:
+    name: ${{ matrix.client }}
+    strategy:
+      fail-fast: false
+      matrix:
+        client: [csharp, godot]
+    uses: ./.github/workflows/make.yaml
+    with:
+      command: make test-${{ matrix.client }} KILLS=20
+      micromamba: ${{ matrix.client == 'csharp' }}
+
   rest:
     name: ${{ matrix.suite }}
     strategy:
