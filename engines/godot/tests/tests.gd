@@ -86,6 +86,13 @@ func test_types_may_differ_from_the_rooms() -> void:
 	equal(seen, [1, 1])
 
 
+func test_a_number_may_replace_a_collection() -> void:
+	join()
+	state("01 08 01 04" + hex("grid") + "00 02 01 02")
+	state("00 01 02")
+	equal([board.grid.size(), board._has[board._form.fields[0].slot]], [0, 2])
+
+
 func test_damaged_states_cause_no_script_errors() -> void:
 	seed(1)
 	for i in 300:

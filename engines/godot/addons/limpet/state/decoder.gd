@@ -184,7 +184,7 @@ func _struct(f: Form, x: LimpetStruct, other: Form) -> void:
 ## Returns a field's previous value, or else the empty object that the generated class has there.
 static func _had(x: LimpetStruct, field: Form) -> Variant:
 	var had: Variant = x._has[field.slot]
-	return x.get(field.place.property) if had is not Object and field.place.initial is Object else had
+	return x.get(field.place.property) if field.inner().kind >= Form.STRUCT and had is not Object and field.place.initial is Object else had
 
 
 static func _put(x: LimpetStruct, field: Form, value: Variant) -> void:
