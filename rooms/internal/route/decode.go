@@ -98,22 +98,24 @@ func jsonName(t reflect.Type) string {
 
 // EncodeResult encodes a response or a reply: a []byte as is, nil as no data,
 // and any other value as JSON.
-func EncodeResult(v any) ([]byte, error) { return encodePlain(v, true) }
-
-// EncodeData is EncodeResult for the data of a transfer, which must not have any field that JSON omits.
-func EncodeData(v any) ([]byte, error) { return encodePlain(v, false) }
-
-func encodePlain(v any, mayHide bool) ([]byte, error) {
+func EncodeResult(v any) ([]byte, error) {
 	switch v := v.(type) {
 	case nil:
 		return nil, nil
 	case []byte:
 		return v, nil
 	}
-	if err := checkPlain(reflect.TypeOf(v), mayHide); err != nil {
-		return nil, err
-	}
 	return json.Marshal(v)
+}
+
+// EncodeData is EncodeResult for the data of a transfer, which must not have any field that JSON omits.
+func EncodeData(v any) ([]byte, error) {
+	if v != nil {
+		if err := checkFields(reflect.TypeOf(v), false, map[reflect.Type]bool{}); err != nil {
+			return nil, err
+		}
+	}
+	return EncodeResult(v)
 }
 
 // LostResult is the error of a function that has taken effect, but whose result

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"sync"
 )
 
 // checkFields returns an error if JSON would silently drop a field of t, at any
@@ -41,25 +40,6 @@ func checkFields(t reflect.Type, mayHide bool, seen map[reflect.Type]bool) error
 		return nil
 	}
 	return fmt.Errorf("field %v.%s is unexported, so its data would be lost: export it, or tag it `json:\"-\"`", t, dropped)
-}
-
-// plainTypes holds the types that have passed checkPlain, without and with mayHide.
-var plainTypes [2]sync.Map
-
-// checkPlain is checkFields for a type that is known only when a value is sent.
-func checkPlain(t reflect.Type, mayHide bool) error {
-	passed := &plainTypes[0]
-	if mayHide {
-		passed = &plainTypes[1]
-	}
-	if _, ok := passed.Load(t); ok {
-		return nil
-	}
-	err := checkFields(t, mayHide, map[reflect.Type]bool{})
-	if err == nil {
-		passed.Store(t, true)
-	}
-	return err
 }
 
 func embedsStruct(f reflect.StructField) bool {
