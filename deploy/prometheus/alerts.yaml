@@ -213,6 +213,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "a handler of the game on {{ $labels.instance }} returns an error for nearly every call"
+      - alert: LimpetBehaviorChanged
+        expr: limpet_problems{problem="behavior_changed",severity="critical"} == 1
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: "the new build on {{ $labels.instance }} refuses, kicks, closes or misreads nearly everything, unlike the previous one"
       - alert: LimpetRoomsBroken
         expr: sum by (cluster, namespace, release) (limpet_rooms_broken) > 0
         for: 1m
@@ -267,7 +273,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps growing and is about to run out of memory"
       - alert: LimpetDegrading
-        expr: limpet_problems{problem=~"code_slow|state_large|room_hot|host_busy|store_slow|memory_growing|goroutines_leak|handlers_fail|state_growing|state_near_limit",severity="warning"} == 1
+        expr: limpet_problems{problem=~"code_slow|state_large|room_hot|host_busy|store_slow|memory_growing|goroutines_leak|handlers_fail|behavior_changed|state_growing|state_near_limit",severity="warning"} == 1
         for: 2m
         labels: { severity: ticket }
         annotations:

@@ -208,7 +208,7 @@ var (
 		Do: "Fix the cause that the error names, such as a service that is down or a setting that is missing. If it is an " +
 			"ordinary rejection, return rooms.Refuse instead."})
 	BehaviorChanged = condition(byHosts, api.Warning, "behavior_changed", Condition{
-		Title: "The new build behaves very differently from the previous one", Status: "regressed",
+		Title: "The new build behaves very differently from the previous one", Status: "regressed", Runbook: "LimpetBehaviorChanged",
 		diagnosed: true, byBuild: true, haltsFrom: api.Warning,
 		Do: "If the change is intended, roll out with --canary 0. This report ends 15 minutes after the build's start."})
 	HandlerErrors = condition(byHosts, api.Hint, "handler_errors", Condition{
