@@ -143,6 +143,9 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 		}
 		printCost(w, r.Cost)
 		printAlarm(w, r.Alarm)
+		if len(r.Failed) > 0 {
+			fmt.Fprintf(w, "failed calls\tsince %s; see limpet failed\n", r.Failed[0].Since.Local().Format(time.DateTime))
+		}
 		printMessages(w, &r)
 		fmt.Fprintln(w, "\nMEMBER\tUSER\tAPPLIED\tDURABLE\tDISCONNECTED")
 		for _, m := range r.Roll {

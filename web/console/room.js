@@ -13,8 +13,9 @@ import { bytes, clock, count, message, ms, percent, quoted, some, time, traffic,
  * @typedef {{id: number, user: string, applied: number, durable: number, connected: boolean, away: number}} Member
  * @typedef {{room: string, host: string, epoch: number, incarnation: number, members: number, max: number, connected: number, open: boolean, labels?: Record<string, string>,
  *   age: number, saves: number, unsaved: number, inputs: number, ticks: number, skipped: number, lateness_ms: number, numbers?: Record<string, number>, roll: Member[],
- *   build?: string, waiting?: number, alarm?: string, outbox?: number, deferred?: number, backlogs?: Backlog[], cost?: import('./rooms.js').Cost}} Live
+ *   build?: string, waiting?: number, alarm?: string, outbox?: number, deferred?: number, backlogs?: Backlog[], failed_calls?: FailedCall[], cost?: import('./rooms.js').Cost}} Live
  * @typedef {{room: string, pending: number, deferred: number, stalled: number, why: string}} Backlog
+ * @typedef {{id: number, method: string, name: string, since: string, failures: number, retry: string}} FailedCall
  * @typedef {{host: string, epoch: number, began: string, how: string, age?: number, ended?: string, why?: string}} Activation
  * @typedef {{room: Live | null, broken?: import('./rooms.js').Broken, tenures: Activation[], hosts: {asked: number, answered: number}}} Answer
  */
@@ -81,6 +82,7 @@ function live(r) {
       fact('inputs', count(r.inputs)), fact('ticks', count(r.ticks)), fact('skipped ticks', count(r.skipped)), fact('epoch', r.epoch), fact('incarnation', r.incarnation),
       ...costs(r), ...pending(r),
       ...Object.entries(r.numbers ?? {}).map(([k, v]) => fact(k, count(v))), ...Object.entries(r.labels ?? {}).map(([k, v]) => fact(k, v))),
+    ...failedCalls(r, host),
     h('h3', {}, r.roll.length < r.members ? `Members (first ${r.roll.length} of ${r.members})` : 'Members'),
     table(['member', 'user', 'applied', 'durable', 'connection', ''], r.roll.map((m) => [
       String(m.id), m.user ? h('a', { href: `#players?user=${encodeURIComponent(m.user)}` }, visible(m.user)) : '–', count(m.applied), count(m.durable),
@@ -88,6 +90,23 @@ function live(r) {
     ...(r.backlogs?.length ? [h('h3', {}, 'Waiting for other rooms'), table(['room', 'pending', 'deferred', 'stalled', 'why'], r.backlogs.map((b) => [
       visible(b.room), count(b.pending), count(b.deferred), time(b.stalled), h('div', { class: 'wrap' }, visible(b.why))]))] : []),
   ];
+}
+
+/** Lists the calls that wait for a retry. @param {Live} r @param {string} host */
+function failedCalls({ room, failed_calls: calls = [] }, host) {
+  if (!calls.length) return [];
+  /** @param {FailedCall} c */
+  const discard = async (c) => {
+    const sure = await ask({ title: `Discard this call of ${c.method}?`, ok: 'Discard', bad: true,
+      text: `The room will never handle ${quoted(c.name)}, not even after you deploy a fix.` });
+    if (sure && await act('The call was discarded', () => post('/v1/failed/discard', { room, call: c.id }))) refresh();
+  };
+  return [
+    h('h3', {}, 'Failed calls'),
+    table(['method', 'for', 'since', 'failures', 'next retry', '', ''], calls.map((c) => [
+      c.method, h('div', { class: 'wrap' }, visible(c.name)), clock(c.since), count(c.failures), clock(c.retry),
+      order('Retry now', 'failed/retry', host, () => act('The call is being retried', () => post('/v1/failed/retry', { room, call: c.id }))),
+      order('Discard', 'failed/discard', host, () => discard(c), 'bad')]))];
 }
 
 /** Older hosts report no cost. @param {Live} r */

@@ -86,3 +86,25 @@ export async function showsLag(browser, at) {
   assert.match(await steady.getAttribute('#player-trips .spark', 'd'), /^M0,5.*L1000,5$/);
   await steady.context().close();
 }
+
+/** A room's page lists its failed calls, and retries or discards the chosen one. */
+export async function handlesFailedCalls(browser, at, room, shoot) {
+  const page = await open(browser, at, LAPTOP), since = new Date().toISOString();
+  const calls = [7, 2 ** 53 - 1].map((id) => ({ id, method: 'Timer', name: `<b>daily ${id}</b>`, since, failures: 3, retry: since }));
+  await page.route('**/v1/room?*', async (route) => { // no sample game has a call that fails
+    const json = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...json, room: json.room && { ...json.room, failed_calls: calls } } });
+  });
+  await page.locator('#rooms tr', { hasText: room }).getByText(room).click();
+  for (const [button, path, call] of [['Retry now', '/v1/failed/retry', calls[0]], ['Discard', '/v1/failed/discard', calls[1]]]) {
+    const sent = page.waitForRequest((r) => r.url().endsWith(path));
+    await page.locator('#room-body tr', { hasText: call.name }).getByText(button).click();
+    if (button === 'Discard') await page.click('#ask-ok');
+    assert.deepEqual((await sent).postDataJSON(), { room, call: call.id });
+    assert.match(await (await (await sent).response()).text(), /no such failed call/); // so it has reached the room
+  }
+  await page.locator('#toast', { hasText: 'no such failed call' }).waitFor();
+  await shoot(page, 'console-failed');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await page.context().close();
+}

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { drawSlowly, launch } from './chromium.mjs';
 import { editsData } from './console-data.mjs';
-import { respectsRoles, showsLag, showsNodes, sortsByCost } from './console-nodes.mjs';
+import { handlesFailedCalls, respectsRoles, showsLag, showsNodes, sortsByCost } from './console-nodes.mjs';
 import { caresForPlayers, removesSaved } from './console-players.mjs';
 import { isPlainForAll, namesHungHost, refusesHarm, tellsThatItIsOld } from './console-trouble.mjs';
 import { visit } from './visit.mjs';
@@ -57,6 +57,7 @@ try {
   await until(page, () => /^[1-9]/.test(document.querySelector('#figure-rooms b').textContent));
   await until(page, () => document.querySelector('#figure-rooms path').getAttribute('d')?.includes('L'));
   await showsNodes(browser, at, answered);
+  await handlesFailedCalls(browser, at, ROOM, shoot);
   await shoot(page, 'console');
 
   // Search, and look into a room.

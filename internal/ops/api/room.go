@@ -83,6 +83,7 @@ type RoomDetail struct {
 	Messages []MessageStep      `json:"messages,omitempty"` // the latest 16 of this instance, oldest first
 	Alarm    time.Time          `json:"alarm,omitzero"`     // the earliest
 	Cost     Cost               `json:"cost,omitzero"`
+	Failed   []FailedCall       `json:"failed_calls,omitempty"` // the oldest 50
 }
 
 // MessageStep is something that happened to a message between a room and another one.

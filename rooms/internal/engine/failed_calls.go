@@ -40,7 +40,7 @@ type callsCommand struct {
 
 // FailedCalls applies an action to the failed calls of a live room, and returns them as they were.
 func (cs *Commands) FailedCalls(ctx context.Context, o api.CallsOrder, action CallsAction) (api.FailedCalls, error) {
-	c := &callsCommand{action: action, id: o.Call, calls: []api.FailedCall{}}
+	c := &callsCommand{action: action, id: o.Call}
 	if _, err := cs.command(ctx, wire.RoomID(o.Room), &roomCommand{do: commandCalls, calls: c}); err != nil {
 		return api.FailedCalls{}, err // the room may still write to c
 	}
@@ -49,14 +49,7 @@ func (cs *Commands) FailedCalls(ctx context.Context, o api.CallsOrder, action Ca
 
 // run is called by the room's loop.
 func (c *callsCommand) run(now time.Time, a *actor.Room) (kept commit.Promise, err error) {
-	if s := a.FailedCalls(); s != nil {
-		for _, x := range s.Calls {
-			if c.id == 0 || x.ID == c.id {
-				c.calls = append(c.calls, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
-					Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC()})
-			}
-		}
-	}
+	c.calls = slices.DeleteFunc(failedCalls(a), func(x api.FailedCall) bool { return c.id != 0 && x.ID != c.id })
 	if c.id != 0 && len(c.calls) == 0 {
 		return kept, wire.Refuse(wire.CodeBadRequest, "the room has no such failed call")
 	}
@@ -64,6 +57,21 @@ func (c *callsCommand) run(now time.Time, a *actor.Room) (kept commit.Promise, e
 		kept = a.ResolveFailed(now, c.id, c.action == DiscardCalls)
 	}
 	return kept, nil
+}
+
+// maxCallsListed is the maximum number of failed calls in a room's description.
+const maxCallsListed = 50
+
+// failedCalls lists a room's failed calls, oldest first. The result is not nil.
+func failedCalls(a *actor.Room) []api.FailedCall {
+	list := []api.FailedCall{}
+	if s := a.FailedCalls(); s != nil {
+		for _, x := range s.Calls {
+			list = append(list, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
+				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC()})
+		}
+	}
+	return list
 }
 
 const (

@@ -211,6 +211,9 @@ func TestPanicsOnMessagesAreSkipped(t *testing.T) {
 		}
 		c.failOver()
 		c.tell("tally/a", "log")
+		if d, err := c.host.Commands.Detail(t.Context(), "tally/a"); err != nil || len(d.Failed) != 1 || d.Failed[0].Method != "Reply" {
+			t.Errorf("the room's description has the failed calls %+v, %v; want the reply", d.Failed, err)
+		}
 		got, err := c.host.Commands.FailedCalls(t.Context(), api.CallsOrder{Room: "tally/a"}, DiscardCalls)
 		if err != nil || len(got.Calls) != 1 || got.Calls[0].Method != "Reply" || got.Calls[0].Name != "tally/b" {
 			t.Errorf("the failed calls are %+v, %v; want the reply", got, err)

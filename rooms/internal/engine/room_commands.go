@@ -63,7 +63,8 @@ type roomCommand struct {
 	alarm    time.Time      // likewise
 	shown    api.ShownState // result of commandShow; set before the response, like told and made
 
-	steps []api.MessageStep // result of commandDescribe
+	steps  []api.MessageStep // result of commandDescribe
+	failed []api.FailedCall  // likewise
 
 	tell    actor.Command   // of a backend
 	archive *receiptArchive // loaded, if tell has a key
@@ -181,7 +182,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	switch o.do {
 	case commandDescribe:
 		o.listed, o.backlogs = listedOf(r.actor.Listing(), r.actor.Connected()), r.backlogs(now)
-		o.alarm, o.steps = r.actor.Needs().Alarm.UTC(), r.messageSteps()
+		o.alarm, o.steps, o.failed = r.actor.Needs().Alarm.UTC(), r.messageSteps(), failedCalls(r.actor)
 		o.answer <- commandAnswer{members: r.actor.MemberInfos(maxMembersListed)}
 		return
 	case commandShow:
@@ -332,6 +333,6 @@ func (cs *Commands) Detail(ctx context.Context, id wire.RoomID) (api.RoomDetail,
 	for _, n := range seen.Numbers {
 		d.Numbers[n.Name] = n.Value
 	}
-	d.Cost = r.cost(now)
+	d.Cost, d.Failed = r.cost(now), o.failed[:min(len(o.failed), maxCallsListed)]
 	return d, nil
 }
