@@ -70,10 +70,15 @@ TEST_VARIABLES = LIMPET_SIM_% LIMPET_CHROMIUM LIMPET_E2E_LOGS LIMPET_HOSTILE LIM
 unexport $(filter-out $(TEST_VARIABLES),$(filter LIMPET_%,$(.VARIABLES)))
 
 # All suites, and the programs that they build, use the same flags, so each package is compiled once.
-# The flags shorten a cold build: no debug information, no inlining (-l) in large libraries in which
-# tests spend little time, and a compiler that collects garbage less often.
-LARGE = github.com/redis/go-redis/v9 github.com/evanw/esbuild modernc.org
-BUILD_FLAGS = -trimpath=false -ldflags=-w -gcflags=all=-dwarf=false $(LARGE:%='-gcflags=%/...=-dwarf=false -l') \
+# The flags shorten a cold build: no debug information, one thread per package (-c), no inlining (-l) in large
+# packages in which tests spend little time, and a compiler that collects garbage less often.
+LARGE = github.com/redis/go-redis/v9 github.com/evanw/esbuild modernc.org google.golang.org/protobuf github.com/miekg/dns \
+	github.com/hashicorp/go-msgpack/v2 github.com/prometheus/procfs github.com/google/jsonschema-go gotest.tools \
+	golang.org/x/tools golang.org/x/net golang.org/x/text \
+	$(addprefix github.com/limpet-games/limpet/,cmd serve rooms/host snapshot/redisstore snapshot/storetest \
+		internal/cli internal/gatewayd internal/node internal/ops)
+COMPILE = -dwarf=false -c=1
+BUILD_FLAGS = -trimpath=false -ldflags=-w '-gcflags=all=$(COMPILE)' $(LARGE:%='-gcflags=%/...=$(COMPILE) -l') \
 	'-toolexec=env GOGC=400 GOMEMLIMIT=2GiB'
 goflags prepare $(SUITES): export GOFLAGS := $(shell go env GOFLAGS) $(BUILD_FLAGS)
 prepare $(SUITES): export CGO_ENABLED = 0
@@ -88,18 +93,18 @@ UNSAFE = ./internal/state/... ./rooms/internal/codec
 RACE_PACKAGES = test/concurrent | grep -Ev '$(PROCESSES)|($(SEQUENTIAL))$$'
 test-race test-realtime: export GORACE = atexit_sleep_ms=0
 
-TOOL = go tool -modfile=tools/go.mod
-LINT = GOGC=400 GOMEMLIMIT=4GiB $(TOOL) golangci-lint run
-GOTESTSUM = $(TOOL) gotestsum --format=pkgname --format-hide-empty-pkg
-GOTEST = $(GOTESTSUM) -- -vet=off -timeout=20m
+LINT = GOGC=400 GOMEMLIMIT=4GiB go tool -modfile=tools/go.mod golangci-lint run
+# go tool would ignore BUILD_FLAGS, and compile the standard library a second time.
+GOTESTSUM = go run -modfile=tools/go.mod gotest.tools/gotestsum
+GOTEST = $(GOTESTSUM) --format=pkgname --format-hide-empty-pkg -- -vet=off -timeout=20m
 # Go's test cache does not see the programs and servers that these tests start.
 E2E = $(GOTEST) -tags=integration,e2e -count=1
 # Packages that consist of real-process tests.
 PROCESSES = /test/integration|/test/e2e|/bench/smoke
 
-# What make test leaves to test-long: the limpet command with its bundler, the benchmark and the tools of other
+# What make test leaves to test-long: the limpet command with its bundler, serve, the benchmark and the tools of other
 # suites, which take long to compile; whole clusters, simulated or real; and the JavaScript client's hour of play.
-LEFT_OUT = /(cmd/limpet|internal/cli|bench|test)(/|$$)
+LEFT_OUT = /(cmd/limpet|serve|internal/(cli|ship|site|supervisor)|bench|test)(/|$$)
 MAIN_PACKAGES = go list -e -find -tags=integration ./... | grep -Ev '$(LEFT_OUT)'
 OTHER_PACKAGES = go list -e -find -tags=integration ./... | grep -E '$(LEFT_OUT)'
 BROWSER_TESTS = ^TestBrowserPlaysTheDemo$$
@@ -124,9 +129,10 @@ turns:
 goflags:
 	@echo "$$GOFLAGS"
 
-# Compiles while it installs. The suites report what does not compile.
+# Compiles while it installs. The suites report what does not compile. Two go commands at once would both
+# compile the standard library.
 prepare:
-	@{ $(TOOL) -n gotestsum & go list -tags=integration -e -export -test -deps $$($(MAIN_PACKAGES)); wait; } >/dev/null & \
+	@go list -tags=integration -e -export -test -deps $$($(MAIN_PACKAGES)) >/dev/null & \
 	.ci/setup.sh quick; status=$$?; wait; exit $$status
 
 # The unit tests and those of the real stores in one run, so that some compute while others wait. The slowest start first.
@@ -159,7 +165,7 @@ test-lint: setup-quick
 	for patch in test/mutations/*.patch; do patch --dry-run -f -s -p1 -F1 -i $$patch || { echo "$$patch does not apply"; exit 1; }; done
 	go list -export -test -deps ./... >/dev/null # the tests must also compile without tags
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
-	cd release && go tool -modfile=../tools/go.mod gotestsum -- -vet=off ./source ./image ./pack
+	cd release && $(GOTESTSUM:-modfile=%=-modfile=../%) -- -vet=off ./source ./image ./pack
 	$(NODE_TEST) $(JS_LINT)
 
 test-mutations: setup-quick

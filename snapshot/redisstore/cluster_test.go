@@ -106,7 +106,9 @@ func TestCluster(t *testing.T) {
 	for _, node := range nodes {
 		wantRefusal(t, node.URL(), "add cluster=true")
 	}
-	storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url) })
+	if !testing.Short() {
+		storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url) })
+	}
 	t.Run("one node down", func(t *testing.T) { testNodeDown(t, url, nodes[2]) })
 }
 
