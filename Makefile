@@ -21,10 +21,12 @@ SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine csh
 UNAVAILABLE := $(if $(shell command -v valkey-server || command -v micromamba),,valkey)
 
 # The slow suites take turns in .ci/run. The turns are about equally long. A suite that is in none runs every time.
-TURN_1 = race realtime sim
-TURN_2 = e2e browser fuzz bench hostile
-TURN_3 = network systems valkey
-TURNS = 1 2 3
+TURN_1 = race
+TURN_2 = e2e hostile
+TURN_3 = realtime browser
+TURN_4 = network systems
+TURN_5 = sim fuzz bench valkey
+TURNS = 1 2 3 4 5
 OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
