@@ -67,6 +67,32 @@ func TestScriptedImportSeesLateChange(t *testing.T) {
 	})
 }
 
+// The import's new claim reaches the store before the host checks its claims. The room must not stop for it, because only its
+// memory has a change that the store has lost.
+func TestScriptedImportInARollback(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
+		runScript(t, 1, func(s *script) {
+			s.serve(crateKind(s.simulation, "crate", d))
+			s.createRoom("crate/a")
+			s.createRoom("crate/b")
+			before := s.replicate()
+			s.command("crate/a", `{"type":"Hand","To":"crate/b"}`)
+			time.Sleep(100 * time.Millisecond)
+			s.background.Go(func() {
+				time.Sleep(50 * time.Millisecond)
+				s.callNode(s.hosts[0], http.MethodPost, "/v1/data/import", "", `{"room":"crate/b","field":"Label","force":true,"state":"new"}`)
+			})
+			checked := s.at("hold.before", func(*process) { time.Sleep(900 * time.Millisecond) })
+			s.failOverAfter(before, 3*time.Second)
+			checked()
+			time.Sleep(repairTime)
+			if got := s.command("crate/b", `{"type":"Audit"}`); !strings.Contains(got, "a-axe") {
+				t.Errorf("the room has %s, and has lost the axe", got)
+			}
+		})
+	}
+}
+
 // The copy that an import keeps is no sign of lost data, and expires like other originals.
 func TestScriptedImportKeepsOneQuietOriginal(t *testing.T) {
 	runScript(t, 1, func(s *script) {

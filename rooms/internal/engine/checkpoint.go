@@ -32,7 +32,7 @@ type checkpointState struct {
 	busy       bool // it is in flight
 	again      bool // it did not reach the store
 	refused    bool // it was rejected, so durable acks pause
-	reclaiming bool // the store lost the room, and a new claim is in flight
+	reclaiming bool // a new claim is in flight
 	postponed  bool // stale was set by postponeFirstSave
 	repeat     bool // it only repeats the previous one
 	early      bool // it was for messages

@@ -110,6 +110,7 @@ func (c *stateImport) begin(now time.Time, r *room) error {
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room cannot restart now: " + wire.CodeOf(err).Text}
 	}
 	r.save.reclaiming = true
+	r.restoring.Store(true)
 	if r.journaled() {
 		r.journal.tail.Pause()
 	}

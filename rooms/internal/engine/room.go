@@ -31,7 +31,7 @@ type room struct {
 	measures  bool             // its code reports custom numbers
 	usage     usage            // unused.go; owned by the loop once that runs
 	paused    bool             // members were notified that durable acks pause; owned by the loop
-	restoring atomic.Bool      // not static: set while a newer claim in the store may be its own, from reclaim
+	restoring atomic.Bool      // not static: set while a newer claim in the store may be its own, from reclaim or an import
 	lastUsed  wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
 	createdBy directory.NodeID // the node whose matchmaking created it, or ""
 	ctx       context.Context  // done when the instance must end
