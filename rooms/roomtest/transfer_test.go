@@ -333,6 +333,29 @@ func TestOfflinePlayerFollowsSeveralTransfers(t *testing.T) {
 	}
 }
 
+// Bob reaches a restored room while it transfers him, and the next room transfers him again before he has followed.
+func TestPlayerWhoArrivesInTransitFollowsFurtherTransfers(t *testing.T) {
+	forDurabilities(t, "restored source", func(t *testing.T, d rooms.Durability) {
+		h := newHarbor(t, d, "rum")
+		h.bob.Drop()
+		h.ann.Input("all port/b")
+		h.Advance(time.Second)
+		h.Crash()
+		h.SetLatency(100 * time.Millisecond)
+		h.ann.Input("all port/c")
+		if h.bob.Back(); h.bob.Room().ID() != "port/b" || !rooms.InTransit(h.bob.Member()) {
+			t.Fatalf("bob is in %s, want him in transit from port/b", h.bob.Room().ID())
+		}
+		h.bob.Drop()
+		h.Advance(time.Second)
+		h.ann.Input("all port/d")
+		h.Advance(time.Second)
+		h.bob.Back()
+		h.Advance(time.Second)
+		h.wantIn("port/d")
+	})
+}
+
 func TestGraceStartsWhenTheSourceHasTheOutcome(t *testing.T) {
 	forDurabilities(t, "slow network", func(t *testing.T, d rooms.Durability) {
 		h := newHarbor(t, d, "rum")

@@ -312,14 +312,15 @@ func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
 	}
 	m.proved = max(m.proved, a.Generation)
 	gen := max(m.gen, a.Generation) + 1
-	if r := m.room; a.Instance != m.instance && !r.takenOver[m.id] && r.base.Epoch != 0 && !r.cleanStop {
+	if r := m.room; a.Instance != m.instance && !r.takenOver[m.id] && r.base.Epoch != 0 && !r.cleanStop && !m.InTransit() {
 		gen += lostGenerations
 	}
 	return gen, ok
 }
 
 // lostGenerations is how many generations a member's first takeover skips in a restored room. The lost instance may
-// have issued them to the replaced client, whose tokens would then be taken for the new one's.
+// have issued them to the replaced client, whose tokens would then be taken for the new one's. A member in transit
+// skips none, because it must stay below the generation that its target has been offered.
 const lostGenerations = 256
 
 func (r *Room) noteTakenOver(m *member) {
