@@ -171,7 +171,7 @@ func (p *peerRoom) flush() {
 	w.t.Helper()
 	p.box.Stored(p.box.Mark())
 	for _, packet := range p.box.Packets() {
-		w.after(0, func() { w.carry(packet) })
+		w.after(0, func() { w.carry(packet, false) })
 	}
 	w.deliver()
 }

@@ -205,6 +205,29 @@ func TestClosedRoomsDeliverAndReject(t *testing.T) {
 	})
 }
 
+func TestLateDuplicateDoesNotReachALaterRoom(t *testing.T) {
+	t.Run("after a close", func(t *testing.T) {
+		forClerks(t, func(t *testing.T, w *roomtest.World) {
+			w.SetLatency(10 * time.Second)
+			tell(t, w.Room("k/a"), "send k/b send k/log once,close")
+			w.SetLatency(0) // so that the retry overtakes it
+			w.Advance(20 * time.Second)
+			wantLog(t, w.Room("k/log"), "k/b: once")
+		})
+	})
+	t.Run("after a failure", func(t *testing.T) {
+		forClerks(t, func(t *testing.T, w *roomtest.World) {
+			w.SetLatency(time.Second)
+			tell(t, w.Room("k/a"), "send backend/b")
+			w.Advance(1100 * time.Millisecond) // a retry is in flight
+			b := w.Room("backend/b")
+			w.Advance(10 * time.Second)
+			wantLog(t, w.Room("k/a"), "ErrNoRoom <- backend/b")
+			wantLog(t, b)
+		})
+	})
+}
+
 func TestRoomThatRejectsItsFirstMessageIsNotKept(t *testing.T) {
 	forClerks(t, func(t *testing.T, w *roomtest.World) {
 		tell(t, w.Room("k/a"), "send k/kept;send k/typo refuse who")

@@ -13,6 +13,9 @@ type network struct {
 	latency time.Duration
 	queue   []packet // ordered by due
 	paused  int      // nothing is delivered while it is positive
+
+	sent     int          // packets of messages and their outcomes
+	outdated map[lane]int // packets up to this number have been overtaken by a later one, or by a failure
 }
 
 type packet struct {

@@ -70,7 +70,4 @@ func (o *outside) FindTarget(q transfer.TargetRequest) {
 	})
 }
 
-func (o *outside) Send(p *mail.Packet) {
-	w := o.rt.w
-	w.after(w.net.latency, func() { w.carry(p) })
-}
+func (o *outside) Send(p *mail.Packet) { o.rt.w.send(p) }

@@ -41,7 +41,8 @@ type World struct {
 }
 
 func newWorld(t T) *World {
-	return &World{t: t, now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), byID: map[wire.RoomID]*Room{}, observer: logOnly{}}
+	return &World{t: t, now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), byID: map[wire.RoomID]*Room{}, observer: logOnly{},
+		net: network{outdated: map[lane]int{}}}
 }
 
 // NewWorld returns a world that has only the global rooms of [rooms.Kind.Names], with
