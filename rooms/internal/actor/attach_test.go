@@ -387,7 +387,7 @@ func TestTakeoverCanBeRetriedWithTheSameToken(t *testing.T) {
 // return, whose durable inputs the room no longer counts.
 func TestReplacedClientCannotResumeWithALostGeneration(t *testing.T) {
 	for _, why := range []peer.Why{peer.WhyResume, peer.WhyBehind} {
-		for gen := wire.Generation(2); gen <= 3; gen++ {
+		for _, gen := range []wire.Generation{2, 3, 2 + lostGenerations, 3 + lostGenerations} { // it may have skipped some too
 			st := open(t, &script{}, nil)
 			st.joins(st.a, 1)
 			st.input(st.a, 1, 1, 1, "x")
