@@ -38,13 +38,18 @@ func TestScriptedTakeoverWithoutAResponse(t *testing.T) {
 	})
 }
 
-// The old tab has a token from a resume that the crash has undone.
+// The old tab has a token from resumes that the crash has undone. It has taken over after an earlier crash, so it has
+// skipped as many generations as the new tab will.
 func TestScriptedTakeoverAfterACrash(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		laptop, phone := s.newPlayer("ann"), s.newPlayer("ann")
-		old, token := s.openDesk(laptop)
-		defer old.Close()
+		first, token := s.openDesk(laptop)
+		first.Close()
+		s.replace(s.hosts[0])
 		s.current(s.hosts[0]).stuck.Store(&[]string{"Save"})
+		old, err := laptop.open(deskRoom, nil, &wiretap{resume: token}, nil)
+		s.must(err)
+		defer old.Close()
 		for range 3 {
 			laptop.Reset()
 			time.Sleep(5 * time.Second)
