@@ -145,6 +145,7 @@ func (r *run) end() {
 func (r *run) step(s step) {
 	r.events.Add(1)
 	r.work += 5
+	r.w.now = r.w.now.Add(time.Microsecond) // in a cluster, too, a game can order its players' actions by their times
 	before := r.events.Load()
 	if r.do(s); r.events.Load() == before && s.action != "latency" && s.action != "wait" {
 		r.script[len(r.script)-1].futile = true

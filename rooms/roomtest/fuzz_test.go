@@ -252,3 +252,27 @@ func TestFuzzStepsTakeOverFromBots(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// turnstile panics if two of a script's users join at the same time.
+type turnstile struct {
+	rooms.Base
+	last time.Time
+}
+
+func (s *turnstile) State() any { return &s.last }
+
+func (s *turnstile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
+	if m.User() == "ann" || m.User() == "bob" {
+		if r.Now().Equal(s.last) {
+			panic("two steps have the same time")
+		}
+		s.last = r.Now()
+	}
+	return nil
+}
+
+func TestFuzzStepsTakeTime(t *testing.T) {
+	t.Chdir(t.TempDir()) // for a failing script
+	kind := rooms.Kind{Name: "turnstile", New: func() rooms.Handler { return new(turnstile) }, Durability: rooms.Journal()}
+	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{kind}})
+}
