@@ -167,7 +167,7 @@ test-lint: setup-quick
 	for patch in test/mutations/*.patch; do patch --dry-run -f -s -p1 -F1 -i $$patch || { echo "$$patch does not apply"; exit 1; }; done
 	go list -export -test -deps ./... >/dev/null # the tests must also compile without tags
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
-	cd release && $(GOTESTSUM:-modfile=%=-modfile=../%) -- -vet=off ./source ./image ./pack
+	cd release && $(subst tools/go.mod,../tools/go.mod,$(GOTESTSUM)) -- -vet=off ./source ./image ./pack
 	$(NODE_TEST) $(JS_LINT)
 
 test-mutations: setup-quick
