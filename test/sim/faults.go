@@ -78,6 +78,7 @@ func (s *simulation) restart(r random, n *node) {
 		time.Sleep(duration(r))
 	}
 	s.faultf("start %s", n.name)
+	s.api.CloseIdleConnections() // one to a machine that has lost power would fail a request long after the fault
 	s.start(n)
 }
 
