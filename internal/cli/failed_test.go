@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -51,5 +52,17 @@ func TestFailedListsRetriesAndDiscards(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestRoomPointsToItsFailedCalls(t *testing.T) {
+	since := time.Date(2030, 1, 2, 3, 4, 5, 0, time.Local)
+	for _, calls := range [][]api.FailedCall{nil, {{Since: since}, {Since: since.Add(time.Hour)}}} {
+		var out bytes.Buffer
+		a := api.RoomAnswer{Room: &api.Relayed[api.RoomDetail]{V: api.RoomDetail{Failed: calls}}}
+		err := new(opsFlags).printRoom(&out, "k/a", a)
+		if says := strings.Contains(out.String(), "since 2030-01-02 03:04:05; see limpet failed"); err != nil || says != (calls != nil) {
+			t.Errorf("with %d failed calls: %v\n%s", len(calls), err, &out)
+		}
 	}
 }

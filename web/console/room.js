@@ -20,6 +20,8 @@ import { bytes, clock, count, message, ms, percent, quoted, some, time, traffic,
  * @typedef {{room: Live | null, broken?: import('./rooms.js').Broken, tenures: Activation[], hosts: {asked: number, answered: number}}} Answer
  */
 
+const MOST_CALLS = 50; // failed ones in a room's description
+
 let shown = '';
 let members = 0; // of the room that is shown
 
@@ -102,7 +104,7 @@ function failedCalls({ room, failed_calls: calls = [] }, host) {
     if (sure && await act('The call was discarded', () => post('/v1/failed/discard', { room, call: c.id }))) refresh();
   };
   return [
-    h('h3', {}, 'Failed calls'),
+    h('h3', {}, calls.length < MOST_CALLS ? 'Failed calls' : `Failed calls (oldest ${calls.length}; limpet failed lists all)`),
     table(['method', 'for', 'since', 'failures', 'next retry', '', ''], calls.map((c) => [
       c.method, h('div', { class: 'wrap' }, visible(c.name)), clock(c.since), count(c.failures), clock(c.retry),
       order('Retry now', 'failed/retry', host, () => act('The call is being retried', () => post('/v1/failed/retry', { room, call: c.id }))),
