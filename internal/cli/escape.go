@@ -28,7 +28,10 @@ func escapeJSON(b []byte) []byte {
 	done := 0
 	for i := 0; i < len(b); {
 		r, n := rune(b[i]), 1
-		if r >= utf8.RuneSelf {
+		if ' ' <= r && r <= '~' {
+			i++
+			continue
+		} else if r >= utf8.RuneSelf {
 			r, n = utf8.DecodeRune(b[i:])
 		}
 		if r != '\n' && !unicode.IsGraphic(r) || r == utf8.RuneError {

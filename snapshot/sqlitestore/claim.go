@@ -12,6 +12,7 @@ import (
 
 // row is a row of the room table. Its epoch is 0 if the room does not exist.
 type row struct {
+	name               string
 	incarnation, epoch int64
 	nonce              int64
 	created            bool // the current claim created the room
@@ -32,19 +33,22 @@ func (r *row) stateless(j snapshot.Journal) bool {
 	return r.owed && r.open() && !r.hasData && j.Last() == 0
 }
 
-const selectRoom = `SELECT incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed,
-	EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name) FROM room WHERE name = ?`
+const selectRooms = `SELECT name, incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed,
+	EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name) FROM room WHERE name `
 
-func readRoom(q *conn, room wire.RoomID) (row, error) {
-	var r row
-	err := q.queryRow(selectRoom, string(room)).Scan(
-		&r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder, &r.seq, &r.closed, &r.base, &r.note, &r.data, &r.hasData, &r.owed,
-		&r.hasJournal)
-	if errors.Is(err, sql.ErrNoRows) {
-		return row{}, nil
-	}
+// scan reads a result of selectRooms.
+func (r *row) scan(from interface{ Scan(...any) error }) error {
+	err := from.Scan(&r.name, &r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder, &r.seq, &r.closed, &r.base, &r.note,
+		&r.data, &r.hasData, &r.owed, &r.hasJournal)
 	if r.hasData && r.data == nil {
 		r.data = []byte{}
+	}
+	return err
+}
+
+func readRoom(q *conn, room wire.RoomID) (r row, err error) {
+	if err = r.scan(q.queryRow(selectRooms+"= ?", string(room))); errors.Is(err, sql.ErrNoRows) {
+		return row{}, nil
 	}
 	return r, err
 }

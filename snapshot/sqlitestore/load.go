@@ -3,6 +3,7 @@ package sqlitestore
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -14,8 +15,8 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 	err := s.view(ctx, func(tx *conn) error {
 		_, err := tx.exec("BEGIN") // keeps a room's checkpoint and journal consistent
 		defer tx.rollback()
-		for i := 0; i < len(rooms) && err == nil; i++ {
-			out[i], err = load(tx, rooms[i])
+		for from := 0; from < len(rooms) && err == nil; from += loadBatch {
+			err = load(tx, rooms[from:min(from+loadBatch, len(rooms))], out[from:])
 		}
 		return err
 	})
@@ -25,11 +26,36 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 	return out, nil
 }
 
-func load(tx *conn, room wire.RoomID) (l snapshot.LoadResult, err error) {
-	r, err := readRoom(tx, room)
-	if err != nil || r.epoch == 0 {
-		return snapshot.LoadResult{Err: snapshot.ErrNoRoom}, err
+// loadBatch is the number of rooms that share a query, which costs more than a row.
+const loadBatch = 32
+
+// load reads rooms into out.
+func load(tx *conn, rooms []wire.RoomID, out []snapshot.LoadResult) error {
+	names := make([]any, len(rooms))
+	for i, room := range rooms {
+		names[i], out[i].Err = string(room), snapshot.ErrNoRoom
 	}
+	rows, err := tx.query(selectRooms+"IN (?"+strings.Repeat(", ?", len(rooms)-1)+")", names...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for r := new(row); rows.Next(); {
+		err := r.scan(rows)
+		for i := 0; i < len(rooms) && err == nil; i++ {
+			if string(rooms[i]) == r.name && r.epoch > 0 {
+				out[i], err = r.result(tx)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func (r *row) result(tx *conn) (l snapshot.LoadResult, err error) {
+	room := wire.RoomID(r.name)
 	l = snapshot.LoadResult{
 		Claim: snapshot.Claim{
 			Room: room, Incarnation: wire.Incarnation(r.incarnation),

@@ -5,8 +5,6 @@ package document
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -101,21 +99,4 @@ type SyntaxError struct {
 // Error implements error.
 func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("line %d, column %d: %v", e.Line, e.Column, e.Err)
-}
-
-// Encode returns a document as compact JSON, with sorted keys.
-func Encode(doc any) json.RawMessage {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(doc); err != nil {
-		panic(fmt.Sprintf("not a document: %v", err))
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
-}
-
-// Revision returns a hash of an encoded document.
-func Revision(encoded json.RawMessage) string {
-	sum := sha256.Sum256(encoded)
-	return hex.EncodeToString(sum[:12])
 }

@@ -1,6 +1,8 @@
 package document
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,5 +79,21 @@ func TestEachLooksThroughReferences(t *testing.T) {
 	Path{"L", Any, "N"}.Each(doc, func(v any) { got = append(got, v) })
 	if fmt.Sprint(got) != "[1 2]" {
 		t.Errorf("got %v, want [1 2]", got)
+	}
+}
+
+// Revisions are hashes of the encoding, and hosts of different releases compare them.
+func TestEncodeAgreesWithPackageJSON(t *testing.T) {
+	var every []string
+	for c := range 300 {
+		text, _ := json.Marshal("a" + string(rune(c)))
+		every = append(every, string(text))
+	}
+	doc := parse(t, `{"b": [[], {}, null, true, -1.50e+3, "<\u2028>"], "\"\n": {"é": 1, "Z": 2, "": 3}, "a": [`+strings.Join(every, ",")+`]}`)
+	var want bytes.Buffer
+	e := json.NewEncoder(&want)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(doc); err != nil || string(Encode(doc))+"\n" != want.String() {
+		t.Errorf("got  %s\nwant %s, %v", Encode(doc), &want, err)
 	}
 }
