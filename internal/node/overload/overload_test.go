@@ -3,6 +3,7 @@ package overload
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,7 @@ import (
 type machine struct {
 	gate  *Gate
 	pacer Pacer
+	scans []time.Duration // how long each long job has worked in the last step
 
 	mu    sync.Mutex
 	used  time.Duration // by each process
@@ -57,8 +59,13 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 			jobs = m.pacer.Allowed(time.Now(), 64)
 			m.pacer.Started(jobs)
 		}
+		scanned := 0.0
+		for i, worked := range m.scans {
+			m.scans[i] = step * worked / (worked + m.pacer.Rest(time.Now(), worked))
+			scanned += float64(m.scans[i]) / float64(step)
+		}
 		m.mu.Lock()
-		cpu := min(1, float64(m.gate.Status().Players)/1000+m.extra+float64(time.Duration(jobs)*jobCost)/float64(step))
+		cpu := min(1, float64(m.gate.Status().Players)/1000+m.extra+scanned+float64(time.Duration(jobs)*jobCost)/float64(step))
 		m.used += time.Duration(cpu * float64(step) / 2)
 		m.mu.Unlock()
 		o.jobs, o.cpu = o.jobs+jobs, o.cpu+cpu/float64(d/step)
@@ -153,6 +160,23 @@ func TestBackgroundWorkYieldsToPlayers(t *testing.T) {
 			t.Errorf("on a full machine: %+v, %+v", o, m.gate.Status())
 		}
 	})
+}
+
+func TestScansYieldToPlayers(t *testing.T) {
+	for _, scans := range []int{1, 3} {
+		onMachine(t, 200, func(m *machine) {
+			m.scans = slices.Repeat([]time.Duration{time.Millisecond}, scans)
+			if o := m.run(time.Minute, 0, false); o.cpu < 0.6 || o.cpu > 0.72 {
+				t.Errorf("%d scans beside few players: %+v", scans, o)
+			}
+			if o := m.run(8*time.Second, 50, false); o.rejected > 0 {
+				t.Errorf("%d scans while players join: %+v, %+v", scans, o, m.gate.Status())
+			}
+			if m.run(time.Minute, 50, false); m.gate.Status().Players < 750-scans*int(1000*minShare) {
+				t.Errorf("%d scans on a full machine: %+v", scans, m.gate.Status())
+			}
+		})
+	}
 }
 
 func TestWaitAdmitsInOrder(t *testing.T) {

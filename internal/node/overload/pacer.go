@@ -15,10 +15,14 @@ const (
 	burstTime = 50 * time.Millisecond
 	// reportLasts is how long a gateway's report is valid. A lone gateway without players makes none.
 	reportLasts = 2 * time.Second
+
+	// Limits of the share of the time in which a long job works.
+	minShare, maxShare = 0.05, 0.85
 )
 
-// Pacer limits the rate at which a host starts background work while there are players. The zero value is ready to use. It
-// is safe for concurrent use, and a nil Pacer sets no limit.
+// Pacer limits a host's background work while there are players: the rate at which short jobs start, and the share of the
+// time in which long ones work. The zero value is ready to use. It is safe for concurrent use. A nil Pacer assumes that the
+// host is idle.
 type Pacer struct {
 	mu       sync.Mutex
 	rate     float64 // jobs per second
@@ -26,6 +30,8 @@ type Pacer struct {
 	started  int // jobs since then
 	tokens   float64
 	filled   time.Time
+	share    float64       // of each long job
+	spent    time.Duration // by long jobs since the report, with their rests
 }
 
 // report adjusts the rate to the load of the host's CPUs. Several gateways may report the same.
@@ -41,6 +47,24 @@ func (p *Pacer) report(now time.Time, load float64) {
 		p.rate = max(was*(1+spare), idleRate*spare)
 	}
 	p.rate, p.reported, p.started = max(p.rate, minRate), now, 0
+	if jobs := float64(p.spent) / float64(since); jobs > 0 {
+		spare = p.share + min(spare, spare/max(1, jobs))/3 // in steps, because the load shows a change a second late
+	}
+	p.share, p.spent = min(max(spare, minShare), maxShare), 0
+}
+
+// Rest returns how long a long job pauses after it has worked for the given time.
+func (p *Pacer) Rest(now time.Time, worked time.Duration) time.Duration {
+	share := maxShare
+	if p != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if now.Sub(p.reported) <= reportLasts {
+			share = p.share
+		}
+		p.spent += time.Duration(float64(worked) / share)
+	}
+	return time.Duration(float64(worked) * (1/share - 1))
 }
 
 // Allowed returns how many jobs may start now, up to most.

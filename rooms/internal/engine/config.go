@@ -88,7 +88,7 @@ type Config struct {
 	Alarms     *timer.Clock          // wakes rooms and must outlive the host; nil uses one runtime timer per room
 	Pressure   func() pressure.Level // for load shedding; nil means no limit
 	NewBuild   func() bool           // reports whether this build has just replaced another; may be nil
-	Background *overload.Pacer       // paces the rooms that reminders start; nil means no limit
+	Background *overload.Pacer       // paces scans, and the rooms that reminders start; nil means no limit
 	Isolated   *isolate.Child        // connects an isolated kind's process to its parent; nil in other processes
 	History    *history.Log          // may be nil
 	Log        zerolog.Logger

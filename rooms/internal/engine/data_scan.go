@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/state/document"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -20,10 +20,10 @@ import (
 const (
 	scanTime   = time.Second
 	scanBytes  = 128 << 10 // plus one state of up to api.MaxStateBytes, which must fit a link together
-	scanListed = 250       // rooms per call of List
+	scanListed = 100       // rooms per call of List
 	scanLoaded = 25        // rooms per call of Load
-	// After working for scanSlice, a scan rests for half as long, so that it delays no room by much.
-	scanSlice = 2 * time.Millisecond
+	// A scan rests whenever it has worked for scanSlice. On a single core, nothing else in the process runs until then.
+	scanSlice = 250 * time.Microsecond
 )
 
 // scanCursor is the position of a scan.
@@ -44,6 +44,9 @@ type dataScan struct {
 	at    scanCursor
 	page  api.ScanPage
 	bytes int
+
+	timer  *timer.Timer // Go's own would round each rest up to a millisecond
+	rested time.Time
 }
 
 // Scan implements api.Data.
@@ -67,22 +70,34 @@ func (d *Data) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err e
 }
 
 func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, err error) {
-	for worked := time.Now(); err == nil && s.bytes < scanBytes && time.Now().Before(until) && !s.complete(); {
+	s.timer, s.rested = s.cfg.Alarms.New(), time.Now()
+	defer s.timer.Stop()
+	for err == nil && s.bytes < scanBytes && time.Now().Before(until) && !s.complete() {
 		if len(s.at.Listed) == 0 {
 			err = s.list(ctx)
 		} else {
 			err = s.readSome(ctx)
 		}
-		if took := time.Since(worked); took >= scanSlice {
-			retry.Sleep(ctx, min(took/2, scanTime))
-			worked = time.Now()
-		}
+		s.rest(ctx)
 	}
 	if s.page.Unknown = s.filter.Unknown(); !s.complete() {
 		next, _ := json.Marshal(s.at) // cannot fail
 		s.page.Next = string(next)
 	}
 	return s.page, err
+}
+
+// rest leaves the CPU to the players, for longer if they need more of it.
+func (s *dataScan) rest(ctx context.Context) {
+	now := time.Now()
+	if worked := now.Sub(s.rested); worked >= scanSlice {
+		s.timer.Set(now, s.cfg.Background.Rest(now, min(worked, scanTime/20)))
+		select {
+		case <-s.timer.C:
+		case <-ctx.Done():
+		}
+		s.rested = time.Now()
+	}
 }
 
 func (s *dataScan) complete() bool { return s.at.Last && len(s.at.Listed) == 0 }
@@ -111,6 +126,7 @@ func (s *dataScan) readSome(ctx context.Context) error {
 		if s.at.Listed = s.at.Listed[1:]; l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) {
 			continue
 		}
+		s.rest(ctx)
 		s.page.Scanned++
 		switch found, ok, err := s.examine(id, l); {
 		case errors.Is(err, actor.ErrNoState):
