@@ -70,6 +70,9 @@ func (r *Room) appendEntry(e *Entry) uint64 {
 	if e.Kind != EntryEffects {
 		r.show(*e)
 	}
+	if r.journal.buf == nil { // enough for most steps
+		r.journal.buf, r.journal.entries = make([]byte, 0, 256), make([][]byte, 0, 4)
+	}
 	from := len(r.journal.buf)
 	r.journal.buf = e.append(r.journal.buf)
 	r.journal.entries = append(r.journal.entries, r.journal.buf[from:len(r.journal.buf):len(r.journal.buf)])

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -49,6 +50,9 @@ func (r *room) run(ctx context.Context) (why error) {
 		}
 		select {
 		case <-r.box.ready:
+			if r.in.fanIn {
+				runtime.Gosched() // the room that woke this one has put it ahead of the others that will reply
+			}
 		case <-r.timer.C:
 			if r.rang(time.Now()) {
 				return errAsleep
@@ -139,6 +143,9 @@ func (r *room) handleInternal(now time.Time) error {
 	return nil
 }
 
+// manyReplies is the number of awaited replies from which a room lets them gather. A step costs more than a reply does.
+const manyReplies = 8
+
 // handleAll drains the mailbox and handles its events.
 func (r *room) handleAll(ctx context.Context, now time.Time) error {
 	r.in.batch = r.box.take(r.in.batch)
@@ -167,6 +174,9 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 	}
 	r.calls.cost.timeInputs(false)
 	r.requestResends(now)
+	if len(r.in.batch.events) > 0 {
+		r.in.fanIn = r.in.counts[evPacket] > 0 && r.actor.MessageStatus().Outbox >= manyReplies
+	}
 	r.stats.inputs += uint64(r.in.counts[evInput] + r.in.counts[evRequest])
 	r.metrics.took(&r.in.counts, len(r.in.batch.bytes), len(r.in.batch.droppedFrom))
 	return nil
