@@ -71,7 +71,7 @@ type ClaimRequest struct {
 type Guard struct {
 	// Process, Beat and Server come from the caller's last heartbeat. A store that has lost that heartbeat, or that
 	// runs on a different server, returns ErrUnknown. They are checked only by a store that keeps all its data on one
-	// server, can read the heartbeat and the room atomically, and reports that server in its heartbeats.
+	// server, can read the heartbeat and the room atomically, reports that server in its heartbeats, and can lose writes.
 	Process string
 	Beat    uint64
 	Server  string

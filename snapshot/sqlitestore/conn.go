@@ -8,7 +8,8 @@ import (
 
 // conn is a connection that prepares each statement once. It is not safe for concurrent use.
 //
-// Its statements take no context, because they are short, and watching one costs more than most of them.
+// Its statements take no context, because they are short, and watching one costs more than most of them. They write
+// "LIMIT +?", because SQLite prepares a statement again whenever a bare parameter of LIMIT is bound.
 type conn struct {
 	*sql.Conn
 	statements map[string]*sql.Stmt

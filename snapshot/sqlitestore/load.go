@@ -90,7 +90,7 @@ func (s *Store) List(ctx context.Context, cursor string, most int) ([]snapshot.E
 
 func readPage(c *conn, after string, most int) (page []snapshot.Entry, err error) {
 	rows, err := c.query(`SELECT name, incarnation, epoch, nonce, holder, closed, coalesce(length(data), 0)
-		FROM room WHERE name > ? ORDER BY name LIMIT ?`, after, most)
+		FROM room WHERE name > ? ORDER BY name LIMIT +?`, after, most)
 	if err != nil {
 		return nil, err
 	}

@@ -228,3 +228,12 @@ func TestReplacedFileIsNoticed(t *testing.T) {
 		t.Errorf("beat in a file that is gone: %+v", b)
 	}
 }
+
+// Hosts write each checkpoint twice to a store that does not name its server.
+func TestHeartbeatNamesTheServer(t *testing.T) {
+	s := mustOpen(t, t.TempDir())
+	defer s.Shut()
+	if b, err := s.Beat(wait.Context(t), "n#1", 1); err != nil || b.Server == "" {
+		t.Errorf("%+v, %v", b, err)
+	}
+}

@@ -45,8 +45,8 @@ const expireAtOnce = 256
 const (
 	expireReminders = "DELETE FROM reminder WHERE due < ? AND data IS NOT NULL"
 	expireVersions  = `DELETE FROM reminder_version WHERE (name, incarnation) IN (
-		SELECT name, incarnation FROM reminder_version WHERE written < ? LIMIT ?)`
-	expireTombstones = "DELETE FROM room WHERE rowid IN (SELECT rowid FROM room WHERE closed > 0 AND closed < ? LIMIT ?)"
+		SELECT name, incarnation FROM reminder_version WHERE written < ? LIMIT +?)`
+	expireTombstones = "DELETE FROM room WHERE rowid IN (SELECT rowid FROM room WHERE closed > 0 AND closed < ? LIMIT +?)"
 )
 
 var _ snapshot.Reminders = (*Store)(nil)
@@ -129,7 +129,7 @@ func (s *Store) TakeDue(ctx context.Context, kind string, now, then time.Time, m
 
 func takeDue(tx *conn, kind string, now, then int64, most int) (due []snapshot.Reminder, err error) {
 	rows, err := tx.query(`UPDATE reminder SET due = ? WHERE (name, incarnation) IN (
-		SELECT name, incarnation FROM reminder WHERE kind = ? AND due <= ? ORDER BY due LIMIT ?
+		SELECT name, incarnation FROM reminder WHERE kind = ? AND due <= ? ORDER BY due LIMIT +?
 	) RETURNING name, incarnation, data, coalesce((
 		SELECT version FROM reminder_version v WHERE v.name = reminder.name AND v.incarnation = reminder.incarnation
 	), 0)`, then, kind, now, most)

@@ -104,10 +104,11 @@ func checkVersion(have int) error {
 		FileName, have, schemaVersion)
 }
 
-// Beat implements [snapshot.Store]. It returns the store ID, which is generated with the file. The file never loses
-// committed writes, so heartbeats are not stored. Beat fails if the file was removed or replaced.
+// Beat implements [snapshot.Store]. It returns the store ID, which is generated with the file. The file loses no committed
+// writes while the machine runs, so heartbeats are not stored, and the server never changes. Beat fails if the file was
+// removed or replaced.
 func (s *Store) Beat(ctx context.Context, _ string, n uint64) (snapshot.Beat, error) {
-	b := snapshot.Beat{Last: n, Time: time.Now().Round(0)}
+	b := snapshot.Beat{Last: n, Time: time.Now().Round(0), Server: "local"}
 	if err := s.view(ctx, func(c *conn) error { return c.queryRow("SELECT value FROM mark").Scan(&b.Mark) }); err != nil {
 		return snapshot.Beat{}, fmt.Errorf("read store ID: %w", err)
 	}
