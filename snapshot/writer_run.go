@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/sys/stack"
 )
 
 // Run sends submitted saves until ctx is done. It then waits for the calls in flight, for at most Timeout, fails the
@@ -43,7 +44,7 @@ func (w *Writer) dispatch(now time.Time, calls *sync.WaitGroup) {
 		if len(batch) == 0 {
 			return
 		}
-		calls.Go(func() { w.send(batch) })
+		calls.Go(func() { stack.Grow(); w.send(batch) })
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/stack"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -69,5 +70,8 @@ func (o *outside) Send(p *mail.Packet) {
 // start runs work in a goroutine, and posts its result.
 func (o *outside) start(kind eventKind, work func(context.Context) actor.Result) {
 	ctx := o.ctx
-	o.host.table.running.Go(func() { (*room)(o).post(event{kind: kind, eventData: &eventData{result: work(ctx)}}) })
+	o.host.table.running.Go(func() {
+		stack.Grow()
+		(*room)(o).post(event{kind: kind, eventData: &eventData{result: work(ctx)}})
+	})
 }
