@@ -86,6 +86,38 @@ func TestScriptedCrashBeforeAMessageLeaves(t *testing.T) {
 	})
 }
 
+// kindPerHost is a workload whose hosts each serve another kind.
+type kindPerHost struct {
+	workload
+	of map[*node]rooms.Kind
+}
+
+func (w kindPerHost) kinds(p *process) []rooms.Kind { return []rooms.Kind{w.of[p.node]} }
+
+// The target has missed its release. It asks its sender, which unloads between two attempts and restarts on the same host.
+func TestScriptedSenderUnloadsBetweenRetries(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		from := rooms.Kind{Name: "from", EmptyAfter: time.Second, Durability: rooms.Journal(), New: func() rooms.Handler { return &relay{} }}
+		to := from
+		to.Name = "to"
+		s.serveKindsOf(kindPerHost{of: map[*node]rooms.Kind{s.hosts[0]: from, s.hosts[1]: to}})
+		s.createRoom("from/a")
+		s.createRoom("to/b")
+		s.command("from/a", "to/b")
+		time.Sleep(500 * time.Millisecond)
+		s.current(s.hosts[1]).kill()
+		time.Sleep(time.Minute)
+		s.start(s.hosts[1])
+		s.awaitReady()
+		if n := s.command("to/b", "count"); n != "1" {
+			s.failf("to/b", "has received %s messages, want 1", n)
+		}
+		if time.Sleep(2 * time.Minute); s.hostOf("to/b") != nil {
+			s.failf("to/b", "stays in memory")
+		}
+	})
+}
+
 // A replay runs the reserved ticks, so the room's time is ahead when it migrates. That must not shorten the delay.
 func TestScriptedSpectatorsInAMigrationAfterACrash(t *testing.T) {
 	runScript(t, 3, func(s *script) {

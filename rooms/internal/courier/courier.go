@@ -152,7 +152,7 @@ func (c *Courier) send(p *mail.Packet) {
 		w.sentTo = c.cfg.Node
 	case at.isUp():
 		c.transmit(at.link, p)
-		w.sentTo = at.node
+		w.sentTo, w.epoch = at.node, at.epoch
 	}
 	if p.Returned == 0 && (w.sentTo == "" || p.Is(mail.Retry)) { // a retry also checks the route
 		c.mu.Lock()

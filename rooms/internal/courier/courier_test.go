@@ -120,6 +120,21 @@ func TestPacketsFollowTheirRoomInOrder(t *testing.T) {
 	})
 }
 
+func TestRetryIsRepeatedForARoomThatItsLookupHasStarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, at := simnet.New(1), locationOf(2)
+		a, b := startHost(t, network, 1, "k/a"), startHost(t, network, 2, "k/b")
+		a.set(false, func(directory.Request) (directory.Location, error) { return at, nil })
+		a.post("k/b", 1, 0)
+		b.want(t, "got 1")
+		a.post("k/b", 2, mail.Retry)
+		b.want(t, "got 2")
+		at.Epoch++
+		a.post("k/b", 3, mail.Retry)
+		b.want(t, "got 3", "got 3")
+	})
+}
+
 func TestRoomIsGoneOnlyIfTheStoreAgrees(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := startHost(t, simnet.New(1), 1, "k/a")

@@ -34,6 +34,7 @@ type lookup struct {
 type waiter struct {
 	*mail.Packet
 	sentTo directory.NodeID // "" unless it was sent on a route that is in doubt
+	epoch  wire.Epoch       // of that route, if it leads to another host
 }
 
 // period is when something was first and last observed.
@@ -120,7 +121,7 @@ func (c *Courier) finishLocked(w waiter, at route, cause mail.Cause, err error) 
 			c.packets[unreachable].Inc()
 		}
 		c.deliver(w.Return(cause, reasonOf(err)))
-	case w.sentTo == at.node:
+	case w.sentTo == at.node && (at.link == nil || w.epoch >= at.epoch): // otherwise the lookup may have started the room
 	case at.link != nil:
 		c.transmit(at.link, w.Packet)
 	case !c.deliver(w.Packet):
