@@ -356,6 +356,46 @@ func TestPlayerWhoArrivesInTransitFollowsFurtherTransfers(t *testing.T) {
 	})
 }
 
+// A crash undoes more of Bob's connections than a transfer allows for, and he is transferred before he is back.
+func TestPlayerWhoseTokenIsAheadOfTheRoomFollowsATransfer(t *testing.T) {
+	h := newHarbor(t, rooms.Checkpoint(time.Second), "rum")
+	h.Advance(2 * time.Second)
+	for range 20 {
+		h.bob.Drop()
+		h.bob.Back()
+	}
+	h.bob.Drop()
+	h.Crash()
+	h.ann.Input("all port/b")
+	h.Advance(time.Second)
+	h.bob.Back()
+	h.Advance(time.Second)
+	h.wantIn("port/b")
+}
+
+// A crash undoes Bob's arrival in a restored room. He is back in transit, but the next room transfers him before he follows.
+func TestPlayerWhoseArrivalIsUndoneFollowsFurtherTransfers(t *testing.T) {
+	h := newHarbor(t, rooms.Checkpoint(time.Second), "rum")
+	h.bob.Drop()
+	h.ann.Input("all port/b")
+	h.Advance(time.Second)
+	h.Crash()
+	h.Advance(2 * time.Second)
+	h.bob.Back()
+	h.bob.Drop()
+	h.Crash()
+	h.SetLatency(100 * time.Millisecond)
+	h.ann.Input("all port/c")
+	h.bob.Back()
+	h.bob.Drop()
+	h.Advance(time.Second)
+	h.ann.Input("all port/d")
+	h.Advance(5 * time.Second)
+	h.bob.Back()
+	h.Advance(time.Second)
+	h.wantIn("port/d")
+}
+
 func TestGraceStartsWhenTheSourceHasTheOutcome(t *testing.T) {
 	forDurabilities(t, "slow network", func(t *testing.T, d rooms.Durability) {
 		h := newHarbor(t, d, "rum")

@@ -312,7 +312,8 @@ func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
 	}
 	m.proved = max(m.proved, a.Generation)
 	gen := max(m.gen, a.Generation) + 1
-	if r := m.room; a.Instance != m.instance && !r.takenOver[m.id] && r.base.Epoch != 0 && !r.cleanStop && !m.InTransit() {
+	takesOver := a.Instance != m.instance && !m.room.IsNewcomer(m.id)
+	if r := m.room; takesOver && !r.takenOver[m.id] && r.base.Epoch != 0 && !r.cleanStop && !m.InTransit() {
 		gen += lostGenerations
 	}
 	return gen, ok

@@ -424,3 +424,19 @@ func TestTokenOfALostInstanceIsRefusedAfterATakeover(t *testing.T) {
 		t.Errorf("a token that the lost instance has issued got %s, want a refusal", got)
 	}
 }
+
+// The target would take a higher generation than it was offered for that of a later stay.
+func TestTakeoverInTransitSkipsNoGenerations(t *testing.T) {
+	st := open(t, &script{}, nil)
+	st.joins(st.a, 1)
+	st = st.again(st.saves(), &script{}, nil)
+	if err := st.Transfer(match, []rooms.Member{st.members[1]}); err != nil {
+		t.Fatal(err)
+	}
+	st.Attach(st.now, st.b, peer.Attach{
+		Handle: st.b.handle, Member: 1, Generation: 1, Why: peer.WhyResume, Incarnation: st.cfg.Incarnation, Instance: wire.Instance{2},
+	})
+	if m := st.members[1]; !m.InTransit() || m.gen != 2 {
+		t.Errorf("member has generation %d, and got %s", m.gen, st.b.took())
+	}
+}

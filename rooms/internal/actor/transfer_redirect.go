@@ -36,7 +36,9 @@ func (r *Room) redirect(p Port, a peer.Attach) bool {
 	if t == nil || a.Why != peer.WhyJoin && a.Incarnation != r.cfg.Incarnation {
 		return false
 	}
-	if t.Joined && a.Generation > t.Member(a.Member).Gen { // it has been transferred back
+	// A later token belongs to a later stay, if there is one. Otherwise a restore has undone the connections that issued it.
+	if t.Joined && a.Generation > t.Member(a.Member).Gen &&
+		(r.members[a.Member] != nil || r.transfers.in.Match(a) != nil || r.checkReturn(a.Member) != nil) {
 		return false
 	}
 	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
