@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -90,15 +91,13 @@ func (e *skippedError) Error() string { return counted(e.rooms, "room") + " coul
 
 // printLines prints rooms as JSON lines.
 func (d *dataCommand) printLines(rooms []api.Exported) error {
-	var lines []byte
-	for _, r := range rooms {
-		line, err := json.Marshal(r)
-		if err != nil {
+	var lines bytes.Buffer
+	for e, i := json.NewEncoder(&lines), 0; i < len(rooms); i++ {
+		if err := e.Encode(&rooms[i]); err != nil {
 			return err
 		}
-		lines = append(append(lines, line...), '\n')
 	}
-	_, err := terminalJSON{d.std.Out}.Write(lines)
+	_, err := terminalJSON{d.std.Out}.Write(lines.Bytes())
 	return err
 }
 

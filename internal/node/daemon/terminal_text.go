@@ -16,7 +16,7 @@ type TerminalText struct{ W io.Writer }
 func (t TerminalText) Write(p []byte) (int, error) {
 	out := make([]byte, 0, len(p))
 	for _, r := range string(p) {
-		if r == '\n' || r == '\t' || unicode.IsGraphic(r) {
+		if ' ' <= r && r <= '~' || r == '\n' || r == '\t' || unicode.IsGraphic(r) {
 			out = utf8.AppendRune(out, r)
 			continue
 		}
