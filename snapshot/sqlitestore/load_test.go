@@ -12,7 +12,7 @@ import (
 
 func TestLoadKeepsTheOrderOfManyRooms(t *testing.T) {
 	s, ctx := mustOpen(t, t.TempDir()), wait.Context(t)
-	defer s.Shut()
+	defer func() { _ = s.Shut() }()
 	var ids []wire.RoomID
 	for n := range 2*loadBatch + 1 {
 		id := wire.Room("k", fmt.Sprint(100-n))

@@ -12,7 +12,7 @@ import (
 // Encode returns a document as compact JSON, with sorted keys.
 func Encode(doc any) json.RawMessage { return appendValue(make([]byte, 0, 256), doc) }
 
-// appendValue writes the common cases itself, as encoding/json does in four times as long.
+// appendValue writes what encoding/json would, and needs no reflection for the common cases.
 func appendValue(b []byte, doc any) []byte {
 	switch v := doc.(type) {
 	case json.Number:

@@ -76,7 +76,7 @@ func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, er
 		if len(s.at.Listed) == 0 {
 			err = s.list(ctx)
 		} else {
-			err = s.readSome(ctx)
+			err = s.readSome(ctx, until)
 		}
 		s.rest(ctx)
 	}
@@ -113,10 +113,10 @@ func (s *dataScan) list(ctx context.Context) error {
 	return err
 }
 
-func (s *dataScan) readSome(ctx context.Context) error {
+func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
 	loaded, err := s.cfg.Store.Load(ctx, s.at.Listed[:min(len(s.at.Listed), scanLoaded)])
-	for _, l := range loaded {
-		if s.bytes >= scanBytes {
+	for i, l := range loaded {
+		if s.bytes >= scanBytes || i > 0 && time.Now().After(until) {
 			break
 		}
 		if errors.Is(l.Err, snapshot.ErrUnknown) {

@@ -35,9 +35,10 @@ func TestScanRestsBetweenRooms(t *testing.T) {
 		scanning.Store(true)
 		began, found := time.Now(), 0
 		for o := (api.ScanOrder{Kind: "slow"}); found == 0 || o.After != ""; {
+			asked := time.Now()
 			page, err := h.Data.Scan(t.Context(), o)
-			if err != nil || len(page.Rooms) == 0 {
-				t.Fatalf("%+v, %v", page, err)
+			if took := time.Since(asked); err != nil || len(page.Rooms) == 0 || took > scanTime+3*perRoom {
+				t.Fatalf("a page of %d rooms took %v: %v", len(page.Rooms), took, err)
 			}
 			found, o.After = found+len(page.Rooms), page.Next
 		}
