@@ -122,14 +122,15 @@ func TestPacketsFollowTheirRoomInOrder(t *testing.T) {
 
 func TestRetryIsRepeatedForARoomThatItsLookupHasStarted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network, at := simnet.New(1), locationOf(2)
+		network, restarted := simnet.New(1), locationOf(2)
+		restarted.Epoch++
 		a, b := startHost(t, network, 1, "k/a"), startHost(t, network, 2, "k/b")
-		a.set(false, func(directory.Request) (directory.Location, error) { return at, nil })
+		a.set(false, func(directory.Request) (directory.Location, error) { return locationOf(2), nil })
 		a.post("k/b", 1, 0)
 		b.want(t, "got 1")
 		a.post("k/b", 2, mail.Retry)
 		b.want(t, "got 2")
-		at.Epoch++
+		a.set(false, func(directory.Request) (directory.Location, error) { return restarted, nil })
 		a.post("k/b", 3, mail.Retry)
 		b.want(t, "got 3", "got 3")
 	})
