@@ -91,7 +91,7 @@ func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, er
 func (s *dataScan) rest(ctx context.Context) {
 	now := time.Now()
 	if worked := now.Sub(s.rested); worked >= scanSlice {
-		s.timer.Set(now, s.cfg.Background.Rest(now, min(worked, scanTime/20)))
+		s.timer.Set(now, min(s.cfg.Background.Rest(now, worked), scanTime))
 		select {
 		case <-s.timer.C:
 		case <-ctx.Done():
