@@ -165,6 +165,9 @@ func detach(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	if err := applySpool(ctx, db); err != nil {
+		return err
+	}
 	if _, err := db.ExecContext(ctx, "UPDATE mark SET value = ?", rand.Text()); err != nil {
 		return err
 	}

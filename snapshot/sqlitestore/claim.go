@@ -24,6 +24,7 @@ type row struct {
 	hasData            bool
 	hasJournal         bool
 	owed               bool // see schema
+	spooled            bool // seq, base, data and the journal may be outdated
 }
 
 func (r *row) open() bool { return r.epoch > 0 && r.closed == 0 }
@@ -33,13 +34,18 @@ func (r *row) stateless(j snapshot.Journal) bool {
 	return r.owed && r.open() && !r.hasData && j.Last() == 0
 }
 
-const selectRooms = `SELECT name, incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed,
-	EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name) FROM room WHERE name `
+const (
+	roomColumns = `SELECT name, incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed,
+		EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name), `
+	selectRooms = roomColumns + "EXISTS (SELECT 1 FROM spooled WHERE spooled.name = room.name) FROM room WHERE name "
+	// selectOlderRooms is for a file without a spool.
+	selectOlderRooms = roomColumns + "FALSE FROM room WHERE name "
+)
 
 // scan reads a result of selectRooms.
 func (r *row) scan(from interface{ Scan(...any) error }) error {
 	err := from.Scan(&r.name, &r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder, &r.seq, &r.closed, &r.base, &r.note,
-		&r.data, &r.hasData, &r.owed, &r.hasJournal)
+		&r.data, &r.hasData, &r.owed, &r.hasJournal, &r.spooled)
 	if r.hasData && r.data == nil {
 		r.data = []byte{}
 	}
@@ -51,6 +57,17 @@ func readRoom(q *conn, room wire.RoomID) (r row, err error) {
 		return row{}, nil
 	}
 	return r, err
+}
+
+// current returns a room's row once it is up to date.
+func (s *Store) current(tx *conn, r row) (row, error) {
+	if !r.spooled {
+		return r, nil
+	}
+	if err := s.write.spool.release(tx, wire.RoomID(r.name)); err != nil {
+		return r, err
+	}
+	return readRoom(tx, wire.RoomID(r.name))
 }
 
 // Claim implements [snapshot.Store].
@@ -99,6 +116,9 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	}
 	restored := req.Restore && r.epoch == int64(req.Floor)+1
 	if r.epoch > 0 && r.nonce == int64(req.Nonce) && (r.holder == string(req.Holder) || restored) {
+		if r, err = s.current(tx, r); err != nil {
+			return snapshot.ClaimResult{}, err
+		}
 		return claimAgain(tx, req, r)
 	}
 	if r.epoch > 0 && uint64(r.epoch) < uint64(req.Guard.Epoch) {
@@ -130,6 +150,9 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	}
 	if r.owed && !fresh && req.Incarnation == 0 {
 		return snapshot.ClaimResult{Err: snapshot.ErrMissing}, nil
+	}
+	if r, err = s.current(tx, r); err != nil {
+		return snapshot.ClaimResult{}, err
 	}
 	r.epoch = max(r.epoch, int64(req.Floor), nowMS()) + 1
 	if req.Restore {

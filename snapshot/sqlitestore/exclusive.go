@@ -78,7 +78,7 @@ func lockFile(ctx context.Context, path string) (*exclusive, error) {
 }
 
 func (x *exclusive) release() error {
-	_ = x.Rollback() // nothing was written, and a canceled context has already ended the transaction
+	_ = x.Rollback() // a canceled context has already ended the transaction
 	return x.db.Close()
 }
 

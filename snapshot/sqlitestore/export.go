@@ -55,10 +55,14 @@ func (e *export) inspect(ctx context.Context) error {
 	if err := checkIntegrity(ctx, e); err != nil {
 		return err
 	}
+	if err := applySpool(ctx, e); err != nil { // until the transaction is rolled back
+		return err
+	}
 	if err := e.QueryRowContext(ctx, "SELECT value FROM mark").Scan(&e.id); err != nil {
 		return err
 	}
-	return e.each(ctx, "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name != 'mark'", func(rows *sql.Rows) error {
+	return e.each(ctx, `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'
+		AND name NOT IN ('mark', 'spool', 'spooled', 'spool_writer')`, func(rows *sql.Rows) error {
 		var name string
 		if err := rows.Scan(&name); err != nil {
 			return err

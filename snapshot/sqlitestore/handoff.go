@@ -18,7 +18,7 @@ func (s *Store) HandOff(ctx context.Context, reqs []snapshot.HandOffRequest) ([]
 			out[i].Err = err
 			return nil
 		}
-		r, err := handOff(tx, reqs[i])
+		r, err := s.handOff(tx, reqs[i])
 		out[i] = r
 		return err
 	})
@@ -28,7 +28,7 @@ func (s *Store) HandOff(ctx context.Context, reqs []snapshot.HandOffRequest) ([]
 	return out, nil
 }
 
-func handOff(tx *conn, req snapshot.HandOffRequest) (snapshot.HandOffResult, error) {
+func (s *Store) handOff(tx *conn, req snapshot.HandOffRequest) (snapshot.HandOffResult, error) {
 	r, err := readRoom(tx, req.Claim.Room)
 	if err != nil {
 		return snapshot.HandOffResult{}, err
@@ -45,19 +45,20 @@ func handOff(tx *conn, req snapshot.HandOffRequest) (snapshot.HandOffResult, err
 	case r.epoch != int64(req.Claim.Epoch) || r.nonce != int64(req.Claim.Nonce):
 		return snapshot.HandOffResult{Err: snapshot.ErrFenced}, nil
 	}
+	if r, err = s.current(tx, r); err != nil {
+		return snapshot.HandOffResult{}, err
+	}
 	if req.Seq > 0 {
-		if err := truncate(tx, snapshot.SaveRequest{Claim: req.Claim, Journal: req.Journal}); err != nil {
+		if err := truncate(tx, req.Claim.Room, req.Journal); err != nil {
 			return snapshot.HandOffResult{}, err
 		}
-		if r.data = req.Data; r.data == nil {
-			r.data = []byte{} // NULL means that the room never saved
-		}
+		r.data, r.base = notNull(req.Data), max(r.base, int64(req.Journal))
 	}
 	raised := max(r.epoch, nowMS()) + 1
 	next.Epoch = wire.Epoch(raised)
-	_, err = tx.exec(`UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = ?,
+	_, err = tx.exec(`UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = ?, base = ?,
 		prev = iif(?, data, prev), data = ? WHERE name = ?`,
-		raised, int64(req.Nonce), string(req.Holder), int64(req.Seq), req.Seq > 0, r.data, string(req.Claim.Room))
+		raised, int64(req.Nonce), string(req.Holder), int64(req.Seq), r.base, req.Seq > 0, r.data, string(req.Claim.Room))
 	return snapshot.HandOffResult{Claim: next}, err
 }
 

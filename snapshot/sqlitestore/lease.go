@@ -20,7 +20,7 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 		if _, err := tx.exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
 		}
-		r, err := tx.exec("INSERT INTO lease (holder, expires, seen) VALUES (?, ?, ?) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
+		r, err := tx.exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?, ?, ?, TRUE) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
 		return oneRow(r, err)
 	})
 	if err != nil {

@@ -15,8 +15,15 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 	err := s.view(ctx, func(tx *conn) error {
 		_, err := tx.exec("BEGIN") // keeps a room's checkpoint and journal consistent
 		defer tx.rollback()
+		query, hasSpool := selectRooms, true
+		if s.write == nil && err == nil {
+			err = tx.queryRow(selectHasSpool).Scan(&hasSpool)
+		}
+		if !hasSpool {
+			query = selectOlderRooms
+		}
 		for from := 0; from < len(rooms) && err == nil; from += loadBatch {
-			err = load(tx, rooms[from:min(from+loadBatch, len(rooms))], out[from:])
+			err = load(tx, query, rooms[from:min(from+loadBatch, len(rooms))], out[from:])
 		}
 		return err
 	})
@@ -30,12 +37,12 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 const loadBatch = 32
 
 // load reads rooms into out.
-func load(tx *conn, rooms []wire.RoomID, out []snapshot.LoadResult) error {
+func load(tx *conn, query string, rooms []wire.RoomID, out []snapshot.LoadResult) error {
 	names := make([]any, len(rooms))
 	for i, room := range rooms {
 		names[i], out[i].Err = string(room), snapshot.ErrNoRoom
 	}
-	rows, err := tx.query(selectRooms+"IN (?"+strings.Repeat(", ?", len(rooms)-1)+")", names...)
+	rows, err := tx.query(query+"IN (?"+strings.Repeat(", ?", len(rooms)-1)+")", names...)
 	if err != nil {
 		return err
 	}
@@ -65,6 +72,9 @@ func (r *row) result(tx *conn) (l snapshot.LoadResult, err error) {
 	}
 	if l.Journal.Base = uint64(r.base); r.hasJournal {
 		l.Journal, err = readJournal(tx, room, r.base)
+	}
+	if r.spooled && err == nil {
+		err = addSpooled(tx, room, uint64(r.seq), &l)
 	}
 	if r.stateless(l.Journal) {
 		l.Err = snapshot.ErrMissing

@@ -17,7 +17,7 @@ func (s *Store) Mend(ctx context.Context, reqs []snapshot.MendRequest) ([]snapsh
 	defer cancel()
 	out := make([]snapshot.MendResult, len(reqs))
 	err := s.batches(ctx, len(reqs), func(tx *conn, i int) error {
-		r, err := mend(tx, reqs[i])
+		r, err := s.mend(tx, reqs[i])
 		out[i] = r
 		return err
 	})
@@ -27,12 +27,15 @@ func (s *Store) Mend(ctx context.Context, reqs []snapshot.MendRequest) ([]snapsh
 	return out, nil
 }
 
-func mend(tx *conn, req snapshot.MendRequest) (res snapshot.MendResult, err error) {
+func (s *Store) mend(tx *conn, req snapshot.MendRequest) (res snapshot.MendResult, err error) {
 	if err := req.Check(); err != nil {
 		return snapshot.MendResult{Err: err}, nil
 	}
 	if verdict, err := checkClaim(tx, req.Claim, false); verdict != nil || err != nil {
 		return snapshot.MendResult{Err: verdict}, err
+	}
+	if err := s.write.spool.release(tx, req.Claim.Room); err != nil {
+		return res, err
 	}
 	if req.Entry > 0 {
 		err = setEntriesAside(tx, req)

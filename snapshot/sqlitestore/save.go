@@ -16,21 +16,7 @@ func (s *Store) Save(ctx context.Context, reqs []snapshot.SaveRequest) ([]error,
 		if err := r.Check(s.cfg.MaxBytes); err != nil {
 			return err, nil
 		}
-		data := r.Data
-		if data == nil {
-			data = []byte{} // NULL means that the room never saved
-		}
-		res, err := tx.exec("UPDATE room SET seq = ?, prev = data, data = ? WHERE name = ? AND epoch = ? AND nonce = ? AND closed = 0 AND seq < ?",
-			int64(r.Seq), data, string(r.Claim.Room), int64(r.Claim.Epoch), int64(r.Claim.Nonce), int64(r.Seq))
-		if err != nil {
-			return nil, err
-		}
-		if n, err := res.RowsAffected(); err != nil {
-			return nil, err
-		} else if n == 1 {
-			return nil, truncate(tx, r)
-		}
-		return checkClaim(tx, r.Claim, false) // nil for an older or repeated save
+		return s.write.spool.save(tx, r, len(reqs))
 	})
 }
 
@@ -66,6 +52,9 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 		}
 		if verdict, err := checkClaim(tx, c, true); verdict != nil || err != nil {
 			return verdict, err
+		}
+		if err := s.write.spool.release(tx, c.Room); err != nil {
+			return nil, err
 		}
 		_, err := tx.exec("UPDATE room SET closed = ?, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL WHERE name = ? AND closed = 0", nowMS(), string(c.Room))
 		if err != nil {

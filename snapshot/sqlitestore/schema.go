@@ -72,23 +72,29 @@ func (s *Store) createTables(ctx context.Context) error {
 		if have != 0 && have != schemaVersion {
 			return checkVersion(have)
 		}
-		if _, err := tx.exec(reminders + tables + receipts); err != nil || have != 0 {
+		if have == 0 {
+			err = inOrder(tx, statement{text: schema}, statement{"INSERT INTO mark (one, value) VALUES (1, ?)", []any{rand.Text()}},
+				statement{text: fmt.Sprintf("PRAGMA user_version = %d", schemaVersion)})
+		}
+		if err == nil {
+			_, err = tx.exec(reminders + tables + receipts)
+		}
+		if err != nil {
 			return err
 		}
-		if _, err := tx.exec(schema); err != nil {
-			return err
-		}
-		if _, err := tx.exec("INSERT INTO mark (one, value) VALUES (1, ?)", rand.Text()); err != nil {
-			return err
-		}
-		_, err = tx.exec(fmt.Sprintf("PRAGMA user_version = %d", schemaVersion))
-		return err
+		return createSpool(tx)
 	})
 }
 
 // queryer is a connection, a transaction or a pool.
 type queryer interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}
+
+// execer is a queryer that can also write.
+type execer interface {
+	queryer
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 }
 
 func readVersion(ctx context.Context, q queryer) (have int, err error) {

@@ -77,7 +77,7 @@ func open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 	if err := usable(dir, s.path); err != nil {
 		return nil, err
 	}
-	s.write = &writer{turn: make(chan struct{}, 1)}
+	s.write = &writer{turn: make(chan struct{}, 1), spool: newSpool(func() int64 { return s.clock() })}
 	if s.write.pool, err = connect(s.path, 0, 1); err != nil { // SQLite allows one writer at a time
 		return nil, err
 	}
@@ -173,11 +173,11 @@ func plain(err error) error {
 }
 
 // Shut closes the database's connections.
-func (s *Store) Shut() error {
-	err := s.read.Close()
+func (s *Store) Shut() (err error) {
 	if s.write != nil {
-		err = errors.Join(err, s.write.Close())
+		err = errors.Join(s.write.applySpool(), s.write.Close())
 	}
+	err = errors.Join(err, s.read.Close())
 	if err != nil {
 		return fmt.Errorf("close database: %w", err)
 	}

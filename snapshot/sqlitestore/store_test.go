@@ -31,10 +31,12 @@ func mustOpen(t testing.TB, dir string) *Store {
 	return s
 }
 
-func TestContract(t *testing.T) {
+func TestContract(t *testing.T) { testContract(t, mustOpen) }
+
+func testContract(t *testing.T, open func(testing.TB, string) *Store) {
 	var dirs sync.Map // a test's name to its directory
 	storetest.Run(t, func(t *testing.T) snapshot.Store {
 		dir, _ := dirs.LoadOrStore(t.Name(), t.TempDir())
-		return mustOpen(t, dir.(string))
+		return open(t, dir.(string))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/snapshot"
 )
 
 const (
@@ -29,8 +30,9 @@ const (
 // So after a transaction the writer leaves the lock free for at least as long as it held it, up to maxPause.
 type writer struct {
 	*pool
-	turn chan struct{} // full while a caller runs a transaction for all
-	next time.Time     // the end of the pause; guarded by turn
+	turn  chan struct{} // full while a caller runs a transaction for all
+	next  time.Time     // the end of the pause; guarded by turn
+	spool *spool        // guarded by turn
 
 	mu    sync.Mutex
 	queue []*change // guarded by mu
@@ -77,6 +79,19 @@ func (w *writer) do(ctx context.Context, c *change) error {
 			retry.Sleep(context.Background(), lockPoll)
 		}
 	}
+}
+
+// applySpool applies the writer's spool, if it has one.
+func (w *writer) applySpool() error {
+	w.turn <- struct{}{}
+	id := w.spool.id
+	<-w.turn
+	if id == 0 {
+		return nil
+	}
+	ctx, cancel := snapshot.WithDeadline(context.Background())
+	defer cancel()
+	return plain(w.do(ctx, &change{apply: w.spool.close}))
 }
 
 // remove reports whether c was still queued.
@@ -130,6 +145,7 @@ func (w *writer) commit(tx *conn) error {
 	for c := w.pop(); c != nil; c = w.pop() {
 		if c.err = c.apply(tx); c.err != nil {
 			tx.rollback()
+			w.spool.end(false)
 			close(c.done)
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -140,8 +156,11 @@ func (w *writer) commit(tx *conn) error {
 			break
 		}
 	}
-	_, err := tx.exec("COMMIT")
-	if err != nil {
+	err := w.spool.finish(tx)
+	if err == nil {
+		_, err = tx.exec("COMMIT")
+	}
+	if w.spool.end(err == nil); err != nil {
 		tx.rollback()
 	}
 	for _, c := range applied {

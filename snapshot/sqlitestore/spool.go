@@ -1,0 +1,285 @@
+package sqlitestore
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const (
+	busyWrites    = 3        // since the last flush, from which a room is spooled
+	maxSpooled    = 16 << 10 // rooms
+	maxCounted    = 64 << 10 // rooms whose writes are counted
+	maxSpoolWrite = 32 << 10 // bytes; a larger write fills its pages anyway
+	maxSpoolRow   = 64 << 10 // bytes, from which another row begins; reading a record reads its whole row
+
+	// A flush begins at any of these limits, which bound the time to apply the spool after a crash.
+	flushAfter   = 30 * time.Second
+	flushRecords = 32 << 10
+	flushBytes   = 32 << 20
+	// flushStep is the number of rooms that a transaction flushes, or of rows that it deletes, beyond those that it adds.
+	flushStep = 16
+	// abandonedAfter is the time without a flush after which other processes apply a spool.
+	abandonedAfter = 5 * time.Minute
+)
+
+// spool stores the checkpoints and journal entries of busy rooms in the order of their arrival. A transaction then writes
+// a few pages, instead of one or more per room. The rooms' rows catch up in a flush, from drafts in memory. Any process can
+// also apply the spool from the file, so the drafts may be dropped at any time. See spoolSchema.
+//
+// It belongs to the writer, and is used only in transactions.
+type spool struct {
+	clock func() int64
+	busy  func(writes, rooms int) bool // whether to spool a room, given its writes and the rooms in its call
+
+	id     int64                  // in spool_writer, or 0
+	drafts map[wire.RoomID]*draft // of the spooled rooms
+
+	// Since the last flush began.
+	began          time.Time
+	writes         map[wire.RoomID]int // of other rooms
+	rows           []int64
+	records, bytes int
+
+	// What remains of that flush.
+	unflushed []wire.RoomID
+	obsolete  []int64 // rows
+
+	// The current transaction.
+	used           bool // it has checked id, and may have changed drafts
+	refused        bool // it has found the lease of a process that knows no spool
+	added          int  // records
+	contents, data []byte
+}
+
+func newSpool(clock func() int64) *spool {
+	s := &spool{clock: clock, busy: func(writes, rooms int) bool { return writes >= busyWrites && rooms > 1 }}
+	s.forget()
+	return s
+}
+
+// forget drops the drafts. The records that were committed are then applied like those of another process.
+func (s *spool) forget() {
+	*s = spool{clock: s.clock, busy: s.busy, drafts: map[wire.RoomID]*draft{}, writes: map[wire.RoomID]int{}, began: time.Now()}
+}
+
+// use must precede any use of the drafts. Another process may have applied the spool since the last transaction.
+func (s *spool) use(tx *conn) error {
+	if !s.used && s.id != 0 {
+		var exists bool
+		if err := tx.queryRow("SELECT EXISTS (SELECT 1 FROM spool_writer WHERE id = ?)", s.id).Scan(&exists); err != nil {
+			return err
+		}
+		if !exists {
+			s.forget()
+		}
+	}
+	s.used = true
+	return nil
+}
+
+// draft returns the draft for a write of the given size, which is one of several rooms' in its call. Or it returns the
+// reason why the claim is not valid.
+func (s *spool) draft(tx *conn, c snapshot.Claim, size, rooms int) (d *draft, verdict, err error) {
+	if err := s.use(tx); err != nil {
+		return nil, nil, err
+	}
+	if d := s.drafts[c.Room]; d != nil && d.claim.Epoch == c.Epoch && d.claim.Nonce == c.Nonce && size <= maxSpoolWrite {
+		return d, nil, nil
+	}
+	if d, verdict, err = readDraft(tx, c); verdict != nil || err != nil {
+		return nil, verdict, err
+	}
+	if d.key != 0 {
+		if err := s.release(tx, c.Room); err != nil {
+			return nil, nil, err
+		}
+		return readDraft(tx, c)
+	}
+	if len(s.writes) >= maxCounted {
+		clear(s.writes)
+	}
+	s.writes[c.Room]++
+	// A room's row always shows whether it has a checkpoint.
+	if d.saved && size <= maxSpoolWrite && len(s.drafts) < maxSpooled && !s.refused && s.busy(s.writes[c.Room], rooms) {
+		err = s.admit(tx, d)
+	}
+	return d, nil, err
+}
+
+// admit starts to spool a room, unless a process that knows no spool uses the file.
+func (s *spool) admit(tx *conn, d *draft) error {
+	if err := tx.queryRow(selectOlderLease, s.clock()-olderLeaseGrace.Milliseconds()).Scan(&s.refused); err != nil || s.refused {
+		return err
+	}
+	if s.id == 0 {
+		if err := tx.queryRow("INSERT INTO spool_writer (seen) VALUES (?) RETURNING id", s.clock()).Scan(&s.id); err != nil {
+			return err
+		}
+	}
+	s.drafts[d.claim.Room] = d
+	return tx.queryRow("INSERT INTO spooled (name, writer) VALUES (?, ?) RETURNING key", string(d.claim.Room), s.id).Scan(&d.key)
+}
+
+// release brings a room's rows up to date, and stops spooling it. It must precede any other use of its checkpoint or journal.
+func (s *spool) release(tx *conn, room wire.RoomID) error {
+	if err := s.use(tx); err != nil {
+		return err
+	}
+	d := s.drafts[room]
+	if d == nil {
+		_, err := tx.exec("DELETE FROM spool_writer WHERE id = (SELECT writer FROM spooled WHERE name = ?)", string(room))
+		return err
+	}
+	if err := d.write(tx); err != nil {
+		return err
+	}
+	delete(s.drafts, room)
+	_, err := tx.exec("DELETE FROM spooled WHERE key = ?", d.key)
+	return err
+}
+
+// save stores a checkpoint, and returns the room's result.
+func (s *spool) save(tx *conn, r snapshot.SaveRequest, rooms int) (verdict, err error) {
+	d, verdict, err := s.draft(tx, r.Claim, len(r.Data), rooms)
+	if verdict != nil || err != nil || r.Seq <= d.seq {
+		return verdict, err
+	}
+	if d.key == 0 {
+		d.save(r.Seq, r.Journal, r.Data)
+		return nil, d.write(tx)
+	}
+	d.save(r.Seq, r.Journal, append(d.previous[:0], r.Data...))
+	return nil, s.record(tx, d.key, d.seq, d.base, r.Data)
+}
+
+// append stores journal entries, and returns the room's result.
+func (s *spool) append(tx *conn, r snapshot.AppendRequest, rooms int) (verdict, err error) {
+	size := 0
+	for _, e := range r.Entries {
+		size += len(e)
+	}
+	d, verdict, err := s.draft(tx, r.Claim, size, rooms)
+	if verdict != nil || err != nil {
+		return verdict, err
+	}
+	entries, verdict := d.missing(r)
+	if d.key == 0 {
+		d.journal.Entries = entries
+		return verdict, d.write(tx)
+	}
+	for _, e := range entries {
+		d.journal.Entries = append(d.journal.Entries, bytes.Clone(e))
+		if err := s.record(tx, d.key, 0, d.journal.Last(), e); err != nil {
+			return nil, err
+		}
+	}
+	return verdict, nil
+}
+
+// record adds a record to the transaction.
+func (s *spool) record(tx *conn, key int64, seq, n uint64, data []byte) error {
+	b := append(s.contents, ',', '"')
+	if len(s.contents) == 0 {
+		b[0], s.data = '{', append(s.data[:0], 0) // substr of an empty blob is NULL
+	}
+	b = append(strconv.AppendInt(b, key, 10), `":[`...)
+	for _, number := range [...]uint64{seq, n, uint64(len(s.data) + 1), uint64(len(data))} {
+		b = append(strconv.AppendUint(b, number, 10), ',')
+	}
+	b[len(b)-1] = ']'
+	s.contents, s.data = b, append(s.data, data...)
+	s.added, s.records, s.bytes = s.added+1, s.records+1, s.bytes+len(data)
+	if len(s.contents)+len(s.data) < maxSpoolRow {
+		return nil
+	}
+	return s.writeRow(tx)
+}
+
+// writeRow writes the records that the transaction has collected.
+func (s *spool) writeRow(tx *conn) error {
+	if len(s.contents) == 0 {
+		return nil
+	}
+	res, err := tx.exec("INSERT INTO spool (writer, contents, data) VALUES (?, ?, ?)", s.id, string(append(s.contents, '}')), s.data)
+	if err != nil {
+		return err
+	}
+	id, err := res.LastInsertId()
+	s.rows, s.contents = append(s.rows, id), s.contents[:0]
+	return err
+}
+
+// finish is the last step of a transaction. It also does a part of a flush.
+func (s *spool) finish(tx *conn) error {
+	if err := s.writeRow(tx); err != nil {
+		return err
+	}
+	flushing := len(s.unflushed)+len(s.obsolete) > 0
+	if !flushing && s.records < flushRecords && s.bytes < flushBytes && time.Since(s.began) < flushAfter {
+		return nil
+	}
+	if err := s.use(tx); err != nil {
+		return err
+	}
+	switch {
+	case flushing:
+		return s.flush(tx, flushStep+s.added)
+	case s.id != 0 && len(s.drafts) == 0:
+		return s.close(tx)
+	}
+	return s.beginFlush(tx)
+}
+
+// end follows a transaction.
+func (s *spool) end(committed bool) {
+	if s.used && !committed {
+		s.forget()
+	}
+	s.used, s.refused, s.added = false, false, 0
+}
+
+// beginFlush also applies the spools that other processes have abandoned.
+func (s *spool) beginFlush(tx *conn) error {
+	s.unflushed, s.obsolete = slices.Sorted(maps.Keys(s.drafts)), s.rows // neighbors share pages
+	s.began, s.writes, s.rows, s.records, s.bytes = time.Now(), map[wire.RoomID]int{}, nil, 0, 0
+	now := s.clock()
+	return inOrder(tx, statement{"UPDATE spool_writer SET seen = ? WHERE id = ?", []any{now, s.id}},
+		statement{"DELETE FROM spool_writer WHERE seen < ?", []any{now - abandonedAfter.Milliseconds()}})
+}
+
+// flush writes up to n drafts and, once all are written, deletes up to n rows. It releases the rooms that have been idle.
+func (s *spool) flush(tx *conn, n int) (err error) {
+	for ; n > 0 && len(s.unflushed) > 0 && err == nil; n-- {
+		if d := s.drafts[s.unflushed[0]]; d != nil && d.changed() {
+			err = d.write(tx)
+		} else if d != nil {
+			err = s.release(tx, d.claim.Room)
+		}
+		s.unflushed = s.unflushed[1:]
+	}
+	if n = min(n, len(s.obsolete)); n > 0 && err == nil {
+		_, err = tx.exec("DELETE FROM spool WHERE id BETWEEN ? AND ? AND writer = ?", s.obsolete[0], s.obsolete[n-1], s.id)
+		s.obsolete = s.obsolete[n:]
+	}
+	return err
+}
+
+// close applies the spool. It uses the drafts, which is faster.
+func (s *spool) close(tx *conn) error {
+	if err := s.use(tx); err != nil {
+		return err
+	}
+	defer s.forget()
+	for _, d := range s.drafts {
+		if err := d.write(tx); err != nil {
+			return err
+		}
+	}
+	return inOrder(tx, statement{"DELETE FROM spool WHERE writer = ?", []any{s.id}}, statement{"DELETE FROM spool_writer WHERE id = ?", []any{s.id}})
+}

@@ -1,0 +1,122 @@
+package sqlitestore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// spoolSchema, like reminders, is not covered by the schema version.
+//
+// A row of spool holds the data of several records. Its contents are a JSON object, in which a key may repeat. The keys
+// are those of spooled, and the values are [seq, n, position, length]: a checkpoint that covers the entries up to n or,
+// if seq is 0, entry n. A record counts while its room is in spooled, unless the room's rows already have it.
+//
+// Deleting a row of spool_writer applies that writer's records. This is SQL because it must also run in the processes of
+// releases that know no spool, which their leases reveal.
+var spoolSchema = fmt.Sprintf(`
+ALTER TABLE lease ADD COLUMN spools INTEGER NOT NULL DEFAULT 0;
+CREATE TABLE spool_writer (id INTEGER PRIMARY KEY AUTOINCREMENT, seen INTEGER NOT NULL);
+CREATE TABLE spooled (key INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL UNIQUE, writer INTEGER NOT NULL);
+CREATE TABLE spool (id INTEGER PRIMARY KEY, writer INTEGER NOT NULL, contents TEXT NOT NULL, data BLOB NOT NULL);
+
+CREATE VIEW spool_save (key, seq, base, data) AS SELECT 0, 0, 0, 0 WHERE FALSE;
+CREATE TRIGGER spool_save_row INSTEAD OF INSERT ON spool_save BEGIN
+	UPDATE room SET seq = new.seq, base = new.base, prev = data, data = new.data
+	WHERE name = (SELECT name FROM spooled WHERE key = new.key) AND seq < new.seq;
+END;
+
+CREATE TRIGGER spool_apply BEFORE DELETE ON spool_writer BEGIN
+	INSERT INTO spool_save
+	SELECT CAST(key AS INTEGER), value ->> 0, value ->> 1, (SELECT substr(data, value ->> 2, value ->> 3) FROM spool WHERE id = saves.id)
+	FROM (
+		SELECT r.key, s.id, r.value, row_number() OVER (PARTITION BY r.key ORDER BY s.id DESC, r.id DESC) AS age
+		FROM spool s, json_each(s.contents) r WHERE s.writer = old.id AND r.value NOT LIKE '[0,%%'
+	) saves WHERE age <= 2 ORDER BY age DESC, id;
+
+	DELETE FROM journal WHERE (name, n) IN (
+		SELECT name, n FROM spooled CROSS JOIN room USING (name) CROSS JOIN journal USING (name) WHERE writer = old.id AND n <= base
+	);
+	INSERT INTO journal (name, n, entry)
+	SELECT name, r.value ->> 1, substr(s.data, r.value ->> 2, r.value ->> 3)
+	FROM spool s CROSS JOIN json_each(s.contents) r CROSS JOIN spooled m ON m.key = CAST(r.key AS INTEGER) CROSS JOIN room USING (name)
+	WHERE s.writer = old.id AND r.value LIKE '[0,%%' AND r.value ->> 1 > base
+	ON CONFLICT DO NOTHING;
+
+	DELETE FROM spool WHERE writer = old.id;
+	DELETE FROM spooled WHERE writer = old.id;
+END;
+
+CREATE TRIGGER spool_older_lease AFTER INSERT ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
+CREATE TRIGGER spool_older_renewal AFTER UPDATE ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
+CREATE TRIGGER spool_older_claim BEFORE UPDATE OF epoch ON room WHEN EXISTS (SELECT 1 FROM spooled WHERE name = old.name) BEGIN
+	SELECT RAISE(ABORT, 'the room has spooled writes: take or renew a lease first');
+END;
+`, olderLease("new"))
+
+// olderLease returns the condition that a lease belongs to a process that knows no spool.
+func olderLease(row string) string {
+	return fmt.Sprintf("NOT %[1]s.spools AND %[1]s.expires > 0 AND %[1]s.expires - %[1]s.seen <= %d", row, storedump.MaxProcessLease.Milliseconds())
+}
+
+var selectOlderLease = "SELECT EXISTS (SELECT 1 FROM lease WHERE expires > ? AND " + olderLease("lease") + ")"
+
+// olderLeaseGrace is how long after its lease has expired such a process is expected to take another.
+const olderLeaseGrace = time.Minute
+
+const selectHasSpool = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool')"
+
+// createSpool creates the spool, unless it exists.
+func createSpool(tx *conn) error {
+	var exists bool
+	err := tx.queryRow(selectHasSpool).Scan(&exists)
+	if err == nil && !exists {
+		_, err = tx.exec(spoolSchema)
+	}
+	return err
+}
+
+// applySpool applies all records of a database that no host uses, and that may have no spool.
+func applySpool(ctx context.Context, db execer) error {
+	var exists bool
+	err := db.QueryRowContext(ctx, selectHasSpool).Scan(&exists)
+	if err == nil && exists {
+		_, err = db.ExecContext(ctx, "DELETE FROM spool_writer")
+	}
+	return err
+}
+
+// selectRecords returns the last checkpoint in a room's records, and then their entries.
+const selectRecords = `WITH record AS MATERIALIZED (
+		SELECT s.id, r.id AS place, r.value, r.value ->> 0 AS seq, r.value ->> 1 AS n
+		FROM spooled m CROSS JOIN spool s CROSS JOIN json_each(s.contents) r
+		WHERE m.name = ? AND s.writer = m.writer AND instr(s.contents, '"' || m.key || '"') AND CAST(r.key AS INTEGER) = m.key
+	)
+	SELECT seq, n, (SELECT substr(data, value ->> 2, value ->> 3) FROM spool WHERE spool.id = record.id) FROM record
+	WHERE seq IN (0, (SELECT max(seq) FROM record)) ORDER BY seq DESC, id, place`
+
+// addSpooled adds a room's records to the result of loading its rows, whose checkpoint has the number seq.
+func addSpooled(tx *conn, room wire.RoomID, seq uint64, l *snapshot.LoadResult) error {
+	rows, err := tx.query(selectRecords, string(room))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }() // Err reports
+	for rows.Next() {
+		var saved, n uint64
+		var data []byte
+		switch err := rows.Scan(&saved, &n, &data); {
+		case err != nil:
+			return err
+		case saved > seq:
+			l.Data, l.Journal = notNull(data), l.Journal.After(n)
+		case saved == 0 && n == l.Journal.Last()+1:
+			l.Journal.Entries = append(l.Journal.Entries, data)
+		}
+	}
+	return rows.Err()
+}
