@@ -160,7 +160,7 @@ func duplicate(ctx context.Context, database, dir string) (_ string, err error) 
 
 // detach makes a copy of a database a store of its own, which no process has used, and checks it.
 func detach(ctx context.Context, path string) (err error) {
-	db, err := dial(path, "mode=rw&_pragma=journal_mode(MEMORY)", 1)
+	db, err := dial(path, "mode=rw&_pragma=journal_mode(MEMORY)&_pragma=secure_delete(1)", 1) // zeros compress
 	if err != nil {
 		return err
 	}

@@ -105,7 +105,8 @@ func remind(tx *conn, r snapshot.Reminder, now int64) error {
 		data = r.Data
 	}
 	_, err = tx.exec(`INSERT INTO reminder (name, incarnation, kind, due, data) VALUES (?, ?, ?, ?, ?)
-		ON CONFLICT DO UPDATE SET due = excluded.due, data = coalesce(excluded.data, CASE WHEN ? THEN data END)`,
+		ON CONFLICT DO UPDATE SET due = excluded.due, data = coalesce(excluded.data, CASE WHEN ? THEN data END)
+		WHERE due != excluded.due OR data IS NOT excluded.data`,
 		string(r.Room), int64(r.Incarnation), r.Room.Kind(), r.At.UnixMilli(), data, r.Version == stored)
 	return err
 }

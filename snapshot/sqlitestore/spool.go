@@ -22,7 +22,7 @@ const (
 	flushAfter   = 30 * time.Second
 	flushRecords = 32 << 10
 	flushBytes   = 32 << 20
-	// flushStep is the number of rooms that a transaction flushes, or of rows that it deletes, beyond those that it adds.
+	// flushStep is the number of rooms that a transaction flushes, or of rows that it deletes, at least.
 	flushStep = 16
 	// abandonedAfter is the time without a flush after which other processes apply a spool.
 	abandonedAfter = 5 * time.Minute
@@ -229,7 +229,7 @@ func (s *spool) finish(tx *conn) error {
 	}
 	switch {
 	case flushing:
-		return s.flush(tx, flushStep+s.added)
+		return s.flush(tx, flushStep+s.added*s.records/flushRecords) // it must keep up
 	case s.id != 0 && len(s.drafts) == 0:
 		return s.close(tx)
 	}

@@ -326,7 +326,7 @@ func TestFileWithoutASpool(t *testing.T) {
 	ctx, dir := wait.Context(t), t.TempDir()
 	s, claims := hosted(t, dir)
 	_, err := s.write.Exec(`DROP TRIGGER spool_older_lease; DROP TRIGGER spool_older_renewal; DROP TRIGGER spool_older_claim;
-		DROP TABLE spool_writer; DROP TABLE spool; DROP TABLE spooled; ALTER TABLE lease DROP COLUMN spools`)
+		DROP VIEW spool_save; DROP TABLE spool_writer; DROP TABLE spool; DROP TABLE spooled; ALTER TABLE lease DROP COLUMN spools`)
 	must(t, errors.Join(err, s.Shut(), Backup(ctx, dir, filepath.Join(t.TempDir(), "backup"))))
 	for _, open := range []func(context.Context, string, Config) (*Store, error){OpenReadOnly, Open} {
 		s, err := open(ctx, dir, Config{})

@@ -16,13 +16,18 @@ import (
 const (
 	// maxPause limits the pause after a transaction, and the time after which one takes no further changes.
 	maxPause = 20 * time.Millisecond
-	// After a transaction for several rooms, the next gathers changes for this long per further room, up to maxGather.
-	// A commit costs as much as several changes, but a lone caller is not delayed.
-	gatherPerRoom = 2 * time.Millisecond
-	maxGather     = 10 * time.Millisecond
+	// maxGather limits the result of gatherAfter.
+	maxGather = 20 * time.Millisecond
 	// lockPoll is the time between attempts to take the write lock. SQLite's own backoff would grow to 100 ms.
 	lockPoll = time.Millisecond
 )
+
+// gatherAfter returns how long to gather changes after a transaction for that many rooms. A commit costs as much as many
+// changes, but a lone caller is not delayed.
+func gatherAfter(rooms int) time.Duration {
+	further := time.Duration(rooms-1) * time.Millisecond
+	return min(2*further, maxGather/2+further/2, maxGather)
+}
 
 // writer commits the changes of concurrent callers together. It is safe for concurrent use.
 //
@@ -139,7 +144,7 @@ func (w *writer) commit(tx *conn) error {
 	began, rooms := time.Now(), 0
 	defer func() {
 		held := time.Since(began)
-		w.next = began.Add(held + max(min(held, maxPause), min(time.Duration(rooms-1)*gatherPerRoom, maxGather)))
+		w.next = began.Add(held + max(min(held, maxPause), gatherAfter(rooms)))
 	}()
 	var applied []*change
 	for c := w.pop(); c != nil; c = w.pop() {
