@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/stack"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -18,6 +19,13 @@ const (
 	appendTimeout = time.Second
 )
 
+// A call that takes longer than overlapAfter gets company, up to maxCalls. It may be waiting for the store's next commit, which
+// later entries would otherwise miss.
+const (
+	overlapAfter = 7 * time.Millisecond
+	maxCalls     = 3
+)
+
 var appendBackoff = retry.Backoff{Initial: 20 * time.Millisecond, Max: 250 * time.Millisecond, Jitter: 0.5}
 
 // JournalStore is the part of a snapshot.Store that an Appender uses.
@@ -25,8 +33,8 @@ type JournalStore interface {
 	Append(context.Context, []snapshot.AppendRequest) ([]error, error)
 }
 
-// Appender writes the journals of all rooms of a host, one call at a time. It does not limit its memory: a room must
-// pause when its [Tail.Lag] grows too large.
+// Appender writes the journals of all rooms of a host. A room is in one call at a time. The Appender does not limit its
+// memory: a room must pause when its [Tail.Lag] grows too large.
 type Appender struct {
 	store   JournalStore
 	observe func(rooms int, took time.Duration, err error)
@@ -50,26 +58,45 @@ func (a *Appender) signal() {
 
 // Run writes queued entries until ctx is done. It retries while the store does not respond.
 func (a *Appender) Run(ctx context.Context) error {
-	failures := 0 // consecutive
-	for {
+	results := make(chan bool, maxCalls)
+	overlap := time.NewTimer(time.Hour)
+	defer overlap.Stop()
+	calls, failures, slow := 0, 0, false // failures are consecutive
+	for ctx.Err() == nil {
+		var wake <-chan struct{}
+		if calls == 0 || slow && calls < maxCalls && failures == 0 {
+			if batch, reqs := a.take(); len(batch) == 0 {
+				wake = a.wake
+			} else {
+				calls, slow = calls+1, false
+				overlap.Reset(overlapAfter)
+				go func() {
+					stack.Grow()
+					results <- a.send(ctx, batch, reqs)
+				}()
+			}
+		}
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-a.wake:
-		}
-		for ctx.Err() == nil {
-			batch, reqs := a.take()
-			if len(batch) == 0 {
-				break
+		case <-wake:
+		case <-overlap.C:
+			slow = true
+		case ok := <-results:
+			if calls--; calls == 0 {
+				overlap.Stop()
 			}
-			if a.send(ctx, batch, reqs) {
+			if ok {
 				failures = 0
-				continue
+			} else {
+				retry.Sleep(ctx, appendBackoff.Delay(failures))
+				failures++
 			}
-			retry.Sleep(ctx, appendBackoff.Delay(failures))
-			failures++
 		}
 	}
+	for range calls {
+		<-results
+	}
+	return nil
 }
 
 // take returns the tails and requests for the next call.

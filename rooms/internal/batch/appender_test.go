@@ -125,3 +125,34 @@ func TestRejectedTailWaitsForACheckpoint(t *testing.T) {
 		})
 	})
 }
+
+// slowJournals is a store that commits every 20 ms.
+type slowJournals struct{ calls, most atomic.Int32 }
+
+func (j *slowJournals) Append(_ context.Context, reqs []snapshot.AppendRequest) ([]error, error) {
+	j.most.Store(max(j.most.Load(), j.calls.Add(1)))
+	defer j.calls.Add(-1)
+	time.Sleep(time.Until(time.Now().Truncate(20 * time.Millisecond).Add(20 * time.Millisecond)))
+	return make([]error, len(reqs)), nil
+}
+
+func TestEntriesJoinTheCommitThatACallWaitsFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := new(slowJournals)
+		a := NewAppender(store, func(int, time.Duration, error) {})
+		go func() { _ = a.Run(t.Context()) }()
+		var stored atomic.Int32
+		for i := range 20 {
+			a.NewTail(snapshot.Claim{Room: wire.Room("k", fmt.Sprint(i))}, 0, func() { stored.Add(1) }).Add(1, entries("a"))
+			time.Sleep(time.Millisecond)
+		}
+		synctest.Wait()
+		if n := stored.Load(); n < 14 || store.most.Load() != maxCalls {
+			t.Errorf("the first commit has %d of 20 rooms, from %d calls", n, store.most.Load())
+		}
+		time.Sleep(time.Second)
+		if n := stored.Load(); n != 20 {
+			t.Errorf("%d notifications for 20 rooms", n)
+		}
+	})
+}
