@@ -195,6 +195,8 @@ func (b *Box) Stored(m Mark) {
 func (b *Box) Packets() []*Packet {
 	if !b.next.IsZero() && !b.room.Now().Before(b.next) {
 		b.sweep()
+	} else if len(b.in.expiring) > 0 {
+		b.forgetReleased()
 	}
 	for _, s := range b.in.ready { // before messages, which may refer to the outcomes
 		s.scheduled = false

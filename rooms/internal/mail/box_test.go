@@ -65,7 +65,7 @@ func TestPastSendersLeaveOnlyAFloor(t *testing.T) {
 	s.now = s.now.Add(forgetAfter)
 	s.box.Packets()
 	saved, err := cbor.Marshal(s.box.Save())
-	if err != nil || len(saved) > 16 || s.box.Senders() > 0 || s.box.Busy() || !s.box.Next().IsZero() {
+	if err != nil || len(saved) > 16 || len(s.box.in.senders) > 0 || s.box.Busy() || !s.box.Next().IsZero() {
 		t.Errorf("it has %d senders and saves %d bytes: %v", s.box.Senders(), len(saved), err)
 	}
 	if acks := s.handle(first); s.received != senders || len(acks) != 1 || !acks[0].Is(Stale) {
@@ -146,5 +146,50 @@ func TestStuckTargetsDoNotBlockOthers(t *testing.T) {
 		if s.box.Len() != 4*half {
 			t.Errorf("the outbox has %d messages of %d bytes, want %d", s.box.Len(), size, 4*half)
 		}
+	}
+}
+
+// exchange sends a message from one box to another, whose store takes the given time, and lets both come to rest. It returns
+// the number of packets.
+func exchange(t *testing.T, from, to *sink, store time.Duration) (packets int) {
+	if err := from.box.Send(from.now, to.box.self.Room, Game, nil); err != nil {
+		t.Fatal(err)
+	}
+	var sent, acks []*Packet
+	for elapsed := time.Duration(0); elapsed < 5*time.Second; elapsed += 20 * time.Millisecond {
+		from.now = from.now.Add(20 * time.Millisecond)
+		to.now = from.now
+		for _, p := range acks {
+			from.box.Handle(p)
+		}
+		if elapsed >= store {
+			from.box.Stored(from.box.Mark())
+		}
+		acks, sent = to.box.Packets(), from.box.Packets()
+		for _, p := range sent {
+			acks = append(acks, to.handle(p)...)
+		}
+		packets += len(sent) + len(acks)
+	}
+	return packets
+}
+
+func TestAMessageTakesThreePackets(t *testing.T) {
+	from, to := newSink(), newSink()
+	to.box = New(Address{"k/new", wire.Incarnation(to.now.UnixMilli())}, to, 0)
+	got := []int{exchange(t, from, to, 0), exchange(t, from, to, 0), exchange(t, from, to, minRetry-30*time.Millisecond)}
+	if want := []int{5, 3, 3}; !reflect.DeepEqual(got, want) || to.received != 3 { // at first, it must bind to the new room
+		t.Errorf("%d messages took %v packets, want %v", to.received, got, want)
+	}
+	if from.box.Busy() || to.box.Busy() || len(to.box.in.senders) > 0 {
+		t.Error("the boxes have not come to rest")
+	}
+}
+
+func TestAReleaseLeavesNoTimer(t *testing.T) {
+	s := newSink()
+	s.handle(s.batchOf(0))
+	if s.handle(releaseOf(s.batchOf(0))); !s.box.Next().IsZero() {
+		t.Errorf("the room must wake up after %v", s.box.Next().Sub(s.now))
 	}
 }

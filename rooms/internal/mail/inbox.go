@@ -16,6 +16,8 @@ const (
 	// forgetAfter is the time from a sender's release until it raises the floor. Meanwhile the attempts that other
 	// senders stamped at about the same time arrive, and need no renewal.
 	forgetAfter = time.Second
+	// fewReleased is the number of released senders that are not worth a wake-up: a later event forgets them.
+	fewReleased = 8
 	// renewalWait is how long a room waits for a sender to renew an attempt. If it unloaded or was deleted as unused
 	// before that, the renewed attempt could be stale again.
 	renewalWait = 10 * time.Second
@@ -246,10 +248,13 @@ func (b *Box) release(from Address, stamp int64) {
 	b.dropOutcomes(from, s.view.seq)
 	b.in.setStalled(s, false)
 	b.in.setArchived(s, "")
-	s.released, s.outcomes, s.stamp, s.due = true, nil, max(s.stamp, stamp), b.after(forgetAfter)
+	s.released, s.outcomes, s.stamp, s.due = true, nil, max(s.stamp, stamp), b.room.Now().Add(forgetAfter)
 	b.in.released++
 	b.in.expiring = append(b.in.expiring, expiry{s, s.due})
 	b.forgetReleased()
+	if len(b.in.senders)+len(b.out.lanes) <= fewReleased {
+		b.wakeAt(b.room.Now()) // the sweep cancels the reminder
+	}
 }
 
 // forgetReleased deletes the records of the senders that were released long enough ago.
@@ -265,9 +270,9 @@ func (b *Box) forgetReleased() {
 		}
 	}
 	switch {
-	case len(in.expiring) > 0:
+	case len(in.expiring) > fewReleased:
 		b.wakeAt(in.expiring[0].at)
-	case len(in.senders) == 0: // a map never shrinks
+	case len(in.senders) == 0 && cap(in.expiring) > 0: // a map never shrinks
 		in.senders, in.expiring = map[Address]*sender{}, nil
 	}
 }

@@ -33,7 +33,12 @@ type outbox struct {
 	touched []*lane // changed since the last Mark
 	ready   []*lane // may have something to transmit
 	slowest *lane   // had waited longest at the last sweep; may be nil
+
+	young []Address // the targets of released lanes that accept only bound attempts, oldest first
 }
+
+// maxYoung limits outbox.young.
+const maxYoung = 64
 
 // lane holds the messages for one room name.
 type lane struct {
@@ -78,7 +83,10 @@ func (b *Box) Send(now time.Time, to wire.RoomID, service Service, data []byte) 
 		return rooms.ErrOutboxFull
 	}
 	b.state.stamp = max(b.state.stamp, now.UnixMilli())
-	l = b.lane(to)
+	if l == nil {
+		l = b.lane(to)
+		l.view.bound = o.takeYoung(to)
+	}
 	if len(l.pending) == 0 {
 		o.unpark(l)
 		l.release, l.due, l.since = false, b.after(minRetry), b.room.Now()
@@ -87,6 +95,23 @@ func (b *Box) Send(now time.Time, to wire.RoomID, service Service, data []byte) 
 	b.touchLane(l)
 	b.urgent = true
 	return nil
+}
+
+// keepYoung remembers a target while it is new, which saves the next lane a round trip and a write to bind to it.
+func (o *outbox) keepYoung(to Address, now time.Time) {
+	old := func(a Address) bool { return int64(a.Incarnation) < now.Add(-newFor).UnixMilli() }
+	if o.young = slices.DeleteFunc(o.young, old); !old(to) {
+		o.young = append(o.young[max(0, len(o.young)+1-maxYoung):], to)
+	}
+}
+
+// takeYoung returns and forgets what keepYoung has remembered of a room, or 0.
+func (o *outbox) takeYoung(room wire.RoomID) (bound wire.Incarnation) {
+	if i := slices.IndexFunc(o.young, func(a Address) bool { return a.Room == room }); i >= 0 {
+		bound = o.young[i].Incarnation
+		o.young = slices.Delete(o.young, i, i+1)
+	}
+	return bound
 }
 
 // fits reports whether the outbox has space for a message to l, which may be nil. Stuck lanes count only against each
@@ -309,6 +334,8 @@ func (b *Box) transmit(l *lane) {
 		p := b.batch(l, l.attempt)
 		if p.Messages = slices.Clone(l.pending[l.sent:end]); l.sent > 0 {
 			p.Prev = l.pending[l.sent-1].N
+		} else if due := b.after(minRetry); due.After(l.due) { // the wait for the store is not the target's
+			l.due = due
 		}
 		l.sent = end
 	case l.release && len(l.pending) == 0:
@@ -342,6 +369,7 @@ func (b *Box) releaseLane(l *lane) {
 	b.out.unpark(l)
 	if l.release = false; len(l.open) == 0 {
 		delete(b.out.lanes, l.room)
+		b.out.keepYoung(Address{l.room, l.view.bound}, b.room.Now())
 		return
 	}
 	l.parked, l.due = true, b.after(b.backoff(l.since, minProbe, maxProbe))

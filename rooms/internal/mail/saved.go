@@ -177,8 +177,8 @@ func (b *Box) backlog(l *lane) Backlog {
 // Len returns the number of messages that have no outcome.
 func (b *Box) Len() int { return b.out.count }
 
-// Senders returns the number of rooms that the inbox remembers.
-func (b *Box) Senders() int { return len(b.in.senders) }
+// Senders returns the number of rooms that have not released the inbox.
+func (b *Box) Senders() int { return len(b.in.senders) - b.in.released }
 
 // Slowest returns the backlog that has been without an acknowledgment for longest, if any has for a retry's time.
 func (b *Box) Slowest() (d Backlog, ok bool) {
