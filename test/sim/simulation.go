@@ -122,6 +122,8 @@ func simulate(t *testing.T, sc scenario, logLevel zerolog.Level) (s *simulation,
 		s = newSimulation(sc)
 		s.files, s.logLevel = files, logLevel
 		defer fault.Hook(s.reached)()
+		fault.Bystanders.Store(pick(newRandom(sc.Seed, "crowd"), []int64{0, 0, 10_000}))
+		defer fault.Bystanders.Store(0)
 		s.run()
 		simulated = s.now()
 		s.shutDown()

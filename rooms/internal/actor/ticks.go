@@ -59,6 +59,9 @@ func (r *Room) Paced() bool {
 	return r.game.ticker != nil && r.failure == nil && r.runs() && r.ticks.every <= maxPacedTick
 }
 
+// Ticks reports whether the handler has ticks.
+func (r *Room) Ticks() bool { return r.game.ticker != nil }
+
 // NextTick returns the host time of a Paced room's next tick, and its interval.
 func (r *Room) NextTick() (due time.Time, every time.Duration) {
 	return r.hostTime(r.ticks.due), r.ticks.every

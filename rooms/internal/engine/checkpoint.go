@@ -143,11 +143,14 @@ func gathers(interval time.Duration) bool { return interval >= 20*gather }
 
 // nextSave returns when to encode the room next, so that it is stored one interval after now.
 func (r *room) nextSave(now time.Time) time.Time {
-	due := now.Add(r.kind.Durability.Interval())
-	if gathers(r.kind.Durability.Interval()) {
-		due = due.Add(-gather)
+	interval := r.kind.Durability.Interval()
+	if r.actor.Journaled() && !r.actor.Ticks() {
+		interval = r.host.table.stretch(interval, maxJournalInterval)
 	}
-	return due
+	if gathers(interval) {
+		interval -= gather
+	}
+	return now.Add(interval)
 }
 
 // encode creates the next checkpoint under the given claim.

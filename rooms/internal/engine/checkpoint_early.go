@@ -17,7 +17,7 @@ func (r *room) earlyAt() time.Time {
 	s := &r.save
 	at := s.encoded.Add(time.Duration(s.bytes) * time.Second / earlyBytes)
 	if s.early && r.actor.Paced() {
-		return later(at, s.encoded.Add(earlyPause))
+		return later(at, s.encoded.Add(r.host.table.stretch(earlyPause, maxEarlyPause)))
 	}
 	return at
 }

@@ -70,8 +70,8 @@ func (r *room) checkJournalLag(now time.Time) {
 	j := &r.journal
 	j.wakeAt = time.Time{}
 	n, bytes, since := j.tail.Lag()
-	if r.awaitsReminder() {
-		since = earliest(since, r.reminded.since)
+	if r.reminded.held && r.awaitsReminder() {
+		since = earliest(since, r.began.Add(r.reminded.since))
 	}
 	if !r.actor.Journaled() { // nothing waits for the store
 		since = time.Time{}

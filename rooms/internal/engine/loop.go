@@ -355,7 +355,7 @@ func (r *room) idleAt() time.Time {
 // arm sets the timer to the next deadline.
 func (r *room) arm(now time.Time) {
 	due := earliest(r.reserved.next, r.actor.Next(), r.saveAt(), r.idleAt(), r.in.resendAt, r.journal.wakeAt, r.measureAt(),
-		r.memberListAt(), r.announceAt())
+		r.memberListAt(), r.announceAt(), r.lingerEndsAt(now))
 	if r.journal.frozen {
 		due = earliest(r.saveAt(), r.journal.wakeAt)
 	}

@@ -18,13 +18,17 @@ const lastReminderTimeout = 500 * time.Millisecond
 
 // reminderState is the state of a room's reminder. The loop owns it.
 type reminderState struct {
-	stale  atomic.Bool    // the store may have one from another instance; also set by other goroutines
-	used   bool           // this instance has written or deleted one
-	held   bool           // the host renews it
-	joined bool           // the instance has had a member, so it is no background room
-	write  *reminderWrite // of the one that is held
-	until  int64          // the one that is held is not due before this Unix millisecond, which is past if the room has work now
-	since  time.Time      // when that write was requested; zero unless held
+	stale    atomic.Bool    // the store may have one from another instance; also set by other goroutines
+	used     bool           // this instance has written or deleted one
+	held     bool           // the host renews it
+	joined   bool           // the instance has had a member, so it is no background room
+	fallback bool           // nothing waits for write, because the store has an earlier reminder; see crowd.go
+	write    *reminderWrite // of the one that is held
+	until    int64          // the one that is held is not due before this Unix millisecond, which is past if the room has work now
+
+	// Times after room.began.
+	since   time.Duration // when that write was requested
+	lingers time.Duration // until when the reminder is kept without work; 0 while there is work
 }
 
 // reminder returns the reminder of a running instance, without a time.
@@ -58,20 +62,26 @@ func (r *room) remind(now time.Time) {
 		return
 	}
 	s, w := &r.reminded, r.host.reminders.writer
-	switch at, needed := r.startAt(); {
+	at, needed := r.startAt()
+	if needed {
+		s.lingers = 0
+	} else {
+		at, needed = r.lingeringAt(now)
+	}
+	switch {
 	case needed && !s.covers(at):
 		if !s.held || s.write.done() {
-			s.since = now
+			s.since, s.fallback = now.Sub(r.began), r.hasFallback(now)
 		}
 		s.used, s.held, s.until = true, true, at.UnixMilli()
 		s.write = w.holdUntil(r.reminder(), at, r.box.wake)
 	case !s.held && !s.stale.Load(), r.actor.Needs().Unsettled:
 	case !needed:
 		s.stale.Store(false)
-		s.used, s.held, s.since = true, false, time.Time{}
+		s.used, s.held = true, false
 		w.put(r.reminder())
 	case worthPostponing(r.actor.Clock(now), time.UnixMilli(s.until), at):
-		s.until = at.UnixMilli()
+		s.until, s.fallback = at.UnixMilli(), s.fallback && s.lingers != 0
 		w.holdUntil(r.reminder(), at, nil)
 	}
 }
@@ -88,7 +98,7 @@ func worthPostponing(now, from, to time.Time) bool {
 // awaitsReminder reports whether the room has work or an alarm that must not be stored yet, because its reminder is not.
 func (r *room) awaitsReminder() bool {
 	at, needed := r.startAt()
-	return needed && r.needsReminders() && (!r.reminded.covers(at) || !r.reminded.write.done())
+	return needed && r.needsReminders() && (!r.reminded.covers(at) || !r.reminded.fallback && !r.reminded.write.done())
 }
 
 // endReminder stops renewing the reminder of an instance that has ended.

@@ -13,8 +13,10 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// auditInterval is the time between two checks of all claims.
-const auditInterval = 20 * time.Second
+const (
+	auditInterval = 20 * time.Second      // between two checks of all claims
+	auditPause    = 50 * time.Millisecond // between the calls of one, so that it does not hold up the rooms
+)
 
 // audit periodically stops the instances that have lost their claim, until ctx is done. An operator can close a room in
 // the store while its host is unreachable, and an instance that writes nothing would never notice.
@@ -25,6 +27,7 @@ func (cl *claimer) audit(ctx context.Context) error {
 				cl.log.Debug().Err(err).Msg("failed to check claims")
 				break
 			}
+			retry.Sleep(ctx, auditPause)
 		}
 	}
 	return nil
