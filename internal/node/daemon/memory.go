@@ -22,7 +22,6 @@ import (
 
 // limitMemory sets the runtime's soft memory limit to 90% of the container's, unless GOMEMLIMIT is set. The rest is for
 // memory that the runtime does not count. Near the limit the process then collects more often instead of being killed.
-// Below it the default GOGC suffices, because sessions hold little memory and produce little garbage.
 func limitMemory(log zerolog.Logger, root fs.FS) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return // the runtime has read it
@@ -101,18 +100,20 @@ const (
 )
 
 // collectWhenIdle returns the garbage of a finished burst to the operating system. The runtime would wait for two
-// minutes or until the heap has doubled, and would keep the memory for the next burst.
+// minutes or until the heap has doubled, and would keep the memory for the next burst. It also runs the gcPacer.
 func collectWhenIdle(ctx context.Context) error {
 	tick := time.NewTicker(idleCheckInterval)
 	defer tick.Stop()
 	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
-	for {
+	for pacer := newGCPacer(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		if t.due(readHeap(), process.CPUTime()) {
+		now := readHeap()
+		pacer.update(t.last, now)
+		if t.due(now, process.CPUTime()) {
 			debug.FreeOSMemory()
 			t.done(readHeap(), process.CPUTime())
 		}

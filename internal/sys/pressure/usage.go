@@ -69,6 +69,7 @@ func readDemand() int {
 // stay invisible for up to two minutes.
 const (
 	refreshEvery = 10 * time.Second // at most
+	steadyEvery  = 30 * time.Second // the same without growth, because a collection delays the players of a busy core
 	refreshFrom  = 8 << 20          // bytes of unknown liveness
 )
 
@@ -85,9 +86,9 @@ func (r *refresher) due(now time.Time, m memory) bool {
 		r.growing = m.needed-r.needed > max(refreshFrom/2, r.needed/32)
 		r.cycles, r.at, r.needed = m.cycles, now, m.needed
 	}
-	least := m.needed / 4
+	every, least := steadyEvery, m.needed/4
 	if r.growing {
-		least = m.needed / 16
+		every, least = refreshEvery, m.needed/16
 	}
-	return now.Sub(r.at) >= refreshEvery && m.unsure >= max(refreshFrom, least)
+	return now.Sub(r.at) >= every && m.unsure >= max(refreshFrom, least)
 }

@@ -15,7 +15,8 @@ func TestOnlyGrowthForcesCollections(t *testing.T) {
 	}{
 		"idle":   {100, 0, 0, 0, 0},
 		"steady": {1000, 0, 5, 0, 3},
-		"leak":   {100, 3, 0, 10, 12},
+		"leak":   {100, 3, 0, 9, 12},
+		"busy":   {50, 0, 7, 3, 5},
 	} {
 		var r refresher
 		m, now, forced := memory{needed: c.live << 20, cycles: 1}, time.Now(), 0

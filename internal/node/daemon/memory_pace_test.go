@@ -1,0 +1,32 @@
+package daemon
+
+import "testing"
+
+func TestBusyProcessCollectsLessOften(t *testing.T) {
+	for name, tc := range map[string]struct {
+		live, perSecond uint64 // MiB
+		collected       bool
+		was, want       int
+	}{
+		"small heap":           {8, 50, true, 100, 100},
+		"little garbage":       {50, 1, true, 100, 100},
+		"whole game":           {50, 7, true, 100, 400},
+		"flood":                {20, 500, true, 100, maxGCPercent},
+		"large heap":           {1000, 500, true, 100, 100},
+		"calm, before the end": {50, 0, false, 400, 400},
+		"calm, after the end":  {50, 0, true, 400, 100},
+	} {
+		p := gcPacer{garbage: maxGarbage, percent: tc.was}
+		now := heap{live: tc.live << 20, allocated: tc.perSecond << 20 * uint64(idleCheckInterval.Seconds())}
+		if tc.collected {
+			now.cycles++
+		}
+		if got := p.target(heap{}, now); got != tc.want {
+			t.Errorf("%s: %d%%, want %d", name, got, tc.want)
+		}
+	}
+	t.Setenv("GOGC", "50")
+	if p := newGCPacer(); p.target(heap{}, heap{cycles: 1, live: 50 << 20, allocated: 1 << 30}) != p.percent {
+		t.Error("the user's GOGC is replaced")
+	}
+}
