@@ -29,6 +29,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -143,6 +144,7 @@ func (c *Config) token(ctx context.Context) ([]byte, error) {
 type Client struct {
 	// Immutable after Dial.
 	cfg   Config
+	lazy  bool // it decodes states only when they are read
 	stop  context.CancelFunc
 	opens chan struct{} // closed on the first Welcome
 	done  chan struct{} // closed when the run loop has returned
@@ -181,6 +183,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	life, stop := context.WithCancel(context.Background())
 	c := &Client{
 		cfg:   cfg,
+		lazy:  statesync.DecodesLazily(ctx),
 		stop:  stop,
 		opens: make(chan struct{}),
 		done:  make(chan struct{}),

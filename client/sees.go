@@ -60,7 +60,10 @@ func (r *Room) sees(to any) (wire.StatePosition, error) {
 	if s.at == (wire.StatePosition{}) {
 		return s.at, fmt.Errorf("%s/%s has no shared state", r.kind, r.name)
 	}
-	err := s.has.Into(to, uint64(r.member))
+	err := s.has.CatchUp()
+	if err == nil {
+		err = s.has.Into(to, uint64(r.member))
+	}
 	if err == nil && s.faulty {
 		err = s.has.Complete(to)
 	}

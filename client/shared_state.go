@@ -25,7 +25,7 @@ type sharedState struct {
 	on     bool               // the room has shared state
 	owed   bool               // a catch-up state is pending; others are ignored
 	doubt  time.Time          // when to assume that the room stopped sharing; zero if the gateway reports that
-	has    statesync.Client   // the latest state
+	has    statesync.Lazy     // the latest state
 	at     wire.StatePosition // position of has; zero if there is none
 	pieces []byte             // the pieces of an incomplete state
 	faulty bool               // the room reported CodeBadState: a null may be an omitted value
@@ -114,7 +114,13 @@ func (r *Room) gotState(f wire.State) error {
 	if at.StateEpoch == s.at.StateEpoch && at.Version < s.at.Version {
 		r.violate("shared state version decreased from %d to %d", s.at.Version, at.Version)
 	}
-	if err := s.has.Take(state); err != nil {
+	var err error
+	if r.c.lazy && !s.owed {
+		err = s.has.Postpone(state)
+	} else {
+		err = s.has.Take(state)
+	}
+	if err != nil {
 		return r.stateFault(err)
 	}
 	s.at, s.owed, s.waits, s.doubt = at, false, false, time.Time{}
@@ -127,7 +133,7 @@ func (r *Room) gotState(f wire.State) error {
 // stateFault discards a state that cannot be decoded, and returns an error that closes the connection. The resume then
 // fetches a full state.
 func (r *Room) stateFault(err error) error {
-	r.shared.has, r.shared.at, r.shared.pieces = statesync.Client{}, wire.StatePosition{}, nil
+	r.shared.has, r.shared.at, r.shared.pieces = statesync.Lazy{}, wire.StatePosition{}, nil
 	return r.violate("%v", err)
 }
 

@@ -27,6 +27,7 @@ import (
 	"maps"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -114,6 +115,9 @@ func Main(bots ...Bot) {
 // runOrder runs the load test that limpet load describes on in, until in is closed.
 func runOrder(bots []Bot, in io.Reader, out io.Writer) error {
 	signal.Ignore(os.Interrupt) // limpet load handles Ctrl-C, and then closes in
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400) // the bots would report their own pauses as the server's
+	}
 	var order botproto.Order
 	lines := json.NewDecoder(in)
 	if err := lines.Decode(&order); err != nil {

@@ -43,6 +43,7 @@ type player struct {
 	mu       sync.Mutex
 	others   map[*client.Room]*player // from Join
 	joining  *player                  // during Join
+	roomID   wire.RoomID              // of the last Joined
 	messages [][]byte
 	news     chan struct{} // signalled when messages may be non-empty
 	watch
@@ -175,12 +176,12 @@ func (p *player) event(r *client.Room, e client.Event) {
 	defer p.mu.Unlock()
 	switch e := e.(type) {
 	case *client.Joined:
-		p.watch, p.messages = watch{}, nil
+		p.watch, p.messages, p.roomID = watch{}, nil, r.ID()
 	case *client.Message:
 		p.keep(e.Payload)
 		p.tally.count(&p.tally.last.Messages)
 	case *client.Shared:
-		p.measureState(r.ID(), e, now)
+		p.measureState(p.roomID, e, now)
 	case *client.Ack:
 		p.acked(e.Applied, now, time.Duration(p.tally.way.Load()), p.tally.answered)
 	case *client.Dropped:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
@@ -166,7 +167,7 @@ func (s *squad) connect(ctx context.Context, p *player, n int) error {
 	}
 	dialing, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c, err := client.Dial(dialing, cfg)
+	c, err := client.Dial(statesync.WithLazyDecoding(dialing), cfg)
 	if err != nil {
 		return err
 	}

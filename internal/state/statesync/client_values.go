@@ -17,8 +17,10 @@ type value struct {
 }
 
 // whole reads a complete value.
-func (d *decoder) whole(f *form) *value {
-	x := &value{}
+func (d *decoder) whole(f *form) *value { return d.wholeInto(new(value), f) }
+
+// wholeInto is like whole, and uses x, which must be zero.
+func (d *decoder) wholeInto(x *value, f *form) *value {
 	switch f.kind {
 	case kindBool:
 		if x.number = uint64(d.byte()); x.number > 1 {
@@ -41,8 +43,10 @@ func (d *decoder) whole(f *form) *value {
 	case kindOptional:
 		d.optional(f, x)
 	case kindStruct:
-		for _, g := range f.fields {
-			x.list = append(x.list, d.whole(g))
+		fields := make([]value, len(f.fields))
+		x.list = make([]*value, len(fields))
+		for i, g := range f.fields {
+			x.list[i] = d.wholeInto(&fields[i], g)
 		}
 	case kindList:
 		x.list = d.places(f, d.count(maxRows))
