@@ -100,6 +100,9 @@ func (s *Store) ended(tx *conn, h snapshot.Holder) (bool, error) {
 	if err != nil || s.runs(h, row) {
 		return false, err
 	}
+	if row.expires == 0 && row.seen != 0 { // as for every room that was unloaded
+		return true, nil
+	}
 	return true, endLease(tx, h)
 }
 

@@ -150,7 +150,7 @@ func (h *Host) initStore() {
 	h.writer = snapshot.NewWriter(w)
 	h.appender = batch.NewAppender(cfg.Store, h.metrics.appended)
 	h.archives = newReceiptArchives(cfg, h.clock, h.rewrites, func(id wire.RoomID) bool { return h.table.find(id) != nil })
-	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h.rewrites, h)
+	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h.rewrites, h, h.claims.loads)
 }
 
 // initMigration creates the parts that move rooms between hosts and processes.

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
@@ -42,6 +43,7 @@ type reminders struct {
 	table   *roomTable
 	health  *StoreHealth
 	starter roomStarter
+	loads   *batch.Batcher[wire.RoomID, snapshot.LoadResult]
 
 	build      string // of this program
 	runner     *taskRunner
@@ -53,9 +55,9 @@ type reminders struct {
 }
 
 func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind, table *roomTable, health *StoreHealth,
-	rewrites *rewrite.Scheduler, starter roomStarter) *reminders {
+	rewrites *rewrite.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
 	m := &reminders{
-		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter,
+		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, loads: loads,
 		runner: newTaskRunner(cfg.Metrics, kinds), store: snapshot.RemindersOf(cfg.Store), slots: make(chan struct{}, maxReminded),
 	}
 	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
@@ -184,15 +186,15 @@ func (m *reminders) locate(ctx context.Context, id wire.RoomID) {
 // incarnation may have just rolled back, so load retries once hosts have had time to notice.
 func (m *reminders) load(ctx context.Context, rem snapshot.Reminder) (snapshot.LoadResult, bool) {
 	for first := true; ; first = false {
-		got, err := m.cfg.Store.Load(ctx, []wire.RoomID{rem.Room})
-		if err != nil || len(got) != 1 {
+		got, err := m.loads.Do(ctx, rem.Room)
+		if err != nil {
 			return snapshot.LoadResult{}, false
 		}
-		if got[0].Claim.Incarnation >= rem.Incarnation {
-			return got[0], true
+		if got.Claim.Incarnation >= rem.Incarnation {
+			return got, true
 		}
 		if !first {
-			return got[0], m.health.stableFor(remindAhead)
+			return got, m.health.stableFor(remindAhead)
 		}
 		retry.Sleep(ctx, m.cfg.LeaseTTL)
 	}
