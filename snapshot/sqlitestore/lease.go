@@ -20,7 +20,7 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 		if _, err := tx.exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
 		}
-		r, err := tx.exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?, ?, ?, TRUE) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
+		r, err := tx.exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?1, ?2, ?3, ?3) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
 		return oneRow(r, err)
 	})
 	if err != nil {
@@ -46,7 +46,7 @@ func (s *Store) RenewLease(ctx context.Context, h snapshot.Holder, ttl time.Dura
 			return endLease(tx, h)
 		}
 		renewed = s.grant(ttl)
-		_, err = tx.exec("UPDATE lease SET expires = ?, seen = ? WHERE holder = ?", renewed.expires, renewed.seen, string(h))
+		_, err = tx.exec("UPDATE lease SET expires = ?1, seen = ?2, spools = ?2 WHERE holder = ?3", renewed.expires, renewed.seen, string(h))
 		return err
 	})
 	if err == nil && gone {

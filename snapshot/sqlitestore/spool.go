@@ -114,7 +114,7 @@ func (s *spool) draft(tx *conn, c snapshot.Claim, size, rooms int) (d *draft, ve
 
 // admit starts to spool a room, unless a process that knows no spool uses the file.
 func (s *spool) admit(tx *conn, d *draft) error {
-	if err := tx.queryRow(selectOlderLease, s.clock()-olderLeaseGrace.Milliseconds()).Scan(&s.refused); err != nil || s.refused {
+	if err := tx.queryRow(selectOlderLease, s.clock()).Scan(&s.refused); err != nil || s.refused {
 		return err
 	}
 	if s.id == 0 {

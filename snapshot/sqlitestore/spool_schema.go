@@ -3,7 +3,6 @@ package sqlitestore
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/snapshot"
@@ -17,7 +16,8 @@ import (
 // if seq is 0, entry n. A record counts while its room is in spooled, unless the room's rows already have it.
 //
 // Deleting a row of spool_writer applies that writer's records. This is SQL because it must also run in the processes of
-// releases that know no spool, which their leases reveal.
+// releases that know no spool. Their leases reveal them: only builds with a spool keep lease.spools equal to lease.seen. A
+// lease passes between builds in a handover.
 var spoolSchema = fmt.Sprintf(`
 ALTER TABLE lease ADD COLUMN spools INTEGER NOT NULL DEFAULT 0;
 CREATE TABLE spool_writer (id INTEGER PRIMARY KEY AUTOINCREMENT, seen INTEGER NOT NULL);
@@ -60,13 +60,10 @@ END;
 
 // olderLease returns the condition that a lease belongs to a process that knows no spool.
 func olderLease(row string) string {
-	return fmt.Sprintf("NOT %[1]s.spools AND %[1]s.expires > 0 AND %[1]s.expires - %[1]s.seen <= %d", row, storedump.MaxProcessLease.Milliseconds())
+	return fmt.Sprintf("%[1]s.spools != %[1]s.seen AND %[1]s.expires > 0 AND %[1]s.expires - %[1]s.seen <= %d", row, storedump.MaxProcessLease.Milliseconds())
 }
 
 var selectOlderLease = "SELECT EXISTS (SELECT 1 FROM lease WHERE expires > ? AND " + olderLease("lease") + ")"
-
-// olderLeaseGrace is how long after its lease has expired such a process is expected to take another.
-const olderLeaseGrace = time.Minute
 
 const selectHasSpool = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool')"
 
