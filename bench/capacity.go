@@ -13,9 +13,9 @@ const (
 	savedKiB     = 1.5 // of a saved room in Redis, beside its state
 
 	deliveryUS = 17
-	tickUS     = 80
-	messageUS  = 1500 // of a message between rooms, on SQLite
-	messageKiB = 45   // that it writes to the disk
+	tickUS     = 40
+	messageUS  = 350 // of a message between rooms, on SQLite
+	messageKiB = 16  // that it writes to the disk
 )
 
 // need is what a cluster needs while it plays a plan.

@@ -129,8 +129,8 @@ type played struct {
 	states, ticks, messages float64 // per second
 }
 
-// joinsPerSecond is the rate at which bots arrive.
-const joinsPerSecond = 200
+// joinsPerSecond is the rate at which bots arrive. A faster one would leave a backlog for the measurement.
+const joinsPerSecond = 100
 
 // playBots runs a bot program as limpet load does, and measures the server's processes.
 func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (p played, err error) {

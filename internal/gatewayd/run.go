@@ -91,7 +91,7 @@ func (s *settings) registerLimits(f *flags.Set) {
 		"connections accepted per second (TLS counts as three); others wait in the kernel's queue")
 	f.Int(&l.Admits, "admits", 2000, 1, 1_000_000,
 		"joins and resumes per second, resumes first; others get a retry delay")
-	f.Int(&s.maxCPU, "max-cpu", 90, 0, 100,
+	f.Int(&s.maxCPU, "max-cpu", 85, 0, 100,
 		"percent of this machine's or the hosts' CPUs that Limpet may use; beyond that new players wait; 0 sets no limit")
 	f.Int(&l.Routes, "max-routes", 100_000, 1, 10_000_000,
 		"maximum rooms with members on this gateway; other joins get busy")
