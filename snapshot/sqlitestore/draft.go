@@ -23,9 +23,11 @@ type draft struct {
 	key   int64 // in the spool, or 0
 }
 
-const selectDraft = `SELECT seq, base, coalesce((SELECT max(n) FROM journal WHERE journal.name = room.name), base), data IS NOT NULL,
-	coalesce((SELECT key FROM spooled WHERE spooled.name = room.name), 0)
-	FROM room WHERE name = ? AND epoch = ? AND nonce = ? AND closed = 0`
+const (
+	draftColumns = `seq, base, coalesce((SELECT max(n) FROM journal WHERE journal.name = room.name), base), data IS NOT NULL,
+		coalesce((SELECT key FROM spooled m WHERE m.name = room.name), 0)`
+	selectDraft = "SELECT " + draftColumns + " FROM room WHERE name = ? AND epoch = ? AND nonce = ? AND closed = 0"
+)
 
 // readDraft returns the draft of a room's rows, or else the reason why the claim is not valid.
 func readDraft(tx *conn, c snapshot.Claim) (d *draft, verdict, err error) {

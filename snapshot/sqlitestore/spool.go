@@ -2,9 +2,12 @@ package sqlitestore
 
 import (
 	"bytes"
+	"cmp"
+	"database/sql"
+	"errors"
+	"iter"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/limpet-games/limpet/snapshot"
@@ -13,7 +16,7 @@ import (
 
 const (
 	busyWrites    = 3        // since the last flush, from which a room is spooled
-	maxSpooled    = 16 << 10 // rooms
+	maxSpooled    = 4 << 10  // rooms
 	maxCounted    = 64 << 10 // rooms whose writes are counted
 	maxSpoolWrite = 32 << 10 // bytes; a larger write fills its pages anyway
 	maxSpoolRow   = 64 << 10 // bytes, from which another row begins; reading a record reads its whole row
@@ -133,8 +136,7 @@ func (s *spool) release(tx *conn, room wire.RoomID) error {
 	}
 	d := s.drafts[room]
 	if d == nil {
-		_, err := tx.exec("DELETE FROM spool_writer WHERE id = (SELECT writer FROM spooled WHERE name = ?)", string(room))
-		return err
+		return applyOther(tx, "SELECT writer FROM spooled WHERE name = ?", string(room))
 	}
 	if err := d.write(tx); err != nil {
 		return err
@@ -155,7 +157,7 @@ func (s *spool) save(tx *conn, r snapshot.SaveRequest, rooms int) (verdict, err 
 		return nil, d.write(tx)
 	}
 	d.save(r.Seq, r.Journal, append(d.previous[:0], r.Data...))
-	return nil, s.record(tx, d.key, d.seq, d.base, r.Data)
+	return nil, s.add(tx, record{d.key, d.seq, d.base, r.Data})
 }
 
 // append stores journal entries, and returns the room's result.
@@ -175,26 +177,17 @@ func (s *spool) append(tx *conn, r snapshot.AppendRequest, rooms int) (verdict, 
 	}
 	for _, e := range entries {
 		d.journal.Entries = append(d.journal.Entries, bytes.Clone(e))
-		if err := s.record(tx, d.key, 0, d.journal.Last(), e); err != nil {
+		if err := s.add(tx, record{d.key, 0, d.journal.Last(), e}); err != nil {
 			return nil, err
 		}
 	}
 	return verdict, nil
 }
 
-// record adds a record to the transaction.
-func (s *spool) record(tx *conn, key int64, seq, n uint64, data []byte) error {
-	b := append(s.contents, ',', '"')
-	if len(s.contents) == 0 {
-		b[0], s.data = '{', append(s.data[:0], 0) // substr of an empty blob is NULL
-	}
-	b = append(strconv.AppendInt(b, key, 10), `":[`...)
-	for _, number := range [...]uint64{seq, n, uint64(len(s.data) + 1), uint64(len(data))} {
-		b = append(strconv.AppendUint(b, number, 10), ',')
-	}
-	b[len(b)-1] = ']'
-	s.contents, s.data = b, append(s.data, data...)
-	s.added, s.records, s.bytes = s.added+1, s.records+1, s.bytes+len(data)
+// add adds a record to the transaction.
+func (s *spool) add(tx *conn, r record) error {
+	s.contents, s.data = r.appendTo(s.contents, s.data)
+	s.added, s.records, s.bytes = s.added+1, s.records+1, s.bytes+len(r.data)
 	if len(s.contents)+len(s.data) < maxSpoolRow {
 		return nil
 	}
@@ -244,13 +237,14 @@ func (s *spool) end(committed bool) {
 	s.used, s.refused, s.added = false, false, 0
 }
 
-// beginFlush also applies the spools that other processes have abandoned.
+// beginFlush also applies a spool that another process has abandoned.
 func (s *spool) beginFlush(tx *conn) error {
 	s.unflushed, s.obsolete = slices.Sorted(maps.Keys(s.drafts)), s.rows // neighbors share pages
 	s.began, s.writes, s.rows, s.records, s.bytes = time.Now(), map[wire.RoomID]int{}, nil, 0, 0
-	now := s.clock()
-	return inOrder(tx, statement{"UPDATE spool_writer SET seen = ? WHERE id = ?", []any{now, s.id}},
-		statement{"DELETE FROM spool_writer WHERE seen < ?", []any{now - abandonedAfter.Milliseconds()}})
+	if _, err := tx.exec("UPDATE spool_writer SET seen = ? WHERE id = ?", s.clock(), s.id); err != nil {
+		return err
+	}
+	return applyOther(tx, "SELECT id FROM spool_writer WHERE seen < ?", s.clock()-abandonedAfter.Milliseconds())
 }
 
 // flush writes up to n drafts and, once all are written, deletes up to n rows. It releases the rooms that have been idle.
@@ -270,16 +264,36 @@ func (s *spool) flush(tx *conn, n int) (err error) {
 	return err
 }
 
-// close applies the spool. It uses the drafts, which is faster.
+// close applies the spool.
 func (s *spool) close(tx *conn) error {
 	if err := s.use(tx); err != nil {
 		return err
 	}
 	defer s.forget()
-	for _, d := range s.drafts {
+	return apply(tx, s.id, maps.Values(s.drafts))
+}
+
+// applyOther applies the spool of the first writer that a query selects, if any.
+func applyOther(tx *conn, query string, args ...any) error {
+	var writer int64
+	if err := tx.queryRow(query, args...).Scan(&writer); errors.Is(err, sql.ErrNoRows) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	drafts, err := readDrafts(tx, writer)
+	if err != nil {
+		return err
+	}
+	return apply(tx, writer, maps.Values(drafts))
+}
+
+// apply writes a writer's drafts, and deletes its spool. That is several times as fast as the trigger.
+func apply(tx *conn, writer int64, drafts iter.Seq[*draft]) error {
+	for _, d := range slices.SortedFunc(drafts, func(a, b *draft) int { return cmp.Compare(a.claim.Room, b.claim.Room) }) {
 		if err := d.write(tx); err != nil {
 			return err
 		}
 	}
-	return inOrder(tx, statement{"DELETE FROM spool WHERE writer = ?", []any{s.id}}, statement{"DELETE FROM spool_writer WHERE id = ?", []any{s.id}})
+	return inOrder(tx, statement{"DELETE FROM spool WHERE writer = ?", []any{writer}}, statement{"DELETE FROM spool_writer WHERE id = ?", []any{writer}})
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // spoolSchema, like reminders, is not covered by the schema version.
@@ -85,35 +83,4 @@ func applySpool(ctx context.Context, db execer) error {
 		_, err = db.ExecContext(ctx, "DELETE FROM spool_writer")
 	}
 	return err
-}
-
-// selectRecords returns the last checkpoint in a room's records, and then their entries.
-const selectRecords = `WITH record AS MATERIALIZED (
-		SELECT s.id, r.id AS place, r.value, r.value ->> 0 AS seq, r.value ->> 1 AS n
-		FROM spooled m CROSS JOIN spool s CROSS JOIN json_each(s.contents) r
-		WHERE m.name = ? AND s.writer = m.writer AND instr(s.contents, '"' || m.key || '"') AND CAST(r.key AS INTEGER) = m.key
-	)
-	SELECT seq, n, (SELECT substr(data, value ->> 2, value ->> 3) FROM spool WHERE spool.id = record.id) FROM record
-	WHERE seq IN (0, (SELECT max(seq) FROM record)) ORDER BY seq DESC, id, place`
-
-// addSpooled adds a room's records to the result of loading its rows, whose checkpoint has the number seq.
-func addSpooled(tx *conn, room wire.RoomID, seq uint64, l *snapshot.LoadResult) error {
-	rows, err := tx.query(selectRecords, string(room))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = rows.Close() }() // Err reports
-	for rows.Next() {
-		var saved, n uint64
-		var data []byte
-		switch err := rows.Scan(&saved, &n, &data); {
-		case err != nil:
-			return err
-		case saved > seq:
-			l.Data, l.Journal = notNull(data), l.Journal.After(n)
-		case saved == 0 && n == l.Journal.Last()+1:
-			l.Journal.Entries = append(l.Journal.Entries, data)
-		}
-	}
-	return rows.Err()
 }

@@ -363,8 +363,26 @@ func BenchmarkApplySpool(b *testing.B) {
 			return err
 		})
 		b.StartTimer()
-		if err := errors.Join(err, applySpool(b.Context(), s.write), s.Shut()); err != nil {
+		s.write.spool.forget()
+		_, errClaim := s.Claim(b.Context(), []snapshot.ClaimRequest{{Room: roomName(0), Holder: "h#1/1", Nonce: 2, Mode: wire.ModeJoin}})
+		if err := errors.Join(err, errClaim, s.Shut()); err != nil {
 			b.Fatal(err)
 		}
 	}
+}
+
+func FuzzEachRecord(f *testing.F) {
+	contents, data := record{1, 2, 3, []byte("abc")}.appendTo(nil, nil)
+	f.Add(string(contents), data)
+	f.Add(`{"1":[2,3,0,9]}`, data)
+	f.Fuzz(func(t *testing.T, contents string, data []byte) {
+		_ = eachRecord(contents, data, func(r record) error {
+			var again []record
+			contents, data := r.appendTo(nil, nil)
+			if err := eachRecord(string(contents), data, func(r record) error { again = append(again, r); return nil }); err != nil || fmt.Sprint(again) != fmt.Sprint([]record{r}) {
+				t.Errorf("%v becomes %v, %v", r, again, err)
+			}
+			return nil
+		})
+	})
 }

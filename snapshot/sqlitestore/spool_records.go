@@ -1,0 +1,127 @@
+package sqlitestore
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// record is a checkpoint that covers the entries up to n or, if seq is 0, entry n.
+type record struct {
+	key    int64
+	seq, n uint64
+	data   []byte
+}
+
+// appendTo adds the record to the contents and the data of a row, in the format that spoolSchema describes, but without the
+// closing brace.
+func (r record) appendTo(contents, data []byte) (_, _ []byte) {
+	b := append(contents, ',', '"')
+	if len(contents) == 0 {
+		b[0], data = '{', append(data[:0], 0) // substr of an empty blob is NULL
+	}
+	b = append(strconv.AppendInt(b, r.key, 10), `":[`...)
+	for _, number := range [...]uint64{r.seq, r.n, uint64(len(data) + 1), uint64(len(r.data))} {
+		b = append(strconv.AppendUint(b, number, 10), ',')
+	}
+	b[len(b)-1] = ']'
+	return b, append(data, r.data...)
+}
+
+var errSpoolDamaged = fmt.Errorf("%s is damaged: invalid contents of a spool", FileName)
+
+// eachRecord calls f with the records of a row.
+func eachRecord(contents string, data []byte, f func(record) error) error {
+	var numbers [5]uint64
+	i := 0
+	for field := range strings.FieldsFuncSeq(contents, func(r rune) bool { return r < '0' || r > '9' }) {
+		var err error
+		if numbers[i], err = strconv.ParseUint(field, 10, 63); err != nil {
+			return errSpoolDamaged
+		}
+		if i++; i < len(numbers) {
+			continue
+		}
+		from, to := numbers[3]-1, numbers[3]-1+numbers[4]
+		if from > to || to > uint64(len(data)) {
+			return errSpoolDamaged
+		}
+		if err := f(record{int64(numbers[0]), numbers[1], numbers[2], data[from:to:to]}); err != nil {
+			return err
+		}
+		i = 0
+	}
+	if i != 0 {
+		return errSpoolDamaged
+	}
+	return nil
+}
+
+// replay adds records to the drafts with their keys. The query selects the contents and the data of rows, in order.
+func replay(tx *conn, drafts map[int64]*draft, query string, args ...any) error {
+	rows, err := tx.query(query, args...)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }() // Err reports
+	for rows.Next() {
+		var contents string
+		var data []byte
+		if err := rows.Scan(&contents, &data); err != nil {
+			return err
+		}
+		err := eachRecord(contents, data, func(r record) error {
+			switch d := drafts[r.key]; {
+			case d == nil:
+			case r.seq > d.seq:
+				d.save(r.seq, r.n, r.data)
+			case r.seq == 0 && r.n == d.journal.Last()+1:
+				d.journal.Entries = append(d.journal.Entries, r.data)
+			case r.seq == 0 && r.n > d.journal.Last():
+				return errSpoolDamaged
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+// addSpooled adds a room's records to the result of loading its rows, whose checkpoint has the number seq.
+func addSpooled(tx *conn, room wire.RoomID, seq uint64, l *snapshot.LoadResult) error {
+	var key int64
+	if err := tx.queryRow("SELECT key FROM spooled WHERE name = ?", string(room)).Scan(&key); err != nil {
+		return err
+	}
+	d := &draft{seq: seq, data: l.Data, journal: l.Journal}
+	err := replay(tx, map[int64]*draft{key: d}, "SELECT contents, data FROM spool WHERE instr(contents, ?) ORDER BY id", fmt.Sprintf(`"%d"`, key))
+	l.Data, l.Journal = bytes.Clone(d.data), d.journal
+	return err
+}
+
+// readDrafts returns the drafts that another process has, or had.
+func readDrafts(tx *conn, writer int64) (map[int64]*draft, error) {
+	rows, err := tx.query("SELECT name, "+draftColumns+" FROM spooled CROSS JOIN room USING (name) WHERE writer = ?", writer)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }() // Err reports
+	drafts := map[int64]*draft{}
+	for rows.Next() {
+		d := new(draft)
+		if err := rows.Scan((*string)(&d.claim.Room), &d.seq, &d.base, &d.journal.Base, &d.saved, &d.key); err != nil {
+			return nil, err
+		}
+		drafts[d.key] = d
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return drafts, replay(tx, drafts, "SELECT contents, data FROM spool WHERE writer = ? ORDER BY id", writer)
+}
