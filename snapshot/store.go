@@ -222,7 +222,7 @@ type Entry struct {
 	Claim  Claim
 	Holder Holder
 	Closed bool
-	Bytes  int64 // size of the checkpoint; 0 if there is none
+	Bytes  int64 // size of the checkpoint or, for a busy room, of a recent one; 0 if there is none
 }
 
 // Errors for individual rooms in a batch.
