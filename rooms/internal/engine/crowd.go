@@ -16,7 +16,7 @@ const (
 	maxJournalInterval = 20 * time.Second
 	// lingerFor is how long a journaled room with members keeps a reminder that it no longer needs. Its next work then need not
 	// wait for a new one, which would double the time to a response.
-	lingerFor = 50 * time.Second
+	lingerFor = time.Minute - remindAhead
 )
 
 func (t *roomTable) crowded() bool { return t.crowdSize() > crowd }
@@ -49,9 +49,7 @@ func (r *room) lingerEndsAt(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// hasFallback reports whether the store has a reminder that would start the room soon enough if a new one were lost in a crash.
-func (r *room) hasFallback(now time.Time) bool {
-	s := &r.reminded
-	return s.held && s.write.done() && s.until <= r.actor.Clock(now).Add(lingerFor+remindAhead).UnixMilli() &&
-		r.actor.Journaled() && r.actor.Len() > 0 && r.host.table.crowded()
+// fallsBackOn reports whether a stored reminder with that time would start the room soon enough, if a crash lost the next one.
+func (r *room) fallsBackOn(at, now time.Time) bool {
+	return at.Sub(r.actor.Clock(now)) <= lingerFor+remindAhead && r.actor.Journaled() && r.actor.Len() > 0 && r.host.table.crowded()
 }

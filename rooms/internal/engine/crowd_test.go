@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,4 +80,25 @@ func TestCrowdedHostTruncatesJournalsLessOften(t *testing.T) {
 	if want := []uint64{13, 6, 3}; !slices.Equal(saves, want) {
 		t.Errorf("%v checkpoints in a minute, want %v", saves, want)
 	}
+}
+
+func TestCrowdedHostWritesRemindersTogether(t *testing.T) {
+	withSender(t, crowd, func(c *messageCluster, send func(string)) {
+		var calls atomic.Int32
+		c.host.intercept(func(op string, do func()) error {
+			if do(); op == "Remind" {
+				calls.Add(1)
+			}
+			return nil
+		})
+		c.unreachable.Store(true)
+		for range 5 {
+			send("more")
+			time.Sleep(remindInterval / 4)
+		}
+		all := c.store.Reminders()
+		if n := calls.Load(); n > 2 || len(all) != 1 || time.Until(all[0].At) > remindAhead {
+			t.Errorf("%d calls have left the reminders %+v", n, all)
+		}
+	})
 }

@@ -71,18 +71,20 @@ func (r *room) remind(now time.Time) {
 	switch {
 	case needed && !s.covers(at):
 		if !s.held || s.write.done() {
-			s.since, s.fallback = now.Sub(r.began), r.hasFallback(now)
+			s.since, s.fallback = now.Sub(r.began), s.held && r.fallsBackOn(time.UnixMilli(s.until), now)
 		}
 		s.used, s.held, s.until = true, true, at.UnixMilli()
-		s.write = w.holdUntil(r.reminder(), at, r.box.wake)
+		s.write = w.holdUntil(r.reminder(), at, !s.fallback, r.box.wake)
 	case !s.held && !s.stale.Load(), r.actor.Needs().Unsettled:
 	case !needed:
 		s.stale.Store(false)
 		s.used, s.held = true, false
-		w.put(r.reminder())
+		w.set(r.reminder(), false, !r.host.table.crowded(), nil)
 	case worthPostponing(r.actor.Clock(now), time.UnixMilli(s.until), at):
-		s.until, s.fallback = at.UnixMilli(), s.fallback && s.lingers != 0
-		w.holdUntil(r.reminder(), at, nil)
+		if s.until = at.UnixMilli(); s.fallback && !r.fallsBackOn(at, now) {
+			s.since, s.fallback = now.Sub(r.began), false
+		}
+		w.holdUntil(r.reminder(), at, !r.host.table.crowded() || !s.fallback && !s.write.done(), nil)
 	}
 }
 

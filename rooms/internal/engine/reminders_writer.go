@@ -36,6 +36,7 @@ type reminderWriter struct {
 	entries map[remindedOf]*reminderEntry // guarded by mu, as are the entries themselves
 	// Entries to write: rooms wait for the urgent ones, which go ahead of renewals and repeats. Guarded by mu.
 	urgent, routine []*reminderEntry
+	relaxed         []*reminderEntry // they become routine at the next sweep; guarded by mu
 }
 
 func newReminderWriter(store snapshot.Reminders, now func() time.Time, rewrites *rewrite.Scheduler, log zerolog.Logger) *reminderWriter {
@@ -63,7 +64,7 @@ type reminderEntry struct {
 	snapshot.Reminder
 	held    bool           // it is renewed before it is due
 	dirty   bool           // it is queued
-	write   *reminderWrite // not nil while it is queued as urgent
+	write   *reminderWrite // not nil while it is queued as urgent or relaxed
 	checked bool           // it was written a last time since it was set; see sweep
 	since   time.Duration  // the store's uptime when it was last written or needed
 }
@@ -73,6 +74,7 @@ type reminderWrite struct {
 	entry  *reminderEntry
 	stored chan struct{}
 	wake   func() // may be nil; does not block
+	urgent bool
 }
 
 func (w *reminderWrite) done() bool { return w == nil || isDone(w.stored) }
@@ -89,21 +91,22 @@ func (w *reminderWrite) wait(ctx context.Context) error {
 }
 
 // put writes a reminder in the background. A zero time deletes it.
-func (w *reminderWriter) put(r snapshot.Reminder) *reminderWrite { return w.set(r, false, nil) }
+func (w *reminderWriter) put(r snapshot.Reminder) *reminderWrite { return w.set(r, false, true, nil) }
 
 // hold writes a reminder in the background, and keeps it from becoming due until the next put, release or drop. wake, if
 // not nil, is called when the write is done.
 func (w *reminderWriter) hold(r snapshot.Reminder, wake func()) *reminderWrite {
-	return w.holdUntil(r, time.Time{}, wake)
+	return w.holdUntil(r, time.Time{}, true, wake)
 }
 
 // holdUntil is like hold, for a reminder that is not needed before until, and so needs no renewals before.
-func (w *reminderWriter) holdUntil(r snapshot.Reminder, until time.Time, wake func()) *reminderWrite {
+func (w *reminderWriter) holdUntil(r snapshot.Reminder, until time.Time, urgent bool, wake func()) *reminderWrite {
 	r.At = later(until, w.now().Add(remindAhead))
-	return w.set(r, true, wake)
+	return w.set(r, true, urgent, wake)
 }
 
-func (w *reminderWriter) set(r snapshot.Reminder, held bool, wake func()) *reminderWrite {
+// set changes a reminder. A change that is not urgent waits for up to a second, to share a call and be replaced by later ones.
+func (w *reminderWriter) set(r snapshot.Reminder, held, urgent bool, wake func()) *reminderWrite {
 	if w.store == nil {
 		return nil
 	}
@@ -123,13 +126,20 @@ func (w *reminderWriter) set(r snapshot.Reminder, held bool, wake func()) *remin
 		e.Reminder, e.held, e.checked = r, held, false
 	}
 	if e.write == nil {
-		e.write, e.dirty = &reminderWrite{entry: e, stored: make(chan struct{})}, true
+		if e.write = (&reminderWrite{entry: e, stored: make(chan struct{})}); !urgent {
+			w.relaxed = append(w.relaxed, e)
+		}
+	}
+	if urgent && !e.write.urgent {
+		e.write.urgent, e.dirty = true, true
 		w.urgent = append(w.urgent, e)
 	}
 	if wake != nil {
 		e.write.wake = wake
 	}
-	w.signal()
+	if urgent || len(w.entries) == 1 { // run starts to sweep
+		w.signal()
+	}
 	return e.write
 }
 
@@ -272,7 +282,7 @@ func (w *reminderWriter) take() (entries []*reminderEntry, writes []*reminderWri
 		for len(*queue) > 0 && len(entries) < batch.MaxSize {
 			e := (*queue)[0]
 			(*queue)[0], *queue = nil, (*queue)[1:]
-			if e.dirty {
+			if e.dirty || e.write != nil {
 				entries = append(entries, e)
 			}
 			if e.write != nil {
@@ -311,6 +321,12 @@ func (w *reminderWriter) sweep() {
 	now, uptime := w.now(), w.uptime()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	for _, e := range w.relaxed {
+		if e.write != nil {
+			w.queueLocked(e)
+		}
+	}
+	w.relaxed = nil
 	var spare []*reminderEntry
 	bytes := 0
 	for key, e := range w.entries {
