@@ -2,7 +2,6 @@ package sqlitestore
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"time"
 
@@ -15,14 +14,21 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 		return fmt.Errorf("take lease: %w", err)
 	}
 	var taken observedLease
+	var added int64
 	err := s.changeLease(ctx, func(tx *conn) error {
 		taken = s.grant(ttl)
 		if _, err := tx.exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
 		}
 		r, err := tx.exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?1, ?2, ?3, ?3) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
-		return oneRow(r, err)
+		if err == nil {
+			added, err = r.RowsAffected()
+		}
+		return err
 	})
+	if err == nil && added == 0 {
+		err = snapshot.ErrLeaseEnded
+	}
 	if err != nil {
 		return fmt.Errorf("take lease of %s: %w", h, err)
 	}
@@ -108,17 +114,5 @@ func (s *Store) ended(tx *conn, h snapshot.Holder) (bool, error) {
 
 func endLease(tx *conn, h snapshot.Holder) error {
 	_, err := tx.exec("INSERT INTO lease (holder, expires, seen) VALUES (?, 0, ?) ON CONFLICT (holder) DO UPDATE SET expires = 0", string(h), nowMS())
-	return err
-}
-
-// oneRow returns ErrLeaseEnded if a statement changed no lease.
-func oneRow(r sql.Result, err error) error {
-	if err != nil {
-		return err
-	}
-	n, err := r.RowsAffected()
-	if err == nil && n == 0 {
-		return snapshot.ErrLeaseEnded
-	}
 	return err
 }

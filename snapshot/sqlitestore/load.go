@@ -22,8 +22,12 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 		if !hasSpool {
 			query = selectOlderRooms
 		}
+		var spooled []loadedRows
 		for from := 0; from < len(rooms) && err == nil; from += loadBatch {
-			err = load(tx, query, rooms[from:min(from+loadBatch, len(rooms))], out[from:])
+			err = load(tx, query, rooms[from:min(from+loadBatch, len(rooms))], out[from:], &spooled)
+		}
+		if err == nil && len(spooled) > 0 {
+			err = addSpooled(tx, spooled)
 		}
 		return err
 	})
@@ -36,8 +40,8 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 // loadBatch is the number of rooms that share a query, which costs more than a row.
 const loadBatch = 32
 
-// load reads rooms into out.
-func load(tx *conn, query string, rooms []wire.RoomID, out []snapshot.LoadResult) error {
+// load reads the rows of rooms into out, and adds those that may be outdated to spooled.
+func load(tx *conn, query string, rooms []wire.RoomID, out []snapshot.LoadResult, spooled *[]loadedRows) error {
 	names := make([]any, len(rooms))
 	for i, room := range rooms {
 		names[i], out[i].Err = string(room), snapshot.ErrNoRoom
@@ -51,7 +55,9 @@ func load(tx *conn, query string, rooms []wire.RoomID, out []snapshot.LoadResult
 		err := r.scan(rows)
 		for i := 0; i < len(rooms) && err == nil; i++ {
 			if string(rooms[i]) == r.name && r.epoch > 0 {
-				out[i], err = r.result(tx)
+				if out[i], err = r.result(tx); r.spooled {
+					*spooled = append(*spooled, loadedRows{&out[i], uint64(r.seq)})
+				}
 			}
 		}
 		if err != nil {
@@ -72,9 +78,6 @@ func (r *row) result(tx *conn) (l snapshot.LoadResult, err error) {
 	}
 	if l.Journal.Base = uint64(r.base); r.hasJournal {
 		l.Journal, err = readJournal(tx, room, r.base)
-	}
-	if r.spooled && err == nil {
-		err = addSpooled(tx, room, uint64(r.seq), &l)
 	}
 	if r.stateless(l.Journal) {
 		l.Err = snapshot.ErrMissing

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // record is a checkpoint that covers the entries up to n or, if seq is 0, entry n.
@@ -78,9 +77,9 @@ func replay(tx *conn, drafts map[int64]*draft, query string, args ...any) error 
 			switch d := drafts[r.key]; {
 			case d == nil:
 			case r.seq > d.seq:
-				d.save(r.seq, r.n, r.data)
+				d.save(r.seq, r.n, bytes.Clone(r.data))
 			case r.seq == 0 && r.n == d.journal.Last()+1:
-				d.journal.Entries = append(d.journal.Entries, r.data)
+				d.journal.Entries = append(d.journal.Entries, bytes.Clone(r.data))
 			case r.seq == 0 && r.n > d.journal.Last():
 				return errSpoolDamaged
 			}
@@ -93,15 +92,29 @@ func replay(tx *conn, drafts map[int64]*draft, query string, args ...any) error 
 	return rows.Err()
 }
 
-// addSpooled adds a room's records to the result of loading its rows, whose checkpoint has the number seq.
-func addSpooled(tx *conn, room wire.RoomID, seq uint64, l *snapshot.LoadResult) error {
-	var key int64
-	if err := tx.queryRow("SELECT key FROM spooled WHERE name = ?", string(room)).Scan(&key); err != nil {
-		return err
+// loadedRows is the result of loading the rows of a spooled room, whose checkpoint has the number seq.
+type loadedRows struct {
+	*snapshot.LoadResult
+	seq uint64
+}
+
+// addSpooled adds the rooms' records to their results. It reads the spool once.
+func addSpooled(tx *conn, rooms []loadedRows) error {
+	drafts, keys := map[int64]*draft{}, make([]int64, len(rooms))
+	for i, r := range rooms {
+		if err := tx.queryRow("SELECT key FROM spooled WHERE name = ?", string(r.Claim.Room)).Scan(&keys[i]); err != nil {
+			return err
+		}
+		drafts[keys[i]] = &draft{seq: r.seq, data: r.Data, journal: r.Journal}
 	}
-	d := &draft{seq: seq, data: l.Data, journal: l.Journal}
-	err := replay(tx, map[int64]*draft{key: d}, "SELECT contents, data FROM spool WHERE instr(contents, ?) ORDER BY id", fmt.Sprintf(`"%d"`, key))
-	l.Data, l.Journal = bytes.Clone(d.data), d.journal
+	filter := "" // most rows lack a given room
+	if len(drafts) == 1 {
+		filter = fmt.Sprintf(`"%d"`, keys[0])
+	}
+	err := replay(tx, drafts, "SELECT contents, data FROM spool WHERE instr(contents, ?) ORDER BY id", filter)
+	for i, r := range rooms {
+		r.Data, r.Journal = drafts[keys[i]].data, drafts[keys[i]].journal
+	}
 	return err
 }
 

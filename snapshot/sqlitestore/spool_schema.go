@@ -51,7 +51,7 @@ END;
 
 CREATE TRIGGER spool_older_lease AFTER INSERT ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
 CREATE TRIGGER spool_older_renewal AFTER UPDATE ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
-CREATE TRIGGER spool_older_claim BEFORE UPDATE OF epoch ON room WHEN EXISTS (SELECT 1 FROM spooled WHERE name = old.name) BEGIN
+CREATE TRIGGER spool_older_claim BEFORE UPDATE OF epoch, closed ON room WHEN EXISTS (SELECT 1 FROM spooled WHERE name = old.name) BEGIN
 	SELECT RAISE(ABORT, 'the room has spooled writes: take or renew a lease first');
 END;
 `, olderLease("new"))

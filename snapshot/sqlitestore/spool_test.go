@@ -275,9 +275,10 @@ func TestOlderHostsFindTheirRoomsUpToDate(t *testing.T) {
 		const takeLease = "INSERT INTO lease (holder, expires, seen) VALUES (?, ?, ?) ON CONFLICT DO NOTHING"
 		must(t, older(takeLease, "confirmed/k/3", nowMS()+1e12, nowMS()))
 		expect("after a lease that records a fact", 4, 0)
-		err := older("UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = 0 WHERE name = ?", 1e15, 1, "old#1/1", string(claims[0].Room))
-		if err == nil || !strings.Contains(err.Error(), "spooled") {
-			t.Errorf("a claim without a lease: %v", err)
+		for _, change := range []string{"epoch = epoch + 1, nonce = 1, created = 0, holder = 'old#1/1', seq = 0", "closed = 1, base = 0, data = NULL"} {
+			if err := older("UPDATE room SET "+change+" WHERE name = ?", string(claims[0].Room)); err == nil || !strings.Contains(err.Error(), "spooled") {
+				t.Errorf("%s, without a lease: %v", change, err)
+			}
 		}
 		must(t, older(takeLease, "old#1/1", nowMS()+3000, nowMS()))
 		expect("after its lease", 4, childRooms)

@@ -79,12 +79,11 @@ func (s *Store) ChangeTable(ctx context.Context, name string, from, to uint64, r
 	if err := snapshot.CheckTable(name, rows); err != nil {
 		return err
 	}
+	var changed bool // an error would roll back the changes of others
 	err := s.change(ctx, func(tx *conn) error {
-		switch at, err := revisionOf(tx, name); {
-		case err != nil:
+		at, err := revisionOf(tx, name)
+		if changed = at != from; err != nil || changed {
 			return err
-		case at != from:
-			return snapshot.ErrTableChanged
 		}
 		if err := setRow(tx, name, "", strconv.AppendUint(nil, to, 10)); err != nil {
 			return err
@@ -97,10 +96,10 @@ func (s *Store) ChangeTable(ctx context.Context, name string, from, to uint64, r
 		return nil
 	})
 	switch {
-	case errors.Is(err, snapshot.ErrTableChanged):
-		return snapshot.ErrTableChanged
 	case err != nil:
 		return fmt.Errorf("change table %s: %w", name, err)
+	case changed:
+		return snapshot.ErrTableChanged
 	}
 	return nil
 }
