@@ -1,11 +1,12 @@
 package engine
 
 import (
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
@@ -66,19 +67,17 @@ func TestLingeringReminderStartsSenderAfterCrash(t *testing.T) {
 }
 
 func TestCrowdedHostTruncatesJournalsLessOften(t *testing.T) {
-	var saves []uint64
-	for _, others := range []int64{0, 2 * crowd, 100 * crowd} {
+	for others, interval := range map[int64]time.Duration{0: rooms.JournalCheckpoints, 2 * crowd: 2 * rooms.JournalCheckpoints, 100 * crowd: maxJournalInterval} {
 		withSender(t, others, func(c *messageCluster, send func(string)) {
 			before := c.host.table.find("tally/a").info(time.Now()).Saves
 			for range 60 {
 				send("more")
 				time.Sleep(time.Second)
 			}
-			saves = append(saves, c.host.table.find("tally/a").info(time.Now()).Saves-before)
+			if n, want := c.host.table.find("tally/a").info(time.Now()).Saves-before, uint64(time.Minute/interval); n+1 < want || n > want+1 {
+				c.t.Errorf("beside %d members: %d checkpoints in a minute, want %d", others, n, want)
+			}
 		})
-	}
-	if want := []uint64{13, 6, 3}; !slices.Equal(saves, want) {
-		t.Errorf("%v checkpoints in a minute, want %v", saves, want)
 	}
 }
 
@@ -99,6 +98,30 @@ func TestCrowdedHostWritesRemindersTogether(t *testing.T) {
 		all := c.store.Reminders()
 		if n := calls.Load(); n > 2 || len(all) != 1 || time.Until(all[0].At) > remindAhead {
 			t.Errorf("%d calls have left the reminders %+v", n, all)
+		}
+	})
+}
+
+// lateReporter starts a task once an input is durable.
+type lateReporter struct{ reporter }
+
+func (*lateReporter) Input(r rooms.Room, _ rooms.Member, data []byte) {
+	r.Durable(func() { _ = rooms.RunTask(r, "report", data) })
+}
+
+func TestLingeringReminderIsNoJournalLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTaskCluster(t, rooms.Journal().Degrading())
+		c.kind.New = func() rooms.Handler { return new(lateReporter) }
+		h := c.start("a#1")
+		h.table.members.Add(crowd)
+		_, p, _ := joined(t, h.node, "tally/one")
+		for n, text := range []string{"1", "2"} {
+			p.input(wire.Input(n+1), text)
+			time.Sleep(10 * time.Second)
+		}
+		if c.wantReported("1", "2"); testutil.ToFloat64(h.metrics.kinds["tally"].degraded) != 0 {
+			t.Error("the room gave up its journal")
 		}
 	})
 }

@@ -70,8 +70,8 @@ func (r *room) checkJournalLag(now time.Time) {
 	j := &r.journal
 	j.wakeAt = time.Time{}
 	n, bytes, since := j.tail.Lag()
-	if r.reminded.held && r.awaitsReminder() {
-		since = earliest(since, r.began.Add(r.reminded.since))
+	if s := &r.reminded; s.held && !s.fallback && !s.write.done() && r.awaitsReminder() {
+		since = earliest(since, r.began.Add(s.since))
 	}
 	if !r.actor.Journaled() { // nothing waits for the store
 		since = time.Time{}
