@@ -13,11 +13,12 @@ const maxPostponed = 4 << 10
 type Lazy struct {
 	Client
 	postponed []byte // states, each after its length
+	err       error  // of one that was postponed
 }
 
 // Postpone is like Take, but may leave the state to the next call of CatchUp, which then reports its errors.
 func (l *Lazy) Postpone(state []byte) error {
-	if len(l.postponed)+len(state) > maxPostponed {
+	if len(l.postponed)+len(state) > maxPostponed || l.err != nil {
 		return l.Take(state)
 	}
 	l.postponed = append(binary.AppendUvarint(l.postponed, uint64(len(state))), state...)
@@ -32,13 +33,13 @@ func (l *Lazy) Take(state []byte) error {
 	return l.Client.Take(state)
 }
 
-// CatchUp applies the postponed states. It must precede any read of the state.
-func (l *Lazy) CatchUp() (err error) {
-	for d := (decoder{rest: l.postponed}); len(d.rest) > 0 && err == nil; {
-		err = l.Client.Take(d.bytes(d.uint()))
+// CatchUp applies the postponed states. It must precede any read of the state. After an error, all methods return that.
+func (l *Lazy) CatchUp() error {
+	for d := (decoder{rest: l.postponed}); len(d.rest) > 0 && l.err == nil; {
+		l.err = l.Client.Take(d.bytes(d.uint()))
 	}
 	l.postponed = l.postponed[:0]
-	return err
+	return l.err
 }
 
 type lazyKey struct{}

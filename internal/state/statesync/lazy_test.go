@@ -22,7 +22,7 @@ func TestLazyDecodesInOrderAndReportsErrors(t *testing.T) {
 	if err := errors.Join(l.CatchUp(), l.Into(&got, 0)); err != nil || got.N != maxPostponed-1 {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if l.Postpone([]byte{0xff}) != nil || l.CatchUp() == nil || l.Take(increment) == nil {
+	if l.Postpone([]byte{0xff}) != nil || l.CatchUp() == nil || l.Postpone(increment) == nil || l.CatchUp() == nil {
 		t.Error("a bad state is not reported, or the next one builds on it")
 	}
 }
