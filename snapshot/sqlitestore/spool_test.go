@@ -27,13 +27,6 @@ func openSpooling(t testing.TB, dir string) *Store {
 	return s
 }
 
-func TestContractWithASpool(t *testing.T) {
-	if testing.Short() {
-		t.Skip("TestSpoolChangesNoResult covers the same code faster")
-	}
-	testContract(t, openSpooling)
-}
-
 func count(t *testing.T, s *Store, from string) (n int) {
 	t.Helper()
 	must(t, s.read.QueryRow("SELECT count(*) FROM "+from).Scan(&n))

@@ -31,12 +31,19 @@ func mustOpen(t testing.TB, dir string) *Store {
 	return s
 }
 
-func TestContract(t *testing.T) { testContract(t, mustOpen) }
+func TestContract(t *testing.T) { storetest.Run(t, inOneDirectory(mustOpen)) }
 
-func testContract(t *testing.T, open func(testing.TB, string) *Store) {
+func TestContractWithASpool(t *testing.T) {
+	if !testing.Short() { // TestSpoolChangesNoResult covers the same code faster
+		storetest.Run(t, inOneDirectory(openSpooling))
+	}
+}
+
+// inOneDirectory opens the stores of each test in the same directory.
+func inOneDirectory(open func(testing.TB, string) *Store) func(*testing.T) snapshot.Store {
 	var dirs sync.Map // a test's name to its directory
-	storetest.Run(t, func(t *testing.T) snapshot.Store {
+	return func(t *testing.T) snapshot.Store {
 		dir, _ := dirs.LoadOrStore(t.Name(), t.TempDir())
 		return open(t, dir.(string))
-	})
+	}
 }
