@@ -3,8 +3,11 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"regexp"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/supervisor"
@@ -18,7 +21,9 @@ var probePeriod = 5 * time.Second
 // the whole machine from killing any child.
 const (
 	maxTimeouts = 6
-	maxRefusals = 60 // it does not listen yet: the game's main function may be loading its data
+	// maxLockedTimeouts applies while it holds the store's write lock, without which no other host can take over.
+	maxLockedTimeouts = 2
+	maxRefusals       = 60 // it does not listen yet: the game's main function may be loading its data
 )
 
 // killWhenHung kills the node's process whenever it hangs, until ctx is done. The supervisor then restarts it.
@@ -32,7 +37,7 @@ func (n *node) killWhenHung(ctx context.Context) error {
 		}
 		return alive(ctx, client, n.ops)
 	}
-	for awaitHang(ctx, n.Status, probe) {
+	for awaitHang(ctx, n.Status, probe, holdsWriteLock) {
 		n.Report("does not respond; killing it")
 		n.Kill()
 	}
@@ -40,7 +45,7 @@ func (n *node) killWhenHung(ctx context.Context) error {
 }
 
 // awaitHang returns true when the process that is running has failed too many probes, and false when ctx is done.
-func awaitHang(ctx context.Context, status func() supervisor.Status, probe func(context.Context) error) bool {
+func awaitHang(ctx context.Context, status func() supervisor.Status, probe func(context.Context) error, locks func(pid int) bool) bool {
 	timeouts, refusals := 0, 0
 	for last, next := status(), time.Now().Add(probePeriod); retry.Sleep(ctx, time.Until(next)); {
 		next = time.Now().Add(probePeriod)
@@ -57,11 +62,17 @@ func awaitHang(ctx context.Context, status func() supervisor.Status, probe func(
 		default:
 			refusals++
 		}
-		if timeouts == maxTimeouts || refusals == maxRefusals {
+		if timeouts == maxTimeouts || refusals == maxRefusals || timeouts >= maxLockedTimeouts && locks(status().PID) {
 			return true
 		}
 	}
 	return false
+}
+
+// holdsWriteLock reports whether a process is in a transaction of SQLite, which then locks byte 120 of its -shm file.
+func holdsWriteLock(pid int) bool {
+	locks, _ := os.ReadFile("/proc/locks") // without it, the usual timeout applies
+	return regexp.MustCompile(fmt.Sprintf(`(?m)^\d+: POSIX +ADVISORY +WRITE +%d \S+ 120 `, pid)).Match(locks)
 }
 
 // alive returns an error unless an operations listener responds.

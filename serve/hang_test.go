@@ -24,14 +24,16 @@ func TestAwaitHang(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		probe          probe
-		down, crashing bool
-		want           time.Duration // 0 for never
+		probe                 probe
+		down, crashing, locks bool
+		want                  time.Duration // 0 for never
 	}{
 		"healthy":            {probe: responds},
 		"pauses":             {probe: during(25*time.Second, hangs, responds)},
 		"starts slowly":      {probe: during(55*time.Second, refuses, responds)},
 		"hangs":              {probe: hangs, want: 35 * time.Second},
+		"hangs in the store": {probe: hangs, locks: true, want: 15 * time.Second},
+		"writes":             {probe: responds, locks: true},
 		"never listens":      {probe: refuses, want: 5 * time.Minute},
 		"awaits its restart": {probe: refuses, down: true},
 		"keeps crashing":     {probe: refuses, crashing: true},
@@ -50,7 +52,7 @@ func TestAwaitHang(t *testing.T) {
 				return s
 			}
 			var got time.Duration
-			if awaitHang(ctx, status, func(ctx context.Context) error { return c.probe(ctx, time.Since(start)) }) {
+			if awaitHang(ctx, status, func(ctx context.Context) error { return c.probe(ctx, time.Since(start)) }, func(int) bool { return c.locks }) {
 				got = time.Since(start)
 			}
 			if got != c.want {
