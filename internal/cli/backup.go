@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -38,6 +40,8 @@ func (d storeDir) find(p *Program, create bool) (string, error) {
 	switch err := statStore(dir); {
 	case !errors.Is(err, os.ErrNotExist):
 		return dir, err
+	case !create && isStore(filepath.Join(dir, datadir.Store)):
+		return "", fmt.Errorf("%s names no SQLite store that is in use: for the earlier one in it, use --data %s", dir, filepath.Join(dir, datadir.Store))
 	case !create:
 		return "", fmt.Errorf("no store in %s: it has no file %s", dir, sqlitestore.FileName)
 	}

@@ -134,7 +134,8 @@ func usable(dir, path string) error {
 func connect(path string, busyTimeout time.Duration, conns int) (*pool, error) {
 	q := url.Values{
 		"_txlock": {"immediate"},
-		"_pragma": {fmt.Sprintf("busy_timeout(%d)", busyTimeout.Milliseconds()), "journal_mode(WAL)", "synchronous(NORMAL)"},
+		"_pragma": {fmt.Sprintf("busy_timeout(%d)", busyTimeout.Milliseconds()), "journal_mode(WAL)", "synchronous(NORMAL)",
+			"journal_size_limit(16777216)"}, // a long read lets the log grow
 	}
 	return newPool(path, q.Encode(), conns)
 }

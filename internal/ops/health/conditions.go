@@ -98,8 +98,9 @@ var (
 	StoreSilent = condition(byHosts, api.Critical, "store_silent", Condition{
 		Title: "The store is unreachable: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
 		Status: "no store", causes: []*Condition{StoreSlow},
-		Do:      "Restore Redis, or the network between it and the hosts." + keepHosts,
-		doLocal: "Check the disk of the data directory, and whether another program has locked limpet.db." + keepHosts})
+		Do: "Restore Redis, or the network between it and the hosts." + keepHosts,
+		doLocal: "Check the disk of the data directory, and whether another program has locked limpet.db. A host that hangs " +
+			"may have: kill that one, but keep the others running."})
 	ClaimsRejected = condition(byHosts, api.Critical, "claims_rejected", Condition{
 		Title: "The store rejects claims: no rooms start", Runbook: "LimpetClaimsRejected", Status: "not ready",
 		causes: []*Condition{StoreFull, StoreRefuses},
@@ -254,7 +255,8 @@ const raiseLimit = "As a stopgap, raise --checkpoint-bytes on all hosts."
 var (
 	StoreFilling = condition(byHosts, api.Warning, "store_filling", Condition{
 		Title: "The store is nearly full", Runbook: "LimpetStoreFills", causes: []*Condition{StoreFull},
-		Do: "Use limpet saved to see what fills it and to remove long-unused rooms, or give it more memory."})
+		Do:      "Use limpet saved to see what fills it and to remove long-unused rooms, or give it more memory.",
+		doLocal: "Free space on the disk of the data directory. limpet saved shows what fills the store, and removes long-unused rooms."})
 	ReplicationAsync = condition(byHosts, api.Warning, "replication_async", Condition{
 		Title:   "Writes do not wait for Redis replicas: a Redis failover can lose confirmed state and tasks",
 		Runbook: "LimpetReplicationAsync",
