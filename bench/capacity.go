@@ -14,7 +14,7 @@ const (
 
 	deliveryUS = 17
 	tickUS     = 40
-	messageUS  = 350 // of a message between rooms, on SQLite
+	messageUS  = 500 // of a message between rooms, on SQLite
 	messageKiB = 16  // that it writes to the disk
 )
 
