@@ -3,6 +3,7 @@ package daemon
 import (
 	"os"
 	"runtime/debug"
+	"runtime/metrics"
 	"time"
 )
 
@@ -31,12 +32,19 @@ func newGCPacer() gcPacer {
 	return p
 }
 
-// update is called with two samples that are idleCheckInterval apart.
+// update is called with two samples that are idleCheckInterval apart. It leaves a percentage that other code has set, such as
+// the game or a handover.
 func (p *gcPacer) update(last, now heap) {
-	if percent := p.target(last, now); percent != p.percent {
+	if percent := p.target(last, now); percent != p.percent && gcPercent() == p.percent {
 		p.percent = percent
 		debug.SetGCPercent(percent)
 	}
+}
+
+func gcPercent() int {
+	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	metrics.Read(s)
+	return int(s[0].Value.Uint64())
 }
 
 // target returns the percentage for GOGC. It falls only after a collection, because that would start the next one.

@@ -1,6 +1,9 @@
 package daemon
 
-import "testing"
+import (
+	"runtime/debug"
+	"testing"
+)
 
 func TestBusyProcessCollectsLessOften(t *testing.T) {
 	for name, tc := range map[string]struct {
@@ -28,5 +31,16 @@ func TestBusyProcessCollectsLessOften(t *testing.T) {
 	t.Setenv("GOGC", "50")
 	if p := newGCPacer(); p.target(heap{}, heap{cycles: 1, live: 50 << 20, allocated: 1 << 30}) != p.percent {
 		t.Error("the user's GOGC is replaced")
+	}
+}
+
+func TestPacerKeepsAPercentageThatOtherCodeHasSet(t *testing.T) {
+	defer debug.SetGCPercent(gcPercent())
+	for set, want := range map[int]int{100: maxGCPercent, 50: 50, -1: -1} {
+		debug.SetGCPercent(set)
+		p := gcPacer{garbage: maxGarbage, percent: 100}
+		if p.update(heap{}, heap{cycles: 1, live: minPacedHeap, allocated: 1 << 30}); gcPercent() != want {
+			t.Errorf("%d%% has become %d, want %d", set, gcPercent(), want)
+		}
 	}
 }

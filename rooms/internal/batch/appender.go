@@ -19,7 +19,7 @@ const (
 	appendTimeout = time.Second
 )
 
-// A call that takes longer than overlapAfter gets company, up to maxCalls. It may be waiting for the store's next commit, which
+// Once a call has taken overlapAfter, another may start, up to maxCalls. The first may be waiting for the store's next commit, which
 // later entries would otherwise miss.
 const (
 	overlapAfter = 7 * time.Millisecond
