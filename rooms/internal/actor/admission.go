@@ -141,9 +141,8 @@ func (r admitRoom) HoldSeat(id wire.MemberID, until time.Time) { r.transfers.in.
 // admissionPart is the part for admission.
 type admissionPart struct{ r *Room }
 
-func (p admissionPart) needs() Needs {
-	waiting := p.r.admissions.Len() > 0
-	return Needs{InUse: waiting, Undecided: waiting}
+func (p admissionPart) needs() needs {
+	return needs{flags: (needInUse | needUndecided).when(p.r.admissions.Len() > 0)}
 }
 
 func (p admissionPart) dispatch(o Outside) {
@@ -162,4 +161,4 @@ func (admissionPart) close()                        {}
 func (admissionPart) markJournal()                  {}
 func (admissionPart) save(*saved)                   {}
 func (admissionPart) restore(*saved) error          { return nil }
-func (admissionPart) stored(*saved, [][]byte) Needs { return Needs{} }
+func (admissionPart) stored(*saved, [][]byte) needs { return needs{} }

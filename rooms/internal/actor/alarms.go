@@ -88,13 +88,13 @@ func (p alarmPart) set(e *effect.Effect) {
 	r.alarms.unmarked = true
 }
 
-func (p alarmPart) needs() (n Needs) {
+func (p alarmPart) needs() (n needs) {
 	r := p.r
 	if i := slices.IndexFunc(r.timers, func(t timer) bool { return t.alarm }); i >= 0 {
-		n.Alarm = time.Unix(0, r.timers[i].Due)
+		n.alarm = instantOf(time.Unix(0, r.timers[i].Due))
 	}
-	if n.StoredAlarm = n.Alarm; r.removesAlarms() {
-		n.StoredAlarm = deadline.Earlier(n.Alarm, time.Unix(0, r.alarms.removedDue))
+	if n.storedAlarm = n.alarm; r.removesAlarms() {
+		n.storedAlarm = n.alarm.earlier(instantOf(time.Unix(0, r.alarms.removedDue)))
 	}
 	return n
 }
@@ -133,10 +133,10 @@ func (p alarmPart) restore(s *saved) error {
 }
 
 // stored counts a journal's alarms as due, because only a replay can tell their times.
-func (alarmPart) stored(s *saved, journal [][]byte) Needs {
-	n := Needs{Due: hasEntry(journal, EntryAlarm)}
+func (alarmPart) stored(s *saved, journal [][]byte) needs {
+	n := needs{flags: needDue.when(hasEntry(journal, EntryAlarm))}
 	for _, i := range s.Alarms {
-		n.Alarm = deadline.Earlier(n.Alarm, time.Unix(0, s.Timers[i].Due))
+		n.alarm = n.alarm.earlier(instantOf(time.Unix(0, s.Timers[i].Due)))
 	}
 	return n
 }

@@ -40,10 +40,10 @@ func InspectCheckpoint(body []byte, journal ...[]byte) (l CheckpointSummary, err
 			return l, err
 		}
 	}
-	var n Needs
+	var n needs
 	(*Room)(nil).eachPart(allParts, func(p part) { n.add(p.stored(s, journal)) })
-	l = CheckpointSummary{Unfinished: n.Due, Alarm: n.Alarm, Outbox: s.Messages.Pending(), Exchanges: !s.Messages.Empty(),
-		state: s.State}
+	l = CheckpointSummary{Unfinished: n.flags&needDue != 0, Alarm: n.alarm.time(), Outbox: s.Messages.Pending(),
+		Exchanges: !s.Messages.Empty(), state: s.State}
 	for _, m := range s.Members {
 		l.Members = append(l.Members, SavedMember{m.ID, m.User})
 	}

@@ -220,7 +220,7 @@ func (p effectPart) restore(s *saved) error {
 	return nil
 }
 
-func (effectPart) needs() Needs                  { return Needs{} }
+func (effectPart) needs() needs                  { return needs{} }
 func (effectPart) next() time.Time               { return time.Time{} }
 func (effectPart) tick()                         {}
 func (effectPart) flush()                        {}
@@ -228,7 +228,7 @@ func (effectPart) dispatch(Outside)              {}
 func (effectPart) forget(wire.MemberID)          {}
 func (effectPart) disconnect(Port, *peer.Who)    {}
 func (effectPart) close()                        {}
-func (effectPart) stored(*saved, [][]byte) Needs { return Needs{} }
+func (effectPart) stored(*saved, [][]byte) needs { return needs{} }
 
 // noteOutput adds a reliable message or a response to the checksums of the room's output.
 func (r *Room) noteOutput(data []byte) {

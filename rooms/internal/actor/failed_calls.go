@@ -229,9 +229,9 @@ func (f failedPart) apply(e *Entry) {
 }
 
 // needs has an unloaded room started for its next retry, like for an alarm.
-func (f failedPart) needs() Needs {
-	at := f.r.failed.Saved(f.r.now).Earliest()
-	return Needs{Alarm: at, StoredAlarm: at, Unsettled: !f.r.failed.Settled()}
+func (f failedPart) needs() needs {
+	at := instantOf(f.r.failed.Saved(f.r.now).Earliest())
+	return needs{flags: needUnsettled.when(!f.r.failed.Settled()), alarm: at, storedAlarm: at}
 }
 
 func (f failedPart) next() time.Time {
@@ -251,7 +251,9 @@ func (f failedPart) restore(s *saved) (err error) {
 	return err
 }
 
-func (failedPart) stored(s *saved, _ [][]byte) Needs { return Needs{Alarm: s.Failed.Earliest()} }
+func (failedPart) stored(s *saved, _ [][]byte) needs {
+	return needs{alarm: instantOf(s.Failed.Earliest())}
+}
 
 func (failedPart) tick()                      {}
 func (failedPart) dispatch(Outside)           {}

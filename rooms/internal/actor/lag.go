@@ -111,13 +111,13 @@ func (p lagPart) restore(s *saved) error {
 	return nil
 }
 
-func (lagPart) needs() Needs                  { return Needs{} }
+func (lagPart) needs() needs                  { return needs{} }
 func (lagPart) flush()                        {}
 func (lagPart) dispatch(Outside)              {}
 func (lagPart) disconnect(Port, *peer.Who)    {}
 func (lagPart) close()                        {}
 func (lagPart) markJournal()                  {}
-func (lagPart) stored(*saved, [][]byte) Needs { return Needs{} }
+func (lagPart) stored(*saved, [][]byte) needs { return needs{} }
 
 func (l *lagMeter) rtt(id wire.MemberID) time.Duration {
 	if t := l.trips[id]; t != nil {

@@ -62,10 +62,9 @@ func (r *Room) Announce() {
 // messagePart is the part for messages and deferred responses.
 type messagePart struct{ r *Room }
 
-func (p messagePart) needs() Needs {
-	m := p.r.mail
-	busy := m.room.HasMessages()
-	return Needs{InUse: busy, Undecided: busy, Open: busy, Unsettled: busy, Due: m.box.Owes() || m.room.transfers.out.Groups() > 0}
+func (p messagePart) needs() needs {
+	busy := (needInUse | needUndecided | needOpen | needUnsettled).when(p.r.HasMessages())
+	return needs{flags: busy | needDue.when(p.r.mail.box.Owes() || p.r.transfers.out.Groups() > 0)}
 }
 
 func (p messagePart) next() time.Time { return p.r.mail.box.Next() }
@@ -150,8 +149,8 @@ func (p messagePart) restore(s *saved) (err error) {
 	return r.restoreDeferred(s.Deferred)
 }
 
-func (messagePart) stored(s *saved, journal [][]byte) Needs {
-	return Needs{Due: s.Messages.Busy() || hasEntry(journal, EntryMessage)}
+func (messagePart) stored(s *saved, journal [][]byte) needs {
+	return needs{flags: needDue.when(s.Messages.Busy() || hasEntry(journal, EntryMessage))}
 }
 
 func (messagePart) tick()                      {}

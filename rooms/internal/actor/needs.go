@@ -1,10 +1,6 @@
 package actor
 
-import (
-	"time"
-
-	"github.com/limpet-games/limpet/rooms/internal/deadline"
-)
+import "time"
 
 // Needs is what a room requires of its host. It is the only answer to whether
 // the room stays loaded, keeps its name, or must be started after a crash. The
@@ -34,27 +30,79 @@ type Needs struct {
 	Alarm, StoredAlarm time.Time
 }
 
-// add adds the needs of a part.
-func (n *Needs) add(p Needs) {
-	if p.Due && (!n.Due || p.ResumeAt.Before(n.ResumeAt)) {
-		n.Due, n.ResumeAt = true, p.ResumeAt
+// needs is Needs in a form that fits into registers, because every step asks all parts several times.
+type needs struct {
+	flags                        need
+	resumeAt, alarm, storedAlarm instant
+}
+
+// need is a set of the flags of Needs.
+type need uint8
+
+const (
+	needInUse need = 1 << iota
+	needRunning
+	needUndecided
+	needOpen
+	needLingers
+	needDue
+	needUnsettled
+)
+
+// when returns n if ok is set, and otherwise the empty set.
+func (n need) when(ok bool) need {
+	if ok {
+		return n
 	}
-	n.InUse = n.InUse || p.InUse
-	n.Running = n.Running || p.Running
-	n.Undecided = n.Undecided || p.Undecided
-	n.Open = n.Open || p.Open || p.Lingers
-	n.Lingers = n.Lingers || p.Lingers
-	n.Unsettled = n.Unsettled || p.Unsettled
-	n.Alarm, n.StoredAlarm = deadline.Earlier(n.Alarm, p.Alarm), deadline.Earlier(n.StoredAlarm, p.StoredAlarm)
+	return 0
+}
+
+// instant is a time in Unix nanoseconds, or 0 for the zero time.
+type instant int64
+
+func instantOf(t time.Time) instant {
+	if t.IsZero() {
+		return 0
+	}
+	return instant(max(1, t.UnixNano()))
+}
+
+func (i instant) time() time.Time {
+	if i == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, int64(i))
+}
+
+func (i instant) earlier(j instant) instant {
+	if i == 0 || j != 0 && j < i {
+		return j
+	}
+	return i
+}
+
+// add adds the needs of a part.
+func (n *needs) add(p needs) {
+	if p.flags&needDue != 0 && (n.flags&needDue == 0 || p.resumeAt < n.resumeAt) {
+		n.resumeAt = p.resumeAt
+	}
+	n.flags |= p.flags
+	n.alarm, n.storedAlarm = n.alarm.earlier(p.alarm), n.storedAlarm.earlier(p.storedAlarm)
 }
 
 // Needs returns what the room and all its parts require. Times are room times.
 func (r *Room) Needs() Needs {
-	n := Needs{InUse: len(r.members) > 0}
+	n := needs{flags: needInUse.when(len(r.members) > 0)}
 	r.eachPart(usedParts, func(p part) { n.add(p.needs()) })
 	// Only a running instance ends a closed room, and nobody may ask for it again.
-	if r.ending.on && (n.Open || r.ending.encoded) {
-		n.add(Needs{Due: true})
+	if r.ending.on && (n.flags&(needOpen|needLingers) != 0 || r.ending.encoded) {
+		n.add(needs{flags: needDue})
 	}
-	return n
+	has := func(f need) bool { return n.flags&f != 0 }
+	return Needs{
+		InUse: has(needInUse), Running: has(needRunning), Undecided: has(needUndecided),
+		Open: has(needOpen | needLingers), Lingers: has(needLingers),
+		Due: has(needDue), ResumeAt: n.resumeAt.time(), Unsettled: has(needUnsettled),
+		Alarm: n.alarm.time(), StoredAlarm: n.storedAlarm.time(),
+	}
 }

@@ -12,7 +12,7 @@ import (
 // and stored, they are called only for the parts that the room uses.
 type part interface {
 	// needs returns what the part requires of the host.
-	needs() Needs
+	needs() needs
 	// next returns the room time at which the part must run again, or zero.
 	next() time.Time
 
@@ -40,7 +40,7 @@ type part interface {
 	// and the handler's state are not.
 	restore(*saved) error
 	// stored is like needs, for a room that is not loaded. It must not use the room.
-	stored(s *saved, journal [][]byte) Needs
+	stored(s *saved, journal [][]byte) needs
 }
 
 // eachPart calls f for the parts that the room uses, or for all of them. It is the

@@ -73,7 +73,7 @@ type receipts struct {
 type receiptPart struct{ r *Room }
 
 // needs keeps a closed room's name until the host has archived its receipts.
-func (p receiptPart) needs() Needs { return Needs{Open: len(p.r.receipts.list) > 0} }
+func (p receiptPart) needs() needs { return needs{flags: needOpen.when(len(p.r.receipts.list) > 0)} }
 
 func (p receiptPart) save(s *saved) { s.Commands = p.r.receipts.list }
 
@@ -100,7 +100,7 @@ func (receiptPart) forget(wire.MemberID)          {}
 func (receiptPart) disconnect(Port, *peer.Who)    {}
 func (receiptPart) close()                        {}
 func (receiptPart) markJournal()                  {}
-func (receiptPart) stored(*saved, [][]byte) Needs { return Needs{} }
+func (receiptPart) stored(*saved, [][]byte) needs { return needs{} }
 
 func (t *receipts) all() []Receipt {
 	if t == nil {

@@ -29,7 +29,7 @@ func (p sharePart) close() {
 	p.r.share.Update(true)
 }
 
-func (sharePart) needs() Needs                  { return Needs{} }
+func (sharePart) needs() needs                  { return needs{} }
 func (sharePart) tick()                         {}
 func (sharePart) flush()                        {}
 func (sharePart) dispatch(Outside)              {}
@@ -38,7 +38,7 @@ func (sharePart) disconnect(Port, *peer.Who)    {}
 func (sharePart) markJournal()                  {}
 func (sharePart) save(*saved)                   {}
 func (sharePart) restore(*saved) error          { return nil }
-func (sharePart) stored(*saved, [][]byte) Needs { return Needs{} }
+func (sharePart) stored(*saved, [][]byte) needs { return needs{} }
 
 // Share sends the state update for a batch of events, if the room shares state,
 // and what is due for spectators.

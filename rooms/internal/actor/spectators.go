@@ -60,8 +60,8 @@ func (s spectatorPart) check(a peer.Attach) *wire.Error {
 	return r.checkOwner(a.User)
 }
 
-func (s spectatorPart) needs() Needs {
-	return Needs{InUse: s.r.feed.Len() > 0, Lingers: s.r.feed.Lingers()}
+func (s spectatorPart) needs() needs {
+	return needs{flags: needInUse.when(s.r.feed.Len() > 0) | needLingers.when(s.r.feed.Lingers())}
 }
 func (s spectatorPart) next() time.Time { return s.r.feed.Next() }
 
@@ -75,7 +75,7 @@ func (spectatorPart) forget(wire.MemberID)          {}
 func (spectatorPart) markJournal()                  {}
 func (spectatorPart) save(*saved)                   {}
 func (spectatorPart) restore(*saved) error          { return nil }
-func (spectatorPart) stored(*saved, [][]byte) Needs { return Needs{} }
+func (spectatorPart) stored(*saved, [][]byte) needs { return needs{} }
 
 // spectatedRoom implements spectate.Room.
 type spectatedRoom struct{ partRoom }

@@ -90,9 +90,10 @@ func (p taskPart) apply(e *Entry) {
 }
 
 // needs does not keep a closed room open, because the host takes over its tasks.
-func (p taskPart) needs() Needs {
+func (p taskPart) needs() needs {
 	q := p.r.tasks
-	return Needs{Running: q.Running(), Due: q.Len() > 0, ResumeAt: q.Next(), Unsettled: !q.Settled()}
+	flags := needRunning.when(q.Running()) | needDue.when(q.Len() > 0) | needUnsettled.when(!q.Settled())
+	return needs{flags: flags, resumeAt: instantOf(q.Next())}
 }
 
 func (p taskPart) next() time.Time {
@@ -139,8 +140,8 @@ func (p taskPart) restore(s *saved) error {
 	return nil
 }
 
-func (taskPart) stored(s *saved, journal [][]byte) Needs {
-	return Needs{Due: s.Tasks != nil && len(s.Tasks.Waiting) > 0 || hasEntry(journal, EntryTask)}
+func (taskPart) stored(s *saved, journal [][]byte) needs {
+	return needs{flags: needDue.when(s.Tasks != nil && len(s.Tasks.Waiting) > 0 || hasEntry(journal, EntryTask))}
 }
 
 func (taskPart) tick()                      {}

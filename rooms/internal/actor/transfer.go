@@ -53,9 +53,8 @@ func (r *Room) HasRedirects() bool { return r.transfers.out.Redirects() > 0 }
 // transferPart is the part for transfers.
 type transferPart struct{ r *Room }
 
-func (p transferPart) needs() Needs {
-	leaving := p.r.HasRedirects()
-	return Needs{InUse: leaving || p.r.transfers.in.Seats() > 0, Lingers: leaving, Due: leaving}
+func (p transferPart) needs() needs {
+	return needs{flags: (needInUse | needLingers | needDue).when(p.r.HasRedirects()) | needInUse.when(p.r.transfers.in.Seats() > 0)}
 }
 
 // next returns when a request is due or a reservation expires.
@@ -102,7 +101,9 @@ func (p transferPart) restore(s *saved) error {
 	return nil
 }
 
-func (transferPart) stored(s *saved, _ [][]byte) Needs { return Needs{Due: s.InFlight()} }
+func (transferPart) stored(s *saved, _ [][]byte) needs {
+	return needs{flags: needDue.when(s.InFlight())}
+}
 
 func (p transferPart) tick() { p.r.transfers.in.Expire(p.r.wall) }
 

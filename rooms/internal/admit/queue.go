@@ -118,6 +118,9 @@ func (q *Queue) Finish(app *Application, result []byte, err error) {
 // Flush ends a batch of events. It drops the results of groups whose offers were
 // not repeated in time, and rejects the applicants of a closed room.
 func (q *Queue) Flush() {
+	if len(q.groups) == 0 {
+		q.groups = nil // even an empty map costs a cache miss
+	}
 	for id, g := range q.groups {
 		if g.until.Before(q.room.Wall()) {
 			q.stop(g)

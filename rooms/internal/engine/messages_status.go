@@ -38,8 +38,9 @@ func (r *room) publishMessagesLocked() {
 	r.metrics.messages.add(s.MessageCounts, m.counted)
 	m.counted = s.MessageCounts
 	to := messageStatus{outbox: s.Outbox, senders: s.Senders, deferred: s.Deferred, stalledOn: s.Slowest.Room, why: s.Slowest.Why}
-	switch now := time.Now(); {
+	switch {
 	case s.Slowest.Room != "":
+		now := time.Now()
 		to.stalledSince = now.Add(s.Slowest.Since.Sub(r.actor.Clock(now)))
 	case m.overdue && r.actor.HasMessages():
 		to.stalledSince, to.why = m.closedAt, "closed, and waiting for its senders"
@@ -117,7 +118,7 @@ type messageCollector struct {
 
 var messageDescs = [...]*prometheus.Desc{
 	prometheus.NewDesc("limpet_messages_waiting", "Messages of live rooms that have no outcome yet, by the sender's kind.", []string{"kind"}, nil),
-	prometheus.NewDesc("limpet_messages_senders", "Senders that live rooms remember, by the target's kind.", []string{"kind"}, nil),
+	prometheus.NewDesc("limpet_messages_senders", "Senders with unfinished exchanges with live rooms, by the target's kind.", []string{"kind"}, nil),
 	prometheus.NewDesc("limpet_responses_deferred", "Deferred responses to requests and messages, by kind.", []string{"kind"}, nil),
 	prometheus.NewDesc("limpet_messages_stalled_seconds",
 		"Longest time that a room's messages to one target have made no progress, by the sender's kind.", []string{"kind"}, nil),
