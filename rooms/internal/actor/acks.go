@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	ackEvery        = 100 * time.Millisecond // minimum interval between ack flushes
+	ackEvery        = 100 * time.Millisecond // mean interval between ack flushes, at least
 	countEvery      = time.Second            // interval of acks to members without new inputs
 	maxAcksPerFrame = 1024                   // members per frame
 )
@@ -62,8 +62,8 @@ func (r *Room) Flush(now time.Time) {
 }
 
 // flushAcks sends the acks that are due, one frame per port, at most every 100
-// ms. At least once per second, members also receive the count of reliable
-// messages addressed to them.
+// ms on average. At least once per second, members also receive the count of
+// reliable messages addressed to them.
 func (r *Room) flushAcks() {
 	slack := time.Duration(0)
 	if r.acksFollowTicks() {
@@ -80,7 +80,11 @@ func (r *Room) flushAcks() {
 	if len(r.acks.dirty) == 0 || r.wall.Sub(r.acks.sentAt) < ackEvery-slack {
 		return
 	}
-	r.acks.sentAt = r.wall
+	if quiet := r.wall.Sub(r.acks.sentAt) >= 2*ackEvery; quiet && r.acksFollowTicks() {
+		r.acks.sentAt = r.wall.Add(-ackEvery) // the next tick may flush too: an input often follows a durable ack
+	} else {
+		r.acks.sentAt = r.wall
+	}
 	r.sendAcks()
 }
 

@@ -1,9 +1,12 @@
 package actor
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -110,6 +113,23 @@ func TestAcks(t *testing.T) {
 	st.want(st.b, "acks:3(1,1)#0")
 	if next := st.Next(); !next.IsZero() {
 		t.Errorf("next is %s with nothing to do", next)
+	}
+}
+
+func TestAckAfterAQuietTimeDoesNotDelayTheNext(t *testing.T) {
+	s := &script{}
+	st := open(t, s, func(c *Config) { c.Kind.New = func() rooms.Handler { return ticking{s} } })
+	st.joins(st.a, 1)
+	st.sleep(time.Second)
+	var acked []wire.Input
+	for n := wire.Input(1); n <= 8; n++ {
+		st.input(st.a, 1, 1, n, "a")
+		if st.sleep(st.ticks.every); strings.Contains(st.a.took(), "acks") {
+			acked = append(acked, n)
+		}
+	}
+	if !slices.Equal(acked, []wire.Input{1, 2, 4, 6, 8}) {
+		t.Errorf("acks followed the inputs %v", acked)
 	}
 }
 
