@@ -13,6 +13,7 @@ type memory struct {
 	// needed cannot be freed: the live heap at the last collection, stacks, the runtime's own memory, and memory
 	// outside the Go runtime.
 	needed int64
+	live   int64 // the heap's part of that
 	// unsure is the rest of the heap: garbage or new objects. Only a collection can distinguish them.
 	unsure int64
 	cycles uint64 // completed GC cycles
@@ -37,7 +38,7 @@ func readMemory() memory {
 	// as memory outside the runtime.
 	return memory{
 		needed: live + total - objects - unused - free - released + max(0, resident()-total),
-		unsure: max(0, objects-live), cycles: uint64(v[6]),
+		live:   live, unsure: max(0, objects-live), cycles: uint64(v[6]),
 	}
 }
 

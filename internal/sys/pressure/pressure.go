@@ -165,7 +165,7 @@ func (m *Monitor) measureCapacity(memory, files float64) {
 func (m *Monitor) needed() float64 {
 	now := m.held()
 	needed, unsure := share(now.needed, m.cfg.Memory), share(now.unsure, m.cfg.Memory)
-	stale := m.refresh.due(time.Now(), now)
+	stale := m.refresh.due(time.Now(), now, m.clock.average)
 	if was := m.Level(); stale || now.cycles == m.cycles && unsure > doubt && next(was, needed+unsure) > next(was, needed) {
 		m.collect()
 		now = m.held()

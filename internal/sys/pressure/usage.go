@@ -69,7 +69,8 @@ func readDemand() int {
 // stay invisible for up to two minutes.
 const (
 	refreshEvery = 10 * time.Second // at most
-	steadyEvery  = 30 * time.Second // the same without growth, because a collection delays the players of a busy core
+	steadyEvery  = 30 * time.Second // the same without growth, or from busyFrom
+	busyFrom     = 40               // percent of CPU from which a collection delays the players
 	refreshFrom  = 8 << 20          // bytes of unknown liveness
 )
 
@@ -77,17 +78,18 @@ const (
 type refresher struct {
 	cycles  uint64
 	at      time.Time // when the last collection was seen
-	needed  int64     // after it
+	live    int64     // after it
 	growing bool      // it found more than the one before
 }
 
-func (r *refresher) due(now time.Time, m memory) bool {
+// due is given the process's CPU utilization in percent.
+func (r *refresher) due(now time.Time, m memory, cpu float64) bool {
 	if m.cycles != r.cycles || r.at.IsZero() {
-		r.growing = m.needed-r.needed > max(refreshFrom/2, r.needed/32)
-		r.cycles, r.at, r.needed = m.cycles, now, m.needed
+		r.growing = m.live-r.live > max(refreshFrom/2, r.live/32)
+		r.cycles, r.at, r.live = m.cycles, now, m.live
 	}
 	every, least := steadyEvery, m.needed/4
-	if r.growing {
+	if r.growing && cpu < busyFrom {
 		every, least = refreshEvery, m.needed/16
 	}
 	return now.Sub(r.at) >= every && m.unsure >= max(refreshFrom, least)
