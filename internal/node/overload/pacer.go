@@ -12,7 +12,7 @@ const (
 	minRate        = 20  // jobs per second, so that the work never stops
 	idleRate       = 300 // jobs per second with which an idle host begins
 	// burstTime is the time whose jobs may start together. They run ahead of the ticks of rooms.
-	burstTime = 50 * time.Millisecond
+	burstTime = 100 * time.Millisecond
 	// reportLasts is how long a gateway's report is valid. A lone gateway without players makes none.
 	reportLasts = 2 * time.Second
 
@@ -43,7 +43,7 @@ func (p *Pacer) report(now time.Time, load float64) {
 		return
 	}
 	was, spare := float64(p.started)/since.Seconds(), backgroundLoad-load
-	if p.rate = was * 0.6; spare > 0 {
+	if p.rate = was * max(0.6, 1+4*spare); spare > 0 {
 		p.rate = max(was*(1+spare), idleRate*spare)
 	}
 	p.rate, p.reported, p.started = max(p.rate, minRate), now, 0

@@ -48,6 +48,7 @@ type Config struct {
 	Edge     []string  // more flags of the gateways
 	Host     []string  // and of the hosts
 	Env      []string  // NAME=VALUE, for all nodes
+	Prefix   []string  // of every command, such as taskset and its arguments
 	Net      Network   // where the nodes are; nil: on loopback
 	Log      io.Writer // what the cluster does, a line each; nil: nothing
 }
@@ -199,9 +200,12 @@ func (c *Cluster) gateway(i int) *Process {
 }
 
 func (c *Cluster) process(name string, last int, bin string, args ...string) *Process {
+	prefix := c.cfg.Prefix
 	if c.cfg.Net != nil {
-		enter := c.cfg.Net.Enter(last)
-		bin, args = enter[0], slices.Concat(enter[1:], []string{bin}, args)
+		prefix = slices.Concat(prefix, c.cfg.Net.Enter(last))
+	}
+	if len(prefix) > 0 {
+		bin, args = prefix[0], slices.Concat(prefix[1:], []string{bin}, args)
 	}
 	return &Process{Name: name, Addr: c.addr(last), bin: bin, args: args, env: c.cfg.Env,
 		log: filepath.Join(c.cfg.Dir, name+".log"), say: c.say}
