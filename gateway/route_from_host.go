@@ -3,9 +3,11 @@ package gateway
 import (
 	"encoding/binary"
 	"errors"
+	"unsafe"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -130,19 +132,19 @@ func (r *route) fanOutLocked(out *peer.Output) {
 			}
 		}
 	case peer.ToAllBut:
-		prefetch(r.live)
+		prefetchSessions(r.live)
 		for _, s := range r.live {
 			if !lists(out, s.member) {
 				to(s)
 			}
 		}
 	case peer.ToSpectators:
-		prefetch(r.watching)
+		prefetchSessions(r.watching)
 		for _, s := range r.watching {
 			to(s)
 		}
 	default:
-		prefetch(r.live)
+		prefetchSessions(r.live)
 		for _, s := range r.live {
 			to(s)
 		}
@@ -151,16 +153,15 @@ func (r *route) fanOutLocked(out *peer.Output) {
 	f.release()
 }
 
-// prefetch loads the sessions' outboxes into the CPU cache, from which they are evicted between ticks. This loop lets
-// the CPU load many in parallel; between locks it would stall on each. The result only keeps the compiler from removing
-// the loads.
-//
-//go:noinline
-func prefetch(all []*session) (sum int32) {
+// prefetchSessions loads what a delivery uses into the CPU's cache, from which it is evicted between ticks.
+func prefetchSessions(all []*session) {
 	for _, s := range all {
-		sum += s.conn.out.fd
+		prefetch.Value(s)
 	}
-	return sum
+	for _, s := range all {
+		prefetch.Bytes(unsafe.Pointer(s.conn), unsafe.Offsetof(s.conn.lastRead))
+		prefetch.Value(s.synced)
+	}
 }
 
 // liveSessionLocked returns a member's session if it is live, or nil. mu is held, at least for reading.

@@ -15,6 +15,9 @@ import (
 type paced struct {
 	rooms.Base
 	inputs []byte
+
+	s    *simulation
+	last time.Time // of the previous tick
 }
 
 func (p *paced) State() any { return &p.inputs }
@@ -23,14 +26,35 @@ func (p *paced) Input(_ rooms.Room, _ rooms.Member, data []byte) {
 	p.inputs = append(p.inputs, data...)
 }
 
+// Tick checks that an empty room cannot tell when a crowded host defers its ticks.
 func (p *paced) Tick(r rooms.Room, _ time.Duration) {
+	if r.Len() == 0 && r.Now().Equal(p.last) && p.s.delayFaults.noneSince(time.Now().Add(-5*time.Second)) {
+		p.s.failf("paced/"+r.Name(), "without a fault, two ticks ran at %v", p.last)
+	}
+	p.last = r.Now()
 	if len(p.inputs) > 0 {
 		r.All().Ephemeral(p.inputs)
 		p.inputs = nil
 	}
 }
 
-var pacedKind = rooms.Kind{Name: "paced", Grace: longGrace, New: func() rooms.Handler { return new(paced) }}
+func (w *ticks) pacedKind() rooms.Kind {
+	return rooms.Kind{Name: "paced", Grace: longGrace, EmptyAfter: 5 * time.Second, New: func() rooms.Handler { return &paced{s: w.s} }}
+}
+
+// visit leaves a paced room empty, again and again.
+func (w *ticks) visit(ctx context.Context, r random, p *player, room string) {
+	for r.pause(ctx, 2*time.Second, 20*time.Second) {
+		t, err := p.open(room, nil, nil, func(*client.Room, client.Event) {})
+		if err != nil {
+			w.s.failf(room, "join: %v", err)
+			return
+		}
+		r.pause(ctx, 0, time.Second)
+		_ = t.room.Leave(ctx) // it fails only at the end of the run
+		t.Close()
+	}
+}
 
 // oneTick is the longest round trip of an input that makes the next tick of a paced room.
 const oneTick = 55 * time.Millisecond

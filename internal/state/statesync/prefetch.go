@@ -1,18 +1,16 @@
 package statesync
 
 import (
-	"runtime/debug"
 	"unsafe"
+
+	"github.com/limpet-games/limpet/internal/sys/prefetch"
 )
 
 // maxRecentRows keeps a prefetch within the CPU's cache. Further rows are not prefetched.
 const maxRecentRows = 1024
 
 // recentRows are the addresses of the rows that the last comparison read from maps of pointers.
-type recentRows struct {
-	at  []unsafe.Pointer
-	sum byte // keeps the compiler from dropping the loads
-}
+type recentRows struct{ at []unsafe.Pointer }
 
 func (r *recentRows) add(p unsafe.Pointer) {
 	if len(r.at) < maxRecentRows {
@@ -25,20 +23,33 @@ func (r *recentRows) reset() {
 	r.at = r.at[:0]
 }
 
-// Prefetch loads the rows of the last comparison into the CPU's cache, which other rooms have filled since. A tick that
-// ranges over a map waits for memory once per row, whereas these loads overlap. Their values are unused, so it does not
-// matter if another goroutine owns a row by now.
-//
-//go:norace
+// rowBytes is how much of a row is prefetched.
+const rowBytes = 128
+
+// Prefetch loads the game's rows of the last comparison into the CPU's cache, ahead of a tick that probably ranges over them.
+// It also loads the start of the tables that they are compared with next.
 func (s *Shadow) Prefetch() {
-	if len(s.reader.recent.at) == 0 {
-		return
-	}
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() { _ = recover() }() // a deleted row may have been in memory of a C library
-	var sum byte
+	prefetch.Value(s.all)
 	for _, p := range s.reader.recent.at {
-		sum += *(*byte)(p)
+		prefetch.Bytes(p, rowBytes)
 	}
-	s.reader.recent.sum = sum
+	for _, t := range s.all.kids {
+		prefetch.Value(t)
+	}
+	s.all.prefetch()
+	for _, t := range s.all.kids {
+		t.prefetch()
+	}
+	prefetch.Slice(s.changes[:min(1, cap(s.changes))])
+}
+
+func (t *table) prefetch() {
+	for i := range t.sides {
+		prefetch.Slice(t.sides[i].nums)
+		prefetch.Slice(t.sides[i].texts)
+		prefetch.Slice(t.sides[i].live)
+	}
+	prefetch.Slice(t.keys)
+	prefetch.Slice(t.taken)
+	prefetch.Slice(t.changed)
 }

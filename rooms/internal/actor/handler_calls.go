@@ -247,7 +247,7 @@ func (r *Room) onBack(m *member) {
 
 func (r *Room) onTick(dt time.Duration) {
 	if r.share != nil {
-		r.share.Prefetch()
+		r.share.PrefetchState()
 	}
 	r.enter(nil, 0)
 	defer r.guard()

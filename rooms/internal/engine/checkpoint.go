@@ -35,7 +35,7 @@ type checkpointState struct {
 	reclaiming bool // a new claim is in flight
 	postponed  bool // stale was set by postponeFirstSave
 	repeat     bool // it only repeats the previous one
-	early      bool // it was for messages
+	early      bool // it was for messages, or is an urgent one after such a one
 
 	compression compression
 }
@@ -109,7 +109,7 @@ func (r *room) checkpoint(now time.Time) {
 	}
 	fault.Point("save.before-encode")
 	r.rejournal()
-	s.early = r.actor.UrgentForMessages()
+	s.early = r.actor.UrgentForMessages() || s.early && r.actor.Urgent()
 	later := !s.again && !r.actor.Urgent() && gathers(r.kind.Durability.Interval())
 	sub := takeSubmission(r)
 	sub.later = later

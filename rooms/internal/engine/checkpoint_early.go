@@ -16,7 +16,10 @@ const (
 func (r *room) earlyAt() time.Time {
 	s := &r.save
 	at := s.encoded.Add(time.Duration(s.bytes) * time.Second / earlyBytes)
-	if s.early && r.actor.Paced() {
+	switch {
+	case r.paceMode() == behind:
+		return later(at, s.encoded.Add(behindPause))
+	case s.early && r.actor.Paced():
 		return later(at, s.encoded.Add(r.host.table.stretch(earlyPause, maxEarlyPause)))
 	}
 	return at

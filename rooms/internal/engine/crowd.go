@@ -6,7 +6,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/fault"
 )
 
-// A crowded host trades delays that no guarantee limits for fewer writes, and for less waiting for them.
+// A crowded host trades delays that no guarantee limits for fewer steps and writes, and for less waiting for those.
 const (
 	crowd = 800 // members
 
@@ -17,6 +17,10 @@ const (
 	// lingerFor is how long a journaled room with members keeps a reminder that it no longer needs. Its next work then need not
 	// wait for a new one, which would double the time to a response.
 	lingerFor = time.Minute - remindAhead
+	// behindPause replaces earlyPause after a tick that lagged by more than behindFrom, so that the host catches up sooner.
+	behindFrom, behindPause = 15 * time.Millisecond, time.Second
+	// deferFor is how long an empty room that ticks often defers its ticks.
+	deferFor = 500 * time.Millisecond
 )
 
 func (t *roomTable) crowded() bool { return t.crowdSize() > crowd }
@@ -26,6 +30,41 @@ func (t *roomTable) crowdSize() int64 { return t.members.Load() + fault.Bystande
 // stretch lengthens d, up to most, in proportion to the host's members beyond a crowd.
 func (t *roomTable) stretch(d, most time.Duration) time.Duration {
 	return min(max(d, d*time.Duration(t.crowdSize())/crowd), most)
+}
+
+// tickMode is how a room that ticks often saves steps.
+type tickMode uint8
+
+const (
+	punctual tickMode = iota // the host is not crowded
+	onTicks                  // packets, results of checkpoints and deadlines wait for the next tick
+	behind                   // the last tick was also late, so messages wait for behindPause
+	deferred                 // nobody sees the ticks, so they run in batches
+)
+
+// tickMode returns the mode of a room that has a pacing.
+func (r *room) tickMode() tickMode {
+	switch {
+	case !r.host.table.crowded():
+		return punctual
+	case r.pacing.light && !r.emptySince.IsZero() && r.kind.MaxSpectators == 0:
+		return deferred
+	case r.pacing.late:
+		return behind
+	}
+	return onTicks
+}
+
+// runDeferredTicks begins a step. It runs each tick at its own time, so that the handler cannot tell that it was deferred. After
+// a stall, the remaining ones are caught up or skipped as usual.
+func (r *room) runDeferredTicks(now time.Time) {
+	if r.paceMode() != deferred {
+		return
+	}
+	due, every := r.actor.NextTick()
+	for last := earliest(now, due.Add(deferFor)); r.actor.Paced() && !due.After(last); due = due.Add(every) {
+		r.tick(due)
+	}
 }
 
 // lingeringAt returns when the reminder of a room without work is due, or false if the room keeps none.

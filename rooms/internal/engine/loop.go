@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -48,19 +49,34 @@ func (r *room) run(ctx context.Context) (why error) {
 		if r.sleepsEarly() {
 			return errAsleep
 		}
-		select {
+		select { // whatever ends ctx also wakes the room, which may be asleep
 		case <-r.box.ready:
+			r.prefetch()
 			if r.in.fanIn {
 				runtime.Gosched() // the room that woke this one has put it ahead of the others that will reply
 			}
 		case <-r.timer.C:
+			r.prefetch()
 			if r.rang(time.Now()) {
 				return errAsleep
 			}
-		case <-ctx.Done():
-			return context.Cause(ctx)
 		}
 	}
+}
+
+// prefetch loads what every step uses into the CPU's cache, which other rooms have filled since the last one.
+func (r *room) prefetch() {
+	prefetch.Value(r)
+	prefetch.Value(r.calls)
+	prefetch.Value(r.box)
+	prefetch.Value(r.pacing)
+	prefetch.Value(r.messages)
+	prefetch.Value(r.timer.Timer)
+	prefetch.Value(r.journal.tail)
+	prefetch.Value(r.reminded.write)
+	prefetch.Value(r.status.members)
+	prefetch.Value(r.status.messages)
+	r.actor.Prefetch()
 }
 
 // step handles pending events and due timers. It blocks while the lease is not valid; events then stay in the bounded
@@ -71,6 +87,7 @@ func (r *room) step(ctx context.Context) error {
 	}
 	now := time.Now()
 	defer r.noteStep(now)
+	r.runDeferredTicks(now)
 	r.adjustClock(now)
 	r.updateStoreState(now)
 	if err := r.advance(ctx, now); err != nil { // events, then time
@@ -354,10 +371,17 @@ func (r *room) idleAt() time.Time {
 
 // arm sets the timer to the next deadline.
 func (r *room) arm(now time.Time) {
-	due := earliest(r.reserved.next, r.actor.Next(), r.saveAt(), r.idleAt(), r.in.resendAt, r.journal.wakeAt, r.measureAt(),
-		r.memberListAt(), r.announceAt(), r.lingerEndsAt(now))
-	if r.journal.frozen {
-		due = earliest(r.saveAt(), r.journal.wakeAt)
+	due := earliest(r.saveAt(), r.journal.wakeAt)
+	switch mode := r.paceMode(); {
+	case mode != punctual:
+		tick, _ := r.actor.NextTick()
+		if mode == deferred {
+			tick = tick.Add(deferFor)
+		}
+		due = earliest(due, tick)
+	case !r.journal.frozen:
+		due = earliest(due, r.reserved.next, r.actor.Next(), r.idleAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
+			r.announceAt(), r.lingerEndsAt(now))
 	}
 	if !due.IsZero() && due.Before(now) { // for example a checkpoint after an idle period, which must not count as lag
 		due = now

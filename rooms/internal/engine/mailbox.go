@@ -65,6 +65,11 @@ const (
 	eventKinds
 )
 
+// eventSet has one bit for each eventKind.
+type eventSet uint32
+
+func (s eventSet) has(k eventKind) bool { return s&(1<<k) != 0 }
+
 // eventNames are labels of limpet_room_events_total, so they stay when constants are renamed.
 var eventNames = [eventKinds]string{
 	evAttach: "attach", evInput: "input", evRequest: "request", evSkip: "skip", evLeave: "leave",
@@ -100,9 +105,9 @@ type mailbox struct {
 	controls    int
 	packets     int
 	packetBytes int
-	inputsWait  bool    // inputs do not wake the room, which handles them at its next tick
-	woken       bool    // a caller of put is already responsible for waking the room
-	internal    []event // the host's own events
+	patient     eventSet // these do not wake the room, which handles them at its next tick
+	woken       bool     // a caller of put is already responsible for waking the room
+	internal    []event  // the host's own events
 	closed      bool
 	resume      func() // restarts the room's goroutine; nil unless it sleeps
 }
@@ -143,8 +148,8 @@ func (b *mailbox) put(ev event, payload []byte) (v putResult, wake bool) {
 	b.next.bytes = append(b.next.bytes, payload...)
 	ev.end = uint32(len(b.next.bytes))
 	b.next.events = append(b.next.events, ev)
-	return queued, b.wakesLocked(!b.inputsWait || ev.kind != evInput || ev.timed || 2*b.inputs > b.maxInputs ||
-		2*len(b.next.bytes) > b.maxBytes)
+	return queued, b.wakesLocked(!b.patient.has(ev.kind) || ev.timed || 2*b.inputs > b.maxInputs ||
+		2*len(b.next.bytes) > b.maxBytes || 2*b.packets > maxPackets || 2*b.packetBytes > maxPacketBytes)
 }
 
 // wakesLocked returns true at most once per batch.
@@ -201,7 +206,9 @@ func (b *mailbox) putInternal(ev event) {
 	if !b.closed {
 		b.internal = append(b.internal, ev)
 	}
-	b.wakeLocked()
+	if !b.patient.has(ev.kind) {
+		b.wakeLocked()
+	}
 }
 
 // takeInternal returns the queued internal events, and reuses the given slice.
@@ -255,13 +262,14 @@ func (b *mailbox) take(used eventBatch) eventBatch {
 	return used
 }
 
-// letInputsWait sets whether inputs may wait for the room's next tick.
-func (b *mailbox) letInputsWait(patient bool) {
+// letWait sets which events may wait for the room's next tick.
+func (b *mailbox) letWait(kinds eventSet) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.inputsWait = patient; !patient && len(b.next.events) > 0 && b.wakesLocked(true) {
+	if b.patient&^kinds != 0 && (len(b.internal) > 0 || len(b.next.events) > 0 && b.wakesLocked(true)) {
 		b.wakeLocked()
 	}
+	b.patient = kinds
 }
 
 // Buffer capacities that a quiet mailbox may keep.

@@ -25,15 +25,19 @@ const (
 // pacing is the state of a room whose ticks are frequent and not journaled. The room's loop owns it.
 type pacing struct {
 	seat       phase.Seat
+	waiting    eventSet  // as last passed to letWait
 	answeredAt time.Time // when an input last produced output immediately
 
 	ran       uint64        // the room's tick count after the previous step
 	spent     time.Duration // in the steps that ticked since plannedAt
-	steps     int           // their number
+	ticks     int           // in those steps
 	plannedAt time.Time
+	due       time.Time // of the next tick
+	late      bool      // the last one began more than behindFrom after its time
 
 	offset, target time.Duration // from the room's own schedule
 	light          bool          // the room is cheap enough to share a phase
+	mode           tickMode      // crowd.go
 	batches        bool          // deadlines were last sent, rather than withdrawn
 }
 
@@ -41,7 +45,7 @@ type pacing struct {
 func (r *room) pace(began time.Time) {
 	if !r.actor.Paced() || r.kind.Durability.Journaled() {
 		if r.pacing != nil {
-			r.letInputsWait(false)
+			r.letWait(0)
 			r.sendDeadlines(began, false)
 			r.endPacing()
 			r.pacing = nil
@@ -55,10 +59,9 @@ func (r *room) pace(began time.Time) {
 	if r.in.answered {
 		r.in.answered, p.answeredAt = false, began
 	}
-	r.letInputsWait(began.Sub(p.answeredAt) > tickOnlyAfter)
 	planned := false
 	if ran != p.ran {
-		p.ran, p.steps = ran, p.steps+1
+		p.ran, p.ticks = ran, p.ticks+int(ran-p.ran)
 		p.spent += min(time.Since(began), 2*phase.Limit) // one stall must not separate the rooms
 		if planned = began.Sub(p.plannedAt) >= planEvery; planned {
 			r.plan(began)
@@ -68,12 +71,30 @@ func (r *room) pace(began time.Time) {
 			r.actor.ShiftTicks(shift)
 			p.offset += shift
 		}
+		p.late = !p.due.IsZero() && began.Sub(p.due) > behindFrom
+		p.due, _ = r.actor.NextTick()
 	}
-	batches := r.in.wait && p.light && p.offset == p.target && r.box.maxInputs >= minBatchEvents && r.box.maxBytes >= minBatchBytes
+	var wait eventSet
+	if began.Sub(p.answeredAt) > tickOnlyAfter {
+		wait = 1 << evInput
+	}
+	if p.mode = r.tickMode(); p.mode == onTicks || p.mode == behind {
+		wait |= 1<<evPacket | 1<<evSaved
+	}
+	r.letWait(wait)
+	batches := wait.has(evInput) && p.light && p.offset == p.target && r.box.maxInputs >= minBatchEvents && r.box.maxBytes >= minBatchBytes
 	if planned || batches != p.batches {
 		p.batches = batches
 		r.sendDeadlines(began, batches)
 	}
+}
+
+// paceMode returns the room's tickMode, as of its last step.
+func (r *room) paceMode() tickMode {
+	if r.pacing == nil {
+		return punctual
+	}
+	return r.pacing.mode
 }
 
 // savesBy returns the latest due time of a checkpoint that this step encodes. A room that shares a phase saves with the
@@ -86,22 +107,22 @@ func (r *room) savesBy(now time.Time) time.Time {
 	return later(now, due)
 }
 
-// letInputsWait sets whether inputs are left in the mailbox until the next tick. That is unobservable in a room that
-// sends only on ticks, and waking it would cost more than handling an input.
-func (r *room) letInputsWait(wait bool) {
-	if wait != r.in.wait {
-		r.in.wait = wait
-		r.box.letInputsWait(wait)
+// letWait sets which events are left in the mailbox until the next tick. For inputs, that is unobservable in a room that
+// sends only on ticks, and waking it would cost more than handling them.
+func (r *room) letWait(kinds eventSet) {
+	if kinds != r.pacing.waiting {
+		r.pacing.waiting = kinds
+		r.box.letWait(kinds)
 	}
 }
 
 // plan reports the room's cost to the planner, and takes the phase that it chooses.
 func (r *room) plan(now time.Time) {
 	p := r.pacing
-	cost := p.spent/time.Duration(p.steps) + memberCost*time.Duration(1+r.actor.Len()+r.actor.Spectators())
+	cost := p.spent/time.Duration(p.ticks) + memberCost*time.Duration(1+r.actor.Len()+r.actor.Spectators())
 	due, every := r.actor.NextTick()
 	p.target = r.host.table.phases.Place(&p.seat, due, every, cost)
-	p.light, p.spent, p.steps, p.plannedAt = cost <= phase.Budget, 0, 0, now
+	p.light, p.spent, p.ticks, p.plannedAt = cost <= phase.Budget, 0, 0, now
 }
 
 // sendDeadlines tells the room's gateways when it needs its inputs or, if on is false, that it needs them immediately.

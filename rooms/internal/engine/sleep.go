@@ -84,7 +84,7 @@ func (r *room) sleep(due time.Time) bool {
 	if !due.IsZero() {
 		wake = time.AfterFunc(time.Until(due), r.box.wake)
 	}
-	if r.box.sleep(func() { stack.Grow(); r.awake(wake, due); r.serve() }) {
+	if r.box.sleep(func() { r.prefetch(); stack.Grow(); r.awake(wake, due); r.serve() }) {
 		return true
 	}
 	r.awake(wake, due)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -129,8 +130,16 @@ func (s *Sync) Plan() *statesync.Plan { return s.plan }
 // Stats returns the counters.
 func (s *Sync) Stats() Stats { return s.shown }
 
-// Prefetch loads the previous state into the CPU's cache, ahead of a tick.
+// Prefetch loads what every update uses into the CPU's cache.
 func (s *Sync) Prefetch() {
+	prefetch.Value(s.shadow)
+	for _, g := range s.gateways {
+		prefetch.Value(g)
+	}
+}
+
+// PrefetchState loads the previous state into the CPU's cache, ahead of a tick.
+func (s *Sync) PrefetchState() {
 	if s.shadow != nil {
 		s.shadow.Prefetch()
 	}
