@@ -47,7 +47,7 @@ func (r *room) tickMode() tickMode {
 	switch {
 	case !r.host.table.crowded():
 		return punctual
-	case r.pacing.light && !r.emptySince.IsZero() && r.kind.MaxSpectators == 0:
+	case r.pacing.light && !r.emptySince.IsZero() && r.kind.MaxSpectators == 0 && r.kind.Durability.Interval() >= 2*deferFor:
 		return deferred
 	case r.pacing.late:
 		return behind
@@ -57,14 +57,15 @@ func (r *room) tickMode() tickMode {
 
 // runDeferredTicks begins a step. It runs each tick at its own time, so that the handler cannot tell that it was deferred. After
 // a stall, the remaining ones are caught up or skipped as usual.
-func (r *room) runDeferredTicks(now time.Time) {
+func (r *room) runDeferredTicks(now time.Time) error {
 	if r.paceMode() != deferred {
-		return
+		return nil
 	}
 	due, every := r.actor.NextTick()
 	for last := earliest(now, due.Add(deferFor)); r.actor.Paced() && !due.After(last); due = due.Add(every) {
 		r.tick(due)
 	}
+	return r.failed()
 }
 
 // lingeringAt returns when the reminder of a room without work is due, or false if the room keeps none.

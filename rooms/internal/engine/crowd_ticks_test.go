@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // tickLog records the calls of a room "tally/a", by the room's clock and by the real one.
@@ -71,8 +73,12 @@ func (*tickingMessenger) Reply(rooms.Room, rooms.Message, []byte, error) {}
 
 // withTicks runs a test with the empty room a, on a host with so many other members.
 func withTicks(t *testing.T, others int64, test func(*messageCluster, *tickLog)) {
+	withTicksOf(t, rooms.Checkpoint(time.Second), others, test)
+}
+
+func withTicksOf(t *testing.T, d rooms.Durability, others int64, test func(*messageCluster, *tickLog)) {
 	synctest.Test(t, func(t *testing.T) {
-		log, tasks := &tickLog{at: map[string][]time.Time{}}, newTaskCluster(t, rooms.Checkpoint(time.Second))
+		log, tasks := &tickLog{at: map[string][]time.Time{}}, newTaskCluster(t, d)
 		tasks.kind.New = func() rooms.Handler { return &tickingMessenger{log: log} }
 		tasks.kind.Tasks, tasks.kind.EmptyAfter = nil, time.Hour
 		c := &messageCluster{taskCluster: tasks}
@@ -117,6 +123,45 @@ func TestEmptyRoomCannotTellThatItsTicksAreDeferred(t *testing.T) {
 	if steps[0] < 200 || steps[1] > steps[0]/3 {
 		t.Errorf("the ticks ran in %d steps on a crowded host, and in %d on another", steps[1], steps[0])
 	}
+}
+
+func TestRoomsThatDeferNoTicks(t *testing.T) {
+	for name, tc := range map[string]struct {
+		durability rooms.Durability
+		tick       time.Duration
+	}{
+		"no durability":       {rooms.None(), 0},
+		"a short interval":    {rooms.Checkpoint(200 * time.Millisecond), 0},
+		"it became expensive": {rooms.Checkpoint(time.Second), 5 * time.Millisecond},
+	} {
+		withTicksOf(t, tc.durability, 2*crowd, func(c *messageCluster, log *tickLog) {
+			time.Sleep(3 * time.Second)
+			log.inEachTick(func(rooms.Room) { time.Sleep(tc.tick) })
+			time.Sleep(5 * time.Second)
+			ticks := log.times("Tick")
+			for i := len(ticks) - 20; i < len(ticks); i++ {
+				if gap := ticks[i].Sub(ticks[i-1]); gap < 40*time.Millisecond || gap > 60*time.Millisecond {
+					c.t.Fatalf("%s: %v between two ticks", name, gap)
+				}
+			}
+		})
+	}
+}
+
+func TestEventWaitsForTheRestartAfterADeferredPanic(t *testing.T) {
+	withTicks(t, 2*crowd, func(c *messageCluster, log *tickLog) {
+		time.Sleep(3 * time.Second)
+		c.tell("tally/a", "log")
+		log.inEachTick(func(rooms.Room) {
+			log.inEachTick(nil)
+			panic("bug")
+		})
+		time.Sleep(120 * time.Millisecond)
+		_, err := c.host.Commands.Send(c.t.Context(), "tally/a", actor.Command{Data: []byte("log")})
+		if err == nil || wire.CodeOf(err).Code != wire.CodeBusy {
+			c.t.Errorf("the command that woke the room got %v, want a retryable error", err)
+		}
+	})
 }
 
 func TestMessagesWaitForTheTickOnACrowdedHost(t *testing.T) {

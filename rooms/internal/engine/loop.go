@@ -87,7 +87,9 @@ func (r *room) step(ctx context.Context) error {
 	}
 	now := time.Now()
 	defer r.noteStep(now)
-	r.runDeferredTicks(now)
+	if err := r.runDeferredTicks(now); err != nil {
+		return err
+	}
 	r.adjustClock(now)
 	r.updateStoreState(now)
 	if err := r.advance(ctx, now); err != nil { // events, then time

@@ -60,9 +60,9 @@ func (r *room) pace(began time.Time) {
 		r.in.answered, p.answeredAt = false, began
 	}
 	planned := false
-	if ran != p.ran {
-		p.ran, p.ticks = ran, p.ticks+int(ran-p.ran)
-		p.spent += min(time.Since(began), 2*phase.Limit) // one stall must not separate the rooms
+	if n := time.Duration(ran - p.ran); n > 0 {
+		p.ran, p.ticks = ran, p.ticks+int(n)
+		p.spent += min(time.Since(began), n*2*phase.Limit) // one stall must not separate the rooms
 		if planned = began.Sub(p.plannedAt) >= planEvery; planned {
 			r.plan(began)
 		}
@@ -71,7 +71,7 @@ func (r *room) pace(began time.Time) {
 			r.actor.ShiftTicks(shift)
 			p.offset += shift
 		}
-		p.late = !p.due.IsZero() && began.Sub(p.due) > behindFrom
+		p.late = p.mode != deferred && !p.due.IsZero() && began.Sub(p.due) > behindFrom
 		p.due, _ = r.actor.NextTick()
 	}
 	var wait eventSet
