@@ -129,8 +129,11 @@ type played struct {
 	states, ticks, messages float64 // per second
 }
 
-// joinsPerSecond is the rate at which bots arrive. A faster one would leave a backlog for the measurement.
-const joinsPerSecond = 100
+const (
+	joinsPerSecond = 100
+	// restAfterJoins keeps the backlog of the joins out of the measurement. They take a quarter of the core.
+	restAfterJoins = 5 * time.Second
+)
 
 // playBots runs a bot program as limpet load does, and measures the server's processes.
 func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (p played, err error) {
@@ -139,14 +142,15 @@ func (s *gameServer) playBots(ctx context.Context, program string, bots int, dur
 		server = append(server, family(pid(cmd.Process.Pid))...)
 	}
 	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
-	cmd.Stderr = os.Stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", "GOMEMLIMIT=2GiB"), os.Stderr // the bots' own collections would count as latency
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()
 	if err := errors.Join(errIn, errOut, cmd.Start()); err != nil {
 		return p, err
 	}
 	defer func() { err = errors.Join(err, cmd.Wait()) }()
-	order := botproto.Order{Gateways: []string{s.url}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond, For: duration}
+	order := botproto.Order{Gateways: []string{s.url}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond,
+		Rest: restAfterJoins, For: duration}
 	defer func() { _ = in.Close() }() // it ends the bots, unless they have ended
 	if err := json.NewEncoder(in).Encode(order); err != nil {
 		return p, err

@@ -90,7 +90,7 @@ func (s *squad) follow(ctx context.Context, players []*player, tell func(botprot
 		}
 		tell(r)
 		switch late := now.Sub(ramped); {
-		case r.Settled:
+		case r.Settled, s.order.Rest > 0 && late < s.order.Rest:
 		case r.Playing >= s.order.Bots, late > settleTimeout && r.Total.Joins.Count > 0:
 			s.tally.settle()
 			if s.order.For > 0 {

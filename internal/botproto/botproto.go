@@ -18,7 +18,8 @@ type Order struct {
 	Tokens   []string      `json:"tokens,omitempty"` // assigned to the bots round-robin
 	Bots     int           `json:"bots"`
 	Ramp     time.Duration `json:"ramp"`               // period over which the bots join
-	For      time.Duration `json:"for"`                // duration after the ramp; 0 means until standard input is closed
+	Rest     time.Duration `json:"rest,omitempty"`     // after the ramp, before the measurement
+	For      time.Duration `json:"for"`                // duration of the measurement; 0 means until standard input is closed
 	Room     string        `json:"room,omitempty"`     // a single room for all bots
 	PerRoom  int           `json:"per_room,omitempty"` // bots per room, in a series of rooms
 	Filter   wire.Filter   `json:"filter"`             // matchmaking filter, used if neither Room nor PerRoom is set
