@@ -14,8 +14,8 @@ const (
 
 	deliveryUS = 17
 	tickUS     = 40
-	messageUS  = 500 // of a message between rooms, on SQLite
-	messageKiB = 16  // that it writes to the disk
+	messageUS  = 300 // of a message between rooms, on SQLite
+	messageKiB = 9   // that it writes to the disk
 )
 
 // need is what a cluster needs while it plays a plan.
