@@ -21,6 +21,8 @@ const (
 	behindFrom, behindPause = 15 * time.Millisecond, time.Second
 	// deferFor is how long an empty room that ticks often defers its ticks.
 	deferFor = 500 * time.Millisecond
+	// maxBatchTime ends a batch of deferred ticks that have become expensive.
+	maxBatchTime = 50 * time.Millisecond
 )
 
 func (t *roomTable) crowded() bool { return t.crowdSize() > crowd }
@@ -56,14 +58,17 @@ func (r *room) tickMode() tickMode {
 }
 
 // runDeferredTicks begins a step. It runs each tick at its own time, so that the handler cannot tell that it was deferred. After
-// a stall, the remaining ones are caught up or skipped as usual.
+// a stall or slow ticks, the remaining ones are caught up or skipped as usual.
 func (r *room) runDeferredTicks(now time.Time) error {
 	if r.paceMode() != deferred {
 		return nil
 	}
 	due, every := r.actor.NextTick()
 	for last := earliest(now, due.Add(deferFor)); r.actor.Paced() && !due.After(last); due = due.Add(every) {
-		r.tick(due)
+		if r.tick(due); time.Since(now) > maxBatchTime && r.failed() == nil {
+			r.pacing.light = false
+			break
+		}
 	}
 	return r.failed()
 }

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -146,6 +148,23 @@ func TestRoomsThatDeferNoTicks(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSlowTicksEndTheirBatch(t *testing.T) {
+	withTicks(t, 2*crowd, func(c *messageCluster, log *tickLog) {
+		time.Sleep(3 * time.Second)
+		log.inEachTick(func(rooms.Room) { time.Sleep(200 * time.Millisecond) })
+		time.Sleep(deferFor + 100*time.Millisecond)
+		for range 5 {
+			sent := time.Now()
+			if c.tell("tally/a", "log"); time.Since(sent) > 1500*time.Millisecond {
+				c.t.Errorf("a command took %v", time.Since(sent))
+			}
+		}
+		if testutil.ToFloat64(c.host.metrics.kinds["tally"].ticksSkipped) == 0 {
+			c.t.Error("no tick counts as skipped")
+		}
+	})
 }
 
 func TestEventWaitsForTheRestartAfterADeferredPanic(t *testing.T) {
