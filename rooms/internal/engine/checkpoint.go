@@ -35,7 +35,7 @@ type checkpointState struct {
 	reclaiming bool // a new claim is in flight
 	postponed  bool // stale was set by postponeFirstSave
 	repeat     bool // it only repeats the previous one
-	early      bool // it was for messages, or is an urgent one after such a one
+	early      bool // the last one that was not urgent for another reason was for messages
 
 	compression compression
 }

@@ -60,9 +60,9 @@ func (r *room) pace(began time.Time) {
 		r.in.answered, p.answeredAt = false, began
 	}
 	planned := false
-	if n := time.Duration(ran - p.ran); n > 0 {
-		p.ran, p.ticks = ran, p.ticks+int(n)
-		p.spent += min(time.Since(began), n*2*phase.Limit) // one stall must not separate the rooms
+	if n := int(ran - p.ran); n > 0 {
+		p.ran, p.ticks = ran, p.ticks+n
+		p.spent += min(time.Since(began), time.Duration(n)*2*phase.Limit) // one stall must not separate the rooms
 		if planned = began.Sub(p.plannedAt) >= planEvery; planned {
 			r.plan(began)
 		}
