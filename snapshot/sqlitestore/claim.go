@@ -53,7 +53,7 @@ func (r *row) scan(from interface{ Scan(...any) error }) error {
 }
 
 func readRoom(q *conn, room wire.RoomID) (r row, err error) {
-	if err = r.scan(q.queryRow(selectRooms+"= ?", string(room))); errors.Is(err, sql.ErrNoRows) {
+	if err = r.scan(q.QueryRow(selectRooms+"= ?", string(room))); errors.Is(err, sql.ErrNoRows) {
 		return row{}, nil
 	}
 	return r, err
@@ -178,7 +178,7 @@ func claimAgain(tx *conn, req snapshot.ClaimRequest, r row) (snapshot.ClaimResul
 		return snapshot.ClaimResult{Err: snapshot.ErrNoRoom}, nil
 	}
 	if r.holder != string(req.Holder) {
-		if _, err := tx.exec("UPDATE room SET holder = ? WHERE name = ?", string(req.Holder), string(req.Room)); err != nil {
+		if err := tx.Exec("UPDATE room SET holder = ? WHERE name = ?", string(req.Holder), string(req.Room)); err != nil {
 			return snapshot.ClaimResult{}, err
 		}
 	}
@@ -212,19 +212,17 @@ func verdict(r row, req snapshot.ClaimRequest) (fresh bool, refusal error) {
 
 func takeRoom(tx *conn, room wire.RoomID, r row, fresh bool) error {
 	if !fresh {
-		_, err := tx.exec("UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = 0 WHERE name = ?",
+		return tx.Exec("UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = 0 WHERE name = ?",
 			r.epoch, r.nonce, r.holder, string(room))
-		return err
 	}
 	if err := dropJournal(tx, room); err != nil {
 		return err
 	}
-	_, err := tx.exec(`INSERT INTO room (name, incarnation, epoch, nonce, created, holder, seq, closed, owed, data)
+	return tx.Exec(`INSERT INTO room (name, incarnation, epoch, nonce, created, holder, seq, closed, owed, data)
 		VALUES (?, ?, ?, ?, 1, ?, 0, 0, ?, NULL)
 		ON CONFLICT (name) DO UPDATE SET incarnation = excluded.incarnation, epoch = excluded.epoch, nonce = excluded.nonce,
 			created = 1, holder = excluded.holder, seq = 0, closed = 0, owed = excluded.owed, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL`,
 		string(room), r.incarnation, r.epoch, r.nonce, r.holder, r.owed)
-	return err
 }
 
 func claimed(tx *conn, req snapshot.ClaimRequest, r row) (snapshot.ClaimResult, error) {

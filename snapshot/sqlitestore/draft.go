@@ -32,7 +32,7 @@ const (
 // readDraft returns the draft of a room's rows, or else the reason why the claim is not valid.
 func readDraft(tx *conn, c snapshot.Claim) (d *draft, verdict, err error) {
 	d = &draft{claim: c}
-	err = tx.queryRow(selectDraft, string(c.Room), int64(c.Epoch), int64(c.Nonce)).Scan(&d.seq, &d.base, &d.journal.Base, &d.saved, &d.key)
+	err = tx.QueryRow(selectDraft, string(c.Room), int64(c.Epoch), int64(c.Nonce)).Scan(&d.seq, &d.base, &d.journal.Base, &d.saved, &d.key)
 	if errors.Is(err, sql.ErrNoRows) {
 		verdict, err = checkClaim(tx, c, false)
 	}
@@ -64,7 +64,7 @@ func (d *draft) changed() bool { return d.data != nil || len(d.journal.Entries) 
 func (d *draft) write(tx *conn) error {
 	name := string(d.claim.Room)
 	if d.data != nil {
-		_, err := tx.exec("UPDATE room SET seq = ?, base = ?, prev = coalesce(?, data), data = ? WHERE name = ?",
+		err := tx.Exec("UPDATE room SET seq = ?, base = ?, prev = coalesce(?, data), data = ? WHERE name = ?",
 			int64(d.seq), int64(d.base), d.previous, d.data, name)
 		if err == nil {
 			err = truncate(tx, d.claim.Room, d.base)
@@ -74,7 +74,7 @@ func (d *draft) write(tx *conn) error {
 		}
 	}
 	for i, e := range d.journal.Entries {
-		if _, err := tx.exec("INSERT INTO journal (name, n, entry) VALUES (?, ?, ?)", name, int64(d.journal.Base)+1+int64(i), notNull(e)); err != nil {
+		if err := tx.Exec("INSERT INTO journal (name, n, entry) VALUES (?, ?, ?)", name, int64(d.journal.Base)+1+int64(i), notNull(e)); err != nil {
 			return err
 		}
 	}
@@ -85,12 +85,12 @@ func (d *draft) write(tx *conn) error {
 // truncate deletes the entries up to n.
 func truncate(tx *conn, room wire.RoomID, n uint64) (err error) {
 	if n > 0 {
-		_, err = tx.exec("DELETE FROM journal WHERE name = ? AND n <= ?", string(room), int64(n))
+		err = tx.Exec("DELETE FROM journal WHERE name = ? AND n <= ?", string(room), int64(n))
 	}
 	return err
 }
 
-// notNull returns data, which is empty instead of nil. The driver stores nil as NULL, and reads an empty blob as nil.
+// notNull returns data, which is empty instead of nil. A nil slice is stored as NULL, and an empty blob is read as nil.
 func notNull(data []byte) []byte {
 	if data == nil {
 		return []byte{}

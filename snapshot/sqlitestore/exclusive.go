@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/limpet-games/limpet/internal/storedump"
@@ -84,7 +83,7 @@ func (x *exclusive) release() error {
 
 // hasCode reports whether err is an error of SQLite with that primary result code.
 func hasCode(err error, code int) bool {
-	var e *sqlite.Error
+	var e sqliteError
 	return errors.As(err, &e) && e.Code()&0xff == code
 }
 

@@ -56,7 +56,7 @@ func (s *Store) handOff(tx *conn, req snapshot.HandOffRequest) (snapshot.HandOff
 	}
 	raised := max(r.epoch, nowMS()) + 1
 	next.Epoch = wire.Epoch(raised)
-	_, err = tx.exec(`UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = ?, base = ?,
+	err = tx.Exec(`UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = ?, base = ?,
 		prev = iif(?, data, prev), data = ? WHERE name = ?`,
 		raised, int64(req.Nonce), string(req.Holder), int64(req.Seq), r.base, req.Seq > 0, r.data, string(req.Claim.Room))
 	return snapshot.HandOffResult{Claim: next}, err
@@ -73,7 +73,7 @@ func (s *Store) Hold(ctx context.Context, reqs []snapshot.HoldRequest) ([]error,
 			return verdict, err
 		}
 		var old string
-		err := tx.queryRow("SELECT holder FROM room WHERE name = ?", string(r.Claim.Room)).Scan(&old)
+		err := tx.QueryRow("SELECT holder FROM room WHERE name = ?", string(r.Claim.Room)).Scan(&old)
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +85,6 @@ func (s *Store) Hold(ctx context.Context, reqs []snapshot.HoldRequest) ([]error,
 		case had >= count:
 			return nil, nil
 		}
-		_, err = tx.exec("UPDATE room SET holder = ? WHERE name = ?", string(r.Holder), string(r.Claim.Room))
-		return nil, err
+		return nil, tx.Exec("UPDATE room SET holder = ? WHERE name = ?", string(r.Holder), string(r.Claim.Room))
 	})
 }

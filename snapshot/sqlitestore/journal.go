@@ -19,16 +19,12 @@ func (s *Store) Append(ctx context.Context, reqs []snapshot.AppendRequest) ([]er
 }
 
 func dropJournal(tx *conn, room wire.RoomID) error {
-	_, err := tx.exec("DELETE FROM journal WHERE name = ?", string(room))
-	return err
+	return tx.Exec("DELETE FROM journal WHERE name = ?", string(room))
 }
 
 func readJournal(tx *conn, room wire.RoomID, base int64) (snapshot.Journal, error) {
 	j := snapshot.Journal{Base: uint64(base)}
-	rows, err := tx.query("SELECT entry FROM journal WHERE name = ? ORDER BY n", string(room))
-	if err != nil {
-		return j, err
-	}
+	rows := tx.Query("SELECT entry FROM journal WHERE name = ? ORDER BY n", string(room))
 	defer rows.Close()
 	for rows.Next() {
 		var e []byte

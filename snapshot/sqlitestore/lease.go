@@ -17,13 +17,11 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 	var added int64
 	err := s.changeLease(ctx, func(tx *conn) error {
 		taken = s.grant(ttl)
-		if _, err := tx.exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
+		if err := tx.Exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
 		}
-		r, err := tx.exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?1, ?2, ?3, ?3) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
-		if err == nil {
-			added, err = r.RowsAffected()
-		}
+		err := tx.Exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?1, ?2, ?3, ?3) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
+		added = tx.Changes()
 		return err
 	})
 	if err == nil && added == 0 {
@@ -52,8 +50,7 @@ func (s *Store) RenewLease(ctx context.Context, h snapshot.Holder, ttl time.Dura
 			return endLease(tx, h)
 		}
 		renewed = s.grant(ttl)
-		_, err = tx.exec("UPDATE lease SET expires = ?1, seen = ?2, spools = ?2 WHERE holder = ?3", renewed.expires, renewed.seen, string(h))
-		return err
+		return tx.Exec("UPDATE lease SET expires = ?1, seen = ?2, spools = ?2 WHERE holder = ?3", renewed.expires, renewed.seen, string(h))
 	})
 	if err == nil && gone {
 		err = snapshot.ErrLeaseEnded
@@ -113,6 +110,5 @@ func (s *Store) ended(tx *conn, h snapshot.Holder) (bool, error) {
 }
 
 func endLease(tx *conn, h snapshot.Holder) error {
-	_, err := tx.exec("INSERT INTO lease (holder, expires, seen) VALUES (?, 0, ?) ON CONFLICT (holder) DO UPDATE SET expires = 0", string(h), nowMS())
-	return err
+	return tx.Exec("INSERT INTO lease (holder, expires, seen) VALUES (?, 0, ?) ON CONFLICT (holder) DO UPDATE SET expires = 0", string(h), nowMS())
 }

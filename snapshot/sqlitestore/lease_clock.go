@@ -25,7 +25,7 @@ func (r leaseRow) length() time.Duration {
 }
 
 func readLease(q *conn, h snapshot.Holder) (r leaseRow, err error) {
-	err = q.queryRow("SELECT expires, seen FROM lease WHERE holder = ?", string(h)).Scan(&r.expires, &r.seen)
+	err = q.QueryRow("SELECT expires, seen FROM lease WHERE holder = ?", string(h)).Scan(&r.expires, &r.seen)
 	if errors.Is(err, sql.ErrNoRows) {
 		return leaseRow{}, nil
 	}

@@ -13,11 +13,11 @@ import (
 func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadResult, error) {
 	out := make([]snapshot.LoadResult, len(rooms))
 	err := s.view(ctx, func(tx *conn) error {
-		_, err := tx.exec("BEGIN") // keeps a room's checkpoint and journal consistent
-		defer tx.rollback()
+		err := tx.Exec("BEGIN") // keeps a room's checkpoint and journal consistent
+		defer rollback(tx)
 		query, hasSpool := selectRooms, true
 		if s.write == nil && err == nil {
-			err = tx.queryRow(selectHasSpool).Scan(&hasSpool)
+			err = tx.QueryRow(selectHasSpool).Scan(&hasSpool)
 		}
 		if !hasSpool {
 			query = selectOlderRooms
@@ -46,10 +46,7 @@ func load(tx *conn, query string, rooms []wire.RoomID, out []snapshot.LoadResult
 	for i, room := range rooms {
 		names[i], out[i].Err = string(room), snapshot.ErrNoRoom
 	}
-	rows, err := tx.query(query+"IN (?"+strings.Repeat(", ?", len(rooms)-1)+")", names...)
-	if err != nil {
-		return err
-	}
+	rows := tx.Query(query+"IN (?"+strings.Repeat(", ?", len(rooms)-1)+")", names...)
 	defer rows.Close()
 	for r := new(row); rows.Next(); {
 		err := r.scan(rows)
@@ -102,11 +99,8 @@ func (s *Store) List(ctx context.Context, cursor string, most int) ([]snapshot.E
 }
 
 func readPage(c *conn, after string, most int) (page []snapshot.Entry, err error) {
-	rows, err := c.query(`SELECT name, incarnation, epoch, nonce, holder, closed, coalesce(length(data), 0)
+	rows := c.Query(`SELECT name, incarnation, epoch, nonce, holder, closed, coalesce(length(data), 0)
 		FROM room WHERE name > ? ORDER BY name LIMIT +?`, after, most)
-	if err != nil {
-		return nil, err
-	}
 	defer rows.Close()
 	for rows.Next() {
 		var name, holder string

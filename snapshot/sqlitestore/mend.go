@@ -58,7 +58,7 @@ func (s *Store) mend(tx *conn, req snapshot.MendRequest) (res snapshot.MendResul
 func setCheckpointAside(tx *conn, req snapshot.MendRequest) (verdict, err error) {
 	name, epoch := string(req.Claim.Room), int64(req.Claim.Epoch)
 	var done, older bool
-	err = tx.queryRow("SELECT coalesce(mended = ?, 0), prev IS NOT NULL FROM room WHERE name = ?", epoch, name).Scan(&done, &older)
+	err = tx.QueryRow("SELECT coalesce(mended = ?, 0), prev IS NOT NULL FROM room WHERE name = ?", epoch, name).Scan(&done, &older)
 	switch {
 	case err != nil || done:
 		return nil, err
@@ -92,7 +92,7 @@ type statement struct {
 
 func inOrder(tx *conn, all ...statement) error {
 	for _, s := range all {
-		if _, err := tx.exec(s.text, s.args...); err != nil {
+		if err := tx.Exec(s.text, s.args...); err != nil {
 			return err
 		}
 	}

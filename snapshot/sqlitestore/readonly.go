@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 
@@ -45,9 +46,9 @@ func (s *Store) attachReadOnly(ctx context.Context) (err error) {
 	if !s.file.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a file", filepath.Base(s.path))
 	}
-	err = s.connectReadOnly(ctx, "mode=ro")
+	err = s.connectReadOnly(ctx, url.Values{})
 	if isNotWritable(err) && unused(s.path) {
-		err = s.connectReadOnly(ctx, "mode=ro&immutable=1")
+		err = s.connectReadOnly(ctx, url.Values{"immutable": {"1"}})
 	}
 	return err
 }
@@ -64,9 +65,11 @@ func unused(path string) bool {
 }
 
 // connectReadOnly connects and checks the database's schema.
-func (s *Store) connectReadOnly(ctx context.Context, mode string) error {
+func (s *Store) connectReadOnly(ctx context.Context, query url.Values) error {
+	query.Set("mode", "ro")
+	query.Set("_pragma", "busy_timeout(5000)")
 	var err error
-	if s.read, err = newPool(s.path, mode+"&_pragma=busy_timeout(5000)", 4); err != nil {
+	if s.read, err = newPool(s.path, query, 4); err != nil {
 		return err
 	}
 	have, err := readVersion(ctx, s.read)

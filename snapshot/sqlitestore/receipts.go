@@ -28,12 +28,11 @@ var _ snapshot.Receipts = (*Store)(nil)
 // AddReceipts implements [snapshot.Receipts]. It also deletes the expired batches of all rooms.
 func (s *Store) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.ReceiptBatch) error {
 	err := s.change(ctx, func(tx *conn) error {
-		if _, err := tx.exec("DELETE FROM receipt_batch WHERE expires <= ?", s.clock()); err != nil {
+		if err := tx.Exec("DELETE FROM receipt_batch WHERE expires <= ?", s.clock()); err != nil {
 			return err
 		}
-		_, err := tx.exec("INSERT OR IGNORE INTO receipt_batch (name, id, expires, data) VALUES (?, ?, ?, ?)",
+		return tx.Exec("INSERT OR IGNORE INTO receipt_batch (name, id, expires, data) VALUES (?, ?, ?, ?)",
 			string(room), int64(b.ID), b.Expires.UnixMilli(), b.Data)
-		return err
 	})
 	if err != nil {
 		return fmt.Errorf("add receipts of %s: %w", room, err)
@@ -52,7 +51,7 @@ func (s *Store) LoadReceipts(ctx context.Context, room wire.RoomID, skip func(ui
 			if skip(b.ID) {
 				continue
 			}
-			switch err := c.queryRow("SELECT data FROM receipt_batch WHERE name = ? AND id = ?", string(room), int64(b.ID)).Scan(&b.Data); {
+			switch err := c.QueryRow("SELECT data FROM receipt_batch WHERE name = ? AND id = ?", string(room), int64(b.ID)).Scan(&b.Data); {
 			case err == nil:
 				all = append(all, b)
 			case !errors.Is(err, sql.ErrNoRows): // otherwise it has just expired
@@ -69,11 +68,8 @@ func (s *Store) LoadReceipts(ctx context.Context, room wire.RoomID, skip func(ui
 
 // listReceipts returns a room's batches without their data.
 func (s *Store) listReceipts(c *conn, room wire.RoomID) (all []snapshot.ReceiptBatch, err error) {
-	rows, err := c.query("SELECT id, expires FROM receipt_batch WHERE name = ? AND expires > ?", string(room), s.clock())
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
+	rows := c.Query("SELECT id, expires FROM receipt_batch WHERE name = ? AND expires > ?", string(room), s.clock())
+	defer rows.Close()
 	for rows.Next() {
 		var id, expires int64
 		if err := rows.Scan(&id, &expires); err != nil {

@@ -60,10 +60,10 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 		}
 	}
 	err := s.commit(ctx, &change{rooms: len(rs), apply: func(tx *conn) error {
-		if _, err := tx.exec(expireReminders, s.clock()-snapshot.RemindersKept.Milliseconds()); err != nil {
+		if err := tx.Exec(expireReminders, s.clock()-snapshot.RemindersKept.Milliseconds()); err != nil {
 			return err
 		}
-		if _, err := tx.exec(expireVersions, s.clock()-versionTTL.Milliseconds(), expireAtOnce+len(rs)); err != nil {
+		if err := tx.Exec(expireVersions, s.clock()-versionTTL.Milliseconds(), expireAtOnce+len(rs)); err != nil {
 			return err
 		}
 		for _, r := range rs {
@@ -82,7 +82,7 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 func remind(tx *conn, r snapshot.Reminder, now int64) error {
 	var stored uint64
 	var written int64
-	err := tx.queryRow("SELECT version, written FROM reminder_version WHERE name = ? AND incarnation = ?",
+	err := tx.QueryRow("SELECT version, written FROM reminder_version WHERE name = ? AND incarnation = ?",
 		string(r.Room), int64(r.Incarnation)).Scan(&stored, &written)
 	if err != nil && err != sql.ErrNoRows {
 		return err
@@ -91,30 +91,28 @@ func remind(tx *conn, r snapshot.Reminder, now int64) error {
 		return nil
 	}
 	if r.Version > stored || now > written {
-		if _, err := tx.exec("INSERT OR REPLACE INTO reminder_version (name, incarnation, version, written) VALUES (?, ?, ?, ?)",
+		if err := tx.Exec("INSERT OR REPLACE INTO reminder_version (name, incarnation, version, written) VALUES (?, ?, ?, ?)",
 			string(r.Room), int64(r.Incarnation), int64(r.Version), now+versionSlack.Milliseconds()); err != nil {
 			return err
 		}
 	}
 	if r.At.IsZero() {
-		_, err := tx.exec("DELETE FROM reminder WHERE name = ? AND incarnation = ?", string(r.Room), int64(r.Incarnation))
-		return err
+		return tx.Exec("DELETE FROM reminder WHERE name = ? AND incarnation = ?", string(r.Room), int64(r.Incarnation))
 	}
 	var data any
 	if len(r.Data) > 0 {
 		data = r.Data
 	}
-	_, err = tx.exec(`INSERT INTO reminder (name, incarnation, kind, due, data) VALUES (?, ?, ?, ?, ?)
+	return tx.Exec(`INSERT INTO reminder (name, incarnation, kind, due, data) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET due = excluded.due, data = coalesce(excluded.data, CASE WHEN ? THEN data END)
 		WHERE due != excluded.due OR data IS NOT excluded.data`,
 		string(r.Room), int64(r.Incarnation), r.Room.Kind(), r.At.UnixMilli(), data, r.Version == stored)
-	return err
 }
 
 // TakeDue implements [snapshot.Reminders]. It writes to the database only if a reminder is due.
 func (s *Store) TakeDue(ctx context.Context, kind string, now, then time.Time, most int) (due []snapshot.Reminder, err error) {
 	err = s.view(ctx, func(c *conn) error {
-		return c.queryRow("SELECT 1 FROM reminder WHERE kind = ? AND due <= ? LIMIT 1", kind, now.UnixMilli()).Scan(new(int))
+		return c.QueryRow("SELECT 1 FROM reminder WHERE kind = ? AND due <= ? LIMIT 1", kind, now.UnixMilli()).Scan(new(int))
 	})
 	if err == nil {
 		err = s.change(ctx, func(tx *conn) error {
@@ -129,14 +127,11 @@ func (s *Store) TakeDue(ctx context.Context, kind string, now, then time.Time, m
 }
 
 func takeDue(tx *conn, kind string, now, then int64, most int) (due []snapshot.Reminder, err error) {
-	rows, err := tx.query(`UPDATE reminder SET due = ? WHERE (name, incarnation) IN (
+	rows := tx.Query(`UPDATE reminder SET due = ? WHERE (name, incarnation) IN (
 		SELECT name, incarnation FROM reminder WHERE kind = ? AND due <= ? ORDER BY due LIMIT +?
 	) RETURNING name, incarnation, data, coalesce((
 		SELECT version FROM reminder_version v WHERE v.name = reminder.name AND v.incarnation = reminder.incarnation
 	), 0)`, then, kind, now, most)
-	if err != nil {
-		return nil, err
-	}
 	defer rows.Close()
 	for rows.Next() {
 		var name string

@@ -30,9 +30,8 @@ func (s *Store) Note(ctx context.Context, reqs []snapshot.NoteRequest) ([]error,
 		if verdict, err := checkClaim(tx, r.Claim, false); verdict != nil || err != nil {
 			return verdict, err
 		}
-		_, err := tx.exec("UPDATE room SET noted = ?, note = ? WHERE name = ? AND noted < ?",
+		return nil, tx.Exec("UPDATE room SET noted = ?, note = ? WHERE name = ? AND noted < ?",
 			int64(r.Number), r.Note, string(r.Claim.Room), int64(r.Number))
-		return nil, err
 	})
 }
 
@@ -46,7 +45,7 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 		}
 		if !swept {
 			swept = true
-			if _, err := tx.exec(expireTombstones, nowMS()-tombstone.Milliseconds(), expireAtOnce+len(reqs)); err != nil {
+			if err := tx.Exec(expireTombstones, nowMS()-tombstone.Milliseconds(), expireAtOnce+len(reqs)); err != nil {
 				return nil, err
 			}
 		}
@@ -56,7 +55,7 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 		if err := s.write.spool.release(tx, c.Room); err != nil {
 			return nil, err
 		}
-		_, err := tx.exec("UPDATE room SET closed = ?, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL WHERE name = ? AND closed = 0", nowMS(), string(c.Room))
+		err := tx.Exec("UPDATE room SET closed = ?, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL WHERE name = ? AND closed = 0", nowMS(), string(c.Room))
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +84,7 @@ func (s *Store) Check(ctx context.Context, claims []snapshot.Claim) ([]error, er
 // closedToo is set.
 func checkClaim(q *conn, c snapshot.Claim, closedToo bool) (verdict, err error) {
 	var epoch, nonce, closed int64
-	err = q.queryRow("SELECT epoch, nonce, closed FROM room WHERE name = ?", string(c.Room)).Scan(&epoch, &nonce, &closed)
+	err = q.QueryRow("SELECT epoch, nonce, closed FROM room WHERE name = ?", string(c.Room)).Scan(&epoch, &nonce, &closed)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return snapshot.ErrMissing, nil

@@ -65,7 +65,8 @@ CREATE TABLE mark (one INTEGER PRIMARY KEY CHECK (one = 1), value TEXT NOT NULL)
 // createTables creates the tables in a new file. It rejects a file with another schema version.
 func (s *Store) createTables(ctx context.Context) error {
 	return s.change(ctx, func(tx *conn) error {
-		have, err := readVersion(ctx, tx)
+		var have int
+		err := tx.QueryRow("PRAGMA user_version").Scan(&have)
 		if err != nil {
 			return err
 		}
@@ -73,11 +74,12 @@ func (s *Store) createTables(ctx context.Context) error {
 			return checkVersion(have)
 		}
 		if have == 0 {
-			err = inOrder(tx, statement{text: schema}, statement{"INSERT INTO mark (one, value) VALUES (1, ?)", []any{rand.Text()}},
-				statement{text: fmt.Sprintf("PRAGMA user_version = %d", schemaVersion)})
+			if err = tx.Script(schema + fmt.Sprintf("PRAGMA user_version = %d", schemaVersion)); err == nil {
+				err = tx.Exec("INSERT INTO mark (one, value) VALUES (1, ?)", rand.Text())
+			}
 		}
 		if err == nil {
-			_, err = tx.exec(reminders + tables + receipts)
+			err = tx.Script(reminders + tables + receipts)
 		}
 		if err != nil {
 			return err
@@ -86,7 +88,7 @@ func (s *Store) createTables(ctx context.Context) error {
 	})
 }
 
-// queryer is a connection, a transaction or a pool.
+// queryer is a transaction or a pool.
 type queryer interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
@@ -115,7 +117,7 @@ func checkVersion(have int) error {
 // removed or replaced.
 func (s *Store) Beat(ctx context.Context, _ string, n uint64) (snapshot.Beat, error) {
 	b := snapshot.Beat{Last: n, Time: time.Now().Round(0), Server: "local"}
-	if err := s.view(ctx, func(c *conn) error { return c.queryRow("SELECT value FROM mark").Scan(&b.Mark) }); err != nil {
+	if err := s.view(ctx, func(c *conn) error { return c.QueryRow("SELECT value FROM mark").Scan(&b.Mark) }); err != nil {
 		return snapshot.Beat{}, fmt.Errorf("read store ID: %w", err)
 	}
 	if now, err := os.Stat(s.path); err != nil || !os.SameFile(now, s.file) {

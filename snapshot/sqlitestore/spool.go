@@ -75,7 +75,7 @@ func (s *spool) forget() {
 func (s *spool) use(tx *conn) error {
 	if !s.used && s.id != 0 {
 		var exists bool
-		if err := tx.queryRow("SELECT EXISTS (SELECT 1 FROM spool_writer WHERE id = ?)", s.id).Scan(&exists); err != nil {
+		if err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM spool_writer WHERE id = ?)", s.id).Scan(&exists); err != nil {
 			return err
 		}
 		if !exists {
@@ -117,16 +117,16 @@ func (s *spool) draft(tx *conn, c snapshot.Claim, size, rooms int) (d *draft, ve
 
 // admit starts to spool a room, unless a process that knows no spool uses the file.
 func (s *spool) admit(tx *conn, d *draft) error {
-	if err := tx.queryRow(selectOlderLease, s.clock()).Scan(&s.refused); err != nil || s.refused {
+	if err := tx.QueryRow(selectOlderLease, s.clock()).Scan(&s.refused); err != nil || s.refused {
 		return err
 	}
 	if s.id == 0 {
-		if err := tx.queryRow("INSERT INTO spool_writer (seen) VALUES (?) RETURNING id", s.clock()).Scan(&s.id); err != nil {
+		if err := tx.QueryRow("INSERT INTO spool_writer (seen) VALUES (?) RETURNING id", s.clock()).Scan(&s.id); err != nil {
 			return err
 		}
 	}
 	s.drafts[d.claim.Room] = d
-	return tx.queryRow("INSERT INTO spooled (name, writer) VALUES (?, ?) RETURNING key", string(d.claim.Room), s.id).Scan(&d.key)
+	return tx.QueryRow("INSERT INTO spooled (name, writer) VALUES (?, ?) RETURNING key", string(d.claim.Room), s.id).Scan(&d.key)
 }
 
 // release brings a room's rows up to date, and stops spooling it. It must precede any other use of its checkpoint or journal.
@@ -142,8 +142,7 @@ func (s *spool) release(tx *conn, room wire.RoomID) error {
 		return err
 	}
 	delete(s.drafts, room)
-	_, err := tx.exec("DELETE FROM spooled WHERE key = ?", d.key)
-	return err
+	return tx.Exec("DELETE FROM spooled WHERE key = ?", d.key)
 }
 
 // save stores a checkpoint, and returns the room's result.
@@ -199,13 +198,12 @@ func (s *spool) writeRow(tx *conn) error {
 	if len(s.contents) == 0 {
 		return nil
 	}
-	res, err := tx.exec("INSERT INTO spool (writer, contents, data) VALUES (?, ?, ?)", s.id, string(append(s.contents, '}')), s.data)
+	err := tx.Exec("INSERT INTO spool (writer, contents, data) VALUES (?, ?, ?)", s.id, string(append(s.contents, '}')), s.data)
 	if err != nil {
 		return err
 	}
-	id, err := res.LastInsertId()
-	s.rows, s.contents = append(s.rows, id), s.contents[:0]
-	return err
+	s.rows, s.contents = append(s.rows, tx.LastInsertID()), s.contents[:0]
+	return nil
 }
 
 // finish is the last step of a transaction. It also does a part of a flush.
@@ -241,7 +239,7 @@ func (s *spool) end(committed bool) {
 func (s *spool) beginFlush(tx *conn) error {
 	s.unflushed, s.obsolete = slices.Sorted(maps.Keys(s.drafts)), s.rows // neighbors share pages
 	s.began, s.writes, s.rows, s.records, s.bytes = time.Now(), map[wire.RoomID]int{}, nil, 0, 0
-	if _, err := tx.exec("UPDATE spool_writer SET seen = ? WHERE id = ?", s.clock(), s.id); err != nil {
+	if err := tx.Exec("UPDATE spool_writer SET seen = ? WHERE id = ?", s.clock(), s.id); err != nil {
 		return err
 	}
 	return applyOther(tx, "SELECT id FROM spool_writer WHERE seen < ?", s.clock()-abandonedAfter.Milliseconds())
@@ -258,7 +256,7 @@ func (s *spool) flush(tx *conn, n int) (err error) {
 		s.unflushed = s.unflushed[1:]
 	}
 	if n = min(n, len(s.obsolete)); n > 0 && err == nil {
-		_, err = tx.exec("DELETE FROM spool WHERE id BETWEEN ? AND ? AND writer = ?", s.obsolete[0], s.obsolete[n-1], s.id)
+		err = tx.Exec("DELETE FROM spool WHERE id BETWEEN ? AND ? AND writer = ?", s.obsolete[0], s.obsolete[n-1], s.id)
 		s.obsolete = s.obsolete[n:]
 	}
 	return err
@@ -276,7 +274,7 @@ func (s *spool) close(tx *conn) error {
 // applyOther applies the spool of the first writer that a query selects, if any.
 func applyOther(tx *conn, query string, args ...any) error {
 	var writer int64
-	if err := tx.queryRow(query, args...).Scan(&writer); errors.Is(err, sql.ErrNoRows) {
+	if err := tx.QueryRow(query, args...).Scan(&writer); errors.Is(err, sql.ErrNoRows) {
 		return nil
 	} else if err != nil {
 		return err

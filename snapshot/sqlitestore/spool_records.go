@@ -62,11 +62,8 @@ func eachRecord(contents string, data []byte, f func(record) error) error {
 
 // replay adds records to the drafts with their keys. The query selects the contents and the data of rows, in order.
 func replay(tx *conn, drafts map[int64]*draft, query string, args ...any) error {
-	rows, err := tx.query(query, args...)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = rows.Close() }() // Err reports
+	rows := tx.Query(query, args...)
+	defer rows.Close()
 	for rows.Next() {
 		var contents string
 		var data []byte
@@ -102,7 +99,7 @@ type loadedRows struct {
 func addSpooled(tx *conn, rooms []loadedRows) error {
 	drafts, keys := map[int64]*draft{}, make([]int64, len(rooms))
 	for i, r := range rooms {
-		if err := tx.queryRow("SELECT key FROM spooled WHERE name = ?", string(r.Claim.Room)).Scan(&keys[i]); err != nil {
+		if err := tx.QueryRow("SELECT key FROM spooled WHERE name = ?", string(r.Claim.Room)).Scan(&keys[i]); err != nil {
 			return err
 		}
 		drafts[keys[i]] = &draft{seq: r.seq, data: r.Data, journal: r.Journal}
@@ -120,11 +117,8 @@ func addSpooled(tx *conn, rooms []loadedRows) error {
 
 // readDrafts returns the drafts that another process has, or had.
 func readDrafts(tx *conn, writer int64) (map[int64]*draft, error) {
-	rows, err := tx.query("SELECT name, "+draftColumns+" FROM spooled CROSS JOIN room USING (name) WHERE writer = ?", writer)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }() // Err reports
+	rows := tx.Query("SELECT name, "+draftColumns+" FROM spooled CROSS JOIN room USING (name) WHERE writer = ?", writer)
+	defer rows.Close()
 	drafts := map[int64]*draft{}
 	for rows.Next() {
 		d := new(draft)

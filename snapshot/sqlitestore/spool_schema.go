@@ -68,9 +68,9 @@ const selectHasSpool = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 
 // createSpool creates the spool, unless it exists.
 func createSpool(tx *conn) error {
 	var exists bool
-	err := tx.queryRow(selectHasSpool).Scan(&exists)
+	err := tx.QueryRow(selectHasSpool).Scan(&exists)
 	if err == nil && !exists {
-		_, err = tx.exec(spoolSchema)
+		err = tx.Script(spoolSchema)
 	}
 	return err
 }

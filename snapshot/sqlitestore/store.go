@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/limpet-games/limpet/internal/sys/recent"
@@ -137,15 +136,19 @@ func connect(path string, busyTimeout time.Duration, conns int) (*pool, error) {
 		"_pragma": {fmt.Sprintf("busy_timeout(%d)", busyTimeout.Milliseconds()), "journal_mode(WAL)", "synchronous(NORMAL)",
 			"journal_size_limit(16777216)"}, // a long read lets the log grow
 	}
-	return newPool(path, q.Encode(), conns)
+	return newPool(path, q, conns)
 }
 
-func dial(path, query string, conns int) (*sql.DB, error) {
+func uriOf(path, query string) string {
 	if path = filepath.ToSlash(path); !strings.HasPrefix(path, "/") {
 		path = "/" + path // before a drive letter, which would otherwise be taken for a host
 	}
 	u := url.URL{Scheme: "file", Path: path, RawQuery: query}
-	db, err := sql.Open("sqlite", u.String())
+	return u.String()
+}
+
+func dial(path, query string, conns int) (*sql.DB, error) {
+	db, err := sql.Open("sqlite", uriOf(path, query))
 	if err != nil {
 		return nil, err
 	}
@@ -154,9 +157,15 @@ func dial(path, query string, conns int) (*sql.DB, error) {
 	return db, nil
 }
 
+// sqliteError is an error of SQLite, from the driver or from package prepared.
+type sqliteError interface {
+	error
+	Code() int
+}
+
 // plain adds an explanation to SQLite's numeric errors.
 func plain(err error) error {
-	var e *sqlite.Error
+	var e sqliteError
 	if !errors.As(err, &e) {
 		return err
 	}

@@ -24,7 +24,7 @@ var _ snapshot.Tables = (*Store)(nil)
 
 func revisionOf(q *conn, table string) (uint64, error) {
 	var text string
-	switch err := q.queryRow("SELECT data FROM shared_row WHERE tab = ? AND name = ''", table).Scan(&text); {
+	switch err := q.QueryRow("SELECT data FROM shared_row WHERE tab = ? AND name = ''", table).Scan(&text); {
 	case errors.Is(err, sql.ErrNoRows):
 		return 0, nil
 	case err != nil:
@@ -52,10 +52,7 @@ func (s *Store) Table(ctx context.Context, name string, known uint64) (t snapsho
 
 // readTable reads all rows in one statement, so that they belong to one revision.
 func readTable(c *conn, name string) (t snapshot.Table, err error) {
-	rows, err := c.query("SELECT name, data FROM shared_row WHERE tab = ?", name)
-	if err != nil {
-		return t, err
-	}
+	rows := c.Query("SELECT name, data FROM shared_row WHERE tab = ?", name)
 	defer rows.Close()
 	t.Rows = map[string][]byte{}
 	for rows.Next() {
@@ -106,9 +103,9 @@ func (s *Store) ChangeTable(ctx context.Context, name string, from, to uint64, r
 
 func setRow(tx *conn, table, row string, data []byte) (err error) {
 	if len(data) == 0 {
-		_, err = tx.exec("DELETE FROM shared_row WHERE tab = ? AND name = ?", table, row)
+		err = tx.Exec("DELETE FROM shared_row WHERE tab = ? AND name = ?", table, row)
 	} else {
-		_, err = tx.exec(`INSERT INTO shared_row (tab, name, data) VALUES (?, ?, ?)
+		err = tx.Exec(`INSERT INTO shared_row (tab, name, data) VALUES (?, ?, ?)
 			ON CONFLICT DO UPDATE SET data = excluded.data`, table, row, data)
 	}
 	return err

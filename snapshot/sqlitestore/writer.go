@@ -138,7 +138,7 @@ func (w *writer) lead(ctx context.Context) error {
 
 // commit applies queued changes in one transaction, and reports the outcome to their callers.
 func (w *writer) commit(tx *conn) error {
-	if _, err := tx.exec("BEGIN IMMEDIATE"); err != nil {
+	if err := tx.Exec("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
 	began, rooms := time.Now(), 0
@@ -149,7 +149,7 @@ func (w *writer) commit(tx *conn) error {
 	var applied []*change
 	for c := w.pop(); c != nil; c = w.pop() {
 		if c.err = c.apply(tx); c.err != nil {
-			tx.rollback()
+			rollback(tx)
 			w.spool.end(false)
 			close(c.done)
 			w.mu.Lock()
@@ -163,10 +163,10 @@ func (w *writer) commit(tx *conn) error {
 	}
 	err := w.spool.finish(tx)
 	if err == nil {
-		_, err = tx.exec("COMMIT")
+		err = tx.Exec("COMMIT")
 	}
 	if w.spool.end(err == nil); err != nil {
-		tx.rollback()
+		rollback(tx)
 	}
 	for _, c := range applied {
 		c.err = err
