@@ -16,6 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/sys/hugepages"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/process"
 )
@@ -97,25 +98,31 @@ const (
 	busyAllocation    = 2 << 20   // bytes allocated per interval from which the process is busy
 	// busyCPU is the same for CPU time. Running games allocate almost nothing, and a collection would delay their ticks.
 	busyCPU = idleCheckInterval / 20
+	// hugePagesFrom is the CPU time per interval from which a process moves its heap to huge pages.
+	hugePagesFrom = idleCheckInterval / 5
 )
 
 // collectWhenIdle returns the garbage of a finished burst to the operating system. The runtime would wait for two
-// minutes or until the heap has doubled, and would keep the memory for the next burst. It also runs the gcPacer.
+// minutes or until the heap has doubled, and would keep the memory for the next burst. It also tunes the memory
+// of a busy process.
 func collectWhenIdle(ctx context.Context) error {
 	tick := time.NewTicker(idleCheckInterval)
 	defer tick.Stop()
 	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
+	var pages hugepages.Heap
 	for pacer := newGCPacer(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		now := readHeap()
+		now, cpu, before := readHeap(), process.CPUTime(), t.cpu
 		pacer.update(t.last, now)
-		if t.due(now, process.CPUTime()) {
+		if t.due(now, cpu) {
 			debug.FreeOSMemory()
 			t.done(readHeap(), process.CPUTime())
+		} else if now.live >= minPacedHeap && cpu-before >= hugePagesFrom {
+			pages.Collapse(ctx, idleCheckInterval*3/4)
 		}
 	}
 }
