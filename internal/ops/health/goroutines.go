@@ -55,7 +55,7 @@ func (t *goroutineTrend) problem(node string) (p api.Problem, found bool) {
 			return p, false
 		}
 	}
-	// An idle room has no goroutine, so the number can also rise with the same load.
+	// Only a room that is busy or waits has a goroutine, so the number can also rise with the same load.
 	if min(grown-perLoad*max(0, last.load-first.load), last.count-perLoad*last.load) < t.least {
 		return p, false
 	}

@@ -73,7 +73,11 @@ func (c *Clock) ring() {
 	now := time.Now()
 	past := now.Sub(c.base)
 	for len(c.due) > 0 && c.due[0].at <= past {
-		heap.Pop(&c.due).(*Timer).bell <- now // never blocks: set emptied bell
+		if t := heap.Pop(&c.due).(*Timer); t.f != nil {
+			t.f()
+		} else {
+			t.bell <- now // never blocks: set emptied bell
+		}
 	}
 	c.armed = 0
 	c.armLocked(past)

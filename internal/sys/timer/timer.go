@@ -8,8 +8,9 @@ import (
 // Timer fires once each time it is set. It is not safe for concurrent use.
 type Timer struct {
 	// Immutable.
-	C       <-chan time.Time // receives the time when the timer fires
-	clock   *Clock           // nil if it uses a Go timer
+	C       <-chan time.Time // receives the time when the timer fires; nil if it calls f
+	f       func()
+	clock   *Clock // nil if it uses a Go timer
 	runtime *time.Timer
 	bell    chan time.Time // C; capacity 1
 
@@ -28,6 +29,16 @@ func (c *Clock) New() *Timer {
 	}
 	bell := make(chan time.Time, 1)
 	return &Timer{C: bell, clock: c, bell: bell, i: notSet}
+}
+
+// NewFunc is like New, for a timer that calls f. It must not block, nor use a timer of c. Set and Stop may be too late to prevent a call.
+func (c *Clock) NewFunc(f func()) *Timer {
+	if c == nil {
+		t := time.AfterFunc(time.Hour, f)
+		t.Stop()
+		return &Timer{runtime: t}
+	}
+	return &Timer{f: f, clock: c, i: notSet}
 }
 
 // Set makes the timer fire d after now, which is the current time. It replaces any earlier setting.

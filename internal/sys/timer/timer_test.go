@@ -65,6 +65,20 @@ func TestTimersRingOnceAndNeverEarly(t *testing.T) {
 	})
 }
 
+func TestTimerCallsItsFunction(t *testing.T) {
+	each(t, func(t *testing.T, c *Clock) {
+		called := make(chan time.Time, 1)
+		a := c.NewFunc(func() { called <- time.Now() })
+		for range 2 {
+			now := time.Now()
+			a.Set(now, time.Millisecond)
+			if took := wait.Receive(t, "the call", called).Sub(now); took < time.Millisecond {
+				t.Errorf("called after %v", took)
+			}
+		}
+	})
+}
+
 func TestATimerIsSetAgain(t *testing.T) {
 	each(t, func(t *testing.T, c *Clock) {
 		a, other := c.New(), c.New()

@@ -359,8 +359,9 @@ func (h *Host) addLive(r *room) bool {
 	h.table.names.watch(r)
 	h.table.unsaved.Add(1)
 	h.table.history.add(r.activation)
-	h.table.running.Add(1) // until the instance ends, however often it sleeps
-	go func() { stack.Grow(); r.serve() }()
+	h.table.running.Add(1) // until the instance ends
+	r.box.wake()
+	r.box.rest(r)
 	return true
 }
 

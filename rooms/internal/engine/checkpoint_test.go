@@ -157,12 +157,6 @@ func TestMassFailoverPostponesOnlyUnchangedRooms(t *testing.T) {
 		p := newPlayer(l, l.ear, postponed[0], 7, 100)
 		p.attach(t, peer.WhyReattach, before[postponed[0]])
 		synctest.Wait()
-		box := b.table.find(postponed[0]).box
-		box.mu.Lock()
-		if box.resume == nil {
-			t.Error("the room keeps its goroutine after its member is back")
-		}
-		box.mu.Unlock()
 		newPlayer(l, l.ear, postponed[1], 8, 100).attach(t, peer.WhyReattach, before[postponed[1]]) // it sleeps until it saves
 		sent := time.Now()
 		p.moves(2, 2)

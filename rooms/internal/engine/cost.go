@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"context"
-	"runtime/pprof"
 	"sync/atomic"
 	"time"
 
@@ -166,10 +164,3 @@ func (r *room) cost(now time.Time) api.Cost {
 	return c.Rounded()
 }
 
-// label makes CPU profiles attribute the calling goroutine, and those that it starts, to the room.
-func (r *room) label() { labelGoroutine(r.ctx, "kind", r.kind.Name, "room", string(r.id)) }
-
-// labelGoroutine sets the calling goroutine's labels to those of ctx and the given ones.
-func labelGoroutine(ctx context.Context, labels ...string) {
-	pprof.SetGoroutineLabels(pprof.WithLabels(ctx, pprof.Labels(labels...)))
-}

@@ -156,8 +156,15 @@ func TestHotRoomCanBeFound(t *testing.T) {
 		near("the state", after["limpet_room_state_size_bytes"], 5500)
 
 		var profile bytes.Buffer
-		if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil || !strings.Contains(profile.String(), `{"kind":"reef", "room":"reef/r1"}`) {
-			t.Errorf("no labels (%v) in\n%s", err, &profile)
+		for range 5 { // one of them is during its tick
+			time.Sleep(10 * time.Millisecond)
+			synctest.Wait()
+			if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !strings.Contains(profile.String(), `{"kind":"reef", "room":"reef/r1"}`) {
+			t.Error("no goroutine has the room's labels")
 		}
 	})
 }

@@ -235,10 +235,10 @@ func TestWaitingEventsWakeTheRoomAtALimit(t *testing.T) {
 	b := newMailbox(8, 1000, 1)
 	b.letWait(1<<evPacket | 1<<evSaved)
 	b.putInternal(event{kind: evSaved})
-	if len(b.ready) > 0 {
+	if b.takeSignal() {
 		t.Error("the result of a checkpoint woke the room")
 	}
-	if b.letWait(1 << evPacket); len(b.ready) == 0 {
+	if b.letWait(1 << evPacket); !b.takeSignal() {
 		t.Error("it did not wake the room once it could no longer wait")
 	}
 	for i := 1; i <= maxPackets/2+1; i++ {

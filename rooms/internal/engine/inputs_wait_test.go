@@ -114,9 +114,7 @@ func TestPatientMailboxWakesForMoreThanInputs(t *testing.T) {
 	b.take(eventBatch{})
 	put(evInput, 1)
 	b.letWait(0)
-	select {
-	case <-b.ready:
-	default:
+	if !b.takeSignal() {
 		t.Error("not woken for what waited when patience ended")
 	}
 	b.take(eventBatch{})

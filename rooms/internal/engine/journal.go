@@ -186,7 +186,7 @@ func (r *room) awaitJournal() (stays, over error) {
 			return nil, nil
 		}
 		select {
-		case <-r.box.ready:
+		case <-r.box.ready():
 		case <-late.C:
 			return errors.New("timed out writing the room's journal"), nil
 		case <-r.ctx.Done():

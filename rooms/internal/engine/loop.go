@@ -2,10 +2,8 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -16,12 +14,12 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// serve is the room's goroutine. It runs the loop and then ends the instance, unless the room went to sleep.
-func (r *room) serve() {
+// Run implements runqueue.Job. It takes the room's next step, and ends the instance if it is over.
+func (r *room) Run() {
 	r.calls.slot.RunsHere()
-	r.label()
 	why := r.run(r.ctx)
-	if errors.Is(why, errAsleep) {
+	if why == nil {
+		r.box.rest(r) // whatever ends r.ctx also wakes the room
 		return
 	}
 	defer r.host.table.running.Done()
@@ -35,7 +33,7 @@ func (r *room) serve() {
 	r.host.table.unsaved.Done()
 }
 
-// run is the room's loop. It returns errAsleep, or the reason why the instance ends.
+// run is the room's loop. It returns nil if the room can rest, or the reason why the instance ends.
 func (r *room) run(ctx context.Context) (why error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -43,26 +41,19 @@ func (r *room) run(ctx context.Context) (why error) {
 		}
 	}()
 	for {
-		if err := r.step(ctx); err != nil {
-			return err
+		if r.prefetch(); r.needsStep() {
+			r.awake()
+			why = r.step(ctx)
 		}
-		if r.sleepsEarly() {
-			return errAsleep
+		if why != nil || r.mayRest() {
+			return why
 		}
-		select { // whatever ends ctx also wakes the room, which may be asleep
-		case <-r.box.ready:
-			r.prefetch()
-			if r.in.fanIn {
-				runtime.Gosched() // the room that woke this one has put it ahead of the others that will reply
-			}
-		case <-r.timer.C:
-			r.prefetch()
-			if r.rang(time.Now()) {
-				return errAsleep
-			}
-		}
+		<-r.box.ready()
 	}
 }
+
+// mayRest is false in an isolated kind, where a crash is attributed to its room by goroutine ID.
+func (r *room) mayRest() bool { return r.calls.slot == nil }
 
 // prefetch loads what every step uses into the CPU's cache, which other rooms have filled since the last one.
 func (r *room) prefetch() {
@@ -162,9 +153,6 @@ func (r *room) handleInternal(now time.Time) error {
 	return nil
 }
 
-// manyReplies is the number of awaited replies from which a room lets them gather. A step costs more than a reply does.
-const manyReplies = 8
-
 // handleAll drains the mailbox and handles its events.
 func (r *room) handleAll(ctx context.Context, now time.Time) error {
 	r.in.batch = r.box.take(r.in.batch)
@@ -193,9 +181,6 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 	}
 	r.calls.cost.timeInputs(false)
 	r.requestResends(now)
-	if len(r.in.batch.events) > 0 {
-		r.in.fanIn = r.in.counts[evPacket] > 0 && r.actor.MessageStatus().Outbox >= manyReplies
-	}
 	r.stats.inputs += uint64(r.in.counts[evInput] + r.in.counts[evRequest])
 	r.metrics.took(&r.in.counts, len(r.in.batch.bytes), len(r.in.batch.droppedFrom))
 	return nil
@@ -388,5 +373,5 @@ func (r *room) arm(now time.Time) {
 	if !due.IsZero() && due.Before(now) { // for example a checkpoint after an idle period, which must not count as lag
 		due = now
 	}
-	r.timer.set(now, due, r.maySleep())
+	r.timer.set(now, due, r.mayRest())
 }

@@ -95,8 +95,6 @@ const (
 // blocks the other. It always accepts one evPortDown or evPortAway per port, and the host's own events, of which there
 // is at most one per kind plus up to maxCommands operator commands.
 type mailbox struct {
-	ready chan struct{} // capacity 1: signals that events may be queued
-
 	maxInputs, maxBytes, maxControls int
 
 	mu          sync.Mutex
@@ -109,7 +107,10 @@ type mailbox struct {
 	woken       bool     // a caller of put is already responsible for waking the room
 	internal    []event  // the host's own events
 	closed      bool
-	resume      func() // restarts the room's goroutine; nil unless it sleeps
+
+	signaled bool          // the room must take another step
+	resting  *room         // nil while the room is running or in the run queue
+	waiter   chan struct{} // capacity 1; nil until the room has had to wait in a step
 }
 
 // eventBatch holds the events that the loop takes in one step.
@@ -127,7 +128,6 @@ type droppedSender struct {
 
 func newMailbox(inputs, bytes, members int) *mailbox {
 	return &mailbox{
-		ready:     make(chan struct{}, 1),
 		maxInputs: inputs, maxBytes: bytes,
 		maxControls: max(1024, 4*members), // all members may join and leave simultaneously
 	}
@@ -228,27 +228,65 @@ func (b *mailbox) wake() {
 }
 
 func (b *mailbox) wakeLocked() {
-	if b.resume != nil {
-		go b.resume()
-		b.resume = nil
+	b.signaled = true
+	b.resumeLocked()
+}
+
+// resume makes the room look at its timer.
+func (b *mailbox) resume() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.resumeLocked()
+}
+
+func (b *mailbox) resumeLocked() {
+	if r := b.resting; r != nil {
+		b.resting = nil
+		r.host.table.queue.Add(r)
 		return
 	}
 	select {
-	case b.ready <- struct{}{}:
+	case b.waiter <- struct{}{}:
 	default:
 	}
 }
 
-// sleep frees the buffers, and makes the next wake call resume in a new goroutine. It returns false if events are
-// pending.
-func (b *mailbox) sleep(resume func()) bool {
+// takeSignal reports whether the room was woken since the last call.
+func (b *mailbox) takeSignal() (signaled bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.ready)+len(b.next.events)+len(b.next.droppedFrom)+len(b.internal) > 0 {
-		return false
+	signaled, b.signaled = b.signaled, false
+	return signaled
+}
+
+// rest leaves the room to the run queue. The caller must not touch it again.
+func (b *mailbox) rest(r *room) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.resting = r; b.signaled || r.timer.rung.Load() {
+		b.resumeLocked()
 	}
-	b.next, b.internal, b.resume = eventBatch{}, nil, resume
-	return true
+}
+
+// ready returns a channel for a room that waits without resting. It receives after every later wake or resume, and may do so
+// without one.
+func (b *mailbox) ready() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.waiter == nil {
+		b.waiter = make(chan struct{}, 1)
+		b.waiter <- struct{}{}
+	}
+	return b.waiter
+}
+
+// shrink frees the buffers, unless they have events.
+func (b *mailbox) shrink() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.next.events)+len(b.next.droppedFrom)+len(b.internal) == 0 {
+		b.next, b.internal = eventBatch{}, nil
+	}
 }
 
 // take returns the queued events, and reuses the previous batch's buffers.

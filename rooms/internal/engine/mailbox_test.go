@@ -185,10 +185,6 @@ func (p *inputPath) batch(tb testing.TB, n int) {
 }
 
 func (p *inputPath) step(tb testing.TB) {
-	select {
-	case <-p.room.box.ready:
-	default:
-	}
 	if err := p.room.step(p.ctx); err != nil {
 		tb.Fatal(err)
 	}

@@ -185,7 +185,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		r.status.durable = new(durableListing)
 		r.journal.entries = len(from.journal.Entries)
 	}
-	r.timer.Timer = h.cfg.Alarms.New() // the first step arms it
+	r.timer.Timer = h.cfg.Alarms.NewFunc(r.ring) // the first step arms it
 	return r, nil
 }
 

@@ -80,7 +80,6 @@ type intake struct {
 	counts   [eventKinds]int32
 	answers  bool // the outbox has output that an event produced
 	answered bool // an input has produced output immediately, since the last call of pace
-	fanIn    bool // the last events included replies, and many more are awaited
 
 	droppedFrom map[droppedSender]struct{} // senders that must resend, at resendAt
 	resendAt    time.Time

@@ -19,33 +19,44 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// roomGoroutines counts the goroutines that run a room.
-func roomGoroutines() int {
+// awakeRooms counts the rooms that do not sleep. None may have a goroutine.
+func awakeRooms(t *testing.T, h *node) (n int) {
+	t.Helper()
 	synctest.Wait()
 	stacks := make([]byte, 1<<20)
-	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("engine.(*room).serve("))
+	if bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("engine.(*room).Run(")) {
+		t.Fatal("a room has a goroutine between its steps")
+	}
+	for _, r := range h.table.all() {
+		r.box.mu.Lock()
+		if r.calls.labels != nil {
+			n++
+		}
+		r.box.mu.Unlock()
+	}
+	return n
 }
 
-func fallAsleep(t *testing.T) {
+func fallAsleep(t *testing.T, h *node) {
 	t.Helper()
 	time.Sleep(3 * sleepAfter)
-	if n := roomGoroutines(); n != 0 {
-		t.Fatalf("%d rooms with nothing to do have a goroutine", n)
+	if n := awakeRooms(t, h); n != 0 {
+		t.Fatalf("%d rooms with nothing to do are awake", n)
 	}
 }
 
-func TestQuietRoomHoldsNoGoroutine(t *testing.T) {
+func TestQuietRoomHoldsNoBuffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", tallyKind(), tickingKind())
 		l, p, first := joined(t, h, "tally/one")
-		fallAsleep(t)
+		fallAsleep(t, h)
 		sent := time.Now()
 		p.moves(1, 2)
-		if n := roomGoroutines(); n != 1 || !slices.Equal(l.messages(7), []string{"move 1", "move 2"}) || !sent.Equal(time.Now()) {
-			t.Errorf("%s after inputs: %d goroutines, messages %q", time.Since(sent), n, l.messages(7))
+		if n := awakeRooms(t, h); n != 1 || !slices.Equal(l.messages(7), []string{"move 1", "move 2"}) || !sent.Equal(time.Now()) {
+			t.Errorf("%s after inputs: %d awake, messages %q", time.Since(sent), n, l.messages(7))
 		}
 		p.waitAck(t, 2, 2)
-		fallAsleep(t)
+		fallAsleep(t, h)
 		r := h.table.find("tally/one")
 		if r == nil || r.claim.Epoch != first.at.Epoch {
 			t.Fatal("the copy has not lasted")
@@ -56,8 +67,8 @@ func TestQuietRoomHoldsNoGoroutine(t *testing.T) {
 		joined(t, h, "ticking/one")
 		for range 30 {
 			time.Sleep(sleepAfter/3 + time.Millisecond)
-			if n := roomGoroutines(); n != 1 {
-				t.Fatalf("%d goroutines for a room that ticks", n)
+			if n := awakeRooms(t, h); n != 1 {
+				t.Fatalf("%d awake with a room that ticks", n)
 			}
 		}
 	})
@@ -70,7 +81,7 @@ func TestRoomWithInputsStaysAwake(t *testing.T) {
 		for n := range 10 {
 			p.moves(n+1, n+1)
 			time.Sleep(sleepAfter - time.Millisecond)
-			if roomGoroutines() != 1 {
+			if awakeRooms(t, h) != 1 {
 				t.Fatalf("asleep after input %d", n+1)
 			}
 		}
@@ -84,7 +95,7 @@ func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
 		l, p, _ := joined(t, h, "fleeting/one")
 		r := h.table.find("fleeting/one")
 		for n := 1; n <= 200; n++ {
-			fallAsleep(t)
+			fallAsleep(t, h)
 			r.box.wake()
 			time.Sleep(sleepAfter)
 			l.forget()
@@ -120,7 +131,7 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 			due := time.Now().Add(d)
 			p.input(wire.Input(i+1), d.String())
 			if d == time.Minute {
-				fallAsleep(t)
+				fallAsleep(t, h)
 			}
 			time.Sleep(time.Until(due) - time.Millisecond)
 			synctest.Wait()
@@ -140,18 +151,38 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 // Each ring brings a step, and with it a call of the game's Measure.
 func TestTimerOfARoomThatMayNotSleepRingsOnlyWhenDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rt := roomTimer{Timer: (*timer.Clock)(nil).New()}
+		rang := make(chan time.Time, 1)
+		rt := roomTimer{Timer: (*timer.Clock)(nil).NewFunc(func() { rang <- time.Now() })}
 		rt.set(time.Now(), time.Now().Add(time.Millisecond), false)
 		rt.set(time.Now(), time.Time{}, false)
-		select {
-		case <-rt.C:
+		if time.Sleep(time.Hour); len(rang) > 0 {
 			t.Error("it rang with nothing due")
-		case <-time.After(time.Hour):
 		}
 		due := time.Now().Add(time.Hour)
 		rt.set(time.Now(), due, false)
-		if at := <-rt.C; !at.Equal(due) {
+		if at := <-rang; !at.Equal(due) {
 			t.Errorf("it rang %s early", due.Sub(at))
+		}
+	})
+}
+
+// A timer can fire while a step sets it again.
+func TestEarlyRingLosesNoDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
+			New: func() rooms.Handler { return &napper{} }})
+		l, p, _ := joined(t, h, "napper/one")
+		for i, d := range []time.Duration{time.Minute, shortPause} {
+			l.forget()
+			p.input(wire.Input(i+1), d.String())
+			for range 3 {
+				time.Sleep(d / 100)
+				h.table.find("napper/one").ring()
+			}
+			time.Sleep(d - 3*(d/100))
+			if synctest.Wait(); len(l.messages(7)) != 1 {
+				t.Errorf("timer of %s: %q", d, l.messages(7))
+			}
 		}
 	})
 }
@@ -164,12 +195,12 @@ func TestOperatorsFindMembersOfASleepingRoom(t *testing.T) {
 		h := startWith(t, v, cfg)
 		l, p, _ := joined(t, h, "tally/one")
 		anybody := func(string) bool { return true }
-		fallAsleep(t)
+		fallAsleep(t, h)
 		if got := h.Players(anybody, 10); len(got) != 1 || got[0].Member != 100 || !got[0].Connected {
 			t.Errorf("members: %+v", got)
 		}
 		l.send(peer.KindDetach, peer.AppendDetach(nil, p.who))
-		fallAsleep(t)
+		fallAsleep(t, h)
 		if got := h.Players(anybody, 10); len(got) != 1 || got[0].Connected || got[0].Away != 3*sleepAfter.Seconds() {
 			t.Errorf("members after a drop: %+v", got)
 		}
@@ -195,7 +226,7 @@ func TestSleepingRoomEnds(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := start(t, newMemStore(), "a#1", tallyKind())
 				l, _, _ := joined(t, h, "tally/one")
-				fallAsleep(t)
+				fallAsleep(t, h)
 				end(h)
 				synctest.Wait()
 				if !slices.ContainsFunc(l.list(), isGone(7, wire.CodeNone)) {

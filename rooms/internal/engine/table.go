@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/phase"
+	"github.com/limpet-games/limpet/rooms/internal/runqueue"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -31,11 +32,13 @@ type roomTable struct {
 	takeovers takeovers
 	names     nameIndex
 	phases    phase.Planner
+	queue     *runqueue.Queue // has each room at most once
 }
 
 func newRoomTable() *roomTable {
 	return &roomTable{
 		live: map[wire.RoomID]*room{}, pending: map[wire.RoomID]*pendingActivation{}, released: make(chan struct{}),
+		queue: runqueue.New(),
 	}
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"runtime/pprof"
 	"sync"
 	"time"
 
@@ -116,7 +117,7 @@ func (t *taskRunner) try(name taskName, r taskRun) {
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
-		labelGoroutine(ctx, "kind", name.kind) // it may have been started by another room
+		pprof.SetGoroutineLabels(pprof.WithLabels(ctx, pprof.Labels("kind", name.kind))) // it may have been started by another room
 		o = r.attempt.Run(ctx)
 	}()
 	late := time.NewTimer(taskTimeout + time.Second)

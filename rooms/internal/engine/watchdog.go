@@ -26,6 +26,7 @@ type callWatch struct {
 	slot  *isolate.Slot
 	actor *actor.Room
 
+	labels       context.Context // for CPU profiles; nil while the room sleeps
 	lag          roomLag
 	closedItself bool // the handler has called Close; owned by the goroutine that runs the room
 

@@ -1,0 +1,90 @@
+package runqueue
+
+import (
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+)
+
+type job func()
+
+func (j job) Run() { j() }
+
+// A bubble also ends only if all workers have exited.
+func TestJobsThatBlockDelayNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, release := New(), make(chan struct{})
+		var ran atomic.Int64
+		for i := range 10 * maxTurn {
+			q.Add(job(func() {
+				switch ran.Add(1); i % 100 {
+				case 0:
+					<-release
+				case 1:
+					runtime.Goexit()
+				}
+			}))
+		}
+		if synctest.Wait(); ran.Load() != 10*maxTurn {
+			t.Errorf("%d jobs have run", ran.Load())
+		}
+		close(release)
+	})
+}
+
+func TestEveryJobRunsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, runs := New(), make([]int, 8000)
+		for part := range slices.Chunk(runs, 1000) {
+			go func() {
+				for i := range part {
+					q.Add(job(func() { q.Add(job(func() { part[i]++ })) }))
+				}
+			}()
+		}
+		if synctest.Wait(); slices.Min(runs) != 1 || slices.Max(runs) != 1 {
+			t.Errorf("jobs ran %d to %d times", slices.Min(runs), slices.Max(runs))
+		}
+	})
+}
+
+func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	q := New()
+	var ran, goroutines atomic.Int64
+	var stop atomic.Bool
+	var all sync.WaitGroup
+	var again job
+	again = func() {
+		goroutines.Store(max(goroutines.Load(), int64(runtime.NumGoroutine())))
+		if ran.Add(1); stop.Load() {
+			all.Done()
+		} else {
+			q.Add(again)
+		}
+	}
+	for range 100 {
+		all.Add(1)
+		q.Add(again)
+	}
+	const turns = 200
+	for range turns {
+		runtime.Gosched()
+	}
+	stop.Store(true)
+	all.Wait()
+	if ran.Load() > 3*turns*maxTurn || goroutines.Load() > 20 || cap(q.jobs) > 1000 {
+		t.Errorf("%d jobs on %d goroutines, in a queue for %d", ran.Load(), goroutines.Load(), cap(q.jobs))
+	}
+}
+
+func TestAddDoesNotAllocate(t *testing.T) {
+	q, done := New(), make(chan struct{})
+	j := job(func() { done <- struct{}{} })
+	if n := testing.AllocsPerRun(1000, func() { q.Add(j); <-done }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
