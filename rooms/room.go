@@ -49,7 +49,7 @@ type Room interface {
 	// StopTimer cancels the named timer or alarm, if it is set.
 	StopTimer(name string)
 
-	// Durable calls f on the room's goroutine once everything up to now is
+	// Durable calls f, like any other callback, once everything up to now is
 	// durable. Use it for confirmations such as "your trade is saved". With
 	// Journal, f is called when the current event is stored; with Checkpoint,
 	// after a checkpoint that is taken immediately; with None, after the current

@@ -26,7 +26,7 @@ const (
 	remindInterval  = time.Second           // between polls for due reminders
 	backlogInterval = 20 * time.Millisecond // the same while more are due than may start
 	remindAhead     = 6 * time.Second       // a reminder is due this long after its last renewal
-	maxReminded     = 128                   // rooms looked up or started concurrently; running their tasks does not count
+	maxReminded     = 256                   // rooms looked up or started concurrently; running their tasks does not count
 	// mixedInterval replaces remindInterval beside other builds, and reminders are then taken two intervals early. A host
 	// of an earlier release that takes one for a room that it cannot load only postpones it, and would take it every time.
 	mixedInterval = 200 * time.Millisecond
