@@ -21,12 +21,15 @@ const (
 	maxSpoolWrite = 32 << 10 // bytes; a larger write fills its pages anyway
 	maxSpoolRow   = 64 << 10 // bytes, from which another row begins; reading a record reads its whole row
 
-	// A flush begins at any of these limits, which bound the time to apply the spool after a crash.
+	// A flush begins at any of these limits, which bound the time to apply the spool after a crash. The spool can reach twice
+	// as much before the flush ends.
 	flushAfter   = 30 * time.Second
 	flushRecords = 32 << 10
 	flushBytes   = 32 << 20
 	// flushStep is the number of rooms that a transaction flushes, or of rows that it deletes, at least.
 	flushStep = 16
+	// flushSpread is the part of the way to the next flush over which one is spread. A busy core has no time for a burst.
+	flushSpread = 0.9
 	// abandonedAfter is the time without a flush after which other processes apply a spool.
 	abandonedAfter = 5 * time.Minute
 )
@@ -52,6 +55,7 @@ type spool struct {
 	// What remains of that flush.
 	unflushed []wire.RoomID
 	obsolete  []int64 // rows
+	flushSize int     // of both together, when it began
 
 	// The current transaction.
 	used           bool // it has checked id, and may have changed drafts
@@ -211,20 +215,25 @@ func (s *spool) finish(tx *conn) error {
 	if err := s.writeRow(tx); err != nil {
 		return err
 	}
-	flushing := len(s.unflushed)+len(s.obsolete) > 0
-	if !flushing && s.records < flushRecords && s.bytes < flushBytes && time.Since(s.began) < flushAfter {
+	left, full := len(s.unflushed)+len(s.obsolete), s.fullness()
+	if left == 0 && full < 1 || left > 0 && float64(s.flushSize-left) > float64(s.flushSize)*full/flushSpread {
 		return nil
 	}
 	if err := s.use(tx); err != nil {
 		return err
 	}
 	switch {
-	case flushing:
+	case left > 0:
 		return s.flush(tx, flushStep+s.added*s.records/flushRecords) // it must keep up
 	case s.id != 0 && len(s.drafts) == 0:
 		return s.close(tx)
 	}
 	return s.beginFlush(tx)
+}
+
+// fullness returns how near the next flush is, from 0 to 1.
+func (s *spool) fullness() float64 {
+	return max(float64(s.records)/flushRecords, float64(s.bytes)/flushBytes, float64(time.Since(s.began))/float64(flushAfter))
 }
 
 // end follows a transaction.
@@ -238,6 +247,7 @@ func (s *spool) end(committed bool) {
 // beginFlush also applies a spool that another process has abandoned.
 func (s *spool) beginFlush(tx *conn) error {
 	s.unflushed, s.obsolete = slices.Sorted(maps.Keys(s.drafts)), s.rows // neighbors share pages
+	s.flushSize = len(s.unflushed) + len(s.obsolete)
 	s.began, s.writes, s.rows, s.records, s.bytes = time.Now(), map[wire.RoomID]int{}, nil, 0, 0
 	if err := tx.Exec("UPDATE spool_writer SET seen = ? WHERE id = ?", s.clock(), s.id); err != nil {
 		return err

@@ -214,7 +214,7 @@ func TestSpoolStaysBoundedAndEmpties(t *testing.T) {
 		for ; seq < 200; time.Sleep(time.Second) {
 			seq++
 			must(t, saveAll(t.Context(), s, claims, seq))
-			if n := count(t, s, "spool"); n > int(flushAfter/time.Second)+10 {
+			if n := count(t, s, "spool"); n > 2*int(flushAfter/time.Second)+10 {
 				t.Fatalf("%d rows after %d saves", n, seq)
 			}
 		}
@@ -224,6 +224,33 @@ func TestSpoolStaysBoundedAndEmpties(t *testing.T) {
 		}
 		if left := count(t, s, "spool") + count(t, s, "spooled") + count(t, s, "spool_writer") + count(t, s, fmt.Sprint("room WHERE seq != ", seq)); left > 0 {
 			t.Errorf("%d rows are left of idle rooms", left)
+		}
+	})
+}
+
+func TestFlushIsSpreadOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openSpooling(t, t.TempDir())
+		defer func() { must(t, s.Shut()) }()
+		var reqs []snapshot.ClaimRequest
+		var claims []snapshot.Claim
+		for i := range 20 * flushStep {
+			reqs = append(reqs, snapshot.ClaimRequest{Room: roomName(i), Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate})
+		}
+		results, err := s.Claim(t.Context(), reqs)
+		for _, r := range results {
+			claims = append(claims, r.Claim)
+		}
+		must(t, errors.Join(err, saveAll(t.Context(), s, claims, 1), saveAll(t.Context(), s, claims, 2)))
+		time.Sleep(flushAfter)
+		for _, want := range [][2]int{{120, 240}, {len(claims), len(claims)}} {
+			for range 100 {
+				must(t, s.EndLease(t.Context(), "x#1/1")) // any transaction
+				time.Sleep(flushAfter / 200)
+			}
+			if n := count(t, s, "room WHERE seq = 2"); n < want[0] || n > want[1] {
+				t.Errorf("%d rooms are flushed, want %v", n, want)
+			}
 		}
 	})
 }
@@ -344,7 +371,7 @@ func BenchmarkApplySpool(b *testing.B) {
 		s, claims := openSpooling(b, b.TempDir()), make([]snapshot.Claim, 2000)
 		data, entries := make([]byte, 1500), [][]byte{make([]byte, 80), make([]byte, 20)}
 		err := s.change(b.Context(), func(tx *conn) (err error) {
-			for i := 0; s.write.spool.records < flushRecords-3 && err == nil; i++ {
+			for i := 0; s.write.spool.records < 2*flushRecords && err == nil; i++ {
 				c, round := &claims[i%len(claims)], uint64(i/len(claims))
 				if round == 0 {
 					res, _ := s.claim(tx, snapshot.ClaimRequest{Room: roomName(i), Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate})
