@@ -42,6 +42,10 @@ func TestIsolatedKind(t *testing.T) {
 	if first.State != "ready" || !strings.HasPrefix(first.Node, "host-1~faulty#") {
 		t.Fatalf("isolated kind: %+v", first)
 	}
+	// A crash is also attributed to the room whose goroutine has started the crashing one, as workers start each other.
+	if all := get(ctx, t, "http://"+first.Ops+"/debug/pprof/goroutine?debug=2", ""); !strings.Contains(all, "(*room).Run") || strings.Contains(all, "runqueue") {
+		t.Errorf("the room has no goroutine of its own:\n%s", all)
+	}
 	rounds := isolateRounds(t)
 	quiet := steady.lap(ctx, t, "without a fault", time.Duration(rounds-1)*5*time.Second)
 	for _, fault := range []string{faulty.Loop, faulty.Goroutine, faulty.Overflow, faulty.Maps, faulty.Eat} {

@@ -17,8 +17,9 @@ import (
 const (
 	size     = 2 << 20 // of a huge page
 	pageSize = 4 << 10
-	// minResident is the number of small pages that must be in memory already. It limits the added memory to a seventh.
-	minResident = size / pageSize * 7 / 8
+	// minResident is the number of small pages that must be in memory already. The rest is added to the process, and must
+	// fit into what the runtime's memory limit leaves free.
+	minResident = size / pageSize * 15 / 16
 	// pauseFactor is the ratio of pauses to work. Copying a huge page takes a millisecond or more.
 	pauseFactor = 25
 )

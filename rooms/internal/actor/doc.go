@@ -3,9 +3,9 @@
 // frames sent to ports. It starts no goroutines, reads no clock and performs no
 // I/O, so the same events, times and seed always give the same result.
 //
-// A [Room] is not safe for concurrent use: its host runs it on one goroutine.
-// An event with an earlier time than its predecessor is treated as simultaneous
-// with it.
+// A [Room] is not safe for concurrent use: its host runs it on one goroutine at
+// a time. An event with an earlier time than its predecessor is treated as
+// simultaneous with it.
 //
 // # Events
 //

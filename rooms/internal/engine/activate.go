@@ -360,8 +360,11 @@ func (h *Host) addLive(r *room) bool {
 	h.table.unsaved.Add(1)
 	h.table.history.add(r.activation)
 	h.table.running.Add(1) // until the instance ends
-	r.box.wake()
-	r.box.rest(r)
+	if r.box.wake(); r.mayRest() {
+		r.box.rest(r)
+	} else { // not on a worker, because a crash is also attributed to the room whose goroutine has started the crashing one
+		go r.Run()
+	}
 	return true
 }
 

@@ -1,8 +1,8 @@
 // Package engine runs the rooms of one host. It connects the links to gateways, the store, and the rooms' logic in
 // package actor.
 //
-// A live instance of a room is one goroutine (loop.go) that owns the room's state machine, or none while the room is
-// idle (sleep.go). Other goroutines put events into its bounded mailbox (mailbox.go). Output is buffered and flushed
+// A live instance of a room is a loop (loop.go) that owns the room's state machine. It has a goroutine only for each
+// step (package runqueue). Other goroutines put events into its bounded mailbox (mailbox.go). Output is buffered and flushed
 // after each batch (outbox.go), and only while the host holds a valid lease (package lease). This fences a host that
 // has lost its rooms. An instance starts with a claim in the store and ends in one of the ways that ending.go lists.
 // Only a new instance, under a new claim with a higher epoch, can replace it.

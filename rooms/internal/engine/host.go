@@ -218,6 +218,7 @@ func (h *Host) Tables() snapshot.Tables { return snapshot.TablesOf(h.cfg.Store) 
 func (h *Host) Run(ctx context.Context) error {
 	services, stopServices := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServices()
+	defer h.table.queue.Close()
 	leased, stopLease := context.WithCancel(services)
 	defer stopLease()
 	var eg errgroup.Group

@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// Run implements runqueue.Job. It takes the room's next step, and ends the instance if it is over.
+// Run implements runqueue.Job. It takes the room's next step, or all if it may not rest, and ends the instance if it is over.
 func (r *room) Run() {
 	r.calls.slot.RunsHere()
 	why := r.run(r.ctx)

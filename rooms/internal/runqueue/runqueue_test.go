@@ -17,8 +17,9 @@ func (j job) Run() { j() }
 func TestJobsThatBlockDelayNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, release := New(), make(chan struct{})
+		defer q.Close()
 		var ran atomic.Int64
-		for i := range 10 * maxTurn {
+		for i := range 10 * minTurn {
 			q.Add(job(func() {
 				switch ran.Add(1); i % 100 {
 				case 0:
@@ -28,7 +29,7 @@ func TestJobsThatBlockDelayNoOther(t *testing.T) {
 				}
 			}))
 		}
-		if synctest.Wait(); ran.Load() != 10*maxTurn {
+		if synctest.Wait(); ran.Load() != 10*minTurn {
 			t.Errorf("%d jobs have run", ran.Load())
 		}
 		close(release)
@@ -38,6 +39,7 @@ func TestJobsThatBlockDelayNoOther(t *testing.T) {
 func TestEveryJobRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, runs := New(), make([]int, 8000)
+		defer q.Close()
 		for part := range slices.Chunk(runs, 1000) {
 			go func() {
 				for i := range part {
@@ -54,6 +56,7 @@ func TestEveryJobRunsOnce(t *testing.T) {
 func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	q := New()
+	defer q.Close()
 	var ran, goroutines atomic.Int64
 	var stop atomic.Bool
 	var all sync.WaitGroup
@@ -76,13 +79,40 @@ func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 	}
 	stop.Store(true)
 	all.Wait()
-	if ran.Load() > 3*turns*maxTurn || goroutines.Load() > 20 || cap(q.jobs) > 1000 {
+	if ran.Load() > 3*turns*minTurn || goroutines.Load() > 20 || cap(q.jobs) > 1000 {
 		t.Errorf("%d jobs on %d goroutines, in a queue for %d", ran.Load(), goroutines.Load(), cap(q.jobs))
+	}
+}
+
+// Each round that another goroutine gets may take 20 ms.
+func TestWaitingJobsNeedFewRoundsOfTheScheduler(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const jobs = 50 * minTurn
+	for _, blocks := range []bool{false, true} {
+		q, release := New(), make(chan struct{})
+		defer q.Close()
+		var started atomic.Int64
+		j := job(func() {
+			if started.Add(1)%minTurn == 0 && blocks {
+				<-release
+			}
+		})
+		for range jobs {
+			q.Add(j)
+		}
+		rounds := 0
+		for ; started.Load() < jobs; rounds++ {
+			runtime.Gosched()
+		}
+		if close(release); rounds > jobs/minTurn/2 {
+			t.Errorf("blocking %v: %d rounds", blocks, rounds)
+		}
 	}
 }
 
 func TestAddDoesNotAllocate(t *testing.T) {
 	q, done := New(), make(chan struct{})
+	defer q.Close()
 	j := job(func() { done <- struct{}{} })
 	if n := testing.AllocsPerRun(1000, func() { q.Add(j); <-done }); n > 0 {
 		t.Errorf("%v allocations", n)
