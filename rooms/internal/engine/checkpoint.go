@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -23,7 +24,7 @@ type checkpointState struct {
 
 	cut     actor.CheckpointMark // what it covers
 	encoded time.Time            // when it was encoded
-	stored  time.Time            // when the store last accepted one
+	safeAt  time.Duration        // the store's uptime from which no rollback loses the last one that it has accepted
 	changed time.Time            // time of the oldest unsaved change; zero if there is none
 
 	encoder *snapshot.Encoder // nil unless it was large
@@ -187,7 +188,7 @@ func (r *room) saved(now time.Time, err error) error {
 		if r.actor.Dirty() {
 			s.changed = s.encoded
 		}
-		s.stored = now
+		s.safeAt = r.host.rewrites.Uptime() + rewrite.Window
 		fault.Point("save.before-ack")
 		r.checkpointStored(s.cut.Journal())
 		r.actor.Saved(now, s.cut)

@@ -163,4 +163,3 @@ func (r *room) cost(now time.Time) api.Cost {
 	c, _ := r.costLocked(now)
 	return c.Rounded()
 }
-

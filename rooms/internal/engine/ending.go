@@ -227,8 +227,8 @@ func (r *room) runCallbacks(under snapshot.ClaimResult, timeout time.Duration) {
 			r.log().Warn().Err(err).Int("functions", r.actor.Waiting()).Msg("pending Durable callbacks dropped")
 			return
 		}
-		r.save.stored = time.Now()
-		r.actor.Saved(r.save.stored, r.save.cut)
+		r.save.safeAt = r.host.rewrites.Uptime() + rewrite.Window
+		r.actor.Saved(time.Now(), r.save.cut)
 	}
 }
 
@@ -266,7 +266,7 @@ func (r *room) stopAndSave() error {
 		err = r.host.claims.tombstone(ctx, r.claim)
 		r.leaveTasks()
 	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() ||
-		time.Since(r.save.stored) < rewrite.Window):
+		r.host.rewrites.Uptime() < r.save.safeAt):
 		err = r.lastSave(r.claim)
 	case r.save.compression.worthRepeating() && !r.host.Health.unavailable():
 		_ = r.lastSave(r.claim) // the store already has this state

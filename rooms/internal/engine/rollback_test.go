@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -185,6 +186,25 @@ func TestQuietRoomRepeatsItsCheckpointIfRollbacksCanGoUnnoticed(t *testing.T) {
 		if time.Sleep(5 * time.Second); !bytes.Equal(last, w.mem.saved(ledger).Data) {
 			t.Error("the room keeps saving")
 		}
+	})
+}
+
+// The end of the outage lets the empty room unload, perhaps before it has learned of the rollback.
+func TestRoomThatUnloadsAfterALongOutageRepeatsItsCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &rollbackWorld{T: t, mem: newMemStore(), links: map[*node]*pipe{}}
+		v := newView(w.mem)
+		h := startWith(t, v, testConfig(v, "h#1", []rooms.Kind{tallyKind()}))
+		activate(t, h.Host, ledger, wire.ModeJoinOrCreate, 0)
+		before := w.mem.Snapshot()
+		w.write(h, "first")
+		v.fail(errors.New("connection refused"))
+		time.Sleep(3 * rewrite.Window)
+		w.mem.Rollback(before)
+		h.table.find(ledger).kill(errIdle)
+		synctest.Wait()
+		v.fail(nil)
+		w.wantStored("first")
 	})
 }
 
