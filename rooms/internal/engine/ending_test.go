@@ -1,8 +1,11 @@
 package engine
 
 import (
+	"context"
+	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +47,43 @@ func TestPanicRestartsOnlyItsRoom(t *testing.T) {
 			if m.handle == 8 && m.kind == peer.KindGone {
 				t.Error("the other room ended, too")
 			}
+		}
+	})
+}
+
+// quitter ends its goroutine on the input "exit", and starts a task on any other.
+type quitter struct{ tally }
+
+func (*quitter) Input(r rooms.Room, _ rooms.Member, data []byte) {
+	if string(data) == "exit" {
+		runtime.Goexit()
+	}
+	if err := rooms.RunTask(r, "quit", nil); err != nil {
+		panic(err)
+	}
+}
+
+func TestGoexitCountsAsAPanic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var attempts atomic.Int64
+		k := tallyKind()
+		k.New = func() rooms.Handler { return &quitter{} }
+		k.Tasks = map[string]rooms.TaskFunc{"quit": func(context.Context, rooms.Task) ([]byte, error) {
+			if attempts.Add(1) == 1 {
+				runtime.Goexit()
+			}
+			return nil, nil
+		}}
+		h := start(t, newMemStore(), "a#1", k)
+		l, p, first := joined(t, h, "tally/one")
+		p.input(1, "exit")
+		h.back(t, "tally/one", first.at.Epoch)
+		p.attach(t, peer.WhyReattach, first.at)
+		p.input(1, "exit")
+		p.input(2, "task")
+		l.wait(t, "input failed", isTold(wire.TypeFailed))
+		if time.Sleep(time.Minute); attempts.Load() != 2 {
+			t.Errorf("the task has had %d attempts", attempts.Load())
 		}
 	})
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"runtime/debug"
@@ -17,7 +18,18 @@ import (
 // Run implements runqueue.Job. It takes the room's next step, or all if it may not rest, and ends the instance if it is over.
 func (r *room) Run() {
 	r.calls.slot.RunsHere()
-	why := r.run(r.ctx)
+	why := error(failedByGoexit)
+	defer func() { r.restOrEnd(why) }()
+	why = r.run(r.ctx)
+}
+
+// errGoexit is treated like a panic.
+var errGoexit = errors.New("code has called runtime.Goexit")
+
+var failedByGoexit = &failedError{errGoexit}
+
+// restOrEnd handles the result of run.
+func (r *room) restOrEnd(why error) {
 	if why == nil {
 		r.box.rest(r) // whatever ends r.ctx also wakes the room
 		return

@@ -113,7 +113,7 @@ func (t *taskRunner) try(name taskName, r taskRun) {
 	ctx, cancel := context.WithTimeout(r.ctx, taskTimeout)
 	defer cancel()
 	began := time.Now()
-	var o task.Outcome
+	o := task.Outcome{N: r.attempt.N, Err: errGoexit} // unless it returns
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
