@@ -41,7 +41,7 @@ func resetCommand(r *runner, f *flags) action {
 			if err := cmp.Or(errPlain, err); err != nil {
 				return err
 			}
-			due := time.Now().Add(75*time.Second + time.Duration(count)*350*time.Microsecond) // after the copies and the comparison
+			due := time.Now().Add(75*time.Second + time.Duration(count)*550*time.Microsecond) // after the copies and the comparison
 			if err := cmp.Or(m.store(ctx, dir, count, due), m.compareMessages(ctx, plain, count), plain.cluster.Stop()); err != nil {
 				return err
 			}
@@ -107,7 +107,7 @@ func (m *alarmRun) reset(ctx context.Context, count int, due time.Time) error {
 		return err
 	}
 	if time.Now().After(due) {
-		return fmt.Errorf("the alarms were due %v before the measurement", time.Since(due))
+		return fmt.Errorf("the alarms were due %v before the measurement, so they have also distorted the cost of a message", time.Since(due))
 	}
 	before := trips.take()
 	if err := cluster.Sleep(ctx, time.Until(due)); err != nil {
