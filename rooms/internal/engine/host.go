@@ -213,8 +213,8 @@ func (h *Host) UseRules(admit func(*peer.Attach) *wire.Error) { h.cfg.Admit = ad
 func (h *Host) Tables() snapshot.Tables { return snapshot.TablesOf(h.cfg.Store) }
 
 // Run runs the host until ctx is done. The host then stops accepting rooms, saves its rooms within Config.SaveTimeout,
-// ends its lease and notifies the gateways. Run returns when all its goroutines have ended. The links and the store
-// must outlive it. Call it once.
+// ends its lease and notifies the gateways. Run returns when its goroutines have ended, except the run queue's idle
+// workers, which exit immediately afterwards. The links and the store must outlive it. Call it once.
 func (h *Host) Run(ctx context.Context) error {
 	services, stopServices := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServices()

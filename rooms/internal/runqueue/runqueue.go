@@ -40,7 +40,8 @@ type Queue struct {
 // New returns an empty queue, which must be closed if it has had a job.
 func New() *Queue { return &Queue{wake: make(chan struct{}, 1), maxIdle: runtime.GOMAXPROCS(0) + 1} }
 
-// Close makes the workers exit when they have no job. It must be called only once.
+// Close makes the workers exit when they have no job. It does not wait for them, because a job may never return. It must be
+// called only once.
 func (q *Queue) Close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

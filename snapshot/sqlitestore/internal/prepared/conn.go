@@ -11,7 +11,8 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// Conn is a connection to a database. It is not safe for concurrent use.
+// Conn is a connection to a database. It keeps every statement until it is closed, so their texts must not contain values. It
+// is not safe for concurrent use.
 //
 // Arguments are nil, or of type int, int64, bool, string or []byte. A nil slice is NULL.
 type Conn struct {
