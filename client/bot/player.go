@@ -37,6 +37,8 @@ type player struct {
 	room   *client.Room
 	client *client.Client // nil in the result of Join
 	typed  bool
+	// arrival is shared by the players on one connection.
+	arrival *arrival
 
 	refusal error // error of the last attempt to play
 
@@ -113,7 +115,7 @@ func (p *player) Ask(data any) ([]byte, error) {
 	case told.Text == requestFailed:
 		p.tally.fault(errRequestFailed)
 	}
-	p.tally.answered(time.Since(asked))
+	p.tally.answered(p.arrival.before(time.Now()).Sub(asked))
 	return answer, err
 }
 
@@ -183,7 +185,7 @@ func (p *player) event(r *client.Room, e client.Event) {
 	case *client.Shared:
 		p.measureState(p.roomID, e, now)
 	case *client.Ack:
-		p.acked(e.Applied, now, time.Duration(p.tally.way.Load()), p.tally.answered)
+		p.acked(e.Applied, p.arrival.before(now), time.Duration(p.tally.way.Load()), p.tally.answered)
 	case *client.Dropped:
 		p.tally.count(&p.tally.last.Dropped)
 	case *client.Resumed:
@@ -211,7 +213,8 @@ func (p *player) event(r *client.Room, e client.Event) {
 // measureState records a state's lag. p.mu must be held.
 func (p *player) measureState(room wire.RoomID, e *client.Shared, now time.Time) {
 	if e.Version != 0 {
-		late := p.tally.state(roomClock{room, e.Epoch}, now, e.Version, p.gotState(now))
+		at := p.arrival.before(now)
+		late := p.tally.state(roomClock{room, e.Epoch}, at, e.Version, p.gotState(at))
 		p.silence.overdue(now, late)
 	}
 }

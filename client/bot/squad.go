@@ -54,7 +54,7 @@ func (s *squad) run(ctx context.Context, tell func(botproto.Report)) {
 	defer stop()
 	players := make([]*player, s.order.Bots)
 	for n := range players {
-		players[n] = &player{ctx: ctx, tally: s.tally, news: make(chan struct{}, 1)}
+		players[n] = &player{ctx: ctx, tally: s.tally, arrival: new(arrival), news: make(chan struct{}, 1)}
 	}
 	var all sync.WaitGroup
 	all.Go(func() { s.tally.watchTimers(ctx) })
@@ -154,7 +154,7 @@ func (s *squad) token(ctx context.Context, n int) string {
 // connect plays with one client until that client stops.
 func (s *squad) connect(ctx context.Context, p *player, n int) error {
 	cfg := client.Config{
-		URLs: s.order.Gateways, Agent: "limpet-bot/" + version.Limpet, OnEvent: p.dispatch, NetDial: s.tally.dial, TLS: s.tls,
+		URLs: s.order.Gateways, Agent: "limpet-bot/" + version.Limpet, OnEvent: p.dispatch, NetDial: p.dial, TLS: s.tls,
 	}
 	if token := s.token(ctx, n); token != "" {
 		cfg.Token = []byte(token)

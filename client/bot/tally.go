@@ -277,35 +277,3 @@ func (t *tally) watchTimers(ctx context.Context) {
 		}
 	}
 }
-
-// dial connects to a gateway and counts the bytes sent and received.
-func (t *tally) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	began := time.Now()
-	c, err := t.netDial(ctx, network, addr)
-	if err != nil {
-		return nil, err
-	}
-	for took := int64(time.Since(began)); ; {
-		least := t.way.Load()
-		if least > 0 && least <= took || t.way.CompareAndSwap(least, took) {
-			return &countedConn{c, t}, nil
-		}
-	}
-}
-
-type countedConn struct {
-	net.Conn
-	t *tally
-}
-
-func (c *countedConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	c.t.down.Add(uint64(n))
-	return n, err
-}
-
-func (c *countedConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	c.t.up.Add(uint64(n))
-	return n, err
-}
