@@ -75,7 +75,7 @@ var only = map[string][]string{
 	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},
 	"rooms/internal/batch":    {"snapshot", "internal/sys/..."},
 	"rooms/internal/rewrite":  {otherModules},
-	"rooms/internal/runqueue": {"internal/sys/stack"},
+	"rooms/internal/runqueue": {"internal/sys/..."},
 	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", otherModules},
 	"rooms/internal/retention": {
 		"rooms", "rooms/internal/actor", "rooms/internal/lease", "directory", "snapshot", "wire", "internal/ops/api",

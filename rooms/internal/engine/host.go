@@ -83,7 +83,7 @@ func New(cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, seed: maphash.MakeSeed(), table: newRoomTable()}
+	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, seed: maphash.MakeSeed(), table: newRoomTable(cfg.Alarms)}
 	if h.Versions, err = newVersions(&h.cfg, kinds, h.table); err != nil {
 		return nil, err
 	}

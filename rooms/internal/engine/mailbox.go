@@ -242,7 +242,7 @@ func (b *mailbox) resume() {
 func (b *mailbox) resumeLocked() {
 	if r := b.resting; r != nil {
 		b.resting = nil
-		r.host.table.queue.Add(r)
+		r.host.table.queue.Add(r, r.lane())
 		return
 	}
 	select {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/phase"
 	"github.com/limpet-games/limpet/rooms/internal/runqueue"
@@ -35,10 +36,10 @@ type roomTable struct {
 	queue     *runqueue.Queue // has each room at most once
 }
 
-func newRoomTable() *roomTable {
+func newRoomTable(timers *timer.Clock) *roomTable {
 	return &roomTable{
 		live: map[wire.RoomID]*room{}, pending: map[wire.RoomID]*pendingActivation{}, released: make(chan struct{}),
-		queue: runqueue.New(),
+		queue: runqueue.New(timers),
 	}
 }
 

@@ -16,7 +16,7 @@ func (j job) Run() { j() }
 // A bubble also ends only if all workers have exited.
 func TestJobsThatBlockDelayNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, release := New(), make(chan struct{})
+		q, release := New(nil), make(chan struct{})
 		defer q.Close()
 		var ran atomic.Int64
 		for i := range 10 * minTurn {
@@ -27,7 +27,7 @@ func TestJobsThatBlockDelayNoOther(t *testing.T) {
 				case 1:
 					runtime.Goexit()
 				}
-			}))
+			}), Events)
 		}
 		if synctest.Wait(); ran.Load() != 10*minTurn {
 			t.Errorf("%d jobs have run", ran.Load())
@@ -38,12 +38,12 @@ func TestJobsThatBlockDelayNoOther(t *testing.T) {
 
 func TestEveryJobRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, runs := New(), make([]int, 8000)
+		q, runs := New(nil), make([]int, 8000)
 		defer q.Close()
 		for part := range slices.Chunk(runs, 1000) {
 			go func() {
 				for i := range part {
-					q.Add(job(func() { q.Add(job(func() { part[i]++ })) }))
+					q.Add(job(func() { q.Add(job(func() { part[i]++ }), Lane(i%2)) }), Events)
 				}
 			}()
 		}
@@ -55,7 +55,7 @@ func TestEveryJobRunsOnce(t *testing.T) {
 
 func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	q := New()
+	q := New(nil)
 	defer q.Close()
 	var ran, goroutines atomic.Int64
 	var stop atomic.Bool
@@ -66,12 +66,12 @@ func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 		if ran.Add(1); stop.Load() {
 			all.Done()
 		} else {
-			q.Add(again)
+			q.Add(again, Ticks)
 		}
 	}
 	for range 100 {
 		all.Add(1)
-		q.Add(again)
+		q.Add(again, Ticks)
 	}
 	const turns = 200
 	for range turns {
@@ -79,8 +79,8 @@ func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 	}
 	stop.Store(true)
 	all.Wait()
-	if ran.Load() > 3*turns*minTurn || goroutines.Load() > 20 || cap(q.jobs) > 1000 {
-		t.Errorf("%d jobs on %d goroutines, in a queue for %d", ran.Load(), goroutines.Load(), cap(q.jobs))
+	if ran.Load() > 3*turns*minTurn || goroutines.Load() > 20 || cap(q.lanes[Ticks].jobs) > 1000 {
+		t.Errorf("%d jobs on %d goroutines, in a queue for %d", ran.Load(), goroutines.Load(), cap(q.lanes[Ticks].jobs))
 	}
 }
 
@@ -89,7 +89,7 @@ func TestWaitingJobsNeedFewRoundsOfTheScheduler(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const jobs = 50 * minTurn
 	for _, blocks := range []bool{false, true} {
-		q, release := New(), make(chan struct{})
+		q, release := New(nil), make(chan struct{})
 		defer q.Close()
 		var started atomic.Int64
 		j := job(func() {
@@ -98,7 +98,7 @@ func TestWaitingJobsNeedFewRoundsOfTheScheduler(t *testing.T) {
 			}
 		})
 		for range jobs {
-			q.Add(j)
+			q.Add(j, Events)
 		}
 		rounds := 0
 		for ; started.Load() < jobs; rounds++ {
@@ -111,10 +111,27 @@ func TestWaitingJobsNeedFewRoundsOfTheScheduler(t *testing.T) {
 }
 
 func TestAddDoesNotAllocate(t *testing.T) {
-	q, done := New(), make(chan struct{})
+	q, done := New(nil), make(chan struct{})
 	defer q.Close()
 	j := job(func() { done <- struct{}{} })
-	if n := testing.AllocsPerRun(1000, func() { q.Add(j); <-done }); n > 0 {
+	if n := testing.AllocsPerRun(1000, func() { q.Add(j, Events); <-done }); n > 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestLanesTakeTurns(t *testing.T) {
+	var q Queue
+	var order []byte
+	for _, name := range []byte("ABCDE") {
+		q.lanes[Ticks].push(job(func() { order = append(order, name) }))
+	}
+	for _, name := range []byte("abc") {
+		q.lanes[Events].push(job(func() { order = append(order, name) }))
+	}
+	for q.lenLocked() > 0 {
+		q.popLocked().Run()
+	}
+	if string(order) != "AaBbCcDE" {
+		t.Errorf("order %s", order)
 	}
 }
