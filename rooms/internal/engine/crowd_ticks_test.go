@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/runqueue"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -246,4 +247,17 @@ func TestWaitingEventsWakeTheRoomAtALimit(t *testing.T) {
 			t.Fatalf("packet %d: wake is %v", i, wake)
 		}
 	}
+}
+
+func TestOnlyRoomsThatTickOftenShareALane(t *testing.T) {
+	withTicks(t, 0, func(c *messageCluster, _ *tickLog) {
+		if synctest.Wait(); c.host.table.find("tally/a").lane() != runqueue.Ticks {
+			c.t.Error("a room that ticks is ahead of requests")
+		}
+	})
+	withSender(t, 0, func(c *messageCluster, _ func(string)) {
+		if synctest.Wait(); c.host.table.find("tally/a").lane() != runqueue.Events {
+			c.t.Error("a room without ticks waits for those of others")
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -73,11 +74,12 @@ type reminderEntry struct {
 type reminderWrite struct {
 	entry  *reminderEntry
 	stored chan struct{}
-	wake   func() // may be nil; does not block
+	closed atomic.Bool // stored is closed, or about to be; reading that would cost every step a cache miss
+	wake   func()      // may be nil; does not block
 	urgent bool
 }
 
-func (w *reminderWrite) done() bool { return w == nil || isDone(w.stored) }
+func (w *reminderWrite) done() bool { return w == nil || w.closed.Load() }
 
 // wait returns when the write is done, or with the cause of ctx.
 func (w *reminderWrite) wait(ctx context.Context) error {
@@ -264,6 +266,7 @@ func (w *reminderWriter) flush(ctx context.Context) bool {
 		if w.rejections.note(err); err == nil {
 			for _, write := range writes {
 				w.written.Add(sent, write.entry, write.entry)
+				write.closed.Store(true)
 				if close(write.stored); write.wake != nil {
 					write.wake()
 				}

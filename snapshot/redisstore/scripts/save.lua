@@ -40,7 +40,8 @@ put('data', not blob and ARGV[6])
 put('pblob', current)
 put('pdata', not current and r[8])
 redis.call('HSET', KEYS[1], unpack(set))
-redis.call('HDEL', KEYS[1], unpack(gone))
+-- From one small checkpoint to the next, none of those fields exists.
+if blob or current or previous or not r[8] then redis.call('HDEL', KEYS[1], unpack(gone)) end
 if blob then redis.call('PERSIST', blob) end
 if previous ~= current and previous ~= blob then drop(previous) end
 -- What the checkpoint covers leaves the journal, entries that never came too.
