@@ -25,8 +25,10 @@ type gameRun struct {
 
 const (
 	maxLatencyMS = 100 // p99, from an input to its state
-	gameStep     = 1.25
-	offered      = 3 // times the capacity, in an overload
+	// minStates is 90% of the states that a player gets per second. Late ticks share one, which costs little latency.
+	minStates = 16.2
+	gameStep  = 1.1
+	offered   = 3 // times the capacity, in an overload
 )
 
 func gameCommand(r *runner, f *flags) action {
@@ -34,7 +36,7 @@ func gameCommand(r *runner, f *flags) action {
 	only := f.only("parts", []string{"sqlite", "redis", "overload"})
 	f.StringVar(&g.game, "game", "", "executable of the template, in place of building it")
 	f.StringVar(&g.baseline, "baseline", "", "executable of the template from another release, to run beside it")
-	f.intVar(&g.from, "players", 400, 10, "players of the first step")
+	f.intVar(&g.from, "players", 1000, 10, "players of the first step")
 	f.DurationVar(&g.duration, "duration", 15*time.Second, "duration of each step")
 	return func(ctx context.Context) error {
 		if err := g.build(ctx); err != nil {
@@ -76,7 +78,10 @@ func (g *gameRun) build(ctx context.Context) (err error) {
 }
 
 func (g *gameRun) measure(ctx context.Context, part string) error {
-	names := []string{"players", "p99 of input to state, ms", "CPU per player, µs/s", "disk writes per player, KiB/s", "bots' share of their CPU, %"}
+	names := []string{
+		"players", "p99 of input to state, ms", "states per player and second", "CPU per player, µs/s", "disk writes per player, KiB/s",
+		"bots' share of their CPU, %",
+	}
 	for i, game := range []string{g.game, g.baseline} {
 		if game == "" {
 			continue
@@ -92,7 +97,9 @@ func (g *gameRun) measure(ctx context.Context, part string) error {
 			return err
 		}
 		players := float64(max(1, p.players))
-		for j, value := range []float64{float64(p.players), p.latencyMS, p.cores * 1e6 / players, p.written / 1024 / players, 100 * p.botCores} {
+		for j, value := range []float64{
+			float64(p.players), p.latencyMS, p.states / players, p.cores * 1e6 / players, p.written / 1024 / players, 100 * p.botCores,
+		} {
 			if name := part + ": " + names[j]; i == 0 {
 				g.add(name, value)
 			} else {
@@ -107,7 +114,7 @@ func (g *gameRun) measure(ctx context.Context, part string) error {
 	return nil
 }
 
-// climb returns the largest step within maxLatencyMS. Later runs start from there, and an overload is a multiple of it.
+// climb returns the largest step within maxLatencyMS and minStates. Later runs start from there, and an overload is a multiple of it.
 func (g *gameRun) climb(ctx context.Context, game string, redis bool) (best played, err error) {
 	failed := false
 	for players := g.from; players >= 10; {
@@ -116,7 +123,7 @@ func (g *gameRun) climb(ctx context.Context, game string, redis bool) (best play
 			return best, err
 		}
 		next := float64(players) * gameStep
-		if p.latencyMS <= maxLatencyMS && p.players >= players*99/100 {
+		if p.latencyMS <= maxLatencyMS && p.players >= players*99/100 && p.states >= minStates*float64(players) {
 			best = p
 		} else {
 			failed, next = true, float64(players)/gameStep
@@ -144,6 +151,7 @@ func (g *gameRun) play(ctx context.Context, game string, s playSettings) (p play
 		return p, err
 	}
 	p, err = server.playBots(ctx, g.bots, s.players, g.duration)
-	g.progress.line("%s: %d of %d players, p99 %.0f ms, %.0f%% of the CPU", filepath.Base(game), p.players, s.players, p.latencyMS, 100*p.cores)
+	g.progress.line("%s: %d of %d players, p99 %.0f ms, %.1f states each, %.0f%% of the CPU",
+		filepath.Base(game), p.players, s.players, p.latencyMS, p.states/float64(max(1, p.players)), 100*p.cores)
 	return p, err
 }
