@@ -144,6 +144,8 @@ func (c *MembersConfig) gossip(id NodeID) *memberlist.Config {
 	g.EnableCompression = false
 	if c.Profile == ProfileLocal {
 		g.ProbeInterval = 600 * time.Millisecond
+		g.GossipInterval = g.ProbeInterval / 2 // every node hears an update at first hand
+		g.PushPullInterval = 15 * time.Second
 		g.TCPTimeout = time.Second
 	}
 	return g

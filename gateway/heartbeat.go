@@ -50,7 +50,7 @@ func newHeartbeats(conns *connTable, limits *Limits, m *metrics, timers *timer.C
 // run scans the connections once per second, until ctx is done.
 func (h *heartbeats) run(ctx context.Context) {
 	defer h.timer.Stop()
-	for wait := sweepInterval; h.sleep(ctx, wait); wait = slowSweepInterval - time.Since(h.last) {
+	for wait := sweepInterval; h.sleep(ctx, wait); wait = timer.Aligned(h.last, slowSweepInterval) - time.Since(h.last) {
 		h.scan(ctx)
 	}
 }

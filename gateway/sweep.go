@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -18,8 +19,13 @@ func (g *Gateway) sweep(ctx context.Context) {
 	defer t.Stop()
 	var told time.Time
 	for {
-		g.lag.beat(time.Now(), sweepInterval)
-		t.Set(time.Now(), sweepInterval)
+		began, every := time.Now(), sweepInterval
+		if g.conns.count() == 0 {
+			every *= 2 // the period of the process's other chores
+		}
+		wait := timer.Aligned(began, every)
+		g.lag.beat(began, wait)
+		t.Set(began, wait)
 		select {
 		case <-ctx.Done():
 			return
@@ -27,7 +33,7 @@ func (g *Gateway) sweep(ctx context.Context) {
 			g.sweepPending(now)
 			g.routes.direct.sweep()
 			g.group.endIdle()
-			tell := now.Sub(told) >= slowSweepInterval
+			tell := now.Sub(told) >= slowSweepInterval-sweepInterval/2
 			g.lag.tick(time.Now(), sweepInterval, tell)
 			if tell {
 				told = now

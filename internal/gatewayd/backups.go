@@ -15,12 +15,12 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 
 const (
-	backupsPoll    = 2 * time.Second
+	backupsPoll    = 5 * time.Second
 	backupsSilence = time.Minute // after which the lack of a response is a problem
 )
 
@@ -57,7 +57,7 @@ func (w *backupWatch) run(ctx context.Context, ask func() (api.Backups, error)) 
 			last.Error = "serve does not respond: " + err.Error()
 			w.latest.Store(last)
 		}
-		if !retry.Sleep(ctx, backupsPoll) {
+		if !timer.Tick(ctx, backupsPoll) {
 			return
 		}
 	}

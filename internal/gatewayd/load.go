@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/gateway"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 const (
@@ -24,8 +25,6 @@ const (
 // than its share.
 func (s *settings) rebalance(ctx context.Context, g *gateway.Gateway, members *directory.Members, p *pressure.Monitor,
 	log zerolog.Logger) error {
-	tick := time.NewTicker(reportInterval)
-	defer tick.Stop()
 	shed := shedder{after: s.shed}
 	for {
 		load := directory.Load{
@@ -41,11 +40,9 @@ func (s *settings) rebalance(ctx context.Context, g *gateway.Gateway, members *d
 			log.Info().Int("connections", int(load.Connections)).Int("sent", n).Dur("spread_ms", spread).
 				Msg("connection imbalance: moving players to other gateways")
 		}
-		select {
-		case <-ctx.Done():
+		if !timer.Tick(ctx, reportInterval) {
 			members.Update(true, load)
 			return nil
-		case <-tick.C:
 		}
 	}
 }

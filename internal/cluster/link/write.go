@@ -62,7 +62,7 @@ func (l *Link) write() {
 
 // heartbeat sends a heartbeat, unless the peer has been silent for too long.
 func (w *writer) heartbeat(now time.Time) error {
-	w.beat.Set(now, w.link.mesh.cfg.Heartbeat)
+	w.beat.Set(now, timer.Aligned(now, w.link.mesh.cfg.Heartbeat))
 	if heard := w.link.heard.Load(); heard != w.heard {
 		w.heard, w.silent = heard, 0
 	} else if w.silent++; w.silent >= 4 {

@@ -19,6 +19,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/hugepages"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // limitMemory sets the runtime's soft memory limit to 90% of the container's, unless GOMEMLIMIT is set. The rest is for
@@ -106,16 +107,9 @@ const (
 // minutes or until the heap has doubled, and would keep the memory for the next burst. It also tunes the memory
 // of a busy process.
 func collectWhenIdle(ctx context.Context) error {
-	tick := time.NewTicker(idleCheckInterval)
-	defer tick.Stop()
 	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
 	var pages hugepages.Heap
-	for pacer := newGCPacer(); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for pacer := newGCPacer(); timer.Tick(ctx, idleCheckInterval); {
 		now, cpu, before := readHeap(), process.CPUTime(), t.cpu
 		pacer.update(t.last, now)
 		if t.due(now, cpu) {
@@ -125,6 +119,7 @@ func collectWhenIdle(ctx context.Context) error {
 			pages.Collapse(ctx, idleCheckInterval*3/4)
 		}
 	}
+	return nil
 }
 
 // heap is a sample of the runtime's heap metrics.

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // maxSecrets is the maximum number of secrets in a key file. A rotation needs two.
@@ -179,16 +180,10 @@ func (k *Keyring) OnChange(f func(now []Keys)) {
 
 // Run reloads the file when it changes, until ctx is done.
 func (k *Keyring) Run(ctx context.Context) error {
-	t := time.NewTicker(reloadInterval)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-			k.reload()
-		}
+	for timer.Tick(ctx, reloadInterval) {
+		k.reload()
 	}
+	return nil
 }
 
 // reload reads the file if it has changed. If the file is invalid, the keys stay as they are.

@@ -11,6 +11,8 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // callCPU asks a host for its pressure.CPU, as JSON. The request is one byte: the load of that host's CPUs in percent.
@@ -78,17 +80,10 @@ func (p *process) read(now time.Time, c pressure.CPU) {
 
 // Run measures until ctx is done.
 func (m *Meter) Run(ctx context.Context) error {
-	timer := time.NewTimer(interval)
-	defer timer.Stop()
-	for due := time.Now().Add(interval); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-timer.C:
-		}
-		m.own.lag, due = time.Since(due), time.Now().Add(interval)
-		timer.Reset(interval)
-		m.own.read(time.Now(), m.Own())
+	for due := time.Now().Add(interval); retry.Sleep(ctx, time.Until(due)); {
+		now := time.Now()
+		m.own.lag, due = now.Sub(due), now.Add(timer.Aligned(now, interval))
+		m.own.read(now, m.Own())
 		if v := m.View(); m.Gate.Status().Players > 0 || len(v.Nodes) > len(v.Hosts)+1 { // another gateway may have players
 			m.ask(ctx, v.Hosts)
 		} else {
@@ -96,6 +91,7 @@ func (m *Meter) Run(ctx context.Context) error {
 		}
 		m.Gate.Observe(m.sample())
 	}
+	return nil
 }
 
 // ask reads the hosts that accept rooms. One that does not respond keeps its last figures.

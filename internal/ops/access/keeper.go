@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -149,10 +150,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			wait = syncInterval / 20
 		}
 		k.expel(ctx, append(added, k.overdue()...))
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		timer.Tick(ctx, wait)
 	}
 	return nil
 }

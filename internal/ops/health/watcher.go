@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -155,16 +156,10 @@ func NewWatcher(cfg Config) *Watcher {
 
 // Run checks the node every second until ctx is done.
 func (w *Watcher) Run(ctx context.Context) error {
-	every := time.NewTicker(checkInterval)
-	defer every.Stop()
-	for {
+	for live := true; live; live = timer.Tick(ctx, checkInterval) {
 		w.once(time.Now())
-		select {
-		case <-every.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 func (w *Watcher) once(now time.Time) {

@@ -2,6 +2,7 @@ package pressure
 
 import (
 	"context"
+	"math/rand/v2"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // Level is a load shedding level. Each level includes those before it.
@@ -36,9 +39,12 @@ const (
 	hysteresis      = 3 // hysteresis: a level ends this far below its threshold
 )
 
-// watchEvery is the time between measurements. It is not a round number, so that they do not keep coinciding with
-// rooms' ticks and other timers.
-const watchEvery = 487 * time.Millisecond
+const (
+	watchEvery = 500 * time.Millisecond // between measurements
+	// minWork is the CPU time that an idle process must use before it is measured again. It cannot grow much with less.
+	minWork     = 10 * time.Millisecond
+	idlePercent = 5 // of the CPUs
+)
 
 // doubt is the percentage of memory of unknown liveness above which the monitor may force a collection. The collector
 // would otherwise let the heap double first.
@@ -71,6 +77,7 @@ type Monitor struct {
 	held    func() memory
 	collect func()
 	open    func() int64
+	cpuTime func() time.Duration
 
 	used     *prometheus.GaugeVec
 	capacity *prometheus.GaugeVec
@@ -89,7 +96,7 @@ func New(cfg Config) *Monitor {
 		cfg.Memory = machine
 	}
 	m := &Monitor{
-		cfg: cfg, files: filesAllowed(), held: readMemory, collect: runtime.GC, open: filesOpen,
+		cfg: cfg, files: filesAllowed(), held: readMemory, collect: runtime.GC, open: filesOpen, cpuTime: process.CPUTime,
 		used: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_pressure_used_ratio",
 			Help: "Fraction of a resource's limit that the process uses, from 0 to 1. Memory excludes garbage."}, []string{"resource"}),
 		capacity: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_capacity_used_ratio",
@@ -116,16 +123,14 @@ func (m *Monitor) Count(resource string, use func() (used, most int)) {
 
 // Run measures until ctx is done.
 func (m *Monitor) Run(ctx context.Context) error {
-	t := time.NewTicker(watchEvery)
-	defer t.Stop()
-	for {
+	for ctx.Err() == nil {
 		m.measure()
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
+		idle := m.Level() == None && m.clock.average < idlePercent
+		for timer.Tick(ctx, watchEvery) && idle && m.cpuTime()-m.clock.used < minWork {
 		}
+		retry.Sleep(ctx, rand.N(watchEvery/10)) // other chores and rooms' ticks must not keep counting as demand
 	}
+	return nil
 }
 
 // Level returns the current level.
@@ -149,7 +154,7 @@ func (m *Monitor) CPU() uint8 { return uint8(m.cpu.Load()) }
 
 // measureCapacity updates the capacity metric of each resource.
 func (m *Monitor) measureCapacity(memory, files float64) {
-	m.clock.sample(time.Now(), process.CPUTime())
+	m.clock.sample(time.Now(), m.cpuTime())
 	m.cpu.Store(int32(m.clock.average))
 	m.capacity.WithLabelValues("cpu").Set(m.clock.average / 100)
 	m.capacity.WithLabelValues("memory").Set(memory / 100)

@@ -3,7 +3,10 @@ package pressure
 import (
 	"context"
 	"os"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
@@ -105,4 +108,26 @@ func TestCollectsInDoubtAlone(t *testing.T) {
 			t.Errorf("%s: collected %d times, %v", c.what, collected, m.Level())
 		}
 	}
+}
+
+func TestIdleProcessIsMeasuredOnceItHasWorked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := New(Config{Memory: 1000, Log: zerolog.Nop()})
+		var used, needed, measured atomic.Int64
+		m.cpuTime = func() time.Duration { return time.Duration(used.Load()) }
+		m.held = func() memory { measured.Add(1); return memory{needed: needed.Load()} }
+		go func() { _ = m.Run(t.Context()) }()
+		if time.Sleep(time.Minute); measured.Load() != 1 {
+			t.Errorf("%d measurements without work", measured.Load())
+		}
+		needed.Store(950)
+		used.Add(int64(minWork))
+		if time.Sleep(watchEvery * 11 / 10); m.Level() != CutSlowest {
+			t.Errorf("after work: %v", m.Level())
+		}
+		needed.Store(0)
+		if time.Sleep(watchEvery * 11 / 10); m.Level() != None {
+			t.Errorf("after the shortage: %v", m.Level())
+		}
+	})
 }

@@ -60,8 +60,8 @@ func (w *lagWatch) delayed(r *room, cause history.Cause, from, to time.Time, why
 }
 
 // check is called by the watchdog. It records the delays that keep rooms from recording any.
-func (w *lagWatch) check(now time.Time, rooms []*room) {
-	due := w.stalls.Beat(now, watchInterval)
+func (w *lagWatch) check(now time.Time, next time.Duration, rooms []*room) {
+	due := w.stalls.Beat(now, next)
 	pause, _ := w.stalls.Ends(now)
 	lapsed, valid := w.lease.LastLapse()
 	if lapsed = history.Later(lapsed, pause); valid.Before(due.Add(-watchInterval)) { // an earlier check has seen it

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
@@ -108,7 +109,7 @@ func (m *reminders) run(ctx context.Context) error {
 				}
 			}
 		}
-		retry.Sleep(ctx, wait)
+		timer.Tick(ctx, wait)
 	}
 	return nil
 }

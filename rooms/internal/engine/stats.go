@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/share"
 )
@@ -158,8 +159,6 @@ const reportInterval = 2 * time.Second
 // ReportLoad calls tell with the host's load every two seconds, and when a drain starts or is cancelled. When ctx is
 // done, it reports the host as draining and returns. tell adds the process's CPU and memory use.
 func (h *Host) ReportLoad(ctx context.Context, tell func(draining bool, l directory.Load)) error {
-	every := time.NewTicker(reportInterval)
-	defer every.Stop()
 	full := fullness{maxRooms: h.cfg.MaxRooms}
 	for {
 		h.table.takeovers.flush(h.cfg.History)
@@ -173,7 +172,7 @@ func (h *Host) ReportLoad(ctx context.Context, tell func(draining bool, l direct
 		case <-ctx.Done():
 			tell(true, load)
 			return nil
-		case <-every.C:
+		case <-time.After(timer.Aligned(time.Now(), reportInterval)):
 		}
 	}
 }

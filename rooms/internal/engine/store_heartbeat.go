@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -52,8 +53,9 @@ func (b *storeHeartbeat) run(ctx context.Context) error {
 	rest := time.NewTimer(0)
 	defer rest.Stop()
 	for ctx.Err() == nil {
-		wait := b.cfg.beatInterval()
-		if err := b.beat(ctx); err == nil {
+		err := b.beat(ctx)
+		wait := timer.Aligned(time.Now(), b.cfg.beatInterval())
+		if err == nil {
 			b.failures = 0
 			b.health.setDown(&b.health.beatDown, false)
 		} else if ctx.Err() == nil {

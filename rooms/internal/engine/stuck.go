@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -97,15 +98,8 @@ const spinningCPU = 300 * time.Millisecond
 // call has hung for longer than within after its room was abandoned and others reports that other hosts accept rooms,
 // or maxStuck calls hang. The retry of a failed call counts only if the process has been busy all that time. It returns nil when ctx is done.
 func (s *Supervisor) WatchStuckRooms(ctx context.Context, within time.Duration, others func() bool) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	used, calm := s.cpuTime(), time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for timer.Tick(ctx, time.Second) {
 		n, before := s.stuck.count(), used
 		if used = s.cpuTime(); used-before < spinningCPU {
 			calm = time.Now()
@@ -115,4 +109,5 @@ func (s *Supervisor) WatchStuckRooms(ctx context.Context, within time.Duration, 
 				"because nothing else can stop them", n, id, d.Round(time.Second))
 		}
 	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/node/isolate"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
@@ -108,15 +109,18 @@ func (s *Supervisor) watch(ctx context.Context) error {
 	}
 	tick := s.cfg.Alarms.New()
 	defer tick.Stop()
-	for {
-		tick.Set(time.Now(), watchInterval)
+	for wait := watchInterval; ; {
+		tick.Set(time.Now(), wait)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
 		now, all := time.Now(), s.table.all()
-		s.lag.check(now, all)
+		if wait = watchInterval; len(all) == 0 {
+			wait = timer.Aligned(now, 2*watchInterval) // the period of the process's other chores
+		}
+		s.lag.check(now, wait, all)
 		for _, r := range all {
 			r.calls.sample()
 			if s.stuck.abandon(r) {

@@ -21,6 +21,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -255,7 +256,7 @@ func (l *Lease) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		sent := l.now()
 		err := l.attempt(ctx)
-		wait := l.cfg.TTL / 4
+		wait := timer.Aligned(time.Now(), l.cfg.TTL/4)
 		switch {
 		case err == nil:
 			l.renewed(sent)

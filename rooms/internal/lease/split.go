@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 const (
@@ -62,16 +63,10 @@ func (s *SplitDetector) Run(ctx context.Context) error {
 	if s.peers == nil {
 		return nil
 	}
-	tick := time.NewTicker(splitInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			s.check(ctx)
-		case <-ctx.Done():
-			return nil
-		}
+	for timer.Tick(ctx, splitInterval) {
+		s.check(ctx)
 	}
+	return nil
 }
 
 // Err returns an error that names the hosts on a different store, or nil if there are none.

@@ -1,0 +1,35 @@
+package timer
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestChoresComeToShareTheirWakeUps(t *testing.T) {
+	for _, period := range []time.Duration{250 * time.Millisecond, time.Second, 5 * time.Second} {
+		for offset := time.Duration(0); offset < period; offset += period/7 + 1 {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(offset)
+				for range 11 {
+					time.Sleep(period / 100) // the work
+					began := time.Now()
+					if !Tick(t.Context(), period) || time.Since(began) > period || time.Since(began) < period*9/10 {
+						t.Errorf("period %v: waited %v", period, time.Since(began))
+					}
+				}
+				if now := time.Now(); now.UnixNano()%int64(period) != 0 {
+					t.Errorf("period %v, from %v: woke at %v", period, offset, now)
+				}
+			})
+		}
+	}
+}
+
+func TestTickEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	if cancel(); Tick(ctx, time.Hour) {
+		t.Error("ticked")
+	}
+}
