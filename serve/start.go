@@ -19,6 +19,7 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/handover"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int {
@@ -119,11 +120,21 @@ func (a *app) checkOwner(dir datadir.Dir) error {
 	return nil
 }
 
-// checkStore keeps a server that has moved to Redis from returning to the outdated embedded store unnoticed.
+// checkStore keeps a server from starting without its rooms unnoticed: on the outdated embedded store after it has moved to Redis,
+// or on a database that was truncated, which SQLite would take for a new one.
 func (s *settings) checkStore(dir datadir.Dir) error {
-	if last, err := dir.ReadState(); err == nil && last.Redis && s.redis == "" {
+	last, err := dir.ReadState()
+	if ran := err == nil; !ran || s.redis != "" {
+		return nil
+	}
+	if last.Redis {
 		return fmt.Errorf("this server last kept its rooms in Redis: set --redis, or remove %s to use the embedded store",
 			dir.Path(datadir.StateFile))
+	}
+	database := dir.Path(datadir.Store, sqlitestore.FileName)
+	if info, err := os.Stat(database); err == nil && info.Size() == 0 {
+		return fmt.Errorf("%s is empty, although this server has run before: restore a backup, or remove the file to start without rooms",
+			database)
 	}
 	return nil
 }

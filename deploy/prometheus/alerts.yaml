@@ -130,6 +130,11 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} found a corrupt {{ $labels.what }} in the store and reverted to the state before it"
+      - alert: LimpetStoreDamaged
+        expr: limpet_problems{problem="store_damaged"} == 1
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} found its SQLite database damaged, so some rooms cannot be loaded or saved"
       - alert: LimpetDataLost
         expr: >-
           increase(limpet_room_originals_total[1h]) > 0

@@ -15,11 +15,12 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// serveOperations registers this host's readiness checks and admin API.
-func serveOperations(p *daemon.Wiring, localStore bool, h *engine.Host, cluster *daemon.Cluster, service *directory.Service,
+// serveOperations registers this host's readiness checks and admin API. local is nil with Redis.
+func serveOperations(p *daemon.Wiring, local *sqlitestore.Store, h *engine.Host, cluster *daemon.Cluster, service *directory.Service,
 	resolver *directory.Resolver, monitor *pressure.Monitor,
 	isolated *isolation, restart *restarter) {
 	rules := access.New(access.Config{Cluster: cluster, Store: h.Tables(), Metrics: p.Metrics})
@@ -42,7 +43,9 @@ func serveOperations(p *daemon.Wiring, localStore bool, h *engine.Host, cluster 
 		Members: h.Players, Data: h.Data, Tables: h.Tables(),
 		Access: rules, Pressure: monitor, Costs: h.Costs, Calls: h.Calls, Builds: p.Builds,
 		Check: func(l *health.Findings) {
-			l.LocalStore = localStore
+			if l.LocalStore = local != nil; l.LocalStore {
+				l.Wrong(health.StoreDamaged, local.Damage())
+			}
 			checkHealth(l, h, isolated)
 		},
 		Report: func(r *api.NodeReport) {

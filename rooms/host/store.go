@@ -22,6 +22,8 @@ type storeFlags struct {
 	allowEviction bool
 	keyFile       string
 	seal          snapshot.SealOptions
+
+	local *sqlitestore.Store // set by open; nil with Redis
 }
 
 func (s *storeFlags) register(f *flags.Set) {
@@ -114,6 +116,7 @@ func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 			return nil, daemon.BadSetting(err)
 		}
 		p.Defer(store.Shut)
+		s.local = store
 		return store, nil
 	}
 	store, err := s.openRedis(certs.Watch{Log: p.Log, Metrics: p.Metrics, What: "redis"}, s.allowEviction)

@@ -235,3 +235,22 @@ func TestExportReadsTheStoreOfTheSecondRelease(t *testing.T) {
 		t.Errorf("the export changed the file: %v", err)
 	}
 }
+
+func TestDamagedPageIsRemembered(t *testing.T) {
+	ctx, dir := wait.Context(t), t.TempDir()
+	s := mustOpen(t, dir)
+	var page, size int64
+	must(t, s.read.QueryRow("SELECT rootpage, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'room'").Scan(&page, &size))
+	must(t, errors.Join(s.Damage(), s.Shut()))
+	file, err := os.OpenFile(filepath.Join(dir, FileName), os.O_WRONLY, 0)
+	must(t, err)
+	_, err = file.WriteAt(bytes.Repeat([]byte{0xff}, int(size)), (page-1)*size)
+	must(t, errors.Join(err, file.Close()))
+
+	s = mustOpen(t, dir)
+	defer func() { must(t, s.Shut()) }()
+	_, err = s.Claim(ctx, []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeJoinOrCreate}})
+	if _, errBeat := s.Beat(ctx, "h", 1); errBeat != nil || s.Damage() == nil || strings.Count(s.Damage().Error(), "is damaged") != 1 {
+		t.Errorf("claim: %v, heartbeat: %v, damage: %v", err, errBeat, s.Damage())
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
@@ -48,6 +49,7 @@ type Store struct {
 	file  os.FileInfo // the file at the time it was opened
 
 	observed observedLeases
+	damage   atomic.Pointer[error]
 	clock    func() int64 // the wall clock for lease times, in Unix milliseconds
 }
 
@@ -58,7 +60,7 @@ var _ snapshot.Store = (*Store)(nil)
 func Open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 	s, err := open(ctx, dir, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("open store in %s: %w", dir, plain(err))
+		return nil, fmt.Errorf("open store in %s: %w", dir, err)
 	}
 	return s, nil
 }
@@ -210,14 +212,30 @@ func (s *Store) commit(ctx context.Context, c *change) error {
 	}
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
-	return plain(s.write.do(ctx, c))
+	return s.explain(s.write.do(ctx, c))
 }
 
 // view calls f with a connection for reading.
 func (s *Store) view(ctx context.Context, f func(*conn) error) error {
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
-	return plain(s.read.use(ctx, f))
+	return s.explain(s.read.use(ctx, f))
+}
+
+// explain is like plain, and remembers an error that shows damage.
+func (s *Store) explain(err error) error {
+	if hasCode(err, sqlite3.SQLITE_CORRUPT) {
+		s.damage.Store(new(plain(err)))
+	}
+	return plain(err)
+}
+
+// Damage returns the last error that has shown the database file to be damaged, or nil. Rooms in its intact parts still work.
+func (s *Store) Damage() error {
+	if err := s.damage.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 func nowMS() int64 { return time.Now().UnixMilli() }

@@ -249,7 +249,7 @@ func (s *Supervisor) runOnce(ctx context.Context, hurry <-chan struct{}) {
 	s.set(state, nil, until)
 	s.cfg.Log.Error().Str("kind", s.cfg.Kind).Str("why", d.Why).Str("detail", d.Detail).
 		Interface("at_fault", rooms(d.Culprits)).
-		Dur("again_in_ms", time.Until(until)).Bool("quarantined", quarantined).Bool("while_ending", asked).
+		Dur("again_in_ms", max(0, time.Until(until))).Bool("quarantined", quarantined).Bool("while_ending", asked).
 		Msg("isolated kind's process crashed")
 	if !asked {
 		s.sleep(ctx, until)

@@ -271,6 +271,9 @@ var (
 		Title: "Damaged checkpoints were archived: rooms rolled back to earlier ones", Runbook: "LimpetCheckpointsDamaged",
 		Counts: "times",
 		Do:     "The hosts' logs name the rooms. Check the store's disk for errors."})
+	StoreDamaged = condition(byHosts, api.Warning, "store_damaged", Condition{
+		Title: "The database file is damaged: some rooms cannot be loaded or saved", Runbook: "LimpetStoreDamaged",
+		Do: "The hosts' logs name the rooms. Check the disk for errors, and restore a backup."})
 	HostsFull = condition(byHosts, api.Warning, "hosts_full", Condition{
 		Title: "Hosts are full", Runbook: "LimpetNodeFull", Status: "full", Counts: "rooms",
 		Do: "Start another host, or raise --max-rooms if memory and CPU allow."})

@@ -33,6 +33,7 @@ var made = []struct {
 	{"LimpetCheckpointsRefused ticket", []string{`limpet_checkpoint_refused_total{kind="chat"} _x40 1x260`}},
 	{"LimpetCheckpointsDamaged ticket", []string{`limpet_store_set_aside_total{what="checkpoint"} 0x40 1x260`}},
 	{"LimpetCheckpointsDamaged ticket", []string{`limpet_store_set_aside_total{what="checkpoint"} _x40 1x260`}},
+	{"LimpetStoreDamaged page", []string{`limpet_problems{problem="store_damaged",severity="warning"} 1x300`}},
 	{"LimpetDataLost page", []string{`limpet_room_originals_total{kind="chat"} 0x40 1x260`}},
 	{"LimpetDataLost page", []string{`limpet_room_originals_total{kind="chat"} _x40 1x260`}},
 	{"LimpetCallsFailed ticket", []string{`limpet_rooms_with_failed_calls 1x300`}},
