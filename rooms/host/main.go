@@ -186,6 +186,9 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 		vitals: canary.NewMeter(p.Metrics, h.Calls),
 	}
 	all.add()
+	if cfg.Background != nil {
+		overload.Serve(cluster.Mesh, p.CPU(), h.AwaitTurn, cfg.Background)
+	}
 	p.Parts.Add("rooms' places", resolver.Run)
 	p.Parts.Add("global rooms", func(ctx context.Context) error { return createGlobalRooms(ctx, cfg.Kinds, resolver, p.Log) })
 	serveOperations(p, s.store.local, h, cluster, service, resolver, memory, isolated, all.restart)
@@ -202,9 +205,8 @@ func (s *settings) configure(cfg *engine.Config, p *daemon.Wiring, cluster *daem
 	cfg.Log, cfg.Metrics, cfg.Alarms = p.Log, p.Metrics, p.Alarms
 	cfg.History = cluster.History
 	cfg.NewBuild = func() bool { b := cluster.Build(); return b.New && time.Since(b.Since) < newBuildFor }
-	if read := p.CPU(); read != nil {
+	if p.CPU() != nil {
 		cfg.Background = new(overload.Pacer)
-		overload.Serve(cluster.Mesh, read, cfg.Background)
 	}
 	cfg.Node, cfg.Addr, cfg.Mesh = cluster.ID, cluster.Addr, cluster.Mesh
 	cfg.Restarting = func(gateway directory.NodeID) bool { return !detector.Restarting(gateway).IsZero() }

@@ -29,14 +29,20 @@ const (
 	starvedSamples = 9
 )
 
-// Serve makes a host report its CPU time to the gateways, and tells p what they make of it.
-func Serve(m *link.Mesh, read func() pressure.CPU, p *Pacer) {
-	m.OnCall(callCPU, func(_ context.Context, _ *link.Link, body []byte) ([]byte, error) {
+// Serve makes a host report its CPU time to the gateways, and tells p what they make of it. awaitTurn must wait as long as a tick
+// would for the CPU: gateways tell from the response time whether the host is starved.
+func Serve(m *link.Mesh, read func() pressure.CPU, awaitTurn func(context.Context), p *Pacer) {
+	m.OnCall(callCPU, handleCPU(read, awaitTurn, p))
+}
+
+func handleCPU(read func() pressure.CPU, awaitTurn func(context.Context), p *Pacer) link.CallHandler {
+	return func(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 		if len(body) > 0 {
 			p.report(time.Now(), float64(body[0])/100)
 		}
+		awaitTurn(ctx)
 		return json.Marshal(read())
-	})
+	}
 }
 
 // Meter measures the CPUs of a gateway and of the hosts.

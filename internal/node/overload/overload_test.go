@@ -2,7 +2,6 @@ package overload
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"testing"
@@ -37,6 +36,13 @@ func (m *machine) read() pressure.CPU {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return pressure.CPU{Used: m.used, Procs: 1, Pool: "machine", Cores: 1}
+}
+
+func (m *machine) awaitTurn(context.Context) {
+	m.mu.Lock()
+	lag := m.lag
+	m.mu.Unlock()
+	time.Sleep(lag)
 }
 
 // outcome describes a period of a run.
@@ -83,13 +89,8 @@ func onMachine(t *testing.T, players int, f func(*machine)) {
 		meter := &Meter{
 			Gate: m.gate, Limit: 0.8, Own: m.read,
 			View: func() *directory.View { return &directory.View{Hosts: []*directory.Node{{ID: "host#1"}}} },
-			Call: func(_ context.Context, _, _ string, _ uint8, body []byte) ([]byte, error) {
-				m.mu.Lock()
-				lag := m.lag
-				m.mu.Unlock()
-				time.Sleep(lag)
-				m.pacer.report(time.Now(), float64(body[0])/100)
-				return json.Marshal(m.read())
+			Call: func(ctx context.Context, _, _ string, _ uint8, body []byte) ([]byte, error) {
+				return handleCPU(m.read, m.awaitTurn, &m.pacer)(ctx, nil, body)
 			},
 		}
 		ctx, cancel := context.WithCancel(t.Context())

@@ -5,6 +5,7 @@
 package runqueue
 
 import (
+	"context"
 	"runtime"
 	"slices"
 	"sync"
@@ -88,6 +89,20 @@ func (q *Queue) Add(j Job, l Lane) {
 	q.keepSpareLocked()
 }
 
+// Await returns when the jobs that are in a lane have started, or ctx is done.
+func (q *Queue) Await(ctx context.Context, l Lane) {
+	reached := make(marker)
+	q.Add(reached, l)
+	select {
+	case <-reached:
+	case <-ctx.Done():
+	}
+}
+
+type marker chan struct{}
+
+func (m marker) Run() { close(m) }
+
 func (q *Queue) lenLocked() int { return q.lanes[Events].len() + q.lanes[Ticks].len() }
 
 func (q *Queue) popLocked() Job {
@@ -153,7 +168,8 @@ func (q *Queue) beginTurnLocked() {
 		q.mu.Unlock()
 		began := time.Now()
 		q.poll.Set(began, 0)
-		<-q.poll.C // the runtime learns of it by polling the network, which Gosched would put off for up to 10 ms
+		<-q.poll.C        // the runtime learns of it by polling the network, which Gosched would put off for up to 10 ms
+		runtime.Gosched() // for the goroutines that the same poll has woken
 		now := time.Now()
 		q.mu.Lock()
 		q.pollAt, q.long = now.Add(pollEvery), now.Sub(began) >= slowPoll

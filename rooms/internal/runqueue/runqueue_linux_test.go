@@ -14,8 +14,8 @@ import (
 
 const jobTime = 100 * time.Microsecond
 
-// backlog keeps n jobs of jobTime in a queue on a single CPU, until the test ends, and returns how many have run.
-func backlog(t *testing.T, n int) *atomic.Int64 {
+// backlog keeps n jobs of jobTime in a queue on a single CPU, until the test ends, and counts those that have run.
+func backlog(t *testing.T, n int) (*Queue, *atomic.Int64) {
 	procs := runtime.GOMAXPROCS(1)
 	clock, err := timer.NewClock()
 	if err != nil {
@@ -46,7 +46,7 @@ func backlog(t *testing.T, n int) *atomic.Int64 {
 		ticking.Wait()
 		runtime.GOMAXPROCS(procs)
 	})
-	return ran
+	return q, ran
 }
 
 // The runtime alone would poll after 10 ms. A slow machine only runs fewer jobs in that time.
@@ -57,8 +57,8 @@ func TestBacklogDoesNotKeepASingleCPUFromTheNetwork(t *testing.T) {
 	}
 	defer r.Close()
 	defer w.Close()
-	ran, quick := backlog(t, 1000), 0
-	for try := 0; quick < 10; try++ {
+	_, ran := backlog(t, 1000)
+	for try, quick := 0, 0; quick < 10; try++ {
 		if try == 200 {
 			t.Fatalf("%d of %d reads have waited for at most %v of jobs", quick, try, pollEvery)
 		}
@@ -76,7 +76,7 @@ func TestBacklogDoesNotKeepASingleCPUFromTheNetwork(t *testing.T) {
 // Each poll then takes 10 ms or more.
 func TestPollsBesideAGoroutineThatComputesDoNotLimitTheJobs(t *testing.T) {
 	const jobs = 1000
-	ran := backlog(t, jobs)
+	_, ran := backlog(t, jobs)
 	most := int64(0) // between two of this goroutine's turns
 	for last := ran.Load(); last < 20*jobs && most <= int64(pollEvery/jobTime)+2; {
 		now := ran.Load()
@@ -84,5 +84,15 @@ func TestPollsBesideAGoroutineThatComputesDoNotLimitTheJobs(t *testing.T) {
 	}
 	if most <= int64(pollEvery/jobTime)+2 {
 		t.Errorf("at most %d jobs have run in a row", most)
+	}
+}
+
+// Gateways measure a host's backlog so, because it responds to other calls in between.
+func TestAwaitWaitsForTheBacklog(t *testing.T) {
+	const jobs = 1000
+	q, ran := backlog(t, jobs)
+	before := ran.Load()
+	if q.Await(t.Context(), Ticks); ran.Load()-before < jobs/2 {
+		t.Errorf("it has waited for %d of %d jobs", ran.Load()-before, jobs)
 	}
 }
