@@ -12,7 +12,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
 // probePeriod is the time between two liveness probes of a child, and their timeout. Tests shorten it.
@@ -49,7 +48,7 @@ func (n *node) killWhenHung(ctx context.Context) error {
 func awaitHang(ctx context.Context, status func() supervisor.Status, probe func(context.Context) error, locks func(pid int) bool) bool {
 	timeouts, refusals := 0, 0
 	for last, next := status(), time.Now().Add(probePeriod); retry.Sleep(ctx, time.Until(next)); {
-		next = time.Now().Add(timer.Aligned(time.Now(), probePeriod))
+		next = time.Now().Add(probePeriod)
 		limited, cancel := context.WithDeadline(ctx, next)
 		err := probe(limited)
 		cancel()

@@ -190,6 +190,8 @@ func (w *Wiring) prepare(p Process) (err error) {
 		ln.Close()
 		return err
 	}
+	machine, _ := os.Hostname() // machines without one share a phase
+	timer.SetMachine(machine)
 	w.Parts.Add("watchdog", feedWatchdog)
 	w.Parts.Add("timers", w.Alarms.Run)
 	w.Parts.Add("idle garbage collection", collectWhenIdle)

@@ -2,15 +2,24 @@ package timer
 
 import (
 	"context"
+	"hash/crc32"
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
-// Aligned returns how long a periodic chore waits from now: its period, less up to a tenth, which moves it toward a multiple of
-// the period on the machine's clock. The chores of all processes then share their wake-ups, each of which costs more than most
-// chores do.
+// phase shifts the chores of this process.
+var phase atomic.Int64
+
+// SetMachine derives the phase of this process's chores from the name of its machine, so that the machines of a cluster do not
+// all call the store at once.
+func SetMachine(name string) { phase.Store(int64(crc32.ChecksumIEEE([]byte(name))) * int64(time.Microsecond)) }
+
+// Aligned returns how long a periodic chore waits from now: its period, less up to a tenth, which moves it toward the machine's
+// phase. The chores of all processes on a machine then share their wake-ups, each of which costs more than most chores do.
 func Aligned(now time.Time, period time.Duration) time.Duration {
+	now = now.Add(time.Duration(phase.Load()))
 	return period - min(now.Sub(now.Truncate(period)), period/10)
 }
 

@@ -2,6 +2,7 @@ package timer
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,24 @@ func TestChoresComeToShareTheirWakeUps(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestMachinesDoNotWakeTogether(t *testing.T) {
+	defer phase.Store(0)
+	synctest.Test(t, func(t *testing.T) {
+		woke := map[time.Duration]int{} // machines, by twentieth of the period
+		for i := range 200 {
+			SetMachine(fmt.Sprint("host-", i))
+			for range 11 {
+				Tick(t.Context(), time.Second)
+			}
+			if at := time.Duration(time.Now().Nanosecond()).Truncate(time.Second / 20); woke[at] < 25 {
+				woke[at]++
+			} else {
+				t.Fatalf("more than 25 of 200 machines wake at %v", at)
+			}
+		}
+	})
 }
 
 func TestTickEndsWithItsContext(t *testing.T) {
