@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ const (
 	starvedSamples = 9
 )
 
-// Serve makes a host report its CPU time to the gateways, and tells p what they make of it. awaitTurn must wait as long as a tick
+// Serve makes a host report its CPU time to the gateways, and tells p what they make of it. awaitTurn must wait as long as a room
 // would for the CPU: gateways tell from the response time whether the host is starved.
 func Serve(m *link.Mesh, read func() pressure.CPU, awaitTurn func(context.Context), p *Pacer) {
 	m.OnCall(callCPU, handleCPU(read, awaitTurn, p))
@@ -91,6 +92,7 @@ func (m *Meter) Run(ctx context.Context) error {
 		m.own.lag, due = now.Sub(due), now.Add(timer.Aligned(now, interval))
 		m.own.read(now, m.Own())
 		if v := m.View(); m.Gate.Status().Players > 0 || len(v.Nodes) > len(v.Hosts)+1 { // another gateway may have players
+			due = now.Add(interval - rand.N(interval/10)) // the lag must not be that of other chores, or of one phase of the ticks
 			m.ask(ctx, v.Hosts)
 		} else {
 			m.hosts = nil

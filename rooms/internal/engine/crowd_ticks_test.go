@@ -249,15 +249,12 @@ func TestWaitingEventsWakeTheRoomAtALimit(t *testing.T) {
 	}
 }
 
-func TestOnlyRoomsThatTickOftenShareALane(t *testing.T) {
-	withTicks(t, 0, func(c *messageCluster, _ *tickLog) {
-		if synctest.Wait(); c.host.table.find("tally/a").lane() != runqueue.Ticks {
-			c.t.Error("a room that ticks is ahead of requests")
-		}
-	})
-	withSender(t, 0, func(c *messageCluster, _ func(string)) {
-		if synctest.Wait(); c.host.table.find("tally/a").lane() != runqueue.Events {
-			c.t.Error("a room without ticks waits for those of others")
-		}
-	})
+func TestEventsDoNotWaitBehindTimers(t *testing.T) {
+	b := newMailbox(1, 1, 1)
+	if b.resume(); b.laneLocked() != runqueue.Timers {
+		t.Error("a tick is in the lane of events")
+	}
+	if b.wake(); b.laneLocked() != runqueue.Events {
+		t.Error("an event is in the lane of timers")
+	}
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
-	"github.com/limpet-games/limpet/rooms/internal/runqueue"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -210,8 +209,8 @@ func (h *Host) UseDirectory(s *directory.Service) {
 // UseRules sets Config.Admit, for rules that need the host's store. Call it before Run and before the links run.
 func (h *Host) UseRules(admit func(*peer.Attach) *wire.Error) { h.cfg.Admit = admit }
 
-// AwaitTurn waits as long as a tick that is due now, or until ctx is done.
-func (h *Host) AwaitTurn(ctx context.Context) { h.table.queue.Await(ctx, runqueue.Ticks) }
+// AwaitTurn waits for the rooms that are waiting for the CPU, or until ctx is done.
+func (h *Host) AwaitTurn(ctx context.Context) { h.table.queue.Await(ctx) }
 
 // Tables returns the tables of the host's store, or nil if it has none.
 func (h *Host) Tables() snapshot.Tables { return snapshot.TablesOf(h.cfg.Store) }

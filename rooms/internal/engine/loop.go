@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/runqueue"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -67,14 +66,6 @@ func (r *room) run(ctx context.Context) (why error) {
 
 // mayRest is false in an isolated kind, where a crash is attributed to its room by goroutine ID.
 func (r *room) mayRest() bool { return r.calls.slot == nil }
-
-// lane returns the lane of the room's next step.
-func (r *room) lane() runqueue.Lane {
-	if r.pacing != nil {
-		return runqueue.Ticks
-	}
-	return runqueue.Events
-}
 
 // prefetch loads what every step uses into the CPU's cache, which other rooms have filled since the last one.
 func (r *room) prefetch() {

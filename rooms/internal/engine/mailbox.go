@@ -5,6 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/runqueue"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -242,13 +243,20 @@ func (b *mailbox) resume() {
 func (b *mailbox) resumeLocked() {
 	if r := b.resting; r != nil {
 		b.resting = nil
-		r.host.table.queue.Add(r, r.lane())
+		r.host.table.queue.Add(r, b.laneLocked())
 		return
 	}
 	select {
 	case b.waiter <- struct{}{}:
 	default:
 	}
+}
+
+func (b *mailbox) laneLocked() runqueue.Lane {
+	if b.signaled {
+		return runqueue.Events
+	}
+	return runqueue.Timers
 }
 
 // takeSignal reports whether the room was woken since the last call.

@@ -24,7 +24,7 @@ type Lane uint8
 // The lanes.
 const (
 	Events Lane = iota // somebody may be waiting for the result
-	Ticks              // periodic work
+	Timers             // such as ticks
 )
 
 const (
@@ -89,21 +89,24 @@ func (q *Queue) Add(j Job, l Lane) {
 	q.keepSpareLocked()
 }
 
-// Await returns when the jobs that are in a lane have started, or ctx is done.
-func (q *Queue) Await(ctx context.Context, l Lane) {
-	reached := make(marker)
-	q.Add(reached, l)
-	select {
-	case <-reached:
-	case <-ctx.Done():
+// Await returns when the jobs that are queued have started, or ctx is done.
+func (q *Queue) Await(ctx context.Context) {
+	reached := make(marker, len(q.lanes))
+	q.Add(reached, Events)
+	q.Add(reached, Timers)
+	for range len(q.lanes) {
+		select {
+		case <-reached:
+		case <-ctx.Done():
+		}
 	}
 }
 
 type marker chan struct{}
 
-func (m marker) Run() { close(m) }
+func (m marker) Run() { m <- struct{}{} }
 
-func (q *Queue) lenLocked() int { return q.lanes[Events].len() + q.lanes[Ticks].len() }
+func (q *Queue) lenLocked() int { return q.lanes[Events].len() + q.lanes[Timers].len() }
 
 func (q *Queue) popLocked() Job {
 	if other := q.last ^ 1; q.lanes[other].len() > 0 {

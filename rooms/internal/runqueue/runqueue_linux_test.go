@@ -15,7 +15,7 @@ import (
 const jobTime = 100 * time.Microsecond
 
 // backlog keeps n jobs of jobTime in a queue on a single CPU, until the test ends, and counts those that have run.
-func backlog(t *testing.T, n int) (*Queue, *atomic.Int64) {
+func backlog(t *testing.T, n int, l Lane) (*Queue, *atomic.Int64) {
 	procs := runtime.GOMAXPROCS(1)
 	clock, err := timer.NewClock()
 	if err != nil {
@@ -32,12 +32,12 @@ func backlog(t *testing.T, n int) (*Queue, *atomic.Int64) {
 		if ran.Add(1); t.Context().Err() != nil {
 			jobs.Done()
 		} else {
-			q.Add(again, Ticks)
+			q.Add(again, l)
 		}
 	}
 	jobs.Add(n)
 	for range n {
-		q.Add(again, Ticks)
+		q.Add(again, l)
 	}
 	t.Cleanup(func() {
 		jobs.Wait()
@@ -57,7 +57,7 @@ func TestBacklogDoesNotKeepASingleCPUFromTheNetwork(t *testing.T) {
 	}
 	defer r.Close()
 	defer w.Close()
-	_, ran := backlog(t, 1000)
+	_, ran := backlog(t, 1000, Timers)
 	for try, quick := 0, 0; quick < 10; try++ {
 		if try == 200 {
 			t.Fatalf("%d of %d reads have waited for at most %v of jobs", quick, try, pollEvery)
@@ -76,7 +76,7 @@ func TestBacklogDoesNotKeepASingleCPUFromTheNetwork(t *testing.T) {
 // Each poll then takes 10 ms or more.
 func TestPollsBesideAGoroutineThatComputesDoNotLimitTheJobs(t *testing.T) {
 	const jobs = 1000
-	_, ran := backlog(t, jobs)
+	_, ran := backlog(t, jobs, Timers)
 	most := int64(0) // between two of this goroutine's turns
 	for last := ran.Load(); last < 20*jobs && most <= int64(pollEvery/jobTime)+2; {
 		now := ran.Load()
@@ -90,9 +90,13 @@ func TestPollsBesideAGoroutineThatComputesDoNotLimitTheJobs(t *testing.T) {
 // Gateways measure a host's backlog so, because it responds to other calls in between.
 func TestAwaitWaitsForTheBacklog(t *testing.T) {
 	const jobs = 1000
-	q, ran := backlog(t, jobs)
-	before := ran.Load()
-	if q.Await(t.Context(), Ticks); ran.Load()-before < jobs/2 {
-		t.Errorf("it has waited for %d of %d jobs", ran.Load()-before, jobs)
+	for name, lane := range map[string]Lane{"events": Events, "timers": Timers} {
+		t.Run(name, func(t *testing.T) {
+			q, ran := backlog(t, jobs, lane)
+			before := ran.Load()
+			if q.Await(t.Context()); ran.Load()-before < jobs/2 {
+				t.Errorf("it has waited for %d of %d jobs", ran.Load()-before, jobs)
+			}
+		})
 	}
 }

@@ -66,12 +66,12 @@ func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 		if ran.Add(1); stop.Load() {
 			all.Done()
 		} else {
-			q.Add(again, Ticks)
+			q.Add(again, Timers)
 		}
 	}
 	for range 100 {
 		all.Add(1)
-		q.Add(again, Ticks)
+		q.Add(again, Timers)
 	}
 	const turns = 200
 	for range turns {
@@ -79,8 +79,8 @@ func TestEndlessJobsLeaveTheCPUToOthers(t *testing.T) {
 	}
 	stop.Store(true)
 	all.Wait()
-	if ran.Load() > 3*turns*minTurn || goroutines.Load() > 20 || cap(q.lanes[Ticks].jobs) > 1000 {
-		t.Errorf("%d jobs on %d goroutines, in a queue for %d", ran.Load(), goroutines.Load(), cap(q.lanes[Ticks].jobs))
+	if ran.Load() > 3*turns*minTurn || goroutines.Load() > 20 || cap(q.lanes[Timers].jobs) > 1000 {
+		t.Errorf("%d jobs on %d goroutines, in a queue for %d", ran.Load(), goroutines.Load(), cap(q.lanes[Timers].jobs))
 	}
 }
 
@@ -123,7 +123,7 @@ func TestLanesTakeTurns(t *testing.T) {
 	var q Queue
 	var order []byte
 	for _, name := range []byte("ABCDE") {
-		q.lanes[Ticks].push(job(func() { order = append(order, name) }))
+		q.lanes[Timers].push(job(func() { order = append(order, name) }))
 	}
 	for _, name := range []byte("abc") {
 		q.lanes[Events].push(job(func() { order = append(order, name) }))
