@@ -10,10 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// stampedReader returns a reader of c that records in at when the kernel has received the last byte of each read, if it tells.
+// stampedReader returns a reader of c that records in at when the kernel has received the last byte of each read. It does so only
+// on loopback: after a lost packet, that time would omit the wait for the retransmission.
 func stampedReader(c net.Conn, at *arrival) io.Reader {
+	at.unixNano.Store(0)
 	tcp, ok := c.(*net.TCPConn)
-	if !ok {
+	if peer, _ := c.RemoteAddr().(*net.TCPAddr); !ok || peer == nil || !peer.IP.IsLoopback() {
 		return c
 	}
 	raw, err := tcp.SyscallConn()

@@ -40,7 +40,7 @@ func (w *watch) gotState(now time.Time) (gap time.Duration) {
 		w.states = append(w.states, now)
 	}
 	if !w.state.IsZero() {
-		gap = now.Sub(w.state)
+		gap = max(1, now.Sub(w.state)) // states may arrive together
 	}
 	w.state = now
 	return gap
