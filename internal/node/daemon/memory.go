@@ -19,6 +19,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/hugepages"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
@@ -109,7 +110,8 @@ const (
 func collectWhenIdle(ctx context.Context) error {
 	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
 	var pages hugepages.Heap
-	for pacer := newGCPacer(); timer.Tick(ctx, idleCheckInterval); {
+	for pacer, at := newGCPacer(), time.Now(); retry.Sleep(ctx, timer.Aligned(at, idleCheckInterval)-time.Since(at)); {
+		at = time.Now() // the interval includes the work
 		now, cpu, before := readHeap(), process.CPUTime(), t.cpu
 		pacer.update(t.last, now)
 		if t.due(now, cpu) {

@@ -34,6 +34,7 @@ type Scheduler struct {
 
 	uptime     atomic.Int64
 	anonymous  atomic.Bool
+	sent       atomic.Pointer[time.Time] // of the last heartbeat
 	rolledBack atomic.Pointer[time.Time] // when the last rollback was detected; nil if never
 	evicted    atomic.Int64              // uptime at the last eviction
 }
@@ -71,10 +72,14 @@ type Heartbeat struct {
 // Beat records a heartbeat, and schedules the repeats that it makes due. It does not block.
 func (s *Scheduler) Beat(h Heartbeat) {
 	s.anonymous.Store(h.Anonymous)
+	since := s.interval
+	if last := s.sent.Swap(&h.Sent); last != nil {
+		since = min(since, h.Sent.Sub(*last)) // heartbeats may be early
+	}
 	if h.Rollback {
 		s.rolledBack.Store(new(time.Now()))
 	} else {
-		s.uptime.Add(int64(s.interval))
+		s.uptime.Add(int64(since))
 	}
 	for _, k := range s.kinds {
 		k.beat(h)

@@ -286,3 +286,13 @@ func TestReplacingAWriteAllocatesNothing(t *testing.T) {
 		t.Errorf("Add allocates %v times", n)
 	}
 }
+
+func TestEarlyHeartbeatsDoNotShortenTheWindow(t *testing.T) {
+	s, began := New(interval, zerolog.Nop()), time.Now()
+	for i := range 11 {
+		s.Beat(Heartbeat{Sent: began.Add(time.Duration(i) * interval * 9 / 10)})
+	}
+	if s.Uptime() != 10*interval {
+		t.Errorf("uptime %v, want %v", s.Uptime(), 10*interval)
+	}
+}
