@@ -25,7 +25,8 @@ type process struct {
 	seen        map[int]uint64 // calls in flight at the last sample
 	lasting     map[int]uint64 // those that were also in flight at the sample before
 	sampled     time.Time
-	aboveMemory bool // at the last sample
+	checked     time.Time // the last call of silence
+	aboveMemory bool      // at the last sample
 
 	mu    sync.Mutex
 	heard time.Time // time of the last heartbeat, or end of a quiet period; guarded by mu
@@ -152,10 +153,16 @@ func (p *process) receive(b heartbeat) {
 // maxQuiet is the longest quiet period that a child can request.
 const maxQuiet = 10 * time.Minute
 
-// silence returns the time since the last heartbeat, or since the end of a quiet period.
+// silence returns the time since the last heartbeat, or since the end of a quiet period. It must be called at every
+// heartbeatInterval. A longer gap does not count: this process has stalled then, and has read no heartbeats.
 func (p *process) silence(now time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.checked.IsZero() && p.heard.Before(now) {
+		stall := max(0, now.Sub(p.checked)-heartbeatInterval)
+		p.heard = p.heard.Add(min(stall, now.Sub(p.heard)))
+	}
+	p.checked = now
 	return now.Sub(p.heard)
 }
 

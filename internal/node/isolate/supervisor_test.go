@@ -233,3 +233,15 @@ func TestRest(t *testing.T) {
 		t.Errorf("%+v", st)
 	}
 }
+
+func TestOwnStallIsNoSilenceOfTheChild(t *testing.T) {
+	now := time.Now()
+	p := &process{heard: now}
+	for _, step := range []struct{ after, want time.Duration }{
+		{heartbeatInterval, heartbeatInterval}, {time.Minute, 2 * heartbeatInterval}, {heartbeatInterval, 3 * heartbeatInterval},
+	} {
+		if now = now.Add(step.after); p.silence(now) != step.want {
+			t.Fatalf("after %v: silent for %v, want %v", step.after, now.Sub(p.heard), step.want)
+		}
+	}
+}
