@@ -283,8 +283,10 @@ func TestServeSaysWhatIsWrong(t *testing.T) {
 	must(t, m.data.WriteState(datadir.State{Redis: true}))
 	m.run(1, "last kept its rooms in Redis", listen...)
 	must(t, m.data.WriteState(datadir.State{}))
-	must(t, os.WriteFile(m.data.Path(datadir.Store, "limpet.db"), nil, 0o600))
-	m.run(1, "limpet.db is empty", listen...)
+	for size := range 2 { // SQLite takes both for a new database
+		must(t, os.WriteFile(m.data.Path(datadir.Store, "limpet.db"), make([]byte, size), 0o600))
+		m.run(1, "limpet.db is truncated", listen...)
+	}
 	m.run(0, `LIMPET_DOMAIN="play.example"`, "install", "--dry-run", "--domain", "play.example")
 	m.run(2, "must be set together", "install", "--dry-run", "--tls-cert", "mygame")
 	m.run(0, "the licences", "licenses")

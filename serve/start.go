@@ -131,10 +131,10 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 		return fmt.Errorf("this server last kept its rooms in Redis: set --redis, or remove %s to use the embedded store",
 			dir.Path(datadir.StateFile))
 	}
+	const pageSize = 4096
 	database := dir.Path(datadir.Store, sqlitestore.FileName)
-	if info, err := os.Stat(database); err == nil && info.Size() == 0 {
-		return fmt.Errorf("%s is empty, although this server has run before: restore a backup, or remove the file to start without rooms",
-			database)
+	if info, err := os.Stat(database); err == nil && info.Size() < pageSize {
+		return fmt.Errorf("%s is truncated: restore a backup, or remove the file to start without rooms", database)
 	}
 	return nil
 }

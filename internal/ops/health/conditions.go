@@ -95,19 +95,22 @@ var (
 			"the hosts. More hosts do not help.",
 		doLocal: "The disk of the data directory is the bottleneck, unless the CPU is listed too. Stop other programs that " +
 			"write to it, or use a faster one. More hosts do not help."})
+	StoreDamaged = condition(byHosts, api.Warning, "store_damaged", Condition{
+		Title: "The database file is damaged: some rooms cannot be loaded or saved", Runbook: "LimpetStoreDamaged",
+		Do: "Check the disk for errors. Then stop the hosts, and restore a backup."})
 	StoreSilent = condition(byHosts, api.Critical, "store_silent", Condition{
 		Title: "The store is unreachable: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
-		Status: "no store", causes: []*Condition{StoreSlow},
+		Status: "no store", causes: []*Condition{StoreSlow}, symptomOf: []*Condition{StoreDamaged},
 		Do: "Restore Redis, or the network between it and the hosts." + keepHosts,
 		doLocal: "Check the disk of the data directory, and whether another program has locked limpet.db. A host that hangs " +
 			"may have: kill that one, but keep the others running."})
 	ClaimsRejected = condition(byHosts, api.Critical, "claims_rejected", Condition{
 		Title: "The store rejects claims: no rooms start", Runbook: "LimpetClaimsRejected", Status: "not ready",
-		causes: []*Condition{StoreFull, StoreRefuses},
-		Do:     "Fix the error that the store reports. The hosts notice that within seconds, without a restart."})
+		causes: []*Condition{StoreFull, StoreRefuses}, symptomOf: []*Condition{StoreDamaged},
+		Do: "Fix the error that the store reports. The hosts notice that within seconds, without a restart."})
 	RemindersRejected = condition(byHosts, api.Critical, "reminders_rejected", Condition{
 		Title: "The store rejects reminders: rooms with alarms, tasks or messages stall", Runbook: "LimpetClaimsRejected",
-		Status: "not saving", causes: []*Condition{StoreFull, StoreRefuses, StoreSilent}, lasts: 3,
+		Status: "not saving", causes: []*Condition{StoreFull, StoreRefuses, StoreSilent}, symptomOf: []*Condition{StoreDamaged}, lasts: 3,
 		Do: "Fix the error that the store reports. The hosts retry by themselves."})
 	StoresDiffer = condition(byHosts, api.Critical, "stores_differ", Condition{
 		Title: "Hosts use different stores: a room can run twice (split brain)", Runbook: "LimpetStoresDiffer",
@@ -271,9 +274,6 @@ var (
 		Title: "Damaged checkpoints were archived: rooms rolled back to earlier ones", Runbook: "LimpetCheckpointsDamaged",
 		Counts: "times",
 		Do:     "The hosts' logs name the rooms. Check the store's disk for errors."})
-	StoreDamaged = condition(byHosts, api.Warning, "store_damaged", Condition{
-		Title: "The database file is damaged: some rooms cannot be loaded or saved", Runbook: "LimpetStoreDamaged",
-		Do: "The hosts' logs name the rooms. Check the disk for errors, and restore a backup."})
 	HostsFull = condition(byHosts, api.Warning, "hosts_full", Condition{
 		Title: "Hosts are full", Runbook: "LimpetNodeFull", Status: "full", Counts: "rooms",
 		Do: "Start another host, or raise --max-rooms if memory and CPU allow."})
