@@ -14,7 +14,9 @@ var phase atomic.Int64
 
 // SetMachine derives the phase of this process's chores from the name of its machine, so that the machines of a cluster do not
 // all call the store at once.
-func SetMachine(name string) { phase.Store(int64(crc32.ChecksumIEEE([]byte(name))) * int64(time.Microsecond)) }
+func SetMachine(name string) {
+	phase.Store(int64(crc32.ChecksumIEEE([]byte(name))) * int64(time.Microsecond))
+}
 
 // Aligned returns how long a periodic chore waits from now: its period, less up to a tenth, which moves it toward the machine's
 // phase. The chores of all processes on a machine then share their wake-ups, each of which costs more than most chores do.

@@ -260,7 +260,10 @@ func TestCrashWhileClosing(t *testing.T) {
 				}
 				a.fail("all")
 				b := c.start()
-				activate(t, b.Host, bankRoom, wire.ModeJoin, 0)
+				// The room's reminder may have started it already, so that it has completed the close.
+				if _, err := b.Activate(t.Context(), bankRoom, wire.ModeJoin, 0); err != nil && wire.CodeOf(err).Code != wire.CodeNoRoom {
+					t.Fatal(err)
+				}
 				time.Sleep(time.Second)
 				if lost == "Save Append" { // the close was undone
 					b.wantRecalled(2, "close", "")
