@@ -200,7 +200,8 @@ func (m *Monitor) measure() {
 	if is < was {
 		line = m.cfg.Log.Info()
 	}
-	line.Stringer("level", is).Stringer("was", was).Int("memory_percent", int(memory)).Int("files_percent", int(files)).Msg("load shedding level changed")
+	line.Stringer("shedding", is).Stringer("was", was).Int("memory_percent", int(memory)).Int("files_percent", int(files)).
+		Msg("load shedding level changed")
 }
 
 // share returns used as a percentage of all, or 0 if unknown.

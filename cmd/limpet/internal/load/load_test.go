@@ -195,3 +195,13 @@ func TestRefusalsAreWordedAsExpected(t *testing.T) {
 		}
 	}
 }
+
+func TestStallOfTheBotsIsReported(t *testing.T) {
+	f := botproto.Figures{Seconds: 14, Joins: botproto.Times{Count: 100}, Timers: botproto.Times{P99: 1, Max: 3000}}
+	if warning := busy(&f, 2); !strings.Contains(warning, "stalled for 3000") {
+		t.Errorf("got %q", warning)
+	}
+	if f.Timers.Max = 20; busy(&f, 2) != "" {
+		t.Errorf("without a stall: %q", busy(&f, 2))
+	}
+}

@@ -97,13 +97,17 @@ func join(a, b Moment) Moment {
 }
 
 const (
-	lateTimers = 5.0 // ms
-	mostCPU    = 0.9 // of what the bots may use
+	lateTimers = 5.0   // ms
+	minStall   = 500.0 // ms; it is a single sample of the timers
+	mostCPU    = 0.9   // of what the bots may use
 )
 
 // busy returns a warning if the load generator is overloaded, and otherwise "".
 func busy(f *botproto.Figures, cpus float64) string {
 	used := f.CPU / max(f.Seconds, 0.001)
+	if f.Joins.Count > 0 && f.Timers.P99 < lateTimers && f.Timers.Max >= minStall {
+		return fmt.Sprintf("The load generator stalled for %s ms. The times above include that.", ms(f.Timers.Max))
+	}
 	if f.Joins.Count == 0 || f.Timers.P99 < lateTimers && used < mostCPU*cpus {
 		return ""
 	}
