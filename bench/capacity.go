@@ -13,8 +13,8 @@ const (
 	savedKiB     = 1.5 // of a saved room in Redis, beside its state
 
 	deliveryUS = 17
-	tickUS     = 40
-	messageUS  = 300 // of a message between rooms, on SQLite
+	tickUS     = 25
+	messageUS  = 250 // of a message between rooms, on SQLite
 	messageKiB = 9   // that it writes to the disk
 )
 
