@@ -31,7 +31,8 @@ const (
 type Sample struct {
 	Load    float64 // the use of the busiest part of the cluster; 1 at the limit
 	Cores   float64
-	Starved bool // processes have had to wait for CPUs for seconds, whatever they use
+	Starved bool    // processes have had to wait for CPUs for seconds, whatever they use
+	Waiting float64 // how near they are to that, from 0 to 1
 }
 
 // Gate limits the players of a gateway. It is safe for concurrent use.
@@ -67,7 +68,8 @@ func (g *Gate) Observe(s Sample) {
 		mean += load / float64(len(g.loads))
 	}
 	headroom := 1/max(s.Load, mean) - 1
-	headroom = min(headroom, headroom/2, 1)
+	// Beside a busy neighbor, the CPUs run out below the limit, and only the waits show how much is left.
+	headroom = min(headroom, min(headroom/2, 1)*(1-s.Waiting)*(1-s.Waiting))
 	g.estimates[g.next], g.next = int(players+headroom*(players+stepPerCore*s.Cores)), (g.next+1)%window
 	if s.Starved {
 		for i, e := range g.estimates {

@@ -158,7 +158,10 @@ func (m *Meter) sample() Sample {
 		s.Load, s.Cores = max(s.Load, load/cores), min(s.Cores, cores)
 	}
 	shift(m.lags[:], max(m.own.lag, median(lags)))
-	if s.Starved = s.Load >= starvedLoad && median(m.lags[:]) >= starvedLag; s.Starved {
+	if s.Load >= starvedLoad {
+		s.Waiting = min(1, float64(median(m.lags[:]))/float64(starvedLag))
+	}
+	if s.Starved = s.Waiting == 1; s.Starved {
 		for _, p := range all {
 			p.load = max(p.load, 1) // for their background work
 		}

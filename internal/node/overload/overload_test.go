@@ -148,6 +148,16 @@ func TestOnlyALastingShortageRejectsPlayers(t *testing.T) {
 	}
 }
 
+func TestFewAreAdmittedWhileHostsAreNearlyStarved(t *testing.T) {
+	onMachine(t, 300, func(m *machine) {
+		m.set(0, starvedLag*9/10)
+		m.run(15*time.Second, 0, false)
+		if m.run(time.Second, 500, false); m.gate.Status().Players > 310 {
+			t.Errorf("%+v", m.gate.Status())
+		}
+	})
+}
+
 func TestBackgroundWorkYieldsToPlayers(t *testing.T) {
 	onMachine(t, 200, func(m *machine) {
 		if o := m.run(time.Minute, 0, true); o.cpu < 0.5 || o.cpu > 0.72 {
