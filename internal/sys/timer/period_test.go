@@ -9,6 +9,11 @@ import (
 )
 
 func TestChoresComeToShareTheirWakeUps(t *testing.T) {
+	if wait := Aligned(time.Unix(0, 1e6), time.Second); wait != time.Second {
+		t.Errorf("without a machine: %v", wait)
+	}
+	defer phase.Store(0)
+	SetMachine("a")
 	for _, period := range []time.Duration{250 * time.Millisecond, time.Second, 5 * time.Second} {
 		for offset := time.Duration(0); offset < period; offset += period/7 + 1 {
 			synctest.Test(t, func(t *testing.T) {
@@ -20,7 +25,7 @@ func TestChoresComeToShareTheirWakeUps(t *testing.T) {
 						t.Errorf("period %v: waited %v", period, time.Since(began))
 					}
 				}
-				if now := time.Now(); now.UnixNano()%int64(period) != 0 {
+				if now := time.Now(); (now.UnixNano()+phase.Load())%int64(period) != 0 {
 					t.Errorf("period %v, from %v: woke at %v", period, offset, now)
 				}
 			})

@@ -260,10 +260,7 @@ func TestCrashWhileClosing(t *testing.T) {
 				}
 				a.fail("all")
 				b := c.start()
-				// The room's reminder may have started it already, so that it has completed the close.
-				if _, err := b.Activate(t.Context(), bankRoom, wire.ModeJoin, 0); err != nil && wire.CodeOf(err).Code != wire.CodeNoRoom {
-					t.Fatal(err)
-				}
+				activate(t, b.Host, bankRoom, wire.ModeJoin, 0)
 				time.Sleep(time.Second)
 				if lost == "Save Append" { // the close was undone
 					b.wantRecalled(2, "close", "")

@@ -131,15 +131,18 @@ func TestLatestWriteWinsAfterARollback(t *testing.T) {
 func TestNoRoomStartsFromARolledBackStore(t *testing.T) {
 	for name, lose := range rollbacks {
 		for _, age := range []time.Duration{0, 3 * time.Second} { // whether heartbeats and leases are lost too
-			inRollbackWorld(t, fmt.Sprint(name, ", ", age), func(w *rollbackWorld) {
-				w.visit(w.hosts[2], "first")
-				before := w.mem.Snapshot()
-				time.Sleep(age)
-				w.visit(w.hosts[2], "second")
-				lose(w.mem, before)
-				w.visit(w.hosts[0], "third")
-				w.wantStored("first", "second", "third")
-			})
+			for phase := range time.Duration(10) { // of the heartbeats
+				inRollbackWorld(t, fmt.Sprint(name, ", ", age), func(w *rollbackWorld) {
+					time.Sleep(phase * 50 * time.Millisecond)
+					w.visit(w.hosts[2], "first")
+					before := w.mem.Snapshot()
+					time.Sleep(age)
+					w.visit(w.hosts[2], "second")
+					lose(w.mem, before)
+					w.visit(w.hosts[0], "third")
+					w.wantStored("first", "second", "third")
+				})
+			}
 		}
 	}
 }
