@@ -7,5 +7,5 @@ import (
 	"net"
 )
 
-// stampedReader returns c: only Linux has receive timestamps for TCP.
+// stampedReader returns c. Receive timestamps are implemented only for Linux.
 func stampedReader(c net.Conn, _ *arrival) io.Reader { return c }
