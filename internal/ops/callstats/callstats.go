@@ -28,8 +28,7 @@ type Counter struct {
 	handler        api.Handler
 	calls, invalid atomic.Int64 // calls without an error
 	time           atomic.Int64 // nanoseconds
-	returns        bool         // the handler can return an error
-	refusals       *Tally       // shared by the handler's types
+	refusals       *Tally       // shared by the handler's types; nil unless the handler can return an error
 
 	mu     sync.Mutex
 	errors int64 // guarded by mu, like texts
@@ -37,7 +36,8 @@ type Counter struct {
 }
 
 // Counter returns the counter of a handler that can return an error. The program must have a fixed number of handlers,
-// so no part of h may come from a player.
+// so no part of h may come from a player. It should ask for all at startup, because Prometheus misses the first events
+// of a counter that it has not seen at 0.
 func (s *Stats) Counter(h api.Handler) *Counter { return s.counter(h, true) }
 
 // Timer is like Counter, for a handler of which only the time is counted.
@@ -51,7 +51,9 @@ func (s *Stats) counter(h api.Handler, returns bool) *Counter {
 		if s.byName == nil {
 			s.byName = map[api.Handler]*Counter{}
 		}
-		c = &Counter{handler: h, returns: returns, refusals: s.Tally(Topic{h.Kind, Refused, h.Name})}
+		if c = (&Counter{handler: h}); returns {
+			c.refusals = s.Tally(Topic{h.Kind, Refused, h.Name})
+		}
 		s.byName[h], s.counters = c, append(s.counters, c)
 	}
 	return c
@@ -136,14 +138,14 @@ func (s *Stats) Collect(ch chan<- prometheus.Metric) {
 		send := func(d *prometheus.Desc, v float64) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, n.Kind, n.Name, n.Type)
 		}
-		if c.returns {
+		if c.refusals != nil {
 			send(descCalls, float64(n.Calls))
 			send(descErrors, float64(n.Errors))
 		}
 		if n.Name == "input" || n.Name == "request" {
 			send(descInvalid, float64(n.Invalid))
 		}
-		if n.Seconds > 0 {
+		if n.Name != "http" && n.Name != "admit" { // they do not run in a room, so they are not sampled
 			send(descSeconds, n.Seconds)
 		}
 	}

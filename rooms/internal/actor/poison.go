@@ -61,6 +61,9 @@ func callOf(kind callKind, member wire.MemberID, name string, occasion uint64) P
 	return p
 }
 
+// CallNames returns all names that [Poison.Call] can return.
+func CallNames() []string { return append([]string{"Command", "Receive"}, callNames[1:]...) }
+
 // Call returns the name of the method that p identifies, or "" if p identifies
 // an input.
 func (p Poison) Call() string {

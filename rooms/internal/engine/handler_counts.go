@@ -19,17 +19,19 @@ var handlerNames = [...]string{
 	actor.OnCommand: "command", actor.OnConfigure: "configure", actor.OnTick: "tick",
 }
 
+// The names for time that cannot be attributed to one handler.
+const otherMethods, tickOrState, inputOrRequest = "other methods", "tick or state", "input or request"
+
 // kindHandlers holds the counters of a kind's handlers. It is constant.
 type kindHandlers struct {
-	kind    string
-	stats   *callstats.Stats
 	untyped [len(handlerNames)]*callstats.Counter
 	typed   [len(handlerNames)]map[string]*callstats.Counter
+	timed   map[string]*callstats.Counter // by the names that ended uses
 	tallies *kindTallies
 }
 
 func newKindHandlers(stats *callstats.Stats, k *rooms.Kind, kinds map[string]*rooms.Kind) *kindHandlers {
-	all := &kindHandlers{kind: k.Name, stats: stats, tallies: newKindTallies(stats, k, kinds)}
+	all := &kindHandlers{timed: map[string]*callstats.Counter{}, tallies: newKindTallies(stats, k, kinds)}
 	stats.Timer(api.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
 	for h, name := range handlerNames {
 		all.untyped[h], all.typed[h] = stats.Counter(api.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
@@ -39,7 +41,18 @@ func newKindHandlers(stats *callstats.Stats, k *rooms.Kind, kinds map[string]*ro
 			}
 		}
 	}
+	for _, name := range append(actor.CallNames(), otherMethods, tickOrState, inputOrRequest, handlerNames[actor.OnJoin]) {
+		all.timed[name] = stats.Timer(api.Handler{Kind: k.Name, Name: handlerName(name)})
+	}
 	return all
+}
+
+// handlerName returns the name under which a method's time is counted.
+func handlerName(method string) string {
+	if method == "Receive" {
+		return handlerNames[actor.OnMessage]
+	}
+	return strings.ToLower(method)
 }
 
 func (k *kindHandlers) counter(h actor.Handler, typ string) *callstats.Counter {
@@ -113,22 +126,20 @@ func (c *handlerCounts) attribute(to *callstats.Counter) {
 // ended attributes the samples to the room's current call. If that has returned, and is one that reports its result,
 // it leaves them to returned, which knows the type.
 func (c *handlerCounts) ended(a *actor.Room, returned bool) {
-	name, reports := "other methods", true
+	name, reports := otherMethods, true
 	switch p, blamed := a.Poisoned(); {
 	case !blamed: // such as State and Shared, or a Tick that hangs
 		if reports = false; !returned {
-			name = "tick or state"
+			name = tickOrState
 		}
-	case p.Call() == "Receive":
-		name = handlerNames[actor.OnMessage]
 	case p.Call() != "":
-		name, reports = strings.ToLower(p.Call()), p.Call() == "Command"
+		name, reports = p.Call(), p.Call() == "Command" || p.Call() == "Receive"
 	case p.N == 0:
 		name, reports = handlerNames[actor.OnJoin], false
 	default:
-		name = "input or request"
+		name = inputOrRequest
 	}
 	if !returned || !reports {
-		c.attribute(c.kind.stats.Timer(api.Handler{Kind: c.kind.kind, Name: name}))
+		c.attribute(c.kind.timed[name])
 	}
 }

@@ -4,12 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 type (
@@ -58,6 +62,38 @@ func TestHandlersAreCountedByType(t *testing.T) {
 		}
 		if !maps.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// slowEverywhere blocks in its tick, and in a method that has no counter of its own.
+type slowEverywhere struct{ tally }
+
+func (*slowEverywhere) Tick(rooms.Room, time.Duration)               { time.Sleep(3 * watchInterval) }
+func (*slowEverywhere) Leave(rooms.Room, rooms.Member, rooms.Reason) { time.Sleep(3 * watchInterval) }
+
+func TestHandlerTimesAreExportedFromTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newView(newMemStore())
+		n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{
+			Name: "reef", TickRate: 1, New: func() rooms.Handler { return &slowEverywhere{} },
+		}}))
+		before := testutil.CollectAndCount(n.Calls)
+		l, p, _ := joined(t, n, "reef/a")
+		time.Sleep(3 * time.Second)
+		l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 1))
+		time.Sleep(5 * time.Second)
+		var timed []string
+		for _, c := range n.Calls.Read() {
+			if c.Seconds > 0 {
+				timed = append(timed, c.Name)
+			}
+		}
+		if want := []string{"tick", "other methods"}; !slices.Equal(timed, want) {
+			t.Errorf("time was spent in %q, want %q", timed, want)
+		}
+		if after := testutil.CollectAndCount(n.Calls); after != before {
+			t.Errorf("%d series appeared with their first event", after-before)
 		}
 	})
 }
