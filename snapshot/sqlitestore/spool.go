@@ -24,12 +24,13 @@ const (
 	// A flush begins at any of these limits, which bound the time to apply the spool after a crash. The spool can reach twice
 	// as much before the flush ends.
 	flushAfter   = 30 * time.Second
-	flushRecords = 32 << 10
+	flushRecords = 64 << 10
 	flushBytes   = 32 << 20
 	// flushStep is the number of rooms that a transaction flushes, or of rows that it deletes, at least.
 	flushStep = 16
-	// flushSpread is the part of the way to the next flush over which one is spread. A busy core has no time for a burst.
-	flushSpread = 0.9
+	// flushSpread is the part of the way to the next flush over which one is spread. A busy core has no time for a burst,
+	// and the spool grows until the flush ends.
+	flushSpread = 0.5
 	// abandonedAfter is the time without a flush after which other processes apply a spool.
 	abandonedAfter = 5 * time.Minute
 )

@@ -246,7 +246,7 @@ func TestFlushIsSpreadOut(t *testing.T) {
 		for _, want := range [][2]int{{120, 240}, {len(claims), len(claims)}} {
 			for range 100 {
 				must(t, s.EndLease(t.Context(), "x#1/1")) // any transaction
-				time.Sleep(flushAfter / 200)
+				time.Sleep(flushAfter / 360)
 			}
 			if n := count(t, s, "room WHERE seq = 2"); n < want[0] || n > want[1] {
 				t.Errorf("%d rooms are flushed, want %v", n, want)
