@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // paced is a room that repeats its inputs in its next tick, so gateways batch them.
@@ -18,6 +21,7 @@ type paced struct {
 
 	s    *simulation
 	last time.Time // of the previous tick
+	idle int       // ticks without members
 }
 
 func (p *paced) State() any { return &p.inputs }
@@ -36,6 +40,27 @@ func (p *paced) Tick(r rooms.Room, _ time.Duration) {
 		r.All().Ephemeral(p.inputs)
 		p.inputs = nil
 	}
+	if r.Len() == 0 {
+		if p.idle++; p.idle%60 == 0 {
+			p.mark(r)
+		}
+	}
+}
+
+// mark changes a room whose checkpoints have been the same for a while, and checks that the store gets the change.
+func (p *paced) mark(r rooms.Room) {
+	began, room, mark := time.Now(), "paced/"+r.Name(), r.Now().String()
+	r.SetLabels(map[string]string{"mark": mark})
+	r.Durable(func() {
+		if !p.s.delayFaults.noneSince(began) || !p.s.rollbacks.noneSince(began) {
+			return
+		}
+		stored, _ := p.s.store.Room(wire.RoomID(room))
+		if _, state, err := snapshot.Decode(stored.Data, "paced", 0); err != nil || !bytes.Contains(state, []byte(mark)) {
+			p.s.failf(room, "a durable change is not in the store: %v", err)
+		}
+		p.s.count("changes of empty rooms", 1)
+	})
 }
 
 func (w *ticks) pacedKind() rooms.Kind {

@@ -114,8 +114,12 @@ func (r *room) checkpoint(now time.Time) {
 	later := !s.again && !r.actor.Urgent() && gathers(r.kind.Durability.Interval())
 	sub := takeSubmission(r)
 	sub.later = later
-	aside := false
+	aside, stored := false, false
 	_, err := r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) error {
+		if stored = r.storeHas(now, body, cut.StateVersion()); stored {
+			s.cut, s.encoded, s.due = cut, now, r.nextSave(now)
+			return nil
+		}
 		sub.rest = r.beginSave(now, r.claim, body, cut)
 		if aside = len(body) >= sealAside && len(*sub.rest.state) <= snapshot.MaxState; aside {
 			return nil
@@ -129,9 +133,12 @@ func (r *room) checkpoint(now time.Time) {
 	}
 	fault.Point("save.encoded")
 	s.busy = true
-	if aside {
+	switch {
+	case stored:
+		sub.answered(sub.req, nil)
+	case aside:
 		r.host.table.running.Go(sub.sealAndSubmit)
-	} else {
+	default:
 		sub.submit()
 	}
 }

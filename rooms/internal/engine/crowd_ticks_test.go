@@ -105,6 +105,7 @@ func TestEmptyRoomCannotTellThatItsTicksAreDeferred(t *testing.T) {
 	for i, others := range []int64{0, 2 * crowd} {
 		withTicks(t, others, func(c *messageCluster, log *tickLog) {
 			joinAt := time.Now().Truncate(time.Second).Add(10333 * time.Millisecond)
+			log.inEachTick(func(r rooms.Room) { r.Rand().Uint64() }) // it changes the room
 			if n := c.savesIn(time.Until(joinAt)); n < 10 || n > 12 {
 				c.t.Errorf("beside %d members: %d checkpoints in 10 s", others, n)
 			}

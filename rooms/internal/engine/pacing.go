@@ -39,6 +39,8 @@ type pacing struct {
 	light          bool          // the room is cheap enough to share a phase
 	mode           tickMode      // crowd.go
 	batches        bool          // deadlines were last sent, rather than withdrawn
+
+	written lastWrite
 }
 
 // pace is called in each step, before its output is sent. began is the time at which the step started.
