@@ -273,6 +273,9 @@ func (r *Room) refused(e wire.Error) {
 		r.ended(e.Code, e.Text, &e)
 		return
 	}
+	if r.token == nil {
+		r.full = &e
+	}
 	r.c.emit(r, &Waiting{Code: e.Code})
 	d := max(millis(e.RetryMS), minPause) + spread(backoffBase)
 	n := r.c.conn

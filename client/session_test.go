@@ -85,6 +85,26 @@ func TestRefusedJoinIsAnError(t *testing.T) {
 	})
 }
 
+func TestJoinThatTimesOutInAFullClusterSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t)
+		c := dial(t, Config{URLs: []string{f.url}, NetDial: f.dial})
+		conn := f.accept()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		answered := make(chan error, 1)
+		go func() {
+			_, err := c.Join(ctx, wire.ModeJoin, "arena", "lobby", nil)
+			answered <- err
+		}()
+		full := wire.Error{Code: wire.CodeFull, RetryMS: 5000, Text: "the server is full"}
+		conn.send(wire.ErrorFrame{Ref: want(conn, wire.TypeJoin, wire.DecodeJoin).Ref, Error: full})
+		if err := <-answered; !errors.Is(err, context.DeadlineExceeded) || *wire.CodeOf(err) != full {
+			t.Errorf("error %v", err)
+		}
+	})
+}
+
 func TestBadJoinsAreNotAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t)
