@@ -24,7 +24,7 @@ func Join(me Player, kind, name string, data any) Player {
 	}
 	b, err := encode(data)
 	p.must(err)
-	other := &player{ctx: p.ctx, tally: p.tally, typed: p.typed, arrival: p.arrival, news: make(chan struct{}, 1)}
+	other := &player{ctx: p.ctx, tally: p.tally, typed: p.typed, second: true, arrival: p.arrival, news: make(chan struct{}, 1)}
 	p.setJoining(other)
 	other.room, err = join(p.ctx, p.client, kind, name, wire.Filter{}, b)
 	p.setJoining(nil)

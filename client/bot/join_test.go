@@ -16,7 +16,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// echoes is a gateway whose rooms send each input back, and then refuse it.
+// echoes is a gateway whose rooms send each input back, and then refuse it. It closes the connection at "hang up".
 type echoes struct {
 	all  sync.WaitGroup
 	left []wire.Handle
@@ -44,6 +44,9 @@ func (e *echoes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				Token: []byte("token"), Attach: wire.Attach{Epoch: 1, Incarnation: 1}}.Append(nil)
 		case wire.TypeInput:
 			f, _ := wire.DecodeInput(msg)
+			if string(f.Payload) == "hang up" {
+				return
+			}
 			frames = [][]byte{
 				wire.Message{Type: wire.TypeMessage, Handle: f.Handle, Seq: wire.Seq(f.N), Payload: f.Payload}.Append(nil),
 				wire.Failed{Handle: f.Handle, N: f.N, Code: wire.CodeRefused, Text: string(f.Payload)}.Append(nil),
@@ -84,6 +87,27 @@ func TestTypedBotPlaysInTwoRooms(t *testing.T) {
 		gateway.all.Wait()
 		if !slices.Equal(got, []string{"text", `{"type":"Wave","To":"bob"}`}) || len(gateway.left) != 2 || len(last.Errors) > 0 {
 			t.Errorf("received %q, left %v, errors %v", got, gateway.left, last.Errors)
+		}
+	})
+}
+
+func TestLostConnectionCountsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		play := func(me Player) {
+			Join(me, "profile", "ann", nil)
+			me.Input("hang up")
+			me.Sleep(time.Hour)
+		}
+		gateway := &echoes{}
+		url := strings.Replace(localnet.NewServer(t, gateway).URL, "http", "ws", 1)
+		s := newSquad([]Bot{{Kind: "game", Play: play}}, botproto.Order{
+			Gateways: []string{url}, Tokens: []string{"token"}, Bots: 1, For: 3 * time.Second, Room: "one",
+		})
+		s.tally.netDial = localnet.NetDialer(t)
+		var dropped uint64
+		s.run(t.Context(), func(r botproto.Report) { dropped += r.Last.Dropped })
+		if gateway.all.Wait(); dropped != 1 {
+			t.Errorf("%d connections count as lost", dropped)
 		}
 	})
 }

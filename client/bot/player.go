@@ -37,6 +37,7 @@ type player struct {
 	room   *client.Room
 	client *client.Client // nil in the result of Join
 	typed  bool
+	second bool // it is the result of Join, so another player counts for its connection
 	// arrival is shared by the players on one connection.
 	arrival *arrival
 
@@ -187,9 +188,13 @@ func (p *player) event(r *client.Room, e client.Event) {
 	case *client.Ack:
 		p.acked(e.Applied, p.arrival.before(now), time.Duration(p.tally.way.Load()), p.tally.answered)
 	case *client.Dropped:
-		p.tally.count(&p.tally.last.Dropped)
+		if !p.second {
+			p.tally.count(&p.tally.last.Dropped)
+		}
 	case *client.Resumed:
-		p.tally.count(&p.tally.last.Resumed)
+		if !p.second {
+			p.tally.count(&p.tally.last.Resumed)
+		}
 	case *client.Rewound:
 		p.tally.count(&p.tally.last.Rewound)
 	case *client.Gap:
