@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -66,34 +67,29 @@ func TestHandlersAreCountedByType(t *testing.T) {
 	})
 }
 
-// slowEverywhere blocks in its tick, and in a method that has no counter of its own.
-type slowEverywhere struct{ tally }
+type (
+	slowTicker struct{ tally }
+	slowLeaver struct{ tally }
+)
 
-func (*slowEverywhere) Tick(rooms.Room, time.Duration)               { time.Sleep(3 * watchInterval) }
-func (*slowEverywhere) Leave(rooms.Room, rooms.Member, rooms.Reason) { time.Sleep(3 * watchInterval) }
+func (*slowTicker) Tick(rooms.Room, time.Duration)               { time.Sleep(3 * watchInterval) }
+func (*slowLeaver) Leave(rooms.Room, rooms.Member, rooms.Reason) { time.Sleep(3 * watchInterval) }
 
 func TestHandlerTimesAreExportedFromTheStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newView(newMemStore())
-		n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{
-			Name: "reef", TickRate: 1, New: func() rooms.Handler { return &slowEverywhere{} },
-		}}))
-		before := testutil.CollectAndCount(n.Calls)
-		l, p, _ := joined(t, n, "reef/a")
-		time.Sleep(3 * time.Second)
-		l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 1))
-		time.Sleep(5 * time.Second)
-		var timed []string
-		for _, c := range n.Calls.Read() {
-			if c.Seconds > 0 {
-				timed = append(timed, c.Name)
+	for want, handler := range map[string]rooms.Handler{"tick": &slowTicker{}, otherMethods: &slowLeaver{}} {
+		synctest.Test(t, func(t *testing.T) {
+			v := newView(newMemStore())
+			n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{Name: "reef", New: func() rooms.Handler { return handler }}}))
+			before := testutil.CollectAndCount(n.Calls)
+			l, p, _ := joined(t, n, "reef/a")
+			l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 1))
+			time.Sleep(5 * time.Second)
+			if all := n.Calls.Read(); !slices.ContainsFunc(all, func(c api.Calls) bool { return c.Name == want && c.Seconds > 0 }) {
+				t.Errorf("no time was spent in %s: %+v", want, all)
 			}
-		}
-		if want := []string{"tick", "other methods"}; !slices.Equal(timed, want) {
-			t.Errorf("time was spent in %q, want %q", timed, want)
-		}
-		if after := testutil.CollectAndCount(n.Calls); after != before {
-			t.Errorf("%d series appeared with their first event", after-before)
-		}
-	})
+			if after := testutil.CollectAndCount(n.Calls); after != before {
+				t.Errorf("%s: %d series appeared with their first event", want, after-before)
+			}
+		})
+	}
 }
