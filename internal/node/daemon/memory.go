@@ -151,8 +151,9 @@ type idleCollector struct {
 // little CPU time, but earlier ones had. A burst is followed by two collections, because only the second empties a
 // sync.Pool.
 func (t *idleCollector) due(now heap, cpu time.Duration) bool {
-	quiet := now.cycles == t.last.cycles && now.allocated-t.last.allocated < busyAllocation && cpu-t.cpu < busyCPU
-	if now.cycles != t.last.cycles {
+	quiet := now.allocated-t.last.allocated < busyAllocation && cpu-t.cpu < busyCPU
+	collected := now.cycles != t.last.cycles // that alone is no burst: the runtime also collects an idle process
+	if collected {
 		t.since = t.last.allocated
 	}
 	if t.last, t.cpu = now, cpu; !quiet {
@@ -162,7 +163,7 @@ func (t *idleCollector) due(now heap, cpu time.Duration) bool {
 	if t.rests > 1 {
 		least = max(least, minIdleGarbage)
 	}
-	return quiet && (t.rests == 1 || now.allocated-t.since >= least)
+	return quiet && !collected && (t.rests == 1 || now.allocated-t.since >= least)
 }
 
 // done records the heap after a collection that was due.

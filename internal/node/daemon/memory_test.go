@@ -70,6 +70,10 @@ func TestTidyWaitsForQuietAndGarbage(t *testing.T) {
 		{heap{11, 2 * mib, 401*mib + mib/4}, false},
 		{heap{11, 2 * mib, 402 * mib}, false}, // what an idle process produces
 		{heap{11, 2 * mib, 403 * mib}, true},
+		{heap{13, 2 * mib, 404 * mib}, false}, // the runtime collects that, which is no burst
+		{heap{13, 2 * mib, 404*mib + mib/2}, false},
+		{heap{13, 2 * mib, 405 * mib}, true},
+		{heap{14, 2 * mib, 405 * mib}, false},
 	} {
 		if got := td.due(step.h, 0); got != step.want {
 			t.Errorf("step %d, %+v: %v", i, step.h, got)
