@@ -3,6 +3,8 @@ package directory
 import (
 	"context"
 	"math"
+	"net"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -55,6 +57,7 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 	next := time.Now()
 	var due <-chan time.Time
 	for {
+		urgent := false
 		select {
 		case <-ctx.Done():
 			return
@@ -64,6 +67,7 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 			}
 			continue
 		case <-m.now:
+			urgent = true
 		case <-due:
 			m.mu.Lock()
 			m.announceLocked()
@@ -72,5 +76,17 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 		due, next = nil, time.Now().Add(LoadPace(len(m.View().Nodes)))
 		// A longer timeout would block until several nodes had the update, and delay the next one.
 		_ = g.UpdateNode(1)
+		if urgent && m.cfg.Profile == ProfileLocal {
+			m.pingAll(ctx, g)
+		}
+	}
+}
+
+// pingAll pings the other nodes. A ping carries the updates that wait for the next round of gossip.
+func (m *Members) pingAll(ctx context.Context, g *memberlist.Memberlist) {
+	for _, n := range m.View().Nodes {
+		if addr, err := netip.ParseAddrPort(n.Gossip); err == nil && n.ID != m.self && ctx.Err() == nil {
+			_, _ = g.Ping(string(n.ID), net.UDPAddrFromAddrPort(addr)) // gossip repeats the update
+		}
 	}
 }
