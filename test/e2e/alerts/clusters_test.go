@@ -204,13 +204,19 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	if s, err := cluster.Drain(ctx, c.Gateways[0], c.Hosts[0].Name, nil); err != nil || s.State != "drained" {
 		t.Fatalf("drain: %+v, %v", s, err)
 	}
+	until(ctx, t, c, metrics, func(s scrape) bool { // otherwise it would leave the broken room to the drained host
+		return s.sum("limpet_members_kind_hosts", `kind="ledger"`, `"host-2"`) == 0
+	})
 	for range 3 {
 		_, err := rooms[0].Send([]byte(ledger.Poison))
 		must(t, err)
 	}
 	until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_rooms_broken") > 0 })
-	_, err := connect(ctx, t, c).Join(ctx, wire.ModeJoinOrCreate, "ledger", "in-its-place", nil)
-	must(t, err)
+	late := connect(ctx, t, c)
+	wait.For(t, "the gateway to learn of the free place", func() error {
+		_, err := late.Join(ctx, wire.ModeJoinOrCreate, "ledger", "in-its-place", nil)
+		return err
+	})
 	worn := until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1 &&
 			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0 && s.sum("limpet_host_lease") == 2
