@@ -314,7 +314,7 @@ func (r *Room) inputRefused(e wire.Error) {
 // dropped handles the loss of the connection.
 func (r *Room) dropped(end *ending) {
 	asked := r.asked
-	r.asked, r.queued = 0, false
+	r.asked, r.queued, r.full = 0, false, nil
 	r.stopTimer()
 	if r.token == nil && (r.abandoned || asked != 0 && r.mode == wire.ModeCreate) {
 		e := wire.Refuse(wire.CodeTimeout, "connection lost before the response: the room may or may not have been created")

@@ -61,8 +61,8 @@ type Room struct {
 // With wire.ModeSpectate the client only watches, and Send and Request fail. In a room that has just started, the first
 // state may take as long as the kind's SpectatorDelay.
 //
-// If ctx is done first, Join returns its error, which also wraps wire.CodeFull if the join was waiting for a place. If
-// the join still succeeds later, the client leaves the room.
+// If ctx is done first, Join returns its error, which also wraps a *wire.Error with wire.CodeFull if the join was
+// waiting for a place. If the join still succeeds later, the client leaves the room.
 func (c *Client) Join(ctx context.Context, mode wire.Mode, kind, name string, data []byte) (*Room, error) {
 	return c.join(ctx, &Room{c: c, mode: mode, kind: kind, name: name, data: append([]byte(nil), data...)})
 }
