@@ -5,6 +5,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -77,16 +78,18 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 		// A longer timeout would block until several nodes had the update, and delay the next one.
 		_ = g.UpdateNode(1)
 		if urgent && m.cfg.Profile == ProfileLocal {
-			m.pingAll(ctx, g)
+			m.pingAll(g)
 		}
 	}
 }
 
 // pingAll pings the other nodes. A ping carries the updates that wait for the next round of gossip.
-func (m *Members) pingAll(ctx context.Context, g *memberlist.Memberlist) {
+func (m *Members) pingAll(g *memberlist.Memberlist) {
+	var pings sync.WaitGroup
+	defer pings.Wait()
 	for _, n := range m.View().Nodes {
-		if addr, err := netip.ParseAddrPort(n.Gossip); err == nil && n.ID != m.self && ctx.Err() == nil {
-			_, _ = g.Ping(string(n.ID), net.UDPAddrFromAddrPort(addr)) // gossip repeats the update
+		if addr, err := netip.ParseAddrPort(n.Gossip); err == nil && n.ID != m.self {
+			pings.Go(func() { _, _ = g.Ping(string(n.ID), net.UDPAddrFromAddrPort(addr)) }) // gossip repeats the update
 		}
 	}
 }
