@@ -21,7 +21,9 @@ type paced struct {
 
 	s    *simulation
 	last time.Time // of the previous tick
-	idle int       // ticks without members
+
+	idle    int       // ticks without members
+	changed time.Time // when changeRarely made a change that it has yet to check
 }
 
 func (p *paced) State() any { return &p.inputs }
@@ -41,26 +43,27 @@ func (p *paced) Tick(r rooms.Room, _ time.Duration) {
 		p.inputs = nil
 	}
 	if r.Len() == 0 {
-		if p.idle++; p.idle%60 == 0 {
-			p.mark(r)
-		}
+		p.changeRarely(r)
 	}
 }
 
-// mark changes a room whose checkpoints have been the same for a while, and checks that the store gets the change.
-func (p *paced) mark(r rooms.Room) {
-	began, room, mark := time.Now(), "paced/"+r.Name(), r.Now().String()
-	r.SetLabels(map[string]string{"mark": mark})
-	r.Durable(func() {
-		if !p.s.delayFaults.noneSince(began) || !p.s.rollbacks.noneSince(began) {
+// changeRarely changes an empty room whose checkpoints have been the same for a while, and checks that the store gets the change.
+func (p *paced) changeRarely(r rooms.Room) {
+	switch p.idle++; {
+	case p.changed.IsZero() && p.idle%50 == 0:
+		p.changed = time.Now()
+		r.SetLabels(map[string]string{"changed": p.changed.String()})
+	case !p.changed.IsZero() && time.Since(p.changed) >= 2*time.Second: // an interval, and a batch of ticks
+		room, at := "paced/"+r.Name(), p.changed
+		if p.changed = (time.Time{}); !p.s.delayFaults.noneSince(at) || !p.s.rollbacks.noneSince(at) {
 			return
 		}
 		stored, _ := p.s.store.Room(wire.RoomID(room))
-		if _, state, err := snapshot.Decode(stored.Data, "paced", 0); err != nil || !bytes.Contains(state, []byte(mark)) {
-			p.s.failf(room, "a durable change is not in the store: %v", err)
+		if _, state, err := snapshot.Decode(stored.Data, "paced", 0); err != nil || !bytes.Contains(state, []byte(at.String())) {
+			p.s.failf(room, "without a fault, the store lacks the change of %v: %v", at, err)
 		}
 		p.s.count("changes of empty rooms", 1)
-	})
+	}
 }
 
 func (w *ticks) pacedKind() rooms.Kind {

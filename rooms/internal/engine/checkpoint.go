@@ -270,6 +270,9 @@ func (r *room) reclaim(floor wire.Epoch) {
 		return
 	}
 	r.save.reclaiming = true
+	if r.pacing != nil {
+		r.pacing.written = lastWrite{}
+	}
 	r.restoring.Store(true)
 	r.log().Warn().Msg("store lost the room: claiming it again")
 	r.host.table.running.Go(func() {

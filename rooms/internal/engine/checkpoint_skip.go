@@ -18,8 +18,10 @@ type lastWrite struct {
 
 // storeHas reports whether the store already has a checkpoint with this body, which then need not be written. Ticks always
 // mark a room as changed, but those of an empty room often change nothing. If it returns false, the body must be saved.
+//
+// A checkpoint that something waits for is always written, because only the write shows that the room is still claimed.
 func (r *room) storeHas(now time.Time, body []byte, version uint32) bool {
-	if r.paceMode() != deferred || r.save.again {
+	if r.paceMode() != deferred || r.save.again || r.actor.Urgent() || !r.host.lease.Granted() {
 		return false
 	}
 	last, next := &r.pacing.written, lastWrite{r.save.seq + 1, xxhash.Sum64(body), version, now}

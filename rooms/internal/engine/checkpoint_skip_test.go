@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -74,6 +75,15 @@ func TestNoCheckpointIsSkippedIfRollbacksCanGoUnnoticed(t *testing.T) {
 		time.Sleep(time.Minute)
 		if n := c.savesIn(10 * time.Second); n < 9 {
 			t.Errorf("%d checkpoints in 10 s", n)
+		}
+	})
+}
+
+func TestSupersededRoomConfirmsNoCommandThatChangesNothing(t *testing.T) {
+	withUnchangedRoom(t, func(c *messageCluster, _ *tickLog) {
+		(&memStore{Store: c.store}).takenOver("tally/a")
+		if _, err := c.host.Commands.Send(c.t.Context(), "tally/a", actor.Command{Data: []byte("log")}); err == nil {
+			t.Error("the command was confirmed")
 		}
 	})
 }
