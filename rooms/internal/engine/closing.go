@@ -55,6 +55,11 @@ func (r *room) writeTombstone(c snapshot.Claim) {
 	})
 }
 
+// fencedByOwnClose reports whether a save has failed only because the room's own tombstone was stored first.
+func (r *room) fencedByOwnClose(err error) bool {
+	return r.close.asked && errors.Is(err, snapshot.ErrFenced)
+}
+
 // closed handles the tombstone's result and ends the instance. If the host is shutting down, the instance stays: the
 // room restarts on another host and is closed there.
 func (r *room) closed(now time.Time, err error) error {

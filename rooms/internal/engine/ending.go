@@ -86,8 +86,7 @@ func (r *room) end(why error) {
 	case errors.As(why, &left):
 		behind := r.unsaved() && !(r.journaled() && r.actor.Journaled()) // no output went beyond the journal
 		if err := r.stopAndSave(); err != errAbandoned {
-			closed := r.close.asked && errors.Is(err, snapshot.ErrFenced) // by its own tombstone
-			left.part.leftToStore(r, behind && err != nil && !closed)
+			left.part.leftToStore(r, behind && err != nil && !r.fencedByOwnClose(err))
 			r.remove(nil)
 		}
 	case errors.Is(why, errUnused):
@@ -278,7 +277,7 @@ func (r *room) stopAndSave() error {
 	if err == nil && r.journaled() && r.host.lease.Valid() {
 		r.flush()
 	}
-	if err != nil && !r.host.Health.bypassed.Load() {
+	if err != nil && !r.host.Health.bypassed.Load() && !r.fencedByOwnClose(err) {
 		r.log().Error().Err(err).Msg("failed to save stopped room")
 	}
 	if r.calls.isAbandoned() {
