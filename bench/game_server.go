@@ -142,7 +142,8 @@ func (s *gameServer) playBots(ctx context.Context, program string, bots int, dur
 		server = append(server, family(pid(cmd.Process.Pid))...)
 	}
 	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
-	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", "GOMEMLIMIT=2GiB"), os.Stderr // the bots' own collections would count as latency
+	// The bots' own collections would count as latency, and one takes half a second in an overload.
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(2048, bots/2))), os.Stderr
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()
 	if err := errors.Join(errIn, errOut, cmd.Start()); err != nil {
