@@ -12,9 +12,9 @@ const (
 	processMiB   = 15
 	savedKiB     = 1.5 // of a saved room in Redis, beside its state
 
-	deliveryUS = 17
-	tickUS     = 25
-	messageUS  = 250 // of a message between rooms, on SQLite
+	deliveryUS = 15
+	tickUS     = 15
+	messageUS  = 150 // of a message between rooms, on SQLite
 	messageKiB = 9   // that it writes to the disk
 )
 
