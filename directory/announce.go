@@ -3,9 +3,6 @@ package directory
 import (
 	"context"
 	"math"
-	"net"
-	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -58,7 +55,6 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 	next := time.Now()
 	var due <-chan time.Time
 	for {
-		urgent := false
 		select {
 		case <-ctx.Done():
 			return
@@ -68,7 +64,6 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 			}
 			continue
 		case <-m.now:
-			urgent = true
 		case <-due:
 			m.mu.Lock()
 			m.announceLocked()
@@ -77,19 +72,5 @@ func (m *Members) announce(ctx context.Context, g *memberlist.Memberlist) {
 		due, next = nil, time.Now().Add(LoadPace(len(m.View().Nodes)))
 		// A longer timeout would block until several nodes had the update, and delay the next one.
 		_ = g.UpdateNode(1)
-		if urgent && m.cfg.Profile == ProfileLocal {
-			m.pingAll(g)
-		}
-	}
-}
-
-// pingAll pings the other nodes. A ping carries the updates that wait for the next round of gossip.
-func (m *Members) pingAll(g *memberlist.Memberlist) {
-	var pings sync.WaitGroup
-	defer pings.Wait()
-	for _, n := range m.View().Nodes {
-		if addr, err := netip.ParseAddrPort(n.Gossip); err == nil && n.ID != m.self {
-			pings.Go(func() { _, _ = g.Ping(string(n.ID), net.UDPAddrFromAddrPort(addr)) }) // gossip repeats the update
-		}
 	}
 }

@@ -3,8 +3,6 @@ package directory
 import (
 	"math"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 // Load reports leave half of what gossip can send, at any size, and are told
@@ -64,20 +62,4 @@ func TestSwayIsNotTold(t *testing.T) {
 			t.Errorf("%s: told %v, want %v", step.what, got, step.want)
 		}
 	}
-}
-
-func TestDrainDoesNotWaitForGossipOnOneMachine(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, 1)
-		for _, host := range c.hosts() {
-			time.Sleep(5 * time.Second)
-			host.Update(true, Load{})
-			time.Sleep(20 * time.Millisecond)
-			for _, n := range c.nodes {
-				if !n.View().Node(host.Self()).Draining {
-					t.Errorf("%s does not know that %s drains", n.Self(), host.Self())
-				}
-			}
-		}
-	})
 }

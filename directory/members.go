@@ -307,7 +307,7 @@ func (m *Members) Run(ctx context.Context) error {
 	stop()
 	if !m.lingers.Load() {
 		m.leave(g)
-		if err := g.Leave(m.cfg.leaveTimeout()); err != nil {
+		if err := g.Leave(500 * time.Millisecond); err != nil {
 			m.cfg.Log.Debug().Err(err).Msg("cannot broadcast leave message")
 		}
 	}

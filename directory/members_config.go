@@ -144,14 +144,9 @@ func (c *MembersConfig) gossip(id NodeID) *memberlist.Config {
 	g.EnableCompression = false
 	if c.Profile == ProfileLocal {
 		g.ProbeInterval = 600 * time.Millisecond
-		g.GossipInterval = g.ProbeInterval // they share a wake-up, and probes and their responses carry updates too
+		g.GossipInterval = g.ProbeInterval / 2 // every node hears an update at first hand
 		g.PushPullInterval = 15 * time.Second
 		g.TCPTimeout = time.Second
 	}
 	return g
-}
-
-// leaveTimeout is how long a node that shuts down gossips its departure. That includes at least one round.
-func (c *MembersConfig) leaveTimeout() time.Duration {
-	return max(500*time.Millisecond, c.gossip("").GossipInterval+50*time.Millisecond)
 }
