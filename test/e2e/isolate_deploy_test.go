@@ -72,8 +72,9 @@ func TestDeployIsolatedKind(t *testing.T) {
 		t.Fatal(err)
 	}
 	readyChild(ctx, t, cl.Hosts[0])
-	wait.For(t, "the other host to hear of the new process", func() error {
-		return by.Admin(ctx, "/v1/drain", map[string]any{"host": "host-2", "dry_run": true}, nil)
+	wait.Until(t, "the other host has heard of the new process", func() bool {
+		var answer struct{ Plan struct{ Fits bool } }
+		return by.Admin(ctx, "/v1/drain", map[string]any{"host": "host-2", "dry_run": true}, &answer) == nil && answer.Plan.Fits
 	})
 	if s, err = cluster.Drain(ctx, by, "host-2", nil); err != nil || s.State != "drained" || s.Moved != 30 {
 		t.Fatalf("drain of the other host: %+v, %v", s, err)
