@@ -65,6 +65,17 @@ func (e *echoes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// withEchoes returns a new gateway, and a squad of one bot that plays there for three seconds.
+func withEchoes(t *testing.T, b Bot) (*echoes, *squad) {
+	gateway := &echoes{}
+	url := strings.Replace(localnet.NewServer(t, gateway).URL, "http", "ws", 1)
+	s := newSquad([]Bot{b}, botproto.Order{
+		Gateways: []string{url}, Tokens: []string{"token"}, Bots: 1, For: 3 * time.Second, Room: "one",
+	})
+	s.tally.netDial = localnet.NetDialer(t)
+	return gateway, s
+}
+
 func TestTypedBotPlaysInTwoRooms(t *testing.T) {
 	type Wave struct{ To string }
 	synctest.Test(t, func(t *testing.T) {
@@ -76,12 +87,7 @@ func TestTypedBotPlaysInTwoRooms(t *testing.T) {
 			got = append(got, string(me.Receive()), string(profile.Receive()))
 			me.Sleep(time.Hour)
 		}
-		gateway := &echoes{}
-		url := strings.Replace(localnet.NewServer(t, gateway).URL, "http", "ws", 1)
-		s := newSquad([]Bot{{Kind: "game", Typed: true, Play: play}}, botproto.Order{
-			Gateways: []string{url}, Tokens: []string{"token"}, Bots: 1, For: 3 * time.Second, Room: "one",
-		})
-		s.tally.netDial = localnet.NetDialer(t)
+		gateway, s := withEchoes(t, Bot{Kind: "game", Typed: true, Play: play})
 		var last botproto.Report
 		s.run(t.Context(), func(r botproto.Report) { last = r })
 		gateway.all.Wait()
@@ -98,12 +104,7 @@ func TestLostConnectionCountsOnce(t *testing.T) {
 			me.Input("hang up")
 			me.Sleep(time.Hour)
 		}
-		gateway := &echoes{}
-		url := strings.Replace(localnet.NewServer(t, gateway).URL, "http", "ws", 1)
-		s := newSquad([]Bot{{Kind: "game", Play: play}}, botproto.Order{
-			Gateways: []string{url}, Tokens: []string{"token"}, Bots: 1, For: 3 * time.Second, Room: "one",
-		})
-		s.tally.netDial = localnet.NetDialer(t)
+		gateway, s := withEchoes(t, Bot{Kind: "game", Play: play})
 		var dropped uint64
 		s.run(t.Context(), func(r botproto.Report) { dropped += r.Last.Dropped })
 		if gateway.all.Wait(); dropped != 1 {
@@ -119,12 +120,7 @@ func TestErrorsOfHandlersAreCounted(t *testing.T) {
 			me.Input(inputFailed)
 			me.Sleep(time.Hour)
 		}
-		gateway := &echoes{}
-		url := strings.Replace(localnet.NewServer(t, gateway).URL, "http", "ws", 1)
-		s := newSquad([]Bot{{Kind: "game", Play: play}}, botproto.Order{
-			Gateways: []string{url}, Tokens: []string{"token"}, Bots: 1, For: 3 * time.Second, Room: "one",
-		})
-		s.tally.netDial = localnet.NetDialer(t)
+		gateway, s := withEchoes(t, Bot{Kind: "game", Play: play})
 		var last botproto.Report
 		s.run(t.Context(), func(r botproto.Report) { last = r })
 		gateway.all.Wait()
