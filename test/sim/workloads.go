@@ -1,0 +1,64 @@
+package sim
+
+import (
+	"context"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// A workload uses the cluster as a game would, and checks what it sees.
+type workload interface {
+	// kinds returns the kinds of rooms that a host's process serves for it.
+	kinds(*process) []rooms.Kind
+	// run plays until ctx is done. By then all faults have ended, and it makes its final checks.
+	run(ctx context.Context, r random)
+}
+
+type workloadKind struct {
+	name string
+	new  func(*simulation, random) workload
+}
+
+var workloadKinds = []workloadKind{
+	{"inputs", newInputs},
+	{"registers", newRegisters},
+	{"transfers", newTransfers},
+	{"tasks", newTasks},
+	{"state", newSharedState},
+	{"timers", newTimers},
+	{"retention", newRetention},
+	{"bans", newBans},
+	{"creation", newCreation},
+	{"ticks", newTicks},
+	{"tabs", newTabs},
+	{"panics", newPanics},
+	{"routes", newHTTPRoutes},
+	{"coins", newPayments},
+	{"alarms", newAlarms},
+	{"users", newUserRooms},
+	{"admission", newAdmission},
+	{"parties", newParties},
+	{"lag", newLag},
+	{"queue", newQueueing},
+	{"spectators", newSpectators},
+	{"operator", newOperator},
+	{"deploys", newDeploys},
+	{"bugs", newBugs},
+	{"renames", newRenames},
+	{"overload", newOverload},
+	{"globals", newGlobals},
+	{"boards", newBoards},
+	{"imports", newImports},
+	{"deletions", newDeletions},
+	{"guests", newGuestMoves},
+}
+
+// expectedCounts names what the fixed seeds must have done, because a simulation that has stopped doing something would pass.
+var expectedCounts = []string{
+	"inputs", "register operations", "transfers", "tasks", "states", "timers", "visits", "bans", "migrations", "fault points",
+	"chained messages", "tabs", "late resumes", "panics", "routes", "room messages", "deferred responses", "alarms",
+	"parties moved", "parties stayed", "repairs",
+	"visits to own rooms", "intrusions", "admissions",
+	"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
+	"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
+}
