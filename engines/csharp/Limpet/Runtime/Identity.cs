@@ -9,7 +9,7 @@ namespace Limpet
     sealed class Identity
     {
         public const int Minor = 3;
-        const string Agent = "limpet-csharp/0.10.0";
+        const string Agent = "limpet-csharp/0.11.0";
 
         readonly ClientOptions options;
         readonly string[] keys; // one per gateway's address, so that no other cluster gets the guest token

@@ -31,7 +31,7 @@ const Membership := preload("membership.gd")
 const Socket := preload("socket.gd")
 
 const _MINOR := 3
-const _AGENT := "limpet-godot/0.10.0"
+const _AGENT := "limpet-godot/0.11.0"
 const _BACKOFF_MS := 250.0
 const _MAX_BACKOFF_MS := 10_000.0
 const _STABLE_MS := 10_000.0
