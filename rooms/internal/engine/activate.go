@@ -89,7 +89,7 @@ func (h *Host) activate(ctx context.Context, id wire.RoomID, mode wire.Mode, flo
 		switch {
 		case err != nil:
 			return directory.Location{}, err
-		case r != nil && r.over.Load():
+		case r != nil && r.hasEnded():
 			await(ctx, r.done)
 		case r != nil && mode == wire.ModeCreate:
 			return directory.Location{}, wire.Refuse(wire.CodeRoomExists, "room exists")

@@ -20,7 +20,7 @@ type backgroundRooms struct {
 func (b *backgroundRooms) add(r *room) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !r.over.Load() {
+	if !r.hasEnded() {
 		b.all[r] = struct{}{}
 	}
 }
@@ -44,9 +44,9 @@ func (b *backgroundRooms) space(rooms int) int {
 func (b *backgroundRooms) unloadsEarly(r *room, idleAt time.Time) bool {
 	b.mu.RLock()
 	_, is := b.all[r]
-	crowded := len(b.all) > min(b.maxRooms/4, maxIdleBackground)
+	tooMany := len(b.all) > min(b.maxRooms/4, maxIdleBackground)
 	b.mu.RUnlock()
-	if !is || !crowded {
+	if !is || !tooMany {
 		return false
 	}
 	next := r.actor.Next()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,11 +31,14 @@ func registerCheckpoints(cfg *Config, rewrites *rewrite.Scheduler, table *roomTa
 	})
 }
 
-// repeatIfDue repeats the last checkpoint, unless the room has changed and will replace it anyway. It must directly
-// precede the checkpoint, so that a repeat contains no new change.
-func (r *room) repeatIfDue(now time.Time) {
-	if r.repeatDue.Load() && r.repeatDue.Swap(false) && !r.save.busy && !r.actor.Dirty() {
-		r.actor.Touch()
-		r.save.due, r.save.repeat = now, r.wantsSave()
+// takeRepeat makes the room repeat its last checkpoint if that is due, and reports whether it has. A room that has changed
+// will replace that checkpoint anyway.
+func (r *room) takeRepeat(now time.Time) bool {
+	due := r.repeatDue.Load() && r.repeatDue.Swap(false)
+	if !due || r.save.InFlight() != saving.None || r.actor.Dirty() {
+		return false
 	}
+	r.actor.Touch()
+	r.save.SetDue(now)
+	return true
 }

@@ -29,14 +29,11 @@ type unsealed struct {
 	req     snapshot.SaveRequest // without its data
 }
 
-// beginSave records that an encoded room is about to be saved.
-func (r *room) beginSave(now time.Time, c snapshot.Claim, body []byte, cut actor.CheckpointMark) unsealed {
+// newCheckpoint copies an encoded room into its next checkpoint.
+func (r *room) newCheckpoint(now time.Time, c snapshot.Claim, body []byte, cut actor.CheckpointMark) unsealed {
 	s := &r.save
 	s.seq++
 	s.compression.skipped = false
-	r.journal.entries, r.journal.bytes = 0, 0
-	r.journal.partial = r.actor.Journaled() && r.actor.Waiting() > 0
-	s.cut, s.bytes, s.encoded, s.due, s.stale = cut, int32(min(len(body), math.MaxInt32)), now, r.nextSave(now), time.Time{}
 	pool := &largeStates
 	if len(body) < largeBody {
 		pool, s.encoder = &states, nil

@@ -16,12 +16,10 @@ type lastWrite struct {
 	encoded  time.Time
 }
 
-// storeHas reports whether the store already has a checkpoint with this body, which then need not be written. Ticks always
+// repeatsLastWrite reports whether the store already has a checkpoint with this body, which then need not be written. Ticks always
 // mark a room as changed, but those of an empty room often change nothing. If it returns false, the body must be saved.
-//
-// A checkpoint that something waits for is always written, because only the write shows that the room is still claimed.
-func (r *room) storeHas(now time.Time, body []byte, version uint32) bool {
-	if r.paceMode() != deferred || r.save.again || r.actor.Urgent() || !r.host.lease.Granted() {
+func (r *room) repeatsLastWrite(now time.Time, body []byte, version uint32) bool {
+	if r.paceMode() != deferred || !r.host.lease.Granted() {
 		return false
 	}
 	last, next := &r.pacing.written, lastWrite{r.save.seq + 1, xxhash.Sum64(body), version, now}
@@ -31,4 +29,11 @@ func (r *room) storeHas(now time.Time, body []byte, version uint32) bool {
 	}
 	*last = next
 	return false
+}
+
+// forgetLastWrite makes the room write its next checkpoint, whatever that contains.
+func (r *room) forgetLastWrite() {
+	if r.pacing != nil {
+		r.pacing.written = lastWrite{}
+	}
 }

@@ -6,25 +6,25 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// closeState is the state of a close that the room's code requested. The loop owns it.
-type closeState struct {
-	asked bool                 // the tombstone is in flight, or waits for a reclaim
-	cut   actor.CheckpointMark // what it makes durable
-	end   endedError
+// closeRequest is a close that the room's code has requested.
+type closeRequest struct {
+	cut actor.CheckpointMark // what the tombstone makes durable
+	end endedError
 }
 
 // closeRoom writes the tombstone, once. Members learn that the room has ended only after it is stored, unless the kind
 // has no durability.
 func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
-	if r.close.asked {
+	if r.claimState().Closes() {
 		return nil
 	}
 	r.actor.HoldAnnouncement(false)
-	r.close = closeState{asked: true, cut: r.actor.Mark(), end: endedError{code: code, text: text, told: true}}
+	r.close = &closeRequest{cut: r.actor.Mark(), end: endedError{code: code, text: text, told: true}}
 	if !r.durable() {
 		r.host.table.running.Go(func() {
 			ctx, cancel := context.WithTimeout(r.host.table.ctx, r.host.cfg.ClaimTimeout)
@@ -33,9 +33,9 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 				r.log().Warn().Err(err).Msg("failed to close room in the store; it stays open until it is next requested")
 			}
 		})
-		return r.closed(now, nil)
+		return r.confirmClose(now)
 	}
-	if !r.save.reclaiming { // otherwise it is written under the new claim
+	if r.onClaim(claim.Close) == claim.WriteTombstone {
 		r.writeTombstone(r.claim)
 	}
 	return nil
@@ -45,32 +45,40 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 // as an event.
 func (r *room) writeTombstone(c snapshot.Claim) {
 	stored, keep := r.storeLeftTasks(), r.host.Originals.ofClosed(r)
-	r.host.table.running.Go(func() {
+	r.request(evClosed, func(ctx context.Context) (grant, error) {
 		keep()
-		err := stored.wait(r.ctx)
-		if err == nil {
-			err = r.host.claims.tombstone(r.ctx, c)
+		if err := stored.wait(ctx); err != nil {
+			return grant{}, err
 		}
-		r.post(event{kind: evClosed, eventData: &eventData{err: err}})
+		return grant{}, r.host.claims.tombstone(ctx, c)
 	})
 }
 
 // fencedByOwnClose reports whether a save has failed only because the room's own tombstone was stored first.
 func (r *room) fencedByOwnClose(err error) bool {
-	return r.close.asked && errors.Is(err, snapshot.ErrFenced)
+	return r.close != nil && errors.Is(err, snapshot.ErrFenced)
 }
 
-// closed handles the tombstone's result and ends the instance. If the host is shutting down, the instance stays: the
-// room restarts on another host and is closed there.
+// closed handles the tombstone's result, and returns why the instance ends.
 func (r *room) closed(now time.Time, err error) error {
-	switch {
-	case err == nil:
-		r.actor.Saved(now, r.close.cut)
-		r.leaveTasks()
-		r.log().Info().Str("reason", r.close.end.text).Msg("room closed")
-		return &r.close.end
-	case errors.Is(err, snapshot.ErrFenced), errors.Is(err, snapshot.ErrBadRequest):
-		return errFenced
+	r.claimed.requests--
+	response := claim.Granted
+	if err != nil {
+		if r.ctx.Err() != nil { // after a shutdown, the room restarts on another host and is closed there
+			return context.Cause(r.ctx)
+		}
+		response = claim.Denied
 	}
-	return nil
+	if r.onClaim(response) == claim.ConfirmClose {
+		return r.confirmClose(now)
+	}
+	return errFenced
+}
+
+// confirmClose tells the members that the room has ended, and returns that as the reason why the instance ends.
+func (r *room) confirmClose(now time.Time) error {
+	r.actor.Saved(now, r.close.cut)
+	r.leaveTasks()
+	r.log().Info().Str("reason", r.close.end.text).Msg("room closed")
+	return &r.close.end
 }

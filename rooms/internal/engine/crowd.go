@@ -4,21 +4,23 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 )
 
 // A crowded host trades delays that no guarantee limits for fewer steps and writes, and for less waiting for those.
 const (
 	crowd = 800 // members
 
-	// maxEarlyPause is what earlyPause grows to.
-	maxEarlyPause = 500 * time.Millisecond
+	// earlyPause is saving.Budget.EarlyPause, and maxEarlyPause is what it grows to.
+	earlyPause, maxEarlyPause = 200 * time.Millisecond, 500 * time.Millisecond
 	// maxJournalInterval is what the time between checkpoints grows to, in a journaled room without ticks.
 	maxJournalInterval = 20 * time.Second
 	// lingerFor is how long a journaled room with members keeps a reminder that it no longer needs. Its next work then need not
 	// wait for a new one, which would double the time to a response.
 	lingerFor = time.Minute - remindAhead
-	// behindPause replaces earlyPause after a tick that lagged by more than behindFrom, so that the host catches up sooner.
-	behindFrom, behindPause = 15 * time.Millisecond, time.Second
+	// behindFrom is the lag from which a tick counts as late.
+	behindFrom = 15 * time.Millisecond
 	// deferFor is how long an empty room that ticks often defers its ticks.
 	deferFor = 500 * time.Millisecond
 	// maxBatchTime ends a batch of deferred ticks that have become expensive.
@@ -28,6 +30,14 @@ const (
 func (t *roomTable) crowded() bool { return t.crowdSize() > crowd }
 
 func (t *roomTable) crowdSize() int64 { return t.members.Load() + fault.Bystanders.Load() }
+
+// budget returns how often the host's rooms may save.
+func (t *roomTable) budget() saving.Budget {
+	return saving.Budget{
+		EarlyPause:      t.stretch(earlyPause, maxEarlyPause),
+		JournalInterval: t.stretch(rooms.JournalCheckpoints, maxJournalInterval),
+	}
+}
 
 // stretch lengthens d, up to most, in proportion to the host's members beyond a crowd.
 func (t *roomTable) stretch(d, most time.Duration) time.Duration {
@@ -40,7 +50,7 @@ type tickMode uint8
 const (
 	punctual tickMode = iota // the host is not crowded
 	onTicks                  // packets, results of checkpoints and deadlines wait for the next tick
-	behind                   // the last tick was also late, so messages wait for behindPause
+	behind                   // the last tick was also late, so messages wait longer
 	deferred                 // nobody sees the ticks, so they run in batches
 )
 

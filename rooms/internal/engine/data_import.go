@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -109,19 +110,16 @@ func (c *stateImport) begin(now time.Time, r *room) error {
 	if err := r.checkMove(now, 0); err != nil {
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room cannot restart now: " + wire.CodeOf(err).Text}
 	}
-	r.save.reclaiming = true
-	r.restoring.Store(true)
-	if r.journaled() {
-		r.journal.tail.Pause()
+	if r.host.table.restarting.Load() {
+		return &wire.Error{Code: wire.CodeBusy, RetryMS: 1000, Text: "host is restarting"}
 	}
 	req := snapshot.HandOffRequest{Claim: r.claim, Holder: r.host.lease.Holder(), Nonce: newNonce()}
-	r.host.table.running.Go(func() {
-		next, err := r.host.claims.handOffUntil(r.ctx, req)
+	r.replaceClaim(claim.Restart, func(ctx context.Context) (grant, error) {
+		next, err := r.host.claims.handOffUntil(ctx, req)
 		if err != nil {
 			c.done <- &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room cannot restart now: retry"}
 		}
-		g := &grant{ClaimResult: snapshot.ClaimResult{Claim: next}, holder: req.Holder, imported: c}
-		r.post(event{kind: evReclaimed, eventData: &eventData{grant: g, err: err}})
+		return grant{ClaimResult: snapshot.ClaimResult{Claim: next}, holder: req.Holder, imported: c}, err
 	})
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -50,7 +51,7 @@ func (e *failedError) Error() string { return e.err.Error() }
 
 // end ends an instance. From now on its mailbox rejects everything, so gateways look the room up again.
 func (r *room) end(why error) {
-	r.over.Store(true)
+	r.onClaim(claim.End)
 	r.closeInputs(why)
 	r.answerLastCommands(why) // before done is closed, after which callers expect no response
 	var fail *failedError
@@ -63,14 +64,14 @@ func (r *room) end(why error) {
 	case errors.As(why, &next):
 		r.continueUnder(next.grant)
 	case errors.As(why, &done):
-		r.departed.Store(true)
+		r.onClaim(claim.Depart)
 		r.flush()
 		if done.told {
 			clear(r.ports)
 		}
 		r.notifyAndRemove(done.code, done.text, nil)
 	case errors.Is(why, errMoved):
-		r.departed.Store(true)
+		r.onClaim(claim.Depart)
 		if !r.stop() {
 			return
 		}
@@ -95,7 +96,9 @@ func (r *room) end(why error) {
 		}
 	case errors.Is(why, errIdle):
 		if err := r.stopAndSave(); err != errAbandoned {
-			r.parked.Store(err == nil)
+			if err == nil {
+				r.onClaim(claim.Unload)
+			}
 			r.notifyAndRemove(wire.CodeNone, "", nil)
 			if err == nil && r.durable() {
 				r.host.claims.releaseIdle(r.claim)
@@ -222,7 +225,7 @@ func (r *room) runCallbacks(under snapshot.ClaimResult, timeout time.Duration) {
 			err = r.storeNow(req, timeout)
 		}
 		if err != nil {
-			r.save.again = true
+			r.save.Missing()
 			r.log().Warn().Err(err).Int("functions", r.actor.Waiting()).Msg("pending Durable callbacks dropped")
 			return
 		}
@@ -264,8 +267,7 @@ func (r *room) stopAndSave() error {
 		defer cancel()
 		err = r.host.claims.tombstone(ctx, r.claim)
 		r.leaveTasks()
-	case r.durable() && (r.save.busy || r.save.again || r.actor.Dirty() || r.journaled() ||
-		r.host.rewrites.Uptime() < r.save.safeAt):
+	case r.durable() && r.needsLastSave():
 		err = r.lastSave(r.claim)
 	case r.save.compression.worthRepeating() && !r.host.Health.unavailable():
 		_ = r.lastSave(r.claim) // the store already has this state
@@ -284,6 +286,13 @@ func (r *room) stopAndSave() error {
 		return errAbandoned
 	}
 	return err
+}
+
+// needsLastSave reports whether a durable room must be saved when it stops.
+func (r *room) needsLastSave() bool {
+	behind := r.actor.Dirty() || !r.save.Settled()
+	mayRollBack := r.host.rewrites.Uptime() < r.save.safeAt
+	return behind || mayRollBack || r.journaled()
 }
 
 // lastSave stores the room synchronously. If the store has lost the room or does not respond, the host repeats the
@@ -344,17 +353,20 @@ func (r *room) continueUnder(g grant) {
 		n, err = r.host.runWithTimeout(startTimeout, func() (*room, error) { return r.host.newRoom(*r.kind, g, from) })
 	}
 	if err == nil {
-		n.save.again, n.save.due, n.journal.needsCheckpoint = true, time.Time{}, n.journaled()
+		n.save.Missing()
+		n.save.SetDue(now)
+		n.journal.needsCheckpoint = n.journaled()
 		if n.journaled() { // the stored journal may end at the same number but differ
 			n.journal.tail.Pause()
 		}
 		n.activation.How = "reclaimed"
-		if r.host.addLive(n) {
+		if r.host.addSuccessor(n) {
 			n.register()
 			r.remove(nil)
 			return
 		}
-		err = r.lastSave(g.Claim) // the lease was replaced, so go through the store
+		n.discard()
+		err = r.lastSave(g.Claim) // go through the store instead
 	}
 	if err != nil {
 		r.log().Error().Err(err).Msg("failed to continue room under its new claim")

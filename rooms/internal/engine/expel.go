@@ -68,7 +68,7 @@ func (cs *Commands) expelFrom(ctx context.Context, rooms []*room, reasons map[st
 
 // endedWithout reports whether the room has ended or migrated without any of the users. On a busy host, some always do.
 func (r *room) endedWithout(users map[string]string) bool {
-	if !r.over.Load() {
+	if !r.hasEnded() {
 		return false
 	}
 	last := r.members() // a large room's list may be up to a second old

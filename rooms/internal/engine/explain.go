@@ -49,7 +49,7 @@ func (h *Host) copyHere(id wire.RoomID) *explain.Copy {
 // state returns the instance's state as package explain names it.
 func (r *room) state() string {
 	switch l := r.host.lease; {
-	case r.over.Load():
+	case r.hasEnded():
 		return explain.Ending
 	case !l.Valid():
 		return explain.Mute

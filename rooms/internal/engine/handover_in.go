@@ -360,11 +360,13 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 		return err
 	}
 	if on.room.Dirty && f.kind.Durability != rooms.None() {
-		r.save.again, r.save.changed = true, now
+		r.save.Missing()
+		r.save.changed = now
 		r.journal.needsCheckpoint = r.journaled() // it was running without its journal
 	} else if !r.journaled() {
 		// The store is up to date. Saving all rooms simultaneously would delay those that are still to be adopted.
-		r.save.due, r.save.stale = now.Add(f.kind.Durability.Interval()), now.Add(r.host.spread(f.id, staleSaveSpread))
+		r.save.SetDue(now.Add(f.kind.Durability.Interval()))
+		r.save.Postpone(now.Add(r.host.spread(f.id, staleSaveSpread)))
 	}
 	if !ho.starter.addLive(r) {
 		return errors.New("host lost its lease during adoption")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/rooms/internal/migration"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
@@ -90,7 +91,8 @@ func (ho *Handover) handAll(ctx context.Context, file *handover.Writer, until ti
 	all := ho.table.all()
 	ids := make([]wire.RoomID, len(all))
 	for i, r := range all {
-		ids[i], p.left[r.id] = r.id, &leftRoom{claim: r.claim, durable: r.durable(), behind: true}
+		ids[i] = r.id
+		p.expect(r)
 	}
 	file.Name(ids)
 	fit, spare := all, []*room(nil)
@@ -114,19 +116,46 @@ func (p *handoverRun) hand(ctx context.Context, all []*room, until time.Time, at
 	for i, r := range all {
 		all[i] = nil // let it be collected
 		eg.Go(func() error {
-			r.post(event{kind: evHandOver, eventData: &eventData{handover: p}})
-			await(ctx, r.done)
-			switch { // it may have ended by itself just before its turn
-			case r.parked.Load():
-				p.leftToStore(r, false)
-			case r.departed.Load():
-				p.omit(r)
-			}
+			p.handRoom(ctx, r)
 			p.free()
 			return nil
 		})
 	}
 	_ = eg.Wait() // none fails
+}
+
+// handRoom hands over the room of an instance, which may end or be replaced just before its turn.
+func (p *handoverRun) handRoom(ctx context.Context, r *room) {
+	r.awaitReplacement(ctx)
+	r.post(event{kind: evHandOver, eventData: &eventData{handover: p}})
+	await(ctx, r.done)
+	switch next := r.host.table.find(r.id); {
+	case next != nil && next != r:
+		p.expect(next)
+		p.handRoom(ctx, next)
+	case r.claimState() == claim.Unloaded:
+		p.leftToStore(r, false)
+	case r.claimState() == claim.Departed:
+		p.omit(r)
+	}
+}
+
+// awaitReplacement waits for a new claim that the instance has requested, unless the store is down or slow. The next process
+// would take that claim for another host's, and discard the room's state in shared memory.
+func (r *room) awaitReplacement(ctx context.Context) {
+	if r.claimState() != claim.Replacing || r.host.Health.bypassed.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	await(ctx, r.done)
+}
+
+// expect records an instance that is to be handed over. Until it is, it counts as restored from an earlier checkpoint.
+func (p *handoverRun) expect(r *room) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.left[r.id] = &leftRoom{claim: r.claim, durable: r.durable(), behind: true}
 }
 
 // fitting sorts rooms by the benefit of keeping them in shared memory, and estimates how many fit into free bytes.
@@ -239,7 +268,7 @@ func (p *handoverRun) movedAway(r *room) {
 func (p *handoverRun) leftToStore(r *room, behind bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.close.asked && !r.durable() {
+	if r.close != nil && !r.durable() {
 		delete(p.left, r.id)
 	} else if l := p.left[r.id]; l != nil {
 		l.behind = behind
@@ -294,7 +323,7 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 	if slices.Contains(p.gone, r.kind.Name) {
 		return errors.New("the next program does not serve its kind")
 	}
-	if _, _, ended := r.actor.Ended(); ended && !r.lingers() || r.close.asked {
+	if r.closesSoon() || r.claimState().Closes() {
 		return errors.New("room is closing")
 	}
 	if err := r.storeRemainder(now); err != nil {
@@ -309,7 +338,7 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 		return err
 	}
 	at := handover.Room{Claim: r.claim, Dirty: r.unsaved()}
-	migrationState, err := r.actor.PackUnsaved(now, p.logBytes(int(r.save.bytes)))
+	migrationState, err := r.actor.PackUnsaved(now, p.logBytes(r.save.Bytes()))
 	if err != nil {
 		return err
 	}
@@ -332,11 +361,6 @@ func (p *handoverRun) logBytes(state int) int {
 	defer p.mu.Unlock()
 	share := p.file.Free() / int64(max(1, len(p.left)))
 	return int(max(share, handover.BlockBytes(state+besideLog))) - state - besideLog
-}
-
-// unsaved reports whether the room has changes that are not in the store.
-func (r *room) unsaved() bool {
-	return r.durable() && (r.actor.Dirty() && !r.asStored() || r.save.busy || r.save.again)
 }
 
 // migrateInstead migrates a room that does not fit into shared memory, and returns why this instance ends. It returns

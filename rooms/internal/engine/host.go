@@ -23,6 +23,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -145,7 +146,7 @@ func (h *Host) initStore() {
 	health.lease, health.split = h.lease, lease.NewSplitDetector(h.lease, cfg.Peers, h.heartbeat.sum.Load)
 
 	w := cfg.Writer
-	w.Store, w.Log, w.Metrics, w.Gather = cfg.Store, cfg.Log, cfg.Metrics, gather
+	w.Store, w.Log, w.Metrics, w.Gather = cfg.Store, cfg.Log, cfg.Metrics, saving.Gather
 	w.OnState = func(up bool) { health.setDown(&health.writerDown, !up) }
 	h.writer = snapshot.NewWriter(w)
 	h.appender = batch.NewAppender(cfg.Store, h.metrics.appended)

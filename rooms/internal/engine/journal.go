@@ -39,6 +39,11 @@ type journalState struct {
 
 func (r *room) journaled() bool { return r.journal.tail != nil }
 
+// journalIsStored reports whether the room has a journal that the store can continue without a checkpoint.
+func (r *room) journalIsStored() bool {
+	return r.journaled() && r.actor.Journaled() && !r.journal.needsCheckpoint
+}
+
 // readJournalAnswers handles the store's responses to journal appends. An error ends the instance.
 func (r *room) readJournalAnswers(now time.Time) error {
 	j := &r.journal
@@ -112,7 +117,7 @@ func (r *room) degrade(now time.Time) {
 	r.actor.Degrade(now)
 	r.out.open()
 	r.journal.needsCheckpoint, r.journal.owing = false, 0
-	r.save.due = now
+	r.save.SetDue(now)
 }
 
 // writeJournal queues the room's new entries for the store.
@@ -180,7 +185,7 @@ func (r *room) awaitJournal() (stays, over error) {
 		switch {
 		case r.failed() != nil:
 			return nil, r.failed()
-		case r.journal.needsCheckpoint || r.save.reclaiming || !r.actor.Journaled():
+		case !r.journalIsStored() || !r.holdsClaim():
 			return errors.New("room's journal is not in the store"), nil
 		case r.journal.seen == r.actor.Recorded() && r.actor.Waiting() == 0:
 			return nil, nil

@@ -320,7 +320,7 @@ func TestJournaledRoomThatTheStoreLostGoesOn(t *testing.T) {
 		p.moves(4, 6) // finds out
 		until(t, "the room goes on at a new epoch", func() bool {
 			r := h.table.find("broker/one")
-			return r != nil && !r.over.Load() && r.claim.Epoch > loc.Epoch
+			return r != nil && !r.hasEnded() && r.claim.Epoch > loc.Epoch
 		})
 		at := first.at
 		at.Seq = wire.Seq(len(link.messages(7)))

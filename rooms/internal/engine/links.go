@@ -226,11 +226,11 @@ func (g *gatewayLink) bind(a peer.Attach) (*port, error) {
 	if p != nil && p.room.id != a.Room {
 		return nil, fmt.Errorf("attach message: handle %d is room %s, not %s", a.Handle, p.room.id, a.Room)
 	}
-	if p != nil && !p.room.over.Load() {
+	if p != nil && !p.room.hasEnded() {
 		return p, nil
 	}
 	r := g.owner.table.find(a.Room)
-	if r == nil || r.over.Load() {
+	if r == nil || r.hasEnded() {
 		delete(g.ports, a.Handle)
 		if g.owner.table.restarting.Load() { // the link is about to close, and the gateway retries with the next process
 			return nil, nil

@@ -40,7 +40,7 @@ func firstRooms(all []directory.OpenRoom, most int) ([]directory.OpenRoom, bool)
 func (h *Host) openRooms(kind string, wanted func(*directory.OpenRoom) bool) (all []directory.OpenRoom) {
 	now := time.Now()
 	for _, r := range h.table.all() {
-		if r.kind.Name != kind || r.over.Load() {
+		if r.kind.Name != kind || r.hasEnded() {
 			continue
 		}
 		r.status.mu.Lock()

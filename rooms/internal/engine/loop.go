@@ -101,7 +101,6 @@ func (r *room) step(ctx context.Context) error {
 	r.remind(now)
 	r.writeJournal() // before the output that depends on it
 	r.dispatch(now)  // before the checkpoint, which it may request
-	r.repeatIfDue(now)
 	if err := r.checkpointOrEnd(now); err != nil {
 		return err
 	}
@@ -119,6 +118,7 @@ func (r *room) step(ctx context.Context) error {
 	r.account(now)
 	r.answerCommands() // after publish, so that a listing reflects what was acknowledged
 	r.arm(now)
+	r.checkInvariants()
 	return nil
 }
 
@@ -253,7 +253,7 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 	case evClosed:
 		return r.closed(now, ev.err)
 	case evReclaimed:
-		return r.reclaimed(ev.grant, ev.err)
+		return r.claimReplaced(ev.grant, ev.err)
 	case evFenced:
 		return r.fenced()
 	case evReclaim:
@@ -354,7 +354,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 // idleAt returns when an empty room is unloaded, or zero. A room that cannot be stored now or owes a response stays
 // loaded, so that nothing is lost.
 func (r *room) idleAt() time.Time {
-	if r.emptySince.IsZero() || len(r.commands) > 0 || r.paused || r.save.reclaiming || r.close.asked {
+	if r.emptySince.IsZero() || len(r.commands) > 0 || r.acksPaused || !r.holdsClaim() {
 		return time.Time{}
 	}
 	if n := r.actor.Needs(); n.Running || n.Due && r.host.reminders.store == nil ||
@@ -370,7 +370,7 @@ func (r *room) idleAt() time.Time {
 
 // arm sets the timer to the next deadline.
 func (r *room) arm(now time.Time) {
-	due := earliest(r.saveAt(), r.journal.wakeAt)
+	due := earliest(r.saveAt(now), r.journal.wakeAt)
 	switch mode := r.paceMode(); {
 	case mode != punctual:
 		tick, _ := r.actor.NextTick()
@@ -382,7 +382,7 @@ func (r *room) arm(now time.Time) {
 		due = earliest(due, r.reserved.next, r.actor.Next(), r.idleAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
 			r.announceAt(), r.lingerEndsAt(now))
 	}
-	if !due.IsZero() && due.Before(now) { // for example a checkpoint after an idle period, which must not count as lag
+	if !due.IsZero() && due.Before(now) { // a deadline that had passed before this step must not count as lag
 		due = now
 	}
 	r.timer.set(now, due, r.mayRest())

@@ -98,7 +98,7 @@ func (r *room) noteMessages() {
 // handlePacket passes a packet to the room, unless its tombstone is in flight. The next room of its name may then exist
 // already, and a response from this one would tell that room's peers that it has ended.
 func (r *room) handlePacket(now time.Time, p *mail.Packet) {
-	if r.close.asked {
+	if r.claimState().Closes() {
 		r.returnPacket(p)
 	} else {
 		r.actor.Finish(now, actor.Received{Packet: p})
@@ -115,7 +115,7 @@ func (r *room) returnPacket(p *mail.Packet) {
 // awaitMessages keeps a closed room's members waiting for up to closeGrace, while it settles its messages.
 func (r *room) awaitMessages(now time.Time) {
 	s := r.messages
-	if s == nil || s.overdue || r.close.asked {
+	if s == nil || s.overdue || r.claimState().Closes() {
 		return
 	}
 	if s.closedAt.IsZero() {
@@ -129,7 +129,7 @@ func (r *room) awaitMessages(now time.Time) {
 
 // announceAt returns when awaitMessages is due, or zero.
 func (r *room) announceAt() time.Time {
-	if s := r.messages; s != nil && !s.closedAt.IsZero() && !s.overdue && !r.close.asked {
+	if s := r.messages; s != nil && !s.closedAt.IsZero() && !s.overdue && !r.claimState().Closes() {
 		return s.closedAt.Add(closeGrace)
 	}
 	return time.Time{}

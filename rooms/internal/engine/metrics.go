@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/migration"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -57,6 +58,7 @@ type kindMetrics struct {
 	drops             prometheus.Counter
 	batch             prometheus.Observer
 	lateness          prometheus.Observer
+	checkpoints       [saving.Reasons]prometheus.Counter
 	checkpointBytes   prometheus.Observer
 	checkpointAge     prometheus.Observer
 	checkpointRefused prometheus.Counter
@@ -150,6 +152,8 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 		prometheus.ExponentialBuckets(64, 4, 11))
 	age := f.histogram("limpet_checkpoint_age_seconds", "Age of the oldest change in a checkpoint when it was stored.",
 		prometheus.ExponentialBuckets(0.01, 2, 14))
+	scheduled := f.counters("limpet_checkpoint_scheduled_total", "Checkpoints of running rooms, by kind and reason.", kind,
+		metric.By("reason"))
 	refused := f.counters("limpet_checkpoint_refused_total",
 		"Checkpoints that could not be encoded or were rejected by the store.", kind)
 	stuck := f.counters("limpet_room_stuck_total", "Calls of room code that lasted longer than a second.", kind)
@@ -188,6 +192,9 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 		}
 		for i, t := range eventNames {
 			k.events[i] = events.WithLabelValues(name, t)
+		}
+		for why := saving.None + 1; why < saving.Reasons; why++ {
+			k.checkpoints[why] = scheduled.WithLabelValues(name, why.String())
 		}
 		m.kinds[name] = k
 	}

@@ -62,7 +62,7 @@ func (m *migrator) move(ctx context.Context, id wire.RoomID, node directory.Node
 	cause string) (Moved, error) {
 	r := m.table.find(id)
 	switch {
-	case r == nil || r.over.Load():
+	case r == nil || r.hasEnded():
 		return Moved{}, wire.Refuse(wire.CodeNoRoom, "no such room here")
 	case m.table.restarting.Load():
 		return Moved{}, &wire.Error{Code: wire.CodeBusy, RetryMS: 1000, Text: "host is restarting"}
@@ -106,7 +106,7 @@ type migratable struct{ r *room }
 func (m migratable) ID() wire.RoomID      { return m.r.id }
 func (m migratable) Want() directory.Want { return m.r.want() }
 func (m migratable) Members() int         { return m.r.info(time.Now()).Members }
-func (m migratable) Ended() bool          { return m.r.over.Load() }
+func (m migratable) Ended() bool          { return m.r.hasEnded() }
 func (m migratable) Pinned() bool         { return m.r.moving.Load() || m.r.kind.Placement == rooms.ByHash() }
 
 func (m migratable) ArrivedAt() time.Time {

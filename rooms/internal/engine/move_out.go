@@ -8,6 +8,8 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/rooms/internal/migration"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -85,37 +87,34 @@ func (r *room) moveOut(now time.Time, d *departure) error {
 		return err
 	}
 	defer func() { r.metrics.movePause.Observe(time.Since(now).Seconds()) }()
-	before := r.save
 	out, err := r.pack(now)
-	if err == nil {
-		d.endStep(r, stepPack)
-		fault.Point("move.packed")
-		var next snapshot.Claim
-		if next, err = r.migrate(d, out); err == nil {
-			return r.completeMove(d, out, next)
-		}
+	if err != nil {
+		return r.continueHere(now, d, err)
 	}
-	if why := r.continueHere(now, before, err); why != nil {
-		d.done <- fmt.Errorf("room %s is no longer here: %w", r.id, why)
-		return why
+	d.endStep(r, stepPack)
+	fault.Point("move.packed")
+	holder, err := r.sendTo(d, out)
+	if err != nil {
+		r.cancelAtTarget(d, out)
+		return r.continueHere(now, d, fmt.Errorf("send room: %w", err))
 	}
-	d.done <- err
-	return nil
+	d.endStep(r, stepSend)
+	fault.Point("move.sent")
+	return r.handOffTo(now, d, out, holder)
 }
 
 // checkMove returns an error if the room cannot migrate now.
 func (r *room) checkMove(now time.Time, left time.Duration) error {
-	_, _, ended := r.actor.Ended()
 	switch {
-	case ended && !r.lingers() || r.close.asked:
+	case r.closesSoon() || r.claimState().Closes():
 		return errors.New("room is closing")
 	case r.host.Health.unavailable():
 		return errMoveNeedsStore
-	case r.journaled() && (!r.actor.Journaled() || r.journal.needsCheckpoint || r.journal.frozen):
+	case r.journaled() && (!r.journalIsStored() || r.journal.frozen):
 		return errors.New("room's journal is not in the store")
-	case r.save.reclaiming:
-		return errors.New("room is being reclaimed after the store lost it")
-	case r.save.refused:
+	case !r.holdsClaim():
+		return errors.New("room is waiting for a new claim")
+	case r.save.IsRejected():
 		return errors.New("store rejects the room's checkpoint")
 	case r.awaitsReminder():
 		return errors.New("room's reminder is not stored yet")
@@ -130,7 +129,7 @@ type encodedRoom struct {
 	nonce snapshot.Nonce
 	data  []byte // the checkpoint's body, then the migration state
 	body  int
-	state uint32               // version of what is in the body
+	cut   actor.CheckpointMark // what the body covers
 	save  snapshot.SaveRequest // for the store; Seq is 0 for a kind without durability
 }
 
@@ -144,7 +143,7 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.data, out.body, out.state = append(body, migrationState...), len(body), cut.StateVersion()
+	out.data, out.body, out.cut = append(body, migrationState...), len(body), cut
 	if len(out.data) > maxRoomBytes {
 		return nil, fmt.Errorf("room is too large to migrate: %d bytes, maximum %d", len(out.data), maxRoomBytes)
 	}
@@ -155,24 +154,42 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 	return out, err
 }
 
-// migrate sends the room and hands off its claim. After an error this host still owns the room, or the store decides.
-func (r *room) migrate(d *departure, out *encodedRoom) (snapshot.Claim, error) {
-	holder, err := r.sendTo(d, out)
-	if err != nil {
+// handOffTo passes the claim to the lease of a target that has prepared the room. An error ends the instance.
+func (r *room) handOffTo(now time.Time, d *departure, out *encodedRoom, holder snapshot.Holder) error {
+	if r.onClaim(claim.Migrate) != claim.HandOff {
 		r.cancelAtTarget(d, out)
-		return snapshot.Claim{}, fmt.Errorf("send room: %w", err)
+		return d.abort(r, errAbandoned)
 	}
-	d.endStep(r, stepSend)
-	fault.Point("move.sent")
 	req := snapshot.HandOffRequest{Claim: r.claim, Holder: holder, Nonce: out.nonce, Seq: out.save.Seq,
 		Data: out.save.Data, Journal: out.save.Journal, Extra: out.save.Extra}
 	next, err := r.handOff(d, out, req)
 	if err != nil {
 		r.cancelAtTarget(d, out)
-		return snapshot.Claim{}, fmt.Errorf("hand off claim: %w", err)
+		if r.ctx.Err() != nil {
+			return r.continueHere(now, d, err)
+		}
+		err = fmt.Errorf("hand off claim: %w", err)
 	}
-	d.endStep(r, stepHandOff)
-	return next, nil
+	response := responseOf(err)
+	if response == claim.Unanswered {
+		r.replaceClaim(response, func(ctx context.Context) (grant, error) { return r.host.claims.reclaimHandOff(ctx, req) })
+		return r.continueHere(now, d, err)
+	}
+	switch r.onClaim(response) {
+	case claim.PassOn:
+		d.endStep(r, stepHandOff)
+		return r.completeMove(d, out, next)
+	case claim.Resume:
+		r.resumeClaim()
+		return r.continueHere(now, d, err)
+	}
+	return d.abort(r, errFenced)
+}
+
+// abort ends a departure whose instance ends for another reason, and returns that reason.
+func (d *departure) abort(r *room, why error) error {
+	d.done <- fmt.Errorf("room %s is no longer here: %w", r.id, why)
+	return why
 }
 
 // sendTo sends the room, and returns when the target has prepared an instance.
@@ -182,7 +199,7 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 	c := arriveCall{
 		Nonce: uint64(out.nonce), Room: r.id, Claim: [2]uint64{uint64(r.claim.Incarnation), uint64(r.claim.Epoch)},
 		Saves: r.save.seq, Size: len(out.data), Body: out.body, Journal: out.save.Journal,
-		State: &out.state,
+		State: new(out.cut.StateVersion()),
 	}
 	for {
 		c.Data = out.data[c.Off:min(c.Off+arrivePart, len(out.data))]
@@ -216,17 +233,14 @@ func (r *room) handOff(d *departure, out *encodedRoom, req snapshot.HandOffReque
 			break
 		}
 		if time.Since(began) >= handOffTimeout && r.cancelAtTarget(d, out) {
-			return snapshot.Claim{}, &undecidedHandOff{req}
+			return snapshot.Claim{}, errHandOffUnanswered
 		}
 	}
 	return snapshot.Claim{}, context.Cause(r.ctx)
 }
 
-// undecidedHandOff means that the store may have handed the claim to a host that will not use it.
-type undecidedHandOff struct{ req snapshot.HandOffRequest }
-
-// Error implements error.
-func (u *undecidedHandOff) Error() string { return "store is unreachable" }
+// errHandOffUnanswered means that the store may have handed the claim to a host that will not use it.
+var errHandOffUnanswered = errors.New("store is unreachable")
 
 // cancelAtTarget asks the target to discard its instance, and reports whether it did.
 func (r *room) cancelAtTarget(d *departure, out *encodedRoom) bool {
@@ -236,39 +250,21 @@ func (r *room) cancelAtTarget(d *departure, out *encodedRoom) bool {
 	return err == nil
 }
 
-// continueHere resumes the room after a failed migration. An error ends the instance.
-func (r *room) continueHere(now time.Time, before checkpointState, cause error) error {
-	seq := r.save.seq
-	r.save = before
-	r.save.seq, r.save.due = seq, now
+// continueHere resumes the room after a failed migration, unless the instance must end. It then returns why.
+func (r *room) continueHere(now time.Time, d *departure, cause error) error {
 	r.actor.Touch() // the encoded state was not stored
-	var u *undecidedHandOff
+	r.save.SetDue(now)
 	switch {
-	case errors.Is(cause, snapshot.ErrFenced):
-		return errFenced
 	case r.ctx.Err() != nil:
-		return context.Cause(r.ctx)
+		return d.abort(r, context.Cause(r.ctx))
 	case errors.Is(cause, snapshot.ErrTooBig):
 		r.checkpointRefused(now, cause)
 	case errors.Is(cause, snapshot.ErrMissing):
 		r.reclaim(0)
-	case errors.As(cause, &u):
-		r.undoHandOff(u.req)
 	}
 	r.log().Warn().Err(cause).Msg("migration failed: room continues here")
+	d.done <- cause
 	return nil
-}
-
-// undoHandOff takes back a claim that may have been handed off. Nothing is saved until the store has responded.
-func (r *room) undoHandOff(req snapshot.HandOffRequest) {
-	r.save.reclaiming = true
-	if r.journaled() {
-		r.journal.tail.Pause()
-	}
-	r.host.table.running.Go(func() {
-		g, err := r.host.claims.reclaimHandOff(r.ctx, req)
-		r.post(event{kind: evReclaimed, eventData: &eventData{grant: &g, err: err}})
-	})
 }
 
 // completeMove ends this instance in favor of the target's. The hand-off stored the checkpoint, so everything that it
@@ -277,7 +273,7 @@ func (r *room) completeMove(d *departure, out *encodedRoom, next snapshot.Claim)
 	r.actor.Moved()
 	fault.Point("move.handed-off")
 	if r.durable() {
-		r.actor.Saved(time.Now(), r.save.cut)
+		r.actor.Saved(time.Now(), out.cut)
 		r.actor.Flush(time.Now())
 		r.share(time.Now())
 	}

@@ -79,7 +79,7 @@ func (w *moving) oneCopy(t *testing.T, hosts ...*linked) *room {
 	until(t, "one live copy whose claim stands", func() bool {
 		n := 0
 		for _, h := range hosts {
-			if r := h.table.find(w.p.room); r != nil && !r.over.Load() {
+			if r := h.table.find(w.p.room); r != nil && !r.hasEnded() {
 				live = r
 				n++
 			}
@@ -202,7 +202,7 @@ func TestMoveRefused(t *testing.T) {
 					t.Fatal("moved")
 				}
 				w.a.store.fail(nil)
-				if r := w.a.table.find(w.p.room); r == nil || r.over.Load() {
+				if r := w.a.table.find(w.p.room); r == nil || r.hasEnded() {
 					t.Fatal("the room is gone")
 				}
 				w.resumes(t, hostA, w.a.addr)
@@ -329,7 +329,7 @@ func TestStoreSilentAtTheHandOff(t *testing.T) {
 				if err := w.move(t); err == nil {
 					t.Fatal("moved")
 				}
-				if r := w.a.table.find(w.p.room); r == nil || r.over.Load() {
+				if r := w.a.table.find(w.p.room); r == nil || r.hasEnded() {
 					t.Fatal("the room stopped")
 				}
 				w.p.input(4, "four")

@@ -36,7 +36,7 @@ func (x *nameIndex) watch(r *room) {
 func (x *nameIndex) add(r *room, a *actor.Room, name string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if r.over.Load() { // an abandoned call may outlive remove
+	if r.hasEnded() { // an abandoned call may outlive remove
 		return
 	}
 	if len(x.names[r]) >= namesPerMember*a.Len()+spareNames {

@@ -99,14 +99,13 @@ func (r *room) paceMode() tickMode {
 	return r.pacing.mode
 }
 
-// savesBy returns the latest due time of a checkpoint that this step encodes. A room that shares a phase saves with the
-// last tick before that time, which needs no wake-up and finds the state in the CPU's cache.
-func (r *room) savesBy(now time.Time) time.Time {
-	if p := r.pacing; p == nil || !p.light || p.ran == r.actor.TicksRun() || !gathers(r.kind.Durability.Interval()) {
-		return now
+// nextSharedTick returns the time of the next tick if the room shares a phase and has ticked in this step, or zero.
+func (r *room) nextSharedTick() time.Time {
+	if p := r.pacing; p == nil || !p.light || p.ran == r.actor.TicksRun() {
+		return time.Time{}
 	}
 	due, _ := r.actor.NextTick()
-	return later(now, due)
+	return due
 }
 
 // letWait sets which events are left in the mailbox until the next tick. For inputs, that is unobservable in a room that

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -102,7 +103,7 @@ func TestCheapRoomSavesWithATick(t *testing.T) {
 			if !slices.ContainsFunc(game.tickTimes(), at.Equal) {
 				t.Errorf("a checkpoint at %s woke the room between ticks", at)
 			}
-			if gap := at.Sub(last); gap > time.Second-gather || gap < time.Second-gather-tickLength {
+			if gap := at.Sub(last); gap > time.Second-saving.Gather || gap < time.Second-saving.Gather-tickLength {
 				t.Errorf("%s between checkpoints", gap)
 			}
 			last = at

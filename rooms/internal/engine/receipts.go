@@ -41,8 +41,8 @@ func (r *room) archiveReceipts() {
 			return
 		}
 	}
-	list := r.actor.Archivable(ended || r.save.refused)
-	if ended && (r.save.refused || errors.Is(r.host.Health.Err(), snapshot.ErrFull)) {
+	list := r.actor.Archivable(ended || r.save.IsRejected())
+	if ended && (r.save.IsRejected() || errors.Is(r.host.Health.Err(), snapshot.ErrFull)) {
 		list = r.actor.Receipts() // only the tombstone can make them durable
 	}
 	if len(list) == 0 {

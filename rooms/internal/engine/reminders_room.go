@@ -58,7 +58,7 @@ func (r *room) startAt() (at time.Time, needed bool) {
 
 // remind writes, postpones or deletes the reminder, depending on the room's work and alarms.
 func (r *room) remind(now time.Time) {
-	if !r.needsReminders() || r.close.asked {
+	if !r.needsReminders() || r.claimState().Closes() {
 		return
 	}
 	s, w := &r.reminded, r.host.reminders.writer
@@ -108,7 +108,7 @@ func (r *room) endReminder() {
 	r.host.reminders.background.remove(r)
 	switch {
 	case !r.reminded.used, r.tasks != nil && r.tasks.left:
-	case r.close.asked: // if the close has failed, its tasks must not be written later
+	case r.close != nil: // if the close has failed, its tasks must not be written later
 		r.host.reminders.writer.drop(r.lastReminder())
 	default:
 		r.host.reminders.writer.release(r.reminder())

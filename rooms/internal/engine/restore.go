@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -175,7 +176,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	r.activation = newActivation(r, from)
 	r.createdBy = from.made.By
-	r.save = checkpointState{seq: from.seq, bytes: int32(p.bytes), due: now.Add(h.spread(r.id, k.Durability.Interval()))}
+	r.save = checkpointState{seq: from.seq, Schedule: saving.New(now.Add(h.spread(r.id, k.Durability.Interval())), p.bytes)}
 	if why := a.Diverged(); why != "" {
 		r.metrics.diverged.Inc()
 		h.Supervisor.replays.report(r.id, p.writer, why)

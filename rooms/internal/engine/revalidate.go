@@ -44,7 +44,7 @@ func (cl *claimer) stopFenced(ctx context.Context, part []*room) error {
 	errs, err := cl.cfg.Store.Check(ctx, claims)
 	for i, r := range part {
 		if i < len(errs) && errors.Is(errs[i], snapshot.ErrFenced) {
-			r.post(event{kind: evFenced}) // only its loop knows whether the change is its own
+			r.post(event{kind: evFenced})
 		}
 	}
 	return err
@@ -53,13 +53,8 @@ func (cl *claimer) stopFenced(ctx context.Context, part []*room) error {
 // revalidateAll moves the claim of each live instance to a newly taken lease. Instances that have lost their claim
 // stop. After an error some results are unknown; retrying is safe.
 func (cl *claimer) revalidateAll(ctx context.Context, under snapshot.Holder) error {
-	fence := func(r *room) {
-		if !r.restoring.Load() { // otherwise the response to its own claim decides
-			r.kill(errFenced)
-		}
-	}
 	for part := range slices.Chunk(cl.table.all(), batch.MaxSize) {
-		if err := cl.revalidate(ctx, part, under, fence); err != nil {
+		if err := cl.revalidate(ctx, part, under, (*room).fenceNow); err != nil {
 			return err
 		}
 	}
@@ -78,7 +73,7 @@ func (cl *claimer) revalidate(ctx context.Context, part []*room, under snapshot.
 	errs, err := cl.cfg.Store.Hold(ctx, reqs)
 	fault.Point("hold.done")
 	for _, r := range part {
-		if r.over.Load() { // the call may have undone the release of its claim
+		if r.hasEnded() { // the call may have undone the release of its claim
 			cl.recentWrites.kept.RepeatNow(r.id)
 		}
 	}

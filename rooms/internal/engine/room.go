@@ -29,9 +29,6 @@ type room struct {
 	began     time.Time
 	arrived   bool             // it migrated here
 	measures  bool             // its code reports custom numbers
-	usage     usage            // unused.go; owned by the loop once that runs
-	paused    bool             // members were notified that durable acks pause; owned by the loop
-	restoring atomic.Bool      // not static: set while a newer claim in the store may be its own, from reclaim or an import
 	lastUsed  wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
 	createdBy directory.NodeID // the node whose matchmaking created it, or ""
 	ctx       context.Context  // done when the instance must end
@@ -45,7 +42,7 @@ type room struct {
 	out        outbox          // outbox.go
 	save       checkpointState // checkpoint.go
 	journal    journalState    // journal.go
-	close      closeState      // closing.go
+	close      *closeRequest   // closing.go; nil until the room closes
 	reserved   reservedSeats   // seats.go
 	tasks      *taskState      // tasks.go; nil if there can be none
 	reminded   reminderState   // reminders_room.go
@@ -59,12 +56,12 @@ type room struct {
 	suspended  time.Duration       // machine suspend time that the actor has been told about
 	movedTo    *directory.Location // nil unless it has migrated away
 	rev        uint64              // revision of the listing for matchmaking
+	usage      usage               // unused.go
+	acksPaused bool                // members were notified that durable acks pause
 
 	// Read by other goroutines.
-	over       atomic.Bool // it is ending, or has ended
-	moving     atomic.Bool
-	parked     atomic.Bool // it was unloaded as idle, and is fully saved
-	departed   atomic.Bool // it has closed or migrated, so this host has nothing of it to lose
+	claimed    claimState  // claim_state.go
+	moving     atomic.Bool // a migration has been requested
 	checked    atomic.Bool // a check whether it was superseded is in flight
 	repeatDue  atomic.Bool // checkpoint_repeat.go
 	status     status

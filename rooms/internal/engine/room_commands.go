@@ -119,7 +119,7 @@ func (cs *Commands) command(ctx context.Context, id wire.RoomID, o *roomCommand)
 
 // give runs a command in this instance's loop, and waits for the response. r may be nil.
 func (r *room) give(ctx context.Context, o *roomCommand) ([]actor.MemberInfo, error) {
-	if r == nil || r.over.Load() {
+	if r == nil || r.hasEnded() {
 		return nil, wire.Refuse(wire.CodeNoRoom, "no such room here")
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)

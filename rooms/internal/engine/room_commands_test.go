@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -121,14 +122,14 @@ func TestUsersAreExpelledFromAllRooms(t *testing.T) {
 			t.Errorf("an address is expelled from %v, %v", from, err)
 		}
 		ending := a.table.find(all[1])
-		ending.over.Store(true)
+		ending.claimed.state.Store(uint32(claim.Ended))
 		if _, err := a.Commands.Expel(t.Context(), map[string]string{"ann": "out"}); err != nil {
 			t.Errorf("while a room of others ends: %v", err)
 		}
 		if _, err := a.Commands.Expel(t.Context(), map[string]string{"bob": "out"}); err == nil {
 			t.Error("a room may have taken the user elsewhere, and nobody is told")
 		}
-		ending.over.Store(false)
+		ending.claimed.state.Store(uint32(claim.Held))
 		closed.Store(true)
 		if got := attach(all[2], "ann", 300); got.kind != peer.KindRefused || got.code != wire.CodeUnauthorized || got.text != "banned" {
 			t.Errorf("one who may not attach: %v", got)

@@ -120,7 +120,7 @@ type reserveAnswer struct {
 func (h *Host) Reserve(ctx context.Context, want directory.Reservation) (directory.OpenRoom, error) {
 	notThere := wire.Refuse(wire.CodeNoRoom, "room is not on this host")
 	r := h.table.find(want.Room)
-	if r == nil || r.over.Load() {
+	if r == nil || r.hasEnded() {
 		return directory.OpenRoom{}, notThere
 	}
 	b := &reserveRequest{want: want, answer: make(chan reserveAnswer, 1)}

@@ -59,7 +59,7 @@ func (r *room) publish() {
 	s.reserved, s.rev = r.reserved.taken()+listing.Expected, r.rev
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.seq, r.save.changed
 	s.watching = int32(r.actor.Spectators())
-	s.refused, s.bytes = r.save.refused, int(r.save.bytes)
+	s.refused, s.bytes = r.save.IsRejected(), r.save.Bytes()
 	tasks := r.actor.WaitingTasks()
 	s.tasks = int32(tasks)
 	r.publishMessagesLocked()
@@ -181,16 +181,16 @@ func (h *Host) ReportLoad(ctx context.Context, tell func(draining bool, l direct
 // accepts rooms again only well below the limit, so that its state does not flap.
 type fullness struct {
 	maxRooms int
-	crowded  bool
+	atLimit  bool
 }
 
 func (f *fullness) now(rooms int, pressed bool) bool {
 	least := f.maxRooms
-	if f.crowded {
+	if f.atLimit {
 		least = f.maxRooms*95/100 + 1
 	}
-	f.crowded = rooms >= least
-	return f.crowded || pressed
+	f.atLimit = rooms >= least
+	return f.atLimit || pressed
 }
 
 const (

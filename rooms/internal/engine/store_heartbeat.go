@@ -175,19 +175,10 @@ const saveAgainSpread = 300 * time.Millisecond
 func (r *room) saveAgain(now time.Time) {
 	if r.durable() {
 		r.actor.Touch()
-		r.save.due = now.Add(r.host.spread(r.id, saveAgainSpread))
+		r.save.SetDue(now.Add(r.host.spread(r.id, saveAgainSpread)))
 		return
 	}
-	// Only the room's loop knows whether the other claim may be its own.
-	fenced := func(r *room) { r.post(event{kind: evFenced}) }
-	r.host.table.running.Go(func() {
-		holder := r.host.lease.Holder()
-		for range storeBackoff.Attempts(r.ctx) {
-			if r.ctx.Err() != nil || r.host.claims.revalidate(r.ctx, []*room{r}, holder, fenced) == nil {
-				return
-			}
-		}
-	})
+	r.verifyClaim(0)
 }
 
 // markSum hashes a store's mark to the size that gossip carries. It is never 0.

@@ -107,9 +107,9 @@ func (s *StoreHealth) stableFor(least time.Duration) bool {
 
 // updateStoreState notifies the actor when durable acks pause or resume. Kinds without durability have none.
 func (r *room) updateStoreState(now time.Time) {
-	paused := r.host.Health.down.Load() || r.save.refused
-	if r.kind.Durability != rooms.None() && paused != r.paused {
-		r.paused = paused
+	paused := r.host.Health.down.Load() || r.save.IsRejected()
+	if r.kind.Durability != rooms.None() && paused != r.acksPaused {
+		r.acksPaused = paused
 		if len(r.out.items) == 0 || !r.host.lease.Valid() {
 			r.actor.StoreRunning(now, !paused)
 			return

@@ -21,7 +21,7 @@ func (h *Host) Superseded(newer directory.Location) {
 	r := h.table.live[newer.Room]
 	switch {
 	case r == nil || h.table.stoppedLocked() || newer.Node == h.cfg.Node || newer.Epoch <= r.claim.Epoch:
-	case r.over.Load() || r.moving.Load(): // it is probably migrating there
+	case r.hasEnded() || r.moving.Load(): // it is probably migrating there
 	case r.checked.CompareAndSwap(false, true):
 		ctx := h.table.ctx
 		h.table.running.Go(func() {

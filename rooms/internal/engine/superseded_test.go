@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -103,7 +104,7 @@ func TestSupersededIgnoresWhatIsNoNews(t *testing.T) {
 		"a lower epoch":    {above: -1, from: "b#1"},
 		"its own epoch":    {above: 0, from: "b#1"},
 		"its own host":     {above: 1, from: "a#1"},
-		"a room that ends": {above: 1, from: "b#1", ready: func(r *room) { r.over.Store(true) }},
+		"a room that ends": {above: 1, from: "b#1", ready: func(r *room) { r.claimed.state.Store(uint32(claim.Ended)) }},
 		"a room on a move": {above: 1, from: "b#1", ready: func(r *room) { r.moving.Store(true) }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -121,7 +122,7 @@ func TestSupersededIgnoresWhatIsNoNews(t *testing.T) {
 				if r.ctx.Err() != nil {
 					t.Error("the copy ends")
 				}
-				r.over.Store(false)
+				r.claimed.state.Store(uint32(claim.Held))
 				r.moving.Store(false)
 			})
 		})

@@ -97,7 +97,7 @@ func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]b
 
 // expectMembers reserves seats in a live room, and returns once that is durable.
 func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatResponse, error) {
-	if r := h.table.find(g.Room); r == nil || r.over.Load() {
+	if r := h.table.find(g.Room); r == nil || r.hasEnded() {
 		return transfer.SeatResponse{}, notHere
 	}
 	if _, err := h.table.find(g.Room).give(ctx, &roomCommand{do: commandExpect, seats: g}); err != nil {

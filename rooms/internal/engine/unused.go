@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
@@ -47,7 +48,11 @@ func (r *room) noteAttach(a *peer.Attach) {
 
 // deletesNow reports whether the room is to be deleted without waiting until it is idle.
 func (r *room) deletesNow() bool {
-	return r.usage == refused && len(r.commands) == 0 && !r.actor.Needs().Undecided && !r.journal.frozen && !r.save.reclaiming
+	if r.usage != refused || !r.holdsClaim() {
+		return false
+	}
+	owesResponse := len(r.commands) > 0 || r.actor.Needs().Undecided
+	return !owesResponse && !r.journal.frozen
 }
 
 // deleteUnused closes an unused room in the store. The rejection is sent afterwards, so that its client finds the name
@@ -66,7 +71,7 @@ func (r *room) deleteUnused() bool {
 		r.host.claims.recentWrites.addTombstone(r.claim, marker)
 	}
 	if err == nil {
-		r.parked.Store(true)
+		r.onClaim(claim.Unload)
 		r.leaveTasks()
 	} else {
 		r.log().Warn().Err(err).Msg("failed to delete an unused room from the store")

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/isolate"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
 )
 
 const (
@@ -141,11 +142,11 @@ var errStuck = errors.New("room code did not return within a second")
 func (r *room) abandon() {
 	h := r.host
 	defer h.table.unsaved.Done()
-	ends := r.over.Swap(true)
+	action := r.onClaim(claim.End)
 	r.metrics.stuck.Inc()
 	r.log().Error().Int("left_behind", h.Supervisor.stuck.count()).
 		Msg("room code has not returned for a second: abandoning this instance and leaking its goroutine")
-	if !ends {
+	if action == claim.CloseInputs { // otherwise the code got stuck while the instance was ending
 		r.closeInputs(errStuck)
 		r.answerLastCommands(errStuck)
 	}

@@ -1,0 +1,108 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/saving"
+)
+
+// This file describes a room to package saving, which decides when it is saved.
+
+// saveAt returns when the next checkpoint is due, or zero if none is wanted.
+func (r *room) saveAt(now time.Time) time.Time {
+	f, wanted := r.saveFacts()
+	if !wanted {
+		return time.Time{}
+	}
+	at, _ := r.save.Next(now, f, r.host.table.budget())
+	return at
+}
+
+// saveFacts returns the room's facts, or false if it wants no checkpoint. Most steps then need not gather them.
+func (r *room) saveFacts() (f saving.Facts, wanted bool) {
+	f.Changes, f.Journal = r.changes(), r.journalNeed()
+	if !r.durable() || !r.save.Wanted(f.Changes, f.Journal) {
+		return f, false
+	}
+	f.Waiter, f.Pace, f.Blocked = r.waiter(), r.savePace(), r.saveIsBlocked()
+	f.Interval, f.NextTick = r.kind.Durability.Interval(), r.nextSharedTick()
+	return f, true
+}
+
+// saveIsBlocked reports whether a response from the store must precede the next checkpoint.
+func (r *room) saveIsBlocked() bool { return !r.holdsClaim() || r.holdsCut() || r.awaitsReminder() }
+
+func (r *room) changes() saving.Changes {
+	switch {
+	case r.actor.Changed():
+		return saving.Changed
+	case r.actor.Dirty():
+		return saving.Started
+	}
+	return saving.Unchanged
+}
+
+func (r *room) waiter() saving.Waiter {
+	switch {
+	case !r.actor.Urgent():
+		return saving.Nobody
+	case r.actor.UrgentForMessages():
+		return saving.Mail
+	}
+	return saving.Confirmation
+}
+
+func (r *room) journalNeed() saving.JournalNeed {
+	switch {
+	case !r.wantsCut():
+		return saving.NotNeeded
+	case r.owes():
+		return saving.NeededNow
+	}
+	return saving.NeededSoon
+}
+
+func (r *room) savePace() saving.Pace {
+	switch {
+	case r.paceMode() == behind:
+		return saving.Late
+	case r.actor.Paced():
+		return saving.Frequent
+	}
+	return saving.Calm
+}
+
+// saveInterval returns the time from a checkpoint that is encoded now to the next periodic one.
+func (r *room) saveInterval() time.Duration {
+	if r.actor.Journaled() && !r.actor.Ticks() {
+		return r.host.table.budget().JournalInterval
+	}
+	return r.kind.Durability.Interval()
+}
+
+// asStored reports whether the room started from the stored state, and only the start itself can have changed it.
+func (r *room) asStored() bool { return r.save.Postponed(r.changes()) }
+
+// unsaved reports whether the room has changes that are not in the store.
+func (r *room) unsaved() bool {
+	changed := r.actor.Dirty() && !r.asStored()
+	return r.durable() && (changed || !r.save.Settled())
+}
+
+const (
+	massFailover  = 4 // rooms that start concurrently
+	failoverPause = 3 * time.Second
+)
+
+// postponeFirstSave is for a room that is restored along with many others, which its checkpoint would delay.
+func (r *room) postponeFirstSave() {
+	if r.journaled() || r.actor.HasStart() { // what Start changes may differ next time
+		return
+	}
+	usual := r.host.spread(r.id, r.kind.Durability.Interval())
+	r.save.Postpone(r.began.Add(max(usual, failoverPause+r.host.spread(r.id, failoverPause))))
+	r.save.afterFailover = true
+}
+
+// awaitsFailover reports whether the room's first checkpoint is postponed, and nothing has happened in it since.
+func (r *room) awaitsFailover() bool { return r.save.afterFailover && r.asStored() }

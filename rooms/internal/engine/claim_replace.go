@@ -1,0 +1,128 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// replaceClaim is the only way into claim.Replacing. If the event calls for a new claim, it requests one with call, which
+// must retry until it knows the outcome. The room keeps running until claimReplaced receives the result.
+func (r *room) replaceClaim(cause claim.Event, call func(context.Context) (grant, error)) {
+	if r.onClaim(cause) != claim.RequestClaim {
+		return
+	}
+	if r.journaled() {
+		r.journal.tail.Pause()
+	}
+	r.forgetLastWrite()
+	r.request(evReclaimed, call)
+}
+
+// reclaim claims the room again above floor, because the store has lost it or has only an older epoch.
+func (r *room) reclaim(floor wire.Epoch) {
+	r.replaceClaim(claim.Lost, func(ctx context.Context) (grant, error) {
+		r.log().Warn().Msg("store lost the room: claiming it again")
+		return r.host.claims.restore(ctx, r.claim, floor)
+	})
+}
+
+// restore claims a live room above floor, in a store that has lost its claim c.
+func (cl *claimer) restore(ctx context.Context, c snapshot.Claim, floor wire.Epoch) (grant, error) {
+	if err := cl.lease.AwaitConfirmed(ctx); err != nil {
+		return grant{}, err
+	}
+	req := restoreOf(c)
+	if floor > req.Floor { // a later instance has run, and wins if it or its last write still exists
+		retry.Sleep(ctx, restoreTimeout)
+		req.Floor = floor
+		if cl.storeHas(ctx, c.Room, floor) {
+			return grant{}, snapshot.ErrFenced
+		}
+	}
+	return cl.claim(ctx, req)
+}
+
+// claimReplaced handles the result of replaceClaim. An error ends the instance.
+func (r *room) claimReplaced(g *grant, err error) error {
+	r.claimed.requests--
+	switch r.onClaim(responseOf(err)) {
+	case claim.PassOn:
+		r.runCallbacks(g.ClaimResult, r.host.cfg.SaveTimeout)
+		if err := r.failed(); err != nil {
+			return err
+		}
+		return &reclaimedError{*g}
+	case claim.WriteTombstone:
+		newest := r.claim
+		if err == nil {
+			newest = g.Claim
+		}
+		r.writeTombstone(newest)
+	case claim.Resume:
+		r.resumeClaim()
+	case claim.Stop:
+		if errors.Is(err, snapshot.ErrNoRoom) {
+			return &endedError{code: wire.CodeEnded, text: "the room has ended"}
+		}
+		return errFenced
+	}
+	return nil
+}
+
+// resumeClaim continues under the old claim, after a request that has had no effect.
+func (r *room) resumeClaim() {
+	if r.journalIsStored() {
+		r.journal.tail.Resume()
+	}
+	r.verifyClaim(maxRetryDelay) // the pause paces a request that fails every time
+}
+
+// verifyClaim moves the claim to the current lease in the background, after a pause. If the claim is fenced or lost, the loop
+// receives an event.
+func (r *room) verifyClaim(pause time.Duration) {
+	fenced := func(r *room) { r.post(event{kind: evFenced}) }
+	r.host.table.running.Go(func() {
+		retry.Sleep(r.ctx, pause)
+		for range storeBackoff.Attempts(r.ctx) {
+			if r.ctx.Err() != nil || r.host.claims.revalidate(r.ctx, []*room{r}, r.host.lease.Holder(), fenced) == nil {
+				return
+			}
+		}
+	})
+}
+
+// addSuccessor is like addLive, for an instance whose state exists only in memory. Its claim may name a lease that expired
+// while the request was in flight, and revalidateAll knows only the instances in the table. So it moves that claim itself.
+func (h *Host) addSuccessor(r *room) bool {
+	ctx, cancel := context.WithTimeout(h.table.runCtx(), storeTimeout)
+	defer cancel()
+	for !h.addLive(r) {
+		current := h.lease.Holder()
+		if current == r.holder { // the host is stopping
+			return false
+		}
+		if err := h.claims.hold(ctx, r.claim, current); err != nil {
+			r.log().Warn().Err(err).Msg("failed to move the room's new claim to the current lease")
+			return false
+		}
+		r.holder = current
+	}
+	return true
+}
+
+// hold moves a claim to a later lease of this process, retrying until the store responds or ctx is done.
+func (cl *claimer) hold(ctx context.Context, c snapshot.Claim, under snapshot.Holder) error {
+	for range storeBackoff.Attempts(ctx) {
+		errs, err := cl.cfg.Store.Hold(ctx, []snapshot.HoldRequest{{Claim: c, Holder: under}})
+		if err == nil && len(errs) == 1 && !errors.Is(errs[0], snapshot.ErrUnknown) {
+			return errs[0]
+		}
+	}
+	return context.Cause(ctx)
+}

@@ -1,0 +1,81 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// claimState is the state of an instance's claim. The loop changes it, except that the watchdog can end the instance.
+type claimState struct {
+	state    atomic.Uint32 // a claim.State
+	requests int32         // in flight in the background; owned by the loop, and read only by checkInvariants
+}
+
+// claimState returns the state of the instance's claim. It is safe for concurrent use.
+func (r *room) claimState() claim.State { return claim.State(r.claimed.state.Load()) }
+
+// holdsClaim reports whether the instance may save, unload or migrate.
+func (r *room) holdsClaim() bool { return r.claimState() == claim.Held }
+
+// hasEnded reports whether the instance is ending, or has ended. It is safe for concurrent use.
+func (r *room) hasEnded() bool { return r.claimState().HasEnded() }
+
+// onClaim applies an event to the claim's state, and returns what the caller must do. It panics if the event cannot occur,
+// so that the room restarts from the store instead of running in an unknown state.
+func (r *room) onClaim(e claim.Event) claim.Action {
+	for {
+		from := r.claimState()
+		next, action, err := from.On(e)
+		r.observeTransition(from, e, err)
+		if err != nil {
+			panic(err)
+		}
+		if r.claimed.state.CompareAndSwap(uint32(from), uint32(next)) {
+			return action
+		}
+	}
+}
+
+// fenced handles the news that the store has a newer claim. An error ends the instance.
+func (r *room) fenced() error {
+	if r.onClaim(claim.Fenced) == claim.Stop {
+		return errFenced
+	}
+	return nil
+}
+
+// fenceNow is like fenced, for other goroutines. If the instance must stop, it sends nothing after fenceNow has returned.
+func (r *room) fenceNow() {
+	state := r.claimState()
+	_, action, err := state.On(claim.Fenced)
+	r.observeTransition(state, claim.Fenced, err)
+	if action == claim.Stop {
+		r.kill(errFenced)
+	}
+}
+
+// responseOf classifies the result of a hand-off, or of a request for a new claim.
+func responseOf(err error) claim.Event {
+	switch {
+	case err == nil:
+		return claim.Granted
+	case errors.As(err, new(*snapshot.HeldError)), errors.Is(err, snapshot.ErrFenced), errors.Is(err, snapshot.ErrNoRoom):
+		return claim.Denied
+	case errors.Is(err, errHandOffUnanswered):
+		return claim.Unanswered
+	}
+	return claim.Failed
+}
+
+// request runs a request that changes the claim in the background, and posts its result as an event of the given kind.
+func (r *room) request(response eventKind, call func(context.Context) (grant, error)) {
+	r.claimed.requests++
+	r.host.table.running.Go(func() {
+		g, err := call(r.ctx)
+		r.post(event{kind: response, eventData: &eventData{grant: &g, err: err}})
+	})
+}

@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"fmt"
+
+	"github.com/limpet-games/limpet/internal/sys/invariant"
+	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
+)
+
+// This file reports to the simulation whether rooms keep the invariants of packages claim and saving.
+
+func init() {
+	for s := range claim.States {
+		for e := range claim.Events {
+			if isCase(s, e) {
+				invariant.Declare(caseName(s, e))
+			}
+		}
+	}
+}
+
+// isCase reports whether an event can occur in a state, other than one that an ended instance ignores.
+func isCase(s claim.State, e claim.Event) bool {
+	next, _, err := s.On(e)
+	ignored := s.HasEnded() && next == s
+	return err == nil && !ignored
+}
+
+func caseName(s claim.State, e claim.Event) string { return fmt.Sprintf("claim: %v in %v", e, s) }
+
+// observeTransition reports an event, and the error of claim.State.On.
+func (r *room) observeTransition(s claim.State, e claim.Event, err error) {
+	switch {
+	case !invariant.Observed():
+	case err != nil:
+		invariant.Violated(string(r.id), "%v", err)
+	case isCase(s, e):
+		invariant.Reached(caseName(s, e))
+	}
+}
+
+// checkInvariants is called after each step.
+func (r *room) checkInvariants() {
+	state := r.claimState()
+	if !invariant.Observed() || state.HasEnded() {
+		return
+	}
+	check := func(holds bool, otherwise string) {
+		if !holds {
+			invariant.Violated(string(r.id), "%s (epoch %d, claim %v)", otherwise, r.claim.Epoch, state)
+		}
+	}
+	check(state != claim.HandingOff && state != claim.Spent, "the instance outlives a step that had to decide its claim")
+	check(r.claimed.requests <= 1, "several requests for the claim are in flight")
+	check((r.claimed.requests > 0) == state.Pending(), "the claim's state disagrees with the requests in flight")
+	check((r.close != nil) == state.Closes(), "the claim's state disagrees with the room's close")
+
+	scheduled := r.save.InFlight() != saving.None || !r.timer.due.IsZero()
+	check(!r.unsaved() || scheduled || r.saveIsBlocked(), "the room has unsaved changes, and nothing will save them")
+}
+
+// checkSubmission is called before a scheduled checkpoint is submitted.
+func (r *room) checkSubmission() {
+	switch {
+	case !invariant.Observed():
+	case r.claimed.requests > 0:
+		invariant.Violated(string(r.id), "a checkpoint is submitted while a request for the claim is in flight")
+	case r.save.InFlight() != saving.None:
+		invariant.Violated(string(r.id), "a checkpoint is submitted while another is in flight")
+	}
+}
