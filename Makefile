@@ -31,7 +31,7 @@ OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
 .PHONY: help build goflags test test-all test-rest $(SUITES) turns prepare setup setup-quick setup-browser lint bench-smoke soak mutations \
-	apidiff govulncheck faults sim sim-coins fuzz fuzz-long hostile newgame console-states deploys fmt release snapshot manifests release-check install-check test-kubernetes
+	apidiff govulncheck faults sim sim-seed sim-seeds sim-cover sim-coins fuzz fuzz-long hostile newgame console-states deploys fmt release snapshot manifests release-check install-check test-kubernetes
 
 help:
 	@echo "make build          build the three programs into bin/"
@@ -44,6 +44,9 @@ help:
 	@echo "make test-pages     pages from npm's starters and engines, under limpet dev and after limpet build"
 	@echo "make test-csharp    the C# client on .NET and Mono; make test-godot: the Godot addon"
 	@echo "make soak           the long tests: an hour or more"
+	@echo "make sim-seed       replay the simulation's SEED, and print the hash of its trace; DEBUG=1 adds debug logs"
+	@echo "make sim-seeds      as many SEEDS as given, from SEED on; TWICE=1 checks that each replays"
+	@echo "make sim-cover      the statement coverage of the simulation's scripts and its fixed seeds, or SEEDS from SEED on"
 	@echo "make sim-coins      1,000 simulated rooms that exchange a million messages under all faults"
 	@echo "make sim            the cluster, then the directory, for LIMPET_SIM_HOURS (default 100) simulated hours each"
 	@echo "make faults         inject faults into a real cluster for FOR (default 60s) from SEED (default: random), and check it"
@@ -258,12 +261,27 @@ fuzz-long:
 faults: setup
 	go run ./test/e2e/faults -for $${FOR:-60s} -seed $${SEED:-$$RANDOM} $(FAULTS)
 
+# test/sim/README.md describes these targets. SEED=1 is short for LIMPET_SIM_SEED=1, and so on.
+SIM_SETTINGS = $(foreach name,SEED SEEDS TWICE DEBUG,$(if $($(name)),LIMPET_SIM_$(name)='$($(name))'))
+RUN_SEEDS = test/simulate -test.run='^TestSimulation$$'
+
+sim-seed:
+	$(if $(SEED),,$(error usage: make sim-seed SEED=N [DEBUG=1]))
+	@$(SIM_SETTINGS) LIMPET_SIM_SEEDS= LIMPET_SIM_HOURS= $(RUN_SEEDS)
+
+sim-seeds:
+	$(if $(SEEDS),,$(error usage: make sim-seeds SEEDS=COUNT [SEED=FIRST] [TWICE=1]))
+	@$(SIM_SETTINGS) $(RUN_SEEDS) -test.v
+
+sim-cover:
+	@$(SIM_SETTINGS) test/simulate -cover -test.v -test.run='^Test(Simulation$$|Scripted)'
+
 sim-coins:
-	LIMPET_SIM_LARGE=1 LIMPET_SIM_WORKLOADS=coins LIMPET_SIM_FAULTS=all LIMPET_SIM_HOSTS=3 LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} \
-		go test -v -count=1 -timeout=0 ./test/sim
+	LIMPET_SIM_LARGE=1 LIMPET_SIM_WORKLOADS=coins LIMPET_SIM_FAULTS=all LIMPET_SIM_HOSTS=3 LIMPET_SIM_STORE=memory \
+		LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(SIM_SETTINGS) $(RUN_SEEDS) -test.v
 
 sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} go test -v -count=1 -timeout=0 ./test/sim
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} $(SIM_SETTINGS) test/simulate -test.v
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} SIM_TIMEOUT=0 test/sim-directory
 
 hostile: setup

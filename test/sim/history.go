@@ -17,7 +17,8 @@ const (
 
 // history records what happens in a run, and the problems that checkers find.
 type history struct {
-	start time.Time
+	start    time.Time
+	copyLine func(line) // if set, it is called with each new line
 
 	mu       sync.Mutex
 	lines    []line
@@ -42,7 +43,14 @@ func (h *history) now() time.Duration { return time.Since(h.start) }
 func (h *history) add(fault bool, text string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.lines = append(h.lines, line{h.now(), fault, text})
+	h.addLocked(line{h.now(), fault, text})
+}
+
+func (h *history) addLocked(l line) {
+	h.lines = append(h.lines, l)
+	if h.copyLine != nil {
+		h.copyLine(l)
+	}
 }
 
 // notef records something that a workload did or saw.
@@ -76,7 +84,7 @@ func (h *history) failf(subject, format string, args ...any) {
 	defer h.mu.Unlock()
 	p := problem{h.now(), subject, fmt.Sprintf(format, args...)}
 	h.problems = append(h.problems, p)
-	h.lines = append(h.lines, line{p.at, len(h.problems) <= maxProblems, "PROBLEM " + subject + ": " + p.text})
+	h.addLocked(line{p.at, len(h.problems) <= maxProblems, "PROBLEM " + subject + ": " + p.text})
 }
 
 func (h *history) failed() bool {

@@ -3,16 +3,13 @@ package sim
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/rs/zerolog"
-
-	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 )
@@ -28,23 +25,20 @@ type script struct {
 
 // runScript calls f with a cluster that has not started yet.
 func runScript(t *testing.T, hosts int, f func(*script)) {
-	files := writeSecrets(t)
-	defer detectDeadlock(1)()
-	synctest.Test(t, func(t *testing.T) {
-		s := &script{simulation: newSimulation(scenario{Seed: 1, Hosts: hosts}), t: t, r: newRandom(1, "script")}
-		s.files, s.logLevel, s.joinRate, s.store.Store = files, zerolog.InfoLevel, 100, memstore.New()
-		defer fault.Hook(s.reached)()
-		defer func() {
-			s.background.Wait()
-			if s.failed() {
-				t.Error(s.report())
-			} else if t.Failed() {
-				t.Log(s.history)
-			}
-			s.shutDown()
-		}()
+	simulateTest(t, scenario{Seed: 1, Hosts: hosts}, func(t *testing.T, sim *simulation) {
+		s := &script{simulation: sim, t: t, r: newRandom(1, "script")}
+		s.joinRate, s.store.Store = 100, memstore.New()
+		defer s.background.Wait()
 		f(s)
 	})
+}
+
+// simulateTest is simulate for a test with a fixed scenario. LIMPET_SIM_SEED picks only its schedule.
+func simulateTest(t *testing.T, sc scenario, f func(*testing.T, *simulation)) {
+	seed := chosenSeed(t)
+	pattern := "^" + strings.NewReplacer("/", "$/^", "'", ".").Replace(regexp.QuoteMeta(t.Name())) + "$"
+	command := fmt.Sprintf("LIMPET_SIM_SEED=%d test/simulate -test.run '%s'", seed, pattern)
+	t.Log("trace", simulate(t, trial{sc, seed, command}, f))
 }
 
 // fixedKinds is a workload that only serves kinds.

@@ -1,28 +1,49 @@
 package sim
 
 import (
+	"os"
+	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/test/replay"
 )
 
-// simulate runs a scenario and returns its history. Only one can run at a time, as fault points are global.
-func simulate(t *testing.T, sc scenario, logLevel zerolog.Level) (s *simulation, simulated time.Duration) {
-	files := writeSecrets(t)
-	defer detectDeadlock(sc.Seed)()
-	synctest.Test(t, func(*testing.T) {
-		s = newSimulation(sc)
-		s.files, s.logLevel = files, logLevel
+// A trial is a scenario under one schedule of goroutines.
+type trial struct {
+	scenario scenario
+	schedule uint64 // a seed
+	command  string // repeats the trial
+}
+
+// simulate calls f in virtual time with a cluster that has not started, and shuts the cluster down afterwards. It
+// returns the hash of the run's trace. If the run fails in any way, it reports how to repeat it, and keeps its history.
+// Only one can run at a time, as fault points are global.
+func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace string) {
+	t.Helper()
+	files, dir := writeSecrets(t), t.TempDir()
+	rec := startRecording(t, tr)
+	defer rec.close(t)
+	defer detectDeadlock(tr.scenario.Seed)()
+	schedule := replay.Schedule{Seed: tr.schedule, Order: replay.OrderOf(tr.schedule), Preemptible: isProduct}
+	replay.Test(t, schedule, func(t *testing.T) {
+		s := newSimulation(tr.scenario)
+		s.files, s.dir, s.logLevel = files, dir, zerolog.InfoLevel
+		if os.Getenv(debugVariable) != "" {
+			s.logLevel = zerolog.DebugLevel
+		}
+		rec.attach(s)
 		defer fault.Hook(s.reached)()
-		fault.Bystanders.Store(pick(newRandom(sc.Seed, "crowd"), []int64{0, 0, 10_000}))
-		defer fault.Bystanders.Store(0)
-		s.run()
-		simulated = s.now()
-		s.shutDown()
+		defer s.shutDown()
+		f(t, s)
 	})
-	return s, simulated
+	return rec.complete()
+}
+
+// isProduct reports whether a function is part of what Limpet ships.
+func isProduct(function string) bool {
+	name, ours := strings.CutPrefix(function, "github.com/limpet-games/limpet/")
+	return ours && !strings.HasPrefix(name, "test/") && !strings.HasPrefix(name, "internal/testkit/")
 }
