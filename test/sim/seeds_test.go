@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/invariant"
 	"github.com/limpet-games/limpet/test/replay"
 )
 
@@ -138,6 +139,11 @@ func (l *longRun) run() {
 	wg.Wait()
 	for _, what := range slices.Sorted(maps.Keys(l.sum.Counts)) {
 		l.t.Logf("%9d %s", l.sum.Counts[what], what)
+	}
+	for _, name := range invariant.Cases() {
+		if l.sum.Counts[name] == 0 {
+			l.t.Logf("never reached: %s", name)
+		}
 	}
 	hours := l.sum.Simulated.Hours()
 	l.t.Logf("seeds %d to %d: %d runs, %d failed; %.1f simulated hours in %.1f CPU-minutes: %.2f hours per CPU-minute",

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/sys/invariant"
 	"github.com/limpet-games/limpet/test/replay"
 )
 
@@ -36,6 +37,10 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 		}
 		rec.attach(s)
 		defer fault.Hook(s.reached)()
+		defer invariant.Observe(invariant.Observer{
+			Violated: func(subject, text string) { s.failf(subject, "invariant violated: %s", text) },
+			Reached:  func(name string) { s.count(name, 1) },
+		})()
 		defer s.shutDown()
 		f(t, s)
 	})
