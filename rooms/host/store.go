@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -111,6 +112,9 @@ func (s *storeFlags) open(p *daemon.Wiring) (snapshot.Store, error) {
 
 func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 	if s.dir != "" {
+		if build, ok := debug.ReadBuildInfo(); ok {
+			warnOfUntestedLibc(p.Log, build)
+		}
 		store, err := sqlitestore.Open(context.Background(), s.dir, sqlitestore.Config{MaxBytes: s.maxBytes})
 		if err != nil {
 			return nil, daemon.BadSetting(err)
