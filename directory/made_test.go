@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestRoomIsMadeWithSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 1)
-		older := wire.Refuse(wire.CodeBadRequest, "no call of kind 0x1a here")
+		older := reason.RefuseFor(reason.NoSuchCall, "0x1a")
 		c.hosts()[0].host.refuse.Store(older)
 		for i, n := range append(c.nodes, c.nodes...) {
 			room := c.roomOn(c.hosts()[i%3], "arena")

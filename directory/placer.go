@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -144,7 +145,7 @@ func noHost(v *View, w Want) error {
 		suiting = suiting || n.suits(&w) && !n.Draining
 	}
 	if suiting {
-		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "the hosts are full"}
+		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: reason.TextHostsFull}
 	}
 	for _, n := range v.Hosts {
 		if !n.Draining && n.Serves(kind) {

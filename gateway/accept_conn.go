@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/proxyproto"
+	"github.com/limpet-games/limpet/internal/reason"
 )
 
 // acceptedConn is a TCP connection for the HTTP server. A loop may already have read its first bytes, and a load
@@ -83,7 +84,7 @@ func (a *acceptedConn) readProxyHeader() error {
 }
 
 var (
-	errAddressFull   = errors.New("too many connections from this address")
+	errAddressFull   = errors.New(reason.TextAddressConnections)
 	errNoProxyHeader = errors.New("missing PROXY header, required by --require-proxy-protocol")
 )
 

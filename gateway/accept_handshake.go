@@ -12,6 +12,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -94,21 +95,21 @@ func (g *Gateway) admitHandshake(r *http.Request, from netip.Addr) (token []byte
 				"configure it to set X-Forwarded-For, or use --proxy-protocol")
 	}
 	if !g.addresses.AllowHandshake(from, time.Now()) {
-		return nil, &rejection{status: http.StatusTooManyRequests, text: "too many handshakes from this address",
+		return nil, &rejection{status: http.StatusTooManyRequests, text: reason.TextAddressHandshakes,
 			retryAfter: 2 + rand.IntN(3)}
 	}
 	if g.underPressure(pressure.NoConnections) {
 		g.metrics.pressureRejected.WithLabelValues("handshake").Inc()
-		return nil, &rejection{status: http.StatusServiceUnavailable, text: "gateway is short of memory or file descriptors",
+		return nil, &rejection{status: http.StatusServiceUnavailable, text: "gateway is " + reason.TextShortOfResources,
 			retryAfter: 2 + rand.IntN(6)}
 	}
 	if !g.addresses.AddWebSocket(from) {
-		return nil, &rejection{status: http.StatusServiceUnavailable, text: "too many connections from this address",
+		return nil, &rejection{status: http.StatusServiceUnavailable, text: reason.TextAddressConnections,
 			retryAfter: 2 + rand.IntN(4)}
 	}
 	if !g.conns.reserve() {
 		g.addresses.RemoveWebSocket(from)
-		return nil, &rejection{status: http.StatusServiceUnavailable, text: "gateway is not accepting connections",
+		return nil, &rejection{status: http.StatusServiceUnavailable, text: reason.TextNotAccepting,
 			retryAfter: 2 + rand.IntN(4), full: true}
 	}
 	return token, nil
@@ -132,7 +133,7 @@ func (g *Gateway) refuse(w http.ResponseWriter, from netip.Addr, no *rejection) 
 		g.metrics.handshakes.WithLabelValues("full").Inc()
 	} else {
 		g.metrics.handshakes.WithLabelValues("refused").Inc()
-		g.sampledLog.Info().Stringer("from", from).Str("why", no.text).Msg("handshake rejected")
+		g.sampledLog.Info().Stringer("from", from).Str("why", no.text).Msg(reason.LogHandshakeRejected)
 		w.Header().Set("Connection", "close") // net/http then doesn't wait for a body either
 	}
 	http.Error(w, no.text, no.status)

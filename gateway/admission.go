@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -27,14 +28,14 @@ func (c *conn) start(q *request) {
 	}
 	if e == nil {
 		if after, ok := c.g.admission.Allow(q.began, q.why == peer.WhyResume); !ok {
-			e = &wire.Error{Code: wire.CodeBusy, RetryMS: uint32(after.Milliseconds()), Text: "too many players are joining: retry later"}
+			e = &wire.Error{Code: wire.CodeBusy, RetryMS: uint32(after.Milliseconds()), Text: reason.TextJoinRate + ": retry later"}
 			c.removeRequest(q)
 			c.g.metrics.admissionRejected.WithLabelValues(q.what).Inc()
 		}
 	}
 	if e == nil && !q.begin() {
 		c.removeRequest(q)
-		e = &wire.Error{Code: wire.CodeBusy, RetryMS: 500 + rand.Uint32N(1000), Text: "too many joins in flight"}
+		e = &wire.Error{Code: wire.CodeBusy, RetryMS: 500 + rand.Uint32N(1000), Text: reason.TextJoinsInFlight}
 	}
 	if e != nil {
 		q.refuse(e)
@@ -69,5 +70,5 @@ func (q *request) limitUnderPressure() *wire.Error {
 		return nil
 	}
 	g.metrics.pressureRejected.WithLabelValues("room").Inc()
-	return &wire.Error{Code: wire.CodeBusy, RetryMS: 2000 + rand.Uint32N(2000), Text: "gateway is short of memory or file descriptors"}
+	return &wire.Error{Code: wire.CodeBusy, RetryMS: 2000 + rand.Uint32N(2000), Text: "gateway is " + reason.TextShortOfResources}
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -14,7 +15,7 @@ import (
 
 // errNoPlace spreads the retries, so that places are taken as they become free.
 func errNoPlace() *wire.Error {
-	return &wire.Error{Code: wire.CodeFull, RetryMS: 2000 + rand.Uint32N(5000), Text: "the server is full"}
+	return &wire.Error{Code: wire.CodeFull, RetryMS: 2000 + rand.Uint32N(5000), Text: reason.TextServerFull}
 }
 
 // limitNewcomers rejects a connection's first join if the cluster is full, or sets q.waits.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -39,6 +40,6 @@ func (g *Gateway) closeSlowest() {
 	slices.SortFunc(all, func(a, b cost) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(b.idle, a.idle)) })
 	for _, one := range all[:min(len(all), 1+len(all)/closeShare)] {
 		g.metrics.pressureRejected.WithLabelValues("connection").Inc()
-		one.c.close(wire.CloseSlow, "gateway is short of memory or file descriptors")
+		one.c.close(wire.CloseSlow, "gateway is "+reason.TextShortOfResources)
 	}
 }

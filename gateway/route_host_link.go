@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -111,7 +112,7 @@ func (g *Gateway) onDown(l *link.Link, cause error) {
 			level = zerolog.InfoLevel
 		}
 		g.cfg.Log.WithLevel(level).AnErr("cause", cause).Str("host", string(h.node)).Int("rooms", len(routes)).
-			Msg("host lost: looking up its rooms")
+			Msg(reason.LogHostLost)
 		if !planned {
 			g.hosts.suspect(h.node)
 		}

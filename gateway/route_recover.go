@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -262,7 +263,7 @@ func (rec *recovery) disconnectMembers(cause error) {
 		return
 	}
 	rec.g.cfg.Log.Warn().Err(cause).Str("room", string(r.room)).Str("host", string(rec.unreachable)).
-		Dur("for_ms", time.Since(rec.began)).Msg("room unreachable: sending its members to other gateways")
+		Dur("for_ms", time.Since(rec.began)).Msg(reason.LogRoomUnreachable)
 	r.noteCutOffLocked()
 	for _, s := range r.members {
 		s.conn.close(wire.CloseCutOff, "this gateway cannot reach the room's host")

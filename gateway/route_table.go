@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -54,7 +55,7 @@ func (t *routeTable) findOrCreate(room wire.RoomID) (*route, error) {
 		return r, nil
 	}
 	if len(t.rooms) >= t.limit {
-		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 5000, Text: "gateway has reached its room limit"}
+		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 5000, Text: reason.TextGatewayRooms}
 	}
 	r := t.newRoute(room, t.freeHandleLocked())
 	t.addLocked(r)

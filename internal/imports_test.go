@@ -30,7 +30,7 @@ var tiers = [][]string{
 	{"internal/cluster/..."},
 	{"internal/state/..."},
 	{"internal/sys/...", "internal/matching"},
-	{"wire/...", "rooms", "rooms/internal/redact", "rooms/internal/route", "internal/userroom", "web", "engines", "docs"},
+	{"wire/...", "rooms", "rooms/internal/redact", "rooms/internal/route", "internal/userroom", "internal/reason", "web", "engines", "docs"},
 }
 
 // otherModules stands for every third-party package in only.
@@ -41,6 +41,7 @@ const otherModules = "other modules"
 var only = map[string][]string{
 	"wire":                  {},
 	"wire/peer":             {"wire"},
+	"internal/reason":       {"wire/..."},
 	"web":                   {},
 	"engines":               {},
 	"docs":                  {},
@@ -56,7 +57,7 @@ var only = map[string][]string{
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
 		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/effect",
 		"rooms/internal/failed", "wire/...", "internal/state/statesync", "internal/sys/recent",
-		"internal/sys/prefetch", "internal/userroom", otherModules,
+		"internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
 	"rooms/internal/deadline": {},
 	"rooms/internal/panics":   {},
@@ -70,13 +71,13 @@ var only = map[string][]string{
 	},
 	"rooms/internal/effect":   {"wire", otherModules},
 	"rooms/internal/failed":   {"rooms/internal/commit", "rooms/internal/deadline", otherModules},
-	"rooms/internal/stream":   {"wire/..."},
+	"rooms/internal/stream":   {"wire/...", "internal/reason"},
 	"rooms/internal/mail":     {"rooms", "wire"},
 	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},
 	"rooms/internal/batch":    {"snapshot", "internal/sys/..."},
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
-	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", otherModules},
+	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", "internal/reason", otherModules},
 	"rooms/internal/retention": {
 		"rooms", "rooms/internal/actor", "rooms/internal/lease", "directory", "snapshot", "wire", "internal/ops/api",
 		"internal/sys/...", otherModules,
@@ -92,11 +93,11 @@ var only = map[string][]string{
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task",
 		"rooms/internal/transfer", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
-		"internal/sys/process", "internal/sys/textfile", "wire/...",
+		"internal/sys/process", "internal/sys/textfile", "internal/reason", "wire/...",
 	},
 	"games/...":              {"rooms", "games/..."},
 	"client":                 {"wire", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", otherModules},
-	"client/bot":             {"client", "rooms", "wire", "internal/botproto", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", "internal/sys/process", otherModules},
+	"client/bot":             {"client", "rooms", "wire", "internal/botproto", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", "internal/sys/process", "internal/reason", otherModules},
 	"snapshot/...":           {"snapshot/...", "wire", "internal/storedump", "internal/sys/...", "internal/testkit/...", otherModules},
 	"internal/botproto":      {"wire"},
 	"gateway/internal/...":   {"gateway/internal/...", "wire/...", "internal/sys/...", otherModules},

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
@@ -70,7 +71,7 @@ func (o *restartFlags) restart(ctx context.Context, name string, order api.Resta
 func (o *restartFlags) order(ctx context.Context, name string, order api.RestartOrder) (api.RestartState, error) {
 	s, err := admin.Restart.Call(ctx, &o.Client, api.RestartRequest{Host: name, RestartOrder: order})
 	switch plain := (api.RestartOrder{DryRun: order.DryRun, Force: order.Force}); {
-	case !isUnknownField(err) || order == plain:
+	case reason.Of(err) != reason.UnknownField || order == plain:
 	case order.Undo:
 		err = errors.New("the contacted node runs an older build that cannot undo a rollout: choose a newer node with --ops")
 	default:
@@ -79,19 +80,14 @@ func (o *restartFlags) order(ctx context.Context, name string, order api.Restart
 	return s, ofOlder(err, name)
 }
 
-// isUnknownField reports whether a node of an older release has rejected a request, without executing it.
-func isUnknownField(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "request: json: unknown field")
-}
-
 func (o *restartFlags) state(ctx context.Context, name string) (api.RestartState, error) {
 	s, err := admin.GetRestart.Call(ctx, &o.Client, api.HostName{Host: name})
 	return s, ofOlder(err, name)
 }
 
-// ofOlder adds a hint to the error from a node of an older release, which looks up the name only among hosts.
+// ofOlder adds a hint to the error from a node of 0.7.0, which looks up the name only among hosts.
 func ofOlder(err error, name string) error {
-	if err != nil && strings.Contains(err.Error(), fmt.Sprintf("no host %q", name)) {
+	if reason.RestartsOnlyHosts(err, name) {
 		return fmt.Errorf("%w (the contacted node runs an older build that restarts only hosts: choose a newer node with --ops)", err)
 	}
 	return err

@@ -170,7 +170,7 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		n := c.node(q.Host)
 		if n.old && (q.Rollout != "" || q.Undo) {
-			http.Error(w, `{"error":"bad_request: request: json: unknown field"}`, http.StatusBadRequest)
+			http.Error(w, `{"error":"bad_request: request: json: unknown field \"undo\""}`, http.StatusBadRequest)
 			return
 		}
 		response = c.restart(n, q.RestartOrder, r.Method == http.MethodPost)

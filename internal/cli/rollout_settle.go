@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 )
 
 const (
@@ -75,7 +76,7 @@ func (o *rolloutFlags) awaitRooms(ctx context.Context) (hosts []api.NodeReport) 
 // spread rebalances the hosts, and waits for at most --within until no more migrations are planned.
 func (o *rolloutFlags) spread(ctx context.Context, out io.Writer) {
 	a, err := admin.Rebalance.Call(ctx, &o.Client, api.BalanceOrder{Rate: settleRate, Recent: true})
-	if isUnknownField(err) {
+	if reason.Of(err) == reason.UnknownField {
 		a, err = admin.Rebalance.Call(ctx, &o.Client, api.BalanceOrder{Rate: settleRate})
 	}
 	planned := func(h api.Relayed[api.BalanceStatus]) bool {

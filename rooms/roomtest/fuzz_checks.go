@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 )
@@ -287,12 +288,12 @@ func (l strictLog) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	switch {
-	case !runtimeFunction.MatchString(caller.Function), r.Message == "message not sent": // the game has got that error
-	case r.Message == "message failed":
+	case !runtimeFunction.MatchString(caller.Function), r.Message == reason.LogMessageNotSent: // the game has got that error
+	case r.Message == reason.LogMessageFailed:
 		if l.rt.actor == nil || l.rt.running() {
 			l.run.fail("%s does not handle an outcome: %s\nAdd a route of rooms.OnReply, which may do nothing.", l.rt.ID(), text)
 		}
-	case r.Message == "transfer failed":
+	case r.Message == reason.LogTransferFailed:
 		l.run.fail("%s does not handle an outcome: %s\nAdd a method TransferDone.", l.rt.ID(), text)
 	case r.Level >= slog.LevelError:
 		l.run.fail("%s: %s", l.rt.ID(), text)

@@ -4,7 +4,7 @@ import { open } from './room.js';
 import { clock, few, visible, zone } from './text.js';
 
 /** @typedef {{time: string, what: string, node?: string, room?: string, member?: number, user?: string, conn?: string, operator?: string, text?: string,
- *   cause?: string, seconds?: number, ongoing?: boolean, worst_ms?: number, rtt_ms?: number}} Event */
+ *   cause?: string, detail?: string, seconds?: number, ongoing?: boolean, worst_ms?: number, rtt_ms?: number}} Event */
 
 const OF_PLAYERS = ['connected', 'disconnected', 'refused']; // also before anybody knows who they are
 

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -17,8 +17,8 @@ type answer struct {
 	err  error
 }
 
-// Call sends a request and waits for its response. The error is the *wire.Error of the peer's handler, ctx's error or
-// the link's error. In the last two cases the peer may or may not have handled the request.
+// Call sends a request and waits for its response. The error wraps the *wire.Error of the peer's handler, with its
+// reason.Code, or ctx's error, or the link's. In the last two cases the peer may or may not have handled the request.
 func (l *Link) Call(ctx context.Context, kind uint8, body []byte) ([]byte, error) {
 	got, _ := l.mesh.answers.Get().(chan answer)
 	if got == nil {
@@ -48,24 +48,11 @@ func (m *Mesh) Call(ctx context.Context, node, addr string, kind uint8, body []b
 	return l.Call(ctx, kind, body)
 }
 
-// noSuchCall is the prefix of the error for a call that has no handler. All releases send it, so it must not change.
-const noSuchCall = "no call of kind "
-
 // NoSuchCall reports whether a call failed because the peer's release does not support its kind.
-func NoSuchCall(err error) bool {
-	var e *wire.Error
-	return errors.As(err, &e) && e.Code == wire.CodeBadRequest && strings.HasPrefix(e.Text, noSuchCall)
-}
-
-// answerDropped is sent with CodeBusy instead of a response that does not fit in the link's queue. All releases send
-// it, so it must not change.
-const answerDropped = "the answer does not fit the link"
+func NoSuchCall(err error) bool { return reason.Of(err) == reason.NoSuchCall }
 
 // AnswerDropped reports whether a call failed after the peer had handled it.
-func AnswerDropped(err error) bool {
-	var e *wire.Error
-	return errors.As(err, &e) && e.Code == wire.CodeBusy && e.Text == answerDropped
-}
+func AnswerDropped(err error) bool { return reason.Of(err) == reason.AnswerDropped }
 
 const defaultCallTimeout = 5 * time.Second
 
@@ -105,7 +92,7 @@ func (l *Link) handleCall(p []byte) error {
 	}
 	h := l.mesh.calls[kind]
 	if h == nil {
-		l.sendError(id, wire.Refuse(wire.CodeBadRequest, fmt.Sprintf(noSuchCall+"%#x here", kind)))
+		l.sendError(id, reason.RefuseFor(reason.NoSuchCall, fmt.Sprintf("%#x", kind)))
 		return nil
 	}
 	if !l.peerMay(kind) {
@@ -130,11 +117,11 @@ func (l *Link) handleCall(p []byte) error {
 		defer cancel()
 		reply, err := h(ctx, l, body)
 		if err != nil {
-			l.sendError(id, asWire(err))
+			l.sendError(id, err)
 			return
 		}
 		if l.Send(kindReply, binary.BigEndian.AppendUint64(nil, id), reply) != nil {
-			l.sendError(id, wire.Refuse(wire.CodeBusy, answerDropped))
+			l.sendError(id, reason.Refuse(reason.AnswerDropped))
 		}
 	}()
 	return nil
@@ -147,7 +134,7 @@ func (l *Link) answerNow(id uint64, q QuickHandler, body []byte) bool {
 		return false
 	}
 	if err != nil {
-		l.sendError(id, asWire(err))
+		l.sendError(id, err)
 		return true
 	}
 	l.reply = reply
@@ -155,7 +142,7 @@ func (l *Link) answerNow(id uint64, q QuickHandler, body []byte) bool {
 	err = l.queueLocked(kindReply, reply, nil)
 	l.mu.Unlock()
 	if err != nil {
-		l.sendError(id, wire.Refuse(wire.CodeBusy, answerDropped))
+		l.sendError(id, reason.Refuse(reason.AnswerDropped))
 		return true
 	}
 	l.repliesQueued = true
@@ -169,11 +156,13 @@ func asWire(err error) *wire.Error {
 	return wire.CodeOf(err)
 }
 
-func (l *Link) sendError(id uint64, e *wire.Error) {
+func (l *Link) sendError(id uint64, err error) {
+	e := asWire(err)
 	b := binary.BigEndian.AppendUint64(nil, id)
 	b = binary.BigEndian.AppendUint16(b, uint16(e.Code))
 	b = binary.BigEndian.AppendUint32(b, e.RetryMS)
 	b = wire.AppendStr16(b, wire.Clip(e.Text, wire.MaxReasonLen))
+	b = reason.Of(err).Append(b)
 	// The link may be closed or full; the caller's deadline covers both.
 	_ = l.Send(kindError, b, nil)
 }
@@ -193,10 +182,11 @@ func (l *Link) handleError(p []byte) error {
 	id := r.U64("id")
 	e := &wire.Error{Code: wire.Code(r.U16("code")), RetryMS: r.U32("retry")}
 	e.Text = r.Str16("text", wire.MaxReasonLen)
+	why := reason.Read(&r, e)
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("error frame: %w", err)
 	}
-	l.answer(id, answer{err: e})
+	l.answer(id, answer{err: reason.With(e, why)})
 	return nil
 }
 

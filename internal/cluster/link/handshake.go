@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -111,7 +112,7 @@ func whyNoTLS(err error) string {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return peerIsHung
 	case errors.Is(err, io.EOF), socket.Reset(err):
-		return "the peer closed the connection: it is shutting down, has too many links, or has no --cluster-key-file"
+		return reason.TextPeerClosed + ": it is shutting down, has too many links, or has no --cluster-key-file"
 	}
 	return "the peer belongs to another cluster, or has another key or CA"
 }

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/wire"
@@ -118,7 +119,7 @@ func TestCallErrors(t *testing.T) {
 		release := make(chan struct{})
 		b := start(t, Config{Self: "b#1"}, func(m *Mesh) {
 			m.OnCall(0x22, func(context.Context, *Link, []byte) ([]byte, error) {
-				return nil, fmt.Errorf("look: %w", &wire.Error{Code: wire.CodeRoomFull, RetryMS: 70, Text: "no seat"})
+				return nil, fmt.Errorf("look: %w", reason.With(&wire.Error{Code: wire.CodeRoomFull, RetryMS: 70, Text: "no seat"}, "seats"))
 			})
 			m.OnCall(0x23, func(ctx context.Context, _ *Link, _ []byte) ([]byte, error) {
 				<-ctx.Done()
@@ -133,8 +134,11 @@ func TestCallErrors(t *testing.T) {
 		if e := wire.CodeOf(err); e.Code != wire.CodeRoomFull || e.RetryMS != 70 || e.Text != "no seat" {
 			t.Errorf("handler's refusal came as %v", err)
 		}
+		if got := reason.Of(err); got != "seats" {
+			t.Errorf("the handler's reason arrived as %q", got)
+		}
 		_, err = a.Call(t.Context(), "b#1", b.addr, 0x2f, nil)
-		if wire.CodeOf(err).Code != wire.CodeBadRequest {
+		if wire.CodeOf(err).Code != wire.CodeBadRequest || !NoSuchCall(err) {
 			t.Errorf("unknown call: %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)

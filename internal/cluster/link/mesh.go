@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/quiet"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 )
@@ -201,7 +202,7 @@ func (m *Mesh) serve(conn net.Conn) {
 		if err != nil {
 			conn.Close()
 			m.metrics.refused.Inc()
-			m.refused.Warn().Err(err).Stringer("from", conn.RemoteAddr()).Msg("inbound link rejected")
+			m.refused.Warn().Err(err).Stringer("from", conn.RemoteAddr()).Msg(reason.LogInboundLinkRejected)
 			return
 		}
 		if l, err := m.add(h); err == nil {
@@ -321,7 +322,7 @@ func (m *Mesh) dial(node, addr string) (*Link, error) {
 	}
 	h, err := m.handshakeOut(conn)
 	if err != nil && m.ctx.Err() == nil {
-		m.dialFailed.Warn().Err(err).Str("node", node).Str("to", addr).Msg("outbound link handshake failed")
+		m.dialFailed.Warn().Err(err).Str("node", node).Str("to", addr).Msg(reason.LogOutboundLinkFailed)
 	}
 	if err == nil && node != "" && h.peer != node {
 		err = &OtherNodeError{Want: node, Got: h.peer}

@@ -2,11 +2,11 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
+	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -33,20 +33,11 @@ func (k *Keeper) SetBan(ctx context.Context, b Ban, length time.Duration) (Ban, 
 	return b, n, err
 }
 
-// notBanned ends Lift's error text for a user without a ban. Nodes of all releases compare it, so it must not change.
-const notBanned = " is not banned"
-
-// IsNotBanned reports whether err means that Lift, on any node, found no ban.
-func IsNotBanned(err error) bool {
-	e, ok := errors.AsType[*wire.Error](err)
-	return ok && e.Code == wire.CodeBadRequest && strings.HasSuffix(e.Text, notBanned)
-}
-
 // Lift lifts a user's ban. It returns once the change is durable.
 func (k *Keeper) Lift(ctx context.Context, user string) (Update, error) {
 	return k.change(ctx, func(r *Rules) (rows, error) {
 		if r.banLocked(user, k.Now()) == nil {
-			return nil, wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("%q", user)+notBanned)
+			return nil, reason.RefuseFor(reason.NotBanned, strconv.Quote(user))
 		}
 		return rows{r.bans[user].row: nil}, nil
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/backend"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -158,7 +159,7 @@ func (b backendAdmin) Ban(ctx context.Context, o api.BanOrder) (access.Ban, erro
 func (b backendAdmin) Unban(ctx context.Context, o api.UnbanOrder) error {
 	came := time.Now()
 	_, err := b.s.unban(ctx, o)
-	if access.IsNotBanned(err) {
+	if reason.Of(err) == reason.NotBanned {
 		return nil
 	}
 	b.s.recordCommand(ctx, came, "unban", o, err)

@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/backend"
-	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -71,7 +71,7 @@ func (h *fakeHost) Command(_ context.Context, q api.CommandOrder) ([]byte, error
 	case "lost":
 		return nil, wire.Refuse(wire.CodeTimeout, "the host stopped")
 	case "old":
-		return nil, wire.Refuse(wire.CodeBadRequest, dispatch.UnsupportedPrefix+"backend_command")
+		return nil, reason.RefuseFor(reason.NoSuchCommand, "backend_command")
 	case "fail":
 		return nil, wire.Refuse(wire.CodeInputFailed, "the room's code failed")
 	}

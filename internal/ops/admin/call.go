@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -57,7 +58,7 @@ func readCall[O, A any](name string, do func(*server, context.Context, O) (A, er
 func hostCall[O, A any](name string, do func(api.Host, context.Context, O) (A, error)) Call[O, A] {
 	return nodeCall(name, func(s *server, ctx context.Context, o O) (a A, err error) {
 		if s.Host == nil {
-			return a, wire.Refuse(wire.CodeBadRequest, name+forHosts)
+			return a, reason.RefuseFor(reason.NotAHost, name)
 		}
 		return do(s.Host, ctx, o)
 	})
@@ -205,7 +206,7 @@ func (s *server) handleCommands() {
 		}
 		do := calls[call.Op]
 		if do == nil {
-			return nil, wire.Refuse(wire.CodeBadRequest, dispatch.UnsupportedPrefix+call.Op)
+			return nil, reason.RefuseFor(reason.NoSuchCommand, call.Op)
 		}
 		v, err := do(s, ctx, call.Body)
 		if err != nil {
@@ -213,13 +214,4 @@ func (s *server) handleCommands() {
 		}
 		return json.Marshal(v)
 	})
-}
-
-// forHosts ends the error text of a gateway that received a command for hosts. Nodes of all releases compare it, so it
-// must not change.
-const forHosts = ": this node is no room host"
-
-func isForHosts(err error) bool {
-	var e *wire.Error
-	return errors.As(err, &e) && strings.HasSuffix(e.Text, forHosts)
 }

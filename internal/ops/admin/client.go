@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/reason"
 )
 
 // Client calls the admin API of a cluster.
@@ -143,7 +145,8 @@ func (c *Client) ask(ctx context.Context, url string, q request) ([]byte, error)
 	}
 	var e struct{ Error string }
 	_ = json.Unmarshal(raw, &e) // the body may be a proxy's error page
-	notExecuted := e.Error == "bad_request: "+askAHost
+	why := cmp.Or(reason.Code(resp.Header.Get(reasonHeader)), reason.Infer(e.Error))
+	notExecuted := why == reason.AskAHost
 	switch resp.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusMisdirectedRequest, http.StatusTooManyRequests:
 		notExecuted = true
@@ -152,5 +155,5 @@ func (c *Client) ask(ctx context.Context, url string, q request) ([]byte, error)
 	if e.Error == "" {
 		return nil, &responseError{text: fmt.Sprintf("call %s: %s", url, resp.Status), foreign: true}
 	}
-	return nil, &responseError{text: e.Error, notExecuted: notExecuted, status: resp.StatusCode}
+	return nil, reason.With(&responseError{text: e.Error, notExecuted: notExecuted, status: resp.StatusCode}, why)
 }

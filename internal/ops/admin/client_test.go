@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
@@ -23,7 +25,7 @@ func TestClientAsksTheNextNode(t *testing.T) {
 		}))
 		defer hung.Close()
 		gateway := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			opshttp.WriteError(w, http.StatusBadRequest, "bad_request: "+askAHost)
+			opshttp.WriteError(w, http.StatusBadRequest, reason.Refuse(reason.AskAHost).Error())
 		}))
 		defer gateway.Close()
 		answers := func(status int, text string) string {
@@ -37,6 +39,10 @@ func TestClientAsksTheNextNode(t *testing.T) {
 		noToken := answers(http.StatusUnauthorized, `{"error":"wrong token"}`)
 		page, failure := answers(http.StatusOK, "<html>"), answers(http.StatusBadGateway, "")
 		noRoom := answers(http.StatusNotFound, `{"error":"no_room: no such host"}`)
+		reworded := localnet.NewServer(t, jsonHandler(func(*http.Request) (any, error) {
+			return nil, reason.With(errors.New("other words"), reason.AskAHost)
+		}))
+		defer reworded.Close()
 		var asked atomic.Int32
 		host := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			asked.Add(1)
@@ -68,6 +74,7 @@ func TestClientAsksTheNextNode(t *testing.T) {
 			"an order, hung":        {post, hung.URL, false},
 			"an order, closed":      {post, closed, true},
 			"an order to a gateway": {post, gateway.URL + "/", true},
+			"an order, with a code": {post, reworded.URL, true},
 
 			"a question, another token":   {get, noToken, true},
 			"a question, another program": {get, page, true},
@@ -85,7 +92,7 @@ func TestClientAsksTheNextNode(t *testing.T) {
 		if err := get(&Client{URLs: []string{closed}}); err == nil || !strings.Contains(err.Error(), "refused") {
 			t.Errorf("without a node: %v", err)
 		}
-		if err := post(&Client{URLs: []string{gateway.URL, closed}}); err == nil || err.Error() != "bad_request: "+askAHost {
+		if err := post(&Client{URLs: []string{gateway.URL, closed}}); err == nil || err.Error() != reason.Refuse(reason.AskAHost).Error() {
 			t.Errorf("with a gateway alone: %v", err)
 		}
 		if err := get(&Client{}); err != ErrNoNodes {

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -65,7 +66,7 @@ func (p plainError) Unwrap() error { return p.e }
 func dataCall[O, A any](name string, do func(api.Data, context.Context, O) (A, error)) Call[O, A] {
 	return readCall(name, func(s *server, ctx context.Context, o O) (a A, err error) {
 		if s.Data == nil {
-			return a, wire.Refuse(wire.CodeBadRequest, name+forHosts)
+			return a, reason.RefuseFor(reason.NotAHost, name)
 		}
 		return do(s.Data, ctx, o)
 	})

@@ -203,8 +203,11 @@ func (s *server) findHere(o api.EventsOrder, f history.Filter) (part api.Events)
 	}
 	for i, e := range found.Events {
 		e.User = cmp.Or(e.User, o.User) // for shared lag
+		if e.What == history.Lag {
+			part.Events[i].Detail = e.Text
+		}
 		e.Time, e.Text = shared(e.Time), e.Sentence()
-		part.Events[i] = api.Event{Event: e}
+		part.Events[i].Event = e
 		if e.Node != self {
 			part.Events[i].SeenBy = []string{self}
 		}

@@ -71,8 +71,8 @@ func TestAPlayerHasTheLagOfWhereThePlayerWas(t *testing.T) {
 		} {
 			got := ""
 			for _, e := range ask[api.Events](t, host, path).Events {
-				if _, name, is := strings.Cut(e.Text, "cause: the room ("); is {
-					got += strings.TrimSuffix(name, ")")
+				if strings.HasSuffix(e.Text, "cause: the room ("+e.Detail+")") {
+					got += e.Detail
 				}
 			}
 			if got != want {

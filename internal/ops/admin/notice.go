@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -64,7 +65,7 @@ func (s *server) sendNotice(ctx context.Context, n noticeCommand) (a api.Heard, 
 	}
 	answers := gatewayNotice.atAll(ctx, s, gateways, n)
 	for _, one := range answers {
-		if one.Err != nil && wire.CodeOf(one.Err).Text == noticeKeyReused {
+		if reason.Of(one.Err) == reason.NoticeKeyUsed {
 			return a, one.Err
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/recent"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // How many idempotency keys of notices a gateway remembers, and for how long.
@@ -33,9 +33,6 @@ func newNoticeKeys() *noticeKeys {
 	return &noticeKeys{sent: recent.NewMap[string, sentNotice](maxNoticeKeys)}
 }
 
-// noticeKeyReused is compared by nodes of all releases, so it must not change.
-const noticeKeyReused = "the key was used for another notice"
-
 // once calls send unless the key is known, and returns the result of the first call.
 func (k *noticeKeys) once(key string, n api.Notice, send func() (heard int)) (heard int, err error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", n))
@@ -47,7 +44,7 @@ func (k *noticeKeys) once(key string, n api.Notice, send func() (heard int)) (he
 		k.sent.Put(key, first)
 	}
 	if first.sum != sum {
-		return 0, wire.Refuse(wire.CodeBadRequest, noticeKeyReused)
+		return 0, reason.Refuse(reason.NoticeKeyUsed)
 	}
 	return first.heard, nil
 }

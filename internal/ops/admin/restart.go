@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -64,7 +65,7 @@ func (c Call[O, A]) inPlace(ctx context.Context, s *server, name string, cmd O) 
 		return a, err
 	}
 	a, err = c.at(ctx, s, n, cmd)
-	if n.Role == directory.RoleGateway && (dispatch.IsUnsupported(err) || isForHosts(err)) {
+	if n.Role == directory.RoleGateway && (dispatch.IsUnsupported(err) || reason.Of(err) == reason.NotAHost) {
 		err = wire.Refuse(wire.CodeUnavailable, fmt.Sprintf("%s runs build %s, which cannot restart in place: stop its "+
 			"process and start it again", n.ID.Name(), n.Build))
 	}

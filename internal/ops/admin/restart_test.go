@@ -10,8 +10,8 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // renewed restarts in place, as hosts and gateways do.
@@ -38,7 +38,7 @@ func TestGatewaysRestartInPlace(t *testing.T) {
 		startNodeWith(t, "first-release", directory.RoleGateway, key, func(Node) {}, one.Members.Addr())
 		startNodeWith(t, "before", directory.RoleGateway, key, func(n Node) {
 			n.Cluster.Mesh.OnCall(callCommand, func(context.Context, *link.Link, []byte) ([]byte, error) {
-				return nil, wire.Refuse(wire.CodeBadRequest, "restart: this node is no room host")
+				return nil, reason.RefuseFor(reason.NotAHost, "restart")
 			})
 		}, one.Members.Addr())
 		wait.For(t, "all are there", func() error {

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -74,6 +75,9 @@ func serve[Q, A any](role opshttp.Role, pattern string, handler func(*server) ht
 	return Route[Q, A]{method, path, method == http.MethodPost && role != opshttp.RoleRead}
 }
 
+// reasonHeader carries the reason.Code of an error response, if it has one.
+const reasonHeader = "Limpet-Reason"
+
 // jsonHandler responds with the result as JSON, or with the error and a matching status.
 func jsonHandler(answer func(*http.Request) (any, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -81,6 +85,9 @@ func jsonHandler(answer func(*http.Request) (any, error)) http.Handler {
 		defer cancel()
 		v, err := answer(r.WithContext(ctx))
 		if err != nil {
+			if why := reason.Of(err); why != reason.None {
+				w.Header().Set(reasonHeader, string(why))
+			}
 			opshttp.WriteError(w, statusOf(err), err.Error())
 			return
 		}
@@ -115,10 +122,13 @@ func readRequest(r *http.Request, q any) error {
 	} else {
 		err = fromValues(r.URL.Query(), q)
 	}
-	if err != nil {
-		return wire.Refuse(wire.CodeBadRequest, "request: "+err.Error())
+	if err == nil {
+		return nil
 	}
-	return nil
+	if field, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok { // encoding/json has no type for it
+		return reason.RefuseFor(reason.UnknownField, field)
+	}
+	return wire.Refuse(wire.CodeBadRequest, "request: "+err.Error())
 }
 
 // fromValues and toValues convert between a request and a URL query. Fields that are not strings need the option

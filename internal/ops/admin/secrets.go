@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/guest"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -31,10 +32,6 @@ var GetSecrets = route(opshttp.RoleRead, "GET /v1/secrets",
 // ChangeSecrets runs one step of a key rotation on all nodes. Only a room host can serve it, because nodes do not
 // accept steps from a gateway.
 var ChangeSecrets = route(opshttp.RoleDestroy, "POST /v1/secrets", (*server).changeSecrets)
-
-// askAHost is a gateway's error text for ChangeSecrets. Clients of all releases compare it and then try the next node,
-// so it must not change.
-const askAHost = "gateways cannot rotate secrets: send the request to a room host"
 
 // handleSecrets registers the handler for callSecrets, which only room hosts may call.
 func (s *server) handleSecrets() {
@@ -69,7 +66,7 @@ func (s *server) secrets(ctx context.Context) api.SecretsAnswer {
 // changeSecrets applies a step on all nodes, provided that all of them are ready for it.
 func (s *server) changeSecrets(ctx context.Context, o api.SecretsOrder) (a api.SecretsAnswer, err error) {
 	if s.Host == nil {
-		return a, wire.Refuse(wire.CodeBadRequest, askAHost)
+		return a, reason.Refuse(reason.AskAHost)
 	}
 	nodes := s.nodes()
 	now := s.overview(ctx, 1)

@@ -13,9 +13,8 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
-	"github.com/limpet-games/limpet/wire"
 )
 
 func TestTrendsCombineNodesAndSkipOlderOnes(t *testing.T) {
@@ -30,7 +29,7 @@ func TestTrendsCombineNodesAndSkipOlderOnes(t *testing.T) {
 		}
 		startNodeWith(t, "older", directory.RoleHost, key, func(n Node) {
 			n.Cluster.Mesh.OnCall(callCommand, func(context.Context, *link.Link, []byte) ([]byte, error) {
-				return nil, wire.Refuse(wire.CodeBadRequest, dispatch.UnsupportedPrefix+"samples")
+				return nil, reason.RefuseFor(reason.NoSuchCommand, "samples")
 			})
 		}, gate.Members.Addr())
 		wait.For(t, "the gateway sees the hosts", func() error {

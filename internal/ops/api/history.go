@@ -60,5 +60,6 @@ type NodeStart struct {
 // Event is an entry of the history. Its text describes everything but the time, the node and the user.
 type Event struct {
 	history.Event
+	Detail string   `json:"detail,omitempty"`  // of lag: the part of Text that no other field has
 	SeenBy []string `json:"seen_by,omitempty"` // the nodes that observed it, if it happened to another node
 }

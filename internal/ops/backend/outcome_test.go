@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -21,7 +22,7 @@ func TestBackendOutcomes(t *testing.T) {
 			busy        = wire.Refuse(wire.CodeBusy, "")
 			unavailable = wire.Refuse(wire.CodeUnavailable, "")
 			noRoom      = wire.Refuse(wire.CodeNoRoom, "")
-			dropped     = wire.Refuse(wire.CodeBusy, "the answer does not fit the link")
+			dropped     = reason.Refuse(reason.AnswerDropped)
 		)
 		const tell, create, read = "POST /rooms/{kind}/{name}/commands", "POST /rooms", "GET /rooms/{kind}/{name}"
 		for name, c := range map[string]struct {
@@ -35,6 +36,7 @@ func TestBackendOutcomes(t *testing.T) {
 			"timeout, then no host":     {tell, false, scripted{answers: []error{timeout}, resolves: []error{nil, unavailable}}, "504 "},
 			"link lost, then refused":   {tell, false, scripted{answers: []error{io.EOF, unavailable}}, "504 "},
 			"timeout, then done":        {tell, false, scripted{answers: []error{timeout, nil}}, "200 done"},
+			"the game's own words":      {tell, false, scripted{answers: []error{wire.Refuse(wire.CodeRefused, "unknown request buy")}}, "422 "},
 			"answer dropped":            {tell, true, scripted{answers: []error{dropped, nil}}, "504 "},
 			"closed":                    {tell, false, scripted{resolves: []error{noRoom}, recalled: api.Recalled{Found: true, Data: []byte("first")}}, "200 first"},
 			"closed after a refusal":    {tell, false, scripted{resolves: []error{noRoom}, recalled: api.Recalled{Found: true, Code: wire.CodeRefused, Text: "no"}}, "422 "},

@@ -2,8 +2,8 @@ package dispatch
 
 import (
 	"errors"
-	"strings"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -16,17 +16,10 @@ func (e *NotSentError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *NotSentError) Unwrap() error { return e.Err }
 
-// UnsupportedPrefix starts the error text for a command that a node's release does not support. Nodes of all releases
-// compare it, so it must not change.
-const UnsupportedPrefix = "unknown request "
-
-// noCallsPrefix starts the error text of a node whose release supports no commands at all.
-const noCallsPrefix = "no call of kind "
-
 // IsUnsupported reports whether a node rejected a command because its release does not support it.
 func IsUnsupported(err error) bool {
-	var e *wire.Error
-	return errors.As(err, &e) && (strings.HasPrefix(e.Text, UnsupportedPrefix) || strings.HasPrefix(e.Text, noCallsPrefix))
+	why := reason.Of(err)
+	return why == reason.NoSuchCommand || why == reason.NoSuchCall
 }
 
 // IsNoRoom reports whether err has the code wire.CodeNoRoom.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/failed"
@@ -68,7 +69,7 @@ func (d *delivery) call(r *Room, p Poison) {
 		if r.game.replied != nil {
 			r.game.replied.Reply(r, rooms.Message{From: string(r.cfg.Room), To: d.Name, Data: d.Sent}, data, err)
 		} else if err != nil {
-			r.log.Warn("message failed", "to", d.Name, "err", err)
+			r.log.Warn(reason.LogMessageFailed, "to", d.Name, "err", err)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/failed"
@@ -89,7 +90,7 @@ func (r *Room) SendMessage(to string, data []byte) error {
 		m := r.messaging()
 		m.count(&m.counts.Overflow)
 	case !r.readOnly:
-		r.log.Error("message not sent", slog.String("to", clip(to)), slog.Any("error", err))
+		r.log.Error(reason.LogMessageNotSent, slog.String("to", clip(to)), slog.Any("error", err))
 	}
 	return fmt.Errorf("send to %.200s: %w", to, err)
 }
@@ -301,7 +302,7 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 			d.call(r, poisonOf(e))
 		}
 	case err != nil:
-		r.log.Warn("message failed", "to", e.Peer.Room, "err", err)
+		r.log.Warn(reason.LogMessageFailed, "to", e.Peer.Room, "err", err)
 	}
 }
 

@@ -104,6 +104,13 @@ func (o *output) sendLeft(m *member, code wire.Code, text string) {
 	}
 }
 
+// sendReplaced notifies m's connection that another one holds the membership now.
+func (o *output) sendReplaced(m *member, why error) {
+	if m.port != nil {
+		m.port.Port.Send(peer.KindLeft, stream.AppendLeft(o.Head[:0], m.who(), why), nil)
+	}
+}
+
 // StoreRunning notifies members that durable acks have paused or resumed.
 func (r *Room) StoreRunning(now time.Time, running bool) {
 	if !r.beginEvent(now) || r.storeRuns == running || !r.commit.Checkpointed() {

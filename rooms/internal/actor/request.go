@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -93,7 +94,7 @@ func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte)
 		code, data = wire.CodeAnswerLost, []byte(clip("the request was handled, but "+err.Error()))
 	case err != nil:
 		r.log.Warn("request failed", "member", m.id, "conn", m.conn.String(), "user", m.identity.user, "err", err)
-		code, data = wire.CodeRefused, []byte("the room rejected the request")
+		code, data = wire.CodeRefused, []byte(reason.TextRequestFailed)
 	case len(data) > wire.MaxPayload:
 		r.refuseSize(len(data))
 		code, data = wire.CodeTooBig, []byte("the response exceeds the size limit")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
@@ -144,7 +145,7 @@ func (rt *router) Reply(r rooms.Room, sent rooms.Message, reply []byte, failure 
 	to, err := route.Find(rt.routes, route.Reply, sent.Data)
 	if err != nil {
 		if failure != nil {
-			r.Log().Warn("message failed", "to", sent.To, "err", failure)
+			r.Log().Warn(reason.LogMessageFailed, "to", sent.To, "err", failure)
 		}
 		return
 	}
@@ -188,7 +189,7 @@ func (g *game) noRequests(payload []byte) string {
 // rejectInput reports the error of input n to the member's connection. Unlike a
 // response, the report is not sent again after a reconnect.
 func (r *Room) rejectInput(m *member, n wire.Input, err error) {
-	f := wire.Failed{N: n, Code: wire.CodeRefused, Text: "the room rejected the input"}
+	f := wire.Failed{N: n, Code: wire.CodeRefused, Text: reason.TextInputFailed}
 	if refusal, ok := errors.AsType[*rooms.Refusal](err); ok {
 		f.Text = clip(refusal.Text)
 	} else if isInvalid(err) {

@@ -19,6 +19,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/timer"
@@ -342,7 +343,7 @@ func (l *Lease) lost() {
 	l.state.Set(0)
 	if l.held {
 		l.losses.Inc()
-		l.cfg.Log.Warn().Str("lease", string(l.holder)).Msg("lease expired: rooms pause until their claims are revalidated")
+		l.cfg.Log.Warn().Str("lease", string(l.holder)).Msg(reason.LogLeaseExpired)
 	}
 	l.held, l.revalidated = false, false
 }

@@ -92,16 +92,16 @@ func (f *Feed) Attach(p stream.Port, a peer.Attach) {
 			stream.Refuse(p, a, stream.ErrConfirmResume)
 			return
 		}
-		replaced := "a newer connection holds the membership"
+		replaced := stream.ErrReplaced
 		if s.instance == a.Instance && a.Generation < s.who.Generation {
-			replaced = peer.ReplacedByItself
+			replaced = stream.ErrReplacedByItself
 		}
 		if a.Why != peer.WhyResume && a.Generation < s.who.Generation {
-			stream.Refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
+			stream.Refuse(p, a, replaced)
 			return
 		}
 		if gen = max(gen, s.who.Generation); a.Why == peer.WhyResume || s.port != p {
-			f.dismiss(s, wire.CodeReplaced, replaced)
+			f.dismiss(s, replaced)
 		} else {
 			f.remove(s)
 		}
@@ -120,7 +120,9 @@ func (f *Feed) Attach(p stream.Port, a peer.Attach) {
 func (f *Feed) Behind(p stream.Port, w peer.Who) { f.owe(f.holder(p, w)) }
 
 // Leave ends a spectator's connection at its request.
-func (f *Feed) Leave(p stream.Port, w peer.Who) { f.dismiss(f.holder(p, w), wire.CodeLeft, "") }
+func (f *Feed) Leave(p stream.Port, w peer.Who) {
+	f.dismiss(f.holder(p, w), wire.Refuse(wire.CodeLeft, ""))
+}
 
 // spectator is a spectator's connection.
 type spectator struct {
@@ -189,9 +191,9 @@ func (f *Feed) remove(s *spectator) {
 }
 
 // dismiss is like remove, and notifies the client.
-func (f *Feed) dismiss(s *spectator, code wire.Code, text string) {
+func (f *Feed) dismiss(s *spectator, why error) {
 	if s != nil {
-		s.port.Send(peer.KindLeft, peer.AppendLeft(f.out.Head[:0], s.who, code, text), nil)
+		s.port.Send(peer.KindLeft, stream.AppendLeft(f.out.Head[:0], s.who, why), nil)
 		f.remove(s)
 	}
 }
@@ -228,7 +230,7 @@ func (f *Feed) Close() {
 func (f *Feed) End() {
 	if reason, announced := f.room.Announced(); announced && !f.Lingers() {
 		for _, s := range f.seats {
-			f.dismiss(s, wire.CodeRoomClosed, reason)
+			f.dismiss(s, wire.Refuse(wire.CodeRoomClosed, reason))
 		}
 	}
 }

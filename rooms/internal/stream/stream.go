@@ -5,6 +5,7 @@ package stream
 import (
 	"encoding/binary"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -78,7 +79,13 @@ func (w *Writer) SendPicked(l *Link, connected int, appendOthers func([]wire.Mem
 }
 
 // ErrConfirmResume is the response to an attach that NeedsConfirmation.
-var ErrConfirmResume = wire.Refuse(wire.CodeBusy, peer.ConfirmResume)
+var ErrConfirmResume = reason.Refuse(reason.ConfirmResume)
+
+// The errors for a connection that has lost its membership to another.
+var (
+	ErrReplaced         error = wire.Refuse(wire.CodeReplaced, "a newer connection holds the membership")
+	ErrReplacedByItself       = reason.Refuse(reason.SameClient)
+)
 
 // NeedsConfirmation reports whether the resume of the membership's holder may
 // have overtaken a.
@@ -86,10 +93,23 @@ func NeedsConfirmation(a peer.Attach, holder wire.Instance, gen wire.Generation)
 	return a.Tentative && a.Instance != holder && a.Generation < gen
 }
 
-// Refuse rejects an attach.
-func Refuse(p Port, a peer.Attach, e *wire.Error) {
+// Refuse rejects an attach with the *wire.Error and the reason.Code of err.
+func Refuse(p Port, a peer.Attach, err error) {
 	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
-	p.Send(peer.KindRefused, peer.AppendRefused(nil, w, e), nil)
+	p.Send(peer.KindRefused, appendReason(peer.AppendRefused(nil, w, wire.CodeOf(err)), err), nil)
+}
+
+// AppendLeft encodes a body of peer.KindLeft with the *wire.Error and the reason.Code of err.
+func AppendLeft(b []byte, w peer.Who, err error) []byte {
+	e := wire.CodeOf(err)
+	return appendReason(peer.AppendLeft(b, w, e.Code, e.Text), err)
+}
+
+func appendReason(b []byte, err error) []byte {
+	if why := reason.Of(err); why != reason.None {
+		return why.Append(b)
+	}
+	return b
 }
 
 // Reason makes s valid UTF-8 and truncates it to the protocol's limit for reasons.

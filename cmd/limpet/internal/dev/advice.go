@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/reason"
 )
 
 const (
@@ -39,10 +41,10 @@ func brokenRoom(raw []byte) (room, why string, broken bool) {
 		return "", "", false
 	}
 	why, _, _ = strings.Cut(line.Error, "\n")
-	switch {
-	case line.Message == "room does not load":
+	switch message := reason.Reword(line.Message); {
+	case message == reason.LogRoomDoesNotLoad:
 		return line.Room, "does not load: " + why, true
-	case line.Message == "room failed" && line.Quarantine > 0:
+	case message == reason.LogRoomFailed && line.Quarantine > 0:
 		return line.Room, "keeps failing: " + why, true
 	}
 	return "", "", false

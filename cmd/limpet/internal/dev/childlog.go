@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/reason"
 )
 
 // Limits of a child's log.
@@ -111,7 +113,7 @@ func (l *childLog) line(raw []byte) {
 		return
 	}
 	text, ok := warning(raw)
-	if !ok || l.debug && slices.ContainsFunc(whileStopped, func(s string) bool { return strings.HasPrefix(text, s) }) {
+	if !ok || (l.debug && causedByPause(text)) {
 		return
 	}
 	if l.advice != nil && aboutKind(raw) && l.advice.warnOnce(l.name, text) {
@@ -149,35 +151,30 @@ func warning(raw []byte) (string, bool) {
 	if json.Unmarshal(raw, &head) != nil {
 		return string(raw), true
 	}
-	if head.Area == "gossip" || slices.Contains(untold, head.Message) || bytes.Contains(raw, []byte(peerClosed)) {
+	message := reason.Reword(head.Message)
+	// A link fails like this at the moment when its peer is killed. The warning guesses at other causes.
+	peerKilled := bytes.Contains(raw, []byte(reason.TextPeerClosed))
+	if head.Area == "gossip" || slices.Contains(untold, message) || peerKilled {
 		return "", false
 	}
 	switch {
-	case slices.Contains([]string{"warn", "error", "fatal", "panic"}, head.Level), head.Message == "handshake rejected":
+	case slices.Contains([]string{"warn", "error", "fatal", "panic"}, head.Level), message == reason.LogHandshakeRejected:
 		return readable(raw)
 	}
 	return "", false
 }
 
-// peerClosed is how a link to a process fails at the moment when that is killed. The warning guesses at other causes.
-const peerClosed = "the peer closed the connection"
-
 // untold are warnings of what each restart and each end of the cluster bring about at no room's cost, and of rooms that
 // a new build can't load, for which advice is given.
 var untold = []string{
-	"room not moved: it goes on here", "host lost: looking up its rooms",
-	"room does not go on from shared memory: it is taken from the store", "can't take up a room of the previous process",
-	"took up the rooms of the previous process",
-	"migration failed: room continues here", "failed to adopt room from shared memory: restoring it from the store",
-	"failed to adopt a room of the previous process", "adopted the rooms of the previous process",
-	"failed to load migrating room",
+	reason.LogHostLost, reason.LogMigrationFailed, reason.LogMigrationNotLoaded, reason.LogAdoptionFailed, reason.LogAdopted,
 }
 
-// whileStopped lists the prefixes of the warnings that a paused host causes.
-var whileStopped = []string{
-	"lease has ended", "lease expired", "room unreachable",
-	"inbound link rejected", "outbound link handshake failed",
-	"link refused", "link not made", // the same two, from a game built with an earlier release
+// causedByPause reports whether a warning is one of those that a paused host causes.
+func causedByPause(text string) bool {
+	text = reason.Reword(text)
+	messages := []string{reason.LogLeaseExpired, reason.LogRoomUnreachable, reason.LogInboundLinkRejected, reason.LogOutboundLinkFailed}
+	return slices.ContainsFunc(messages, func(m string) bool { return strings.HasPrefix(text, m) })
 }
 
 // readable formats a JSON log line as its message followed by its fields.
