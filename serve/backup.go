@@ -19,6 +19,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -82,16 +83,9 @@ func backupToFile(ctx context.Context, found datadir.Found, name string) error {
 	if info, err := os.Lstat(name); err == nil && (!info.Mode().IsRegular() || info.Size() > 0 && !isGzip(name)) {
 		return fmt.Errorf("%s exists and is not a backup", name)
 	}
-	file, err := os.CreateTemp(filepath.Dir(name), ".backup-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(file.Name()) }() // unless it has been renamed
-	err = writeBackup(ctx, found, filepath.Dir(name), file)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), name)
+	return atomicfile.Replace(name, atomicfile.Options{Shared: true}, func(file *os.File) error {
+		return writeBackup(ctx, found, filepath.Dir(name), file)
+	})
 }
 
 func isGzip(name string) bool {

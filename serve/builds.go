@@ -242,20 +242,6 @@ func writeFrom(path string, r io.Reader, mode fs.FileMode) error {
 	return errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
 }
 
-// replaceFile atomically replaces a file with the contents of r.
-func replaceFile(path string, r io.Reader, mode fs.FileMode) error {
-	next := path + ".new"
-	_ = os.Remove(next) // left by a crash
-	err := writeFrom(next, r, mode)
-	if err == nil {
-		err = os.Rename(next, path)
-	}
-	if err != nil {
-		_ = os.Remove(next)
-	}
-	return err
-}
-
 // runsIn reports whether a process, given by its ID or as "self", executes the build.
 func (b build) runsIn(process string) bool {
 	running, err := os.Readlink("/proc/" + process + "/exe")

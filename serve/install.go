@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) int {
@@ -233,5 +234,5 @@ func installFile(path string, r io.Reader, mode os.FileMode) error {
 			return err
 		}
 	}
-	return replaceFile(path, r, mode)
+	return atomicfile.Copy(path, atomicfile.Options{Mode: mode}, r)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
@@ -171,16 +172,13 @@ func (v service) writeNodeData(secret []byte) error {
 	}
 	raw, err := json.Marshal(state)
 	if err == nil && secret != nil {
-		err = replaceFile(v.data.Path(datadir.ClusterKey), bytes.NewReader(secret), 0o600)
+		err = atomicfile.Copy(v.data.Path(datadir.ClusterKey), atomicfile.Options{Mode: 0o600}, bytes.NewReader(secret))
 	}
 	if err == nil {
-		err = replaceFile(v.data.Path(datadir.StateFile), bytes.NewReader(raw), 0o600)
+		err = atomicfile.Copy(v.data.Path(datadir.StateFile), atomicfile.Options{Mode: 0o600}, bytes.NewReader(raw))
 	}
 	if err != nil {
 		return err
-	}
-	for _, name := range []string{datadir.ClusterKey, datadir.OpsTokens} {
-		_ = os.Remove(v.data.Path(name + ".new")) // ensureSecrets would follow a link
 	}
 	return ensureSecrets(v.data)
 }

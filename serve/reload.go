@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 const dataHelp = "data directory of limpet serve; found automatically"
@@ -112,7 +113,7 @@ func (a *app) keepForRestart(found datadir.Found, accepted *os.File, out io.Writ
 	_ = os.Link(started, replacedProgram(started))
 	_, err := accepted.Seek(0, io.SeekStart)
 	if err == nil {
-		err = replaceFile(started, accepted, 0o755)
+		err = atomicfile.Copy(started, atomicfile.Options{Mode: 0o755}, accepted)
 	}
 	if err != nil {
 		return errors.Join(errors.New("the build is running, but a restart of the server would bring back the previous one"), err)

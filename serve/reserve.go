@@ -6,6 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // The reserve is a file that holds disk space for a start on a full disk, so that the rooms which the last run could
@@ -32,5 +34,5 @@ func fillReserve(path string, free int64) error {
 	if !absent(path) || free < 4*reserveBytes {
 		return nil
 	}
-	return replaceFile(path, io.LimitReader(rand.Reader, reserveBytes), 0o600) // a file system may compress zeros
+	return atomicfile.Copy(path, atomicfile.Options{Mode: 0o600}, io.LimitReader(rand.Reader, reserveBytes)) // a file system may compress zeros
 }

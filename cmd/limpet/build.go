@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runBuild(ctx context.Context, args []string, s cli.Streams) int {
@@ -49,7 +50,7 @@ func runBuild(ctx context.Context, args []string, s cli.Streams) int {
 	r, err := build.Run(ctx, cfg)
 	if err == nil {
 		_, err = fmt.Fprintf(s.Out, "Built %s: version %s for %s, %s.\n%s", r.File, r.Version, strings.Join(r.Platforms, " and "),
-			build.Size(r.Bytes), afterBuild(r))
+			display.Bytes(r.Bytes), afterBuild(r))
 	}
 	return s.Status("build", err)
 }

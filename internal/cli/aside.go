@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runSetAside(ctx context.Context, args []string, std Streams) int {
@@ -72,7 +73,7 @@ func (o *opsFlags) listAsides(ctx context.Context, out io.Writer) error {
 				until = k.Expires.Local().Format(minute)
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n", k.As, k.Room, k.At.Local().Format(minute), until, k.Bytes,
-				printable(k.Why))
+				display.Printable(k.Why))
 		}
 		return w.Flush()
 	})

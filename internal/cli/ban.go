@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runBan(ctx context.Context, args []string, std Streams) int {
@@ -35,7 +36,7 @@ func runBan(ctx context.Context, args []string, std Streams) int {
 	a, err := admin.SetBan.Call(ctx, &o.Client, api.BanOrder{User: f.Args()[0], For: d.Seconds(), Reason: reason})
 	if err == nil {
 		err = o.say(std.Out, a, func() error {
-			fmt.Fprintf(std.Out, "%s is banned until %s\n", printable(a.Ban.User), localTime(a.Ban.Until))
+			fmt.Fprintf(std.Out, "%s is banned until %s\n", display.Printable(a.Ban.User), localTime(a.Ban.Until))
 			if len(a.Rooms)+a.Connections == 0 {
 				return printMissing(std.Out, a.Reached)
 			}
@@ -73,7 +74,7 @@ func runUnban(ctx context.Context, args []string, std Streams) int {
 				return err
 			}
 			return o.say(std.Out, a, func() error {
-				fmt.Fprintf(std.Out, "%s is no longer banned\n", printable(given[0]))
+				fmt.Fprintf(std.Out, "%s is no longer banned\n", display.Printable(given[0]))
 				return printMissing(std.Out, a)
 			})
 		})
@@ -98,7 +99,7 @@ func printBans(out io.Writer, bans []access.Ban) error {
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(w, "USER\tUNTIL\tSINCE\tBY\tREASON")
 	for _, b := range bans {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", printable(b.User), localTime(b.Until), localTime(b.Since), printable(b.By), printable(b.Reason))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", display.Printable(b.User), localTime(b.Until), localTime(b.Since), display.Printable(b.By), display.Printable(b.Reason))
 	}
 	return w.Flush()
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // contextFlags are the flags of limpet context.
@@ -126,7 +127,7 @@ func (c *contextFlags) add(ctx context.Context, name string) (err error) {
 	case who.Name == "":
 		c.say("context %s %s: cluster %q, which requires no token", name, done, who.Title)
 	default:
-		c.say("context %s %s: cluster %q, as %s with the role %s", name, done, who.Title, printable(who.Name), printable(who.Role))
+		c.say("context %s %s: cluster %q, as %s with the role %s", name, done, who.Title, display.Printable(who.Name), display.Printable(who.Role))
 	}
 	if saved.Token != "" && slices.ContainsFunc(saved.Ops, inTheClear) {
 		c.std.notice("the token is sent unencrypted: use https, or a trusted network")
@@ -248,8 +249,8 @@ func (c *contextFlags) list() error {
 		if row.Token {
 			token = "saved"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", mark, row.Name, printable(cmp.Or(row.Cluster, "-")), token,
-			printable(cmp.Or(row.Error, strings.Join(row.Ops, ","), "this machine")))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", mark, row.Name, display.Printable(cmp.Or(row.Cluster, "-")), token,
+			display.Printable(cmp.Or(row.Error, strings.Join(row.Ops, ","), "this machine")))
 	}
 	return w.Flush()
 }

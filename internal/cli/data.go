@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -135,5 +136,5 @@ func (d *dataCommand) confirm(ctx context.Context, question string) error {
 
 // notef prints a line on standard error, which leaves standard output to the data.
 func (d *dataCommand) notef(format string, args ...any) {
-	_, _ = fmt.Fprintln(d.std.Err, printable(fmt.Sprintf(format, args...)))
+	_, _ = fmt.Fprintln(d.std.Err, display.Printable(fmt.Sprintf(format, args...)))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -107,7 +108,7 @@ func (d *dataCommand) printFound(rooms []api.Exported) error {
 		return d.printLines(rooms)
 	}
 	for _, r := range rooms {
-		if _, err := fmt.Fprintln(d.std.Out, strings.TrimSpace(r.Room+"  "+printable(r.Found))); err != nil {
+		if _, err := fmt.Fprintln(d.std.Out, strings.TrimSpace(r.Room+"  "+display.Printable(r.Found))); err != nil {
 			return err
 		}
 	}

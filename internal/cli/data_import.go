@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -286,7 +287,7 @@ func printChanges(out io.Writer, rooms []api.Imported) {
 	for _, r := range rooms[:min(len(rooms), maxPreviews)] {
 		text.WriteString(r.Room + "\n")
 		for _, c := range r.Changes {
-			text.WriteString(printable(fmt.Sprintf("  %s: %s -> %s", cmp.Or(c.Field, "state"), cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"))) + "\n")
+			text.WriteString(display.Printable(fmt.Sprintf("  %s: %s -> %s", cmp.Or(c.Field, "state"), cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"))) + "\n")
 		}
 		if more := r.Count - len(r.Changes); more > 0 {
 			text.WriteString("  and " + counted(more, "more change") + "\n")

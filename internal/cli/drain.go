@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/process"
 )
 
@@ -170,7 +171,7 @@ func (p *progress) show(s api.DrainStatus) {
 		line += fmt.Sprintf(", waiting for %s", s.Blockers[0].Room)
 	}
 	if p.redraw {
-		_, _ = fmt.Fprintf(unescaped(p.out), "\r\x1b[K%s", printable(line))
+		_, _ = fmt.Fprintf(unescaped(p.out), "\r\x1b[K%s", display.Printable(line))
 	} else {
 		fmt.Fprintln(p.out, line)
 	}
@@ -200,7 +201,7 @@ func printDrain(out io.Writer, s api.DrainStatus) error {
 		fmt.Fprintf(out, "%s\n", s.Error)
 	}
 	for _, b := range s.Blockers {
-		fmt.Fprintf(out, "  %s: %s (%d attempts)\n", b.Room, printable(strings.ReplaceAll(b.Error, "\n", "; ")), b.Tries)
+		fmt.Fprintf(out, "  %s: %s (%d attempts)\n", b.Room, display.Printable(strings.ReplaceAll(b.Error, "\n", "; ")), b.Tries)
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"io"
-	"strings"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -50,16 +49,6 @@ func escapeJSON(b []byte) []byte {
 		return b
 	}
 	return append(out, b[done:]...)
-}
-
-// printable returns untrusted text as one line without control characters.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsGraphic(r) {
-			return utf8.RuneError
-		}
-		return r
-	}, s)
 }
 
 // escaped returns streams that escape control characters, because errors and responses often quote players.

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/explain"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runExplain(ctx context.Context, args []string, std Streams) int {
@@ -38,14 +39,14 @@ func runExplain(ctx context.Context, args []string, std Streams) int {
 
 func (o *opsFlags) printExplanation(out io.Writer, e explain.Explanation) error {
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
-	fmt.Fprintf(w, "%s %s; partition %d\n\n", e.Room, printable(e.Summary), e.Partition)
+	fmt.Fprintf(w, "%s %s; partition %d\n\n", e.Room, display.Printable(e.Summary), e.Partition)
 	fmt.Fprintln(w, "NODE\tOWNERS\tENTRY\tCACHE\tMEMBERS AT\tINSTANCE\tSTORE CLAIM")
 	for _, b := range e.Nodes {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", nameOf(b.Node), ownersText(b), placeText(b.Entry),
-			placeText(b.Cache), routeText(b.Route), printable(copyText(b.Copy)), claimText(b))
+			placeText(b.Cache), routeText(b.Route), display.Printable(copyText(b.Copy)), claimText(b))
 	}
 	for _, m := range e.Missing {
-		fmt.Fprintf(w, "%s\tdid not respond: %s\n", nameOf(m.Node), printable(m.Why))
+		fmt.Fprintf(w, "%s\tdid not respond: %s\n", nameOf(m.Node), display.Printable(m.Why))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -57,7 +58,7 @@ func (o *opsFlags) printExplanation(out io.Writer, e explain.Explanation) error 
 	}
 	fmt.Fprint(out, ", and disagree:\n")
 	for _, f := range e.Findings {
-		fmt.Fprintf(out, "\n* %s\n  resolution: %s\n", printable(f.What), o.program.reword(printable(f.Ends)))
+		fmt.Fprintf(out, "\n* %s\n  resolution: %s\n", display.Printable(f.What), o.program.reword(display.Printable(f.Ends)))
 	}
 	return nil
 }

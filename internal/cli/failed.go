@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runFailed(ctx context.Context, args []string, std Streams) int {
@@ -58,7 +59,7 @@ func printFailed(out io.Writer, room, done string, calls []api.FailedCall) error
 	default:
 		fmt.Fprintln(w, "ID\tMETHOD\tFOR\tSINCE\tFAILURES\tNEXT RETRY")
 		for _, c := range calls {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\n", c.ID, c.Method, printable(c.Name), c.Since.Local().Format(time.DateTime), c.Failures,
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\n", c.ID, c.Method, display.Printable(c.Name), c.Since.Local().Format(time.DateTime), c.Failures,
 				c.Retry.Local().Format(time.TimeOnly))
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/explain"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -197,7 +198,7 @@ func (r *rangeFlags) describeCoverage(c api.Coverage) (lines string) {
 	slices.SortFunc(c.Started, func(a, b api.NodeStart) int { return b.Time.Compare(a.Time) })
 	var starts []string
 	for _, n := range c.Started[:min(len(c.Started), maxStartsShown)] {
-		starts = append(starts, printable(n.Node)+" at "+r.clock(n.Time))
+		starts = append(starts, display.Printable(n.Node)+" at "+r.clock(n.Time))
 	}
 	if more := len(c.Started) - len(starts); more > 0 {
 		starts = append(starts, fmt.Sprintf("%d more", more))
@@ -226,7 +227,7 @@ func (r *rangeFlags) printEvents(out io.Writer, all []api.Event) error {
 		if e.Conn != "" {
 			text += " (conn " + e.Conn + ")"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s%s\n", r.clock(e.Time), printable(e.Node), printable(text), seenBy(e.SeenBy))
+		fmt.Fprintf(w, "%s\t%s\t%s%s\n", r.clock(e.Time), display.Printable(e.Node), display.Printable(text), seenBy(e.SeenBy))
 	}
 	return w.Flush()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runKick(ctx context.Context, args []string, std Streams) int {
@@ -62,7 +63,7 @@ func (o *opsFlags) kickUser(ctx context.Context, std Streams, order api.PlayerOr
 }
 
 func printExpelled(out io.Writer, user string, a api.Expelled) error {
-	who := printable(user)
+	who := display.Printable(user)
 	if len(a.Rooms)+a.Connections == 0 {
 		fmt.Fprintf(out, "%s is not in any room and has no connection\n", who)
 	} else {

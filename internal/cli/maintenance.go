@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -105,7 +106,7 @@ func printMaintenance(out io.Writer, a admin.MaintenanceState) error {
 		if m.Kind != "" {
 			what = m.Kind
 		}
-		fmt.Fprintf(out, "%s is closed to new players since %s: %s\n", what, localTime(m.Since), printable(m.Message))
+		fmt.Fprintf(out, "%s is closed to new players since %s: %s\n", what, localTime(m.Since), display.Printable(m.Message))
 		if !m.Until.IsZero() {
 			fmt.Fprintf(out, "  announced end: %s\n", localTime(m.Until))
 		}

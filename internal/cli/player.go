@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 func runPlayer(ctx context.Context, args []string, std Streams) int {
@@ -42,11 +43,11 @@ func runPlayer(ctx context.Context, args []string, std Streams) int {
 
 func (r *rangeFlags) printPlayer(out io.Writer, p api.Player) error {
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
-	user := printable(p.User)
+	user := display.Printable(p.User)
 	switch {
 	case len(p.Connections)+len(p.Places) > 0:
 	case len(p.Similar) > 0:
-		fmt.Fprintf(w, "%s is not online. Similar names: %s\n", user, printable(strings.Join(p.Similar, ", ")))
+		fmt.Fprintf(w, "%s is not online. Similar names: %s\n", user, display.Printable(strings.Join(p.Similar, ", ")))
 	default:
 		fmt.Fprintf(w, "%s is not online\n", user)
 	}
@@ -58,7 +59,7 @@ func (r *rangeFlags) printPlayer(out io.Writer, p api.Player) error {
 				rtt = history.FormatMS(c.RTTMS)
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", c.Gateway, r.clock(c.Since), rtt, c.Address, cmp.Or(c.AddressHash, "-"),
-				printable(c.Client), c.Conn, printable(c.User))
+				display.Printable(c.Client), c.Conn, display.Printable(c.User))
 		}
 		fmt.Fprintln(w)
 	}

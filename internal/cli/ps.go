@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 const (
@@ -93,7 +94,7 @@ func printPs(out io.Writer, v verdict, o api.Overview) error {
 			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\n", n.Name, n.Status)
 		} else if n.Role == "host" {
 			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\n", n.Name, n.Status, r.RoomCount, r.Members, up(r),
-				usageCells(r.Usage), r.Build, cmp.Or(printable(strings.Join(r.Kinds, ",")), "-"))
+				usageCells(r.Usage), r.Build, cmp.Or(display.Printable(strings.Join(r.Kinds, ",")), "-"))
 		}
 	}
 	printIsolated(w, o.Hosts)
@@ -122,7 +123,7 @@ func printIsolated(w io.Writer, hosts []api.NodeReport) {
 	for _, h := range hosts {
 		for _, i := range h.Isolated {
 			fmt.Fprintf(w, "%s%s\t%s\t%s\t%d\t%d MiB\t%d\t%s\n", head, i.Kind, h.Name, i.State, i.PID, i.Memory>>20,
-				i.Deaths, printable(i.Last))
+				i.Deaths, display.Printable(i.Last))
 			head = ""
 		}
 	}
@@ -134,7 +135,7 @@ func printBroken(w io.Writer, hosts []api.NodeReport) {
 	for _, h := range hosts {
 		for _, b := range h.Broken {
 			fmt.Fprintf(w, "%s%s\t%s\t%s\t%s: %s\n", head, b.Room, b.Host, b.Since.Local().Format("15:04:05"), b.Why,
-				printable(b.Cause))
+				display.Printable(b.Cause))
 			head = ""
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // printBackups describes the scheduled backups of serve, if it runs the cluster.
@@ -29,7 +30,7 @@ func describeBackups(b *api.Backups) string {
 	} else {
 		age := time.Duration(*b.AgeMS) * time.Millisecond
 		text = fmt.Sprintf("Last backup: %s ago (%s); %d kept, back to %s ago, in %s of %s", backupAge(age), schedule, b.Count,
-			backupAge(age+b.Last.Sub(b.Oldest)), size(b.Bytes), size(b.LimitBytes))
+			backupAge(age+b.Last.Sub(b.Oldest)), display.Bytes(b.Bytes), display.Bytes(b.LimitBytes))
 	}
 	if b.WithoutRooms {
 		text += ". The rooms are in Redis, and NOT in these backups: back up Redis too."

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // usageCells returns a node's cells for the columns CPU and MEMORY.
@@ -26,17 +27,7 @@ func costCells(c api.Cost) string {
 	if c == (api.Cost{}) { // idle, or on an older release
 		return "-\t-\t-"
 	}
-	return fmt.Sprintf("%.1f%%\t%s\t%s/s", c.CPU, costBytes(float64(c.StateBytes)), costBytes(c.Sent))
-}
-
-func costBytes(n float64) string {
-	switch {
-	case n < 1<<10:
-		return fmt.Sprintf("%.0f B", n)
-	case n < 1<<20:
-		return fmt.Sprintf("%.1f KiB", n/(1<<10))
-	}
-	return fmt.Sprintf("%.1f MiB", n/(1<<20))
+	return fmt.Sprintf("%.1f%%\t%s\t%s/s", c.CPU, display.Bytes(c.StateBytes), display.Bytes(c.Sent))
 }
 
 // printKinds lists what each kind costs on all hosts together, the costliest first.
@@ -60,9 +51,9 @@ func printKinds(w io.Writer, hosts []api.NodeReport) {
 	}) {
 		costliest := "-"
 		if k.Costliest != "" {
-			costliest = fmt.Sprintf("%s (%.1f%%)", printable(k.Costliest), k.CostliestCPU)
+			costliest = fmt.Sprintf("%s (%.1f%%)", display.Printable(k.Costliest), k.CostliestCPU)
 		}
-		fmt.Fprintf(w, "%s%s\t%d\t%d\t%.1f%%\t%s\t%s\n", head, printable(k.Kind), k.Rooms, k.Members, k.Cost.Code, costCells(k.Cost),
+		fmt.Fprintf(w, "%s%s\t%d\t%d\t%.1f%%\t%s\t%s\n", head, display.Printable(k.Kind), k.Rooms, k.Members, k.Cost.Code, costCells(k.Cost),
 			costliest)
 		head = ""
 	}
@@ -72,6 +63,6 @@ func printKinds(w io.Writer, hosts []api.NodeReport) {
 func printCost(out io.Writer, c api.Cost) {
 	if c != (api.Cost{}) {
 		fmt.Fprintf(out, "cost\t%.1f%% of a core, %.1f%% in the game's code; state of %s; sends %s/s\n", c.CPU, c.Code,
-			costBytes(float64(c.StateBytes)), costBytes(c.Sent))
+			display.Bytes(c.StateBytes), display.Bytes(c.Sent))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // verdict is the cluster's health report, or the error from requesting it.
@@ -136,7 +137,7 @@ func list(nodes []string) string {
 // put prints text wrapped to width, with head before the first line.
 func put(out io.Writer, width int, head, text string) {
 	for _, line := range flags.Wrap(text, width-len(head)) {
-		fmt.Fprintf(out, "%s%s\n", head, printable(line))
+		fmt.Fprintf(out, "%s%s\n", head, display.Printable(line))
 		head = strings.Repeat(" ", len(head))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 type queryFlags struct {
@@ -122,7 +123,7 @@ func printAnswer(out io.Writer, a api.QueryAnswer) error {
 // shown formats a value with at most six decimal places.
 func shown(v query.Value) string {
 	if v.Kind != query.Num {
-		return printable(v.String())
+		return display.Printable(v.String())
 	}
 	s := fmt.Sprintf("%.6f", v.Number)
 	return strings.TrimRight(strings.TrimRight(s, "0"), ".")

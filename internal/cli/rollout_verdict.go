@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // A canary shows only what happens in its own rooms. The cluster's health verdict covers those of all hosts.
@@ -74,7 +75,7 @@ func (c *canaries) hadBefore(p api.Problem) bool {
 }
 
 func (c *canaries) detail(p api.Problem) string {
-	return printable(cmp.Or(c.program.reword(p.Detail), strings.Join(p.Nodes, ", ")))
+	return display.Printable(cmp.Or(c.program.reword(p.Detail), strings.Join(p.Nodes, ", ")))
 }
 
 // finish reports what the trials could not tell, the problems that began with the new build without halting the rollout,

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -123,7 +124,7 @@ func printMessages(w io.Writer, r *api.RoomDetail) {
 		fmt.Fprintln(w, "\nWAITING FOR\tPENDING\tDEFERRED\tSTALLED\tWHY")
 	}
 	for _, b := range r.Backlogs {
-		fmt.Fprintf(w, "%s\t%d\t%d\t%.0f s\t%s\n", b.Room, b.Pending, b.Deferred, b.Stalled, printable(b.Why))
+		fmt.Fprintf(w, "%s\t%d\t%d\t%.0f s\t%s\n", b.Room, b.Pending, b.Deferred, b.Stalled, display.Printable(b.Why))
 	}
 }
 
@@ -136,10 +137,10 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 		fmt.Fprintf(w, "inputs, ticks\t%d, %d (%d skipped)\n", r.Inputs, r.Ticks, r.Skipped)
 		fmt.Fprintf(w, "tick lag, unsaved\t%.1f ms, %.1f s\n", r.Lateness, r.Unsaved)
 		for _, k := range slices.Sorted(maps.Keys(r.Labels)) {
-			fmt.Fprintf(w, "label.%s\t%s\n", printable(k), printable(r.Labels[k]))
+			fmt.Fprintf(w, "label.%s\t%s\n", display.Printable(k), display.Printable(r.Labels[k]))
 		}
 		for _, k := range slices.Sorted(maps.Keys(r.Numbers)) {
-			fmt.Fprintf(w, "num.%s\t%g\n", printable(k), r.Numbers[k])
+			fmt.Fprintf(w, "num.%s\t%g\n", display.Printable(k), r.Numbers[k])
 		}
 		printCost(w, r.Cost)
 		printAlarm(w, r.Alarm)
@@ -153,13 +154,13 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 			if !m.Connected {
 				away = fmt.Sprintf("%.0f s", m.Away)
 			}
-			fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%s\n", m.ID, printable(m.User), m.Applied, m.Durable, away)
+			fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%s\n", m.ID, display.Printable(m.User), m.Applied, m.Durable, away)
 		}
 	} else {
 		fmt.Fprintf(w, "%s\tnot running on any host\n", name)
 	}
 	if b := d.Broken; b != nil {
-		fmt.Fprintf(w, "broken\t%s, since %s on %s: %s\n", b.Why, b.Since.Local().Format("15:04:05"), b.Host, printable(b.Cause))
+		fmt.Fprintf(w, "broken\t%s, since %s on %s: %s\n", b.Why, b.Since.Local().Format("15:04:05"), b.Host, display.Printable(b.Cause))
 		fmt.Fprintf(w, "\t%s %s archives its state so that it can start from scratch; %s %s ends it\n",
 			o.program.reword("limpet set-aside"), name, o.program.reword("limpet close"), name)
 	}
@@ -170,7 +171,7 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 			ended = t.Ended.Local().Format("15:04:05")
 		}
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\n", t.Host, t.Epoch, t.Began.Local().Format("15:04:05"), t.How, ended,
-			printable(t.Why))
+			display.Printable(t.Why))
 	}
 	fmt.Fprintf(w, "\n%d of %d hosts responded\n", d.Hosts.Answered, d.Hosts.Asked)
 	return w.Flush()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
@@ -211,7 +212,7 @@ func (l *roomList) print(out io.Writer) error {
 	for _, r := range l.Rooms {
 		labels := make([]string, 0, len(r.Labels))
 		for _, k := range slices.Sorted(maps.Keys(r.Labels)) {
-			labels = append(labels, printable(k+"="+r.Labels[k]))
+			labels = append(labels, display.Printable(k+"="+r.Labels[k]))
 		}
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", r.Room, r.Members, r.Max, r.Reserved, strings.Join(labels, " "))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -156,11 +157,11 @@ func printSaved(out io.Writer, all *api.SavedPage) error {
 	total := int64(0)
 	for _, k := range all.Kinds {
 		total += k.Rooms
-		fmt.Fprintf(w, "%s\t%d\t%s\n", k.Kind, k.Rooms, size(k.Bytes))
+		fmt.Fprintf(w, "%s\t%d\t%s\n", k.Kind, k.Rooms, display.Bytes(k.Bytes))
 	}
 	fmt.Fprintln(w, "\nROOM\tSIZE\tLAST USED\tHOST\tKEPT UNTIL")
 	for _, r := range all.Rooms {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.Room, size(r.Bytes), lastUsed(r), cmp.Or(r.Host, "-"), keptUntil(r))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.Room, display.Bytes(r.Bytes), lastUsed(r), cmp.Or(r.Host, "-"), keptUntil(r))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -188,24 +189,11 @@ func keptUntil(r api.SavedRoom) string {
 	return r.Ends.Local().Format(minutes)
 }
 
-// size formats a byte count.
-func size(n int64) string {
-	for _, unit := range []struct {
-		of   int64
-		name string
-	}{{1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}} {
-		if n >= unit.of {
-			return fmt.Sprintf("%.1f %s", float64(n)/float64(unit.of), unit.name)
-		}
-	}
-	return fmt.Sprintf("%d B", n)
-}
-
 // lookOrList inspects one room or, if it does not exist, lists the rooms with that name prefix.
 func (s *savedFlags) lookOrList(ctx context.Context, out io.Writer) error {
 	d, err := admin.GetSaved.Call(ctx, &s.Client, api.RoomName{Room: s.kind + "/" + s.name})
 	if err != nil {
-		if strings.HasPrefix(err.Error(), wire.CodeNoRoom.String()) {
+		if admin.IsNotFound(err) {
 			return s.list(ctx, out)
 		}
 		return err
@@ -218,13 +206,13 @@ func (s *savedFlags) lookOrList(ctx context.Context, out io.Writer) error {
 
 func printSavedRoom(out io.Writer, d *api.SavedDetail) error {
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
-	fmt.Fprintf(w, "%s\t%s, state version %d, incarnation %d, epoch %d\n", d.Room, size(d.Bytes), d.StateVersion, d.Incarnation, d.Epoch)
+	fmt.Fprintf(w, "%s\t%s, state version %d, incarnation %d, epoch %d\n", d.Room, display.Bytes(d.Bytes), d.StateVersion, d.Incarnation, d.Epoch)
 	fmt.Fprintf(w, "retention\t%s\n", d.Kept)
 	if !d.Saved.IsZero() {
 		fmt.Fprintf(w, "saved\t%s\n", d.Saved.Local().Format("2006-01-02 15:04:05"))
 	}
 	fmt.Fprintf(w, "last used\t%s\n", lastUsed(d.SavedRoom))
-	fmt.Fprintf(w, "journal\t%d entries, %s\n", d.Journal.Entries, size(d.Journal.Bytes))
+	fmt.Fprintf(w, "journal\t%d entries, %s\n", d.Journal.Entries, display.Bytes(d.Journal.Bytes))
 	fmt.Fprintf(w, "tasks\t%d pending\n", d.Tasks)
 	if d.Outbox > 0 {
 		fmt.Fprintf(w, "outbox\t%d messages\n", d.Outbox)
@@ -270,7 +258,7 @@ func (s *savedFlags) removeRooms(ctx context.Context, std Streams) error {
 		if would.Rooms == 0 {
 			return s.sayRemoved(std.Out, would, "removed")
 		}
-		fmt.Fprintf(std.Err, "Permanently remove %d rooms (%s)? [y/N] ", would.Rooms, size(would.Bytes))
+		fmt.Fprintf(std.Err, "Permanently remove %d rooms (%s)? [y/N] ", would.Rooms, display.Bytes(would.Bytes))
 		answer, _ := bufio.NewReader(std.In).ReadString('\n')
 		if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
 			return errors.New("nothing was removed; use --yes to skip the prompt")
@@ -308,7 +296,7 @@ func (s *savedFlags) removeAll(ctx context.Context, o api.SavedRemoval) (all api
 
 func (s *savedFlags) sayRemoved(out io.Writer, a api.SavedRemoved, what string) error {
 	return s.say(out, a, func() error {
-		fmt.Fprintf(out, "%d rooms %s, %s\n", a.Rooms, what, size(a.Bytes))
+		fmt.Fprintf(out, "%d rooms %s, %s\n", a.Rooms, what, display.Bytes(a.Bytes))
 		for _, why := range slices.Sorted(maps.Keys(a.Kept)) {
 			fmt.Fprintf(out, "%d skipped: %s\n", a.Kept[why], why)
 		}

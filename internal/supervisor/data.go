@@ -1,11 +1,14 @@
 package supervisor
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"os"
 	"path/filepath"
+
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // ErrLocked reports that another supervisor is using a data directory.
@@ -40,13 +43,5 @@ func EnsureSecret(path string) error {
 // WriteFile replaces a file with one that only its owner can read. Readers, also after a crash, find either the old
 // or the new contents.
 func WriteFile(path string, data []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return rename(f.Name(), path)
+	return atomicfile.Copy(path, atomicfile.Options{}, bytes.NewReader(data))
 }

@@ -10,5 +10,3 @@ import (
 
 // lockFile locks f until it is closed. It reports false if another process holds the lock.
 func lockFile(f *os.File) bool { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil }
-
-func rename(from, to string) error { return os.Rename(from, to) }

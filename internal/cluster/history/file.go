@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
@@ -103,23 +104,16 @@ func (f File) save(final bool) (size int64, err error) {
 	if err := os.MkdirAll(filepath.Dir(f.Path), 0o700); err != nil {
 		return 0, err
 	}
-	next, err := os.OpenFile(f.Path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return 0, err
-	}
 	if final {
 		f.Log.EndLag()
 	}
-	sum := crc32.NewIEEE()
-	w := io.MultiWriter(next, sum)
-	err = errors.Join(f.Log.write(w), binary.Write(w, binary.BigEndian, final))
-	err = errors.Join(err, binary.Write(next, binary.BigEndian, sum.Sum32()), next.Sync())
-	size, _ = next.Seek(0, io.SeekCurrent) // only for pacing
-	if err = errors.Join(err, next.Close()); err == nil {
-		err = os.Rename(next.Name(), f.Path)
-	}
-	if err != nil {
-		_ = os.Remove(next.Name()) // the disk may be full
-	}
+	err = atomicfile.Replace(f.Path, atomicfile.Options{}, func(next *os.File) error {
+		sum := crc32.NewIEEE()
+		w := io.MultiWriter(next, sum)
+		err := errors.Join(f.Log.write(w), binary.Write(w, binary.BigEndian, final))
+		err = errors.Join(err, binary.Write(next, binary.BigEndian, sum.Sum32()))
+		size, _ = next.Seek(0, io.SeekCurrent) // only for pacing
+		return err
+	})
 	return size, err
 }

@@ -38,20 +38,20 @@ func TestFileOutlivesItsProcess(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		next("[node_lost joined] <nil>")
 
-		if err := os.Mkdir(path+".new", 0o700); err != nil { // so that saves fail
+		if err := os.MkdirAll(path+".new/in-the-way", 0o700); err != nil { // so that saves fail
 			t.Error(err)
 		}
 		f.Log.Add(history.Event{What: history.Drain})
 		time.Sleep(time.Minute + time.Second)
 		next("[node_lost joined] <nil>")
-		if err := os.Remove(path + ".new"); err != nil || len(failures) != 1 {
+		if err := os.RemoveAll(path + ".new"); err != nil || len(failures) != 1 {
 			t.Errorf("%d failures were reported, want 1; %v", len(failures), err)
 		}
 		stop()
 		synctest.Wait()
 		next("[drain joined] <nil>")
 
-		if err := os.Mkdir(path+".new", 0o700); err != nil {
+		if err := os.MkdirAll(path+".new/in-the-way", 0o700); err != nil {
 			t.Error(err)
 		}
 		f.Run(ctx, func(error) {})

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
 
@@ -24,8 +25,8 @@ func readLines(path string) ([]string, error) {
 	return slices.Collect(strings.Lines(string(raw))), nil
 }
 
-// replaceFile atomically replaces a file's content. It preserves the owner and permissions, and follows symbolic links.
-func replaceFile(path string, content []byte) error {
+// writeKeyFile atomically replaces a file's content. It preserves the owner and permissions, and follows symbolic links.
+func writeKeyFile(path string, content []byte) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
@@ -34,30 +35,11 @@ func replaceFile(path string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".limpet-*")
-	if err != nil {
+	return atomicfile.Replace(path, atomicfile.Options{Mode: was.Mode().Perm(), Shared: true}, func(f *os.File) error {
+		if err := copyOwner(f, was); err != nil {
+			return fmt.Errorf("preserve owner: %w", err)
+		}
+		_, err := f.Write(content)
 		return err
-	}
-	defer os.Remove(f.Name()) // no effect after the rename
-	if err := fill(f, content, was); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Close(); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
-}
-
-func fill(f *os.File, content []byte, like os.FileInfo) error {
-	if err := copyOwner(f, like); err != nil {
-		return fmt.Errorf("preserve owner: %w", err)
-	}
-	if err := f.Chmod(like.Mode().Perm()); err != nil {
-		return err
-	}
-	if _, err := f.Write(content); err != nil {
-		return err
-	}
-	return f.Sync()
+	})
 }

@@ -123,7 +123,7 @@ func (k *Keyring) Apply(s Step) ([]string, error) {
 		return nil, err
 	}
 	if !slices.Equal(lines, changed) {
-		if err := replaceFile(k.path, []byte(strings.Join(changed, ""))); err != nil {
+		if err := writeKeyFile(k.path, []byte(strings.Join(changed, ""))); err != nil {
 			return nil, fmt.Errorf("write --cluster-key-file: %w", err)
 		}
 	}

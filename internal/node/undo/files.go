@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
@@ -55,29 +56,10 @@ func copyFile(from, to string) error {
 		return err
 	}
 	defer func() { _ = in.Close() }()
-	return replaceFile(to, 0o700, func(out *os.File) error {
-		_, err := io.Copy(out, in)
-		return err
-	})
-}
-
-// replaceFile atomically replaces a file with what fill writes.
-func replaceFile(path string, mode fs.FileMode, fill func(*os.File) error) error {
-	next := path + ".new"
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(next)); err != nil {
+	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	if err = errors.Join(fill(f), f.Close()); err == nil {
-		err = os.Rename(next, path)
-	}
-	if err != nil {
-		_ = os.Remove(next) // the disk may be full
-	}
-	return err
+	return atomicfile.Copy(to, atomicfile.Options{Mode: 0o700, NoSync: true}, in)
 }
 
 // abandonedAfter is how long the copies of a node stay after its last change, once its program file is gone.

@@ -6,6 +6,7 @@
 package undo
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // Off is the value of Config.Dir with which no builds are kept.
@@ -267,10 +270,10 @@ func (k *Keeper) verify(b Build) error {
 func (k *Keeper) write(changes ...Change) error {
 	raw, err := json.Marshal(record{k.cfg.Installed, changes})
 	if err == nil {
-		err = replaceFile(filepath.Join(k.dir, recordFile), 0o600, func(f *os.File) error {
-			_, err := f.Write(raw)
-			return errors.Join(err, f.Sync())
-		})
+		err = os.MkdirAll(k.dir, 0o700)
+	}
+	if err == nil {
+		err = atomicfile.Copy(filepath.Join(k.dir, recordFile), atomicfile.Options{}, bytes.NewReader(raw))
 	}
 	if err != nil {
 		return err

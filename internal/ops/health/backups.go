@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // CheckBackups adds the problems of scheduled backups. b is nil if the node knows of none.
@@ -24,9 +25,9 @@ func CheckBackups(l *Findings, b *api.Backups) {
 	}
 	switch {
 	case b.LimitBytes > 0 && 2*b.LastBytes > b.LimitBytes:
-		l.Found(BackupsTooLarge, fmt.Sprintf("the last backup has %s, and the limit is %s", byteSize(b.LastBytes), byteSize(b.LimitBytes)))
+		l.Found(BackupsTooLarge, fmt.Sprintf("the last backup has %s, and the limit is %s", display.Bytes(b.LastBytes), display.Bytes(b.LimitBytes)))
 	case b.Thinned:
-		l.Found(BackupsThinned, fmt.Sprintf("%s use %s, and the limit is %s", plural(b.Count, "backup"), byteSize(b.Bytes),
-			byteSize(b.LimitBytes)))
+		l.Found(BackupsThinned, fmt.Sprintf("%s use %s, and the limit is %s", plural(b.Count, "backup"), display.Bytes(b.Bytes),
+			display.Bytes(b.LimitBytes)))
 	}
 }

@@ -18,9 +18,9 @@ func TestCheckBackups(t *testing.T) {
 		{&api.Backups{EveryMS: 1, Error: "disk error", Overdue: true}, "backups_fail: disk error; there is no backup yet"},
 		{&api.Backups{EveryMS: 1, Overdue: true, AgeMS: new(int64(9_000_000))}, "backups_overdue: the last backup is 2h30m old"},
 		{&api.Backups{EveryMS: 1, LastBytes: 30 << 20, LimitBytes: 20 << 20, Thinned: true},
-			"backups_too_large: the last backup has 30 MiB, and the limit is 20 MiB"},
+			"backups_too_large: the last backup has 30.0 MiB, and the limit is 20.0 MiB"},
 		{&api.Backups{EveryMS: 1, Count: 3, Bytes: 18 << 20, LimitBytes: 20 << 20, Thinned: true},
-			"backups_thinned: 3 backups use 18 MiB, and the limit is 20 MiB"},
+			"backups_thinned: 3 backups use 18.0 MiB, and the limit is 20.0 MiB"},
 	} {
 		var l Findings
 		CheckBackups(&l, c.status)

@@ -115,7 +115,7 @@ func TestLagIsDiagnosed(t *testing.T) {
 		"one room burns":     {slices.Concat(reefs("a", 5, cheap), reefs("bad", 1, slow)), 52, 1, "code_slow critical, rooms_late critical", "room reef/bad0 takes 200 ms per tick of 50 ms"},
 		"it starves others":  {slices.Concat(reefs("a", 5, waits), reefs("bad", 1, slow)), 55, 4, "code_slow critical, rooms_late critical", "room reef/bad0 takes 200 ms per tick of 50 ms"},
 		"a little too slow":  {reefs("a", 1, Room{Cost: api.Cost{CPU: 100, Code: 100, TickMS: 45, LagMS: 120}, OwnLagMS: 120}), 50, 1, "code_slow warning, rooms_late warning", "room reef/a0 takes 45 ms per tick of 50 ms"},
-		"a large state":      {reefs("a", 1, Room{Cost: api.Cost{CPU: 100, Code: 2, TickMS: 80, LagMS: 400, StateBytes: 12 * mib}, OwnLagMS: 400}), 50, 1, "state_large critical, rooms_late critical", "room reef/a0 takes 80 ms per tick of 50 ms, with a state of 12 MiB"},
+		"a large state":      {reefs("a", 1, Room{Cost: api.Cost{CPU: 100, Code: 2, TickMS: 80, LagMS: 400, StateBytes: 12 * mib}, OwnLagMS: 400}), 50, 1, "state_large critical, rooms_late critical", "room reef/a0 takes 80 ms per tick of 50 ms, with a state of 12.0 MiB"},
 		"too many rooms":     {reefs("a", 100, waits), 99, 80, "host_busy critical, rooms_late critical", "uses 99% of its 2 cores, and the costliest kind is reef (100 rooms, 1.5 ms per tick)"},
 		"preempted in calls": {reefs("a", 40, slow), 100, 40, "host_busy critical, rooms_late critical", "uses 100% of its 2 cores, and the costliest kind is reef (40 rooms, 10.0 ms per tick)"},
 		"a noisy neighbor":   {reefs("a", 2, slow), 5, 2, "host_busy critical, rooms_late critical", "gets 0.1 of its 2 cores: other processes or a CPU limit withhold the rest, and the costliest kind is reef (2 rooms, 10.0 ms per tick)"},
@@ -218,7 +218,7 @@ func TestGrowingStateIsNamed(t *testing.T) {
 	h.run(40*time.Second, func(int) {
 		h.rooms[0].StateBytes, h.usage.Memory = h.rooms[0].StateBytes+mib, h.usage.Memory+3*mib
 	})
-	want := "grew by 108 MiB in 36s to 150 MiB of 1000 MiB, so the node rejects players in about 3m; the state of kind reef grew by 36 MiB"
+	want := "grew by 108.0 MiB in 36s to 150.0 MiB of 1000.0 MiB, so the node rejects players in about 3m; the state of kind reef grew by 36.0 MiB"
 	if v := verdictOf(h.report()); len(v.Problems) != 1 || v.Problems[0].Detail != want {
 		t.Errorf("got %+v, want %s", v.Problems, want)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
@@ -185,7 +186,7 @@ func (s *survey) costOf(c *Condition, r *Room) string {
 	}
 	switch {
 	case c == StateLarge && r.StateBytes > 0:
-		text += ", with a state of " + byteSize(r.StateBytes)
+		text += ", with a state of " + display.Bytes(r.StateBytes)
 	case c == CodeSlow && s.usage.Cores > 0 && !s.contended && s.cores() < r.CPU/100/2:
 		text += ", mostly sleeping or blocked"
 	}
@@ -255,11 +256,4 @@ func firstOf(parts []string) string {
 		parts = append(parts[:most], fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(parts, "; ")
-}
-
-func byteSize(n int64) string {
-	if n < 10<<20 {
-		return fmt.Sprintf("%d KiB", n>>10)
-	}
-	return fmt.Sprintf("%d MiB", n>>20)
 }

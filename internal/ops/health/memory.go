@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
@@ -103,14 +104,14 @@ func (t *memoryTrend) problem(node string, u pressure.Usage) (p api.Problem, fou
 	if unexplained < first.bytes/4 && left > t.horizon {
 		return p, false
 	}
-	p = MemoryGrowing.On(node, fmt.Sprintf("grew by %s in %s to %s", byteSize(grown), roughly(took), byteSize(u.Memory)))
+	p = MemoryGrowing.On(node, fmt.Sprintf("grew by %s in %s to %s", display.Bytes(grown), roughly(took), display.Bytes(u.Memory)))
 	p.Since = first.at
 	switch {
 	case u.MemoryLimit == 0:
 	case left == 0:
-		p.Detail += fmt.Sprintf(" of %s, and the node rejects players", byteSize(u.MemoryLimit))
+		p.Detail += fmt.Sprintf(" of %s, and the node rejects players", display.Bytes(u.MemoryLimit))
 	default:
-		p.Detail += fmt.Sprintf(" of %s, so the node rejects players in about %s", byteSize(u.MemoryLimit), roughly(left))
+		p.Detail += fmt.Sprintf(" of %s, so the node rejects players in about %s", display.Bytes(u.MemoryLimit), roughly(left))
 	}
 	if left <= memoryUrgent {
 		p.Severity = api.Critical
@@ -122,7 +123,7 @@ func (t *memoryTrend) problem(node string, u pressure.Usage) (p api.Problem, fou
 		}
 	}
 	if len(p.Kinds) > 0 {
-		p.Detail += fmt.Sprintf("; the state of kind %s grew by %s", p.Kinds[0], byteSize(most))
+		p.Detail += fmt.Sprintf("; the state of kind %s grew by %s", p.Kinds[0], display.Bytes(most))
 	}
 	return p, true
 }

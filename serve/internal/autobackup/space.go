@@ -6,9 +6,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
@@ -51,7 +50,7 @@ func (s *Scheduler) makeRoom(d space) (thinned bool, err error) {
 	budget := totalSize(all) + d.free - d.reserve - need
 	if budget < newest {
 		return false, fmt.Errorf("not enough disk space: %s is free, but a backup needs %s and must leave %s for the store",
-			formatSize(d.free), formatSize(need), formatSize(d.reserve))
+			display.Bytes(d.free), display.Bytes(need), display.Bytes(d.reserve))
 	}
 	excess := thin(all, budget, s.cfg.Keep)
 	if len(excess) > 0 {
@@ -64,10 +63,8 @@ func (s *Scheduler) makeRoom(d space) (thinned bool, err error) {
 func (s *Scheduler) watchDisk(ctx context.Context, reserve int64) error {
 	for retry.Sleep(ctx, diskPoll) {
 		if _, free, err := s.cfg.Disk(s.cfg.Dir.Path(datadir.Backups)); err == nil && free < reserve {
-			return fmt.Errorf("not enough disk space: the backup was stopped to leave %s for the store", formatSize(reserve))
+			return fmt.Errorf("not enough disk space: the backup was stopped to leave %s for the store", display.Bytes(reserve))
 		}
 	}
 	return nil
 }
-
-func formatSize(n int64) string { return humanize.IBytes(uint64(n)) }

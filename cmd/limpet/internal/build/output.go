@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // outputNames returns the default output files of a game.
@@ -72,18 +74,14 @@ func replace(file string, mode fs.FileMode, write func(io.Writer) error) (size i
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return 0, err
 	}
-	f, err := os.CreateTemp(filepath.Dir(file), ".limpet-build-")
+	err = atomicfile.Replace(file, atomicfile.Options{Mode: mode, Shared: true}, func(f *os.File) (err error) {
+		if err = write(f); err == nil {
+			size, err = f.Seek(0, io.SeekCurrent)
+		}
+		return err
+	})
 	if err != nil {
-		return 0, fmt.Errorf("write %s: %w", file, errors.Unwrap(err))
-	}
-	if err = write(f); err == nil {
-		size, err = f.Seek(0, io.SeekCurrent)
-	}
-	if err = errors.Join(err, f.Sync(), f.Close(), os.Chmod(f.Name(), mode)); err == nil {
-		err = os.Rename(f.Name(), file)
-	}
-	if err != nil {
-		return 0, errors.Join(fmt.Errorf("write %s: %w", file, err), os.Remove(f.Name()))
+		return 0, fmt.Errorf("write %s: %w", file, err)
 	}
 	return size, nil
 }

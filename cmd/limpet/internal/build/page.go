@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // webDir returns the game's web directory, or "" if it has none.
@@ -44,7 +45,7 @@ func (c Config) page(ctx context.Context, dir, output string) (p *bundle.Page, e
 	for _, content := range p.Files {
 		size += len(content)
 	}
-	c.logf("page: %d files from %s, %s", len(p.Files), p.Dir, Size(int64(size)))
+	c.logf("page: %d files from %s, %s", len(p.Files), p.Dir, display.Bytes(int64(size)))
 	if len(p.LeftOut) > 0 {
 		c.logf("page: private by their names, and left out: %s", bundle.Some(p.LeftOut))
 	}
@@ -56,14 +57,6 @@ func (c Config) page(ctx context.Context, dir, output string) (p *bundle.Page, e
 		c.logf("warning: %s", w)
 	}
 	return p, err
-}
-
-// Size formats a number of bytes.
-func Size(bytes int64) string {
-	if bytes < 1e6 {
-		return fmt.Sprintf("%.1f kB", float64(bytes)/1e3)
-	}
-	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
 }
 
 // within reports whether file, which need not exist, is in or below dir.

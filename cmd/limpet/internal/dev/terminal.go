@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"golang.org/x/term"
 
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/process"
 )
 
@@ -44,9 +44,12 @@ func (t *Terminal) style(code, s string) string {
 	return "\x1b[" + code + "m" + s + "\x1b[0m"
 }
 
+// toSpaces keeps stack traces and joined errors readable on one line.
+var toSpaces = strings.NewReplacer("\t", " ", "\r", " ", "\n", " ")
+
 // Event writes one line about a node.
 func (t *Terminal) Event(node, format string, args ...any) {
-	text := printable(fmt.Sprintf(format, args...))
+	text := display.Printable(toSpaces.Replace(fmt.Sprintf(format, args...)))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fmt.Fprintf(t.w, "%s  %s  %s\n", t.style(dim, t.now().Format("15:04:05")), t.style(cyan, pad(node)), text)
@@ -62,13 +65,3 @@ func (t *Terminal) Print(text string) {
 const nodeWidth = 10
 
 func pad(s string) string { return s + strings.Repeat(" ", max(0, nodeWidth-len(s))) }
-
-// printable replaces control characters, so that untrusted log text cannot move the cursor.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}, s)
-}

@@ -42,7 +42,7 @@ func TestTableAndPage(t *testing.T) {
 	r.Table(&table)
 	for _, want := range []string{
 		"10 bots played for 3 s\n", "latency: input to state       20.0      40.0      53.0      60.0\n", "join                           3.0 ",
-		"Per player per second: 2.0 KB down", "errors 4\n3 × room_full: no open seat\n1 × refused: <script> [2J\n",
+		"Per player per second: 2.0 KiB down", "errors 4\n3 × room_full: no open seat\n1 × refused: <script>\ufffd[2J\n",
 		"Check failed: latency: 53.0 ms (p99) exceeds 20ms\n",
 	} {
 		if !strings.Contains(table.String(), want) {

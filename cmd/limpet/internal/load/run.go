@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // Run is a running or finished load test.
@@ -192,19 +192,9 @@ func byCount(counts map[string]int) []string {
 func (r *Run) troubles() []string {
 	texts := byCount(r.Errors)
 	for i, text := range texts {
-		texts[i] = fmt.Sprintf("%d × %s", r.Errors[text], printable(text))
+		texts[i] = fmt.Sprintf("%d × %s", r.Errors[text], display.Printable(text))
 	}
 	return texts
-}
-
-// printable replaces control characters, so that a game's text cannot move the cursor.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}, s)
 }
 
 // ms writes milliseconds with as many digits as matter.
@@ -216,15 +206,4 @@ func ms(v float64) string {
 		return fmt.Sprintf("%.1f", v)
 	}
 	return fmt.Sprintf("%.2f", v)
-}
-
-// size writes bytes.
-func size(v float64) string {
-	switch {
-	case v >= 1<<20:
-		return fmt.Sprintf("%.1f MB", v/(1<<20))
-	case v >= 1<<10:
-		return fmt.Sprintf("%.1f KB", v/(1<<10))
-	}
-	return fmt.Sprintf("%.0f B", v)
 }

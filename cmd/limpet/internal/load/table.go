@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // row is one of the table's times.
@@ -63,8 +64,8 @@ func (r *Run) Each() []string {
 	t := &r.Total
 	each := max(t.Played, 1)
 	return []string{
-		fmt.Sprintf("Per player per second: %s down, %s up, %.1f states, %.1f messages, %.1f inputs", size(float64(t.Down)/each),
-			size(float64(t.Up)/each), float64(t.States)/each, float64(t.Messages)/each, float64(t.Inputs)/each),
+		fmt.Sprintf("Per player per second: %s down, %s up, %.1f states, %.1f messages, %.1f inputs", display.Bytes(float64(t.Down)/each),
+			display.Bytes(float64(t.Up)/each), float64(t.States)/each, float64(t.Messages)/each, float64(t.Inputs)/each),
 		fmt.Sprintf("Connections lost %d, resumed %d; rewinds %d, message gaps %d; errors %d", t.Dropped, t.Resumed, t.Rewound,
 			t.Missed, r.errors()),
 	}
@@ -74,7 +75,7 @@ func (r *Run) Each() []string {
 func (r *Run) Remarks() []string {
 	all := r.troubles()
 	for _, text := range r.Causes {
-		all = append(all, "The cluster reports: "+printable(text))
+		all = append(all, "The cluster reports: "+display.Printable(text))
 	}
 	if r.Busy != "" {
 		all = append(all, r.Busy)
