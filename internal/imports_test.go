@@ -52,6 +52,8 @@ var only = map[string][]string{
 	"rooms/internal/codec":  {"wire", "internal/state/mirror", "internal/state/document", otherModules},
 	"rooms/internal/phase":  {},
 	"rooms/internal/commit": {},
+	"rooms/internal/claim":  {},
+	"rooms/internal/saving": {},
 	"rooms/internal/actor": {
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",

@@ -92,7 +92,7 @@ func (c Call[O, A]) atStarted(ctx context.Context, s *server, room string, cmd O
 		switch a, err = c.atID(ctx, s, at.Node, cmd); {
 		case errors.As(err, new(*dispatch.NotSentError)):
 			find.Not = at.Node
-		case dispatch.IsNoRoom(err) && wire.CodeOf(err).Text != api.RoomHasClosed:
+		case dispatch.IsNoRoom(err) && reason.Of(err) != reason.RoomClosed:
 			find.Not, find.After = at.Node, at.Epoch
 		default:
 			return a, err

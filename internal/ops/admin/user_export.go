@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -134,7 +135,7 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 	for _, r := range all.own {
 		if state, err := s.exportState(ctx, api.ExportOrder{Room: r.Room}); err == nil {
 			a.Rooms[r.Room] = state.State
-		} else if !dispatch.IsNoRoom(err) && wire.CodeOf(err).Text != api.NoState {
+		} else if !dispatch.IsNoRoom(err) && reason.Of(err) != reason.NoState {
 			return api.UserData{}, inRoom(r.Room, err)
 		}
 	}

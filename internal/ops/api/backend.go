@@ -10,10 +10,6 @@ type CommandOrder struct {
 	Data  []byte `json:"data"`
 }
 
-// RoomHasClosed is the text of a wire.CodeNoRoom that is final: the room has closed durably, and stays on its host only
-// for other rooms or spectators. With any other text, the room may be elsewhere. Nodes compare it, so it must not change.
-const RoomHasClosed = "the room has closed"
-
 // Recalled is the stored response for an idempotency key.
 type Recalled struct {
 	Found bool      `json:"found"`

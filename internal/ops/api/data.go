@@ -28,9 +28,6 @@ type Data interface {
 // MaxStateBytes is the maximum size of a state's JSON, or of a room in a backup. It must fit a link.
 const MaxStateBytes = 3 << 20
 
-// NoState is the text of the error for a kind whose handler has no state.
-const NoState = "rooms of this kind have no state"
-
 // The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a scheduled backup.
 const (
 	FromStore  = "store"  // as last saved, without starting the room

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -47,7 +47,7 @@ func atRoom[O, A any](ctx context.Context, rooms Finder, find directory.Request,
 		case dispatch.IsUnsupported(err):
 			return a, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "the room's host runs an older " +
 				"release that does not support this request: finish the rollout"}
-		case code == wire.CodeNoRoom && wire.CodeOf(err).Text != api.RoomHasClosed:
+		case code == wire.CodeNoRoom && reason.Of(err) != reason.RoomClosed:
 			// The room has left that host; only the directory knows whether it still exists.
 			find.Not, find.After = at.Node, at.Epoch
 			err = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "the room has left its host"}

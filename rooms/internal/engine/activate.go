@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/stack"
@@ -174,7 +175,7 @@ func (h *Host) canClaimLocked(id wire.RoomID, mode wire.Mode) (rooms.Kind, error
 	case !h.lease.Granted():
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "host has no lease in the store"}
 	case len(h.table.pending) >= h.cfg.MaxActivations:
-		return k, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: "too many rooms are starting on this host"}
+		return k, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: reason.TextRoomsStarting}
 	}
 	return k, nil
 }
@@ -185,9 +186,9 @@ func (h *Host) rejectionLocked(k rooms.Kind, id wire.RoomID) *wire.Error {
 	case h.Drainer.Draining():
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "host is draining"}
 	case len(h.table.live)+len(h.table.pending) >= h.cfg.MaxRooms:
-		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "host is full"}
+		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: reason.TextHostFull}
 	case h.pressed():
-		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "host is short of memory or file descriptors"}
+		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "host is " + reason.TextShortOfResources}
 	case h.Supervisor.quarantine.kindRemaining(k.Name, h.clock.At(time.Now())) > 0:
 		return &wire.Error{Code: wire.CodeKindUnavailable, RetryMS: uint32(brokenRetry.Milliseconds()), Text: kindFails}
 	case h.Supervisor.stuck.has(id) && h.cfg.othersAccept(id):

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -31,6 +31,9 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 	}
 	if _, err := r.give(ctx, o); err != nil {
 		return nil, err
+	}
+	if o.foundClosed {
+		return nil, reason.Refuse(reason.RoomClosed)
 	}
 	if o.told.Err != nil {
 		return nil, o.told.Err
@@ -104,7 +107,7 @@ func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
 	_, _, ended := r.actor.Ended()
 	// Without a lease, this instance cannot know that the name has not been reused.
 	if ended && r.lingers() && r.host.lease.Granted() && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom {
-		o.told.Err = wire.Refuse(wire.CodeNoRoom, api.RoomHasClosed)
+		o.foundClosed = true
 	}
 	r.commands = append(r.commands, o)
 }

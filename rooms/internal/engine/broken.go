@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -156,7 +157,7 @@ func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error
 		_ = s.closeUnstarted(g.Claim)
 		return refused
 	}
-	s.log.Error().Err(cause).Str("room", string(f.id)).Uint64("epoch", uint64(g.Claim.Epoch)).Msg("room does not load")
+	s.log.Error().Err(cause).Str("room", string(f.id)).Uint64("epoch", uint64(g.Claim.Epoch)).Msg(reason.LogRoomDoesNotLoad)
 	s.loadFailed(f.id)
 	wait := max(brokenPause, s.quarantine.remaining(f.id, s.clock.At(time.Now())))
 	if errors.Is(cause, errSlowStart) { // each attempt leaks a goroutine

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -30,6 +31,14 @@ var _ api.Data = (*Data)(nil)
 
 func badRequest(format string, args ...any) error {
 	return wire.Refuse(wire.CodeBadRequest, fmt.Sprintf(format, args...))
+}
+
+// exportError returns the response for a live room whose state cannot be read.
+func exportError(err error) error {
+	if errors.Is(err, actor.ErrNoState) {
+		return reason.Refuse(reason.NoState)
+	}
+	return badRequest("%s", brief(err))
 }
 
 func (d *Data) kind(name string) (*rooms.Kind, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -127,7 +128,7 @@ func (c *stateImport) begin(now time.Time, r *room) error {
 // compare makes the draft from the room's current state, and lists the changes.
 func (c *stateImport) compare(r *room) error {
 	if _, _, ended := r.actor.Ended(); ended {
-		return wire.Refuse(wire.CodeNoRoom, api.RoomHasClosed)
+		return reason.Refuse(reason.RoomClosed)
 	}
 	old, err := r.actor.Document()
 	if err = cmp.Or(err, r.failed()); err != nil {

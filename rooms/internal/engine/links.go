@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -213,7 +214,7 @@ func (g *gatewayLink) attach(body []byte) error {
 			g.refuse(a, notHere)
 		}
 	case overrun:
-		g.refuse(a, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "too many joins in flight"})
+		g.refuse(a, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: reason.TextJoinsInFlight})
 	}
 	return nil
 }

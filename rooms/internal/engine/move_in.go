@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
@@ -200,7 +201,7 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 	}
 	ready, err := in.starter.prepare(a.kind, a.claim(), from, time.Now())
 	if err != nil {
-		in.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to load migrating room")
+		in.log.Error().Err(err).Str("room", string(a.Room)).Msg(reason.LogMigrationNotLoaded)
 		return nil, wire.Refuse(wire.CodeRefused, "the room's state does not load: "+err.Error())
 	}
 	fault.Point("arrive.prepared")

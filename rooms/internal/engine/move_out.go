@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/claim"
@@ -262,7 +263,7 @@ func (r *room) continueHere(now time.Time, d *departure, cause error) error {
 	case errors.Is(cause, snapshot.ErrMissing):
 		r.reclaim(0)
 	}
-	r.log().Warn().Err(cause).Msg("migration failed: room continues here")
+	r.log().Warn().Err(cause).Msg(reason.LogMigrationFailed)
 	d.done <- cause
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/internal/sys/version"
@@ -284,7 +285,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 	default:
 		ev.Uint64("member", uint64(p.Member)).Uint64("input", uint64(p.N))
 	}
-	ev.Msg("room failed")
+	ev.Msg(reason.LogRoomFailed)
 	h.cfg.recordEvent(history.RoomFailed, r.id, "the code of "+string(r.id)+" failed: "+firstLine(f))
 	if wait > 0 {
 		b := breakdown{text: keepsFailing, cause: firstLine(f), since: now, until: now.Add(wait)}

@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
@@ -91,7 +92,7 @@ func (h *Host) loadWithoutFailedCalls(k rooms.Kind, g grant) (*room, error) {
 		if p, ok := errors.AsType[*actor.Panic](err); ok {
 			ev.Str("at", p.At()).Bytes("stack", p.Stack)
 		}
-		ev.Msg("room failed")
+		ev.Msg(reason.LogRoomFailed)
 	}
 }
 

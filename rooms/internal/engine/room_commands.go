@@ -71,6 +71,8 @@ type roomCommand struct {
 	told    actor.Answer
 	made    *actor.Receipt
 
+	foundClosed bool // the room rejected tell because it has closed for good
+
 	seats  *seatCall // for commandExpect
 	lookup *lookupCommand
 	calls  *callsCommand
@@ -202,7 +204,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	case commandExport:
 		var err error
 		if o.exported, err = r.actor.Document(); err != nil || r.failed() != nil {
-			o.answer <- commandAnswer{err: badRequest("%s", brief(errors.Join(err, r.failed())))}
+			o.answer <- commandAnswer{err: exportError(errors.Join(err, r.failed()))}
 			return
 		}
 		o.entry = r.actor.Depends()

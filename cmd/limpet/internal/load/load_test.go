@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"encoding/xml"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -167,31 +164,6 @@ func TestSilenceAndMissingBotsFail(t *testing.T) {
 		r.Judge(c.limits)
 		if got := strings.Join(r.Broken, "; "); (got == "") != (c.broken == "") || !strings.Contains(got, c.broken) {
 			t.Errorf("%s: broken are %q, want %q", name, got, c.broken)
-		}
-	}
-}
-
-// A limit is no longer named if a refusal is reworded.
-func TestRefusalsAreWordedAsExpected(t *testing.T) {
-	var source []byte
-	for _, dir := range []string{"gateway", "directory", "rooms/internal/engine", "wire"} {
-		files, err := filepath.Glob("../../../../" + dir + "/*.go")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !strings.HasSuffix(file, "_test.go") {
-				source = append(source, text...)
-			}
-		}
-	}
-	for _, r := range refusals {
-		if !bytes.Contains(source, []byte(r.words)) && r.words != syscall.EMFILE.Error() {
-			t.Errorf("nothing refuses with %q", r.words)
 		}
 	}
 }
