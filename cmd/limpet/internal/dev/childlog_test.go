@@ -31,7 +31,7 @@ func TestChildLogShowsWarningsWithRestraint(t *testing.T) {
 		}
 		time.Sleep(calmFor + time.Second)
 		fmt.Fprintln(l, "panic: \x1b[2Jnot JSON")
-		if got := out.String(); !strings.Contains(got, "7 more warnings in ") || !strings.Contains(got, "panic:  [2Jnot JSON") {
+		if got := out.String(); !strings.Contains(got, "7 more warnings in ") || !strings.Contains(got, "panic: \ufffd[2Jnot JSON") {
 			t.Errorf("terminal shows %q", got)
 		}
 		raw, err := os.ReadFile(l.path)
