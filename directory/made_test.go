@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -15,7 +14,7 @@ import (
 func TestRoomIsMadeWithSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 1)
-		older := reason.RefuseFor(reason.NoSuchCall, "0x1a")
+		older := wire.Refuse(wire.CodeBadRequest, "no call of kind 0x1a here")
 		c.hosts()[0].host.refuse.Store(older)
 		for i, n := range append(c.nodes, c.nodes...) {
 			room := c.roomOn(c.hosts()[i%3], "arena")
