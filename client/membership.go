@@ -34,6 +34,9 @@ func (r *Room) request() {
 	if n == nil || r.over != nil || r.bound {
 		return
 	}
+	if r.token == nil && r.holdJoin() {
+		return
+	}
 	if r.mode == wire.ModeSpectate && n.welcome.Minor < spectatorsSince {
 		if r.token == nil { // otherwise the next connection resumes; this gateway would reject the token permanently
 			r.end(&wire.Error{Code: wire.CodeUnavailable, Text: "gateway " + n.welcome.Gateway + " is too old to support spectators"})
@@ -269,6 +272,11 @@ func (r *Room) received(f wire.Message) {
 // refused handles an error in response to a join or a resume.
 func (r *Room) refused(e wire.Error) {
 	r.asked = 0
+	if r.collided(e.Code) {
+		r.overlap.confirmed = true
+		r.request()
+		return
+	}
 	if waits := e.Code == wire.CodeFull && !r.abandoned; r.token == nil && !waits || !retryable(e.Code) {
 		r.ended(e.Code, e.Text, &e)
 		return
@@ -283,11 +291,7 @@ func (r *Room) refused(e wire.Error) {
 	r.timer = time.AfterFunc(d, func() {
 		r.c.mu.Lock()
 		defer r.c.mu.Unlock()
-		switch {
-		case r.c.conn != n || r.asked != 0:
-		case r.token == nil && r.abandoned:
-			r.ended(e.Code, e.Text, &e)
-		default:
+		if r.c.conn == n && r.asked == 0 {
 			r.request()
 		}
 	})
@@ -314,7 +318,7 @@ func (r *Room) inputRefused(e wire.Error) {
 // dropped handles the loss of the connection.
 func (r *Room) dropped(end *ending) {
 	asked := r.asked
-	r.asked, r.queued, r.full = 0, false, nil
+	r.asked, r.queued, r.full, r.overlap = 0, false, nil, overlap{}
 	r.stopTimer()
 	if r.token == nil && (r.abandoned || asked != 0 && r.mode == wire.ModeCreate) {
 		e := wire.Refuse(wire.CodeTimeout, "connection lost before the response: the room may or may not have been created")
@@ -369,6 +373,7 @@ func (r *Room) end(err error) {
 		}
 	}
 	r.signal()
+	r.c.releaseJoins()
 }
 
 // violate emits a Violation and returns it as an error.

@@ -29,7 +29,8 @@ type Room struct {
 	unsettled   bool   // transferred before all inputs were durable, and Settle has not reported it yet
 	asked       uint32 // ref of the join or resume in flight, or 0
 	askedAt     time.Time
-	abandoned   bool        // the caller stopped waiting for the join: leave immediately
+	abandoned   bool // the caller stopped waiting for the join: leave immediately
+	overlap     overlap
 	full        *wire.Error // the last response to a join that waits for a place
 	member      wire.MemberID
 	token       []byte // resume token from the last Joined or Attached; nil until then
@@ -62,7 +63,8 @@ type Room struct {
 // state may take as long as the kind's SpectatorDelay.
 //
 // If ctx is done first, Join returns its error, which also wraps a *wire.Error with wire.CodeFull if the join was
-// waiting for a place. If the join still succeeds later, the client leaves the room.
+// waiting for a place. If the join still succeeds later, the client leaves the room. Another join of a room that the
+// client is leaving waits until it has left.
 func (c *Client) Join(ctx context.Context, mode wire.Mode, kind, name string, data []byte) (*Room, error) {
 	return c.join(ctx, &Room{c: c, mode: mode, kind: kind, name: name, data: append([]byte(nil), data...)})
 }
@@ -103,9 +105,8 @@ func (c *Client) join(ctx context.Context, r *Room) (*Room, error) {
 		return r, nil
 	}
 	c.mu.Lock()
-	if r.abandoned = true; r.token != nil {
-		r.leave()
-	} else if r.full != nil && errors.Is(err, ctx.Err()) {
+	r.abandon(err)
+	if r.token == nil && r.full != nil && errors.Is(err, ctx.Err()) {
 		err = fmt.Errorf("%w: %w", err, r.full)
 	}
 	c.mu.Unlock()

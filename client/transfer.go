@@ -42,4 +42,5 @@ func (r *Room) followTransfer(n *conn, f wire.Led) {
 	r.c.emit(r, &Led{From: from, To: wire.Room(f.Kind, f.Name)})
 	r.signal()
 	r.request()
+	r.c.releaseJoins()
 }

@@ -308,7 +308,7 @@ export class Client extends Emitter {
     if (this.state !== 'open') return;
     const all = [...this.#rooms], earlier = all.slice(0, all.indexOf(room));
     room._queued = earlier.some((r) => r._blocks(room));
-    room._overlaps = earlier.some((r) => r.kind === room.kind && r._unsettled);
+    room._overlaps = earlier.some((r) => r.kind === room.kind && r._unsettled && (room._mode === 'any' || r.name === ''));
     if (room._queued) return;
     const bytes = room._request(this.#nextRef());
     if (bytes) this.#connection.send(bytes);

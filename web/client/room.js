@@ -55,7 +55,7 @@ export class Room extends View {
     this._count = 0;
     this._token = null;
     this._ref = 0; // of the request in flight
-    this._overlaps = false; // that request was sent while another room of the kind was being joined or left
+    this._overlaps = false; // that request was sent while what may be the same room was being joined or left
     this._handle = null;
     this._expected = { n: 0, at: -Infinity };
     this._resyncedAt = -Infinity;
@@ -363,7 +363,7 @@ export class Room extends View {
   _rejected(code, text, retryMs, retryIn) {
     this._ref = 0;
     if (this._abandon()) return;
-    if (code === 112 && this._mode === 'any' && this._overlaps) { // the user's own room, which may be free soon
+    if (code === 112 && this._overlaps) { // such as the user's own room, which may be free soon
       this._retry = this._link.env.setTimeout(() => this._link.request(this), retryIn(100));
       return;
     }

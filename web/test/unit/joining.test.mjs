@@ -211,6 +211,25 @@ test("the user's own room, which has no name in a join, is joined again after it
   assert.equal((await again).member, 43);
 });
 
+for (const [first, second] of [['lobby', 'lobby'], ['', ''], ['lobby', ''], ['', 'lobby']]) {
+  test(`a join of '${second}' succeeds after one of '${first}' has timed out`, async () => {
+    const h = await harness();
+    h.socket.up();
+    const timedOut = assert.rejects(h.client.join('arena', first, { data: 'Ann', timeout: 100 }));
+    const { ref } = h.socket.last('join');
+    await h.clock.pass(200);
+    await timedOut;
+    const again = h.client.join('arena', second, { data: 'Bob' });
+    const early = h.socket.last('join').ref;
+    if (early !== ref) h.socket.deliver(say.error({ ref: early, code: 112 }));
+    answer(h, { ref });
+    h.socket.deliver(say.left(300));
+    await h.clock.pass(1000);
+    answer(h, { handle: 6, member: 43 });
+    assert.equal((await again).member, 43);
+  });
+}
+
 test('a join with other words waits for the one under way, and tells its own', async () => {
   const h = await harness();
   h.socket.up();
