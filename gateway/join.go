@@ -38,6 +38,7 @@ type request struct {
 	why         peer.Why
 	member      wire.MemberID
 	generation  wire.Generation
+	tokenEpoch  wire.Epoch       // 0 for a join
 	incarnation wire.Incarnation // 0 for a join that takes any
 	at          wire.Position
 	data        []byte
@@ -317,7 +318,7 @@ func (q *request) newJoin(tentative bool) *pendingJoin {
 	if q.state != (wire.StatePosition{}) {
 		s.synced = &clientState{last: q.state}
 	}
-	return &pendingJoin{session: s, ref: q.ref, why: q.why, tentative: tentative, answer: make(chan *wire.Error, 1)}
+	return &pendingJoin{session: s, ref: q.ref, why: q.why, tokenEpoch: q.tokenEpoch, tentative: tentative, answer: make(chan *wire.Error, 1)}
 }
 
 // attachAt asks the room's host to attach a new session, and waits for the response.

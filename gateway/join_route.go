@@ -36,7 +36,7 @@ func (r *route) startJoinLocked(j *pendingJoin) error {
 		return errAttachPending
 	}
 	a := j.session.attachLocked(j.why)
-	a.Tentative = j.tentative
+	a.Tentative, a.TokenEpoch = j.tentative, j.tokenEpoch
 	switch err := r.sendAttachLocked(a); {
 	case errors.Is(err, link.ErrFull):
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the queue to the room's host is full"}
@@ -106,12 +106,12 @@ func (r *route) onAttachedLocked(body []byte) error {
 	if !r.host.views.Load() && peer.AcceptsViews(body) {
 		r.host.views.Store(true)
 	}
-	r.attachedLocked(w, facts)
+	r.attachedLocked(w, facts, peer.HasDeparted(body))
 	return nil
 }
 
 // attachedLocked makes the session that the host has attached the member's current one.
-func (r *route) attachedLocked(w peer.Who, facts wire.Attach) {
+func (r *route) attachedLocked(w peer.Who, facts wire.Attach, departed bool) {
 	r.syncing = nil // in case the end of a Sync was lost
 	j, last := r.joins[w.Member], r.members[w.Member]
 	s := last
@@ -140,7 +140,7 @@ func (r *route) attachedLocked(w peer.Who, facts wire.Attach) {
 	}
 	was := s.state
 	r.members[w.Member] = s
-	s.generation, s.incarnation = w.Generation, facts.Incarnation
+	s.generation, s.incarnation, s.departed = w.Generation, facts.Incarnation, departed
 	s.at = wire.Position{Epoch: facts.Epoch, Seq: facts.Seq}
 	r.setStateLocked(s, live)
 	s.probeRound = uint16(r.g.lag.round.Load()) + probeRounds

@@ -38,7 +38,7 @@ func (c *conn) handleResume(msg []byte) error {
 		// The token proves that the room existed, so a store that does not know the room has lost it. Instances older
 		// than the token's epoch must not respond: a partitioned host does not know about seats reserved since.
 		lookup: directory.Request{Room: t.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(t.Incarnation), t.Epoch) - 1},
-		why:    peer.WhyResume, member: t.Member, generation: t.Generation, incarnation: t.Incarnation,
+		why:    peer.WhyResume, member: t.Member, generation: t.Generation, tokenEpoch: t.Epoch, incarnation: t.Incarnation,
 		at: f.At, data: append([]byte(nil), f.Data...), state: f.State, invited: t.Invited,
 	})
 	return nil

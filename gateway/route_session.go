@@ -60,6 +60,7 @@ type session struct {
 	next        *session         // in conn.sessions; guarded by conn.mu, as is counted
 	counted     bool             // counts towards the connection's room limit; until then its request does
 	invited     bool             // see resumetoken.Token; static
+	departed    bool             // see departedEpoch; guarded by route.mu
 	index       int32            // in route.live or route.watching; guarded by route.mu, as are the next two
 	incarnation wire.Incarnation // of the room
 	synced      *clientState     // nil if the room shares no state
@@ -68,14 +69,15 @@ type session struct {
 
 // pendingJoin is a join or resume that waits for the room's response. It is guarded by route.mu.
 type pendingJoin struct {
-	session   *session
-	ref       uint32 // of the client's frame
-	why       peer.Why
-	tentative bool             // see peer.ConfirmResume
-	abandoned bool             // the request timed out, or the connection ended
-	answer    chan *wire.Error // capacity 1
-	direct    *request         // set if the request began without a goroutine
-	transfer  *peer.Led        // set before a rejection, if the room has transferred the member
+	session    *session
+	ref        uint32 // of the client's frame
+	why        peer.Why
+	tokenEpoch wire.Epoch       // 0 for a join
+	tentative  bool             // see peer.ConfirmResume
+	abandoned  bool             // the request timed out, or the connection ended
+	answer     chan *wire.Error // capacity 1
+	direct     *request         // set if the request began without a goroutine
+	transfer   *peer.Led        // set before a rejection, if the room has transferred the member
 }
 
 // retryTimes paces a session's reattaches.
@@ -122,12 +124,16 @@ func (s *session) who() peer.Who {
 
 // attachLocked returns the message that asks the room to attach the session.
 func (s *session) attachLocked(why peer.Why) peer.Attach {
-	return peer.Attach{
+	a := peer.Attach{
 		Handle: s.route.handle, Member: s.member, Generation: s.generation, Instance: s.conn.instance,
 		Why: why, Incarnation: s.incarnation, At: s.at, Room: s.route.room,
 		User: s.conn.id.User, Data: []byte(s.data), Claims: s.conn.id.Claims, State: s.syncedLocked(),
 		Conn: s.conn.number,
 	}
+	if s.departed {
+		a.TokenEpoch = departedEpoch
+	}
+	return a
 }
 
 // send sends a member's message to the room. It fills in the start of head, which identifies the member.
@@ -161,9 +167,13 @@ func (s *session) send(kind peer.Kind, head, tail []byte) error {
 
 // tokenLocked issues a resume token for the session.
 func (s *session) tokenLocked(now time.Time) []byte {
+	gen := s.generation
+	if s.departed {
+		gen = departedGeneration
+	}
 	return s.conn.issueToken(now, resumetoken.Token{
 		Room: s.route.room, Incarnation: s.incarnation, Epoch: s.route.at.Epoch, Member: s.member,
-		Generation: s.generation, Invited: s.invited,
+		Generation: gen, Invited: s.invited,
 	}, s.data)
 }
 

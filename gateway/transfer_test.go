@@ -51,7 +51,7 @@ func TestLedMemberFollows(t *testing.T) {
 		for gen := wire.Generation(2); gen < 4; gen++ { // the second time with a token of the other room's
 			q.send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
 			b := h.nextAttach()
-			if b.Room != next.Room || b.Member != j.Member || b.Generation != gen || b.Incarnation != 7 || b.Why != peer.WhyResume {
+			if b.Room != next.Room || b.Member != j.Member || b.Generation != gen || b.Incarnation != 7 || b.Why != peer.WhyResume || b.TokenEpoch != 20 {
 				t.Fatalf("attach: %+v", b.Attach)
 			}
 			b.accept(gen+1, 20, wire.HowJoined, 0)
@@ -122,5 +122,31 @@ func TestLedMemberPassesOverAnEarlierCopy(t *testing.T) {
 		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
 		p.send(wire.Resume{Ref: 5, Token: p.nextLed().Token, Data: []byte("hi")})
 		p.nextError(wire.CodeUnavailable)
+	})
+}
+
+func TestSessionOfADepartedMemberPrecedesItsNextStay(t *testing.T) {
+	protocolTest(t, func(t testing.TB) {
+		n, other, h1, h2 := start(t), start(t), startHost(t, "h#1"), startHost(t, "h#2")
+		n.dir.put(h1.at(room, 10))
+		p := n.connectAt(2)
+		j, _ := p.join(h1, 10)
+		must(t, p.ws.Close())
+		q := n.connectAt(2)
+		q.send(wire.Resume{Ref: 5, Token: j.Token, Data: []byte("hi")})
+		a := h1.nextAttach()
+		must(t, a.link.Send(peer.KindAttached, peer.AppendAttachedDeparted(nil, a.who(300), j.Attach), nil))
+		token := q.nextJoined().Token
+
+		n.dir.put(h2.at(room, 11))
+		other.dir.put(h2.at(room, 11))
+		h1.stop()
+		if a := h2.nextAttach(); a.TokenEpoch != departedEpoch {
+			t.Errorf("reattach: %+v", a.Attach)
+		}
+		other.connectAt(2).send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
+		if a := h2.nextAttach(); a.Generation != departedGeneration {
+			t.Errorf("resume: %+v", a.Attach)
+		}
 	})
 }

@@ -234,6 +234,7 @@ type hiker struct {
 	member     rooms.MemberID
 	tabs       []*tab // that have not been replaced
 	duplicated bool   // its latest token may be that of a replaced tab
+	stays      stayChecker
 
 	mu     sync.Mutex
 	tokens [][]byte // every resume token so far
@@ -241,13 +242,14 @@ type hiker struct {
 
 // openTab opens a tab that resumes with a token, or joins the town.
 func (h *hiker) openTab(party string, token []byte) error {
-	t, err := h.open(town, []byte(party), &wiretap{resume: token, received: func(msg []byte) {
+	tap := &wiretap{resume: token, received: func(msg []byte) {
 		if token := resumeToken(msg); token != nil {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			h.tokens = append(h.tokens, token)
 		}
-	}}, nil)
+	}}
+	t, err := h.open(town, []byte(party), h.stays.watch(h.player, tap), nil)
 	if err == nil {
 		h.tabs = append(h.tabs, t)
 	}

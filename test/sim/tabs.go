@@ -30,14 +30,15 @@ func (*desk) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 // tabs passes a membership from tab to tab, while the old tab still sends. Only the newest tab may be heard, and the
 // token of an earlier one must be refused once the newest has been heard.
 type tabs struct {
-	s    *simulation
-	kind rooms.Kind
+	s     *simulation
+	kind  rooms.Kind
+	stays stayChecker
 }
 
 const deskRoom = "desk/d1"
 
 func newTabs(s *simulation, r random) workload {
-	return &tabs{s, rooms.Kind{
+	return &tabs{s: s, kind: rooms.Kind{
 		Name: "desk", New: func() rooms.Handler { return &desk{} }, Grace: longGrace,
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}),
 	}}
@@ -66,7 +67,7 @@ func (w *tabs) open(p *player, old *deskTab) (t *deskTab, err error) {
 			_, _ = old.room.Send([]byte("stale")) // fails if the tab is closed
 		})
 	}
-	t.tap = tap
+	t.tap = w.stays.watch(p, tap)
 	t.tab, err = p.open(deskRoom, nil, tap, nil)
 	return t, err
 }

@@ -125,6 +125,7 @@ type traveler struct {
 	member   rooms.MemberID
 	tabs     []*travelerTab // that have not been replaced
 	requests sync.WaitGroup
+	stays    stayChecker
 
 	mu     sync.Mutex
 	stops  []stop      // by the number of trips; the last may not have been reached
@@ -185,7 +186,7 @@ func (t *traveler) openTab(token []byte) (err error) {
 			tb.token, t.tokens = token, append(t.tokens, token)
 		}
 	}}
-	tb.tab, err = t.open(t.stops[0].room, nil, tap, func(r *client.Room, e client.Event) {
+	tb.tab, err = t.open(t.stops[0].room, nil, t.stays.watch(t.player, tap), func(r *client.Room, e client.Event) {
 		switch e := e.(type) {
 		case *client.Shared:
 			if e.Version != 0 {

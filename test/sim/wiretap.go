@@ -21,6 +21,8 @@ type wiretap struct {
 	resuming func()
 	// received, if set, is called with each message from the gateway.
 	received func(msg []byte)
+	// answered is like received, and also gets the token of the connection's last resume, or "" after a join.
+	answered func(presented string, msg []byte)
 	// delayResume, if above 0, is a time.Duration for which the next resume stays in the network. Its connection looks
 	// broken to the client, which therefore resumes over another one first.
 	delayResume atomic.Int64
@@ -40,27 +42,47 @@ func (w *wiretap) wrap(dial dialFunc) dialFunc {
 
 type tappedConn struct {
 	net.Conn
-	tap     *wiretap
-	in, out frameSplitter
-	delayed atomic.Bool // a resume is still in the network, so Close must not reach the gateway
+	tap       *wiretap
+	in, out   frameSplitter
+	presented atomic.Pointer[string] // see wiretap.answered; nil before the first join or resume
+	delayed   atomic.Bool            // a resume is still in the network, so Close must not reach the gateway
 }
 
 func (c *tappedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.tap.received != nil {
-		c.in.split(b[:n], func(_, msg []byte) {
-			if len(msg) > 0 {
-				c.tap.received(msg)
-			}
-		})
-	}
+	c.in.split(b[:n], func(_, msg []byte) {
+		if len(msg) == 0 {
+			return
+		}
+		if token := c.presented.Load(); token != nil && c.tap.answered != nil {
+			c.tap.answered(*token, msg)
+		}
+		if c.tap.received != nil {
+			c.tap.received(msg)
+		}
+	})
 	return n, err
+}
+
+// notePresented records the token that a client's message presents to the gateway.
+func (c *tappedConn) notePresented(msg []byte) {
+	switch wire.TypeOf(msg) {
+	case wire.TypeJoin:
+		c.presented.Store(new(string(c.tap.resume)))
+	case wire.TypeResume:
+		f, err := wire.DecodeResume(msg)
+		if err != nil {
+			panic(err)
+		}
+		c.presented.Store(new(string(f.Token)))
+	}
 }
 
 func (c *tappedConn) Write(b []byte) (int, error) {
 	var out []byte
 	var delay time.Duration
 	c.out.split(b, func(raw, msg []byte) {
+		c.notePresented(msg)
 		if len(msg) > 0 && wire.Type(msg[0]) == wire.TypeResume && delay == 0 {
 			delay = time.Duration(c.tap.delayResume.Swap(0))
 		}

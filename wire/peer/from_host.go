@@ -11,6 +11,18 @@ func AppendAttached(b []byte, w Who, a wire.Attach) []byte {
 	return append(a.Append(appendWho(b, w)), shares, 1, 1)
 }
 
+// AppendAttachedDeparted is like AppendAttached, for a member that the room has transferred. Its connection is attached
+// only to get its last responses and the KindLeft, and the room keeps no record of w.Generation.
+func AppendAttachedDeparted(b []byte, w Who, a wire.Attach) []byte {
+	return append(AppendAttached(b, w, a), 1)
+}
+
+// HasDeparted reports whether a body of KindAttached is from AppendAttachedDeparted.
+func HasDeparted(attached []byte) bool {
+	_, _, features, err := decodeAttached(attached)
+	return err == nil && len(features) > 2 && features[2] == 1
+}
+
 // DecodeAttached decodes a body of KindAttached.
 func DecodeAttached(p []byte) (Who, wire.Attach, error) {
 	w, a, _, err := decodeAttached(p)

@@ -40,7 +40,7 @@ const (
 
 // From hosts to gateways.
 const (
-	KindAttached Kind = 0x50 // u32 handle | u64 member | u32 generation | attach (see wire.Joined) [| u8 shares | u8 answers requests | u8 accepts views]
+	KindAttached Kind = 0x50 // u32 handle | u64 member | u32 generation | attach (see wire.Joined) [| u8 shares | u8 answers requests | u8 accepts views [| u8 departed]]
 	KindRefused  Kind = 0x51 // u32 handle | u64 member | u32 generation | u16 code | u32 retry ms | str16 text
 	KindOutput   Kind = 0x52 // see Output
 	KindAcks     Kind = 0x53 // u32 handle | u64 epoch | then for each: u64 member | u64 applied | u64 durable | u64 count
@@ -69,15 +69,15 @@ const (
 //
 //	u32 handle | u64 member | u32 generation | 16B instance | u8 why | u64 incarnation
 //	| u64 epoch | u64 seq | str8 kind | str8 name | str8 user | bytes16 data
-//	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn [| u8 tentative]]]]
+//	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn [| u8 tentative [| u64 token epoch]]]]]
 //
 // An Attach may be repeated. A host that knows the member reattaches it. A host that does not, because the room was
 // restored to a point before the join, admits the member with Data.
 //
 // At is the last reliable message written to the client. Incarnation is 0 for a new membership; a room with a different
 // incarnation replies wire.CodeEnded. Claims is a JSON object, omitted if the user's token had no claims. State is the
-// last shared state written or queued for the client, omitted if there is none. Older gateways omit Conn and
-// Tentative, and older hosts ignore them.
+// last shared state written or queued for the client, omitted if there is none and TokenEpoch is 0. Older gateways
+// omit Conn, Tentative and TokenEpoch, and older hosts ignore them.
 type Attach struct {
 	Handle      wire.Handle
 	Member      wire.MemberID
@@ -92,7 +92,8 @@ type Attach struct {
 	Claims      []byte
 	State       wire.StatePosition
 	Conn        ConnID
-	Tentative   bool // the room may respond with ConfirmResume
+	Tentative   bool       // the room may respond with ConfirmResume
+	TokenEpoch  wire.Epoch // the room's epoch when it issued Generation; if 0, the room takes that of At
 }
 
 // ConfirmResume is the text sent with CodeBusy if another client has resumed since a tentative resume's token was
@@ -134,15 +135,26 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.Room.Name())
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
-	if len(f.Claims) == 0 && f.State == (wire.StatePosition{}) && f.Conn == 0 && !f.Tentative {
+	// Except for State, an optional field is present if it or a later one is set.
+	hasTentative := f.Tentative || f.TokenEpoch != 0
+	hasConn := f.Conn != 0 || hasTentative
+	if len(f.Claims) == 0 && f.State == (wire.StatePosition{}) && !hasConn {
 		return b
 	}
 	b = f.State.Append(wire.AppendBytes16(b, f.Claims))
-	if f.Conn != 0 || f.Tentative {
+	if f.State == (wire.StatePosition{}) && f.TokenEpoch != 0 { // a reader would take the next 16 bytes for it
+		b = append(b, make([]byte, 16)...)
+	}
+	if hasConn {
 		b = be.AppendUint64(b, uint64(f.Conn))
 	}
 	if f.Tentative {
 		b = append(b, 1)
+	} else if hasTentative {
+		b = append(b, 0)
+	}
+	if f.TokenEpoch != 0 {
+		b = be.AppendUint64(b, uint64(f.TokenEpoch))
 	}
 	return b
 }
@@ -173,6 +185,9 @@ func DecodeAttach(p []byte) (Attach, error) {
 			f.Conn = ConnID(r.U64("conn"))
 		}
 		f.Tentative = r.Err() == nil && r.Len() > 0 && r.U8("tentative") == 1
+		if r.Err() == nil && r.Len() > 0 {
+			f.TokenEpoch = wire.Epoch(r.U64("token epoch"))
+		}
 	}
 	return f, named(&r, "attach")
 }

@@ -383,3 +383,25 @@ func TestTentativeAttach(t *testing.T) {
 		}
 	}
 }
+
+// Older nodes stop reading where the fields that they know end.
+func TestTokenEpochAndDepartureOnlyExtendTheirBodies(t *testing.T) {
+	for _, state := range []wire.StatePosition{{}, shown} {
+		for _, tentative := range []bool{false, true} {
+			with := attach
+			with.State, with.Conn, with.Tentative, with.TokenEpoch = state, 77, tentative, 1999
+			body := with.Append(nil)
+			if got, err := DecodeAttach(body); err != nil || !reflect.DeepEqual(got, with) {
+				t.Errorf("%+v came back as %+v (%v)", with, got, err)
+			}
+			with.TokenEpoch = 0
+			if got, err := DecodeAttach(body[:len(body)-8]); err != nil || !reflect.DeepEqual(got, with) {
+				t.Errorf("without its last field, %+v came back as %+v (%v)", with, got, err)
+			}
+		}
+	}
+	old, body := AppendAttached(nil, who, facts), AppendAttachedDeparted(nil, who, facts)
+	if HasDeparted(old) || !HasDeparted(body) || !bytes.HasPrefix(body, old) {
+		t.Errorf("attached: %x, and for a departed member %x", old, body)
+	}
+}

@@ -7,7 +7,9 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -31,40 +33,86 @@ func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 		spectatorPart{r}.attach(p, a, v)
 		return
 	}
-	if r.redirect(p, a) {
+	d := r.decide(&a)
+	if d.Outcome == stay.Redirect { // even if the room has closed
+		r.redirect(p, a)
 		return
 	}
 	if e := r.checkAttach(a); e != nil {
 		stream.Refuse(p, a, e)
 		return
 	}
-	if m := r.members[a.Member]; m != nil {
-		r.reattach(p, m, a)
-		return
+	switch d.Outcome {
+	case stay.Join, stay.Rejoin, stay.Arrive:
+		r.attachNew(p, a, d, v)
+	case stay.Reconnect:
+		r.reattach(p, r.members[a.Member], a, d)
+	case stay.Confirm:
+		stream.Refuse(p, a, stream.ErrConfirmResume)
+	case stay.Replaced:
+		stream.Refuse(p, a, wire.Refuse(wire.CodeReplaced, replacedText(d)))
+	case stay.Removed:
+		stream.Refuse(p, a, r.checkReturn(a.Member))
+	case stay.Stale:
+		stream.Refuse(p, a, errMembershipOver)
 	}
-	x := r.transfers.in.Match(a)
+}
+
+// decide gathers what the room knows about an attach's member for stay.Decide. It
+// changes nothing.
+func (r *Room) decide(a *peer.Attach) stay.Decision {
+	f := transfer.Facts(&r.transfers.out, &r.transfers.in, a.Member)
+	if a.Why != peer.WhyJoin && a.Incarnation != r.cfg.Incarnation { // checkAttach refuses it
+		f.Redirect = 0
+	}
+	if max(f.LeftIn, f.Forgotten.Epoch) > r.cfg.Epoch { // the checkpoint is from a store with other epochs
+		f.LeftIn, f.Forgotten.Epoch = 0, 0
+	}
+	f.Removed = r.checkReturn(a.Member) != nil
+	f.InHistory = r.descends(a.At)
+	f.Restored = r.base.Epoch != 0 && !r.cleanStop
+	if m := r.members[a.Member]; m != nil {
+		f.Member = &stay.Member{
+			Instance: m.instance, Generation: m.gen, Proved: m.proved,
+			Newcomer: r.IsNewcomer(m.id), TakenOver: r.takenOver[m.id], InTransit: m.InTransit(),
+		}
+	}
+	return stay.Decide(a, &f)
+}
+
+// replacedText returns the text for the connection that loses the member.
+func replacedText(d stay.Decision) string {
+	if d.SameClient {
+		return peer.ReplacedByItself
+	}
+	return "a newer connection holds the membership"
+}
+
+// attachNew admits a player who is not a member, unless the room rejects it.
+func (r *Room) attachNew(p Port, a peer.Attach, d stay.Decision, v *admit.Verdict) {
 	if e := r.checkOwner(a.User); e != nil {
 		r.refuseNew(p, a, e)
 		return
 	}
-	if e := r.checkAdmission(a, x != nil); e != nil {
+	if e := r.checkAdmission(a, d.Outcome); e != nil {
 		stream.Refuse(p, a, e)
 		return
 	}
 	from, data := wire.RoomID(""), a.Data
-	if x != nil {
+	if d.Outcome == stay.Arrive {
+		x := r.transfers.in.SeatOf(a.Member)
 		from, data = x.From, x.Member.Data
 	}
 	if admitted, ok := r.screen(p, a, from, data, v); ok {
 		a.Data = data
-		r.admit(p, a, from, admitted)
+		r.admit(p, a, d.Generation, from, admitted)
 	}
 }
 
 // refuseNew rejects a player before Join, and frees the seat that a transfer has
 // reserved for it.
 func (r *Room) refuseNew(p Port, a peer.Attach, e *wire.Error) {
-	if in := &r.transfers.in; in.Match(a) != nil {
+	if in := &r.transfers.in; r.decide(&a).Outcome == stay.Arrive {
 		in.Release(a.Member)
 		in.Remember(a.Member, a.Generation+1)
 		r.noteDeparted(a.Member, e.Code)
@@ -85,7 +133,10 @@ func (r *Room) checkAttach(a peer.Attach) *wire.Error {
 	case r.ending.on:
 		return r.closedRefusal()
 	}
-	return r.checkReturn(a.Member)
+	if m := r.members[a.Member]; m != nil {
+		return m.checkNamedSeat(a)
+	}
+	return nil
 }
 
 // closedRefusal returns the error for a closed room. It reveals the close only
@@ -100,23 +151,17 @@ func (r *Room) closedRefusal() *wire.Error {
 var errMembershipOver = wire.Refuse(wire.CodeGraceOver, "the membership has ended")
 
 // checkAdmission returns an error if a new member cannot be admitted.
-func (r *Room) checkAdmission(a peer.Attach, expected bool) *wire.Error {
+func (r *Room) checkAdmission(a peer.Attach, how stay.Outcome) *wire.Error {
 	switch {
 	case r.isPoison(Poison{Member: a.Member}):
 		return wire.Refuse(wire.CodeInputFailed, "the room's handler failed on this join")
-	case expected:
+	case how == stay.Arrive:
 		return nil
-	case a.Why != peer.WhyJoin && r.descends(a.At):
-		// It was a member in this history, so it has left, too long ago to still be
-		// in r.departed.
-		return errMembershipOver
-	case r.transfers.in.IsStale(a):
-		return errMembershipOver
 	}
 	if e := r.checkNamedSeatFree(namedSeat(a.Claims)); e != nil {
 		return e
 	}
-	if a.Why != peer.WhyJoin {
+	if how == stay.Rejoin {
 		return nil
 	}
 	if len(r.held) >= maxHeld {
@@ -143,14 +188,7 @@ func (r *Room) checkSeatFree() *wire.Error {
 // admit adds a new member if the handler accepts it. Messages sent to it during
 // Join are held until Attached has been sent. from is the source room if the
 // member was transferred, and admitted is the result of Kind.Admit.
-func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID, admitted []byte) {
-	gen := a.Generation
-	switch {
-	case a.Why == peer.WhyResume:
-		gen++
-	case a.Why == peer.WhyJoin && !r.journal.replaying:
-		gen = max(gen, r.transfers.in.FirstGeneration())
-	}
+func (r *Room) admit(p Port, a peer.Attach, gen wire.Generation, from wire.RoomID, admitted []byte) {
 	r.record(Entry{
 		Kind: EntryJoin, Member: a.Member, Generation: gen, Instance: a.Instance, User: a.User, Data: a.Data,
 		Claims: a.Claims, From: from, Admitted: admitted,
@@ -160,7 +198,7 @@ func (r *Room) admit(p Port, a peer.Attach, from wire.RoomID, admitted []byte) {
 	m.delta = -int64(r.out.toAll)
 	r.addMember(m)
 	r.noteSeat(m)
-	if from != "" { // older tokens belong to an earlier membership
+	if from != "" { // older tokens belong to an earlier stay
 		m.proved = gen - 1
 		destination{partRoom{r}}.takeSeat(m.id, from)
 	}
@@ -221,32 +259,16 @@ func (r *Room) joinRefusal(m *member, err error) *wire.Error {
 	return nil
 }
 
-// reattach binds a known member to a new connection, if that connection is
-// entitled to it.
-func (r *Room) reattach(p Port, m *member, a peer.Attach) {
-	if e := m.checkNamedSeat(a); e != nil {
-		stream.Refuse(p, a, e)
-		return
-	}
-	if stream.NeedsConfirmation(a, m.instance, m.gen) {
-		stream.Refuse(p, a, stream.ErrConfirmResume)
-		return
-	}
-	replaced := "a newer connection holds the membership"
-	gen, ok := m.nextGeneration(a)
-	if a.Instance == m.instance && a.Generation < m.gen && (ok || a.Why != peer.WhyResume) {
-		replaced = peer.ReplacedByItself
-	}
-	if !ok {
-		stream.Refuse(p, a, wire.Refuse(wire.CodeReplaced, replaced))
-		return
-	}
+// reattach binds a known member to the connection that d gives it to.
+func (r *Room) reattach(p Port, m *member, a peer.Attach, d stay.Decision) {
+	gen := d.Generation
+	m.proved = d.Proved
 	if m.port != nil && !m.port.discards() {
 		r.resendMissed() // m may be among the members that have just resumed
 	}
 	if m.port != nil && (m.port.Port != p || m.gen != gen) {
 		m.detach()
-		r.out.sendLeft(m, wire.CodeReplaced, replaced)
+		r.out.sendLeft(m, wire.CodeReplaced, replacedText(d))
 	}
 	at, missed := r.position(m, a)
 	syncResent := a.Why == peer.WhyJoin && missed > 0 && r.syncs == syncsLogged
@@ -288,41 +310,6 @@ func (r *Room) connect(p Port, m *member, greet func(follows bool), resync bool)
 		r.sync(m, false, nil)
 	}
 }
-
-// nextGeneration returns the member's generation after the attach, and whether
-// the attach is valid. A token is valid if it has the current or the previous
-// generation. An older token is valid until the client has used a later one,
-// because the response that carried the later one may have been lost. A
-// replaced client cannot return, because the room has dropped its input
-// counters.
-func (m *member) nextGeneration(a peer.Attach) (wire.Generation, bool) {
-	if a.Why == peer.WhyJoin && m.proved == 0 && a.Instance == m.instance { // a retry: the room chose the generation
-		return max(m.gen, a.Generation), true
-	}
-	// Generations that a lost instance of the room has issued can be as high as the new holder's.
-	if a.Instance != m.instance && a.At != (wire.Position{}) && (a.Generation < m.gen || m.room.takenOver[m.id]) {
-		return m.gen, false // it held the membership, and does not know that another client has taken over
-	}
-	if a.Why != peer.WhyResume {
-		return max(m.gen, a.Generation), a.Generation >= m.gen
-	}
-	ok := a.Generation+1 >= m.gen || a.Generation >= m.proved
-	if ok && a.Instance != m.instance { // the new holder has no later token yet, whichever the previous one has used
-		m.proved = a.Generation
-	}
-	m.proved = max(m.proved, a.Generation)
-	gen := max(m.gen, a.Generation) + 1
-	takesOver := a.Instance != m.instance && !m.room.IsNewcomer(m.id)
-	if r := m.room; takesOver && !r.takenOver[m.id] && r.base.Epoch != 0 && !r.cleanStop && !m.InTransit() {
-		gen += lostGenerations
-	}
-	return gen, ok
-}
-
-// lostGenerations is how many generations a member's first takeover skips in a restored room. The lost instance may
-// have issued them to the replaced client, whose tokens would then be taken for the new one's. A member in transit
-// skips none, because it must stay below the generation that its target has been offered.
-const lostGenerations = 256
 
 func (r *Room) noteTakenOver(m *member) {
 	if r.takenOver == nil {

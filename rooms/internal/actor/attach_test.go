@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -387,7 +388,7 @@ func TestTakeoverCanBeRetriedWithTheSameToken(t *testing.T) {
 // return, whose durable inputs the room no longer counts.
 func TestReplacedClientCannotResumeWithALostGeneration(t *testing.T) {
 	for _, why := range []peer.Why{peer.WhyResume, peer.WhyBehind} {
-		for _, gen := range []wire.Generation{2, 3, 2 + lostGenerations, 3 + lostGenerations} { // it may have skipped some too
+		for _, gen := range []wire.Generation{2, 3, 2 + stay.LostGenerations, 3 + stay.LostGenerations} { // it may have skipped some too
 			st := open(t, &script{}, nil)
 			st.joins(st.a, 1)
 			st.input(st.a, 1, 1, 1, "x")

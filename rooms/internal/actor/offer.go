@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -40,7 +41,9 @@ func (r destination) decideOffer(e *mail.Event) {
 			r.record(entry)
 			r.ownAdmissions().apply(&entry)
 		}
-		o.Least = r.transfers.in.FirstGeneration()
+		for _, x := range o.Members {
+			o.Least = max(o.Least, r.transfers.in.LeastStay(x.ID))
+		}
 		e.Data = o.Encode()
 	}
 }
@@ -152,7 +155,7 @@ func (r destination) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 		if g.err != nil {
 			break
 		}
-		m := r.addNewcomer(x, o.ClaimsOf(i), max(x.Gen, o.Least), e, o.Hold)
+		m := r.addNewcomer(x, o.ClaimsOf(i), max(x.Stay, o.Least), e, o.Hold)
 		g.members, g.joiner = append(g.members, m), m
 		err := r.onJoin(m, x.Data, admitted[x.ID])
 		if g.joiner = nil; err != nil && !m.gone {
@@ -166,18 +169,19 @@ func (r destination) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 		r.returnGroup(g)
 		return nil, g.err
 	}
-	return transfer.SeatResponse{Incarnation: r.cfg.Incarnation, Epoch: r.lineage.epoch, Gen: o.Least}.Reply(), nil
+	return transfer.SeatResponse{Incarnation: r.cfg.Incarnation, Epoch: r.lineage.epoch, Stay: o.Least}.Reply(), nil
 }
 
 // addNewcomer adds a disconnected member, without calling the handler.
-func (r destination) addNewcomer(x transfer.GroupMember, claims []byte, gen wire.Generation, e *mail.Event, hold time.Duration) *member {
+func (r destination) addNewcomer(x transfer.GroupMember, claims []byte, n stay.Number, e *mail.Event, hold time.Duration) *member {
 	if t := r.transfers.out.Of(x.ID); t != nil && !t.Joined {
 		r.transfers.out.Drop(x.ID)
 	}
 	r.forgetEarlierStay(x.ID)
 	r.transfers.in.AddNewcomer(x.ID, e.Peer, e.N, hold)
 	m := r.newMember(x.ID, newIdentity(x.User, claims, x.Seat))
-	m.gen, m.proved, m.joined, m.delta = gen, gen, r.seq, -int64(r.out.toAll)
+	m.gen, m.proved = n.FirstGeneration(), n.FirstGeneration()
+	m.joined, m.delta = r.seq, -int64(r.out.toAll)
 	r.addMember(m)
 	r.noteSeat(m)
 	r.setAway(m)
@@ -203,13 +207,14 @@ func (r *Room) leaveReason(m *member, why rooms.Reason) rooms.Reason {
 func (r destination) returnGroup(g *joiningGroup) {
 	var left []*member
 	for _, m := range g.members {
+		n := stay.Number(m.gen) // it has had no connection
 		if !m.gone {
 			r.removeMember(m)
 			left = append(left, m)
-		} else if r.transfers.out.SendsOn(transfer.Member{ID: m.id, Gen: m.gen}) { // a Join has called Lead
+		} else if r.transfers.out.SendsOn(transfer.Member{ID: m.id, Stay: n}) { // a Join has called Lead
 			r.transfers.out.Drop(m.id)
 		}
-		r.transfers.in.UndoArrival(m.id, m.gen)
+		r.transfers.in.UndoArrival(m.id, n)
 	}
 	for _, m := range left {
 		r.onLeave(m, rooms.Returned, 0)

@@ -124,7 +124,7 @@ func (r *Room) replayEntry(e *Entry) error {
 		r.admit(discardPort{}, peer.Attach{
 			Member: e.Member, Generation: e.Generation, Instance: e.Instance, User: e.User, Data: e.Data,
 			Claims: e.Claims,
-		}, e.From, e.Admitted)
+		}, e.Generation, e.From, e.Admitted)
 	case EntryRetry:
 		failedPart{r}.apply(e)
 	case EntryLookup:

@@ -62,6 +62,8 @@ func (m *member) LedFrom() string {
 // destination implements transfer.Target.
 type destination struct{ partRoom }
 
+func (r destination) EventEpoch() wire.Epoch { return r.lineage.epoch }
+
 func (r destination) HasAdmitted(x transfer.Member) bool {
 	return r.transfers.out.SendsOn(x) || r.members[x.ID] != nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -171,7 +172,7 @@ func (r source) addMembers(t *transfer.Redirect, to *rooms.To, who []rooms.Membe
 		if err != nil {
 			return nil, fmt.Errorf("encode data for member %d: %w", m.id, err)
 		}
-		g := transfer.Member{ID: m.id, Gen: m.gen + 1, Seat: m.identity.seat, Data: slices.Clone(data)}
+		g := transfer.Member{ID: m.id, Stay: stay.After(m.gen), Seat: m.identity.seat, Data: slices.Clone(data)}
 		if len(g.Data) > wire.MaxJoinData {
 			return nil, fmt.Errorf("data of %d bytes for member %d: want at most %d", len(g.Data), m.id, wire.MaxJoinData)
 		}
@@ -227,6 +228,7 @@ func (r source) startGroup(e *effect.Effect) error {
 // opens.
 func (r source) depart(t *transfer.Redirect, members []*member) {
 	r.resendMissed()
+	t.LeftIn = r.lineage.epoch
 	r.activeTransfers().out.Add(t)
 	for i, m := range members {
 		if m.port != nil {
@@ -235,20 +237,16 @@ func (r source) depart(t *transfer.Redirect, members []*member) {
 		if m.applied > m.durable || len(r.responses.of(m.id)) > 0 { // its client may reconnect for an ack or responses
 			t.Departed = append(t.Departed, transfer.LastInputs{ID: m.id, Instance: bytes.Clone(m.instance[:]), Applied: m.applied, Count: m.count()})
 		}
-		r.transfers.in.Remember(m.id, min(m.gen, t.Members[i].Gen-1))
+		r.transfers.in.RememberTransfer(m.id, m.gen, t.Members[i].Stay)
 		r.removeMember(m)
 	}
 }
 
 func (r source) Depart(t *transfer.Redirect) (left []rooms.Member) {
 	var members []*member
-	for i := range t.Members {
-		x := &t.Members[i]
+	for _, x := range t.Members {
 		m := r.members[x.ID]
-		if m.gen >= x.Gen { // it may return with generation x.Gen+1
-			r.transfers.in.RememberToken(m.id, m.gen)
-		}
-		x.Gen, members, left = max(x.Gen, m.gen), append(members, m), append(left, m)
+		members, left = append(members, m), append(left, m)
 	}
 	r.depart(t, members)
 	return left

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -29,18 +30,9 @@ func (r *Room) sendRedirect(h *heldRemoval) {
 	h.port.Port.Send(peer.KindLeft, h.redirect.AppendLeft(r.out.Head[:0], h.who), nil)
 }
 
-// redirect handles the attach of a member that is in transit from this room. It
-// returns false for any other attach.
-func (r *Room) redirect(p Port, a peer.Attach) bool {
+// redirect sends the client of an earlier stay to the member's next room.
+func (r *Room) redirect(p Port, a peer.Attach) {
 	t := r.transfers.out.Of(a.Member)
-	if t == nil || a.Why != peer.WhyJoin && a.Incarnation != r.cfg.Incarnation {
-		return false
-	}
-	// A later token belongs to a later stay, if there is one. Otherwise a restore has undone the connections that issued it.
-	if t.Joined && a.Generation > t.Member(a.Member).Gen &&
-		(r.members[a.Member] != nil || r.transfers.in.Match(a) != nil || r.checkReturn(a.Member) != nil) {
-		return false
-	}
 	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
 	last := slices.IndexFunc(t.Departed, func(x transfer.LastInputs) bool { return x.ID == a.Member && bytes.Equal(x.Instance, a.Instance[:]) })
 	switch {
@@ -56,21 +48,17 @@ func (r *Room) redirect(p Port, a peer.Attach) bool {
 	default:
 		p.Send(peer.KindRefused, t.AppendRefused(nil, w), nil)
 	}
-	return true
 }
 
 // attachToRedirect attaches a transferred member just long enough to send the
 // results of its last inputs and the redirect.
 func (r *Room) attachToRedirect(p Port, a peer.Attach, t *transfer.Redirect, last *transfer.LastInputs) {
-	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: a.Generation}
-	if a.Why == peer.WhyResume {
-		w.Generation++
-	}
+	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: stay.NextGeneration(&a)}
 	at := wire.Attach{How: wire.HowGap, Seq: r.seq, Count: last.Count, Applied: last.Applied, Durable: last.Applied}
 	if a.At != (wire.Position{}) && !r.descends(a.At) {
 		at.How = wire.HowRewound
 	}
-	p.Send(peer.KindAttached, peer.AppendAttached(nil, w, r.withRoomInfo(at)), nil)
+	p.Send(peer.KindAttached, peer.AppendAttachedDeparted(nil, w, r.withRoomInfo(at)), nil)
 	for _, k := range r.responses.of(a.Member) {
 		r.sendResponseTo(p, w, &k)
 	}

@@ -33,7 +33,7 @@ func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (transfer.Se
 	st.Finish(st.now, SeatResult{o, next.expects(o), nil})
 	st.saves()
 	st.a.took()
-	return o, st.transfers.out.Of(id).Member(id).Gen
+	return o, st.transfers.out.Of(id).Member(id).Stay.FirstGeneration()
 }
 
 // arrives has a transferred member take its seat, and checks what Join gets.
@@ -411,13 +411,13 @@ func TestGuestOfAnOlderHost(t *testing.T) {
 	a.joins(a.a, 1)
 	o, _ := a.sendTo(b, 1, "one")
 	b.expects(transfer.SeatRequest{Hold: o.Hold, Members: o.Members}) // a was restored on one, from before the answer
-	b.arrives(1, o.Members[0].Gen, "one")
+	b.arrives(1, o.Members[0].Stay.FirstGeneration(), "one")
 }
 
 // A room that reserves no seat has taken part in no transfer, and does not start to remember its past members.
 func TestRejectedSeatRequestLeavesNoTransferState(t *testing.T) {
 	st := openZone(t, "b", nil)
-	o := transfer.SeatRequest{Members: []transfer.Member{{ID: 7, Gen: 2}}}
+	o := transfer.SeatRequest{Members: []transfer.Member{{ID: 7, Stay: 2}}}
 	st.SetLocked(true)
 	if a := st.expects(o); len(a.Refused) != 1 {
 		t.Fatalf("a locked room responded with %+v", a)

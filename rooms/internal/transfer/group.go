@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -17,7 +18,7 @@ import (
 type GroupMember struct {
 	_    struct{} `cbor:",toarray"`
 	ID   wire.MemberID
-	Gen  wire.Generation // the lowest that it may get in the target
+	Stay stay.Number // the lowest that it may get in the target
 	User string
 	Seat string // named in its token
 	Data []byte // for Join
@@ -114,8 +115,8 @@ func (g *Group) Result(err error) rooms.TransferResult {
 func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
 	copy(g.Request[:], offerPrefix)
-	for i, x := range plan.Members { // the slack is for resumes during the transfer
-		g.Members = append(g.Members, GroupMember{ID: x.ID, Gen: x.Gen + generationSlack, User: users[i], Seat: x.Seat, Data: x.Data})
+	for i, x := range plan.Members {
+		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + stay.Slack, User: users[i], Seat: x.Seat, Data: x.Data})
 	}
 	if n := len(d.offerOf(g)); n > maxOfferBytes {
 		return nil, fmt.Errorf("the members' data and names take %d bytes: want at most %d per transfer", n, maxOfferBytes)
@@ -199,7 +200,7 @@ func (d *Outgoing) release(g *Group) (left *Redirect) {
 	for _, x := range g.Members {
 		if d.groupOf[x.ID] == g {
 			delete(d.groupOf, x.ID)
-			left.Members = append(left.Members, Member{ID: x.ID, Gen: x.Gen})
+			left.Members = append(left.Members, Member{ID: x.ID, Stay: x.Stay})
 		}
 	}
 	return left

@@ -8,8 +8,8 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Seat is a reservation for a member. It is part of the
@@ -20,7 +20,7 @@ type Seat struct {
 	From   wire.RoomID
 	Hold   time.Duration
 	until  time.Time
-	least  wire.Generation // lowest generation that can take the seat; at least Member.Gen
+	least  stay.Number // lowest number with which the member can take the seat; at least Member.Stay
 }
 
 // maxExpired limits the expired seats that can be renewed; the oldest is
@@ -32,12 +32,14 @@ const maxExpired = 1024
 type expiredSeat struct {
 	_     struct{} `cbor:",toarray"`
 	ID    wire.MemberID
-	Gen   wire.Generation // as in the seat request
-	Least wire.Generation // as in Seat
+	Stay  stay.Number // as in the seat request
+	Least stay.Number // as in Seat
 }
 
 // Target is what Incoming needs of its room.
 type Target interface {
+	// EventEpoch returns the epoch of the current event. In a replay, that is the original one.
+	EventEpoch() wire.Epoch
 	HasReceipt(id wire.Instance) bool
 	// HasAdmitted reports whether x is a member, or has arrived and is already being
 	// transferred again.
@@ -94,7 +96,7 @@ func (a *Incoming) Reserve(now time.Time, from wire.RoomID, o *SeatRequest) (res
 		case x == nil:
 			resp.Come = append(resp.Come, g.ID)
 		default:
-			resp.Gen = max(resp.Gen, x.least)
+			resp.Stay = max(resp.Stay, x.least)
 			if o.Renew {
 				x.until = now.Add(x.Hold)
 			}
@@ -107,42 +109,41 @@ func (a *Incoming) Reserve(now time.Time, from wire.RoomID, o *SeatRequest) (res
 }
 
 // seatFor finds or reserves a member's seat. It returns nil, nil if the member is
-// no longer expected. Generations order a member's transfers: each transfer has
-// a higher generation than all earlier ones.
+// no longer expected. The numbers of their stays order a member's transfers.
 func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Member) (*Seat, *wire.Error) {
-	x, missed := a.seatOf(g.ID), a.expiredSeatOf(g.ID)
+	x, missed := a.SeatOf(g.ID), a.expiredSeatOf(g.ID)
 	if a.room.HasAdmitted(g) || a.past.arrived(g) {
 		return nil, nil
 	}
-	add := func(least wire.Generation, ignoreLock bool) (*Seat, *wire.Error) {
+	add := func(least stay.Number, ignoreLock bool) (*Seat, *wire.Error) {
 		hold := max(o.Hold, a.grace)
 		return a.add(Seat{Member: g, From: from, Hold: hold, until: now.Add(hold), least: least}, ignoreLock)
 	}
-	if o.Incarnation != 0 { // g.Gen is the generation of the member's token
+	if o.Incarnation != 0 { // g.Stay is final, and the member's token has it
 		switch {
-		case x != nil && x.least <= g.Gen:
+		case x != nil && x.least <= g.Stay:
 			return x, nil
-		case o.Renew && missed != nil && missed.Least <= g.Gen:
-			g.Gen = missed.Gen
+		case o.Renew && missed != nil && missed.Least <= g.Stay:
+			g.Stay = missed.Stay
 			return add(missed.Least, true)
 		}
 		return nil, nil
 	}
 	// This may be a late duplicate for a member that the room has forgotten. Its
 	// old tokens must not take the seat.
-	least := g.Gen
-	if o.ID != (wire.Instance{}) { // older hosts ignore the response's Gen
-		least = max(least, a.FirstGeneration())
+	least := g.Stay
+	if o.ID != (wire.Instance{}) { // older hosts ignore the response's Stay
+		least = max(least, a.LeastStay(g.ID))
 	}
 	switch {
-	case x != nil && x.Member.Gen > g.Gen || missed != nil && missed.Gen > g.Gen:
+	case x != nil && x.Member.Stay > g.Stay || missed != nil && missed.Stay > g.Stay:
 		return nil, nil
-	case x != nil && x.Member.Gen == g.Gen:
+	case x != nil && x.Member.Stay == g.Stay:
 		if least < x.least { // the source room has migrated to an older host
 			x.least, a.saved = least, a.commit.Unjournaled()
 		}
 		return x, nil
-	case missed != nil && missed.Gen == g.Gen:
+	case missed != nil && missed.Stay == g.Stay:
 		return add(min(least, missed.Least), true)
 	case x != nil: // reserved by a late duplicate
 		a.Release(g.ID)
@@ -167,8 +168,8 @@ func (a *Incoming) add(x Seat, ignoreLock bool) (*Seat, *wire.Error) {
 	return &a.seats[len(a.seats)-1], nil
 }
 
-// seatOf returns the seat that is reserved for a member, or nil.
-func (a *Incoming) seatOf(id wire.MemberID) *Seat {
+// SeatOf returns the seat that is reserved for a member, or nil.
+func (a *Incoming) SeatOf(id wire.MemberID) *Seat {
 	if i := slices.IndexFunc(a.seats, func(x Seat) bool { return x.Member.ID == id }); i >= 0 {
 		return &a.seats[i]
 	}
@@ -182,20 +183,6 @@ func (a *Incoming) expiredSeatOf(id wire.MemberID) *expiredSeat {
 	return nil
 }
 
-// Match returns the reservation that an attach may take, or nil.
-func (a *Incoming) Match(at peer.Attach) *Seat {
-	if x := a.seatOf(at.Member); x != nil && at.Generation >= x.least && at.Why != peer.WhyJoin {
-		return x
-	}
-	return nil
-}
-
-// IsStale reports whether an attach without a matching reservation uses the
-// token of a membership that has ended.
-func (a *Incoming) IsStale(at peer.Attach) bool {
-	return a.past.has(at.Member) || at.Why != peer.WhyJoin && a.past.forgot(at.Generation) || a.seatOf(at.Member) != nil
-}
-
 // HoldsNamedSeat reports whether a member has reserved the named seat.
 func (a *Incoming) HoldsNamedSeat(seat string) bool {
 	return slices.ContainsFunc(a.seats, func(x Seat) bool { return x.Member.Seat == seat })
@@ -203,7 +190,7 @@ func (a *Incoming) HoldsNamedSeat(seat string) bool {
 
 // Hold extends the reservation of a member that has one.
 func (a *Incoming) Hold(id wire.MemberID, until time.Time) {
-	x := a.seatOf(id)
+	x := a.SeatOf(id)
 	x.until = deadline.NotBefore(x.until, until)
 }
 
@@ -226,8 +213,8 @@ func (a *Incoming) Expire(now time.Time) {
 		late := !x.until.After(now)
 		if late {
 			a.room.SeatExpired(x.Member.ID)
-			a.past.add(pastMember{ID: x.Member.ID, Gen: x.least, NoShow: true})
-			a.expired = recent.Append(a.expired, expiredSeat{ID: x.Member.ID, Gen: x.Member.Gen, Least: x.least}, maxExpired)
+			a.barTokens(x.Member.ID, x.least.FirstGeneration())
+			a.expired = recent.Append(a.expired, expiredSeat{ID: x.Member.ID, Stay: x.Member.Stay, Least: x.least}, maxExpired)
 		}
 		return late
 	})

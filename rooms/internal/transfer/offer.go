@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -16,12 +17,12 @@ import (
 // Offer is the message that asks a room to admit the members of a group. Its
 // reply is a SeatResponse. It is part of the checkpoint and journal formats.
 type Offer struct {
-	Group   uint64          `cbor:"1,keyasint"`
-	Request wire.Instance   `cbor:"2,keyasint"` // as in Group
-	Hold    time.Duration   `cbor:"3,keyasint"` // the source's Grace
-	Members []GroupMember   `cbor:"4,keyasint"`
-	Least   wire.Generation `cbor:"5,keyasint,omitempty"` // for all members; added by the target, for its journal
-	Claims  [][]byte        `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach; older builds send none
+	Group   uint64        `cbor:"1,keyasint"`
+	Request wire.Instance `cbor:"2,keyasint"` // as in Group
+	Hold    time.Duration `cbor:"3,keyasint"` // the source's Grace
+	Members []GroupMember `cbor:"4,keyasint"`
+	Least   stay.Number   `cbor:"5,keyasint,omitempty"` // for all members; added by the target, for its journal
+	Claims  [][]byte      `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach; older builds send none
 }
 
 // ClaimsOf returns the claims of Members[i], or nil.
@@ -64,7 +65,7 @@ func DecodeOffer(data []byte) (o Offer, err error) {
 	}
 	seen := map[wire.MemberID]bool{0: true}
 	for i, x := range o.Members {
-		if seen[x.ID] || x.ID > wire.MaxMemberID || x.Gen > stream.MaxGeneration || len(x.User) > wire.MaxUserLen ||
+		if seen[x.ID] || x.ID > wire.MaxMemberID || x.Stay.FirstGeneration() > stream.MaxGeneration || len(x.User) > wire.MaxUserLen ||
 			len(o.ClaimsOf(i)) > peer.MaxClaims {
 			return o, fmt.Errorf("invalid transfer: member %d is out of range, or listed twice", x.ID)
 		}

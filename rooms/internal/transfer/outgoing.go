@@ -41,7 +41,7 @@ type Source interface {
 	// RecordTarget journals an event that a replay must pass to ApplyTarget.
 	RecordTarget(e *mail.Event)
 	// Depart passes t to Add, and removes and returns its members without calling
-	// Leave. It may raise their generations.
+	// Leave.
 	Depart(t *Redirect) []rooms.Member
 	// Stay lets the members of a failed group continue.
 	Stay(ids []wire.MemberID, kicks []Kick)
@@ -91,7 +91,7 @@ func (d *Outgoing) Has(id wire.MemberID) bool { return d.Of(id) != nil }
 // own transfer, and its client may not have followed.
 func (d *Outgoing) SendsOn(x Member) bool {
 	t := d.Of(x.ID)
-	return t != nil && t.Member(x.ID).Gen > x.Gen
+	return t != nil && t.Member(x.ID).Stay > x.Stay
 }
 
 // Of returns a member's redirect, or nil.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -18,9 +19,9 @@ import (
 type Member struct {
 	_    struct{} `cbor:",toarray"`
 	ID   wire.MemberID
-	Gen  wire.Generation // generation with which it arrives
-	Seat string          // named in its token
-	Data []byte          // for Join
+	Stay stay.Number // in the target; final once the target has responded
+	Seat string      // named in its token
+	Data []byte      // for Join
 }
 
 // Redirect sends the clients of departed members to their next room. The
@@ -36,6 +37,7 @@ type Redirect struct {
 	Departed    []LastInputs      `cbor:"8,keyasint,omitempty"`
 	Joined      bool              `cbor:"9,keyasint,omitempty"`  // it is for rooms.Transfer, and only redirects clients
 	Group       uint64            `cbor:"10,keyasint,omitempty"` // in a closed room, the group whose outcome it waits for
+	LeftIn      wire.Epoch        `cbor:"11,keyasint,omitempty"` // as in stay.Facts; hosts before 0.11.0 drop it
 	ForOwner    bool              `cbor:"64,keyasint,omitempty"` // as in SeatRequest
 
 	promise    commit.Promise // must be durable before the first request
@@ -73,7 +75,7 @@ func (t *Redirect) accept(a SeatResponse) {
 	t.Incarnation, t.Members = a.Incarnation, slices.Clone(t.Members)
 	for i := range t.Members {
 		if g := &t.Members[i]; !slices.Contains(a.Come, g.ID) {
-			g.Gen = max(g.Gen, a.Gen)
+			g.Stay = max(g.Stay, a.Stay)
 		}
 	}
 }
@@ -104,7 +106,7 @@ func (t *Redirect) AppendLeft(b []byte, w peer.Who) []byte {
 }
 
 func (t *Redirect) to(id wire.MemberID) peer.Led {
-	return peer.Led{Room: t.Room, Incarnation: t.Incarnation, Epoch: t.Epoch, Generation: t.Member(id).Gen}
+	return peer.Led{Room: t.Room, Incarnation: t.Incarnation, Epoch: t.Epoch, Generation: t.Member(id).Stay.FirstGeneration()}
 }
 
 // Open reports whether clients are being redirected.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -22,10 +23,10 @@ type Saved struct {
 // savedIncoming is the state of Incoming other than the reservations themselves.
 // Older builds ignore it.
 type savedIncoming struct {
-	Past      pastMembers       `cbor:"1,keyasint"`
-	Least     []wire.Generation `cbor:"2,keyasint,omitempty"` // for each of Saved.Reserved
-	Expired   []expiredSeat     `cbor:"3,keyasint,omitempty"`
-	CreatedBy wire.Instance     `cbor:"4,keyasint,omitzero"`
+	Past      pastMembers   `cbor:"1,keyasint"`
+	Least     []stay.Number `cbor:"2,keyasint,omitempty"` // for each of Saved.Reserved
+	Expired   []expiredSeat `cbor:"3,keyasint,omitempty"`
+	CreatedBy wire.Instance `cbor:"4,keyasint,omitzero"`
 }
 
 // InFlight reports whether s has unfinished transfers.
@@ -62,7 +63,7 @@ func (s *Saved) Restore(now time.Time, out *Outgoing, in *Incoming, isMember fun
 	in.past, in.CreatedBy, in.expired = past.Past, past.CreatedBy, past.Expired[max(0, len(past.Expired)-maxExpired):]
 	for i := range in.seats {
 		x := &in.seats[i]
-		if x.until, x.least = now.Add(x.Hold), x.Member.Gen; i < len(past.Least) {
+		if x.until, x.least = now.Add(x.Hold), x.Member.Stay; i < len(past.Least) {
 			x.least = past.Least[i]
 		}
 	}

@@ -3,6 +3,7 @@ package transfer
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -33,7 +34,7 @@ type SeatResponse struct {
 	Epoch       wire.Epoch       `cbor:"2,keyasint"`
 	Come        []wire.MemberID  `cbor:"3,keyasint,omitempty"` // members that have arrived, or whose seats have expired
 	Refused     []Refusal        `cbor:"4,keyasint,omitempty"`
-	Gen         wire.Generation  `cbor:"5,keyasint,omitempty"` // lowest generation with which the other members may arrive
+	Stay        stay.Number      `cbor:"5,keyasint,omitempty"` // lowest number for the other members' stays
 }
 
 // Refusal identifies a member that the target rejects.

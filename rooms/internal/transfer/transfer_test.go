@@ -13,12 +13,14 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // zone is a checkpointed room with both sides of transfers. It notes what they ask of it.
 type zone struct {
+	epoch  wire.Epoch
 	now    time.Time
 	log    commit.Log
 	out    Outgoing
@@ -107,7 +109,7 @@ func (z *zone) want(t *testing.T, notes ...string) {
 	z.notes = nil
 }
 
-func toB() *Redirect { return &Redirect{Room: "zone/b", Members: []Member{{ID: 7, Gen: 2}}} }
+func toB() *Redirect { return &Redirect{Room: "zone/b", Members: []Member{{ID: 7, Stay: 2}}} }
 
 func TestRedirectOpensWhenItsSeatsAreDurable(t *testing.T) {
 	a, b, r := newZone("a"), newZone("b"), toB()
@@ -120,7 +122,7 @@ func TestRedirectOpensWhenItsSeatsAreDurable(t *testing.T) {
 	if a.save(); !r.Open() {
 		t.Fatal("not open after the checkpoint")
 	}
-	if old := (peer.Attach{Member: 7, Generation: 1, Why: peer.WhyResume}); b.in.Match(old) != nil || !b.in.IsStale(old) {
+	if b.resume(7, 0, 1) != stay.Stale {
 		t.Error("a token from before the transfer takes the seat")
 	}
 	b.in.Release(7)
@@ -184,16 +186,48 @@ func TestGroupHasOneOutcomeAfterARestore(t *testing.T) {
 	}
 }
 
+func (z *zone) EventEpoch() wire.Epoch { return z.epoch }
+
+// resume returns the outcome for the token of somebody who is not a member.
+func (z *zone) resume(id wire.MemberID, epoch wire.Epoch, gen wire.Generation) stay.Outcome {
+	f := Facts(&z.out, &z.in, id)
+	return stay.Decide(&peer.Attach{Member: id, TokenEpoch: epoch, Generation: gen, Why: peer.WhyResume}, &f).Outcome
+}
+
 func TestForgottenMembersStayOut(t *testing.T) {
 	b := newZone("b")
 	b.in.Activate()
-	for id := range wire.MemberID(3 * PastBlock) {
-		b.in.Remember(id+1, 5)
+	leftIn := func(id wire.MemberID) wire.Epoch { return 10 + wire.Epoch(id/100) }
+	for id := wire.MemberID(1); id <= 4*PastBlock; id++ {
+		b.epoch = leftIn(id)
+		b.in.Remember(id, 5)
 	}
-	if !b.in.IsStale(peer.Attach{Member: 1, Generation: 5, Why: peer.WhyResume}) {
-		t.Error("the token of a forgotten member is valid")
+	for id := wire.MemberID(1); id <= 4*PastBlock; id++ {
+		if b.resume(id, leftIn(id), 5) != stay.Stale || b.resume(id, 0, 5) != stay.Stale {
+			t.Fatalf("the last token of member %d is valid", id)
+		}
+		if b.resume(id, leftIn(id)-1, 1000) != stay.Stale {
+			t.Fatalf("a token that a lost instance has issued to member %d is valid", id)
+		}
+		if f := Facts(&b.out, &b.in, id); f.Past && f.LeftIn != leftIn(id) {
+			t.Fatalf("member %d has left in epoch %d, want %d", id, f.LeftIn, leftIn(id))
+		}
 	}
-	if b.in.IsStale(peer.Attach{Member: 9999, Generation: b.in.FirstGeneration(), Why: peer.WhyResume}) {
-		t.Error("the token of a new member is stale")
+	if b.resume(9999, b.epoch-1, b.in.LeastStay(9999).FirstGeneration()) != stay.Rejoin {
+		t.Error("a join that the last restore has undone is not repeated")
+	}
+}
+
+func TestRenewedSeatTakesTheTokenOfAnEarlierEpoch(t *testing.T) {
+	a, b := newZone("a"), newZone("b")
+	a.out.Add(toB())
+	a.save()
+	b.epoch = 5
+	a.poll(b)
+	b.epoch, b.now = 6, b.in.Next()
+	b.in.Expire(b.now)
+	a.poll(b)
+	if got := b.resume(7, 5, 2); got != stay.Arrive {
+		t.Errorf("the outcome is %d, want Arrive", got)
 	}
 }
