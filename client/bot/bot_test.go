@@ -12,35 +12,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-func TestInputsCountUntilTheyShow(t *testing.T) {
-	at := func(ms int) time.Time { return time.Unix(0, 0).Add(time.Duration(ms) * time.Millisecond) }
-	var w watch
-	var took []time.Duration
-	acked := func(n wire.Input, ms int) {
-		took = nil
-		w.acked(n, at(ms), 10*time.Millisecond, func(d time.Duration) { took = append(took, d/time.Millisecond) })
-	}
-	w.gotState(at(0))
-	w.sent(1, at(5))
-	w.gotState(at(10)) // was on its way
-	w.sent(2, at(12))
-	w.gotState(at(50))
-	w.sent(3, at(55))
-	if acked(2, 60); len(took) != 2 || took[0] != 45 || took[1] != 38 {
-		t.Errorf("inputs 1 and 2 took %d", took)
-	}
-	if gap := w.gotState(at(100)); gap != 50*time.Millisecond {
-		t.Errorf("%s between two states", gap)
-	}
-	if acked(3, 101); len(took) != 1 || took[0] != 45 {
-		t.Errorf("input 3 took %d", took)
-	}
-	w.sent(4, at(110))
-	if acked(4, 130); len(took) != 1 || took[0] != 20 {
-		t.Errorf("input 4, which changed nothing, took %d", took)
-	}
-}
-
 func TestStatesAreAsLateAsTheQuickestIsNot(t *testing.T) {
 	s := newTally()
 	now := time.Now()

@@ -10,17 +10,11 @@ import (
 
 // dial connects a bot to a gateway.
 func (p *player) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	t, began := p.tally, time.Now()
-	c, err := t.netDial(ctx, network, addr)
+	c, err := p.tally.netDial(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
-	for took := int64(time.Since(began)); ; {
-		least := t.way.Load()
-		if least > 0 && least <= took || t.way.CompareAndSwap(least, took) {
-			return &countedConn{c, stampedReader(c, p.arrival), t}, nil
-		}
-	}
+	return &countedConn{c, stampedReader(c, p.arrival), p.tally}, nil
 }
 
 // countedConn counts the bytes sent and received.

@@ -2,8 +2,11 @@ package bot
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/botproto"
@@ -24,10 +27,14 @@ func Join(me Player, kind, name string, data any) Player {
 	}
 	b, err := encode(data)
 	p.must(err)
-	other := &player{ctx: p.ctx, tally: p.tally, typed: p.typed, second: true, arrival: p.arrival, news: make(chan struct{}, 1)}
+	other := newPlayer(p.ctx, p.tally, p.arrival)
+	other.typed, other.second = p.typed, true
 	p.setJoining(other)
 	other.room, err = join(p.ctx, p.client, kind, name, wire.Filter{}, b)
 	p.setJoining(nil)
+	if err != nil { // it may have got as far as the room
+		other.endMatch(time.Now(), time.Now(), false, false)
+	}
 	p.must(err)
 	return other
 }
@@ -80,12 +87,29 @@ func (p *player) dispatch(r *client.Room, e client.Event) {
 	to.event(r, e)
 }
 
-// leaveOthers ends the memberships from Join. If that fails, their grace periods do.
-func (p *player) leaveOthers(ctx context.Context) {
-	for r := range p.others { // only this goroutine writes it
-		_ = r.Leave(ctx)
+// leave ends the membership, and reports whether its room had closed. If that fails, the grace period ends it.
+func (p *player) leave(ctx context.Context) (closed bool) {
+	over, stopped := p.room.Status().Over, time.Now()
+	told, ok := errors.AsType[*wire.Error](over)
+	closed = ok && told.Code == wire.CodeRoomClosed
+	confirmed := closed || (over == nil && p.room.Leave(ctx) == nil)
+	p.endMatch(stopped, time.Now(), confirmed, over == nil)
+	return closed
+}
+
+// leaveAll is like leave, and also ends the memberships from Join.
+func (p *player) leaveAll(ctx context.Context) (closed bool) {
+	var all sync.WaitGroup           // a room that hangs must not use up the time of the others
+	for _, other := range p.others { // only this goroutine writes it
+		all.Go(func() { other.leave(ctx) })
 	}
+	closed = p.leave(ctx)
+	all.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for _, other := range p.others {
+		p.inherit(other, time.Now())
+	}
 	clear(p.others)
+	return closed
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -117,7 +118,7 @@ func TestErrorsOfHandlersAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		play := func(me Player) {
 			me.Input("not your turn")
-			me.Input(inputFailed)
+			me.Input(reason.TextInputFailed)
 			me.Sleep(time.Hour)
 		}
 		gateway, s := withEchoes(t, Bot{Kind: "game", Play: play})

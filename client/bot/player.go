@@ -5,10 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"reflect"
 	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/client/bot/internal/meter"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -16,12 +20,7 @@ import (
 // keptMessages is the maximum number of unread messages per bot. Beyond it, the oldest are dropped.
 const keptMessages = 64
 
-// A refusal is part of the game. A room sends these texts in place of any other error that its handler returns.
-const (
-	inputFailed   = "the room rejected the input"
-	requestFailed = "the room rejected the request"
-)
-
+// A refusal is part of the game. These count any other error that a handler returns.
 var (
 	errInputFailed   = errors.New("the game's handler returned an error for an input")
 	errRequestFailed = errors.New("the game's handler returned an error for a request")
@@ -49,10 +48,15 @@ type player struct {
 	roomID   wire.RoomID              // of the last Joined
 	messages [][]byte
 	news     chan struct{} // signalled when messages may be non-empty
-	watch
-	silence silence
-	asked   time.Time // when the request in flight was sent, or zero
-	gotIn   bool      // the bot has joined a room at least once
+	meter    *meter.Member
+	stateAt  time.Time // when the room's last state arrived, or zero
+	silence  silence
+	asked    time.Time // when the request in flight was sent, or zero
+	gotIn    bool      // the bot has joined a room at least once
+}
+
+func newPlayer(ctx context.Context, t *tally, a *arrival) *player {
+	return &player{ctx: ctx, tally: t, arrival: a, meter: t.meter.NewMember(), news: make(chan struct{}, 1)}
 }
 
 func (p *player) ID() rooms.MemberID { return rooms.MemberID(p.room.Status().Member) }
@@ -65,7 +69,7 @@ func (p *player) Await(to any, enough func() bool) { p.must(p.room.Await(p.ctx, 
 // encode returns the payload for an input or a request.
 func (p *player) encode(data any) []byte {
 	as := encode
-	if _, text := data.(string); p.typed && !text && data != nil {
+	if p.isTyped(data) {
 		as = rooms.Encode
 	}
 	b, err := as(data)
@@ -73,16 +77,33 @@ func (p *player) encode(data any) []byte {
 	return b
 }
 
+// isTyped reports whether data is sent with its type's name.
+func (p *player) isTyped(data any) bool {
+	switch data.(type) {
+	case nil, string:
+		return false
+	}
+	return p.typed
+}
+
+// action returns a value that is equal for inputs that ask for the same thing.
+func (p *player) action(data any, payload []byte) any {
+	if _, raw := data.([]byte); p.isTyped(data) && !raw {
+		return reflect.TypeOf(data)
+	}
+	return crc32.ChecksumIEEE(payload)
+}
+
 func (p *player) Input(data any) {
 	b := p.encode(data)
+	now := time.Now() // a full buffer is part of the wait
 	p.must(p.room.Ready(p.ctx))
 	p.mu.Lock()
 	n, err := p.room.Send(b)
 	if err == nil {
-		now := time.Now()
-		p.sent(n, now)
+		p.meter.Sent(n, p.action(data, b), now)
 		p.silence.sent = n
-		p.silence.expect(now)
+		p.silence.expect(time.Now())
 	}
 	p.mu.Unlock()
 	p.must(err)
@@ -98,6 +119,7 @@ func (p *player) Ask(data any) ([]byte, error) {
 	n := p.room.Status().Sent + 1
 	p.asked, p.silence.sent = asked, n
 	p.silence.expect(asked)
+	p.meter.Asked(n, p.action(data, b), asked)
 	p.mu.Unlock()
 	answer, err := p.room.Request(p.ctx, b)
 	if p.ctx.Err() == nil || err == nil {
@@ -113,10 +135,10 @@ func (p *player) Ask(data any) ([]byte, error) {
 		return nil, err // the bot was transferred before the request arrived, which is not a failure
 	case !ok || told.Code != wire.CodeRefused:
 		p.must(err)
-	case told.Text == requestFailed:
+	case told.Text == reason.TextRequestFailed:
 		p.tally.fault(errRequestFailed)
 	}
-	p.tally.answered(p.arrival.before(time.Now()).Sub(asked))
+	p.tally.responded(p.arrival.before(time.Now()).Sub(asked))
 	return answer, err
 }
 
@@ -179,14 +201,10 @@ func (p *player) event(r *client.Room, e client.Event) {
 	defer p.mu.Unlock()
 	switch e := e.(type) {
 	case *client.Joined:
-		p.watch, p.messages, p.roomID = watch{}, nil, r.ID()
+		p.stateAt, p.messages, p.roomID = time.Time{}, nil, r.ID()
 	case *client.Message:
 		p.keep(e.Payload)
 		p.tally.count(&p.tally.last.Messages)
-	case *client.Shared:
-		p.measureState(p.roomID, e, now)
-	case *client.Ack:
-		p.acked(e.Applied, p.arrival.before(now), time.Duration(p.tally.way.Load()), p.tally.answered)
 	case *client.Dropped:
 		if !p.second {
 			p.tally.count(&p.tally.last.Dropped)
@@ -204,7 +222,7 @@ func (p *player) event(r *client.Room, e client.Event) {
 	case *client.Failed:
 		if e.Code != wire.CodeRefused {
 			p.tally.fault(&wire.Error{Code: e.Code, Text: e.Text})
-		} else if e.Text == inputFailed {
+		} else if e.Text == reason.TextInputFailed {
 			p.tally.fault(errInputFailed)
 		}
 	case *client.Violation:
@@ -212,16 +230,50 @@ func (p *player) event(r *client.Room, e client.Event) {
 	case *client.Left:
 		p.wake()
 	}
+	p.measure(e, now)
 	p.listen(e, now)
+}
+
+// measure passes an event to the meter. p.mu must be held.
+func (p *player) measure(e client.Event, now time.Time) {
+	at := p.arrival.before(now)
+	switch e := e.(type) {
+	case *client.Joined:
+		p.meter.Joined(p.roomID, e.Shares, at)
+	case *client.Shared:
+		p.measureState(p.roomID, e, now)
+	case *client.Message:
+		p.meter.Message(at)
+	case *client.Ack:
+		p.meter.Acked(e.Applied, at)
+	case *client.Failed:
+		p.meter.Failed(e.N, at)
+	case *client.Resumed:
+		p.meter.Attached(e.Applied, at)
+	case *client.Attached:
+		p.meter.Attached(e.Applied, at)
+	case *client.Led:
+		p.meter.Redirected(at)
+	case *client.Left:
+		if e.Code == wire.CodeLeft || e.Code == wire.CodeRoomClosed {
+			p.meter.Left(at)
+		}
+	}
 }
 
 // measureState records a state's lag. p.mu must be held.
 func (p *player) measureState(room wire.RoomID, e *client.Shared, now time.Time) {
-	if e.Version != 0 {
-		at := p.arrival.before(now)
-		late := p.tally.state(roomClock{room, e.Epoch}, at, e.Version, p.gotState(at))
-		p.silence.overdue(now, late)
+	if e.Version == 0 {
+		return
 	}
+	at, gap := p.arrival.before(now), time.Duration(0)
+	if !p.stateAt.IsZero() {
+		gap = max(1, at.Sub(p.stateAt)) // states may arrive together
+	}
+	p.stateAt = at
+	late := p.tally.state(roomClock{room, e.Epoch}, at, e.Version, gap)
+	p.meter.State(at, late)
+	p.silence.overdue(now, late)
 }
 
 // listen tracks whether the room is responsive. p.mu must be held.
@@ -234,7 +286,7 @@ func (p *player) listen(e client.Event, now time.Time) {
 		} else {
 			s.expect(now.Add(-e.For))
 		}
-	case *client.Dropped:
+	case *client.Dropped, *client.Led:
 		s.expect(now)
 	case *client.Ack:
 		p.tally.silent(s.hear(now, e.Applied))

@@ -3,6 +3,7 @@ package bot
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/client/bot/internal/meter"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -90,22 +91,43 @@ func (p *player) endMatch(stopped, now time.Time, confirmed, left bool) {
 	if left && !confirmed && !p.silence.heard.After(stopped) {
 		p.silence.expect(p.silence.heard)
 	}
-	if !p.asked.IsZero() {
-		p.inputs = append(p.inputs, sentInput{at: p.asked})
+	if confirmed { // the event may still be to come
+		p.meter.Left(now)
 	}
-	for _, in := range p.inputs {
-		if !confirmed && now.Sub(in.at) >= minSilence {
-			p.tally.unanswered(now.Sub(in.at))
+	for _, waited := range p.meter.Abandon(now) {
+		if waited >= minSilence {
+			p.tally.measured(meter.Input, waited)
+			p.tally.unanswered()
 		}
 	}
-	p.inputs, p.asked = nil, time.Time{}
+	if waited := now.Sub(p.asked); !p.asked.IsZero() && waited >= minSilence {
+		p.tally.responded(waited)
+		if !confirmed {
+			p.tally.unanswered()
+		}
+	}
+	p.asked = time.Time{}
 }
 
-// waits reports whether the bot has been waiting for at least minSilence.
-func (p *player) waits(now time.Time) bool {
+// sweep completes the overdue measurements of all the bot's memberships, and reports whether any has been waiting for
+// at least minSilence.
+func (p *player) sweep(now time.Time) (waits bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.silence.waited(now) >= minSilence
+	p.meter.Sweep(now)
+	for _, other := range p.others {
+		waits = other.sweep(now) || waits
+	}
+	return waits || p.silence.waited(now) >= minSilence
+}
+
+// inherit continues the wait of a membership from Join, which has ended. p.mu must be held.
+func (p *player) inherit(other *player, now time.Time) {
+	other.mu.Lock()
+	defer other.mu.Unlock()
+	if other.silence.waited(now) > p.silence.waited(now) {
+		p.silence.since = other.silence.since
+	}
 }
 
 // finish records the bot's state at the end of the test. tried is how long it has been running.

@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // squad runs all bots of a program.
@@ -54,7 +53,7 @@ func (s *squad) run(ctx context.Context, tell func(botproto.Report)) {
 	defer stop()
 	players := make([]*player, s.order.Bots)
 	for n := range players {
-		players[n] = &player{ctx: ctx, tally: s.tally, arrival: new(arrival), news: make(chan struct{}, 1)}
+		players[n] = newPlayer(ctx, s.tally, new(arrival))
 	}
 	var all sync.WaitGroup
 	all.Go(func() { s.tally.watchTimers(ctx) })
@@ -82,12 +81,14 @@ func (s *squad) follow(ctx context.Context, players []*player, tell func(botprot
 		case <-ctx.Done():
 			return
 		}
-		r, now := s.tally.report(), time.Now()
+		now, waiting := time.Now(), 0
 		for _, p := range players {
-			if p.waits(now) {
-				r.Waiting++
+			if p.sweep(now) {
+				waiting++
 			}
 		}
+		r := s.tally.report()
+		r.Waiting += waiting
 		tell(r)
 		switch late := now.Sub(ramped); {
 		case r.Settled, s.order.Rest > 0 && late < s.order.Rest:
@@ -198,13 +199,7 @@ func (s *squad) match(c *client.Client, p *player, n int, began time.Time) (err 
 	err = p.play(b.Play)
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), leaveTimeout)
 	defer cancel()
-	over, stopped := p.room.Status().Over, time.Now()
-	told, ok := errors.AsType[*wire.Error](over)
-	closed := ok && told.Code == wire.CodeRoomClosed
-	confirmed := closed || over == nil && p.room.Leave(leaving) == nil // otherwise the grace period ends the membership
-	p.endMatch(stopped, time.Now(), confirmed, over == nil)
-	p.leaveOthers(leaving)
-	if closed {
+	if closed := p.leaveAll(leaving); closed {
 		return nil // the match is over
 	}
 	return err

@@ -140,7 +140,7 @@ func TestLateStatesAreSilence(t *testing.T) {
 		made, silence time.Duration // of the states that arrive after 12 s
 	}{"quiet room": {12 * time.Second, 0}, "hung gateway": {time.Second, 11 * time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
-			p, began := &player{tally: newTally()}, time.Now()
+			p, began := newPlayer(t.Context(), newTally(), nil), time.Now()
 			state := func(made time.Duration) {
 				e := &client.Shared{Version: wire.Version(began.Add(made).UnixMilli())}
 				p.measureState("game/one", e, time.Now())

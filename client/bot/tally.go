@@ -15,7 +15,9 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"github.com/limpet-games/limpet/client/bot/internal/meter"
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/process"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -23,7 +25,7 @@ import (
 // tally aggregates the measurements of all bots.
 type tally struct {
 	up, down atomic.Uint64 // bytes
-	way      atomic.Int64  // shortest time to connect to a gateway, a lower limit for any response time
+	meter    *meter.Meter
 	netDial  func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	mu          sync.Mutex
@@ -51,6 +53,7 @@ type figures struct {
 	since                                           time.Time
 	cpu                                             time.Duration // CPU time used before the period
 	latency, lateness, gaps, joins, timers, silence *hdrhistogram.Histogram
+	requests, transfers, unasked                    *hdrhistogram.Histogram
 }
 
 const (
@@ -62,16 +65,21 @@ const (
 
 func newFigures(now time.Time) figures {
 	h := func() *hdrhistogram.Histogram { return hdrhistogram.New(1, longest.Microseconds(), 2) }
-	return figures{since: now, cpu: process.CPUTime(), latency: h(), lateness: h(), gaps: h(), joins: h(), timers: h(), silence: h()}
+	return figures{
+		since: now, cpu: process.CPUTime(), latency: h(), lateness: h(), gaps: h(), joins: h(), timers: h(), silence: h(),
+		requests: h(), transfers: h(), unasked: h(),
+	}
 }
 
 func newTally() *tally {
 	now := time.Now()
-	return &tally{
+	t := &tally{
 		began: now, turned: now, last: newFigures(now), total: newFigures(now),
 		errors: map[string]int{}, keptOut: map[string]int{}, fresh: map[roomClock]time.Duration{},
 		netDial: (&net.Dialer{}).DialContext,
 	}
+	t.meter = meter.New(t.measured)
+	return t
 }
 
 func note(h *hdrhistogram.Histogram, d time.Duration) {
@@ -105,22 +113,36 @@ func (t *tally) hasJoined() bool {
 	return t.last.joins.TotalCount()+t.total.joins.TotalCount() > 0
 }
 
-// answered records an input's latency.
-func (t *tally) answered(took time.Duration) {
+// measured records a measurement of the meter.
+func (t *tally) measured(kind meter.Kind, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	switch kind {
+	case meter.Input:
+		note(t.last.latency, took)
+	case meter.Transfer:
+		note(t.last.transfers, took)
+	case meter.UnaskedTransfer:
+		note(t.last.unasked, took)
+	}
+}
+
+// responded records the time of a request, which is also an input.
+func (t *tally) responded(took time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	note(t.last.requests, took)
 	note(t.last.latency, took)
 }
 
 var (
 	errUnanswered = errors.New("input was never acknowledged")
-	errFull       = errors.New("the server is full")
+	errFull       = errors.New(reason.TextServerFull)
 	errNoAnswer   = errors.New("no response to the join")
 )
 
-// unanswered records an input that was abandoned after the given wait.
-func (t *tally) unanswered(waited time.Duration) {
-	t.answered(waited)
+// unanswered counts an input or a request that was abandoned.
+func (t *tally) unanswered() {
 	t.count(&t.last.Unanswered)
 	t.fault(errUnanswered)
 }
@@ -244,7 +266,7 @@ func (f *figures) add(g *figures) {
 	}
 	for _, h := range [][2]*hdrhistogram.Histogram{
 		{f.latency, g.latency}, {f.lateness, g.lateness}, {f.gaps, g.gaps}, {f.joins, g.joins}, {f.timers, g.timers},
-		{f.silence, g.silence},
+		{f.silence, g.silence}, {f.requests, g.requests}, {f.transfers, g.transfers}, {f.unasked, g.unasked},
 	} {
 		h[0].Merge(h[1])
 	}
@@ -255,6 +277,7 @@ func (f *figures) sum(now time.Time) botproto.Figures {
 	s.Seconds, s.CPU = now.Sub(f.since).Seconds(), (process.CPUTime() - f.cpu).Seconds()
 	s.Latency, s.Lateness, s.Gaps = times(f.latency), times(f.lateness), times(f.gaps)
 	s.Joins, s.Timers, s.Silence = times(f.joins), times(f.timers), times(f.silence)
+	s.Requests, s.Transfers, s.UnaskedTransfers = times(f.requests), times(f.transfers), times(f.unasked)
 	return s
 }
 

@@ -28,9 +28,10 @@ import (
 )
 
 const loadAbout = `Load-tests a cluster with bots (a Go program using client/bot) and reports
-input latency, state lag, traffic, join times, disconnects and errors. Ctrl-C
-stops early and prints the report. Exits with status 1 if a --max threshold is
-exceeded, a bot never joined, or one was still awaiting a response.`
+the times of inputs, requests, transfers and joins, state lag, traffic,
+disconnects and errors. Ctrl-C stops early and prints the report. Exits with
+status 1 if a --max threshold is exceeded, a bot never joined, or one was still
+awaiting a response.`
 
 // loadSettings are the flags of limpet load.
 type loadSettings struct {
@@ -58,6 +59,8 @@ func runLoad(ctx context.Context, args []string, std cli.Streams) int {
 	f.Bool(&s.json, "json", "print JSON")
 	f.String(&s.page, "html", "", "FILE", "also write a self-contained HTML report with charts")
 	f.Duration(&s.limits.Latency, "max-latency", 0, 0, time.Minute, "maximum p99 input-to-state latency; 0 disables")
+	f.Duration(&s.limits.Request, "max-request", 0, 0, time.Minute, "maximum p99 request time; 0 disables")
+	f.Duration(&s.limits.Transfer, "max-transfer", 0, 0, time.Minute, "maximum p99 transfer time; 0 disables")
 	f.Duration(&s.limits.Lateness, "max-lateness", 0, 0, time.Minute, "maximum p99 state lag; 0 disables")
 	f.Duration(&s.limits.Join, "max-join", 0, 0, time.Minute, "maximum p99 join time; 0 disables")
 	f.Duration(&s.limits.Silence, "max-silence", 10*time.Second, 0, time.Minute, "maximum wait for any response, including "+

@@ -47,12 +47,16 @@ type Figures struct {
 	Seconds float64 `json:"seconds"`
 	Played  float64 `json:"played"` // seconds, summed over all bots
 
-	Latency  Times `json:"latency"`  // from an input to the state that shows it
+	Latency  Times `json:"latency"`  // from an input to the state that shows it; includes Requests
 	Lateness Times `json:"lateness"` // state lag, relative to the fastest state of the same room
 	Gaps     Times `json:"gaps"`     // between two states
 	Joins    Times `json:"joins"`    // from the join attempt to the first state
 	Timers   Times `json:"timers"`   // timer lag in the bot program
 	Silence  Times `json:"silence"`  // waits of 1 s or more for any response from the cluster
+
+	Requests         Times `json:"requests"`          // from a request to its response
+	Transfers        Times `json:"transfers"`         // from the input or request that causes one to the next room's first state
+	UnaskedTransfers Times `json:"unasked_transfers"` // from the redirect to that state, if no input caused the transfer
 
 	Silent     float64 `json:"silent"`     // seconds of such waits, summed over all bots
 	Unanswered uint64  `json:"unanswered"` // inputs without a response; Latency includes the time spent waiting for them

@@ -69,6 +69,24 @@ func TestTableAndPage(t *testing.T) {
 	}
 }
 
+func TestRequestsAndTransfersAreShownAndJudged(t *testing.T) {
+	r, report := &Run{Players: 10}, second(1)
+	report.Total.Requests = botproto.Times{Count: 1, P50: 110, P99: 120}
+	report.Total.Transfers = botproto.Times{Count: 1, P50: 210, P99: 220}
+	report.Total.UnaskedTransfers = botproto.Times{Count: 1, P50: 310, P99: 320}
+	r.Add(report)
+	r.Judge(Limits{Request: 100 * time.Millisecond, Transfer: 300 * time.Millisecond})
+	var table bytes.Buffer
+	r.Table(&table)
+	for _, want := range []string{
+		"request 110", "transfer 210", "unasked transfer 310", "request: 120 ms (p99) exceeds 100ms", "transfer: 320 ms (p99) exceeds 300ms",
+	} {
+		if !strings.Contains(strings.Join(strings.Fields(table.String()), " "), want) {
+			t.Errorf("the table lacks %q:\n%s", want, &table)
+		}
+	}
+}
+
 func TestLimits(t *testing.T) {
 	run := func(change func(*botproto.Report)) *Run {
 		r, report := &Run{Players: 10}, second(5)

@@ -75,7 +75,7 @@ func join(a, b Moment) Moment {
 	f, g := &a.Figures, b.Figures
 	for _, t := range [][2]*botproto.Times{
 		{&f.Latency, &g.Latency}, {&f.Lateness, &g.Lateness}, {&f.Gaps, &g.Gaps}, {&f.Joins, &g.Joins}, {&f.Timers, &g.Timers},
-		{&f.Silence, &g.Silence},
+		{&f.Silence, &g.Silence}, {&f.Requests, &g.Requests}, {&f.Transfers, &g.Transfers}, {&f.UnaskedTransfers, &g.UnaskedTransfers},
 	} {
 		to, of := t[0], t[1]
 		*to = botproto.Times{
@@ -118,6 +118,7 @@ func busy(f *botproto.Figures, cpus float64) string {
 // Limits are the thresholds that a run must not exceed. A zero duration disables its check.
 type Limits struct {
 	Latency, Lateness, Join time.Duration // p99
+	Request, Transfer       time.Duration // p99
 	Silence                 time.Duration // maximum
 	Errors                  int           // negative: unlimited
 }
@@ -125,12 +126,20 @@ type Limits struct {
 // Judge checks the run against the limits and sets Broken.
 func (r *Run) Judge(l Limits) {
 	r.Broken = []string{}
+	latency, transfers := r.Total.Latency, r.Total.Transfers
+	if latency.Count == 0 { // every input may have caused a transfer
+		latency = transfers
+	}
+	if r.Total.UnaskedTransfers.P99 > transfers.P99 {
+		transfers = r.Total.UnaskedTransfers
+	}
 	for _, t := range []struct {
 		what string
 		is   botproto.Times
 		most time.Duration
 	}{
-		{"latency", r.Total.Latency, l.Latency}, {"lateness", r.Total.Lateness, l.Lateness}, {"join", r.Total.Joins, l.Join},
+		{"latency", latency, l.Latency}, {"lateness", r.Total.Lateness, l.Lateness}, {"join", r.Total.Joins, l.Join},
+		{"request", r.Total.Requests, l.Request}, {"transfer", transfers, l.Transfer},
 	} {
 		most := float64(t.most) / float64(time.Millisecond)
 		switch {

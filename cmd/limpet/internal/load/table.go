@@ -21,7 +21,8 @@ type row struct {
 // Rows returns the times that were measured.
 func (r *Run) Rows() (rows []row) {
 	for _, row := range []row{
-		{"latency: input to state", r.Total.Latency}, {"state lag", r.Total.Lateness},
+		{"latency: input to state", r.Total.Latency}, {"request", r.Total.Requests}, {"transfer", r.Total.Transfers},
+		{"unasked transfer", r.Total.UnaskedTransfers}, {"state lag", r.Total.Lateness},
 		{"state interval", r.Total.Gaps}, {"join", r.Total.Joins}, {"silence", r.Total.Silence},
 	} {
 		if row.Times.Count > 0 {
