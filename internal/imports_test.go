@@ -99,7 +99,7 @@ var only = map[string][]string{
 	},
 	"games/...":              {"rooms", "games/..."},
 	"client":                 {"wire", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", otherModules},
-	"client/bot":             {"client", "rooms", "wire", "internal/botproto", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", "internal/sys/process", "internal/reason", otherModules},
+	"client/bot":             {"client", "client/bot/internal/meter", "rooms", "wire", "internal/botproto", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", "internal/sys/process", "internal/reason", otherModules},
 	"snapshot/...":           {"snapshot/...", "wire", "internal/storedump", "internal/sys/...", "internal/testkit/...", otherModules},
 	"internal/botproto":      {"wire"},
 	"gateway/internal/...":   {"gateway/internal/...", "wire/...", "internal/sys/...", otherModules},
