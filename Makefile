@@ -14,7 +14,7 @@ export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/p
 # The suites of make test, and those that make test-all adds. They run one after the other: no
 # compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = long lint mutations releases race realtime sim e2e browser fuzz bench hostile network systems valkey
+REST = long lint mutations releases replay race realtime sim e2e browser fuzz bench hostile network systems valkey
 NETWORK = faults redis partition
 SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine csharp godot pages)
 # Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
@@ -174,6 +174,7 @@ test-lint: setup-quick
 	$(NODE_TEST) $(JS_LINT)
 
 test-mutations: setup-quick
+	test/mutate-check
 	test/mutate -sample 4
 
 # test-realtime runs all tests of the gateway with the race detector.
@@ -183,8 +184,15 @@ test-race: setup-quick
 	$(GOTEST) '-gcflags=-d=checkptr -dwarf=false' -count=1 $(UNSAFE)
 
 test-sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-$${SEED:-random}} $(GOTEST) -count=1 -skip=^TestScripted ./test/sim
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-$${SEED:-random}} test/simulate -test.v -test.timeout=20m -test.skip='^Test(Scripted|Failure)'
 	test/sim-directory
+
+# Unlike the simulation, this suite fails on a version of Go that the overlay does not know.
+test-replay:
+	go run ./test/replay/overlay -o tmp/sim/replay.test ./test/replay
+	tmp/sim/replay.test -test.v -test.timeout=10m
+	$(GOTEST) -tags=replay -count=1 ./test/replay/overlay
+	LIMPET_SIM_SEED=1 LIMPET_SIM_SEEDS=2 LIMPET_SIM_TWICE=1 test/simulate -test.v -test.run='^Test(Simulation$$|Failure)'
 
 test-releases: setup-quick
 	test/releases

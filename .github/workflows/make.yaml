@@ -52,3 +52,10 @@ jobs:
         run: bash -c "$COMMAND"
         env:
           COMMAND: ${{ inputs.command }}
+      - name: Keep the histories of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: histories-${{ hashFiles('tmp/sim/*.log') }}
+          path: tmp/sim/*.log
+          if-no-files-found: ignore

@@ -17,6 +17,7 @@ jobs:
       matrix:
         command:
           - make sim LIMPET_SIM_SEED=random
+          - make sim-seeds SEED=random SEEDS=100 TWICE=1
           - make mutations
           - make fuzz
           - make govulncheck

@@ -6,10 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
@@ -53,14 +50,17 @@ func (w *plodders) kinds(*process) []rooms.Kind {
 	}
 }
 
-func startPlodders(files secretFiles, hosts int) (*simulation, *plodders, random) {
-	s, w := newSimulation(scenario{Seed: 1, Hosts: hosts, Workloads: []string{"timers"}}), new(plodders)
-	s.files, s.logLevel, s.workloads = files, zerolog.InfoLevel, []workload{w}
+// withHosts returns the scenario of a test that brings its own workload.
+func withHosts(n int) scenario { return scenario{Seed: 1, Hosts: n, Workloads: []string{"timers"}} }
+
+func startPlodders(s *simulation) (*plodders, random) {
+	w := new(plodders)
+	s.workloads = []workload{w}
 	for _, n := range s.nodes {
 		s.start(n)
 	}
 	s.awaitReady()
-	return s, w, newRandom(1, "test")
+	return w, newRandom(1, "test")
 }
 
 // joinThrough has a player who knows only one gateway join a room with the player's name.
@@ -84,10 +84,8 @@ func (s *simulation) joinThrough(t *testing.T, gateway *node, name, kind string)
 }
 
 func TestHistoryBlamesAGatewayThatIsCutOff(t *testing.T) {
-	files := writeSecrets(t)
-	synctest.Test(t, func(t *testing.T) {
-		s, _, r := startPlodders(files, 2)
-		defer s.shutDown()
+	simulateTest(t, withHosts(2), func(t *testing.T, s *simulation) {
+		_, r := startPlodders(s)
 		gateway := s.gateways[0]
 		_, tab := s.joinThrough(t, gateway, "ann", "saved")
 		defer tab.Close()
@@ -106,10 +104,8 @@ func TestHistoryBlamesAGatewayThatIsCutOff(t *testing.T) {
 // Each fault must be blamed on its cause alone, and only for the player who feels it. Ann plays in a journaled room
 // through the first gateway, and Bob in a checkpointed one through the second.
 func TestHistoryNamesTheCauseOfLag(t *testing.T) {
-	files := writeSecrets(t)
-	synctest.Test(t, func(t *testing.T) {
-		s, w, r := startPlodders(files, 1)
-		defer s.shutDown()
+	simulateTest(t, withHosts(1), func(t *testing.T, s *simulation) {
+		w, r := startPlodders(s)
 		host, gateway := s.hosts[0], s.gateways[0]
 		ann, annsTab := s.joinThrough(t, gateway, "ann", "journaled")
 		defer annsTab.Close()

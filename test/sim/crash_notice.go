@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"syscall"
 )
 
 // A process cannot report its own crash: a panic on another goroutine, a fatal error and a timeout run no deferred
@@ -36,11 +37,15 @@ func startMonitor() (stop func() error, err error) {
 	return func() error { return errors.Join(toMonitor.Close(), cmd.Wait()) }, cmd.Start()
 }
 
+// runMonitor returns only if it fails.
 func runMonitor() error {
 	notices, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		return err
 	}
-	_, err = os.Stderr.Write(notices[bytes.LastIndexByte(notices, 0)+1:])
-	return err
+	if _, err := os.Stderr.Write(notices[bytes.LastIndexByte(notices, 0)+1:]); err != nil {
+		return err
+	}
+	syscall.Exit(0) // os.Exit would warn that it cannot write coverage data
+	return nil
 }

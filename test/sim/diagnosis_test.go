@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -14,10 +13,8 @@ import (
 // Each fault must be diagnosed as its own cause and no other, before its symptoms, and only for as long as it lasts.
 // Virtual time has no CPU or memory to run short of, so package health tests those two causes.
 func TestVerdictNamesTheCauseOfLag(t *testing.T) {
-	files := writeSecrets(t)
-	synctest.Test(t, func(t *testing.T) {
-		s, w, _ := startPlodders(files, 2)
-		defer s.shutDown()
+	simulateTest(t, withHosts(2), func(t *testing.T, s *simulation) {
+		w, _ := startPlodders(s)
 		_, ann := s.joinThrough(t, s.gateways[0], "ann", "journaled")
 		defer ann.Close()
 		_, bob := s.joinThrough(t, s.gateways[1], "bob", "saved")
@@ -59,10 +56,8 @@ func TestVerdictNamesTheCauseOfLag(t *testing.T) {
 
 // Hosts release the rooms of a quarantined kind to each other, so no host holds them as broken, and the panics stop.
 func TestVerdictNamesAQuarantinedKind(t *testing.T) {
-	files := writeSecrets(t)
-	synctest.Test(t, func(t *testing.T) {
-		s, w, _ := startPlodders(files, 2)
-		defer s.shutDown()
+	simulateTest(t, withHosts(2), func(t *testing.T, s *simulation) {
+		w, _ := startPlodders(s)
 		const rooms = 6
 		for i := range rooms {
 			_, tab := s.joinThrough(t, s.gateways[0], fmt.Sprint("player-", i), "saved")

@@ -43,7 +43,6 @@ func (w *greeters) kinds(p *process) []rooms.Kind {
 
 // The room accepts a join, but its response never reaches the gateway, which retries.
 func TestScriptedLostJoinResponse(t *testing.T) {
-	files := writeSecrets(t)
 	for name, c := range map[string]struct {
 		durability rooms.Durability
 		idle       time.Duration // before the join; an idle room saves its next change immediately
@@ -56,15 +55,13 @@ func TestScriptedLostJoinResponse(t *testing.T) {
 		"checkpointed failover": {rooms.Checkpoint(100 * time.Millisecond), 5 * time.Second, true, []string{"gap", "full"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newSimulation(scenario{Seed: 1, Hosts: 2, Workloads: []string{"timers"}})
+			simulateTest(t, withHosts(2), func(t *testing.T, s *simulation) {
 				w := &greeters{durability: c.durability, joinedAt: make(chan *process, 16)}
-				s.files, s.workloads = files, []workload{w}
+				s.workloads = []workload{w}
 				for _, n := range s.nodes {
 					s.start(n)
 				}
 				s.awaitReady()
-				defer s.shutDown()
 				gateway := s.gateways[0]
 				_, ann := s.joinThrough(t, gateway, "ann", "hall")
 				defer ann.Close()
