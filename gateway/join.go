@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/wire"
@@ -277,8 +278,7 @@ func (q *request) tryHost(ctx context.Context) error {
 	}
 	tentative := q.why == peer.WhyResume
 	err = q.attachAt(ctx, h, at, tentative)
-	var e *wire.Error
-	if tentative && errors.As(err, &e) && e.Code == wire.CodeBusy && e.Text == peer.ConfirmResume && ctx.Err() == nil {
+	if tentative && reason.Of(err) == reason.ConfirmResume && ctx.Err() == nil {
 		err = q.attachAt(ctx, h, at, false)
 	}
 	return q.learnFrom(err, at.Room, at.Epoch)
@@ -349,7 +349,7 @@ func (q *request) await(ctx context.Context, j *pendingJoin) error {
 		}
 		q.c.removeSession(s)
 		q.transfer = j.transfer
-		return e
+		return reason.With(e, j.reason)
 	case <-ctx.Done():
 		if s.abandon(j.answer) { // the response won the race
 			q.c.countSession(s, q)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -39,7 +40,7 @@ func (r *route) startJoinLocked(j *pendingJoin) error {
 	a.Tentative, a.TokenEpoch = j.tentative, j.tokenEpoch
 	switch err := r.sendAttachLocked(a); {
 	case errors.Is(err, link.ErrFull):
-		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the queue to the room's host is full"}
+		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: reason.TextHostQueueFull}
 	case err != nil:
 		return errNoHost
 	}
@@ -132,11 +133,11 @@ func (r *route) attachedLocked(w peer.Who, facts wire.Attach, departed bool) {
 		return
 	}
 	if j != nil && last != nil {
-		text := "a newer connection holds the membership"
+		text, why := "a newer connection holds the membership", reason.None
 		if last.conn.instance == s.conn.instance && s.generation < last.generation {
-			text = peer.ReplacedByItself
+			text, why = peer.ReplacedByItself, reason.SameClient
 		}
-		r.endSessionLocked(last, wire.CodeReplaced, text)
+		r.dismissLocked(last, wire.CodeReplaced, text, why)
 	}
 	was := s.state
 	r.members[w.Member] = s
@@ -170,6 +171,10 @@ func (r *route) onRefusedLocked(body []byte) error {
 	if err != nil {
 		return err
 	}
+	why, err := reason.OfRefused(body, e)
+	if err != nil {
+		return err
+	}
 	if peer.IsSpectator(w.Member) && e.Code == wire.CodeBadRequest { // the ID is out of its range
 		e = errNoSpectators
 	}
@@ -180,6 +185,7 @@ func (r *route) onRefusedLocked(body []byte) error {
 		if isLed {
 			j.transfer = &led
 		}
+		j.reason = why
 		r.refuseJoinLocked(j, e)
 		s = nil
 	case s != nil && s.state.attachPending() && s.generation == w.Generation:
@@ -204,7 +210,7 @@ func (r *route) onRefusedLocked(body []byte) error {
 		if isLed {
 			r.transferLocked(s, led, e.Text)
 		} else {
-			r.endSessionLocked(s, e.Code, e.Text)
+			r.dismissLocked(s, e.Code, e.Text, why)
 		}
 		delete(r.members, w.Member)
 	}

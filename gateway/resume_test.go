@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -350,14 +351,21 @@ func TestResumeIsNotAnsweredForAnEndedConnection(t *testing.T) {
 }
 
 func TestConnectionReplacedByItsOwnClientIsClosed(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
-		n, h := start(t), startHost(t, "h#1")
-		n.dir.put(h.at(room, 10))
-		p := n.connect()
-		_, a := p.join(h, 10)
-		must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, peer.ReplacedByItself), nil))
-		if _, msg, err := p.ws.ReadMessage(); !websocket.IsCloseError(err, int(wire.CloseCutOff)) {
-			t.Errorf("got %x, %v; want close code %d", msg, err, wire.CloseCutOff)
-		}
-	})
+	for text, trailer := range map[string][]byte{
+		peer.ReplacedByItself: nil, // from 0.10.0
+		"other words":         reason.SameClient.Append(nil),
+	} {
+		t.Run(text, func(t *testing.T) {
+			protocolTest(t, func(t testing.TB) {
+				n, h := start(t), startHost(t, "h#1")
+				n.dir.put(h.at(room, 10))
+				p := n.connect()
+				_, a := p.join(h, 10)
+				must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, text), trailer))
+				if _, msg, err := p.ws.ReadMessage(); !websocket.IsCloseError(err, int(wire.CloseCutOff)) {
+					t.Errorf("got %x, %v; want close code %d", msg, err, wire.CloseCutOff)
+				}
+			})
+		})
+	}
 }

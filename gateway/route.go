@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -232,11 +233,18 @@ func (s *session) dueLocked(now time.Time) bool {
 	return s.state == hostLost
 }
 
+// dismissLocked is like endSessionLocked, for an end that may have a reason code. If the same client holds the
+// membership through another connection, this may be the live one. It is closed first, so that the client resumes and
+// never learns of the end.
+func (r *route) dismissLocked(s *session, code wire.Code, text string, why reason.Code) {
+	if why == reason.SameClient {
+		s.conn.close(wire.CloseCutOff, text)
+	}
+	r.endSessionLocked(s, code, text)
+}
+
 // endSessionLocked ends a membership and notifies the client. The caller removes the session from members.
 func (r *route) endSessionLocked(s *session, code wire.Code, text string) {
-	if code == wire.CodeReplaced && text == peer.ReplacedByItself {
-		s.conn.close(wire.CloseCutOff, text) // so the client never gets the frame below
-	}
 	code, text = leaveReason(code, text)
 	s.noteLeft(code, text)
 	r.endWithLocked(s, encode(wire.Left{Handle: r.handle, Code: code, Text: text}))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -245,11 +246,15 @@ func (r *route) onLeftLocked(body []byte) error {
 	if err != nil {
 		return err
 	}
+	why, err := reason.OfLeft(body, code, text)
+	if err != nil {
+		return err
+	}
 	if s := r.sessionOfLocked(w); s != nil {
 		if led, ok := peer.DecodeLed(peer.KindLeft, body); ok {
 			r.transferLocked(s, led, text)
 		} else {
-			r.endSessionLocked(s, code, text)
+			r.dismissLocked(s, code, text, why)
 		}
 		delete(r.members, w.Member)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -78,6 +79,7 @@ type pendingJoin struct {
 	answer     chan *wire.Error // capacity 1
 	direct     *request         // set if the request began without a goroutine
 	transfer   *peer.Led        // set before a rejection, if the room has transferred the member
+	reason     reason.Code      // set before a rejection
 }
 
 // retryTimes paces a session's reattaches.

@@ -41,7 +41,7 @@ const (
 // From hosts to gateways.
 const (
 	KindAttached Kind = 0x50 // u32 handle | u64 member | u32 generation | attach (see wire.Joined) [| u8 shares | u8 answers requests | u8 accepts views [| u8 departed]]
-	KindRefused  Kind = 0x51 // u32 handle | u64 member | u32 generation | u16 code | u32 retry ms | str16 text
+	KindRefused  Kind = 0x51 // u32 handle | u64 member | u32 generation | u16 code | u32 retry ms | str16 text | optionally Led (with CodeKicked) or str8 reason
 	KindOutput   Kind = 0x52 // see Output
 	KindAcks     Kind = 0x53 // u32 handle | u64 epoch | then for each: u64 member | u64 applied | u64 durable | u64 count
 	KindTell     Kind = 0x54 // u32 handle | u64 member | u32 generation | rest client frame, for that member only

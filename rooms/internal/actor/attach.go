@@ -50,7 +50,7 @@ func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 	case stay.Confirm:
 		stream.Refuse(p, a, stream.ErrConfirmResume)
 	case stay.Replaced:
-		stream.Refuse(p, a, wire.Refuse(wire.CodeReplaced, replacedText(d)))
+		stream.Refuse(p, a, replacedError(d))
 	case stay.Removed:
 		stream.Refuse(p, a, r.checkReturn(a.Member))
 	case stay.Stale:
@@ -80,12 +80,12 @@ func (r *Room) decide(a *peer.Attach) stay.Decision {
 	return stay.Decide(a, &f)
 }
 
-// replacedText returns the text for the connection that loses the member.
-func replacedText(d stay.Decision) string {
+// replacedError returns the error for the connection that loses the member.
+func replacedError(d stay.Decision) error {
 	if d.SameClient {
-		return peer.ReplacedByItself
+		return stream.ErrReplacedByItself
 	}
-	return "a newer connection holds the membership"
+	return stream.ErrReplaced
 }
 
 // attachNew admits a player who is not a member, unless the room rejects it.
@@ -268,7 +268,7 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach, d stay.Decision) {
 	}
 	if m.port != nil && (m.port.Port != p || m.gen != gen) {
 		m.detach()
-		r.out.sendLeft(m, wire.CodeReplaced, replacedText(d))
+		r.out.sendReplaced(m, replacedError(d))
 	}
 	at, missed := r.position(m, a)
 	syncResent := a.Why == peer.WhyJoin && missed > 0 && r.syncs == syncsLogged

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
@@ -331,6 +332,6 @@ func (r source) Done(g *transfer.Group, left []rooms.Member, err error) {
 		d.Code, d.Data = mail.OutcomeOf(err)
 		failedPart{r.Room}.deliver(callOf(callTransferDone, 0, "", g.ID), &d)
 	case err != nil:
-		r.log.Warn("transfer failed", "room", g.Room, "members", len(g.Members), "err", err)
+		r.log.Warn(reason.LogTransferFailed, "room", g.Room, "members", len(g.Members), "err", err)
 	}
 }
