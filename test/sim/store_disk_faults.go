@@ -1,0 +1,142 @@
+package sim
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+)
+
+// diskFaults are the faults that only runs on SQLite have.
+var diskFaults = []faultKind{
+	{"full-disk", losesHost, delays, (*simulation).fillDisk},
+	{"torn-writes", losesHost, delays, (*simulation).tearWrites},
+	{"slow-syncs", losesHost, delays, (*simulation).slowSyncs},
+	{"power-loss", losesHost, disrupts, func(s *simulation, r random) { s.losePower(r, keepConfirmed) }},
+	{"backup", harmless, unnoticed, (*simulation).backUp},
+}
+
+func (s *simulation) fillDisk(r random) {
+	f, d := simdisk.Fault{Full: true, CopyOnWrite: !r.oneIn(3)}, duration(r)
+	s.faultf("the disk is full for %v (copy on write: %t)", d, f.CopyOnWrite)
+	s.disturbDisk(r, f, d)
+}
+
+func (s *simulation) tearWrites(r random) {
+	f, d := simdisk.Fault{TearOneIn: pick(r, []int{5, 20, 80})}, duration(r)
+	s.faultf("the disk tears one in %d writes for %v", f.TearOneIn, d)
+	s.disturbDisk(r, f, d)
+}
+
+func (s *simulation) slowSyncs(r random) {
+	longest := pick(r, []time.Duration{300 * time.Millisecond, 4 * time.Second})
+	f, d := simdisk.Fault{SyncTime: r.between(20*time.Millisecond, longest)}, duration(r)
+	s.faultf("each sync takes %v for %v", f.SyncTime, d)
+	s.provokeSync() // while it is fast, or commits would overtake it and no host would have to sync
+	s.disturbDisk(r, f, d)
+	time.Sleep(f.SyncTime) // for the last one
+}
+
+// disturbDisk applies a fault for a time in which SQLite also copies its log to the database.
+func (s *simulation) disturbDisk(r random, f simdisk.Fault, d time.Duration) {
+	defer s.sqlite.current().disk.Inject(f)()
+	end := time.Now().Add(d)
+	time.Sleep(r.between(0, d))
+	s.provokeSync()
+	time.Sleep(time.Until(end))
+}
+
+func (s *simulation) provokeSync() {
+	if err := s.sqlite.current().checkpoint(); err != nil {
+		s.notef("SQLite cannot copy its log: %v", err)
+	}
+}
+
+// A survival says which of the outcomes of a power loss the cluster restarts with.
+type survival int
+
+const (
+	// keepSynced may lose any write since the last sync, and with it commits that were confirmed.
+	keepSynced survival = iota
+	// keepConfirmed has the kernel write back the log as far as hosts have learned of it, so that all guarantees hold. The
+	// commit in progress and the writes to the database itself are still dropped or torn.
+	keepConfirmed
+)
+
+// losePower cuts the power of the disk, mostly during a write, and of the nodes. Then it restarts them. It checks an outcome
+// of the kind keepSynced even if the cluster continues with another.
+func (s *simulation) losePower(r random, keep survival) {
+	for _, n := range s.nodes {
+		for !s.claim(n) {
+			time.Sleep(100 * time.Millisecond)
+		}
+		defer s.release(n)
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	old := s.sqlite.current()
+	off := old.disk.PowerOffDuring(1 + r.IntN(30))
+	if r.oneIn(3) {
+		wg.Go(s.provokeSync)
+	}
+	sleepUntil(off, 3*time.Second)
+	old.disk.PowerOff()
+	for _, n := range s.nodes {
+		p := s.current(n)
+		p.PowerOff()
+		p.kill()
+	}
+	s.faultf("the power fails at write %d; the log is synced up to %d", old.disk.Position(), old.disk.Synced(walName))
+
+	dir := s.verifiedImage(old, old.promised())
+	if keep == keepConfirmed {
+		mustWork(os.RemoveAll(dir))
+		old.disk.WriteBack(walName, old.lastAnswered())
+		dir = s.verifiedImage(old, old.lastAnswered())
+	}
+	if err := s.sqlite.boot(dir); err != nil {
+		s.failf(sqlitestore.FileName, "after a power loss: %v", err)
+	}
+	for _, n := range s.nodes {
+		r := r.fork()
+		wg.Go(func() { s.restart(r, n) })
+	}
+}
+
+// promised returns the position up to which the store promises that confirmed writes survive a power loss. With
+// synchronous=NORMAL, that is the last sync of the log.
+func (b *boot) promised() simdisk.Position { return b.disk.Synced(walName) }
+
+// verifiedImage returns a directory with an outcome of a power loss. It checks a copy, because reading recovers the files.
+func (s *simulation) verifiedImage(b *boot, durable simdisk.Position) string {
+	dir, duplicate := s.sqlite.newDir(), s.sqlite.newDir()
+	lost, err := b.disk.Image(dir)
+	mustWork(err)
+	s.count("disk writes lost with the power", lost)
+	mustWork(os.CopyFS(duplicate, os.DirFS(dir)))
+	s.count("confirmed writes lost with the power", s.verifyFiles("after a power loss", duplicate, b.writes, durable))
+	mustWork(os.RemoveAll(duplicate))
+	return dir
+}
+
+// backUp takes a backup while the hosts write, and checks what it restores.
+func (s *simulation) backUp(random) {
+	s.faultf("back up the store")
+	b, dir := s.sqlite.current(), s.sqlite.newDir()
+	file, began := filepath.Join(dir, "backup"), b.lastAnswered()
+	err := sqlitestore.Backup(context.Background(), b.disk.Dir(), file)
+	if err == nil {
+		_, err = sqlitestore.Restore(context.Background(), file, dir)
+	}
+	if err != nil {
+		s.failf(sqlitestore.FileName, "%v", err)
+		return
+	}
+	s.verifyFiles("in a backup", dir, b.writes, began)
+	s.count("backups", 1)
+	mustWork(os.RemoveAll(dir))
+}
