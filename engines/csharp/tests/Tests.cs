@@ -262,6 +262,19 @@ sealed class Tests
         Equal((int)Failure(again).Code, 300);
     }
 
+    public void AJoinWaitsForAnAbandonedOneWithoutAName()
+    {
+        Connect();
+        client.Join("board", "", new JoinOptions { TimeoutMs = 1_000 });
+        Pass(1_100);
+        client.Join("board", "a");
+        client.Poll();
+        Joined();
+        Equal(sent.Last()[0], 6);
+        Receive("8d 00000007 012c 0000");
+        Equal(sent.Last()[0], 2);
+    }
+
     public void ATransferMayLeadToAnotherTypeOfState()
     {
         Room<Board> room = Join();

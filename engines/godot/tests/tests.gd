@@ -231,6 +231,20 @@ func test_joins_always_end() -> void:
 		"timeout: connected, but no response", "left: the client was closed"])
 
 
+func test_a_join_waits_for_an_abandoned_one_without_a_name() -> void:
+	var attempt := func(room_name: String) -> void: await client.join("board", room_name, {timeout = 1})
+	connect_client()
+	attempt.call("")
+	advance(1_100)
+	attempt.call("a")
+	client.poll()
+	joined()
+	equal(sent[-1][0], Frames.Type.LEAVE)
+	receive("8d 00000007 012c 0000")
+	equal(sent[-1][0], Frames.Type.JOIN)
+	client.close()
+
+
 func test_a_transfer_may_lead_to_another_type_of_state() -> void:
 	join()
 	board.players.removed.connect(func(id: int, _p: LimpetStruct) -> void: seen.append(id))

@@ -168,7 +168,7 @@ namespace Limpet
 
         // A connection can be in a room only once, so a join waits while what may be the same room is being left.
         bool Blocked() => token == null && client.Memberships.Exists(m =>
-            m.leaving && m.Ended == null && m.kind == kind && (name == "" || m.name == name));
+            m.leaving && m.Ended == null && m.kind == kind && (name == "" || m.name == "" || m.name == name));
 
         void Rejected(LimpetException why)
         {

@@ -223,7 +223,8 @@ func _request() -> PackedByteArray:
 # A connection can be in a room only once, so a join waits while what may be the same room is being left.
 func _is_blocked() -> bool:
 	for other in _client._memberships:
-		if not _token and other._leaving and not other.ended and other._kind == _kind and _name in ["", other._name]:
+		var may_be_same: bool = other._kind == _kind and (_name == "" or other._name in ["", _name])
+		if not _token and other._leaving and not other.ended and may_be_same:
 			return true
 	return false
 
