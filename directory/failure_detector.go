@@ -52,7 +52,7 @@ type FailureDetector struct {
 	restarting recent.Map[NodeID, time.Time]
 	presumed   recent.Map[NodeID, time.Time] // when nodes were last presumed gone; guarded by mu
 
-	tell          sync.Mutex    // held while announcing the start or end of a handover
+	tell          chan struct{} // capacity 1; full while announcing the start or end of a handover
 	announcements atomic.Uint64 // number of such announcements so far
 }
 
@@ -71,7 +71,8 @@ const (
 // NewFailureDetector returns a detector. It registers handlers with the mesh, so call it before Mesh.Run.
 func NewFailureDetector(cfg FailureDetectorConfig) *FailureDetector {
 	d := &FailureDetector{cfg: cfg, probes: newProbeGroup(maxProbes), proven: recent.NewMap[NodeID, struct{}](maxRemoved),
-		restarting: recent.NewMap[NodeID, time.Time](maxRestarting), presumed: recent.NewMap[NodeID, time.Time](maxGone)}
+		restarting: recent.NewMap[NodeID, time.Time](maxRestarting), presumed: recent.NewMap[NodeID, time.Time](maxGone),
+		tell: make(chan struct{}, 1)}
 	d.suspicions = metric.Counters(prometheus.CounterOpts{
 		Name: "limpet_directory_suspicions_total", Help: "Probes of whether a host is gone, by result.",
 	}, metric.By("result", "gone", "unproven"))

@@ -97,8 +97,8 @@ func (d *FailureDetector) TellBack(node NodeID, within time.Duration) {
 // notifyEach calls all nodes in the view that are not in told, and adds those that respond. It returns false, without
 // calling any, if there is a newer announcement.
 func (d *FailureDetector) notifyEach(ctx context.Context, telling uint64, call restartingCall, told map[NodeID]bool) (latest bool) {
-	d.tell.Lock()
-	defer d.tell.Unlock()
+	d.tell <- struct{}{}
+	defer func() { <-d.tell }()
 	if d.announcements.Load() != telling {
 		return false
 	}

@@ -15,3 +15,6 @@ import (
 // daemon.Embed. Package rooms/host sets it, so callers must import that package.
 var Embed func(args []string, network daemon.Network, store snapshot.Store, log zerolog.Logger,
 	handlers []routes.Route, kinds ...rooms.Kind) (*daemon.Embedded, error)
+
+// Describe returns what the describe command of a program with these kinds prints. Package rooms/host sets it too.
+var Describe func(kinds ...rooms.Kind) ([]byte, error)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -91,7 +92,20 @@ func command(program string, args []string, out, errOut io.Writer, kinds []rooms
 	}))
 }
 
-func init() { roomd.Embed = embed }
+func init() { roomd.Embed, roomd.Describe = embed, describeEmbedded }
+
+// describeEmbedded implements roomd.Describe.
+func describeEmbedded(kinds ...rooms.Kind) ([]byte, error) {
+	byName, err := kindsByName(kinds)
+	if err != nil {
+		return nil, err
+	}
+	d, err := describeKinds(byName)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(d)
+}
 
 // embed implements roomd.Embed.
 func embed(args []string, network daemon.Network, store snapshot.Store, log zerolog.Logger,

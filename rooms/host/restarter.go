@@ -120,7 +120,7 @@ func (r *restarter) restart(ctx context.Context, q restartRequest) error {
 		// The rooms are in shared memory or in the store. A new process with this name adopts them, whereas a graceful
 		// shutdown would release them to other hosts.
 		r.wiring.Log.Error().Err(err).Msg("exiting in the middle of a handover: start this host again")
-		os.Exit(1)
+		r.wiring.Abort()
 	}
 	return err
 }

@@ -191,7 +191,7 @@ func (p *pointed) bring(ctx context.Context, where fault.Where, victim, by *clus
 		if !ended(by) {
 			by.Signal(syscall.SIGKILL)
 		}
-	case fault.Pass:
+	case fault.Pass, fault.Adopt:
 		victim.Signal(syscall.SIGUSR2)
 		select {
 		case <-victim.Done():

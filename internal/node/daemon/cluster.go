@@ -193,8 +193,9 @@ func OpenCluster(settings ClusterFlags, self Self) (*Cluster, error) {
 	if c.kept.log = self.Log; in != nil {
 		c.kept.inherited = in.Kept
 	}
+	_, simulated := self.Network.(Machine)
 	switch {
-	case in != nil:
+	case in != nil && !simulated:
 		c.links, err = InheritedListener(in.Link)
 	case settings.LinkListener != nil:
 		c.links, err = settings.LinkListener()

@@ -12,13 +12,19 @@ import (
 )
 
 // Embedded is a daemon that shares its operating system process with others, as in the whole-cluster simulation. It has
-// the wiring that Run gives a daemon, except for what belongs to the process: signals, kernel timers, memory limits, the
-// service manager, and restarts in place.
+// the wiring that Run gives a daemon, except for what belongs to the process: signals, kernel timers, memory limits and
+// the service manager. A room host can restart in place if its network is a [Machine].
 type Embedded struct{ w *Wiring }
 
 // Embed assembles a daemon on a network. The caller must call Run.
 func Embed(p Process, network Network, log zerolog.Logger) (*Embedded, error) {
-	w := &Wiring{Log: log, Metrics: metric.NewRegistry(), Network: network, embedded: true, hurry: make(chan struct{})}
+	w := &Wiring{Log: log, Metrics: metric.NewRegistry(), Network: network, embedded: true, hurry: make(chan struct{}),
+		restarts: make(chan struct{}, 1)}
+	if m, ok := network.(Machine); ok {
+		if err := w.useMachine(m); err != nil {
+			return nil, err
+		}
+	}
 	var err error
 	if w.Ops, err = opshttp.New(p.Ops, w.Log, w.Metrics); err != nil {
 		return nil, err
@@ -38,6 +44,9 @@ func (e *Embedded) Run(ctx context.Context) error { return e.w.close(e.w.Parts.R
 
 // Hurry acts like a second SIGTERM. It may be called once.
 func (e *Embedded) Hurry() { close(e.w.hurry) }
+
+// Restart acts like SIGUSR2.
+func (e *Embedded) Restart() { e.w.requestRestart() }
 
 // Members returns the daemon's view of the cluster.
 func (e *Embedded) Members() *directory.Members { return e.w.cluster.Members }

@@ -104,8 +104,14 @@ func Program() (string, error) { return program, programErr }
 // and listening sockets, and receives parts as JSON. Exec returns only on failure.
 func (w *Wiring) Exec(path string, c *Cluster, parts any) error {
 	in, err := w.inheritance(c, parts)
-	defer in.close()
 	if err != nil {
+		return err
+	}
+	if w.machine != nil {
+		return w.execOnMachine(in)
+	}
+	defer in.close()
+	if err := w.keepDescriptors(in, c); err != nil {
 		return err
 	}
 	raw, err := json.Marshal(in)
@@ -127,21 +133,27 @@ func (w *Wiring) inheritance(c *Cluster, parts any) (*Inheritance, error) {
 	if in.Gossip == "" {
 		return in, errNoGossip
 	}
-	var err, err2, err3 error
-	in.Ops, err = KeepOpen(w.opsListener)
-	in.Link, err2 = KeepOpen(c.links)
-	in.Parts, err3 = json.Marshal(parts)
-	if fd, err := c.saveHistory(); err == nil {
-		in.History = fd
-	} else {
-		w.Log.Warn().Err(err).Msg("the next process starts with an empty history")
-	}
 	for _, n := range c.Members.View().Nodes {
 		if n.ID != c.ID && len(in.Peers) < maxPeers {
 			in.Peers = append(in.Peers, n.Gossip)
 		}
 	}
-	return in, errors.Join(err, err2, err3)
+	var err error
+	in.Parts, err = json.Marshal(parts)
+	return in, err
+}
+
+// keepDescriptors adds the listeners and the history to an inheritance.
+func (w *Wiring) keepDescriptors(in *Inheritance, c *Cluster) error {
+	var opsErr, linkErr error
+	in.Ops, opsErr = KeepOpen(w.opsListener)
+	in.Link, linkErr = KeepOpen(c.links)
+	if fd, err := c.saveHistory(); err == nil {
+		in.History = fd
+	} else {
+		w.Log.Warn().Err(err).Msg("the next process starts with an empty history")
+	}
+	return errors.Join(opsErr, linkErr)
 }
 
 // close closes the descriptors after a failed handover. Otherwise clients could connect to a listener that this process

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
@@ -38,6 +39,9 @@ func (w *Wiring) DescribeNext(ctx context.Context, t Target, args ...string) ([]
 			return nil, fmt.Errorf("the next process would not start: %w", err)
 		}
 	}
+	if w.machine != nil {
+		return w.machine.Describe()
+	}
 	path, err := w.programOf(t)
 	if err != nil {
 		return nil, err
@@ -62,7 +66,7 @@ func describe(ctx context.Context, path string, args ...string) ([]byte, error) 
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
 		said := bytes.TrimSpace(exit.Stderr)
-		if bytes.Contains(said, []byte(`unexpected argument "describe"`)) {
+		if reason.LacksDescribe(string(said)) {
 			return nil, errors.New("is from an older release, which cannot restart in place")
 		}
 		err = fmt.Errorf("%w: %.200s", err, said)

@@ -49,6 +49,7 @@ type Wiring struct {
 	Builds *undo.Keeper
 
 	embedded     bool     // see Embed
+	machine      Machine  // nil unless an embedded daemon has one
 	cluster      *Cluster // once it is open
 	level        *logLevel
 	opsListener  net.Listener
@@ -220,16 +221,20 @@ func (w *Wiring) handleRestartSignal() (stop func()) {
 	go func() {
 		defer close(done)
 		for range signals {
-			select {
-			case w.restarts <- struct{}{}:
-			default:
-				w.Log.Warn().Msg("SIGUSR2 ignored: a handover is already in progress, or this program does not support it")
-			}
+			w.requestRestart()
 		}
 	}()
 	return func() {
 		signal.Stop(signals)
 		close(signals)
 		<-done
+	}
+}
+
+func (w *Wiring) requestRestart() {
+	select {
+	case w.restarts <- struct{}{}:
+	default:
+		w.Log.Warn().Msg("SIGUSR2 ignored: a handover is already in progress, or this program does not support it")
 	}
 }

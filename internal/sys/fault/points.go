@@ -18,6 +18,7 @@ const (
 	Wake   Where = "wake"   // the host was paused until its lease expired
 	Empty  Where = "empty"  // an empty room is unloaded
 	Pass   Where = "pass"   // a gateway handover
+	Adopt  Where = "adopt"  // a host handover
 )
 
 // Points lists all points.
@@ -42,6 +43,9 @@ var Points = map[string]Where{
 	"fail.before-note": Fail, "fail.noted": Fail,
 	"hold.before": Wake, "hold.done": Wake,
 	"park.before-save": Empty, "park.saved": Empty,
+
+	"handover.announced": Adopt, "handover.written": Adopt, "handover.committed": Adopt,
+	"adopt.taken": Adopt, "adopt.claimed": Adopt, "adopt.resumed": Adopt,
 
 	"pass.begun": Pass, "pass.halted": Pass, "pass.written": Pass, "pass.inherited": Pass, "pass.attached": Pass,
 }

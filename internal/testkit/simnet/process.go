@@ -48,6 +48,10 @@ func (p *Process) PowerOff() { p.kill(false) }
 func (p *Process) kill(notify bool) {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
+	p.killLocked(notify)
+}
+
+func (p *Process) killLocked(notify bool) {
 	p.dead = true
 	if p.net.procs[p.ip] == p {
 		delete(p.net.procs, p.ip)
@@ -55,6 +59,32 @@ func (p *Process) kill(notify bool) {
 	for c := range p.conns {
 		c.closeLocked(notify)
 	}
+}
+
+// Exec kills the process and returns its successor, or nil if it was dead already. The listeners at the ports stay open:
+// connections wait in their backlogs until the successor calls Listen.
+func (p *Process) Exec(ports ...int) *Process {
+	p.net.mu.Lock()
+	defer p.net.mu.Unlock()
+	if p.dead {
+		return nil
+	}
+	next := &Process{net: p.net, ip: p.ip, listeners: map[int]*listener{}, conns: map[*conn]struct{}{}}
+	for _, port := range ports {
+		old := p.listeners[port]
+		if old == nil {
+			continue
+		}
+		l := next.listenLocked(port)
+		l.inherited, l.queue, old.queue = true, old.queue, nil
+		for _, c := range l.queue {
+			delete(p.conns, c)
+			c.proc, next.conns[c] = next, struct{}{}
+		}
+	}
+	p.killLocked(true)
+	p.net.procs[p.ip] = next
+	return next
 }
 
 // Dead reports whether the process has been killed.
@@ -132,12 +162,20 @@ func (p *Process) reach(ctx context.Context, ip string) bool {
 
 func (p *Process) addr(port int) *net.TCPAddr { return &net.TCPAddr{IP: net.ParseIP(p.ip), Port: port} }
 
-// Listen accepts connections at a port of the process, in place of any earlier listener.
+// Listen accepts connections at a port of the process, in place of any earlier listener that it has not inherited.
 func (p *Process) Listen(port int) net.Listener {
-	l := &listener{proc: p, addr: p.addr(port)}
-	l.changed.L = &p.net.mu
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
+	if l := p.listeners[port]; l != nil && l.inherited {
+		l.inherited = false
+		return l
+	}
+	return p.listenLocked(port)
+}
+
+func (p *Process) listenLocked(port int) *listener {
+	l := &listener{proc: p, addr: p.addr(port)}
+	l.changed.L = &p.net.mu
 	p.listeners[port] = l
 	return l
 }
@@ -148,6 +186,8 @@ type listener struct {
 	changed sync.Cond
 	queue   []*conn
 	closed  bool
+
+	inherited bool // through Exec, and not yet returned by Listen
 }
 
 func (l *listener) Accept() (net.Conn, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
@@ -96,15 +97,18 @@ func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverSt
 		ho.health.bypassed.Store(false)
 		return nil, false, err
 	}
+	fault.Point("handover.announced")
 	ho.table.awaitActivations(ctx)
 	l.Rooms = ho.table.load().Rooms
 	began := time.Now()
 	p := ho.handAll(ctx, file, until, o)
 	p.list(l)
+	fault.Point("handover.written")
 	if err = file.Commit(head); err != nil {
 		file.Abort()
 		l.Failed = err.Error()
 	}
+	fault.Point("handover.committed")
 	l.Frozen = time.Since(began)
 	l.Lease, l.Leases = head.Lease, ho.lease.Taken()
 	p.report(&ho.log, l)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
@@ -123,7 +125,7 @@ func (ho *Handover) adopt(ctx context.Context) {
 	ho.log.WithLevel(level).Int("rooms", rep.Rooms).Int("shared", rep.Shared).Int("stored", rep.Stored).
 		Int("other", rep.Other).
 		Int("rewound", rep.Rewound).Int("lost", rep.Lost).Float64("took_ms", rep.TotalMS).
-		Msg("adopted the rooms of the previous process")
+		Msg(reason.LogAdopted)
 }
 
 // takeFile waits for the store, and then takes ownership of the file. Until then it changes nothing, so the next
@@ -175,6 +177,7 @@ func (ho *Handover) endMark(node directory.NodeID, mark, holder snapshot.Holder)
 
 // adoptAll adopts every room in a file.
 func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *api.Adoption) {
+	fault.Point("adopt.taken")
 	rep.Build = file.Build
 	flights := ho.table.expectAll(file, ho.kinds)
 	ho.adoption.waits.Store(false)
@@ -273,6 +276,7 @@ func (ho *Handover) takeClaims(ctx context.Context, part []handover.Room) []take
 		asking.Go(func() { out[i].grant, out[i].err = ho.takeClaim(ctx, part[i].Claim) })
 	}
 	asking.Wait()
+	fault.Point("adopt.claimed")
 	return out
 }
 
@@ -318,7 +322,7 @@ func (ho *Handover) adoptOne(ctx context.Context, file *handover.Reader, on take
 	case errors.As(err, &held), wire.CodeOf(err).Code == wire.CodeNoRoom:
 		return adoptedElse
 	}
-	ho.log.Error().Err(err).Str("room", string(f.id)).Msg("failed to adopt a room of the previous process")
+	ho.log.Error().Err(err).Str("room", string(f.id)).Msg(reason.LogAdoptionFailed)
 	return adoptedRefused
 }
 
@@ -371,6 +375,7 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 	if !ho.starter.addLive(r) {
 		return errors.New("host lost its lease during adoption")
 	}
+	fault.Point("adopt.resumed")
 	ho.placed(f.id)
 	return nil
 }
