@@ -49,8 +49,7 @@ func (s *simulation) crash(r random, n *node) {
 	p := s.current(n)
 	if r.oneIn(3) {
 		s.faultf("power off %s", n.name)
-		p.PowerOff()
-		p.kill()
+		p.powerOff()
 		s.partition(duration(r), func(from, to string) bool { return from == n.ip || to == n.ip })
 	} else {
 		s.faultf("kill %s", n.name)

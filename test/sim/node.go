@@ -40,6 +40,11 @@ const slowCall = 0xff
 type node struct {
 	name, ip string
 	host     bool
+	beside   *node // if not nil, the host whose shared memory this one uses too
+
+	// supervised is set during a restart in place. That fault has claimed the node, but lets faults at points strike, and
+	// starts the node again if they kill it.
+	supervised atomic.Bool
 
 	// Guarded by simulation.mu.
 	claimed bool // by a fault
@@ -54,7 +59,14 @@ type process struct {
 	daemon *daemon.Embedded
 	stop   context.CancelFunc
 	hurry  func()
-	ended  chan struct{}
+	ended  chan struct{} // closed when its goroutines have returned
+	gone   chan struct{} // closed when it is killed or exits
+	cutOff func()        // from the network, the store and shared memory; closes gone
+
+	memory           *sharedMemory
+	installed        atomic.Int64           // the build that a restart in place runs
+	successor        atomic.Pointer[launch] // after an exec
+	refused, adopted chan restartReport     // capacity 1
 
 	stuck       atomic.Pointer[[]string]  // the store's methods whose calls hang
 	unanswered  atomic.Pointer[string]    // the method whose replies are lost
@@ -94,28 +106,57 @@ func (n network) Gossip(addr string) memberlist.Transport { return n.Process.Gos
 // processLog drops what a process logs after it was killed.
 type processLog struct {
 	*history
-	process *simnet.Process
+	process *process
 }
 
 func (l processLog) Write(p []byte) (int, error) {
 	if l.process.Dead() {
 		return len(p), nil
 	}
+	if err := l.process.watchRestarts(p); err != nil {
+		l.failf(l.process.node.name, "logs %s: %v", p, err)
+	}
 	return l.history.Write(p)
 }
 
 // start starts a process on a node, with the wiring and the flags of the real daemons.
 func (s *simulation) start(n *node) {
-	p := &process{Process: s.net.Process(n.ip), node: n, ended: make(chan struct{})}
-	log := zerolog.New(processLog{s.history, p.Process}).Level(s.logLevel).With().Str("self", n.name).Logger()
+	s.launch(n, launch{sockets: s.net.Process(n.ip), build: s.pickBuild(n)})
+}
+
+func (s *simulation) pickBuild(n *node) int {
 	s.mu.Lock()
-	n.process = p
+	defer s.mu.Unlock()
+	if !n.host || s.nextBuild == nil {
+		return 0
+	}
+	return s.nextBuild()
+}
+
+func (s *simulation) kindsOf(p *process) []rooms.Kind {
+	kinds := []rooms.Kind{racedKind}
+	for _, w := range s.workloads {
+		kinds = append(kinds, w.kinds(p)...)
+	}
+	return kinds
+}
+
+func (s *simulation) launch(n *node, l launch) *process {
+	p := &process{
+		Process: l.sockets, node: n, build: l.build, ended: make(chan struct{}), gone: make(chan struct{}),
+		refused: make(chan restartReport, 1), adopted: make(chan restartReport, 1),
+	}
+	log := zerolog.New(processLog{s.history, p}).Level(s.logLevel).With().Str("self", n.name).Logger()
+	s.mu.Lock()
 	s.processes = append(s.processes, p)
 	label := fmt.Sprint(len(s.processes) - 1)
-	if n.host && s.nextBuild != nil {
-		p.build = s.nextBuild()
-	}
 	s.mu.Unlock()
+	p.memory = s.attachMemory(n, label)
+	p.cutOff = sync.OnceFunc(func() {
+		p.Kill()
+		p.memory.detach()
+		close(p.gone)
+	})
 
 	// Goroutines inherit the labels, which tell a fault point whose goroutine has reached it.
 	labels := pprof.Labels("seed", fmt.Sprint(s.Seed), "node", n.name, processLabel, label)
@@ -128,14 +169,10 @@ func (s *simulation) start(n *node) {
 			}
 		}
 		if n.host {
-			kinds := []rooms.Kind{racedKind}
-			for _, w := range s.workloads {
-				kinds = append(kinds, w.kinds(p)...)
-			}
-			p.daemon, err = roomd.Embed(s.flags(n), net, s.store.connect(p, s.reached), log,
-				s.routesOf(p), kinds...)
+			p.daemon, err = roomd.Embed(s.flags(p), machine{net, s, p, l.inheritance}, s.store.connect(p, s.reached), log,
+				s.routesOf(p), s.kindsOf(p)...)
 		} else {
-			p.daemon, err = gatewayd.Embed(s.flags(n), net, log)
+			p.daemon, err = gatewayd.Embed(s.flags(p), net, log)
 		}
 		if err != nil {
 			panic(fmt.Sprintf("start %s: %v", n.name, err))
@@ -146,18 +183,23 @@ func (s *simulation) start(n *node) {
 		})
 		ctx, p.stop = context.WithCancel(ctx)
 		p.hurry = sync.OnceFunc(p.daemon.Hurry)
+		s.mu.Lock()
+		n.process = p
+		s.mu.Unlock()
 		go s.watchView(p)
 		go func() {
 			defer close(p.ended)
 			if err := p.daemon.Run(ctx); ctx.Err() == nil {
 				s.failf(n.name, "exited: %v", err)
 			}
-			p.Kill()
+			p.cutOff()
 		}()
 	})
+	return p
 }
 
-func (s *simulation) flags(n *node) []string {
+func (s *simulation) flags(p *process) []string {
+	n := p.node
 	var seeds []string
 	for _, other := range s.nodes {
 		seeds = append(seeds, other.ip+gossipPort)
@@ -167,7 +209,7 @@ func (s *simulation) flags(n *node) []string {
 		"--join", strings.Join(seeds, ","), "--cluster-key-file", s.files.clusterKey, "--ops-token-file", s.files.opsTokens,
 	}
 	if n.host {
-		return append(flags, "--shared-memory", "")
+		return append(flags, "--shared-memory", p.memory.link)
 	}
 	return append(flags, "--listen", n.ip+playersPort, "--auth-keys", "HS256:"+s.files.playerKey, "--io-uring", "off", "--insecure-no-tls",
 		"--guests", "--outbox-bytes", "65536", "--connection-joins", fmt.Sprint(s.joinRate))
@@ -176,9 +218,16 @@ func (s *simulation) flags(n *node) []string {
 // kill ends a process like SIGKILL. Goroutines can't be killed, so it is cut off from the network and the store, and
 // then shuts down where nobody can see it.
 func (p *process) kill() {
-	p.Kill()
+	p.cutOff()
 	p.stop()
 	p.hurry()
+}
+
+// powerOff is like kill, but peers are not told, and shared memory is lost.
+func (p *process) powerOff() {
+	p.PowerOff()
+	p.kill()
+	p.memory.erase()
 }
 
 // current returns the node's latest process.

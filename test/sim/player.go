@@ -20,6 +20,8 @@ type player struct {
 	s     *simulation
 	name  string
 	guest string // if set, the guest token that it presents in place of its own token
+
+	spared bool // by the faults of clients; guarded by simulation.mu
 }
 
 func (s *simulation) newPlayer(name string) *player {
@@ -31,11 +33,20 @@ func (s *simulation) newPlayer(name string) *player {
 	return p
 }
 
+// newSparedPlayer returns a player whose own line never fails, so that all that it notices is due to the cluster.
+func (s *simulation) newSparedPlayer(name string) *player {
+	p := s.newPlayer(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.spared = true
+	return p
+}
+
 // somePlayers picks about a third of the players.
 func (s *simulation) somePlayers(r random) []*player {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(s.players), func(*player) bool { return !r.oneIn(3) })
+	return slices.DeleteFunc(slices.Clone(s.players), func(p *player) bool { return p.spared || !r.oneIn(3) })
 }
 
 func (s *simulation) gatewayURLs() (urls []string) {

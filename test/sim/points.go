@@ -26,7 +26,7 @@ type trap struct {
 // points returns the fault points that the simulation can reach.
 func points() map[string]fault.Where {
 	all := maps.Clone(fault.Points)
-	maps.DeleteFunc(all, func(_ string, where fault.Where) bool { return where == fault.Pass }) // needs exec
+	maps.DeleteFunc(all, func(_ string, where fault.Where) bool { return where == fault.Pass }) // needs real sockets
 	maps.Copy(all, storePoints)
 	return all
 }
@@ -65,7 +65,7 @@ func (s *simulation) atPoint(r random, act func(p *process, point string) (rest 
 	t := &trap{point: pick(r, s.Points)}
 	where := points()[t.point]
 	t.skip.Store(int32(r.IntN(3)))
-	if where == fault.Fail {
+	if where == fault.Fail || where == fault.Adopt {
 		t.skip.Store(0)
 	}
 	sprung := make(chan func(), 1)
@@ -115,6 +115,9 @@ func (s *simulation) provoke(r random, where fault.Where) {
 		s.crashHost(r)
 	case where == fault.Wake:
 		s.pauseHost(r)
+	case where == fault.Adopt:
+		defer s.nodeFaults.begin()() // an outage can outlast the time for which the others wait
+		s.restartHost(r)
 	}
 }
 
@@ -122,6 +125,11 @@ func (s *simulation) provoke(r random, where fault.Where) {
 func (s *simulation) crashAtPoint(r random) {
 	after := pick(r, []time.Duration{0, 0, r.between(time.Millisecond, 200*time.Millisecond)})
 	s.atPoint(r, func(p *process, point string) func() {
+		if p.node.supervised.Load() {
+			s.faultf("kill %s at %s", p.node.name, point)
+			p.kill()
+			return func() {}
+		}
 		if !s.claim(p.node) {
 			return nil
 		}
@@ -142,10 +150,11 @@ func (s *simulation) crashAtPoint(r random) {
 func (s *simulation) pauseAtPoint(r random) {
 	d := r.between(500*time.Millisecond, 6*time.Second)
 	s.atPoint(r, func(p *process, point string) func() {
-		if !s.claim(p.node) {
+		if s.claim(p.node) {
+			defer s.release(p.node)
+		} else if !p.node.supervised.Load() {
 			return nil
 		}
-		defer s.release(p.node)
 		s.faultf("%s reaches %s", p.node.name, point)
 		s.pause(p.node, d)
 		return func() {}

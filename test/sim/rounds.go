@@ -30,9 +30,12 @@ type impact int
 
 const (
 	unnoticed impact = iota
+	planned          // like delays, but part of a deploy, which players must not notice
 	delays           // calls may be slow, or fail
 	disrupts         // nodes may also lose sight of each other, and take over rooms
 )
+
+var rollout = faultKind{"rollout", losesHost, planned, (*simulation).rollOut}
 
 var faultKinds = []faultKind{
 	{"crash-host", losesHost, disrupts, (*simulation).crashHost},
@@ -57,6 +60,13 @@ var faultKinds = []faultKind{
 	{"outage-at-point", losesHost, delays, (*simulation).outageAtPoint},
 	{"poison", losesHost, delays, (*simulation).poison},
 
+	{"restart-in-place", losesHost, planned, (*simulation).restartHost},
+	rollout,
+	{"restart-late", losesHost, disrupts, (*simulation).restartLate},
+	{"restart-damaged", losesHost, disrupts, (*simulation).restartDamaged},
+	{"restart-into-outage", losesHost, disrupts, (*simulation).restartIntoOutage},
+	{"stop-during-outage", losesHost, disrupts, (*simulation).stopDuringOutage},
+
 	{"rollback", losesWrites, delays, (*simulation).rollBack},
 	{"rollback-late", losesWrites, delays, (*simulation).rollBackLate},
 	{"rollback-and-outage", losesWrites, delays, (*simulation).rollBackAndFail},
@@ -69,7 +79,7 @@ var faultKinds = []faultKind{
 	{"stall-at-point", harmless, disrupts, func(s *simulation, r random) { s.stallAtPoint(r, 800*time.Millisecond) }},
 	{"jitter-store", harmless, delays, (*simulation).jitterStore},
 	{"delay", harmless, delays, (*simulation).delayTraffic},
-	{"drain", harmless, delays, (*simulation).drain},
+	{"drain", harmless, planned, (*simulation).drain},
 	{"migrate", harmless, unnoticed, (*simulation).migrate},
 	{"duplicate-packets", harmless, unnoticed, (*simulation).duplicatePackets},
 	{"rebalance", harmless, unnoticed, (*simulation).rebalance},
@@ -114,6 +124,9 @@ func (s *simulation) injectFaults(ctx context.Context) {
 func (s *simulation) inject(r random, f faultKind) {
 	s.count("fault "+f.name, 1)
 	if f.impact >= delays {
+		defer s.accidents.begin()()
+	}
+	if f.impact >= planned {
 		defer s.delayFaults.begin()()
 	}
 	if f.impact == disrupts {
@@ -124,6 +137,9 @@ func (s *simulation) inject(r random, f faultKind) {
 
 // pickRound picks one to three faults that may coincide.
 func (s *simulation) pickRound(r random) (round []faultKind, c class) {
+	if slices.ContainsFunc(s.workloads, isDeployer) && r.oneIn(3) {
+		return []faultKind{rollout}, rollout.class
+	}
 	for range 1 + r.IntN(3) {
 		f := pick(r, s.faults)
 		switch {

@@ -14,6 +14,14 @@ type workload interface {
 	run(ctx context.Context, r random)
 }
 
+// A deployer is a workload about deploys. A third of its run's rounds are rollouts, whichever faults the run has.
+type deployer interface{ needsRollouts() }
+
+func isDeployer(w workload) bool {
+	_, is := w.(deployer)
+	return is
+}
+
 type workloadKind struct {
 	name string
 	new  func(*simulation, random) workload
@@ -51,6 +59,9 @@ var workloadKinds = []workloadKind{
 	{"imports", newImports},
 	{"deletions", newDeletions},
 	{"guests", newGuestMoves},
+	{"restarts", newRestarts},
+	{"lists", newLists},
+	{"versions", newVersions},
 }
 
 // expectedCounts names what the fixed seeds must have done, because a simulation that has stopped doing something would pass.
@@ -61,4 +72,5 @@ var expectedCounts = []string{
 	"visits to own rooms", "intrusions", "admissions",
 	"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
 	"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
+	"lists", "watched lists", "incomplete lists", "states upgraded",
 }

@@ -1,0 +1,80 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/roomd"
+	"github.com/limpet-games/limpet/internal/testkit/simnet"
+)
+
+// machine is the operating system of a host's process.
+type machine struct {
+	network
+	s           *simulation
+	p           *process
+	inheritance []byte
+}
+
+var _ daemon.Machine = machine{}
+
+// launch is what a process starts with.
+type launch struct {
+	sockets     *simnet.Process
+	build       int
+	inheritance []byte // nil unless it follows an exec
+}
+
+var errProcessGone = errors.New("the process has ended")
+
+func (m machine) Inheritance() []byte { return m.inheritance }
+
+func (m machine) Exit() { m.p.kill() }
+
+// Describe also installs the build that it describes.
+func (m machine) Describe() ([]byte, error) {
+	next := &process{Process: m.p.Process, node: m.p.node, build: m.s.pickBuild(m.p.node)}
+	m.p.installed.Store(int64(next.build))
+	return roomd.Describe(m.s.kindsOf(next)...)
+}
+
+// Exec leaves it to whoever has asked for the restart to launch the successor.
+func (m machine) Exec(inheritance []byte) error {
+	if sockets := m.p.Exec(port(m.IP()+linkPort), port(m.IP()+opsPort)); sockets != nil {
+		m.p.successor.Store(&launch{sockets, int(m.p.installed.Load()), inheritance})
+	}
+	m.p.kill()
+	return errProcessGone
+}
+
+// restartReport is what a host logs about a restart in place. The admin API has the same, but next to the real process
+// ID and CPU time, with which a seed would not replay.
+type restartReport struct {
+	Error                                string // why the host has refused
+	Rooms, Shared, Stored, Rewound, Lost int    // of its successor's adoption
+}
+
+// watchRestarts passes on a line of the process's log if it is a restartReport.
+func (p *process) watchRestarts(line []byte) error {
+	var to chan restartReport
+	switch {
+	case bytes.Contains(line, []byte(`"restart failed"`)):
+		to = p.refused
+	case bytes.Contains(line, []byte(reason.LogAdopted)):
+		to = p.adopted
+	default:
+		return nil
+	}
+	var report restartReport
+	if err := json.Unmarshal(line, &report); err != nil {
+		return err
+	}
+	select {
+	case to <- report:
+	default:
+	}
+	return nil
+}
