@@ -14,8 +14,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// logbook is a room that records and repeats its inputs.
-type logbook struct {
+// scroll is a room that records and repeats its inputs.
+type scroll struct {
 	rooms.Base
 	state struct {
 		Title string
@@ -23,24 +23,24 @@ type logbook struct {
 	}
 }
 
-func (d *logbook) State() any { return &d.state }
+func (d *scroll) State() any { return &d.state }
 
-func (d *logbook) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (d *scroll) Input(r rooms.Room, _ rooms.Member, data []byte) {
 	if string(data) == "close" {
-		r.Close("the logbook is full")
+		r.Close("the scroll is full")
 		return
 	}
 	d.state.Lines = append(d.state.Lines, string(data))
 	r.All().Send(data)
 }
 
-func (d *logbook) Request(rooms.Room, rooms.Member, []byte) ([]byte, error) {
+func (d *scroll) Request(rooms.Room, rooms.Member, []byte) ([]byte, error) {
 	return []byte(strings.Join(d.state.Lines, " ")), nil
 }
 
-const logbookRoom = "logbook/one"
+const scrollRoom = "scroll/one"
 
-// claimScript is a script with one player in a logbook.
+// claimScript is a script with one player in a scroll.
 type claimScript struct {
 	*script
 	host   *node
@@ -50,18 +50,18 @@ type claimScript struct {
 }
 
 func newClaimScript(s *script) *claimScript {
-	s.serve(rooms.Kind{Name: "logbook", Durability: rooms.Checkpoint(time.Second), Grace: longGrace,
-		New: func() rooms.Handler { return new(logbook) }})
+	s.serve(rooms.Kind{Name: "scroll", Durability: rooms.Checkpoint(time.Second), Grace: longGrace,
+		New: func() rooms.Handler { return new(scroll) }})
 	c := &claimScript{script: s, empty: s.replicate()}
 	var err error
-	c.tab, err = s.newPlayer("ann").open(logbookRoom, nil, nil, func(_ *client.Room, e client.Event) {
+	c.tab, err = s.newPlayer("ann").open(scrollRoom, nil, nil, func(_ *client.Room, e client.Event) {
 		switch e.(type) {
 		case *client.Rewound, *client.Gap:
 			c.losses.Add(1)
 		}
 	})
 	s.must(err)
-	c.host = s.hostOf(logbookRoom)
+	c.host = s.hostOf(scrollRoom)
 	return c
 }
 
@@ -75,7 +75,7 @@ func (c *claimScript) post(path, body string) {
 }
 
 func (c *claimScript) migrate() {
-	c.post("/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, logbookRoom, c.hostAfter(c.host).name))
+	c.post("/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, scrollRoom, c.hostAfter(c.host).name))
 }
 
 // migrateToSilentHost keeps the room paused, because its target does not confirm that it has given up.
@@ -89,7 +89,7 @@ func (c *claimScript) migrateToSilentHost() {
 }
 
 func (c *claimScript) importTitle() {
-	c.post("/v1/data/import", fmt.Sprintf(`{"room":%q,"field":"Title","force":true,"state":"new"}`, logbookRoom))
+	c.post("/v1/data/import", fmt.Sprintf(`{"room":%q,"field":"Title","force":true,"state":"new"}`, scrollRoom))
 }
 
 func (c *claimScript) loseRoom() { c.failOver(c.empty) }
@@ -154,7 +154,7 @@ func TestScriptedTroubleWhileAClaimChanges(t *testing.T) {
 						c.wantLines("one two")
 					}
 					if n := c.losses.Load(); n > 0 && !trouble.mayRewind {
-						s.failf(logbookRoom, "its player has seen %d rewinds or gaps", n)
+						s.failf(scrollRoom, "its player has seen %d rewinds or gaps", n)
 					}
 				})
 			})
@@ -166,10 +166,10 @@ func TestScriptedTroubleWhileAClaimChanges(t *testing.T) {
 func (c *claimScript) wantClosed(hostWasLost bool) {
 	why := c.tab.over()
 	if why == nil || (!hostWasLost && !hasCode(why, wire.CodeRoomClosed)) {
-		c.failf(logbookRoom, "has closed, and its player was told: %v", why)
+		c.failf(scrollRoom, "has closed, and its player was told: %v", why)
 	}
-	if n := c.hostOf(logbookRoom); n != nil {
-		c.failf(logbookRoom, "has closed, and still runs on %s", n.name)
+	if n := c.hostOf(scrollRoom); n != nil {
+		c.failf(scrollRoom, "has closed, and still runs on %s", n.name)
 	}
 }
 
@@ -178,10 +178,10 @@ func (c *claimScript) wantLines(want string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if got, err := c.tab.room.Request(ctx, []byte("read")); string(got) != want {
-		c.failf(logbookRoom, "has %q (%v), want %q", got, err, want)
+		c.failf(scrollRoom, "has %q (%v), want %q", got, err, want)
 	}
 	time.Sleep(2 * time.Second)
 	if st := c.tab.room.Status(); st.Durable != st.Sent {
-		c.failf(logbookRoom, "has stored %d of %d inputs", st.Durable, st.Sent)
+		c.failf(scrollRoom, "has stored %d of %d inputs", st.Durable, st.Sent)
 	}
 }
