@@ -135,6 +135,9 @@ func (w *admission) run(ctx context.Context, r random) {
 		})
 	}
 	wg.Wait()
+	if w.s.realTime {
+		return
+	}
 	w.s.awaitCalm()
 	time.Sleep(calmFor)
 	if room := pick(r, clubs); !w.s.failed() {

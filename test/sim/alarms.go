@@ -106,7 +106,7 @@ func (w *alarms) use(ctx context.Context, r random, room string) {
 		}
 	case len(got.Fired) != 1 || got.Fired[0].Before(got.Due) || got.Fired[0].After(asked.Add(-time.Second)):
 		w.s.failf(room, "the alarm is %+v, want it fired once when due, and before the query at %v", got, asked)
-	case got.Due.After(calm) && got.Fired[0].Sub(got.Due) > time.Second:
+	case !w.s.realTime && got.Due.After(calm) && got.Fired[0].Sub(got.Due) > time.Second:
 		w.s.failf(room, "the alarm fired %v late without a fault", got.Fired[0].Sub(got.Due))
 	}
 	w.s.count("alarms", 1)

@@ -93,7 +93,9 @@ func (s *simulation) verifyCreateRace() {
 	}
 	wg.Wait()
 	for n := range created {
-		if got := created[n].Load(); got != 1 {
+		got := created[n].Load()
+		mayBothFail := s.realTime // by timing out
+		if got > 1 || (got == 0 && !mayBothFail) {
 			s.failf(fmt.Sprint(racedKind.Name, "/", n), "%d players have created it", got)
 		}
 	}

@@ -74,6 +74,9 @@ func (w creation) run(ctx context.Context, r random) {
 		})
 	}
 	wg.Wait()
+	if w.s.realTime { // what follows holds only without delays
+		return
+	}
 	w.s.awaitCalm()
 	p := w.s.newPlayer("stranger")
 	for _, room := range []string{"gate/refused", "jgate/refused"} {

@@ -103,8 +103,7 @@ func (w *deletions) run(ctx context.Context, r random) {
 			w.s.failf(user, "the deletion was answered %s", res)
 		}
 		wg.Go(func() { // only the host that has accepted a deletion notices that a rollback has lost it
-			time.Sleep(settleTime)
-			eventually(retryFor, func() bool { return w.s.delayFaults.noneSince(time.Now().Add(settleTime)) })
+			w.s.awaitRollbacks()
 			mu.Lock()
 			defer mu.Unlock()
 			if w.s.rollbacks.noneSince(began) || w.s.nodeFaults.noneSince(began) {

@@ -149,8 +149,7 @@ func (w *operator) run(ctx context.Context, r random) {
 		problem := w.handle(r, in)
 		wg.Go(func() {
 			// Hosts do not repeat an operator's commands after a rollback.
-			time.Sleep(settleTime)
-			eventually(retryFor, func() bool { return w.s.delayFaults.noneSince(time.Now().Add(settleTime)) })
+			w.s.awaitRollbacks()
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

@@ -152,7 +152,7 @@ func (w *queueing) play(ctx context.Context, r random, party []*player) {
 		ticket.Party, ticket.PartySize = fmt.Sprint(r.Uint64()), len(party)
 	}
 	var tickets []*queueTicket
-	began, calm := time.Now(), ctx.Err() != nil
+	began, calm := time.Now(), ctx.Err() != nil && !w.s.realTime
 	for _, p := range party {
 		t, err := w.join(p, ticket)
 		if err != nil && (calm || !hasCode(err, wire.CodeRefused)) {

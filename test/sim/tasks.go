@@ -149,10 +149,10 @@ func (w *tasks) run(ctx context.Context, r random) {
 	if !w.verify() {
 		return
 	}
-	if r.oneIn(4) {
+	if r.oneIn(4) && !w.s.realTime {
 		w.verifyNotDegraded(r)
 	}
-	if r.oneIn(8) {
+	if r.oneIn(8) && !w.s.realTime {
 		w.verifyPrompt(r)
 	}
 	// Only now are the rooms asked, as that would load one whose tasks are stranded.

@@ -101,6 +101,9 @@ func (w *ticks) kinds(p *process) []rooms.Kind {
 // store and the other nodes, or the store has lost its claim. A host that rejoins the others is told at once; one that
 // has only lost some of their messages may have to wait for the directory's anti-entropy.
 func (w *ticks) ticked(room string, c *roomCopy) {
+	if w.s.realTime { // any host may seem cut off
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
