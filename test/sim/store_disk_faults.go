@@ -86,9 +86,7 @@ func (s *simulation) losePower(r random, keep survival) {
 	sleepUntil(off, 3*time.Second)
 	old.disk.PowerOff()
 	for _, n := range s.nodes {
-		p := s.current(n)
-		p.PowerOff()
-		p.kill()
+		s.current(n).powerOff()
 	}
 	s.faultf("the power fails at write %d; the log is synced up to %d", old.disk.Position(), old.disk.Synced(walName))
 

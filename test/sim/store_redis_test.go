@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"runtime"
 	"slices"
@@ -31,7 +32,7 @@ var timedWorkloads = []string{"lag", "overload"}
 var nodeFaultsWithRedis = [][]string{
 	{"crash-host", "migrate"},
 	{"pause-host", "jitter-store", "duplicate-packets"},
-	{"stop-host", "reload", "poison"},
+	{"stop-host", "restart-in-place", "reload", "poison"},
 	{"isolate", "drain", "duplicate-tab"},
 	{"crash-host", "crash-gateway", "cut-store"},
 }
@@ -42,14 +43,6 @@ func TestRedis(t *testing.T) {
 	if err != nil {
 		t.Fatalf("LIMPET_SIM_SEED: %v", err)
 	}
-	sc := scenario{Seed: seed, Hosts: 3, Workloads: names("LIMPET_SIM_WORKLOADS")}
-	if len(sc.Workloads) == 0 {
-		for _, w := range workloadKinds {
-			if !slices.Contains(timedWorkloads, w.name) {
-				sc.Workloads = append(sc.Workloads, w.name)
-			}
-		}
-	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cores))
 	defer invariant.Observe(invariant.Observer{
 		Violated: func(subject, text string) { t.Errorf("%s: invariant violated: %s", subject, text) },
@@ -58,9 +51,27 @@ func TestRedis(t *testing.T) {
 	redisstore.LogClient(zerolog.Nop()) // the hosts log their errors
 	var wg sync.WaitGroup
 	for name, shards := range map[string]int{"single": 1, "cluster": 3} {
-		wg.Go(func() { t.Run(name, func(t *testing.T) { testOnRedis(t, sc, shards) }) })
+		for i, workloads := range workloadGroups() {
+			sc := scenario{Seed: seed, Hosts: 3, Workloads: workloads}
+			wg.Go(func() { t.Run(fmt.Sprint(name, "-", i+1), func(t *testing.T) { testOnRedis(t, sc, shards) }) })
+		}
 	}
 	wg.Wait()
+}
+
+// workloadGroups divides the workloads among three clusters, because together they have more kinds than a host may serve.
+func workloadGroups() [][]string {
+	if wanted := names("LIMPET_SIM_WORKLOADS"); len(wanted) > 0 {
+		return [][]string{wanted}
+	}
+	groups := make([][]string, 3)
+	for i, w := range workloadKinds {
+		if !slices.Contains(timedWorkloads, w.name) {
+			g := i % len(groups)
+			groups[g] = append(groups[g], w.name)
+		}
+	}
+	return groups
 }
 
 // testOnRedis repeats a run that has failed after the machine froze. Some checkers give the cluster a fixed time to finish
