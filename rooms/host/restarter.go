@@ -21,6 +21,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/canary"
 	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
@@ -59,11 +60,18 @@ func requestOf(q api.RestartOrder, plan *RestartState) restartRequest {
 // responseDelay lets the response to a command leave before this program is replaced.
 const responseDelay = 50 * time.Millisecond
 
+// startPoll is how often a host that has to stop checks whether it has started.
+const startPoll = 50 * time.Millisecond
+
 // quietSlack is the time that a restart gets in addition to its handover.
 const quietSlack = 5 * time.Second
 
 // run waits for restart requests. A successful restart does not return.
 func (r *restarter) run(ctx context.Context) error {
+	if in := r.wiring.Inherited; in != nil && in.Stopping {
+		r.finishStop(ctx)
+		return nil
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -75,6 +83,19 @@ func (r *restarter) run(ctx context.Context) error {
 			r.recordFailure(r.restart(ctx, q))
 		}
 	}
+}
+
+// finishStop acts on a stop signal that the previous process received during its handover, and returns when ctx is done.
+// The host first adopts its rooms and finds the other hosts, so that it can drain.
+func (r *restarter) finishStop(ctx context.Context) {
+	r.wiring.Log.Info().Msg("a stop signal arrived during the handover: stopping once the rooms are adopted")
+	starting, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	for starting.Err() == nil && (r.host.Handover.Phase() == "starting" || r.cluster.Joined() != nil) {
+		retry.Sleep(starting, startPoll)
+	}
+	r.wiring.Stop()
+	<-ctx.Done()
 }
 
 // signalled restarts like a command without --force.
@@ -109,11 +130,13 @@ func (r *restarter) restart(ctx context.Context, q restartRequest) error {
 	resume := r.routes.Pause()
 	defer resume()
 	r.child.Quiet(r.timeout + quietSlack)
-	legacy, over, err := r.host.Handover.Start(ctx, engine.HandOverOptions{
+	// A stop signal must not cut the handover short, which would rewind the remaining rooms. The successor inherits it.
+	legacy, over, err := r.host.Handover.Start(context.WithoutCancel(ctx), engine.HandOverOptions{
 		Within: r.timeout, Build: version.Program(), Gone: q.gone,
 		Tell: func(ctx context.Context) { r.detector.TellRestarting(ctx, r.cluster.ID, r.timeout) },
 	})
 	if err == nil {
+		r.wiring.ResetStopSignals() // for good: this program ends either way
 		err, over = r.wiring.Exec(path, r.cluster, legacy), true
 	}
 	if over {

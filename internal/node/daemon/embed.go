@@ -40,7 +40,12 @@ func Embed(p Process, network Network, log zerolog.Logger) (*Embedded, error) {
 }
 
 // Run runs the daemon until a part fails or ctx is done. Canceling ctx acts like SIGTERM.
-func (e *Embedded) Run(ctx context.Context) error { return e.w.close(e.w.Parts.Run(ctx)) }
+func (e *Embedded) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	e.w.stopSignals = &stopSignals{stopped: ctx, cancel: cancel}
+	return e.w.close(e.w.Parts.Run(ctx))
+}
 
 // Hurry acts like a second SIGTERM. It may be called once.
 func (e *Embedded) Hurry() { close(e.w.hurry) }

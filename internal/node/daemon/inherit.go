@@ -34,6 +34,8 @@ type Inheritance struct {
 	Parts   json.RawMessage `json:"parts"` // state of the process's parts
 	// Kept holds the values of Cluster.Keep.
 	Kept map[string]json.RawMessage `json:"kept,omitempty"`
+	// Stopping is set if a stop signal arrived during the handover. The successor has to act on it.
+	Stopping bool `json:"stopping,omitempty"`
 }
 
 // inherit returns the predecessor's inheritance, or nil on a fresh start.
@@ -101,7 +103,7 @@ func findProgram() (string, error) {
 func Program() (string, error) { return program, programErr }
 
 // Exec runs the program at path, from [Wiring.PrepareHandover], in this process. It has the same arguments, environment
-// and listening sockets, and receives parts as JSON. Exec returns only on failure.
+// and listening sockets, and receives parts as JSON. Call [Wiring.ResetStopSignals] first. Exec returns only on failure.
 func (w *Wiring) Exec(path string, c *Cluster, parts any) error {
 	in, err := w.inheritance(c, parts)
 	if err != nil {
@@ -130,6 +132,7 @@ const maxPeers = 32
 
 func (w *Wiring) inheritance(c *Cluster, parts any) (*Inheritance, error) {
 	in := &Inheritance{PID: os.Getpid(), Boot: c.boot, Gossip: c.Members.Addr(), Build: c.build.Load(), Kept: c.kept.encode()}
+	in.Stopping = w.stopSignals.stopped.Err() != nil
 	if in.Gossip == "" {
 		return in, errNoGossip
 	}

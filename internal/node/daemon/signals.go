@@ -29,6 +29,7 @@ func Signals(parent context.Context, now func()) (ctx context.Context, stop func
 type stopSignals struct {
 	signals chan os.Signal
 	stopped context.Context // canceled at the first signal
+	cancel  context.CancelCauseFunc
 }
 
 // listen handles the signals again after ResetStopSignals.
@@ -38,7 +39,7 @@ func (s *stopSignals) listen() { signal.Notify(s.signals, os.Interrupt, syscall.
 func notifyStop(parent context.Context, now func()) (s *stopSignals, stop func()) {
 	ctx, cancel := context.WithCancelCause(parent)
 	signals := make(chan os.Signal, 2)
-	s = &stopSignals{signals, ctx}
+	s = &stopSignals{signals, ctx, cancel}
 	stopListening := process.NotifyStop(signals)
 	stopped, done := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -73,6 +74,9 @@ func notifyStop(parent context.Context, now func()) (s *stopSignals, stop func()
 // signal handled by this program at that moment would be lost. told reports whether a stop signal has already arrived.
 // undo reinstalls the handler.
 func (w *Wiring) ResetStopSignals() (undo func(), stopped bool) {
+	if w.embedded {
+		return func() {}, w.stopSignals.stopped.Err() != nil
+	}
 	signal.Stop(w.stopSignals.signals) // every signal received so far is now in the channel
 	for len(w.stopSignals.signals) > 0 {
 		time.Sleep(time.Millisecond)
@@ -80,3 +84,6 @@ func (w *Wiring) ResetStopSignals() (undo func(), stopped bool) {
 	time.Sleep(time.Millisecond) // let the handler process the last one
 	return w.stopSignals.listen, w.stopSignals.stopped.Err() != nil
 }
+
+// Stop begins a graceful shutdown, like the first SIGTERM. Only running parts may call it.
+func (w *Wiring) Stop() { w.stopSignals.cancel(ErrSignal) }
