@@ -45,6 +45,8 @@ type node struct {
 	// supervised is set during a restart in place. That fault has claimed the node, but lets faults at points strike, and
 	// starts the node again if they kill it.
 	supervised atomic.Bool
+	// stopping is set while the successor of a process that got SIGTERM may exit.
+	stopping atomic.Bool
 
 	// Guarded by simulation.mu.
 	claimed bool // by a fault
@@ -189,7 +191,7 @@ func (s *simulation) launch(n *node, l launch) *process {
 		go s.watchView(p)
 		go func() {
 			defer close(p.ended)
-			if err := p.daemon.Run(ctx); ctx.Err() == nil {
+			if err := p.daemon.Run(ctx); ctx.Err() == nil && !n.stopping.Load() {
 				s.failf(n.name, "exited: %v", err)
 			}
 			p.cutOff()

@@ -24,7 +24,7 @@ type sharedMemory struct {
 
 // attachMemory returns the shared memory of a node's process. label is unique to that process.
 func (s *simulation) attachMemory(n *node, label string) *sharedMemory {
-	if !n.host || daemon.CanRestartInPlace() != nil {
+	if !n.host || s.dir == "" || daemon.CanRestartInPlace() != nil {
 		return &sharedMemory{}
 	}
 	m := &sharedMemory{
