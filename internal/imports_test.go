@@ -57,7 +57,7 @@ var only = map[string][]string{
 	"rooms/internal/actor": {
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
-		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/effect",
+		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect",
 		"rooms/internal/failed", "wire/...", "internal/state/statesync", "internal/sys/recent",
 		"internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
@@ -69,8 +69,9 @@ var only = map[string][]string{
 	"rooms/internal/share":    {"rooms", "rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/stream", "wire/...", "internal/state/statesync", "internal/sys/prefetch"},
 	"rooms/internal/transfer": {
 		"rooms", "rooms/internal/codec", "rooms/internal/commit", "rooms/internal/deadline", "rooms/internal/mail", "rooms/internal/stream",
-		"wire/...", "internal/sys/recent", "internal/userroom",
+		"rooms/internal/stay", "wire/...", "internal/sys/recent", "internal/userroom",
 	},
+	"rooms/internal/stay":     {"rooms/internal/stream", "wire/..."},
 	"rooms/internal/effect":   {"wire", otherModules},
 	"rooms/internal/failed":   {"rooms/internal/commit", "rooms/internal/deadline", otherModules},
 	"rooms/internal/stream":   {"wire/...", "internal/reason"},
@@ -94,7 +95,7 @@ var only = map[string][]string{
 	"internal/matching": {},
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task",
-		"rooms/internal/transfer", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
+		"rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
 		"internal/sys/process", "internal/sys/textfile", "internal/reason", "wire/...",
 	},
 	"games/...":              {"rooms", "games/..."},

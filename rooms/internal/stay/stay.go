@@ -20,6 +20,10 @@
 //     redirect, or is refused.
 //  5. Within a stay and an instance of the room, the member's generation never
 //     falls, and each resume raises it.
+//
+// Invariants 3 and 4 need the epochs of the token and of the End. Nodes before
+// 0.11.0 omit them, and a room forgets a member's own End after many departures.
+// A token that is more than [Slack] generations ahead may then pass for a later one.
 package stay
 
 import "github.com/limpet-games/limpet/wire"
