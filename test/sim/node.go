@@ -81,13 +81,25 @@ type process struct {
 type network struct {
 	*simnet.Process
 	rejected *atomic.Pointer[route]
-	build    int
+	build    string
 	cpu      func() pressure.CPU // may be nil
 }
 
 func (n network) CPU() func() pressure.CPU { return n.cpu }
 
-func (n network) Build() string { return fmt.Sprint("build-", n.build) }
+func (n network) Build() string { return n.build }
+
+// buildName names a build. Programs whose state versions differ are different builds.
+func buildName(build int, kinds []rooms.Kind) string {
+	var version uint32
+	for _, k := range kinds {
+		version = max(version, k.StateVersion)
+	}
+	if version == 0 {
+		return fmt.Sprint("build-", build)
+	}
+	return fmt.Sprintf("build-%d.%d", build, version)
+}
 
 // route is a direction between two IP addresses.
 type route struct{ from, to string }
@@ -164,7 +176,11 @@ func (s *simulation) launch(n *node, l launch) *process {
 	labels := pprof.Labels("seed", fmt.Sprint(s.Seed), "node", n.name, processLabel, label)
 	pprof.Do(context.Background(), labels, func(ctx context.Context) {
 		var err error
-		net := network{p.Process, &s.rejected, p.build, nil}
+		var kinds []rooms.Kind
+		if n.host {
+			kinds = s.kindsOf(p)
+		}
+		net := network{p.Process, &s.rejected, buildName(p.build, kinds), nil}
 		if s.measuresCPU {
 			net.cpu = func() pressure.CPU {
 				return pressure.CPU{Used: time.Duration(p.cpu.Load()), Procs: 1, Pool: n.name, Cores: 1}
@@ -172,7 +188,7 @@ func (s *simulation) launch(n *node, l launch) *process {
 		}
 		if n.host {
 			p.daemon, err = roomd.Embed(s.flags(p), machine{net, s, p, l.inheritance}, s.store.connect(p, s.reached), log,
-				s.routesOf(p), s.kindsOf(p)...)
+				s.routesOf(p), kinds...)
 		} else {
 			p.daemon, err = gatewayd.Embed(s.flags(p), net, log)
 		}
