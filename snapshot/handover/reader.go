@@ -10,12 +10,14 @@ import (
 	"sync"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/limpet-games/limpet/wire"
 )
 
 // Reader reads one file. Read and Free may be called concurrently.
 type Reader struct {
 	Header
-	Rooms []Room
+	Rooms []Room // each once
 
 	file   *os.File
 	blocks sync.Pool // of *[]byte: buffers for Read
@@ -134,8 +136,25 @@ func (r *Reader) load() error {
 	if sum := xxhash.Sum64(b); sum != x.sum {
 		return fmt.Errorf("%w: index checksum is %016x, want %016x", ErrDamaged, sum, x.sum)
 	}
-	r.Rooms, err = decodeIndex(b, x.at)
+	entries, err := decodeIndex(b, x.at)
+	r.Rooms = distinct(entries)
 	return err
+}
+
+// distinct keeps one entry per room, preferably one with its state. A host lists a room as InStore when it stops waiting
+// for it, but the room may still add itself before the file is committed.
+func distinct(entries []Room) []Room {
+	rooms, at := entries[:0], make(map[wire.RoomID]int, len(entries))
+	for _, e := range entries {
+		switch i, seen := at[e.Claim.Room]; {
+		case !seen:
+			at[e.Claim.Room] = len(rooms)
+			rooms = append(rooms, e)
+		case !e.InStore:
+			rooms[i] = e
+		}
+	}
+	return rooms
 }
 
 // Read calls use with a room's body and migration state. The buffer is reused, so they are valid only until use returns.

@@ -110,6 +110,29 @@ func TestScriptedStopDuringARestartInPlace(t *testing.T) {
 	}
 }
 
+// A room writes itself to shared memory just after its host has given up waiting, and has listed it as left to the store.
+func TestScriptedRoomIsLateForItsHandover(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		s.serve(turnstileKinds...)
+		c := s.newCommuter("turnstile/a")
+		defer c.Close()
+		s.at("input.applied", func(*process) {
+			listed := make(chan struct{})
+			s.at("handover.written", func(*process) {
+				close(listed)
+				time.Sleep(100 * time.Millisecond)
+			})
+			<-listed
+		})
+		c.send()
+		time.Sleep(time.Second)
+		if got, want := s.restartInPlace(s.r, s.hosts[0], loadProgram), (restartReport{Rooms: 1, Shared: 1}); got != want {
+			s.t.Errorf("the successor reports %+v, want %+v", got, want)
+		}
+		c.pass()
+	})
+}
+
 // Both hosts of a machine stop during an outage. The one that starts first must not restore the other's rooms from the store.
 func TestScriptedNeighborsLeaveRoomsInSharedMemory(t *testing.T) {
 	runScript(t, 2, func(s *script) {
