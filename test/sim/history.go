@@ -17,8 +17,9 @@ const (
 
 // history records what happens in a run, and the problems that checkers find.
 type history struct {
-	start    time.Time
-	copyLine func(line) // if set, it is called with each new line
+	start      time.Time
+	copyLine   func(line) // if set, it is called with each new line
+	keepsDebug bool       // otherwise it drops the log lines of level debug
 
 	mu       sync.Mutex
 	lines    []line
@@ -61,6 +62,9 @@ func (h *history) faultf(format string, args ...any) { h.add(true, fmt.Sprintf(f
 
 // Write records a line of a node's log.
 func (h *history) Write(p []byte) (int, error) {
+	if !h.keepsDebug && bytes.HasPrefix(p, []byte(`{"level":"debug"`)) {
+		return len(p), nil
+	}
 	h.add(false, strings.TrimSpace(string(p)))
 	h.checkReplay(p)
 	return len(p), nil

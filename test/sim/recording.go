@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// debugVariable turns on debug logs, and keeps the history of runs that pass. With the value "traffic", the
+	// debugVariable adds debug logs to the history, and keeps that of runs that pass. With the value "traffic", the
 	// history's file also has a line for each write to the network.
 	debugVariable = "LIMPET_SIM_DEBUG"
 	// commitVariable passes the commit on to the processes of a long run, during which the checkout may change.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,13 +29,12 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 	rec := startRecording(t, tr)
 	defer rec.close(t)
 	defer detectDeadlock(tr.scenario.Seed)()
-	schedule := replay.Schedule{Seed: tr.schedule, Order: replay.OrderOf(tr.schedule), Preemptible: isProduct}
+	schedule := replay.Schedule{Seed: tr.schedule, Order: replay.OrderOf(tr.schedule), Preemptible: preemptible}
 	replay.Test(t, schedule, func(t *testing.T) {
 		s := newSimulation(tr.scenario)
-		s.files, s.dir, s.logLevel = files, dir, zerolog.InfoLevel
-		if os.Getenv(debugVariable) != "" {
-			s.logLevel = zerolog.DebugLevel
-		}
+		s.files, s.dir = files, dir
+		// Hosts count the lines that rooms log, so another level could change the run. Only the history leaves lines out.
+		s.logLevel, s.history.keepsDebug = zerolog.DebugLevel, os.Getenv(debugVariable) != ""
 		rec.attach(s)
 		defer fault.Hook(s.reached)()
 		defer invariant.Observe(invariant.Observer{
@@ -47,8 +47,10 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 	return rec.complete()
 }
 
-// isProduct reports whether a function is part of what Limpet ships.
-func isProduct(function string) bool {
+// preemptible reports whether a function is part of what Limpet ships. It leaves out the counting of log lines, so that
+// adding one does not change the order of goroutines.
+func preemptible(function string) bool {
 	name, ours := strings.CutPrefix(function, "github.com/limpet-games/limpet/")
-	return ours && !strings.HasPrefix(name, "test/") && !strings.HasPrefix(name, "internal/testkit/")
+	isIn := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return ours && !slices.ContainsFunc([]string{"test/", "internal/testkit/", "internal/ops/callstats."}, isIn)
 }
