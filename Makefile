@@ -14,7 +14,7 @@ export PYTHONPATH := $(if $(PYTHONPATH),$(PYTHONPATH):)$(CACHE)/debian/usr/lib/p
 # The suites of make test, and those that make test-all adds. They run one after the other: no
 # compiler or linter runs beside a suite that depends on the wall clock.
 QUICK = go js
-REST = long lint mutations releases replay race realtime sim e2e browser fuzz bench hostile network systems valkey
+REST = long lint mutations releases replay race realtime sim sim-redis e2e browser fuzz bench hostile network systems valkey
 NETWORK = faults redis partition
 SUITES = $(addprefix test-,$(QUICK) $(REST) $(NETWORK) unit integration wine csharp godot pages)
 # Debian 12 has no Valkey, so that suite runs only where Valkey or micromamba is installed.
@@ -25,7 +25,7 @@ TURN_1 = race
 TURN_2 = e2e hostile
 TURN_3 = realtime browser
 TURN_4 = network systems
-TURN_5 = sim fuzz bench valkey
+TURN_5 = sim sim-redis fuzz bench valkey
 TURNS = 1 2 3 4 5
 OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
@@ -179,13 +179,16 @@ test-mutations: setup-quick
 
 # test-realtime runs all tests of the gateway with the race detector.
 test-race: setup-quick
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted)' \
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -tags=integration -count=1 -p=4 -parallel=4 -skip='^Test(Simulation|Scripted|SQLite$$)' \
 		$$($(RACE_PACKAGES) | grep -v '/gateway$$')
 	$(GOTEST) '-gcflags=-d=checkptr -dwarf=false' -count=1 $(UNSAFE)
 
 test-sim:
-	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-$${SEED:-random}} test/simulate -test.v -test.timeout=20m -test.skip='^Test(Scripted|Failure)'
+	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-1} LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-$${SEED:-random}} test/simulate -test.v -test.timeout=20m -test.skip='^Test(Scripted|SQLite|Failure)'
 	test/sim-directory
+
+test-sim-redis: setup-quick
+	$(E2E) -run='^TestRedis$$' ./test/sim
 
 # Unlike the simulation, this suite fails on a version of Go that the overlay does not know.
 test-replay:
@@ -206,7 +209,7 @@ NO_RACE = { go list ./... | grep -Ev '$(PROCESSES)' | grep -vxF "$$($(RACE_PACKA
 	git grep --untracked -lE '^//go:build.*(e2e.*!race|!race.*e2e)' '*_test.go' | sed -E 's|(.*)/.*|./\1|'; }
 test-realtime: setup
 	tests=$$(test/tagged e2e $$($(NO_RACE))) && $(E2E) -p=1 $$tests
-	tests=$$(test/tagged e2e $$($(RACE_PACKAGES))) && CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$tests
+	tests=$$(test/tagged e2e $$($(RACE_PACKAGES) | grep -v '/test/sim$$')) && CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$tests
 
 test-e2e: setup
 	$(E2E) -parallel=2 ./test/e2e
@@ -282,7 +285,7 @@ sim-seeds:
 	@$(SIM_SETTINGS) $(RUN_SEEDS) -test.v
 
 sim-cover:
-	@$(SIM_SETTINGS) test/simulate -cover -test.v -test.run='^Test(Simulation$$|Scripted)'
+	@$(SIM_SETTINGS) test/simulate -cover -test.v -test.run='^Test(Simulation$$|SQLite$$|Scripted)'
 
 sim-coins:
 	LIMPET_SIM_LARGE=1 LIMPET_SIM_WORKLOADS=coins LIMPET_SIM_FAULTS=all LIMPET_SIM_HOSTS=3 LIMPET_SIM_STORE=memory \

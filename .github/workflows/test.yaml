@@ -68,7 +68,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [long, lint, mutations, releases, replay, race, realtime, sim, e2e, browser, fuzz, bench, hostile, network, systems, valkey]
+        suite: [long, lint, mutations, releases, replay, race, realtime, sim, sim-redis, e2e, browser, fuzz, bench, hostile, network, systems, valkey]
     uses: ./.github/workflows/make.yaml
     with:
       command: test/summarize test-${{ matrix.suite }}

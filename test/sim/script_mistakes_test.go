@@ -184,6 +184,7 @@ func TestScriptedQuickMatchFindsARelabeledRoom(t *testing.T) {
 		find := func(user, data string) string {
 			room, err := s.dialAs(user, client.Config{}).Find(s.t.Context(), "pad", wire.Filter{Pool: "eu"}, []byte(data))
 			s.must(err)
+			time.Sleep(2 * time.Second) // a crash before the first checkpoint loses the labels
 			s.crashHostOf(string(room.ID()))
 			return room.Name()
 		}

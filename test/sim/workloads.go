@@ -62,6 +62,8 @@ var workloadKinds = []workloadKind{
 	{"restarts", newRestarts},
 	{"lists", newLists},
 	{"versions", newVersions},
+	{"audiences", newAudiences},
+	{"rejections", newRejections},
 }
 
 // expectedCounts names what the fixed seeds must have done, because a simulation that has stopped doing something would pass.
@@ -72,5 +74,5 @@ var expectedCounts = []string{
 	"visits to own rooms", "intrusions", "admissions",
 	"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
 	"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
-	"lists", "watched lists", "incomplete lists", "states upgraded",
+	"lists", "watched lists", "incomplete lists", "states upgraded", "addressed messages", "petitions", "rejected inputs",
 }
