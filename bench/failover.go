@@ -148,7 +148,7 @@ func (m *failoverRun) failHost(ctx context.Context, rooms int) (waits []time.Dur
 	c := m.cluster
 	if m.profiles != "" {
 		for _, p := range slices.Concat(c.Hosts[1:], c.Gateways) {
-			node := system.Process{Name: p.Name, Ops: strings.TrimPrefix(p.Ops(""), "http://")}
+			node := system.Measure(p.Name, p)
 			file := filepath.Join(m.profiles, p.Name+".pprof")
 			profiling.Go(func() error { return node.Profile(time.Duration(1+rooms/3000)*time.Second, file) })
 		}

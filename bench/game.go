@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -61,26 +60,32 @@ func (g *gameRun) build(ctx context.Context) (err error) {
 	if g.bots, err = cluster.Program(ctx, g.programs, "cmd/limpet/internal/starter/world/bots"); err != nil || g.game != "" {
 		return err
 	}
-	limpet, err := cluster.Program(ctx, g.programs, "cmd/limpet")
-	if err != nil {
-		return err
-	}
 	g.progress.line("building the template")
-	source := filepath.Join(g.dir, "mygame")
-	build := exec.CommandContext(ctx, limpet, "build")
-	g.game, build.Dir = filepath.Join(source, "mygame"), source
-	for _, cmd := range []*exec.Cmd{exec.CommandContext(ctx, limpet, "new", "--template", "world", "--checkout", ".", source), build} {
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", cmd, err, out)
-		}
+	g.game, err = g.buildTemplate(ctx, ".")
+	return err
+}
+
+// buildTemplate builds the template of a checkout of Limpet, and returns the executable.
+func (g *gameRun) buildTemplate(ctx context.Context, checkout string) (string, error) {
+	dir, err := os.MkdirTemp(g.dir, "template-")
+	if err != nil {
+		return "", err
 	}
-	return nil
+	limpet, source := filepath.Join(dir, "limpet"), filepath.Join(dir, "mygame")
+	if _, err := cluster.Output(ctx, checkout, "go", "build", "-buildvcs=false", "-o", limpet, "./cmd/limpet"); err != nil {
+		return "", err
+	}
+	if _, err := cluster.Output(ctx, checkout, limpet, "new", "--template", "world", "--checkout", ".", source); err != nil {
+		return "", err
+	}
+	_, err = cluster.Output(ctx, source, limpet, "build")
+	return filepath.Join(source, "mygame"), err
 }
 
 func (g *gameRun) measure(ctx context.Context, part string) error {
 	names := []string{
 		"players", "p99 of input to state, ms", "states per player and second", "CPU per player, µs/s", "disk writes per player, KiB/s",
-		"bots' share of their CPU, %",
+		"bots' share of their CPU, %", "p99 of requests, ms", "p50 of transfers, ms", "p99 of transfers, ms",
 	}
 	for i, game := range []string{g.game, g.baseline} {
 		if game == "" {
@@ -99,6 +104,7 @@ func (g *gameRun) measure(ctx context.Context, part string) error {
 		players := float64(max(1, p.players))
 		for j, value := range []float64{
 			float64(p.players), p.latencyMS, p.states / players, p.cores * 1e6 / players, p.written / 1024 / players, 100 * p.botCores,
+			p.requests.P99, p.transfers.P50, p.transfers.P99,
 		} {
 			if name := part + ": " + names[j]; i == 0 {
 				g.add(name, value)
@@ -141,15 +147,11 @@ func (g *gameRun) climb(ctx context.Context, game string, redis bool) (best play
 
 // play starts a new server, and measures it under load.
 func (g *gameRun) play(ctx context.Context, game string, s playSettings) (p played, err error) {
-	dir, err := os.MkdirTemp(g.dir, "server-")
+	server, err := g.newServer(ctx, game, s)
 	if err != nil {
 		return p, err
 	}
-	server := &gameServer{dir: dir}
-	defer func() { err = cmp.Or(err, server.stop(), os.RemoveAll(dir)) }()
-	if err := server.start(ctx, game, s); err != nil {
-		return p, err
-	}
+	defer func() { err = cmp.Or(err, server.discard()) }()
 	p, err = server.playBots(ctx, g.bots, s.players, g.duration)
 	g.progress.line("%s: %d of %d players, p99 %.0f ms, %.1f states each, %.0f%% of the CPU",
 		filepath.Base(game), p.players, s.players, p.latencyMS, p.states/float64(max(1, p.players)), 100*p.cores)

@@ -7,21 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/bench/system"
 	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
 type playSettings struct {
@@ -31,62 +24,43 @@ type playSettings struct {
 	args    []string // further flags of serve
 }
 
-// gameServer is a game's serve command, and its Redis if it has one.
+// gameServer is a game's serve command on CPU 0, and its Redis if it has one.
 type gameServer struct {
-	dir, url  string
-	processes []*exec.Cmd
+	*cluster.Server
+	dir string
 }
 
-func (s *gameServer) data() datadir.Dir { return datadir.Dir(filepath.Join(s.dir, "data")) }
-
-func (s *gameServer) start(ctx context.Context, game string, set playSettings) error {
-	var ports supervisor.Ports
-	var addrs [3]string // for players, operators and Redis
-	for i := range addrs {
-		var err error
-		if addrs[i], err = ports.Free(); err != nil {
-			return err
-		}
+// serveGame starts a server with the data in dir.
+func serveGame(ctx context.Context, dir, game string, set playSettings) (*gameServer, error) {
+	cfg := cluster.ServeConfig{
+		Game: game, Dir: dir, Redis: set.redis, Flags: append([]string{"--log-level", "error"}, set.args...),
+		Prefix: []string{"taskset", "-c", "0"}, Output: os.Stderr,
 	}
-	s.url = "ws://" + addrs[0]
-	args := []string{game, "serve", "--data", string(s.data()), "--listen", addrs[0], "--ops", addrs[1], "--log-level", "error"}
-	args = append(args, set.args...)
-	if host, port, _ := net.SplitHostPort(addrs[2]); set.redis {
-		args = append(args, "--redis", "redis://"+addrs[2])
-		if err := s.run(nil, "redis-server", "--bind", host, "--port", port, "--dir", s.dir, "--appendonly", "yes", "--save", ""); err != nil {
-			return err
-		}
-	}
-	env := []string{"XDG_STATE_HOME=" + s.dir}
 	if !set.sheds {
-		env = append(env, "LIMPET_MAX_CPU=0")
+		cfg.Env = []string{"LIMPET_MAX_CPU=0"}
 	}
-	if err := s.run(env, args...); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	return poll(ctx, 20*time.Millisecond, func() (bool, error) {
-		resp, err := http.Get("http://" + addrs[1] + "/readyz")
-		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK, nil
-	})
+	server, err := cluster.Serve(ctx, cfg)
+	return &gameServer{server, dir}, err
 }
 
-func (s *gameServer) run(env []string, args ...string) error {
-	cmd := exec.Command("taskset", append([]string{"-c", "0"}, args...)...)
-	cmd.Env, cmd.Stderr = append(os.Environ(), env...), os.Stderr
-	err := cmd.Start()
-	if err == nil {
-		s.processes = append(s.processes, cmd)
+// newServer starts a server without data.
+func (g *gameRun) newServer(ctx context.Context, game string, set playSettings) (*gameServer, error) {
+	dir, err := os.MkdirTemp(g.dir, "server-")
+	if err != nil {
+		return nil, err
 	}
-	return err
+	return serveGame(ctx, dir, game, set)
 }
 
-func (s *gameServer) stop() (err error) {
-	for _, cmd := range slices.Backward(s.processes) {
-		err = errors.Join(err, cmd.Process.Signal(syscall.SIGTERM), cmd.Wait())
+// discard stops the server, and removes its data.
+func (s *gameServer) discard() error { return errors.Join(s.Stop(), os.RemoveAll(s.dir)) }
+
+// pids returns all processes of the server.
+func (s *gameServer) pids() (all []pid) {
+	for _, p := range s.Processes {
+		all = append(all, family(pid(p.Pid()))...)
 	}
-	return err
+	return all
 }
 
 // hostCounts sums up the hosts' counters.
@@ -97,13 +71,12 @@ type hostCounts struct {
 
 func (s *gameServer) count() (hostCounts, error) {
 	c := hostCounts{at: time.Now()}
-	state, errState := s.data().ReadState()
-	_, token, err := opshttp.ReadTokens(s.data().Path(datadir.OpsTokens))
-	if err := errors.Join(errState, err); err != nil {
+	state, err := s.Data.ReadState()
+	if err != nil {
 		return c, err
 	}
 	for _, host := range state.Nodes[1:] {
-		metrics, err := system.ScrapeWith("http://"+host.Ops+"/metrics", token)
+		metrics, err := system.ScrapeWith("http://"+host.Ops+"/metrics", s.OpsToken)
 		if err != nil {
 			return c, err
 		}
@@ -120,11 +93,12 @@ func (s *gameServer) count() (hostCounts, error) {
 
 // played is what a server did once its bots had joined.
 type played struct {
-	players         int
-	latencyMS       float64 // p99
-	joinMS          float64 // p50
-	cores, botCores float64
-	written         float64 // bytes per second
+	players             int
+	latencyMS           float64 // p99
+	requests, transfers botproto.Times
+	joinMS              float64 // p50
+	cores, botCores     float64
+	written             float64 // bytes per second
 
 	states, ticks, messages float64 // per second
 }
@@ -135,27 +109,37 @@ const (
 	restAfterJoins = 5 * time.Second
 )
 
-// playBots runs a bot program as limpet load does, and measures the server's processes.
-func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (p played, err error) {
-	var server []pid
-	for _, cmd := range s.processes {
-		server = append(server, family(pid(cmd.Process.Pid))...)
-	}
+// runBots runs a bot program on CPU 1 as limpet load does, and calls each with its reports.
+func (s *gameServer) runBots(ctx context.Context, program string, bots int, duration time.Duration, each func(botproto.Report) error) (err error) {
 	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
 	// The bots' own collections would count as latency, and one takes half a second in an overload.
 	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(2048, bots/2))), os.Stderr
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()
 	if err := errors.Join(errIn, errOut, cmd.Start()); err != nil {
-		return p, err
+		return err
 	}
 	defer func() { err = errors.Join(err, cmd.Wait()) }()
-	order := botproto.Order{Gateways: []string{s.url}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond,
+	order := botproto.Order{Gateways: []string{s.URL}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond,
 		Rest: restAfterJoins, For: duration}
 	defer func() { _ = in.Close() }() // it ends the bots, unless they have ended
 	if err := json.NewEncoder(in).Encode(order); err != nil {
-		return p, err
+		return err
 	}
+	for reports := json.NewDecoder(out); ; {
+		var r botproto.Report
+		if err := reports.Decode(&r); err != nil {
+			return fmt.Errorf("read the bots' report: %w", err)
+		}
+		if err := each(r); err != nil || r.Done {
+			return err
+		}
+	}
+}
+
+// playBots runs bots, and measures the server's processes.
+func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (p played, err error) {
+	server := s.pids()
 	written := func() (bytes int) {
 		for _, p := range server {
 			bytes += p.field("io", "write_bytes:")
@@ -166,35 +150,33 @@ func (s *gameServer) playBots(ctx context.Context, program string, bots int, dur
 	var began time.Time
 	var before int
 	var first, last hostCounts
-	for reports := json.NewDecoder(out); ; {
-		var r botproto.Report
-		if err := reports.Decode(&r); err != nil {
-			return p, fmt.Errorf("read the bots' report: %w", err)
-		}
+	err = s.runBots(ctx, program, bots, duration, func(r botproto.Report) (err error) {
 		switch {
 		case r.Done:
 			p.latencyMS, p.botCores = r.Total.Latency.P99, r.Total.CPU/r.Total.Seconds
 			p.joinMS, p.states = r.Total.Joins.P50, float64(r.Total.States)/r.Total.Seconds
 			seconds := last.at.Sub(first.at).Seconds()
 			p.ticks, p.messages = (last.ticks-first.ticks)/seconds, (last.messages-first.messages)/seconds
-			return p, nil
+			p.requests, p.transfers = r.Total.Requests, r.Total.Transfers
 		case r.Settled && used == nil:
 			if first, err = s.count(); err != nil {
-				return p, err
+				return err
 			}
 			used, began, before = measureCPU(server), time.Now(), written()
 		case r.Settled:
 			cpu, err := used()
 			if err != nil {
-				return p, err
+				return err
 			}
 			if time.Since(began) > duration-2*time.Second && last.at.IsZero() {
 				if last, err = s.count(); err != nil {
-					return p, err
+					return err
 				}
 			}
 			seconds := time.Since(began).Seconds()
 			p.players, p.cores, p.written = r.Playing, cpu[0].Seconds()/seconds, float64(written()-before)/seconds
 		}
-	}
+		return nil
+	})
+	return p, err
 }

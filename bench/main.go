@@ -38,6 +38,7 @@ var commands = []command{
 	{"ladder", 5, ladderCommand, "does the same with increasing load, and prints each system's maximum number of clients"},
 	{"capacity", 5, capacityCommand, "predicts a scenario's needs from a small run with the sizing formulas, and measures them"},
 	{"game", 5, gameCommand, "finds the most players of the world template under serve on one core, and overloads it (needs Redis)"},
+	{"cpu", 8, cpuCommand, "compares the world template's CPU time per player with a release's, both on one core at the same time"},
 	{"stored", 3, storedCommand, "compares serve's start, joins, ps, backup and rehearsal with a million stored rooms and with 100,000"},
 	{"room", 5, roomCommand, "measures the host's cost per tick, with all clients in one room and with 10% of them"},
 	{"memory", 5, memoryCommand, "measures memory per member, from runs with all clients and with 10% of them"},

@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -44,6 +45,9 @@ type runner struct {
 func (r *runner) execute(measure action) (err error) {
 	// Fail before measuring if the results cannot be written.
 	if err := errors.Join(os.MkdirAll(filepath.Dir(r.json), 0o755), os.MkdirAll(cmp.Or(r.profiles, "."), 0o755)); err != nil {
+		return err
+	}
+	if err := clearSettings(); err != nil {
 		return err
 	}
 	if r.pin {
@@ -78,6 +82,17 @@ func (r *runner) execute(measure action) (err error) {
 		errJSON = os.WriteFile(r.json, append(raw, '\n'), 0o644)
 	}
 	return errors.Join(err, errJSON)
+}
+
+// clearSettings removes Limpet's variables from the environment. Those of a cluster that somebody runs would change
+// what is measured.
+func clearSettings() (err error) {
+	for _, v := range os.Environ() {
+		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "LIMPET_") {
+			err = errors.Join(err, os.Unsetenv(name))
+		}
+	}
+	return errors.Join(err, os.Setenv("LIMPET_CONFIG_DIR", os.DevNull))
 }
 
 // pinSelf moves this process to CPU 1. It executes the program again, so that the Go runtime sees one CPU.

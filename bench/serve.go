@@ -8,15 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
@@ -31,22 +28,22 @@ func serveCommand(r *runner, f *flags) action {
 		if f.NArg() == 0 {
 			return fmt.Errorf("want the executable of a game (%w)", errUsage)
 		}
-		info, errStat := os.Stat(f.Arg(0))
-		listen, err := new(supervisor.Ports).Free()
-		if err := errors.Join(errStat, err); err != nil {
+		info, err := os.Stat(f.Arg(0))
+		if err != nil {
 			return err
 		}
-		serve := exec.Command(f.Arg(0), append([]string{"serve", "--listen", listen, "--log-level", "warn"}, f.Args()[1:]...)...)
-		serve.Env, serve.Stderr = append(os.Environ(), "XDG_STATE_HOME="+r.dir), os.Stderr
-		if err := serve.Start(); err != nil {
+		server, err := cluster.Serve(ctx, cluster.ServeConfig{
+			Game: f.Arg(0), Dir: r.dir, Flags: append([]string{"--log-level", "warn"}, f.Args()[1:]...), Output: os.Stderr,
+		})
+		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, serve.Process.Signal(syscall.SIGTERM), serve.Wait()) }()
+		defer func() { err = errors.Join(err, server.Stop()) }()
 		if err := cluster.Sleep(ctx, *settle); err != nil {
 			return err
 		}
 		r.add("executable, MB", float64(info.Size())/1e6)
-		return r.measureIdle(ctx, family(pid(serve.Process.Pid)), *duration)
+		return r.measureIdle(ctx, family(pid(server.Processes[0].Pid())), *duration)
 	}
 }
 

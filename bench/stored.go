@@ -52,11 +52,11 @@ type storedGame struct {
 
 // serve calls f while the server runs.
 func (g *storedGame) serve(ctx context.Context, f func(*gameServer) error) (err error) {
-	server := &gameServer{dir: filepath.Join(g.dir, fmt.Sprint(g.rooms))}
-	defer func() { err = cmp.Or(err, server.stop()) }()
-	if err := server.start(ctx, g.game, playSettings{args: []string{"--backup-every", "0"}}); err != nil {
+	server, err := serveGame(ctx, filepath.Join(g.dir, fmt.Sprint(g.rooms)), g.game, playSettings{args: []string{"--backup-every", "0"}})
+	if err != nil {
 		return err
 	}
+	defer func() { err = cmp.Or(err, server.Stop()) }()
 	return f(server)
 }
 
@@ -64,7 +64,7 @@ func (g *storedGame) serve(ctx context.Context, f func(*gameServer) error) (err 
 func (g *storedGame) fill(ctx context.Context) error {
 	var data datadir.Dir
 	if err := g.serve(ctx, func(s *gameServer) error {
-		data = s.data()
+		data = s.Data
 		_, err := s.playBots(ctx, g.bots, 1, g.duration)
 		return err
 	}); err != nil {
@@ -99,9 +99,9 @@ func (g *storedGame) measure(ctx context.Context) (all figures, err error) {
 			unit time.Duration
 			args []string
 		}{
-			{"ps: ms", time.Millisecond, []string{"ps", "--data", string(s.data())}},
-			{"backup: µs per room", perRoom, []string{"backup", "--data", string(s.data()), filepath.Join(s.dir, "backup.tar.gz")}},
-			{"rehearsal: µs per room", perRoom, []string{"rehearse", "--json", "--data", s.data().Path(datadir.Store)}},
+			{"ps: ms", time.Millisecond, []string{"ps", "--data", string(s.Data)}},
+			{"backup: µs per room", perRoom, []string{"backup", "--data", string(s.Data), filepath.Join(s.dir, "backup.tar.gz")}},
+			{"rehearsal: µs per room", perRoom, []string{"rehearse", "--json", "--data", s.Data.Path(datadir.Store)}},
 		} {
 			g.progress.line("%d rooms: %s", g.rooms, c.args[0])
 			var notes bytes.Buffer

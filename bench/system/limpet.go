@@ -6,96 +6,36 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
-	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/bench/load"
+	"github.com/limpet-games/limpet/test/harness/cluster"
 )
-
-// Ports are the same in every run; the loopback addresses differ.
-const (
-	portPublic = 8080
-	portLink   = 7100
-	portGossip = 7200
-	portOps    = 7300
-	portRedis  = 6379
-)
-
-// loopback is a network of its own for one run.
-type loopback [2]byte
-
-func network() loopback { return loopback{byte(64 + rand.IntN(128)), byte(rand.IntN(256))} }
-
-func (n loopback) addr(last, port int) string {
-	return fmt.Sprintf("127.%d.%d.%d:%d", n[0], n[1], last, port)
-}
 
 // startLimpet runs a room host and gateways, and Redis where the store is that.
 func (s *System) startLimpet(ctx context.Context, p Params) error {
-	net := network()
-	key := p.Dir + "/cluster.key"
-	if err := os.WriteFile(key, []byte(strings.Repeat("limpet-bench-key", 4)), 0o600); err != nil {
-		return fmt.Errorf("write cluster key: %w", err)
-	}
-	store := []string{"--data", p.Dir + "/data"}
-	if p.Store == "redis" {
-		redis, err := start(p.Dir, "redis", p.otherCPU(), nil, "redis-server", "--bind", strings.Split(net.addr(2, 0), ":")[0],
-			"--port", fmt.Sprint(portRedis), "--dir", p.Dir, "--appendonly", "yes", "--maxmemory-policy", "noeviction", "--save", "")
-		if err != nil {
-			return err
-		}
-		s.Others = append(s.Others, redis)
-		if err := redis.awaitPort(ctx, net.addr(2, portRedis)); err != nil {
-			return err
-		}
-		store = []string{"--redis", "redis://" + net.addr(2, portRedis) + "/0"}
-	}
-	common := func(last int) []string {
-		return []string{"--name", fmt.Sprintf("bench-%d", last), "--cluster", "bench", "--cluster-key-file", key,
-			"--gossip", net.addr(last, portGossip), "--join", net.addr(10, portGossip),
-			"--ops", net.addr(last, portOps), "--log-level", "warn", "--log-format", "json"}
-	}
-	env := []string{fmt.Sprintf("BENCH_TICK=%d", p.Tick), fmt.Sprintf("BENCH_SIZE=%d", p.Size),
-		fmt.Sprintf("BENCH_MESSAGES=%d", max(1, p.Messages))}
-	if p.Ordinary {
-		env = nil
-	}
-	if p.Reliable {
-		env = append(env, "BENCH_RELIABLE=1")
-	}
-	host := append(append([]string{p.Binaries + "/roomd"}, common(10)...), "--link", net.addr(10, portLink),
-		"--max-rooms", "50000", "--max-activations", "4096")
-	if err := s.startNode(ctx, p, "roomd", net.addr(10, portOps), env, append(host, store...)); err != nil {
+	cfg, err := p.clusterConfig()
+	if err != nil {
 		return err
 	}
-	for i := range max(1, p.Gateways) {
-		last := 100 + i
+	c, err := cluster.Start(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	if !cfg.NoRedis {
+		s.Others = []*Process{Measure("redis", c.Redis)}
+	}
+	s.Procs = []*Process{Measure("roomd", c.Hosts[0])}
+	for i, url := range c.URLs() {
 		name := "gatewayd"
 		if i > 0 {
 			name = fmt.Sprintf("gatewayd-%d", i+1)
 		}
-		gateway := append(append([]string{p.Binaries + "/gatewayd"}, common(last)...), "--listen", net.addr(last, portPublic))
-		if !p.Ordinary {
-			gateway = append(gateway, "--connection-frames", "100000", "--connection-bytes", "100000000",
-				"--heartbeat", cmp.Or(p.Heartbeat, time.Minute).String(),
-				"--join-within", "1m", "--accepts", "1000000", "--admits", "1000000") // storms are to be measured, not paced
-		}
-		if p.TLS {
-			cert, key, err := certificate(p.Dir)
-			if err != nil {
-				return err
-			}
-			gateway = append(gateway, "--tls-cert", cert, "--tls-key", key)
-		} else {
-			gateway = append(gateway, "--insecure-no-tls")
-		}
-		if err := s.startNode(ctx, p, name, net.addr(last, portOps), nil, gateway); err != nil {
-			return err
-		}
-		s.Addrs = append(s.Addrs, netip.MustParseAddrPort(net.addr(last, portPublic)))
+		s.Procs = append(s.Procs, Measure(name, c.Gateways[i]))
+		s.Addrs = append(s.Addrs, netip.MustParseAddrPort(strings.TrimPrefix(url, "ws://")))
 	}
 	s.Protocol = load.Limpet{Kind: "state"}
 	switch {
@@ -107,12 +47,30 @@ func (s *System) startLimpet(ctx context.Context, p Params) error {
 	return nil
 }
 
-func (s *System) startNode(ctx context.Context, p Params, name, ops string, env, argv []string) error {
-	proc, err := start(p.Dir, name, p.serverCPU(), env, argv...)
-	if err != nil {
-		return err
+func (p Params) clusterConfig() (cluster.Config, error) {
+	quiet := []string{"--log-level", "warn", "--log-format", "json"}
+	cfg := cluster.Config{
+		Dir: p.Dir, Gatewayd: p.Binaries + "/gatewayd", Roomd: p.Binaries + "/roomd", Hosts: 1, Gateways: max(1, p.Gateways),
+		Host: slices.Concat(quiet, []string{"--max-rooms", "50000", "--max-activations", "4096"}), Edge: quiet,
+		Prefix: p.onCPU(serverCPU), RedisPrefix: p.onCPU(otherCPU),
 	}
-	proc.Ops = ops
-	s.Procs = append(s.Procs, proc)
-	return proc.awaitReady(ctx)
+	if p.Store != "redis" {
+		cfg.Data, cfg.NoRedis = p.Dir+"/data", true
+	}
+	if !p.Ordinary {
+		cfg.Env = []string{fmt.Sprint("BENCH_TICK=", p.Tick), fmt.Sprint("BENCH_SIZE=", p.Size), fmt.Sprint("BENCH_MESSAGES=", max(1, p.Messages))}
+		cfg.Edge = append(cfg.Edge, "--connection-frames", "100000", "--connection-bytes", "100000000",
+			"--heartbeat", cmp.Or(p.Heartbeat, time.Minute).String(),
+			"--join-within", "1m", "--accepts", "1000000", "--admits", "1000000") // storms are to be measured, not paced
+	}
+	if p.Reliable {
+		cfg.Env = append(cfg.Env, "BENCH_RELIABLE=1")
+	}
+	if !p.TLS {
+		cfg.Edge = append(cfg.Edge, "--insecure-no-tls")
+		return cfg, nil
+	}
+	cert, key, err := certificate(p.Dir)
+	cfg.Edge = append(cfg.Edge, "--tls-cert", cert, "--tls-key", key)
+	return cfg, err
 }

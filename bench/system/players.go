@@ -40,9 +40,9 @@ func (s *System) StartPlayers(ctx context.Context, p Params, rooms, perRoom int)
 		}
 		client = filepath.Join(top, "web/client/limpet.js")
 	}
-	argv := onCPU(p.otherCPU(), []string{
+	argv := append(p.onCPU(otherCPU),
 		"node", filepath.Join(p.Binaries, colyseus, "players.mjs"), client, s.Addrs[0].String(), strconv.Itoa(rooms), strconv.Itoa(perRoom),
-	})
+	)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	in, errIn := cmd.StdinPipe()

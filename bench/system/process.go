@@ -4,112 +4,31 @@
 package system
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// Process is a running child. It dies with this process.
+// Process is a running child whose usage can be read.
 type Process struct {
-	Name string
+	Name string // in results
 	Ops  string // HOST:PORT of /metrics and profiles; empty: none
 
-	cmd  *exec.Cmd
-	done chan struct{}
-	log  string
+	child *cluster.Process
 }
 
-// onCPU returns a command that runs argv on one CPU, unless cpu is negative.
-func onCPU(cpu int, argv []string) []string {
-	if cpu < 0 {
-		return argv
-	}
-	// nice fails without the right to it, and starts the program all the same.
-	return append([]string{"nice", "-n", "-15", "taskset", "-c", strconv.Itoa(cpu)}, argv...)
-}
-
-// start runs a program, on one CPU where cpu is not negative.
-func start(dir, name string, cpu int, env []string, argv ...string) (*Process, error) {
-	argv = onCPU(cpu, argv)
-	p := &Process{Name: name, done: make(chan struct{}), log: dir + "/" + name + ".log"}
-	out, err := os.Create(p.log)
-	if err != nil {
-		return nil, fmt.Errorf("create log of %s: %w", name, err)
-	}
-	defer out.Close()
-	p.cmd = exec.Command(argv[0], argv[1:]...)
-	p.cmd.Stdout, p.cmd.Stderr = out, out
-	// Settings of a cluster that somebody runs would change what is measured.
-	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "LIMPET_") })
-	p.cmd.Env = append(append(inherited, "LIMPET_MAX_CPU=0"), env...) // overload is to be measured, not shed
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start %s: %w", name, err)
-	}
-	go func() { p.cmd.Wait(); close(p.done) }()
-	return p, nil
-}
-
-// stop ends the process and waits for its end.
-func (p *Process) stop() {
-	p.cmd.Process.Signal(syscall.SIGKILL)
-	<-p.done
-}
-
-// await tries until ok, for ten seconds at most.
-func (p *Process) await(ctx context.Context, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
-	for {
-		last := try()
-		if last == nil {
-			return nil
-		}
-		select {
-		case <-p.done:
-			tail, _ := os.ReadFile(p.log)
-			return fmt.Errorf("%s exited: %s", p.Name, tail[max(0, len(tail)-600):])
-		case <-ctx.Done():
-			return fmt.Errorf("%s is not ready (log in %s): %w", p.Name, p.log, last)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
-
-func (p *Process) awaitPort(ctx context.Context, addr string) error {
-	return p.await(ctx, func() error {
-		c, err := net.DialTimeout("tcp", addr, time.Second)
-		if err == nil {
-			c.Close()
-		}
-		return err
-	})
-}
-
-func (p *Process) awaitReady(ctx context.Context) error {
-	return p.await(ctx, func() error {
-		resp, err := http.Get("http://" + p.Ops + "/readyz")
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return errors.New(resp.Status)
-		}
-		return nil
-	})
+// Measure returns the Process for a child.
+func Measure(name string, child *cluster.Process) *Process {
+	return &Process{Name: name, Ops: child.OpsAddr(), child: child}
 }
 
 // Usage tells what a process has used so far.
@@ -137,7 +56,7 @@ func (m Metrics) Sum(prefix string) float64 {
 
 // Usage reads /proc and, where there is one, the operations listener.
 func (p *Process) Usage() (Usage, error) {
-	u, err := ProcUsage(p.cmd.Process.Pid)
+	u, err := ProcUsage(p.Pid())
 	if err != nil || p.Ops == "" {
 		return u, err
 	}
@@ -149,7 +68,7 @@ func (p *Process) Usage() (Usage, error) {
 }
 
 // Pid returns the process ID.
-func (p *Process) Pid() int { return p.cmd.Process.Pid }
+func (p *Process) Pid() int { return p.child.Pid() }
 
 // CPUTime is the user and system time of a process, of all its threads that are
 // and were. Its clock (clock_getcpuclockid(3)) counts nanoseconds, where

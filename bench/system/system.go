@@ -13,9 +13,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/bench/load"
+	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
 // colyseus is the one baseline from elsewhere: bench/colyseus has its rooms, and npm the rest.
@@ -52,7 +54,7 @@ type System struct {
 // Stop ends all processes.
 func (s *System) Stop() {
 	for _, p := range append(s.Procs, s.Others...) {
-		p.stop()
+		p.child.Signal(syscall.SIGKILL)
 	}
 }
 
@@ -99,6 +101,20 @@ func Build(ctx context.Context, dir string, names ...string) error {
 	return nil
 }
 
+// Checkout unpacks a commit of Limpet into a directory below dir, and returns that.
+func Checkout(ctx context.Context, dir, commit string) (string, error) {
+	source := filepath.Join(dir, "source-"+url.PathEscape(commit))
+	top, err := Module(ctx)
+	if err := errors.Join(err, os.RemoveAll(source), os.MkdirAll(source, 0o755)); err != nil {
+		return "", err
+	}
+	if _, err := cluster.Output(ctx, top, "git", "archive", "-o", source+".tar", "--end-of-options", commit); err != nil {
+		return "", err
+	}
+	_, err = cluster.Output(ctx, source, "tar", "-xf", source+".tar")
+	return source, err
+}
+
 // programs returns the directory of a system's programs.
 func programs(dir, name string) string {
 	if strings.HasPrefix(name, "limpet@") {
@@ -114,11 +130,11 @@ func build(ctx context.Context, top, dir, name string) error {
 	case name == "limpet":
 		result, cmds = "roomd", [][]string{{"go", "build", "-o", dir + "/", "./cmd/gatewayd", "./bench/roomd"}}
 	case earlier:
-		result, cmds = "roomd", [][]string{
-			{"git", "archive", "--prefix=src/", "-o", dir + "/src.tar", "--end-of-options", commit},
-			{"tar", "-xf", dir + "/src.tar", "-C", dir},
-			{"go", "build", "-C", dir + "/src", "-buildvcs=false", "-o", dir + "/", "./cmd/gatewayd", "./bench/roomd"},
+		source, err := Checkout(ctx, dir, commit)
+		if err != nil {
+			return err
 		}
+		result, cmds = "roomd", [][]string{{"go", "build", "-C", source, "-buildvcs=false", "-o", dir + "/", "./cmd/gatewayd", "./bench/roomd"}}
 	case name == "gorilla":
 		cmds = [][]string{{"go", "build", "-o", dir + "/", "./bench/baselines/gorilla"}}
 	case name == "rawc":
@@ -168,8 +184,8 @@ func Start(ctx context.Context, name string, p Params) (*System, error) {
 }
 
 func (s *System) startBaseline(ctx context.Context, p Params) error {
-	net := network()
-	addr := net.addr(1, portPublic)
+	ip := cluster.NewLoopback().Addr(1)
+	addr := ip + ":8080"
 	argv := []string{p.Binaries + "/" + s.Name, "-listen", addr, "-tick", fmt.Sprint(p.Tick),
 		"-size", fmt.Sprint(p.Size), "-messages", fmt.Sprint(max(1, p.Messages))}
 	if s.Name == colyseus {
@@ -188,7 +204,7 @@ func (s *System) startBaseline(ctx context.Context, p Params) error {
 	ops := ""
 	if s.Name == "gorilla" {
 		s.Protocol = load.WebSocket{}
-		ops = net.addr(1, portOps)
+		ops = ip + ":7300"
 		argv = append(argv, "-ops", ops)
 	}
 	if p.TLS {
@@ -202,30 +218,30 @@ func (s *System) startBaseline(ctx context.Context, p Params) error {
 		argv = append(argv, "-cert", cert, "-key", key)
 	}
 	s.Addrs = []netip.AddrPort{netip.MustParseAddrPort(addr)}
-	proc, err := start(p.Dir, s.Name, p.serverCPU(), nil, argv...)
+	proc, err := cluster.Launch(cluster.Command{Name: s.Name, Dir: p.Dir, Argv: append(p.onCPU(serverCPU), argv...), Ops: ops})
 	if err != nil {
 		return err
 	}
-	proc.Ops = ops
-	s.Procs = []*Process{proc}
+	s.Procs = []*Process{Measure(s.Name, proc)}
 	if ops != "" {
-		if err := proc.awaitPort(ctx, ops); err != nil {
+		if err := proc.AwaitPort(ctx, ops); err != nil {
 			return err
 		}
 	}
-	return proc.awaitPort(ctx, addr)
+	return proc.AwaitPort(ctx, addr)
 }
 
-func (p Params) serverCPU() int {
-	if p.Pin {
-		return 0
-	}
-	return -1
-}
+// The CPUs of a pinned run.
+const (
+	serverCPU = "0"
+	otherCPU  = "1"
+)
 
-func (p Params) otherCPU() int {
-	if p.Pin {
-		return 1
+// onCPU returns the prefix of a command that runs on one CPU, if the run is pinned.
+func (p Params) onCPU(cpu string) []string {
+	if !p.Pin {
+		return nil
 	}
-	return -1
+	// nice fails without the right to it, and starts the program all the same.
+	return []string{"nice", "-n", "-15", "taskset", "-c", cpu}
 }

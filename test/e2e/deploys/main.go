@@ -19,7 +19,6 @@ import (
 	"hash/crc32"
 	"log"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
@@ -30,7 +29,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -47,7 +45,6 @@ const (
 
 var (
 	parallel = flag.Int("parallel", 4, "servers that run side by side")
-	port     = flag.Int("port", 19500, "first of the loopback ports, two for each deploy; serve picks its own from 20000")
 	keep     = flag.Bool("keep", false, "keep the logs even if all deploys pass")
 )
 
@@ -89,12 +86,12 @@ func runAll(ctx context.Context, dir string, chosen []change) error {
 	var failed atomic.Int32
 	var all sync.WaitGroup
 	slots := make(chan struct{}, *parallel)
-	for i, c := range chosen {
+	for _, c := range chosen {
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
 			s := &server{limpet: limpet, first: filepath.Join(dir, "first"), dir: filepath.Join(dir, c.name)}
-			o, err := s.deploy(ctx, c, *port+2*i)
+			o, err := s.deploy(ctx, c)
 			verdict := "ok"
 			if err != nil || o.lost != nil || !c.accepts(o) {
 				verdict = "FAILED"
@@ -119,7 +116,7 @@ func (c change) build(ctx context.Context, limpet, dir string) error {
 	if err := os.RemoveAll(source); err != nil {
 		return err
 	}
-	if _, err := run(ctx, "", limpet, "new", "--template", "world", "--checkout", ".", source); err != nil {
+	if _, err := cluster.Output(ctx, "", limpet, "new", "--template", "world", "--checkout", ".", source); err != nil {
 		return err
 	}
 	for _, e := range c.edits {
@@ -141,9 +138,9 @@ func (c change) build(ctx context.Context, limpet, dir string) error {
 		return err
 	}
 	tag := fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(c.name))) // the name could match c.report
-	_, err := run(ctx, source, limpet, "build", "--pages", "none", "--tag", tag, "-o", filepath.Join(out, "game"))
+	_, err := cluster.Output(ctx, source, limpet, "build", "--pages", "none", "--tag", tag, "-o", filepath.Join(out, "game"))
 	if err == nil && c.edits == nil {
-		_, err = run(ctx, source, "go", "build", "-o", filepath.Join(out, "bots"), "./bots")
+		_, err = cluster.Output(ctx, source, "go", "build", "-o", filepath.Join(out, "bots"), "./bots")
 	}
 	return err
 }
@@ -177,31 +174,23 @@ type server struct {
 }
 
 // deploy serves the first build to players, reloads the next, undoes that, and checks the players' data.
-func (s *server) deploy(ctx context.Context, c change, port int) (o outcome, err error) {
-	listen, ops := fmt.Sprint("127.0.0.1:", port), fmt.Sprint("127.0.0.1:", port+1)
-	s.gateway = "ws://" + listen
-	stopServer, err := s.start(ctx, "serve.log", s.first+"/game", "serve", "--data", s.dir+"/data", "--listen", listen, "--ops", ops)
+func (s *server) deploy(ctx context.Context, c change) (o outcome, err error) {
+	served, err := cluster.Serve(ctx, cluster.ServeConfig{Game: s.first + "/game", Dir: s.dir})
 	if err != nil {
 		return o, err
 	}
-	defer stopServer()
-	for late := time.Now().Add(time.Minute); ; {
-		if out, err := s.run(ctx, "ps"); err == nil && !strings.Contains(string(out), "starting") {
-			break
-		} else if time.Now().After(late) || !retry.Sleep(ctx, time.Second) {
-			return o, cmp.Or(err, errors.New("the hosts do not start"))
-		}
+	defer func() { _ = served.Stop() }() // a bad build may not stop cleanly
+	s.gateway, s.ops = served.URL, admin.Client{URLs: []string{served.OpsURL}, Token: served.OpsToken}
+	if err := served.Processes[0].Await(ctx, s.checkHosts); err != nil {
+		return o, err
 	}
-	_, token, err := opshttp.ReadTokens(s.dir + "/data/secrets/ops-tokens")
+	load, err := cluster.Launch(cluster.Command{Name: "bots", Dir: s.dir, Argv: []string{
+		s.limpet, "load", "--bots", s.first + "/bots", "--players", bots, "--for", "0", "--gateway", s.gateway,
+	}})
 	if err != nil {
 		return o, err
 	}
-	s.ops = admin.Client{URLs: []string{"http://" + ops}, Token: token}
-	stopBots, err := s.start(ctx, "bots.log", s.limpet, "load", "--bots", s.first+"/bots", "--players", bots, "--for", "0", "--gateway", s.gateway)
-	if err != nil {
-		return o, err
-	}
-	defer stopBots()
+	defer func() { _ = load.Stop() }() // a bad build fails the load test
 	if err := s.enroll(ctx); err != nil {
 		return o, err
 	}
@@ -278,36 +267,21 @@ func (s *server) reload(ctx context.Context, c change) (o outcome, running bool)
 	return cmp.Or(o, outcome{what: "passed", after: time.Since(began)}), true
 }
 
-// start starts a program, and returns a function that ends it.
-func (s *server) start(ctx context.Context, logName, program string, args ...string) (stop func(), err error) {
-	out, err := os.Create(filepath.Join(s.dir, logName))
-	if err != nil {
-		return nil, err
+// checkHosts fails until all hosts run.
+func (s *server) checkHosts(ctx context.Context) error {
+	out, err := s.run(ctx, "ps")
+	if err == nil && strings.Contains(string(out), "starting") {
+		return errors.New("a host is starting")
 	}
-	defer func() { _ = out.Close() }()
-	ctx, cancel := context.WithCancel(ctx)
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, out, time.Minute
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	return func() { cancel(); _ = cmd.Wait() }, cmd.Start()
+	return err
 }
 
 // run runs an operator's command, and logs it.
 func (s *server) run(ctx context.Context, args ...string) ([]byte, error) {
-	out, err := run(ctx, "", s.first+"/game", append(args, "--data", s.dir+"/data")...)
+	out, err := cluster.Output(ctx, "", slices.Concat([]string{s.first + "/game"}, args, []string{"--data", s.dir + "/data"})...)
 	if file, err := os.OpenFile(s.dir+"/commands.log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err == nil {
 		_, _ = fmt.Fprintf(file, "%s %v\n%s", time.Now().Format(time.TimeOnly), args, out)
 		_ = file.Close()
-	}
-	return out, err
-}
-
-func run(ctx context.Context, dir, program string, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir = dir
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("%s: %w\n%s", args[0], err, out)
 	}
 	return out, err
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/pebble"
 )
 
@@ -31,10 +31,11 @@ func TestTutorial(t *testing.T) {
 		t.Errorf("it takes %d commands to go online, want at most 5", n)
 	}
 	r.sh(r.game, r.drill("upload"))
-	serve := r.command(r.server, "exec "+r.drill("serve"))
-	serve.Stdout, serve.Stderr = r.log, r.log
-	must(t, serve.Start())
-	t.Cleanup(func() { _ = serve.Process.Kill() })
+	serve, err := cluster.Launch(cluster.Command{
+		Name: "serve", Dir: t.TempDir(), Argv: []string{"bash", "-c", "exec " + r.drill("serve")}, Env: r.env, WorkDir: r.server, Output: r.log,
+	})
+	must(t, err)
+	t.Cleanup(func() { serve.Signal(syscall.SIGKILL) })
 	wait.Until(t, "the server is ready", func() bool { return strings.Contains(r.logged(), "serving https://"+domain+"/") })
 	if ports := publicPorts(t); !slices.Equal(ports, []int{80, 443}) {
 		t.Errorf("the public ports are %v", ports)
@@ -63,7 +64,8 @@ func TestTutorial(t *testing.T) {
 		last = now
 	}
 
-	must(t, errors.Join(serve.Process.Signal(syscall.SIGINT), serve.Wait()))
+	serve.Signal(syscall.SIGINT)
+	must(t, errors.Join(serve.Ended(t.Context()), serve.Stop()))
 	r.sh(r.server, r.drill("install"))
 	returns("a restart of everything")
 	r.sh(r.server, strings.TrimSpace(r.drill("ps"))+" || [ $? = 3 ]") // 3 is for warnings, such as a busy machine
@@ -93,7 +95,9 @@ func TestTutorial(t *testing.T) {
 		t.Errorf("the page is not the new one: %+v", last)
 	}
 
-	startRedis(t)
+	redis, err := cluster.LaunchRedis(t.Context(), t.TempDir(), "127.0.0.1")
+	must(t, err)
+	t.Cleanup(func() { redis.Signal(syscall.SIGKILL) })
 	last = b.do("play")
 	r.sh(r.server, r.drill("redis"))
 	r.sh(r.server, "sudo rm -r /var/lib/limpet-mygame/store")
@@ -105,20 +109,6 @@ func TestTutorial(t *testing.T) {
 	if blocks := strings.Count(r.tutorial, "```sh"); blocks != len(r.used) {
 		t.Errorf("the tutorial has %d blocks of commands, and this test ran %v", blocks, r.used)
 	}
-}
-
-func startRedis(t *testing.T) {
-	redis := exec.CommandContext(t.Context(), "redis-server", "--bind", "127.0.0.1", "--appendonly", "yes", "--dir", t.TempDir())
-	redis.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, redis.Start())
-	t.Cleanup(func() { _ = redis.Wait() })
-	wait.For(t, "Redis listens", func() error {
-		conn, err := net.Dial("tcp", "127.0.0.1:6379")
-		if err != nil {
-			return err
-		}
-		return conn.Close()
-	})
 }
 
 // reader follows the tutorial.

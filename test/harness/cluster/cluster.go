@@ -1,27 +1,23 @@
 //go:build linux
 
-// Package cluster runs a Limpet cluster of real processes on loopback for
-// end-to-end tests and measurements: a Redis server, room hosts and gateways,
-// each on its own loopback address so that a restart finds its ports free.
+// Package cluster launches real processes for end-to-end tests and benchmarks.
+// [Start] runs a Redis server, room hosts and gateways, each on its own loopback
+// address so that a restart finds its ports free. [Serve] runs a game's serve
+// command, and [Launch] any other program.
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 )
 
 // Ports are the same on every node; the addresses differ.
@@ -51,6 +47,9 @@ type Config struct {
 	Prefix   []string  // of every command, such as taskset and its arguments
 	Net      Network   // where the nodes are; nil: on loopback
 	Log      io.Writer // what the cluster does, a line each; nil: nothing
+
+	RedisPrefix []string // replaces Prefix for Redis, unless it is nil
+	NoRedis     bool     // Redis is not started; it needs Data
 }
 
 // Network has the addresses of a cluster's nodes, by number: Redis is 1, hosts
@@ -68,10 +67,19 @@ const (
 	NodeGateway = 100
 )
 
+// Loopback is a range of loopback addresses, by their second and third byte.
+type Loopback [2]int
+
+// NewLoopback returns a random range, so that runs can use the same ports side by side.
+func NewLoopback() Loopback { return Loopback{64 + rand.IntN(128), rand.IntN(256)} }
+
+// Addr returns the IP address of a node.
+func (l Loopback) Addr(node int) string { return fmt.Sprintf("127.%d.%d.%d", l[0], l[1], node) }
+
 // Cluster is a running cluster.
 type Cluster struct {
 	cfg      Config
-	net      [2]int // second and third byte of the nodes' loopback addresses
+	net      Loopback
 	key      string // file
 	Redis    *Process
 	Hosts    []*Process
@@ -80,7 +88,7 @@ type Cluster struct {
 
 // Start starts everything and waits until all are ready.
 func Start(ctx context.Context, cfg Config) (*Cluster, error) {
-	c := &Cluster{cfg: cfg, net: [2]int{64 + rand.IntN(128), rand.IntN(256)}}
+	c := &Cluster{cfg: cfg, net: NewLoopback()}
 	c.key = filepath.Join(cfg.Dir, "cluster.key")
 	if err := os.WriteFile(c.key, []byte(Secret), 0o600); err != nil {
 		return nil, fmt.Errorf("write cluster key: %w", err)
@@ -88,22 +96,23 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if err := c.place(); err != nil {
 		return nil, err
 	}
-	listen := []string{"--bind", c.addr(NodeRedis)}
+	listen := []string{c.addr(NodeRedis)}
 	for i := range cfg.Hosts {
 		if at := c.storeOf(i); at != NodeRedis {
 			listen = append(listen, c.addr(at))
 		}
 	}
-	c.Redis = c.process("redis", NodeRedis, "redis-server", append(listen, "--port", fmt.Sprint(portRedis), "--protected-mode", "no",
-		"--dir", cfg.Dir, "--appendonly", "yes", "--appendfsync", "everysec", "--maxmemory-policy", "noeviction", "--save", "")...)
+	c.Redis = c.process("redis", NodeRedis, redisArgv(cfg.Dir, listen...))
 	for i := range cfg.Hosts {
 		c.Hosts = append(c.Hosts, c.host(i))
 	}
 	for i := range cfg.Gateways {
 		c.Gateways = append(c.Gateways, c.gateway(i))
 	}
-	if err := c.StartRedis(ctx); err != nil {
-		return nil, errors.Join(err, c.Stop())
+	if !cfg.NoRedis {
+		if err := c.StartRedis(ctx); err != nil {
+			return nil, errors.Join(err, c.Stop())
+		}
 	}
 	for _, p := range c.nodes() {
 		if err := p.Start(); err != nil {
@@ -111,7 +120,7 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		}
 	}
 	for _, p := range c.nodes() {
-		if err := p.Ready(ctx); err != nil {
+		if err := p.Await(ctx, p.ask); err != nil {
 			return nil, errors.Join(err, c.Stop())
 		}
 	}
@@ -146,19 +155,19 @@ func (c *Cluster) addr(node int) string {
 	if c.cfg.Net != nil {
 		return c.cfg.Net.Addr(node)
 	}
-	return fmt.Sprintf("127.%d.%d.%d", c.net[0], c.net[1], node)
+	return c.net.Addr(node)
 }
 
 func (c *Cluster) join() string {
-	return net.JoinHostPort(c.addr(NodeHost), fmt.Sprint(portGossip)) + "," + net.JoinHostPort(c.addr(NodeHost+1), fmt.Sprint(portGossip))
+	seeds := fmt.Sprintf("%s:%d", c.addr(NodeHost), portGossip)
+	if c.cfg.Hosts > 1 {
+		seeds += fmt.Sprintf(",%s:%d", c.addr(NodeHost+1), portGossip)
+	}
+	return seeds
 }
 
 // RedisURL is the address of the checkpoint store.
-func (c *Cluster) RedisURL() string { return c.redisURL(NodeRedis) }
-
-func (c *Cluster) redisURL(last int) string {
-	return fmt.Sprintf("redis://%s:%d/0", c.addr(last), portRedis)
-}
+func (c *Cluster) RedisURL() string { return redisURL(c.addr(NodeRedis)) }
 
 // URLs are the gateways' public addresses.
 func (c *Cluster) URLs() []string {
@@ -185,9 +194,9 @@ func (c *Cluster) host(i int) *Process {
 	if c.cfg.Data != "" {
 		args = append(args, "--data", c.cfg.Data)
 	} else {
-		args = append(args, "--redis", c.redisURL(c.storeOf(i)))
+		args = append(args, "--redis", redisURL(c.addr(c.storeOf(i))))
 	}
-	return c.process(name, NodeHost+i, c.cfg.Roomd, append(args, c.cfg.Host...)...)
+	return c.process(name, NodeHost+i, slices.Concat([]string{c.cfg.Roomd}, args, c.cfg.Host))
 }
 
 func (c *Cluster) gateway(i int) *Process {
@@ -196,19 +205,27 @@ func (c *Cluster) gateway(i int) *Process {
 	if c.cfg.Net != nil {
 		args = append(args, "--insecure-anonymous", "--insecure-no-tls")
 	}
-	return c.process(name, NodeGateway+i, c.cfg.Gatewayd, append(args, c.cfg.Edge...)...)
+	return c.process(name, NodeGateway+i, slices.Concat([]string{c.cfg.Gatewayd}, args, c.cfg.Edge))
 }
 
-func (c *Cluster) process(name string, last int, bin string, args ...string) *Process {
-	prefix := c.cfg.Prefix
+func (c *Cluster) process(name string, node int, argv []string) *Process {
+	prefix, ops := c.cfg.Prefix, ""
+	if node != NodeRedis {
+		ops = fmt.Sprintf("%s:%d", c.addr(node), portOps)
+	} else if c.cfg.RedisPrefix != nil {
+		prefix = c.cfg.RedisPrefix
+	}
 	if c.cfg.Net != nil {
-		prefix = slices.Concat(prefix, c.cfg.Net.Enter(last))
+		prefix = slices.Concat(prefix, c.cfg.Net.Enter(node))
 	}
-	if len(prefix) > 0 {
-		bin, args = prefix[0], slices.Concat(prefix[1:], []string{bin}, args)
-	}
-	return &Process{Name: name, Addr: c.addr(last), bin: bin, args: args, env: c.cfg.Env,
-		log: filepath.Join(c.cfg.Dir, name+".log"), say: c.say}
+	p := newProcess(Command{Name: name, Dir: c.cfg.Dir, Argv: slices.Concat(prefix, argv), Ops: ops})
+	p.Addr, p.say = c.addr(node), c.say
+	p.command.Env = append([]string{
+		"FAULT_FILE=" + p.faultFile(),
+		"STATE_DIRECTORY=" + c.cfg.Dir, // as under systemd
+		"LIMPET_MAX_CPU=0",             // tests and benchmarks saturate the machine; earlier releases would reject the flag
+	}, c.cfg.Env...)
+	return p
 }
 
 func (c *Cluster) say(format string, args ...any) {
@@ -225,170 +242,4 @@ func (c *Cluster) Stop() error {
 	}
 	wg.Wait()
 	return nil
-}
-
-// Process is one real process, which may be started again after it ended.
-type Process struct {
-	Name string
-	Addr string // its loopback address
-
-	bin  string
-	args []string
-	env  []string
-	log  string
-	say  func(string, ...any)
-
-	mu   sync.Mutex
-	cmd  *exec.Cmd     // guarded by mu; nil: not running
-	done chan struct{} // closed when cmd has ended; guarded by mu
-}
-
-// Start runs the process; its output is appended to its log file.
-func (p *Process) Start() error {
-	out, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return fmt.Errorf("open log of %s: %w", p.Name, err)
-	}
-	cmd := exec.Command(p.bin, p.args...)
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), "FAULT_FILE="+p.faultFile(), "STATE_DIRECTORY="+filepath.Dir(p.log)) // as under systemd
-	// Tests and benchmarks saturate the machine. Earlier releases would reject the flag.
-	cmd.Env = append(append(cmd.Env, "LIMPET_MAX_CPU=0"), p.env...)
-	// No orphan survives a test that was killed.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	err = starts.start(cmd)
-	out.Close()
-	if err != nil {
-		return fmt.Errorf("start %s: %w", p.Name, err)
-	}
-	done := make(chan struct{})
-	p.mu.Lock()
-	p.cmd, p.done = cmd, done
-	p.mu.Unlock()
-	go func() { cmd.Wait(); close(done) }()
-	p.say("started %s (pid %d)", p.Name, cmd.Process.Pid)
-	return nil
-}
-
-// Change has the process run another program from its next start on, unless that is empty,
-// with more flags. Of a flag that is given twice the last one counts.
-func (p *Process) Change(program string, flags ...string) {
-	p.bin, p.args = cmp.Or(program, p.bin), append(p.args, flags...)
-}
-
-// Signal sends sig; after SIGKILL and SIGTERM it waits until the process ended.
-func (p *Process) Signal(sig syscall.Signal) {
-	p.mu.Lock()
-	cmd, done := p.cmd, p.done
-	p.mu.Unlock()
-	if cmd == nil {
-		return
-	}
-	p.say("%s to %s", sig, p.Name)
-	cmd.Process.Signal(sig)
-	if sig == syscall.SIGKILL || sig == syscall.SIGTERM {
-		<-done
-	}
-}
-
-// Ended waits until the process has ended by itself.
-func (p *Process) Ended(ctx context.Context) error {
-	p.mu.Lock()
-	done := p.done
-	p.mu.Unlock()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("await the end of %s: %w", p.Name, ctx.Err())
-	}
-}
-
-// Status is the exit status of a process that has ended.
-func (p *Process) Status() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.cmd.ProcessState.ExitCode()
-}
-
-// Pid of the running process.
-func (p *Process) Pid() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.cmd.Process.Pid
-}
-
-// Pause stops the process with SIGSTOP and returns when it stands still.
-// SIGCONT lets it go on.
-func (p *Process) Pause(ctx context.Context) error {
-	p.Signal(syscall.SIGSTOP)
-	for {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Pid()))
-		if err != nil {
-			return fmt.Errorf("pause %s: %w", p.Name, err)
-		}
-		if _, after, _ := strings.Cut(string(stat), ") "); strings.HasPrefix(after, "T") {
-			return nil
-		}
-		if err := Sleep(ctx, time.Millisecond); err != nil {
-			return fmt.Errorf("pause %s: %w", p.Name, err)
-		}
-	}
-}
-
-// Ops is a URL on the process's operations listener.
-func (p *Process) Ops(path string) string {
-	return fmt.Sprintf("http://%s:%d%s", p.Addr, portOps, path)
-}
-
-// Ready waits until /readyz reports that the process is ready.
-func (p *Process) Ready(ctx context.Context) error {
-	for {
-		last := p.ask(ctx)
-		if last == nil {
-			return nil
-		}
-		if err := Sleep(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("await %s (log in %s): %w; last: %w", p.Name, p.log, err, last)
-		}
-	}
-}
-
-func (p *Process) ask(ctx context.Context) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.Ops("/readyz"), nil)
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", resp.Status, body)
-	}
-	return nil
-}
-
-func (p *Process) awaitPort(ctx context.Context, port int) error {
-	var d net.Dialer
-	for {
-		conn, err := d.DialContext(ctx, "tcp", fmt.Sprintf("%s:%d", p.Addr, port))
-		if err == nil {
-			return conn.Close()
-		}
-		if stop := Sleep(ctx, 10*time.Millisecond); stop != nil {
-			return fmt.Errorf("await port of %s: %w; last: %w", p.Name, stop, err)
-		}
-	}
-}
-
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -50,5 +50,5 @@ func (c *Cluster) StartRedis(ctx context.Context) error {
 	if err := c.Redis.Start(); err != nil {
 		return err
 	}
-	return c.Redis.awaitPort(ctx, portRedis)
+	return c.Redis.AwaitPort(ctx, redisAddr(c.Redis.Addr))
 }

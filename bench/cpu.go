@@ -1,0 +1,164 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/limpet-games/limpet/bench/system"
+	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/test/harness/cluster"
+)
+
+const cpuFigure = "CPU per player, µs/s"
+
+// cpuCommand compares the world template of the working tree with that of a release. Both servers run on CPU 0 at the
+// same time, so that a change in the machine's speed affects them alike.
+func cpuCommand(r *runner, f *flags) action {
+	g := &gameRun{runner: r}
+	release := f.String("release", "", "version or commit to compare with (default: the last release)")
+	f.StringVar(&g.game, "game", "", "executable of the template, in place of building the working tree")
+	f.StringVar(&g.baseline, "baseline", "", "executable of the template, in place of building the release")
+	f.intVar(&g.from, "players", 600, 10, "players of each server")
+	f.DurationVar(&g.duration, "duration", 15*time.Second, "duration of each round's measurement")
+	f.require("duration", "at least 2s", func() bool { return g.duration >= 2*time.Second })
+	return func(ctx context.Context) error {
+		name, err := g.buildBaseline(ctx, *release)
+		if err != nil {
+			return err
+		}
+		if err := g.build(ctx); err != nil {
+			return err
+		}
+		if err := r.eachRound(func(round int) error { return g.compareCPU(ctx, name, round) }); err != nil {
+			return err
+		}
+		if ratios := r.of(cpuFigure).ratios(); len(ratios) > 1 {
+			mean, standardError := meanAndError(ratios)
+			r.add("CPU per player above "+name+": mean, %", 100*(mean-1))
+			r.add("- its standard error, %", 100*standardError)
+		}
+		return nil
+	}
+}
+
+// buildBaseline builds the template of a release with that release's own tools, and returns the release's name.
+func (g *gameRun) buildBaseline(ctx context.Context, release string) (name string, err error) {
+	if g.baseline != "" {
+		return "baseline", nil
+	}
+	list, err := os.ReadFile("test/released/releases.txt")
+	if err != nil {
+		return "", fmt.Errorf("run this in the repository's root: %w", err)
+	}
+	name, commit := findRelease(string(list), release)
+	g.progress.line("building the template of %s", name)
+	checkout, err := system.Checkout(ctx, g.programs, commit)
+	if err == nil {
+		g.baseline, err = g.buildTemplate(ctx, checkout)
+	}
+	return name, err
+}
+
+// findRelease looks a version up in the list of releases. The empty one is the last, and any other is taken as a commit.
+func findRelease(list, version string) (name, commit string) {
+	name, commit = version, version
+	for line := range strings.Lines(list) {
+		fields := strings.Fields(line)
+		isRelease := len(fields) == 2 && !strings.HasPrefix(line, "#")
+		if isRelease && (version == "" || version == fields[0]) {
+			name, commit = fields[0], fields[1]
+		}
+	}
+	return name, commit
+}
+
+// contender is one of two servers on a CPU.
+type contender struct {
+	game   string
+	server *gameServer
+	report atomic.Pointer[botproto.Report] // the bots' latest since they have settled
+}
+
+// compareCPU runs a round on new servers. They take turns to start first.
+func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (err error) {
+	ours, theirs := &contender{game: g.game}, &contender{game: g.baseline}
+	both := []*contender{ours, theirs}
+	if round%2 == 1 {
+		slices.Reverse(both)
+	}
+	for _, c := range both {
+		if c.server, err = g.newServer(ctx, c.game, playSettings{sheds: true}); err != nil {
+			return err
+		}
+		defer func() { err = cmp.Or(err, c.server.discard()) }()
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	var bots sync.WaitGroup
+	defer bots.Wait()
+	defer stop(nil)
+	for _, c := range both {
+		bots.Go(func() {
+			stop(c.server.runBots(ctx, g.bots, g.from, g.duration+time.Minute, func(r botproto.Report) error {
+				if r.Settled {
+					c.report.Store(&r)
+				}
+				return nil
+			}))
+		})
+	}
+	if err := g.measureBoth(ctx, ours, theirs, baseline); err != nil {
+		return errors.Join(err, context.Cause(ctx))
+	}
+	return nil
+}
+
+// measureBoth measures both servers over the same period, once all their bots play.
+func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, baseline string) error {
+	settled := func() (bool, error) { return ours.report.Load() != nil && theirs.report.Load() != nil, nil }
+	if err := poll(ctx, 100*time.Millisecond, settled); err != nil {
+		return fmt.Errorf("wait for the bots to join: %w", err)
+	}
+	used, began := measureCPU(ours.server.pids(), theirs.server.pids()), time.Now()
+	errSleep := cluster.Sleep(ctx, g.duration)
+	cpu, err := used()
+	if err := errors.Join(errSleep, err); err != nil {
+		return err
+	}
+	seconds := time.Since(began).Seconds()
+	a, b := ours.report.Load().Total, theirs.report.Load().Total
+	playersA, playersB := a.Played/a.Seconds, b.Played/b.Seconds
+	if min(playersA, playersB) < 0.99*float64(g.from) {
+		return fmt.Errorf("only %.0f and %.0f of %d bots have played: use fewer -players, or a quieter machine", playersA, playersB, g.from)
+	}
+	costA, costB := 1e6*cpu[0].Seconds()/seconds/playersA, 1e6*cpu[1].Seconds()/seconds/playersB
+	g.progress.line("%.0f µs/s per player, against %.0f: ratio %.3f", costA, costB, costA/costB)
+	g.add(cpuFigure, costA).by(baseline, costB)
+	g.add("states per player and second", float64(a.States)/a.Played).by(baseline, float64(b.States)/b.Played)
+	g.add("p99 of input to state, ms", a.Latency.P99).by(baseline, b.Latency.P99)
+	g.add("p50 of transfers, ms", a.Transfers.P50).by(baseline, b.Transfers.P50)
+	g.add("both servers' share of their CPU, %", 100*(cpu[0]+cpu[1]).Seconds()/seconds)
+	return nil
+}
+
+// meanAndError returns the mean of at least two samples, and its standard error.
+func meanAndError(samples []float64) (mean, standardError float64) {
+	n, squares := float64(len(samples)), 0.0
+	for _, v := range samples {
+		mean += v / n
+	}
+	for _, v := range samples {
+		squares += (v - mean) * (v - mean)
+	}
+	return mean, math.Sqrt(squares / (n - 1) / n)
+}

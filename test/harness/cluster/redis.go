@@ -1,0 +1,34 @@
+//go:build linux
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"syscall"
+)
+
+// LaunchRedis starts a Redis at an IP address and the default port, with its files in dir, and waits until it listens.
+func LaunchRedis(ctx context.Context, dir, ip string, prefix ...string) (*Process, error) {
+	p, err := Launch(Command{Name: "redis", Dir: dir, Argv: slices.Concat(prefix, redisArgv(dir, ip))})
+	if err != nil {
+		return nil, err
+	}
+	if err := p.AwaitPort(ctx, redisAddr(ip)); err != nil {
+		p.Signal(syscall.SIGKILL)
+		return nil, err
+	}
+	return p, nil
+}
+
+func redisArgv(dir string, ips ...string) []string {
+	return slices.Concat([]string{"redis-server", "--bind"}, ips, []string{
+		"--port", fmt.Sprint(portRedis), "--protected-mode", "no", "--dir", dir,
+		"--appendonly", "yes", "--appendfsync", "everysec", "--maxmemory-policy", "noeviction", "--save", "",
+	})
+}
+
+func redisAddr(ip string) string { return fmt.Sprintf("%s:%d", ip, portRedis) }
+
+func redisURL(ip string) string { return "redis://" + redisAddr(ip) + "/0" }
