@@ -8,11 +8,13 @@ func TestSQLite(t *testing.T) {
 		{[]string{"full-disk", "torn-writes", "slow-syncs"}, []string{"writes to a full disk", "torn writes", "slow syncs"}},
 		{[]string{"power-loss", "backup"}, []string{"disk writes lost with the power", "confirmed writes lost with the power", "backups"}},
 	} {
-		o := run(t, scenario{Seed: 1, Hosts: 2, Workloads: []string{"registers", "deploys"}, Faults: c.faults})
-		for _, effect := range c.effects {
-			if !t.Failed() && o.Counts[effect] == 0 {
-				t.Errorf("the simulation had no %s", effect)
+		t.Run(c.faults[0], func(t *testing.T) {
+			o := run(t, scenario{Seed: 1, Hosts: 2, Workloads: []string{"registers", "deploys"}, Faults: c.faults})
+			for _, effect := range c.effects {
+				if !t.Failed() && o.Counts[effect] == 0 {
+					t.Errorf("the simulation had no %s", effect)
+				}
 			}
-		}
+		})
 	}
 }
