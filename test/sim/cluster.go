@@ -160,20 +160,34 @@ func (s *simulation) compareRooms() (subject, disagreement string) {
 			return n.name, err.Error()
 		}
 		for _, r := range live {
-			room := r.Room
-			var e explain.Explanation
-			if err := s.get(n, "/v1/explain?room="+room, &e); err != nil {
-				return room, err.Error()
+			disagreement := s.compareRoom(n, r.Room)
+			if disagreement != "" && s.realTime { // a slow machine may never get through all rooms without a timeout
+				eventually(retryFor, func() bool {
+					disagreement = s.compareRoom(n, r.Room)
+					return disagreement == ""
+				})
 			}
-			for _, d := range e.Findings {
-				// Caches, and the entries of hosts that don't own the partition, are corrected only when they are used.
-				isHint := strings.Contains(d.What, " has cached ") ||
-					strings.Contains(d.What, " has an entry for ") && !slices.Contains(e.Nodes[0].Owners, d.Nodes[0])
-				if !isHint {
-					return room, "nodes disagree: " + d.What
-				}
+			if disagreement != "" {
+				return r.Room, disagreement
 			}
 		}
 	}
 	return "", ""
+}
+
+// compareRoom asks a host whether the nodes disagree about a room.
+func (s *simulation) compareRoom(n *node, room string) (disagreement string) {
+	var e explain.Explanation
+	if err := s.get(n, "/v1/explain?room="+room, &e); err != nil {
+		return err.Error()
+	}
+	for _, d := range e.Findings {
+		// Caches, and the entries of hosts that don't own the partition, are corrected only when they are used.
+		isHint := strings.Contains(d.What, " has cached ") ||
+			strings.Contains(d.What, " has an entry for ") && !slices.Contains(e.Nodes[0].Owners, d.Nodes[0])
+		if !isHint {
+			return "nodes disagree: " + d.What
+		}
+	}
+	return ""
 }

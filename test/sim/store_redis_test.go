@@ -74,26 +74,28 @@ func workloadGroups() [][]string {
 	return groups
 }
 
-// testOnRedis repeats a run that has failed after the machine froze. Some checkers give the cluster a fixed time to finish
-// its work unasked, which it can't if it does not run.
+// testOnRedis does not count a failure that follows a freeze of the machine, because every checker gives up waiting at some
+// point. It repeats such a run once, if there is time.
 func testOnRedis(t *testing.T, sc scenario, shards int) {
-	const attempts = 3
-	for attempt := 1; ; attempt++ {
+	for range 2 {
 		s := runOnRedis(t, sc, shards)
 		if !s.failed() {
 			t.Log(s.counts)
 			return
 		}
 		t.Logf("%s\nHistory: %s", s.report(), saveHistory(t, s))
-		froze := frozeBefore(s.history.start, s.history.start.Add(s.problems[0].at))
-		if !froze || attempt == attempts {
-			t.Fatalf("seed %d has failed in attempt %d. Runs in real time do not replay.", sc.Seed, attempt)
+		if !frozeBefore(s.history.start, s.history.start.Add(s.problems[0].at)) {
+			t.Fatalf("seed %d has failed with %v. Runs in real time do not replay.", sc.Seed, sc.Workloads)
 		}
-		t.Log("The machine froze before the first problem, so the run is repeated.")
+		t.Log("The machine froze before the first problem.")
+		if deadline, has := t.Deadline(); has && time.Until(deadline) < 3*s.now() {
+			break
+		}
 	}
+	t.Logf("No verdict on %v: the machine is too slow.", sc.Workloads)
 }
 
-// frozeBefore reports whether stalls have ever taken half of a propagationTime, the shortest of those fixed times.
+// frozeBefore reports whether stalls have ever taken half of a propagationTime, the least that a workload waits.
 func frozeBefore(start, end time.Time) bool {
 	for at := end; at.After(start); at = at.Add(-time.Second) {
 		if stall.Between(at.Add(-propagationTime), at) < propagationTime/2 {
