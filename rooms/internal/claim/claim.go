@@ -7,14 +7,16 @@
 //	  │            ReplacingToClose ──> Closing ────────┘
 //	  └────────────────────────────────────^
 //
-// The drawing leaves out that another host's claim leads to Spent, and that an instance can end in any state.
+// The drawing leaves out that another host's claim leads to Spent, that an instance can end in any state, and that HandingOff
+// and Replacing each have a contested twin.
 //
 // These invariants hold:
 //
 //  1. At most one request that changes the claim is in flight: a hand-off, a new claim or a tombstone. One is in flight
 //     exactly in the states that are [State.Pending].
 //  2. Once the store has executed that request, it fences the old claim, just as if another host had taken the room. So
-//     [Fenced] and [Lost] mean nothing in a pending state. Only the response to the request decides.
+//     [Fenced] and [Lost] decide nothing in a pending state. Only the response to the request does. Until then a fenced
+//     room does not play on: it is contested, or has closed.
 //  3. An instance that returns to Held asks the store about its claim again, because of what it may have ignored.
 //  4. Only in Held does an instance schedule a checkpoint, unload or migrate.
 //  5. A close is never forgotten: no state that is [State.Closes] leads back to Held, or to a successor.
@@ -31,8 +33,12 @@ const (
 	Held State = iota
 	// HandingOff means that the claim is being passed to the target of a migration. The room is paused.
 	HandingOff
-	// Replacing means that a new claim for this host has been requested. The room runs, but stores nothing.
+	// HandOffContested is HandingOff after the store has fenced the old claim.
+	HandOffContested
+	// Replacing means that a new claim for this host has been requested. The room runs, but schedules no checkpoint.
 	Replacing
+	// Contested is Replacing after the store has fenced the old claim. Another host may run the room, so it is paused.
+	Contested
 	// ReplacingToClose means that the room closed while Replacing. Its tombstone waits, because it must name the valid claim.
 	ReplacingToClose
 	// Closing means that the tombstone is being written.
@@ -52,11 +58,18 @@ const (
 
 // String returns the state's name.
 func (s State) String() string {
-	return [States]string{"Held", "HandingOff", "Replacing", "ReplacingToClose", "Closing", "Spent", "Ended", "Unloaded", "Departed"}[s]
+	return [States]string{"Held", "HandingOff", "HandOffContested", "Replacing", "Contested", "ReplacingToClose", "Closing",
+		"Spent", "Ended", "Unloaded", "Departed"}[s]
 }
 
 // Pending reports whether a request that changes the claim is in flight.
-func (s State) Pending() bool { return s == HandingOff || s == Replacing || s.Closes() }
+func (s State) Pending() bool { return s.HandsOff() || s.Replaces() || s.Closes() }
+
+// HandsOff reports whether the claim is being passed to another host.
+func (s State) HandsOff() bool { return s == HandingOff || s == HandOffContested }
+
+// Replaces reports whether the instance waits for the claim of its successor on this host.
+func (s State) Replaces() bool { return s == Replacing || s == Contested }
 
 // Closes reports whether the room's tombstone is in flight, or waits for a new claim.
 func (s State) Closes() bool { return s == ReplacingToClose || s == Closing }
@@ -72,7 +85,7 @@ const (
 
 	Migrate Event = iota // the target of a migration is ready for the hand-off
 	Restart              // the room is to restart on this host, for an import
-	Close                // the room has closed
+	Close                // the room has closed. One without durability ends at once instead, and waits for no tombstone
 
 	// What the store has said in response to any other call, such as a save.
 
@@ -114,7 +127,7 @@ const (
 	Resume                // continue under the old claim, and verify it
 	PassOn                // pass the room to the instance that has the new claim
 	ConfirmClose          // tell the members that the room has ended
-	Stop                  // end without a further write
+	Stop                  // end, because the room is no longer this host's
 	CloseInputs           // close the mailbox and the journal
 )
 
@@ -133,16 +146,31 @@ var transitions = map[State]map[Event]transition{
 		Lost:    {Replacing, RequestClaim},
 	},
 	HandingOff: {
-		Fenced:     {HandingOff, None},
+		Fenced:     {HandOffContested, None},
 		Granted:    {Spent, PassOn},
 		Denied:     {Spent, Stop},
 		Failed:     {Held, Resume},
 		Unanswered: {Replacing, RequestClaim},
 	},
+	HandOffContested: {
+		Fenced:     {HandOffContested, None},
+		Granted:    {Spent, PassOn},
+		Denied:     {Spent, Stop},
+		Failed:     {Held, Resume},
+		Unanswered: {Contested, RequestClaim},
+	},
 	Replacing: {
 		Close:   {ReplacingToClose, None},
-		Fenced:  {Replacing, None},
+		Fenced:  {Contested, None},
 		Lost:    {Replacing, None},
+		Granted: {Spent, PassOn},
+		Denied:  {Spent, Stop},
+		Failed:  {Held, Resume},
+	},
+	Contested: {
+		Close:   {ReplacingToClose, None},
+		Fenced:  {Contested, None},
+		Lost:    {Contested, None},
 		Granted: {Spent, PassOn},
 		Denied:  {Spent, Stop},
 		Failed:  {Held, Resume},

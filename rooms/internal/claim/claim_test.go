@@ -7,12 +7,12 @@ import (
 )
 
 // A cell has the next state and the action. "." means that nothing happens, and "-" that the pair is an error.
-const wantLive = `
+const wantUsual = `
             Held                    HandingOff              Replacing          ReplacingToClose        Closing             Spent
 Migrate     HandingOff,HandOff      -                       -                  -                       -                   -
 Restart     Replacing,RequestClaim  -                       -                  -                       -                   -
 Close       Closing,WriteTombstone  -                       ReplacingToClose   -                       -                   -
-Fenced      Spent,Stop              .                       .                  .                       .                   .
+Fenced      Spent,Stop              HandOffContested        Contested          .                       .                   .
 Lost        Replacing,RequestClaim  -                       .                  .                       .                   -
 Granted     -                       Spent,PassOn            Spent,PassOn       Closing,WriteTombstone  Spent,ConfirmClose  -
 Denied      -                       Spent,Stop              Spent,Stop         Spent,Stop              Spent,Stop          -
@@ -22,20 +22,20 @@ End         Ended,CloseInputs       Ended,CloseInputs       Ended,CloseInputs  E
 Unload      -                       -                       -                  -                       -                   -
 Depart      -                       -                       -                  -                       -                   -`
 
-const wantEnded = `
-            Ended     Unloaded  Departed
-Migrate     .         .         .
-Restart     .         .         .
-Close       .         .         .
-Fenced      .         .         .
-Lost        .         .         .
-Granted     .         .         .
-Denied      .         .         .
-Failed      .         .         .
-Unanswered  .         .         .
-End         .         .         .
-Unload      Unloaded  .         .
-Depart      Departed  .         .`
+const wantOthers = `
+            HandOffContested        Contested          Ended     Unloaded  Departed
+Migrate     -                       -                  .         .         .
+Restart     -                       -                  .         .         .
+Close       -                       ReplacingToClose   .         .         .
+Fenced      .                       .                  .         .         .
+Lost        -                       .                  .         .         .
+Granted     Spent,PassOn            Spent,PassOn       .         .         .
+Denied      Spent,Stop              Spent,Stop         .         .         .
+Failed      Held,Resume             Held,Resume        .         .         .
+Unanswered  Contested,RequestClaim  -                  .         .         .
+End         Ended,CloseInputs       Ended,CloseInputs  .         .         .
+Unload      -                       -                  Unloaded  .         .
+Depart      -                       -                  Departed  .         .`
 
 var actionNames = map[Action]string{HandOff: "HandOff", RequestClaim: "RequestClaim", WriteTombstone: "WriteTombstone",
 	Resume: "Resume", PassOn: "PassOn", ConfirmClose: "ConfirmClose", Stop: "Stop", CloseInputs: "CloseInputs"}
@@ -54,7 +54,7 @@ func cell(s State, e Event) string {
 
 func TestEveryPair(t *testing.T) {
 	want := map[[2]string]string{}
-	for _, table := range []string{wantLive, wantEnded} {
+	for _, table := range []string{wantUsual, wantOthers} {
 		rows := strings.Split(table, "\n")[1:]
 		for _, row := range rows[1:] {
 			cells := strings.Fields(row)
@@ -76,6 +76,7 @@ func TestEveryPair(t *testing.T) {
 type world struct {
 	state         State
 	requests      int
+	fenced        bool // since the claim was last verified
 	closed, ended bool
 }
 
@@ -83,6 +84,7 @@ type world struct {
 func (w world) after(e Event) (world, Action, bool) {
 	next, action, err := w.state.On(e)
 	w.state, w.closed, w.ended = next, w.closed || e == Close, w.ended || e == End
+	w.fenced = (w.fenced || e == Fenced) && action != Resume
 	switch e {
 	case Granted, Denied, Failed, Unanswered:
 		w.requests--
@@ -113,9 +115,11 @@ func TestInvariantsHoldOnEveryPath(t *testing.T) {
 			}
 			path := path + " " + e.String()
 			news := e == Fenced || e == Lost
+			decidedByNews := news && from.requests > 0 && (!to.state.Pending() || action != None)
+			playsOn := to.fenced && (to.state == Held || to.state == Replacing)
 			for n, holds := range map[int]bool{
 				1: to.requests == map[bool]int{true: 1}[to.state.Pending()],
-				2: !news || from.requests == 0 || (to == from && action == None),
+				2: !decidedByNews && !playsOn,
 				3: to.state != Held || action == Resume,
 				4: action != HandOff || from.state == Held,
 				5: !to.closed || (to.state != Held && action != PassOn),

@@ -106,7 +106,7 @@ func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
 	}
 	_, _, ended := r.actor.Ended()
 	// Without a lease, this instance cannot know that the name has not been reused.
-	if ended && r.lingers() && r.host.lease.Granted() && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom {
+	if ended && r.lingers() && r.isOnlyInstance() && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom {
 		o.foundClosed = true
 	}
 	r.commands = append(r.commands, o)

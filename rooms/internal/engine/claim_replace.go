@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -45,7 +46,11 @@ func (cl *claimer) restore(ctx context.Context, c snapshot.Claim, floor wire.Epo
 			return grant{}, snapshot.ErrFenced
 		}
 	}
-	return cl.claim(ctx, req)
+	g, err := cl.claim(ctx, req)
+	if responseOf(err) == claim.Failed { // the room will find its claim lost again
+		retry.Sleep(ctx, maxRetryDelay)
+	}
+	return g, err
 }
 
 // claimReplaced handles the result of replaceClaim. An error ends the instance.
@@ -80,21 +85,30 @@ func (r *room) resumeClaim() {
 	if r.journalIsStored() {
 		r.journal.tail.Resume()
 	}
-	r.verifyClaim(maxRetryDelay) // the pause paces a request that fails every time
+	r.verifyClaim()
 }
 
-// verifyClaim moves the claim to the current lease in the background, after a pause. If the claim is fenced or lost, the loop
-// receives an event.
-func (r *room) verifyClaim(pause time.Duration) {
+// verifyClaim moves the claim to the current lease in the background. If it is fenced or lost, the loop receives an event.
+func (r *room) verifyClaim() {
 	fenced := func(r *room) { r.post(event{kind: evFenced}) }
 	r.host.table.running.Go(func() {
-		retry.Sleep(r.ctx, pause)
 		for range storeBackoff.Attempts(r.ctx) {
 			if r.ctx.Err() != nil || r.host.claims.revalidate(r.ctx, []*room{r}, r.host.lease.Holder(), fenced) == nil {
 				return
 			}
 		}
 	})
+}
+
+// awaitReplacements waits until no instance waits for a new claim, for at most d. The rooms keep running.
+func (t *roomTable) awaitReplacements(ctx context.Context, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	for range storeBackoff.Attempts(ctx) {
+		if !slices.ContainsFunc(t.all(), func(r *room) bool { return r.claimState().Replaces() }) {
+			return
+		}
+	}
 }
 
 // addSuccessor is like addLive, for an instance whose state exists only in memory. Its claim may name a lease that expired

@@ -82,11 +82,35 @@ func TestRoomThatIsTakenOverWhileItsClaimIsUndecidedStops(t *testing.T) {
 		w.b.store.fail(nil)
 		time.Sleep(5 * time.Second)
 		activate(t, w.b.Host, w.p.room, wire.ModeJoin, w.at.Epoch)
+		w.a.store.onHandOff(func(bool) { time.Sleep(500 * time.Millisecond) }) // the new lease comes first
 		endOutage()
-		time.Sleep(time.Second)
+		until(t, "the first host has a new lease", w.a.lease.Granted)
+		w.p.input(4, "four")
+		time.Sleep(2 * time.Second)
+		if slices.Contains(w.gw.messages(1), "four") {
+			t.Error("the first host has played on under its new lease")
+		}
 		if w.a.table.find(w.p.room) != nil || w.oneCopy(t, w.a, w.b).host != w.b.Host {
 			t.Error("the first host has kept the room")
 		}
+	})
+}
+
+func TestContestedRoomPlaysOnInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newMoving(t, tallyKind())
+		endOutage := w.moveIntoOutage(t, true)
+		time.Sleep(5 * time.Second)
+		w.a.store.onHandOff(func(bool) { time.Sleep(time.Second) })
+		endOutage()
+		until(t, "the room is paused", w.a.table.find(w.p.room).awaitsVerdict)
+		w.p.input(4, "four")
+		w.a.store.fail(errDown)
+		time.Sleep(3 * time.Second)
+		if !slices.Contains(w.gw.messages(1), "four") {
+			t.Error("the room is still paused")
+		}
+		endOutage()
 	})
 }
 
@@ -133,5 +157,29 @@ func TestHandoverWaitsForANewClaim(t *testing.T) {
 		w.leave(t)
 		n := w.next(t, true, fleetingKind())
 		w.resumes(t, hostA, n.addr)
+	})
+}
+
+func TestStalledClaimsDoNotUseUpAHandover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const others = 100
+		k := fleetingKind()
+		k.EmptyAfter = time.Hour
+		w := &handedOver{moving: newMoving(t, k), path: filepath.Join(t.TempDir(), "rooms")}
+		for i := range others {
+			activate(t, w.a.Host, wire.Room(k.Name, fmt.Sprint(i)), wire.ModeCreate, 0)
+		}
+		w.a.store.mu.Lock()
+		w.a.store.claims = func() { time.Sleep(12 * time.Second); w.a.store.fail(errDown) }
+		w.a.store.mu.Unlock()
+		w.mem.RollbackRooms(newMemStore().Snapshot())
+		for _, r := range w.a.table.all() {
+			r.post(event{kind: evReclaim})
+		}
+		time.Sleep(time.Millisecond)
+		w.leave(t)
+		if got, _ := w.next(t, true, k).Handover.Adoption(); got.Shared != others+1 {
+			t.Errorf("adoption is %+v, want all rooms from shared memory", got)
+		}
 	})
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/claim"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// claimState is the state of an instance's claim. The loop changes it, except that the watchdog can end the instance.
+// claimState is the state of an instance's claim. The loop changes it, except that a new lease can contest the claim, and the
+// watchdog can end the instance.
 type claimState struct {
 	state    atomic.Uint32 // a claim.State
 	requests int32         // in flight in the background; owned by the loop, and read only by checkInvariants
@@ -48,14 +50,44 @@ func (r *room) fenced() error {
 	return nil
 }
 
-// fenceNow is like fenced, for other goroutines. If the instance must stop, it sends nothing after fenceNow has returned.
+// fenceNow is like fenced, for other goroutines. An open room sends nothing under a granted lease after it has returned.
 func (r *room) fenceNow() {
-	state := r.claimState()
-	_, action, err := state.On(claim.Fenced)
-	r.observeTransition(state, claim.Fenced, err)
-	if action == claim.Stop {
-		r.kill(errFenced)
+	for {
+		from := r.claimState()
+		next, action, err := from.On(claim.Fenced)
+		r.observeTransition(from, claim.Fenced, err)
+		if action == claim.Stop { // the state stays, because the loop may be about to act on it
+			r.kill(errFenced)
+			return
+		}
+		if r.claimed.state.CompareAndSwap(uint32(from), uint32(next)) {
+			return
+		}
 	}
+}
+
+// isOnlyInstance reports whether no other host can be running the room. A lease is granted only after it has contested the
+// claim, so the order of the two reads matters.
+func (r *room) isOnlyInstance() bool {
+	return r.host.lease.Granted() && r.claimState() != claim.Contested
+}
+
+// awaitsVerdict reports whether the room is paused until the store says whose it is. In an outage it plays on, like all rooms.
+func (r *room) awaitsVerdict() bool {
+	return r.claimState() == claim.Contested && r.host.lease.Granted()
+}
+
+// stepContested replaces a step while the room awaitsVerdict. It handles only the host's events, one of which is the verdict.
+func (r *room) stepContested(now time.Time) error {
+	if err := r.handleInternal(now); err != nil {
+		return err
+	}
+	if r.awaitsVerdict() {
+		r.timer.set(now, now.Add(maxRetryDelay), false) // to notice an outage
+	} else {
+		r.box.wake()
+	}
+	return r.failed()
 }
 
 // responseOf classifies the result of a hand-off, or of a request for a new claim.

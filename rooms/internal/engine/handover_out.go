@@ -80,6 +80,10 @@ type leftRoom struct {
 
 // handAll hands over every room. A room whose code has not returned by until is restored from its last checkpoint.
 func (ho *Handover) handAll(ctx context.Context, file *handover.Writer, until time.Time, o HandOverOptions) *handoverRun {
+	// The next process would take a claim that is in flight now for another host's, and discard the room's state.
+	if !o.Away {
+		ho.table.awaitReplacements(ctx, min(storeTimeout, time.Until(until)/4))
+	}
 	// An encoded room is garbage immediately. Collect it early, so that shared memory can take its place.
 	defer debug.SetGCPercent(debug.SetGCPercent(handGC))
 	var mem runtime.MemStats
@@ -126,7 +130,6 @@ func (p *handoverRun) hand(ctx context.Context, all []*room, until time.Time, at
 
 // handRoom hands over the room of an instance, which may end or be replaced just before its turn.
 func (p *handoverRun) handRoom(ctx context.Context, r *room) {
-	r.awaitReplacement(ctx)
 	r.post(event{kind: evHandOver, eventData: &eventData{handover: p}})
 	await(ctx, r.done)
 	switch next := r.host.table.find(r.id); {
@@ -138,17 +141,6 @@ func (p *handoverRun) handRoom(ctx context.Context, r *room) {
 	case r.claimState() == claim.Departed:
 		p.omit(r)
 	}
-}
-
-// awaitReplacement waits for a new claim that the instance has requested, unless the store is down or slow. The next process
-// would take that claim for another host's, and discard the room's state in shared memory.
-func (r *room) awaitReplacement(ctx context.Context) {
-	if r.claimState() != claim.Replacing || r.host.Health.bypassed.Load() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	await(ctx, r.done)
 }
 
 // expect records an instance that is to be handed over. Until it is, it counts as restored from an earlier checkpoint.

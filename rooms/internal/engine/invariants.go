@@ -51,7 +51,7 @@ func (r *room) checkInvariants() {
 			invariant.Violated(string(r.id), "%s (epoch %d, claim %v)", otherwise, r.claim.Epoch, state)
 		}
 	}
-	check(state != claim.HandingOff && state != claim.Spent, "the instance outlives a step that had to decide its claim")
+	check(!state.HandsOff() && state != claim.Spent, "the instance outlives a step that had to decide its claim")
 	check(r.claimed.requests <= 1, "several requests for the claim are in flight")
 	check((r.claimed.requests > 0) == state.Pending(), "the claim's state disagrees with the requests in flight")
 	check((r.close != nil) == state.Closes(), "the claim's state disagrees with the room's close")

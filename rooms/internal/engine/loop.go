@@ -89,6 +89,9 @@ func (r *room) step(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
+	if r.awaitsVerdict() {
+		return r.stepContested(now)
+	}
 	defer r.noteStep(now)
 	if err := r.runDeferredTicks(now); err != nil {
 		return err

@@ -129,7 +129,9 @@ func (r *room) emit(ctx context.Context) error {
 	if err := r.host.lease.AwaitValid(ctx); err != nil {
 		return err
 	}
-	r.flushSome(n)
+	if !r.awaitsVerdict() {
+		r.flushSome(n)
+	}
 	return nil
 }
 

@@ -60,9 +60,9 @@ func (o *outside) FindTarget(q transfer.TargetRequest) {
 	})
 }
 
-// Send drops the packet without a lease, because the room may also run elsewhere.
+// Send drops the packet if the room may also run elsewhere.
 func (o *outside) Send(p *mail.Packet) {
-	if o.host.lease.Granted() {
+	if (*room)(o).isOnlyInstance() {
 		o.host.courier.Send(p)
 	}
 }

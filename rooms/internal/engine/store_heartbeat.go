@@ -178,7 +178,7 @@ func (r *room) saveAgain(now time.Time) {
 		r.save.SetDue(now.Add(r.host.spread(r.id, saveAgainSpread)))
 		return
 	}
-	r.verifyClaim(0)
+	r.verifyClaim()
 }
 
 // markSum hashes a store's mark to the size that gossip carries. It is never 0.

@@ -6,7 +6,8 @@
 //  1. At most one scheduled checkpoint is in flight.
 //  2. A room with something to save has a checkpoint in flight or scheduled, unless it is [Facts.Blocked].
 //  3. A checkpoint that was not stored is followed by another, even if the room does not change again.
-//  4. That retry waits for its time however urgent the room is, so that a failing store is not flooded.
+//  4. That retry waits for its time however urgent the room is, so that a failing store is not flooded. Only
+//     [Schedule.SetDue] moves it.
 package saving
 
 import (
