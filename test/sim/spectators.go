@@ -110,7 +110,7 @@ func (w *spectators) run(ctx context.Context, r random) {
 		}
 		seated.Wait()
 		r.pause(ctx, 0, 30*time.Second)
-		if res := w.s.retry(r, http.MethodPost, commandPath(room), "close", "close"); !res.ok() {
+		if res := w.s.retry(r, http.MethodPost, commandPath(room), "close", "close"); !res.ok() && !w.s.lostKey(room, res) {
 			w.s.failf(room, "the command to close was answered %s", res)
 		}
 		left.Wait()

@@ -2,12 +2,16 @@ package sim
 
 import (
 	"context"
+	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -24,6 +28,17 @@ func (s *simulation) fillDisk(r random) {
 	f, d := simdisk.Fault{Full: true, CopyOnWrite: !r.oneIn(3)}, duration(r)
 	s.faultf("the disk is full for %v (copy on write: %t)", d, f.CopyOnWrite)
 	s.disturbDisk(r, f, d)
+}
+
+// lostKey reports whether a retry has found no room because that room closed while the store was full. Its host then discards
+// its idempotency keys, and must log that: see docs/guides/backend-api.md.
+func (h *history) lostKey(room string, retry response) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return retry.status == http.StatusNotFound && slices.ContainsFunc(h.lines, func(l line) bool {
+		discards := strings.Contains(l.text, "idempotency keys of a closing room were discarded")
+		return discards && strings.Contains(l.text, snapshot.ErrFull.Error()) && mentions(l.text, `"`+room+`"`)
+	})
 }
 
 func (s *simulation) tearWrites(r random) {

@@ -125,7 +125,8 @@ func compareLoads(dir string, exported map[wire.RoomID]storedRoom) error {
 		return err
 	}
 	for i, got := range loaded {
-		if got.Err != nil {
+		unwritten := errors.Is(got.Err, snapshot.ErrMissing) && exported[ids[i]].awaitsState()
+		if got.Err != nil && !unwritten {
 			return fmt.Errorf("load %s: %w", ids[i], got.Err)
 		}
 		if !exported[ids[i]].equals(got) {
@@ -134,6 +135,9 @@ func compareLoads(dir string, exported map[wire.RoomID]storedRoom) error {
 	}
 	return nil
 }
+
+// awaitsState reports whether the room is between its claim and its first write, while it is being archived or unarchived.
+func (r storedRoom) awaitsState() bool { return r.Owed && r.Data == nil && r.Entries == 0 }
 
 func (r storedRoom) equals(l snapshot.LoadResult) bool {
 	sameJournal := r.Base == l.Journal.Base && slices.EqualFunc(r.entries, l.Journal.Entries, bytes.Equal)

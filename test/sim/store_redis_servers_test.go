@@ -43,13 +43,9 @@ func startRedisServers(t *testing.T, shards int) *redisServers {
 	servers := new(redisServers)
 	var addrs []string
 	var busPorts []int
-	for i := range shards {
-		args := []string{"--appendonly", "yes", "--appendfsync", "no"}
-		if shards > 1 {
-			busPorts = append(busPorts, unusedPort(t))
-			args = append(args, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(busPorts[i]), "--cluster-announce-ip", "127.0.0.1")
-		}
-		_, process := storetest.StartRedis(t, args...)
+	for range shards {
+		process, busPort := startRedis(t, shards > 1)
+		busPorts = append(busPorts, busPort)
 		v := &redisServer{Redis: process, admin: redis.NewClient(&redis.Options{Addr: process.Addr, ReadTimeout: retryFor})}
 		t.Cleanup(func() { _ = v.admin.Close() }) // its server is killed next
 		servers.all, addrs = append(servers.all, v), append(addrs, v.Addr)
@@ -62,6 +58,23 @@ func startRedisServers(t *testing.T, shards int) *redisServers {
 		}
 	}
 	return servers
+}
+
+func startRedis(t *testing.T, inCluster bool) (process *storetest.Redis, busPort int) {
+	var err error
+	for range 5 { // another socket may take the port first
+		args := []string{"--appendonly", "yes", "--appendfsync", "no"}
+		if inCluster {
+			busPort = unusedPort(t)
+			args = append(args, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(busPort), "--cluster-announce-ip", "127.0.0.1")
+		}
+		if process, err = storetest.LaunchRedis(t.TempDir(), args...); err == nil {
+			t.Cleanup(process.Kill)
+			return process, busPort
+		}
+	}
+	t.Fatal(err)
+	return nil, 0
 }
 
 func unusedPort(t *testing.T) int {

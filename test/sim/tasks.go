@@ -254,9 +254,12 @@ func (w *tasks) use(r random, room string) bool {
 	rep.closes = true
 	if r.oneIn(2) {
 		first := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload)
+		if w.s.lostKey(room, first) { // so an earlier attempt has closed it
+			first.status = http.StatusOK
+		}
 		w.settle(rep, first)
 		time.Sleep(r.between(0, 2*time.Second))
-		if again := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload); again != first {
+		if again := w.s.retry(r, http.MethodPost, commandPath(room), payload, "close "+payload); again != first && !w.s.lostKey(room, again) {
 			w.s.failf(room, "the command that closed it was answered %s, and with the same key %s", first, again)
 		}
 		return false
@@ -266,6 +269,8 @@ func (w *tasks) use(r random, room string) bool {
 		switch second := w.s.retry(r, http.MethodPost, commandPath(room), "close again", "close"); {
 		case second.ok():
 			res.status = http.StatusServiceUnavailable
+		case w.s.lostKey(room, second): // either may have closed it
+			return false
 		case second.status == http.StatusNotFound:
 			res.status = http.StatusOK
 		}
