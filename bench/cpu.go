@@ -29,7 +29,7 @@ func cpuCommand(r *runner, f *flags) action {
 	release := f.String("release", "", "version or commit to compare with (default: the last release)")
 	f.StringVar(&g.game, "game", "", "executable of the template, in place of building the working tree")
 	f.StringVar(&g.baseline, "baseline", "", "executable of the template, in place of building the release")
-	f.intVar(&g.from, "players", 600, 10, "players of each server")
+	f.intVar(&g.from, "players", 500, 10, "players of each server")
 	f.DurationVar(&g.duration, "duration", 15*time.Second, "duration of each round's measurement")
 	f.require("duration", "at least 2s", func() bool { return g.duration >= 2*time.Second })
 	return func(ctx context.Context) error {
@@ -90,6 +90,14 @@ type contender struct {
 	report atomic.Pointer[botproto.Report] // the bots' latest since they have settled
 }
 
+// playing returns the number of bots in rooms, or 0 until they have settled.
+func (c *contender) playing() int {
+	if r := c.report.Load(); r != nil {
+		return r.Playing
+	}
+	return 0
+}
+
 // compareCPU runs a round on new servers. They take turns to start first.
 func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (err error) {
 	ours, theirs := &contender{game: g.game}, &contender{game: g.baseline}
@@ -125,9 +133,9 @@ func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (e
 
 // measureBoth measures both servers over the same period, once all their bots play.
 func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, baseline string) error {
-	settled := func() (bool, error) { return ours.report.Load() != nil && theirs.report.Load() != nil, nil }
-	if err := poll(ctx, 100*time.Millisecond, settled); err != nil {
-		return fmt.Errorf("wait for the bots to join: %w", err)
+	allPlay := func() (bool, error) { return min(ours.playing(), theirs.playing()) >= g.from, nil }
+	if err := poll(ctx, 100*time.Millisecond, allPlay); err != nil {
+		return fmt.Errorf("only %d and %d bots have a place (use fewer -players, or a quieter machine): %w", ours.playing(), theirs.playing(), err)
 	}
 	used, began := measureCPU(ours.server.pids(), theirs.server.pids()), time.Now()
 	errSleep := cluster.Sleep(ctx, g.duration)
@@ -137,9 +145,9 @@ func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, base
 	}
 	seconds := time.Since(began).Seconds()
 	a, b := ours.report.Load().Total, theirs.report.Load().Total
-	playersA, playersB := a.Played/a.Seconds, b.Played/b.Seconds
+	playersA, playersB := float64(ours.playing()), float64(theirs.playing())
 	if min(playersA, playersB) < 0.99*float64(g.from) {
-		return fmt.Errorf("only %.0f and %.0f of %d bots have played: use fewer -players, or a quieter machine", playersA, playersB, g.from)
+		return fmt.Errorf("only %.0f and %.0f of %d bots have played to the end", playersA, playersB, g.from)
 	}
 	costA, costB := 1e6*cpu[0].Seconds()/seconds/playersA, 1e6*cpu[1].Seconds()/seconds/playersB
 	g.progress.line("%.0f µs/s per player, against %.0f: ratio %.3f", costA, costB, costA/costB)
