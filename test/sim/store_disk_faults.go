@@ -37,7 +37,8 @@ func (h *history) lostKey(room string, retry response) bool {
 	defer h.mu.Unlock()
 	return retry.status == http.StatusNotFound && slices.ContainsFunc(h.lines, func(l line) bool {
 		discards := strings.Contains(l.text, "idempotency keys of a closing room were discarded")
-		return discards && strings.Contains(l.text, snapshot.ErrFull.Error()) && mentions(l.text, `"`+room+`"`)
+		full := strings.Contains(l.text, snapshot.ErrFull.Error()) || strings.Contains(l.text, "OOM ") // SQLite's, Redis's
+		return discards && full && mentions(l.text, `"`+room+`"`)
 	})
 }
 

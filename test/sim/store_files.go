@@ -73,6 +73,8 @@ func (r storedRoom) includes(w storeWrite) bool {
 		return false
 	case !r.Closed.IsZero() || r.Claim.Incarnation != w.claim.Incarnation:
 		return true
+	case r.Owed && r.Claim.Epoch > w.claim.Epoch: // it was archived since, and its journal comes back in several steps
+		return true
 	case w.entry > 0:
 		return w.entry <= r.Base+r.Entries
 	}
