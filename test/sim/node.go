@@ -56,14 +56,16 @@ type node struct {
 // process is one run of a node's daemon.
 type process struct {
 	*simnet.Process
-	node   *node
-	build  int // see simulation.nextBuild
-	daemon *daemon.Embedded
-	stop   context.CancelFunc
-	hurry  func()
-	ended  chan struct{} // closed when its goroutines have returned
-	gone   chan struct{} // closed when it is killed or exits
-	cutOff func()        // from the network, the store and shared memory; closes gone
+	node  *node
+	build int // see simulation.nextBuild
+	// buildName is the build as the product sees it. It is set before the daemon starts.
+	buildName string
+	daemon    *daemon.Embedded
+	stop      context.CancelFunc
+	hurry     func()
+	ended     chan struct{} // closed when its goroutines have returned
+	gone      chan struct{} // closed when it is killed or exits
+	cutOff    func()        // from the network, the store and shared memory; closes gone
 
 	memory           *sharedMemory
 	installed        atomic.Int64           // the build that a restart in place runs
@@ -180,7 +182,8 @@ func (s *simulation) launch(n *node, l launch) *process {
 		if n.host {
 			kinds = s.kindsOf(p)
 		}
-		net := network{p.Process, &s.rejected, buildName(p.build, kinds), nil}
+		p.buildName = buildName(p.build, kinds)
+		net := network{p.Process, &s.rejected, p.buildName, nil}
 		if s.measuresCPU {
 			net.cpu = func() pressure.CPU {
 				return pressure.CPU{Used: time.Duration(p.cpu.Load()), Procs: 1, Pool: n.name, Cores: 1}

@@ -92,7 +92,9 @@ func (w *panics) panicked(name, command string, p *process, atStart bool) {
 	count, retry := 1, false
 	if last := w.last[name]; last != nil {
 		// A room that has failed in a retry restarts first, and then stores that.
-		if last.command == command && last.stored && (!last.retry || w.s.delayFaults.noneSince(last.at)) && time.Since(last.at) < 900*time.Millisecond {
+		known := last.stored && (!last.retry || w.s.delayFaults.noneSince(last.at))
+		due := time.Since(last.at) >= 900*time.Millisecond || p.buildName != last.process.buildName // another build retries at once
+		if last.command == command && known && !due {
 			w.s.failf("fuse/"+name, "panics again for %q, on %s", command, p.node.name)
 		}
 		count, retry = count+last.count, last.command == command
