@@ -25,8 +25,9 @@ TURN_1 = race
 TURN_2 = e2e hostile
 TURN_3 = realtime browser
 TURN_4 = network systems
-TURN_5 = sim sim-redis fuzz bench valkey
-TURNS = 1 2 3 4 5
+TURN_5 = sim fuzz bench valkey
+TURN_6 = sim-redis
+TURNS = 1 2 3 4 5 6
 OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
