@@ -89,14 +89,18 @@ func (d *drainFlags) run(ctx context.Context, name string, out io.Writer) (bool,
 	}
 	if !d.watch {
 		return true, d.say(out, a, func() error {
-			printPlan(out, a.Plan)
+			if err := printPlan(out, a.Plan); err != nil {
+				return err
+			}
 			_, err := fmt.Fprintf(out, "%s is draining; follow with %s %s --watch, or stop with --cancel\n", name,
 				d.program.reword("limpet drain"), name)
 			return err
 		})
 	}
 	if !d.json {
-		printPlan(out, a.Plan)
+		if err := printPlan(out, a.Plan); err != nil {
+			return false, err
+		}
 	}
 	return d.follow(ctx, name, out)
 }

@@ -75,7 +75,7 @@ func startRecording(t *testing.T, tr trial) *recording {
 
 // attach starts to record a simulation in which nothing has happened yet.
 func (r *recording) attach(s *simulation) {
-	r.history, s.history.copyLine, s.net.Tap = s.history, r.writeLine, r.addWrite
+	r.history, s.copyLine, s.net.Tap = s.history, r.writeLine, r.addWrite
 }
 
 func (r *recording) writeLine(l line) {

@@ -34,7 +34,7 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 		s := newSimulation(tr.scenario)
 		s.files, s.dir = files, dir
 		// Hosts count the lines that rooms log, so another level could change the run. Only the history leaves lines out.
-		s.logLevel, s.history.keepsDebug = zerolog.DebugLevel, os.Getenv(debugVariable) != ""
+		s.logLevel, s.keepsDebug = zerolog.DebugLevel, os.Getenv(debugVariable) != ""
 		rec.attach(s)
 		defer fault.Hook(s.reached)()
 		defer invariant.Observe(invariant.Observer{
