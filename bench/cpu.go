@@ -98,6 +98,14 @@ func (c *contender) playing() int {
 	return 0
 }
 
+// writtenKiB returns how much the server has written to the disk so far.
+func (c *contender) writtenKiB() (sum float64) {
+	for _, p := range c.server.pids() {
+		sum += float64(p.field("io", "write_bytes:")) / 1024
+	}
+	return sum
+}
+
 // compareCPU runs a round on new servers. They take turns to start first.
 func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (err error) {
 	ours, theirs := &contender{game: g.game}, &contender{game: g.baseline}
@@ -105,8 +113,10 @@ func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (e
 	if round%2 == 1 {
 		slices.Reverse(both)
 	}
+	// A new server's first backup is a process of its own, which would end during the measurement.
+	settings := playSettings{sheds: true, args: []string{"--backup-every", "0"}}
 	for _, c := range both {
-		if c.server, err = g.newServer(ctx, c.game, playSettings{sheds: true}); err != nil {
+		if c.server, err = g.newServer(ctx, c.game, settings); err != nil {
 			return err
 		}
 		defer func() { err = cmp.Or(err, c.server.discard()) }()
@@ -138,6 +148,7 @@ func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, base
 		return fmt.Errorf("only %d and %d bots have a place (use fewer -players, or a quieter machine): %w", ours.playing(), theirs.playing(), err)
 	}
 	used, began := measureCPU(ours.server.pids(), theirs.server.pids()), time.Now()
+	wroteA, wroteB := ours.writtenKiB(), theirs.writtenKiB()
 	errSleep := cluster.Sleep(ctx, g.duration)
 	cpu, err := used()
 	if err := errors.Join(errSleep, err); err != nil {
@@ -152,6 +163,8 @@ func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, base
 	costA, costB := 1e6*cpu[0].Seconds()/seconds/playersA, 1e6*cpu[1].Seconds()/seconds/playersB
 	g.progress.line("%.0f µs/s per player, against %.0f: ratio %.3f", costA, costB, costA/costB)
 	g.add(cpuFigure, costA).by(baseline, costB)
+	g.add("disk writes per player, KiB/s", (ours.writtenKiB()-wroteA)/seconds/playersA).
+		by(baseline, (theirs.writtenKiB()-wroteB)/seconds/playersB)
 	g.add("states per player and second", float64(a.States)/a.Played).by(baseline, float64(b.States)/b.Played)
 	g.add("p99 of input to state, ms", a.Latency.P99).by(baseline, b.Latency.P99)
 	g.add("p50 of transfers, ms", a.Transfers.P50).by(baseline, b.Transfers.P50)
