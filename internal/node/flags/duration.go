@@ -22,11 +22,15 @@ func (f *Set) Duration(p *time.Duration, name string, def, low, top time.Duratio
 	})
 }
 
-// ParseDuration is like time.ParseDuration, but also accepts a number of days, such as 30d.
+// ParseDuration is like time.ParseDuration, but also accepts a leading number of days, as in 30d or 1d12h.
 func ParseDuration(s string) (time.Duration, error) {
-	if days, is := strings.CutSuffix(s, "d"); is {
-		if n, err := strconv.ParseFloat(days, 64); err == nil && n >= 0 && n <= 36500 {
-			return time.Duration(n * float64(24*time.Hour)), nil
+	const day, maxDays = 24 * time.Hour, 36500
+	if days, rest, is := strings.Cut(s, "d"); is {
+		n, badDays := strconv.ParseFloat(days, 64)
+		more, badRest := time.ParseDuration(cmp.Or(rest, "0"))
+		daysFit, restFits := n >= 0 && n <= maxDays, more >= 0 && more <= maxDays*day
+		if cmp.Or(badDays, badRest) == nil && daysFit && restFits {
+			return time.Duration(n*float64(day)) + more, nil
 		}
 	}
 	return time.ParseDuration(s)
