@@ -72,6 +72,9 @@ type Receipts struct {
 	snapshot.ReceiptBatch
 }
 
+// Copy is an earlier state of a room. Copies come in the order in which they expire.
+type Copy snapshot.Copy
+
 // Row is a row of a table. The row with the empty name holds the table's revision, in decimal.
 type Row struct {
 	Table, Name string
@@ -93,6 +96,7 @@ func (Damaged) record()         {}
 func (Reminder) record()        {}
 func (ReminderVersion) record() {}
 func (Receipts) record()        {}
+func (Copy) record()            {}
 func (Row) record()             {}
 func (Lease) record()           {}
 
@@ -102,7 +106,7 @@ type Totals struct {
 	Tombstones int `json:"tombstones"`
 	Entries    int `json:"journal_entries"`
 	Reminders  int `json:"reminders"`  // rooms with pending tasks, messages or alarms
-	Rows       int `json:"table_rows"` // bans and maintenance
+	Rows       int `json:"table_rows"` // bans, maintenance and changes
 	Other      int `json:"other_records"`
 }
 

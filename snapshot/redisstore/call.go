@@ -85,7 +85,8 @@ func (c *call) first() any {
 // confirms reports whether the call makes data durable, and so must wait for WaitReplicas replicas.
 func (c *call) confirms() bool {
 	switch c.script {
-	case saveScript, appendScript, handOffScript, closeScript, noteScript, addReceiptsScript, remindScript, changeTableScript:
+	case saveScript, appendScript, handOffScript, closeScript, noteScript, addReceiptsScript, remindScript, changeTableScript,
+		deleteCopyScript:
 		return true
 	}
 	return false

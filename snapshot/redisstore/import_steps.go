@@ -100,6 +100,9 @@ func (im *importer) stepsOf(record storedump.Record) ([]step, error) {
 	case storedump.Receipts:
 		key, field := s.receiptsKey(r.Room), fmt.Sprintf("%d:%d", max(1, r.Expires.UnixMilli()), r.ID)
 		return []step{setFields(key, field, string(r.Data)), expire(key, r.Expires.Sub(im.now))}, nil
+	case storedump.Copy:
+		key := s.copiesKey(r.Room)
+		return []step{setFields(key, copyField(snapshot.Copy(r)), string(r.Data)), expire(key, r.Expires.Sub(im.now))}, nil
 	case storedump.Row:
 		return []step{setFields(s.tableKeys(r.Table)[0], r.Name, string(r.Data))}, nil
 	case storedump.Lease:

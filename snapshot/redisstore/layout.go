@@ -11,6 +11,7 @@ package redisstore
 //	{limpet:KIND/NAME}:aside           hash    a corrupt checkpoint and journals; expires after 30 days
 //	{limpet:KIND/NAME}:journal         list    the entries after jbase; deleted when the room is closed or recreated
 //	{limpet:KIND/NAME}:receipts        hash    batches by EXPIRES:ID; expires with the last, after about 15 minutes
+//	{limpet:KIND/NAME}:copies          hash    earlier states by EXPIRES:KEY; expires with the last, after 7 days
 //	{limpet:lease:HOLDER}              string  a lease; expires with its TTL
 //	{limpet:lease:HOLDER}:taken        string  records that the lease existed; expires after 7 days
 //	{limpet}:mark                      string  the store ID, chosen at random on first use

@@ -162,6 +162,11 @@ func (e *export) readers() []tableReader {
 			r.ID = uint64(id)
 			return r, err
 		}},
+		{"_room_copy", "SELECT name, key, expires, data FROM _room_copy ORDER BY expires, rowid", func(rows *sql.Rows) (storedump.Record, error) {
+			var r storedump.Copy
+			err := rows.Scan(&r.Room, &r.Key, milliseconds{&r.Expires}, &r.Data)
+			return r, err
+		}},
 		{"shared_row", "SELECT tab, name, data FROM shared_row", func(rows *sql.Rows) (storedump.Record, error) {
 			var r storedump.Row
 			err := rows.Scan(&r.Table, &r.Name, &r.Data)

@@ -79,7 +79,7 @@ func (s *Store) createTables(ctx context.Context) error {
 			}
 		}
 		if err == nil {
-			err = tx.Script(reminders + tables + receipts)
+			err = tx.Script(reminders + tables + receipts + roomCopies)
 		}
 		if err != nil {
 			return err

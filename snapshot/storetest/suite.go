@@ -69,6 +69,7 @@ func Run(t *testing.T, open func(t *testing.T) snapshot.Store) {
 		{"reminders", testReminders},
 		{"reminder versions", testReminderVersions},
 		{"receipts", testReceipts},
+		{"copies", testCopies},
 		{"fill", testFill},
 		{"tables", testTables},
 		{"note", testNote},

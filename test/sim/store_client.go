@@ -14,6 +14,7 @@ type fullStore interface {
 	snapshot.Store
 	snapshot.Reminders
 	snapshot.Receipts
+	snapshot.Copies
 	snapshot.Tables
 	snapshot.Measured
 }
@@ -165,6 +166,18 @@ func (c storeClient) LoadReceipts(ctx context.Context, room wire.RoomID, skip fu
 	return fetch(ctx, c, "LoadReceipts", func(s fullStore, ctx context.Context) ([]snapshot.ReceiptBatch, error) {
 		return s.LoadReceipts(ctx, room, skip)
 	})
+}
+
+func (c storeClient) PutCopies(ctx context.Context, copies []snapshot.Copy) error {
+	return c.exec(ctx, "PutCopies", func(s fullStore, ctx context.Context) error { return s.PutCopies(ctx, copies) })
+}
+
+func (c storeClient) ListCopies(ctx context.Context, rooms []wire.RoomID) ([][]snapshot.Copy, error) {
+	return forward(ctx, c, "ListCopies", fullStore.ListCopies, rooms)
+}
+
+func (c storeClient) LoadCopy(ctx context.Context, of snapshot.Copy) ([]byte, error) {
+	return forward(ctx, c, "LoadCopy", fullStore.LoadCopy, of)
 }
 
 func (c storeClient) Table(ctx context.Context, name string, known uint64) (snapshot.Table, error) {

@@ -36,13 +36,14 @@ type data struct {
 	versions  map[reminderKey]uint64 // of reminders, also of forgotten ones
 	tables    map[string]snapshot.Table
 	receipts  map[wire.RoomID][]snapshot.ReceiptBatch
+	copies    map[wire.RoomID][]snapshot.Copy
 }
 
 func newData() data {
 	return data{
 		rooms: map[wire.RoomID]*Room{}, leases: map[snapshot.Holder]time.Time{}, beats: map[string]uint64{},
 		reminders: map[reminderKey]snapshot.Reminder{}, versions: map[reminderKey]uint64{}, tables: map[string]snapshot.Table{},
-		receipts: map[wire.RoomID][]snapshot.ReceiptBatch{},
+		receipts: map[wire.RoomID][]snapshot.ReceiptBatch{}, copies: map[wire.RoomID][]snapshot.Copy{},
 	}
 }
 
@@ -50,7 +51,7 @@ func (d data) clone() data {
 	return data{
 		rooms: maps.Clone(d.rooms), leases: maps.Clone(d.leases), beats: maps.Clone(d.beats),
 		reminders: maps.Clone(d.reminders), versions: maps.Clone(d.versions), tables: maps.Clone(d.tables),
-		receipts: maps.Clone(d.receipts),
+		receipts: maps.Clone(d.receipts), copies: maps.Clone(d.copies),
 	}
 }
 
