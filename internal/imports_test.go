@@ -81,7 +81,12 @@ var only = map[string][]string{
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
 	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", "internal/reason", otherModules},
+	"rooms/internal/repair": {
+		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "snapshot", "wire",
+		"internal/ops/api", "internal/ops/query", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,
+	},
 	"rooms/internal/retention": {
+		"rooms/internal/repair",
 		"rooms", "rooms/internal/actor", "rooms/internal/lease", "directory", "snapshot", "wire", "internal/ops/api",
 		"internal/sys/...", otherModules,
 	},

@@ -1,0 +1,208 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// maxCopies limits a room's copies of each cause, so that no cause displaces those of another.
+const maxCopies = 32
+
+// maxFill is the share of the store's capacity above which a cause gets no copies, so that they do not take the space
+// that rooms need. An edit or a loss of data does not proceed without its copy.
+var maxFill = map[api.Cause]float64{api.CauseSchedule: 0.85, api.CauseDeploy: 0.9, api.CauseEnd: 0.9}
+
+// ErrNoSpace means that a copy was not kept because the store is nearly full.
+var ErrNoSpace = errors.New("the store is too full for copies")
+
+// entriesOf returns the copies of each room, the oldest first.
+func (k *Keeper) entriesOf(ctx context.Context, rooms []wire.RoomID) ([][]entry, error) {
+	all := make([][]entry, len(rooms))
+	if k.copies == nil || len(rooms) == 0 {
+		return all, nil
+	}
+	listed, err := k.copies.ListCopies(ctx, rooms)
+	if err != nil {
+		return nil, err
+	}
+	for i, copies := range listed {
+		for _, c := range copies {
+			e, err := parseKey(c)
+			if err != nil { // the other rooms of the batch must not fail
+				k.cfg.Log.Error().Err(err).Msg("ignoring a damaged copy")
+				continue
+			}
+			all[i] = append(all[i], e)
+		}
+		slices.SortFunc(all[i], byTime)
+	}
+	return all, nil
+}
+
+func byTime(a, b entry) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Key, b.Key)) }
+
+func (k *Keeper) awaitEntries(ctx context.Context, room wire.RoomID) ([]entry, error) {
+	return persist(ctx, func() ([]entry, error) { return k.lists.Do(ctx, room) })
+}
+
+// Keep stores a copy, and retries for up to two seconds. A copy with api.CauseEnd replaces an earlier one of its
+// incarnation, and fails with ErrNoSpace if the store is nearly full.
+func (k *Keeper) Keep(ctx context.Context, c Copy) error {
+	if k.copies == nil || isEmpty(c.StoredCopy) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
+	defer cancel()
+	if c.Change == "" {
+		d, err := k.currentDeploy(ctx)
+		if err != nil {
+			return err
+		}
+		c.Change = d.ID
+	}
+	if _, err := strconv.ParseUint(c.Change, 36, 64); err != nil {
+		return wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("%.40q is not the ID of a change", c.Change))
+	}
+	have, err := k.awaitEntries(ctx, c.Claim.Room)
+	if err != nil {
+		return err
+	}
+	err = k.add(ctx, c, have, KeptFor)
+	if errors.Is(err, ErrNoSpace) {
+		k.skip(c.Cause, c.Claim.Room, err)
+	}
+	return err
+}
+
+// add stores a copy after those that its room has, and deletes the one that it displaces.
+func (k *Keeper) add(ctx context.Context, c Copy, have []entry, lifetime time.Duration) error {
+	if limit, limited := maxFill[c.Cause]; limited && k.cfg.Host.StoreFill() >= limit {
+		return ErrNoSpace
+	}
+	at := k.now()
+	if n := len(have); n > 0 && !at.After(have[n-1].Time) { // their order must not depend on the hosts' clocks
+		at = have[n-1].Time.Add(time.Millisecond)
+	}
+	saved, err := savedAt(c.StoredCopy)
+	if err != nil || saved.After(at) { // another build may be able to read it
+		saved = at
+	}
+	e := entry{Copy: api.Copy{Cause: c.Cause, Change: c.Change, Time: at, Saved: saved, Expires: at.Add(lifetime)},
+		room: c.Claim.Room, incarnation: c.Claim.Incarnation, checksum: checksum(c.StoredCopy)}
+	e.Key = e.formatKey()
+	data, err := c.encode()
+	if err != nil {
+		return err
+	}
+	writes := []snapshot.Copy{e.inStore(data)}
+	if old, found := displacedBy(e, have); found {
+		writes = append(writes, old.inStore(nil))
+	}
+	if _, err := persist(ctx, func() (struct{}, error) { return k.writes.Do(ctx, writes) }); err != nil {
+		return err
+	}
+	k.kept.WithLabelValues(string(c.Cause)).Inc()
+	return nil
+}
+
+// displacedBy returns the copy that gives way to a new one. The first copy of each change goes last, because it has what
+// the change has destroyed, however often the room has been closed or has moved between builds since.
+func displacedBy(next entry, have []entry) (entry, bool) {
+	rivals := slices.DeleteFunc(slices.Clone(have), func(e entry) bool { return e.Cause != next.Cause })
+	for _, e := range rivals {
+		if e.Cause == api.CauseEnd && e.incarnation == next.incarnation {
+			return e, true
+		}
+	}
+	if len(rivals) < maxCopies {
+		return entry{}, false
+	}
+	seen := map[string]bool{}
+	for _, e := range rivals {
+		if e.Change != "" && seen[e.Change] {
+			return e, true
+		}
+		seen[e.Change] = true
+	}
+	return slices.MinFunc(rivals, func(a, b entry) int { return a.Expires.Compare(b.Expires) }), true
+}
+
+// skip reports that a room goes on without a copy.
+func (k *Keeper) skip(cause api.Cause, room wire.RoomID, why error) {
+	k.skipped.WithLabelValues(string(cause)).Inc()
+	if cause != api.CauseSchedule && !k.missed.Swap(true) {
+		k.cfg.Log.Error().Err(why).Str("room", string(room)).Msg("failed to keep a copy: some rooms cannot be restored to before this deploy")
+	}
+}
+
+// List returns a room's copies, the oldest first. They include the originals that hosts of 0.10.0 have kept.
+func (k *Keeper) List(ctx context.Context, room wire.RoomID) ([]api.Copy, error) {
+	all, _, err := k.withOriginals(ctx, room)
+	return describe(all), err
+}
+
+func describe(all []entry) []api.Copy {
+	copies := make([]api.Copy, len(all))
+	for i, e := range all {
+		copies[i] = e.Copy
+	}
+	return copies
+}
+
+// Load returns a copy that List has named, or snapshot.ErrNoCopy.
+func (k *Keeper) Load(ctx context.Context, room wire.RoomID, key string) (Copy, error) {
+	all, originals, err := k.withOriginals(ctx, room)
+	if err != nil {
+		return Copy{}, err
+	}
+	if l, is := originals[key]; is {
+		return fromOriginal(l), l.Err
+	}
+	i := slices.IndexFunc(all, func(e entry) bool { return e.Key == key })
+	if i < 0 {
+		return Copy{}, snapshot.ErrNoCopy
+	}
+	return k.load(ctx, all[i])
+}
+
+func (k *Keeper) load(ctx context.Context, e entry) (Copy, error) {
+	data, err := k.copies.LoadCopy(ctx, e.inStore(nil))
+	if err != nil {
+		return Copy{}, err
+	}
+	return e.decode(data)
+}
+
+// Delete deletes the copies of a room that match.
+func (k *Keeper) Delete(ctx context.Context, room wire.RoomID, match func(api.Copy) bool) error {
+	all, originals, err := k.withOriginals(ctx, room)
+	if err != nil {
+		return err
+	}
+	var deletes []snapshot.Copy
+	for _, e := range all {
+		switch l, isOriginal := originals[e.Key]; {
+		case !match(e.Copy):
+		case isOriginal:
+			errs, err := k.cfg.Store.Close(ctx, []snapshot.CloseRequest{{Claim: l.Claim}})
+			if err := errors.Join(append(errs, err)...); err != nil {
+				return err
+			}
+		default:
+			deletes = append(deletes, e.inStore(nil))
+		}
+	}
+	if len(deletes) == 0 {
+		return nil
+	}
+	return k.copies.PutCopies(ctx, deletes)
+}
