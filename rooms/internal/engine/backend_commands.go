@@ -105,8 +105,9 @@ func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
 		return
 	}
 	_, _, ended := r.actor.Ended()
+	refusedAsClosed := ended && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom
 	// Without a lease, this instance cannot know that the name has not been reused.
-	if ended && r.lingers() && r.isOnlyInstance() && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom {
+	if refusedAsClosed && r.lingers() && r.isOnlyInstance() {
 		o.foundClosed = true
 	}
 	r.commands = append(r.commands, o)

@@ -129,7 +129,9 @@ func (r *room) awaitMessages(now time.Time) {
 
 // announceAt returns when awaitMessages is due, or zero.
 func (r *room) announceAt() time.Time {
-	if s := r.messages; s != nil && !s.closedAt.IsZero() && !s.overdue && !r.claimState().Closes() {
+	s := r.messages
+	inCloseGrace := s != nil && !s.closedAt.IsZero() && !s.overdue
+	if inCloseGrace && !r.claimState().Closes() {
 		return s.closedAt.Add(closeGrace)
 	}
 	return time.Time{}

@@ -135,8 +135,10 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 	if o.ID != (wire.Instance{}) { // older hosts ignore the response's Stay
 		least = max(least, a.LeastStay(g.ID))
 	}
+	expectsLaterStay := x != nil && x.Member.Stay > g.Stay
+	missedLaterStay := missed != nil && missed.Stay > g.Stay
 	switch {
-	case x != nil && x.Member.Stay > g.Stay || missed != nil && missed.Stay > g.Stay:
+	case expectsLaterStay, missedLaterStay:
 		return nil, nil
 	case x != nil && x.Member.Stay == g.Stay:
 		if least < x.least { // the source room has migrated to an older host

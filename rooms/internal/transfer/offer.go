@@ -65,8 +65,9 @@ func DecodeOffer(data []byte) (o Offer, err error) {
 	}
 	seen := map[wire.MemberID]bool{0: true}
 	for i, x := range o.Members {
-		if seen[x.ID] || x.ID > wire.MaxMemberID || x.Stay.FirstGeneration() > stream.MaxGeneration || len(x.User) > wire.MaxUserLen ||
-			len(o.ClaimsOf(i)) > peer.MaxClaims {
+		outOfRange := x.ID > wire.MaxMemberID || x.Stay.FirstGeneration() > stream.MaxGeneration
+		tooLong := len(x.User) > wire.MaxUserLen || len(o.ClaimsOf(i)) > peer.MaxClaims
+		if seen[x.ID] || outOfRange || tooLong {
 			return o, fmt.Errorf("invalid transfer: member %d is out of range, or listed twice", x.ID)
 		}
 		seen[x.ID] = true
