@@ -54,10 +54,11 @@ var only = map[string][]string{
 	"rooms/internal/commit": {},
 	"rooms/internal/claim":  {},
 	"rooms/internal/saving": {},
+	"rooms/internal/result": {"rooms/internal/codec", otherModules},
 	"rooms/internal/actor": {
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
-		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect",
+		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect", "rooms/internal/result",
 		"rooms/internal/failed", "wire/...", "internal/state/statesync", "internal/sys/recent",
 		"internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},

@@ -138,7 +138,7 @@ type savedPoison struct {
 
 var encMode, decMode = codec.Encoding, codec.Decoding
 
-// fill sets all fields of s except the state and the members.
+// fill sets all fields of s except the state, the members and the resume log.
 func (r *Room) fill(s *saved) {
 	r.responses.expire(r.now, r.cfg.Kind.Grace, r.transfers.out.Has)
 	*s = saved{
@@ -157,14 +157,20 @@ func (r *Room) fill(s *saved) {
 	}
 }
 
+// savedLog returns the last n messages of the resume log.
+func (r *Room) savedLog(n int) []savedLog {
+	log := make([]savedLog, n)
+	for i := range log {
+		e := r.out.log.Get(r.out.log.Last() - wire.Seq(n-1-i))
+		log[i] = savedLog{Aud: e.Audience, Listed: e.Listed(), Payload: e.Payload()}
+	}
+	return log
+}
+
 // saveLive adds what the next instance of a journaled room needs to continue
 // and to resume its members.
 func (r *Room) saveLive(s *saved) {
 	s.Now, s.Lineage, s.Syncs = r.now.UnixNano(), r.lineage.past, r.syncs
-	for seq := r.out.log.Floor() + 1; seq <= r.out.log.Last(); seq++ {
-		e := r.out.log.Get(seq)
-		s.Log = append(s.Log, savedLog{Aud: e.Audience, Listed: e.Listed(), Payload: e.Payload()})
-	}
 	if r.stopped {
 		return
 	}

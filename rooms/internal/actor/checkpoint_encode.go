@@ -30,11 +30,13 @@ func (r *Room) EncodeFor(use func(body []byte, c CheckpointMark) error) (c Check
 	effectPart{r}.endEvent(false) // a record after the checkpoint would repeat what that has
 	b := bodies.Get().(*bytes.Buffer)
 	defer release(b)
-	version := r.cfg.Kind.StateVersion
-	if r.cfg.Writes != nil {
-		version = r.cfg.Writes()
+	version := r.writtenVersion()
+	if s := r.recorder(); s != nil && !r.commit.Stopping() {
+		version, err = r.appendRecordedBody(b, s)
+	} else {
+		err = r.appendBody(b, version)
 	}
-	if err := r.appendBody(b, version); err != nil {
+	if err != nil {
 		return CheckpointMark{}, err
 	}
 	c = r.Mark()
@@ -48,6 +50,14 @@ func (r *Room) EncodeFor(use func(body []byte, c CheckpointMark) error) (c Check
 		r.journal.digest.Reset()
 	}
 	return c, nil
+}
+
+// writtenVersion returns the version in which the state is saved.
+func (r *Room) writtenVersion() uint32 {
+	if r.cfg.Writes != nil {
+		return r.cfg.Writes()
+	}
+	return r.cfg.Kind.StateVersion
 }
 
 // bodies pools the buffers for encoding checkpoints.
@@ -102,27 +112,17 @@ func countMore(b *bytes.Buffer, n byte) {
 // appendBody encodes a checkpoint. The state, which is most of it, is appended
 // in place after the other fields.
 func (r *Room) appendBody(b *bytes.Buffer, version uint32) error {
-	s := contents.Get().(*saved)
-	r.fill(s)
-	b.WriteByte(0) // spare
-	err := encMode.MarshalToBuffer(s, b)
-	s.release()
-	if err != nil {
-		return fmt.Errorf("encode room %s: %w", r.cfg.Room, err)
+	if err := r.appendRuntime(b, withQueues); err != nil {
+		return err
 	}
-	b.WriteByte(membersKey)
-	b.Write(r.appendMembers(b.AvailableBuffer()))
 	if r.game.state == nil {
 		countMore(b, 1)
 		return nil
 	}
 	b.WriteByte(stateKey)
-	marks, err := r.appendState(b, version)
+	marks, err := r.appendGame(b, version)
 	if err != nil {
-		return fmt.Errorf("encode state of room %s: %w", r.cfg.Room, err)
-	}
-	if r.failure != nil {
-		return r.failure
+		return err
 	}
 	b.WriteByte(marksKey)
 	if err := encMode.MarshalToBuffer(marks, b); err != nil {
@@ -130,6 +130,38 @@ func (r *Room) appendBody(b *bytes.Buffer, version uint32) error {
 	}
 	countMore(b, 3)
 	return nil
+}
+
+// The last argument of appendRuntime; see result.Queue.
+const withQueues, withoutQueues = true, false
+
+// appendRuntime begins a body with all fields but the state and its marks. The caller must pass
+// the members and further fields to countMore.
+func (r *Room) appendRuntime(b *bytes.Buffer, queues bool) error {
+	s := contents.Get().(*saved)
+	defer s.release()
+	r.fill(s)
+	if !queues {
+		s.Commands = nil
+	} else if r.cfg.Kind.Durability.Journaled() {
+		s.Log = r.savedLog(r.out.log.Len())
+	}
+	b.WriteByte(0) // spare
+	if err := encMode.MarshalToBuffer(s, b); err != nil {
+		return fmt.Errorf("encode room %s: %w", r.cfg.Room, err)
+	}
+	b.WriteByte(membersKey)
+	b.Write(r.appendMembers(b.AvailableBuffer()))
+	return nil
+}
+
+// appendGame is like appendState, but also returns the room's failure.
+func (r *Room) appendGame(b *bytes.Buffer, version uint32) (codec.Marks, error) {
+	marks, err := r.appendState(b, version)
+	if err != nil {
+		return marks, fmt.Errorf("encode state of room %s: %w", r.cfg.Room, err)
+	}
+	return marks, r.failure
 }
 
 // appendMembers appends the members as an array of savedMember. It avoids
@@ -168,8 +200,6 @@ func (r *Room) appendState(b *bytes.Buffer, version uint32) (marks codec.Marks, 
 	}
 	defer catch(&err)
 	all, marks, err := r.game.form.Save(b.AvailableBuffer(), r.game.state)
-	if b.Write(all); r.effects != nil {
-		r.effects.state.large = len(all) > maxCheckedState
-	}
+	b.Write(all)
 	return marks, err
 }

@@ -34,6 +34,7 @@ type SavedMember struct {
 // InspectCheckpoint summarizes the body of a checkpoint, which is nil for a room that
 // has none, and the journal that follows it.
 func InspectCheckpoint(body []byte, journal ...[]byte) (l CheckpointSummary, err error) {
+	body, _, journal = Fold(body, 0, journal)
 	s := new(saved)
 	if body != nil {
 		if s, err = decodeCheckpoint(body); err != nil {

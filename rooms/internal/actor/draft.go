@@ -65,6 +65,10 @@ func (d *Draft) Document() (doc any, err error) {
 func (d *Draft) Encode(r *Room) ([]byte, CheckpointMark, error) {
 	defer func(own game) { r.game = own }(r.game)
 	r.game = d.game
+	if s := r.recorder(); s != nil { // the draft is no result of r
+		r.effects.results = nil
+		defer func() { r.effects.results = s }()
+	}
 	return r.Encode()
 }
 

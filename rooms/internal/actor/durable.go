@@ -190,6 +190,7 @@ func (r *Room) Durable(f func()) {
 	if len(r.barriers) >= rooms.MaxBarriers {
 		panic("too many pending Durable functions")
 	}
+	r.awaitResult()
 	made := uint64(r.now.UnixNano()) + uint64(r.seq) + uint64(len(r.barriers))
 	r.barriers = append(r.barriers, barrier{f, r.commit.Barrier(), made})
 }

@@ -19,7 +19,8 @@ import (
 // effects is the state of a room that has a journal, or replays one.
 type effects struct {
 	effect.Recorder
-	build string // of this instance; "" if it writes no records
+	results *recording // nil if it writes none
+	build   string     // of this instance; "" if it writes no records
 	// writer is the build that has written the journal up to the current entry, or "" if it writes no records.
 	writer string
 
@@ -132,6 +133,9 @@ func (p effectPart) record(e *effect.Effect) {
 	case s.build == "", !r.commit.Journaling(), r.commit.Stopping(), r.inCall(callDrain), r.ending.on && e.Kind == effect.Offer:
 	default:
 		s.Add(e)
+		if e.Kind != effect.Timer {
+			r.awaitResult()
+		}
 	}
 }
 
@@ -174,7 +178,7 @@ func (p effectPart) conclude(code mail.Code, data []byte) (mail.Code, []byte) {
 }
 
 // endEvent journals the record of the last event or tick. If compare is set, that
-// includes a record without effects, by which a replay compares its output and state.
+// includes a record without effects, by which a replay compares its output.
 func (p effectPart) endEvent(compare bool) {
 	r := p.r
 	if r.effects == nil || r.depth > 0 {
@@ -184,16 +188,8 @@ func (p effectPart) endEvent(compare bool) {
 	if r.mail != nil {
 		last = r.mail.box.LastNumber()
 	}
-	var state uint64
-	if compare = compare && r.effects.build != "" && r.commit.Journaling() && !r.commit.Stopping(); compare {
-		state = r.effects.state.take(r)
-	}
-	b := r.effects.Take(last, compare, state)
-	for len(b) > 0 {
-		n := min(len(b), maxOptionalBytes)
-		r.appendEntry(&Entry{Kind: EntryEffects, Data: b[:n], Flag: n < len(b)})
-		b = b[n:]
-	}
+	records := r.effects.build != "" && r.commit.Journaling() && !r.commit.Stopping()
+	r.appendPieces(EntryEffects, r.effects.Take(last, compare && records))
 }
 
 // holdsWork reports whether nothing may leave the room yet; see effects.stored.
@@ -201,8 +197,11 @@ func (p effectPart) holdsWork() bool {
 	return p.r.effects != nil && !p.r.commit.Durable(p.r.effects.stored)
 }
 
-// markJournal adds the checksum and the fingerprint only to entries that are written anyway.
-func (p effectPart) markJournal() { p.endEvent(len(p.r.journal.entries) > 0) }
+// markJournal adds the checksum only to entries that are written anyway.
+func (p effectPart) markJournal() {
+	s := p.r.recorder()
+	p.endEvent(s != nil && s.resultIsDue(p.r.commit.LastEntry()))
+}
 
 func (p effectPart) save(s *saved) {
 	if e := p.r.effects; e.build != "" && p.r.cfg.Kind.Durability.Journaled() {
@@ -234,6 +233,7 @@ func (effectPart) stored(*saved, [][]byte) needs { return needs{} }
 func (r *Room) noteOutput(data []byte) {
 	if r.effects != nil {
 		r.effects.Output(data)
+		r.awaitResult()
 	}
 	if r.journal.trace != nil {
 		_, _ = r.journal.digest.Write(data) // never fails

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -70,6 +71,22 @@ func obeying(words string) *script {
 	}}
 }
 
+// withoutResults returns a journal as 0.10.0 would have written it, apart from fingerprints.
+func withoutResults(journal [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(journal), func(b []byte) bool { return hasEntry([][]byte{b}, EntryResult) })
+}
+
+// keepFingerprint is like keep, and adds the record that 0.10.0 writes if an event has only changed the state.
+func (j *journaled) keepFingerprint() {
+	j.keep()
+	if sum := new(stateCheck).take(j.Room); sum != j.effects.state.known {
+		record := binary.BigEndian.AppendUint64([]byte{0}, j.effects.Checksum)
+		record = append(binary.BigEndian.AppendUint64(record, sum), make([]byte, 8)...)
+		e := Entry{Kind: EntryEffects, Now: j.now, Seq: j.seq, Data: record}
+		j.entries, j.effects.state.known = append(j.entries, e.append(nil)), sum
+	}
+}
+
 func TestReplayByAnotherBuildIssuesWhatTheOriginalDid(t *testing.T) {
 	for _, tc := range []struct{ was, is, want, differs string }{
 		{"send:a send:b", "send:b send:a", "1 to k/a, 1 to k/b", ""},
@@ -92,7 +109,7 @@ func TestReplayByAnotherBuildIssuesWhatTheOriginalDid(t *testing.T) {
 			j.joins(j.a, 1, 2, 3)
 			j.input(j.a, 1, 1, 1, "")
 			j.keep()
-			next := j.again(j.body, obeying(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
+			next := j.again(j.body, obeying(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base })
 			all := strings.Split(next.issued(), ", ")
 			if slices.Sort(all); strings.Join(all, ", ") != tc.want {
 				t.Errorf("issued %q, want %q", all, tc.want)
@@ -111,7 +128,7 @@ func TestUnrecordedEffectsWaitForACheckpoint(t *testing.T) {
 	j.joins(j.a, 1)
 	j.input(j.a, 1, 1, 1, "")
 	j.keep()
-	next := j.again(j.body, j.s, func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
+	next := j.again(j.body, j.s, func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base })
 	if next.appends(); len(next.attempts()) != 0 || !next.Urgent() || next.Diverged() != "" {
 		t.Errorf("the task has run, or no checkpoint is requested (%t); diverged: %q", next.Urgent(), next.Diverged())
 	}
@@ -128,7 +145,7 @@ func TestRecordsSuitTheLastRelease(t *testing.T) {
 	j.keep()
 	pieces := 0
 	for _, b := range j.entries {
-		if e, err := DecodeEntry(1, b); err != nil || e.Kind == EntryEffects && (EntryKind(b[0]) != EntryTask || e.Count != 0 || e.Seq != j.seq) {
+		if e, err := DecodeEntry(1, b); err != nil || e.Kind >= firstOptional && (EntryKind(b[0]) != EntryTask || e.Count != 0 || e.Seq != j.seq) {
 			t.Errorf("%s is stored as kind %d, for task %d, at sequence %d: %v", e, b[0], e.Count, e.Seq, err)
 		} else if e.Kind == EntryEffects {
 			pieces++
@@ -159,10 +176,10 @@ func TestReplayComparesTheState(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			j := openJournaled(t, writing(tc.was), nil)
 			j.joins(j.a, 1)
-			j.keep()
+			j.keepFingerprint()
 			j.input(j.a, 1, 1, 1, "")
-			j.keep()
-			next := j.again(j.body, writing(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
+			j.keepFingerprint()
+			next := j.again(j.body, writing(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base })
 			got := next.Diverged()
 			if strings.Contains(got, "input 1 of member 1): this build reaches another state") != tc.differs || next.Unchecked() != tc.unchecked {
 				t.Errorf("diverged %q, unchecked %t; want %t, %t", got, next.Unchecked(), tc.differs, tc.unchecked)
@@ -233,7 +250,7 @@ func TestReplayByAnotherBuildOfSeveralInputs(t *testing.T) {
 				j.input(j.a, 1, 1, wire.Input(n+1), strconv.Itoa(n))
 				j.keep()
 			}
-			next := j.again(j.body, byInput(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
+			next := j.again(j.body, byInput(tc.is), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base })
 			got := next.issued()
 			if _, _, closed := next.Ended(); closed {
 				got += "closed"
@@ -267,7 +284,7 @@ func TestReplayKeepsTheOutcomeOfAMessage(t *testing.T) {
 		j.keep()
 		next := j.again(j.body, new(script), func(c *Config) {
 			as(tc.is)(c)
-			c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base
+			c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base
 		})
 		if refused := next.mail.box.Unconfirmed(from, 1); refused != (tc.was != nil) || !strings.Contains(next.Diverged(), "has changed the reply") {
 			t.Errorf("%v as %v: refused %t; diverged %q", tc.was, tc.is, refused, next.Diverged())

@@ -52,7 +52,7 @@ func (g *game) make(kind rooms.Kind) (err error) {
 		if err := checkState(g.state); err != nil {
 			return fmt.Errorf("kind %s: %w", kind.Name, err)
 		}
-		g.form = &codec.Cache{Form: codec.FormOf(g.state)}
+		g.form = &codec.Cache{Form: codec.FormOf(g.state), Often: kind.Durability.Journaled()}
 	}
 	return nil
 }

@@ -120,6 +120,7 @@ func (r *Room) enterFor(p Poison, blamed bool) {
 
 func (r *Room) guard() {
 	r.depth--
+	r.effects.handlerRan()
 	if !r.readOnly {
 		r.share.Invalidate()
 	}

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"iter"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -12,7 +13,7 @@ import (
 // journal is the write-ahead log of a journaled room. Each event that reaches
 // the handler is recorded, with its room time, before it is handled. Output
 // carries the number of the entry that it depends on, and the host releases it
-// once that entry is stored.
+// once that entry is stored, together with its result (results.go).
 //
 // In a journaled room, Now does not follow the clock. It is the time of the
 // last entry or tick, so that a replay sees the same value.
@@ -67,16 +68,35 @@ func (r *Room) note(e Entry) uint64 {
 
 func (r *Room) appendEntry(e *Entry) uint64 {
 	e.Number, e.Now, e.Tick, e.Seq = r.commit.Append(), r.now, r.ticks.run, r.seq
-	if e.Kind != EntryEffects {
+	if e.Kind != EntryEffects && e.Kind != EntryResult {
 		r.show(*e)
 	}
 	if r.journal.buf == nil { // enough for most steps
-		r.journal.buf, r.journal.entries = make([]byte, 0, 256), make([][]byte, 0, 4)
+		r.journal.buf, r.journal.entries = make([]byte, 0, 512), make([][]byte, 0, 4)
 	}
 	from := len(r.journal.buf)
 	r.journal.buf = e.append(r.journal.buf)
 	r.journal.entries = append(r.journal.entries, r.journal.buf[from:len(r.journal.buf):len(r.journal.buf)])
 	return e.Number
+}
+
+// appendPieces appends data as optional entries, as many as it takes.
+func (r *Room) appendPieces(kind EntryKind, data []byte) {
+	for piece, more := range pieces(data) {
+		r.appendEntry(&Entry{Kind: kind, Data: piece, Flag: more})
+	}
+}
+
+// pieces cuts data for optional entries, and reports for each piece whether more follow.
+func pieces(data []byte) iter.Seq2[[]byte, bool] {
+	return func(yield func([]byte, bool) bool) {
+		for at := 0; at < len(data); at += maxOptionalBytes {
+			end := min(at+maxOptionalBytes, len(data))
+			if !yield(data[at:end], end < len(data)) {
+				return
+			}
+		}
+	}
 }
 
 // show passes an entry to the trace before it takes effect.
@@ -113,9 +133,10 @@ func (r *Room) Sequence() wire.Seq { return r.seq }
 func (r *Room) Recorded() uint64 { return r.commit.LastEntry() }
 
 // Entries returns the entries recorded since the last call, and the number of
-// the first one. The caller owns them.
+// the first one. The caller owns them, and must store all or none.
 func (r *Room) Entries() (first uint64, entries [][]byte) {
 	r.eachPart(usedParts, part.markJournal)
+	r.endWrite()
 	entries = r.journal.entries
 	first = r.commit.LastEntry() + 1 - uint64(len(entries))
 	r.journal.entries, r.journal.buf = nil, nil
@@ -149,6 +170,9 @@ func (r *Room) Degrade(now time.Time) {
 		return
 	}
 	effectPart{r}.endEvent(false)
+	if s := r.recorder(); s != nil {
+		*s = recording{}
+	}
 	saved := r.commit.Degrade()
 	r.journal.entries, r.journal.buf, r.journal.marks, r.journal.reservations = nil, nil, nil, nil
 	for i := range r.barriers {

@@ -56,6 +56,7 @@ const (
 	EntryEffects EntryKind = 50 // a piece of the effect.Record of the last event or tick; the flag is set if more follow
 	EntryRetry   EntryKind = 51 // u64 ID of a failed call; the flag is set if it is discarded, and the ID may then be 0 for all
 	EntryCopied  EntryKind = 52 // u64 incarnation: the preceding entries are an original of that incarnation
+	EntryResult  EntryKind = 53 // a piece of the result of all preceding entries, or nothing; the flag is set if more follow
 
 	// EntryTick is never stored. A trace receives it for each tick.
 	EntryTick EntryKind = 0
@@ -70,6 +71,7 @@ var entryNames = [...]string{
 	EntryEffects:  "effects",
 	EntryRetry:    "retry of a failed call",
 	EntryCopied:   "end of an original",
+	EntryResult:   "result",
 }
 
 // String returns the kind's name.

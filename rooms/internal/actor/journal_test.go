@@ -147,6 +147,7 @@ type journalWorld struct {
 	mates map[wire.MemberID]*mate
 	crash int
 	moves int
+	mode  string
 }
 
 func (w *journalWorld) Handle() wire.Handle { return 1 }
@@ -265,6 +266,9 @@ func (w *journalWorld) take() {
 // store stores n of the entries that are on their way.
 func (w *journalWorld) store(n int) {
 	n = min(n, len(w.pend))
+	for w.mode != byReplay && n > 0 && !hasEntry(w.pend[n-1:n], EntryResult) { // a store takes whole writes
+		n++
+	}
 	for i, e := range w.pend[:n] {
 		if w.first+uint64(i) == w.v.last()+1 {
 			w.v.entries = append(w.v.entries, e)
@@ -291,6 +295,13 @@ func (w *journalWorld) saved() {
 	w.hear()
 }
 
+func (w *journalWorld) nextBuild() string {
+	if w.mode == byReplay {
+		return ""
+	}
+	return fmt.Sprint("v", w.epoch)
+}
+
 // boot starts a copy from what the store holds.
 func (w *journalWorld) boot() {
 	w.epoch++
@@ -300,13 +311,14 @@ func (w *journalWorld) boot() {
 	w.pend, w.cut, w.v.held = nil, nil, nil
 	r, err := New(Config{
 		Kind: &w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(900, "outage ms"),
-		Saved: w.v.body, Journal: w.v.entries, JournalBase: w.v.base,
+		Saved: w.v.body, Journal: w.v.entries, JournalBase: w.v.base, Build: w.nextBuild(),
 	}, w.now)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	w.room = r
-	if why := r.Diverged(); why != "" {
+	dropsCallbacks := w.mode == byOtherBuilds && strings.HasSuffix(r.Diverged(), "callbacks are dropped")
+	if why := r.Diverged(); why != "" && !dropsCallbacks {
 		w.t.Fatal(why)
 	}
 	if r.seq < w.v.top {
@@ -462,7 +474,7 @@ func (w *journalWorld) move() {
 	w.epoch++
 	r, err := New(Config{
 		Kind: &w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(300, "pause ms"), MaxTransit: time.Second,
-		Saved: body, MigrationState: baggage, JournalBase: cut.Journal(),
+		Saved: body, MigrationState: baggage, JournalBase: cut.Journal(), Build: w.nextBuild(),
 	}, w.now)
 	if err != nil {
 		w.t.Fatal(err)
@@ -489,18 +501,31 @@ func (w *journalWorld) acts() map[string]func() {
 	}
 }
 
-func newJournalWorld(t dice, ticks bool) *journalWorld {
-	w := &journalWorld{t: t, now: start, epoch: 1, mates: map[wire.MemberID]*mate{}}
+// The ways in which a world recovers.
+const (
+	byReplay      = "replay"
+	byResults     = "results"
+	byOtherBuilds = "results of builds that all say other things"
+)
+
+var journalModes = []string{byReplay, byResults, byOtherBuilds}
+
+func newJournalWorld(t dice, ticks bool, mode string) *journalWorld {
+	w := &journalWorld{t: t, mode: mode, now: start, epoch: 1, mates: map[wire.MemberID]*mate{}}
 	w.v.heard = map[wire.Seq]string{}
 	var err error
 	w.kind, err = rooms.Kind{
 		Name: "k", Durability: rooms.Journal(), Grace: 700 * time.Millisecond, TickRate: 10,
 		ResumeMessages: 1 << 16, ResumeBytes: 1 << 24,
 		New: func() rooms.Handler {
-			if ticks {
-				return beating{&trader{}}
+			h, build := new(trader), w.nextBuild()
+			if mode == byOtherBuilds {
+				h.wild = func() string { return build }
 			}
-			return &trader{}
+			if ticks {
+				return beating{h}
+			}
+			return h
 		},
 	}.Checked()
 	if err != nil {
@@ -518,7 +543,7 @@ func TestJournalReplaysEverythingThatWasHeard(t *testing.T) {
 	for name, ticks := range map[string]bool{"ticks": true, "no ticks": false} {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(rt *rapid.T) {
-				w := newJournalWorld(drawn{rt}, ticks)
+				w := newJournalWorld(drawn{rt}, ticks, rapid.SampledFrom(journalModes).Draw(rt, "mode"))
 				acts := map[string]func(*rapid.T){}
 				for name, f := range w.acts() {
 					acts[name] = func(*rapid.T) { f() }

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/result"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -137,6 +138,7 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		f.Seq = r.seq
 		r.countReliable(to)
 		r.out.log.Add(to.aud, r.out.ids, payload)
+		r.effects.added(result.Log)
 		r.noteOutput(payload)
 	} else if r.out.sync.to != nil {
 		r.syncs = syncsLossy

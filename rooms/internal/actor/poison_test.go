@@ -231,6 +231,7 @@ func (j *journaled) checkpoint() {
 	if err != nil {
 		j.t.Fatal(err)
 	}
+	j.Entries() // the checkpoint covers its result
 	j.body, j.base, j.entries = body, cut.Journal(), nil
 	j.Saved(j.now, cut)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/result"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -141,6 +142,7 @@ func (r *Room) remember(a Receipt) {
 	t.index[wire.Instance(a.ID)] = t.dropped + len(t.list)
 	t.list = append(t.list, a)
 	t.bytes += a.size()
+	r.effects.added(result.Receipts)
 }
 
 // HasReceipt reports whether the room has the receipt of a command, or of the
@@ -208,8 +210,9 @@ func (r *Room) DropReceipts(n int) {
 
 // StoredReceipts returns the receipts in a checkpoint body, which may be nil,
 // and in the journal that follows it. It does not run the handler, so the
-// responses to commands in the journal are unknown.
+// responses to commands without a recorded result are unknown.
 func StoredReceipts(body []byte, journal [][]byte) ([]Receipt, error) {
+	body, _, journal = Fold(body, 0, journal)
 	var s saved
 	if body != nil {
 		if err := decMode.Unmarshal(body, &s); err != nil {

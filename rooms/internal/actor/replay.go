@@ -49,7 +49,7 @@ func (r *Room) replay() error {
 // handler can rebuild what is not in its state; all other effects are
 // discarded.
 func (r *Room) startReplayed() error {
-	if r.ending.on {
+	if r.ending.stopped {
 		return nil
 	}
 	before, err := r.encodeState()
@@ -73,6 +73,7 @@ func (r *Room) startReplayed() error {
 func (r *Room) runTo(n uint64) {
 	for r.game.ticker != nil && r.runs() && r.ticks.run < n {
 		r.runTick()
+		r.from.progress()
 	}
 }
 
@@ -80,6 +81,9 @@ func (r *Room) runTo(n uint64) {
 func (r *Room) replayEntry(e *Entry) error {
 	if e.Seq != r.seq || e.Tick != r.ticks.run {
 		r.effects.diverge(true, "before %s: sequence %d at tick %d, was %d at tick %d", e, r.seq, r.ticks.run, e.Seq, e.Tick)
+	}
+	if e.Kind == EntryResult {
+		return r.failure
 	}
 	r.show(*e)
 	r.now = e.Now
@@ -242,7 +246,11 @@ func (r *Room) Unchecked() bool { return r.effects != nil && r.effects.state.unc
 // JournalBuild returns the build that has written the end of the journal, or "" if
 // that is unknown or there is no journal. Call it before Begin.
 func (r *Room) JournalBuild() string {
-	if len(r.from.Journal) == 0 {
+	switch {
+	case len(r.from.Journal) > 0:
+	case r.from.folded:
+		return r.effects.writer
+	default:
 		return ""
 	}
 	steps, err := planReplay(r.from.Journal, r.from.JournalBase, r.effects.writer)

@@ -79,8 +79,14 @@ func (p replayer) run() error {
 		}
 	})
 	defer func() { s.replay, s.closed = nil, false }()
+	results, err := newResultCheck(r.from)
+	if err != nil {
+		return err
+	}
 	s.state.begin(r)
+	var event Entry // the last one
 	for i := range steps {
+		r.from.progress()
 		// A record follows its event at once. So if the same instance has written anything else, it has none.
 		followed := i+1 < len(steps) && !steps[i+1].startsInstance()
 		// Otherwise the store may lack the record, whose effects have then not left the room. The same build issues them
@@ -89,7 +95,16 @@ func (p replayer) run() error {
 		if err := p.step(&steps[i], followed); err != nil {
 			return fmt.Errorf("replay %s: %w", steps[i].Entry, err)
 		}
-		if i+1 == len(steps) {
+		if k := steps[i].Kind; k != EntryResult && k != EntryEffects {
+			event = steps[i].Entry
+		} else if steps[i].Tick > event.Tick {
+			event = Entry{Kind: EntryTick, Tick: steps[i].Tick - 1}
+		}
+		differs, isResult := results.at(r, steps[i].Number)
+		if differs != "" {
+			s.diverge(false, "at or before %s: this build reaches %s", event, differs)
+		}
+		if i+1 == len(steps) && !isResult {
 			s.state.end(r)
 		}
 		if from := steps[i].copied; from != 0 {
@@ -115,6 +130,7 @@ func (p replayer) step(st *step, followed bool) (err error) {
 		tick := Entry{Kind: EntryTick, Tick: r.ticks.run}
 		s.replay.Begin(nil)
 		r.runTick()
+		r.from.progress()
 		p.end(&tick, nil)
 	}
 	if r.failure != nil {

@@ -39,7 +39,7 @@ type Config struct {
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
 	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
-	Build       string            // of this program; without it, the journal gets no records of effects
+	Build       string            // of this program; without it, the journal gets no results and no records of effects
 
 	StateVersion uint32  // of Saved's state
 	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil
@@ -49,11 +49,13 @@ type Config struct {
 	Writes      func() uint32
 	Journal     [][]byte // entries after Saved
 	JournalBase uint64   // the number of the entry before the first
+	Progress    func()   // called after each step of the recovery from Journal; may be nil
 	// Offline stops at the end of the journal: no new epoch starts, and reserved
 	// ticks do not run.
 	Offline bool
 	// Trace, if set, is called before each entry and tick takes effect, during
-	// and after a replay.
+	// and after a replay. With Offline, the whole journal is then replayed, and
+	// compared with its results.
 	Trace          func(Entry, *Room)
 	MigrationState []byte        // from Room.Pack, in a live migration
 	MaxTransit     time.Duration // upper limit on the duration of the migration; 0 if unknown
@@ -61,6 +63,8 @@ type Config struct {
 	// PerUser reports whether the program has a PerUser kind of that name; it may
 	// be nil. A replay must get the same results, so gossip cannot be the source.
 	PerUser func(kind string) bool
+
+	recovery
 }
 
 // settings is the part of Config that a running room needs.
@@ -199,12 +203,22 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	if cfg.Time.IsZero() {
 		cfg.Time = now.Round(0)
 	}
-	r := &Room{
+	cfg.planRecovery()
+	r := new(Room)
+	if err := r.prepare(&cfg, now); err != nil {
+		return nil, fmt.Errorf("start room %s: %w", cfg.Room, err)
+	}
+	return r, nil
+}
+
+// prepare replaces r with the room that cfg describes.
+func (r *Room) prepare(cfg *Config, now time.Time) error {
+	*r = Room{
 		cfg: settings{
 			Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Host: cfg.Host, Calls: cfg.Calls,
 			hostHooks: &hostHooks{Build: cfg.Build, StateVersion: cfg.StateVersion, Writes: cfg.Writes, PerUser: cfg.PerUser},
 		},
-		from:       &cfg,
+		from:       cfg,
 		commit:     commit.New(cfg.Kind.Durability.Interval() > 0, cfg.JournalBase),
 		log:        cfg.Log,
 		now:        cfg.Time,
@@ -226,7 +240,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	if cfg.Kind.MaxRewind > 0 {
 		r.lag = &lagMeter{trips: map[wire.MemberID]*roundTrip{}}
 	}
-	if cfg.Kind.Durability.Journaled() || len(cfg.Journal) > 0 {
+	if cfg.Kind.Durability.Journaled() || len(cfg.Journal) > 0 || cfg.folded {
 		if r.effects = new(effects); !cfg.Offline {
 			r.effects.build = cfg.Build
 		}
@@ -235,10 +249,10 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 		r.tasks = r.newTaskQueue()
 	}
 	if err := r.load(); err != nil {
-		return nil, fmt.Errorf("start room %s: %w", cfg.Room, err)
+		return err
 	}
 	r.commit.Restored()
-	return r, nil
+	return r.resumeRecording()
 }
 
 // Begin starts a prepared room in the given epoch, and releases its Config. It
@@ -264,7 +278,7 @@ func (r *Room) activate(now time.Time) error {
 		return r.continueMoved(now)
 	}
 	if r.live || len(r.from.Journal) > 0 {
-		if err := r.replay(); err != nil {
+		if err := r.recoverJournal(now); err != nil {
 			return err
 		}
 		if !r.from.Offline {

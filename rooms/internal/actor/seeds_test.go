@@ -90,7 +90,7 @@ func TestMillionSteps(t *testing.T) {
 		crashes, moves := 0, 0
 		for seed := range uint64(lives) {
 			d := newSeeded(t, seed)
-			w := newJournalWorld(d, seed%2 == 0)
+			w := newJournalWorld(d, seed%2 == 0, journalModes[seed%3])
 			acts := w.acts()
 			names := slices.Sorted(maps.Keys(acts))
 			for range 130 {

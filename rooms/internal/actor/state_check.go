@@ -7,11 +7,10 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 )
 
-// maxCheckedState is the size of the largest state whose fingerprint is journaled. Encoding that much costs about as much
-// as the append that it goes with.
+// maxCheckedState is the size of the largest state that a replay compares after each write.
 const maxCheckedState = 8 << 10
 
-// stateCheck compares the state that a replay reaches with the original's, by their fingerprints.
+// stateCheck compares the state that a replay reaches with the original's, by the fingerprints in a journal of 0.10.0.
 type stateCheck struct {
 	known     uint64 // the original's last fingerprint; 0 if there is none
 	large     bool   // the state had more than maxCheckedState bytes when it was last encoded

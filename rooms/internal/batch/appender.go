@@ -112,7 +112,7 @@ func (a *Appender) take() (batch []*Tail, reqs []snapshot.AppendRequest) {
 		if t.paused || t.closed || len(t.entries) == 0 {
 			continue
 		}
-		t.inFlight = min(len(t.entries), snapshot.MaxJournalEntries/4)
+		t.inFlight = len(t.entries) // all, so that the store never has events without their result
 		bytes += t.bytes
 		batch = append(batch, t)
 		reqs = append(reqs, snapshot.AppendRequest{Claim: t.claim, First: t.first, Entries: t.entries[:t.inFlight:t.inFlight]})

@@ -48,7 +48,8 @@ func (t *Tail) TakeErr() error {
 	return nil
 }
 
-// Add queues entries, numbered from first.
+// Add queues entries, numbered from first. The store gets all of them or none, apart from those that a durable
+// checkpoint contains.
 func (t *Tail) Add(first uint64, entries [][]byte) {
 	if len(entries) == 0 {
 		return
@@ -62,6 +63,7 @@ func (t *Tail) Add(first uint64, entries [][]byte) {
 	for _, e := range entries {
 		t.bytes += len(e)
 	}
+	t.trimLocked(t.Stored())
 	t.enqueueLocked()
 	a.mu.Unlock()
 	a.signal()

@@ -12,6 +12,7 @@ import (
 // result is exactly that of Form.Append. A Cache is not safe for concurrent use.
 type Cache struct {
 	Form
+	Often bool        // the state is encoded after every change, so smaller collections are worth caching
 	size  int         // of the last encoding
 	large *largeCache // nil until the state has a large collection
 }
@@ -39,6 +40,8 @@ const (
 	manyRows   = 4096
 	someRows   = 64
 	largeState = 64 << 10
+	// largeOften replaces largeState if Cache.Often is set.
+	largeOften = 4 << 10
 
 	// churn is the inverse of the share of changed rows above which encoding all is faster.
 	churn = 3
@@ -50,7 +53,7 @@ const (
 
 // Save is like Append, for the state that it encoded before.
 func (c *Cache) Save(b []byte, v any) ([]byte, Marks, error) {
-	if c.size >= largeState {
+	if c.size >= largeState || c.Often && c.size >= largeOften {
 		return c.save(b, v, someRows)
 	}
 	return c.save(b, v, manyRows)

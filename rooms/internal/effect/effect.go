@@ -4,6 +4,9 @@
 // build. So after each event the journal gets a [Record] of what the event has
 // issued. A replay issues exactly that, whatever the handler asks for, and reports
 // the difference. docs/design/durability.md has the rules.
+//
+// A recovery prefers the journal's results (package result). Records serve the replays
+// of 0.10.0 and of its journals, and those that restore callbacks or show events.
 package effect
 
 import (
@@ -62,7 +65,7 @@ func (e *Effect) String() string { return strings.TrimSpace(kindNames[e.Kind] + 
 type Record struct {
 	Build      string // set in an instance's first record, whose Checksum starts a new series
 	Checksum   uint64 // of all output so far
-	State      uint64 // the codec.Fingerprint of the state after it; 0 if that was not taken
+	State      uint64 // the codec.Fingerprint of the state after it, or 0; only 0.10.0 writes one
 	LastNumber uint64 // see mail.Box.Number
 	Effects    []Effect
 }

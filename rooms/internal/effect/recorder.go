@@ -17,7 +17,6 @@ type Recorder struct {
 	Checksum uint64
 
 	recorded uint64 // the checksum in the last record
-	state    uint64 // the last state that Take was given
 	build    string // for the next record
 	effects  []byte
 	timers   []byte // recorded only together with effects
@@ -45,18 +44,15 @@ func (r *Recorder) Add(e *Effect) {
 
 // Take ends the current event or tick. It returns the record, which is valid until
 // the next call, or nil if there is nothing to record. A change of only the checksum
-// or the state, whose fingerprint may be 0, counts if compare is set.
-func (r *Recorder) Take(lastNumber uint64, compare bool, state uint64) []byte {
-	changed := compare && (r.recorded != r.Checksum || r.state != state)
-	if compare {
-		r.state = state
-	}
+// counts if compare is set.
+func (r *Recorder) Take(lastNumber uint64, compare bool) []byte {
+	changed := compare && r.recorded != r.Checksum
 	if len(r.effects) == 0 && r.build == "" && !changed {
 		r.timers = r.timers[:0]
 		return nil
 	}
 	b := binary.BigEndian.AppendUint64(wire.AppendStr8(r.record[:0], r.build), r.Checksum)
-	b = binary.BigEndian.AppendUint64(b, state)
+	b = binary.BigEndian.AppendUint64(b, 0) // no fingerprint
 	if b = binary.BigEndian.AppendUint64(b, lastNumber); len(r.effects) > 0 {
 		b = append(append(b, r.timers...), r.effects...)
 	}

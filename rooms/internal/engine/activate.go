@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -248,7 +249,8 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		g.made = *f.made
 	}
 	var first snapshot.SaveRequest
-	r, err := h.runWithTimeout(startTimeout, func() (r *room, err error) {
+	g.progress = new(progress)
+	r, err := h.runWithTimeout(g.progress, func() (r *room, err error) {
 		if r, err = h.loadOrRepair(ctx, f.kind, g); err == nil && g.isMade() && r.durable() {
 			first, err = r.encode(time.Now(), r.claim)
 		}
@@ -320,13 +322,26 @@ func (h *Host) refuseOrRelease(ctx context.Context, f *pendingActivation) error 
 	return f.rejection
 }
 
-// startTimeout is the time that room code has to start a room.
+// startTimeout is the time that room code has to start a room, or to make progress with its journal.
 const startTimeout = 5 * time.Second
 
 var errSlowStart = fmt.Errorf("room code did not start the room within %s", startTimeout)
 
-// runWithTimeout runs f and waits for at most d. A goroutine cannot be killed, so a later result is ignored.
-func (h *Host) runWithTimeout(d time.Duration, f func() (*room, error)) (*room, error) {
+// progress shows that a recovery goes on, so that no journal is too long for it. A nil pointer shows none.
+type progress struct{ made atomic.Bool }
+
+func (p *progress) note() {
+	if p != nil {
+		p.made.Store(true)
+	}
+}
+
+// take reports whether there was progress since the last call.
+func (p *progress) take() bool { return p != nil && p.made.Swap(false) }
+
+// runWithTimeout runs f, and gives up after a startTimeout without progress. A goroutine cannot be killed, so a later
+// result is ignored.
+func (h *Host) runWithTimeout(p *progress, f func() (*room, error)) (*room, error) {
 	type result struct {
 		r   *room
 		err error
@@ -337,13 +352,18 @@ func (h *Host) runWithTimeout(d time.Duration, f func() (*room, error)) (*room, 
 		r, err := f()
 		done <- result{r, err}
 	})
-	late := time.NewTimer(d)
+	late := time.NewTimer(startTimeout)
 	defer late.Stop()
-	select {
-	case got := <-done:
-		return got.r, got.err
-	case <-late.C:
-		return nil, errSlowStart
+	for {
+		select {
+		case got := <-done:
+			return got.r, got.err
+		case <-late.C:
+		}
+		if !p.take() {
+			return nil, errSlowStart
+		}
+		late.Reset(startTimeout)
 	}
 }
 

@@ -94,6 +94,7 @@ type grant struct {
 	made   directory.Made // labels and settings, if the claim creates the room
 
 	imported *stateImport // if the claim is for an import
+	progress *progress    // of the room's start; may be nil
 }
 
 // isMade reports whether the room starts with labels or settings from its creation, which must not be lost.

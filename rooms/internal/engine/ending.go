@@ -350,7 +350,7 @@ func (r *room) continueUnder(g grant) {
 		n = imported.start(r, g, from, replaced)
 	}
 	if err == nil && n == nil {
-		n, err = r.host.runWithTimeout(startTimeout, func() (*room, error) { return r.host.newRoom(*r.kind, g, from) })
+		n, err = r.host.runWithTimeout(nil, func() (*room, error) { return r.host.newRoom(*r.kind, g, from) })
 	}
 	if err == nil {
 		n.save.Missing()

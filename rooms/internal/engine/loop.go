@@ -102,8 +102,11 @@ func (r *room) step(ctx context.Context) error {
 		return err
 	}
 	r.remind(now)
-	r.writeJournal() // before the output that depends on it
-	r.dispatch(now)  // before the checkpoint, which it may request
+	r.writeJournal()                   // before the output that depends on it
+	if err := r.failed(); err != nil { // encoding its result runs user code
+		return err
+	}
+	r.dispatch(now) // before the checkpoint, which it may request
 	if err := r.checkpointOrEnd(now); err != nil {
 		return err
 	}
@@ -357,11 +360,13 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 // idleAt returns when an empty room is unloaded, or zero. A room that cannot be stored now or owes a response stays
 // loaded, so that nothing is lost.
 func (r *room) idleAt() time.Time {
-	if r.emptySince.IsZero() || len(r.commands) > 0 || r.acksPaused || !r.holdsClaim() {
+	canBeStored := !r.acksPaused && r.holdsClaim()
+	if r.emptySince.IsZero() || len(r.commands) > 0 || !canBeStored {
 		return time.Time{}
 	}
-	if n := r.actor.Needs(); n.Running || n.Due && r.host.reminders.store == nil ||
-		r.staysForAlarm(n.Alarm, r.emptySince.Add(r.kind.EmptyAfter)) {
+	n := r.actor.Needs()
+	cannotBeResumed := n.Due && r.host.reminders.store == nil
+	if n.Running || cannotBeResumed || r.staysForAlarm(n.Alarm, r.emptySince.Add(r.kind.EmptyAfter)) {
 		return time.Time{}
 	}
 	at := r.emptySince.Add(r.actor.EmptyAfter(r.usage != used))

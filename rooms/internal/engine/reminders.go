@@ -121,13 +121,34 @@ func (m *reminders) hasOtherBuilds() bool {
 	})
 }
 
+// free returns how many rooms may start in the background now.
+func (m *reminders) free() int {
+	free := min(cap(m.slots), m.background.space(m.table.load().Rooms)) - len(m.slots)
+	return m.cfg.Background.Allowed(time.Now(), free)
+}
+
+// StartInTurn starts a room in the background as soon as one may. It returns false if none may for a minute.
+func (h retentionHost) StartInTurn(ctx context.Context, id wire.RoomID) bool {
+	m := h.reminders
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for m.starter.Ready() != nil || m.free() <= 0 {
+		if !retry.Sleep(ctx, backlogInterval) {
+			return false
+		}
+	}
+	m.cfg.Background.Started(1)
+	m.startSoon(id)
+	return true
+}
+
 // takeDue resumes the rooms of a kind whose reminders are due within early. It returns true if they fill all free slots.
 func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind, early time.Duration) (full bool) {
 	if m.starter.Ready() != nil {
 		return false
 	}
-	free := min(cap(m.slots), m.background.space(m.table.load().Rooms)) - len(m.slots)
-	if free = m.cfg.Background.Allowed(time.Now(), free); free <= 0 {
+	free := m.free()
+	if free <= 0 {
 		return true
 	}
 	call, cancel := context.WithTimeout(ctx, storeTimeout)

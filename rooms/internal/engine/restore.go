@@ -27,7 +27,7 @@ func (h *Host) load(k rooms.Kind, g grant) (*room, error) {
 		return nil, g.Damage
 	}
 	if g.Data == nil {
-		return h.newRoom(k, g, startState{journal: g.Journal, made: g.made})
+		return h.newRoom(k, g, startState{journal: g.Journal, progress: g.progress, made: g.made})
 	}
 	head, state, err := snapshot.Decode(g.Data, k.Name, 0)
 	if err != nil {
@@ -42,7 +42,7 @@ func (h *Host) load(k rooms.Kind, g grant) (*room, error) {
 	}
 	return h.newRoom(k, g, startState{
 		body: body, at: at.Add(time.Millisecond), age: max(0, h.clock.At(time.Now()).Sub(at)), // at is truncated to milliseconds
-		seq: head.Seq, version: head.StateVersion, journal: g.Journal,
+		seq: head.Seq, version: head.StateVersion, journal: g.Journal, progress: g.progress,
 	})
 }
 
@@ -56,6 +56,7 @@ type startState struct {
 	migrationState []byte        // of the live instance that it replaces
 	maxTransit     time.Duration // maximum time that migrationState can have been in flight; 0 if unknown
 	journal        snapshot.Journal
+	progress       *progress      // of the recovery from journal; may be nil
 	made           directory.Made // of a room that is created
 }
 
@@ -117,7 +118,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
 			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
-		Journal: from.journal.Entries, JournalBase: from.journal.Base,
+		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
 		Lost: &p.lost,
 	}, now)
@@ -136,7 +137,7 @@ func recovered(err *error) {
 
 // start is like begin, but gives up after startTimeout.
 func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now time.Time) (*room, error) {
-	return h.runWithTimeout(startTimeout, func() (*room, error) { return h.begin(k, g, p, from, now) })
+	return h.runWithTimeout(nil, func() (*room, error) { return h.begin(k, g, p, from, now) })
 }
 
 // begin creates an instance from a prepared room, and calls the handler's Start.

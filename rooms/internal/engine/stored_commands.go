@@ -212,7 +212,7 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 				if snapshot.IsOriginal(as) {
 					state, *j = settleOriginal(o.Incarnation, state, *j)
 				}
-				return s.reminders.prepareUnarchived(ctx, c, state, *j)
+				return s.reminders.prepareUnarchived(ctx, c, state, j)
 			})
 		return err
 	})

@@ -26,14 +26,16 @@ var errUnarchiving = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
 const unarchivedDelay = time.Second
 
 // prepareUnarchived stores the reminder of a room that is being unarchived, if it may have work, and returns its state.
-func (m *reminders) prepareUnarchived(ctx context.Context, c snapshot.Claim, state []byte, j snapshot.Journal) ([]byte, error) {
+// It may add to the journal.
+func (m *reminders) prepareUnarchived(ctx context.Context, c snapshot.Claim, state []byte, j *snapshot.Journal) ([]byte, error) {
 	idle := false // a state that this build cannot read may be another build's
 	if at, body, err := openState(state); err == nil {
 		s, err := actor.InspectCheckpoint(body)
 		idle = err == nil && !s.Unfinished && !s.Exchanges && s.Alarm.IsZero() && len(j.Entries) == 0
 		// Delayed copies of the messages that have failed in the meantime must not be accepted.
-		if raised, err := actor.RaiseMessageFloor(body, m.now().Add(unarchivedDelay)); err == nil {
-			state = sealState(nil, at, raised)
+		raise := func(b []byte) ([]byte, error) { return actor.RaiseMessageFloor(b, m.now().Add(unarchivedDelay)) }
+		if raised, entries, err := actor.Amend(body, j.Entries, raise); err == nil {
+			state, j.Entries = sealState(nil, at, raised), entries
 		}
 	}
 	if idle {

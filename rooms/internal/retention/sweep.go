@@ -60,6 +60,8 @@ type Host interface {
 	Release(snapshot.Claim)
 	// ResumeTasks starts a room in the background, so that it can finish its tasks.
 	ResumeTasks(wire.RoomID)
+	// StartInTurn starts a room once the host has capacity for background work. It returns false if that takes too long.
+	StartInTurn(context.Context, wire.RoomID) bool
 }
 
 // Config configures a Service.
@@ -89,6 +91,10 @@ type Service struct {
 	rooms, bytes *prometheus.GaugeVec
 	originals    *prometheus.GaugeVec
 	removed      *prometheus.CounterVec
+
+	// Owned by Run.
+	hosts  map[directory.NodeID]bool // see hostHasGone
+	folded map[remains]bool          // found without journals
 }
 
 // New returns a Service. Its methods are safe for concurrent use.
@@ -147,7 +153,7 @@ func (s *Service) interval() time.Duration {
 // Run sweeps the store periodically until ctx is done.
 func (s *Service) Run(ctx context.Context) error {
 	interval := s.interval()
-	for wait := min(interval, firstSweep); retry.Sleep(ctx, wait); wait = interval {
+	for wait := min(interval, firstSweep); s.awaitSweep(ctx, wait); wait = interval {
 		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
 			s.cfg.Log.Warn().Err(err).Msg("failed to sweep the store for expired rooms")
 		}
@@ -198,6 +204,7 @@ func (s *Service) sweep(ctx context.Context) error {
 		return keep, expires && s.cfg.Kinds[id.Kind()] != nil && mine(id.Kind())
 	})
 	rem.onRemove = func(kind string, bytes int64) { usage.add(kind, -1, -bytes) }
+	journals := folding{removal: rem, mine: mine, seen: map[remains]bool{}}
 	for cursor := ""; ; {
 		for !s.cfg.Host.StoreStable(minStable) {
 			if !retry.Sleep(ctx, time.Second) {
@@ -217,13 +224,18 @@ func (s *Service) sweep(ctx context.Context) error {
 				usage.add(e.Claim.Room.Kind(), 1, e.Bytes)
 			}
 		}
+		took := time.Since(start)
+		if err := journals.page(ctx, page); err != nil {
+			return err
+		}
 		if cursor = next; cursor == "" {
 			break
 		}
-		if !retry.Sleep(ctx, (dutyDivisor-1)*time.Since(start)) {
+		if !retry.Sleep(ctx, (dutyDivisor-1)*took) {
 			return nil
 		}
 	}
+	journals.end()
 	s.publish(usage, originals)
 	if rem.rooms > 0 {
 		s.cfg.Log.Info().Int64("rooms", rem.rooms).Int64("bytes", rem.bytes).Msg("expired rooms deleted from the store")

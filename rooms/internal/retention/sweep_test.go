@@ -48,6 +48,11 @@ func (w *world) StoreStable(time.Duration) bool { return true }
 func (w *world) Release(c snapshot.Claim)       { w.calls = append(w.calls, "release "+string(c.Room)) }
 func (w *world) ResumeTasks(id wire.RoomID)     { w.calls = append(w.calls, "resume "+string(id)) }
 
+func (w *world) StartInTurn(_ context.Context, id wire.RoomID) bool {
+	w.calls = append(w.calls, "start "+string(id))
+	return true
+}
+
 func (w *world) KeepReceipts(_ context.Context, l snapshot.LoadResult, _ time.Duration) error {
 	w.calls = append(w.calls, "receipts "+string(l.Claim.Room))
 	return nil

@@ -37,6 +37,9 @@ func NewLog(maxEntries, maxBytes int) Log {
 // Floor returns the number after which the log holds every message.
 func (l *Log) Floor() wire.Seq { return l.floor }
 
+// Len returns the number of messages.
+func (l *Log) Len() int { return l.n }
+
 // Last returns the newest message's number.
 func (l *Log) Last() wire.Seq { return l.floor + wire.Seq(l.n) }
 

@@ -1,0 +1,177 @@
+package actor
+
+import (
+	"bytes"
+
+	"github.com/limpet-games/limpet/rooms/internal/result"
+)
+
+// This file records a journaled room's results. results_recover.go restores a room from them.
+//
+// Invariant: the entries that Entries returns end with a result, unless the state cannot be encoded or Stop has been
+// called. The store takes all of them or none. So whatever waits for one of those entries also waits for its result.
+
+// recording is the state of a room that records results.
+type recording struct {
+	result.Recorder
+	covered    uint64 // the last entry that has a result, or needs none
+	awaited    uint64 // output depends on this entry, which may not exist yet
+	stateKnown bool   // the handler has not been called since the last result
+}
+
+// recorder returns the room's results if it is recording them now, or nil.
+func (r *Room) recorder() *recording {
+	if r.effects == nil || !r.commit.Journaling() || r.journal.replaying {
+		return nil
+	}
+	return r.effects.results
+}
+
+// openResults lets a room that was just loaded record results. If follows is set, a recovery would reach the checkpoint
+// that it was loaded from.
+func (r *Room) openResults(follows bool) (err error) {
+	if !r.cfg.Kind.Durability.Journaled() || r.effects.build == "" {
+		return nil
+	}
+	s := &recording{covered: r.commit.LastEntry()}
+	r.effects.results = s
+	if follows {
+		s.Recorder, err = result.Resume(r.from.Saved, r.from.StateVersion)
+	}
+	return err
+}
+
+// added notes a new item in one of the room's queues. s may be nil.
+func (s *effects) added(q result.Queue) {
+	if s != nil && s.results != nil {
+		s.results.Added(q)
+	}
+}
+
+// handlerRan notes that the state may have changed. s may be nil.
+func (s *effects) handlerRan() {
+	if s != nil && s.results != nil {
+		s.results.stateKnown = false
+	}
+}
+
+// awaitResult holds further output until the room's current state is a recorded result. Events do so through their
+// entries, but a tick has none, and another build may run it differently.
+func (r *Room) awaitResult() {
+	if s := r.recorder(); s != nil && r.game.ticker != nil && !r.commit.Stopping() {
+		s.awaited = r.commit.LastEntry() + 1
+		r.commit.DependOn(s.awaited)
+	}
+}
+
+// resultIsDue reports whether entries lack a result, or output waits for one.
+func (s *recording) resultIsDue(lastEntry uint64) bool { return max(lastEntry, s.awaited) > s.covered }
+
+// endWrite adds the result to the entries that are about to be stored.
+func (r *Room) endWrite() {
+	s := r.recorder()
+	if s == nil || r.failure != nil || !s.resultIsDue(r.commit.LastEntry()) {
+		return
+	}
+	if !r.commit.Stopping() {
+		if err := r.recordResult(s); err != nil {
+			r.commit.Unjournaled() // the checkpoint fails too, which the host reports to members and operators
+		}
+	}
+	if s.awaited > r.commit.LastEntry() {
+		r.appendEntry(&Entry{Kind: EntryResult})
+	}
+	s.covered = r.commit.LastEntry()
+}
+
+// recordResult appends a result to the journal, if one is due or the room has changed.
+func (r *Room) recordResult(s *recording) error {
+	b := bodies.Get().(*bytes.Buffer)
+	defer release(b)
+	room, err := r.describe(b, s)
+	if err != nil {
+		return err
+	}
+	encoded, changed := s.Append(b.AvailableBuffer(), &room)
+	if changed || s.resultIsDue(r.commit.LastEntry()) {
+		r.appendPieces(EntryResult, encoded)
+	}
+	s.covered, s.stateKnown = r.commit.LastEntry(), true
+	return nil
+}
+
+// describe encodes the room for a result, into b.
+func (r *Room) describe(b *bytes.Buffer, s *recording) (room result.Room, err error) {
+	room.Version = r.writtenVersion()
+	if len(r.barriers) > 0 {
+		room.Flags |= result.Callbacks
+	}
+	if r.ending.on && !r.ending.stopped {
+		room.Flags |= result.Closing
+	}
+	if err := r.appendRuntime(b, withoutQueues); err != nil {
+		return room, err
+	}
+	countMore(b, 1)
+	stateAt, marksAt := b.Len(), b.Len()
+	unchanged := s.stateKnown && s.Version() == room.Version
+	if r.game.state != nil && !unchanged {
+		if marksAt, err = r.appendStateForResult(b, room.Version); err != nil {
+			return room, err
+		}
+	}
+	end := b.Len()
+	messages, receipts := r.out.log.Len(), len(r.receipts.all())
+	room.Lengths[result.Log], room.Lengths[result.Receipts] = messages, receipts
+	room.Tails[result.Log], room.Tails[result.Receipts], err =
+		r.appendQueues(b, s.Lacks(result.Log, messages), s.Lacks(result.Receipts, receipts))
+	all := b.Bytes()
+	room.Sections = [...][]byte{result.Runtime: all[:stateAt], result.State: all[stateAt:marksAt], result.Marks: all[marksAt:end]}
+	if unchanged {
+		room.Sections[result.State], room.Sections[result.Marks] = s.Section(result.State), s.Section(result.Marks)
+	}
+	return room, err
+}
+
+// appendStateForResult appends the state and its marks, and returns where the latter begin. That is no change of the room.
+func (r *Room) appendStateForResult(b *bytes.Buffer, version uint32) (marksAt int, err error) {
+	defer func(was bool) { r.readOnly = was }(r.readOnly)
+	r.readOnly = true
+	marks, err := r.appendGame(b, version)
+	if err != nil {
+		return 0, err
+	}
+	marksAt = b.Len()
+	return marksAt, encMode.MarshalToBuffer(marks, b)
+}
+
+// appendQueues appends the last messages of the resume log and the last receipts, and returns the two arrays.
+func (r *Room) appendQueues(b *bytes.Buffer, messages, receipts int) (log, commands []byte, err error) {
+	logAt := b.Len()
+	if messages > 0 {
+		err = encMode.MarshalToBuffer(r.savedLog(messages), b)
+	}
+	commandsAt := b.Len()
+	if receipts > 0 && err == nil {
+		err = encMode.MarshalToBuffer(newest(r.receipts.all(), receipts), b)
+	}
+	return b.Bytes()[logAt:commandsAt], b.Bytes()[commandsAt:], err
+}
+
+// appendRecordedBody is like appendBody, but records a result and makes the checkpoint of that; see package result. The
+// store needs that entry only if more follow before it has the checkpoint.
+func (r *Room) appendRecordedBody(b *bytes.Buffer, s *recording) (version uint32, err error) {
+	s.stateKnown = false // a marshaler may read anything
+	if err := r.recordResult(s); err != nil {
+		return 0, err
+	}
+	queues := bodies.Get().(*bytes.Buffer)
+	defer release(queues)
+	log, commands, err := r.appendQueues(queues, r.out.log.Len(), len(r.receipts.all()))
+	if err != nil {
+		return 0, err
+	}
+	body, err := s.AppendBody(b.AvailableBuffer(), log, commands)
+	b.Write(body)
+	return s.Version(), err
+}

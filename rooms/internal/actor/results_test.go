@@ -1,0 +1,245 @@
+package actor
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// till is a build of a shop. Each command or tick costs the price.
+type till struct {
+	rooms.Base
+	price   int
+	then    func(*till, rooms.Room)
+	stopped bool
+	state   struct {
+		Spent, Shipped int
+		Stock          map[int]stockRow
+	}
+}
+
+type stockRow struct {
+	Name         string
+	Count, Price int
+}
+
+func (s *till) State() any      { return &s.state }
+func (s *till) Stop(rooms.Room) { s.stopped = true }
+
+func (s *till) Command(r rooms.Room, _ []byte) ([]byte, error) {
+	s.state.Spent += s.price
+	if s.then != nil {
+		s.then(s, r)
+	}
+	return []byte(strconv.Itoa(s.state.Spent)), nil
+}
+
+func (s *till) stock(rows int) *till {
+	s.state.Stock = map[int]stockRow{}
+	for i := range rows {
+		s.state.Stock[2*i] = stockRow{Name: fmt.Sprint("item ", i)}
+	}
+	return s
+}
+
+type tickingTill struct{ *till }
+
+func (s tickingTill) Tick(r rooms.Room, _ time.Duration) { _, _ = s.Command(r, nil) }
+
+func runBy(h rooms.Handler) func(*Config) {
+	return func(c *Config) { c.Kind.New = func() rooms.Handler { return h } }
+}
+
+// buy gives a command, and stores its entries without telling the room.
+func (j *journaled) buy(key byte) {
+	j.Command(j.now, Command{ID: wire.Instance{key}, Keyed: true})
+	_, more := j.Entries()
+	j.entries = append(j.entries, more...)
+}
+
+// crash starts the stored room with another build.
+func (j *journaled) crash(build func() rooms.Handler, change func(*Config)) *stage {
+	j.t.Helper()
+	return j.again(j.body, j.s, func(c *Config) {
+		c.Kind.New, c.Build, c.Journal, c.JournalBase = build, "v2", j.entries, j.base
+		if change != nil {
+			change(c)
+		}
+	})
+}
+
+func priced(price int, then func(*till, rooms.Room)) func() rooms.Handler {
+	return func() rooms.Handler { return &till{price: price, then: then} }
+}
+
+func TestAnotherBuildRecoversStateAndResponses(t *testing.T) {
+	restock := func(s *till, r rooms.Room) {
+		s.state.Stock[r.Rand().IntN(40_000)] = stockRow{"new", 1, s.price}
+		_ = rooms.Send(r, "k/bank", []byte("paid"))
+	}
+	for _, rows := range []int{0, 500, 20_000} {
+		was := (&till{price: 80, then: restock}).stock(rows)
+		j := openJournaled(t, new(script), runBy(was))
+		for key := range byte(20) {
+			j.buy(key + 1)
+			if key%7 == 0 {
+				j.saves() // the store may lose these
+			}
+		}
+		next := j.crash(priced(120, func(*till, rooms.Room) { t.Error("the handler was called") }), nil)
+		if same, err := equalStates(j.Room, next.Room); !same || next.Diverged() != "" || next.issued() != "20 to k/bank" {
+			t.Errorf("%d rows: same state %t, %v; diverged %q; issued %q", rows, same, err, next.Diverged(), next.issued())
+		}
+		if a, _ := next.Command(j.now, Command{ID: wire.Instance{2}, Keyed: true}); string(a.Data) != "160" {
+			t.Errorf("%d rows: the retry gets %+v", rows, a)
+		}
+		if each := len(bytes.Join(j.entries, nil)) / 20; each > 500 {
+			t.Errorf("%d rows: %d bytes per command", rows, each)
+		}
+	}
+}
+
+func TestPendingCallbacksNeedTheSameResult(t *testing.T) {
+	ship := func(s *till, r rooms.Room) { r.Durable(func() { s.state.Shipped++ }) }
+	for name, tc := range map[string]struct {
+		build   func() rooms.Handler
+		shipped int
+	}{
+		"same rules":  {priced(80, ship), 2},
+		"other price": {priced(120, ship), 1},
+		"other draws": {priced(80, func(s *till, r rooms.Room) { ship(s, r); r.Rand().Int() }), 1},
+		"panic":       {priced(80, func(*till, rooms.Room) { panic("bug") }), 1},
+	} {
+		j := openJournaled(t, new(script), runBy(&till{price: 80, then: ship}))
+		j.buy(1)
+		j.keep()
+		j.keep()
+		j.buy(2)
+		j.stage = j.crash(tc.build, nil)
+		if dropped := strings.Contains(j.Diverged(), "callbacks are dropped"); dropped != (tc.shipped == 1) {
+			t.Errorf("%s: diverged %q", name, j.Diverged())
+		}
+		j.keep()
+		j.keep()
+		last := j.crash(priced(1, nil), nil)
+		if got := last.Handler().(*till).state; got.Spent != 160 || got.Shipped != tc.shipped || last.Diverged() != "" {
+			t.Errorf("%s: %+v; diverged %q", name, got, last.Diverged())
+		}
+	}
+}
+
+func TestRecoveredCloseStillCallsStop(t *testing.T) {
+	j := openJournaled(t, new(script), runBy(&till{then: func(_ *till, r rooms.Room) { r.Close("sold out") }}))
+	j.buy(1)
+	next := j.crash(priced(0, nil), nil)
+	next.StopClosed(j.now)
+	if _, text, _ := next.Ended(); text != "sold out" || !next.Handler().(*till).stopped || !next.Urgent() {
+		t.Errorf("ended with %q, stopped %t", text, next.Handler().(*till).stopped)
+	}
+}
+
+func TestOnlyTicksThatConfirmSomethingWaitForAResult(t *testing.T) {
+	for name, then := range map[string]func(*till, rooms.Room){
+		"":        func(_ *till, r rooms.Room) { r.All().Latest(1, nil) },
+		"message": func(_ *till, r rooms.Room) { r.All().Send(nil) },
+		"kick":    func(_ *till, r rooms.Room) { r.Kick(r.Member(1), "") },
+		"durable": func(_ *till, r rooms.Room) { r.Durable(func() {}) },
+	} {
+		s := &till{price: 1}
+		j := openJournaled(t, new(script), runBy(tickingTill{s}))
+		j.joins(j.a, 1)
+		tick := func() {
+			j.now, _ = j.NextTick()
+			j.Tick(j.now)
+		}
+		tick() // reserves the next ones
+		j.keep()
+		stored := j.Recorded()
+		s.then = then
+		tick()
+		if waits := j.Depends() > stored; waits != (name != "") {
+			t.Errorf("%q: output waits: %t", name, waits)
+		}
+		j.keep()
+		next := j.crash(func() rooms.Handler { return tickingTill{new(till)} }, nil)
+		if got := next.Handler().(tickingTill).state.Spent; name != "" && got != 2 {
+			t.Errorf("%q: %d of 2 ticks count", name, got)
+		}
+	}
+}
+
+func TestShownReplayIsComparedWithTheResults(t *testing.T) {
+	for _, rows := range []int{0, 1000} {
+		j := openJournaled(t, new(script), runBy((&till{price: 80}).stock(rows)))
+		j.buy(1)
+		for price, want := range map[int]string{80: "", 120: "(command): this build reaches another state"} {
+			events := 0
+			next := j.crash(priced(price, nil), func(c *Config) { c.Offline, c.Trace = true, func(Entry, *Room) { events++ } })
+			if got := next.Diverged(); events != 1 || !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+				t.Errorf("%d rows at %d: %d events, diverged %q", rows, price, events, got)
+			}
+		}
+	}
+}
+
+func TestChangedCheckpointNeedsAmendedResults(t *testing.T) {
+	pay := func(_ *till, r rooms.Room) { _ = rooms.Send(r, "k/bank", []byte("paid")) }
+	floor := start.Add(time.Hour)
+	for _, amends := range []bool{true, false} {
+		j := openJournaled(t, new(script), runBy(&till{price: 80, then: pay}))
+		j.buy(1)
+		j.checkpoint()
+		j.buy(2)
+		body, entries, err := Amend(j.body, j.entries, func(b []byte) ([]byte, error) { return RaiseMessageFloor(b, floor) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		j.body = body
+		if amends {
+			j.entries = entries
+		}
+		j.stage = j.crash(priced(80, pay), nil)
+		if unusable := strings.Contains(j.Diverged(), "unusable"); unusable == amends {
+			t.Errorf("amended %t: diverged %q", amends, j.Diverged())
+		}
+		j.buy(3)
+		last := j.crash(priced(1, nil), nil)
+		if spent, got := last.Handler().(*till).state.Spent, last.contents().Messages.Floor; spent != 240 || got != floor.UnixMilli() {
+			t.Errorf("amended %t: spent %d, floor %d", amends, spent, got)
+		}
+	}
+}
+
+// BenchmarkResult measures a write that changes one row, beside a whole encoding of the state.
+func BenchmarkResult(b *testing.B) {
+	for _, rows := range []int{5, 500, 30_000} {
+		s := (&till{price: 1, then: func(s *till, r rooms.Room) {
+			s.state.Stock[2*r.Rand().IntN(rows)] = stockRow{"sold", s.state.Spent, 1}
+		}}).stock(rows)
+		st := open(b, new(script), func(c *Config) { runBy(s)(c); c.Kind.Durability, c.Build = rooms.Journal(), "v1" })
+		st.appends()
+		b.Run(fmt.Sprint(rows, " rows/write"), func(b *testing.B) {
+			size := 0
+			for b.Loop() {
+				st.Command(st.now, Command{})
+				for _, e := range st.appends() {
+					size += len(e)
+				}
+			}
+			b.ReportMetric(float64(size)/float64(b.N), "bytes")
+		})
+		b.Run(fmt.Sprint(rows, " rows/state"), func(b *testing.B) {
+			var state savedState
+			for b.Loop() {
+				state, _ = st.encodeState()
+			}
+			b.ReportMetric(float64(len(state.cbor)), "bytes")
+		})
+	}
+}

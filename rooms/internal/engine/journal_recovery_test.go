@@ -1,0 +1,57 @@
+package engine
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+type thinker struct {
+	rooms.Base
+	state struct{ Thoughts int }
+}
+
+func (h *thinker) State() any { return &h.state }
+
+func (h *thinker) Command(rooms.Room, []byte) ([]byte, error) {
+	time.Sleep(250 * time.Millisecond)
+	h.state.Thoughts++
+	return nil, nil
+}
+
+// Without a build, a room writes a journal without results, whose replay takes five times the startTimeout here.
+func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
+	for _, build := range []string{"", "v1"} {
+		synctest.Test(t, func(t *testing.T) {
+			const id = "thinker/one"
+			mem := newMemStore()
+			k := must(rooms.Kind{Name: "thinker", New: func() rooms.Handler { return new(thinker) }, Durability: rooms.Journal()}.Checked())
+			store := newView(mem)
+			c := must(store.Claim(t.Context(), []snapshot.ClaimRequest{{Room: id, Mode: wire.ModeCreate, Holder: "dead#1/1", Nonce: 1}}))[0].Claim
+			a := must(actor.New(actor.Config{Kind: &k, Room: id, Incarnation: c.Incarnation, Epoch: c.Epoch, Build: build}, time.Now()))
+			for range 100 {
+				a.Command(time.Now(), actor.Command{})
+			}
+			first, entries := a.Entries()
+			if err := must(store.Append(t.Context(), []snapshot.AppendRequest{{Claim: c, First: first, Entries: entries}}))[0]; err != nil {
+				t.Fatal(err)
+			}
+			k.TickRate = 0
+			startLinked(t, mem, "b#1", k)
+			time.Sleep(100 * time.Second)
+			l := must(store.Load(t.Context(), []wire.RoomID{id}))[0]
+			if len(l.Journal.Entries) > 0 {
+				t.Fatalf("build %q: the journal still has %d entries", build, len(l.Journal.Entries))
+			}
+			stored := must(LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, id, l, nil, nil))
+			if n := stored.Handler().(*thinker).state.Thoughts; n != 100 {
+				t.Errorf("build %q: the checkpoint has %d commands", build, n)
+			}
+		})
+	}
+}

@@ -1,0 +1,164 @@
+package result
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+// A delta turns an old section into a new one. It is the new length, and then pairs of
+// new bytes and a range to copy from the old ones:
+//
+//	length | each: bytes | length of the range | its offset, unless it is empty
+
+const (
+	// maxSection limits what a damaged delta can allocate. No store takes such a state.
+	maxSection = 1 << 30
+	// minCopy is the shortest range that is cheaper to name than to repeat.
+	minCopy = 6
+	// minGap is the shortest run between two changes that is searched for unchanged bytes.
+	minGap = 16
+	// maxAnchor is the longest run that is searched for. It must span several rows of a
+	// state, which may look alike but for their keys.
+	maxAnchor = 1 << 10
+)
+
+// differ makes a delta. A shift is the offset of some bytes in old, minus their offset in new.
+type differ struct {
+	old, new []byte
+	out      []byte
+	written  int // bytes of new that out describes
+	from, to int // the last range of new that was found in old; not yet in out
+	shift    int // of that range
+}
+
+// appendDelta appends the delta from old to new. Its size follows the changes, and equal
+// bytes cost only a comparison.
+func appendDelta(b, old, new []byte) []byte {
+	d := differ{old: old, new: new, out: binary.AppendUvarint(b, uint64(len(new)))}
+	if len(old) > 0 {
+		d.match(0, len(new), 0, len(old)-len(new))
+		d.flush()
+	}
+	if d.written < len(new) {
+		d.out = append(appendBytes(d.out, new[d.written:]), 0)
+	}
+	return d.out
+}
+
+// match finds the parts of new[lo:hi] in old, given the likely shifts at both ends. Between
+// the first and the last change, it locates the middle and matches both halves.
+func (d *differ) match(lo, hi, left, right int) {
+	n := commonPrefix(d.new[lo:hi], d.oldFrom(lo+left))
+	d.found(lo, lo+n, left)
+	lo += n
+	end := hi
+	hi -= commonSuffix(d.new[lo:hi], d.oldUpTo(hi+right))
+	if gap := hi - lo; gap >= minGap {
+		mid := lo + gap/2
+		if shift, ok := d.locate(mid, gap, left, right); ok {
+			d.match(lo, mid, left, shift)
+			d.match(mid, hi, shift, right)
+		} else {
+			d.match(lo, mid, left, right)
+			d.match(mid, hi, d.shift, right)
+		}
+	}
+	d.found(hi, end, right)
+}
+
+// locate returns the shift of the bytes in the middle of a gap. It prefers shifts near the given ones.
+func (d *differ) locate(mid, gap, left, right int) (shift int, ok bool) {
+	anchor := d.new[mid : mid+min(max(gap/8, minCopy), maxAnchor)]
+	for radius := 0; ; radius = min(8*radius+8, gap) {
+		for _, near := range slices.Compact([]int{left, right}) {
+			from, to := max(mid+near-radius, 0), min(mid+near+radius+len(anchor), len(d.old))
+			if from >= to {
+				continue
+			}
+			if i := bytes.Index(d.old[from:to], anchor); i >= 0 {
+				return from + i - mid, true
+			}
+		}
+		if radius == gap {
+			return 0, false
+		}
+	}
+}
+
+func (d *differ) oldFrom(i int) []byte {
+	if i < 0 || i > len(d.old) {
+		return nil
+	}
+	return d.old[i:]
+}
+
+func (d *differ) oldUpTo(i int) []byte {
+	if i < 0 || i > len(d.old) {
+		return nil
+	}
+	return d.old[:i]
+}
+
+// found notes that old has new[from:to]. Ranges are found in ascending order.
+func (d *differ) found(from, to, shift int) {
+	switch {
+	case from == to:
+	case from == d.to && shift == d.shift:
+		d.to = to
+	default:
+		d.flush()
+		d.from, d.to, d.shift = from, to, shift
+	}
+}
+
+func (d *differ) flush() {
+	if d.to-d.from < minCopy {
+		return
+	}
+	d.out = appendBytes(d.out, d.new[d.written:d.from])
+	d.out = binary.AppendUvarint(d.out, uint64(d.to-d.from))
+	d.out = binary.AppendUvarint(d.out, uint64(d.from+d.shift))
+	d.written = d.to
+}
+
+// strides are the sizes in which bytes are compared.
+var strides = [...]int{1024, 32, 1}
+
+func commonPrefix(a, b []byte) (n int) {
+	limit := min(len(a), len(b))
+	for _, k := range strides {
+		for n+k <= limit && a[n] == b[n] && bytes.Equal(a[n:n+k], b[n:n+k]) {
+			n += k
+		}
+	}
+	return n
+}
+
+func commonSuffix(a, b []byte) int {
+	i, j := len(a), len(b)
+	for _, k := range strides {
+		for k <= min(i, j) && a[i-1] == b[j-1] && bytes.Equal(a[i-k:i], b[j-k:j]) {
+			i, j = i-k, j-k
+		}
+	}
+	return len(a) - i
+}
+
+// applyDelta returns the new section, in the memory of buf, which must not overlap old.
+func applyDelta(buf, old, delta []byte) ([]byte, error) {
+	r := reader{b: delta}
+	size := int(r.number(maxSection))
+	b := slices.Grow(buf[:0], min(size, len(old)+len(delta)))
+	for len(r.b) > 0 && len(b) < size {
+		b = append(b, r.bytes()...)
+		if n := r.number(uint64(len(old))); n > 0 {
+			at := r.number(uint64(len(old)) - n)
+			b = append(b, old[at:at+n]...)
+		}
+	}
+	if len(b) != size || len(r.b) > 0 {
+		r.fail()
+	}
+	return b, r.err
+}

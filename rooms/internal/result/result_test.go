@@ -1,0 +1,110 @@
+package result
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func deltaBytes(t testing.TB, old, new []byte) int {
+	t.Helper()
+	delta := appendDelta(nil, old, new)
+	if got, err := applyDelta(nil, old, delta); err != nil || !bytes.Equal(got, new) {
+		t.Fatalf("%.99q to %.99q gives %.99q, %v", old, new, got, err)
+	}
+	return len(delta)
+}
+
+// row looks like all others, but for its key.
+func row(i int) string { return fmt.Sprint("user-", i, strings.Repeat("dGold\x00eLevel\x01", 12)) }
+
+func TestDeltaFollowsTheChange(t *testing.T) {
+	for name, change := range map[string]func(rows []string, at int) []string{
+		"edit":       func(r []string, at int) []string { r[at] += "x"; return r },
+		"insert":     func(r []string, at int) []string { return slices.Insert(r, at, row(-at)) },
+		"delete":     func(r []string, at int) []string { return slices.Delete(r, at, at+1) },
+		"capped log": func(r []string, at int) []string { return append(r[1:], row(-at)) },
+		"move": func(r []string, at int) []string {
+			x := r[at]
+			return slices.Insert(slices.Delete(r, at, at+1), at/3, x)
+		},
+	} {
+		for _, n := range []int{100, 10_000} {
+			for _, changes := range []int{1, 20} {
+				rng, rows := rand.New(rand.NewPCG(1, uint64(n))), make([]string, n)
+				for i := range rows {
+					rows[i] = row(i)
+				}
+				old := "1" + strings.Join(rows, "") + "1"
+				for range changes {
+					rows = change(rows, rng.IntN(len(rows)))
+				}
+				if size := deltaBytes(t, []byte(old), []byte("22"+strings.Join(rows, "")+"22")); size > 2*changes*len(row(0)) {
+					t.Errorf("%s, %d times in %d rows of %d bytes: delta of %d bytes", name, changes, n, len(row(0)), size)
+				}
+			}
+		}
+	}
+}
+
+func TestDeltaOfRandomEdits(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	text := func(n int) []byte {
+		b, letters := make([]byte, rng.IntN(n)), 1+rng.IntN(5)
+		for i := range b {
+			b[i] = byte(rng.IntN(letters))
+		}
+		return b
+	}
+	for range 3000 {
+		old := text(3000)
+		edited := slices.Clone(old)
+		for range rng.IntN(9) {
+			i := rng.IntN(len(edited) + 1)
+			edited = slices.Replace(edited, i, min(i+rng.IntN(200), len(edited)), text(200)...)
+		}
+		deltaBytes(t, old, edited)
+	}
+}
+
+// {0: 1, 16: [1, 2], 13: "the room's state"}
+var body = []byte("\xa3\x00\x01\x10\x82\x01\x02\x0d\x70the room's state")
+
+func TestResultsFitOnlyTheirCheckpoint(t *testing.T) {
+	r, err := Resume(body, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Added(Log)
+	if n := r.Lacks(Log, 2); n != 1 {
+		t.Fatalf("lacks %d items", n)
+	}
+	next, _ := r.Append(nil, &Room{Version: 7, Sections: [sections][]byte{r.Section(Runtime), []byte("\x70the room's stage")},
+		Lengths: [queues]int{Log: 2}, Tails: [queues][]byte{Log: {0x81, 3}}})
+	for from, want := range map[string]string{
+		string(body): "\xa3\x00\x01\x10\x82\x02\x03\x0d\x70the room's stage",
+		strings.Replace(string(body), "room", "roof", 1): "",
+	} {
+		c, _ := NewChain([]byte(from), 0)
+		if err := c.Apply(next); err != nil || c.Version != 7 {
+			t.Fatal(c.Version, err)
+		}
+		if got, err := c.Body(); string(got) != want || (err != nil) != (want == "") {
+			t.Errorf("%q becomes %q, %v", from, got, err)
+		}
+	}
+}
+
+func FuzzChain(f *testing.F) {
+	whole, _ := Of(body, 1, 0)
+	f.Add(body, whole)
+	f.Fuzz(func(t *testing.T, body, result []byte) {
+		deltaBytes(t, body, result)
+		if c, err := NewChain(body, 0); err == nil && c.Apply(result) == nil {
+			_, _ = c.Body() // it must not panic
+		}
+	})
+}

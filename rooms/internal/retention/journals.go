@@ -1,0 +1,115 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// A sweep starts the rooms that a crashed host has left with a journal, and that nobody has asked for since. They then
+// write checkpoints, while the build that can run their reserved ticks and callbacks is most likely still deployed.
+
+// peerPoll is the interval at which a Service looks for hosts that have gone.
+const peerPoll = 30 * time.Second
+
+// awaitSweep waits for d, or until some time after a host has gone. It returns false if ctx is done.
+func (s *Service) awaitSweep(ctx context.Context, d time.Duration) bool {
+	for left := d; left > 0; left -= peerPoll {
+		if s.hostHasGone() {
+			left = min(left, peerPoll) // its players come first
+		}
+		if !retry.Sleep(ctx, min(left, peerPoll)) {
+			return false
+		}
+	}
+	return true
+}
+
+// hostHasGone reports whether a host that may have had journals has left since the last call.
+func (s *Service) hostHasGone() bool {
+	if s.cfg.Peers == nil {
+		return false
+	}
+	before := s.hosts
+	s.hosts = map[directory.NodeID]bool{}
+	for _, n := range s.cfg.Peers() {
+		if slices.ContainsFunc(n.Kinds, s.isJournaled) {
+			s.hosts[n.ID] = true
+		}
+		delete(before, n.ID)
+	}
+	return len(before) > 0
+}
+
+func (s *Service) isJournaled(kind string) bool {
+	k := s.cfg.Kinds[kind]
+	return k != nil && k.Durability.Journaled()
+}
+
+// remains stands for the rooms of a kind that a holder has left.
+type remains struct {
+	holder snapshot.Holder
+	kind   string
+}
+
+// folding is the part of a sweep that looks for journals.
+type folding struct {
+	*removal
+	mine func(kind string) bool
+	seen map[remains]bool // true unless one of its rooms had a journal
+	busy bool             // the host starts no more rooms in this sweep
+}
+
+// page starts the rooms with journals in one page of a listing.
+func (f *folding) page(ctx context.Context, page []snapshot.Entry) error {
+	var ids []wire.RoomID
+	for _, e := range page {
+		id := e.Claim.Room
+		held := !e.Closed && !lease.IsReleased(e.Holder) && !snapshot.IsAside(id)
+		if !held || !f.service.isJournaled(id.Kind()) || !f.mine(id.Kind()) {
+			continue
+		}
+		alive, err := f.holderAlive(ctx, e.Holder)
+		if err != nil {
+			return fmt.Errorf("look up lease of %s: %w", e.Holder, err)
+		}
+		if alive {
+			continue
+		}
+		of := remains{e.Holder, id.Kind()}
+		if _, known := f.seen[of]; !known {
+			f.seen[of] = true
+		}
+		if !f.service.folded[of] {
+			ids = append(ids, id)
+		}
+	}
+	for some := range slices.Chunk(ids, maxLoaded) {
+		loaded, err := f.cfg.Store.Load(ctx, some)
+		if err != nil {
+			return fmt.Errorf("load the rooms of a crashed host: %w", err)
+		}
+		for _, l := range loaded {
+			of := remains{l.Holder, l.Claim.Room.Kind()}
+			if _, left := f.seen[of]; left && len(l.Journal.Entries) > 0 {
+				f.seen[of] = false
+				f.busy = f.busy || !f.cfg.Host.StartInTurn(ctx, l.Claim.Room)
+			}
+		}
+	}
+	return nil
+}
+
+// end ends a complete sweep. Later ones need not load the rooms of holders that have left no journal.
+func (f *folding) end() {
+	maps.DeleteFunc(f.seen, func(_ remains, clean bool) bool { return !clean })
+	f.service.folded = f.seen
+}
