@@ -66,6 +66,12 @@ var workloadKinds = []workloadKind{
 	{"rejections", newRejections},
 }
 
+// namedWorkloads run only in a scenario that names them.
+var namedWorkloads = []workloadKind{
+	{"rules", newChangedRules},
+	{"formats", newChangedFormats},
+}
+
 // expectedCounts names what the fixed seeds must have done, because a simulation that has stopped doing something would pass.
 var expectedCounts = []string{
 	"inputs", "register operations", "transfers", "tasks", "states", "timers", "visits", "bans", "migrations", "fault points",
