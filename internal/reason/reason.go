@@ -29,6 +29,7 @@ const (
 	NotBanned     Code = "not_banned"      // the subject, a user, has no ban to lift
 	NoticeKeyUsed Code = "notice_key_used" // the idempotency key belongs to a different notice
 	NoState       Code = "no_state"        // the kind's handler has no state to export
+	UserDeleted   Code = "user_deleted"    // the data is from before its user was deleted
 	ConfirmResume Code = "confirm_resume"  // see peer.ConfirmResume
 	SameClient    Code = "same_client"     // see peer.ReplacedByItself
 

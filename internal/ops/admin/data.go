@@ -33,6 +33,7 @@ var (
 var (
 	hostExport = dataCall("export_state", api.Data.Export)
 	hostImport = dataCall("import_state", api.Data.Import)
+	hostEdit   = dataCall("edit_state", api.Data.Import) // with an Edit, which 0.10.0 does not know
 	hostRepair = dataCall("repair_state", api.Data.Repair)
 	hostScan   = dataCall("scan_states", api.Data.Scan)
 )
@@ -132,7 +133,7 @@ func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Expo
 
 func (s *server) importState(ctx context.Context, o api.ImportOrder) (a api.Imported, err error) {
 	came, summary := time.Now(), o
-	summary.State = nil
+	summary.State, summary.Edit = nil, nil
 	defer func() {
 		opshttp.AuditAbout(ctx, fmt.Sprintf("%s %s: %d changes, applied: %v", o.Room, o.Field, a.Count, a.Applied))
 		var refused error // the text may quote the state
@@ -141,20 +142,42 @@ func (s *server) importState(ctx context.Context, o api.ImportOrder) (a api.Impo
 		}
 		s.recordCommand(ctx, came, "import", summary, refused)
 	}()
+	if err := checkImport(o); err != nil {
+		return a, err
+	}
+	call := hostImport
+	if o.Edit != nil {
+		call = hostEdit
+	}
+	err = s.withoutDeleted(ctx, returnOf(o), func() (err error) {
+		if a, err = call.atStarted(ctx, s, o.Room, o); err != nil && wire.CodeOf(err).Code == wire.CodeRoomBroken {
+			a, err = s.repair(ctx, o)
+		}
+		return err
+	})
+	return a, err
+}
+
+func checkImport(o api.ImportOrder) error {
+	size := len(o.State)
+	if o.Edit != nil {
+		size = len(o.Edit.Before) + len(o.Edit.After)
+	}
 	switch err := checkRoom(o.Room); {
 	case err != nil:
-		return a, err
+		return err
 	case snapshot.IsAside(wire.RoomID(o.Room)):
-		return a, wire.Refuse(wire.CodeBadRequest, "an archived room cannot be changed: unarchive it first")
-	case len(o.State) == 0 || len(o.State) > api.MaxStateBytes:
-		return a, wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("state of %d bytes: want 1 to %d, or one field at a time", len(o.State), api.MaxStateBytes))
+		return wire.Refuse(wire.CodeBadRequest, "an archived room cannot be changed: unarchive it first")
+	case size == 0 || size > api.MaxStateBytes:
+		return wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("state of %d bytes: want 1 to %d, or one field at a time", size, api.MaxStateBytes))
+	case o.Edit != nil:
+		if o.Edit.Before == nil || o.Edit.After == nil || o.State != nil {
+			return wire.Refuse(wire.CodeBadRequest, "an edit needs before and after, and no state")
+		}
 	case o.Revision == "" && !o.Force && !o.DryRun:
-		return a, wire.Refuse(wire.CodeBadRequest, "no revision: take it from an export or a dry run")
+		return wire.Refuse(wire.CodeBadRequest, "no revision: take it from an export or a dry run")
 	}
-	if a, err = hostImport.atStarted(ctx, s, o.Room, o); err != nil && wire.CodeOf(err).Code == wire.CodeRoomBroken {
-		return s.repair(ctx, o)
-	}
-	return a, err
+	return nil
 }
 
 // repair imports into a broken room.

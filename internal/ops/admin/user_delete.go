@@ -49,7 +49,12 @@ func (s *server) deleteUser(ctx context.Context, o api.UserOrder) (a api.UserDel
 // serveDeletions makes this host finish the deletions that any host has recorded.
 func (s *server) serveDeletions() {
 	if s.Tables != nil {
-		s.deletions = deletion.New(s.Tables, s.eraseUser, s.Cluster.Log)
+		tell := func(ctx context.Context, room, user string) error {
+			_, err := s.tellAbout(ctx, room, "UserDeleted", user)
+			return err
+		}
+		s.deletions = deletion.New(deletion.Config{Store: s.Tables, Erase: s.eraseUser, Tell: tell, Now: s.Access.Now, Log: s.Cluster.Log})
+		s.Parts.Add("repeated deletions", s.deletions.RunRepeats)
 		s.Parts.Add("deletions", s.deletions.Run)
 	}
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/state/document"
@@ -53,17 +54,37 @@ type StoredCopy struct {
 
 // Exported is the state of a room, or one field of it. It is also the format of exported files.
 type Exported struct {
-	Room     string          `json:"room"`
-	Field    string          `json:"field,omitempty"`
-	Version  uint32          `json:"state_version"`
-	Revision string          `json:"revision,omitempty"` // a hash of State
-	Saved    time.Time       `json:"saved,omitzero"`     // of the checkpoint, unless the state is current
-	Lost     []string        `json:"lost,omitempty"`     // stored data that the build has no place for
-	Found    string          `json:"found,omitempty"`    // in a search, the values that the conditions have met
-	State    json.RawMessage `json:"state,omitempty"`
+	Room      string          `json:"room"`
+	Field     string          `json:"field,omitempty"`
+	Version   uint32          `json:"state_version"`
+	Revision  string          `json:"revision,omitempty"`  // a hash of State
+	Saved     time.Time       `json:"saved,omitzero"`      // of the checkpoint, unless the state is current
+	NotBefore time.Time       `json:"not_before,omitzero"` // a current state is not older than this; see AsOf
+	Lost      []string        `json:"lost,omitempty"`      // stored data that the build has no place for
+	Found     string          `json:"found,omitempty"`     // in a search, the values that the conditions have met
+	State     json.RawMessage `json:"state,omitempty"`
 }
 
-// ImportOrder replaces the state of a room, or one field of it.
+// UnknownAge is the result of Exported.AsOf for a state that may have any age.
+var UnknownAge = time.Unix(0, 0).UTC()
+
+// AsOf returns a time that the state is not older than. Users who were deleted before it are not in the state.
+func (e Exported) AsOf() time.Time {
+	return slices.MaxFunc([]time.Time{UnknownAge, e.Saved, e.NotBefore}, time.Time.Compare)
+}
+
+// BringBackOrder brings back a room that is gone. If the copy from its end is kept, the room returns from that.
+// Otherwise it returns from Copy or Backup, or is created.
+type BringBackOrder struct {
+	Room   string      `json:"room"`
+	Copy   string      `json:"copy,omitempty"`
+	Backup *StoredCopy `json:"backup,omitempty"`
+	AsOf   time.Time   `json:"as_of,omitzero"` // of the source; see Exported.AsOf
+	Change string      `json:"change,omitempty"`
+	DryRun bool        `json:"dry_run,omitempty"`
+}
+
+// ImportOrder changes the state of a room, or one field of it. It has either State or Edit.
 type ImportOrder struct {
 	Room     string          `json:"room"`
 	Field    string          `json:"field,omitempty"`
@@ -72,6 +93,12 @@ type ImportOrder struct {
 	Force    bool            `json:"force,omitempty"`
 	DryRun   bool            `json:"dry_run,omitempty"`
 	State    json.RawMessage `json:"state,omitempty"`
+	// Edit is merged with what has changed since, and needs no Revision. With Force, it wins its conflicts.
+	Edit *document.Edit `json:"edit,omitempty"`
+	// AsOf is set if the data is an earlier state, to keep deleted users out; see Exported.AsOf. Source is the room that
+	// had it, if that is another.
+	AsOf   time.Time `json:"as_of,omitzero"`
+	Source string    `json:"source,omitempty"`
 }
 
 // Imported describes what an import has changed or, in a dry run, would change.

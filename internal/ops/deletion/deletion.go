@@ -1,9 +1,12 @@
 // Package deletion records the users that are being deleted in a table of the store, and repeats each deletion until
 // it has succeeded. A finished deletion leaves a row without the user for a while. If a store rollback loses that, it may
 // have lost any earlier step too, so the host starts again.
+//
+// It also keeps a lasting record of each deletion, so that no restore brings the user back.
 package deletion
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -43,12 +46,22 @@ type row struct {
 	Since time.Time `json:"since,omitzero"`
 }
 
+// Config is what a Queue needs of its host.
+type Config struct {
+	Store snapshot.Tables
+	// Erase is one attempt at all steps of a deletion, and Tell sends rooms.UserDeleted to one room. Both are idempotent.
+	Erase func(context.Context, *api.UserDeletion) error
+	Tell  func(ctx context.Context, room, user string) error
+	Now   func() time.Time // the store's clock
+	Log   zerolog.Logger
+}
+
 // Queue runs deletions on one host. Several hosts may run the same one. Its methods are safe for concurrent use.
 type Queue struct {
-	store   snapshot.Tables
-	erase   func(context.Context, *api.UserDeletion) error
-	log     zerolog.Logger
-	overdue atomic.Pointer[string]
+	cfg     Config
+	records *records
+
+	overdue, repeatFails atomic.Pointer[string] // for Overdue
 
 	finished map[string]time.Time // when Run first saw each finished row; owned by Run
 
@@ -56,9 +69,9 @@ type Queue struct {
 	watched map[string]string // by row, the users of this host's deletions that a rollback may still lose; guarded by mu
 }
 
-// New returns a Queue that calls erase for a user until that succeeds.
-func New(store snapshot.Tables, erase func(context.Context, *api.UserDeletion) error, log zerolog.Logger) *Queue {
-	return &Queue{store: store, erase: erase, log: log, finished: map[string]time.Time{}, watched: map[string]string{}}
+// New returns a Queue. Call Run and RunRepeats.
+func New(cfg Config) *Queue {
+	return &Queue{cfg: cfg, records: newRecords(cfg.Store), finished: map[string]time.Time{}, watched: map[string]string{}}
 }
 
 // Delete records a deletion, and works on it for a few seconds. Unless it returns an error, the deletion will finish.
@@ -80,7 +93,7 @@ func (q *Queue) record(ctx context.Context, user string) error {
 			return nil, fmt.Errorf("%d deletions are unfinished: see limpet ps for the cause", n)
 		}
 		names = []string{rand.Text()}
-		data, err := json.Marshal(row{user, time.Now()})
+		data, err := json.Marshal(row{user, q.cfg.Now()})
 		return map[string][]byte{names[0]: data}, err
 	})
 	if err == nil {
@@ -147,7 +160,7 @@ func (q *Queue) verify(ctx context.Context) (rows map[string]row, err error) {
 	maps.DeleteFunc(q.finished, func(name string, _ time.Time) bool { r, stored := rows[name]; return !stored || r.User != "" })
 	for name, user := range watched {
 		if _, stored := rows[name]; !stored {
-			q.log.Warn().Str("user", user).Msg("store has lost a deletion: repeating it")
+			q.cfg.Log.Warn().Str("user", user).Msg("store has lost a deletion: repeating it")
 			if err := q.record(ctx, user); err != nil {
 				return nil, err
 			}
@@ -169,11 +182,8 @@ func (q *Queue) attempt(ctx context.Context, user string) api.UserDeletion {
 	for range backoff.Attempts(ctx) {
 		err := q.erase(ctx, &d)
 		if err == nil {
-			err = q.finish(ctx, user)
-		}
-		if err == nil {
 			d.Done, d.Waiting = true, ""
-			q.log.Info().Str("user", user).Msg("user deleted")
+			q.cfg.Log.Info().Str("user", user).Msg("user deleted")
 			break
 		}
 		if e, ok := errors.AsType[*wire.Error](err); ok && ctx.Err() == nil {
@@ -185,8 +195,30 @@ func (q *Queue) attempt(ctx context.Context, user string) api.UserDeletion {
 	return d
 }
 
+// erase is one attempt at a deletion, between the records of its beginning and its end.
+func (q *Queue) erase(ctx context.Context, d *api.UserDeletion) error {
+	rows, _, err := q.read(ctx)
+	if err != nil {
+		return err
+	}
+	name, since := rand.Text(), q.cfg.Now() // if another host has finished the row, or the store has lost it
+	if names := rowsOf(rows, d.User); len(names) > 0 {
+		name, since = names[0], rows[names[0]].Since
+	}
+	if err := q.records.add(ctx, d.User, name, since); err != nil {
+		return err
+	}
+	if err := q.cfg.Erase(ctx, d); err != nil {
+		return err
+	}
+	if err := q.records.add(ctx, d.User, name, q.cfg.Now()); err != nil {
+		return err
+	}
+	return q.finish(ctx, d.User)
+}
+
 func (q *Queue) read(ctx context.Context) (rows map[string]row, revision uint64, err error) {
-	t, err := q.store.Table(ctx, table, 0)
+	t, err := q.cfg.Store.Table(ctx, table, 0)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -203,20 +235,17 @@ func (q *Queue) read(ctx context.Context) (rows map[string]row, revision uint64,
 
 // change applies the rows that edit returns, and repeats that if the table has changed meanwhile.
 func (q *Queue) change(ctx context.Context, edit func(map[string]row) (map[string][]byte, error)) error {
-	for range backoff.Attempts(ctx) {
+	return untilUnchanged(ctx, func() error {
 		rows, revision, err := q.read(ctx)
 		if err != nil {
 			return err
 		}
 		changes, err := edit(rows)
 		if err == nil && len(changes) > 0 {
-			err = q.store.ChangeTable(ctx, table, revision, revision+1, changes)
+			err = q.cfg.Store.ChangeTable(ctx, table, revision, revision+1, changes)
 		}
-		if !errors.Is(err, snapshot.ErrTableChanged) {
-			return err
-		}
-	}
-	return context.Cause(ctx)
+		return err
+	})
 }
 
 // Run finishes the deletions that have been pending for a poll interval, until ctx is done.
@@ -225,7 +254,7 @@ func (q *Queue) Run(ctx context.Context) error {
 	for retry.Sleep(ctx, pollInterval) {
 		rows, err := q.verify(ctx)
 		if err != nil { // the host reports a store that fails
-			q.log.Debug().Err(err).Msg("failed to read the pending deletions")
+			q.cfg.Log.Debug().Err(err).Msg("failed to read the pending deletions")
 			continue
 		}
 		var overdue *string
@@ -254,7 +283,7 @@ func (q *Queue) Overdue() error {
 	if q == nil {
 		return nil
 	}
-	if text := q.overdue.Load(); text != nil {
+	if text := cmp.Or(q.overdue.Load(), q.repeatFails.Load()); text != nil {
 		return errors.New(*text)
 	}
 	return nil

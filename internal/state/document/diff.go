@@ -1,7 +1,6 @@
 package document
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -60,9 +59,7 @@ func (d *Difference) compare(p Path, old, next any) {
 }
 
 func (d *Difference) objects(p Path, a, b map[string]any) {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	slices.Sort(keys)
-	for _, k := range slices.Compact(keys) {
+	for _, k := range keysOf(a, b) {
 		d.compare(append(p, k), at(a, k), at(b, k))
 	}
 }

@@ -25,13 +25,14 @@ import (
 type stateImport struct {
 	order api.ImportOrder
 	field document.Path
-	value any
+	value any // of order.State
 
 	result api.Imported
 	draft  *actor.Draft
-	next   *room       // the instance that has the new state; nil if nothing has changed
-	taken  atomic.Bool // by the loop to apply it, or by the caller to withdraw it
-	done   chan error  // capacity 1
+	edit   document.Edit // from the room's whole state to the draft
+	next   *room         // the instance that has the new state; nil if nothing has changed
+	taken  atomic.Bool   // by the loop to apply it, or by the caller to withdraw it
+	done   chan error    // capacity 1
 }
 
 var errImportUnknown = &wire.Error{Code: wire.CodeTimeout, Text: "the import was not confirmed, and may have taken effect: see limpet ps, and export the room"}
@@ -40,6 +41,9 @@ func newImport(o api.ImportOrder) (c *stateImport, err error) {
 	c = &stateImport{order: o, done: make(chan error, 1)}
 	if c.field, err = document.ParsePath(o.Field); err != nil {
 		return nil, badRequest("%v", err)
+	}
+	if o.Edit != nil {
+		return c, nil
 	}
 	if c.value, err = document.Parse(o.State); err != nil {
 		return nil, badRequest("state: %v", err)
@@ -144,10 +148,11 @@ func (c *stateImport) compareWith(k *rooms.Kind, old any) error {
 	}
 	replaced, _ := c.field.Get(old) // a new key has the revision of null
 	c.result = api.Imported{Room: o.Room, Revision: document.Revision(document.Encode(replaced))}
-	if !o.Force && o.Revision != c.result.Revision && (o.Revision != "" || !o.DryRun) {
-		return wire.Refuse(wire.CodeRoomExists, "the state has changed since it was read: read it again, or force the import")
+	value, err := c.replacement(replaced)
+	if err != nil {
+		return err
 	}
-	next, err := c.field.With(old, c.value)
+	next, err := c.field.With(old, value)
 	if err == nil {
 		c.draft, err = actor.NewDraft(k, next)
 	}
@@ -157,8 +162,27 @@ func (c *stateImport) compareWith(k *rooms.Kind, old any) error {
 	if err != nil {
 		return badRequest("%s", brief(err))
 	}
-	c.result.Difference = document.Compare(nil, old, next)
+	c.result.Difference, c.edit = document.Compare(nil, old, next), document.NewEdit(old, next)
 	return nil
+}
+
+// replacement returns the new value of the order's field, or the conflict with its current one.
+func (c *stateImport) replacement(current any) (any, error) {
+	o := c.order
+	if o.Edit == nil {
+		asksForRevision := o.DryRun && o.Revision == ""
+		if !o.Force && !asksForRevision && o.Revision != c.result.Revision {
+			return nil, wire.Refuse(wire.CodeRoomExists, "the state has changed since it was read: read it again, or force the import")
+		}
+		return c.value, nil
+	}
+	merged, err := o.Edit.Apply(current, o.Force)
+	if errors.As(err, new(document.ConflictError)) {
+		return nil, wire.Refuse(wire.CodeRoomExists, err.Error())
+	} else if err != nil {
+		return nil, badRequest("state: %v", err)
+	}
+	return merged, nil
 }
 
 // confirm repeats the check just before the room stops. It returns nil, and responds, if the import is off. c may be nil.

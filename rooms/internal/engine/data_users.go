@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/userroom"
@@ -80,7 +77,7 @@ func (d *Data) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (boo
 		}
 	}
 	return slices.ContainsFunc(entries, has) || slices.ContainsFunc(words, func(w string) bool {
-		return hasWord(id.Name(), w) || has(body) && holdsWord(codec.Plain(body), w)
+		return userroom.HasWord(id.Name(), w) || has(body) && holdsWord(codec.Plain(body), w)
 	}), nil
 }
 
@@ -88,7 +85,7 @@ func (d *Data) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (boo
 func holdsWord(v any, word string) bool {
 	switch v := v.(type) {
 	case string:
-		return hasWord(v, word)
+		return userroom.HasWord(v, word)
 	case []byte: // may be encoded data, in which a length can look like a letter
 		return bytes.Contains(v, []byte(word))
 	case []any:
@@ -101,18 +98,4 @@ func holdsWord(v any, word string) bool {
 		}
 	}
 	return false
-}
-
-// hasWord reports whether word occurs in text without a letter or digit next to it.
-func hasWord(text, word string) bool {
-	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-	for from := 0; ; from++ {
-		i := strings.Index(text[from:], word)
-		if i < 0 {
-			return false
-		}
-		if from += i; !inWord(utf8.DecodeLastRuneInString(text[:from])) && !inWord(utf8.DecodeRuneInString(text[from+len(word):])) {
-			return true
-		}
-	}
 }

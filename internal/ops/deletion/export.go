@@ -1,0 +1,76 @@
+package deletion
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// Export returns the records of all deletions, for [Merge], or nil if there are none. Equal records give equal bytes. It
+// needs no keys: what the store has encrypted stays so.
+func Export(ctx context.Context, store snapshot.Tables) ([]byte, error) {
+	all, raw := map[string][]byte{}, newRecords(store).raw
+	for _, table := range recordTables() {
+		t, err := raw.Table(ctx, table, 0)
+		if err != nil {
+			return nil, fmt.Errorf("read the records of deleted users: %w", err)
+		}
+		maps.Copy(all, t.Rows)
+	}
+	if len(all) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(all)
+}
+
+// Merge adds exported records to a store, which may be in use. Hosts then repeat the deletions that the store has not
+// known, and Merge returns their number. It is idempotent.
+func Merge(ctx context.Context, store snapshot.Tables, exported []byte) (deletions int, err error) {
+	if len(exported) == 0 {
+		return 0, nil
+	}
+	var rows map[string][]byte
+	if err := json.Unmarshal(exported, &rows); err != nil {
+		return 0, fmt.Errorf("decode the records of deleted users: %w", err)
+	}
+	rs, known := newRecords(store), map[string]bool{}
+	for _, table := range recordTables() {
+		t, err := rs.read(ctx, table)
+		if err != nil {
+			return 0, fmt.Errorf("read the records of deleted users: %w", err)
+		}
+		for _, r := range t.all {
+			known[r.deletion], known[r.String()] = true, true
+		}
+	}
+	now, changes := time.Now(), map[string]map[string][]byte{repeatTable: {}}
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		r, err := parseRecord(name)
+		if err != nil {
+			return 0, err
+		}
+		// The store may have dropped an expired record, and its user may have returned long ago.
+		if known[name] || !r.covers(now.Add(-KeepRecords)) {
+			continue
+		}
+		if changes[r.table()] == nil {
+			changes[r.table()] = map[string][]byte{}
+		}
+		changes[r.table()][name] = rows[name]
+		if !known[r.deletion] {
+			known[r.deletion], changes[repeatTable][repeat{record: r}.String()] = true, dueAt(time.UnixMilli(0))
+		}
+	}
+	// The repeats come first. After an interruption, a record without one would pass for a deletion that is done.
+	for _, table := range append([]string{repeatTable}, recordTables()...) {
+		if err := setRows(ctx, rs.raw, table, changes[table]); err != nil {
+			return 0, fmt.Errorf("store the records of deleted users: %w", err)
+		}
+	}
+	return len(changes[repeatTable]), nil
+}
