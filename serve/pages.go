@@ -12,8 +12,8 @@ import (
 	"github.com/limpet-games/limpet/internal/site/pages"
 )
 
-// The gateway serves the directory that pagesLink points to. It holds hard links to the current build's pages, and to
-// those assets of earlier builds that open pages may still load.
+// The gateway serves the directory that pagesLink points to. It holds hard links to the current build's pages, and in
+// pages.EarlierDir to those files of earlier builds that open pages may still load.
 const (
 	pagesLink    = "pages"
 	currentLink  = "current"  // to the directory of the build whose pages are served
@@ -43,8 +43,9 @@ func (bs builds) publish(b build, inUse ...build) error {
 	if err := bs.linkPages(b.id, site, func(string) bool { return true }); err != nil {
 		return err
 	}
+	isDropped := func(name string) bool { return pages.OutlivesBuild(name) && !isFile(bs.dir.Path(site, name)) }
 	for _, id := range bs.retired(b.id) {
-		if err := bs.linkPages(id, site, isAsset); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := bs.linkPages(id, filepath.Join(site, pages.EarlierDir), isDropped); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -71,9 +72,10 @@ func (bs builds) linked(link string) string {
 	return filepath.Base(target)
 }
 
-// isAsset reports whether a page may ask for a file after a later build has dropped it: its name has a hash, or it is
-// where other bundlers put such files.
-func isAsset(name string) bool { return pages.Immutable(name) || strings.HasPrefix(name, "assets/") }
+func isFile(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode().IsRegular()
+}
 
 // linkPages adds those pages of a build to a site that are wanted, and that the site does not have yet. Compressed
 // variants come only from the same build as their file.

@@ -8,10 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/site/pages"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
@@ -32,7 +34,7 @@ func put(t *testing.T, bs builds, id string, pages ...string) build {
 	return build{id: id}
 }
 
-// contents returns the files below a directory.
+// contents returns the files below a directory, by the names under which they are served.
 func contents(t *testing.T, dir string) map[string]string {
 	all := map[string]string{}
 	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -40,7 +42,7 @@ func contents(t *testing.T, dir string) map[string]string {
 			return err
 		}
 		raw, err := os.ReadFile(filepath.Join(dir, name))
-		all[name] = string(raw)
+		all[strings.TrimPrefix(name, pages.EarlierDir+"/")] = string(raw)
 		return err
 	}))
 	return all
@@ -49,11 +51,14 @@ func contents(t *testing.T, dir string) map[string]string {
 func TestPagesKeepOnlyTheAssetsOfEarlierBuilds(t *testing.T) {
 	bs := builds{dir: datadir.Dir(t.TempDir()), name: "game"}
 	must(t, bs.publish(put(t, bs, "1", "index.html", "index.html.gz", "withdrawn.html", asset("1"), asset("1")+".br",
-		"assets/ship.png", "assets/ship.png.gz", "assets/chunk-Ab3dE6gH.js", "assets/level/1.json")))
+		"assets/ship.png", "assets/ship.png.gz", "assets/chunk-Ab3dE6gH.js", "assets/level/1.json",
+		"490.a09a4ad108fa90a3fcad.js", "level.891f8ebc.js", "_app/immutable/chunks/Bx-k_2Qa.js", "7.js", "maps/reef.json",
+		"robots.txt", ".well-known/assetlinks.json", "200.html")))
 	must(t, bs.publish(put(t, bs, "2", "index.html", asset("2"), "assets/ship.png", "assets/level")))
 	want := map[string]string{
 		"index.html": "2", asset("2"): "2", "assets/ship.png": "2", "assets/level": "2",
-		asset("1"): "1", asset("1") + ".br": "1", "assets/chunk-Ab3dE6gH.js": "1",
+		asset("1"): "1", asset("1") + ".br": "1", "assets/chunk-Ab3dE6gH.js": "1", "assets/level/1.json": "1",
+		"490.a09a4ad108fa90a3fcad.js": "1", "level.891f8ebc.js": "1", "_app/immutable/chunks/Bx-k_2Qa.js": "1", "7.js": "1", "maps/reef.json": "1",
 	}
 	if got := contents(t, bs.dir.Path(pagesLink)); !maps.Equal(got, want) {
 		t.Errorf("served %v, want %v", got, want)

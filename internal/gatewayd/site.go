@@ -104,15 +104,20 @@ func (t *site) forward(g *gateway.Gateway, cluster *daemon.Cluster, p *daemon.Wi
 }
 
 // serveGame serves the paths that belong to the game. A file takes precedence over a route, so that a pattern such as
-// "/{room}" hides no asset. A route takes precedence over the fallback to index.html.
+// "/{room}" hides no asset. A route takes precedence over the fallback to index.html, and over an earlier build's file
+// that it has replaced.
 func (t *site) serveGame(w http.ResponseWriter, r *http.Request) {
 	t.active.Add(1)
 	defer t.active.Add(-1)
 	uninformed := t.routes.Uninformed(r) // before and after the lookup, during which the routes may change
 	if t.routes.MayServe(r) {
+		forFile := pages.FilesOnly(r)
+		if t.routes.Names(r) {
+			forFile = pages.CurrentOnly(forFile)
+		}
 		// Without a file, /favicon.ico is 204, and limpet dev redirects / to its playground.
 		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0 &&
-			fallback.Try(t.files, w, pages.FilesOnly(r), http.StatusNotFound, http.StatusNoContent, http.StatusFound) {
+			fallback.Try(t.files, w, forFile, http.StatusNotFound, http.StatusNoContent, http.StatusFound) {
 			return
 		}
 		if t.routes.Serve(w, r) {

@@ -57,3 +57,15 @@ func TestDeepLinksKeepRelativeURLsWorking(t *testing.T) {
 		}
 	}
 }
+
+func TestDeepLinksPreferTheFallbackPage(t *testing.T) {
+	h := New(named("index.html", "help.html", "200.html", "404.html"), zerolog.Nop())
+	for path, want := range map[string]string{"/": "index.html", "/help": "help.html", "/room/crabs": "200.html", "/gone.png": "404.html"} {
+		if w := request(h, "GET "+path, opens); w.Body.String() != want || (w.Code == http.StatusOK) == (want == "404.html") {
+			t.Errorf("%s: %d %q, want %s", path, w.Code, w.Body, want)
+		}
+	}
+	if w := request(New(named("200.html"), zerolog.Nop()), "GET /", opens); w.Body.String() != "200.html" {
+		t.Errorf("without an index: %d %q", w.Code, w.Body)
+	}
+}

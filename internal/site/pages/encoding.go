@@ -21,7 +21,7 @@ func (h *Handler) precompressed(f *file, request http.Header) (sibling *file, en
 		if !accepts(accepted, e.name) {
 			continue
 		}
-		sibling, err := h.open(f.name + e.suffix)
+		sibling, err := h.openIn(f.dir, f.name+e.suffix)
 		if err != nil {
 			continue
 		}

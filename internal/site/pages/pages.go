@@ -2,7 +2,7 @@
 //
 // Files with a hash in their name may be cached for a year. Browsers revalidate all others by an ETag of their content,
 // which is the same on every gateway. A file NAME may have precompressed siblings, NAME.br and NAME.gz.
-// Unless there is a 404.html, a browser that opens an address without a file gets index.html.
+// A browser that opens an address without a file gets the first of 200.html, 404.html and index.html that exists.
 package pages
 
 import (
@@ -48,6 +48,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-cache")
 	f, err := h.open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = h.openEarlier(r, name)
+	}
 	if err != nil {
 		h.serveMissing(w, r, name, err)
 		return
@@ -100,12 +103,13 @@ func (h *Handler) serveMissing(w http.ResponseWriter, r *http.Request, name stri
 		return
 	}
 	w.Header().Add("Vary", "Accept")
-	if IsDeepLink(r) && h.serveHTML(w, r, name+".html", 0) {
+	depth := strings.Count(r.URL.EscapedPath(), "/") - 1
+	if IsDeepLink(r) && (h.serveHTML(w, r, name+".html", 0) || h.serveHTML(w, r, "200.html", depth)) {
 		return
 	}
 	page, err := h.open("404.html")
 	if err != nil {
-		if !IsDeepLink(r) || !h.serveHTML(w, r, "index.html", strings.Count(r.URL.EscapedPath(), "/")-1) {
+		if !IsDeepLink(r) || !h.serveHTML(w, r, "index.html", depth) {
 			http.Error(w, "404 page not found", http.StatusNotFound)
 		}
 		return
@@ -130,19 +134,22 @@ func Hidden(name string) bool {
 // file is an open regular file.
 type file struct {
 	io.ReadSeekCloser
-	name string
+	dir  string // empty, or EarlierDir
+	name string // within dir
 	info fs.FileInfo
 }
 
 func (f *file) close() { _ = f.Close() } // it was only read
 
 // open opens a regular file. It returns fs.ErrNotExist for anything else, and for names that are not served.
-func (h *Handler) open(name string) (*file, error) {
+func (h *Handler) open(name string) (*file, error) { return h.openIn("", name) }
+
+func (h *Handler) openIn(dir, name string) (*file, error) {
 	// On Windows, a backslash separates elements.
 	if !fs.ValidPath(name) || Hidden(name) || strings.ContainsAny(name, "\\\x00") {
 		return nil, fs.ErrNotExist
 	}
-	f, err := h.files.Open(name)
+	f, err := h.files.Open(path.Join(dir, name))
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +162,7 @@ func (h *Handler) open(name string) (*file, error) {
 	case !seeks:
 		err = errors.New("file does not implement io.Seeker")
 	default:
-		return &file{content, name, info}, nil
+		return &file{content, dir, name, info}, nil
 	}
 	return nil, errors.Join(err, f.Close())
 }

@@ -84,6 +84,9 @@ func (f *Forwarder) MayServe(r *http.Request) bool {
 	return m.known || m.learning || m.wrongMethod != nil
 }
 
+// Names reports whether r has a route whose path begins with a name. Unlike "/{room}", it does not match by accident.
+func (f *Forwarder) Names(r *http.Request) bool { return f.table.match(r).named }
+
 // Serve responds to r and returns true, unless no route has its path.
 func (f *Forwarder) Serve(w http.ResponseWriter, r *http.Request) bool {
 	m := f.table.match(r)

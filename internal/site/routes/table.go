@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -142,6 +143,7 @@ func (t *table) ask(ctx context.Context, n *directory.Node) (*link.Link, *http.S
 type match struct {
 	hosts       []*directory.Node // that serve it
 	known       bool              // a host serves it, or did until recently
+	named       bool              // the path of such a pattern begins with a name, unlike "/" and "/{room}"
 	learning    bool              // a new host may serve it
 	wrongMethod http.Handler      // responds with 405; nil unless the path has routes for other methods
 }
@@ -159,6 +161,9 @@ func (t *table) match(r *http.Request) (m match) {
 			continue
 		}
 		handler, pattern := h.mux.Handler(r)
+		if _, path, _ := strings.Cut(pattern, "/"); path != "" && path[0] != '{' {
+			m.named = true
+		}
 		switch {
 		case pattern == "" && m.wrongMethod == nil:
 			var status statusOnly

@@ -132,7 +132,8 @@ func (p Project) npm(ctx context.Context) error {
 func (s snapshot) output(written []string) (string, error) {
 	var dirs []string
 	for _, name := range written {
-		if path.Base(name) == "index.html" && name != "index.html" {
+		isEntry := path.Base(name) == "index.html" || path.Base(name) == "200.html"
+		if isEntry && path.Dir(name) != "." {
 			dirs = append(dirs, path.Dir(name))
 		}
 	}
