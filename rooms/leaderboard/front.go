@@ -40,7 +40,7 @@ type front struct {
 	board *Board
 	state struct {
 		Top        Top
-		Size       int       // Config.Top at the last refresh
+		Size       int       // Board.topSize at the last refresh
 		Stale      bool      // the top has changed since that began
 		Refreshing bool      // one of Jobs is a refresh
 		NotBefore  time.Time // of the next refresh
@@ -66,9 +66,33 @@ type topChanged struct{}
 func (f *front) State() any         { return &f.state }
 func (f *front) Shared() rooms.View { return &f.state.Top }
 
-// Start reads the top in a new room, and after a build has changed its size.
+// topSize returns Config.Top, negated if the board is ascending. A stored top of another size is out of date.
+func (b *Board) topSize() int {
+	if b.config.Ascending {
+		return -b.config.Top
+	}
+	return b.config.Top
+}
+
+// Start reads the top if the stored one may be wrong. A room that an operator has edited or restored starts as Moved.
 func (f *front) Start(r rooms.Room, why rooms.Start) {
-	if why.Why != rooms.Replayed && f.state.Size != f.board.config.Top {
+	switch why.Why {
+	case rooms.Replayed: // it cannot set a timer, so the next join or query does
+	case rooms.Moved:
+		r.SetTimer(seasonTimer, 0)
+	default:
+		f.followConfig(r)
+	}
+}
+
+func (f *front) Join(r rooms.Room, _ rooms.Member, _ []byte) error {
+	f.followConfig(r)
+	return nil
+}
+
+// followConfig reads the top in a new room, and after a build has changed its size or its order.
+func (f *front) followConfig(r rooms.Room) {
+	if f.state.Size != f.board.topSize() {
 		r.SetTimer(seasonTimer, 0)
 	}
 }
@@ -88,6 +112,7 @@ func (f *front) query(r rooms.Room, _ string, q Query) (Result, error) {
 
 // accept defers the response to a query, and starts its search.
 func (f *front) accept(r rooms.Room, member rooms.MemberID, q Query) error {
+	f.followConfig(r)
 	s, err := f.board.newSearch(q)
 	if err != nil {
 		return err
@@ -248,8 +273,8 @@ func (f *front) Timer(r rooms.Room, _ string) {
 	if s.Stale = s.Refreshing; s.Refreshing {
 		return
 	}
-	s.Refreshing, s.Size, s.NotBefore = true, f.board.config.Top, r.Now().Add(refreshInterval)
-	f.start(r, &job{Search: f.board.plan(Query{Season: season.Number, Top: s.Size})})
+	s.Refreshing, s.Size, s.NotBefore = true, f.board.topSize(), r.Now().Add(refreshInterval)
+	f.start(r, &job{Search: f.board.plan(Query{Season: season.Number, Top: f.board.config.Top})})
 }
 
 func (f *front) refreshed(r rooms.Room, result Result, err error) {

@@ -3,16 +3,18 @@ package leaderboard
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
-// Seasons is the schedule on which a board starts empty again. Set Start, and either Every
-// or Months. With the zero value, season 1 lasts for ever.
+// Seasons is the schedule on which a board starts empty again. Set Start, and one of Days,
+// Months and Every. With the zero value, season 1 lasts for ever.
 type Seasons struct {
 	Start  time.Time     // of season 1, which also takes any earlier scores
-	Every  time.Duration // length of a season: at least 1 s
+	Every  time.Duration // fixed length, which ignores daylight saving time: at least 1 s
 	Months int           // length in calendar months of Start's location; Start's day must be at most 28
 	Keep   int           // number of ended seasons whose results are kept: 1 to 100; default 3
+	Days   int           // length in calendar days of Start's location
 }
 
 // Season is a period with its own ranking. The times are zero if the board has no seasons.
@@ -30,10 +32,13 @@ func (b *Board) Season(t time.Time) Season { return b.config.Seasons.season(b.co
 func (s Seasons) reset() bool { return s != Seasons{} }
 
 func (s Seasons) check() error {
+	lengths := slices.DeleteFunc([]int64{int64(s.Days), int64(s.Months), int64(s.Every)}, func(n int64) bool { return n == 0 })
 	switch {
 	case !s.reset():
-	case s.Start.Year() < 2000 || (s.Every == 0) == (s.Months == 0):
-		return errors.New("Config.Seasons needs a Start in 2000 or later, and either Every or Months")
+	case s.Start.Year() < 2000 || len(lengths) != 1:
+		return errors.New("Config.Seasons needs a Start in 2000 or later, and one of Days, Months and Every")
+	case s.Days < 0:
+		return errors.New("Seasons.Days must be positive")
 	case s.Every != 0 && s.Every < time.Second: // probably a number without a unit
 		return fmt.Errorf("Seasons.Every is %s, want 1s or more", s.Every)
 	case s.Months < 0 || s.Months > 0 && s.Start.Day() > 28:
@@ -50,11 +55,14 @@ func (s Seasons) describe() string {
 	switch {
 	case s.Months > 0:
 		return fmt.Sprintf("seasons of %d months from %s", s.Months, start)
-	case s.Every > 0:
-		return fmt.Sprintf("seasons of %d ms from %s", s.Every.Milliseconds(), start)
+	case s.length() > 0: // Days may replace the same length in Every, because the seasons keep their numbers
+		return fmt.Sprintf("seasons of %d ms from %s", s.length().Milliseconds(), start)
 	}
 	return "no seasons"
 }
+
+// length returns the usual length of a season, or 0 for months.
+func (s Seasons) length() time.Duration { return s.Every + time.Duration(s.Days)*24*time.Hour }
 
 // at returns the number of the season that runs at t.
 func (s Seasons) at(t time.Time) int {
@@ -63,6 +71,12 @@ func (s Seasons) at(t time.Time) int {
 		return 1
 	case s.Every > 0:
 		return 1 + int(t.Sub(s.Start)/s.Every)
+	case s.Days > 0:
+		n := 2 + int(t.Sub(s.Start)/s.length()) // a change of the clocks may start the next one early
+		for n > 1 && t.Before(s.startOf(n)) {
+			n--
+		}
+		return n
 	}
 	t = t.In(s.Start.Location())
 	n := 1 + (12*(t.Year()-s.Start.Year())+int(t.Month()-s.Start.Month()))/s.Months
@@ -73,7 +87,7 @@ func (s Seasons) at(t time.Time) int {
 }
 
 func (s Seasons) startOf(n int) time.Time {
-	return s.Start.AddDate(0, (n-1)*s.Months, 0).Add(time.Duration(n-1) * s.Every).UTC()
+	return s.Start.AddDate(0, (n-1)*s.Months, (n-1)*s.Days).Add(time.Duration(n-1) * s.Every).UTC()
 }
 
 func (s Seasons) season(n int) Season {

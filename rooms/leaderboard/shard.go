@@ -29,7 +29,7 @@ func (s *shard) State() any { return &s.state }
 
 // Start panics if the board's layout has changed, which fails the build's rehearsal. Running on would
 // give wrong ranks. A shard that the board no longer has must not prevent going back.
-func (s *shard) Start(r rooms.Room, _ rooms.Start) {
+func (s *shard) Start(r rooms.Room, why rooms.Start) {
 	s.number, _ = strconv.Atoi(r.Name()) // Kind.Names has only numbers
 	if stored, now := s.state.Layout, s.board.layout(); stored != "" && stored != now && s.number < len(s.board.shards) {
 		panic(fmt.Sprintf("leaderboard %s has scores for %q, but this build has %q: change it back, or give the board a new name",
@@ -39,6 +39,10 @@ func (s *shard) Start(r rooms.Room, _ rooms.Start) {
 		panic("the columns of the leaderboard's scores do not have matching lengths")
 	}
 	s.index = newIndex(&s.state.Scores, s.number, s.board.sign())
+	// Another build may order the scores differently, and an operator may have replaced them, together with Reported.
+	if why.Why == rooms.Moved {
+		s.reported(r, "", topChanged{}, nil, rooms.Send(r, s.board.Room(), topChanged{}))
+	}
 }
 
 func (s *shard) Join(rooms.Room, rooms.Member, []byte) error {
