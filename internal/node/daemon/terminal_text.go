@@ -6,6 +6,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // TerminalText is a writer for untrusted text, such as players'. It escapes control and invisible characters other than
@@ -15,8 +17,11 @@ type TerminalText struct{ W io.Writer }
 // Write implements io.Writer.
 func (t TerminalText) Write(p []byte) (int, error) {
 	out := make([]byte, 0, len(p))
+	var previous rune
 	for _, r := range string(p) {
-		if ' ' <= r && r <= '~' || r == '\n' || r == '\t' || unicode.IsGraphic(r) {
+		shown := unicode.IsGraphic(r) || display.Joins(previous, r)
+		previous = r
+		if shown || r == '\n' || r == '\t' {
 			out = utf8.AppendRune(out, r)
 			continue
 		}

@@ -1,12 +1,10 @@
 package query
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
-	"math/big"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/state/document"
 )
@@ -17,8 +15,10 @@ type Filter struct{ conds []fieldCondition }
 
 type fieldCondition struct {
 	condition
-	path document.Path // nil for room and name
-	seen bool          // some room has had the field
+	path     document.Path // nil for room and name
+	kind     document.Kind
+	operands []operand
+	seen     bool // some room has had the field
 }
 
 // ParseFilter parses conditions that are joined by and. The empty text matches all rooms. Its errors are of type *Error.
@@ -38,6 +38,10 @@ func ParseFilter(text string) (*Filter, error) {
 		c, err := p.fieldCondition()
 		if err != nil {
 			return nil, err
+		}
+		c.kind = document.Mixed
+		for _, text := range c.texts {
+			c.operands = append(c.operands, newOperand(text))
 		}
 		f.conds = append(f.conds, c)
 	}
@@ -67,6 +71,48 @@ func (p *parser) fieldCondition() (c fieldCondition, err error) {
 	c.op = t.text
 	return c, p.value(&c.condition)
 }
+
+// Bind makes the conditions compare by the types of their fields, and rejects one that does not fit its field. Without
+// it, each value is compared by its form.
+func (f *Filter) Bind(kindOf func(document.Path) document.Kind) error {
+	for i := range f.conds {
+		c := &f.conds[i]
+		if c.path == nil {
+			continue
+		}
+		c.kind = kindOf(c.path)
+		if c.kind == document.Missing && c.op[0] == '!' {
+			return fmt.Errorf("no room has %s, so all would meet the condition", c.col.name)
+		}
+		if c.isPattern() && c.kind != document.Container {
+			continue
+		}
+		for _, o := range c.operands {
+			if why := o.misfit(c.kind, c.isOrdered()); why != "" {
+				return fmt.Errorf("%s %s %.60q: the field %s", c.col.name, c.op, o.text, why)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckZone rejects a time of day without an offset, which counts as UTC, if its writer's zone differs from that.
+func (f *Filter) CheckZone(local *time.Location) error {
+	for _, c := range f.conds {
+		for _, o := range c.operands {
+			if c.isPattern() || o.period == nil || !o.period.lacksZone {
+				continue
+			}
+			if offset := o.period.start.In(local).Format("Z07:00"); offset != "Z" {
+				return fmt.Errorf("%q has no time zone: append %s for this machine's, or Z for UTC", o.text, offset)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *fieldCondition) isPattern() bool { return c.op == "~" || c.op == "!~" }
+func (c *fieldCondition) isOrdered() bool { return c.op[0] == '<' || c.op[0] == '>' }
 
 // Match reports whether a room meets all conditions, and lists the values of its state that do. A condition with a
 // wildcard is met by any value; a negated one is met if no value matches.
@@ -111,47 +157,22 @@ func (f *Filter) Unknown() []string {
 
 // accepts is like condition.names, for any value.
 func (c *fieldCondition) accepts(v any) bool {
-	var text string
-	_, isNumber := v.(json.Number)
-	switch v := v.(type) {
+	switch v.(type) {
 	case map[string]any, []any:
 		return false
-	case nil:
-		text = "null"
-	default:
-		text = fmt.Sprint(v)
 	}
-	switch c.op {
-	case "~", "!~":
-		return c.names(text)
-	case "=", "!=", "in":
-		return slices.ContainsFunc(c.texts, func(want string) bool {
-			order, ok := compareNumbers(text, want)
-			return text == want || isNumber && ok && order == 0
-		})
+	if c.isPattern() {
+		return c.names(scalarText(v))
 	}
-	order, numbers := compareNumbers(text, c.texts[0]) // large integers are strings
-	if !numbers {
-		if _, isString := v.(string); !isString {
-			return false
+	return slices.ContainsFunc(c.operands, func(o operand) bool {
+		kind := c.kind
+		if kind == document.Mixed {
+			kind = o.kindOf(v)
 		}
-		order = cmp.Compare(text, c.texts[0])
-	}
-	return order < 0 && c.op[0] == '<' || order > 0 && c.op[0] == '>' || order == 0 && len(c.op) == 2
-}
-
-// maxDigits limits the work of parsing a player's text as a number.
-const maxDigits = 32
-
-func compareNumbers(a, b string) (order int, ok bool) {
-	var x [2]*big.Float
-	for i, s := range [...]string{a, b} {
-		if _, exponent, _ := strings.Cut(s, "e"); len(s) > maxDigits || len(exponent) > len("-308") || strings.Trim(s, "+-.0123456789e") != "" {
-			return 0, false
+		if !c.isOrdered() {
+			return o.equals(kind, v)
 		}
-		if x[i], ok = new(big.Float).SetPrec(128).SetString(s); !ok {
-			return 0, false
-		}
-	}
-	return x[0].Cmp(x[1]), true
+		order, ok := o.compare(kind, v)
+		return ok && strings.IndexByte(c.op, "<=>"[order+1]) >= 0
+	})
 }

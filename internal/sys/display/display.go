@@ -8,14 +8,22 @@ import (
 )
 
 // Printable returns untrusted text as one line that cannot control a terminal. It replaces each control or formatting
-// character with U+FFFD.
+// character with U+FFFD, unless it [Joins].
 func Printable(s string) string {
+	var previous rune
 	return strings.Map(func(r rune) rune {
-		if !unicode.IsGraphic(r) {
+		shown := unicode.IsGraphic(r) || Joins(previous, r)
+		previous = r
+		if !shown {
 			return unicode.ReplacementChar
 		}
 		return r
 	}, s)
+}
+
+// Joins reports whether r is a joiner that belongs to the character before it, as in many emoji and in Persian.
+func Joins(previous, r rune) bool {
+	return previous > unicode.MaxASCII && unicode.Is(unicode.Join_Control, r) && unicode.IsGraphic(previous)
 }
 
 // Bytes formats a number of bytes in binary units, such as "500 B" or "13.7 KiB".

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -75,7 +76,8 @@ func decode(raw []byte, most rune) []byte {
 // IsDER reports whether raw is a key or certificate in binary DER form, as Windows exports them.
 func IsDER(raw []byte) bool { return len(raw) > 0 && raw[0] == 0x30 && !utf8.Valid(raw) }
 
-// decode16 decodes UTF-16 with runes up to most, or only ASCII without a byte-order mark.
+// decode16 decodes UTF-16 with runes up to most. Without a byte-order mark, almost any bytes are valid UTF-16, so the text
+// must begin with printable ASCII.
 func decode16(raw []byte, order binary.ByteOrder, most rune) (text []byte, ok bool) {
 	if len(raw) < 2 || len(raw)%2 != 0 {
 		return nil, false
@@ -84,16 +86,27 @@ func decode16(raw []byte, order binary.ByteOrder, most rune) (text []byte, ok bo
 	for i := range units {
 		units[i] = order.Uint16(raw[2*i:])
 	}
-	if units[0] == 0xfeff {
+	marked := units[0] == 0xfeff
+	if marked {
 		units = units[1:]
-	} else {
-		most = unicode.MaxASCII
 	}
-	for _, r := range utf16.Decode(units) {
-		if r == utf8.RuneError || r > most || !unicode.IsPrint(r) && !unicode.IsSpace(r) && r != 0 {
+	runes := utf16.Decode(units)
+	if !slices.Equal(utf16.Encode(runes), units) { // it has an unpaired surrogate
+		return nil, false
+	}
+	for i, r := range runes {
+		mustBePlain := most == unicode.MaxASCII || (!marked && i < plainStart)
+		if mustBePlain && !isPlain(r) {
 			return nil, false
 		}
 		text = utf8.AppendRune(text, r)
 	}
 	return text, true
+}
+
+// plainStart is the number of characters by which UTF-16 without a byte-order mark is recognized.
+const plainStart = 4
+
+func isPlain(r rune) bool {
+	return r <= unicode.MaxASCII && (unicode.IsPrint(r) || unicode.IsSpace(r) || r == 0)
 }

@@ -20,12 +20,13 @@ func in16(text string, order binary.AppendByteOrder) []byte {
 }
 
 func TestTextAsPeopleSaveIt(t *testing.T) {
-	const want = "first line\nsecond, für 😀\n"
+	const want = "first line\nsecond, für 😀 🏴\u200d☠ \u200f\u00ad\ue000\ufffd\n"
 	for name, raw := range map[string][]byte{
 		"clean":           []byte(want),
 		"mark":            []byte(Mark + want),
 		"UTF-16":          in16(Mark+want, binary.LittleEndian),
 		"UTF-16, big end": in16(Mark+want, binary.BigEndian),
+		"UTF-16, no mark": in16(want, binary.LittleEndian),
 		"old Mac":         []byte(strings.ReplaceAll(want, "\n", "\r")),
 		"NUL":             []byte(want + "\x00"),
 	} {

@@ -60,7 +60,7 @@ func failAt(at *step, format string, args ...any) error {
 var wanted = [...]string{
 	nothing: "nothing", boolean: "true or false", signed: "an integer", unsigned: "an integer", floating: "a number",
 	complexes: "two numbers", text: "a string", octets: "base64", list: "a list", table: "an object", record: "an object",
-	pointer: "a value", dynamic: "an object with $type and $value", moment: "a time in RFC 3339 format", custom: "the exported form",
+	pointer: "a value", dynamic: "an object with $type and $value", moment: "a time in RFC 3339 format, with Z or an offset", custom: "the exported form",
 }
 
 func mismatch(at *step, doc any, n *node) error {
@@ -123,6 +123,12 @@ func importScalar(doc any, v reflect.Value, n *node) (ok bool) {
 		v.SetBool(b)
 		return ok
 	case signed:
+		if isString && n.t == durationType {
+			if d, err := time.ParseDuration(s); err == nil {
+				v.SetInt(int64(d))
+				return true
+			}
+		}
 		i, err := strconv.ParseInt(digits(doc), 10, n.t.Bits())
 		v.SetInt(i)
 		return err == nil
@@ -162,6 +168,7 @@ func importScalar(doc any, v reflect.Value, n *node) (ok bool) {
 
 func importTime(s string, v reflect.Value) bool {
 	s, zone, zoned := strings.Cut(s, "[")
+	s = strings.Replace(s, " ", "T", 1)
 	var e encoder
 	e.text(s)
 	d := decoder{b: e.b}

@@ -60,6 +60,9 @@ func (d *Data) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err e
 	if s.filter, err = query.ParseFilter(o.Where); err == nil {
 		s.field, err = document.ParsePath(o.Field)
 	}
+	if err == nil && s.kind != nil && o.Where != "" {
+		err = s.bindFilter()
+	}
 	if err == nil && o.After != "" {
 		err = json.Unmarshal([]byte(o.After), &s.at)
 	}
@@ -67,6 +70,14 @@ func (d *Data) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err e
 		return s.page, badRequest("%v", err)
 	}
 	return callRetention(ctx, d.commands.operatorSlots, s.run, time.Now().Add(scanTime))
+}
+
+func (s *dataScan) bindFilter() error {
+	kindOf, err := actor.FieldKinds(s.kind)
+	if err != nil {
+		return err
+	}
+	return s.filter.Bind(kindOf)
 }
 
 func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, err error) {
