@@ -26,6 +26,13 @@ const (
 
 // scan calls visit once for each stored room that an order selects. It fails at the end if some rooms could not be read.
 func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]api.Exported) error) error {
+	filter, err := query.ParseFilter(o.Where)
+	if err == nil {
+		err = filter.CheckZone(time.Local)
+	}
+	if err != nil {
+		return err
+	}
 	var scanned, found, failed int
 	var unknown []string
 	seen := &nameSet{seed: maphash.MakeSeed()} // Redis may list a room twice
@@ -93,8 +100,9 @@ func (e *skippedError) Error() string { return counted(e.rooms, "room") + " coul
 // printLines prints rooms as JSON lines.
 func (d *dataCommand) printLines(rooms []api.Exported) error {
 	var lines bytes.Buffer
+	bases := newBaseWriter(d.std.Out)
 	for e, i := json.NewEncoder(&lines), 0; i < len(rooms); i++ {
-		if err := e.Encode(&rooms[i]); err != nil {
+		if err := e.Encode(bases.file(rooms[i])); err != nil {
 			return err
 		}
 	}
@@ -117,8 +125,7 @@ func (d *dataCommand) printFound(rooms []api.Exported) error {
 
 func (d *dataCommand) find(ctx context.Context, operands []string) error {
 	o := api.ScanOrder{Kind: operands[0], Where: strings.Join(operands[1:], " ")}
-	_, err := query.ParseFilter(o.Where)
-	if err := errors.Join(err, wire.CheckKind(o.Kind)); err != nil {
+	if err := wire.CheckKind(o.Kind); err != nil {
 		return err
 	}
 	return d.scan(ctx, o, d.printFound)
@@ -144,7 +151,7 @@ func (d *dataCommand) export(ctx context.Context, operands []string) error {
 		return err
 	}
 	d.noteLost(state)
-	return PrintJSON(d.std.Out, state)
+	return PrintJSON(d.std.Out, newBaseWriter(d.std.Out).file(state))
 }
 
 func (d *dataCommand) noteLost(s api.Exported) {

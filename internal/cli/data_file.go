@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/document"
@@ -19,6 +21,7 @@ const maxExportFile = 1 << 30
 type fileState struct {
 	api.Exported
 	Version *uint32 `json:"state_version"` // nil if the file does not say
+	Base    string  `json:"base"`          // see exportedFile
 }
 
 // readStates reads what limpet data export has written, or a bare state. The name - stands for in.
@@ -35,56 +38,85 @@ func readStates(name string, in io.Reader) (all []fileState, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if first, rest, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n")); len(rest) == 0 || !json.Valid(first) {
-		s, err := parseState(text)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		return []fileState{s}, nil
-	}
-	n, lineOf := 0, map[string]int{}
-	for line := range bytes.Lines(text) {
-		if n++; len(bytes.TrimSpace(line)) == 0 {
-			continue
-		}
-		s, err := parseState(bytes.TrimRight(line, "\r\n"))
-		if syntax, ok := errors.AsType[*document.SyntaxError](err); ok {
-			syntax.Line = n
-			return nil, fmt.Errorf("%s: %w", name, syntax)
-		}
-		if earlier := lineOf[s.Room]; err == nil && s.Room == "" {
-			err = errors.New(`want an object with "room" and "state"`)
-		} else if err == nil && earlier > 0 {
-			err = fmt.Errorf("%s is also in line %d", s.Room, earlier)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: line %d: %w", name, n, err)
-		}
-		all, lineOf[s.Room] = append(all, s), n
+	if all, err = parseStates(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return all, nil
 }
 
-func parseState(text []byte) (s fileState, err error) {
-	doc, err := document.Parse(text)
-	if err != nil {
-		return s, err
+// parseStates parses one or more JSON values, in any layout. Each is a room or a list of rooms, unless the only one is a
+// bare state.
+func parseStates(text []byte) (all []fileState, err error) {
+	values, lineOf := json.NewDecoder(bytes.NewReader(text)), map[string]int{}
+	for line, rest := 1, text; len(all) == 0 || len(bytes.TrimSpace(rest)) > 0; {
+		value := rest // if it is invalid, Parse says where
+		if values.Decode(new(json.RawMessage)) == nil {
+			value = text[len(text)-len(rest) : values.InputOffset()]
+		}
+		rest = rest[len(value):]
+		doc, err := document.Parse(value)
+		if syntax, ok := errors.AsType[*document.SyntaxError](err); ok {
+			syntax.Line += line - 1
+		}
+		if err != nil {
+			return nil, err
+		}
+		line += bytes.Count(value, []byte("\n"))
+		first := line - bytes.Count(bytes.TrimSpace(value), []byte("\n"))
+
+		rooms := []any{doc}
+		if list, _ := doc.([]any); len(list) > 0 && isExport(list[0]) {
+			rooms = list
+		}
+		if alone := len(all) == 0 && len(bytes.TrimSpace(rest)) == 0; alone && !isExport(rooms[0]) {
+			return []fileState{{Exported: api.Exported{State: document.Encode(doc)}}}, nil
+		}
+		for _, room := range rooms {
+			s, err := parseExport(room)
+			if earlier := lineOf[s.Room]; err == nil && earlier > 0 {
+				err = fmt.Errorf("%s is also in line %d", s.Room, earlier)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("line %d: %w", first, err)
+			}
+			all, lineOf[s.Room] = append(all, s), first
+		}
 	}
+	return all, nil
+}
+
+func isExport(doc any) bool {
 	object, _ := doc.(map[string]any)
-	state, hasState := object["state"]
-	if _, hasRoom := object["room"]; !hasRoom || !hasState {
-		s.State = document.Encode(doc)
-		return s, nil
+	_, hasRoom := object["room"]
+	_, hasState := object["state"]
+	return hasRoom && hasState
+}
+
+// parseExport converts the export of one room, which it modifies.
+func parseExport(doc any) (s fileState, err error) {
+	if !isExport(doc) {
+		return s, errors.New(`want an object with "room" and "state"`)
 	}
-	if err := json.Unmarshal(text, &s); err != nil {
+	object := doc.(map[string]any)
+	s.State = document.Encode(object["state"])
+	delete(object, "state")
+	// Tools rewrite times. Without these two, the state counts as older than any deletion of a user.
+	for key, field := range map[string]*time.Time{"saved": &s.Saved, "not_before": &s.NotBefore} {
+		text, _ := object[key].(string)
+		if t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1)); err == nil {
+			*field = t
+		}
+		delete(object, key)
+	}
+	if err := json.Unmarshal(document.Encode(object), &s); err != nil {
 		return s, err
 	}
-	s.State = document.Encode(state)
+	s.Room = userRoom(s.Room)
 	_, err = wire.ParseRoom(s.Room)
 	return s, err
 }
 
-// narrow reduces a state to a field, unless that is empty or it has only that field already.
+// narrow reduces a state to a field, unless that is empty or it has only that field already. The result has no revision.
 func (s *fileState) narrow(field string) error {
 	want, err := document.ParsePath(field)
 	if err != nil || field == "" || want.String() == s.Field {

@@ -18,7 +18,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/internal/sys/display"
-	"github.com/limpet-games/limpet/wire"
 )
 
 const (
@@ -46,51 +45,6 @@ type importReport struct {
 
 func (d *dataCommand) newPlan() *importPlan {
 	return &importPlan{dataCommand: d, orders: map[string]api.ImportOrder{}, report: importReport{Rooms: []api.Imported{}, Failed: []api.FailedRoom{}}}
-}
-
-func (d *dataCommand) set(ctx context.Context, operands []string) error {
-	room, field, value := userRoom(operands[0]), operands[1], []byte(operands[2])
-	if _, err := document.Parse(value); err != nil {
-		if strings.ContainsAny(operands[2], `{["`) {
-			return fmt.Errorf("VALUE: %w", err)
-		}
-		value = document.Encode(operands[2]) // the shell has removed the quotes
-	}
-	p := d.newPlan()
-	p.check(ctx, api.ImportOrder{Room: room, Field: field, State: value})
-	return p.apply(ctx, "")
-}
-
-func (d *dataCommand) importFile(ctx context.Context, operands []string) error {
-	if operands[0] == "-" && !d.yes && !d.dryRun {
-		return errors.New("standard input cannot answer the prompt too: add --yes or --dry-run")
-	}
-	all, err := readStates(operands[0], d.std.In)
-	if err != nil {
-		return err
-	}
-	switch s := &all[0]; {
-	case len(operands) == 1 && s.Room == "":
-		return fmt.Errorf(`%s has no "room" and "state": name the room after the file`, operands[0])
-	case len(operands) == 1 || len(all) == 1 && s.Room == operands[1]:
-	case len(all) > 1:
-		return fmt.Errorf("%s has several rooms: use limpet data restore %s --from %[1]s", operands[0], operands[1])
-	case s.Room != "" && wire.RoomID(s.Room).Kind() != wire.RoomID(operands[1]).Kind():
-		return fmt.Errorf("%s has %s, which is not of the kind of %s", operands[0], s.Room, operands[1])
-	default:
-		s.Room, s.Revision = operands[1], ""
-	}
-	p := d.newPlan()
-	each(ctx, d, all, "checked", func(s fileState) {
-		if err := s.narrow(d.field); err != nil {
-			p.fail(s.Room, err)
-		} else if len(all) > 1 && !d.force && s.Revision == document.Revision(s.State) { // this line was not edited
-			p.count(&p.report.Unchanged)
-		} else {
-			p.check(ctx, api.ImportOrder{Room: s.Room, Field: s.Field, Version: s.Version, Revision: s.Revision, State: s.State})
-		}
-	})
-	return p.apply(ctx, "")
 }
 
 func (d *dataCommand) undo(ctx context.Context, operands []string) error {

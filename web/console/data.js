@@ -2,7 +2,7 @@
 import { post, Refused } from './api.js';
 import { act, ask } from './asking.js';
 import { $, h, say, table } from './dom.js';
-import { download, editButton, formatted, RESTORE_WARNING } from './editor.js';
+import { asOf, download, editButton, formatted, RESTORE_WARNING } from './editor.js';
 import { userLink } from './events.js';
 import { applyRules, order } from './orders.js';
 import { count, message, quoted, some, visible } from './text.js';
@@ -107,7 +107,7 @@ async function restoreField() {
   const check = async (room) => {
     const kept = await post('/v1/data/export', { room, field, from: 'kept' }).catch((err) => { if (!(err instanceof Refused && err.status === 404)) throw err; });
     if (!kept) return;
-    const o = { room, field, state: kept.state, state_version: kept.state_version };
+    const o = { room, field, state: kept.state, state_version: kept.state_version, as_of: asOf(kept) };
     const would = await post('/v1/data/import', { ...o, dry_run: true });
     if (!would.count) return;
     orders.push({ ...o, revision: would.revision });

@@ -1,12 +1,14 @@
 // The dialog that edits a room's state, or restores an earlier one.
-import { post, postJSON } from './api.js';
+import { post, postJSON, Refused } from './api.js';
 import { act, ask } from './asking.js';
 import { $, h, say, sayOrHide, table } from './dom.js';
 import { applyRules, order } from './orders.js';
 import { clock, message, some, visible } from './text.js';
 
 /**
- * @typedef {{room: string, field?: string, state_version: number, revision: string, saved?: string, lost?: string[], state: unknown}} Exported
+ * @typedef {{room: string, field?: string, state_version: number, revision: string, saved?: string, not_before?: string,
+ *   lost?: string[], state: unknown, edit?: Edit}} Exported
+ * @typedef {{before: unknown, after: unknown}} Edit
  * @typedef {{field: string, old?: string, new?: string}} Change
  */
 
@@ -17,6 +19,12 @@ const file = /** @type {HTMLInputElement} */ ($('editor-file'));
 
 /** The state that the room had when it was read. @type {Exported | null} */
 let base = null;
+
+/** Where the editor's text comes from, if it is an earlier state. @type {{as_of?: string, source?: string}} */
+let origin = {};
+
+/** Returns a time that a state is not older than, by which hosts keep deleted users out. @param {Exported} state */
+export const asOf = (state) => new Date(Math.max(...[state.saved, state.not_before].map((t) => Date.parse(t ?? '') || 0))).toISOString();
 
 /** Formats JSON, and escapes the characters that would hide or reorder text. @param {unknown} value */
 export const formatted = (value) => JSON.stringify(value, null, 2).replace(/[\p{Cf}\p{Zl}\p{Zp}\u007f-\u009f]/gu,
@@ -74,6 +82,7 @@ async function read(room) {
   const now = await post('/v1/data/export', { room });
   if ($('editor-name').textContent !== visible(room)) return; // another room has been opened
   base = now;
+  origin = {};
   text.value = formatted(now.state);
   sayOrHide($('editor-note'), now.saved && `The room does not start. This is its state of ${clock(now.saved)}.`);
 }
@@ -82,7 +91,17 @@ async function read(room) {
 async function readEarlier(room, from) {
   /** @type {Exported} */
   const earlier = await post('/v1/data/export', { room, from }, 120);
-  if (base?.room === room) await offer(earlier, `The state of ${new Date(earlier.saved ?? '').toLocaleString()}.`);
+  if (base?.room !== room) return;
+  if (from === 'import' && earlier.edit) await offerUndo(earlier, earlier.edit);
+  else await offer(earlier, `The state of ${new Date(earlier.saved ?? '').toLocaleString()}.`);
+}
+
+/** Shows what taking an edit back would change. @param {Exported} earlier @param {Edit} made */
+async function offerUndo(earlier, made) {
+  await read(earlier.room);
+  sayOrHide($('editor-note'), `This takes back only what the last edit changed. ${RESTORE_WARNING}`);
+  const undo = { room: earlier.room, edit: { before: made.after, after: made.before }, as_of: asOf(earlier) };
+  await review((_to, _state, dryRun) => post('/v1/data/import', { ...undo, dry_run: dryRun }));
 }
 
 /** @param {string} room */
@@ -107,6 +126,7 @@ async function offer(earlier, note) {
     throw new Error(`This is not the whole state of a room of this kind, in state version ${base.state_version}.`);
   }
   text.value = formatted(earlier.state);
+  origin = { as_of: asOf(earlier), source: earlier.room };
   sayOrHide($('editor-note'), visible(`${note} ${earlier.lost ? `The game's build has no place for ${earlier.lost.join(', ')}. ` : ''}${RESTORE_WARNING}`));
   await review();
 }
@@ -125,17 +145,26 @@ file.addEventListener('change', () => attempt(async () => {
 
 text.addEventListener('input', () => attempt());
 
-/** Sends the editor's text as it is, so that numbers keep their digits. @param {Exported} to @param {string} state @param {boolean} dryRun */
-function send({ room, revision, state_version }, state, dryRun) {
+/**
+ * Sends the editor's text as it is, so that numbers keep their digits. If the room has changed since it was read, it sends
+ * that state too, and the room applies only the difference.
+ * @param {Exported} to @param {string} state @param {boolean} dryRun
+ */
+function send(to, state, dryRun) {
   JSON.parse(state); // its error names the place
-  return postJSON('/v1/data/import', `${JSON.stringify({ room, revision, state_version, dry_run: dryRun }).slice(0, -1)},"state":${state}}`);
+  const head = JSON.stringify({ room: to.room, revision: to.revision, state_version: to.state_version, dry_run: dryRun, ...origin }).slice(0, -1);
+  return postJSON('/v1/data/import', `${head},"state":${state}}`).catch((err) => {
+    if (!(err instanceof Refused && err.status === 409)) throw err;
+    return postJSON('/v1/data/import', `${head},"edit":{"before":${JSON.stringify(to.state)},"after":${state}}}`);
+  });
 }
 
-async function review() {
+/** Shows what a change would do, and offers to apply it. @param {typeof send} [change] */
+async function review(change = send) {
   const to = base, state = text.value;
   if (!to) return;
   /** @type {{changes: Change[], count: number}} */
-  const { changes, count } = await send(to, state, true);
+  const { changes, count } = await change(to, state, true);
   if (base !== to || text.value !== state) return;
   const cell = (/** @type {string | undefined} */ value) => h('div', { class: 'wrap' }, visible(value ?? '(none)'));
   $('editor-changes').replaceChildren(
@@ -143,7 +172,7 @@ async function review() {
     count ? table(['field', 'now', 'new'], changes.map((c) => [cell(c.field || 'state'), cell(c.old), cell(c.new)])) : '');
   if (!count) return;
   $('editor-orders').replaceChildren(order(`Apply ${some(count, 'change')}`, 'data/import', '', () => attempt(async () => {
-    await send(to, state, false);
-    await act('The state was replaced. The previous one is under "Before the last edit".', () => read(to.room));
+    await change(to, state, false);
+    await act('The state was replaced. "Before the last edit" takes that back.', () => read(to.room));
   }), 'strong danger'));
 }
