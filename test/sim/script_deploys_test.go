@@ -42,8 +42,8 @@ func TestScriptedTimerOfASlowerBuild(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		s.replace(s.hosts[0])
 		s.wantPaidOnce()
-		if got := s.request(http.MethodGet, "/v1/history", ""); !strings.Contains(got, "payer/p by build build-2 diverged from build build-1") {
-			t.Errorf("the history does not name the room and both builds: %s", got)
+		if got := s.request(http.MethodGet, "/v1/history", ""); strings.Contains(got, "diverged") {
+			t.Errorf("the room was replayed: %s", got)
 		}
 	})
 }

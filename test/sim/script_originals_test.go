@@ -16,7 +16,7 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// purses has two builds. The second has renamed the field of the kind "purse", and replays "journaled-purse" differently.
+// purses has two builds. The second has renamed the field of the kinds "purse" and "logged-purse".
 type purses struct {
 	workload
 	second atomic.Bool // for the processes that start from now on
@@ -34,6 +34,7 @@ func (w *purses) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{
 		{Name: "purse", New: saved, EmptyAfter: 20 * time.Second},
 		{Name: "journaled-purse", New: journaled, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
+		{Name: "logged-purse", New: saved, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
 	}
 }
 
@@ -90,7 +91,7 @@ func (s *script) wantOriginals(w *purses, purses ...string) {
 	}
 }
 
-// Nothing rehearses this deploy. Rooms reach the new build by a migration, from the store, and by a replay.
+// Nothing rehearses this deploy. Rooms reach the new build by a migration, from the store, and from a journal.
 func TestScriptedLossyDeployKeepsOriginals(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		w, a, b := new(purses), s.hosts[0], s.hosts[1]
@@ -108,19 +109,19 @@ func TestScriptedLossyDeployKeepsOriginals(t *testing.T) {
 		s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":"purse/moved","to":%q}`, b.name))
 		s.current(b).kill()
 		time.Sleep(15 * time.Second)
-		s.fill("journaled-purse/replayed")
+		s.fill("logged-purse/replayed")
 		s.current(a).kill()
 		s.start(b)
 		s.start(a)
 		s.awaitReady()
-		for _, room := range []string{"journaled-purse/replayed", "journaled-purse/unchanged", "purse/empty", "purse/stored"} {
+		for _, room := range []string{"logged-purse/replayed", "journaled-purse/unchanged", "purse/empty", "purse/stored"} {
 			s.command(room, "1")
 		}
 		time.Sleep(3 * time.Second)
 		if p := s.problem("data_lost"); p.Count != 2 || !strings.Contains(p.Detail, "purse/stored: build ") || !strings.Contains(p.Detail, "State.Gold") {
 			t.Errorf("the problem is %s", mustJSON(p))
 		}
-		s.wantOriginals(w, "journaled-purse/replayed", "purse/moved", "purse/stored")
+		s.wantOriginals(w, "logged-purse/replayed", "purse/moved", "purse/stored")
 	})
 }
 
@@ -159,14 +160,14 @@ func TestScriptedJournaledOriginalPaysOnce(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		w, host := new(purses), s.hosts[0]
 		s.serveKindsOf(w)
-		s.fill("journaled-purse/payer")
+		s.fill("logged-purse/payer")
 		w.second.Store(true)
 		wait := s.at("journal.appended", func(p *process) { p.kill() })
-		s.callNode(host, http.MethodPost, commandPath("journaled-purse/payer"), "", "pay")
+		s.callNode(host, http.MethodPost, commandPath("logged-purse/payer"), "", "pay")
 		wait()
 		s.replace(host)
 		time.Sleep(30 * time.Second)
-		s.wantOriginals(w, "journaled-purse/payer")
+		s.wantOriginals(w, "logged-purse/payer")
 		time.Sleep(10 * time.Second)
 		if coins := s.command("journaled-purse/payee", "{}"); coins != "1" {
 			t.Errorf("the payee has %s coins, want 1", coins)

@@ -264,6 +264,24 @@ func TestReplayByAnotherBuildOfSeveralInputs(t *testing.T) {
 	}
 }
 
+func TestReplayFiresATimerWhenTheOriginalDid(t *testing.T) {
+	after := func(d time.Duration) *script {
+		return &script{
+			input: func(r rooms.Room, _ rooms.Member, _ []byte) { r.SetTimer("pay", d) },
+			timer: func(r rooms.Room, _ string) { _ = rooms.Send(r, "k/a", []byte("paid")) },
+		}
+	}
+	j := openJournaled(t, after(time.Second), nil)
+	j.joins(j.a, 1)
+	j.input(j.a, 1, 1, 1, "")
+	j.sleep(time.Second)
+	j.keep()
+	next := j.again(j.body, after(time.Minute), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base })
+	if got := next.issued(); got != "1 to k/a" {
+		t.Errorf("issued %q", got)
+	}
+}
+
 // replying is a script that receives messages.
 type replying struct {
 	*script

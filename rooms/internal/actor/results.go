@@ -84,6 +84,14 @@ func (r *Room) endWrite() {
 	s.covered = r.commit.LastEntry()
 }
 
+// endResults records the last result, before Stop. The host may not have taken the entries of a closed room yet.
+func (r *Room) endResults() {
+	if r.ending.on {
+		effectPart{r}.endEvent(false)
+		r.endWrite()
+	}
+}
+
 // recordResult appends a result to the journal, if one is due or the room has changed.
 func (r *Room) recordResult(s *recording) error {
 	b := bodies.Get().(*bytes.Buffer)
@@ -106,7 +114,7 @@ func (r *Room) describe(b *bytes.Buffer, s *recording) (room result.Room, err er
 	if len(r.barriers) > 0 {
 		room.Flags |= result.Callbacks
 	}
-	if r.ending.on && !r.ending.stopped {
+	if r.ending.on && !r.ending.encoded { // Stop precedes the first checkpoint of a close
 		room.Flags |= result.Closing
 	}
 	if err := r.appendRuntime(b, withoutQueues); err != nil {

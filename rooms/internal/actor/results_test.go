@@ -135,9 +135,14 @@ func TestPendingCallbacksNeedTheSameResult(t *testing.T) {
 }
 
 func TestRecoveredCloseStillCallsStop(t *testing.T) {
-	j := openJournaled(t, new(script), runBy(&till{then: func(_ *till, r rooms.Room) { r.Close("sold out") }}))
-	j.buy(1)
+	j := openJournaled(t, new(script), runBy(&till{then: func(_ *till, r rooms.Room) { r.Close("sold out") }, price: 80}))
+	j.Command(j.now, Command{})
+	j.StopClosed(j.now) // as when the entries wait for a reminder
+	j.keep()
 	next := j.crash(priced(0, nil), nil)
+	if spent := next.Handler().(*till).state.Spent; spent != 80 || next.Diverged() != "" {
+		t.Errorf("spent %d; diverged %q", spent, next.Diverged())
+	}
 	next.StopClosed(j.now)
 	if _, text, _ := next.Ended(); text != "sold out" || !next.Handler().(*till).stopped || !next.Urgent() {
 		t.Errorf("ended with %q, stopped %t", text, next.Handler().(*till).stopped)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
+	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -34,7 +35,8 @@ type journalState struct {
 	owing           int32 // consecutive stored checkpoints that were partial
 	entries         int   // recorded since the last checkpoint
 	bytes           int
-	wakeAt          time.Time // when to freeze or degrade
+	wakeAt          time.Time // when to freeze, degrade or write
+	writes          saving.Writes
 }
 
 func (r *room) journaled() bool { return r.journal.tail != nil }
@@ -118,6 +120,23 @@ func (r *room) degrade(now time.Time) {
 	r.out.open()
 	r.journal.needsCheckpoint, r.journal.owing = false, 0
 	r.save.SetDue(now)
+}
+
+// writeJournalInTurn is like writeJournal, but lets a room rest after an expensive result.
+func (r *room) writeJournalInTurn() {
+	j := &r.journal
+	if j.tail == nil {
+		return
+	}
+	began, before := time.Since(r.began), j.entries
+	if next := j.writes.Next(); began < next {
+		j.wakeAt = earliest(j.wakeAt, r.began.Add(next))
+		return
+	}
+	r.writeJournal()
+	if j.entries > before {
+		j.writes.Made(began, time.Since(r.began))
+	}
 }
 
 // writeJournal queues the room's new entries for the store.

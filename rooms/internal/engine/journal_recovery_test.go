@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 type thinker struct {
@@ -54,4 +56,46 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 			}
 		})
 	}
+}
+
+// heavyState takes 10 ms to encode.
+type heavyState struct{ encoded *atomic.Int32 }
+
+func (s heavyState) MarshalBinary() ([]byte, error) {
+	time.Sleep(10 * time.Millisecond)
+	s.encoded.Add(1)
+	return nil, nil
+}
+
+func (*heavyState) UnmarshalBinary([]byte) error { return nil }
+
+type heavyRoom struct {
+	rooms.Base
+	state struct{ Heavy heavyState }
+}
+
+func (h *heavyRoom) State() any { return &h.state }
+
+func TestEventsShareAnExpensiveResult(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var encoded atomic.Int32
+		a := startLinked(t, newMemStore(), "a#1", rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
+			h := new(heavyRoom)
+			h.state.Heavy.encoded = &encoded
+			return h
+		}})
+		activate(t, a.Host, "heavy/one", wire.ModeJoinOrCreate, 0)
+		g := dialGateway(t, "g#1", "a#1", a.addr)
+		p := newPlayer(g, g.ear, "heavy/one", 7, 100)
+		p.attach(t, peer.WhyJoin, wire.Attach{})
+		for n := range wire.Input(500) {
+			p.input(n+1, "move")
+			time.Sleep(2 * time.Millisecond)
+		}
+		sent := time.Now()
+		p.waitAck(t, 500, 500)
+		if n, late := encoded.Load(), time.Since(sent); n > 35 || late > 200*time.Millisecond {
+			t.Errorf("%d encodings in a second; the last input was durable after %s", n, late)
+		}
+	})
 }

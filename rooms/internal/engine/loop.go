@@ -102,7 +102,7 @@ func (r *room) step(ctx context.Context) error {
 		return err
 	}
 	r.remind(now)
-	r.writeJournal()                   // before the output that depends on it
+	r.writeJournalInTurn()             // before the output that depends on it
 	if err := r.failed(); err != nil { // encoding its result runs user code
 		return err
 	}
