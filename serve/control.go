@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
@@ -22,18 +23,21 @@ import (
 // with lines of reloadProgress. The two may be of different releases. The gateway sends the requests of package datadir instead.
 
 type reloadRequest struct {
-	Size     int64         `json:"size"` // of the executable
-	Force    bool          `json:"force"`
-	WatchFor time.Duration `json:"watch_for"`
-	Tolerate int           `json:"tolerate"`
-	Canary   time.Duration `json:"canary,omitempty"`
-	Undo     bool          `json:"undo,omitempty"` // the server's previous build takes the place of the executable
+	Size     int64          `json:"size"` // of the executable
+	Force    bool           `json:"force"`
+	WatchFor time.Duration  `json:"watch_for"`
+	Tolerate int            `json:"tolerate"`
+	Canary   time.Duration  `json:"canary,omitempty"`
+	Accept   judge.Accepted `json:"accept,omitempty"`
+	Undo     bool           `json:"undo,omitempty"` // the server's previous build takes the place of the executable
 }
 
 type reloadProgress struct {
 	Text  string `json:"text,omitempty"`
 	Done  bool   `json:"done,omitempty"`
 	Error string `json:"error,omitempty"`
+	// Findings names those that have caused Error.
+	Findings []string `json:"findings,omitempty"`
 }
 
 // controlTimeout limits how long a client may take to send its request, or to accept a line.
@@ -57,7 +61,7 @@ func requestReload(dir datadir.Dir, r reloadRequest, executable io.Reader, out i
 		case err != nil:
 			return fmt.Errorf("limpet serve stopped responding: %w", errors.Join(sendErr, err))
 		case p.Error != "":
-			return errors.New(p.Error)
+			return &judge.Halt{Text: p.Error, Names: p.Findings}
 		case p.Done:
 			return nil
 		}
@@ -153,7 +157,7 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 		_ = conn.SetReadDeadline(time.Now().Add(controlTimeout))
 		end := reloadProgress{Done: true}
 		if err := srv.reloadLogged(ctx, r, in, func(text string) { send(reloadProgress{Text: text}) }); err != nil {
-			end.Error = err.Error()
+			end.Error, end.Findings = err.Error(), judge.Names(err)
 		}
 		send(end)
 	}

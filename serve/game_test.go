@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -22,6 +23,7 @@ import (
 type variant struct {
 	Version      string
 	Name         string `json:",omitempty"`
+	Kind         string `json:",omitempty"` // served in place of count
 	Fault        string `json:",omitempty"` // load, start (which a rehearsal does not notice), exit, or later (once a file exists)
 	StateVersion uint32 `json:",omitempty"`
 	OneWay       bool   `json:",omitempty"`
@@ -73,7 +75,7 @@ func (v variant) run() {
 	if exits && !slices.Contains(args, "describe") && !slices.Contains(args, "rehearse") {
 		panic("this build cannot be a host")
 	}
-	kind := rooms.Kind{Name: "count", StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
+	kind := rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
 		c := &counter{variant: v, word: *word, rehearsal: slices.Contains(args, "rehearse")}
 		if v.Forgets {
 			return struct{ rooms.Handler }{c}

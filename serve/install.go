@@ -27,10 +27,12 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 	if err != nil {
 		return std.Status("install", err)
 	}
-	var dryRun, force bool
+	var dryRun bool
+	var r reloadRequest
 	var m membership
 	m.register(s.flags)
-	s.flags.Bool(&force, "force", "proceed even if this is not the server's build, or stored rooms do not load or lose data")
+	s.flags.Bool(&r.Force, "force", "proceed even if this is not the server's build, or stored rooms do not load or lose data")
+	cli.AcceptFlag(s.flags, &r.Accept)
 	s.flags.Bool(&dryRun, "dry-run", "print the unit and the other files, and change nothing")
 	if status, ok := s.parse(args, std); !ok {
 		return status
@@ -48,10 +50,11 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 		return flags.ExitUsage
 	}
 	if !dryRun {
-		return std.Status("install", v.install(ctx, s, &m, force, std.Out))
+		return std.Status("install", cli.AdviseAccept(v.install(ctx, s, &m, r, std.Out), asTyped("install", args)...))
 	}
-	if !force {
-		std.Status("install", v.checkBuild(ctx, s, std.Err)) // only a warning: the files are the same
+	if !r.Force {
+		err := v.checkBuild(ctx, s, r, std.Err)
+		std.Status("install", cli.AdviseAccept(err, asTyped("install", args)...)) // only a warning: the files are the same
 	}
 	for _, f := range v.files() {
 		_, _ = fmt.Fprintf(std.Out, "==> %s <==\n%s\n", f.path, f.text)
@@ -62,15 +65,15 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 // certificateWait is how long install waits for the first certificate.
 const certificateWait = time.Minute
 
-func (v service) install(ctx context.Context, s *settings, m *membership, force bool, out io.Writer) (err error) {
+func (v service) install(ctx context.Context, s *settings, m *membership, r reloadRequest, out io.Writer) (err error) {
 	var secret []byte
 	if err = v.check(s); err == nil && m.joins() {
-		secret, err = m.secret(v.data, force)
+		secret, err = m.secret(v.data, r.Force)
 	} else if err == nil {
 		err = s.checkStore(v.data)
 	}
-	if err == nil && !force {
-		err = v.checkBuild(ctx, s, out)
+	if err == nil && !r.Force {
+		err = v.checkBuild(ctx, s, r, out)
 	}
 	if err != nil {
 		return err

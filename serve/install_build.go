@@ -32,7 +32,7 @@ func (v service) checkSameBuild(bs builds, id string) error {
 }
 
 // checkBuild returns an error if this executable has not proved that it can run the service's rooms.
-func (v service) checkBuild(ctx context.Context, s *settings, out io.Writer) error {
+func (v service) checkBuild(ctx context.Context, s *settings, r reloadRequest, out io.Writer) error {
 	bs := builds{dir: v.data, name: v.name}
 	if state, _ := v.data.ReadState(); state.Joined && !absent(v.program()) && v.installed() != nil {
 		if sameContents(v.program(), self) {
@@ -49,5 +49,5 @@ func (v service) checkBuild(ctx context.Context, s *settings, out io.Writer) err
 	// The rooms are from a backup, or from another server.
 	srv := server{settings: s, builds: bs}
 	own := build{manifest: manifest{Version: version.Program()}, program: self}
-	return srv.rehearse(ctx, own, reloadRequest{}, func(text string) { _, _ = fmt.Fprintln(out, text) })
+	return srv.rehearse(ctx, own, r, func(text string) { _, _ = fmt.Fprintln(out, text) })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/state/loss"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
@@ -67,6 +68,12 @@ func (srv *server) rehearse(ctx context.Context, next build, r reloadRequest, ou
 	}
 	broken := found.broken
 	maps.DeleteFunc(broken, func(room, _ string) bool { return before.broken[room] != "" })
+	var findings []judge.Finding
+	if len(broken) > r.Tolerate {
+		if findings, err = srv.takeRetired(ctx, next, broken); err != nil {
+			return err
+		}
+	}
 	var lost loss.Tally
 	for room, names := range found.lost {
 		lost.Add(room, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(before.lost[room], name) }))
@@ -83,7 +90,32 @@ func (srv *server) rehearse(ctx context.Context, next build, r reloadRequest, ou
 	case len(broken)+lost.Rooms > r.Tolerate && !r.Undo:
 		return fmt.Errorf("build %s would lose stored data. %s", next.Version, loss.Advice)
 	}
-	return nil
+	for _, f := range findings {
+		if r.Accept.Has(f.Topic) {
+			out.printf("accepted: %s", f)
+		}
+	}
+	return r.Accept.Check(findings...)
+}
+
+// takeRetired removes from broken the rooms of the kinds that a build does not serve, and returns a finding for each such kind.
+func (srv *server) takeRetired(ctx context.Context, b build, broken map[string]string) (found []judge.Finding, err error) {
+	served, err := srv.describe(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	retired := map[string][]string{}
+	for room := range broken {
+		if kind, _, _ := strings.Cut(room, "/"); served.Kind(kind) == nil {
+			retired[kind] = append(retired[kind], room)
+			delete(broken, room)
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(retired)) {
+		found = append(found, judge.New(api.Retired, kind, fmt.Sprintf("build %s does not serve kind %s, whose stored rooms (%d, such as %s) "+
+			"would be out of service", b.Version, kind, len(retired[kind]), slices.Min(retired[kind]))))
+	}
+	return found, nil
 }
 
 // rehearsal is the result of loading the stored rooms into a build.

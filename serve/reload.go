@@ -32,6 +32,7 @@ func (a *app) runReload(_ context.Context, args []string, std cli.Streams) int {
 	f.Bool(&r.Undo, "undo", "return to the build from before the last reload")
 	f.Duration(&r.WatchFor, "watch-for", 5*time.Second, time.Millisecond, time.Hour, "time to monitor each host before continuing")
 	cli.CanaryFlag(f, &r.Canary)
+	cli.AcceptFlag(f, &r.Accept)
 	f.Int(&r.Tolerate, "tolerate", 0, 0, 1_000_000, "rooms per host that may fail or lose state before halting")
 	if status, ok := std.Parse(f, args); !ok {
 		return status
@@ -45,7 +46,16 @@ func (a *app) runReload(_ context.Context, args []string, std cli.Streams) int {
 	}
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // finish, even if the SSH session ends
 	defer outlastInterrupt(std.Err)()
-	return std.Status("reload", a.reload(data, append(f.Args(), self)[0], r, std.Out))
+	err = a.reload(data, append(f.Args(), self)[0], r, std.Out)
+	return std.Status("reload", cli.AdviseAccept(err, asTyped("reload", args)...))
+}
+
+// asTyped returns the words that repeat a command. The path matters, because the executable is the build to deploy.
+func asTyped(command string, args []string) (words []string) {
+	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" {
+		words = append(words, "sudo")
+	}
+	return append(append(words, os.Args[0], command), args...)
 }
 
 // outlastInterrupt makes the first Ctrl-C print a warning instead of ending the command. The server would finish the

@@ -36,7 +36,7 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 		{`"State" has data in 1 room, count/one`, variant{Version: "forgets", Forgets: true}},
 		{"build exit crashed", variant{Version: "exit", Fault: "exit"}},
 		{"rollback would be impossib", variant{Version: "jump", StateVersion: 3}},
-		{"build start is failing", variant{Version: "start", Fault: "start"}},
+		{`of kind count did not load or start: "panic in serve.(*counter).Start`, variant{Version: "start", Fault: "start"}},
 	} {
 		m.upload("next", v.variant)
 		if out := m.run(1, v.says, "reload", "--watch-for", "1s", "next"); !strings.Contains(out, "build v1 keeps running") {

@@ -47,7 +47,7 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 		out.printf("build %s is already running", next.Version)
 		return nil
 	}
-	roll := rollout{server: srv, request: r, next: next, out: out, compared: map[string]int{}}
+	roll := rollout{server: srv, request: r, next: next, out: out}
 	if roll.kinds, err = srv.describe(ctx, next); err != nil {
 		return srv.unchanged(err)
 	}
@@ -99,7 +99,7 @@ type rollout struct {
 	next     build
 	kinds    api.Description // of next
 	out      lines
-	compared map[string]int // see cli.Rollout
+	progress cli.RolloutProgress
 }
 
 // step is the upgrade of one host.
@@ -232,9 +232,9 @@ func (r *rollout) inPlace(ctx context.Context, s *step, with reloadRequest, hook
 		return err
 	}
 	err = r.server.app.program.Rollout(ctx, cli.Rollout{
-		Client: client, Nodes: []string{s.host.Name}, Within: hostTimeout, Compared: r.compared, Continues: !s.last,
+		Client: client, Nodes: []string{s.host.Name}, Within: hostTimeout, Progress: &r.progress, Continues: !s.last,
 		Force: with.Force, WatchFor: with.WatchFor, Tolerate: with.Tolerate, Canary: with.Canary, RollsBack: with.Undo,
-		OnCanary: hooks.OnCanary, MayRestart: hooks.MayRestart,
+		Accept: with.Accept, OnCanary: hooks.OnCanary, MayRestart: hooks.MayRestart,
 	}, out)
 	return cmp.Or(errors.Unwrap(err), err)
 }

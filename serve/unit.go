@@ -59,6 +59,7 @@ func saved(env []string) (all []string) {
 	// They would turn the unit's other commands into dry runs, or force them.
 	delete(values, flags.EnvName("dry-run"))
 	delete(values, flags.EnvName("force"))
+	delete(values, flags.EnvName("accept"))
 	for variable, value := range values {
 		all = append(all, variable+"="+value)
 	}

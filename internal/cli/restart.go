@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"reflect"
 	"strings"
 	"time"
 
@@ -71,7 +72,10 @@ func (o *restartFlags) restart(ctx context.Context, name string, order api.Resta
 func (o *restartFlags) order(ctx context.Context, name string, order api.RestartOrder) (api.RestartState, error) {
 	s, err := admin.Restart.Call(ctx, &o.Client, api.RestartRequest{Host: name, RestartOrder: order})
 	switch plain := (api.RestartOrder{DryRun: order.DryRun, Force: order.Force}); {
-	case reason.Of(err) != reason.UnknownField || order == plain:
+	case reason.Of(err) != reason.UnknownField || reflect.DeepEqual(order, plain):
+	case order.Accept != nil: // a node of release 0.10.0 knows the other fields
+		order.Accept = nil
+		return o.order(ctx, name, order)
 	case order.Undo:
 		err = errors.New("the contacted node runs an older build that cannot undo a rollout: choose a newer node with --ops")
 	default:

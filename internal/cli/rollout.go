@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/canary"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 // RolloutCanary is the default of --canary.
@@ -37,22 +38,27 @@ type Rollout struct {
 	Confirm          bool // ignored with DryRun
 	Within, WatchFor time.Duration
 	Tolerate         int
+	Accept           judge.Accepted
 	Canary           time.Duration // 0 means no canary
 	OnCanary         func()        // if not nil, called when a canary's trial, or the wait for the verdict, begins
 	MayRestart       func() error  // if not nil, called just before a host restarts; an error halts the rollout instead
 
 	// These join several calls, each for some hosts, into one rollout.
-	Compared  map[string]int // shared by the calls: by kind, the members of the fullest room that a canary has had
-	Continues bool           // another call follows, so this one does not wait for the health verdict
+	Progress  *RolloutProgress // shared by the calls
+	Continues bool             // another call follows, so this one does not wait for the health verdict
 }
 
 // Rollout does what the rollout command does, with the same checks, and prints its progress to out. It ignores the
 // environment. If the rollout halts at a node, errors.Unwrap returns the cause, without the advice on rolling back.
 func (p *Program) Rollout(ctx context.Context, r Rollout, out io.Writer) error {
 	o := rolloutFlags{watchFor: cmp.Or(r.WatchFor, rolloutWatch), canary: r.Canary, onCanary: r.OnCanary, mayRestart: r.MayRestart,
-		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun, rollsBack: r.RollsBack, compared: r.Compared, continues: r.Continues}
+		tolerated: r.Tolerate, confirm: r.Confirm && !r.DryRun, rollsBack: r.RollsBack, RolloutProgress: r.Progress,
+		continues: r.Continues, accepted: r.Accept}
 	o.Client, o.program, o.dryRun, o.force, o.within = r.Client, p, r.DryRun, r.Force, cmp.Or(r.Within, rolloutWithin)
 	if err := o.roll(ctx, r.Nodes, out); err != nil {
+		if halt, ok := err.(*judge.Halt); ok { // of the plan
+			return halt
+		}
 		return rolloutError{p.reword(err.Error()), errors.Unwrap(err)}
 	}
 	return nil
@@ -78,15 +84,16 @@ type rolloutFlags struct {
 	tolerated  int
 	confirm    bool
 	undo       bool
-	compared   map[string]int
+	accepted   judge.Accepted
 	continues  bool
 	rollsBack  bool // see Rollout
 
 	// Set by roll.
-	id      string                      // of this rollout
-	cluster api.Overview                // before it
-	plans   map[string]api.RestartState // by node
-	kept    bool                        // a node has kept its previous build
+	*RolloutProgress                             // unless an earlier call has made some
+	id               string                      // of this rollout
+	cluster          api.Overview                // before it
+	plans            map[string]api.RestartState // by node
+	kept             bool                        // a node has kept its previous build
 }
 
 func (o *rolloutFlags) flags() *flags.Set {
@@ -105,6 +112,7 @@ func (o *rolloutFlags) flags() *flags.Set {
 	f.Duration(&o.watchFor, "watch-for", rolloutWatch, 0, time.Hour,
 		"time to monitor each node before continuing")
 	CanaryFlag(f, &o.canary)
+	AcceptFlag(f, &o.accepted)
 	f.Int(&o.tolerated, "tolerate", 0, 0, 1_000_000, "rooms per host that may fail or lose state before halting")
 	return f
 }
@@ -135,6 +143,7 @@ func runRollout(ctx context.Context, args []string, std Streams) int {
 	}
 	noteEnv(f, "confirm", o.confirm, "the last rollout is made permanent, and no node restarts")
 	noteEnv(f, "force", o.force && !o.confirm, "the rollout proceeds even if it drops kinds or cannot be rolled back")
+	noteEnv(f, "accept", len(o.accepted) > 0, "those findings do not halt the rollout")
 	if o.confirm && o.dryRun {
 		return f.Bad(errors.New("--confirm cannot be combined with --dry-run"))
 	}
@@ -148,15 +157,16 @@ func runRollout(ctx context.Context, args []string, std Streams) int {
 		}
 		defer adviseOnInterrupt(std.Err, std.program.reword(advice))()
 	}
+	command := append([]string{"limpet", "rollout"}, args...)
 	if o.undo {
 		noteEnv(f, "undo", true, "the last rollout is undone")
-		return std.Status("rollout", o.undoLast(ctx, f.Args(), std.Out))
+		return std.Status("rollout", AdviseAccept(o.undoLast(ctx, f.Args(), std.Out), command...))
 	}
 	var err error
 	if o.canary, err = CanaryTime(f, o.canary, o.watchFor); err != nil {
 		return f.Bad(err)
 	}
-	return std.Status("rollout", o.roll(ctx, f.Args(), std.Out))
+	return std.Status("rollout", AdviseAccept(o.roll(ctx, f.Args(), std.Out), command...))
 }
 
 // roll prints the plan, then restarts the nodes one at a time.
@@ -283,8 +293,11 @@ func namedNodes(all []api.NodeReport, names []string) []api.NodeReport {
 
 // plan prints what each host would run, and rejects an unsafe upgrade.
 func (o *rolloutFlags) plan(ctx context.Context, hosts []api.NodeReport, out io.Writer) error {
+	if o.RolloutProgress == nil {
+		o.RolloutProgress = new(RolloutProgress)
+	}
 	var refused, oneWay []string
-	var shared []api.SharedChange
+	var retired []judge.Finding
 	for _, n := range hosts {
 		s, err := o.planNode(ctx, n.Name)
 		if err != nil {
@@ -295,12 +308,16 @@ func (o *rolloutFlags) plan(ctx context.Context, hosts []api.NodeReport, out io.
 			fmt.Fprintf(out, "  %s\n", c)
 		}
 		for _, c := range s.SharedChanges {
-			if !slices.Contains(shared, c) { // the same on most hosts
-				shared = append(shared, c)
+			if o.isNews(c.String()) { // the same on most hosts
 				fmt.Fprintf(out, "  %s\n", c)
 			}
 		}
-		if len(s.Gone) > 0 && !o.dropsUnusedKinds(s) || s.Older {
+		for _, f := range o.retired(s) {
+			if !slices.Contains(retired, f) {
+				retired = append(retired, f)
+			}
+		}
+		if s.Older {
 			refused = append(refused, n.Name)
 		}
 		for _, k := range s.OneWay {
@@ -322,16 +339,23 @@ func (o *rolloutFlags) plan(ctx context.Context, hosts []api.NodeReport, out io.
 		return fmt.Errorf("rollback would be impossible for kind %s, which neither writes its previous state version nor is "+
 			"marked as one-way (use --force to proceed anyway)", strings.Join(oneWay, ", "))
 	}
-	return nil
+	return o.accepted.Check(retired...)
 }
 
-// dropsUnusedKinds reports whether a plan is a rollback that only lacks kinds without live rooms. Its rehearsal has
+// retired returns a finding for each kind that a plan drops. A rollback may drop those without live rooms: its rehearsal has
 // looked for stored ones.
-func (o *rolloutFlags) dropsUnusedKinds(plan api.RestartState) bool {
-	live := plan.Vitals.LiveKinds()
-	return o.rollsBack && len(plan.Gone) > 0 && !plan.Older &&
-		!slices.ContainsFunc(plan.Gone, func(kind string) bool { return slices.Contains(live, kind) })
+func (o *rolloutFlags) retired(plan api.RestartState) (found []judge.Finding) {
+	for _, kind := range plan.Gone {
+		if !o.rollsBack || slices.Contains(plan.Vitals.LiveKinds(), kind) {
+			found = append(found, judge.New(api.Retired, kind,
+				fmt.Sprintf("build %s does not serve kind %s, whose rooms would be saved and left out of service", plan.Next.Build, kind)))
+		}
+	}
+	return found
 }
+
+// forces reports whether a node must be forced to restart. The kinds that it drops have passed the checks of plan.
+func (o *rolloutFlags) forces(name string) bool { return o.force || len(o.plans[name].Gone) > 0 }
 
 // planNode asks a node what a restart would change.
 func (o *rolloutFlags) planNode(ctx context.Context, name string) (api.RestartState, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/canary"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 const (
@@ -32,16 +33,9 @@ type canaries struct {
 	waiting   []string               // hosts that are on trial, and have not restarted yet
 	outside   []string               // some hosts with the previous build that are not part of the rollout
 	upgraded  []string               // hosts that have got a new build, and are no canaries
-	passed    []watched
-	restarted []watched // all that have got a new build
+	passed    []*watched
 	undecided int
 	problems  []api.Problem // before the rollout
-}
-
-// watched is a host with the new build.
-type watched struct {
-	name, node string
-	since      time.Time
 }
 
 // newCanaries returns nil if no trial is possible or wanted. Otherwise it measures how the hosts do with their current
@@ -49,7 +43,7 @@ type watched struct {
 func (o *rolloutFlags) newCanaries(ctx context.Context, hosts []api.NodeReport, out io.Writer) (*canaries, error) {
 	c := &canaries{rolloutFlags: o, out: out, before: map[string]*api.Vitals{}}
 	if o.compared == nil {
-		o.compared = map[string]int{}
+		o.compared, o.peerPast = map[string]int{}, map[string]*judge.Watch{}
 	}
 	first, most := 0, []int{-1}
 	for i, n := range hosts {
@@ -119,7 +113,7 @@ func (o *rolloutFlags) rollHost(ctx context.Context, c *canaries, name string, o
 	}
 	if i := slices.Index(c.waiting, name); i >= 0 {
 		c.waiting, c.upgraded = slices.Delete(c.waiting, i, i+1), append(c.upgraded, name)
-		c.restarted = append(c.restarted, watched{name, s.Node, time.Now()})
+		c.watchHost(name, s)
 	}
 	if _, err = o.watch(ctx, name, s, "", min(max(o.watchFor, canaryWarmUp), rolloutWatch)); err != nil {
 		return name, err
@@ -136,11 +130,11 @@ func (o *rolloutFlags) rollHost(ctx context.Context, c *canaries, name string, o
 	return name, err
 }
 
-// checkAll runs checkFailures for some hosts, and returns the name of the first that fails.
-func (c *canaries) checkAll(ctx context.Context, hosts []watched) (at string, err error) {
+// checkAll judges some hosts, and returns the name of the first that fails.
+func (c *canaries) checkAll(ctx context.Context, hosts []*watched) (at string, err error) {
 	for _, w := range hosts {
 		if s, err := c.state(ctx, w.name); err == nil {
-			if err := c.checkFailures(w, s); err != nil {
+			if err := c.judgeHost(w, s); err != nil {
 				return w.name, err
 			}
 		}
@@ -148,9 +142,17 @@ func (c *canaries) checkAll(ctx context.Context, hosts []watched) (at string, er
 	return "", nil
 }
 
-// follow checks the earlier canaries after a host's upgrade, and runs a trial if one is due.
+// monitored returns the hosts that are judged while the rollout goes on: the canaries, and the last ones to restart.
+func (c *canaries) monitored() []*watched {
+	latest := c.restarted[max(0, len(c.restarted)-maxCandidates):]
+	earlier := slices.DeleteFunc(slices.Clone(c.passed), func(w *watched) bool { return slices.Contains(latest, w) })
+	return append(earlier, latest...)
+}
+
+// follow checks the earlier hosts after a host's upgrade, and runs a trial if one is due.
 func (c *canaries) follow(ctx context.Context) (at string, err error) {
-	if at, err := c.checkAll(ctx, c.passed); err != nil {
+	c.readPeers(ctx, c.peers(nil))
+	if at, err := c.checkAll(ctx, c.monitored()); err != nil {
 		return at, err
 	}
 	// The rooms of isolated kinds leave a host that restarts, and so reach the new build on an earlier one.
@@ -176,7 +178,7 @@ func (c *canaries) isUntried(host, kind string) bool {
 
 // try runs the trial of a host whose state is s. If that halts the rollout, it returns the name of the host at fault.
 func (c *canaries) try(ctx context.Context, name string, s api.RestartState) (at string, err error) {
-	w := watched{name, s.Node, time.Now()}
+	w, began := c.watchedHost(name), time.Now()
 	kinds := s.Vitals.LiveKinds()
 	peers := c.peers(kinds)
 	with := "its own past"
@@ -190,8 +192,8 @@ func (c *canaries) try(ctx context.Context, name string, s api.RestartState) (at
 		c.onCanary()
 	}
 	trial := canary.NewTrial(c.baseline(name))
-	period, end := canary.Period(c.canary), w.since.Add(c.canary)
-	for due, seen := w.since, w.since; !due.After(end); {
+	period, end := canary.Period(c.canary), began.Add(c.canary)
+	for due, seen := began, began; !due.After(end); {
 		var err error
 		s, err = c.state(ctx, name)
 		switch now := time.Now(); {
@@ -208,10 +210,10 @@ func (c *canaries) try(ctx context.Context, name string, s api.RestartState) (at
 			if due = due.Add(period); due.Before(now) { // after a silence
 				due = now.Add(period)
 			}
-			if err := trial.Add(s.Vitals, c.vitals(ctx, peers)); err != nil {
-				return name, fmt.Errorf("build %s is worse than build %s: %w\nto accept that, use --canary 0", s.Build, goodBuild(c.plans[name]), err)
+			if err := c.judgeHost(w, s, trial.Add(s.Vitals, c.readPeers(ctx, peers))...); err != nil {
+				return name, err
 			}
-			if at, err := c.checkAll(ctx, c.passed); err != nil {
+			if at, err := c.checkAll(ctx, c.monitored()); err != nil {
 				return at, err
 			}
 			if at, err := c.checkHealth(ctx); err != nil {
@@ -239,10 +241,10 @@ func (c *canaries) try(ctx context.Context, name string, s api.RestartState) (at
 	return "", nil
 }
 
-// peers returns some hosts that still have the previous build, and run one of the kinds.
+// peers returns some hosts that still have the previous build, and run one of the kinds, if any are given.
 func (c *canaries) peers(kinds []string) (names []string) {
 	for _, name := range slices.Concat(c.waiting, c.outside) {
-		shared := slices.ContainsFunc(c.before[name].LiveKinds(), func(kind string) bool { return slices.Contains(kinds, kind) })
+		shared := kinds == nil || slices.ContainsFunc(c.before[name].LiveKinds(), func(kind string) bool { return slices.Contains(kinds, kind) })
 		if shared && haltOf(c.plans[name]) == nil && len(names) < maxPeers {
 			names = append(names, name)
 		}
@@ -251,20 +253,25 @@ func (c *canaries) peers(kinds []string) (names []string) {
 }
 
 // checkFailures returns an error if a canary has crashed, or if its rooms fail more often than with the previous build.
-func (c *canaries) checkFailures(w watched, s api.RestartState) error {
+func (c *canaries) checkFailures(w *watched, s api.RestartState) error {
 	if s.Node != w.node {
 		return fmt.Errorf("%s has crashed and restarted with the new build (see its log)", w.name)
 	}
+	// Rare events vary by the square root of their number.
+	usual := w.failures * time.Since(w.since).Seconds()
+	return cmp.Or(failing(s, c.tolerated+int(2*usual+3*math.Sqrt(usual))), c.losing(w.before, s))
+}
+
+// usualFailures returns the failures per second with the previous build: on a host, or on the average one if that is more.
+func (c *canaries) usualFailures(name string) float64 {
 	var own, failures, seconds float64
 	for _, n := range c.cluster.Hosts {
 		if plan := c.plans[n.Name]; changes(plan) && haltOf(plan) == nil {
 			count, up := float64(plan.Failures.Total()), max(1, float64(n.UpMS)/1000)
-			if failures, seconds = failures+count, seconds+up; n.Name == w.name {
+			if failures, seconds = failures+count, seconds+up; n.Name == name {
 				own = count / up
 			}
 		}
 	}
-	// Rare events vary by the square root of their number.
-	usual := max(own, failures/max(1, seconds)) * time.Since(w.since).Seconds()
-	return cmp.Or(failing(s, c.tolerated+int(2*usual+3*math.Sqrt(usual))), c.losing(w.name, s))
+	return max(own, failures/max(1, seconds))
 }

@@ -33,7 +33,6 @@ func TestCanaryHaltsBadBuildsWithinAMinute(t *testing.T) {
 		says   string
 	}{
 		"slow tick": {0, slowTick, "build v2 is worse than build v1: rooms of kind reef skip 75% of their ticks (before: 0%; other hosts: 0%)"},
-		"leak":      {0, func(_ time.Duration, s *second) { s.leaked = 2.6 }, "memory keeps growing by 2.6 MiB/s (other hosts: 0.0 MiB/s)"},
 		"panic":     {time.Minute, func(_ time.Duration, s *second) { s.panics = 1 }, "build v2 is failing"},
 		"loss":      {time.Minute, func(_ time.Duration, s *second) { s.lost = 1 }, "build v2 has no place for stored data"},
 		"crash":     {time.Minute, func(_ time.Duration, s *second) { s.crash = true }, "host-1 has crashed"},
@@ -92,11 +91,6 @@ func TestCanaryPassesHealthyBuilds(t *testing.T) {
 		"a hiccup every 30 s": {func(n *modelNode, age time.Duration, s *second) {
 			if n.build == "v2" && age%(30*time.Second) == 0 {
 				s.skipped = 0.9
-			}
-		}, passes},
-		"a cache fills": {func(n *modelNode, age time.Duration, s *second) {
-			if n.build == "v2" {
-				s.leaked = 20 / (1 + age.Seconds()*age.Seconds()/25)
 			}
 		}, passes},
 		"players arrive": {func(n *modelNode, _ time.Duration, s *second) {

@@ -17,15 +17,15 @@ func TestCanaryComparesErrors(t *testing.T) {
 		outage    bool   // the rates change on all hosts when the rollout begins
 		halts     string // the reason
 	}{
-		"every input fails":          {is: rates{step: 1, buy: 1}, halts: `calls, most often with "no rules" (before: 0%)`},
+		"every input fails":          {is: rates{step: 1, buy: 1}, halts: `most often with "no rules" [errors:reef/input-Step]`},
 		"a rare type fails":          {was: rates{step: 0.3}, is: rates{step: 0.3, buy: 1}, halts: "input Buy of kind reef failed"},
 		"a few new errors":           {is: rates{step: 0.03}, halts: "input Step of kind reef failed"},
 		"habitual errors take over":  {was: rates{step: 0.6}, is: rates{step: 1}, halts: "input Step of kind reef failed"},
 		"a type is renamed":          {is: rates{invalid: 0.9}, halts: "rooms of kind reef cannot decode"},
-		"all fail after 0.9.0":       {uncounted: true, is: rates{step: 1, buy: 1}, halts: "input of kind reef failed"},
+		"all fail after 0.9.0":       {uncounted: true, is: rates{step: 1, buy: 1}, halts: "input Step of kind reef failed"},
 		"habitual errors":            {was: rates{0.5, 1, 0.1}, is: rates{0.5, 1, 0.1}},
 		"a clumsy player":            {was: rates{step: 0.01}, is: rates{0.15, 0, 0.1}},
-		"habitual errors from 0.9.0": {uncounted: true, is: rates{0.8, 1, 0.3}},
+		"habitual errors from 0.9.0": {uncounted: true, is: rates{0.8, 1, 0.1}},
 		"a service is down":          {outage: true, is: rates{step: 1, buy: 1}},
 		"fewer errors":               {was: rates{step: 1, buy: 1}},
 	} {
@@ -49,7 +49,7 @@ func TestCanaryComparesErrors(t *testing.T) {
 						} else if random.Float64() < rate {
 							call.Errors, call.Text = 1, "no rules"
 						}
-						s.calls = append(s.calls, call)
+						s.counts = append(s.counts, (&api.Vitals{Calls: []api.Calls{call}}).AllCounts()...)
 					}
 				}
 				if c.halts == "" {

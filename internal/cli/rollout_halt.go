@@ -68,7 +68,7 @@ func (c *canaries) recordHalt(ctx context.Context, name string, cause error) {
 	reason, _, _ := strings.Cut(cause.Error(), "\n")
 	q := api.HaltRequest{Host: name, Halt: api.Halt{Reason: reason, Baseline: c.baseline(name)}}
 	_, err := admin.Halt.Call(ctx, &c.Client, q)
-	if err != nil { // a node of release 0.9.0 may relay the request, or the counts may be too many
+	if err != nil { // a node of an older release may relay the request, or the counts may be too many
 		q.Baseline = api.Baseline{Earlier: withoutCalls(q.Baseline.Earlier), Later: withoutCalls(q.Baseline.Later)}
 		_, err = admin.Halt.Call(ctx, &c.Client, q)
 	}
@@ -80,7 +80,7 @@ func (c *canaries) recordHalt(ctx context.Context, name string, cause error) {
 func withoutCalls(v *api.Vitals) *api.Vitals {
 	if v != nil {
 		v = new(*v)
-		v.Calls = nil
+		v.Calls, v.Counts, v.Inherited = nil, nil, nil
 	}
 	return v
 }

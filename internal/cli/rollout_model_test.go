@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
@@ -25,7 +25,7 @@ type second struct {
 	leaked               float64 // MiB
 	panics, lost         int64
 	crash                bool
-	calls                []api.Calls
+	counts               []api.Count
 }
 
 // modelNode is a node of a modelCluster.
@@ -56,6 +56,7 @@ type modelCluster struct {
 	problems []api.Problem
 	diagnose func(*modelNode) []api.Problem
 	plan     api.RestartState // what else the plan of an undo says
+	gone     []string         // the kinds that only build v1 serves
 	loads    int64            // rooms that do not load after an undo
 
 	mu         sync.Mutex
@@ -132,8 +133,8 @@ func (c *modelCluster) advance(n *modelNode) {
 		v.MemoryBytes += int64(s.leaked * (1 << 20))
 		n.failures.Panics += s.panics
 		n.failures.Lost += s.lost
-		if s.calls != nil {
-			v.Calls = callstats.NewTable(append(s.calls, v.Calls...)).Sorted()
+		if s.counts != nil {
+			v.Counts = judge.NewTable(s.counts, v.Counts).Sorted()
 		}
 	}
 }
@@ -214,7 +215,7 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 	} else if !n.old {
 		s.Vitals = new(n.vitals)
 		if n.uncounted && n.build == "v1" {
-			s.Vitals.Calls = nil
+			s.Vitals.Counts = nil
 		}
 	}
 	if s.Change = n.change; n.change != nil {
@@ -223,8 +224,14 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 	if post {
 		s.Next = &api.Description{Build: next}
 	}
+	if post && n.build == "v1" {
+		s.Gone = c.gone
+	}
 	if !post || q.DryRun {
 		return s
+	}
+	if s.Gone != nil && !q.Force {
+		c.t.Errorf("%s would refuse to drop kinds", n.name)
 	}
 	n.start()
 	switch {

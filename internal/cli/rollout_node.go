@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 // upgrade restarts a node in place with the installed build.
@@ -18,7 +20,7 @@ func (o *rolloutFlags) upgrade(ctx context.Context, name string, out io.Writer) 
 			return api.RestartState{}, err
 		}
 	}
-	plan, order := o.plans[name], api.RestartOrder{Force: o.force || o.dropsUnusedKinds(o.plans[name])}
+	plan, order := o.plans[name], api.RestartOrder{Force: o.forces(name), Accept: o.accepted}
 	if onTrial(plan) {
 		order.Rollout = o.id
 	}
@@ -53,7 +55,7 @@ func (o *rolloutFlags) watch(ctx context.Context, name string, s api.RestartStat
 	lost, why := losses(s)
 	late, end := time.Now().Add(o.within), time.Now().Add(d)
 	for {
-		err := cmp.Or(failing(s, o.tolerated), o.losing(name, s))
+		err := cmp.Or(failing(s, o.tolerated), o.losing(o.plans[name], s))
 		if err != nil {
 			return s, err
 		}
@@ -83,14 +85,22 @@ func failing(s api.RestartState, tolerated int) error {
 	if f.Total() <= int64(tolerated) {
 		return nil
 	}
+	var causes []string
+	for _, c := range judge.NewTable(s.Vitals.AllCounts()).Sorted() {
+		if c.Event == api.RoomFailed {
+			causes = append(causes, fmt.Sprintf("%s of kind %s %s: %q", counted(int(c.Events), "room"), c.Kind, c.Of, c.Text))
+		}
+	}
+	if causes != nil { // release 0.10.0 reports none
+		return fmt.Errorf("build %s is failing: %s", s.Build, strings.Join(causes, "; "))
+	}
 	return fmt.Errorf("build %s is failing: %d rooms did not load or start, %d failed in room code, %d callbacks "+
 		"hung, %d rooms could not be saved", s.Build, f.Loads, f.Panics, f.Stuck, f.Refused)
 }
 
 // losing returns an error if a host's new build has no place for the stored data of more than the tolerated number of
 // rooms. It does not if the host's last good build had such rooms too, which would block every fix.
-func (o *rolloutFlags) losing(name string, s api.RestartState) error {
-	plan := o.plans[name]
+func (o *rolloutFlags) losing(plan, s api.RestartState) error {
 	if s.Failures.Lost <= int64(o.tolerated) || o.force || o.rollsBack || plan.Failures.Lost > 0 && haltOf(plan) == nil {
 		return nil
 	}

@@ -157,7 +157,7 @@ type unreadableError struct{ error }
 // the previous build turns out not to load the rooms.
 func (o *rolloutFlags) returnAll(ctx context.Context, nodes []api.NodeReport, out io.Writer) (failed error) {
 	for i, n := range nodes {
-		s, err := o.restart(ctx, n.Name, api.RestartOrder{Undo: true, Force: o.force})
+		s, err := o.restart(ctx, n.Name, api.RestartOrder{Undo: true, Force: o.forces(n.Name)})
 		if err == nil && (s.Change == nil || !s.Change.Undone) {
 			err = fmt.Errorf("it has restarted with build %s", s.Build)
 		}

@@ -12,13 +12,14 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // A canary shows only what happens in its own rooms. The cluster's health verdict covers those of all hosts.
 
-// verdictDelay is how long a host's health checks may need to report slow code or failing handlers.
-const verdictDelay = 30 * time.Second
+// verdictDelay is how long a host's health checks may need to report slow code.
+const verdictDelay = judge.SettleTime
 
 // awaitVerdict monitors the cluster until the last host has run the new build for long enough to tell. If that halts the
 // rollout, it returns the name of the host at fault.
@@ -41,6 +42,9 @@ func (c *canaries) awaitVerdict(ctx context.Context) (at string, err error) {
 		if !time.Now().Before(end) {
 			return c.checkAll(ctx, c.restarted)
 		}
+		if at, err := c.checkAll(ctx, c.monitored()); err != nil {
+			return at, err
+		}
 		if err := wait(ctx, min(2*canaryPoll, time.Until(end))); err != nil {
 			return last.name, err
 		}
@@ -51,11 +55,50 @@ func (c *canaries) awaitVerdict(ctx context.Context) (at string, err error) {
 func (c *canaries) checkHealth(ctx context.Context) (at string, err error) {
 	h, _ := admin.GetHealth.Call(ctx, &c.Client, admin.Nothing{}) // finish reports an error that lasts
 	for _, p := range h.Problems {
-		if health.HaltsRollout(p) && c.isNew(p) && !c.hadBefore(p) {
-			return hostOf(p.Nodes[0]), fmt.Errorf("%s: %s\nto accept that, use --canary 0", p.Title, c.detail(p))
+		if !c.isNew(p) || c.hadBefore(p) {
+			continue
+		}
+		if err := c.check(c.findingsOf(ctx, p)); err != nil {
+			return hostOf(p.Nodes[0]), err
 		}
 	}
 	return "", nil
+}
+
+// findingsOf returns the findings for a problem that has begun with the new build. There are none for those that a busy machine
+// can cause, or that judgeHost has weighed against the other hosts.
+func (c *canaries) findingsOf(ctx context.Context, p api.Problem) (found []judge.Finding) {
+	text, critical := p.Title+": "+c.detail(p), p.Severity == api.Critical
+	switch p.Code {
+	case health.CodeSlow.Code, health.StateLarge.Code:
+		for _, kind := range p.Kinds {
+			if critical {
+				found = append(found, judge.New(api.Slow, kind, text))
+			}
+		}
+	case health.GoroutinesLeak.Code:
+		found = append(found, judge.New(api.Goroutines, "", text))
+	case health.MemoryGrowing.Code:
+		if critical || c.outgrown(ctx, p.Nodes) {
+			found = append(found, judge.New(api.Memory, "", text))
+		}
+	}
+	return found
+}
+
+// outgrown reports whether all of some nodes have the new build, and one uses more memory than with the previous one. Up to
+// there, it may be refilling a cache.
+func (c *canaries) outgrown(ctx context.Context, nodes []string) (is bool) {
+	for _, node := range nodes {
+		w := c.watchedHost(hostOf(node))
+		if w == nil {
+			return false
+		}
+		if v := c.vitals(ctx, []string{w.name})[w.name]; v != nil && v.MemoryBytes > w.memory {
+			is = true
+		}
+	}
+	return is
 }
 
 // isNew reports whether a problem began with a build of this rollout.

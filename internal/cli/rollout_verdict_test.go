@@ -57,12 +57,12 @@ func TestVerdictEndsACanarysTrialEarly(t *testing.T) {
 			if n.build != "v2" || time.Since(n.began) < 10*time.Second {
 				return nil
 			}
-			p := health.BehaviorChanged.On(n.name, "rooms close")
+			p := health.GoroutinesLeak.On(n.name, "grew by 300")
 			p.After = &api.NewBuild{Build: n.build}
 			return []api.Problem{p}
 		}
 		began := time.Now()
-		m.rollout("--canary 90s", 1, "v2 v1 v1 g1", "halted at host-1", "rooms close")
+		m.rollout("--canary 90s", 1, "v2 v1 v1 g1", "halted at host-1", "grew by 300")
 		if took := time.Since(began); took > 30*time.Second {
 			t.Errorf("the rollout halted after %s", took)
 		}
@@ -90,7 +90,7 @@ func TestRolloutEndsWithTheVerdict(t *testing.T) {
 						return nil
 					}
 					p := c.condition.On(n.name, "reef/7")
-					p.Severity, p.After = api.Critical, &api.NewBuild{Build: n.build}
+					p.Severity, p.Kinds, p.After = api.Critical, []string{"reef"}, &api.NewBuild{Build: n.build}
 					return []api.Problem{p}
 				}
 				m.rollout("--canary 30s", c.status, "v2 v2 v2 g1", c.says)

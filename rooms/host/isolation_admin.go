@@ -159,6 +159,10 @@ func (i isolatedCommands) RestartState(ctx context.Context) (api.RestartState, e
 	}
 	for _, s := range i.states() {
 		all.Failures.Add(api.Failures{Panics: int64(s.Deaths)})
+		if s.Deaths > 0 {
+			crashes := api.Count{Topic: api.Topic{Kind: s.Kind, Event: api.RoomFailed, Of: "crashed the process"}, Events: int64(s.Deaths), Text: s.Last}
+			all.Vitals = all.Vitals.With(&api.Vitals{Counts: []api.Count{crashes}})
+		}
 	}
 	return all, nil
 }

@@ -207,12 +207,13 @@ func compareKind(s *RestartState, now, next KindDescription, written uint32) {
 
 func (r *restarter) state() RestartState {
 	s := RestartState{Node: string(r.cluster.ID), PID: os.Getpid(), Build: version.Program(),
-		State: r.host.Handover.Phase(), Change: admin.ChangeOf(r.wiring), Vitals: r.vitals.Read()}
+		State: r.host.Handover.Phase(), Change: admin.ChangeOf(r.wiring)}
 	if err := cmp.Or(r.host.Ready(), r.isolated.ready()); err != nil {
 		s.NotReady = err.Error()
 	}
 	s.Failed, _ = r.failed.Load().(string)
 	s.Failures, s.Unconfirmed = r.host.Supervisor.Failures(), r.host.Versions.Unconfirmed()
+	s.Vitals = r.vitals.Read() // after the failures, so that it has their causes
 	if last, any := r.host.Handover.Adoption(); any {
 		s.Last = &last
 	}

@@ -29,7 +29,12 @@ var (
 )
 
 var (
-	nodeRestart = nodeCall("restart", restarting(restarts.Restart))
+	nodeRestart = nodeCall("restart", func(s *server, ctx context.Context, o api.RestartOrder) (api.RestartState, error) {
+		if !o.DryRun {
+			s.watcher.Accept(o.Accept)
+		}
+		return restarting(restarts.Restart)(s, ctx, o)
+	})
 	hostConfirm = hostCall("confirm", plain(api.Host.Confirm))
 
 	// nodeUndo has a name of its own, because older releases would ignore Undo and run the installed program.

@@ -82,15 +82,14 @@ func newServer(n Node) *server {
 	}
 	s := &server{Node: n}
 	var watcher *health.Watcher
-	var baseline []api.Calls
-	n.Cluster.Keep("error rates", &baseline, func() any { return watcher.Baseline() })
-	var habits []callstats.Count
-	n.Cluster.Keep("habits", &habits, func() any { return watcher.Habits() })
+	if n.Calls != nil {
+		n.Cluster.Keep("habits", &n.Calls.Inherited, func() any { return watcher.Baseline() })
+	}
 	watcher = health.NewWatcher(health.Config{
 		Self: n.Cluster.ID, Role: role, Members: n.Cluster.Members, Clock: n.Cluster.Mesh.Clock(), Metrics: n.Metrics,
 		Check: s.check, NotReady: n.Ops.Reasons, Known: n.maintenanceProblems,
 		Usage: n.Pressure.Usage, Rooms: n.Costs, NewBuild: n.newBuild, History: n.Cluster.History,
-		Calls: n.Calls, Baseline: baseline, Habits: habits,
+		Calls: n.Calls,
 	})
 	recorder := trend.New(role, n.Metrics, n.Cluster.Mesh.Clock().At)
 	var samples trend.Kept

@@ -19,6 +19,11 @@ func (h Handler) String() string {
 	return strings.TrimSpace(h.Name+" "+h.Type) + " of kind " + h.Kind
 }
 
+// Topic returns the topic of an event of the handler.
+func (h Handler) Topic(e EventType) Topic {
+	return Topic{h.Kind, e, strings.TrimSpace(h.Name + " " + h.Type)}
+}
+
 // Calls counts the calls of a handler.
 type Calls struct {
 	Handler
@@ -30,23 +35,3 @@ type Calls struct {
 	// Text is the most frequent text of recent errors. It may contain what players have sent.
 	Text string `json:"text,omitempty"`
 }
-
-// Plus returns c with the counts of o added. It has o's text if o has more errors.
-func (c Calls) Plus(o Calls) Calls {
-	if o.Errors > c.Errors {
-		c.Text = o.Text
-	}
-	c.Calls, c.Errors, c.Invalid, c.Seconds = c.Calls+o.Calls, c.Errors+o.Errors, c.Invalid+o.Invalid, c.Seconds+o.Seconds
-	return c
-}
-
-// Since returns what c has counted since an earlier reading, or c if the counters have restarted.
-func (c Calls) Since(was Calls) Calls {
-	if c.Calls >= was.Calls && c.Errors >= was.Errors && c.Invalid >= was.Invalid && c.Seconds >= was.Seconds {
-		c.Calls, c.Errors, c.Invalid, c.Seconds = c.Calls-was.Calls, c.Errors-was.Errors, c.Invalid-was.Invalid, c.Seconds-was.Seconds
-	}
-	return c
-}
-
-// ErrorRate returns the fraction of the calls that returned an error, or 0 if there were none.
-func (c Calls) ErrorRate() float64 { return float64(c.Errors) / float64(max(1, c.Calls)) }

@@ -24,6 +24,8 @@ type RestartOrder struct {
 	Rollout string `json:"rollout,omitempty"`
 	// KeepOlder keeps the previous build instead of the running one, whose rollout was never finished.
 	KeepOlder bool `json:"keep_older,omitempty"`
+	// Accept names the findings that are intended. In those, the next program is not compared with this one.
+	Accept []string `json:"accept,omitempty"`
 }
 
 // Confirmed lists the kinds whose rooms are saved in their new state version from now on.

@@ -1,6 +1,9 @@
 package api
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Vitals are the figures by which a rollout judges a host, including its isolated kinds. Counters start at 0 with the
 // program, so also at a handover.
@@ -15,6 +18,9 @@ type Vitals struct {
 	Kinds          []KindVitals `json:"kinds,omitempty"` // those that have run
 	// Calls has the handlers that have run. Hosts before release 0.10.0 report none.
 	Calls []Calls `json:"calls,omitempty"`
+	// Counts has the events so far, and Inherited the baseline from the previous process. Hosts before release 0.11.0 report neither.
+	Counts    []Count `json:"counts,omitempty"`
+	Inherited []Count `json:"inherited,omitempty"`
 }
 
 // KindVitals are the Vitals of one kind.
@@ -37,7 +43,26 @@ func (v *Vitals) With(child *Vitals) *Vitals {
 		Seconds: v.Seconds, MemoryBytes: v.MemoryBytes + child.MemoryBytes, CPUSeconds: v.CPUSeconds + child.CPUSeconds,
 		WaitedSeconds: v.WaitedSeconds + child.WaitedSeconds, StalledSeconds: max(v.StalledSeconds, child.StalledSeconds),
 		Kinds: slices.Concat(v.Kinds, child.Kinds), Calls: slices.Concat(v.Calls, child.Calls),
+		Counts: slices.Concat(v.Counts, child.Counts), Inherited: v.Inherited,
 	}
+}
+
+// Age returns the time since the program started.
+func (v *Vitals) Age() time.Duration { return time.Duration(v.Seconds * float64(time.Second)) }
+
+// AllCounts returns Counts or, for a host of release 0.10.0, those that follow from Calls. v may be nil.
+func (v *Vitals) AllCounts() (all []Count) {
+	if v == nil {
+		return nil
+	}
+	if v.Counts != nil {
+		return v.Counts
+	}
+	for _, c := range v.Calls {
+		all = append(all, Count{Topic: c.Topic(Errors), Events: c.Errors, Others: c.Calls - c.Errors, Text: c.Text},
+			Count{Topic: Topic{c.Kind, Undecodable, c.Name}, Events: c.Invalid, Others: c.Calls})
+	}
+	return all
 }
 
 // LiveKinds returns the kinds that have rooms. v may be nil.

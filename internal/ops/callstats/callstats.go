@@ -1,9 +1,8 @@
-// Package callstats counts the calls of a game's handlers on a host, and the errors that they return. The metrics, the
-// health checks and the canary of a rollout read these counts.
+// Package callstats counts the calls of a game's handlers on a host, and the events by which a build is judged. The metrics
+// and package judge read these counts.
 package callstats
 
 import (
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,9 @@ import (
 // Stats holds a counter for each handler. It is a prometheus.Collector, and safe for concurrent use. The zero value is
 // ready to use.
 type Stats struct {
+	// Inherited is the baseline from the previous process. It is constant once the host runs.
+	Inherited []api.Count
+
 	mu       sync.Mutex
 	counters []*Counter // guarded by mu, like byName
 	byName   map[api.Handler]*Counter
@@ -23,16 +25,15 @@ type Stats struct {
 	tallies sync.Map // Topic to *Tally
 }
 
-// Counter counts for one handler. It is safe for concurrent use.
+// Counter holds the tallies of one handler. It is safe for concurrent use.
 type Counter struct {
-	handler        api.Handler
-	calls, invalid atomic.Int64 // calls without an error
-	time           atomic.Int64 // nanoseconds
-	refusals       *Tally       // shared by the handler's types; nil unless the handler can return an error
+	handler api.Handler
+	invalid atomic.Int64
+	time    atomic.Int64 // nanoseconds
 
-	mu     sync.Mutex
-	errors int64 // guarded by mu, like texts
-	texts  frequent
+	errors *Tally
+	// These are shared by the handler's types, and nil unless the handler can return an error.
+	refusals, undecodable *Tally
 }
 
 // Counter returns the counter of a handler that can return an error. The program must have a fixed number of handlers,
@@ -51,8 +52,10 @@ func (s *Stats) counter(h api.Handler, returns bool) *Counter {
 		if s.byName == nil {
 			s.byName = map[api.Handler]*Counter{}
 		}
-		if c = (&Counter{handler: h}); returns {
-			c.refusals = s.Tally(Topic{h.Kind, Refused, h.Name})
+		c = &Counter{handler: h, errors: s.Tally(h.Topic(api.Errors))}
+		if returns {
+			untyped := api.Handler{Kind: h.Kind, Name: h.Name}
+			c.refusals, c.undecodable = s.Tally(untyped.Topic(api.Refused)), s.Tally(untyped.Topic(api.Undecodable))
 		}
 		s.byName[h], s.counters = c, append(s.counters, c)
 	}
@@ -61,36 +64,37 @@ func (s *Stats) counter(h api.Handler, returns bool) *Counter {
 
 // Worked counts n calls that returned nil.
 func (c *Counter) Worked(n int) {
-	c.calls.Add(int64(n))
+	c.undecodable.AddOthers(n)
+	c.errors.AddOthers(n)
 	c.refusals.AddOthers(n)
 }
 
 // Refused counts a call that returned a refusal, which is not an error.
-func (c *Counter) Refused(text string) {
-	c.calls.Add(1)
-	c.refusals.Add(text)
+func (c *Counter) Refused(player, text string) {
+	c.undecodable.AddOthers(1)
+	c.errors.AddOthers(1)
+	c.refusals.Add(player, text)
+}
+
+// Failed counts a call that returned an error with the given text.
+func (c *Counter) Failed(player, text string) {
+	c.undecodable.AddOthers(1)
+	c.errors.Add(player, text)
 }
 
 // Invalid counts a player's data that the handler could not be called with.
-func (c *Counter) Invalid() { c.invalid.Add(1) }
+func (c *Counter) Invalid(player, text string) {
+	c.invalid.Add(1)
+	c.undecodable.Add(player, text)
+}
 
 // Took adds to the time spent in the handler.
 func (c *Counter) Took(d time.Duration) { c.time.Add(int64(d)) }
 
-// Failed counts a call that returned an error with the given text.
-func (c *Counter) Failed(text string) {
-	text = strings.ToValidUTF8(text[:min(len(text), maxText)], "")
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.errors++
-	c.texts.add(text, time.Now())
-}
-
 func (c *Counter) read() api.Calls {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return api.Calls{Handler: c.handler, Calls: c.calls.Load() + c.errors, Errors: c.errors, Invalid: c.invalid.Load(),
-		Seconds: time.Duration(c.time.Load()).Seconds(), Text: c.texts.top()}
+	n := c.errors.read()
+	return api.Calls{Handler: c.handler, Calls: n.Events + n.Others, Errors: n.Events, Invalid: c.invalid.Load(),
+		Seconds: time.Duration(c.time.Load()).Seconds(), Text: n.Text}
 }
 
 func (s *Stats) all() []*Counter {

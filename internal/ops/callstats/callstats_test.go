@@ -16,16 +16,16 @@ func TestMostFrequentRecentText(t *testing.T) {
 		var s Stats
 		c := s.Counter(api.Handler{Kind: "reef", Name: "input"})
 		for i := range 1000 {
-			c.Failed(fmt.Sprint("no row ", i))
-			c.Failed(strings.Repeat("x", i%100))
+			c.Failed(Nobody, fmt.Sprint("no row ", i))
+			c.Failed(Nobody, strings.Repeat("x", i%100))
 		}
 		if got := s.Read()[0]; got.Errors != 2000 || got.Text != "no row 0" {
 			t.Errorf("among many texts: %+v", got)
 		}
 		time.Sleep(2 * time.Minute)
-		c.Failed("\x1b" + strings.Repeat("é", maxText))
-		if got := s.Read()[0]; len(got.Text) != maxText-1 || !utf8.ValidString(got.Text) || strings.Contains(Describe(got), "\x1b") {
-			t.Errorf("a new, long text: %s", Describe(got))
+		c.Failed(Nobody, "\x1b"+strings.Repeat("é", maxText))
+		if got := s.Read()[0]; len(got.Text) != maxText-1 || !utf8.ValidString(got.Text) {
+			t.Errorf("a new, long text: %q", got.Text)
 		}
 	})
 }

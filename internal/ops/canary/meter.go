@@ -85,7 +85,12 @@ func (m *Meter) Read() *api.Vitals {
 		default:
 		}
 	}
-	return m.last
+	if m.last == nil {
+		return nil
+	}
+	v := *m.last
+	v.Counts, v.Inherited = m.calls.Counts(), m.calls.Inherited // not reused: they name the cause of a failure that has just occurred
+	return &v
 }
 
 func (m *Meter) gather() *api.Vitals {

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestMeterReadsTheKindsThatHaveRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := metric.NewRegistry()
-		m := NewMeter(r, nil)
+		m := NewMeter(r, new(callstats.Stats))
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = m.Run(ctx) }()

@@ -61,11 +61,3 @@ func (s span) paceOf(kind string) pace {
 
 // worse returns the worse of each figure.
 func worse(a, b pace) pace { return pace{max(a.skipped, b.skipped), max(a.lag, b.lag)} }
-
-// load returns the number of rooms and members, on which a host's memory depends.
-func load(v *api.Vitals) (n int) {
-	for _, k := range v.Kinds {
-		n += k.Rooms + k.Members
-	}
-	return n
-}

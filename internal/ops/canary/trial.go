@@ -1,7 +1,6 @@
 package canary
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 // Limits of the time between two readings.
@@ -39,15 +40,12 @@ var assumedPace = pace{skipped: 0.1, lag: 75 * time.Millisecond}
 
 // Trial compares one host with its own past and with other hosts. It is not safe for concurrent use.
 type Trial struct {
-	baseline api.Baseline
-	before   *api.Vitals // the last reading with the previous build; may be nil
-	past     []span      // with the previous build: shortly before the rollout, and since its start
+	past []span // with the previous build: shortly before the rollout, and since its start
 
-	first    reading
-	readings []reading         // the last memoryReadings
-	slow     map[string]uint64 // by kind, a bit for each period with a figure; the lowest is the latest
-	periods  int
-	busy     int // periods in which the machine explained a slow kind
+	last    reading
+	slow    map[string]uint64 // by kind, a bit for each period with a figure; the lowest is the latest
+	periods int
+	busy    int // periods in which the machine explained a slow kind
 }
 
 // reading holds the vitals of the canary and, by name, of hosts with the previous build.
@@ -58,35 +56,28 @@ type reading struct {
 
 // NewTrial returns a trial of a host.
 func NewTrial(b api.Baseline) *Trial {
-	return &Trial{baseline: b, before: b.Later, past: []span{between(b.Earlier, b.Later), between(&api.Vitals{}, b.Later)}, slow: map[string]uint64{}}
+	return &Trial{past: []span{between(b.Earlier, b.Later), between(&api.Vitals{}, b.Later)}, slow: map[string]uint64{}}
 }
 
-// Add adds simultaneous readings of the canary and of other hosts. Call it once per [Period]. It returns an error that
-// describes the regression, if there is one.
-func (t *Trial) Add(own *api.Vitals, others map[string]*api.Vitals) error {
-	if own == nil {
+// Add adds simultaneous readings of the canary and of other hosts. Call it once per [Period]. It returns the kinds that
+// are slow.
+func (t *Trial) Add(own *api.Vitals, others map[string]*api.Vitals) []judge.Finding {
+	last := t.last
+	t.last = reading{own, others}
+	if own == nil || last.own == nil {
 		return nil
 	}
-	if t.before == nil {
-		t.before = assumedPast(own)
-	}
-	t.readings = append(t.readings[max(0, len(t.readings)+1-memoryReadings):], reading{own, others})
-	if len(t.readings) < 2 {
-		t.first = t.readings[0]
-		return nil
-	}
-	last := t.readings[len(t.readings)-2]
 	var peers []span
 	for name, v := range others {
 		peers = append(peers, between(last.others[name], v))
 	}
-	return cmp.Or(t.checkPace(between(last.own, own), peers), t.checkErrors(own, others), t.checkMemory())
+	return t.checkPace(between(last.own, own), peers)
 }
 
 // Busy reports whether the trial is inconclusive, because the machine was short of CPU while rooms were slow.
 func (t *Trial) Busy() bool { return t.busy*3 > t.periods }
 
-func (t *Trial) checkPace(now span, peers []span) error {
+func (t *Trial) checkPace(now span, peers []span) (found []judge.Finding) {
 	t.periods++
 	excused := false
 	for _, kind := range slices.Sorted(maps.Keys(now.kinds)) {
@@ -105,14 +96,14 @@ func (t *Trial) checkPace(now span, peers []span) error {
 			continue
 		}
 		if t.slow[kind]++; bits.OnesCount64(t.slow[kind]&(1<<lastPeriods-1)) >= badPeriods {
-			slowest := callsOf(t.readings[len(t.readings)-1].own).Slowest(kind)
-			return fmt.Errorf("rooms of kind %s %s%s", kind, symptom, slowest)
+			slowest := callstats.Slowest(nil, t.last.own.Calls, kind)
+			found = append(found, judge.New(api.Slow, kind, fmt.Sprintf("rooms of kind %s %s%s", kind, symptom, slowest)))
 		}
 	}
 	if excused {
 		t.busy++
 	}
-	return nil
+	return found
 }
 
 // slower describes how a pace is worse than both references, or returns "".

@@ -72,10 +72,3 @@ func (j *verdict) blameBuild(p *api.Problem) {
 		p.Detail, p.Do = strings.TrimPrefix(p.Detail+"; "+afterBuild(p), "; "), undo+p.Do
 	}
 }
-
-// HaltsRollout reports whether a problem is reason enough to reject a build with which it began. Those that a busy
-// machine can cause are not.
-func HaltsRollout(p api.Problem) bool {
-	c := conditionOf(p.Code)
-	return c != nil && c.haltsFrom != "" && urgency(p.Severity) <= urgency(c.haltsFrom)
-}

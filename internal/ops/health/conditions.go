@@ -24,8 +24,6 @@ type Condition struct {
 	symptomOf []*Condition
 	// byBuild is set if a bad build can cause the condition.
 	byBuild bool
-	// haltsFrom is the severity from which the condition halts the rollout of a build with which it began, if any does.
-	haltsFrom api.Severity
 	// diagnosed is set for the conditions of diagnose.go. They can be more severe than Severity, are recorded in the
 	// history, and outlast their evidence by lingerChecks.
 	diagnosed bool
@@ -145,13 +143,13 @@ var (
 		Do:     "Replace the files. The nodes reload them automatically."})
 	GoroutinesLeak = condition(byAll, api.Warning, "goroutines_leak", Condition{
 		Title: "Goroutines are leaking", Runbook: "LimpetMemoryGrows", Status: "leaking",
-		diagnosed: true, byBuild: true, haltsFrom: api.Warning,
+		diagnosed: true, byBuild: true,
 		Do: "The first stack in the node's /debug/pprof/goroutine?debug=1 shows where they wait, and which room started " +
 			"them. Restarting the node buys time."})
 	MemoryGrowing = condition(byAll, api.Warning, "memory_growing", Condition{
 		Title: "Memory keeps growing, although the load does not", Runbook: "LimpetMemoryGrows", Status: "memory grows",
 		symptomOf: []*Condition{GoroutinesLeak},
-		diagnosed: true, byBuild: true, haltsFrom: api.Critical,
+		diagnosed: true, byBuild: true,
 		Do: "The node's /debug/pprof/heap shows what holds the memory, and limpet query 'room, state order by state desc' " +
 			"the largest rooms. Restarting the node buys time."})
 	ShortOfResources = condition(byAll, api.Critical, "short_of_resources", Condition{
@@ -173,12 +171,12 @@ const findCostly = "limpet query 'room, cpu, code, tick, state order by cpu desc
 var (
 	CodeSlow = condition(byHosts, api.Warning, "code_slow", Condition{
 		Title: "The game's code is too slow", Runbook: "LimpetCodeSlow", Status: "slow code",
-		diagnosed: true, byBuild: true, haltsFrom: api.Critical, lasts: lagLasts,
+		diagnosed: true, byBuild: true, lasts: lagLasts,
 		Do: findCostly + ". On the host, /debug/pprof/profile shows where they compute, and " +
 			"/debug/pprof/goroutine?debug=1 where they wait. More hosts do not help."})
 	StateLarge = condition(byHosts, api.Warning, "state_large", Condition{
 		Title: "Encoding and sending rooms' state takes too long", Runbook: "LimpetCodeSlow", Status: "large state",
-		diagnosed: true, byBuild: true, haltsFrom: api.Critical, lasts: lagLasts,
+		diagnosed: true, byBuild: true, lasts: lagLasts,
 		Do: findCostly + ". Share or save less state, or less often. More hosts do not help."})
 	HostBusy = condition(byHosts, api.Warning, "host_busy", Condition{
 		Title: "Hosts are short of CPU", Runbook: "LimpetHostBusy", Status: "busy",
@@ -208,13 +206,17 @@ var (
 		Do: "limpet history names the rooms and the panics, and the hosts' logs have the stacks."})
 	HandlersFail = condition(byHosts, api.Warning, "handlers_fail", Condition{
 		Title: "The game's handlers are failing", Runbook: "LimpetHandlersFail", Counts: "calls", Status: "handlers fail",
-		diagnosed: true, byBuild: true, haltsFrom: api.Warning, lasts: 10,
+		diagnosed: true, byBuild: true, lasts: 10,
 		Do: "Fix the cause that the error names, such as a service that is down or a setting that is missing. If it is an " +
 			"ordinary rejection, return rooms.Refuse instead."})
 	BehaviorChanged = condition(byHosts, api.Warning, "behavior_changed", Condition{
 		Title: "The new build behaves very differently from the previous one", Status: "regressed", Runbook: "LimpetBehaviorChanged",
-		diagnosed: true, byBuild: true, haltsFrom: api.Warning,
-		Do: "If the change is intended, roll out with --canary 0. This report ends 15 minutes after the build's start."})
+		diagnosed: true, byBuild: true,
+		Do: "If the change is intended, do nothing: this report ends 15 minutes after the build's start."})
+	InputsUndecodable = condition(byHosts, api.Hint, "inputs_undecodable", Condition{ // a warning if many players send them
+		Title: "Players send inputs or requests that do not fit the game's types", Runbook: "LimpetHandlersFail",
+		diagnosed: true, byBuild: true,
+		Do: "Their clients are probably outdated. Keep the old types and fields until those are gone, or make the players update."})
 	HandlerErrors = condition(byHosts, api.Hint, "handler_errors", Condition{
 		Title: "The game's handlers have returned errors in the last minute", Runbook: "LimpetHandlersFail", Counts: "calls",
 		Do: "Players do not see these texts. For an ordinary rejection, return rooms.Refuse, which is not counted."})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
@@ -19,9 +19,7 @@ type diagnosis struct {
 	goroutines []goroutineTrend
 	states     stateWatch
 	handlers   handlerWatch
-	baseline   []api.Calls // of handlers
-	behavior   behaviorWatch
-	habits     []callstats.Count // the baseline of behavior
+	baseline   []api.Count // for the next process
 	found      []api.Problem
 }
 
@@ -36,16 +34,15 @@ func (d *diagnosis) check(l *Findings, cfg *Config, m *meter) {
 			u = cfg.Usage()
 		}
 		d.at = at
-		d.handlers.add(at, cfg.Calls.Read())
 		s := newSurvey(cfg.Rooms, u)
 		d.sample(l, s, m)
-		d.behavior.add(at, cfg.Calls.Counts(), s.kinds, m)
+		var build *api.NewBuild
 		if cfg.NewBuild != nil {
-			if p, ok := d.behavior.problem(l.node, cfg.NewBuild()); ok {
-				d.found = append(d.found, p)
-			}
+			build = cfg.NewBuild()
 		}
-		d.habits = d.behavior.baseline()
+		d.handlers.add(at, cfg.Calls, s.kinds)
+		d.found = append(d.found, d.handlers.problems(l.node, build)...)
+		d.baseline = d.handlers.Baseline()
 	}
 	for _, p := range d.found {
 		l.found = append(slices.DeleteFunc(l.found, func(o api.Problem) bool { return o.Code == p.Code }), p)
@@ -77,8 +74,6 @@ func (d *diagnosis) sample(l *Findings, s *survey, m *meter) {
 	if p, ok := m.failingRooms(l.node); ok {
 		d.found = append(d.found, p)
 	}
-	d.found = append(d.found, d.handlers.problems(l.node)...)
-	d.baseline = d.handlers.baseline()
 }
 
 func hasCode(all []api.Problem, code string) bool {
@@ -138,7 +133,7 @@ func (m *meter) failingRooms(node string) (p api.Problem, found bool) {
 }
 
 // newBuildFor is how long after the start of a build a problem is attributed to it.
-const newBuildFor = 15 * time.Minute
+const newBuildFor = judge.NewFor
 
 // markNewBuild marks the problems that a build can cause and that began shortly after b, which may be nil.
 func markNewBuild(found []api.Problem, b *api.NewBuild) {

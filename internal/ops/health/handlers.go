@@ -1,87 +1,95 @@
 package health
 
 import (
-	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 const (
-	callWindow   = time.Minute // errors older than this are ignored
-	criticalRate = 0.9         // of errors
+	criticalShare = 0.9                               // of a handler's calls that fail
+	callSamples   = int(time.Minute / sampleInterval) // over which the slowest handler is found
 )
 
-// handlerWatch finds the handlers that fail. Many games return errors for ordinary rejections, so errors are only a hint
-// unless a handler has never worked, or works half as often as it usually does.
+// handlerWatch turns the findings of package judge into problems.
 type handlerWatch struct {
-	past []callSample // of callWindow, oldest first
-	// usual holds the counts from before the window, also of the process's predecessors, except while a handler was failing.
-	usual   callstats.Table
-	failing map[api.Handler]bool
+	*judge.Watch
+	began, last time.Time     // of the samples
+	calls       [][]api.Calls // the last callSamples, oldest first
 }
 
-type callSample struct {
-	at    time.Time
-	calls callstats.Table
-}
-
-func (w *handlerWatch) add(now time.Time, calls []api.Calls) {
-	if w.past == nil {
-		w.past = []callSample{{at: now}}
+func (w *handlerWatch) add(now time.Time, stats *callstats.Stats, kinds kindTable) {
+	if w.calls == nil {
+		w.began, w.last, w.calls = now, now, [][]api.Calls{nil}
 	}
-	for len(w.past) > 1 && now.Sub(w.past[1].at) >= callWindow {
-		w.learn(w.usual, w.past[1].calls.Since(w.past[0].calls))
-		w.past = w.past[1:]
+	for name, k := range kinds {
+		stats.AddLoad(name, k.Rooms+k.Members, int(now.Unix()-w.last.Unix()))
 	}
-	w.past = append(w.past, callSample{now, callstats.NewTable(calls)})
+	w.last, w.calls = now, append(w.calls[max(0, len(w.calls)-callSamples):], stats.Read())
+	w.Add(now.Sub(w.began), stats.Counts())
 }
 
-// learn adds counts to usual, except for the handlers that are failing or have yet to work.
-func (w *handlerWatch) learn(usual, counts callstats.Table) {
-	ever := w.past[len(w.past)-1].calls.Untyped()
-	for h, c := range counts {
-		if all := ever[callstats.Untyped(h)]; !w.failing[h] && all.Errors < all.Calls {
-			usual.Add(c)
-		}
+// problems returns the findings, and hints at the errors and the undecodable data that are none. b may be nil.
+func (w *handlerWatch) problems(node string, b *api.NewBuild) (found []api.Problem) {
+	stage := judge.Fresh
+	if b == nil || w.last.Sub(b.Since) > judge.NewFor {
+		stage = judge.Established
+	} else if w.last.Sub(w.began) >= judge.SettleTime {
+		stage = judge.Settled
 	}
-}
-
-// recent returns the counts of the window.
-func (w *handlerWatch) recent() callstats.Table {
-	return w.past[len(w.past)-1].calls.Since(w.past[0].calls)
-}
-
-// problems returns the failing handlers, and a hint at the errors of the others.
-func (w *handlerWatch) problems(node string) (found []api.Problem) {
-	ever, usual := w.past[len(w.past)-1].calls.Untyped(), w.usual
-	fail, hint := HandlersFail.On(node, ""), HandlerErrors.On(node, "")
-	details := map[*api.Problem][]string{}
-	w.failing = map[api.Handler]bool{}
-	for _, c := range w.recent().Sorted() {
-		if c.Errors == 0 {
-			break
+	details := map[string][]string{}
+	report := func(condition *Condition, s api.Severity, c api.Count, text string) {
+		if !hasCode(found, condition.Code) {
+			found = append(found, condition.On(node, ""))
 		}
-		p, was := &hint, usual[c.Handler]
-		worse := c.Errors >= callstats.MinErrors && callstats.Rose(was, c) && callstats.Halved(was.ErrorRate(), c)
-		if worse || callstats.NeverWorks(ever[callstats.Untyped(c.Handler)]) && was.ErrorRate() < criticalRate {
-			if p, w.failing[c.Handler] = &fail, true; c.ErrorRate() >= criticalRate {
-				p.Severity = api.Critical
-			}
+		p := &found[slices.IndexFunc(found, func(p api.Problem) bool { return p.Code == condition.Code })]
+		if urgency(s) < urgency(p.Severity) {
+			p.Severity = s
 		}
-		if p.Count, p.Of = p.Count+int(c.Errors), p.Of+int(c.Calls); c.Kind != "" {
+		if p.Counts != "" {
+			p.Count, p.Of = p.Count+int(c.Events), p.Of+int(c.Events+c.Others)
+		}
+		if c.Kind != "" {
 			p.Kinds = withName(p.Kinds, c.Kind)
 		}
-		details[p] = append(details[p], callstats.Describe(c))
+		details[p.Code] = append(details[p.Code], text)
+		p.Detail = firstOf(details[p.Code])
 	}
-	for _, p := range []*api.Problem{&fail, &hint} {
-		if p.Detail = firstOf(details[p]); p.Count > 0 {
-			found = append(found, *p)
+	recent := w.Recent()
+	for _, f := range w.Judge(stage) {
+		condition, severity := classify(recent[f.Topic])
+		report(condition, severity, recent[f.Topic], f.Text)
+		delete(recent, f.Topic)
+	}
+	for _, c := range recent.Sorted() {
+		if condition := hints[c.Event]; condition != nil && c.Events > 0 {
+			report(condition, api.Hint, c, judge.Describe(c, api.Count{}))
 		}
 	}
 	return found
+}
+
+// hints has the events that are worth knowing in any number.
+var hints = map[api.EventType]*Condition{api.Errors: HandlerErrors, api.Undecodable: InputsUndecodable, api.Misfit: InputsUndecodable}
+
+// classify returns how the finding about a count is reported.
+func classify(c api.Count) (*Condition, api.Severity) {
+	switch c.Event {
+	case api.Errors:
+		if c.Share() >= criticalShare {
+			return HandlersFail, api.Critical
+		}
+		return HandlersFail, api.Warning
+	case api.Undecodable:
+		return InputsUndecodable, api.Warning
+	case api.Sent, api.Logged:
+		return BehaviorChanged, api.Warning
+	}
+	return BehaviorChanged, api.Critical
 }
 
 // nameSlowest adds to the problems of slow code which handler is slow.
@@ -90,19 +98,7 @@ func (w *handlerWatch) nameSlowest(found []api.Problem) {
 	for i := range found {
 		switch p := &found[i]; {
 		case p.Code == CodeSlow.Code, p.Code == RoomHot.Code, p.Code == RoomsStuck.Code, p.Code == RoomsLate.Code && !explained:
-			p.Detail = strings.TrimPrefix(p.Detail+w.recent().Slowest(p.Kinds...), "; ")
+			p.Detail = strings.TrimPrefix(p.Detail+callstats.Slowest(w.calls[0], w.calls[len(w.calls)-1], p.Kinds...), "; ")
 		}
 	}
-}
-
-// baseline returns the usual counts, including those of the window, for the next process.
-func (w *handlerWatch) baseline() (all []api.Calls) {
-	usual := maps.Clone(w.usual)
-	w.learn(usual, w.recent())
-	for _, c := range usual {
-		if c.Calls > 0 {
-			all = append(all, api.Calls{Handler: c.Handler, Calls: c.Calls, Errors: c.Errors})
-		}
-	}
-	return all
 }

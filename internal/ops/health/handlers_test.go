@@ -1,12 +1,13 @@
 package health
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 // play runs the host for d. In each second, of ten inputs of each type, the given numbers fail.
@@ -15,8 +16,8 @@ func (h *fakeHost) play(d time.Duration, steps, buys int) api.Health {
 		for typ, failed := range map[string]int{"Step": steps, "Buy": buys} {
 			c := h.calls.Counter(api.Handler{Kind: "reef", Name: "input", Type: typ})
 			c.Worked(10 - failed)
-			for range failed {
-				c.Failed("no rules")
+			for player := range failed {
+				c.Failed(fmt.Sprint(player), "no rules")
 			}
 		}
 	})
@@ -50,11 +51,33 @@ func TestFailingHandlers(t *testing.T) {
 func TestUsualErrorsSurviveAHandover(t *testing.T) {
 	old, h := newFakeHost("host-1"), newFakeHost("host-1")
 	old.play(20*time.Second, 0, 0)
-	h.diagnosis.handlers.usual = callstats.NewTable(old.Baseline())
+	h.diagnosis.handlers.Watch = judge.NewWatch(judge.NewTable(old.Baseline()))
 	h.build = &api.NewBuild{Build: "v2", Previous: "v1", Since: h.now}
 	got := h.play(20*time.Second, 0, 10)
 	if codesOf(got) != "handlers_fail critical" || got.Problems[0].After == nil ||
-		!strings.HasPrefix(got.Problems[0].Detail, `input Buy of kind reef failed in 190 of 190 calls, most often with "no rules"`) {
+		!strings.HasPrefix(got.Problems[0].Detail, `input Buy of kind reef failed in 190 of 190 calls (before: 0 of 190), most often with "no rules"`) {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestUndecodableInputsCountAtAnyTime(t *testing.T) {
+	for players, want := range map[int]string{1: "inputs_undecodable hint", 3: "inputs_undecodable warning"} {
+		h := newFakeHost("host-1")
+		c := h.calls.Counter(api.Handler{Kind: "reef", Name: "input"})
+		for _, d := range []time.Duration{15 * time.Second, 20 * time.Minute} {
+			h.run(d, func(int) {
+				c.Worked(5)
+				for i := range 6 {
+					c.Invalid(fmt.Sprint(i%players), "unknown input type \x1bStep")
+				}
+			})
+			got := verdictOf(h.report())
+			if codesOf(got) != want || !strings.Contains(append(got.Problems, got.Hints...)[0].Detail, `type \x1bStep`) {
+				t.Errorf("%d players, after %s: got %+v, want %s", players, d, got, want)
+			}
+		}
+		if got := codesOf(h.play(90*time.Second, 0, 0)); got != "" {
+			t.Errorf("after the clients' update: got %s", got)
+		}
 	}
 }

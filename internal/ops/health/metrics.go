@@ -26,7 +26,7 @@ var watchedMetrics = []string{
 	"limpet_gateway_auth_failed_total", "limpet_gateway_connections", "limpet_gateway_frames_total",
 	"limpet_gateway_joins_total", "limpet_gateway_sessions_waiting", "limpet_host_store_losses_total",
 	"limpet_host_store_recoveries_total", "limpet_journal_append_seconds", "limpet_journal_frozen_rooms",
-	"limpet_keys_current", "limpet_messages_stalled_seconds", "limpet_messages_total", "limpet_pressure_level",
+	"limpet_keys_current", "limpet_messages_stalled_seconds", "limpet_pressure_level",
 	"limpet_pressure_used_ratio",
 	"limpet_room_calls_hanging", "limpet_room_endings_total", "limpet_room_lateness_seconds", "limpet_rooms",
 	"limpet_rooms_broken", "limpet_store_originals", "limpet_store_round_trip_seconds", "limpet_store_set_aside_total", "limpet_task_runs_total",

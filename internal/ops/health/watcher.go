@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/timer"
@@ -101,11 +102,8 @@ type Config struct {
 	Usage func() pressure.Usage
 	// Rooms yields the rooms of a host.
 	Rooms iter.Seq[*Room]
-	// Calls counts the calls of a host's handlers. Baseline is from [Watcher.Baseline] of the previous process.
-	Calls    *callstats.Stats
-	Baseline []api.Calls
-	// Habits is from [Watcher.Habits] of the previous process.
-	Habits []callstats.Count
+	// Calls counts the events of a host's rooms. Its baseline is from [Watcher.Baseline] of the previous process.
+	Calls *callstats.Stats
 	// NewBuild returns the node's build if it has replaced another, with its start by the local clock, or nil.
 	NewBuild func() *api.NewBuild
 	// History receives the diagnoses.
@@ -124,17 +122,20 @@ type Watcher struct {
 	shown     []api.Problem       // what the gauge shows; owned by Run
 
 	mu       sync.Mutex
-	last     api.NodeHealth // guarded by mu, like baseline and habits
-	baseline []api.Calls
-	habits   []callstats.Count
+	last     api.NodeHealth // guarded by mu, like baseline and accepted
+	baseline []api.Count
+	accepted judge.Accepted
 }
 
 // NewWatcher returns a Watcher and registers the metric limpet_problems.
 func NewWatcher(cfg Config) *Watcher {
+	if cfg.Calls == nil {
+		cfg.Calls = new(callstats.Stats)
+	}
 	w := &Watcher{cfg: cfg, meter: meter{from: cfg.Metrics.Subset(watchedMetrics...)},
-		baseline: cfg.Baseline, habits: cfg.Habits,
+		baseline: cfg.Calls.Inherited,
 		diagnosis: diagnosis{trends: newMemoryTrends(), goroutines: newGoroutineTrends(),
-			handlers: handlerWatch{usual: callstats.NewTable(cfg.Baseline)}, behavior: behaviorWatch{usual: newCounts(cfg.Habits)}},
+			handlers: handlerWatch{Watch: judge.NewWatch(judge.NewTable(cfg.Calls.Inherited))}},
 		last: api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
 			Help: "1 if this node has the problem or sees it in the cluster, else 0; by code and severity."},
@@ -196,7 +197,7 @@ func (w *Watcher) once(now time.Time) {
 	w.show(append(w.ofCluster(view, h.Gone), found...))
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.last, w.baseline, w.habits = h, w.diagnosis.baseline, w.diagnosis.habits
+	w.last, w.baseline = h, w.diagnosis.baseline
 }
 
 // ofCluster returns the cluster-wide problems that this node can detect from its view alone.
@@ -293,16 +294,17 @@ func (w *Watcher) Latest() api.NodeHealth {
 	return w.last
 }
 
-// Baseline returns how often the handlers usually fail. It is safe for concurrent use.
-func (w *Watcher) Baseline() []api.Calls {
+// Accept leaves the topics of some findings out of the baseline, so that the next build sets what is usual for them. It is safe
+// for concurrent use.
+func (w *Watcher) Accept(a judge.Accepted) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.baseline
+	w.accepted = a
 }
 
-// Habits returns the counts with which the next build is compared. It is safe for concurrent use.
-func (w *Watcher) Habits() []callstats.Count {
+// Baseline returns the counts with which the next build is compared. It is safe for concurrent use.
+func (w *Watcher) Baseline() []api.Count {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.habits
+	return slices.DeleteFunc(slices.Clone(w.baseline), func(c api.Count) bool { return w.accepted.Has(c.Topic) })
 }

@@ -151,9 +151,9 @@ type response struct {
 func (w *response) count(c *callstats.Counter, v any) {
 	switch {
 	case v != nil && v != http.ErrAbortHandler:
-		c.Failed(fmt.Sprint("panic: ", v))
+		c.Failed(callstats.Nobody, fmt.Sprint("panic: ", v))
 	case w.failure != "":
-		c.Failed(w.failure)
+		c.Failed(callstats.Nobody, w.failure)
 	default:
 		c.Worked(1)
 	}

@@ -147,6 +147,7 @@ func (r *Room) Respond(id rooms.ResponseID, data []byte, failure error) error {
 	}
 	r.commit.Changed()
 	if m := r.members[k.Member]; m != nil {
+		r.serving(m)
 		code, data := r.responseOf(m, data, r.returned(OnRequest, "", failure))
 		r.respond(m, wire.Input(k.N), code, data)
 		return nil

@@ -1,14 +1,17 @@
 package actor
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
+	"strconv"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Panic is the error of a room whose handler panicked.
@@ -29,15 +32,42 @@ type Calls interface {
 // Observer is an optional interface of Calls, for what a game does on purpose.
 // Its methods are not called during a replay.
 type Observer interface {
+	// Serving reports the member, and Receiving the room, whose event the handler
+	// is about to get.
+	Serving(Player)
+	Receiving(from string)
 	// Took reports the data of an input or a request that has a route.
 	Took(h Handler, typ string, data []byte)
 	// Kicked and Closed report calls by the handler.
-	Kicked(reason string)
+	Kicked(who Player, reason string)
 	Closed(reason string)
 	// Left reports a member that has left an open room without being kicked.
 	Left(last bool)
 	// Transferred reports the outcome of a transfer to a kind.
-	Transferred(kind string, err error)
+	Transferred(player, kind string, err error)
+}
+
+// Player is a member, for an Observer.
+type Player interface {
+	// PlayerKey returns a text that, where possible, is the same for all
+	// memberships of one player.
+	PlayerKey() string
+}
+
+// PlayerKey implements Player.
+func (m *member) PlayerKey() string {
+	if m.identity.user != "" {
+		return m.identity.user
+	}
+	_, address, guest := peer.CutClient(m.identity.claims)
+	return cmp.Or(guest, address, strconv.FormatUint(uint64(m.id), 36))
+}
+
+// serving tells the Observer whose event is next.
+func (r *Room) serving(m *member) {
+	if o := r.observer(); o != nil {
+		o.Serving(m)
+	}
 }
 
 // observer returns the room's Observer, or nil.
@@ -99,6 +129,7 @@ func (r *Room) Failure() error { return r.failure }
 func (r *Room) enter(m *member, n wire.Input) {
 	var p Poison
 	if m != nil {
+		r.serving(m)
 		p.Member, p.N = m.id, n
 		if n > 0 {
 			p.Instance = m.instance
@@ -225,6 +256,9 @@ func (r *Room) onInput(m *member, n wire.Input, payload []byte) {
 // itself if n is 0.
 func (r *Room) onLeave(m *member, why rooms.Reason, n wire.Input) {
 	defer r.noteLeft(why)
+	if r.depth == 0 {
+		r.serving(m)
+	}
 	if why = r.leaveReason(m, why); n == 0 {
 		r.call(callOf(callLeave, m.id, "", 0), "", func() { r.game.handler.Leave(r, m, why) })
 		return

@@ -186,7 +186,7 @@ func (r *Room) kick(m *member, reason string) {
 	}
 	r.resendMissed()
 	if o := r.observer(); o != nil && r.depth > 0 {
-		o.Kicked(reason)
+		o.Kicked(m, reason)
 	}
 	k := kickedID{ID: m.id, Text: reason, saved: r.commit.BeforeOutput()}
 	r.kicked = recent.Append(r.kicked, k, maxKicked)

@@ -137,6 +137,9 @@ func (rt *router) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, er
 
 // Receive implements rooms.Receiver.
 func (rt *router) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
+	if o := r.(*Room).observer(); o != nil {
+		o.Receiving(msg.From)
+	}
 	return rt.call(route.Message, route.Event{Room: r, Peer: msg.From, Data: msg.Data})
 }
 

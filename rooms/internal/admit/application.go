@@ -2,6 +2,7 @@ package admit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,9 @@ type Application struct {
 	attach   *peer.Attach
 	seatless bool
 }
+
+// PlayerKey identifies the applicant across applications, or is empty.
+func (a *Application) PlayerKey() string { return cmp.Or(a.who.User, a.who.Guest, a.who.Address) }
 
 // Join returns the port and the attach that wait for the application, or nil if
 // it is not for a client's join.

@@ -75,9 +75,9 @@ func (a *admitter) start(ctx context.Context, kind string, app *admit.Applicatio
 			if err == nil {
 				a.counts[kind].Worked(1)
 			} else if isRefusal(err) {
-				a.counts[kind].Refused(refusalText(err))
+				a.counts[kind].Refused(app.PlayerKey(), refusalText(err))
 			} else {
-				a.counts[kind].Failed(fmt.Sprint(redact.Quoted(err)))
+				a.counts[kind].Failed(app.PlayerKey(), fmt.Sprint(redact.Quoted(err)))
 			}
 			a.took.WithLabelValues(kind).Observe(time.Since(began).Seconds())
 			report(actor.AdmitResult{Application: app, Data: result, Err: err})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/wire"
@@ -138,7 +138,7 @@ func TestAdmitFailsOnlyItsOwnPlayer(t *testing.T) {
 		if b.want(3, "attached"); b.joined.Load() != 2 {
 			t.Errorf("Join was called %d times", b.joined.Load())
 		}
-		if got := callstats.NewTable(b.host.Calls.Read())[api.Handler{Kind: "bouncer", Name: "admit"}]; got.Calls != 7 || got.Errors != 4 {
+		if got := judge.NewTable(b.host.Calls.Counts())[api.Topic{Kind: "bouncer", Event: api.Errors, Of: "admit"}]; got.Others != 3 || got.Events != 4 {
 			t.Errorf("counted %+v", got)
 		}
 	})

@@ -158,7 +158,7 @@ func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error
 		return refused
 	}
 	s.log.Error().Err(cause).Str("room", string(f.id)).Uint64("epoch", uint64(g.Claim.Epoch)).Msg(reason.LogRoomDoesNotLoad)
-	s.loadFailed(f.id)
+	s.loadFailed(f.id, cause)
 	wait := max(brokenPause, s.quarantine.remaining(f.id, s.clock.At(time.Now())))
 	if errors.Is(cause, errSlowStart) { // each attempt leaks a goroutine
 		wait = failureWindow

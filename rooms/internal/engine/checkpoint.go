@@ -188,6 +188,7 @@ func (r *room) storeFirst(req snapshot.SaveRequest) error {
 // operators are notified.
 func (r *room) checkpointRefused(now time.Time, err error) {
 	if !r.save.IsRejected() {
+		countFailure(r.host.Calls, r.id, "could not be saved", err)
 		r.host.Supervisor.failures.refused.Add(1)
 		r.log().Error().Err(err).Msg("checkpoint rejected: durable acks pause, and a crash would roll the room back to " +
 			"its last checkpoint")

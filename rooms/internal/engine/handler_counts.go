@@ -62,7 +62,7 @@ func (k *kindHandlers) counter(h actor.Handler, typ string) *callstats.Counter {
 	return k.untyped[h]
 }
 
-// handlerCounts counts a room's calls. It is owned by the goroutine that runs the room, except for samples.
+// handlerCounts counts a room's calls. It is owned by the goroutine that runs the room, except for samples and logged.
 type handlerCounts struct {
 	kind *kindHandlers
 	// Consecutive inputs of one type that have worked are added at once, because all rooms of a kind share its counter.
@@ -70,9 +70,37 @@ type handlerCounts struct {
 	worked int32
 	// samples is how often the watchdog has found the room in a call since the last one was attributed.
 	samples atomic.Int32
+
+	// Of the current step.
+	logged  atomic.Int32 // lines
+	serving actor.Player // the last one, or nil
+	sender  string       // of the last typed message
 }
 
-func (c *handlerCounts) returned(h actor.Handler, typ string, err error) {
+// player returns the key of the player to whom an event is attributed.
+func (c *handlerCounts) player() string {
+	if c.serving == nil {
+		return callstats.Nobody
+	}
+	return c.serving.PlayerKey()
+}
+
+// source is like player, for a handler's result. For a message, the pair of rooms stands in for the player behind it.
+func (c *handlerCounts) source(a *actor.Room, h actor.Handler) string {
+	if h == actor.OnMessage {
+		return c.sender + a.Name()
+	}
+	return c.player()
+}
+
+// sent counts messages to other rooms.
+func (c *handlerCounts) sent(n uint64) {
+	if n > 0 {
+		c.kind.tallies.sent.AddEvents(c.player(), int(n))
+	}
+}
+
+func (c *handlerCounts) returned(a *actor.Room, h actor.Handler, typ string, err error) {
 	counter := c.kind.counter(h, typ)
 	if c.samples.Load() > 0 {
 		c.attribute(counter)
@@ -81,7 +109,7 @@ func (c *handlerCounts) returned(h actor.Handler, typ string, err error) {
 		return
 	}
 	if counter != c.last {
-		c.flush()
+		c.flushWorked()
 		c.last = counter
 	}
 	switch _, invalid := err.(route.Error); {
@@ -90,11 +118,11 @@ func (c *handlerCounts) returned(h actor.Handler, typ string, err error) {
 	case err == nil:
 		counter.Worked(1)
 	case isRefusal(err):
-		counter.Refused(refusalText(err))
+		counter.Refused(c.source(a, h), refusalText(err))
 	case invalid && h != actor.OnMessage: // a message comes from the game's own code
-		counter.Invalid()
+		counter.Invalid(c.player(), err.Error())
 	default:
-		counter.Failed(fmt.Sprint(err)) // unlike err.Error, it survives a panic
+		counter.Failed(c.source(a, h), fmt.Sprint(err)) // unlike err.Error, it survives a panic
 	}
 }
 
@@ -113,6 +141,14 @@ func refusalText(err error) string {
 
 // flush is called at the end of each step.
 func (c *handlerCounts) flush() {
+	c.flushWorked()
+	if c.logged.Load() > 0 {
+		c.kind.tallies.logged.AddEvents(c.player(), int(c.logged.Swap(0)))
+	}
+	c.serving, c.sender = nil, ""
+}
+
+func (c *handlerCounts) flushWorked() {
 	if c.worked > 0 {
 		c.last.Worked(int(c.worked))
 		c.worked = 0
@@ -124,8 +160,8 @@ func (c *handlerCounts) attribute(to *callstats.Counter) {
 }
 
 // ended attributes the samples to the room's current call. If that has returned, and is one that reports its result,
-// it leaves them to returned, which knows the type.
-func (c *handlerCounts) ended(a *actor.Room, returned bool) {
+// it leaves them to returned, which knows the type. It returns the call's name.
+func (c *handlerCounts) ended(a *actor.Room, returned bool) (name string) {
 	name, reports := otherMethods, true
 	switch p, blamed := a.Poisoned(); {
 	case !blamed: // such as State and Shared, or a Tick that hangs
@@ -142,4 +178,5 @@ func (c *handlerCounts) ended(a *actor.Room, returned bool) {
 	if !returned || !reports {
 		c.attribute(c.kind.timed[name])
 	}
+	return name
 }

@@ -351,12 +351,13 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 			journal: snapshot.Journal{Base: on.room.Journal}}
 		ready, err := ho.starter.prepare(f.kind, on.Claim, from, now)
 		if err != nil {
+			countFailure(ho.supervisor.calls, f.id, "did not load or start", err)
 			ho.supervisor.failures.loads.Add(1)
 			return err
 		}
 		file.Free(on.room)
 		if r, err = ho.starter.start(f.kind, on.grant, ready, startState{seq: from.seq, journal: from.journal}, now); err != nil {
-			ho.supervisor.loadFailed(f.id)
+			ho.supervisor.loadFailed(f.id, err)
 		}
 		return err
 	})

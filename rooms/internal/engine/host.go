@@ -97,6 +97,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.initStore()
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
+	h.Supervisor.calls = h.Calls
 	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: &h.Health.stalls}
 	h.Originals = newOriginals(&h.cfg, h.clock, h.table, kinds, h.Supervisor)
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)

@@ -312,7 +312,7 @@ func (in *incomingMigrations) start(a *incomingMigration, epoch wire.Epoch, how 
 		startState{seq: a.Saves, journal: snapshot.Journal{Base: a.Journal}}, time.Now())
 	if err != nil {
 		in.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to start migrated room")
-		in.supervisor.loadFailed(a.Room)
+		in.supervisor.loadFailed(a.Room, err)
 		return "start_failed"
 	}
 	r.arrived = true

@@ -315,6 +315,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 
 // endFailed ends an instance whose code panicked.
 func (r *room) endFailed(f *failedError) {
+	countFailure(r.host.Calls, r.id, "failed", f.err)
 	r.host.Supervisor.failures.panics.Add(1)
 	a := r.recordFailure(f)
 	if a.again {

@@ -88,6 +88,7 @@ func (h *Host) loadWithoutFailedCalls(k rooms.Kind, g grant) (*room, error) {
 		if failed == maxFailedCalls || !errors.As(err, new(callFailedError)) {
 			return r, err
 		}
+		countFailure(h.Calls, g.Claim.Room, "failed", err)
 		h.Supervisor.failures.panics.Add(1)
 		ev := h.log.Error().Err(err).Str("room", string(g.Claim.Room))
 		if p, ok := errors.AsType[*actor.Panic](err); ok {
@@ -114,7 +115,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
 		Settings: from.made.Settings, Request: from.made.ID,
-		Host: string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}, p.calls.counts.kind.tallies))), Seed: seed(),
+		Host: string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}, p.calls))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
 			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },

@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/process"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -24,6 +25,7 @@ type Supervisor struct {
 	clock  *clock.Clock
 	table  *roomTable
 	claims *claimer
+	calls  *callstats.Stats
 
 	quarantine *quarantine
 	breakdowns *breakdowns
@@ -52,7 +54,8 @@ func (s *Supervisor) Failures() api.Failures {
 }
 
 // loadFailed counts a room that failed to load or start.
-func (s *Supervisor) loadFailed(id wire.RoomID) {
+func (s *Supervisor) loadFailed(id wire.RoomID, cause error) {
+	countFailure(s.calls, id, "did not load or start", cause)
 	s.failures.loads.Add(1)
 	s.quarantine.record(id, s.clock.At(time.Now()), true)
 }

@@ -1,21 +1,27 @@
 package engine
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"path"
+	"strings"
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // kindTallies counts what the rooms of a kind do, so that a new build can be compared with the previous one. It is constant.
 type kindTallies struct {
-	kicked, closed, logged *callstats.Tally
-	transfers              map[string]*callstats.Tally // by the target's kind; "" for those that the host lacks
-	routes                 [len(handlerNames)][]sampledRoute
+	kicked, closed, logged, sent *callstats.Tally
+	transfers                    map[string]*callstats.Tally // by the target's kind; "" for those that the host lacks
+	routes                       [len(handlerNames)][]sampledRoute
 }
 
 type sampledRoute struct {
@@ -24,28 +30,37 @@ type sampledRoute struct {
 }
 
 func newKindTallies(stats *callstats.Stats, k *rooms.Kind, kinds map[string]*rooms.Kind) *kindTallies {
-	tally := func(e callstats.Event, of string) *callstats.Tally {
-		return stats.Tally(callstats.Topic{Kind: k.Name, Event: e, Of: of})
+	tally := func(e api.EventType, of string) *callstats.Tally {
+		return stats.Tally(api.Topic{Kind: k.Name, Event: e, Of: of})
 	}
-	t := &kindTallies{kicked: tally(callstats.Kicked, ""), closed: tally(callstats.Closed, ""), logged: tally(callstats.Logged, ""),
-		transfers: map[string]*callstats.Tally{"": tally(callstats.TransferFailed, "")}}
+	t := &kindTallies{kicked: tally(api.Kicked, ""), closed: tally(api.Closed, ""), logged: tally(api.Logged, ""),
+		sent: tally(api.Sent, ""), transfers: map[string]*callstats.Tally{"": tally(api.TransferFailed, "")}}
 	for name := range kinds {
-		t.transfers[name] = tally(callstats.TransferFailed, name)
+		t.transfers[name] = tally(api.TransferFailed, name)
 	}
 	for _, h := range []actor.Handler{actor.OnInput, actor.OnRequest} {
 		for _, r := range k.Routes {
 			if r := route.Route(r); string(r.Role()) == handlerNames[h] {
-				t.routes[h] = append(t.routes[h], sampledRoute{r, tally(callstats.Misfit, handlerNames[h]+" "+r.Name())})
+				t.routes[h] = append(t.routes[h], sampledRoute{r, tally(api.Misfit, handlerNames[h]+" "+r.Name())})
 			}
 		}
 	}
 	return t
 }
 
-// Run implements zerolog.Hook, for the logs of rooms.
-func (t *kindTallies) Run(_ *zerolog.Event, _ zerolog.Level, message string) { t.logged.Add(message) }
+// Run implements zerolog.Hook, for the room's log. Any goroutine may call it.
+func (p *callWatch) Run(_ *zerolog.Event, _ zerolog.Level, message string) {
+	p.counts.kind.tallies.logged.Note(message)
+	p.counts.logged.Add(1)
+}
 
 var _ actor.Observer = (*callWatch)(nil)
+
+// Serving attributes the step's events to a player.
+func (p *callWatch) Serving(who actor.Player) { p.counts.serving = who }
+
+// Receiving notes the sender of a message.
+func (p *callWatch) Receiving(from string) { p.counts.sender = from }
 
 // Took checks whether some of the players' data fits its type.
 func (p *callWatch) Took(h actor.Handler, typ string, data []byte) {
@@ -56,7 +71,7 @@ func (p *callWatch) Took(h actor.Handler, typ string, data []byte) {
 			continue
 		}
 		if text := r.Misfit(data); text != "" {
-			r.misfits.Add(text)
+			r.misfits.Add(p.counts.player(), text)
 		} else {
 			r.misfits.AddOthers(1)
 		}
@@ -64,12 +79,14 @@ func (p *callWatch) Took(h actor.Handler, typ string, data []byte) {
 }
 
 // Kicked counts a kick.
-func (p *callWatch) Kicked(reason string) { p.counts.kind.tallies.kicked.Add(reason) }
+func (p *callWatch) Kicked(who actor.Player, reason string) {
+	p.counts.kind.tallies.kicked.Add(who.PlayerKey(), reason)
+}
 
 // Closed counts a room that has closed itself.
 func (p *callWatch) Closed(reason string) {
 	p.closedItself = true
-	p.counts.kind.tallies.closed.Add(reason)
+	p.counts.kind.tallies.closed.Add(cmp.Or(p.counts.player(), p.actor.Name()), reason)
 }
 
 // Left counts the alternative to a kick and, for the last member, to a close.
@@ -81,7 +98,7 @@ func (p *callWatch) Left(last bool) {
 }
 
 // Transferred counts a transfer, unless the target has refused it.
-func (p *callWatch) Transferred(kind string, err error) {
+func (p *callWatch) Transferred(player, kind string, err error) {
 	all := p.counts.kind.tallies.transfers
 	t := all[kind]
 	if t == nil {
@@ -90,6 +107,16 @@ func (p *callWatch) Transferred(kind string, err error) {
 	if err == nil {
 		t.AddOthers(1)
 	} else if !isRefusal(err) {
-		t.Add(fmt.Sprintf("%s: %v", kind, err))
+		t.Add(player, fmt.Sprintf("%s: %v", kind, err))
 	}
+}
+
+// countFailure records the kind and the cause of a room's failure, for the rollout that it may halt. how is a constant phrase.
+func countFailure(stats *callstats.Stats, id wire.RoomID, how string, cause error) {
+	text, _, _ := strings.Cut(cause.Error(), "\n")
+	if p, ok := errors.AsType[*actor.Panic](cause); ok {
+		function, place, _ := strings.Cut(p.At(), " ")
+		text = fmt.Sprintf("panic in %s (%s): %v", path.Base(function), path.Base(place), p.Value)
+	}
+	stats.Tally(api.Topic{Kind: id.Kind(), Event: api.RoomFailed, Of: how}).Add(callstats.Nobody, text)
 }

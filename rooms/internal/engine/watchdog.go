@@ -71,7 +71,9 @@ func (p *callWatch) End() bool {
 }
 
 // Returned counts a handler's result.
-func (p *callWatch) Returned(h actor.Handler, typ string, err error) { p.counts.returned(h, typ, err) }
+func (p *callWatch) Returned(h actor.Handler, typ string, err error) {
+	p.counts.returned(p.actor, h, typ, err)
+}
 
 // releaseSlot frees the room's slot in the memory that the parent process reads.
 func (p *callWatch) releaseSlot() {
@@ -125,7 +127,8 @@ func (s *Supervisor) watch(ctx context.Context) error {
 		for _, r := range all {
 			r.calls.sample()
 			if s.stuck.abandon(r) {
-				r.calls.counts.ended(r.calls.actor, false)
+				call := r.calls.counts.ended(r.calls.actor, false)
+				countFailure(s.calls, r.id, "hung", errors.New("no return from "+call))
 				s.lag.delayed(r, history.CauseRoom, now.Add(-stuckAfter*watchInterval), now, "its code did not return")
 				s.failures.stuck.Add(1)
 				s.table.running.Go(r.abandon)

@@ -1,0 +1,165 @@
+package judge
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/callstats"
+)
+
+const period = 5 * time.Second
+
+// habit is how often one event occurs in a game.
+type habit struct {
+	event     api.EventType
+	occasions float64 // per player and period
+	share     float64
+}
+
+// game is a random game. Its players differ in how active and how clumsy they are, and repeat what has not worked.
+type game struct {
+	*rand.Rand
+	players int
+	habits  []habit
+	pest    float64 // events of each habit, per period, that one more player causes
+}
+
+func newGame(seed int) *game {
+	g := &game{Rand: rand.New(rand.NewPCG(uint64(seed), 0))}
+	g.players = int(g.between(1, 60))
+	for _, e := range []api.EventType{api.Errors, api.Undecodable, api.Refused, api.Kicked, api.Closed, api.TransferFailed, api.Misfit, api.Sent, api.Logged} {
+		g.habits = append(g.habits, habit{e, g.between(0.01, 3), g.between(0.001, 1)})
+	}
+	g.habits[1].share /= 20 // a fifth of undecodable inputs is a finding with any build
+	return g
+}
+
+// between returns a number whose logarithm is uniform.
+func (g *game) between(low, high float64) float64 { return low * math.Pow(high/low, g.Float64()) }
+
+// play runs a process for d, and passes its counts to read, which may be nil, after each period. It returns the last ones.
+func (g *game) play(d time.Duration, read func(time.Duration, []api.Count)) []api.Count {
+	var stats callstats.Stats
+	players := max(1, int(float64(g.players)*g.between(0.5, 2))) // rooms move, and players come and go
+	for age := period; age <= d; age += period {
+		stats.AddLoad("reef", players+1, int(period.Seconds()))
+		for _, h := range g.habits {
+			topic := api.Topic{Kind: "reef", Event: h.event}
+			if h.event == api.TransferFailed {
+				topic.Of = "duel"
+			}
+			t := stats.Tally(topic)
+			for range int(h.occasions*float64(players)*g.ExpFloat64() + g.Float64()) {
+				who := int(float64(players) * g.Float64() * g.Float64())
+				if g.Float64() >= math.Pow(h.share, 0.8+0.1*float64(who%5)) {
+					t.AddOthers(1)
+					continue
+				}
+				for again := true; again; again = g.IntN(3) == 0 {
+					t.AddEvents(strconv.Itoa(who), 1)
+				}
+				if g.pest > 0 {
+					t.AddEvents("pest", 1)
+				}
+			}
+			for range int(g.pest) {
+				t.AddEvents("pest", 1)
+			}
+		}
+		if read != nil {
+			read(age, stats.Counts())
+		}
+	}
+	return stats.Counts()
+}
+
+// rollout plays for some minutes, calls change, and returns the first findings about the next process.
+func (g *game) rollout(change func()) (found []Finding) {
+	w := NewWatch(NewTable(g.play(time.Duration(g.between(1, 6)*float64(time.Minute)), nil)))
+	change()
+	g.play(95*time.Second, func(age time.Duration, counts []api.Count) {
+		stage := Fresh
+		if age >= SettleTime {
+			stage = Settled
+		}
+		w.Add(age, counts)
+		if found == nil {
+			found = w.Judge(stage)
+		}
+	})
+	return found
+}
+
+func TestUnchangedBuildsAreNotHalted(t *testing.T) {
+	rollouts := 10_000
+	if testing.Short() {
+		rollouts = 1000
+	}
+	halted := 0
+	for seed := range rollouts {
+		if found := newGame(seed).rollout(func() {}); found != nil {
+			halted++
+			t.Log(seed, found)
+		}
+	}
+	if halted*1000 > rollouts {
+		t.Errorf("%d of %d rollouts were halted, want at most one in a thousand", halted, rollouts)
+	}
+}
+
+func TestOnePlayerChangesNoBehavior(t *testing.T) {
+	for seed := range 200 {
+		g := newGame(seed)
+		g.habits = g.habits[1:] // one player can show that a handler no longer works at all
+		if found := g.rollout(func() { g.pest = g.between(1, 200) }); found != nil {
+			t.Error(seed, found)
+		}
+	}
+}
+
+func TestBadBuildsAreHalted(t *testing.T) {
+	for seed := range 90 {
+		g := newGame(seed)
+		g.players = 12 + seed/3
+		h := &g.habits[seed%len(g.habits)]
+		h.occasions, h.share = max(h.occasions, 0.5), min(h.share, 0.05)
+		found := g.rollout(func() {
+			h.share = 1
+			if h.event == api.Sent || h.event == api.Logged {
+				h.occasions = 100
+			}
+		})
+		if len(found) != 1 || found[0].Event != h.event {
+			t.Errorf("seed %d: got %v, want a finding about %s", seed, found, h.event)
+		}
+	}
+}
+
+func TestAcceptingOneFindingKeepsTheOthers(t *testing.T) {
+	found := []Finding{
+		{Topic: api.Handler{Kind: "shop", Name: "request", Type: "Sell"}.Topic(api.Errors)},
+		{Topic: api.Handler{Name: "http", Type: "GET /items/{id}"}.Topic(api.Errors)},
+		New(api.Memory, "", ""), New(api.Retired, "shop", ""), New(api.Retired, "shop2", ""),
+	}
+	all := []string{"errors:http-GET-items-id", "errors:shop/request-Sell", "memory", "retired:shop", "retired:shop2"}
+	for i, name := range all {
+		got := Names(fmt.Errorf("halted: %w", Accepted{name}.Check(found...)))
+		if want := slices.Delete(slices.Clone(all), i, i+1); !slices.Equal(got, want) || CheckName(name) != nil {
+			t.Errorf("with %s: got %v, want %v", name, got, want)
+		}
+	}
+	if err := (Accepted{"errors:shop"}).Check(found[0]); err != nil {
+		t.Errorf("a kind does not cover its handlers: %v", err)
+	}
+	for _, name := range []string{"shop", "retired", "retired:", "memory:shop", "failed:shop"} {
+		if CheckName(name) == nil {
+			t.Errorf("%q is a valid name", name)
+		}
+	}
+}
