@@ -3,11 +3,14 @@
 package serve
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/wire"
 )
 
 func TestRetiringAKind(t *testing.T) {
@@ -33,4 +36,33 @@ func TestRetiringAKind(t *testing.T) {
 	if strings.Contains(out, "ACCEPT") || strings.Contains(out, "intended") {
 		t.Errorf("install halts, or the service's reloads would accept the finding too:\n%s", out)
 	}
+}
+
+func TestRenamedFieldIsNotReadAsZero(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1"})
+	server := m.serve("--hosts", "1")
+	ctx, old := wait.Context(t), []byte(`{"type":"Sell","Price":40}`)
+	ann := m.join(client.NewGuest, 0)
+	room, err := ann.Join(ctx, wire.ModeJoinOrCreate, "shop", "one", old)
+	must(t, err)
+	check := func(next, sales string) {
+		t.Helper()
+		_, err := room.Send(old)
+		must(t, err)
+		_, asked := room.Request(ctx, old)
+		_, joined := ann.Join(ctx, wire.ModeJoinOrCreate, "shop", "two", old)
+		if text := fmt.Sprint(asked, joined); strings.Count(text, "Sell.Price belongs to another version") != 2 {
+			t.Errorf("the old client's request and join get: %s", text)
+		}
+		if got, err := room.Request(ctx, []byte(next)); string(got) != sales {
+			t.Errorf("the sales are %s, %v; want %s", got, err, sales)
+		}
+	}
+	m.upload("mygame", variant{Version: "v2", Renames: true})
+	m.run(0, "request Sell.Price is removed; old clients send it instead of Ask", "reload", "--watch-for", "1ms")
+	check(`{"type":"Sell","Ask":7}`, "[40,7]")
+	server.stop()
+	m.serve("--hosts", "1")
+	check(`{"type":"Sell","sentAt":123}`, "[40,7,0]") // no build has had that field
 }

@@ -27,6 +27,7 @@ type variant struct {
 	Fault        string `json:",omitempty"` // load, start (which a rehearsal does not notice), exit, or later (once a file exists)
 	StateVersion uint32 `json:",omitempty"`
 	OneWay       bool   `json:",omitempty"`
+	Renames      bool   `json:",omitempty"` // a sale has an Ask instead of a Price
 	Forgets      bool   `json:",omitempty"` // it has no place for the count
 }
 
@@ -90,7 +91,34 @@ func (v variant) run() {
 			_, _ = fmt.Fprint(w, "route ", v.Version, " ", resp.StatusCode)
 		}
 	})
-	os.Exit(host.Command(args, os.Stdout, os.Stderr, kind))
+	os.Exit(host.Command(args, os.Stdout, os.Stderr, kind, v.shop()))
+}
+
+// shop is a kind that lists the prices in its joins, inputs and requests.
+func (v variant) shop() rooms.Kind {
+	if v.Renames {
+		type Sell struct{ Ask int }
+		return shopOf(func(s Sell) int { return s.Ask })
+	}
+	type Sell struct{ Price int }
+	return shopOf(func(s Sell) int { return s.Price })
+}
+
+type shop struct {
+	rooms.Base
+	Sales []int
+}
+
+func (s *shop) State() any { return s }
+
+func shopOf[In any](price func(In) int) rooms.Kind {
+	sell := func(s *shop, _ rooms.Room, _ rooms.Member, in In) error {
+		s.Sales = append(s.Sales, price(in))
+		return nil
+	}
+	list := func(s *shop, r rooms.Room, m rooms.Member, in In) (*[]int, error) { return &s.Sales, sell(s, r, m, in) }
+	return rooms.Kind{Name: "shop", Durability: rooms.Journal(), New: func() rooms.Handler { return new(shop) },
+		Routes: []rooms.Route{rooms.OnJoin(sell), rooms.OnInput(sell), rooms.OnRequest(list)}}
 }
 
 // counter counts inputs, and responds to each with a reply.

@@ -307,9 +307,13 @@ func (o *rolloutFlags) plan(ctx context.Context, hosts []api.NodeReport, out io.
 		for _, c := range s.Changes {
 			fmt.Fprintf(out, "  %s\n", c)
 		}
+		breaks := slices.Clone(s.ClientChanges)
 		for _, c := range s.SharedChanges {
-			if o.isNews(c.String()) { // the same on most hosts
-				fmt.Fprintf(out, "  %s\n", c)
+			breaks = append(breaks, c.String())
+		}
+		for _, line := range breaks {
+			if o.isNews(line) { // the same on most hosts
+				fmt.Fprintf(out, "  %s\n", line)
 			}
 		}
 		for _, f := range o.retired(s) {

@@ -89,13 +89,12 @@ func TestRollbackDropsKindsWithoutRooms(t *testing.T) {
 		plan            api.RestartState
 		rollsBack, want bool
 	}{
-		"unused":       {api.RestartState{Gone: []string{"lagoon"}}, true, true},
-		"in use":       {api.RestartState{Gone: []string{"lagoon", "reef"}}, true, false},
-		"older states": {api.RestartState{Gone: []string{"lagoon"}, Older: true}, true, false},
-		"an upgrade":   {api.RestartState{Gone: []string{"lagoon"}}, false, false},
+		"unused":     {api.RestartState{Gone: []string{"lagoon"}}, true, true},
+		"in use":     {api.RestartState{Gone: []string{"lagoon", "reef"}}, true, false},
+		"an upgrade": {api.RestartState{Gone: []string{"lagoon"}}, false, false},
 	} {
-		c.plan.Vitals = vitals
-		if got := (&rolloutFlags{rollsBack: c.rollsBack}).dropsUnusedKinds(c.plan); got != c.want {
+		c.plan.Vitals, c.plan.Next = vitals, new(api.Description)
+		if got := (&rolloutFlags{rollsBack: c.rollsBack}).retired(c.plan) == nil; got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

@@ -175,6 +175,7 @@ func compareKinds(s *RestartState, now, next *description, written func(kind str
 			continue
 		}
 		compareKind(s, k, *n, written(k.Kind))
+		s.ClientChanges = append(s.ClientChanges, now.JSONBreaks(k.Kind, &next.Program)...)
 		for _, c := range now.SharedChanges(k.Kind, &next.Program) {
 			s.SharedChanges = append(s.SharedChanges, api.SharedChange{Kind: k.Kind, Change: c})
 		}

@@ -1,9 +1,6 @@
 package api
 
 import (
-	"cmp"
-	"fmt"
-
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
@@ -77,6 +74,10 @@ type RestartState struct {
 	Change *BuildChange `json:"change,omitempty"`
 	// Vitals is nil for gateways, and for hosts of older releases.
 	Vitals *Vitals `json:"vitals,omitempty"`
+
+	// ClientChanges, set only in a plan, describes the other changes that break the current clients: those of join data, inputs,
+	// requests, responses and messages.
+	ClientChanges []string `json:"client_changes,omitempty"`
 }
 
 // BuildChange describes a node's last handover to another build.
@@ -114,13 +115,7 @@ type SharedChange struct {
 }
 
 // String describes the change and its effect on connected clients.
-func (c SharedChange) String() string {
-	what := cmp.Or(c.Field, "shared state")
-	if c.Is == "" {
-		return fmt.Sprintf("kind %s: %s is removed; connected clients lose it", c.Kind, what)
-	}
-	return fmt.Sprintf("kind %s: %s changes from %s to %s; connected clients may misread it", c.Kind, what, c.Was, c.Is)
-}
+func (c SharedChange) String() string { return c.OfShared(c.Kind) }
 
 // Failures counts the failures of room code and state in a host's process, including its isolated kinds.
 type Failures struct {

@@ -17,7 +17,7 @@ type activity struct{ events, others, rooms int }
 func act(old *fakeHost, d time.Duration, topic api.Topic, a activity) *fakeHost {
 	h := newFakeHost("host-1")
 	if h.build = (&api.NewBuild{Build: "v2", Previous: "v1", Since: h.now}); old != nil {
-		h.diagnosis.handlers.Watch = judge.NewWatch(judge.NewTable(old.Baseline()))
+		h.calls.Inherited = old.Baseline()
 	}
 	h.rooms = reefs("a", max(1, a.rooms), Room{})
 	h.run(d, func(int) {

@@ -23,7 +23,8 @@ type handlerWatch struct {
 }
 
 func (w *handlerWatch) add(now time.Time, stats *callstats.Stats, kinds kindTable) {
-	if w.calls == nil {
+	if w.Watch == nil {
+		w.Watch = judge.NewWatch(judge.NewTable(stats.Inherited))
 		w.began, w.last, w.calls = now, now, [][]api.Calls{nil}
 	}
 	for name, k := range kinds {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 // play runs the host for d. In each second, of ten inputs of each type, the given numbers fail.
@@ -51,7 +50,7 @@ func TestFailingHandlers(t *testing.T) {
 func TestUsualErrorsSurviveAHandover(t *testing.T) {
 	old, h := newFakeHost("host-1"), newFakeHost("host-1")
 	old.play(20*time.Second, 0, 0)
-	h.diagnosis.handlers.Watch = judge.NewWatch(judge.NewTable(old.Baseline()))
+	h.calls.Inherited = old.Baseline()
 	h.build = &api.NewBuild{Build: "v2", Previous: "v1", Since: h.now}
 	got := h.play(20*time.Second, 0, 10)
 	if codesOf(got) != "handlers_fail critical" || got.Problems[0].After == nil ||

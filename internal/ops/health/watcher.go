@@ -133,10 +133,9 @@ func NewWatcher(cfg Config) *Watcher {
 		cfg.Calls = new(callstats.Stats)
 	}
 	w := &Watcher{cfg: cfg, meter: meter{from: cfg.Metrics.Subset(watchedMetrics...)},
-		baseline: cfg.Calls.Inherited,
-		diagnosis: diagnosis{trends: newMemoryTrends(), goroutines: newGoroutineTrends(),
-			handlers: handlerWatch{Watch: judge.NewWatch(judge.NewTable(cfg.Calls.Inherited))}},
-		last: api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
+		baseline:  cfg.Calls.Inherited,
+		diagnosis: diagnosis{trends: newMemoryTrends(), goroutines: newGoroutineTrends()},
+		last:      api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
 			Help: "1 if this node has the problem or sees it in the cluster, else 0; by code and severity."},
 			[]string{"problem", "severity"})}

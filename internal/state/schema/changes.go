@@ -1,6 +1,11 @@
 package schema
 
-// Change describes a field of shared state whose type differs between two
+import (
+	"slices"
+	"strings"
+)
+
+// Change describes a field whose type differs between two
 // programs, or that was removed.
 type Change struct {
 	Field string `json:"field"`        // such as players.hp; "" for the whole state
@@ -22,8 +27,7 @@ func (p *Program) SharedChanges(kind string, next *Program) []Change {
 	case then == nil:
 		return []Change{{Was: now.String()}}
 	}
-	c := comparison{now: p.Structs, next: next.Structs, known: map[[2]string][]Change{}}
-	return c.compare(*now, *then)
+	return newComparison(p, next, shared).compare(*now, *then)
 }
 
 func (p *Program) shared(kind string) *Type {
@@ -33,7 +37,21 @@ func (p *Program) shared(kind string) *Type {
 	return nil
 }
 
+// flow is the way in which data travels, which decides what is compatible.
+type flow int
+
+const (
+	shared   flow = iota // state, to clients
+	received             // JSON, to clients
+	sent                 // JSON, from clients
+)
+
+func newComparison(now, next *Program, f flow) *comparison {
+	return &comparison{flow: f, now: now.Structs, next: next.Structs, known: map[[2]string][]Change{}}
+}
+
 type comparison struct {
+	flow      flow
 	now, next map[string]*Struct
 	known     map[[2]string][]Change // cached results, by pair of struct names
 }
@@ -46,11 +64,26 @@ func (c *comparison) compare(a, b Type) []Change {
 			b = *b.Of
 		}
 	}
+	if c.flow == sent && b.Form == Optional {
+		b = *b.Of
+	}
+	writer, reader := b, a
+	if c.flow == sent {
+		writer, reader = a, b
+	}
+	if reader.takesAny(writer.Form) {
+		return nil
+	}
 	if a.Form != b.Form || a.Form == Map && a.Key.Form != b.Key.Form {
 		return []Change{{Was: a.String(), Is: b.String()}}
 	}
+	losesFractions := reader.Integer && !writer.Integer
+	otherUnit := c.flow != shared && a.Note != b.Note // the notes of shared state also say who sees it
+	if losesFractions || otherUnit {
+		return []Change{{Was: a.detailed(), Is: b.detailed()}}
+	}
 	switch a.Form {
-	case List, Map:
+	case List, Map, Record:
 		return c.compare(*a.Of, *b.Of)
 	case Object:
 		return c.objects(a, b)
@@ -66,16 +99,20 @@ func (c *comparison) objects(a, b Type) []Change {
 		return known
 	}
 	c.known[names] = nil
-	next := map[string]Type{}
-	for _, f := range b.fields(c.next) {
-		next[f.Name] = f.Type
-	}
+	next := b.fields(c.next)
 	var all []Change
 	for _, f := range a.fields(c.now) {
-		is, there := next[f.Name]
-		if !there {
+		i := slices.IndexFunc(next, func(o Field) bool { return o.Name == f.Name })
+		if i < 0 && c.flow == sent { // decoding ignores case
+			i = slices.IndexFunc(next, func(o Field) bool { return strings.EqualFold(o.Name, f.Name) })
+		}
+		if i < 0 {
 			all = append(all, Change{Field: f.Name, Was: f.Type.String()})
 			continue
+		}
+		is := next[i].Type
+		if c.flow != sent && next[i].Omitted && !f.Omitted {
+			all = append(all, Change{Field: f.Name, Was: f.Type.String(), Is: is.String() + " or nothing"})
 		}
 		for _, inside := range c.compare(f.Type, is) {
 			if inside.Field != "" {
@@ -96,6 +133,24 @@ func (t Type) fields(structs map[string]*Struct) []Field {
 		return s.Fields
 	}
 	return t.Fields
+}
+
+// takesAny reports whether the type can hold all values of a form.
+func (t Type) takesAny(f Form) bool {
+	anyObject := t.Form == Record && t.Of.Form == Unknown
+	return t.Form == Unknown || (anyObject && f == Object)
+}
+
+// detailed is like String, and also tells integers and units apart.
+func (t Type) detailed() string {
+	text := t.String()
+	if t.Integer {
+		text = "integer"
+	}
+	if t.Note != "" {
+		text += " (" + t.Note + ")"
+	}
+	return text
 }
 
 // String returns a short description of the type.

@@ -189,11 +189,17 @@ func (r *Room) checkSeatFree() *wire.Error {
 // Join are held until Attached has been sent. from is the source room if the
 // member was transferred, and admitted is the result of Kind.Admit.
 func (r *Room) admit(p Port, a peer.Attach, gen wire.Generation, from wire.RoomID, admitted []byte) {
+	m := r.newMember(a.Member, newIdentity(a.User, bytes.Clone(a.Claims), namedSeat(a.Claims)))
+	if from == "" {
+		if err := r.checkFields(OnJoin, m, a.Data); err != nil {
+			stream.Refuse(p, a, r.joinRefusal(m, err))
+			return
+		}
+	}
 	r.record(Entry{
 		Kind: EntryJoin, Member: a.Member, Generation: gen, Instance: a.Instance, User: a.User, Data: a.Data,
 		Claims: a.Claims, From: from, Admitted: admitted,
 	})
-	m := r.newMember(a.Member, newIdentity(a.User, bytes.Clone(a.Claims), namedSeat(a.Claims)))
 	m.gen, m.instance, m.joined, m.conn = gen, a.Instance, r.seq, a.Conn
 	m.delta = -int64(r.out.toAll)
 	r.addMember(m)

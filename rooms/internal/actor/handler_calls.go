@@ -213,6 +213,7 @@ func (r *Room) onStart(why rooms.Start) {
 }
 
 func (r *Room) onStop() {
+	r.endResults()
 	r.commit.Stop()
 	if h, ok := r.game.handler.(rooms.Stopper); ok {
 		r.call(callOf(callStop, 0, "", 0), "", func() { h.Stop(r) })

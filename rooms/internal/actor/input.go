@@ -26,6 +26,11 @@ func (r *Room) Input(now time.Time, p Port, w peer.Who, n wire.Input, payload []
 		r.tellFailed(m, n)
 		return
 	}
+	if err := r.checkFields(OnInput, m, payload); err != nil {
+		r.skipInput(m, n)
+		r.rejectInput(m, n, err)
+		return
+	}
 	r.recordInput(m, Entry{Kind: EntryInput, Input: n, Data: payload})
 	r.applyInput(m, n, payload)
 }

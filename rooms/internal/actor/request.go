@@ -34,7 +34,10 @@ func (r *Room) Request(now time.Time, p Port, w peer.Who, n, answered wire.Input
 	if r.due(now, p, w, n) == nil {
 		return
 	}
-	switch {
+	switch outdated := r.checkFields(OnRequest, m, payload); {
+	case outdated != nil:
+		r.skipInput(m, n)
+		r.respond(m, n, wire.CodeBadRequest, []byte(r.noteInvalid(m, outdated)))
 	case r.isPoison(Poison{m.id, m.instance, n}):
 		r.skipInput(m, n)
 		r.respond(m, n, wire.CodeInputFailed, []byte(failedText))

@@ -74,3 +74,6 @@ func Fits(sent, want reflect.Type) bool {
 	has := jsonFields(sent)
 	return !slices.ContainsFunc(slices.Collect(maps.Keys(jsonFields(want))), func(name string) bool { return has[name] == nil })
 }
+
+// HasData reports whether a decoded JSON value is not the encoding of a zero value.
+func HasData(v any) bool { return hasData(v) }

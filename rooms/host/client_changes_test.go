@@ -1,0 +1,79 @@
+package host
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// shop describes a program with one type in each role.
+func shop[Join, Input, Request, Response, Message any](t *testing.T) *description {
+	d, err := describeKinds(map[string]rooms.Kind{"shop": {
+		Name: "shop", New: func() rooms.Handler { return rooms.Base{} }, Tells: []any{new(Message)},
+		Routes: []rooms.Route{
+			rooms.OnJoin(func(rooms.Base, rooms.Room, rooms.Member, Join) error { return nil }),
+			rooms.OnInput(func(rooms.Base, rooms.Room, rooms.Member, Input) error { return nil }),
+			rooms.OnRequest(func(rooms.Base, rooms.Room, rooms.Member, Request) (out Response, _ error) { return out, nil }),
+		},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &d
+}
+
+func TestPlanNamesWhatBreaksClients(t *testing.T) {
+	type Step struct{ X int }
+	type Sell struct {
+		Price  int
+		Weight float64
+		For    time.Duration
+	}
+	type Sold struct {
+		Buyer string
+		Lots  map[string]struct{ Count float64 }
+	}
+	shipped := shop[struct{ Team int }, Step, Sell, int, Sold](t)
+	check := func(next *description, want ...string) {
+		t.Helper()
+		var s RestartState
+		compareKinds(&s, shipped, next, func(string) uint32 { return 0 })
+		says := func(line, want string) bool { return strings.HasPrefix(line, "kind shop: "+want) }
+		if !slices.EqualFunc(s.ClientChanges, want, says) || !slices.Equal(s.ClientChanges, shipped.Breaks(&next.Program)) {
+			t.Errorf("got  %q\nwant %q", s.ClientChanges, want)
+		}
+	}
+	{
+		type Step struct {
+			X    *float64 `json:"x"`
+			Fast bool
+		}
+		type Sold struct {
+			Buyer, Seller string
+			Lots          map[string]struct{ Count int }
+		}
+		check(shop[map[string]any, Step, Sell, uint8, Sold](t))
+	}
+	{
+		type Move struct{ X int }
+		type Sell struct{ Ask, Weight, For int }
+		type Sold struct {
+			Buyer string `json:",omitempty"`
+			Lots  map[string]struct {
+				Count float64 `json:"count"`
+			}
+		}
+		check(shop[struct{ Team string }, Move, Sell, float64, Sold](t),
+			"input Step is removed",
+			"join data.Team changes from number to text",
+			"request Sell.Price is removed; old clients send it instead of Ask",
+			"request Sell.Weight changes from number to integer",
+			"request Sell.For changes from integer (nanoseconds) to integer",
+			"message Sold.Buyer changes from text to text or nothing",
+			"message Sold.Lots.Count is removed",
+			"response to Sell changes from integer to number")
+	}
+}
