@@ -29,6 +29,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
@@ -52,6 +53,12 @@ type Config struct {
 	// only until it is closed.
 	Guest string
 	Agent string // identifies this program to the gateway; at most 255 bytes; default "limpet-go/VERSION"
+	// Version is the version of the game that this program belongs to, such as "1.4.0". If it is below the game's
+	// minimum, Dial fails or the client stops with wire.CloseOutdated. The version "tool" is never outdated.
+	Version string
+	// OnUpdate is called when the game has a newer version than Version, possibly before Dial returns. The rules of
+	// OnEvent apply.
+	OnUpdate func(version string)
 	// Instance identifies the sender of inputs. If it is zero, the client picks one at random. Two Clients must not use
 	// the same Instance at the same time.
 	Instance wire.Instance
@@ -95,6 +102,12 @@ func (c Config) checked() (Config, error) {
 	}
 	if c.Agent == "" {
 		c.Agent = "limpet-go/" + version.Limpet
+	}
+	if c.Version != "" {
+		if err := clientversion.Check(c.Version); err != nil {
+			return c, err
+		}
+		c.Agent = clientversion.Agent(c.Agent, c.Version)
 	}
 	if c.Instance == (wire.Instance{}) {
 		rand.Read(c.Instance[:])
@@ -156,6 +169,7 @@ type Client struct {
 	woken    []chan struct{}
 	message  Message
 	ack      Ack
+	updates  updates
 
 	kick chan struct{} // wakes a disconnected run loop to deliver pending events
 

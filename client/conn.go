@@ -130,7 +130,7 @@ func (c *Client) connect(ctx context.Context, url string) (*conn, error) {
 	n.ws = ws
 	ws.SetReadLimit(readLimit)
 	stop := context.AfterFunc(ctx, func() { ws.Close() })
-	err = n.greet(wire.Hello{Minor: wire.Minor, Instance: c.cfg.Instance, Token: token, Agent: c.cfg.Agent, Guest: c.Guest()})
+	err = n.greet(wire.Hello{Minor: c.cfg.minor(), Instance: c.cfg.Instance, Token: token, Agent: c.cfg.Agent, Guest: c.Guest()})
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}

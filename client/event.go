@@ -167,6 +167,7 @@ func (c *Client) deliver() {
 		c.cfg.OnEvent(d.room, d.event)
 	}
 	c.events = c.events[:0]
+	c.updates.deliver(c.cfg.OnUpdate)
 	for i, ch := range c.woken {
 		c.woken[i] = nil
 		close(ch)

@@ -152,6 +152,12 @@ func (c *Client) connection(n *conn, t wire.Type, msg []byte) error {
 			return c.malformed(err)
 		}
 		c.goAway(n, f)
+	case wire.TypeUpdate:
+		f, err := wire.DecodeUpdate(msg)
+		if err != nil {
+			return c.malformed(err)
+		}
+		c.updates.announced = f.Current
 	case wire.TypeRooms:
 		f, err := wire.DecodeRooms(msg)
 		if err != nil {

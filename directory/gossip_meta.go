@@ -17,10 +17,11 @@ import (
 //	u8 memory % | u8 1: full | u8 placements | each: u8 which kind, str8 how |
 //	u8 labels | each: str8 key, str8 value |
 //	u32 store ID | u16 lease count | u32 connections | u32 max connections |
-//	u64 a bit for each kind that is per user
+//	u64 a bit for each kind that is per user |
+//	str8 current client version | str8 minimum client version | str8 page
 //
 // The fields after the kinds are optional, as are those after the labels, which are omitted if they do not fit and no
-// kind is per user. Bytes after the last field are ignored, so that a later build can add fields.
+// later field is set. Bytes after the last field are ignored, so that a later build can add fields.
 const (
 	metaVersion = 1
 	maxMeta     = 480
@@ -52,7 +53,7 @@ func appendMeta(b []byte, n *Node) []byte {
 	for _, k := range n.Kinds {
 		b = wire.AppendStr8(b, k)
 	}
-	return appendPerUser(appendPlacing(b, n), n)
+	return appendClients(appendPerUser(appendPlacing(b, n), n), n)
 }
 
 var errMetaVersion = errors.New("metadata version")
@@ -102,6 +103,7 @@ func decodeMeta(p []byte, n *Node) error {
 	n.Kinds = decodeKinds(&r)
 	readPlacing(&r, n)
 	readPerUser(&r, n)
+	readClients(&r, n)
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("node metadata: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -88,6 +89,8 @@ type Node struct {
 	PerUser    []string          // its kinds that have one room per user
 	Labels     map[string]string // hosts only
 	Routes     bool              // the host serves HTTP routes of the game
+
+	Clients clientversion.Release // what a host's game has declared, or that of a gateway's page
 
 	Reports uint64 // metadata updates that this process has seen; versions Load
 

@@ -32,9 +32,9 @@ func (v *View) perUser(kind string) bool {
 var errPerUser = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
 	Text: "the gateway does not know yet that each user has a room of this kind: retry, or finish the rolling upgrade"}
 
-// appendPerUser appends a bit for each of the node's kinds, unless all are 0.
+// appendPerUser appends a bit for each of the node's kinds, unless all are 0 and no field follows.
 func appendPerUser(b []byte, n *Node) []byte {
-	if len(n.PerUser) == 0 {
+	if len(n.PerUser) == 0 && !n.hasClients() {
 		return b
 	}
 	var bits uint64

@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/overload"
@@ -90,6 +91,9 @@ type Config struct {
 	// be nil.
 	Banned func(user string) *wire.Error
 	Closed func(kind string) *wire.Error
+
+	// Versions returns the current policy for clients' versions. It must not block, and may be nil.
+	Versions func() clientversion.Policy
 
 	// Pressure returns the load shedding level, which rises as memory or file descriptors run short. It may be nil.
 	Pressure func() pressure.Level

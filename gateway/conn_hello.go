@@ -6,6 +6,8 @@ import (
 	"unique"
 
 	"github.com/limpet-games/limpet/gateway/internal/ws"
+	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -39,6 +41,14 @@ func (c *conn) answerHello(hello []byte) error {
 	if err := c.banned(); err != nil {
 		return err
 	}
+	policy := c.g.beginWelcome()
+	defer c.g.endWelcome()
+	reported := clientversion.ParseAgent(f.Agent)
+	if e := policy.Refusal(reported); e != nil {
+		c.note(history.Refused, "", 0, e.Error())
+		c.dismiss(e)
+		return errStop
+	}
 	c.g.pending.remove(c.pending)
 	c.pending = nil
 	if c.out.closing() { // the hello came too late
@@ -57,6 +67,9 @@ func (c *conn) answerHello(hello []byte) error {
 		welcome.User, welcome.Guest = c.id.User, guestToken
 	}
 	c.reply(encode(welcome))
+	if update := policy.Update(reported); update != (wire.Update{}) {
+		c.reply(encode(update))
+	}
 	return c.banned() // catches a ban since the first check; Disconnect handles later ones
 }
 

@@ -46,6 +46,7 @@ type Gateway struct {
 	warnings  setupWarnings
 	auth      authState
 	lag       lagWatch
+	versions  versionState
 
 	overflows atomic.Int64 // memory that outboxes use beyond their limits
 }

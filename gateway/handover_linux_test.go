@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -505,4 +506,18 @@ func TestUnreadableConnectionIsClosedAlone(t *testing.T) {
 	if got := next.HandoverStats(); got.Connections != 1 || got.Parted != 1 {
 		t.Errorf("handed over: %+v", got)
 	}
+}
+
+func TestClientsKeepTheirVersionsThroughAHandover(t *testing.T) {
+	g := start(t, olderHosts)
+	tooOld, old := g.helloWithVersion("1"), g.helloWithVersion("2")
+	tooOld.nextWelcome()
+	old.nextWelcome()
+	g.passOn(func(c *Config) {
+		c.Versions = func() clientversion.Policy {
+			return clientversion.Policy{Release: clientversion.Release{Current: "3", Minimum: "2"}}
+		}
+	})
+	tooOld.nextError(wire.CloseOutdated)
+	old.nextUpdate("3")
 }

@@ -40,6 +40,7 @@ func (g *Gateway) sweep(ctx context.Context) {
 				g.metrics.addresses.Set(float64(g.addresses.Sweep(now)))
 				g.http.static.addresses.Sweep(now)
 				g.closeSlowest()
+				g.sweepVersions()
 			}
 			g.sweepRoutes(now, tell)
 		}

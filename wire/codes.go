@@ -72,6 +72,7 @@ const (
 	CloseFlood        Code = 4504 // frames, pings or bytes exceeded the rate limit
 	CloseBanned       Code = 4505 // the user is banned; a preceding error frame gives the expiry
 	CloseExpelled     Code = 4506 // an operator removed the user from all rooms and gateways
+	CloseOutdated     Code = 4507 // the client's version is below the game's minimum
 )
 
 // Retry reports whether the client should reconnect after a connection was closed with c.
@@ -94,7 +95,7 @@ var codeNames = map[Code]string{
 	CloseShutdown: "shutdown", CloseSlow: "slow", CloseIdle: "idle", CloseOverload: "overload",
 	CloseCutOff: "cut_off", CloseHelloLate: "hello_late", CloseNotYet: "not_yet", CloseBadFrame: "protocol_error",
 	CloseBadVersion: "bad_version", CloseUnauthorized: "not_authorized", CloseTooBig: "message_too_big",
-	CloseFlood: "flood", CloseBanned: "banned", CloseExpelled: "expelled",
+	CloseFlood: "flood", CloseBanned: "banned", CloseExpelled: "expelled", CloseOutdated: "outdated",
 }
 
 // String returns the code's stable name, as used in logs and JSON, or "unknown".

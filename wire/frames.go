@@ -50,6 +50,7 @@ const (
 	TypeLed       Type = 0x96 // u32 ref | u32 handle | str8 kind | str8 name | bytes16 token; since minor 2
 	TypeNotice    Type = 0x97 // u32 handle (0: all players) | str16 text; since minor 2
 	TypeProbe     Type = 0x98 // u32 handle | u32 nonce; since minor 3
+	TypeUpdate    Type = 0x99 // str8 current | str8 page; since minor 4
 )
 
 // Mode selects whether a join uses an existing room or creates one.

@@ -125,6 +125,7 @@ var gatewayFrames = []frameKind{
 	kindOf("led", TypeLed, DecodeLed),
 	kindOf("notice", TypeNotice, DecodeNotice),
 	kindOf("probe", TypeProbe, DecodeProbe),
+	kindOf("update", TypeUpdate, DecodeUpdate),
 }
 
 func allFrames() []frameKind {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
@@ -155,7 +156,8 @@ func (s *squad) token(ctx context.Context, n int) string {
 // connect plays with one client until that client stops.
 func (s *squad) connect(ctx context.Context, p *player, n int) error {
 	cfg := client.Config{
-		URLs: s.order.Gateways, Agent: "limpet-bot/" + version.Limpet, OnEvent: p.dispatch, NetDial: p.dial, TLS: s.tls,
+		Version: clientversion.Tool,
+		URLs:    s.order.Gateways, Agent: "limpet-bot/" + version.Limpet, OnEvent: p.dispatch, NetDial: p.dial, TLS: s.tls,
 	}
 	if token := s.token(ctx, n); token != "" {
 		cfg.Token = []byte(token)

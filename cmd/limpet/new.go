@@ -90,6 +90,7 @@ func firstTypes(g starter.Game, file string) error {
 		return err
 	}
 	d.Path = g.Module()
+	typescript.SetVersion(context.Background(), &d, "")
 	for _, o := range typescript.Outputs(&d, file) {
 		if err := os.WriteFile(o.Path, []byte(o.Text), 0o644); err != nil {
 			return err

@@ -82,6 +82,7 @@ func writeTypes(ctx context.Context, game, file, lang string, check bool, s cli.
 	if err != nil {
 		return fmt.Errorf("%s: %w", game, err)
 	}
+	typescript.SetVersion(ctx, d, game)
 	files := []string{file}
 	if file == "" {
 		there, err := typescript.Find(".")

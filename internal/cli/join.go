@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 	"github.com/limpet-games/limpet/internal/sys/version"
@@ -208,6 +209,7 @@ func (j *joiner) dial(ctx context.Context) (*client.Client, error) {
 			strings.Join(j.set.gateways, ", "), j.set.wait)
 	})
 	c, err := client.Dial(ctx, client.Config{
+		Version: clientversion.Tool,
 		NetDial: dialGateway,
 		URLs:    j.set.gateways, NewToken: tokenOf(j.set.file), Agent: "limpet-join/" + version.Program(), OnEvent: j.event,
 	})

@@ -97,6 +97,7 @@ func printPs(out io.Writer, v verdict, o api.Overview) error {
 				usageCells(r.Usage), r.Build, cmp.Or(display.Printable(strings.Join(r.Kinds, ",")), "-"))
 		}
 	}
+	printClients(w, o.Gateways)
 	printIsolated(w, o.Hosts)
 	printBroken(w, o.Hosts)
 	printKinds(w, o.Hosts)

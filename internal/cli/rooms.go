@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -99,7 +100,7 @@ func (s *roomsFlags) run(ctx context.Context, out io.Writer) (complete bool, err
 	dialing, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
 	c, err := client.Dial(dialing, client.Config{URLs: s.gateways, NetDial: dialGateway, NewToken: tokenOf(s.file),
-		Agent: "limpet-rooms/" + version.Program()})
+		Version: clientversion.Tool, Agent: "limpet-rooms/" + version.Program()})
 	if err != nil {
 		return false, err
 	}

@@ -44,14 +44,23 @@ func (p *pageFlags) check() error {
 	return nil
 }
 
+// files returns the game's pages, or nil if the gateway serves none.
+func (p *pageFlags) files() fs.FS {
+	switch {
+	case p.demo:
+		return nil
+	case p.dir != "":
+		return pages.Dir(p.dir)
+	}
+	return p.embedded
+}
+
 // handler returns the handler for the pages, or nil if there are none.
 func (p *pageFlags) handler(log zerolog.Logger) http.Handler {
-	files := p.embedded
+	files := p.files()
 	switch {
 	case p.demo:
 		return p.withHeaders(web.Serve(web.Demo()))
-	case p.dir != "":
-		files = pages.Dir(p.dir)
 	case files == nil:
 		return nil
 	}

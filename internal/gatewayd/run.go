@@ -230,6 +230,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	})
 	pressed := s.memory.Watch(p)
 	rules := access.New(access.Config{Cluster: cluster, Metrics: p.Metrics})
+	versions := s.clientVersions(cluster.Members, p.Log)
 	cfg := gateway.Config{
 		Name: s.cluster.Name, Mesh: cluster.Mesh,
 		Directory: kindWatch{directoryClient{resolver, detector, cluster.Members}, unknown},
@@ -238,7 +239,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		RequireProxyProtocol: s.auth.requireProxyProtocol,
 		Limits:               s.limits, TLS: secure, Pressure: pressed.Level, Gate: s.newGate(p, cluster),
 		Ready: p.Ops.IsReady, Log: p.Log, Metrics: p.Metrics, Alarms: p.Alarms,
-		History: cluster.History, Batcher: s.ioURing.open(p),
+		History: cluster.History, Batcher: s.ioURing.open(p), Versions: versions.policy,
 	}
 	cfg.Banned, cfg.Closed = func(user string) *wire.Error { return rules.Banned(user, wire.CloseBanned) }, rules.Closed
 	if verifier != nil {
@@ -252,6 +253,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	if err != nil {
 		return daemon.BadSetting(err)
 	}
+	p.Metrics.MustRegister(versionMetric(g.ClientVersions))
 	pressed.Count("connections", func() (used, most int) { return g.Connections(), s.limits.Connections })
 	cluster.Keys.OnChange(func([]keyring.Keys) {
 		if err := g.SetTokenKeys(cluster.Keys.Tokens()); err != nil {
@@ -270,6 +272,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	p.Parts.Add("time", func(ctx context.Context) error { return syncClock(ctx, cluster) })
 	p.Parts.Add("failure detector", detector.Run)
 	p.Parts.Add("bans and maintenance", rules.Run)
+	p.Parts.Add("page version", versions.run)
 	p.Parts.Add("directory", resolver.Run)
 	if verifier != nil {
 		p.Parts.Add("keys for players' tokens", verifier.Run)
@@ -304,6 +307,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		},
 		Report: func(r *api.NodeReport) {
 			r.Connections, r.TokensUntil = g.Connections(), cluster.Keys.TokensUntil(s.limits.TokenFor)
+			r.Clients = &api.Clients{Release: versions.policy().Release, Versions: g.ClientVersions()}
 			r.Backups = backups.status()
 		},
 		InBackup: backupReader(),

@@ -32,6 +32,7 @@ func describeKinds(kinds map[string]rooms.Kind) (d description, err error) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		d.Path = info.Path
 	}
+	d.Clients, err = declaredClients()
 	var structs schema.Structs
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
 		k := kinds[name]

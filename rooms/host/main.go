@@ -163,6 +163,9 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := announceClients(cluster, p.Network); err != nil {
+		return daemon.BadSetting(err)
+	}
 	detector := directory.NewFailureDetector(directory.FailureDetectorConfig{
 		Members: cluster.Members, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics,
 		EndLease: func(ctx context.Context, node directory.NodeID) error { return lease.EndAll(ctx, store, node) },

@@ -2,6 +2,8 @@
 import { createInterface } from 'node:readline';
 import { connect } from '../../web/client/limpet.js';
 
+const TYPES = { shared: { arena: { turn: 'number', hand: ['text'], seats: [{ cards: 'number' }, 'number'] } } };
+
 let outputs = [], client, socket, rooms, limits, unwatch, saved = new Map();
 const report = (output) => outputs.push(output);
 
@@ -50,7 +52,7 @@ function exact(x) {
 function listen(room, label) {
   const on = (name, fields, event = name) => room.on(name, (e) => report({ event, room: label, ...fields(e) }));
   for (const name of ['message', 'latest', 'ephemeral']) on(name, (m) => ({ data: m.text, key: m.key }));
-  for (const name of ['gap', 'rewound', 'skipped', 'ack', 'failed', 'left', 'store', 'notice', 'waiting']) on(name, (e) => e);
+  for (const name of ['gap', 'rewound', 'skipped', 'ack', 'failed', 'left', 'store', 'notice', 'waiting', 'mismatch']) on(name, (e) => e);
   for (const name of ['dropped', 'resumed']) on(name, () => ({}));
   on('error', ({ code }) => ({ code }));
   on('led', ({ to }) => ({ to }), 'transferred');
@@ -63,15 +65,16 @@ const settle = (id, promise, fields) => promise.then((v) => report({ result: id,
 const roomsOf = (page) => Object.fromEntries(page.rooms.map((r) => [r.room, r.members]));
 
 const commands = {
-  async start({ token, guest, maxInputs, again }) {
+  async start({ token, guest, maxInputs, again, version, types }) {
     client?.close();
     await advance(0);
     outputs = [];
     rooms = new Map();
     if (!again) saved = new Map();
     const storage = { getItem: (key) => saved.get(key) ?? null, setItem: (key, value) => saved.set(key, value), removeItem: (key) => saved.delete(key) };
-    client = connect('ws://gateway/', { WebSocket: Socket, env, token, guest: guest ? storage : undefined });
+    client = connect('ws://gateway/', { WebSocket: Socket, env, token, version, types: types && TYPES, guest: guest ? storage : undefined });
     client.on('closed', ({ code }) => report({ result: 'start', code }));
+    client.on('update', (e) => report({ event: 'update', version: e.version }));
     client.on('full', () => report({ event: 'full' }));
     limits = { maxCount: maxInputs };
   },

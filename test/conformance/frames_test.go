@@ -174,6 +174,10 @@ func (l *layout) decode(b []byte) (object, error) {
 	if short || len(b) > 0 {
 		return nil, fmt.Errorf("%s has the wrong length", l.name)
 	}
+	if l.name == "hello" {
+		_, words, _ := strings.Cut(text(values["agent"]), " game-version/")
+		values["game_version"], _, _ = strings.Cut(words, " ")
+	}
 	return values, nil
 }
 

@@ -26,6 +26,9 @@ import (
 func TestGoClient(t *testing.T) {
 	s := readSuite(t)
 	for _, x := range s.scripts {
+		if strings.HasPrefix(x.Name, "types/") { // Go has no generated types
+			continue
+		}
 		t.Run(x.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := &goDriver{stop: func() {}}
@@ -200,6 +203,8 @@ func (d *goDriver) do(c object, cl *client.Client, room *client.Room) error {
 // start replaces the client. The new one is the same guest.
 func (d *goDriver) start(c object, previous *client.Client) {
 	cfg := client.Config{URLs: []string{"ws://gateway/"}, Token: []byte(text(c["token"])), MaxInputs: int(number(c["maxInputs"])), OnEvent: d.event}
+	cfg.Version = text(c["version"])
+	cfg.OnUpdate = func(version string) { d.report(object{"event": "update", "version": version}) }
 	if c["guest"] == true {
 		if cfg.Guest = client.NewGuest; previous != nil {
 			cfg.Guest = previous.Guest()

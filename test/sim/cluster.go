@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/rooms"
@@ -76,7 +77,7 @@ func (s *simulation) verifyCreateRace() {
 	for i := range 2 {
 		p := s.newPlayer(fmt.Sprint("founder-", i))
 		wg.Go(func() {
-			c, err := client.Dial(ctx, client.Config{URLs: s.gatewayURLs(), Token: playerToken(p.name), NetDial: p.dial})
+			c, err := client.Dial(ctx, client.Config{URLs: s.gatewayURLs(), Token: playerToken(p.name), NetDial: p.dial, Version: clientversion.Tool})
 			if err != nil {
 				s.failf(p.name, "connect: %v", err)
 				return

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/wire"
@@ -75,7 +76,7 @@ func (p *player) open(room string, data []byte, w *wiretap, onEvent func(*client
 func (p *player) openAs(mode wire.Mode, room string, data []byte, w *wiretap, onEvent func(*client.Room, client.Event)) (*tab, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), retryFor)
 	defer cancel()
-	cfg := client.Config{URLs: p.s.gatewayURLs(), Guest: p.guest, NetDial: p.dial}
+	cfg := client.Config{URLs: p.s.gatewayURLs(), Guest: p.guest, NetDial: p.dial, Version: clientversion.Tool}
 	if p.guest == "" {
 		cfg.Token = playerToken(p.name)
 	}

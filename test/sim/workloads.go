@@ -64,6 +64,7 @@ var workloadKinds = []workloadKind{
 	{"versions", newVersions},
 	{"audiences", newAudiences},
 	{"rejections", newRejections},
+	{"updates", newUpdates},
 }
 
 // namedWorkloads run only in a scenario that names them.
@@ -81,4 +82,5 @@ var expectedCounts = []string{
 	"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
 	"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
 	"lists", "watched lists", "incomplete lists", "states upgraded", "addressed messages", "petitions", "rejected inputs",
+	"client versions",
 }

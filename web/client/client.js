@@ -2,7 +2,7 @@ import { Addresses, socketURL } from './addresses.js';
 import { Backoff } from './backoff.js';
 import { encode, Mode, SUBPROTOCOL, toBytes } from './codec.js';
 import * as Type from './frame-types.js';
-import { isFinalClose, isRetryable, LimpetError } from './codes.js';
+import { isFinalClose, isRetryable, LimpetError, OUTDATED } from './codes.js';
 import { Connection } from './connection.js';
 import { bindMembers } from './containers.js';
 import { Emitter } from './emitter.js';
@@ -16,6 +16,7 @@ import { Rejections } from './rejections.js';
 import { Room } from './room.js';
 import { clusterNames, warner } from './storage.js';
 import { TokenSource } from './token.js';
+import { Updates } from './updates.js';
 import { VERSION } from './version.js';
 import { filterBytes, roomList, Watch } from './watch.js';
 
@@ -25,7 +26,7 @@ const TOKEN_MS = 10_000;
 const HELLO_MS = 15_000;
 const OPEN_MS = 5_000; // connect timeout if there are other gateways; grows with each attempt
 const MAX_INPUT = 16 << 10;
-const EVENTS = ['open', 'dropped', 'waiting', 'full', 'goaway', 'notice', 'closed', 'error'];
+const EVENTS = ['open', 'dropped', 'waiting', 'full', 'goaway', 'notice', 'update', 'closed', 'error'];
 
 /** Maintains a connection to a cluster, through any reachable gateway. */
 export class Client extends Emitter {
@@ -42,6 +43,7 @@ export class Client extends Emitter {
   #warn = warner();
   #rejections;
   #probes;
+  #updates;
   #unwatch = () => {};
   #lastFailure = null; // why the last connection ended
   #closeError = null; // why the client has closed
@@ -59,6 +61,7 @@ export class Client extends Emitter {
     if (!this.WebSocket) throw new TypeError('WebSocket is not available: pass one as options.WebSocket (in Node 20, the package "ws")');
     this.instance = options.instance ?? newInstance();
     if (this.instance.length !== 16) throw new RangeError(`instance of ${this.instance.length} bytes: want 16`);
+    this.#updates = new Updates(options, this.env, (update) => this.emit('update', update), this.#warn);
     this.#addresses = new Addresses(this.urls, this.env.random);
     this.#token = new TokenSource(options.token, this.env);
     this.#names = clusterNames(this.urls, options.cluster);
@@ -75,6 +78,7 @@ export class Client extends Emitter {
   // Vue does not proxy an object with a custom tag.
   get [Symbol.toStringTag]() { return 'LimpetClient'; }
 
+  get version() { return this.#updates.version; }
   get rtt() { return this.#connection?.rtt ?? null; }
   get stats() {
     return { state: this.state, gateway: this.gateway, url: this.url ?? '', rtt: this.rtt, attempts: this.attempts, rooms: this.#rooms.size };
@@ -188,6 +192,7 @@ export class Client extends Emitter {
 
   /** Closes the connection and stops reconnecting. Members keep their seats for the grace period. */
   close() {
+    this.#updates.stop();
     if (this.state === 'closed') return;
     this.#saveAll();
     this.#finish(new LimpetError(300, 'the client was closed'));
@@ -207,6 +212,7 @@ export class Client extends Emitter {
     const client = this;
     return {
       env: this.env,
+      types: this.options.types,
       get minor() { return client.#minor; },
       get rtt() { return client.rtt; },
       get inputLimit() { return client.#connection?.welcome?.inputLimit || client.inputLimit || MAX_INPUT; },
@@ -244,7 +250,7 @@ export class Client extends Emitter {
       if (this.state !== 'connecting') return;
       const guest = this.#guest ? await this.#guest.token(token.length > 0) : undefined;
       if (this.state !== 'connecting') return;
-      const hello = encode.hello({ instance: this.instance, token, agent, guest });
+      const hello = encode.hello({ instance: this.instance, token, guest, ...this.#updates.hello(agent) });
       const socket = this.#open(this.url);
       connection = new Connection({
         url: this.url, socket, env: this.env, hello, helloMs, pingMs,
@@ -296,6 +302,7 @@ export class Client extends Emitter {
     this.openedAt = this.env.now();
     this.#rejections.admitted(connection.url);
     this.#probes.welcomed(connection.url);
+    this.#updates.welcomed();
     this.#addresses.reset();
     this.emit('open', { gateway: welcome.gateway, url: connection.url });
     for (const room of this.#rooms) this.#request(room);
@@ -380,6 +387,7 @@ export class Client extends Emitter {
       case Type.Rooms: this.#finishList(f.ref, f); break;
       case Type.Page: this.#handlePage(f); break;
       case Type.Notice: this.#notice(f); break;
+      case Type.Update: this.#updates.announce(f); break;
       case Type.GoAway: this.#goAway(connection, f); break;
       case Type.Error: this.#error(connection, f); break;
       default: this.#byHandle(f.handle)?._frame(f);
@@ -439,6 +447,10 @@ export class Client extends Emitter {
     this.#closeError = err;
     this.env.clearTimeout(this.#retry);
     this.env.clearTimeout(this.#goAwayTimer);
+    if (err.code === OUTDATED) {
+      this.#saveAll();
+      this.#updates.refused();
+    } else this.#updates.stop();
     this.#unwatch();
     this.#guest?.close();
     const connection = this.#connection;

@@ -8,7 +8,7 @@ import { decodeText, encodeText } from './utf8.js';
 export { Type };
 
 export const SUBPROTOCOL = 'limpet.v1';
-export const MINOR = 3;
+export const MINOR = 4;
 
 export const Mode = Object.freeze({ join: 0, create: 1, joinOrCreate: 2, any: 3, spectate: 4 });
 export const How = Object.freeze(['joined', 'resumed', 'gap', 'rewound']);
@@ -159,6 +159,7 @@ const decoders = {
   [Type.Led]: (r) => ({ ref: r.u32(), handle: r.u32(), kind: r.str8(), name: r.str8(), token: r.bytes16() }),
   [Type.Notice]: (r) => ({ handle: r.u32(), text: r.str16() }),
   [Type.Probe]: (r) => ({ handle: r.u32(), nonce: r.u32() }),
+  [Type.Update]: (r) => ({ current: r.str8(), page: r.str8() }),
   [Type.Rooms]: (r) => ({ ref: r.u32(), asked: r.u16(), answered: r.u16(), json: r.rest() }),
 };
 

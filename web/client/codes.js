@@ -9,13 +9,16 @@ const NAMES = {
   300: 'left kicked room_closed ended replaced grace_over state_lost',
   400: 'input_failed answer_lost',
   4000: 'shutdown slow idle overload cut_off hello_late not_yet',
-  4500: 'protocol_error bad_version not_authorized message_too_big flood banned expelled',
+  4500: 'protocol_error bad_version not_authorized message_too_big flood banned expelled outdated',
 };
 
 export const codeName = (code) => NAMES[code - code % 100]?.split(' ')[code % 100] ?? 'unknown';
 
 /** The code of a join that waits for a place in a full cluster. */
 export const FULL = 209;
+
+/** The close code for a client below the game's minimum version. */
+export const OUTDATED = 4507;
 
 /** Reports whether a retry of the same request may succeed. */
 export const isRetryable = (code) => code >= 200 && code < 300;

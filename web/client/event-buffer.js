@@ -33,7 +33,7 @@ export class EventBuffer {
   waits(event, value) {
     if (event === 'error') return value.reason === 'bad_state' || value.reason === 'too_big'; // they explain what the page lacks
     if (BREAKS.has(event)) return this.first !== undefined;
-    return event === 'left' || event === 'latest' || event === 'message' && !this.lost;
+    return event === 'left' || event === 'mismatch' || event === 'latest' || event === 'message' && !this.lost;
   }
 
   /** Removes and returns the oldest event. */
@@ -52,6 +52,7 @@ export class EventBuffer {
     if (this.#taken > 0) this.#events.splice(0, this.#taken);
     this.#taken = 0;
     if (event === 'latest') this.#keep((e) => e.event !== 'latest' || e.value.key !== value.key);
+    if (event === 'mismatch') this.#keep((e) => e.event !== 'mismatch');
     if (event === 'error') this.#keep((e) => e.event !== 'error' || e.value.message !== value.message);
     this.#events.push({ event, value });
     this.#bytes += size(value);

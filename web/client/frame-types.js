@@ -42,3 +42,4 @@ export const Answer = 0x95;
 export const Led = 0x96;
 export const Notice = 0x97;
 export const Probe = 0x98;
+export const Update = 0x99;

@@ -66,6 +66,12 @@ export interface ClientOptions {
   instance?: Uint8Array;
   /** Identifies this program to the gateway, in at most 255 bytes; default limpet-js/VERSION. */
   agent?: string;
+  /** The export `types` of the generated limpet-kinds.js. Rooms then emit `mismatch`. */
+  types?: { readonly version: string; readonly shared: object };
+  /** The game's version. The default is the one that limpet build has put into the page, or else that of `types`. */
+  version?: string;
+  /** Set it in a packaged app with an http or https origin, where a reload brings no new version. */
+  installed?: boolean;
   /** Exponential backoff with full jitter between reconnects, in milliseconds; default base 250, cap 10000. */
   backoff?: { base?: number; cap?: number };
   /** Timeout for connecting and receiving the gateway's welcome, in milliseconds; default 15000. */
@@ -217,6 +223,8 @@ export interface RoomEvents<M = any> {
   led: { from: string; to: string };
   /** A notice from the operators to this room or to all players, as plain text to display. */
   notice: { text: string; everybody: boolean };
+  /** The state lacks these fields of the option `types`, such as 'players.gold', or has them with another type. */
+  mismatch: { fields: string[] };
   /** The membership has ended. */
   left: { code: number; reason: string; text: string };
   error: LimpetError;
@@ -383,6 +391,8 @@ export interface Client {
   readonly gateway: string;
   /** The player's user name or guest ID. It is empty before the first connection, and for an anonymous player. */
   readonly user: string;
+  /** The game's version that this client reports, or ''. */
+  readonly version: string;
   /** Like fetch, for the game's HTTP routes: it resolves the URL against the gateway, and adds the player's credentials. */
   fetch(url: string | URL, init?: RequestInit): Promise<Response>;
   /** Returns a code, such as K7QM-2X9D-4TWB, with which one other device or browser becomes this guest. */
@@ -424,6 +434,8 @@ export interface Client {
   on(event: 'notice', fn: (value: { text: string }) => void): () => void;
   /** The server has no place for another player. A pending join tries again in ms milliseconds. */
   on(event: 'full', fn: (value: { text: string; ms: number }) => void): () => void;
+  /** The game has another version. With `reload`, reloading the page brings it; that may also follow `closed` with the reason outdated. */
+  on(event: 'update', fn: (value: { version: string; reload: boolean }) => void): () => void;
   once<E extends keyof ClientEvents>(event: E, fn: (value: ClientEvents[E]) => void): () => void;
   off<E extends keyof ClientEvents>(event: E, fn: (value: ClientEvents[E]) => void): void;
 }

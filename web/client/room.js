@@ -6,6 +6,7 @@ import { deadline } from './deadline.js';
 import { getGlobal } from './globals.js';
 import { Inputs, VIEW_BYTES } from './inputs.js';
 import { PendingJoins } from './joins.js';
+import { mismatches } from './mismatch.js';
 import { checkNames } from './names.js';
 import { payloadOf } from './payload.js';
 import { Sharing } from './sharing.js';
@@ -17,7 +18,7 @@ const FIRST_STATE_MS = 100; // timeout for the first state, if the gateway does 
 const STATE_MS = 1_000; // the same, after the join has resolved
 const ACK_TIMEOUT_MS = 5_000; // without an ack, inputs are resent after this time
 const EVENTS = ['message', 'latest', 'ephemeral', 'ack', 'dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store',
-  'failed', 'skipped', 'led', 'notice', 'left', 'error'];
+  'failed', 'skipped', 'led', 'notice', 'mismatch', 'left', 'error'];
 const RESYNC_INTERVAL_MS = 10_000; // ms between requests for full state after missed messages
 const TRANSFERRED = 'the member was transferred before the room responded';
 const SHARES_SINCE = 2; // the minor version that added shared state and requests
@@ -67,6 +68,7 @@ export class Room extends View {
     this._begun = false; // the join has resolved
     this._sharing = new Sharing((event, value) => this._deliver(event, value));
     this.shared = this._sharing.shown;
+    this._compared = { fields: null, found: '' }; // by the last _compareTypes
     this._next = null; // the destination of a transfer, until its state arrives
     this._requested = { kind, name, _data: this._data }; // the join's arguments, in case a saved membership has ended
     if (saved) this._restore(saved);
@@ -331,7 +333,19 @@ export class Room extends View {
     this._stateRequested = false;
     this._enterNextRoom();
     this._show(f.version, late);
+    this._compareTypes();
     this._releaseHeld();
+  }
+
+  // Reports the fields of a full state that do not fit the generated types, unless the last one had the same.
+  _compareTypes() {
+    const shape = this._link.types?.shared[this.kind], before = this._compared;
+    if (!shape || this._sharing.fields === before.fields) return;
+    const fields = mismatches(shape, this._sharing.fields), found = fields.join(', ');
+    this._compared = { fields: this._sharing.fields, found };
+    if (!found || found === before.found) return;
+    if (!this.listens('mismatch')) getGlobal('console')?.warn(`limpet: ${this.id}: the state does not fit the generated types: ${found}`);
+    this.emit('mismatch', { fields });
   }
 
   // Handles an undecodable state: requests a full one, by resuming without a state version. If that fails too,

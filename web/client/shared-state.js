@@ -2,8 +2,7 @@
 // applied to a private copy, so the game may safely write to the objects that it sees.
 import { decodeText } from './utf8.js';
 
-const BOOL = 1, NUMBER = 2, FLOAT = 3, SINGLE = 4, TEXT = 5, BYTES = 6, LIST = 9, KEYED = 10, MAP = 11;
-export const OPTIONAL = 7, STRUCT = 8;
+export const BOOL = 1, NUMBER = 2, FLOAT = 3, SINGLE = 4, TEXT = 5, BYTES = 6, OPTIONAL = 7, STRUCT = 8, LIST = 9, KEYED = 10, MAP = 11;
 const GONE = 0, CHANGED = 1, AGAIN = 2, NEW = 3; // what happened to a row
 const KEY = 4, WIDE_INNER = 32, WIDE_KEYS = 64, WIDE_VALUES = 128; // a field's marks
 const MAX_ROWS = 1 << 20;
@@ -463,6 +462,8 @@ export class SharedState {
   /** @type {Struct[]} the public part, and the member's private part */
   #parts = [];
   #broken = false;
+  /** @type {Field[]} of both parts; each full state replaces the array */
+  fields = [];
 
   /**
    * Applies a full state or a delta.
@@ -485,6 +486,7 @@ export class SharedState {
         this.#parts[which] = r.struct(form, had ?? new Struct(this.shown));
         setSource(this.shown, this.#parts[0] ?? this.#parts[1]);
         this.#showAgain(1 - which);
+        this.fields = this.#parts.flatMap((part) => part.fields);
         hasPrivate = which === 1;
       } else {
         if (broken || !had) fail();

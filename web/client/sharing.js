@@ -41,6 +41,7 @@ export class Sharing {
   constructor(deliver) { this.#deliver = deliver; }
 
   get shown() { return this.#state.shown; }
+  get fields() { return this.#state.fields; }
 
   /**
    * Resets after a joined or attached frame. Held messages are kept if none were lost. Returns whether the room has

@@ -1,6 +1,7 @@
 // Hosts and gateways, with a status word each and the orders for them.
 import { post } from './api.js';
 import { act, ask } from './asking.js';
+import { showClients } from './clients.js';
 import { $, Rows, blank, h, say } from './dom.js';
 import { nodeLink } from './events.js';
 import { order } from './orders.js';
@@ -12,6 +13,7 @@ import { bytes, count, ms, percent, rate, some, time, visible } from './text.js'
  * @typedef {{memory_bytes: number, memory_limit_bytes: number, cpu_percent: number, cores: number}} Usage
  * @typedef {{kind: string, state: string, node?: string, memory_bytes: number, deaths: number, last_death?: string}} Isolated
  * @typedef {{build: string, up_ms: number, sees: number, connections: number, broken?: import('./rooms.js').Broken[], isolated?: Isolated[],
+ *   clients?: {current?: string, minimum?: string, versions: Record<string, number>},
  *   build_since?: string, previous_build?: string, usage?: Usage, errors?: number, costs?: {kind: string, cost: import('./rooms.js').Cost}[]}} Report older nodes have no usage or costs
  * @typedef {{node: string, name: string, role: string, build: string, ops: string, link: string, gossip: string, cpu: number, memory: number, rooms: number, members: number,
  *   kinds?: string[], labels?: Record<string, string>, draining?: boolean, report?: Report, drain?: Drain, error?: string}} FleetNode
@@ -104,6 +106,7 @@ function title(nodes, noun) {
 export function showNodes(hosts, gateways) {
   hostRows.show(hosts, (x) => x.name);
   gatewayRows.show(gateways, (x) => x.name);
+  showClients(gateways.flatMap((x) => x.fleet?.report ?? []));
   say($('hosts-title'), title(hosts, 'host'));
   say($('gateways-title'), title(gateways, 'gateway'));
 }

@@ -9,6 +9,8 @@ const browser = drawSlowly(await launch(`--ignore-certificate-errors-spki-list=$
 const context = await browser.newContext({ viewport: { width: 800, height: 800 } });
 context.setDefaultTimeout(0);
 const page = await context.newPage();
+// The page must stay open through deploys, so it does not get to see the next one. deploy.mjs tests its reloads.
+await page.route(url, (route) => (route.request().isNavigationRequest() ? route.continue() : route.abort()));
 const sockets = { opened: 0, closed: 0 };
 page.on('websocket', (socket) => {
   sockets.opened++;

@@ -15,7 +15,19 @@ sealed class Driver
     LimpetClient client;
     FakeSocket socket;
     IDisposable watch;
+    GameTypes types;
     double now;
+
+    sealed class Typed : StateObject
+    {
+        public Typed(params (string, Shape)[] fields) : base(new Layout(fields)) { }
+    }
+
+    sealed class Types : GameTypes
+    {
+        public override StateObject NewState(string kind) => new Typed(
+            ("turn", Shape.Long), ("hand", Shape.List(Shape.Text)), ("seats", Shape.Map(Shape.Long, Shape.Object(() => new Typed(("cards", Shape.Long))))));
+    }
 
     public void Run()
     {
@@ -60,7 +72,8 @@ sealed class Driver
                 Settle(c["id"], async () =>
                 {
                     var options = new JoinOptions { Mode = Enum.Parse<JoinMode>(Text("mode"), true), Data = Text("data"), Filter = filter };
-                    Listen(room = await client.Join(Text("kind"), Text("name"), options), Text("room"));
+                    var kind = new Kind<StateObject>(Text("kind"), types);
+                    Listen(room = await client.Join(kind, Text("name"), options), Text("room"));
                     return new (string, object)[] { ("id", room.Id), ("member", room.Member) };
                 });
                 break;
@@ -92,7 +105,8 @@ sealed class Driver
         outputs.Clear();
         rooms.Clear();
         if (!c.ContainsKey("again")) saved.Clear();
-        var options = new ClientOptions { Token = (string)Json.Field(c, "token"), Clock = () => now };
+        var options = new ClientOptions { Token = (string)Json.Field(c, "token"), Version = (string)Json.Field(c, "version"), Clock = () => now };
+        types = c.ContainsKey("types") ? new Types() : new GameTypes();
         if (c.ContainsKey("maxInputs")) options.MaxInputs = (int)Json.ToLong(c["maxInputs"]);
         if (c.ContainsKey("guest")) (options.LoadGuest, options.SaveGuest) = (key => saved.GetValueOrDefault(key), (key, value) => saved[key] = value);
         options.OpenSocket = _ =>
@@ -102,6 +116,7 @@ sealed class Driver
         };
         client = new LimpetClient("ws://gateway", options);
         client.Closed += e => Report(("result", "start"), ("code", (int)e.Code));
+        client.UpdateAvailable += version => Report(("event", "update"), ("version", version));
         client.Full += _ => Report(("event", "full"));
     }
 
@@ -110,7 +125,8 @@ sealed class Driver
         void Tell(string name, params (string, object)[] fields) => Report(fields.Append(("event", name)).Append(("room", label)).ToArray());
         rooms[label] = room;
         room.Message += m => Tell(new[] { "message", "latest", "ephemeral" }[(int)m.Delivery], ("data", m.Text), ("key", m.Key));
-        room.Changed += () => Tell("state", ("value", Exact(room.State)));
+        room.Changed += () => Tell("state", ("value", types is Types ? null : Exact(room.State)));
+        room.Mismatch += fields => Tell("mismatch", ("fields", fields));
         room.Gap += (from, to) => Tell("gap", ("from", from), ("to", to));
         room.Rewound += (from, to) => Tell("rewound", ("from", from), ("to", to));
         room.Skipped += (from, to) => Tell("skipped", ("from", from), ("to", to));

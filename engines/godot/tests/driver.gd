@@ -15,6 +15,27 @@ var starts := 0
 var send_error := 0
 
 
+class Seat extends LimpetStruct:
+	var cards: int
+
+	func _layout() -> Dictionary:
+		return {"cards": [&"cards", TYPE_INT]}
+
+
+class Table extends LimpetStruct:
+	var turn: int
+	var hand := LimpetRows.new()
+	var seats := LimpetRows.new()
+
+	func _layout() -> Dictionary:
+		return {"turn": [&"turn", TYPE_INT], "hand": [&"hand", [LimpetRows, null, TYPE_STRING]], "seats": [&"seats", [LimpetRows, TYPE_INT, Seat]]}
+
+
+class Types extends LimpetTypes:
+	func new_state(_kind: String) -> LimpetStruct:
+		return Table.new()
+
+
 func _initialize() -> void:
 	while true:
 		var line := OS.read_string_from_stdin(1 << 20)
@@ -94,6 +115,9 @@ func start(c: Dictionary) -> void:
 	starts += 0 if c.has("again") else 1
 	client = LimpetClient.new()
 	client.token = c.get("token", "")
+	client.game_version = c.get("version", "")
+	if c.has("types"):
+		client.types = Types.new()
 	client.guest = c.has("guest")
 	client.guest_directory = temporary.get_current_dir().path_join(str(starts))
 	client.max_inputs = c.get("maxInputs", 1024)
@@ -103,6 +127,7 @@ func start(c: Dictionary) -> void:
 		return socket
 	client.closed.connect(func(why: LimpetError) -> void: report({result = "start", code = why.code}))
 	client.full.connect(func(_text: String) -> void: report({event = "full"}))
+	client.update_available.connect(func(version: String) -> void: report({event = "update", version = version}))
 	client.open()
 
 
@@ -113,6 +138,7 @@ func listen(room: LimpetRoom, label: String) -> void:
 	room.changed.connect(func() -> void: tell.call("state", {value = exact(rooms[label].state)}))
 	for event: String in ["gap", "rewound", "skipped"]:
 		room.connect(event, func(from: int, to: int) -> void: tell.call(event, {from = from, to = to}))
+	room.mismatch.connect(func(fields: PackedStringArray) -> void: tell.call("mismatch", {fields = fields}))
 	room.dropped.connect(func(_why: LimpetError) -> void: tell.call("dropped", {}))
 	room.resumed.connect(func() -> void: tell.call("resumed", {}))
 	room.transferred.connect(func(_from: String) -> void: tell.call("transferred", {to = rooms[label].id}))

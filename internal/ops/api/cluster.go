@@ -79,6 +79,8 @@ type NodeReport struct {
 	Health *NodeHealth `json:"health,omitempty"` // nil from a node of the first release
 
 	Backups *Backups `json:"backups,omitempty"` // only from the gateway of serve
+
+	Clients *Clients `json:"clients,omitempty"` // only from gateways, since 0.11.0
 }
 
 // SetRooms sorts a host's rooms by name, counts them, and keeps the first MaxReportedRooms.

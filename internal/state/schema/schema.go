@@ -7,6 +7,8 @@ package schema
 import (
 	"reflect"
 	"strconv"
+
+	"github.com/limpet-games/limpet/internal/clientversion"
 )
 
 // Program describes the data of the kinds that a program serves.
@@ -14,6 +16,8 @@ type Program struct {
 	Path    string             `json:"program"` // import path of the main package
 	Data    map[string]*Kind   `json:"data"`    // by kind
 	Structs map[string]*Struct `json:"structs,omitempty"`
+
+	Clients clientversion.Release `json:"clients,omitzero"` // as the game has declared them
 }
 
 // Kind describes the data of one kind of room.

@@ -27,12 +27,10 @@ test('friends get into the same room by a link', async () => {
 });
 
 test('players are told of a new version of the page', async () => {
-  const h = await harness(), host = new Shown(struct({ page: number() })), banner = {};
-  const room = await h.join();
-  await run('version.js', { room, banner }, '');
-  h.socket.deliver(say.state(6, 1, host.whole({ page: 7 })));
-  assert.equal(banner.hidden, true);
-  h.socket.deliver(say.state(0, 2, host.changes({ page: 8 })));
+  const h = await harness({ version: '7' }), banner = {};
+  await run('version.js', { client: h.client, banner }, '');
+  h.socket.up();
+  h.socket.deliver(Uint8Array.of(0x99, 1, 0x38, 0)); // an update to version 8
   assert.equal(banner.hidden, false);
 });
 

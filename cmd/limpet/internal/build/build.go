@@ -130,9 +130,11 @@ func Run(ctx context.Context, c Config) (r Result, err error) {
 		c.logf("compiling for %s; the first time takes a few minutes", platform)
 		system, arch, _ := strings.Cut(platform, "/")
 		program := filepath.Join(work, system+"-"+arch+".exe") // the extension stops the go command from adding one
-		notices, err := g.compile(ctx, platform, page, program, c.logf)
-		if err == nil && web != "" && len(built) == 0 {
-			err = c.checkConstants(ctx, g, web, platform, program)
+		var notices string
+		if web != "" && len(built) == 0 {
+			page, notices, err = c.compileWithPage(ctx, g, web, page, platform, program)
+		} else {
+			notices, err = g.compile(ctx, platform, page, program, c.logf)
 		}
 		if err != nil {
 			return r, err

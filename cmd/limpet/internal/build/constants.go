@@ -11,23 +11,14 @@ import (
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
-// checkConstants returns an error if the page in dir has other constants than the game, which has been compiled to
-// program. Page and rooms would disagree without any sign.
-func (c Config) checkConstants(ctx context.Context, g *game, dir, platform, program string) error {
+// checkConstants returns an error if the page in dir has other constants than the game. Page and rooms would disagree
+// without any sign.
+func checkConstants(d *schema.Program, dir string) error {
 	there, err := typescript.Find(dir)
 	if err != nil {
 		return err
 	}
-	files := slices.DeleteFunc(there.Of(g.ImportPath), func(file string) bool { return !isFile(typescript.ModuleOf(file)) })
-	if len(files) == 0 {
-		return nil
-	}
-	d, err := g.kinds(ctx, platform, program)
-	if err != nil { // a game may run only on its servers
-		c.logf("warning: cannot check that the page's constants are up to date: %v", err)
-		return ctx.Err()
-	}
-	d.Path = g.ImportPath
+	files := slices.DeleteFunc(there.Of(d.Path), func(file string) bool { return !isFile(typescript.ModuleOf(file)) })
 	for _, file := range files {
 		for _, module := range typescript.Outputs(d, file)[1:] {
 			if current, err := typescript.Current(module.Path, module.Text); err != nil {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
@@ -49,7 +50,8 @@ func (c Config) page(ctx context.Context, dir, output string) (p *bundle.Page, e
 	if len(p.LeftOut) > 0 {
 		c.logf("page: private by their names, and left out: %s", bundle.Some(p.LeftOut))
 	}
-	if _, ok := p.Files["index.html"]; !ok {
+	_, hasIndex := p.Files["index.html"]
+	if _, hasFallback := p.Files["200.html"]; !hasIndex && !hasFallback {
 		c.logf("warning: %s has no index.html", p.Dir)
 	}
 	err = p.Compress(ctx)
@@ -57,6 +59,33 @@ func (c Config) page(ctx context.Context, dir, output string) (p *bundle.Page, e
 		c.logf("warning: %s", w)
 	}
 	return p, err
+}
+
+// compileWithPage compiles the game with the page in dir, which gets the game's version. Only the compiled game can tell
+// the versions that it declares, so one that does is linked twice.
+func (c Config) compileWithPage(ctx context.Context, g *game, dir string, page *bundle.Page, platform, program string) (stamped *bundle.Page, notices string, err error) {
+	compile := func(declared clientversion.Release) error {
+		if stamped, err = page.Stamped(ctx, declared, g.version); err == nil {
+			notices, err = g.compile(ctx, platform, stamped, program, c.logf)
+		}
+		return err
+	}
+	if err := compile(clientversion.Release{}); err != nil {
+		return nil, "", err
+	}
+	d, err := g.kinds(ctx, platform, program)
+	if err != nil { // a game may run only on its servers
+		c.logf("warning: cannot check that the page's constants are up to date, or apply host.SetClientVersions: %v", err)
+		return stamped, notices, ctx.Err()
+	}
+	d.Path = g.ImportPath
+	if err := checkConstants(d, dir); err != nil {
+		return nil, "", err
+	}
+	if d.Clients.OfBuild(g.version) != (clientversion.Release{}).OfBuild(g.version) {
+		err = compile(d.Clients)
+	}
+	return stamped, notices, err
 }
 
 // within reports whether file, which need not exist, is in or below dir.

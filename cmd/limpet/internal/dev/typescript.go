@@ -21,6 +21,7 @@ func (c *Cluster) writeTypes(ctx context.Context, program []string) {
 		c.out.Event("dev", "write types: %v", err)
 		return
 	}
+	typescript.SetVersion(ctx, d, c.cfg.Roomd)
 	files := []string{c.cfg.Types}
 	if c.cfg.Types == "" {
 		files = there.Of(d.Path)

@@ -39,6 +39,9 @@ type gdscript struct {
 func GDScript(d *schema.Program, names map[string]string) string {
 	w := &gdscript{writer: writer{model: newModel(d, names, ""), indent: "\t", comment: "\t## %s"}, rows: map[string]string{}}
 	w.WriteString(gdscriptHead)
+	if v := d.Clients.Current; v != "" {
+		w.line(0, "const VERSION := %s\n", literal(v))
+	}
 	w.writeKinds()
 	for _, c := range w.sorted() {
 		if c.asJSON {

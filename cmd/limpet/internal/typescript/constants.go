@@ -13,9 +13,9 @@ import (
 // Output is a generated file.
 type Output struct{ Path, Text string }
 
-// Outputs returns the files for a program: the declaration file at path and, if a kind has constants, the JavaScript
-// module that it declares. A module of an earlier run is emptied, so that a page cannot use outdated values. If
-// path names a file of C# or GDScript, that is the only one.
+// Outputs returns the files for a program: the declaration file at path and, if a kind has constants or shared state,
+// the JavaScript module that it declares. A module of an earlier run is emptied, so that a page cannot use outdated
+// values. If path names a file of C# or GDScript, that is the only one.
 func Outputs(d *schema.Program, path string) []Output {
 	switch first := generated + d.Path + doNotEdit + "\n"; LanguageOf(path) {
 	case CSharp:
@@ -25,9 +25,13 @@ func Outputs(d *schema.Program, path string) []Output {
 	}
 	all := []Output{{path, Declaration(d)}}
 	module, constants := ModuleOf(path), constantsOf(d)
-	if _, exists := programOf(module); exists || len(constants) > 0 {
+	types := typesExport(d, module)
+	if types != "" {
+		all[0].Text += typesDeclaration
+	}
+	if _, exists := programOf(module); exists || len(constants) > 0 || types != "" {
 		text := generated + d.Path + doNotEdit + "\n\nexport const constants = " + object(constants, "", "", ",", valueOf) + ";\n"
-		all = append(all, Output{module, text})
+		all = append(all, Output{module, text + types})
 	}
 	return all
 }

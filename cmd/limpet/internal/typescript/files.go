@@ -110,13 +110,14 @@ func lineEnds(b []byte) []byte { return bytes.ReplaceAll(b, []byte("\r\n"), []by
 var comments = regexp.MustCompile(`(?m)\n(//.*| */\*\*.*\*/| *///.*|\t*##.*)$`)
 
 // Current reports whether a file declares the same types as text. It ignores comments, whose wording differs between
-// releases.
+// releases, and the game's version, which changes when a commit is tagged. A module without constants is optional.
 func Current(path, text string) (bool, error) {
+	essence := func(s string) string { return comments.ReplaceAllString(versionLines.ReplaceAllString(s, ""), "") }
 	have, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return strings.Contains(text, "\nexport const constants = {};\n"), nil
 	}
-	return comments.ReplaceAllString(string(lineEnds(have)), "") == comments.ReplaceAllString(text, ""), err
+	return essence(string(lineEnds(have))) == essence(text), err
 }
 
 // Update writes text to a file unless it is already there. It does not overwrite files that it did not generate.

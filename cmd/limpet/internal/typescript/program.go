@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/state/schema"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
@@ -32,7 +33,10 @@ func Describe(ctx context.Context, program ...string) (*schema.Program, error) {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
 		return nil, RefusedError(strings.TrimSpace(string(exit.Stderr)))
 	}
-	var d schema.Program
+	var d struct {
+		schema.Program
+		Build string `json:"build"`
+	}
 	if err == nil {
 		err = json.Unmarshal(textfile.FindJSON(raw, `{"build":`), &d)
 	}
@@ -43,5 +47,8 @@ func Describe(ctx context.Context, program ...string) (*schema.Program, error) {
 		return nil, errors.New("program does not report its types: rebuild it with this release of Limpet")
 	}
 	d.Path = strings.Join(strings.Fields(d.Path), " ") // it goes into a comment
-	return &d, nil
+	if clientversion.Tag(d.Build) != "" {              // otherwise SetVersion asks Git
+		d.Clients = d.Clients.OfBuild(d.Build)
+	}
+	return &d.Program, nil
 }

@@ -24,7 +24,7 @@ namespace Limpet
         ConnectionLost = 1006, Shutdown = 4000, Slow, Idle, Overload, CutOff, HelloLate, NotYet,
 
         // The connection has ended for good.
-        ProtocolError = 4500, BadVersion, NotAuthorized, MessageTooBig, Flood, Banned, Expelled,
+        ProtocolError = 4500, BadVersion, NotAuthorized, MessageTooBig, Flood, Banned, Expelled, Outdated,
     }
 
     /// <summary>Why a call has failed, or why a membership or a connection has ended.</summary>

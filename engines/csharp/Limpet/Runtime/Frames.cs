@@ -9,7 +9,7 @@ namespace Limpet
         Hello = 0x01, Join, Resume, Input, Skip, Leave, Ping, List, Find, Browse, Quit, Request, Timed, Echo,
 
         Welcome = 0x81, Joined, Message, Latest, Ephemeral, Ack, Expect, Attached, Waiting, Failed, Skipped, Store, Left, Error,
-        Pong, GoAway, Rooms, Page, State, Owed, Answer, Led, Notice, Probe,
+        Pong, GoAway, Rooms, Page, State, Owed, Answer, Led, Notice, Probe, Update,
     }
 
     enum How { Joined, Resumed, Gap, Rewound }
@@ -104,6 +104,7 @@ namespace Limpet
                 case FrameType.Answer: (Handle, N, Code, Payload) = (Number(4), Number(8), (Code)Number(2), Rest()); break;
                 case FrameType.Led: (Ref, Handle, Kind, Name, Token) = (Number(4), Number(4), Str(1), Str(1), Take(Number(2))); break;
                 case FrameType.Notice: (Handle, Text) = (Number(4), Str(2)); break;
+                case FrameType.Update: Text = Str(1); break;
                 case FrameType.Probe: (Handle, Echo) = (Number(4), Number(4)); break;
             }
         }

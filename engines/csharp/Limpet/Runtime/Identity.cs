@@ -1,30 +1,44 @@
 using System;
 using System.Linq;
+using System.Reflection;
 using System.Security.Cryptography;
 using System.Threading.Tasks;
 
 namespace Limpet
 {
-    /// <summary>What a client says about itself in hello: its instance, its token and its guest token.</summary>
+    /// <summary>What a client says about itself in hello: its instance, its version, its token and its guest token.</summary>
     sealed class Identity
     {
-        public const int Minor = 3;
+        public const int Minor = 3; // the oldest that it works with
+        const int VersionsSince = 4;
         const string Agent = "limpet-csharp/0.11.0";
 
         readonly ClientOptions options;
         readonly string[] keys; // one per gateway's address, so that no other cluster gets the guest token
         readonly byte[] instance = new byte[16];
         Task<string> token;
-        string guest;
+        string guest, generatedVersion;
 
         public Identity(ClientOptions options, string[] urls)
         {
             if (options.LoadGuest == null != (options.SaveGuest == null)) throw new ArgumentException("set both LoadGuest and SaveGuest, or neither");
+            if (options.Version is string v && (v.Length > 64 || !v.All(IsInVersion)))
+                throw new ArgumentException($"version {v}: want up to 64 letters, digits and characters of ._+-/");
             this.options = options;
             keys = urls.Select(url => "limpet:guest:" + new Uri(url).Authority).ToArray();
             using var random = RandomNumberGenerator.Create();
             random.GetBytes(instance);
         }
+
+        public string Version => options.Version ?? (generatedVersion ??= FindGeneratedVersion()) ?? "";
+
+        static bool IsInVersion(char c) => c < 128 && (char.IsLetterOrDigit(c) || "._+-/".Contains(c));
+
+        // The client connects before a join has named any generated type, and Unity compiles those into another assembly.
+        static string FindGeneratedVersion() => AppDomain.CurrentDomain.GetAssemblies()
+            .Where(assembly => !assembly.IsDynamic && assembly.GetType("LimpetKinds.Kinds") != null)
+            .SelectMany(assembly => assembly.GetCustomAttributes<AssemblyMetadataAttribute>())
+            .FirstOrDefault(attribute => attribute.Key == "LimpetGameVersion")?.Value;
 
         /// <summary>Returns hello, or null while the token is pending. It throws what the game's functions throw.</summary>
         public byte[] Hello(bool overdue)
@@ -34,7 +48,8 @@ namespace Limpet
             token = null;
             byte[] bytes = Json.Payload(pending.IsCompleted ? pending.GetAwaiter().GetResult() : throw new TimeoutException("GetToken has not returned"));
             if (options.LoadGuest != null) guest ??= keys.Select(options.LoadGuest).FirstOrDefault(saved => !string.IsNullOrEmpty(saved));
-            var hello = new FrameWriter(FrameType.Hello).U8(Minor).Rest(instance).Bytes16(bytes).Str8(Agent);
+            var (minor, agent) = Version == "" ? (Minor, Agent) : (VersionsSince, $"{Agent} game-version/{Version}");
+            var hello = new FrameWriter(FrameType.Hello).U8(minor).Rest(instance).Bytes16(bytes).Str8(agent);
             return hello.Str8(guest ?? (options.LoadGuest != null && bytes.Length == 0 ? "new" : "")).ToArray();
         }
 

@@ -29,7 +29,7 @@ namespace Limpet
         readonly Random random = new Random(Guid.NewGuid().GetHashCode());
         Connection connection;
         LimpetException closed;
-        string url, lastFailure;
+        string url, lastFailure, update;
         double polledAt, connectAt, tokenWait;
         int attempt, turn;
         long lastRef;
@@ -62,10 +62,16 @@ namespace Limpet
         /// <summary>An operator has sent a text to all players.</summary>
         public event Action<string> Notice;
 
+        /// <summary>The game has a newer version than <see cref="Version"/>. Below its minimum, the client closes with Code.Outdated.</summary>
+        public event Action<string> UpdateAvailable;
+
         /// <summary>The client has stopped for good, for example because its token was rejected.</summary>
         public event Action<LimpetException> Closed;
 
         public bool IsConnected => Link != null;
+
+        /// <summary>The game's version that this client reports, or "".</summary>
+        public string Version => identity.Version;
 
         /// <summary>The player's user name or guest ID, once connected.</summary>
         public string User { get; private set; } = "";
@@ -225,6 +231,7 @@ namespace Limpet
             else if (f.Type == FrameType.Error && f.Code == Code.RateLimited && IsConnected) connection.Rest();
             else if (f.Type == FrameType.Error) connection.LastError = f.Error;
             else if (f.Type == FrameType.Notice) Announce(f.Text);
+            else if (f.Type == FrameType.Update) AnnounceUpdate(f.Text);
         }
 
         Membership Find(long reference, long handle)
@@ -239,6 +246,12 @@ namespace Limpet
             Events.Post(() => Notice?.Invoke(text));
             foreach (Membership m in Memberships)
                 if (m.Handle != 0) m.Room.OnNotice(text);
+        }
+
+        void AnnounceUpdate(string version)
+        {
+            if (version != "" && version != update) Events.Post(() => UpdateAvailable?.Invoke(version));
+            update = version;
         }
 
         void Welcome(in Frame f)

@@ -23,6 +23,9 @@ namespace Limpet
         /// <summary>Stores a value, which is as secret as a password, under a key.</summary>
         public Action<string, string> SaveGuest;
 
+        /// <summary>The game's version, such as 1.4.0. The default is the one that limpet types has written.</summary>
+        public string Version;
+
         /// <summary>The limits of the inputs that a room buffers until they are durable. Beyond them the oldest are dropped.</summary>
         public int MaxInputs = 1024, MaxInputBytes = 1 << 20;
 

@@ -77,6 +77,12 @@ namespace Limpet
         /// <summary>Something is wrong, such as a value that cannot be shared, but the membership continues.</summary>
         public event Action<LimpetException> Error;
 
+        /// <summary>
+        /// The state no longer fits the generated types: see <see cref="MismatchedFields"/>. Without a handler, it is an
+        /// <see cref="Error"/> with Code.OldClient.
+        /// </summary>
+        public event Action<IReadOnlyList<string>> Mismatch;
+
         /// <summary>The membership has ended. It is the last event.</summary>
         public event Action<LimpetException> Left;
 
@@ -109,6 +115,9 @@ namespace Limpet
 
         /// <summary>The room's time of what the player sees, for lag compensation.</summary>
         public long ViewTime => smoother.ViewTime(client.Clock());
+
+        /// <summary>The fields, such as players.gold, that the state lacks or has with another type. Their values are meaningless.</summary>
+        public IReadOnlyList<string> MismatchedFields => decoder.Mismatched;
 
         internal bool IsJoining { get; private set; } = true;
 
@@ -210,6 +219,7 @@ namespace Limpet
 
         internal void OnState(byte[] state, int size, long version, bool late)
         {
+            string[] before = decoder.Mismatched;
             try { decoder.Apply(state, size); }
             catch (System.IO.InvalidDataException e)
             {
@@ -219,6 +229,18 @@ namespace Limpet
             shares = true;
             smoother.Take(version, client.Clock(), late);
             Publish();
+            if (decoder.Mismatched != before) OnMismatch(decoder.Mismatched, before);
+        }
+
+        void OnMismatch(string[] fields, string[] before)
+        {
+            string found = string.Join(", ", fields);
+            if (found == "" || found == string.Join(", ", before)) return;
+            events.Post(() =>
+            {
+                if (Mismatch != null) Mismatch(fields);
+                else Error?.Invoke(new LimpetException(Code.OldClient, "the state does not fit the generated types: " + found));
+            });
         }
 
         internal void OnNoState()

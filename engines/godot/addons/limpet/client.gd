@@ -13,6 +13,8 @@ signal disconnected(error: LimpetError)
 signal full(text: String)
 ## An operator has sent a text to all players.
 signal notice(text: String)
+## The game has a newer version than [member game_version]. Below its minimum, the client closes with OUTDATED.
+signal update_available(version: String)
 ## The client has stopped for good, for example because its token was rejected.
 signal closed(error: LimpetError)
 
@@ -30,7 +32,8 @@ const Guest := preload("guest.gd")
 const Membership := preload("membership.gd")
 const Socket := preload("socket.gd")
 
-const _MINOR := 3
+const _MINOR := 3 # the oldest that it works with
+const _VERSIONS_SINCE := 4
 const _AGENT := "limpet-godot/0.11.0"
 const _BACKOFF_MS := 250.0
 const _MAX_BACKOFF_MS := 10_000.0
@@ -58,6 +61,10 @@ var get_token: Callable
 var tls_options: TLSOptions
 ## The game's generated types: [code]LimpetKinds.new()[/code].
 var types := LimpetTypes.new()
+## The game's version, such as 1.4.0. The default is that of [member types].
+var game_version: String:
+	get:
+		return game_version if game_version else LimpetTypes.to_text(types.get(&"VERSION"))
 ## The player's user name or guest ID, once connected.
 var user := ""
 ## Why the client has stopped for good, or null.
@@ -82,6 +89,7 @@ var _gateways := PackedStringArray() # empty until the client is used
 var _untried := PackedStringArray()
 var _url := ""
 var _last_failure := ""
+var _update := "" # the last version that a gateway has announced
 var _token_result: Variant # null, or an array that receives the result of get_token
 var _token_wait: float
 var _polled_at: float
@@ -105,6 +113,10 @@ func open() -> void:
 		return
 	if Engine.get_main_loop() is SceneTree: # this signal precedes _process, and depends on no node being in the tree or running
 		Engine.get_main_loop().process_frame.connect(poll)
+	if game_version.length() > 64 or game_version.to_lower().lstrip("abcdefghijklmnopqrstuvwxyz0123456789._+-/"):
+		var why := "version %s: want up to 64 letters, digits and characters of ._+-/" % game_version
+		_close(LimpetError.new(LimpetError.Code.BAD_REQUEST, why))
+		return
 	var page: Variant = JavaScriptBridge.eval("location.origin") if urls.is_empty() and OS.has_feature("web") else null
 	for url in urls if urls else PackedStringArray([page if page else "ws://127.0.0.1:8080"]):
 		url = "ws" + url.trim_prefix("http") if url.begins_with("http") else url
@@ -254,6 +266,8 @@ func _connect(running: float) -> void:
 	if not problem:
 		var as_guest := "" if not _guest else _guest.token if _guest.token or given else "new"
 		var fields := {minor = _MINOR, instance = _instance, token = given.to_utf8_buffer(), agent = _AGENT, guest = as_guest}
+		if game_version:
+			fields.merge({minor = _VERSIONS_SINCE, agent = "%s game-version/%s" % [_AGENT, game_version]}, true)
 		hello = Frames.encode(Frames.Type.HELLO, fields)
 	if not hello:
 		_disconnect(LimpetError.new(LimpetError.Code.CONNECTION_LOST, problem if problem else "the token or guest token is too long"))
@@ -302,6 +316,10 @@ func _handle(frame: Dictionary) -> void:
 			_connection.rest()
 		Frames.Type.ERROR:
 			_connection.last_error = Frames.error_in(frame)
+		Frames.Type.UPDATE:
+			if frame.current and frame.current != _update:
+				_events.append(update_available.emit.bind(frame.current))
+			_update = frame.current
 		Frames.Type.NOTICE:
 			_events.append(notice.emit.bind(frame.text))
 			for membership in _memberships:

@@ -17,7 +17,7 @@ enum Code {
 	# The connection has ended, and the client reconnects.
 	CONNECTION_LOST = 1006, SHUTDOWN = 4000, SLOW, IDLE, OVERLOAD, CUT_OFF, HELLO_LATE, NOT_YET,
 	# The connection has ended for good.
-	PROTOCOL_ERROR = 4500, BAD_VERSION, NOT_AUTHORIZED, MESSAGE_TOO_BIG, FLOOD, BANNED, EXPELLED,
+	PROTOCOL_ERROR = 4500, BAD_VERSION, NOT_AUTHORIZED, MESSAGE_TOO_BIG, FLOOD, BANNED, EXPELLED, OUTDATED,
 }
 
 ## One of [enum Code], usually.

@@ -4,7 +4,7 @@ extends RefCounted
 enum Type {
 	HELLO = 0x01, JOIN, RESUME, INPUT, SKIP, LEAVE, PING, LIST, FIND, BROWSE, QUIT, REQUEST, TIMED, ECHO,
 	WELCOME = 0x81, JOINED, MESSAGE, LATEST, EPHEMERAL, ACK, EXPECT, ATTACHED, WAITING, FAILED, SKIPPED, STORE, LEFT, ERROR,
-	PONG, GO_AWAY, ROOMS, PAGE, STATE, OWED, ANSWER, LED, NOTICE, PROBE,
+	PONG, GO_AWAY, ROOMS, PAGE, STATE, OWED, ANSWER, LED, NOTICE, PROBE, UPDATE,
 }
 
 # A field's size in bytes, or that of its length, is its type modulo 16.
@@ -58,6 +58,7 @@ static var _layouts := {
 	Type.LED: {ref = U32, handle = U32, kind = STR8, name = STR8, token = BYTES16},
 	Type.NOTICE: {handle = U32, text = STR16},
 	Type.PROBE: {handle = U32, nonce = U32},
+	Type.UPDATE: {current = STR8, page = STR8},
 }
 
 

@@ -28,6 +28,9 @@ signal skipped(from: int, to: int)
 signal store_changed(running: bool)
 ## An operator has sent a text to this room's players, or to all.
 signal notice(text: String)
+## The state no longer fits the generated types: see [member mismatched_fields]. Without a connection to this signal, it
+## is a [signal warning] with OLD_CLIENT.
+signal mismatch(fields: PackedStringArray)
 ## Something is wrong, such as a value that cannot be shared, but the membership continues.
 signal warning(why: LimpetError)
 ## The membership has ended. It is the last signal.
@@ -47,6 +50,10 @@ const _MAX_UNHEARD_BYTES := 1 << 20
 
 var kind: String
 var name: String
+## The fields, such as players.gold, that the state lacks or has with another type. Their values are meaningless.
+var mismatched_fields: PackedStringArray:
+	get:
+		return _decoder.mismatched if _decoder else PackedStringArray()
 ## KIND/NAME.
 var id: String:
 	get:
@@ -227,12 +234,23 @@ func _on_entered(p_kind: String, p_name: String, p_member: int, after_transfer: 
 
 
 func _on_state(bytes: PackedByteArray, version: int, late: bool) -> bool:
+	var before := _decoder.mismatched
 	if not _decoder.apply(bytes):
 		return false
 	_shares = true
 	_smoother.take(version, _time(), late)
 	_publish()
+	var fields := _decoder.mismatched
+	if fields and fields != before:
+		_client._events.append(func() -> void: _emit_mismatch(fields))
 	return true
+
+
+func _emit_mismatch(fields: PackedStringArray) -> void:
+	if mismatch.has_connections():
+		mismatch.emit(fields)
+	else:
+		_warn(LimpetError.new(LimpetError.Code.OLD_CLIENT, "the state does not fit the generated types: " + ", ".join(fields)))
 
 
 func _on_no_state() -> void:

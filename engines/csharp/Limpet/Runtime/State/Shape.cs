@@ -38,6 +38,7 @@ namespace Limpet
 
         internal Func<object> Create; // an empty object or collection
         internal Shape Key, Row;
+        internal Shape Inner; // of an optional value
         internal bool Nullable;
 
         public static Shape<T> Object<T>(Func<T> create) where T : StateObject => Reference(create);
@@ -47,10 +48,10 @@ namespace Limpet
         public static Shape<StateMap<TKey, T>> Map<TKey, T>(Shape<TKey> key, Shape<T> row) => Reference(() => new StateMap<TKey, T>(key, row), key, row);
 
         public static Shape<T?> Optional<T>(Shape<T> of) where T : struct =>
-            new Shape<T?>((in Slot s) => s.Kind <= ValueKind.Null ? (T?)null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v.Value));
+            new Shape<T?>((in Slot s) => s.Kind <= ValueKind.Null ? (T?)null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v.Value)) { Inner = of };
 
         public static Shape<T> OrNull<T>(Shape<T> of) where T : class =>
-            new Shape<T>((in Slot s) => s.Kind <= ValueKind.Null ? null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v)) { Create = of.Create, Nullable = true };
+            new Shape<T>((in Slot s) => s.Kind <= ValueKind.Null ? null : of.Read(s), v => v == null ? Of(ValueKind.Null, 0) : of.Write(v)) { Create = of.Create, Nullable = true, Inner = of };
 
         internal static Slot Integer(long n) => new Slot { Kind = ValueKind.Integer, Steps = n, Number = n };
 

@@ -12,6 +12,7 @@ namespace Limpet
         const int Gone = 0, Changed = 1, Again = 2, New = 3; // what has happened to a row
 
         public readonly StateObject Root;
+        public string[] Mismatched = Array.Empty<string>(); // as of the last whole state
         readonly StateChanges events;
         readonly Place place;
         readonly Form[] parts = new Form[2]; // public and private
@@ -26,7 +27,7 @@ namespace Limpet
         public void Apply(byte[] state, int size)
         {
             (bytes, at, end, budget) = (state, 0, size, MaxRows + size);
-            bool wasBroken = broken, hasPrivate = false;
+            bool wasBroken = broken, hasPrivate = false, hasForm = false;
             broken = true;
             loose.Clear();
             while (at < end)
@@ -41,10 +42,11 @@ namespace Limpet
                 }
                 parts[part] = Form.Read(this, place) is { Kind: FormKind.Struct } whole ? whole : throw Invalid();
                 if (part == 0 && !hasPrivate) parts[1] = null;
-                (hasPrivate, wasBroken) = (part == 1, false);
+                (hasPrivate, wasBroken, hasForm) = (part == 1, false, true);
                 Struct(parts[part], Root, parts[1 - part]);
             }
             broken = wasBroken;
+            if (hasForm) Mismatched = Mismatches.Find(Root.Layout, parts);
         }
 
         /// <summary>Empties the state.</summary>
@@ -59,9 +61,13 @@ namespace Limpet
                 case FormKind.Number: Steps(f, ref s, Signed()); break;
                 case FormKind.Float: Bits(ref s, ValueKind.Number, BigEndian(8)).Number = BitConverter.Int64BitsToDouble(s.Steps); break;
                 case FormKind.Single: Bits(ref s, ValueKind.Number, BigEndian(4)).Number = BitConverter.Int32BitsToSingle((int)s.Steps); break;
-                case FormKind.Text when f.Wide: Steps(f, ref s, Digits(Text())); break;
                 case FormKind.Text:
                     string text = Text();
+                    if (f.Wide && Digits(text) is long integer)
+                    {
+                        Steps(f, ref s, integer);
+                        break;
+                    }
                     if (s.Kind != ValueKind.Text || !text.Equals(s.Object)) changes++;
                     s = new Slot { Kind = ValueKind.Text, Object = text };
                     break;
@@ -105,9 +111,9 @@ namespace Limpet
 
         void Steps(Form f, ref Slot s, long steps) => Bits(ref s, f.Per == 1 ? ValueKind.Integer : ValueKind.Number, steps).Number = (double)steps / f.Per;
 
-        // A uint64 above 2^63 keeps its bits. A text that is no number, where the game expects one, gives 0.
-        static long Digits(string text) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long n) ? n :
-            ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong wide) ? unchecked((long)wide) : 0;
+        // A uint64 above 2^63 keeps its bits. A text that is no number, where the game expects one, stays a text, so that keys stay distinct.
+        static long? Digits(string text) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long n) ? n :
+            ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong wide) ? unchecked((long)wide) : (long?)null;
 
         void Optional(Form f, ref Slot s)
         {

@@ -3,12 +3,15 @@ extends "reader.gd"
 ## it, which for a number is in steps, and which the game cannot change.
 
 const Form := preload("form.gd")
+const Mismatches := preload("mismatches.gd")
 const Row := LimpetRows.Row
 
 enum { GONE, CHANGED, AGAIN, NEW } # what has happened to a row
 
 const _MAX_ROWS := 1 << 20
 const _NEXT_AGAIN := 1 << 2 | AGAIN # the next row has the same changed fields
+
+var mismatched := PackedStringArray() # as of the last whole state
 
 var _root: LimpetStruct
 var _place: Form.Place
@@ -27,6 +30,7 @@ func _init(root: LimpetStruct) -> void:
 func apply(state: PackedByteArray) -> bool:
 	var broken := failed
 	var has_private := false
+	var has_form := false
 	start(state)
 	_budget = _MAX_ROWS + _end
 	while _at < _end:
@@ -45,9 +49,12 @@ func apply(state: PackedByteArray) -> bool:
 			if part == 0 and not has_private:
 				_parts[1] = null
 			has_private = part == 1
+			has_form = true
 			broken = false
 			_struct(form, _root, _parts[1 - part])
 	failed = failed or broken
+	if has_form and not failed:
+		mismatched = Mismatches.find(_place, _parts)
 	return not failed
 
 

@@ -82,8 +82,6 @@ func _init(reader: Reader, p_place: Place, p_marks: int = 0, depth: int = 0) -> 
 	if kind >= LIST and not place.row:
 		place.key = Place.new(null)
 		place.row = Place.new(null)
-	if place.declared and kind != OPTIONAL and ((kind == STRUCT) != (place.shape is Script) or (kind >= LIST) != (place.shape is Array)):
-		push_warning("limpet: the room's field %s has another type than the generated one: run limpet types" % place.property)
 	_read_details(reader, depth + 1)
 
 

@@ -98,7 +98,6 @@ type quests struct {
 func (q *quests) State() any { return &q.state }
 
 type Match struct {
-	Page   int
 	Users  []string
 	Active map[rooms.MemberID]time.Time
 }

@@ -105,7 +105,7 @@ func TestMatch(t *testing.T) {
 		t.Error("a third player got in")
 	}
 	rt.Crash()
-	if s := roomtest.State[Match](rt); s.Page != newest || len(s.Users) != 2 {
+	if s := roomtest.State[Match](rt); len(s.Users) != 2 {
 		t.Errorf("the state is %+v", s)
 	}
 	if w.Advance(90 * time.Second); rt.Len() != 3 {

@@ -7,6 +7,8 @@ export const $ = (id: string) => document.getElementById(id)!;
 /** Shows the state of the connection from now on, and returns the room once it is joined. */
 export async function showConnection<K extends string>(client: Client, joining: Promise<Room<K>>) {
   $('again').onclick = () => location.reload();
+  // After a deploy, the new page takes over the player's seat.
+  client.on('update', ({ reload }) => (reload ? location.reload() : flash('A new version is available.', 15)));
   const stop = client.on('waiting', ({ text }) => cover(text || 'Cannot reach the server. Retrying…'));
   const stopFull = client.on('full', () => cover('The server is full. You will get in when a place is free…'));
   const room = await joining.finally(stop).finally(stopFull).catch((err: LimpetError) => {
@@ -19,6 +21,7 @@ export async function showConnection<K extends string>(client: Client, joining: 
   room.on('left', (why) => cover(explain(why), true));
   room.on('waiting', () => flash('Waiting for the server…', 2));
   room.on('notice', ({ text }) => flash(text, 15)); // from operators, such as "Restarting in five minutes"
+  room.on('mismatch', () => flash('The game is being updated…', 300)); // rooms get a new build before the page does
   return room;
 }
 

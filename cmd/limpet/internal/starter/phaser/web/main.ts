@@ -1,7 +1,7 @@
 import Phaser from 'phaser';
 import { connect } from './client/limpet.js';
 import { $, showConnection, showPlayers } from './hud.js';
-import { constants } from './limpet-kinds.js';
+import { constants, types } from './limpet-kinds.js';
 import { look } from './players.js';
 
 const { size, radius, stride } = constants['mygame']; // from game/game.go
@@ -9,7 +9,7 @@ const zoom = Math.ceil($('stage').clientWidth * devicePixelRatio / size); // sha
 const { Clamp } = Phaser.Math;
 
 // A guest has a lasting identity without signing in. persist keeps your seat across reloads.
-const client = connect({ guest: true });
+const client = connect({ guest: true, types });
 const room = await showConnection(client, client.join('mygame', 'one', { persist: true }));
 const { players } = room.shared; // State from game/game.go, updated in place
 

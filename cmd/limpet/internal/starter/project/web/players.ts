@@ -10,5 +10,6 @@ export function look(seat: number) {
 export function explain({ reason, text }: { reason: string; text: string }) {
   if (reason === 'replaced') return 'You are playing in another window.';
   if (reason === 'grace_over') return 'You were away for too long.';
+  if (reason === 'outdated') return 'This version of the game is too old. Waiting for the new one…';
   return `You cannot play: ${text || reason.replaceAll('_', ' ')}`;
 }

@@ -2,6 +2,7 @@ import { StrictMode, useEffect, useState, type CSSProperties } from 'react';
 import { createRoot } from 'react-dom/client';
 import { connect, type Room } from './client/limpet.js';
 import { LimpetProvider, useRoom, useRoomEvent, useShared } from './client/react.js';
+import { types } from './limpet-kinds.js';
 import { explain, look } from './players.js';
 
 function Game() {
@@ -66,6 +67,7 @@ function Players({ room }: Props) {
 function Notice({ room }: Props) {
   const [notice, setNotice] = useState({ text: '' });
   useRoomEvent(room, 'notice', setNotice);
+  useRoomEvent(room, 'mismatch', () => setNotice({ text: 'The game is being updated…' }));
   useEffect(() => {
     const timer = notice.text ? setTimeout(() => setNotice({ text: '' }), 15_000) : undefined;
     return () => clearTimeout(timer);
@@ -74,6 +76,12 @@ function Notice({ room }: Props) {
 }
 
 // A guest has a lasting identity without signing in.
+function start() {
+  const client = connect({ guest: true, types });
+  client.on('update', ({ reload }) => { if (reload) location.reload(); }); // after a deploy; the player keeps the seat
+  return client;
+}
+
 createRoot(document.getElementById('page')!).render(
-  <StrictMode><LimpetProvider connect={() => connect({ guest: true })}><Game /></LimpetProvider></StrictMode>,
+  <StrictMode><LimpetProvider connect={start}><Game /></LimpetProvider></StrictMode>,
 );

@@ -1,12 +1,12 @@
 import { connect } from './client/limpet.js';
 import { $, showConnection, showPlayers } from './hud.js';
-import { constants } from './limpet-kinds.js';
+import { constants, types } from './limpet-kinds.js';
 import { look } from './players.js';
 
 const { size, radius } = constants['mygame']; // from game/game.go
 
 // A guest has a lasting identity without signing in. persist keeps your seat across reloads.
-const client = connect({ guest: true });
+const client = connect({ guest: true, types });
 const room = await showConnection(client, client.join('mygame', 'one', { persist: true }));
 
 // Called with the shared state (State in game/game.go) now and after each change.

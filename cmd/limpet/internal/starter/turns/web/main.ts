@@ -1,12 +1,13 @@
 import { connect } from './client/limpet.js';
 import { $, showConnection, showPlayers } from './hud.js';
+import { types } from './limpet-kinds.js';
 import { look } from './players.js';
 
 const buttons = Array.from({ length: 9 }, () => $('board').appendChild(document.createElement('button')));
 
 // A guest has a lasting identity without signing in. Without a room name, matchmaking finds a free seat or creates a
 // room. persist keeps your seat across reloads.
-const client = connect({ guest: true });
+const client = connect({ guest: true, types });
 const room = await showConnection(client, client.join('mygame', '', { persist: true }));
 
 // Called with the shared state (State in game/game.go) now and after each change.

@@ -1,25 +1,32 @@
 import { connect, type AnyRoom, type LimpetError } from './client/limpet.js';
 import { showField } from './field.js';
 import { $, flash, showConnection } from './hud.js';
-import { constants } from './limpet-kinds.js';
+import { constants, types } from './limpet-kinds.js';
 import { explain } from './players.js';
 import { showProfile } from './profile.js';
 import { offerNames, showRanks } from './ranks.js';
 
 // A guest has a lasting identity without signing in. With ?new, this tab is a guest of its own.
-const client = connect({ guest: location.search === '?new' ? sessionStorage : true });
+const client = connect({ guest: location.search === '?new' ? sessionStorage : true, types });
 
 // The player is in two rooms: its own profile, and a place.
-const profile = await showConnection(client, client.join('profile'));
+const profile = await showConnection(client, client.join('profile', '', { persist: true }));
 const meet = showProfile(profile);
 offerNames(profile);
-profile.on('left', () => { // another window has taken over
-  void place?.leave().finally(() => client.close());
+profile.on('left', () => { // another window has taken over, unless the whole client has stopped
+  if (client.state !== 'closed') void place?.leave().finally(() => client.close());
 });
 
 // Spectators cannot send, but far more of them fit in a room. The profile asks for the player's own rank.
 client.join('ranks', 'main', { mode: 'spectate' })
   .then((board) => showRanks(profile, board), () => { $('rank').textContent = 'Not available'; });
+
+// A reload resumes the player's seat. It is stored under one key, whichever room it is in.
+const persist = {
+  getItem: () => sessionStorage.getItem('place'),
+  setItem: (_: string, seat: string) => sessionStorage.setItem('place', seat),
+  removeItem: () => sessionStorage.removeItem('place'),
+};
 
 let place: AnyRoom | undefined; // comparing its kind narrows its type
 showField(() => place, meet);
@@ -30,7 +37,7 @@ async function enter(id = '') {
   if (profile.state === 'left') return;
   const [kind, name] = id.split('/');
   try {
-    const room = place = await (id ? client.join(kind, name, { mode: 'join' }) : client.join<string>('harbor')) as AnyRoom;
+    const room = place = await (id ? client.join(kind, name, { mode: 'join', persist }) : client.join<string>('harbor', '', { persist })) as AnyRoom;
     room.follow(() => show(room));
     room.on('message', ({ json }) => flash(`You cannot go there: ${json.reason}`, 4));
     // After a kick, wait to see whether another window has taken over the profile, too.

@@ -1,0 +1,89 @@
+package gateway
+
+import (
+	"cmp"
+	"sync"
+	"sync/atomic"
+	"unique"
+
+	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// versionState tracks the policy that the open connections have been checked against. Connections have no state for it:
+// a client's version is part of its agent, and the first sweep after a handover checks all clients again.
+type versionState struct {
+	// mu is held for reading during a welcome. So a sweep either finds a connection welcomed, or precedes its check.
+	mu    sync.RWMutex
+	swept clientversion.Policy // guarded by mu
+	mixed atomic.Bool          // a client has been welcomed under another policy than swept
+}
+
+func (g *Gateway) versionPolicy() clientversion.Policy {
+	if g.cfg.Versions == nil {
+		return clientversion.Policy{}
+	}
+	return g.cfg.Versions()
+}
+
+// beginWelcome returns the policy for a new client. The caller must call endWelcome.
+func (g *Gateway) beginWelcome() clientversion.Policy {
+	g.versions.mu.RLock()
+	policy := g.versionPolicy()
+	if !policy.Equal(g.versions.swept) {
+		g.versions.mixed.Store(true)
+	}
+	return policy
+}
+
+func (g *Gateway) endWelcome() { g.versions.mu.RUnlock() }
+
+// sweepVersions applies a changed policy to the clients that are connected.
+func (g *Gateway) sweepVersions() {
+	if g.handover.begun() { // the next process does it
+		return
+	}
+	v := &g.versions
+	v.mu.Lock()
+	before, policy := v.swept, g.versionPolicy()
+	v.swept = policy
+	var agents map[unique.Handle[string]][]*conn
+	if v.mixed.Swap(false) || !policy.Equal(before) {
+		agents = g.connsByAgent()
+	}
+	v.mu.Unlock()
+
+	for agent, conns := range agents {
+		reported := clientversion.ParseAgent(agent.Value())
+		refusal, update := policy.Refusal(reported), policy.Update(reported)
+		news := update != wire.Update{} || update != before.Update(reported)
+		for _, c := range conns {
+			if refusal != nil {
+				c.dismiss(refusal)
+			} else if news {
+				c.sendNow(encode(update))
+			}
+		}
+	}
+}
+
+func (g *Gateway) connsByAgent() map[unique.Handle[string]][]*conn {
+	agents := map[unique.Handle[string]][]*conn{}
+	for _, c := range g.conns.all() {
+		if c.greeted.Load() != 0 {
+			agents[c.agent] = append(agents[c.agent], c)
+		}
+	}
+	return agents
+}
+
+// ClientVersions counts the connections by the game's version that they have reported. It has the most common versions,
+// "(other)" for the rest, and "(none)".
+func (g *Gateway) ClientVersions() map[string]int {
+	counts := clientversion.Counts{}
+	for agent, conns := range g.connsByAgent() {
+		counts[cmp.Or(clientversion.ParseAgent(agent.Value()).Version, clientversion.None)] += len(conns)
+	}
+	counts.Limit()
+	return counts
+}

@@ -1,0 +1,9 @@
+package api
+
+import "github.com/limpet-games/limpet/internal/clientversion"
+
+// Clients describes a gateway's clients, and the versions that are in force there.
+type Clients struct {
+	clientversion.Release
+	Versions clientversion.Counts `json:"versions"` // connections by the game's version
+}
