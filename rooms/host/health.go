@@ -29,7 +29,7 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
 		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))
 	}
-	if rooms, latest := h.Originals.Recent(); rooms > 0 {
+	if rooms, latest := h.Copies.RecentLosses(); rooms > 0 {
 		l.Counted(health.DataLost, rooms, 0, latest)
 	}
 	if rooms, example := h.Supervisor.Troubles.Count(false); rooms > 0 {

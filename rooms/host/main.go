@@ -134,9 +134,6 @@ func (s *settings) process(open storeOpener) daemon.Process {
 	}
 }
 
-// newBuildFor is how long a build counts as new.
-const newBuildFor = 15 * time.Minute
-
 // wire creates the process's parts and connects them.
 func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	if child := s.host.Isolated; child != nil {
@@ -221,7 +218,9 @@ func (s *settings) configure(cfg *engine.Config, p *daemon.Wiring, cluster *daem
 	detector *directory.FailureDetector) (err error) {
 	cfg.Log, cfg.Metrics, cfg.Alarms = p.Log, p.Metrics, p.Alarms
 	cfg.History = cluster.History
-	cfg.NewBuild = func() bool { b := cluster.Build(); return b.New && time.Since(b.Since) < newBuildFor }
+	if s.store.redis == "" { // backups of the file serve instead
+		cfg.CopyEvery = 0
+	}
 	if p.CPU() != nil {
 		cfg.Background = new(overload.Pacer)
 	}

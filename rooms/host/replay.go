@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -100,17 +101,17 @@ type replayer struct {
 func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room wire.RoomID) error {
 	ctx, cancel := context.WithTimeout(context.Background(), offlineTimeout)
 	defer cancel()
-	loaded, err := store.Load(ctx, []wire.RoomID{room})
+	loaded, err := repair.New(repair.Config{Store: store}).LoadNamed(ctx, room)
 	if err == nil {
-		err = loaded[0].Err
+		err = loaded.Err
 	}
 	if err != nil {
 		return fmt.Errorf("load room %s: %w", room, err)
 	}
-	if loaded[0].Closed {
+	if loaded.Closed {
 		return fmt.Errorf("room %s is closed: the store no longer has its state", room)
 	}
-	a, err := p.replay(kinds, room, loaded[0])
+	a, err := p.replay(kinds, loaded.Claim.Room, loaded)
 	if errors.Is(err, errStopReplay) {
 		return nil
 	}

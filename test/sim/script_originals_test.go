@@ -2,7 +2,6 @@ package sim
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -137,17 +136,17 @@ func TestScriptedOriginalIsKeptBeforeTheRoomStarts(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		earn := func() response { return s.callNode(host, http.MethodPost, commandPath("purse/one"), "", "1") }
 
-		wait := s.at("store.Note", func(p *process) { p.kill() })
+		wait := s.at("store.PutCopies", func(p *process) { p.kill() })
 		earn()
 		wait()
 		s.replace(host)
 		time.Sleep(10 * time.Second)
 
-		s.at("claim.granted", func(*process) { s.store.rejectsClaims.Store(new(errors.New("OOM"))) })
+		s.current(host).stuck.Store(&[]string{"ListCopies", "PutCopies"})
 		if res := earn(); res.ok() || strings.Contains(res.body, "broken") {
 			t.Errorf("without an original, the room responds %s", res)
 		}
-		s.store.rejectsClaims.Store(nil)
+		s.current(host).stuck.Store(nil)
 		if coins := s.command("purse/one", "1"); coins != "1" {
 			t.Errorf("the second build has %s coins", coins)
 		}

@@ -108,6 +108,7 @@ type responseError struct {
 	text        string
 	notExecuted bool // the node rejected this client or this kind of request outright
 	foreign     bool // the response came from a proxy or another program
+	noRoute     bool // the node does not serve the path
 	status      int
 }
 
@@ -153,7 +154,7 @@ func (c *Client) ask(ctx context.Context, url string, q request) ([]byte, error)
 		e.Error = strings.TrimSuffix(fmt.Sprintf("call %s: %s: %s", url, resp.Status, e.Error), ": ")
 	}
 	if e.Error == "" {
-		return nil, &responseError{text: fmt.Sprintf("call %s: %s", url, resp.Status), foreign: true}
+		return nil, &responseError{text: fmt.Sprintf("call %s: %s", url, resp.Status), foreign: true, noRoute: resp.StatusCode == http.StatusNotFound}
 	}
 	return nil, reason.With(&responseError{text: e.Error, notExecuted: notExecuted, status: resp.StatusCode}, why)
 }

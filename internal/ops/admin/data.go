@@ -115,7 +115,7 @@ func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Expo
 		return s.InBackup(o.Room, age)
 	}
 	id := wire.RoomID(o.Room)
-	if o.From == "" && o.Backup == nil {
+	if o.From == "" && o.Backup == nil && o.Copy == "" {
 		if !snapshot.IsAside(id) {
 			a, err = hostExport.atStarted(ctx, s, o.Room, o)
 			if err == nil || wire.CodeOf(err).Code != wire.CodeRoomBroken {
@@ -126,6 +126,9 @@ func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Expo
 	}
 	hosts, err := s.hostsOf(id.Kind())
 	if err != nil {
+		return a, err
+	}
+	if a, err = unwrap(hostExportCopy.atOneOf(ctx, s, hosts, o)); o.Copy != "" || !dispatch.IsUnsupported(err) {
 		return a, err
 	}
 	return unwrap(hostExport.atOneOf(ctx, s, hosts, o))

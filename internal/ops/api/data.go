@@ -12,6 +12,7 @@ import (
 
 // Data reads and replaces the state of rooms, with a host's build of the game.
 type Data interface {
+	Changes
 	// Export returns the state of a room that is live on this host, or else a stored one.
 	Export(context.Context, ExportOrder) (Exported, error)
 	// Import replaces the state of a room that is live on this host, and returns once that is durable.
@@ -32,16 +33,18 @@ const MaxStateBytes = 3 << 20
 // The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a scheduled backup.
 const (
 	FromStore  = "store"  // as last saved, without starting the room
-	FromKept   = "kept"   // the latest original that a host has kept because of a deploy
+	FromKept   = "kept"   // before the deploy that was just rolled back, or has lost data
 	FromImport = "import" // before the latest import
 )
 
 // ExportOrder asks for the state of a room.
 type ExportOrder struct {
-	Room   string      `json:"room"`            // KIND/NAME
-	Field  string      `json:"field,omitempty"` // only this part, such as Items.sword
-	From   string      `json:"from,omitempty"`
-	Backup *StoredCopy `json:"backup,omitempty"` // convert this in place of the cluster's data
+	Room     string      `json:"room"`            // KIND/NAME
+	Field    string      `json:"field,omitempty"` // only this part, such as Items.sword
+	From     string      `json:"from,omitempty"`
+	Copy     string      `json:"copy,omitempty"`      // the key of one of the room's copies
+	Backup   *StoredCopy `json:"backup,omitempty"`    // convert this in place of the cluster's data
+	WithEdit bool        `json:"with_edit,omitempty"` // with Copy: return its edit, if it has one, in place of the state
 }
 
 // StoredCopy is a room as a store has it, which may be sealed.
@@ -62,6 +65,7 @@ type Exported struct {
 	NotBefore time.Time       `json:"not_before,omitzero"` // a current state is not older than this; see AsOf
 	Lost      []string        `json:"lost,omitempty"`      // stored data that the build has no place for
 	Found     string          `json:"found,omitempty"`     // in a search, the values that the conditions have met
+	Edit      json.RawMessage `json:"edit,omitempty"`      // with ExportOrder.WithEdit, the document.Edit that followed
 	State     json.RawMessage `json:"state,omitempty"`
 }
 
@@ -93,6 +97,7 @@ type ImportOrder struct {
 	Force    bool            `json:"force,omitempty"`
 	DryRun   bool            `json:"dry_run,omitempty"`
 	State    json.RawMessage `json:"state,omitempty"`
+	Change   string          `json:"change,omitempty"` // the ID of the change that it is part of; by default, one of its own
 	// Edit is merged with what has changed since, and needs no Revision. With Force, it wins its conflicts.
 	Edit *document.Edit `json:"edit,omitempty"`
 	// AsOf is set if the data is an earlier state, to keep deleted users out; see Exported.AsOf. Source is the room that

@@ -47,6 +47,8 @@ type Config struct {
 	LeaseTTL time.Duration
 	// KeepRooms is how long empty saved rooms are kept, for kinds without KeepFor. 0 keeps them forever.
 	KeepRooms time.Duration
+	// CopyEvery is the interval of scheduled copies of the rooms in use. 0 makes none.
+	CopyEvery time.Duration
 	// Patient disables the watchdog for room code, so that a debugger can pause it.
 	Patient bool
 	// Seal wraps another store with the keys of Store, for reading backups. It may be nil if Store is not sealed.
@@ -87,7 +89,6 @@ type Config struct {
 	Mesh       *link.Mesh            // must not be running yet: New registers handlers on it
 	Alarms     *timer.Clock          // wakes rooms and must outlive the host; nil uses one runtime timer per room
 	Pressure   func() pressure.Level // for load shedding; nil means no limit
-	NewBuild   func() bool           // reports whether this build has just replaced another; may be nil
 	Background *overload.Pacer       // paces scans, and the rooms that reminders start; nil means no limit
 	Isolated   *isolate.Child        // connects an isolated kind's process to its parent; nil in other processes
 	History    *history.Log          // may be nil

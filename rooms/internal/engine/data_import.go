@@ -82,7 +82,6 @@ func (d *Data) Import(ctx context.Context, o api.ImportOrder) (api.Imported, err
 	if _, err := c.next.give(ctx, &roomCommand{do: commandSave}); err != nil {
 		return api.Imported{}, errImportUnknown
 	}
-	d.originals.dropEarlierImports(ctx, r.id)
 	c.result.Applied = true
 	return c.result, nil
 }
@@ -220,7 +219,7 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 		return nil
 	}
 	if data, err = snapshot.Encode(head, sealState(nil, now, old)); err == nil {
-		err = r.host.Originals.beforeImport(r.claim, data, snapshot.Journal{})
+		err = c.keep(r.host.table.runCtx(), r.host.Copies, api.StoredCopy{Claim: r.claim, Data: data})
 	}
 	if err != nil {
 		c.done <- err

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -19,7 +20,7 @@ func (d *Data) Repair(ctx context.Context, o api.ImportOrder) (api.Imported, err
 	if err != nil {
 		return api.Imported{}, err
 	}
-	k, err := d.kind(wire.RoomID(o.Room).Kind())
+	k, err := d.reader.Kind(wire.RoomID(o.Room).Kind())
 	if err != nil {
 		return api.Imported{}, err
 	}
@@ -31,7 +32,7 @@ func (d *Data) Repair(ctx context.Context, o api.ImportOrder) (api.Imported, err
 		if err != nil {
 			return c.result, err
 		}
-		old, err := d.read(k, l, &api.Exported{Room: o.Room})
+		old, err := d.reader.Read(k, l, &api.Exported{Room: o.Room})
 		if err != nil {
 			return c.result, badRequest("the room is broken, and its state cannot be read: %s", brief(err))
 		}
@@ -43,7 +44,7 @@ func (d *Data) Repair(ctx context.Context, o api.ImportOrder) (api.Imported, err
 			return c.result, badRequest("the room does not start with this state, so nothing has changed: %s", brief(err))
 		}
 		if !o.DryRun {
-			err = d.replace(ctx, l, req)
+			err = d.replace(ctx, c, l, req)
 			c.result.Applied = err == nil
 		}
 		return c.result, err
@@ -65,7 +66,7 @@ func (d *Data) repaired(k *rooms.Kind, l snapshot.LoadResult, c *stateImport) (r
 		}
 	}
 	if err == nil && len(l.Journal.Entries) > 0 { // members cannot resume from this checkpoint, and are rewound
-		a, failed := d.replay(l.Claim.Room, l, nil)
+		a, failed := d.reader.Replay(l.Claim.Room, l, nil)
 		if failed != nil {
 			return req, failed
 		}
@@ -81,14 +82,14 @@ func (d *Data) repaired(k *rooms.Kind, l snapshot.LoadResult, c *stateImport) (r
 	head.StateVersion, head.Incarnation, head.Epoch, head.Seq = k.StateVersion, l.Claim.Incarnation, l.Claim.Epoch, head.Seq+1
 	req = snapshot.HandOffRequest{Claim: l.Claim, Holder: lease.Released(d.cfg.Node), Nonce: newNonce(), Seq: head.Seq, Journal: l.Journal.Last()}
 	if req.Data, err = snapshot.Encode(head, sealState(nil, at, body)); err == nil {
-		_, err = d.replay(l.Claim.Room, snapshot.LoadResult{Claim: l.Claim, Data: req.Data, Note: l.Note}, nil)
+		_, err = d.reader.Replay(l.Claim.Room, snapshot.LoadResult{Claim: l.Claim, Data: req.Data, Note: l.Note}, nil)
 	}
 	return req, err
 }
 
-// replace keeps a room's original, stores its new state, and clears its record of failures.
-func (d *Data) replace(ctx context.Context, l snapshot.LoadResult, req snapshot.HandOffRequest) error {
-	if err := d.originals.beforeImport(l.Claim, l.Data, l.Journal); err != nil {
+// replace keeps a room's copy, stores its new state, and clears its record of failures.
+func (d *Data) replace(ctx context.Context, c *stateImport, l snapshot.LoadResult, req snapshot.HandOffRequest) error {
+	if err := c.keep(ctx, d.copies, repair.Stored(l)); err != nil {
 		return err
 	}
 	res, err := d.stored.claims.handOffs.Do(ctx, req)
@@ -101,7 +102,6 @@ func (d *Data) replace(ctx context.Context, l snapshot.LoadResult, req snapshot.
 		return res.Err
 	}
 	d.cfg.Log.Info().Str("room", string(l.Claim.Room)).Msg("operator replaced the state of a broken room")
-	d.originals.dropEarlierImports(ctx, l.Claim.Room)
 	note, _, err := decodeNote(l.Note)
 	if err == nil && len(note.Failed) > 0 {
 		note.Number, note.Failed, note.Builds = note.Number+1, nil, nil

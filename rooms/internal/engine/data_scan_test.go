@@ -15,7 +15,7 @@ import (
 func TestScanRestsBetweenRooms(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const count, perRoom = scanListed + 10, 20 * time.Millisecond
+		const count, perRoom, scanTime = 110, 20 * time.Millisecond, time.Second // more rooms than one call lists
 		var scanning atomic.Bool
 		var worked time.Time
 		h := startLinked(t, newMemStore(), "a#1", rooms.Kind{Name: "slow", Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler {

@@ -342,7 +342,7 @@ func (r *room) continueUnder(g grant) {
 		return
 	}
 	from := startState{
-		body: body, seq: r.save.seq, version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout,
+		body: body, seq: r.save.seq, version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout, successor: true,
 		journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
 	}
 	var n *room

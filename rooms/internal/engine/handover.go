@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
@@ -61,6 +62,7 @@ type Handover struct {
 	health     *StoreHealth
 	claims     *claimer
 	supervisor *Supervisor
+	copies     *repair.Keeper
 	starter    roomStarter
 	draining   func() bool
 

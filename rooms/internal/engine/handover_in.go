@@ -175,6 +175,13 @@ func (ho *Handover) endMark(node directory.NodeID, mark, holder snapshot.Holder)
 	}
 }
 
+// Rooms that wait for their copies share the store's round trips. The larger they are, the fewer do so, to limit memory.
+const (
+	maxConcurrentCopies = batch.MaxSize * batch.Concurrency
+	smallCopy           = 32 << 10
+	largeCopy           = smallCopy * maxConcurrentCopies / maxConcurrentSaves
+)
+
 // adoptAll adopts every room in a file.
 func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *api.Adoption) {
 	fault.Point("adopt.taken")
@@ -201,13 +208,20 @@ func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *ap
 		}
 	}()
 	var mu sync.Mutex
-	var here, stored errgroup.Group
+	ho.copies.AwaitDeploy(ctx)
+	var here, stored, copied errgroup.Group
+	copied.SetLimit(maxConcurrentCopies)
 	here.SetLimit(runtime.GOMAXPROCS(0))
 	stored.SetLimit(maxConcurrentSaves)
 	for part := range handed {
 		for _, on := range part {
 			eg := &here
-			if on.room.InStore || ho.supervisor.failures.lost.Load() > 0 { // rooms that lose data wait for their originals
+			switch waitsForCopy := ho.copies.MayCopy(on.room.Claim); {
+			case on.room.InStore:
+				eg = &stored
+			case waitsForCopy && on.room.Size() <= smallCopy:
+				eg = &copied
+			case waitsForCopy && on.room.Size() <= largeCopy:
 				eg = &stored
 			}
 			eg.Go(func() error {
@@ -222,7 +236,7 @@ func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *ap
 			})
 		}
 	}
-	_, _ = here.Wait(), stored.Wait() // none fails
+	_, _, _ = here.Wait(), stored.Wait(), copied.Wait() // none fails
 	rep.AdoptMS = ms(time.Since(began))
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/courier"
 	"github.com/limpet-games/limpet/rooms/internal/drain"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
@@ -41,7 +42,7 @@ type Host struct {
 	Supervisor *Supervisor
 	Health     *StoreHealth
 	Versions   *Versions
-	Originals  *Originals
+	Copies     *repair.Keeper
 	Data       *Data
 	Calls      *callstats.Stats
 	LookUp     admit.LookupFunc
@@ -99,7 +100,7 @@ func New(cfg Config) (*Host, error) {
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
 	h.Supervisor.calls = h.Calls
 	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: &h.Health.stalls}
-	h.Originals = newOriginals(&h.cfg, h.clock, h.table, kinds, h.Supervisor)
+	h.Copies = h.newKeeper()
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initCommands()
@@ -174,7 +175,7 @@ func (h *Host) initMigration() {
 	h.Handover = &Handover{
 		cfg: cfg, log: h.log, kinds: h.kinds, metrics: h.metrics, table: h.table, lease: h.lease, health: h.Health,
 		claims: h.claims, supervisor: h.Supervisor, starter: h, draining: h.Drainer.Draining,
-		adoption: adoption{done: make(chan struct{})},
+		copies: h.Copies, adoption: adoption{done: make(chan struct{})},
 	}
 }
 
@@ -186,19 +187,20 @@ func (h *Host) initCommands() {
 		backendSlots: newSlots(maxBackendCommands, "too many concurrent room commands")}
 	h.Stored = &StoredRooms{
 		cfg: cfg, log: h.log, claims: h.claims, archives: h.archives, reminders: h.reminders, supervisor: h.Supervisor,
-		operatorSlots: operators,
+		operatorSlots: operators, copies: h.Copies,
 		retention: retention.New(retention.Config{
-			Node: cfg.Node, Store: cfg.Store, Unsealed: snapshot.Unsealed(cfg.Store),
+			Node: cfg.Node, Store: cfg.Store, Unsealed: snapshot.Unsealed(cfg.Store), Copies: h.Copies,
 			Kinds: h.kinds, Served: h.Versions.kinds, KeepFor: cfg.KeepRooms, Peers: cfg.Peers,
 			Now: func() time.Time { return h.clock.At(time.Now()) }, Log: h.log, Metrics: cfg.Metrics,
 			Host: retentionHost{log: h.log, table: h.table, health: h.Health, claims: h.claims, archives: h.archives,
 				reminders: h.reminders},
 		}),
 	}
-	h.Data = &Data{cfg: cfg, kinds: map[string]rooms.Kind{}, commands: h.Commands, stored: h.Stored, originals: h.Originals, versions: h.Versions}
+	h.Data = &Data{cfg: cfg, kinds: map[string]rooms.Kind{}, commands: h.Commands, stored: h.Stored, copies: h.Copies, versions: h.Versions}
 	for name, k := range h.Versions.kinds {
 		h.Data.kinds[name] = *k
 	}
+	h.Data.reader = &repair.Reader{Store: cfg.Store, Kinds: h.Data.kinds, Load: LoadStored, NewTimer: cfg.Alarms.New, Rest: cfg.Background.Rest}
 }
 
 // UseDirectory sets Config.Place, Locate, Placed and Released from a directory service, which itself needs the host in
@@ -228,7 +230,7 @@ func (h *Host) Run(ctx context.Context) error {
 	defer stopLease()
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
-	goAll(services, &eg, h.writer.Run, h.claims.run, h.Originals.writes.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
+	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
 		h.Supervisor.sweepTroubles,
 		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.run)
 	roomsCtx, stopRooms := context.WithCancelCause(services)

@@ -107,7 +107,7 @@ func (c *messageCluster) startHost() {
 	var host atomic.Pointer[Host]
 	c.host = c.start(directory.NodeID(fmt.Sprint("h#", c.hosts)), func(cfg *Config) {
 		if c.newBuild {
-			cfg.NewBuild = func() bool { return true }
+			cfg.build = "next"
 		}
 		cfg.Locate = func(ctx context.Context, q directory.Request) (directory.Location, error) {
 			if c.unreachable.Load() || host.Load() == nil {

@@ -31,6 +31,9 @@ func TestHandoverKeepsTheOriginal(t *testing.T) {
 			t.Fatalf("the archives are %+v, %v", kept, err)
 		}
 		stored, err := n.cfg.Store.Load(t.Context(), []wire.RoomID{kept[0].As, w.p.room})
+		if err == nil {
+			stored[0], err = n.Copies.LoadNamed(t.Context(), kept[0].As)
+		}
 		if err != nil || bytes.Equal(stored[0].Data, stored[1].Data) || !snapshot.IsOriginal(kept[0].As) {
 			t.Fatalf("%s is only a copy of the store's checkpoint, or: %v", kept[0].As, err)
 		}
@@ -44,11 +47,11 @@ func TestHandoverKeepsTheOriginal(t *testing.T) {
 	})
 }
 
-func TestNewBuildKeepsTheOldRoomsThatItCloses(t *testing.T) {
+func TestClosedRoomHasACopyUnlessItWasShortLived(t *testing.T) {
 	for _, tc := range []struct {
 		age       time.Duration
 		new, kept bool
-	}{{lastingAge + time.Minute, true, true}, {lastingAge + time.Minute, false, false}, {time.Hour, true, false}} {
+	}{{25 * time.Hour, false, true}, {time.Hour, true, true}, {time.Hour, false, false}} {
 		forDurableKinds(t, func(t *testing.T, c *taskCluster) {
 			c.kind.New = func() rooms.Handler { return new(tally) }
 			h := c.start("a#1")
@@ -57,7 +60,11 @@ func TestNewBuildKeepsTheOldRoomsThatItCloses(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			h.stop()
 			time.Sleep(tc.age)
-			h = c.start("a#2", func(cfg *Config) { cfg.NewBuild = func() bool { return tc.new } })
+			h = c.start("a#2", func(cfg *Config) {
+				if tc.new {
+					cfg.build = "next"
+				}
+			})
 			activate(t, h.Host, "tally/one", wire.ModeJoin, 0)
 			l := newPipe(h.Host)
 			p = newPlayer(l, l.ear, "tally/one", 7, 101)
@@ -90,7 +97,7 @@ func TestClosedOriginalGetsTheOutcomesThatItMissed(t *testing.T) {
 		c.tell("tally/b", "log")
 		c.settle()
 		c.host.stop()
-		time.Sleep(lastingAge)
+		time.Sleep(time.Minute)
 		c.newBuild = true
 		c.startHost()
 		c.tell("tally/a", "tally/b defer")

@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -54,6 +55,7 @@ type startState struct {
 	seq            uint64        // of its saves
 	version        uint32        // of its state
 	migrationState []byte        // of the live instance that it replaces
+	successor      bool          // that instance ran in this process
 	maxTransit     time.Duration // maximum time that migrationState can have been in flight; 0 if unknown
 	journal        snapshot.Journal
 	progress       *progress      // of the recovery from journal; may be nil
@@ -104,7 +106,8 @@ type prepared struct {
 	calls  *callWatch
 	bytes  int    // of its checkpoint
 	writer string // the build that has written its journal; "" if it has none, or that is unknown
-	original
+	lost   actor.Losses
+	moved  *movedState // see holdMoved
 }
 
 // prepare decodes a room's state, without running the room's code.
@@ -126,7 +129,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 	if err == nil {
 		p.writer = p.actor.JournalBuild()
 	}
-	p.noteMoved(k, c, from, h.clock.At(now))
+	p.moved = h.holdMoved(k, c, from, len(p.lost) > 0)
 	return p, err
 }
 
@@ -159,7 +162,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		}
 		return nil, err
 	}
-	if err := h.Originals.keep(k, g, p, from); err != nil {
+	if err := h.keepCopy(g, p, from); err != nil {
 		return nil, err
 	}
 	r = &room{
@@ -251,9 +254,4 @@ func sealState(b []byte, now time.Time, body []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(b, uint64(now.UnixMilli())), body...)
 }
 
-func openState(state []byte) (at time.Time, body []byte, err error) {
-	if len(state) < 8 {
-		return at, nil, errors.New("checkpoint state is truncated")
-	}
-	return time.UnixMilli(int64(binary.BigEndian.Uint64(state))), state[8:], nil
-}
+func openState(state []byte) (at time.Time, body []byte, err error) { return repair.OpenState(state) }

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -25,6 +26,7 @@ type StoredRooms struct {
 	reminders     *reminders
 	supervisor    *Supervisor
 	retention     *retention.Service
+	copies        *repair.Keeper
 	operatorSlots *slots
 }
 
@@ -116,6 +118,11 @@ func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) 
 		return err
 	}
 	defer free()
+	if isCopy, err := s.copies.DeleteOriginal(ctx, id); err != nil {
+		return storedRefusal(err)
+	} else if isCopy {
+		return nil
+	}
 	if s.isLost(ctx, id) {
 		return s.closeLost(ctx, id, reason)
 	}
@@ -205,6 +212,13 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 	if !snapshot.IsAside(as) {
 		return "", wire.Refuse(wire.CodeBadRequest, "not the name of an archived room; limpet set-aside lists them")
 	}
+	kept, isCopy, err := s.copies.Original(ctx, as)
+	if err == nil && isCopy {
+		as, err = s.copies.Stage(ctx, kept)
+	}
+	if err != nil {
+		return "", storedRefusal(err)
+	}
 	var id wire.RoomID
 	err = s.retryFenced(ctx, func() (err error) {
 		id, err = snapshot.Unarchive(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), newNonce(),
@@ -231,7 +245,7 @@ func (s *StoredRooms) Asides(ctx context.Context) ([]snapshot.Kept, error) {
 		return nil, err
 	}
 	defer free()
-	all, err := snapshot.ListAside(ctx, s.cfg.Store, maxAsides)
+	all, err := s.copies.Archives(ctx, maxAsides)
 	if err != nil {
 		return nil, storedRefusal(err)
 	}

@@ -24,6 +24,11 @@ var maxFill = map[api.Cause]float64{api.CauseSchedule: 0.85, api.CauseDeploy: 0.
 // ErrNoSpace means that a copy was not kept because the store is nearly full.
 var ErrNoSpace = errors.New("the store is too full for copies")
 
+func (k *Keeper) hasSpace(cause api.Cause) bool {
+	limit, limited := maxFill[cause]
+	return !limited || k.cfg.Host.StoreFill() < limit
+}
+
 // entriesOf returns the copies of each room, the oldest first.
 func (k *Keeper) entriesOf(ctx context.Context, rooms []wire.RoomID) ([][]entry, error) {
 	all := make([][]entry, len(rooms))
@@ -85,7 +90,7 @@ func (k *Keeper) Keep(ctx context.Context, c Copy) error {
 
 // add stores a copy after those that its room has, and deletes the one that it displaces.
 func (k *Keeper) add(ctx context.Context, c Copy, have []entry, lifetime time.Duration) error {
-	if limit, limited := maxFill[c.Cause]; limited && k.cfg.Host.StoreFill() >= limit {
+	if !k.hasSpace(c.Cause) {
 		return ErrNoSpace
 	}
 	at := k.now()

@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -24,15 +25,38 @@ func (k *Keeper) Lasts(kind *rooms.Kind, c snapshot.Claim) bool {
 	return d == nil || d.inherits(c, k.now())
 }
 
-// KeepsExpired is like Lasts, for a room that expires. If a deploy has shortened its retention, any room gets a copy.
-func (k *Keeper) KeepsExpired(kind *rooms.Kind, c snapshot.Claim) bool {
+// BeforeExpiry keeps copies of stored rooms that are about to expire: those that last, and all whose retention a recent
+// deploy has shortened. kinds must have their kinds.
+func (k *Keeper) BeforeExpiry(ctx context.Context, kinds map[string]*rooms.Kind, all []snapshot.LoadResult) error {
 	d := k.deploy.Load()
-	return k.Lasts(kind, c) || (d != nil && d.shortened[kind.Name])
+	return k.keepEnded(ctx, "", "it has expired", slices.DeleteFunc(slices.Clone(all), func(l snapshot.LoadResult) bool {
+		kind := l.Claim.Room.Kind()
+		shortened := d != nil && d.shortened[kind]
+		return !shortened && !k.Lasts(kinds[kind], l.Claim)
+	}))
 }
 
-// BeforeRemoval keeps copies of stored rooms that are about to be deleted by a change, or else by this deploy. It keeps
-// none in a nearly full store, where deleting rooms is the remedy.
-func (k *Keeper) BeforeRemoval(ctx context.Context, change, why string, all []snapshot.LoadResult) error {
+// BeforeRemoval keeps copies of stored rooms that a command is about to delete, and records it unless it has an ID. In a
+// nearly full store, where deleting rooms is the remedy, it writes nothing.
+func (k *Keeper) BeforeRemoval(ctx context.Context, command *api.Change, all []snapshot.LoadResult) (err error) {
+	if k.copies == nil {
+		return nil
+	}
+	if command.ID == "" && k.hasSpace(api.CauseEnd) {
+		*command, err = k.Record(ctx, *command)
+	}
+	if err == nil && command.ID != "" {
+		all = slices.DeleteFunc(slices.Clone(all), func(l snapshot.LoadResult) bool { return snapshot.IsAside(l.Claim.Room) })
+		err = k.keepEnded(ctx, command.ID, "an operator has removed it", all)
+	}
+	if errors.Is(err, snapshot.ErrFull) || (err == nil && command.ID == "") {
+		k.cfg.Log.Warn().Int("rooms", len(all)).Msg("the store is too full for copies of removed rooms")
+		return nil
+	}
+	return err
+}
+
+func (k *Keeper) keepEnded(ctx context.Context, change, why string, all []snapshot.LoadResult) error {
 	var keeps errgroup.Group
 	for _, l := range all {
 		keeps.Go(func() error {

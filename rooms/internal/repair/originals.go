@@ -22,7 +22,7 @@ const BeforeImport = "an operator has replaced its state"
 
 // withOriginals returns a room's copies and originals, the oldest first, and the originals by their key, which is their name.
 func (k *Keeper) withOriginals(ctx context.Context, room wire.RoomID) ([]entry, map[string]snapshot.LoadResult, error) {
-	all, err := k.lists.Do(ctx, room)
+	listed, err := k.entriesOf(ctx, []wire.RoomID{room})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -30,7 +30,7 @@ func (k *Keeper) withOriginals(ctx context.Context, room wire.RoomID) ([]entry, 
 	if err != nil {
 		return nil, nil, err
 	}
-	originals := map[string]snapshot.LoadResult{}
+	all, originals := listed[0], map[string]snapshot.LoadResult{}
 	for _, l := range loaded {
 		if errors.Is(l.Err, snapshot.ErrUnknown) {
 			return nil, nil, l.Err
@@ -142,7 +142,7 @@ func (k *Keeper) DeleteOriginal(ctx context.Context, alias wire.RoomID) (found b
 	return found, err
 }
 
-// LoadNamed loads a stored room, an archive, or the copy that has an alias.
+// LoadNamed loads a stored room, an archive, or the copy that has an alias. It needs only Config.Store, and not Run.
 func (k *Keeper) LoadNamed(ctx context.Context, name wire.RoomID) (snapshot.LoadResult, error) {
 	if c, found, err := k.Original(ctx, name); found || err != nil {
 		return c.Loaded(), err

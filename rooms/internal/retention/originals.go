@@ -5,21 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// OriginalsFor is how long the store keeps the original of a room that has lost data; see snapshot.KeepOriginals.
-const OriginalsFor = 7 * 24 * time.Hour
-
-// BeforeImport is the Origin.Why of the original that an import keeps. It is stored, so it must not change.
-const BeforeImport = "an operator has replaced its state"
-
-// expireOriginals deletes the expired originals in a page of a listing, and counts the others in left, by kind,
-// except those of imports. It ignores the kinds for which mine returns false.
+// expireOriginals deletes the expired originals of 0.10.0 in a page of a listing. In left, it counts the originals and
+// copies that have lost data. It ignores the kinds for which mine returns false.
 func (r *removal) expireOriginals(ctx context.Context, page []snapshot.Entry, mine func(kind string) bool, left usageByKind) error {
+	lossy, err := r.cfg.Copies.CountLossy(ctx, page)
+	if err != nil { // rooms must expire even if copies are unreadable
+		r.cfg.Log.Warn().Err(err).Msg("failed to count the copies of rooms that have lost data")
+	}
+	for kind, n := range lossy {
+		if mine(kind) {
+			left.add(kind, n, 0)
+		}
+	}
 	var originals []wire.RoomID
 	for _, e := range page {
 		if id := e.Claim.Room; !e.Closed && snapshot.IsOriginal(id) && mine(id.Kind()) {
@@ -38,8 +41,8 @@ func (r *removal) expireOriginals(ctx context.Context, page []snapshot.Entry, mi
 			o, noted := snapshot.ReadOrigin(l.Note)
 			switch {
 			case l.Closed || l.Err != nil && !errors.Is(l.Err, snapshot.ErrMissing):
-			case r.now.Sub(claimTime(l.Claim)) < OriginalsFor:
-				if o.Why != BeforeImport {
+			case r.now.Sub(claimTime(l.Claim)) < repair.KeptFor:
+				if o.Why != repair.BeforeImport {
 					left.add(l.Claim.Room.Kind(), 1, int64(len(l.Data)))
 				}
 			case !noted || !o.Expires.IsZero() && !o.Expires.After(r.now):

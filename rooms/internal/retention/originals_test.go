@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -16,7 +17,7 @@ func TestOriginalsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		keep := func(room wire.RoomID) wire.RoomID {
-			o := snapshot.Origin{Room: room, Expires: time.Now().Add(OriginalsFor)}
+			o := snapshot.Origin{Room: room, Expires: time.Now().Add(repair.KeptFor)}
 			kept, err := snapshot.KeepOriginals(t.Context(), w.store, lease.Idle, []snapshot.OriginalRequest{{Origin: o, Data: []byte("empty"), Nonce: 1}})
 			if err != nil || kept[0].Err != nil {
 				t.Fatal(kept, err)
@@ -32,7 +33,7 @@ func TestOriginalsExpire(t *testing.T) {
 		}
 		time.Sleep(2 * time.Hour)
 		recent := keep("hour/recent")
-		time.Sleep(OriginalsFor - time.Hour)
+		time.Sleep(repair.KeptFor - time.Hour)
 		if err := w.sweep(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
@@ -36,6 +37,7 @@ type removal struct {
 	cfg     *Config
 	now     time.Time
 	dryRun  bool
+	command *api.Change // nil in a sweep; it has an ID once it is recorded
 	// minUnused returns how long a room must have been unused to be deleted, or false to keep it.
 	minUnused func(wire.RoomID) (time.Duration, bool)
 	onRemove  func(kind string, bytes int64) // may be nil
@@ -122,6 +124,7 @@ func (r *removal) removeExpired(ctx context.Context, old []snapshot.Entry) error
 	}
 	var closes []snapshot.CloseRequest
 	var sizes []int64
+	var doomed []snapshot.LoadResult
 	for i, l := range loaded {
 		if l.Claim != old[i].Claim || l.Closed {
 			continue // it changed after the listing
@@ -135,12 +138,26 @@ func (r *removal) removeExpired(ctx context.Context, old []snapshot.Entry) error
 				}
 			}
 			closes = append(closes, snapshot.CloseRequest{Claim: l.Claim})
-			sizes = append(sizes, old[i].Bytes)
+			sizes, doomed = append(sizes, old[i].Bytes), append(doomed, l)
 		case reason != "":
 			r.kept[reason]++
 		}
 	}
+	if err := r.keepCopies(ctx, doomed); err != nil {
+		return err
+	}
 	return r.close(ctx, closes, sizes)
+}
+
+// keepCopies keeps copies of rooms that are about to be deleted.
+func (r *removal) keepCopies(ctx context.Context, doomed []snapshot.LoadResult) error {
+	switch {
+	case r.dryRun || len(doomed) == 0:
+		return nil
+	case r.command != nil:
+		return r.cfg.Copies.BeforeRemoval(ctx, r.command, doomed)
+	}
+	return r.cfg.Copies.BeforeExpiry(ctx, r.cfg.Served, doomed)
 }
 
 func (r *removal) close(ctx context.Context, closes []snapshot.CloseRequest, sizes []int64) error {
@@ -241,6 +258,9 @@ func (r *removal) removeOne(ctx context.Context, id wire.RoomID) error {
 	r.rooms, r.bytes = 1, int64(len(l.Data))
 	if r.dryRun {
 		return nil
+	}
+	if err := r.keepCopies(ctx, all); err != nil {
+		return err
 	}
 	errs, err := r.cfg.Store.Close(ctx, []snapshot.CloseRequest{{Claim: l.Claim}})
 	if err == nil {

@@ -148,11 +148,11 @@ func (r *removal) describe(ctx context.Context, e snapshot.Entry) api.SavedRoom 
 
 // Get describes one stored room, with its members and state.
 func (s *Service) Get(ctx context.Context, id wire.RoomID) (d api.SavedDetail, err error) {
-	all, err := s.cfg.Store.Load(ctx, []wire.RoomID{id})
+	l, err := s.cfg.Copies.LoadNamed(ctx, id)
 	if err != nil {
 		return d, err
 	}
-	l := all[0]
+	l.Claim.Room, l.Holder = id, cmp.Or(l.Holder, lease.Idle) // for a copy
 	if l.Closed || l.Claim.Epoch == 0 {
 		return d, cmp.Or(l.Err, snapshot.ErrNoRoom)
 	}
@@ -202,8 +202,7 @@ func (s *Service) explain(d *api.SavedDetail, unfinished bool) string {
 	case d.Live:
 		return "running on " + d.Host
 	case snapshot.IsOriginal(wire.RoomID(d.Room)):
-		return "a room's data from before a deploy or an import: limpet data restore or put-back restores it, until " +
-			d.Used.Add(OriginalsFor).Format(time.RFC3339)
+		return "a copy from before a change, kept for 7 days: limpet data restore or put-back restores it"
 	case d.Aside:
 		return "archived by an operator: limpet put-back restores it, limpet close deletes it"
 	case unfinished:
@@ -223,7 +222,7 @@ func (s *Service) explain(d *api.SavedDetail, unfinished bool) string {
 func (s *Service) Remove(ctx context.Context, o api.SavedRemoval) (res api.SavedRemoved, err error) {
 	age := time.Duration(min(o.Unused, maxUnused.Seconds()) * float64(time.Second))
 	rem := s.newRemoval(func(id wire.RoomID) (time.Duration, bool) { return age, matches(id, o.Kind, o.Name) })
-	rem.dryRun = o.DryRun
+	rem.dryRun, rem.command = o.DryRun, &api.Change{Action: "remove", Rooms: cmp.Or(o.Room, o.Kind)}
 	if o.Room != "" {
 		err = rem.removeOne(ctx, wire.RoomID(o.Room))
 	} else {

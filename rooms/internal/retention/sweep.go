@@ -22,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -70,6 +71,7 @@ type Config struct {
 	Host     Host
 	Store    Store
 	Unsealed Store // the same store without verification of seals, for reading the claim of an unreadable room
+	Copies   *repair.Keeper
 
 	Kinds   map[string]*rooms.Kind // kinds that this process runs
 	Served  map[string]*rooms.Kind // Kinds and the kinds in isolated processes
@@ -107,7 +109,7 @@ func New(cfg Config) *Service {
 		bytes: f.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_store_rooms_bytes",
 			Help: "Size of stored rooms' latest checkpoints, by kind. Excludes the previous checkpoints that the store keeps."}, kind),
 		originals: f.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_store_originals",
-			Help: "Archived originals of rooms that have lost data, by kind. One host counts each kind every 10 minutes."}, kind),
+			Help: "Copies of rooms that have lost data, by kind. One host counts each kind every 10 minutes."}, kind),
 		removed: metric.Counters(prometheus.CounterOpts{Name: "limpet_store_rooms_removed_total",
 			Help: "Unused saved rooms deleted by this host, by kind."},
 			metric.By("kind", slices.AppendSeq([]string{otherKinds}, maps.Keys(cfg.Kinds))...)),
@@ -128,14 +130,18 @@ func (s *Service) countRemoved(kind string) {
 // period returns how long empty rooms of a kind are kept. It returns false if they never expire, or if this program
 // does not serve the kind.
 func (s *Service) period(kind string) (keep time.Duration, expires bool) {
-	k := s.cfg.Served[kind]
+	return Period(s.cfg.Served[kind], s.cfg.KeepFor)
+}
+
+// Period returns the retention of a kind, which may be nil, on a host with the given default.
+func Period(k *rooms.Kind, byDefault time.Duration) (keep time.Duration, expires bool) {
 	switch {
 	case k == nil || k.KeepFor == rooms.ForEver:
 		return 0, false
 	case k.Durability == rooms.None():
 		return 0, true // only a crash leaves a record of such a room
 	}
-	keep = cmp.Or(k.KeepFor, s.cfg.KeepFor)
+	keep = cmp.Or(k.KeepFor, byDefault)
 	return keep, keep > 0
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,6 +25,7 @@ import (
 // world is a store and a Host. A room's checkpoint is one word that stands for its content.
 type world struct {
 	*Service
+	repair.Host
 	t        *testing.T
 	store    *memstore.Store
 	unusable bool
@@ -36,13 +38,15 @@ func newWorld(t *testing.T) *world {
 		"forever": {KeepFor: rooms.ForEver, Durability: rooms.Journal()},
 	}
 	w := &world{t: t, store: memstore.New()}
-	w.Service = New(Config{Node: "a#1", Host: w, Store: w.store, Unsealed: w.store, Kinds: kinds, Served: kinds, Now: time.Now})
+	copies := repair.New(repair.Config{Host: w, Store: struct{ snapshot.Store }{w.store}}) // keeps none
+	w.Service = New(Config{Copies: copies, Node: "a#1", Host: w, Store: w.store, Unsealed: w.store, Kinds: kinds, Served: kinds, Now: time.Now})
 	if err := w.store.TakeLease(t.Context(), "live#1/1", 24*time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	return w
 }
 
+func (w *world) Now() time.Time                 { return time.Now() }
 func (w *world) StoreUsable() bool              { return !w.unusable }
 func (w *world) StoreStable(time.Duration) bool { return true }
 func (w *world) Release(c snapshot.Claim)       { w.calls = append(w.calls, "release "+string(c.Room)) }

@@ -1,4 +1,4 @@
-package engine
+package repair
 
 import (
 	"context"
@@ -35,7 +35,7 @@ type scanCursor struct {
 
 // dataScan reads one page.
 type dataScan struct {
-	*Data
+	*Reader
 	order  api.ScanOrder
 	kind   *rooms.Kind // nil in a search for mentions
 	filter *query.Filter
@@ -50,10 +50,10 @@ type dataScan struct {
 }
 
 // Scan implements api.Data.
-func (d *Data) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err error) {
-	s := &dataScan{Data: d, order: o, page: api.ScanPage{Rooms: []api.Exported{}, Failed: []api.FailedRoom{}}}
+func (d *Reader) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err error) {
+	s := &dataScan{Reader: d, order: o, page: api.ScanPage{Rooms: []api.Exported{}, Failed: []api.FailedRoom{}}}
 	if o.Mentions == "" {
-		if s.kind, err = d.kind(o.Kind); err != nil {
+		if s.kind, err = d.Kind(o.Kind); err != nil {
 			return s.page, err
 		}
 	}
@@ -69,7 +69,7 @@ func (d *Data) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err e
 	if err != nil {
 		return s.page, badRequest("%v", err)
 	}
-	return callRetention(ctx, d.commands.operatorSlots, s.run, time.Now().Add(scanTime))
+	return s.run(ctx, time.Now().Add(scanTime))
 }
 
 func (s *dataScan) bindFilter() error {
@@ -81,7 +81,7 @@ func (s *dataScan) bindFilter() error {
 }
 
 func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, err error) {
-	s.timer, s.rested = s.cfg.Alarms.New(), time.Now()
+	s.timer, s.rested = s.NewTimer(), time.Now()
 	defer s.timer.Stop()
 	for err == nil && s.bytes < scanBytes && time.Now().Before(until) && !s.complete() {
 		if len(s.at.Listed) == 0 {
@@ -102,7 +102,7 @@ func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, er
 func (s *dataScan) rest(ctx context.Context) {
 	now := time.Now()
 	if worked := now.Sub(s.rested); worked >= scanSlice {
-		s.timer.Set(now, min(s.cfg.Background.Rest(now, worked), scanTime))
+		s.timer.Set(now, min(s.Rest(now, worked), scanTime))
 		select {
 		case <-s.timer.C:
 		case <-ctx.Done():
@@ -114,7 +114,7 @@ func (s *dataScan) rest(ctx context.Context) {
 func (s *dataScan) complete() bool { return s.at.Last && len(s.at.Listed) == 0 }
 
 func (s *dataScan) list(ctx context.Context) error {
-	page, next, err := s.cfg.Store.List(ctx, string(s.at.Next), scanListed)
+	page, next, err := s.Store.List(ctx, string(s.at.Next), scanListed)
 	s.at.Next, s.at.Last = []byte(next), next == ""
 	for _, e := range page {
 		if id := e.Claim.Room; !e.Closed && (s.kind == nil || id.Kind() == s.kind.Name && !snapshot.IsAside(id)) {
@@ -125,7 +125,7 @@ func (s *dataScan) list(ctx context.Context) error {
 }
 
 func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
-	loaded, err := s.cfg.Store.Load(ctx, s.at.Listed[:min(len(s.at.Listed), scanLoaded)])
+	loaded, err := s.Store.Load(ctx, s.at.Listed[:min(len(s.at.Listed), scanLoaded)])
 	for i, l := range loaded {
 		if s.bytes >= scanBytes || i > 0 && time.Now().After(until) {
 			break
@@ -144,8 +144,8 @@ func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
 			return badRequest("%v", err)
 		case errors.Is(err, errNeverSaved):
 		case err != nil:
-			s.page.Failed = append(s.page.Failed, api.FailedRoom{Room: string(id), Error: brief(err)})
-			s.bytes += 6*len(brief(err)) + len(id) + 30 // JSON may escape each byte
+			s.page.Failed = append(s.page.Failed, api.FailedRoom{Room: string(id), Error: Brief(err)})
+			s.bytes += 6*len(Brief(err)) + len(id) + 30 // JSON may escape each byte
 		case ok:
 			s.page.Rooms = append(s.page.Rooms, found)
 			s.bytes += sentSize(found.State) + 6*len(found.Found) + len(id) + 150
@@ -164,12 +164,12 @@ func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exp
 		return found, ok, err
 	}
 	found.Version = s.kind.StateVersion
-	doc, err := s.read(s.kind, l, &found)
+	doc, err := s.Read(s.kind, l, &found)
 	if err != nil {
 		return found, false, err
 	}
 	if found.Found, ok = s.filter.Match(found.Room, doc); ok && s.order.States {
-		found.Found, err = "", fillState(&found, s.field, doc)
+		found.Found, err = "", FillState(&found, s.field, doc)
 	}
 	return found, ok, err
 }

@@ -1,0 +1,111 @@
+package repair
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Reader reads the states of stored rooms and copies with this build, without starting them. It is safe for concurrent use.
+type Reader struct {
+	Store snapshot.Store
+	Kinds map[string]rooms.Kind // all that the program serves
+	// Load restores a room from its checkpoint and journal, for inspection.
+	Load func(map[string]rooms.Kind, wire.RoomID, snapshot.LoadResult, *actor.Losses, func(actor.Entry, *actor.Room)) (*actor.Room, error)
+	// NewTimer and Rest pace a scan. Rest returns how long to pause after some work.
+	NewTimer func() *timer.Timer
+	Rest     func(now time.Time, worked time.Duration) time.Duration
+}
+
+func badRequest(format string, args ...any) error {
+	return wire.Refuse(wire.CodeBadRequest, fmt.Sprintf(format, args...))
+}
+
+// Kind returns a kind, or the error for an operator.
+func (d *Reader) Kind(name string) (*rooms.Kind, error) {
+	k, ok := d.Kinds[name]
+	if !ok {
+		return nil, wire.Refuse(wire.CodeUnknownKind, fmt.Sprintf("this build has no kind %q", name))
+	}
+	return &k, nil
+}
+
+// FillState sets the state of s to a field of doc.
+func FillState(s *api.Exported, field document.Path, doc any) error {
+	part, err := field.Get(doc)
+	if err != nil {
+		return err
+	}
+	if s.Field, s.State = field.String(), document.Encode(part); sentSize(s.State) > api.MaxStateBytes {
+		return fmt.Errorf("state has %d bytes of JSON, and the limit is %d: select one field at a time", sentSize(s.State), api.MaxStateBytes)
+	}
+	s.Revision = document.Revision(s.State)
+	return nil
+}
+
+// sentSize returns the size of JSON after encoding/json has escaped it for HTML.
+func sentSize(text []byte) int {
+	count := func(s string) int { return bytes.Count(text, []byte(s)) }
+	return len(text) + (len(`\u003c`)-1)*(count("<")+count(">")+count("&"))
+}
+
+var errNeverSaved = errors.New("room has not been saved yet")
+
+// Read returns the state of a stored room, and sets the time and the losses of s.
+func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (any, error) {
+	lost := (*actor.Losses)(&s.Lost)
+	if len(l.Journal.Entries) > 0 {
+		a, err := d.Replay(wire.RoomID(s.Room), l, lost)
+		if err != nil {
+			return nil, err
+		}
+		s.Saved = a.Now()
+		return a.Document()
+	}
+	if l.Data == nil {
+		return nil, errNeverSaved
+	}
+	head, state, err := snapshot.Decode(l.Data, k.Name, 0)
+	if err != nil {
+		return nil, err
+	}
+	at, body, err := OpenState(state)
+	if err != nil {
+		return nil, err
+	}
+	s.Saved = at.UTC()
+	draft, err := actor.ReadDraft(k, body, head.StateVersion, lost)
+	if err != nil {
+		return nil, err
+	}
+	return draft.Document()
+}
+
+// Replay restores a stored room for inspection.
+func (d *Reader) Replay(id wire.RoomID, l snapshot.LoadResult, lost *actor.Losses) (*actor.Room, error) {
+	if o, archived := snapshot.ReadOrigin(l.Note); archived {
+		id = o.Room
+	} else if snapshot.IsAside(id) { // the alias of a copy
+		id = l.Claim.Room
+	}
+	if _, err := d.Kind(id.Kind()); err != nil {
+		return nil, err
+	}
+	return d.Load(d.Kinds, id, l, lost, nil)
+}
+
+// Brief returns an error's text without the stack trace that may follow it.
+func Brief(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return wire.Clip(line, 1000)
+}
