@@ -20,6 +20,8 @@ func TestTopFollowsAChangedOrder(t *testing.T) {
 				}
 			}
 			w.Advance(5 * time.Second)
+			w.Room(b.Room()).Checkpoint()
+			w.Room(b.shards[0]).Checkpoint()
 			b.config.Ascending = true
 			for _, room := range []string{b.shards[0], b.Room()} {
 				restart(w.Room(room))
