@@ -20,7 +20,7 @@ import (
 const typesFile = "limpet-kinds" + typescript.Suffix
 
 func runTypes(ctx context.Context, args []string, s cli.Streams) int {
-	var file, lang string
+	var file, lang, shipped string
 	var check bool
 	f := flags.New("limpet types", "Generates TypeScript, C# or GDScript types for a game's shared state, inputs and messages. "+
 		"The game defaults to the current package.")
@@ -31,12 +31,20 @@ func runTypes(ctx context.Context, args []string, s cli.Streams) int {
 	f.String(&file, "o", "", "FILE", "output file; defaults to existing generated files below this directory, then "+typesFile+
 		" in web, LimpetKinds.cs in Assets or limpet_kinds.gd in godot, or else here", declarationFile)
 	f.Bool(&check, "check", "only check; exit status 1 if missing or outdated")
+	f.String(&shipped, "against", "", "SHIPPED", "only list the changes that break the clients of an earlier version, with exit status 1 "+
+		"if there are any; SHIPPED is its executable, its package, or a .json file from its describe command")
 	if status, ok := f.Parse(args); !ok {
 		return status
 	}
 	game := "."
 	if len(f.Args()) > 0 {
 		game = f.Args()[0]
+	}
+	if shipped != "" {
+		if check || file+lang != "" {
+			return f.Bad(errors.New("--against cannot be combined with --check, --lang or -o"))
+		}
+		return s.Status("types", compareTypes(ctx, game, shipped, s))
 	}
 	if file != "" && lang != "" && typescript.LanguageOf(file) != lang {
 		return f.Bad(fmt.Errorf("%s: want a name like %s for --lang %s", file, defaultFiles[lang][1], lang))

@@ -39,18 +39,24 @@ func TestCanaryComparesErrors(t *testing.T) {
 					if n.build == "v2" || c.outage && age > time.Hour+6*time.Second {
 						r = c.is
 					}
+					step := api.Calls{Handler: api.Handler{Kind: "reef", Name: "input", Type: "Step"}, Text: "no rules"}
+					buy := step
+					buy.Type = "Buy"
 					for i := range 21 {
-						call, rate := api.Calls{Handler: api.Handler{Kind: "reef", Name: "input", Type: "Step"}, Calls: 1}, r.step
+						call, rate := &step, r.step
 						if i == 0 {
-							call.Type, rate = "Buy", r.buy
+							call, rate = &buy, r.buy
 						}
 						if random.Float64() < r.invalid {
-							call.Calls, call.Invalid = 0, 1
-						} else if random.Float64() < rate {
-							call.Errors, call.Text = 1, "no rules"
+							call.Invalid++
+							continue
 						}
-						s.counts = append(s.counts, (&api.Vitals{Calls: []api.Calls{call}}).AllCounts()...)
+						call.Calls++
+						if random.Float64() < rate {
+							call.Errors++
+						}
 					}
+					s.counts = (&api.Vitals{Calls: []api.Calls{step, buy}}).AllCounts()
 				}
 				if c.halts == "" {
 					m.rollout("", 0, "v2 v2 v2 g1", "no regression")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -29,6 +30,7 @@ var rules = []rule{
 	{event: api.Errors, least: 10, exceeds: jumped(0.75, 1), alone: true, absolute: true, only: neverWorked},
 	{event: api.Undecodable, least: 10, exceeds: doubled, absolute: true},
 	{event: api.Errors, from: Fresh, least: 5, exceeds: rose},
+	{event: api.Errors, from: Fresh, least: 5, exceeds: jumped(0, 1), alone: true},
 	{event: api.TransferFailed, from: Fresh, least: 5, exceeds: becameRule},
 	{event: api.TransferFailed, from: Fresh, least: 3, exceeds: becameRule, absolute: true, only: toUnknownKind},
 
@@ -105,12 +107,18 @@ func (r rule) holds(now, usual api.Count, references []Table) bool {
 		usual.Events = int64(usual.Share() * assumedOccasions)
 		usual.Others = assumedOccasions - usual.Events
 	}
-	for _, t := range references {
-		if c := t[now.Topic]; c.Events >= minExcuse && !r.exceeds(now, c) {
-			return false
-		}
+	if now.Events < r.least || !r.exceeds(now, usual) || !significant(now, usual) {
+		return false
 	}
-	return now.Events >= r.least && r.exceeds(now, usual) && significant(now, usual)
+	return !slices.ContainsFunc(references, func(t Table) bool { return r.excuses(t[now.Topic], now, usual) })
+}
+
+// excuses reports whether a count of a good build is near the new build's, or has left the baseline too.
+func (r rule) excuses(good, now, usual api.Count) bool {
+	if good.Events > 0 && significant(good, usual) {
+		return !r.exceeds(now, good) || r.exceeds(good, usual) || doubled(good, usual)
+	}
+	return good.Events >= minExcuse && !r.exceeds(now, good)
 }
 
 // significant reports whether two shares differ by more than chance explains, by a G-test. It demands five standard

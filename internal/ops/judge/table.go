@@ -14,8 +14,10 @@ type Table map[api.Topic]api.Count
 // NewTable returns the sum of lists of counts.
 func NewTable(lists ...[]api.Count) Table {
 	t := Table{}
-	for _, c := range slices.Concat(lists...) {
-		t.add(c)
+	for _, list := range lists {
+		for _, c := range list {
+			t.add(c)
+		}
 	}
 	return t
 }

@@ -99,9 +99,12 @@ func (w *Watch) apply(r rule, recent api.Count, references []Table) string {
 	if r.only != nil && !r.only(topic, all) {
 		return ""
 	}
-	usual, spans := w.inherited[topic], []api.Count{recent, all[topic]} // rare events need more than the window
+	usual, spans := w.inherited[topic], []api.Count{recent}
+	if r.from != Established || r.only != nil { // it is about all that the process has done, and rare events need more than the window
+		spans = append(spans, all[topic])
+	}
 	if r.from == Established && !r.absolute {
-		usual, spans = sum(usual, w.learned[topic], 1), spans[:1]
+		usual = sum(usual, w.learned[topic], 1)
 	}
 	if i := slices.IndexFunc(spans, func(now api.Count) bool { return r.holds(now, usual, references) }); i >= 0 {
 		return Describe(spans[i], usual)

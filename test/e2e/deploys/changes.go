@@ -49,7 +49,7 @@ var changes = []change{
 		{"field.go", "Walk Point", "Walk struct {\nX float64 `json:\"toX\"`\nY float64 `json:\"toY\"`\n}"},
 	}},
 	// Google Cloud, June 2025: new code met stored data with blank fields.
-	{"nil-map", `panic|fail`, []edit{
+	{"nil-map", `kind profile.*nil map`, []edit{
 		{"profile.go", "Log    []Line", "Log []Line\nPartners map[string]int `share:\"-\"`"},
 		{"profile.go", `if p.state.Card.User == "" {`, `if p.state.Card.User == "" {` + "\np.state.Partners = map[string]int{}"},
 		{"trade.go", "p.state.Items.remove(o.Want)", "p.state.Items.remove(o.Want)\np.state.Partners[o.From.User]++"},

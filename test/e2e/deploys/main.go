@@ -4,6 +4,7 @@
 // named within two minutes, and undone without loss. A good one must pass without an alarm.
 //
 //	go run ./test/e2e/deploys [flags] [NAME...]
+//	go run ./test/e2e/deploys -unchanged 20
 //
 // Run it in the repository's root. It prints a row for each deploy, and exits with status 1 if one fails. It then keeps
 // the logs.
@@ -44,8 +45,9 @@ const (
 )
 
 var (
-	parallel = flag.Int("parallel", 4, "servers that run side by side")
-	keep     = flag.Bool("keep", false, "keep the logs even if all deploys pass")
+	parallel  = flag.Int("parallel", 4, "servers that run side by side")
+	unchanged = flag.Int("unchanged", 0, "instead, roll out unchanged code this many times; no rollout may halt")
+	keep      = flag.Bool("keep", false, "keep the logs even if all deploys pass")
 )
 
 func main() {
@@ -57,6 +59,9 @@ func main() {
 		}
 	}
 	chosen := slices.DeleteFunc(changes, func(c change) bool { return flag.NArg() > 0 && !slices.Contains(flag.Args(), c.name) })
+	if *unchanged > 0 {
+		chosen = []change{{name: "second"}}
+	}
 	dir, err := os.MkdirTemp("", "deploys-")
 	if err != nil {
 		log.Fatal(err)
@@ -82,6 +87,9 @@ func runAll(ctx context.Context, dir string, chosen []change) error {
 		if err := c.build(ctx, limpet, dir); err != nil {
 			return err
 		}
+	}
+	if *unchanged > 0 {
+		return runUnchanged(ctx, limpet, dir, *unchanged)
 	}
 	var failed atomic.Int32
 	var all sync.WaitGroup
@@ -110,7 +118,7 @@ func runAll(ctx context.Context, dir string, chosen []change) error {
 	return nil
 }
 
-// build creates the template, edits it, and builds dir/NAME/game. For the unchanged template, it builds the bots too.
+// build creates the template, edits it, and builds dir/NAME/game. For the first build, it builds the bots too.
 func (c change) build(ctx context.Context, limpet, dir string) error {
 	source := filepath.Join(dir, "mygame")
 	if err := os.RemoveAll(source); err != nil {
@@ -139,7 +147,7 @@ func (c change) build(ctx context.Context, limpet, dir string) error {
 	}
 	tag := fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(c.name))) // the name could match c.report
 	_, err := cluster.Output(ctx, source, limpet, "build", "--pages", "none", "--tag", tag, "-o", filepath.Join(out, "game"))
-	if err == nil && c.edits == nil {
+	if err == nil && c.name == "first" {
 		_, err = cluster.Output(ctx, source, "go", "build", "-o", filepath.Join(out, "bots"), "./bots")
 	}
 	return err
@@ -175,24 +183,38 @@ type server struct {
 
 // deploy serves the first build to players, reloads the next, undoes that, and checks the players' data.
 func (s *server) deploy(ctx context.Context, c change) (o outcome, err error) {
-	served, err := cluster.Serve(ctx, cluster.ServeConfig{Game: s.first + "/game", Dir: s.dir})
+	lost, err := s.underLoad(ctx, func() (err error) {
+		var running bool
+		if o, running = s.reload(ctx, c); running {
+			_, err = s.run(ctx, "reload", "--undo")
+		}
+		return err
+	})
+	o.lost = lost
+	return o, err
+}
+
+// underLoad calls deploy while the first build has players. lost is the error of deploy, or says what became of their data.
+func (s *server) underLoad(ctx context.Context, deploy func() error) (lost, err error) {
+	// The other servers' use of the CPU must keep no player out.
+	served, err := cluster.Serve(ctx, cluster.ServeConfig{Game: s.first + "/game", Dir: s.dir, Env: []string{"LIMPET_MAX_CPU=0"}})
 	if err != nil {
-		return o, err
+		return nil, err
 	}
 	defer func() { _ = served.Stop() }() // a bad build may not stop cleanly
 	s.gateway, s.ops = served.URL, admin.Client{URLs: []string{served.OpsURL}, Token: served.OpsToken}
 	if err := served.Processes[0].Await(ctx, s.checkHosts); err != nil {
-		return o, err
+		return nil, err
 	}
 	load, err := cluster.Launch(cluster.Command{Name: "bots", Dir: s.dir, Argv: []string{
 		s.limpet, "load", "--bots", s.first + "/bots", "--players", bots, "--for", "0", "--gateway", s.gateway,
 	}})
 	if err != nil {
-		return o, err
+		return nil, err
 	}
 	defer func() { _ = load.Stop() }() // a bad build fails the load test
 	if err := s.enroll(ctx); err != nil {
-		return o, err
+		return nil, err
 	}
 	var trading sync.WaitGroup
 	done := make(chan struct{})
@@ -202,17 +224,14 @@ func (s *server) deploy(ctx context.Context, c change) (o outcome, err error) {
 	retry.Sleep(ctx, warmUp)
 	before, err := s.worth(ctx)
 	if err != nil {
-		return o, err
+		return nil, err
 	}
-	o, running := s.reload(ctx, c)
-	if running {
-		_, err = s.run(ctx, "reload", "--undo")
-	}
-	if stopTrading(); err == nil {
+	err = deploy()
+	stopTrading()
+	if err == nil {
 		err = s.putBackClosed(ctx)
 	}
-	o.lost = cmp.Or(err, s.checkTraders(ctx), s.checkBots(ctx, before), s.checkRooms(ctx))
-	return o, nil
+	return cmp.Or(err, s.checkTraders(ctx), s.checkBots(ctx, before), s.checkRooms(ctx)), nil
 }
 
 // putBackClosed follows the manual for the rooms that a build has closed: each gets its first original back.
