@@ -46,7 +46,8 @@ type Request struct {
 	Not NodeID
 
 	// Filter, Member and NotRooms are for matchmaking (ModeAny): the rooms that qualify, the member to reserve a seat
-	// for, and the rooms to skip. A newly created room gets the filter's labels and pool.
+	// for, and the rooms to skip. A newly created room gets the filter's labels and pool. In any mode, Filter.Build
+	// limits the hosts that may start the room.
 	Filter   wire.Filter
 	Member   wire.MemberID
 	NotRooms []wire.RoomID // at most MaxNotRooms
@@ -73,6 +74,9 @@ type Made struct {
 	After wire.Incarnation `cbor:"6,keyasint,omitempty"`
 
 	ByMessage bool `cbor:"7,keyasint,omitempty"` // a message from another room creates it
+
+	// Author identifies the build that has written Settings for a transfer. Hosts that would read less of them decline.
+	Author uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 // Lasting reports whether m holds data that the room must not lose. Such a room is saved before its creation is

@@ -304,6 +304,7 @@ func (x *matchmaker) create(ctx context.Context, k *openKey, req *Request) (Loca
 	room, mode, made := wire.Room(k.kind, x.name()), wire.ModeCreate, &Made{Labels: req.Filter.Made(), By: x.s.self}
 	if req.Make != nil { // a retry may have created it
 		room, mode, made.Settings, made.ID = req.Room, wire.ModeJoinOrCreate, req.Make.Settings, req.Make.ID
+		made.Author = req.Make.Author
 	}
 	loc, err := x.s.activate(ctx, Request{
 		Room: room, Mode: mode, After: req.After, Not: req.Not, Filter: wire.Filter{Build: req.Filter.Build},

@@ -90,6 +90,8 @@ func newLocateCall(q *Request, hops uint8) locateCall {
 		if !q.Filter.IsZero() {
 			c.Filter = &q.Filter
 		}
+	} else if q.Make != nil && q.Filter.Build != "" {
+		c.Filter = &wire.Filter{Build: q.Filter.Build}
 	}
 	return c
 }

@@ -60,18 +60,18 @@ var only = map[string][]string{
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
 		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect", "rooms/internal/result",
-		"rooms/internal/failed", "wire/...", "internal/state/statesync", "internal/sys/recent",
+		"rooms/internal/failed", "rooms/internal/compat", "wire/...", "internal/state/statesync", "internal/sys/recent",
 		"internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
 	"rooms/internal/deadline": {},
 	"rooms/internal/panics":   {},
 	"rooms/internal/task":     {"rooms", "rooms/internal/commit", "rooms/internal/codec", "rooms/internal/deadline", "rooms/internal/redact", "rooms/internal/stream", "wire"},
-	"rooms/internal/admit":    {"rooms", "rooms/internal/mail", "rooms/internal/panics", "rooms/internal/redact", "rooms/internal/stream", "wire/...", "internal/sys/recent"},
+	"rooms/internal/admit":    {"rooms", "rooms/internal/compat", "rooms/internal/route", "rooms/internal/mail", "rooms/internal/panics", "rooms/internal/redact", "rooms/internal/stream", "wire/...", "internal/sys/recent"},
 	"rooms/internal/spectate": {"rooms", "rooms/internal/deadline", "rooms/internal/stream", "wire/...", "internal/state/statesync"},
 	"rooms/internal/share":    {"rooms", "rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/stream", "wire/...", "internal/state/statesync", "internal/sys/prefetch"},
 	"rooms/internal/transfer": {
 		"rooms", "rooms/internal/codec", "rooms/internal/commit", "rooms/internal/deadline", "rooms/internal/mail", "rooms/internal/stream",
-		"rooms/internal/stay", "wire/...", "internal/sys/recent", "internal/userroom",
+		"rooms/internal/compat", "rooms/internal/route", "rooms/internal/stay", "wire/...", "internal/sys/recent", "internal/userroom",
 	},
 	"rooms/internal/stay":     {"rooms/internal/stream", "wire/..."},
 	"rooms/internal/effect":   {"wire", otherModules},
@@ -86,6 +86,11 @@ var only = map[string][]string{
 	"rooms/internal/repair": {
 		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "snapshot", "wire",
 		"internal/ops/api", "internal/ops/query", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,
+	},
+	"rooms/internal/compat": {"rooms", "rooms/internal/route", "wire"},
+	"rooms/internal/builds": {
+		"rooms/internal/compat", "rooms/internal/mail", "rooms/internal/transfer", "directory", "snapshot", "wire",
+		"internal/cluster/link", "internal/sys/...", otherModules,
 	},
 	"rooms/internal/retention": {
 		"rooms/internal/repair",

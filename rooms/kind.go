@@ -40,7 +40,9 @@ type Kind struct {
 	// Obsolete names the stored data that this build discards on purpose, as
 	// "limpet rehearse" prints it: "State.Players.Gold", for example. A name also
 	// covers the fields within it. Other stored data that the build has no place
-	// for fails the rehearsal.
+	// for fails the rehearsal. The list may also name what rooms of this kind ignore
+	// when another build sends it: "message Give.Memo", "reply Give.Total",
+	// "join.Pet" or "settings.Mode".
 	Obsolete []string
 	// Placement selects the host for each new room. The default is [LeastLoaded].
 	Placement Placement

@@ -18,6 +18,10 @@ import (
 // of the wrong type is rejected with an error that says so, and no function is
 // called.
 //
+// Between rooms, only a field that the sender's own build would ignore is
+// ignored. For any other, the room first moves to a build that reads it. If there
+// is none, a message or a transfer fails, and a reply waits like a failed call.
+//
 // JSON omits unexported fields, so a kind is invalid if In has one at any depth,
 // unless it is tagged `json:"-"`. A result may have them beside exported ones.
 //
@@ -80,9 +84,9 @@ func OnMessage[H Handler, In, Out any](f func(h H, r Room, from string, in In) (
 // the route of such a message, or has no place for one of its fields, the outcome
 // waits for a build that has it, unless [Kind.Obsolete] names it.
 //
-// A reply that does not fit Out is logged. f then gets the parts that do, and no
-// error, because the message has taken effect. If f panics, it is retried;
-// see [Replied].
+// Within one build, a reply that does not fit Out is logged. f then gets the parts
+// that do, and no error, because the message has taken effect. If f panics, it is
+// retried; see [Replied].
 func OnReply[H Handler, In, Out any](f func(h H, r Room, to string, sent In, reply Out, err error)) Route {
 	return Route(route.New[H, In, Out](route.Reply, func(e route.Event) ([]byte, error) {
 		sent, err := route.Decode[In](e.Data)

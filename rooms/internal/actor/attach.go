@@ -101,6 +101,10 @@ func (r *Room) attachNew(p Port, a peer.Attach, d stay.Decision, v *admit.Verdic
 	from, data := wire.RoomID(""), a.Data
 	if d.Outcome == stay.Arrive {
 		x := r.transfers.in.SeatOf(a.Member)
+		if e := r.checkSeat(x.From, x.Member, x.Author); e != nil {
+			stream.Refuse(p, a, e)
+			return
+		}
 		from, data = x.From, x.Member.Data
 	}
 	if admitted, ok := r.screen(p, a, from, data, v); ok {

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
@@ -34,6 +35,8 @@ type delivery struct {
 	Members []rooms.MemberID `cbor:"9,keyasint,omitempty"` // this and the next are of a transfer
 	Refused rooms.MemberID   `cbor:"10,keyasint,omitempty"`
 	Shape   uint32           `cbor:"11,keyasint,omitempty"` // of a reply's route; see replyShapes
+	SentBy  compat.ID        `cbor:"12,keyasint,omitempty"` // of a reply, the author of Sent
+	Author  compat.ID        `cbor:"13,keyasint,omitempty"` // and that of Data
 }
 
 func deliveryOf(c *failed.Call) (d delivery, err error) {
@@ -176,8 +179,7 @@ func (f failedPart) flush() {
 			r.failed.Failed(r.wall, c)
 			continue
 		}
-		if d, err := deliveryOf(c); err == nil && len(r.misfits(d.Shape, d.Sent)) > 0 {
-			r.failed.Postpone(r.wall, c)
+		if f.awaitsBuild(c) {
 			continue
 		}
 		e := Entry{Kind: EntryRetry, Data: binary.BigEndian.AppendUint64(nil, c.ID)}
@@ -187,6 +189,24 @@ func (f failedPart) flush() {
 			r.log.Info("failed call has succeeded", slog.String("call", c.Method), slog.String("name", c.Name))
 		}
 	}
+}
+
+// awaitsBuild postpones a call if this build would not get all of its arguments, and reports whether it has.
+func (f failedPart) awaitsBuild(c *failed.Call) bool {
+	r := f.r
+	d, err := deliveryOf(c)
+	if err != nil { // apply discards it
+		return false
+	}
+	switch v := r.checkReply(&d, false); {
+	case v.Action == compat.Hold:
+		r.failed.Hold(r.wall, c)
+	case v.Action == compat.Reject, len(r.misfits(d.Shape, d.Sent)) > 0:
+		r.failed.Postpone(r.wall, c)
+	default:
+		return false
+	}
+	return true
 }
 
 // noteFailedRetries backs off after the retries on which earlier instances have failed.

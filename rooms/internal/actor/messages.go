@@ -31,6 +31,7 @@ type messaging struct {
 	counts   MessageCounts
 	history  mail.History
 
+	savedBy    string      // see Room.SavedBy
 	lostRoutes replyShapes // of earlier builds, for which messages were unresolved when the room was loaded
 
 	unheard []*failed.Call // the outcomes that the handler has missed because the room has closed; see EncodeReopened
@@ -54,6 +55,7 @@ func (r *Room) messaging() *messaging {
 		r.mail = &messaging{room: r}
 		// A build without messages may have dropped the floor, which was an earlier time.
 		r.mail.box = mail.New(r.address(), r.mail, int64(r.cfg.Epoch))
+		r.mail.box.SetAuthor(r.author())
 		if r.ending.on {
 			r.mail.box.Close()
 		}
@@ -97,6 +99,10 @@ func (r *Room) SendMessage(to string, data []byte) error {
 
 // send carries out an effect.Message or an effect.Offer.
 func (m *messaging) send(service mail.Service, e *effect.Effect) error {
+	if service == mail.Transfer {
+		m.box.SetAuthor(m.room.transfers.out.AuthorOf(e.Data))
+		defer m.box.SetAuthor(m.room.author())
+	}
 	err := m.box.SendAs(e.N, m.room.now, wire.RoomID(e.To), service, e.Data)
 	if err == nil {
 		e.N = m.box.LastNumber()
@@ -152,6 +158,7 @@ func (m *messaging) Commit(e mail.Event) bool {
 	r := m.room
 	poisoned := len(r.poison) > 0 && e.Visible() && r.isPoison(poisonOf(&e))
 	switch {
+	case e.Skipped: // see other_builds.go
 	case e.Kind != mail.Received:
 		e.Skipped = (poisoned || m.lacksRoute(&e)) && failedPart{r}.fits(rooms.MaxMessageBytes+len(e.Data))
 	case poisoned:
@@ -250,7 +257,7 @@ func (m *messaging) receive(e *mail.Event) {
 	if state != immediate {
 		return
 	}
-	if isLost(r.returned(OnMessage, routedType(r.game.receiver), result)) {
+	if !e.Skipped && isLost(r.returned(OnMessage, routedType(r.game.receiver), result)) {
 		r.log.Error("reply cannot be encoded, or exceeds the size limit: sending an empty one", "to", e.Peer.Room, "err", result)
 	}
 	code, data := r.outcomeOf(data, err)
@@ -292,12 +299,13 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 			r.log.Error("outcome of an unknown transfer", "room", e.Peer.Room, "err", err)
 		}
 	case sent.Service == mail.Game && (r.game.replied != nil || e.Skipped || len(m.lostRoutes) > 0) && r.runs():
-		d := delivery{Kind: callReply, Name: string(e.Peer.Room), Sent: sent.Data, Code: e.Code, Data: e.Data}
+		d := deliveryOfReply(e, &sent)
 		if e.Skipped || len(m.lostRoutes) > 0 {
 			d.Shape = m.shapeOf(sent.Data)
 		}
 		if e.Skipped {
-			failedPart{r}.keep(poisonOf(e), d, len(r.misfits(d.Shape, d.Sent)) == 0)
+			tried := r.isPoison(poisonOf(e))
+			failedPart{r}.keep(poisonOf(e), d, tried)
 		} else {
 			d.call(r, poisonOf(e))
 		}

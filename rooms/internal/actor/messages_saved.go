@@ -85,7 +85,7 @@ func (p messagePart) flush() {
 func (p messagePart) dispatch(o Outside) {
 	p.r.mail.advance()
 	for _, packet := range p.r.mail.box.Packets() {
-		packet.Epoch = p.r.cfg.Epoch
+		packet.Epoch, packet.Build = p.r.cfg.Epoch, p.r.author()
 		o.Send(packet)
 	}
 }
@@ -124,6 +124,7 @@ func (p messagePart) markJournal() {
 func (p messagePart) save(s *saved) {
 	m := p.r.mail
 	s.Messages, s.Deferred = m.box.Save(), m.deferred.sorted()
+	s.Messages.Build = p.r.cfg.Build
 	s.Replies = m.replyShapes(s.Messages)
 	if !s.Messages.Empty() || len(s.Deferred) > 0 {
 		s.require(extendedFormat)
@@ -139,7 +140,8 @@ func (p messagePart) restore(s *saved) (err error) {
 	if m.box, err = mail.Restore(r.address(), m, s.Messages); err != nil {
 		return err
 	}
-	r.mail = m
+	r.mail, m.savedBy = m, s.Messages.Build
+	m.box.SetAuthor(r.author())
 	if len(s.Replies) > 0 {
 		m.noteLostRoutes(s)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/share"
@@ -63,6 +64,7 @@ type Config struct {
 	// PerUser reports whether the program has a PerUser kind of that name; it may
 	// be nil. A replay must get the same results, so gossip cannot be the source.
 	PerUser func(kind string) bool
+	Builds  compat.Checker // nil if no other build exchanges messages with this one
 
 	recovery
 }
@@ -86,6 +88,7 @@ type hostHooks struct {
 
 	Writes  func() uint32
 	PerUser func(kind string) bool
+	Builds  compat.Checker
 	named   func(string) bool // see WatchNames; may be nil
 }
 
@@ -216,7 +219,7 @@ func (r *Room) prepare(cfg *Config, now time.Time) error {
 	*r = Room{
 		cfg: settings{
 			Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Host: cfg.Host, Calls: cfg.Calls,
-			hostHooks: &hostHooks{Build: cfg.Build, StateVersion: cfg.StateVersion, Writes: cfg.Writes, PerUser: cfg.PerUser},
+			hostHooks: &hostHooks{Build: cfg.Build, StateVersion: cfg.StateVersion, Writes: cfg.Writes, PerUser: cfg.PerUser, Builds: cfg.Builds},
 		},
 		from:       cfg,
 		commit:     commit.New(cfg.Kind.Durability.Interval() > 0, cfg.JournalBase),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 )
 
 // Losses names the data in a checkpoint that a build has no place for, as in
@@ -20,17 +21,9 @@ func (l Losses) String() string { return strings.Join(l, ", ") }
 
 // add adds a name, unless the kind declares it obsolete. l may be nil.
 func (l *Losses) add(k *rooms.Kind, name string) {
-	if l != nil && len(*l) < maxLosses && !slices.Contains(*l, name) && !obsolete(k, name) {
+	if l != nil && len(*l) < maxLosses && !slices.Contains(*l, name) && !compat.Covers(k.Obsolete, name) {
 		*l = append(*l, name)
 	}
-}
-
-// obsolete reports whether a kind discards the named data on purpose.
-func obsolete(k *rooms.Kind, name string) bool {
-	return slices.ContainsFunc(k.Obsolete, func(o string) bool {
-		rest, ok := strings.CutPrefix(name, o)
-		return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
-	})
 }
 
 // restoreGame loads the handler's state, and reports to Config.Lost what the

@@ -198,6 +198,7 @@ func (r source) lead(e *effect.Effect) error {
 	if err := decMode.Unmarshal(e.Data, t); err != nil {
 		return err
 	}
+	t.Author = r.author()
 	t.Members = slices.DeleteFunc(t.Members, func(x transfer.Member) bool { return !r.canLeave(x.ID) })
 	var members []*member
 	for _, x := range t.Members {
@@ -221,6 +222,7 @@ func (r source) startGroup(e *effect.Effect) error {
 	} else {
 		box.SkipTo(e.N)
 	}
+	g.Author = r.author()
 	r.activeTransfers().out.AddGroup(g, e.N, r.canLeave)
 	return nil
 }

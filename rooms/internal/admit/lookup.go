@@ -5,9 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -17,12 +20,28 @@ type Lookup struct {
 	From wire.RoomID   `cbor:"2,keyasint"`
 	To   wire.RoomID   `cbor:"3,keyasint"`
 	Data []byte        `cbor:"4,keyasint,omitempty"`
+
+	Author compat.ID    `cbor:"5,keyasint,omitempty"`
+	Into   reflect.Type `cbor:"-"` // what the caller decodes the reply into; nil if it does not
+}
+
+// Payload returns the lookup's message.
+func (l *Lookup) Payload() compat.Payload {
+	return compat.Payload{Role: compat.Message, Room: l.To, Peer: l.From, Type: route.Name(l.Data), Data: l.Data, Author: l.Author, Fresh: true}
+}
+
+// PayloadOf returns the data of a reply to l, which is empty after an error.
+func (l *Lookup) PayloadOf(reply LookupReply) compat.Payload {
+	p := compat.Payload{Role: compat.LookupReply, Room: l.From, Peer: l.To, Type: route.Name(l.Data), Author: reply.Author, Fresh: true, Into: l.Into}
+	p.Data, _ = reply.Result()
+	return p
 }
 
 // LookupReply is the outcome of a Lookup.
 type LookupReply struct {
-	Code mail.Code `cbor:"1,keyasint"`
-	Data []byte    `cbor:"2,keyasint,omitempty"`
+	Code   mail.Code `cbor:"1,keyasint"`
+	Data   []byte    `cbor:"2,keyasint,omitempty"`
+	Author compat.ID `cbor:"3,keyasint,omitempty"`
 }
 
 // Result returns what the caller of the lookup receives.
@@ -54,6 +73,9 @@ func LookUp(ctx context.Context, deliver LookupFunc, from wire.RoomID, to string
 		return fmt.Errorf("the message has %d bytes; the limit is %d", len(l.Data), rooms.MaxMessageBytes)
 	}
 	l.Data = bytes.Clone(l.Data) // the room may handle it after a timeout
+	if t := reflect.TypeOf(reply); t != nil && t.Kind() == reflect.Pointer {
+		l.Into = t.Elem()
+	}
 	data, err := deliver(ctx, l)
 	if raw, ok := reply.(*[]byte); ok && err == nil {
 		*raw = data

@@ -123,7 +123,7 @@ func (c *Courier) finishLocked(w waiter, at route, cause mail.Cause, err error) 
 		c.deliver(w.Return(cause, reasonOf(err)))
 	case w.sentTo == at.node && (at.link == nil || w.epoch >= at.epoch): // otherwise the lookup may have started the room
 	case at.link != nil:
-		c.transmit(at.link, w.Packet)
+		c.forward(at, w.Packet)
 	case !c.deliver(w.Packet):
 		c.routes.put(w.Destination(), at)
 		c.deliver(w.Return(mail.Moved, ""))
@@ -143,6 +143,9 @@ func (c *Courier) find(ctx context.Context, q directory.Request, verify bool) (r
 	}
 	if r.link, err = c.cfg.Mesh.Link(ctx, string(at.Node), at.Addr); err == nil && verify {
 		_, err = r.link.Call(ctx, kindPacket, nil)
+	}
+	if err == nil {
+		r.older, err = c.IsOlder(ctx, r.link)
 	}
 	switch {
 	case link.NoSuchCall(err):

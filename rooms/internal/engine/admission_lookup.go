@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,6 +13,9 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/builds"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,11 +34,13 @@ type roomLookups struct {
 	table  *roomTable
 	absent func(context.Context, wire.RoomID) bool // the directory alone may be out of date
 	slots  *slots
+	builds *builds.Mediator
+	dial   func(context.Context, directory.Location, ...compat.Payload) (*link.Link, compat.Verdict, error)
 }
 
-func newRoomLookups(cfg *Config, table *roomTable, absent func(context.Context, wire.RoomID) bool) *roomLookups {
-	ls := &roomLookups{cfg, table, absent, newSlots(maxRoomLookups, "too many concurrent lookups")}
-	if m := cfg.Mesh; m != nil {
+func (h *Host) newRoomLookups(absent func(context.Context, wire.RoomID) bool) *roomLookups {
+	ls := &roomLookups{&h.cfg, h.table, absent, newSlots(maxRoomLookups, "too many concurrent lookups"), h.builds, h.linkFor}
+	if m := h.cfg.Mesh; m != nil {
 		m.Only(directory.RoleHost.String(), callLookup)
 		m.OnCall(callLookup, ls.handleCall)
 	}
@@ -47,10 +53,14 @@ func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, erro
 		return nil, errors.New("host has no directory")
 	}
 	_, _ = rand.Read(l.ID[:]) // never fails
+	l.Author = ls.builds.ID()
 	q := directory.Request{Room: l.To, Mode: wire.ModeJoin}
 	last := errors.New("none was made")
 	for range lookupBackoff.Attempts(ctx) {
 		reply, err := ls.try(ctx, &q, l)
+		if err == nil {
+			err = ls.checkReply(l, reply)
+		}
 		if err == nil {
 			return reply.Result()
 		} else if errors.Is(err, rooms.ErrNoRoom) {
@@ -59,6 +69,18 @@ func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, erro
 		last = err
 	}
 	return nil, fmt.Errorf("%w; last attempt: %v", ctx.Err(), last)
+}
+
+// checkReply returns an error if the caller would not get all of a reply. Its room then moves, and repeats the admission.
+func (ls *roomLookups) checkReply(l admit.Lookup, reply admit.LookupReply) error {
+	switch p := l.PayloadOf(reply); {
+	case l.Into == nil, reply.Author == l.Author:
+	case ls.table.find(l.From) != nil:
+		return refusalOf(ls.builds.Check(p))
+	case ls.builds.Misreads(p): // an HTTP route cannot move, and is better off without a new field than without a reply
+		return refusalOf(ls.builds.Judge(p))
+	}
+	return nil
 }
 
 // try makes one attempt, and updates q for the next.
@@ -89,14 +111,21 @@ func (ls *roomLookups) call(ctx context.Context, at directory.Location, l admit.
 	if at.Node == ls.cfg.Node {
 		return ls.deliver(ctx, l)
 	}
-	body, err := ls.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callLookup, encodeCall(l))
+	to, v, err := ls.dial(ctx, at, l.Payload())
+	if err != nil || v.Action != compat.Read {
+		return reply, cmp.Or(err, refusalOf(v))
+	}
+	body, err := to.Call(ctx, callLookup, encodeCall(l))
 	if err == nil {
 		err = decodeCall(body, &reply)
+	}
+	if err == nil && reply.Author == compat.Unknown {
+		ls.builds.Learn(at.Node, l.PayloadOf(reply))
 	}
 	return reply, err
 }
 
-func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
+func (ls *roomLookups) handleCall(ctx context.Context, from *link.Link, body []byte) ([]byte, error) {
 	var l admit.Lookup
 	if err := decodeCall(body, &l); err != nil {
 		return nil, err
@@ -105,6 +134,11 @@ func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte
 		return nil, wire.Refuse(wire.CodeBadRequest, "the lookup's sender or size is invalid")
 	}
 	reply, err := ls.deliver(ctx, l)
+	if err == nil && l.Author == compat.Unknown {
+		node := directory.NodeID(from.Peer())
+		ls.builds.Learn(node, l.Payload())
+		err = refusalOf(ls.builds.CheckFor(node, l.PayloadOf(reply)))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -124,10 +158,20 @@ func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.Looku
 		return admit.LookupReply{}, err
 	}
 	defer free()
+	r := ls.table.find(l.To)
+	if r != nil {
+		switch v := ls.builds.Check(l.Payload()); v.Action {
+		case compat.Hold:
+			return admit.LookupReply{}, refusalOf(v)
+		case compat.Reject:
+			return admit.LookupReply{Code: mail.Failed, Data: []byte(v.Why), Author: ls.builds.ID()}, nil
+		}
+	}
 	c := &lookupCommand{Lookup: l}
-	if _, err := ls.table.find(l.To).give(ctx, &roomCommand{do: commandLookup, lookup: c}); err != nil {
+	if _, err := r.give(ctx, &roomCommand{do: commandLookup, lookup: c}); err != nil {
 		return admit.LookupReply{}, err // the room may still write to c
 	}
+	c.reply.Author = ls.builds.ID()
 	return c.reply, nil
 }
 

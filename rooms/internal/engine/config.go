@@ -29,9 +29,10 @@ type Config struct {
 	Kinds []rooms.Kind
 	Store snapshot.Store
 
-	Addr   string       // link address that gateways dial
-	Served []rooms.Kind // Kinds and the kinds in isolated processes, for confirming state versions; nil means Kinds
-	Bare   bool         // allows empty Kinds; such a host still serves the directory
+	Addr    string       // link address that gateways dial
+	Served  []rooms.Kind // Kinds and the kinds in isolated processes, for confirming state versions; nil means Kinds
+	Program []rooms.Kind // all kinds of the program, also in an isolated process; nil means Kinds
+	Bare    bool         // allows empty Kinds; such a host still serves the directory
 
 	MaxRooms       int           // live rooms; more are rejected as unavailable; default 20,000
 	MaxActivations int           // rooms starting concurrently; more are rejected as busy; default 256
@@ -62,6 +63,8 @@ type Config struct {
 	Place func(w directory.Want, not func(directory.NodeID) bool) (*directory.Node, error)
 	// Locate finds the destination of a transfer. If it is nil, transfers fail.
 	Locate func(ctx context.Context, q directory.Request) (directory.Location, error)
+	// OrderMove has another host migrate one of its rooms. It may be nil.
+	OrderMove func(ctx context.Context, room wire.RoomID, from, to *directory.Node) error
 	// Placed is called when a room has migrated here or was adopted. It must not block.
 	Placed func(directory.Location)
 	// Released is called when an instance has ended. It must not block.

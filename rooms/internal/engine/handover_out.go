@@ -370,7 +370,7 @@ func (r *room) migrateInstead(now time.Time) error {
 	if err != nil {
 		return nil
 	}
-	d := &departure{to: target{n.ID, n.Link}, link: l, done: make(chan error, 1)}
+	d := &departure{to: target{node: n.ID, addr: n.Link}, link: l, done: make(chan error, 1)}
 	over := r.moveOut(now, d)
 	h.metrics.moved(<-d.done, migration.Handover)
 	return over

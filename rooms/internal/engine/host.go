@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/balance"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
+	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/courier"
 	"github.com/limpet-games/limpet/rooms/internal/drain"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
@@ -66,6 +67,7 @@ type Host struct {
 	appender  *batch.Appender
 	archives  *receiptArchives
 	reminders *reminders
+	builds    *builds.Mediator
 	courier   *courier.Courier
 	gone      *goneCheck
 
@@ -103,11 +105,12 @@ func New(cfg Config) (*Host, error) {
 	h.Copies = h.newKeeper()
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
+	h.initBuilds()
 	h.initCommands()
 	h.gone = newGoneCheck(h.table, h.claims)
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health, h.gone}
-	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
-	h.LookUp = newRoomLookups(&h.cfg, h.table, targets.Absent).lookUp
+	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Older: h.builds, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
+	h.LookUp = h.newRoomLookups(targets.Absent).lookUp
 	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, h.LookUp)
 	factory{cfg.Metrics}.add(&liveCollector{kinds: kinds, table: h.table, stuck: &h.Supervisor.stuck, draining: h.Drainer.Draining})
 	factory{cfg.Metrics}.add(messageCollector{kinds, h.table})
@@ -232,7 +235,7 @@ func (h *Host) Run(ctx context.Context) error {
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
 		h.Supervisor.sweepTroubles,
-		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.run)
+		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.run, h.builds.Run)
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.table.open(roomsCtx)
 	eg.Go(func() error { h.Handover.adopt(roomsCtx); return nil })

@@ -54,29 +54,28 @@ func (m *migrator) FreeSlots(ctx context.Context, n *directory.Node) (int, error
 
 func (m *migrator) Migrate(ctx context.Context, id wire.RoomID, to *directory.Node, patience time.Duration,
 	cause migration.Cause) (time.Duration, error) {
-	moved, err := m.move(ctx, id, to.ID, to.Link, patience, cause)
+	moved, err := m.move(ctx, id, target{node: to.ID, addr: to.Link}, patience, cause)
 	return moved.Pause, err
 }
 
-func (m *migrator) move(ctx context.Context, id wire.RoomID, node directory.NodeID, addr string, patience time.Duration,
-	cause string) (Moved, error) {
+func (m *migrator) move(ctx context.Context, id wire.RoomID, to target, patience time.Duration, cause string) (Moved, error) {
 	r := m.table.find(id)
 	switch {
 	case r == nil || r.hasEnded():
 		return Moved{}, wire.Refuse(wire.CodeNoRoom, "no such room here")
 	case m.table.restarting.Load():
 		return Moved{}, &wire.Error{Code: wire.CodeBusy, RetryMS: 1000, Text: "host is restarting"}
-	case node == m.cfg.Node:
+	case to.node == m.cfg.Node:
 		return Moved{}, wire.Refuse(wire.CodeBadRequest, "the room is on that host already")
 	case !r.moving.CompareAndSwap(false, true):
 		return Moved{}, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "room is already migrating"}
 	}
 	defer r.moving.Store(false)
-	l, err := m.dial(ctx, node, addr)
+	l, err := m.dial(ctx, to.node, to.addr)
 	if err != nil {
-		return Moved{}, fmt.Errorf("connect to %s: %w", node, err)
+		return Moved{}, fmt.Errorf("connect to %s: %w", to.node, err)
 	}
-	d := &departure{to: target{node, addr}, link: l, patience: patience, done: make(chan error, 1)}
+	d := &departure{to: to, link: l, patience: patience, done: make(chan error, 1)}
 	r.post(event{kind: evMove, eventData: &eventData{move: d}})
 	select {
 	case err = <-d.done:
@@ -107,7 +106,10 @@ func (m migratable) ID() wire.RoomID      { return m.r.id }
 func (m migratable) Want() directory.Want { return m.r.want() }
 func (m migratable) Members() int         { return m.r.info(time.Now()).Members }
 func (m migratable) Ended() bool          { return m.r.hasEnded() }
-func (m migratable) Pinned() bool         { return m.r.moving.Load() || m.r.kind.Placement == rooms.ByHash() }
+
+func (m migratable) Pinned() bool {
+	return m.r.moving.Load() || m.r.kind.Placement == rooms.ByHash() || m.r.followsMessages()
+}
 
 func (m migratable) ArrivedAt() time.Time {
 	if !m.r.arrived {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -52,6 +53,8 @@ type arriveCall struct {
 	Journal uint64 `cbor:"9,keyasint,omitempty"`
 	// State is the room's state version. Older builds omit it, which means the target's own.
 	State *uint32 `cbor:"10,keyasint,omitempty"`
+	// Terms is set if the room must lose nothing. Hosts before 0.11.0 ignore it.
+	Terms *builds.Terms `cbor:"11,keyasint,omitempty"`
 }
 
 func (c *arriveCall) check() error {
@@ -174,6 +177,7 @@ func notStarted(err error) bool {
 
 // target is the destination of a migration.
 type target struct {
-	node directory.NodeID
-	addr string
+	node  directory.NodeID
+	addr  string
+	terms *builds.Terms // may be nil
 }

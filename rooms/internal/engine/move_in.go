@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -66,6 +67,7 @@ type incomingMigrations struct {
 	lease      *lease.Lease
 	supervisor *Supervisor
 	starter    roomStarter
+	builds     *builds.Mediator
 
 	mu      sync.Mutex
 	all     map[snapshot.Nonce]*incomingMigration // guarded by mu
@@ -203,6 +205,9 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 	if err != nil {
 		in.log.Error().Err(err).Str("room", string(a.Room)).Msg(reason.LogMigrationNotLoaded)
 		return nil, wire.Refuse(wire.CodeRefused, "the room's state does not load: "+err.Error())
+	}
+	if err := in.acceptTerms(a.Room, ready, a.Terms); err != nil {
+		return nil, err
 	}
 	fault.Point("arrive.prepared")
 	a.ready, a.data = ready, nil

@@ -66,7 +66,7 @@ type Moved struct {
 // code may postpone the migration for up to patience; 0 forbids that.
 func (h *Host) Move(ctx context.Context, id wire.RoomID, node directory.NodeID, addr string,
 	patience time.Duration) (Moved, error) {
-	return h.migrator.move(ctx, id, node, addr, patience, migration.Command)
+	return h.migrator.move(ctx, id, target{node: node, addr: addr}, patience, migration.Command)
 }
 
 // moveOut migrates the room. It runs in the loop, so the room is paused and new events stay in the mailbox. An error
@@ -200,7 +200,7 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 	c := arriveCall{
 		Nonce: uint64(out.nonce), Room: r.id, Claim: [2]uint64{uint64(r.claim.Incarnation), uint64(r.claim.Epoch)},
 		Saves: r.save.seq, Size: len(out.data), Body: out.body, Journal: out.save.Journal,
-		State: new(out.cut.StateVersion()),
+		State: new(out.cut.StateVersion()), Terms: d.to.terms,
 	}
 	for {
 		c.Data = out.data[c.Off:min(c.Off+arrivePart, len(out.data))]

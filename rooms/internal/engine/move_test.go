@@ -373,7 +373,7 @@ func (w *moving) depart(t *testing.T, by func(*link.Link) moveLink) *departure {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &departure{to: target{hostB, w.b.addr}, link: by(l), done: make(chan error, 1)}
+	d := &departure{to: target{node: hostB, addr: w.b.addr}, link: by(l), done: make(chan error, 1)}
 	w.a.table.find(w.p.room).post(event{kind: evMove, eventData: &eventData{move: d}})
 	return d
 }

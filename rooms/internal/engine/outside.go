@@ -55,7 +55,7 @@ func (o *outside) RequestSeats(q transfer.SeatRequest) {
 
 func (o *outside) FindTarget(q transfer.TargetRequest) {
 	o.start(evTargetFound, func(ctx context.Context) actor.Result {
-		room, err := findTarget(ctx, &o.host.cfg, q)
+		room, err := o.host.findTarget(ctx, q)
 		return actor.TargetResult{Request: q, Room: room, Err: err}
 	})
 }

@@ -46,22 +46,44 @@ func newReplays(cfg *Config, q *quarantine, clock *clock.Clock, table *roomTable
 // passOn releases a claimed room to a host of the build that has written its journal, and returns a
 // *directory.HeldElsewhere or errNotPassedOn. It returns nil if this host should replay the journal.
 func (p *replays) passOn(c snapshot.Claim, writer string) error {
+	to := p.hostOf(c, writer)
+	if to == nil || !p.firstTime(c.Room) {
+		return nil
+	}
+	return p.release(c, to)
+}
+
+// passBack is like passOn, for a room whose state this build has no place for. That is worth waiting until gossip shows
+// whether the other build still runs.
+func (p *replays) passBack(c snapshot.Claim, writer string) error {
+	if to := p.hostOf(c, writer); to != nil {
+		return p.release(c, to)
+	}
+	return nil
+}
+
+// hostOf returns a host for a room that another build has written, or nil.
+func (p *replays) hostOf(c snapshot.Claim, writer string) *directory.Node {
 	if writer == "" || writer == p.quarantine.build || p.cfg.Place == nil ||
 		slices.Contains(p.quarantine.buildsFailing(c.Room, p.clock.At(time.Now())), writer) {
 		return nil
 	}
 	to, err := p.cfg.Place(directory.Want{Room: c.Room, Build: writer}, func(id directory.NodeID) bool { return id == p.cfg.Node })
-	if err != nil || !p.firstTime(c.Room) {
+	if err != nil {
 		return nil
 	}
+	return to
+}
+
+func (p *replays) release(c snapshot.Claim, to *directory.Node) error {
 	ctx, cancel := context.WithTimeout(p.table.runCtx(), storeTimeout)
 	defer cancel()
 	if err := p.claims.release(ctx, c); err != nil {
-		p.cfg.Log.Warn().Err(err).Str("room", string(c.Room)).Msg("failed to release a room to the build that wrote its journal")
+		p.cfg.Log.Warn().Err(err).Str("room", string(c.Room)).Msg("failed to release a room to the build that wrote it")
 		return errNotPassedOn
 	}
-	p.cfg.Log.Info().Str("room", string(c.Room)).Str("to", string(to.ID)).Str("build", writer).
-		Msg("room released to a host with the build that wrote its journal")
+	p.cfg.Log.Info().Str("room", string(c.Room)).Str("to", string(to.ID)).Str("build", to.Build).
+		Msg("room released to a host with the build that wrote it")
 	return &directory.HeldElsewhere{Node: to.ID, Epoch: c.Epoch}
 }
 

@@ -69,6 +69,12 @@ func (h *Host) newRoom(k rooms.Kind, g grant, from startState) (*room, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(p.lost) > 0 && from.migrationState == nil { // it may have moved to that build to receive this data
+		err = h.Supervisor.replays.passBack(g.Claim, p.actor.SavedBy())
+	}
+	if err != nil {
+		return nil, err
+	}
 	if err := h.Supervisor.replays.passOn(g.Claim, p.writer); err != nil {
 		return nil, err
 	}
@@ -124,7 +130,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
-		Lost: &p.lost,
+		Lost: &p.lost, Builds: h.builds,
 	}, now)
 	if err == nil {
 		p.writer = p.actor.JournalBuild()

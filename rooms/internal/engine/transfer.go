@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,9 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -34,6 +37,7 @@ type seatCall struct {
 	ID          wire.Instance     `cbor:"6,keyasint,omitzero"` // as in transfer.SeatRequest, like the rest
 	Renew       bool              `cbor:"7,keyasint,omitempty"`
 	Joined      bool              `cbor:"8,keyasint,omitempty"`
+	Author      compat.ID         `cbor:"9,keyasint,omitempty"`
 
 	answer transfer.SeatResponse
 }
@@ -54,8 +58,13 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.Se
 	if o.Incarnation != 0 {
 		q = directory.Request{Room: o.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(o.Incarnation), o.Epoch) - 1}
 	}
+	if err := h.withSettings(ctx, &q, o.Author); errors.Is(err, builds.ErrNoCreator) { // the members have no room to return to
+		h.log.Error().Err(err).Str("room", string(o.Room)).Msg("target of a Lead gets only a part of its settings")
+	} else if err != nil {
+		return a, err
+	}
 	g := seatCall{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Members, ID: o.ID, Renew: o.Renew,
-		Joined: o.Joined}
+		Joined: o.Joined, Author: o.Author}
 	for range transferAttempts {
 		var at directory.Location
 		if at, err = h.cfg.Locate(ctx, q); err != nil {
@@ -71,22 +80,41 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.Se
 	return a, wire.Refuse(wire.CodeUnavailable, "destination room was not found on its host")
 }
 
+// payloads returns the members' data, if the call is the one that reserves their seats.
+func (g *seatCall) payloads() (all []compat.Payload) {
+	if g.Incarnation == 0 {
+		for _, x := range g.List {
+			all = append(all, compat.Payload{Role: compat.Join, Room: g.Room, Peer: g.From, Data: x.Data, Author: g.Author})
+		}
+	}
+	return all
+}
+
 // expectAt sends a call to the host that runs its destination room.
 func (h *Host) expectAt(ctx context.Context, at directory.Location, g *seatCall) (a transfer.SeatResponse, err error) {
 	if at.Node == h.cfg.Node {
 		return h.expectMembers(ctx, g)
 	}
-	reply, err := h.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, encodeCall(g))
+	l, v, err := h.linkFor(ctx, at, g.payloads()...)
+	if err != nil || v.Action != compat.Read {
+		return a, cmp.Or(err, refusalOf(v))
+	}
+	reply, err := l.Call(ctx, callExpect, encodeCall(g))
 	if err != nil {
 		return a, err
 	}
 	return a, decodeCall(reply, &a)
 }
 
-func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
+func (h *Host) handleExpect(ctx context.Context, from *link.Link, body []byte) ([]byte, error) {
 	var g seatCall
 	if err := decodeCall(body, &g); err != nil {
 		return nil, err
+	}
+	if g.Author == compat.Unknown {
+		for _, p := range g.payloads() {
+			h.builds.Learn(directory.NodeID(from.Peer()), p)
+		}
 	}
 	a, err := h.expectMembers(ctx, &g)
 	if err != nil {
@@ -100,6 +128,10 @@ func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatRes
 	if r := h.table.find(g.Room); r == nil || r.hasEnded() {
 		return transfer.SeatResponse{}, notHere
 	}
+	// The room checks again when a member arrives. Moving it now spares the client that wait.
+	if v := compat.CheckAll(g.payloads(), h.builds.Check); v.Action == compat.Hold {
+		return transfer.SeatResponse{}, refusalOf(v)
+	}
 	if _, err := h.table.find(g.Room).give(ctx, &roomCommand{do: commandExpect, seats: g}); err != nil {
 		return transfer.SeatResponse{}, err // the room may still write to g
 	}
@@ -108,7 +140,7 @@ func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatRes
 
 // expect is called by the room's loop.
 func (g *seatCall) expect(now time.Time, a *actor.Room, kept *commit.Promise) (err error) {
-	o := transfer.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Members: g.List}
+	o := transfer.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Members: g.List, Author: g.Author}
 	g.answer, *kept, err = a.ReserveSeats(now, g.From, o)
 	return err
 }

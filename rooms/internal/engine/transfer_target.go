@@ -17,7 +17,8 @@ import (
 const callAcceptsOffers uint8 = 0x39 // nothing -> nothing; older hosts do not know it
 
 // findTarget returns a running room for q, on a host that accepts offers.
-func findTarget(ctx context.Context, cfg *Config, q transfer.TargetRequest) (wire.RoomID, error) {
+func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (wire.RoomID, error) {
+	cfg := &h.cfg
 	if cfg.Locate == nil {
 		return "", errors.New("host has no directory")
 	}
@@ -33,6 +34,9 @@ func findTarget(ctx context.Context, cfg *Config, q transfer.TargetRequest) (wir
 	if q.Find {
 		req.Mode, req.Member, req.NotRooms = wire.ModeAny, q.Members[0].ID, q.Skip
 		req.Filter = wire.Filter{Labels: q.Labels, Seats: min(len(q.Members), wire.MaxFilterSeats)}
+	}
+	if err := h.withSettings(ctx, &req, q.Author); err != nil {
+		return "", err
 	}
 	at, err := cfg.Locate(ctx, req)
 	if err != nil || at.Node == cfg.Node {

@@ -135,6 +135,11 @@ func (l *List) Postpone(now time.Time, c *Call) {
 	l.commit.Unjournaled()
 }
 
+// Hold schedules another look soon, at a call for which the room may move to another build.
+func (l *List) Hold(now time.Time, c *Call) {
+	c.Due = now.Truncate(minBackoff).Add(minBackoff).UnixNano()
+}
+
 // Pause delays all retries after a failure.
 func (l *List) Pause(now time.Time) {
 	l.saved.NotBefore = now.Add(backoff(l.saved.Failures, maxPause)).UnixNano()

@@ -24,6 +24,10 @@ type Gate interface {
 	// Ready reports whether the room can accept the first of the next messages of p now. If not, the sender repeats them.
 	// The room may also retain p, and pass it to Box.Handle again.
 	Ready(p *Packet, next []Message) bool
+	// ScreenMessage precedes Ready. It returns the event to commit for a message of p, or why the message must wait.
+	ScreenMessage(p *Packet, m *Message, e Event) (_ Event, held string)
+	// ScreenOutcome does the same for the outcome of a message. fresh is set if its author has just transmitted it.
+	ScreenOutcome(sent *Message, e Event, fresh bool) (_ Event, held string)
 }
 
 // Box is the outbox and inbox of one instance of a room. It is not safe for concurrent use. Its methods, except
@@ -31,6 +35,9 @@ type Gate interface {
 type Box struct {
 	self Address
 	room Room
+
+	author   uint64
+	restored int // messages and outcomes, which may have other authors
 
 	state, stored summary
 	changed       bool // since the last Mark

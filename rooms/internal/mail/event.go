@@ -31,12 +31,15 @@ type Event struct {
 	Kind    EventKind
 	Peer    Address
 	N       uint64
-	Stamp   int64
+	Stamp   int64   // for Resolved, see Author
 	Service Service // Received
 	Code    Code    // Resolved; for Received, the room may set it to reject the message
 	Data    []byte  // Received: the message; Resolved: the outcome's data
-	Skipped bool    // Resolved: the room may set it to record that it did not call its handler
+	Skipped bool    // the room may set it to record that it did not call its handler
 }
+
+// Author returns the author of the outcome of a Resolved event.
+func (e *Event) Author() uint64 { return uint64(e.Stamp) }
 
 // Visible reports whether the event can reach the room's handler.
 func (e *Event) Visible() bool { return e.Kind == Received || e.Kind == Resolved }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"time"
+
+	"github.com/limpet-games/limpet/wire"
 )
 
 // maxAckBytes limits the outcomes in one packet. Only deferred ones can exceed maxOutcomeBytes.
@@ -92,6 +94,7 @@ func (b *Box) handleBatch(p *Packet) {
 		news = news[1:]
 	}
 	var flags Flags
+	var reason string
 	switch {
 	case len(news) == 0, b.state.closed:
 	case !b.isFresh(p.Attempt):
@@ -99,10 +102,9 @@ func (b *Box) handleBatch(p *Packet) {
 	case p.Prev > last: // rule 3
 	default:
 		for i := 0; i < len(news) && !b.state.closed && flags == 0; i++ {
-			m := &news[i]
-			if !b.admit(p.From) || !b.isReady(p, news[i:]) {
-				flags = Busy
-			} else if !b.room.Commit(Event{Kind: Received, Peer: p.From, N: m.N, Stamp: p.Attempt.Stamp, Service: m.Service, Data: m.Data}) {
+			var e Event
+			e, flags, reason = b.screen(p, news[i:])
+			if flags == 0 && !b.room.Commit(e) {
 				return
 			}
 		}
@@ -111,9 +113,7 @@ func (b *Box) handleBatch(p *Packet) {
 	asks := p.Is(Retry) && (!p.Is(Release) || p.Attempt.Bound != b.self.Incarnation)
 	if flags != 0 || asks || len(news) < len(p.Messages) || len(news) > 0 && b.stored.closed {
 		ack := b.ack(p.From, flags, 0)
-		if ack.Attempt = p.Attempt; flags == Busy {
-			ack.Reason = b.in.blame(b.self)
-		}
+		ack.Attempt, ack.Reason = p.Attempt, reason
 	}
 }
 
@@ -141,9 +141,26 @@ func (b *Box) isFresh(a Attempt) bool {
 	return bound && a.Stamp > b.in.floor
 }
 
-func (b *Box) isReady(p *Packet, next []Message) bool {
+// screen returns the event for the first of the next messages of p, or the flags and the reason of an ack that postpones it.
+func (b *Box) screen(p *Packet, next []Message) (Event, Flags, string) {
+	m := &next[0]
+	e := Event{Kind: Received, Peer: p.From, N: m.N, Stamp: p.Attempt.Stamp, Service: m.Service, Data: m.Data}
+	if !b.admit(p.From) {
+		return e, Busy, b.in.blame(b.self)
+	}
 	gate, ok := b.room.(Gate)
-	return !ok || gate.Ready(p, next)
+	if !ok {
+		return e, 0, ""
+	}
+	e, held := gate.ScreenMessage(p, m, e)
+	switch {
+	case held != "":
+		b.in.renewalDue = b.after(renewalWait) // a room that unloads cannot move
+		return e, Busy | Held, wire.Clip(held, wire.MaxReasonLen)
+	case !e.Skipped && !gate.Ready(p, next):
+		return e, Busy, ""
+	}
+	return e, 0, ""
 }
 
 // sender returns the record of a sender for a change, which it creates if necessary.
@@ -206,7 +223,7 @@ func (b *Box) Respond(from Address, n uint64, code Code, data []byte) {
 func (b *Box) addOutcome(from Address, n uint64, code Code, data []byte) *sender {
 	s := b.sender(from)
 	s.view.seq = b.Number()
-	s.outcomes = append(s.outcomes, Outcome{Seq: s.view.seq, N: n, Code: code, Data: bytes.Clone(data)})
+	s.outcomes = append(s.outcomes, Outcome{Seq: s.view.seq, N: n, Code: code, Data: bytes.Clone(data), Author: b.author})
 	b.in.count(s, outcomeOverhead+len(data))
 	return s
 }
@@ -364,7 +381,7 @@ func (b *Box) ackReturned(p *Packet) {
 		b.room.Commit(Event{Kind: Released, Peer: p.To, Stamp: b.room.Now().UnixMilli()})
 	case p.Returned == Archived:
 		b.in.setArchived(s, p.Reason)
-	case p.Returned == Moved && !s.due.IsZero():
+	case (p.Returned == Moved || p.Returned == Withheld) && !s.due.IsZero():
 		s.due = earlier(s.due, b.after(b.backoff(s.since, minResend, maxRemind)))
 	}
 }

@@ -17,6 +17,7 @@ const (
 const (
 	outcomeOverhead = 24
 	messageOverhead = 32
+	authorOverhead  = 19
 	peerOverhead    = maxRoomID + 48
 )
 
@@ -136,7 +137,7 @@ func (in *inbox) size() int { return in.bytes + (len(in.senders)-in.released)*pe
 
 // Size returns an upper bound for the size of the box's messages, outcomes and peers in a checkpoint.
 func (b *Box) Size() int {
-	return b.in.size() + b.out.bytes + b.out.count*messageOverhead + len(b.out.lanes)*peerOverhead
+	return b.in.size() + b.out.bytes + b.out.count*messageOverhead + len(b.out.lanes)*peerOverhead + b.restored*authorOverhead
 }
 
 func (in *inbox) setStalled(s *sender, stalled bool) {

@@ -17,6 +17,7 @@ const maxOutboxBytes = 256 << 10
 const (
 	minRetry, maxRetry = 250 * time.Millisecond, 5 * time.Second // without a response
 	minResend          = 2 * time.Millisecond                    // after a response that calls for another attempt
+	maxHeldRetry       = 400 * time.Millisecond                  // two attempts find a room within its shortest stay
 	minProbe, maxProbe = 5 * time.Second, time.Minute            // of a target that has deferred outcomes
 	stuckAfter         = 5 * time.Second                         // without an outcome, until a lane no longer counts against the others
 	releaseAfter       = time.Second                             // without messages, until a lane is released
@@ -58,6 +59,7 @@ type lane struct {
 	scheduled bool // it is in outbox.ready
 	retry     bool // the next batch is a retry
 	rejected  bool // the target has dropped some of the transmitted messages
+	held      bool // one of the two rooms must move to another build; see Held
 	confirm   bool // the target is waiting for heard
 	release   bool // the target is to be released
 	parked    bool // it was released, and only waits for deferred outcomes
@@ -91,7 +93,7 @@ func (b *Box) Send(now time.Time, to wire.RoomID, service Service, data []byte) 
 		o.unpark(l)
 		l.release, l.due, l.since = false, b.after(minRetry), b.room.Now()
 	}
-	o.add(l, &l.pending, Message{N: b.Number(), Service: service, Sent: now.UnixMilli(), Data: bytes.Clone(data)})
+	o.add(l, &l.pending, Message{N: b.Number(), Service: service, Sent: now.UnixMilli(), Data: bytes.Clone(data), Author: b.author})
 	b.touchLane(l)
 	b.urgent = true
 	return nil
@@ -251,6 +253,7 @@ func (b *Box) resolve(from Address, n uint64, code Code) (Message, bool) {
 		return Message{}, false
 	}
 	m := b.out.remove(l, list, i)
+	l.held = false
 	if code == Deferred && !b.state.closed {
 		b.out.add(l, &l.open, m)
 		l.view.bound = from.Incarnation // a replay lacks the binding of a lane that was empty at the checkpoint
@@ -290,6 +293,14 @@ func (b *Box) rest(l *lane) {
 	}
 }
 
+// maxRetry returns the longest pause between attempts.
+func (l *lane) maxRetry() time.Duration {
+	if l.held {
+		return maxHeldRetry
+	}
+	return maxRetry
+}
+
 // sweepLanes runs the timers of lanes.
 func (b *Box) sweepLanes() {
 	var due []*lane
@@ -311,7 +322,7 @@ func (b *Box) sweepLanes() {
 		} else {
 			l.retry, l.release = l.parked, true
 		}
-		l.due = b.after(b.backoff(l.since, minRetry, maxRetry))
+		l.due = b.after(b.backoff(l.since, minRetry, l.maxRetry()))
 		b.out.schedule(l)
 	}
 }

@@ -31,8 +31,10 @@ func (b *Box) handleAck(p *Packet) {
 		if !b.resolveUpTo(l, o.N-1, Replied) {
 			return
 		}
-		if list, _ := l.find(o.N); list != nil && (list == &l.pending || o.Code != Deferred) &&
-			!b.room.Commit(Event{Kind: Resolved, Peer: p.From, N: o.N, Code: o.Code, Data: o.Data}) {
+		list, at := l.find(o.N)
+		isNew := list != nil && (list == &l.pending || o.Code != Deferred)
+		e := Event{Kind: Resolved, Peer: p.From, N: o.N, Stamp: int64(o.Author), Code: o.Code, Data: o.Data}
+		if isNew && !b.commitOutcome(l, &(*list)[at], e, o.Author == p.Build) {
 			return
 		}
 		l.view.heard = max(l.view.heard, o.Seq)
@@ -45,6 +47,21 @@ func (b *Box) handleAck(p *Packet) {
 		b.rest(l)
 	}
 	b.heed(l, p)
+}
+
+// commitOutcome commits the outcome of a message. It returns false if the room has failed or holds the outcome. The
+// lane then confirms neither that one nor any after it, so the target keeps and repeats them.
+func (b *Box) commitOutcome(l *lane, sent *Message, e Event, fresh bool) bool {
+	held := ""
+	if gate, ok := b.room.(Gate); ok {
+		e, held = gate.ScreenOutcome(sent, e, fresh)
+	}
+	if held != "" {
+		l.held, l.why = true, "its reply waits here: "+held
+		b.in.renewalDue = b.after(renewalWait) // a room that unloads cannot move
+		return false
+	}
+	return b.room.Commit(e)
 }
 
 // follow binds a lane to the incarnation that sent an ack. It returns false if the ack must be ignored.
@@ -81,6 +98,7 @@ func (b *Box) heed(l *lane, p *Packet) {
 		b.hurry(l)
 		b.out.schedule(l)
 	case p.Is(Busy):
+		l.held = p.Is(Held)
 		b.resendSoon(l, cmp.Or(p.Reason, "its inbox is full, or its Admit is running"))
 	}
 	if p.Is(Hurry) {
@@ -101,8 +119,11 @@ func (b *Box) batchReturned(p *Packet) {
 	case l == nil:
 	case p.Returned == Moved:
 		b.resendSoon(l, "the room is moving or closing")
+	case p.Returned == Withheld:
+		l.held = true
+		b.resendSoon(l, p.Reason)
 	case p.Returned != Gone:
-		l.why = p.Reason
+		l.held, l.why = false, p.Reason
 	case p.Attempt.Bound == l.view.bound && b.abandon(l) && b.isRecent(p.Attempt):
 		b.resolveUpTo(l, p.Attempt.Last, NoRoom)
 	}
@@ -111,14 +132,14 @@ func (b *Box) batchReturned(p *Packet) {
 // resendSoon retransmits the pending messages without waiting for the usual timeout.
 func (b *Box) resendSoon(l *lane, why string) {
 	if len(l.pending) > 0 {
-		l.rejected, l.why, l.due = true, why, earlier(l.due, b.after(b.backoff(l.since, minResend, maxRetry)))
+		l.rejected, l.why, l.due = true, why, earlier(l.due, b.after(b.backoff(l.since, minResend, l.maxRetry())))
 	}
 }
 
-// resolveUpTo gives the pending messages up to n an outcome without data. It returns false if the room has failed.
+// resolveUpTo gives the pending messages up to n an outcome without data. It returns false as commitOutcome does.
 func (b *Box) resolveUpTo(l *lane, n uint64, code Code) bool {
 	for len(l.pending) > 0 && l.pending[0].N <= n {
-		if !b.room.Commit(Event{Kind: Resolved, Peer: Address{Room: l.room}, N: l.pending[0].N, Code: code}) {
+		if !b.commitOutcome(l, &l.pending[0], Event{Kind: Resolved, Peer: Address{Room: l.room}, N: l.pending[0].N, Code: code}, false) {
 			return false
 		}
 	}
@@ -126,10 +147,10 @@ func (b *Box) resolveUpTo(l *lane, n uint64, code Code) bool {
 }
 
 // abandon fails the deferred messages of a target that has ended without closing its box: it had no durability, or an
-// operator deleted it. It returns false if the room has failed.
+// operator deleted it. It returns false as commitOutcome does.
 func (b *Box) abandon(l *lane) bool {
 	for len(l.open) > 0 {
-		if !b.room.Commit(Event{Kind: Resolved, Peer: Address{Room: l.room}, N: l.open[0].N, Code: NoRoom}) {
+		if !b.commitOutcome(l, &l.open[0], Event{Kind: Resolved, Peer: Address{Room: l.room}, N: l.open[0].N, Code: NoRoom}, false) {
 			return false
 		}
 	}

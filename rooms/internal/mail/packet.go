@@ -23,6 +23,8 @@ type Service uint8
 const (
 	Game     Service = iota // the room's handler
 	Transfer                // rooms.Transfer, which creates its target beforehand
+
+	NoService Service = 255 // no room accepts such a message
 )
 
 // Message is a message in an outbox. It is part of the checkpoint format.
@@ -32,6 +34,7 @@ type Message struct {
 	Service Service
 	Sent    int64 // Unix milliseconds; not transmitted
 	Data    []byte
+	Author  uint64 `cbor:"-"` // see authors.go
 }
 
 // Code is the type of an outcome.
@@ -52,11 +55,12 @@ const (
 
 // Outcome is the result of a message. It is part of the checkpoint format.
 type Outcome struct {
-	_    struct{} `cbor:",toarray"`
-	Seq  uint64   // increases within the target's incarnation
-	N    uint64   // of the message
-	Code Code
-	Data []byte
+	_      struct{} `cbor:",toarray"`
+	Seq    uint64   // increases within the target's incarnation
+	N      uint64   // of the message
+	Code   Code
+	Data   []byte
+	Author uint64 `cbor:"-"`
 }
 
 // Flags describe a packet.
@@ -71,6 +75,7 @@ const (
 	Busy          // ack: the inbox is full, or the room is not ready
 	Stale         // ack: the attempt needs a stamp above Floor, and must be bound to this incarnation
 	Hurry         // ack: the target is waiting for a confirmation
+	Held          // ack, with Busy: the room is to move to another build, where it may stay only briefly
 )
 
 // Cause is the reason why a packet was returned.
@@ -82,6 +87,7 @@ const (
 	Unreachable                  // the room may exist; Reason says why it cannot be reached
 	Gone                         // the store had no such room at some time after the packet was submitted
 	Archived                     // the room has a part in the exchange, and may return; only the origin's host says so
+	Withheld                     // like an ack with Held, from the origin's host
 )
 
 // Attempt identifies one transmission of messages.
@@ -96,6 +102,7 @@ type Packet struct {
 	Flags    Flags
 	From, To Address    // To has no incarnation in a batch
 	Epoch    wire.Epoch // of From, for routing; the box does not use it
+	Build    uint64     // that runs From, like Message.Author; 0 before 0.11.0
 	Attempt  Attempt    // an ack repeats that of the batch that it responds to, if any
 
 	// Last is, in an ack, the last message accepted. Those up to it that have no outcome succeeded without a reply. In
@@ -144,10 +151,10 @@ func (p *Packet) Return(cause Cause, reason string) *Packet {
 func (p *Packet) Size() int {
 	n := 256
 	for i := range p.Messages {
-		n += 48 + len(p.Messages[i].Data)
+		n += 56 + len(p.Messages[i].Data)
 	}
 	for i := range p.Outcomes {
-		n += 48 + len(p.Outcomes[i].Data)
+		n += 56 + len(p.Outcomes[i].Data)
 	}
 	return n
 }
@@ -161,9 +168,11 @@ var be = binary.BigEndian
 //	u8 flags | u8 returned | str16 reason | from | to | u64 epoch | u64 stamp | u64 bound | u64 attempt's last |
 //	u64 last | u64 prev | u64 heard | u64 after | u64 floor |
 //	u32 count | each message: u64 n | u8 service | bytes32 data |
-//	u32 count | each outcome: u64 seq | u64 n | u8 code | bytes32 data
+//	u32 count | each outcome: u64 seq | u64 n | u8 code | bytes32 data |
+//	u64 build | each message, then each outcome: u64 author
 //
-// An address is str8 room | u64 incarnation. Later bytes are ignored, so that a later build can add fields.
+// An address is str8 room | u64 incarnation. Releases before 0.11.0 omit the last line. Later bytes are ignored, so
+// that a later build can add fields.
 func (p *Packet) Append(b []byte) []byte {
 	b = wire.AppendStr16(append(b, byte(p.Flags), byte(p.Returned)), p.Reason)
 	b = p.To.append(p.From.append(b))
@@ -181,6 +190,13 @@ func (p *Packet) Append(b []byte) []byte {
 	for i := range p.Outcomes {
 		o := &p.Outcomes[i]
 		b = appendData(append(be.AppendUint64(be.AppendUint64(b, o.Seq), o.N), byte(o.Code)), o.Data)
+	}
+	b = be.AppendUint64(b, p.Build)
+	for i := range p.Messages {
+		b = be.AppendUint64(b, p.Messages[i].Author)
+	}
+	for i := range p.Outcomes {
+		b = be.AppendUint64(b, p.Outcomes[i].Author)
 	}
 	return b
 }
@@ -224,6 +240,15 @@ func DecodePacket(b []byte) (*Packet, error) {
 				r.Fail(errors.New("an outcome has no message"))
 			}
 			p.Outcomes = append(p.Outcomes, o)
+		}
+	}
+	if r.Len() > 0 {
+		p.Build = r.U64("build")
+		for i := range p.Messages {
+			p.Messages[i].Author = r.U64("author")
+		}
+		for i := range p.Outcomes {
+			p.Outcomes[i].Author = r.U64("author")
 		}
 	}
 	if err := r.Err(); err != nil {

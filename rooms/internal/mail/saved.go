@@ -18,6 +18,9 @@ type Saved struct {
 	Floor   int64         `cbor:"3,keyasint,omitempty"`
 	Lanes   []savedLane   `cbor:"4,keyasint,omitempty"`
 	Senders []savedSender `cbor:"5,keyasint,omitempty"`
+	Author  uint64        `cbor:"20,keyasint,omitempty"` // of all messages and outcomes but Others
+	Others  []savedAuthor `cbor:"21,keyasint,omitempty"` // by N
+	Build   string        `cbor:"22,keyasint,omitempty"` // that has saved it; set by the room
 }
 
 type savedLane struct {
@@ -80,6 +83,7 @@ func (b *Box) Save() *Saved {
 			Room: e.from.Room, Incarnation: e.from.Incarnation, Last: e.view.last, Stamp: e.stamp, Outcomes: e.outcomes,
 		})
 	}
+	s.saveAuthors(b.author)
 	return s
 }
 
@@ -88,6 +92,7 @@ func (b *Box) Save() *Saved {
 func Restore(self Address, room Room, s *Saved) (*Box, error) {
 	b := New(self, room, s.Floor)
 	b.state.last, b.state.stamp = s.Last, s.Stamp
+	b.restored = s.restoreAuthors()
 	for _, saved := range s.Lanes {
 		if err := b.restoreLane(saved); err != nil {
 			return nil, fmt.Errorf("messages for %.200q: %w", saved.Room, err)
@@ -166,6 +171,7 @@ type Backlog struct {
 func (b *Box) backlog(l *lane) Backlog {
 	d := Backlog{Room: l.room, Pending: len(l.pending), Deferred: len(l.open), Since: l.since, Why: cmp.Or(l.why, "no response")}
 	switch {
+	case l.held:
 	case len(l.pending) == 0:
 		d.Why = "it has deferred its reply"
 	case l.pending[0].N > b.stored.last, l.renew != 0:

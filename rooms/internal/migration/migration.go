@@ -36,7 +36,8 @@ type Room interface {
 	Members() int
 	// Ended reports whether the instance has stopped or is stopping.
 	Ended() bool
-	// Pinned reports whether rebalancing must skip the room, because it is placed by hash or is already migrating.
+	// Pinned reports whether rebalancing must skip the room, because it is placed by hash, is already migrating, or
+	// exchanges messages while builds differ.
 	Pinned() bool
 	// ArrivedAt returns when the room migrated to this host, or zero if it started here.
 	ArrivedAt() time.Time
@@ -50,6 +51,7 @@ const (
 	Command   Cause = "order"
 	Drain     Cause = "drain"
 	Rebalance Cause = "rebalance"
+	Build     Cause = "build"   // this build cannot read what another has sent
 	Handover  Cause = "restart" // the room did not fit into shared memory
 )
 

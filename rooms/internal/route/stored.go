@@ -1,7 +1,6 @@
 package route
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"hash"
@@ -9,7 +8,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -78,20 +76,8 @@ func hashShape(h hash.Hash, t reflect.Type, enclosing map[reflect.Type]bool) {
 // case, since decoding ignores case.
 func jsonFields(t reflect.Type) map[string]reflect.Type {
 	fields := map[string]reflect.Type{}
-	for structs, i := []reflect.Type{t}, 0; i < len(structs); i++ { // outer fields take precedence
-		for f := range structs[i].Fields() {
-			tag := f.Tag.Get("json")
-			name, _, _ := strings.Cut(tag, ",")
-			switch key := strings.ToLower(cmp.Or(name, f.Name)); {
-			case tag == "-":
-			case name == "" && embedsStruct(f):
-				if inner := indirect(f.Type); !slices.Contains(structs, inner) {
-					structs = append(structs, inner)
-				}
-			case (f.IsExported() || embedsStruct(f)) && fields[key] == nil:
-				fields[key] = f.Type
-			}
-		}
+	for name, f := range structFields(t) {
+		fields[name] = f.Type
 	}
 	return fields
 }
@@ -112,53 +98,25 @@ func Misfits[R Any](routes []R, role Role, data []byte) (names []string) {
 	if name == "" || r.Raw() {
 		return nil
 	}
-	var fields map[string]any
-	if err != nil || json.Unmarshal(data, reflect.New(r.in).Interface()) != nil || json.Unmarshal(data, &fields) != nil {
+	if err != nil || json.Unmarshal(data, reflect.New(r.in).Interface()) != nil {
 		return []string{name}
 	}
+	v, _ := Parse(data) // it has just decoded
+	fields, _ := v.(map[string]any)
 	delete(fields, TypeField)
-	misfits(fields, r.in, name, &names)
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// misfits adds the paths of the parts of v, a decoded JSON value, that type t has
-// no place for.
-func misfits(v any, t reflect.Type, path string, names *[]string) {
-	if t = indirect(t); t.Kind() == reflect.Interface || encodesItself(t) {
-		return
+	for _, path := range Compare(fields, Anything, LayoutOf(r.in)).Fields {
+		names = append(names, name+path)
 	}
-	switch v := v.(type) {
-	case []any:
-		for i, x := range v {
-			if t.Kind() != reflect.Array || i < t.Len() {
-				misfits(x, t.Elem(), path, names)
-			} else if hasData(x) {
-				*names = append(*names, fmt.Sprintf("%s[%d:]", path, t.Len()))
-			}
-		}
-	case map[string]any:
-		if t.Kind() == reflect.Map {
-			for _, x := range v {
-				misfits(x, t.Elem(), path, names)
-			}
-			return
-		}
-		fields := jsonFields(t)
-		for key, x := range v {
-			if f := fields[strings.ToLower(key)]; f != nil {
-				misfits(x, f, path+"."+key, names)
-			} else if hasData(x) {
-				*names = append(*names, path+"."+key)
-			}
-		}
-	}
+	return names
 }
 
 // hasData reports whether a decoded JSON value is not the encoding of a zero
 // value.
 func hasData(v any) bool {
 	switch v := v.(type) {
+	case json.Number:
+		f, _ := v.Float64() // infinite if it is out of range
+		return f != 0
 	case []any:
 		return slices.ContainsFunc(v, hasData)
 	case map[string]any:

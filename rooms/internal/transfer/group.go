@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -40,6 +41,7 @@ type Group struct {
 	Abandoned bool              `cbor:"11,keyasint,omitempty"` // the event that called Transfer has rejected a member's join
 	Existing  bool              `cbor:"12,keyasint,omitempty"` // Room must not be created
 	Claims    [][]byte          `cbor:"13,keyasint,omitempty"` // as in Offer
+	Author    compat.ID         `cbor:"14,keyasint,omitempty"` // of Settings and the members' data
 
 	search  targetSearch
 	refused wire.MemberID // for TransferDone, in the event that fails the group

@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
@@ -19,6 +20,7 @@ type Seat struct {
 	Member Member
 	From   wire.RoomID
 	Hold   time.Duration
+	Author compat.ID `cbor:"-"` // of Member.Data
 	until  time.Time
 	least  stay.Number // lowest number with which the member can take the seat; at least Member.Stay
 }
@@ -117,7 +119,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 	}
 	add := func(least stay.Number, ignoreLock bool) (*Seat, *wire.Error) {
 		hold := max(o.Hold, a.grace)
-		return a.add(Seat{Member: g, From: from, Hold: hold, until: now.Add(hold), least: least}, ignoreLock)
+		return a.add(Seat{Member: g, From: from, Hold: hold, Author: o.Author, until: now.Add(hold), least: least}, ignoreLock)
 	}
 	if o.Incarnation != 0 { // g.Stay is final, and the member's token has it
 		switch {

@@ -139,7 +139,7 @@ func (d *Outgoing) SeatRequests(send func(SeatRequest)) {
 		if d.mayAsk(t) && !t.next.After(now) {
 			t.asking, t.asked = true, now
 			send(SeatRequest{ID: d.requestID(t), Room: t.Room, Labels: t.Labels, Settings: t.Settings, Incarnation: t.Incarnation,
-				Epoch: t.Epoch, Hold: d.grace, Renew: !t.open, Joined: t.Joined, ForOwner: t.ForOwner, Members: t.Members, redirect: t})
+				Epoch: t.Epoch, Hold: d.grace, Renew: !t.open, Joined: t.Joined, ForOwner: t.ForOwner, Members: t.Members, Author: t.Author, redirect: t})
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -38,6 +39,7 @@ type Redirect struct {
 	Joined      bool              `cbor:"9,keyasint,omitempty"`  // it is for rooms.Transfer, and only redirects clients
 	Group       uint64            `cbor:"10,keyasint,omitempty"` // in a closed room, the group whose outcome it waits for
 	LeftIn      wire.Epoch        `cbor:"11,keyasint,omitempty"` // as in stay.Facts; hosts before 0.11.0 drop it
+	Author      compat.ID         `cbor:"12,keyasint,omitempty"` // as in SeatRequest
 	ForOwner    bool              `cbor:"64,keyasint,omitempty"` // as in SeatRequest
 
 	promise    commit.Promise // must be durable before the first request

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -27,6 +28,7 @@ type savedIncoming struct {
 	Least     []stay.Number `cbor:"2,keyasint,omitempty"` // for each of Saved.Reserved
 	Expired   []expiredSeat `cbor:"3,keyasint,omitempty"`
 	CreatedBy wire.Instance `cbor:"4,keyasint,omitzero"`
+	Authors   []compat.ID   `cbor:"5,keyasint,omitempty"` // for each of Saved.Reserved
 }
 
 // InFlight reports whether s has unfinished transfers.
@@ -44,6 +46,7 @@ func Save(out *Outgoing, in *Incoming) Saved {
 		s.Incoming = &savedIncoming{Past: in.past, Expired: in.expired, CreatedBy: in.CreatedBy}
 		for _, x := range in.seats {
 			s.Incoming.Least = append(s.Incoming.Least, x.least)
+			s.Incoming.Authors = append(s.Incoming.Authors, x.Author)
 		}
 	}
 	return s
@@ -65,6 +68,9 @@ func (s *Saved) Restore(now time.Time, out *Outgoing, in *Incoming, isMember fun
 		x := &in.seats[i]
 		if x.until, x.least = now.Add(x.Hold), x.Member.Stay; i < len(past.Least) {
 			x.least = past.Least[i]
+		}
+		if i < len(past.Authors) {
+			x.Author = past.Authors[i]
 		}
 	}
 	return out.restore(s, isMember, saved)

@@ -3,6 +3,7 @@ package transfer
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -23,7 +24,8 @@ type SeatRequest struct {
 	Renew       bool          // the redirect is not open yet, so Hold restarts
 	Joined      bool          // the members have joined with an offer, so the request only asks who has followed
 	Members     []Member
-	ForOwner    bool // Room has the name of a member's own room, which matters if its kind is per user
+	Author      compat.ID // of Settings and the members' data
+	ForOwner    bool      // Room has the name of a member's own room, which matters if its kind is per user
 
 	redirect *Redirect
 }

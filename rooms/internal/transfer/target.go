@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
@@ -25,6 +26,7 @@ type TargetRequest struct {
 	ID       wire.Instance     // ID, Labels and Settings apply if Room is created
 	Labels   map[string]string // must not be modified, like the other fields
 	Settings []byte
+	Author   compat.ID // of Settings
 	Members  []GroupMember
 
 	group *Group
@@ -64,7 +66,7 @@ func (d *Outgoing) TargetRequests(send func(TargetRequest)) {
 			send(TargetRequest{
 				Room: g.Room, Find: g.Find && len(g.Tried) < maxFoundRooms && !slices.Contains(g.Tried, g.Room),
 				Skip: append(slices.Clone(g.Tried), d.source.Room), ID: g.Request, Labels: g.Labels, Settings: g.Settings,
-				Existing: g.Existing, Members: g.Members, group: g,
+				Existing: g.Existing, Members: g.Members, Author: g.Author, group: g,
 			})
 		}
 	}

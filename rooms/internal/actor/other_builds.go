@@ -1,0 +1,109 @@
+package actor
+
+import (
+	"log/slog"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// This file keeps the handler from getting only a part of what another build has written. All checks precede
+// the event, which records their result, so a replay makes none.
+
+// author identifies this build. Without a checker, it is compat.Unknown.
+func (r *Room) author() compat.ID {
+	if r.cfg.Builds == nil {
+		return compat.Unknown
+	}
+	return r.cfg.Builds.ID()
+}
+
+// isForeign reports whether an author's data must be checked.
+func (r *Room) isForeign(author compat.ID) bool {
+	return r.cfg.Builds != nil && author != r.cfg.Builds.ID()
+}
+
+// ScreenMessage implements mail.Gate. A message or an offer that this room will never read fails whole.
+func (m *messaging) ScreenMessage(p *mail.Packet, message *mail.Message, e mail.Event) (_ mail.Event, held string) {
+	if !m.room.isForeign(message.Author) {
+		return e, ""
+	}
+	switch v := compat.CheckAll(transfer.Payloads(p, message), m.room.cfg.Builds.Check); v.Action {
+	case compat.Hold:
+		return e, v.Why
+	case compat.Reject:
+		e.Code, e.Data, e.Skipped = mail.Failed, []byte(clip(v.Why)), true
+	}
+	return e, ""
+}
+
+// ScreenOutcome implements mail.Gate. An outcome that this room will not read is kept as a failed call.
+func (m *messaging) ScreenOutcome(sent *mail.Message, e mail.Event, fresh bool) (_ mail.Event, held string) {
+	r := m.room
+	if !sent.OfGame() || e.Code == mail.Deferred || r.ending.on {
+		return e, ""
+	}
+	d := deliveryOfReply(&e, sent)
+	switch v := r.checkReply(&d, fresh); {
+	case v.Action == compat.Reject && failedPart{r}.fits(rooms.MaxMessageBytes+len(e.Data)):
+		e.Skipped = true
+	case v.Action != compat.Read: // the target keeps it meanwhile
+		return e, v.Why
+	}
+	return e, ""
+}
+
+func deliveryOfReply(e *mail.Event, sent *mail.Message) delivery {
+	return delivery{
+		Kind: callReply, Name: string(e.Peer.Room), Sent: sent.Data, Code: e.Code, Data: e.Data, SentBy: sent.Author, Author: e.Author(),
+	}
+}
+
+// checkReply checks both arguments of OnReply. fresh is that of the reply's compat.Payload.
+func (r *Room) checkReply(d *delivery, fresh bool) (v compat.Verdict) {
+	if d.Kind != callReply {
+		return v
+	}
+	check := func(role compat.Role, data []byte, author compat.ID, fresh bool) compat.Verdict {
+		return r.cfg.Builds.Check(compat.Payload{
+			Role: role, Room: r.cfg.Room, Peer: wire.RoomID(d.Name), Type: route.Name(d.Sent), Data: data, Author: author, Fresh: fresh,
+		})
+	}
+	if r.isForeign(d.SentBy) {
+		v = check(compat.Sent, d.Sent, d.SentBy, false)
+	}
+	hasReply := d.Code == mail.Replied && len(d.Data) > 0
+	if v.Action == compat.Read && hasReply && r.isForeign(d.Author) {
+		v = check(compat.Reply, d.Data, d.Author, fresh)
+	}
+	return v
+}
+
+// checkSeat returns an error while the member of a Lead must wait for another build. It has no room to return to,
+// so if none is left it joins with what this build reads.
+func (r *Room) checkSeat(from wire.RoomID, x transfer.Member, author compat.ID) *wire.Error {
+	if !r.isForeign(author) {
+		return nil
+	}
+	switch v := r.cfg.Builds.Check(compat.Payload{Role: compat.Join, Room: r.cfg.Room, Peer: from, Data: x.Data, Author: author}); v.Action {
+	case compat.Hold:
+		return stream.Busy(v.Why)
+	case compat.Reject:
+		r.log.Error("member of a Lead arrives without a part of its data; rooms.Transfer would have kept it in its room",
+			slog.Uint64("member", uint64(x.ID)), slog.String("from", string(from)), slog.String("why", v.Why))
+	}
+	return nil
+}
+
+// SavedBy returns the name of the build that has saved a room with messages, or "".
+func (r *Room) SavedBy() string {
+	if r.mail == nil {
+		return ""
+	}
+	return r.mail.savedBy
+}

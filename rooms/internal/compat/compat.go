@@ -1,0 +1,94 @@
+// Package compat decides whether one build of a game reads all of what another has
+// written for a room. It performs no I/O. See docs/design/room-messages.md.
+//
+// Everything that rooms exchange has an author: the build that wrote it. A part of it
+// is lost if the author's own route for it would read that part, and the reader's does
+// not. So a build loses nothing of its own, and a field that both ignore is not lost.
+package compat
+
+import (
+	"reflect"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// ID identifies a build by its name and its routes. It is part of the checkpoint and journal formats.
+type ID = uint64
+
+// Unknown is the author of what a release before 0.11.0 has written or stored.
+const Unknown ID = 0
+
+// Role is the way in which a payload reaches a handler. Roles are stored.
+type Role string
+
+// The roles.
+const (
+	Message     Role = "message"  // also a lookup
+	Sent        Role = "sent"     // a room's own message, which OnReply gets back
+	Reply       Role = "reply"    // to a message
+	LookupReply Role = "lookup"   // as a route, the result of OnMessage
+	Join        Role = "join"     // the data of a transferred member
+	Settings    Role = "settings" // of a room that a transfer creates
+)
+
+// Payload is data for a room. Hosts exchange it as JSON.
+type Payload struct {
+	Role   Role        `json:"role"`
+	Room   wire.RoomID `json:"room"`           // that is to read it
+	Peer   wire.RoomID `json:"peer,omitempty"` // the other room of the exchange
+	Type   string      `json:"type,omitempty"` // the name of the message's type, also for its reply
+	Data   []byte      `json:"data"`
+	Author ID          `json:"author"`
+
+	Fresh bool         `json:"-"` // it has just come from a host that runs the author
+	Into  reflect.Type `json:"-"` // of a LookupReply: what the caller decodes it into
+}
+
+// Name returns the name of p as in rooms.Kind.Obsolete.
+func (p *Payload) Name() string {
+	role := p.Role
+	switch role {
+	case Sent:
+		role = Message
+	case LookupReply:
+		role = Reply
+	}
+	if p.Type == "" {
+		return string(role)
+	}
+	return string(role) + " " + p.Type
+}
+
+// Action is what a room does with a payload.
+type Action uint8
+
+// The actions.
+const (
+	Read   Action = iota // nothing is lost
+	Hold                 // ask again soon; the room may migrate meanwhile
+	Reject               // the room will not get to a build that reads it
+)
+
+// Verdict is an action with its reason, which is empty for Read.
+type Verdict struct {
+	Action Action
+	Why    string
+}
+
+// Checker decides about the payloads of other builds.
+type Checker interface {
+	// ID identifies the build that reads.
+	ID() ID
+	// Check must not block, and must not retain p.Data.
+	Check(p Payload) Verdict
+}
+
+// CheckAll returns the verdict on payloads that must be read together: the first that is not Read.
+func CheckAll(all []Payload, check func(Payload) Verdict) Verdict {
+	for _, p := range all {
+		if v := check(p); v.Action != Read {
+			return v
+		}
+	}
+	return Verdict{}
+}

@@ -1,0 +1,132 @@
+package compat
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/limpet-games/limpet/rooms/internal/route"
+)
+
+// Loss names parts of a payload as in rooms.Kind.Obsolete, such as "message Give.Pearls".
+type Loss struct {
+	Lost    []string
+	Unsure  []string // not read, and nothing shows whether the author would have
+	Renamed bool     // as in route.Loss
+}
+
+// Loses returns what b, which Describe has returned, would lose of p. If author is nil, an
+// author other than Unknown is taken to read everything.
+func (b *Build) Loses(p *Payload, author *Build) (l Loss) {
+	actual := b.readerFor(p)
+	switch {
+	case p.Author == b.ID, actual.Layout.ReadsAnything():
+		return l
+	case p.Role != Message && len(p.Data) == 0:
+		return l
+	case p.Role == Reply && actual.Layout == nil: // a route that the room once had is a loss of Sent
+		return l
+	}
+	if intended, known := intendedFor(p, author); known {
+		l.Lost = actual.loses(p, intended).Paths
+	} else if actual.Layout != nil && p.Role != Sent {
+		l = b.losesOfUnknown(p, actual)
+	}
+	l.Lost, l.Unsure = b.names(p, l.Lost), b.names(p, l.Unsure)
+	return l
+}
+
+// intendedFor returns the layout with which p's author would read it, which is nil if it would not.
+func intendedFor(p *Payload, author *Build) (l route.Layout, known bool) {
+	switch {
+	case p.Author == Unknown, p.Into != nil:
+		return nil, false
+	case author == nil: // most messages have no route for their outcome
+		return route.Anything, p.Role != Sent
+	case author.Kinds[p.Room.Kind()] == nil:
+		return nil, false
+	}
+	l = author.readerFor(p).Layout
+	return l, l != nil || p.Role != Reply
+}
+
+// losesOfUnknown judges p without its author's route. What b writes itself, it ignores on purpose.
+func (b *Build) losesOfUnknown(p *Payload, actual reader) Loss {
+	unread, writer := actual.loses(p, route.Anything), b.writerOf(p)
+	if len(unread.Paths) == 0 || !writer.typed() {
+		return Loss{Unsure: unread.Paths}
+	}
+	foreign := writer.loses(p, route.Anything).Paths
+	lost := slices.DeleteFunc(unread.Paths, func(path string) bool { return !Covers(foreign, path) })
+	return Loss{Lost: lost, Renamed: unread.Renamed}
+}
+
+// loses returns the parts of p that the intended layout reads, and r does not.
+func (r reader) loses(p *Payload, intended route.Layout) (l route.Loss) {
+	whole := route.Loss{Paths: []string{""}}
+	switch {
+	case intended == nil:
+		return l
+	case r.Layout == nil:
+		return whole
+	}
+	rejected := r.Layout.HasCustom() && r.rejects(p.Data)
+	if !rejected && r.Layout.Equal(intended) { // as for most types in most deploys
+		return l
+	}
+	v, err := route.Parse(p.Data)
+	if err != nil {
+		if intended.ReadsAnything() {
+			return whole
+		}
+		return l
+	}
+	if object, ok := v.(map[string]any); ok && (p.Role == Message || p.Role == Sent) {
+		delete(object, route.TypeField)
+	}
+	l = route.Compare(v, intended, r.Layout)
+	if rejected && len(l.Paths) == 0 && !l.Invalid {
+		return whole
+	}
+	return l
+}
+
+// rejects reports whether data does not decode. No layout shows what the game's own
+// unmarshalers reject, such as a new value of an enumeration.
+func (r reader) rejects(data []byte) (rejects bool) {
+	defer func() {
+		if recover() != nil {
+			rejects = true
+		}
+	}()
+	return json.Unmarshal(data, reflect.New(r.of).Interface()) != nil
+}
+
+// names returns the names of paths in p, except those that the reader's kind discards on purpose.
+func (b *Build) names(p *Payload, paths []string) (names []string) {
+	for _, path := range paths {
+		if name := p.Name() + path; !Covers(b.obsolete[p.Room.Kind()], name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Covers reports whether name is one of names, or lies within one.
+func Covers(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(outer string) bool {
+		rest, ok := strings.CutPrefix(name, outer)
+		return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
+	})
+}
+
+// ReadsAll reports whether b loses nothing of p, whatever its author reads.
+func (b *Build) ReadsAll(p *Payload) bool {
+	r := b.readerFor(p)
+	if r.Layout.ReadsAnything() {
+		return true
+	}
+	l := r.loses(p, route.Anything)
+	return len(l.Paths) == 0 && !l.Zeros
+}
