@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	sqlite3 "modernc.org/sqlite/lib"
+
 	"github.com/limpet-games/limpet/internal/storedump"
 )
 
@@ -20,6 +22,9 @@ import (
 //
 // The backup is itself a store, with its own ID and without the leases of running hosts. Unlike the methods of Store,
 // Backup has no default timeout.
+//
+// If the store is damaged, Backup still writes a sound file with all that is readable, and the error wraps a [*DamageError]
+// that names the rest. After any other error there is no file.
 func Backup(ctx context.Context, dir, file string) error {
 	if err := backup(ctx, dir, file); err != nil {
 		return fmt.Errorf("back up %s to %s: %w", dir, file, plain(err))
@@ -31,7 +36,8 @@ func backup(ctx context.Context, dir, file string) error {
 	if _, err := os.Lstat(file); err == nil {
 		return fs.ErrExist
 	}
-	temp, err := duplicate(ctx, filepath.Join(dir, FileName), filepath.Dir(file))
+	found := new(damageLog)
+	temp, err := duplicate(ctx, filepath.Join(dir, FileName), filepath.Dir(file), found, copyReadable)
 	if err != nil {
 		return err
 	}
@@ -40,7 +46,7 @@ func backup(ctx context.Context, dir, file string) error {
 		return err
 	}
 	syncDir(filepath.Dir(file))
-	return nil
+	return found.err()
 }
 
 // Restore makes a backup the store in dir, which it creates if necessary. The backup is checked first, and is not
@@ -67,24 +73,22 @@ func restore(ctx context.Context, file, dir string) (kept string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	temp, err := duplicate(ctx, file, dir)
+	temp, err := duplicate(ctx, file, dir, new(damageLog), copyBackup)
 	if err != nil {
 		// The messages name the database of a store.
 		return "", errors.New(strings.ReplaceAll(plain(err).Error(), FileName+" ", "the backup "))
 	}
 	defer func() { _ = os.Remove(temp) }() // unless it has been renamed
+	return install(ctx, temp, path)
+}
+
+// install makes a file the database at path, and returns the new name of the one that it replaces, if any.
+func install(ctx context.Context, temp, path string) (kept string, err error) {
+	dir := filepath.Dir(path)
 	if err := chownLike(temp, dir); err != nil {
 		return "", err
 	}
-	x, err := lock(ctx, path)
-	switch {
-	case err == nil:
-		err = x.release()
-	case errors.Is(err, ErrInUse):
-	default: // a missing or damaged database is the reason to restore
-		err = ctx.Err()
-	}
-	if err != nil {
+	if err := checkUnused(ctx, path); err != nil {
 		return "", err
 	}
 	if kept, err = keep(path); err != nil {
@@ -125,19 +129,17 @@ func linkNew(old, name string) error {
 	return os.Rename(old, name)
 }
 
-// duplicate writes a checked and synced copy of a database to a temporary file in dir, and returns its path.
-func duplicate(ctx context.Context, database, dir string) (_ string, err error) {
-	from := new(Store)
-	if from.path, err = filepath.Abs(database); err != nil {
+// A copier copies a database to an empty file, as a store of its own, and reports damage to found.
+type copier func(ctx context.Context, database, file string, found *damageLog) error
+
+// duplicate writes a synced copy of a database to a temporary file in dir, and returns its path.
+func duplicate(ctx context.Context, database, dir string, found *damageLog, write copier) (_ string, err error) {
+	if database, err = filepath.Abs(database); err != nil {
 		return "", err
 	}
 	if dir, err = filepath.Abs(dir); err != nil {
 		return "", err
 	}
-	if err := from.attachReadOnly(ctx); err != nil {
-		return "", err
-	}
-	defer func() { _ = from.Shut() }() // read-only
 	f, err := os.CreateTemp(dir, "limpet-*.partial")
 	if err != nil {
 		return "", err
@@ -148,34 +150,81 @@ func duplicate(ctx context.Context, database, dir string) (_ string, err error) 
 			_ = os.Remove(f.Name() + "-journal")
 		}
 	}()
-	// VACUUM reads in one transaction. SQLite's backup API would start over whenever a host writes.
-	if _, err := from.read.ExecContext(ctx, "VACUUM INTO ?", f.Name()); err != nil {
-		return "", err
-	}
-	if err := detach(ctx, f.Name()); err != nil {
+	if err := write(ctx, database, f.Name(), found); err != nil {
 		return "", err
 	}
 	return f.Name(), f.Sync()
 }
 
-// detach makes a copy of a database a store of its own, which no process has used, and checks it.
-func detach(ctx context.Context, path string) (err error) {
-	db, err := dial(path, "mode=rw&_pragma=journal_mode(MEMORY)&_pragma=secure_delete(1)", 1) // zeros compress
-	if err != nil {
+// copyBackup is a copier that fails on damaged pages. Hosts find and report the damage of single rooms.
+func copyBackup(ctx context.Context, database, file string, _ *damageLog) error {
+	if err := vacuum(ctx, database, file); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	if err := applySpool(ctx, db); err != nil {
+	return detach(ctx, file)
+}
+
+// copyReadable is a copier that takes all that is readable.
+func copyReadable(ctx context.Context, database, file string, found *damageLog) error {
+	finish := func(tx *conn) error { return settle(tx, found) }
+	if found.err() == nil {
+		err := vacuum(ctx, database, file)
+		if err == nil {
+			err = detachAfter(ctx, file, finish)
+		}
+		if hasCode(err, sqlite3.SQLITE_CONSTRAINT) {
+			err = damagef("a table has duplicate rows")
+		}
+		if !isDamage(err) {
+			return err
+		}
+		found.add(err)
+	}
+	if err := os.Truncate(file, 0); err != nil {
 		return err
 	}
-	if _, err := db.ExecContext(ctx, "UPDATE mark SET value = ?", rand.Text()); err != nil {
+	if err := salvage(ctx, database, file, found); err != nil {
 		return err
 	}
-	_, err = db.ExecContext(ctx, "UPDATE lease SET expires = 0 WHERE expires - seen <= ?", storedump.MaxProcessLease.Milliseconds())
-	if err != nil {
+	return detachAfter(ctx, file, finish)
+}
+
+// vacuum copies a database to an empty file in one transaction. SQLite's backup API would start over whenever a host writes.
+func vacuum(ctx context.Context, database, file string) error {
+	from := &Store{path: database}
+	if err := from.attachReadOnly(ctx); err != nil {
 		return err
 	}
-	return checkIntegrity(ctx, db)
+	_, err := from.read.ExecContext(ctx, "VACUUM INTO ?", file)
+	return errors.Join(err, from.Shut())
+}
+
+// detach checks a copy of a database, and makes it a store of its own, which no process has used.
+func detach(ctx context.Context, path string) error {
+	return detachAfter(ctx, path, func(tx *conn) error {
+		if err := createTables(tx, true); err != nil {
+			return err
+		}
+		found := new(damageLog)
+		if err := applyAll(tx, found); err != nil {
+			return err
+		}
+		return found.err()
+	})
+}
+
+// detachAfter is like detach, with a function that applies the spools.
+func detachAfter(ctx context.Context, path string, apply func(*conn) error) error {
+	return inTransaction(ctx, path, privateFile, func(tx *conn) error {
+		if err := check(tx, "PRAGMA integrity_check(1)"); err != nil {
+			return err
+		}
+		if err := apply(tx); err != nil {
+			return err
+		}
+		return inOrder(tx, statement{"UPDATE mark SET value = ?", []any{rand.Text()}},
+			statement{"UPDATE lease SET expires = 0 WHERE expires - seen <= ?", []any{storedump.MaxProcessLease.Milliseconds()}})
+	})
 }
 
 // syncDir makes a directory's entries durable, where the system supports that.

@@ -139,7 +139,7 @@ func TestRestoreRejectsBadBackups(t *testing.T) {
 		if _, err := Restore(ctx, file, dir); err == nil || !strings.Contains(err.Error(), "the backup ") {
 			t.Errorf("%s: %v", name, err)
 		}
-		if names := filesIn(t, dir); len(names) != 1 {
+		if names := filesIn(t, dir); len(names) != 2 {
 			t.Errorf("%s: the store's directory has %v", name, names)
 		}
 	}
@@ -206,7 +206,7 @@ func TestExportKnowsTheSchema(t *testing.T) {
 	s := mustOpen(t, dir)
 	var columns int
 	must(t, s.read.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema t, pragma_table_info(t.name) WHERE t.type = 'table'").Scan(&columns))
-	if columns != 55 {
+	if columns != 62 {
 		t.Errorf("the schema has %d columns", columns)
 	}
 	_, err := s.write.ExecContext(ctx, "CREATE TABLE _litestream_seq (id); CREATE TABLE novel (id)")

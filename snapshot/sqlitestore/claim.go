@@ -2,116 +2,39 @@ package sqlitestore
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// row is a row of the room table. Its epoch is 0 if the room does not exist.
-type row struct {
-	name               string
-	incarnation, epoch int64
-	nonce              int64
-	created            bool // the current claim created the room
-	holder             string
-	seq, closed        int64
-	base               int64 // last journal entry that the checkpoint covers
-	note               []byte
-	data               []byte
-	hasData            bool
-	hasJournal         bool
-	owed               bool // see schema
-	spooled            bool // seq, base, data and the journal may be outdated
-}
-
-func (r *row) open() bool { return r.epoch > 0 && r.closed == 0 }
-
-// stateless reports whether the room was lost and reclaimed, and has saved nothing since.
-func (r *row) stateless(j snapshot.Journal) bool {
-	return r.owed && r.open() && !r.hasData && j.Last() == 0
-}
-
-const (
-	roomColumns = `SELECT name, incarnation, epoch, nonce, created, holder, seq, closed, base, note, data, data IS NOT NULL, owed,
-		EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name), `
-	selectRooms = roomColumns + "EXISTS (SELECT 1 FROM spooled WHERE spooled.name = room.name) FROM room WHERE name "
-	// selectOlderRooms is for a file without a spool.
-	selectOlderRooms = roomColumns + "FALSE FROM room WHERE name "
-)
-
-// scan reads a result of selectRooms.
-func (r *row) scan(from interface{ Scan(...any) error }) error {
-	err := from.Scan(&r.name, &r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder, &r.seq, &r.closed, &r.base, &r.note,
-		&r.data, &r.hasData, &r.owed, &r.hasJournal, &r.spooled)
-	if r.hasData && r.data == nil {
-		r.data = []byte{}
-	}
-	return err
-}
-
-func readRoom(q *conn, room wire.RoomID) (r row, err error) {
-	if err = r.scan(q.QueryRow(selectRooms+"= ?", string(room))); errors.Is(err, sql.ErrNoRows) {
-		return row{}, nil
-	}
-	return r, err
-}
-
-// current returns a room's row once it is up to date.
-func (s *Store) current(tx *conn, r row) (row, error) {
-	if !r.spooled {
-		return r, nil
-	}
-	if err := s.write.spool.release(tx, wire.RoomID(r.name)); err != nil {
-		return r, err
-	}
-	return readRoom(tx, wire.RoomID(r.name))
-}
-
 // Claim implements [snapshot.Store].
 func (s *Store) Claim(ctx context.Context, reqs []snapshot.ClaimRequest) ([]snapshot.ClaimResult, error) {
-	ctx, cancel := snapshot.WithDeadline(ctx)
-	defer cancel()
 	out := make([]snapshot.ClaimResult, len(reqs))
-	err := s.batches(ctx, len(reqs), func(tx *conn, i int) error {
+	room := func(i int) wire.RoomID { return reqs[i].Room }
+	verdicts, err := s.each(ctx, "claim rooms", len(reqs), room, func(tx *conn, i int) (_, err error) {
 		if err := reqs[i].Check(); err != nil {
-			out[i].Err = err
-			return nil
+			return err, nil
 		}
-		r, err := s.claim(tx, reqs[i])
-		out[i] = r
-		return err
+		out[i], err = s.claim(tx, reqs[i])
+		return out[i].Err, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("claim rooms: %w", err)
+		return nil, err
+	}
+	for i, verdict := range verdicts {
+		if verdict != nil {
+			out[i] = snapshot.ClaimResult{Err: verdict}
+		}
 	}
 	return out, nil
 }
 
-// batches calls f for each request, in as few changes as possible.
-func (s *Store) batches(ctx context.Context, n int, f func(tx *conn, i int) error) error {
-	for from := 0; from < n; from += batch {
-		to := min(from+batch, n)
-		err := s.commit(ctx, &change{rooms: to - from, apply: func(tx *conn) error {
-			for i := from; i < to; i++ {
-				if err := f(tx, i); err != nil {
-					return err
-				}
-			}
-			return nil
-		}})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult, error) {
 	r, err := readRoom(tx, req.Room)
-	if err != nil {
+	if errors.Is(err, errOutdated) && supersedes(req, r.witness) {
+		s.damage.add(err)
+	} else if err != nil {
 		return snapshot.ClaimResult{}, err
 	}
 	restored := req.Restore && r.epoch == int64(req.Floor)+1
@@ -127,13 +50,7 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	if r.closed > 0 && req.Guard.Unseen > 0 && uint64(r.incarnation) >= uint64(req.Guard.Unseen) {
 		return snapshot.ClaimResult{Err: snapshot.ErrNoRoom}, nil
 	}
-	if r.owed {
-		journal, err := readJournal(tx, req.Room, r.base)
-		if err != nil {
-			return snapshot.ClaimResult{}, err
-		}
-		r.owed = r.stateless(journal)
-	}
+	r.owed = r.stateless()
 	fresh, refusal := verdict(r, req)
 	if refusal != nil {
 		return snapshot.ClaimResult{Err: refusal}, nil
@@ -160,7 +77,7 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	}
 	r.nonce, r.holder, r.created = int64(req.Nonce), string(req.Holder), fresh
 	if fresh {
-		r.incarnation, r.data, r.note, r.base = int64(req.Incarnation), nil, nil, 0
+		r.incarnation, r.data, r.note, r.journal = int64(req.Incarnation), nil, nil, snapshot.Journal{}
 		r.owed = req.Incarnation > 0
 		if r.incarnation == 0 {
 			r.incarnation = r.epoch
@@ -169,7 +86,8 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	if err := takeRoom(tx, req.Room, r, fresh); err != nil {
 		return snapshot.ClaimResult{}, err
 	}
-	return claimed(tx, req, r)
+	r.seq, r.closed = 0, 0
+	return r.claimed(), witness(tx, req.Room, r.version())
 }
 
 // claimAgain handles the retry of a claim that was already granted.
@@ -182,7 +100,7 @@ func claimAgain(tx *conn, req snapshot.ClaimRequest, r row) (snapshot.ClaimResul
 			return snapshot.ClaimResult{}, err
 		}
 	}
-	return claimed(tx, req, r)
+	return r.claimed(), nil
 }
 
 // verdict reports whether a claim creates the room, or why it is rejected regardless of the holder.
@@ -225,16 +143,11 @@ func takeRoom(tx *conn, room wire.RoomID, r row, fresh bool) error {
 		string(room), r.incarnation, r.epoch, r.nonce, r.holder, r.owed)
 }
 
-func claimed(tx *conn, req snapshot.ClaimRequest, r row) (snapshot.ClaimResult, error) {
-	journal, err := readJournal(tx, req.Room, r.base)
-	return snapshot.ClaimResult{
-		Claim: snapshot.Claim{
-			Room: req.Room, Incarnation: wire.Incarnation(r.incarnation),
-			Epoch: wire.Epoch(r.epoch), Nonce: snapshot.Nonce(r.nonce),
-		},
-		Created: r.created,
-		Data:    r.data,
-		Journal: journal,
-		Note:    r.note,
-	}, err
+func (r *row) claimed() snapshot.ClaimResult {
+	return snapshot.ClaimResult{Claim: r.claim(), Created: r.created, Data: r.data, Journal: r.journal, Note: r.note}
+}
+
+// supersedes reports whether a claim comes from a running instance that has all that a room had at v.
+func supersedes(req snapshot.ClaimRequest, v version) bool {
+	return req.Restore && int64(req.Floor) >= v.epoch && v.seq != closedSeq
 }

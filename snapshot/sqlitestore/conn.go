@@ -1,6 +1,7 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -16,6 +17,58 @@ type conn = prepared.Conn
 
 // rollback ends the transaction, unless an error already has.
 func rollback(tx *conn) { _ = tx.Exec("ROLLBACK") }
+
+// transact runs f in a transaction that the statement begins.
+func transact(tx *conn, begin string, f func(*conn) error) error {
+	if err := tx.Exec(begin); err != nil {
+		return err
+	}
+	defer rollback(tx)
+	if err := f(tx); err != nil {
+		return err
+	}
+	return tx.Exec("COMMIT")
+}
+
+// Settings for inTransaction.
+var (
+	existingFile = url.Values{"mode": {"rw"}, "_pragma": {"busy_timeout(5000)"}}
+	// privateFile is for a copy, which is synced when it is complete. Deleted data becomes zeros, which compress.
+	privateFile = url.Values{"mode": {"rw"}, "_pragma": {"journal_mode(MEMORY)", "synchronous(OFF)", "secure_delete(1)"}}
+)
+
+// inTransaction opens a database for one long transaction, which fails once ctx is done.
+func inTransaction(ctx context.Context, path string, settings url.Values, f func(*conn) error) error {
+	p, err := newPool(path, settings, 1)
+	if err != nil {
+		return err
+	}
+	err = p.use(ctx, func(c *conn) error {
+		defer c.OnProgress(func() bool { return ctx.Err() == nil })()
+		if settings.Get("mode") != "ro" {
+			return transact(c, "BEGIN", f)
+		}
+		if err := c.Exec("BEGIN"); err != nil { // it could not commit after it has met damage
+			return err
+		}
+		return f(c)
+	})
+	return cmp.Or(ctx.Err(), err, p.Close())
+}
+
+// column returns the texts that a query selects. With an error, it returns those before it.
+func column[T ~string](c *conn, query string, args ...any) (all []T, err error) {
+	rows := c.Query(query, args...)
+	defer rows.Close()
+	for rows.Next() {
+		var text string
+		if err := rows.Scan(&text); err != nil {
+			return all, err
+		}
+		all = append(all, T(text))
+	}
+	return all, rows.Err()
+}
 
 // pool lends connections to a database. It is safe for concurrent use.
 type pool struct {

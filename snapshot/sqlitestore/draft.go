@@ -21,10 +21,13 @@ type draft struct {
 
 	saved bool  // its row has a checkpoint
 	key   int64 // in the spool, or 0
+
+	rewound  bool     // the spool has later records, which are damaged or follow a gap
+	unusable []record // those records
 }
 
 const (
-	draftColumns = `seq, base, coalesce((SELECT max(n) FROM journal WHERE journal.name = room.name), base), data IS NOT NULL,
+	draftColumns = `seq, base, max(coalesce((SELECT max(n) FROM journal WHERE journal.name = room.name), 0), base), data IS NOT NULL,
 		coalesce((SELECT key FROM spooled m WHERE m.name = room.name), 0)`
 	selectDraft = "SELECT " + draftColumns + " FROM room WHERE name = ? AND epoch = ? AND nonce = ? AND closed = 0"
 )
@@ -62,6 +65,9 @@ func (d *draft) changed() bool { return d.data != nil || len(d.journal.Entries) 
 
 // write writes the changes to the room's rows.
 func (d *draft) write(tx *conn) error {
+	if !d.changed() {
+		return nil
+	}
 	name := string(d.claim.Room)
 	if d.data != nil {
 		err := tx.Exec("UPDATE room SET seq = ?, base = ?, prev = coalesce(?, data), data = ? WHERE name = ?",
@@ -74,12 +80,31 @@ func (d *draft) write(tx *conn) error {
 		}
 	}
 	for i, e := range d.journal.Entries {
-		if err := tx.Exec("INSERT INTO journal (name, n, entry) VALUES (?, ?, ?)", name, int64(d.journal.Base)+1+int64(i), notNull(e)); err != nil {
+		n := d.journal.Base + 1 + uint64(i)
+		err := tx.Exec("INSERT INTO journal (name, n, entry, sum) VALUES (?, ?, ?, ?)", name, int64(n), notNull(e), entrySum(d.claim.Room, n, e))
+		if err != nil {
 			return err
 		}
 	}
 	d.data, d.previous, d.journal = nil, nil, snapshot.Journal{Base: d.journal.Last()}
-	return nil
+	return witness(tx, d.claim.Room, version{int64(d.claim.Incarnation), int64(d.claim.Epoch), int64(d.seq), int64(d.journal.Base)})
+}
+
+// release writes the changes, sets the unusable records aside, and ends the room's spooling.
+func (d *draft) release(tx *conn) error {
+	for _, r := range d.unusable {
+		entry := int64(r.n)
+		if r.seq > 0 {
+			entry = 0
+		}
+		if err := tx.Exec("INSERT INTO aside (name, entry, at, data) VALUES (?, ?, ?, ?)", string(d.claim.Room), entry, nowMS(), r.data); err != nil {
+			return err
+		}
+	}
+	if err := d.write(tx); err != nil {
+		return err
+	}
+	return tx.Exec("DELETE FROM spooled WHERE key = ?", d.key)
 }
 
 // truncate deletes the entries up to n.

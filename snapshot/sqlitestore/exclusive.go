@@ -87,11 +87,14 @@ func hasCode(err error, code int) bool {
 	return errors.As(err, &e) && e.Code()&0xff == code
 }
 
-// checkIntegrity reads a whole database and checks its structure.
-func checkIntegrity(ctx context.Context, q queryer) error {
-	var result string
-	if err := q.QueryRowContext(ctx, "PRAGMA integrity_check(1)").Scan(&result); err != nil || result == "ok" {
+// checkUnused returns ErrInUse if hosts use a database, which may be missing or damaged.
+func checkUnused(ctx context.Context, path string) error {
+	x, err := lock(ctx, path)
+	switch {
+	case err == nil:
+		return x.release()
+	case errors.Is(err, ErrInUse):
 		return err
 	}
-	return fmt.Errorf("%s is damaged: %q", FileName, result)
+	return ctx.Err()
 }

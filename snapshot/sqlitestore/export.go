@@ -1,6 +1,7 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -40,6 +41,14 @@ func openExport(ctx context.Context, dir string) (*export, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
+	if err := checkUnused(ctx, path); err != nil {
+		return nil, err
+	}
+	if err := checkSound(ctx, path); isDamage(err) {
+		return nil, fmt.Errorf("%w: run limpet repair-store first", plain(err))
+	} else if err != nil {
+		return nil, err
+	}
 	e := &export{began: nowMS()}
 	if e.exclusive, err = lock(ctx, path); err != nil {
 		return nil, err
@@ -50,11 +59,23 @@ func openExport(ctx context.Context, dir string) (*export, error) {
 	return e, nil
 }
 
+// checkSound returns the damage of a database, and leaves it unchanged.
+func checkSound(ctx context.Context, path string) error {
+	found, undo := new(damageLog), errors.New("roll back")
+	err := inTransaction(ctx, path, existingFile, func(tx *conn) error {
+		if err := check(tx, "PRAGMA integrity_check(1)"); err != nil {
+			return err
+		}
+		return cmp.Or(settle(tx, found), undo)
+	})
+	if errors.Is(err, undo) {
+		return found.err()
+	}
+	return err
+}
+
 // inspect reads the store's ID and tables, and checks that all of it can be exported.
 func (e *export) inspect(ctx context.Context) error {
-	if err := checkIntegrity(ctx, e); err != nil {
-		return err
-	}
 	if err := applySpool(ctx, e); err != nil { // until the transaction is rolled back
 		return err
 	}
@@ -127,7 +148,7 @@ type tableReader struct {
 func (e *export) readers() []tableReader {
 	var last storedump.Entry
 	return []tableReader{
-		{"journal", "SELECT name, entry FROM journal ORDER BY name, n", func(rows *sql.Rows) (storedump.Record, error) {
+		{"journal", "SELECT name, entry FROM journal CROSS JOIN room USING (name) WHERE n > base ORDER BY journal.name, n", func(rows *sql.Rows) (storedump.Record, error) {
 			var r storedump.Entry
 			err := rows.Scan(&r.Room, &r.Data)
 			if r.Room == last.Room {
@@ -137,7 +158,7 @@ func (e *export) readers() []tableReader {
 			return r, err
 		}},
 		{"room", `SELECT name, incarnation, epoch, nonce, holder, seq, created, owed, closed, data, data IS NOT NULL, prev,
-			prev IS NOT NULL, base, (SELECT count(*) FROM journal WHERE journal.name = room.name), coalesce(mended, 0), noted, note
+			prev IS NOT NULL, base, (SELECT count(*) FROM journal WHERE journal.name = room.name AND n > base), coalesce(mended, 0), noted, note
 			FROM room ORDER BY rowid`, scanRoom},
 		{"aside", "SELECT name, entry, at, data FROM aside WHERE rowid IN (SELECT max(rowid) FROM aside GROUP BY name, entry, at)",
 			func(rows *sql.Rows) (storedump.Record, error) {

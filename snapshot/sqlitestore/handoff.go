@@ -2,7 +2,6 @@ package sqlitestore
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -10,20 +9,22 @@ import (
 
 // HandOff implements [snapshot.Store].
 func (s *Store) HandOff(ctx context.Context, reqs []snapshot.HandOffRequest) ([]snapshot.HandOffResult, error) {
-	ctx, cancel := snapshot.WithDeadline(ctx)
-	defer cancel()
 	out := make([]snapshot.HandOffResult, len(reqs))
-	err := s.batches(ctx, len(reqs), func(tx *conn, i int) error {
+	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
+	verdicts, err := s.each(ctx, "hand off rooms", len(reqs), room, func(tx *conn, i int) (_, err error) {
 		if err := reqs[i].Check(s.cfg.MaxBytes); err != nil {
-			out[i].Err = err
-			return nil
+			return err, nil
 		}
-		r, err := s.handOff(tx, reqs[i])
-		out[i] = r
-		return err
+		out[i], err = s.handOff(tx, reqs[i])
+		return out[i].Err, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("hand off rooms: %w", err)
+		return nil, err
+	}
+	for i, verdict := range verdicts {
+		if verdict != nil {
+			out[i] = snapshot.HandOffResult{Err: verdict}
+		}
 	}
 	return out, nil
 }
@@ -52,19 +53,24 @@ func (s *Store) handOff(tx *conn, req snapshot.HandOffRequest) (snapshot.HandOff
 		if err := truncate(tx, req.Claim.Room, req.Journal); err != nil {
 			return snapshot.HandOffResult{}, err
 		}
-		r.data, r.base = notNull(req.Data), max(r.base, int64(req.Journal))
+		r.data, r.journal = notNull(req.Data), r.journal.After(req.Journal)
 	}
 	raised := max(r.epoch, nowMS()) + 1
 	next.Epoch = wire.Epoch(raised)
 	err = tx.Exec(`UPDATE room SET epoch = ?, nonce = ?, created = 0, holder = ?, seq = ?, base = ?,
 		prev = iif(?, data, prev), data = ? WHERE name = ?`,
-		raised, int64(req.Nonce), string(req.Holder), int64(req.Seq), r.base, req.Seq > 0, r.data, string(req.Claim.Room))
-	return snapshot.HandOffResult{Claim: next}, err
+		raised, int64(req.Nonce), string(req.Holder), int64(req.Seq), int64(r.journal.Base), req.Seq > 0, r.data, string(req.Claim.Room))
+	if err != nil {
+		return snapshot.HandOffResult{}, err
+	}
+	r.epoch, r.seq = raised, int64(req.Seq)
+	return snapshot.HandOffResult{Claim: next}, witness(tx, r.name, r.version())
 }
 
 // Hold implements [snapshot.Store].
 func (s *Store) Hold(ctx context.Context, reqs []snapshot.HoldRequest) ([]error, error) {
-	return s.each(ctx, "hold claims", len(reqs), func(tx *conn, i int) (error, error) {
+	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
+	return s.each(ctx, "hold claims", len(reqs), room, func(tx *conn, i int) (error, error) {
 		r := reqs[i]
 		if err := r.Check(); err != nil {
 			return err, nil

@@ -15,7 +15,7 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 	}
 	var taken observedLease
 	var added int64
-	err := s.changeLease(ctx, func(tx *conn) error {
+	err := s.changeLease(ctx, ttl, func(tx *conn) error {
 		taken = s.grant(ttl)
 		if err := tx.Exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
@@ -41,7 +41,7 @@ func (s *Store) RenewLease(ctx context.Context, h snapshot.Holder, ttl time.Dura
 	}
 	var gone bool
 	var renewed observedLease
-	err := s.changeLease(ctx, func(tx *conn) error {
+	err := s.changeLease(ctx, ttl, func(tx *conn) error {
 		row, err := readLease(tx, h)
 		switch gone = !s.runs(h, row); {
 		case err != nil || row.expires == 0:
@@ -67,7 +67,7 @@ func (s *Store) EndLease(ctx context.Context, h snapshot.Holder) error {
 	if err := h.Check(); err != nil {
 		return fmt.Errorf("end lease: %w", err)
 	}
-	err := s.changeLease(ctx, func(tx *conn) error { return endLease(tx, h) })
+	err := s.changeLease(ctx, 0, func(tx *conn) error { return endLease(tx, h) })
 	if err != nil {
 		return fmt.Errorf("end lease of %s: %w", h, err)
 	}

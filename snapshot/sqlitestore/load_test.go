@@ -14,7 +14,7 @@ func TestLoadKeepsTheOrderOfManyRooms(t *testing.T) {
 	s, ctx := mustOpen(t, t.TempDir()), wait.Context(t)
 	defer func() { _ = s.Shut() }()
 	var ids []wire.RoomID
-	for n := range 2*loadBatch + 1 {
+	for n := range 65 {
 		id := wire.Room("k", fmt.Sprint(100-n))
 		if ids = append(ids, id); n%3 == 1 {
 			continue

@@ -2,10 +2,10 @@ package sqlitestore
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // damagedDataTTL is how long data that Mend removed is kept for inspection.
@@ -13,24 +13,27 @@ const damagedDataTTL = 30 * 24 * time.Hour
 
 // Mend implements [snapshot.Store].
 func (s *Store) Mend(ctx context.Context, reqs []snapshot.MendRequest) ([]snapshot.MendResult, error) {
-	ctx, cancel := snapshot.WithDeadline(ctx)
-	defer cancel()
 	out := make([]snapshot.MendResult, len(reqs))
-	err := s.batches(ctx, len(reqs), func(tx *conn, i int) error {
-		r, err := s.mend(tx, reqs[i])
-		out[i] = r
-		return err
+	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
+	verdicts, err := s.each(ctx, "repair rooms", len(reqs), room, func(tx *conn, i int) (_, err error) {
+		if err := reqs[i].Check(); err != nil {
+			return err, nil
+		}
+		out[i], err = s.mend(tx, reqs[i])
+		return out[i].Err, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("repair rooms: %w", err)
+		return nil, err
+	}
+	for i, verdict := range verdicts {
+		if verdict != nil {
+			out[i] = snapshot.MendResult{Err: verdict}
+		}
 	}
 	return out, nil
 }
 
 func (s *Store) mend(tx *conn, req snapshot.MendRequest) (res snapshot.MendResult, err error) {
-	if err := req.Check(); err != nil {
-		return snapshot.MendResult{Err: err}, nil
-	}
 	if verdict, err := checkClaim(tx, req.Claim, false); verdict != nil || err != nil {
 		return snapshot.MendResult{Err: verdict}, err
 	}
@@ -45,13 +48,14 @@ func (s *Store) mend(tx *conn, req snapshot.MendRequest) (res snapshot.MendResul
 	if err != nil || res.Err != nil {
 		return res, err
 	}
+	if err := tx.Exec("UPDATE _witness SET entry = 0 WHERE name = ?", string(req.Claim.Room)); err != nil {
+		return res, err
+	}
 	r, err := readRoom(tx, req.Claim.Room)
 	if err != nil {
 		return res, err
 	}
-	res.Data = r.data
-	res.Journal, err = readJournal(tx, req.Claim.Room, r.base)
-	return res, err
+	return snapshot.MendResult{Data: r.data, Journal: r.journal}, witness(tx, r.name, r.version())
 }
 
 // setCheckpointAside replaces the checkpoint with the previous one, at most once per claim.

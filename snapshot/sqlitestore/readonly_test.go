@@ -106,8 +106,8 @@ func TestReadOnlyLeavesTheStoreAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := contents(t, dir)
-	if len(before) != 2 {
-		t.Fatalf("%d files, want the database and its log", len(before))
+	if len(before) != 3 {
+		t.Fatalf("%d files, want the database, its log and the note of its last sync", len(before))
 	}
 	if err := readKept(wait.Context(t), dir); err != nil {
 		t.Fatal(err)

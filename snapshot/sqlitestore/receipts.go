@@ -28,8 +28,10 @@ var _ snapshot.Receipts = (*Store)(nil)
 // AddReceipts implements [snapshot.Receipts]. It also deletes the expired batches of all rooms.
 func (s *Store) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.ReceiptBatch) error {
 	err := s.change(ctx, func(tx *conn) error {
-		if err := tx.Exec("DELETE FROM receipt_batch WHERE expires <= ?", s.clock()); err != nil {
-			return err
+		if !s.damage.blocking.Load() {
+			if err := tx.Exec("DELETE FROM receipt_batch WHERE expires <= ?", s.clock()); err != nil {
+				return err
+			}
 		}
 		return tx.Exec("INSERT OR IGNORE INTO receipt_batch (name, id, expires, data) VALUES (?, ?, ?, ?)",
 			string(room), int64(b.ID), b.Expires.UnixMilli(), b.Data)
@@ -43,6 +45,7 @@ func (s *Store) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.Re
 // LoadReceipts implements [snapshot.Receipts]. It lists the batches first, and reads only those that are not skipped.
 func (s *Store) LoadReceipts(ctx context.Context, room wire.RoomID, skip func(uint64) bool) (all []snapshot.ReceiptBatch, err error) {
 	err = s.view(ctx, func(c *conn) error {
+		all = nil
 		listed, err := s.listReceipts(c, room)
 		if err != nil {
 			return err

@@ -7,11 +7,13 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // Save implements [snapshot.Store].
 func (s *Store) Save(ctx context.Context, reqs []snapshot.SaveRequest) ([]error, error) {
-	return s.each(ctx, "save checkpoints", len(reqs), func(tx *conn, i int) (error, error) {
+	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
+	return s.each(ctx, "save checkpoints", len(reqs), room, func(tx *conn, i int) (error, error) {
 		r := reqs[i]
 		if err := r.Check(s.cfg.MaxBytes); err != nil {
 			return err, nil
@@ -22,7 +24,8 @@ func (s *Store) Save(ctx context.Context, reqs []snapshot.SaveRequest) ([]error,
 
 // Note implements [snapshot.Store].
 func (s *Store) Note(ctx context.Context, reqs []snapshot.NoteRequest) ([]error, error) {
-	return s.each(ctx, "store notes", len(reqs), func(tx *conn, i int) (error, error) {
+	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
+	return s.each(ctx, "store notes", len(reqs), room, func(tx *conn, i int) (error, error) {
 		r := reqs[i]
 		if err := r.Check(); err != nil {
 			return err, nil
@@ -38,12 +41,13 @@ func (s *Store) Note(ctx context.Context, reqs []snapshot.NoteRequest) ([]error,
 // Close implements [snapshot.Store] by writing tombstones. It also deletes expired tombstones.
 func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]error, error) {
 	swept := false
-	return s.each(ctx, "close rooms", len(reqs), func(tx *conn, i int) (error, error) {
+	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
+	return s.each(ctx, "close rooms", len(reqs), room, func(tx *conn, i int) (error, error) {
 		c := reqs[i].Claim
 		if err := c.Check(); err != nil {
 			return err, nil
 		}
-		if !swept {
+		if !swept && !s.damage.blocking.Load() {
 			swept = true
 			if err := tx.Exec(expireTombstones, nowMS()-tombstone.Milliseconds(), expireAtOnce+len(reqs)); err != nil {
 				return nil, err
@@ -56,6 +60,9 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 			return nil, err
 		}
 		err := tx.Exec("UPDATE room SET closed = ?, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL WHERE name = ? AND closed = 0", nowMS(), string(c.Room))
+		if err == nil {
+			err = witness(tx, c.Room, version{int64(c.Incarnation), int64(c.Epoch), closedSeq, 0})
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -66,10 +73,13 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 // Check implements [snapshot.Store].
 func (s *Store) Check(ctx context.Context, claims []snapshot.Claim) ([]error, error) {
 	out := make([]error, len(claims))
-	err := s.view(ctx, func(q *conn) (err error) {
+	err := s.viewRooms(ctx, func(q *conn, _ layout, confine confiner) (err error) {
 		for i := 0; i < len(claims) && err == nil; i++ {
 			if out[i] = claims[i].Check(); out[i] == nil {
 				out[i], err = checkClaim(q, claims[i], false)
+			}
+			if err != nil {
+				out[i], err = confine(claims[i].Room, err)
 			}
 		}
 		return err
@@ -96,20 +106,4 @@ func checkClaim(q *conn, c snapshot.Claim, closedToo bool) (verdict, err error) 
 		return snapshot.ErrFenced, nil
 	}
 	return nil, nil
-}
-
-// each calls f for each room. f returns the room's result, and an error that fails the whole call.
-func (s *Store) each(ctx context.Context, what string, n int, f func(tx *conn, i int) (verdict, err error)) ([]error, error) {
-	ctx, cancel := snapshot.WithDeadline(ctx)
-	defer cancel()
-	out := make([]error, n)
-	err := s.batches(ctx, n, func(tx *conn, i int) error {
-		verdict, err := f(tx, i)
-		out[i] = verdict
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	return out, nil
 }

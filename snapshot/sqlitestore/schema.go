@@ -62,30 +62,49 @@ CREATE TABLE lease (
 CREATE TABLE mark (one INTEGER PRIMARY KEY CHECK (one = 1), value TEXT NOT NULL);
 `
 
-// createTables creates the tables in a new file. It rejects a file with another schema version.
-func (s *Store) createTables(ctx context.Context) error {
-	return s.change(ctx, func(tx *conn) error {
-		var have int
-		err := tx.QueryRow("PRAGMA user_version").Scan(&have)
-		if err != nil {
-			return err
-		}
-		if have != 0 && have != schemaVersion {
-			return checkVersion(have)
-		}
-		if have == 0 {
-			if err = tx.Script(schema + fmt.Sprintf("PRAGMA user_version = %d", schemaVersion)); err == nil {
-				err = tx.Exec("INSERT INTO mark (one, value) VALUES (1, ?)", rand.Text())
-			}
-		}
-		if err == nil {
-			err = tx.Script(reminders + tables + receipts + roomCopies)
-		}
-		if err != nil {
-			return err
-		}
-		return createSpool(tx)
-	})
+// A layout says which of the parts a file has that the schema version does not cover. Open adds the missing ones.
+type layout int
+
+const (
+	withSpool     layout = 1 // since 0.10.0
+	withWitnesses layout = 2 // since 0.11.0
+)
+
+func readLayout(q *conn) (l layout, err error) {
+	err = q.QueryRow("SELECT count(*) FROM sqlite_schema WHERE name IN ('spool', '_witness')").Scan((*int)(&l))
+	return l, err
+}
+
+// createTables creates the tables that a file lacks. It rejects a file with another schema version, and an empty one that
+// has been used.
+func createTables(tx *conn, used bool) error {
+	var have int
+	if err := tx.QueryRow("PRAGMA user_version").Scan(&have); err != nil {
+		return err
+	}
+	l, err := readLayout(tx)
+	if err != nil {
+		return err
+	}
+	script, isNew := reminders+tables+receipts+roomCopies, have == 0
+	switch {
+	case isNew && used:
+		return errVanished
+	case isNew:
+		script = schema + fmt.Sprintf("PRAGMA user_version = %d; INSERT INTO mark VALUES (1, '%s');", schemaVersion, rand.Text()) + script
+	case have != schemaVersion:
+		return checkVersion(have)
+	}
+	if l < withSpool {
+		script += spoolSchema
+	}
+	if l < withWitnesses {
+		script += spoolTrigger + witnessSchema
+	}
+	if isNew {
+		script += insertAllWitnessed
+	}
+	return tx.Script(script)
 }
 
 // queryer is a transaction or a pool.

@@ -2,10 +2,6 @@ package sqlitestore
 
 import (
 	"bytes"
-	"cmp"
-	"database/sql"
-	"errors"
-	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -41,11 +37,14 @@ const (
 //
 // It belongs to the writer, and is used only in transactions.
 type spool struct {
-	clock func() int64
-	busy  func(writes, rooms int) bool // whether to spool a room, given its writes and the rooms in its call
+	clock  func() int64
+	damage *damageLog
+	busy   func(writes, rooms int) bool // whether to spool a room, given its writes and the rooms in its call
 
-	id     int64                  // in spool_writer, or 0
-	drafts map[wire.RoomID]*draft // of the spooled rooms
+	id      int64                  // in spool_writer, or 0
+	drafts  map[wire.RoomID]*draft // of the spooled rooms
+	tally   int64                  // the sum of the IDs of its rows, by which readers notice a missing one
+	tallied int64                  // the tally in spool_writer
 
 	// Since the last flush began.
 	began          time.Time
@@ -65,15 +64,15 @@ type spool struct {
 	contents, data []byte
 }
 
-func newSpool(clock func() int64) *spool {
-	s := &spool{clock: clock, busy: func(writes, rooms int) bool { return writes >= busyWrites && rooms > 1 }}
+func newSpool(clock func() int64, damage *damageLog) *spool {
+	s := &spool{clock: clock, damage: damage, busy: func(writes, rooms int) bool { return writes >= busyWrites && rooms > 1 }}
 	s.forget()
 	return s
 }
 
 // forget drops the drafts. The records that were committed are then applied like those of another process.
 func (s *spool) forget() {
-	*s = spool{clock: s.clock, busy: s.busy, drafts: map[wire.RoomID]*draft{}, writes: map[wire.RoomID]int{}, began: time.Now()}
+	*s = spool{clock: s.clock, damage: s.damage, busy: s.busy, drafts: map[wire.RoomID]*draft{}, writes: map[wire.RoomID]int{}, began: time.Now()}
 }
 
 // use must precede any use of the drafts. Another process may have applied the spool since the last transaction.
@@ -114,7 +113,9 @@ func (s *spool) draft(tx *conn, c snapshot.Claim, size, rooms int) (d *draft, ve
 	}
 	s.writes[c.Room]++
 	// A room's row always shows whether it has a checkpoint.
-	if d.saved && size <= maxSpoolWrite && len(s.drafts) < maxSpooled && !s.refused && s.busy(s.writes[c.Room], rooms) {
+	fits := d.saved && size <= maxSpoolWrite && len(s.drafts) < maxSpooled
+	admits := !s.refused && !s.damage.blocking.Load()
+	if fits && admits && s.busy(s.writes[c.Room], rooms) {
 		err = s.admit(tx, d)
 	}
 	return d, nil, err
@@ -126,7 +127,7 @@ func (s *spool) admit(tx *conn, d *draft) error {
 		return err
 	}
 	if s.id == 0 {
-		if err := tx.QueryRow("INSERT INTO spool_writer (seen) VALUES (?) RETURNING id", s.clock()).Scan(&s.id); err != nil {
+		if err := tx.QueryRow("INSERT INTO spool_writer (seen, tally) VALUES (?, 0) RETURNING id", s.clock()).Scan(&s.id); err != nil {
 			return err
 		}
 	}
@@ -139,15 +140,14 @@ func (s *spool) release(tx *conn, room wire.RoomID) error {
 	if err := s.use(tx); err != nil {
 		return err
 	}
-	d := s.drafts[room]
-	if d == nil {
-		return applyOther(tx, "SELECT writer FROM spooled WHERE name = ?", string(room))
+	if d := s.drafts[room]; d != nil {
+		delete(s.drafts, room)
+		return d.release(tx)
 	}
-	if err := d.write(tx); err != nil {
-		return err
+	if s.damage.blocking.Load() {
+		return applyRoom(tx, s.damage, room)
 	}
-	delete(s.drafts, room)
-	return tx.Exec("DELETE FROM spooled WHERE key = ?", d.key)
+	return applyOther(tx, s.damage, "SELECT writer FROM spooled WHERE name = ?", string(room))
 }
 
 // save stores a checkpoint, and returns the room's result.
@@ -161,7 +161,7 @@ func (s *spool) save(tx *conn, r snapshot.SaveRequest, rooms int) (verdict, err 
 		return nil, d.write(tx)
 	}
 	d.save(r.Seq, r.Journal, append(d.previous[:0], r.Data...))
-	return nil, s.add(tx, record{d.key, d.seq, d.base, r.Data})
+	return nil, s.add(tx, d, record{seq: d.seq, n: d.base, data: r.Data})
 }
 
 // append stores journal entries, and returns the room's result.
@@ -181,15 +181,16 @@ func (s *spool) append(tx *conn, r snapshot.AppendRequest, rooms int) (verdict, 
 	}
 	for _, e := range entries {
 		d.journal.Entries = append(d.journal.Entries, bytes.Clone(e))
-		if err := s.add(tx, record{d.key, 0, d.journal.Last(), e}); err != nil {
+		if err := s.add(tx, d, record{n: d.journal.Last(), data: e}); err != nil {
 			return nil, err
 		}
 	}
 	return verdict, nil
 }
 
-// add adds a record to the transaction.
-func (s *spool) add(tx *conn, r record) error {
+// add adds a record of a draft to the transaction.
+func (s *spool) add(tx *conn, d *draft, r record) error {
+	r.key, r.sum = d.key, r.sumFor(d.claim)
 	s.contents, s.data = r.appendTo(s.contents, s.data)
 	s.added, s.records, s.bytes = s.added+1, s.records+1, s.bytes+len(r.data)
 	if len(s.contents)+len(s.data) < maxSpoolRow {
@@ -203,19 +204,29 @@ func (s *spool) writeRow(tx *conn) error {
 	if len(s.contents) == 0 {
 		return nil
 	}
-	err := tx.Exec("INSERT INTO spool (writer, contents, data) VALUES (?, ?, ?)", s.id, string(append(s.contents, '}')), s.data)
+	err := tx.Exec("INSERT INTO spool (writer, contents, data) VALUES (?, ?, ?)", s.id, string(appendSeal(s.contents, s.contents)), s.data)
 	if err != nil {
 		return err
 	}
 	s.rows, s.contents = append(s.rows, tx.LastInsertID()), s.contents[:0]
+	s.tally += tx.LastInsertID()
 	return nil
 }
 
-// finish is the last step of a transaction. It also does a part of a flush.
+// finish is the last step of a transaction.
 func (s *spool) finish(tx *conn) error {
 	if err := s.writeRow(tx); err != nil {
 		return err
 	}
+	if err := s.continueFlush(tx); err != nil || s.tally == s.tallied {
+		return err
+	}
+	s.tallied = s.tally
+	return tx.Exec("UPDATE spool_writer SET tally = ? WHERE id = ?", s.tally, s.id)
+}
+
+// continueFlush does the part of a flush that is due.
+func (s *spool) continueFlush(tx *conn) error {
 	left, full := len(s.unflushed)+len(s.obsolete), s.fullness()
 	if left == 0 && full < 1 || left > 0 && float64(s.flushSize-left) > float64(s.flushSize)*full/flushSpread {
 		return nil
@@ -253,7 +264,10 @@ func (s *spool) beginFlush(tx *conn) error {
 	if err := tx.Exec("UPDATE spool_writer SET seen = ? WHERE id = ?", s.clock(), s.id); err != nil {
 		return err
 	}
-	return applyOther(tx, "SELECT id FROM spool_writer WHERE seen < ?", s.clock()-abandonedAfter.Milliseconds())
+	if s.damage.blocking.Load() {
+		return nil
+	}
+	return applyOther(tx, s.damage, "SELECT id FROM spool_writer WHERE seen < ?", s.clock()-abandonedAfter.Milliseconds())
 }
 
 // flush writes up to n drafts and, once all are written, deletes up to n rows. It releases the rooms that have been idle.
@@ -268,6 +282,9 @@ func (s *spool) flush(tx *conn, n int) (err error) {
 	}
 	if n = min(n, len(s.obsolete)); n > 0 && err == nil {
 		err = tx.Exec("DELETE FROM spool WHERE id BETWEEN ? AND ? AND writer = ?", s.obsolete[0], s.obsolete[n-1], s.id)
+		for _, id := range s.obsolete[:n] {
+			s.tally -= id
+		}
 		s.obsolete = s.obsolete[n:]
 	}
 	return err
@@ -280,29 +297,4 @@ func (s *spool) close(tx *conn) error {
 	}
 	defer s.forget()
 	return apply(tx, s.id, maps.Values(s.drafts))
-}
-
-// applyOther applies the spool of the first writer that a query selects, if any.
-func applyOther(tx *conn, query string, args ...any) error {
-	var writer int64
-	if err := tx.QueryRow(query, args...).Scan(&writer); errors.Is(err, sql.ErrNoRows) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	drafts, err := readDrafts(tx, writer)
-	if err != nil {
-		return err
-	}
-	return apply(tx, writer, maps.Values(drafts))
-}
-
-// apply writes a writer's drafts, and deletes its spool. That is several times as fast as the trigger.
-func apply(tx *conn, writer int64, drafts iter.Seq[*draft]) error {
-	for _, d := range slices.SortedFunc(drafts, func(a, b *draft) int { return cmp.Compare(a.claim.Room, b.claim.Room) }) {
-		if err := d.write(tx); err != nil {
-			return err
-		}
-	}
-	return inOrder(tx, statement{"DELETE FROM spool WHERE writer = ?", []any{writer}}, statement{"DELETE FROM spool_writer WHERE id = ?", []any{writer}})
 }

@@ -2,127 +2,141 @@ package sqlitestore
 
 import (
 	"bytes"
+	"cmp"
+	"database/sql"
+	"errors"
 	"fmt"
-	"strconv"
-	"strings"
+	"iter"
+	"maps"
+	"slices"
 
-	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
-// record is a checkpoint that covers the entries up to n or, if seq is 0, entry n.
-type record struct {
-	key    int64
-	seq, n uint64
-	data   []byte
+// replay adds a record to the draft. A damaged or missing record ends the room's journal, until a checkpoint covers it.
+func (d *draft) replay(r record) {
+	isCheckpoint := r.seq > 0
+	switch {
+	case isCheckpoint && r.seq <= d.seq, !isCheckpoint && r.n <= d.journal.Last(): // the room's rows have it
+	case r.hasSum && r.sum != r.sumFor(d.claim):
+		d.rewound, d.unusable = true, append(d.unusable, r.clone())
+	case isCheckpoint:
+		d.save(r.seq, r.n, bytes.Clone(r.data))
+		d.unusable = slices.DeleteFunc(d.unusable, func(u record) bool { return u.n <= r.n })
+		d.rewound = len(d.unusable) > 0
+	case r.n == d.journal.Last()+1:
+		d.journal.Entries = append(d.journal.Entries, bytes.Clone(r.data))
+	default:
+		d.rewound, d.unusable = true, append(d.unusable, r.clone())
+	}
 }
 
-// appendTo adds the record to the contents and the data of a row, in the format that spoolSchema describes, but without the
-// closing brace.
-func (r record) appendTo(contents, data []byte) (_, _ []byte) {
-	b := append(contents, ',', '"')
-	if len(contents) == 0 {
-		b[0], data = '{', append(data[:0], 0) // substr of an empty blob is NULL
-	}
-	b = append(strconv.AppendInt(b, r.key, 10), `":[`...)
-	for _, number := range [...]uint64{r.seq, r.n, uint64(len(data) + 1), uint64(len(r.data))} {
-		b = append(strconv.AppendUint(b, number, 10), ',')
-	}
-	b[len(b)-1] = ']'
-	return b, append(data, r.data...)
+func (r record) clone() record {
+	r.data = bytes.Clone(r.data)
+	return r
 }
 
-var errSpoolDamaged = fmt.Errorf("%s is damaged: invalid contents of a spool", FileName)
-
-// eachRecord calls f with the records of a row.
-func eachRecord(contents string, data []byte, f func(record) error) error {
-	var numbers [5]uint64
-	i := 0
-	for field := range strings.FieldsFuncSeq(contents, func(r rune) bool { return r < '0' || r > '9' }) {
-		var err error
-		if numbers[i], err = strconv.ParseUint(field, 10, 63); err != nil {
-			return errSpoolDamaged
+// replay adds the records of all spools to the drafts with their keys, and reports damage to found. It reads the spool once.
+func (l layout) replay(tx *conn, drafts map[int64]*draft, found *damageLog) error {
+	tallies, err := l.readTallies(tx)
+	if err != nil {
+		return err
+	}
+	var filter []byte // most rows lack a given room
+	if len(drafts) == 1 {
+		filter = fmt.Appendf(nil, `"%d"`, slices.Collect(maps.Keys(drafts))[0])
+	}
+	add := func(r record) {
+		if d := drafts[r.key]; d != nil {
+			d.replay(r)
 		}
-		if i++; i < len(numbers) {
-			continue
-		}
-		from, to := numbers[3]-1, numbers[3]-1+numbers[4]
-		if from > to || to > uint64(len(data)) {
-			return errSpoolDamaged
-		}
-		if err := f(record{int64(numbers[0]), numbers[1], numbers[2], data[from:to:to]}); err != nil {
+	}
+	complete := true
+	rows := tx.Query("SELECT id, writer, contents FROM spool ORDER BY id")
+	defer rows.Close()
+	for rows.Next() {
+		var id, writer int64
+		var contents, data []byte
+		if err := rows.Scan(&id, &writer, &contents); err != nil {
 			return err
 		}
-		i = 0
+		_, seals := tallies[writer]
+		if seals {
+			tallies[writer] -= id
+		}
+		sealed := isSealed(contents)
+		if trusted := sealed || !seals; trusted && !bytes.Contains(contents, filter) {
+			continue
+		}
+		if err := tx.QueryRow("SELECT data FROM spool WHERE id = ?", id).Scan(&data); errors.Is(err, sql.ErrNoRows) {
+			return damagef("the rows of the spool are out of order")
+		} else if err != nil {
+			return err
+		}
+		if framed := seals || bytes.HasPrefix(data, []byte{framedData}); framed && !sealed {
+			found.add(damagef("a row of the spool has a wrong checksum"))
+			complete = framedRecords(data, add) && complete
+		} else {
+			complete = listedRecords(contents, data, sealed, add) && complete
+		}
 	}
-	if i != 0 {
-		return errSpoolDamaged
+	if err := rows.Err(); err != nil {
+		return err
+	}
+	for _, missing := range tallies {
+		complete = complete && missing == 0
+	}
+	if !complete {
+		found.incomplete("spool")
+	}
+	for _, d := range drafts {
+		if d.rewound {
+			found.rewound(d.claim.Room)
+		}
 	}
 	return nil
 }
 
-// replay adds records to the drafts with their keys. The query selects the contents and the data of rows, in order.
-func replay(tx *conn, drafts map[int64]*draft, query string, args ...any) error {
-	rows := tx.Query(query, args...)
+// readTallies returns the sum of the IDs of each writer's rows. Writers of 0.10.0 keep none.
+func (l layout) readTallies(tx *conn) (map[int64]int64, error) {
+	if l < withWitnesses {
+		return nil, nil
+	}
+	tallies := map[int64]int64{}
+	rows := tx.Query("SELECT id, tally FROM spool_writer WHERE tally IS NOT NULL")
 	defer rows.Close()
 	for rows.Next() {
-		var contents string
-		var data []byte
-		if err := rows.Scan(&contents, &data); err != nil {
-			return err
+		var id, tally int64
+		if err := rows.Scan(&id, &tally); err != nil {
+			return nil, err
 		}
-		err := eachRecord(contents, data, func(r record) error {
-			switch d := drafts[r.key]; {
-			case d == nil:
-			case r.seq > d.seq:
-				d.save(r.seq, r.n, bytes.Clone(r.data))
-			case r.seq == 0 && r.n == d.journal.Last()+1:
-				d.journal.Entries = append(d.journal.Entries, bytes.Clone(r.data))
-			case r.seq == 0 && r.n > d.journal.Last():
-				return errSpoolDamaged
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
+		tallies[id] = tally
 	}
-	return rows.Err()
+	return tallies, rows.Err()
 }
 
-// loadedRows is the result of loading the rows of a spooled room, whose checkpoint has the number seq.
-type loadedRows struct {
-	*snapshot.LoadResult
-	seq uint64
-}
-
-// addSpooled adds the rooms' records to their results. It reads the spool once.
-func addSpooled(tx *conn, rooms []loadedRows) error {
-	drafts, keys := map[int64]*draft{}, make([]int64, len(rooms))
-	for i, r := range rooms {
-		if err := tx.QueryRow("SELECT key FROM spooled WHERE name = ?", string(r.Claim.Room)).Scan(&keys[i]); err != nil {
-			return err
-		}
-		drafts[keys[i]] = &draft{seq: r.seq, data: r.Data, journal: r.Journal}
-	}
-	filter := "" // most rows lack a given room
-	if len(drafts) == 1 {
-		filter = fmt.Sprintf(`"%d"`, keys[0])
-	}
-	err := replay(tx, drafts, "SELECT contents, data FROM spool WHERE instr(contents, ?) ORDER BY id", filter)
-	for i, r := range rooms {
-		r.Data, r.Journal = drafts[keys[i]].data, drafts[keys[i]].journal
-	}
-	return err
-}
+// ofWriter selects the spooled rooms of a writer, and those that damage has left without one.
+const ofWriter = "(writer = ? OR writer NOT IN (SELECT id FROM spool_writer))"
 
 // readDrafts returns the drafts that another process has, or had.
 func readDrafts(tx *conn, writer int64) (map[int64]*draft, error) {
-	rows := tx.Query("SELECT name, "+draftColumns+" FROM spooled CROSS JOIN room USING (name) WHERE writer = ?", writer)
+	return selectDrafts(tx, new(damageLog), ofWriter, writer)
+}
+
+// selectDrafts returns the drafts of the rows of spooled that meet a condition.
+func selectDrafts(tx *conn, found *damageLog, condition string, args ...any) (map[int64]*draft, error) {
+	l, err := readLayout(tx)
+	if err != nil {
+		return nil, err
+	}
+	rows := tx.Query("SELECT name, incarnation, epoch, "+draftColumns+" FROM spooled CROSS JOIN room USING (name) WHERE "+condition, args...)
 	defer rows.Close()
 	drafts := map[int64]*draft{}
 	for rows.Next() {
 		d := new(draft)
-		if err := rows.Scan((*string)(&d.claim.Room), &d.seq, &d.base, &d.journal.Base, &d.saved, &d.key); err != nil {
+		err := rows.Scan((*string)(&d.claim.Room), (*uint64)(&d.claim.Incarnation), (*uint64)(&d.claim.Epoch),
+			&d.seq, &d.base, &d.journal.Base, &d.saved, &d.key)
+		if err != nil {
 			return nil, err
 		}
 		drafts[d.key] = d
@@ -130,5 +144,80 @@ func readDrafts(tx *conn, writer int64) (map[int64]*draft, error) {
 	if err := rows.Err(); err != nil {
 		return nil, err
 	}
-	return drafts, replay(tx, drafts, "SELECT contents, data FROM spool WHERE writer = ? ORDER BY id", writer)
+	return drafts, l.replay(tx, drafts, found)
+}
+
+// applyOther applies the spool of the first writer that a query selects, if any.
+func applyOther(tx *conn, found *damageLog, query string, args ...any) error {
+	var writer int64
+	if err := tx.QueryRow(query, args...).Scan(&writer); errors.Is(err, sql.ErrNoRows) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	drafts, err := selectDrafts(tx, found, ofWriter, writer)
+	if err != nil {
+		return err
+	}
+	return apply(tx, writer, maps.Values(drafts))
+}
+
+// apply writes a writer's drafts, and deletes its spool, so that the trigger finds nothing to do. It fails if that would
+// delete the records of a room without a draft, whose row must be unreadable.
+func apply(tx *conn, writer int64, drafts iter.Seq[*draft]) error {
+	if err := release(tx, drafts); err != nil {
+		return err
+	}
+	var left bool
+	if err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM spooled WHERE writer = ?)", writer).Scan(&left); err != nil {
+		return err
+	} else if left {
+		return errOutdated
+	}
+	return inOrder(tx, statement{"DELETE FROM spool WHERE writer = ?", []any{writer}}, statement{"DELETE FROM spool_writer WHERE id = ?", []any{writer}})
+}
+
+// release writes drafts to their rooms' rows, which ends their spooling.
+func release(tx *conn, drafts iter.Seq[*draft]) error {
+	for _, d := range slices.SortedFunc(drafts, func(a, b *draft) int { return cmp.Compare(a.claim.Room, b.claim.Room) }) {
+		if err := d.release(tx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyRoom applies only one room's records of another process's spool, because other rooms in it may be damaged. It
+// negates the ID of that spool, so that its process, if it still runs, drops its drafts.
+func applyRoom(tx *conn, found *damageLog, room wire.RoomID) error {
+	var writer int64
+	err := tx.QueryRow("SELECT writer FROM spooled WHERE name = ?", string(room)).Scan(&writer)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	if err == nil && writer > 0 {
+		err = inOrder(tx, statement{"UPDATE spool_writer SET id = -id WHERE id = ?", []any{writer}},
+			statement{"UPDATE spooled SET writer = -writer WHERE writer = ?", []any{writer}},
+			statement{"UPDATE spool SET writer = -writer WHERE writer = ?", []any{writer}})
+	}
+	if err != nil {
+		return err
+	}
+	drafts, err := selectDrafts(tx, found, "name = ?", string(room))
+	if err != nil {
+		return err
+	}
+	return release(tx, maps.Values(drafts))
+}
+
+// applyAll applies all spools of a database that no host uses.
+func applyAll(tx *conn, found *damageLog) error {
+	drafts, err := selectDrafts(tx, found, "TRUE")
+	if err == nil {
+		err = release(tx, maps.Values(drafts))
+	}
+	if err != nil {
+		return err
+	}
+	return tx.Script("DELETE FROM spool; DELETE FROM spooled; DELETE FROM spool_writer")
 }

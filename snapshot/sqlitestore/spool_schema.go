@@ -9,9 +9,8 @@ import (
 
 // spoolSchema, like reminders, is not covered by the schema version.
 //
-// A row of spool holds the data of several records. Its contents are a JSON object, in which a key may repeat. The keys
-// are those of spooled, and the values are [seq, n, position, length]: a checkpoint that covers the entries up to n or,
-// if seq is 0, entry n. A record counts while its room is in spooled, unless the room's rows already have it.
+// A row of spool holds several records: see framedData. A record counts while its room is in spooled, unless the room's rows
+// already have it.
 //
 // Deleting a row of spool_writer applies that writer's records. This is SQL because it must also run in the processes of
 // releases that know no spool. Their leases reveal them: only builds with a spool keep lease.spools equal to lease.seen. A
@@ -28,33 +27,38 @@ CREATE TRIGGER spool_save_row INSTEAD OF INSERT ON spool_save BEGIN
 	WHERE name = (SELECT name FROM spooled WHERE key = new.key) AND seq < new.seq;
 END;
 
-CREATE TRIGGER spool_apply BEFORE DELETE ON spool_writer BEGIN
-	INSERT INTO spool_save
-	SELECT CAST(key AS INTEGER), value ->> 0, value ->> 1, (SELECT substr(data, value ->> 2, value ->> 3) FROM spool WHERE id = saves.id)
-	FROM (
-		SELECT r.key, s.id, r.value, row_number() OVER (PARTITION BY r.key ORDER BY s.id DESC, r.id DESC) AS age
-		FROM spool s, json_each(s.contents) r WHERE s.writer = old.id AND r.value NOT LIKE '[0,%%'
-	) saves WHERE age <= 2 ORDER BY age DESC, id;
-
-	DELETE FROM journal WHERE (name, n) IN (
-		SELECT name, n FROM spooled CROSS JOIN room USING (name) CROSS JOIN journal USING (name) WHERE writer = old.id AND n <= base
-	);
-	INSERT INTO journal (name, n, entry)
-	SELECT name, r.value ->> 1, substr(s.data, r.value ->> 2, r.value ->> 3)
-	FROM spool s CROSS JOIN json_each(s.contents) r CROSS JOIN spooled m ON m.key = CAST(r.key AS INTEGER) CROSS JOIN room USING (name)
-	WHERE s.writer = old.id AND r.value LIKE '[0,%%' AND r.value ->> 1 > base
-	ON CONFLICT DO NOTHING;
-
-	DELETE FROM spool WHERE writer = old.id;
-	DELETE FROM spooled WHERE writer = old.id;
-END;
-
 CREATE TRIGGER spool_older_lease AFTER INSERT ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
 CREATE TRIGGER spool_older_renewal AFTER UPDATE ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
 CREATE TRIGGER spool_older_claim BEFORE UPDATE OF epoch, closed ON room WHEN EXISTS (SELECT 1 FROM spooled WHERE name = old.name) BEGIN
 	SELECT RAISE(ABORT, 'the room has spooled writes: take or renew a lease first');
 END;
 `, olderLease("new"))
+
+// spoolTrigger replaces that of 0.10.0, whose syntax made tools before SQLite 3.38 reject the file. It verifies no checksums.
+const spoolTrigger = `
+DROP TRIGGER IF EXISTS spool_apply;
+CREATE TRIGGER spool_apply BEFORE DELETE ON spool_writer BEGIN
+	INSERT INTO spool_save
+	SELECT CAST(key AS INTEGER), json_extract(value, '$[0]'), json_extract(value, '$[1]'),
+		(SELECT substr(data, json_extract(value, '$[2]'), json_extract(value, '$[3]')) FROM spool WHERE id = saves.id)
+	FROM (
+		SELECT r.key, s.id, r.value, row_number() OVER (PARTITION BY r.key ORDER BY s.id DESC, r.id DESC) AS age
+		FROM spool s, json_each(s.contents) r WHERE s.writer = old.id AND r.value NOT LIKE '[0,%'
+	) saves WHERE age <= 2 ORDER BY age DESC, id;
+
+	DELETE FROM journal WHERE (name, n) IN (
+		SELECT name, n FROM spooled CROSS JOIN room USING (name) CROSS JOIN journal USING (name) WHERE writer = old.id AND n <= base
+	);
+	INSERT INTO journal (name, n, entry)
+	SELECT name, json_extract(r.value, '$[1]'), substr(s.data, json_extract(r.value, '$[2]'), json_extract(r.value, '$[3]'))
+	FROM spool s CROSS JOIN json_each(s.contents) r CROSS JOIN spooled m ON m.key = CAST(r.key AS INTEGER) CROSS JOIN room USING (name)
+	WHERE s.writer = old.id AND r.value LIKE '[0,%' AND json_extract(r.value, '$[1]') > base
+	ON CONFLICT DO NOTHING;
+
+	DELETE FROM spool WHERE writer = old.id;
+	DELETE FROM spooled WHERE writer = old.id;
+END;
+`
 
 // olderLease returns the condition that a lease belongs to a process that knows no spool.
 func olderLease(row string) string {
@@ -64,16 +68,6 @@ func olderLease(row string) string {
 var selectOlderLease = "SELECT EXISTS (SELECT 1 FROM lease WHERE expires > ? AND " + olderLease("lease") + ")"
 
 const selectHasSpool = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool')"
-
-// createSpool creates the spool, unless it exists.
-func createSpool(tx *conn) error {
-	var exists bool
-	err := tx.QueryRow(selectHasSpool).Scan(&exists)
-	if err == nil && !exists {
-		err = tx.Script(spoolSchema)
-	}
-	return err
-}
 
 // applySpool applies all records of a database that no host uses, and that may have no spool.
 func applySpool(ctx context.Context, db execer) error {

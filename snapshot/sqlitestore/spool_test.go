@@ -351,7 +351,7 @@ func TestReadersSeeTheSpool(t *testing.T) {
 func TestFileWithoutASpool(t *testing.T) {
 	ctx, dir := wait.Context(t), t.TempDir()
 	s, claims := hosted(t, dir)
-	_, err := s.write.Exec(`DROP TRIGGER spool_older_lease; DROP TRIGGER spool_older_renewal; DROP TRIGGER spool_older_claim;
+	_, err := s.write.Exec(dropWitnesses + `DROP TRIGGER spool_older_lease; DROP TRIGGER spool_older_renewal; DROP TRIGGER spool_older_claim;
 		DROP VIEW spool_save; DROP TABLE spool_writer; DROP TABLE spool; DROP TABLE spooled; ALTER TABLE lease DROP COLUMN spools`)
 	must(t, errors.Join(err, s.Shut(), Backup(ctx, dir, filepath.Join(t.TempDir(), "backup"))))
 	for _, open := range []func(context.Context, string, Config) (*Store, error){OpenReadOnly, Open} {
@@ -392,18 +392,22 @@ func BenchmarkApplySpool(b *testing.B) {
 	}
 }
 
-func FuzzEachRecord(f *testing.F) {
-	contents, data := record{1, 2, 3, []byte("abc")}.appendTo(nil, nil)
-	f.Add(string(contents), data)
-	f.Add(`{"1":[2,3,0,9]}`, data)
-	f.Fuzz(func(t *testing.T, contents string, data []byte) {
-		_ = eachRecord(contents, data, func(r record) error {
+func FuzzRecords(f *testing.F) {
+	contents, data := record{key: 1, seq: 2, n: 3, data: []byte("abc")}.appendTo(nil, nil)
+	f.Add(appendSeal(contents, contents), data)
+	f.Add([]byte(`{"1":[2,3,0,9]}`), data)
+	f.Fuzz(func(t *testing.T, contents, data []byte) {
+		framedRecords(data, func(record) {})
+		listedRecords(contents, data, true, func(r record) {
+			r.key = max(r.key, 1)
 			var again []record
+			add := func(r record) { again = append(again, r) }
 			contents, data := r.appendTo(nil, nil)
-			if err := eachRecord(string(contents), data, func(r record) error { again = append(again, r); return nil }); err != nil || fmt.Sprint(again) != fmt.Sprint([]record{r}) {
-				t.Errorf("%v becomes %v, %v", r, again, err)
+			contents = appendSeal(contents, contents)
+			complete := isSealed(contents) && listedRecords(contents, data, true, add) && framedRecords(data, add)
+			if !complete || fmt.Sprint(again) != fmt.Sprint([]record{r, r}) {
+				t.Errorf("%v becomes %v", r, again)
 			}
-			return nil
 		})
 	})
 }

@@ -12,17 +12,17 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
 
+	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// FileName is the name of the database file in the store's directory. SQLite creates two more files next to it, with
-// the suffixes -wal and -shm.
+// FileName is the name of the database file in the store's directory. There are up to three more files next to it, with
+// the suffixes -wal, -shm and -synced.
 const FileName = "limpet.db"
 
 const (
@@ -37,6 +37,8 @@ const (
 // Config configures a Store. Zero fields use the defaults.
 type Config struct {
 	MaxBytes int // maximum size of a checkpoint; default snapshot.DefaultMaxBytes
+	// SyncAlways confirms a write only once it is synced to the disk. Otherwise a power cut can lose those of two seconds.
+	SyncAlways bool
 }
 
 // Store implements [snapshot.Store] on SQLite. Several processes may open the same directory, which must be on a local
@@ -48,8 +50,14 @@ type Store struct {
 	path  string
 	file  os.FileInfo // the file at the time it was opened
 
+	syncer *syncer  // nil if read-only
+	log    *pool    // the syncer's
+	noted  progress // the syncer's last note
+
+	damage   damageLog
+	nextMend chan time.Time // when the shared tables may be checked again; empty while they are
+
 	observed observedLeases
-	damage   atomic.Pointer[error]
 	clock    func() int64 // the wall clock for lease times, in Unix milliseconds
 }
 
@@ -78,20 +86,56 @@ func open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 	if err := usable(dir, s.path); err != nil {
 		return nil, err
 	}
-	s.write = &writer{turn: make(chan struct{}, 1), spool: newSpool(func() int64 { return s.clock() })}
+	noted, used, err := notedProgress(s.path)
+	if err == nil {
+		err = checkPresent(s.path, used)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.syncer = newSyncer(maxUnsynced, s.syncLog)
+	if cfg.SyncAlways {
+		s.syncer.lag = 0
+	}
+	s.write = &writer{turn: make(chan struct{}, 1), spool: newSpool(func() int64 { return s.clock() }, &s.damage), syncer: s.syncer}
 	if s.write.pool, err = connect(s.path, 0, 1); err != nil { // SQLite allows one writer at a time
 		return nil, err
 	}
 	if s.read, err = connect(s.path, 5*time.Second, 4); err != nil {
 		return nil, errors.Join(err, s.write.Close())
 	}
-	if err := s.createTables(ctx); err != nil {
+	if s.log, err = connect(s.path, time.Second, 1); err != nil {
+		return nil, errors.Join(err, s.write.Close(), s.read.Close())
+	}
+	if err := s.prepare(ctx, noted, used); err != nil {
 		return nil, errors.Join(err, s.Shut())
 	}
 	if s.file, err = os.Stat(s.path); err != nil {
 		return nil, errors.Join(err, s.Shut())
 	}
 	return s, nil
+}
+
+// prepare creates the tables, and checks the file against the note of its last sync.
+func (s *Store) prepare(ctx context.Context, noted progress, used bool) error {
+	err := plain(s.write.alone(ctx, func(tx *conn) error {
+		if err := checkSize(tx, s.path); err != nil {
+			return err
+		}
+		return createTables(tx, used)
+	}))
+	if err == nil {
+		err = s.checkProgress(ctx, noted)
+	}
+	if isDamage(err) || hasCode(err, sqlite3.SQLITE_NOTADB) {
+		return fmt.Errorf("%w: run limpet repair-store, or restore a backup", err)
+	}
+	if err != nil {
+		return err
+	}
+	// The first sync opens the syncer's file. It learns only of write errors that occur from then on.
+	s.syncer.committed()
+	return nil
 }
 
 // newStore returns a store that is not connected yet.
@@ -103,7 +147,8 @@ func newStore(dir string, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{cfg: cfg, path: path, clock: nowMS}
+	s := &Store{cfg: cfg, path: path, clock: nowMS, damage: damageLog{limit: maxDamagedRooms}, nextMend: make(chan time.Time, 1)}
+	s.nextMend <- time.Time{}
 	s.observed.all = recent.NewMap[snapshot.Holder, observedLease](maxObservedLeases)
 	return s, nil
 }
@@ -130,8 +175,8 @@ func usable(dir, path string) error {
 }
 
 // connect prepares a connection pool. The write-ahead log lets readers run concurrently with the writer. With
-// synchronous=NORMAL, a commit survives a process crash immediately, and a power failure after the log's next sync.
-// Neither corrupts the file.
+// synchronous=NORMAL, a commit survives a process crash immediately, and a power failure after the log's next sync,
+// which is the syncer's job. Neither corrupts the file.
 func connect(path string, busyTimeout time.Duration, conns int) (*pool, error) {
 	q := url.Values{
 		"_txlock": {"immediate"},
@@ -167,6 +212,9 @@ type sqliteError interface {
 
 // plain adds an explanation to SQLite's numeric errors.
 func plain(err error) error {
+	if isDamage(err) && !errors.Is(err, errDamaged) {
+		return fmt.Errorf("%w: %w", errDamaged, err)
+	}
 	var e sqliteError
 	if !errors.As(err, &e) {
 		return err
@@ -174,8 +222,6 @@ func plain(err error) error {
 	switch e.Code() & 0xff {
 	case sqlite3.SQLITE_NOTADB:
 		return fmt.Errorf("%s is not a database: %w", FileName, err)
-	case sqlite3.SQLITE_CORRUPT:
-		return fmt.Errorf("%s is damaged: %w", FileName, err)
 	case sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_PERM:
 		return fmt.Errorf("%s cannot be read and written, check its owner: %w", FileName, err)
 	case sqlite3.SQLITE_FULL:
@@ -184,10 +230,10 @@ func plain(err error) error {
 	return err
 }
 
-// Shut closes the database's connections.
+// Shut syncs the database, and closes its connections.
 func (s *Store) Shut() (err error) {
 	if s.write != nil {
-		err = errors.Join(s.write.applySpool(), s.write.Close())
+		err = errors.Join(s.write.applySpool(), s.syncer.close(), s.log.Close(), s.write.Close())
 	}
 	err = errors.Join(err, s.read.Close())
 	if err != nil {
@@ -201,9 +247,10 @@ func (s *Store) change(ctx context.Context, f func(tx *conn) error) error {
 	return s.commit(ctx, &change{apply: f, rooms: 1})
 }
 
-// changeLease is like change, but does not wait behind other changes, because a host stops if its lease ends.
-func (s *Store) changeLease(ctx context.Context, f func(tx *conn) error) error {
-	return s.commit(ctx, &change{apply: f, urgent: true})
+// changeLease is like change, for a lease of the given length. A host stops if its lease ends, so that waits neither behind
+// other changes nor for the disk. A power cut ends it anyway, unlike a long lease, which records a fact.
+func (s *Store) changeLease(ctx context.Context, ttl time.Duration, f func(tx *conn) error) error {
+	return s.commit(ctx, &change{apply: f, urgent: true, volatile: ttl <= storedump.MaxProcessLease})
 }
 
 func (s *Store) commit(ctx context.Context, c *change) error {
@@ -212,30 +259,17 @@ func (s *Store) commit(ctx context.Context, c *change) error {
 	}
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
-	return s.explain(s.write.do(ctx, c))
+	if err := s.despiteDamage(ctx, func() error { return s.write.do(ctx, c) }); err != nil || c.volatile {
+		return err
+	}
+	return s.syncer.await(ctx, c.commit)
 }
 
-// view calls f with a connection for reading.
+// view calls f with a connection for reading. f may be called again after it has met damage.
 func (s *Store) view(ctx context.Context, f func(*conn) error) error {
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
-	return s.explain(s.read.use(ctx, f))
-}
-
-// explain is like plain, and remembers an error that shows damage.
-func (s *Store) explain(err error) error {
-	if hasCode(err, sqlite3.SQLITE_CORRUPT) {
-		s.damage.Store(new(plain(err)))
-	}
-	return plain(err)
-}
-
-// Damage returns the last error that has shown the database file to be damaged, or nil. Rooms in its intact parts still work.
-func (s *Store) Damage() error {
-	if err := s.damage.Load(); err != nil {
-		return *err
-	}
-	return nil
+	return s.despiteDamage(ctx, func() error { return s.read.use(ctx, f) })
 }
 
 func nowMS() int64 { return time.Now().UnixMilli() }

@@ -35,9 +35,10 @@ func gatherAfter(rooms int) time.Duration {
 // So after a transaction the writer leaves the lock free for at least as long as it held it, up to maxPause.
 type writer struct {
 	*pool
-	turn  chan struct{} // full while a caller runs a transaction for all
-	next  time.Time     // the end of the pause; guarded by turn
-	spool *spool        // guarded by turn
+	syncer *syncer
+	turn   chan struct{} // full while a caller runs a transaction for all
+	next   time.Time     // the end of the pause; guarded by turn
+	spool  *spool        // guarded by turn
 
 	mu    sync.Mutex
 	queue []*change // guarded by mu
@@ -45,12 +46,14 @@ type writer struct {
 
 // change is one caller's part of a transaction.
 type change struct {
-	apply  func(tx *conn) error // may be called again after a rollback
-	rooms  int
-	urgent bool // it goes ahead of the others
+	apply    func(tx *conn) error // may be called again after a rollback
+	rooms    int
+	urgent   bool // it goes ahead of the others
+	volatile bool // it need not survive a power cut
 
-	err  error
-	done chan struct{}
+	commit uint64 // the syncer's number
+	err    error
+	done   chan struct{}
 }
 
 // do commits c, and returns its error. Nothing that c reads can change before it writes.
@@ -126,8 +129,25 @@ func (w *writer) lead(ctx context.Context) error {
 	if pause := time.Until(w.next); pause > 0 && !retry.Sleep(ctx, pause) {
 		return ctx.Err()
 	}
+	return w.whenUnlocked(ctx, w.commit)
+}
+
+// alone runs f in a transaction of its own. f may replace tables, so the drafts are dropped.
+func (w *writer) alone(ctx context.Context, f func(tx *conn) error) error {
+	select {
+	case w.turn <- struct{}{}:
+		defer func() { <-w.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	w.spool.forget()
+	return w.whenUnlocked(ctx, func(tx *conn) error { return transact(tx, "BEGIN IMMEDIATE", f) })
+}
+
+// whenUnlocked calls f until it gets the write lock.
+func (w *writer) whenUnlocked(ctx context.Context, f func(*conn) error) error {
 	for { // connecting needs a lock too, while the file is being created or recovered
-		if err := w.use(ctx, w.commit); !hasCode(err, sqlite3.SQLITE_BUSY) {
+		if err := w.use(ctx, f); !hasCode(err, sqlite3.SQLITE_BUSY) {
 			return err
 		}
 		if !retry.Sleep(ctx, lockPoll) {
@@ -168,8 +188,9 @@ func (w *writer) commit(tx *conn) error {
 	if w.spool.end(err == nil); err != nil {
 		rollback(tx)
 	}
+	commit := w.syncer.committed()
 	for _, c := range applied {
-		c.err = err
+		c.commit, c.err = commit, err
 		close(c.done)
 	}
 	return nil

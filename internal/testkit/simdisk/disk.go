@@ -1,5 +1,5 @@
 // Package simdisk puts a disk with faults under the SQLite databases of a directory. It can be full, tear writes, sync
-// slowly and lose power.
+// slowly or not at all, and lose power.
 //
 // The directory's real files play the part of the kernel's cache, so reads, locks and shared memory work as usual. A [Disk]
 // keeps what has been synced, and the writes since. It takes the creation and the deletion of a file to be durable at once.
@@ -27,10 +27,11 @@ type Fault struct {
 	CopyOnWrite bool          // with Full: all others do too
 	TearOneIn   int           // one in so many writes stops at a random sector, and fails
 	SyncTime    time.Duration // that each sync takes
+	FailSyncsOf string        // a base name; as on Linux, no later sync makes up for one that has failed
 }
 
 // Stats counts the operations that faults have hit.
-type Stats struct{ Refused, Torn, SlowSyncs int }
+type Stats struct{ Refused, Torn, SlowSyncs, FailedSyncs int }
 
 // Disk is the disk under one directory. It is safe for concurrent use.
 type Disk struct {
@@ -190,6 +191,11 @@ func (d *Disk) sync(name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.survivesLocked() {
+		return false
+	}
+	if slices.ContainsFunc(d.faults, func(f *Fault) bool { return f.FailSyncsOf == name }) {
+		d.stats.FailedSyncs++
+		d.fileLocked(name).pending = nil
 		return false
 	}
 	d.fileLocked(name).writeBack(upTo)

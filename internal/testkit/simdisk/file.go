@@ -8,7 +8,7 @@ import (
 // sectorSize is the unit that a disk writes atomically.
 const sectorSize = 512
 
-// file is one file of a disk. Applying pending to synced yields the real file, whose length is size.
+// file is one file of a disk. Unless a sync has failed, applying pending to synced yields the real file, whose length is size.
 type file struct {
 	synced  []byte
 	pending []change // in the order of their positions

@@ -132,7 +132,8 @@ func (r *Rows) Scan(dest ...any) error {
 	return nil
 }
 
-var errMismatch = errors.New("unexpected type or value")
+// ErrMismatch means that a value does not fit its destination. It is returned wrapped.
+var ErrMismatch = errors.New("unexpected type or value")
 
 func (r *Rows) scan(i int32, dest any) error {
 	tls := r.conn.tls
@@ -165,7 +166,7 @@ func (r *Rows) scan(i int32, dest any) error {
 		*d, fits = bytes.Clone(text), isText || kind == sqlite3.SQLITE_NULL
 	}
 	if !fits {
-		return errMismatch
+		return ErrMismatch
 	}
 	return nil
 }

@@ -1,0 +1,123 @@
+package sqlitestore
+
+import (
+	"database/sql"
+	"errors"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// row is a row of the room table, with the room's journal. Its epoch is 0 if the room does not exist.
+type row struct {
+	name               wire.RoomID
+	incarnation, epoch int64
+	nonce              int64
+	created            bool // the current claim created the room
+	holder             string
+	seq, closed        int64
+	note               []byte
+	data               []byte // nil if there is no checkpoint
+	journal            snapshot.Journal
+	owed               bool // see schema
+	spooled            bool // seq, data and journal may be outdated
+
+	witness version
+	rewound bool // the entries after those of journal are damaged or lost
+}
+
+func (r *row) open() bool { return r.epoch > 0 && r.closed == 0 }
+
+// stateless reports whether the room was lost, and has saved nothing since.
+func (r *row) stateless() bool {
+	hasState := r.data != nil || r.journal.Last() > 0
+	return r.owed && r.open() && !hasState
+}
+
+func (r *row) claim() snapshot.Claim {
+	return snapshot.Claim{Room: r.name, Incarnation: wire.Incarnation(r.incarnation), Epoch: wire.Epoch(r.epoch), Nonce: snapshot.Nonce(r.nonce)}
+}
+
+func (r *row) version() version {
+	if r.closed > 0 {
+		return version{r.incarnation, r.epoch, closedSeq, 0}
+	}
+	return version{r.incarnation, r.epoch, r.seq, int64(r.journal.Last())}
+}
+
+// outdated reports whether the row is behind its witness. An absent tombstone is not, because it may have expired.
+func (r *row) outdated() bool {
+	expired := r.epoch == 0 && r.witness.seq == closedSeq
+	return r.version().behind(r.witness) && !expired
+}
+
+var (
+	errOutdated = damagef("a room's row is missing or outdated")
+	errOtherRow = damagef("the index of rooms leads to another room's row")
+	errNoState  = damagef("a room without a checkpoint has lost its journal")
+)
+
+const (
+	// SQLite takes a plain name from the index, so the subquery reads it from the table.
+	roomColumns = `SELECT (SELECT own.name FROM room own WHERE own.rowid = room.rowid) IS name, incarnation, epoch, nonce, created, holder,
+		seq, closed, base, note, data, data IS NOT NULL, owed, EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name), `
+	selectRoom             = roomColumns + "EXISTS (SELECT 1 FROM spooled WHERE spooled.name = room.name) FROM room WHERE name = ?"
+	selectRoomWithoutSpool = roomColumns + "FALSE FROM room WHERE name = ?"
+)
+
+// readRoom reads a room, and checks it against its witness. With errOutdated and errNoState, it also returns the row.
+func readRoom(q *conn, room wire.RoomID) (row, error) { return withWitnesses.readRoom(q, room) }
+
+func (l layout) readRoom(q *conn, room wire.RoomID) (row, error) {
+	query := selectRoom
+	if l < withSpool {
+		query = selectRoomWithoutSpool
+	}
+	r := row{name: room}
+	var isOwn, hasData, hasJournal bool
+	err := q.QueryRow(query, string(room)).Scan(&isOwn, &r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder,
+		&r.seq, &r.closed, &r.journal.Base, &r.note, &r.data, &hasData, &r.owed, &hasJournal, &r.spooled)
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		err = nil
+	case err != nil:
+	case !isOwn:
+		err = errOtherRow
+	case hasJournal && r.open():
+		r.rewound, err = l.readJournal(q, room, &r.journal)
+	}
+	if err == nil && l >= withWitnesses {
+		r.witness, err = readWitness(q, room)
+	}
+	if err != nil {
+		return row{}, err
+	}
+	if hasData {
+		r.data = notNull(r.data)
+	}
+	r.rewound = r.rewound || r.version().lacksEntries(r.witness)
+	switch {
+	case r.outdated():
+		return r, errOutdated
+	case r.rewound && !hasData && len(r.journal.Entries) == 0:
+		return r, errNoState
+	}
+	return r, nil
+}
+
+// current brings a room's rows up to date, cuts a damaged journal to its intact part, and returns the result.
+func (s *Store) current(tx *conn, r row) (_ row, err error) {
+	if r.spooled {
+		if err := s.write.spool.release(tx, r.name); err != nil {
+			return r, err
+		}
+		if r, err = readRoom(tx, r.name); err != nil {
+			return r, err
+		}
+	}
+	if r.rewound {
+		s.damage.rewound(r.name)
+		err = cutJournal(tx, r)
+	}
+	return r, err
+}

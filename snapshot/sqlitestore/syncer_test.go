@@ -1,0 +1,154 @@
+package sqlitestore
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// diskRoom is one room in a store on a simulated disk.
+type diskRoom struct {
+	*testing.T
+	disk   *simdisk.Disk
+	store  *Store
+	claims []snapshot.Claim
+}
+
+func newDiskRoom(t *testing.T, cfg Config) diskRoom {
+	disk, err := simdisk.Mount(t.TempDir(), 1)
+	must(t, err)
+	s, err := Open(t.Context(), disk.Dir(), cfg)
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Shut()); disk.Unmount() })
+	res, err := s.Claim(t.Context(), []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
+	must(t, err)
+	return diskRoom{t, disk, s, []snapshot.Claim{res[0].Claim}}
+}
+
+func (r diskRoom) save(seq int) error { return saveAll(r.Context(), r.store, r.claims, uint64(seq)) }
+
+// afterPowerCut returns the oldest checkpoint that the room has in several outcomes of a power cut.
+func (r diskRoom) afterPowerCut() int {
+	oldest := 1 << 30
+	for range 3 {
+		dir := r.TempDir()
+		_, err := r.disk.Image(dir)
+		must(r.T, err)
+		s, err := OpenReadOnly(r.Context(), dir, Config{})
+		must(r.T, err)
+		got, err := s.Load(r.Context(), []wire.RoomID{"k/a"})
+		must(r.T, errors.Join(err, s.Damage(), s.Shut()))
+		seq, _ := strconv.Atoi(string(got[0].Data)) // 0 without one
+		oldest = min(oldest, seq)
+	}
+	return oldest
+}
+
+func TestPowerCutLosesABoundedSpan(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg            Config
+		syncTime, span time.Duration
+		waits          bool
+	}{
+		"fast disk":      {span: time.Second},
+		"slow disk":      {syncTime: 900 * time.Millisecond, span: 2 * time.Second},
+		"very slow disk": {syncTime: 2400 * time.Millisecond, span: 2 * time.Second, waits: true},
+		"always":         {cfg: Config{SyncAlways: true}, syncTime: 10 * time.Millisecond, waits: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newDiskRoom(t, c.cfg)
+			r.disk.Inject(simdisk.Fault{SyncTime: c.syncTime})
+			confirmed, waited := map[simdisk.Position]time.Time{}, false
+			for seq := 1; seq <= 60; seq++ {
+				time.Sleep(100 * time.Millisecond)
+				began := time.Now()
+				must(t, r.store.EndLease(t.Context(), "x#1/1"))
+				if time.Since(began) > 0 {
+					t.Fatalf("%s: a lease has waited for the disk", name)
+				}
+				must(t, r.save(seq))
+				confirmed[r.disk.Position()], waited = time.Now(), waited || time.Since(began) > 0
+				for position, at := range confirmed {
+					if time.Since(at) >= c.span && position > r.disk.Synced(FileName+"-wal") {
+						t.Fatalf("%s: a write is confirmed while one of %v ago is not synced", name, time.Since(at))
+					}
+				}
+			}
+			time.Sleep(time.Second + 2*c.syncTime)
+			if kept := r.afterPowerCut(); kept != 60 || waited != c.waits {
+				t.Errorf("%s: checkpoint %d is kept; writes have waited: %t", name, kept, waited)
+			}
+		})
+	}
+}
+
+func TestFailedSyncLeavesNoHole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newDiskRoom(t, Config{})
+		end := r.disk.Inject(simdisk.Fault{FailSyncsOf: FileName + "-wal"})
+		must(t, errors.Join(r.save(1), r.store.SyncFailure()))
+		time.Sleep(time.Second)
+		if err := r.save(2); err == nil {
+			t.Error("a write is confirmed while syncs fail")
+		}
+		end()
+		time.Sleep(time.Second)
+		must(t, r.save(3))
+		time.Sleep(time.Second)
+		if kept := r.afterPowerCut(); kept != 3 || r.store.SyncFailure() == nil {
+			t.Errorf("checkpoint %d is kept; reported: %v", kept, r.store.SyncFailure())
+		}
+		time.Sleep(syncFailureShown)
+		must(t, r.store.SyncFailure())
+	})
+}
+
+func TestVanishedDatabaseIsNotCreatedAgain(t *testing.T) {
+	for name, lose := range map[string]func(path string) error{
+		"removed": os.Remove,
+		"emptied": func(path string) error { return os.Truncate(path, 0) },
+		"only the log of an earlier release is left": func(path string) error {
+			return errors.Join(os.Remove(path+syncedSuffix), os.Rename(path, path+"-wal"))
+		},
+	} {
+		dir := t.TempDir()
+		must(t, errors.Join(mustOpen(t, dir).Shut(), lose(filepath.Join(dir, FileName))))
+		for range 2 {
+			if _, err := Open(t.Context(), dir, Config{}); !errors.Is(err, errVanished) {
+				t.Fatalf("%s: %v", name, err)
+			}
+		}
+	}
+}
+
+func TestDamagedLogIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s, _ := hosted(t, dir)
+		time.Sleep(time.Second)
+		must(t, s.RenewLease(t.Context(), "host#1/1", time.Hour))
+		time.Sleep(time.Second)
+		for _, flip := range []byte{0, 1} {
+			crashed := t.TempDir()
+			must(t, os.CopyFS(crashed, os.DirFS(dir)))
+			path := filepath.Join(crashed, FileName+"-wal")
+			log, err := os.ReadFile(path)
+			log[len(log)*3/4] ^= flip
+			must(t, errors.Join(err, os.WriteFile(path, log, 0o600)))
+			next := mustOpen(t, crashed)
+			if err := next.Damage(); (err != nil && strings.Contains(err.Error(), "lost writes")) != (flip == 1) {
+				t.Errorf("with %d wrong bits: %v", flip, err)
+			}
+			must(t, next.Shut())
+		}
+	})
+}
