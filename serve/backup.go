@@ -2,6 +2,7 @@ package serve
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -57,12 +58,20 @@ func (a *app) runBackup(ctx context.Context, args []string, std cli.Streams) int
 		if err := makePrivate(std.Out); err != nil {
 			_, _ = fmt.Fprintf(std.Err, "Other users may be able to read the secrets in this backup: %v\n", err)
 		}
-		return std.Status("backup", writeBackup(ctx, found, "", std.Out))
+		return std.BackupStatus(writeBackup(ctx, found, "", std.Out))
 	}
 	if err = backupToFile(ctx, found, name); err == nil {
 		_, err = fmt.Fprintf(std.Out, "backed up %s to %s; keep it private, as it holds the secrets\n", found.Dir, name)
 	}
-	return std.Status("backup", err)
+	return std.BackupStatus(err)
+}
+
+// splitDamage separates the damage of a store, despite which a backup has been written, from other errors.
+func splitDamage(result error) (damage, err error) {
+	if errors.As(result, new(*sqlitestore.DamageError)) {
+		return result, nil
+	}
+	return nil, result
 }
 
 // makePrivate restricts out to its owner if it is a regular file, which a shell has created with its own umask.
@@ -83,9 +92,15 @@ func backupToFile(ctx context.Context, found datadir.Found, name string) error {
 	if info, err := os.Lstat(name); err == nil && (!info.Mode().IsRegular() || info.Size() > 0 && !isGzip(name)) {
 		return fmt.Errorf("%s exists and is not a backup", name)
 	}
-	return atomicfile.Replace(name, atomicfile.Options{Shared: true}, func(file *os.File) error {
-		return writeBackup(ctx, found, filepath.Dir(name), file)
+	var damage error
+	err := atomicfile.Replace(name, atomicfile.Options{Shared: true}, func(file *os.File) (err error) {
+		damage, err = splitDamage(writeBackup(ctx, found, filepath.Dir(name), file))
+		if damage != nil && isGzip(name) {
+			return fmt.Errorf("the store is damaged, and %s may have rooms that it has lost: name a new file", name)
+		}
+		return err
 	})
+	return cmp.Or(err, damage)
 }
 
 func isGzip(name string) bool {
@@ -122,12 +137,13 @@ func writeBackup(ctx context.Context, found datadir.Found, scratch string, out i
 			return err
 		}
 	}
+	var damage error
 	if !found.State.Redis {
-		if err := addStore(ctx, archive, found.Dir, scratch); err != nil {
+		if damage, err = splitDamage(addStore(ctx, archive, found.Dir, scratch)); err != nil {
 			return err
 		}
 	}
-	return errors.Join(archive.Close(), compressed.Close())
+	return cmp.Or(archive.Close(), compressed.Close(), damage)
 }
 
 func addStore(ctx context.Context, archive *tar.Writer, dir datadir.Dir, scratch string) error {
@@ -136,10 +152,11 @@ func addStore(ctx context.Context, archive *tar.Writer, dir datadir.Dir, scratch
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
-	if err := sqlitestore.Backup(ctx, dir.Path(datadir.Store), filepath.Join(scratch, sqlitestore.FileName)); err != nil {
+	damage, err := splitDamage(sqlitestore.Backup(ctx, dir.Path(datadir.Store), filepath.Join(scratch, sqlitestore.FileName)))
+	if err != nil {
 		return err
 	}
-	return addFile(archive, os.DirFS(scratch), sqlitestore.FileName, storeEntry)
+	return cmp.Or(addFile(archive, os.DirFS(scratch), sqlitestore.FileName, storeEntry), damage)
 }
 
 func addFile(archive *tar.Writer, files fs.FS, name, as string) error {

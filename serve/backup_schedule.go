@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/serve/internal/autobackup"
 )
@@ -20,6 +22,9 @@ func (srv *server) newBackups() *autobackup.Scheduler {
 		Settings: srv.settings.backups, Dir: dir, Redis: srv.state.Redis, Log: srv.log, Disk: diskSpace,
 		Write: func(ctx context.Context, file string) error {
 			_, err := srv.runInBackground(ctx, "backup", "--data", string(dir), file)
+			if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == cli.ExitDamaged {
+				return fmt.Errorf("%w: %s", autobackup.ErrIncomplete, strings.Join(strings.Fields(err.Error()), " "))
+			}
 			return err
 		},
 	})

@@ -91,7 +91,7 @@ func newServer(a *app, s *settings, bs builds, own build, out io.Writer) (*serve
 	srv := &server{
 		app: a, settings: s, builds: bs, current: own, log: s.log.New(out, "serve", a.name),
 		spawner: supervisor.NewSpawner(), started: make(chan struct{}),
-		state: datadir.State{Game: a.name, PID: os.Getpid(), URL: s.url(), Redis: s.redis != ""},
+		state: datadir.State{Game: a.name, PID: os.Getpid(), URL: s.url(), Redis: s.redis != "", RedisAt: redisLocation(s.redis)},
 	}
 	var err error
 	if srv.state.Program, err = daemon.Program(); err != nil {
@@ -141,6 +141,9 @@ func pickAddresses(s *settings, dir datadir.Dir) ([]datadir.Node, error) {
 		copy(nodes, last.Nodes)
 	}
 	var ports supervisor.Ports
+	for _, given := range append(s.publicAddrs(), s.ops) {
+		ports.Avoid(given)
+	}
 	for i := range nodes {
 		n := &nodes[i]
 		n.Name = fmt.Sprint("host-", i)
@@ -207,13 +210,15 @@ func (srv *server) run(ctx context.Context) error {
 	if last.Game != "" && last.Game != srv.app.name {
 		srv.log.Warn().Str("game", last.Game).Msg("another game has last used this data directory")
 	}
-	if err := dir.WriteState(srv.state); err != nil {
+	planned, neverUsed := srv.state, last.Game == "" || last.Unused
+	planned.Unused = neverUsed
+	if err := dir.WriteState(planned); err != nil {
 		return err
 	}
 	defer func() {
 		if srv.state.Redis && !last.Redis && !srv.stored { // a mistyped --redis must not lock out the embedded store
-			srv.state.Redis = false
-			_ = dir.WriteState(srv.state) // otherwise the next start says what to do
+			planned.Redis, planned.RedisAt, planned.Unused = false, "", neverUsed
+			_ = dir.WriteState(planned) // otherwise the next start says what to do
 		}
 	}()
 	control, err := dir.Listen()
@@ -297,7 +302,9 @@ func (srv *server) waitingFor(ctx context.Context) (text string, certificateOnly
 	certificateOnly = true
 	for _, n := range srv.nodes() {
 		reasons := notReady(ctx, n.ops)
-		srv.stored = srv.stored || n != srv.gateway && len(reasons) == 0
+		if n != srv.gateway && len(reasons) == 0 {
+			srv.recordStore()
+		}
 		for name, why := range reasons {
 			all = append(all, n.Name+": "+name+": "+why)
 			certificateOnly = certificateOnly && name == "certificate"
@@ -305,6 +312,17 @@ func (srv *server) waitingFor(ctx context.Context) (text string, certificateOnly
 	}
 	slices.Sort(all)
 	return strings.Join(strings.Fields(strings.Join(all, "; ")), " "), certificateOnly
+}
+
+// recordStore records that a host has reached the store, which checkStore protects from then on.
+func (srv *server) recordStore() {
+	if srv.stored {
+		return
+	}
+	srv.stored = true
+	if err := srv.builds.dir.WriteState(srv.state); err != nil {
+		srv.log.Warn().Err(err).Msg("cannot record which store is in use")
+	}
 }
 
 func (srv *server) notify(state string) {

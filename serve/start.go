@@ -19,7 +19,6 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/handover"
-	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int {
@@ -116,25 +115,6 @@ func (a *app) checkOwner(dir datadir.Dir) error {
 			return fmt.Errorf("data directory %s belongs to user %d: run as that user or, after limpet install, with systemctl start %s",
 				dir, uid, a.name)
 		}
-	}
-	return nil
-}
-
-// checkStore keeps a server from starting without its rooms unnoticed: on the outdated embedded store after it has moved to Redis,
-// or on a database that was truncated, which SQLite would take for a new one.
-func (s *settings) checkStore(dir datadir.Dir) error {
-	last, err := dir.ReadState()
-	if ran := err == nil; !ran || s.redis != "" {
-		return nil
-	}
-	if last.Redis {
-		return fmt.Errorf("this server last kept its rooms in Redis: set --redis, or remove %s to use the embedded store",
-			dir.Path(datadir.StateFile))
-	}
-	const pageSize = 4096
-	database := dir.Path(datadir.Store, sqlitestore.FileName)
-	if info, err := os.Stat(database); err == nil && info.Size() < pageSize {
-		return fmt.Errorf("%s is truncated: restore a backup, or remove the file to start without rooms", database)
 	}
 	return nil
 }

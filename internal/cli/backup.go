@@ -64,7 +64,7 @@ func runBackup(ctx context.Context, args []string, std Streams) int {
 	defer stop()
 	file := f.Args()[0]
 	if err := sqlitestore.Backup(ctx, dir, file); err != nil {
-		return std.Status("backup", err)
+		return std.BackupStatus(err)
 	}
 	fmt.Fprintf(std.Out, "backed up %s to %s\n", dir, file)
 	return 0

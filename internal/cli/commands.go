@@ -48,6 +48,7 @@ func Operations(offline func(Command) Command) []Group {
 		{"Manage the SQLite store", []Command{
 			row("backup", "back up the store while it is in use", runBackup),
 			row("restore", "replace the store with a backup", runRestore),
+			row("repair-store", "check the store, and keep all that is readable", runRepairStore),
 			row("copy-store", "copy the store to Redis", runCopyStore),
 		}},
 		{"Deploy and upgrade", []Command{

@@ -28,6 +28,20 @@ func (p *Ports) Free() (string, error) {
 	return "", fmt.Errorf("no free port between %d and %d", lowPort, highPort)
 }
 
+// Avoid keeps Free and Take from using the port of an address on which something else is going to listen.
+func (p *Ports) Avoid(addr string) {
+	if _, port, err := net.SplitHostPort(addr); err == nil {
+		p.add(net.JoinHostPort("127.0.0.1", port))
+	}
+}
+
+func (p *Ports) add(addr string) {
+	if p.taken == nil {
+		p.taken = map[string]bool{}
+	}
+	p.taken[addr] = true
+}
+
 // Take checks that an address is free, by listening there for a moment.
 func (p *Ports) Take(addr string) error {
 	if p.taken[addr] {
@@ -43,10 +57,7 @@ func (p *Ports) Take(addr string) error {
 		return Cause(err)
 	}
 	_ = pc.Close()
-	if p.taken == nil {
-		p.taken = map[string]bool{}
-	}
-	p.taken[addr] = true
+	p.add(addr)
 	return nil
 }
 

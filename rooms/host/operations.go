@@ -32,6 +32,9 @@ func serveOperations(p *daemon.Wiring, local *sqlitestore.Store, h *engine.Host,
 	p.Ops.Warn("clock", cluster.Mesh.Clock().Wrong)
 	p.Ops.Warn("other stores", h.Health.CheckSplit)
 	p.Ops.Ready("store of the cluster", h.Health.CheckMajority)
+	if local != nil && restart.child == nil { // the host of an isolated kind leaves it to its parent
+		p.Parts.Add("store verification", func(ctx context.Context) error { return verifyStore(ctx, local, p.Log) })
+	}
 	if isolated != nil {
 		p.Ops.Ready("isolated kinds", isolated.ready)
 		p.Ops.HandleJSON("GET /v1/isolated", func(*http.Request) (any, error) {

@@ -18,6 +18,7 @@ import (
 // storeFlags select the store and its protection.
 type storeFlags struct {
 	redis, dir    string
+	sync          string
 	redisTLS      daemon.RedisTLS
 	maxBytes      int
 	allowEviction bool
@@ -26,6 +27,8 @@ type storeFlags struct {
 
 	local *sqlitestore.Store // set by open; nil with Redis
 }
+
+const syncAlways = "always"
 
 func (s *storeFlags) register(f *flags.Set) {
 	f.String(&s.redis, "redis", "", "URL",
@@ -38,6 +41,9 @@ func (s *storeFlags) register(f *flags.Set) {
 	s.redisTLS.Register(f)
 	f.String(&s.dir, "data", "", "DIR",
 		"SQLite store directory on a local disk; hosts on one machine can share it")
+	f.Choice(&s.sync, "sync", "second", "WHEN",
+		"when SQLite syncs to disk: every second, so that a power cut loses at most 2 s, or always, before it confirms a write",
+		"second", syncAlways)
 	f.Int(&s.maxBytes, "checkpoint-bytes", snapshot.DefaultMaxBytes, 4<<10, 8<<20,
 		"maximum checkpoint size, up to 8 MiB; larger ones are rejected and reported")
 	s.registerKeys(f)
@@ -84,6 +90,9 @@ func (s *storeFlags) check() error {
 	if (s.redis == "") == (s.dir == "") {
 		return errors.New("specify exactly one of --redis URL and --data DIR as the store")
 	}
+	if s.redis != "" && s.sync == syncAlways {
+		return errors.New("--sync always applies only to SQLite: in Redis, set appendfsync always")
+	}
 	return s.redisTLS.Check(s.redis)
 }
 
@@ -115,11 +124,12 @@ func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 		if build, ok := debug.ReadBuildInfo(); ok {
 			warnOfUntestedLibc(p.Log, build)
 		}
-		store, err := sqlitestore.Open(context.Background(), s.dir, sqlitestore.Config{MaxBytes: s.maxBytes})
+		store, err := sqlitestore.Open(context.Background(), s.dir, sqlitestore.Config{MaxBytes: s.maxBytes, SyncAlways: s.sync == syncAlways})
 		if err != nil {
 			return nil, daemon.BadSetting(err)
 		}
 		p.Defer(store.Shut)
+		p.Parts.Add("disk faults", func(ctx context.Context) error { return logDiskFaults(ctx, store, p.Log) })
 		s.local = store
 		return store, nil
 	}

@@ -40,6 +40,9 @@ func (s *Store) PutCopies(ctx context.Context, copies []snapshot.Copy) error {
 				return err
 			}
 		}
+		if s.damage.blocking.Load() {
+			return nil
+		}
 		return tx.Exec(expireCopies, s.clock(), copiesExpiredAtOnce+len(copies))
 	})
 	if err != nil {

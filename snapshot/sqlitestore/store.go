@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
@@ -225,7 +226,7 @@ func plain(err error) error {
 	case sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_PERM:
 		return fmt.Errorf("%s cannot be read and written, check its owner: %w", FileName, err)
 	case sqlite3.SQLITE_FULL:
-		return fmt.Errorf("%w: no disk space left: %w", snapshot.ErrFull, err)
+		return fmt.Errorf("%w: %w: %w", snapshot.ErrFull, syscall.ENOSPC, err)
 	}
 	return err
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/testkit/simdisk"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -30,14 +29,14 @@ func (s *simulation) fillDisk(r random) {
 	s.disturbDisk(r, f, d)
 }
 
-// lostKey reports whether a retry has found no room because that room closed while the store was full. Its host then discards
+// lostKey reports whether a retry has found no room because that room closed while Redis was full. Its host then discards
 // its idempotency keys, and must log that: see docs/guides/backend-api.md.
 func (h *history) lostKey(room string, retry response) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return retry.status == http.StatusNotFound && slices.ContainsFunc(h.lines, func(l line) bool {
 		discards := strings.Contains(l.text, "idempotency keys of a closing room were discarded")
-		full := strings.Contains(l.text, snapshot.ErrFull.Error()) || strings.Contains(l.text, "OOM ") // SQLite's, Redis's
+		full := strings.Contains(l.text, "OOM ")
 		return discards && full && mentions(l.text, `"`+room+`"`)
 	})
 }
@@ -79,7 +78,7 @@ const (
 	// keepSynced may lose any write since the last sync, and with it commits that were confirmed.
 	keepSynced survival = iota
 	// keepConfirmed has the kernel write back the log as far as hosts have learned of it, so that all guarantees hold. The
-	// commit in progress and the writes to the database itself are still dropped or torn.
+	// commit in progress and the writes to the database itself are still dropped or torn. Strict hosts get no such help.
 	keepConfirmed
 )
 
@@ -107,7 +106,7 @@ func (s *simulation) losePower(r random, keep survival) {
 	s.faultf("the power fails at write %d; the log is synced up to %d", old.disk.Position(), old.disk.Synced(walName))
 
 	dir := s.verifiedImage(old, old.promised())
-	if keep == keepConfirmed {
+	if keep == keepConfirmed && !old.strict {
 		mustWork(os.RemoveAll(dir))
 		old.disk.WriteBack(walName, old.lastAnswered())
 		dir = s.verifiedImage(old, old.lastAnswered())
@@ -121,9 +120,15 @@ func (s *simulation) losePower(r random, keep survival) {
 	}
 }
 
-// promised returns the position up to which the store promises that confirmed writes survive a power loss. With
-// synchronous=NORMAL, that is the last sync of the log.
-func (b *boot) promised() simdisk.Position { return b.disk.Synced(walName) }
+// promised returns the position up to which confirmed writes must survive a power loss: all but those of the last two seconds
+// in which any were confirmed, however slow the disk is.
+func (b *boot) promised() simdisk.Position {
+	mayLose := 2 * time.Second
+	if b.strict {
+		mayLose = 0
+	}
+	return max(b.disk.Synced(walName), b.writes.confirmedBefore(mayLose))
+}
 
 // verifiedImage returns a directory with an outcome of a power loss. It checks a copy, because reading recovers the files.
 func (s *simulation) verifiedImage(b *boot, durable simdisk.Position) string {

@@ -62,10 +62,12 @@ func (w logbooks) losePower(r random) {
 			}
 		})
 	}
-	time.Sleep(time.Second)
-	disk := s.sqlite.current().disk
-	disk.WriteBack(walName, disk.Position()) // the memberships survive
-	time.Sleep(r.between(0, 2*time.Second))
+	time.Sleep(r.between(2*time.Second, 4*time.Second)) // the memberships survive
+	if r.oneIn(2) {
+		s.faultf("syncs hang until the power fails")
+		s.sqlite.current().disk.Inject(simdisk.Fault{SyncTime: 10 * time.Second})
+		time.Sleep(r.between(2*time.Second, 5*time.Second))
+	}
 	s.losePower(r, keepSynced)
 	s.awaitReady()
 	stop()
@@ -107,7 +109,9 @@ type logbookEntry struct {
 	position     simdisk.Position
 }
 
-func (e logbookEntry) mayBeLost() bool { return e.boot.disk.IsOff() && e.position > e.boot.promised() }
+func (e logbookEntry) mayBeLost() bool {
+	return !e.boot.strict && e.boot.disk.IsOff() && e.position > e.boot.promised()
+}
 
 func (d *scribe) join() error {
 	ctx, cancel := context.WithTimeout(context.Background(), retryFor)

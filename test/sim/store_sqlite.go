@@ -37,6 +37,7 @@ type sqliteBackend struct {
 // and the shared memory of killed processes behind.
 type boot struct {
 	disk     *simdisk.Disk
+	strict   bool // its hosts run with --sync always
 	writes   *writeLog
 	observer *sqlitestore.Store // the checkers'
 
@@ -78,7 +79,7 @@ func (b *sqliteBackend) boot(dir string) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.boots = append(b.boots, &boot{disk: disk, writes: &writeLog{disk: disk}, observer: observer})
+	b.boots = append(b.boots, &boot{disk: disk, strict: b.s.Seed%4 == 0, writes: &writeLog{disk: disk}, observer: observer})
 	return nil
 }
 
@@ -174,7 +175,7 @@ func (c *sqliteConnection) open(ctx context.Context) (*sqlitestore.Store, error)
 	if c.store != nil {
 		return c.store, nil
 	}
-	s, err := sqlitestore.Open(ctx, c.boot.disk.Dir(), sqlitestore.Config{})
+	s, err := sqlitestore.Open(ctx, c.boot.disk.Dir(), sqlitestore.Config{SyncAlways: c.boot.strict})
 	if err != nil {
 		return nil, errors.Unwrap(err) // without the directory's name, which differs between runs
 	}

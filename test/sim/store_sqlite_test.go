@@ -18,3 +18,11 @@ func TestSQLite(t *testing.T) {
 		})
 	}
 }
+
+// With --sync always, all guarantees hold on whatever a power loss leaves.
+func TestStrictSyncs(t *testing.T) {
+	o := run(t, scenario{Seed: 4, Hosts: 2, Workloads: []string{"registers"}, Faults: []string{"power-loss"}})
+	if o.Counts["disk writes lost with the power"] == 0 || o.Counts["confirmed writes lost with the power"] > 0 {
+		t.Errorf("counts: %v", o.Counts)
+	}
+}

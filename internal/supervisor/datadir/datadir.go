@@ -45,6 +45,10 @@ type State struct {
 	URL     string `json:"url,omitempty"` // of the game's page, if it is known
 	Redis   bool   `json:"redis,omitempty"`
 	Nodes   []Node `json:"nodes"` // under serve the gateway, then the hosts
+	// RedisAt says which Redis that is, without credentials. Releases before 0.11.0 leave it empty.
+	RedisAt string `json:"redis_at,omitempty"`
+	// Unused is set until a host has reached the store. Until then, the server may still choose another.
+	Unused bool `json:"unused,omitempty"`
 	// Joined is set if the nodes belong to a cluster, and systemd runs them in place of serve.
 	Joined bool `json:"joined,omitempty"`
 }

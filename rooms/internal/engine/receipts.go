@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -34,7 +35,7 @@ func (r *room) archiveReceipts() {
 			r.archiving = nil
 			if err == nil {
 				r.actor.DropReceipts(w.count)
-			} else if ended && errors.Is(err, snapshot.ErrFull) { // closing rooms is how a full store frees space
+			} else if ended && acceptsOnlyCloses(err) {
 				r.discardReceipts(err)
 			}
 		default:
@@ -42,7 +43,7 @@ func (r *room) archiveReceipts() {
 		}
 	}
 	list := r.actor.Archivable(ended || r.save.IsRejected())
-	if ended && (r.save.IsRejected() || errors.Is(r.host.Health.Err(), snapshot.ErrFull)) {
+	if ended && (r.save.IsRejected() || acceptsOnlyCloses(r.host.Health.Err())) {
 		list = r.actor.Receipts() // only the tombstone can make them durable
 	}
 	if len(list) == 0 {
@@ -57,6 +58,12 @@ func (r *room) archiveReceipts() {
 	})
 }
 
+// acceptsOnlyCloses reports whether err comes from a full store in which closing rooms frees space, as in Redis. On a full disk,
+// a tombstone needs space like any other write, so discarding receipts would gain nothing.
+func acceptsOnlyCloses(err error) bool {
+	return errors.Is(err, snapshot.ErrFull) && !errors.Is(err, syscall.ENOSPC)
+}
+
 func (r *room) discardReceipts(why error) {
 	n := len(r.actor.Receipts())
 	if n == 0 {
@@ -68,13 +75,13 @@ func (r *room) discardReceipts(why error) {
 }
 
 // writeStored archives the receipts of a room that no host runs, ahead of its tombstone. A room that cannot be read, or
-// whose store is full, is closed without them.
+// whose store accepts only closes, is closed without them.
 func (s *receiptArchives) writeStored(ctx context.Context, l snapshot.LoadResult) error {
 	list, err := storedReceipts(l)
 	if err == nil && len(list) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
-		if err = s.write(ctx, l.Claim.Room, list); !errors.Is(err, snapshot.ErrFull) {
+		if err = s.write(ctx, l.Claim.Room, list); !acceptsOnlyCloses(err) {
 			return err
 		}
 	}

@@ -30,6 +30,9 @@ const (
 	partialDir = ".partial"
 )
 
+// ErrIncomplete means that Write has written a backup that may lack rooms. It is kept, but makes no other expire.
+var ErrIncomplete = errors.New("the last backup may be incomplete")
+
 // Config configures a Scheduler.
 type Config struct {
 	Settings
@@ -104,9 +107,13 @@ func (s *Scheduler) Run(ctx context.Context, ready <-chan struct{}) error {
 		}
 		s.survey()
 		var failure string
-		if err == nil {
+		switch {
+		case err == nil:
 			backoff = 0
-		} else {
+		case errors.Is(err, ErrIncomplete):
+			failure, backoff = err.Error(), 0
+			s.cfg.Log.Error().Err(err).Msg("backed up a damaged store")
+		default:
 			failure, backoff = err.Error(), min(max(2*backoff, firstRetry), s.cfg.Every)
 			s.cfg.Log.Error().Err(err).Stringer("retry_in", backoff).Msg("scheduled backup failed")
 		}
@@ -161,8 +168,9 @@ func (s *Scheduler) backUp(ctx context.Context) (thinned bool, err error) {
 	}
 	began, file := time.Now(), filepath.Join(partial, "backup.tar.gz")
 	final := s.cfg.Dir.BackupPath(s.now())
-	if err := s.write(ctx, file, disk.reserve); err != nil {
-		return thinned, err
+	outcome := s.write(ctx, file, disk.reserve)
+	if outcome != nil && !errors.Is(outcome, ErrIncomplete) {
+		return thinned, outcome
 	}
 	// The new backup must survive a power failure before an old one goes.
 	if err := errors.Join(os.Rename(file, final), syncDir(filepath.Dir(final))); err != nil {
@@ -174,11 +182,14 @@ func (s *Scheduler) backUp(ctx context.Context) (thinned bool, err error) {
 		return thinned, err
 	}
 	if len(all) == 0 || all[0].Path != final { // the clock has been set back meanwhile, so the order is unreliable
-		return thinned, nil
+		return thinned, outcome
 	}
 	kept, expired := expire(all, s.now(), s.cfg.Keep)
+	if outcome != nil {
+		kept, expired = all, nil
+	}
 	excess := thin(kept, s.cfg.Limit.of(disk.size), s.cfg.Keep)
-	return thinned || len(excess) > 0, remove(append(expired, excess...))
+	return thinned || len(excess) > 0, errors.Join(outcome, remove(append(expired, excess...)))
 }
 
 // write writes a backup, unless it takes too long or the disk's free space falls below reserve.

@@ -1,0 +1,202 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// checkStore keeps a server from starting on a store that lacks its rooms. Players would get new profiles there, which
+// could never be merged with their old ones.
+func (s *settings) checkStore(dir datadir.Dir) error {
+	last, err := dir.ReadState()
+	ran := err == nil && !last.Unused
+	switch {
+	case s.redis == "" && !ran:
+		return nil
+	case s.redis == "" && last.Redis:
+		return fmt.Errorf("this server last kept its rooms in Redis: set --redis, or remove %s to use the embedded store",
+			dir.Path(datadir.StateFile))
+	case s.redis == "":
+		return checkDatabase(dir)
+	case ran && last.Redis:
+		return s.checkOtherRedis(dir, last.RedisAt)
+	}
+	return s.checkCopy(dir, ran)
+}
+
+func databaseIn(dir datadir.Dir) string { return dir.Path(datadir.Store, sqlitestore.FileName) }
+
+// checkDatabase rejects a database that SQLite would take for a new one.
+func checkDatabase(dir datadir.Dir) error {
+	const pageSize = 4096
+	what := "missing"
+	switch info, err := os.Stat(databaseIn(dir)); {
+	case errors.Is(err, os.ErrNotExist):
+	case err == nil && info.Size() < pageSize:
+		what = "truncated"
+	default:
+		return err
+	}
+	return fmt.Errorf("%s is %s: restore a backup, or remove %s and %s to start without rooms", databaseIn(dir), what,
+		dir.Path(datadir.Store), dir.Path(datadir.StateFile))
+}
+
+// checkOtherRedis rejects a move from one Redis to another that is empty. The same Redis may be down: the hosts wait for it.
+func (s *settings) checkOtherRedis(dir datadir.Dir, last string) error {
+	if last == redisLocation(s.redis) {
+		return nil
+	}
+	return s.withRedis(func(ctx context.Context, target *redisstore.Store) error {
+		if last == "" { // 0.10.0 did not record it, so this is probably the same
+			if used, err := target.Used(ctx); used || err != nil {
+				return nil
+			}
+			last = "another"
+		}
+		if found, err := hasRooms(ctx, target); found || err != nil {
+			return err
+		}
+		return fmt.Errorf("it has no rooms, and this server last used %s: copy that Redis, or remove %s to start without its rooms",
+			last, dir.Path(datadir.StateFile))
+	})
+}
+
+// checkCopy rejects a Redis without the rooms of the embedded store. If the server last ran on that store, the copy must
+// also have the room that started last there, which an earlier trial has not.
+func (s *settings) checkCopy(dir datadir.Dir, ranOnIt bool) error {
+	if absent(databaseIn(dir)) {
+		return nil
+	}
+	wayOut := fmt.Sprintf("stop the server and run limpet copy-store, or move %s away to start without its rooms", dir.Path(datadir.Store))
+	latest, err := latestClaim(dir.Path(datadir.Store))
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, wayOut)
+	}
+	if latest.Epoch == 0 {
+		return nil
+	}
+	return s.withRedis(func(ctx context.Context, target *redisstore.Store) error {
+		copied, err := hasRooms(ctx, target)
+		if copied && ranOnIt {
+			copied, err = hasClaim(ctx, target, latest)
+		}
+		if copied || err != nil {
+			return err
+		}
+		return errors.New("it has no current copy of the embedded store: " + wayOut)
+	})
+}
+
+// latestClaim returns the claim with the highest epoch among the open rooms of an embedded store, or the zero value.
+func latestClaim(dir string) (latest snapshot.Claim, err error) {
+	ctx := context.Background()
+	store, err := sqlitestore.OpenReadOnly(ctx, dir, sqlitestore.Config{})
+	if err != nil {
+		return latest, err
+	}
+	err = eachOpenRoom(ctx, store, func(c snapshot.Claim) bool {
+		if c.Epoch > latest.Epoch {
+			latest = c
+		}
+		return true
+	})
+	return latest, errors.Join(err, store.Damage(), store.Shut())
+}
+
+func hasRooms(ctx context.Context, store snapshot.Store) (found bool, err error) {
+	err = eachOpenRoom(ctx, store, func(snapshot.Claim) bool {
+		found = true
+		return false
+	})
+	return found, err
+}
+
+// hasClaim reports whether a store has a room at that claim, or later.
+func hasClaim(ctx context.Context, store snapshot.Store, c snapshot.Claim) (bool, error) {
+	loaded, err := store.Load(ctx, []wire.RoomID{c.Room})
+	if err != nil {
+		return false, err
+	}
+	if errors.Is(loaded[0].Err, snapshot.ErrUnknown) {
+		return false, loaded[0].Err
+	}
+	return loaded[0].Claim.Epoch >= c.Epoch, nil
+}
+
+// eachOpenRoom calls f until that returns false.
+func eachOpenRoom(ctx context.Context, store snapshot.Store, f func(snapshot.Claim) bool) error {
+	for cursor := ""; ; {
+		page, next, err := store.List(ctx, cursor, 1000)
+		for _, e := range page {
+			if !e.Closed && !f(e.Claim) {
+				return nil
+			}
+		}
+		if err != nil || next == "" {
+			return err
+		}
+		cursor = next
+	}
+}
+
+// withRedis calls f with the Redis of the settings, and names that in errors. Each call of the store has its default timeout.
+func (s *settings) withRedis(f func(context.Context, *redisstore.Store) error) error {
+	redisstore.LogClient(zerolog.Nop())
+	files := daemon.RedisTLS{CA: s.hostSetting("redis-ca"), Cert: s.hostSetting("redis-cert"), Key: s.hostSetting("redis-key")}
+	tls, err := files.Open(certs.Watch{Log: zerolog.Nop(), What: "redis"})
+	if err != nil {
+		return err
+	}
+	store, err := redisstore.New(s.redis, redisstore.Config{TLS: tls})
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(f(context.Background(), store), store.Shut()); err != nil {
+		return fmt.Errorf("cannot move to the Redis at %s: %w", redisLocation(s.redis), err)
+	}
+	return nil
+}
+
+// hostSetting returns the value that the hosts get for a flag that serve does not have.
+func (s *settings) hostSetting(name string) string {
+	for i, arg := range slices.Backward(s.hostArgs) {
+		switch _, value, joined := strings.Cut(arg, "="); {
+		case flagName(arg) != name:
+		case joined:
+			return value
+		case i+1 < len(s.hostArgs):
+			return s.hostArgs[i+1]
+		}
+	}
+	return variable(name)
+}
+
+// redisLocation returns the parts of a URL that select the data, without credentials. It is empty if the URL is, or is invalid.
+func redisLocation(url string) string {
+	o, set, err := redisstore.ParseURL(url)
+	if err != nil {
+		return ""
+	}
+	at := fmt.Sprintf("%s/%d", strings.Join(slices.Sorted(slices.Values(o.Addrs)), ","), o.DB)
+	if o.MasterName != "" {
+		at += " master_name=" + o.MasterName
+	}
+	if set.Prefix != "" {
+		at += " prefix=" + set.Prefix
+	}
+	return at
+}

@@ -1,0 +1,83 @@
+//go:build integration && linux
+
+package serve
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/wire"
+)
+
+func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
+	ctx, dir := wait.Context(t), datadir.Dir(t.TempDir())
+	url, redis := storetest.StartRedis(t)
+	expect := func(when, url, refusal string) {
+		t.Helper()
+		err := (&settings{redis: url}).checkStore(dir)
+		if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+			t.Errorf("%s: got %v, want %q", when, err, refusal)
+		}
+	}
+	play := func(nonce snapshot.Nonce) {
+		s, err := sqlitestore.Open(ctx, dir.Path(datadir.Store), sqlitestore.Config{})
+		must(t, err)
+		_, err = s.Claim(ctx, []snapshot.ClaimRequest{{Room: "profile/ann", Holder: "h#1/1", Nonce: nonce, Mode: wire.ModeJoinOrCreate}})
+		must(t, errors.Join(err, s.Shut()))
+	}
+	copyTo := func(url string) {
+		must(t, sqlitestore.Export(ctx, dir.Path(datadir.Store), func(from storedump.Source) error {
+			_, _, err := redisstore.Import(ctx, url, redisstore.Config{}, from, func(storedump.Progress) {})
+			return err
+		}))
+	}
+	expect("a new server", url, "")
+	must(t, dir.WriteState(datadir.State{Unused: true}))
+	expect("after a first start that failed", "", "")
+	must(t, dir.WriteState(datadir.State{}))
+	expect("without its database", "", "is missing")
+	play(1)
+	expect("without a copy", url, "copy-store")
+	copyTo(url)
+	play(2)
+	expect("with a trial copy", url, "copy-store")
+	copyTo(url)
+	expect("with a copy", url, "")
+	must(t, os.Remove(dir.Path(datadir.StateFile)))
+	expect("restored on a new machine", url+"/1", "copy-store")
+
+	must(t, dir.WriteState(datadir.State{Redis: true}))
+	expect("another Redis than that of 0.10.0", url+"/1", "has no rooms")
+	must(t, dir.WriteState(datadir.State{Redis: true, RedisAt: redisLocation(url)}))
+	expect("another database", url+"/1", "has no rooms")
+	expect("another prefix", url+"?prefix=other", "has no rooms")
+	copyTo(url + "/1")
+	expect("another Redis with the rooms", url+"/1", "")
+	redis.Kill()
+	expect("the same Redis, which is down", url+"/0", "")
+	expect("another Redis, which is down", url+"/1", "cannot move")
+}
+
+func TestGivenPortsAreNotReusedForChildren(t *testing.T) {
+	dir := datadir.Dir(t.TempDir())
+	s, err := newSettings("serve", "")
+	must(t, err)
+	s.hosts = 1
+	last, err := pickAddresses(s, dir)
+	must(t, errors.Join(err, dir.WriteState(datadir.State{Nodes: last})))
+	s.ops, s.listen = last[1].Link, strings.TrimPrefix(last[1].Ops, "127.0.0.1")
+	nodes, err := pickAddresses(s, dir)
+	must(t, err)
+	if host := nodes[1]; host.Link == last[1].Link || host.Ops == last[1].Ops {
+		t.Errorf("with --ops %s and --listen %s: %+v", s.ops, s.listen, nodes)
+	}
+}
