@@ -69,7 +69,8 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 	var secret []byte
 	if err = v.check(s); err == nil && m.joins() {
 		secret, err = m.secret(v.data, r.Force)
-	} else if err == nil {
+	}
+	if hasStore := !m.joins() || s.redis != ""; err == nil && hasStore {
 		err = s.checkStore(v.data)
 	}
 	if err == nil && !r.Force {

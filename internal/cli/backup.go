@@ -84,6 +84,7 @@ func runRestore(ctx context.Context, args []string, std Streams) int {
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	deleted := DeletionsIn(ctx, dir, std.Err)
 	kept, err := sqlitestore.Restore(ctx, f.Args()[0], dir)
 	if err != nil {
 		return std.Status("restore", err)
@@ -92,5 +93,5 @@ func runRestore(ctx context.Context, args []string, std Streams) int {
 	if kept != "" {
 		fmt.Fprintf(std.Out, "the previous store is kept as %s\n", kept)
 	}
-	return 0
+	return std.Status("restore", AddDeletions(ctx, dir, deleted, std.Out))
 }
