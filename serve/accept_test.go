@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
@@ -36,6 +37,19 @@ func TestRetiringAKind(t *testing.T) {
 	if strings.Contains(out, "ACCEPT") || strings.Contains(out, "intended") {
 		t.Errorf("install halts, or the service's reloads would accept the finding too:\n%s", out)
 	}
+}
+
+func TestShorterRetentionHaltsAReload(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1"})
+	m.serve("--hosts", "1")
+	ann := m.join(client.NewGuest, 0)
+	ann.play("v1", "")
+	ann.save()
+	m.upload("next", variant{Version: "v2", KeepFor: time.Hour})
+	m.run(1, "KeepFor is only 1h0m0s: 0 that are idle for that long already, and 1 more", "reload", "--watch-for", "1ms", "next")
+	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms", "next", "--accept", "expired:count")
+	m.run(0, "deploy v2, after v1", "data", "changes")
 }
 
 func TestRenamedFieldIsNotReadAsZero(t *testing.T) {

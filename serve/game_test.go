@@ -29,6 +29,8 @@ type variant struct {
 	OneWay       bool   `json:",omitempty"`
 	Renames      bool   `json:",omitempty"` // a sale has an Ask instead of a Price
 	Forgets      bool   `json:",omitempty"` // it has no place for the count
+
+	KeepFor time.Duration `json:",omitempty"`
 }
 
 const variantBytes = 256
@@ -86,6 +88,7 @@ func (v variant) run() {
 		}
 		return c
 	}}
+	kind.KeepFor = v.KeepFor
 	host.HandleFunc("GET /route", func(w http.ResponseWriter, r *http.Request) {
 		if resp, err := host.Backend(r).Get("/api/v1/rooms"); err == nil {
 			_, _ = fmt.Fprint(w, "route ", v.Version, " ", resp.StatusCode)

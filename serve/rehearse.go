@@ -74,6 +74,14 @@ func (srv *server) rehearse(ctx context.Context, next build, r reloadRequest, ou
 			return err
 		}
 	}
+	for _, kind := range slices.Sorted(maps.Keys(found.expiries)) {
+		text := fmt.Sprintf("build %s %s", next.Version, found.expiries[kind])
+		if r.Undo {
+			out.printf("%s", text)
+		} else {
+			findings = append(findings, judge.New(api.Expired, kind, text))
+		}
+	}
 	var lost loss.Tally
 	for room, names := range found.lost {
 		lost.Add(room, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(before.lost[room], name) }))
@@ -123,6 +131,8 @@ type rehearsal struct {
 	rooms  int
 	broken map[string]string   // the errors of the rooms that do not load
 	lost   map[string][]string // by room, the data that the build has no place for
+
+	expiries loss.Expiries
 }
 
 func (srv *server) rehearsalOf(ctx context.Context, b build) (rehearsal, error) {
@@ -135,16 +145,18 @@ func (srv *server) rehearsalOf(ctx context.Context, b build) (rehearsal, error) 
 		}
 	}
 	raw, err := srv.offline(ctx, b, args...)
-	found := rehearsal{broken: map[string]string{}, lost: map[string][]string{}}
+	found := rehearsal{broken: map[string]string{}, lost: map[string][]string{}, expiries: loss.Expiries{}}
 	for line := range bytes.Lines(raw) {
 		var r struct {
 			Room, Error string
 			OK          *bool
 			Lost        []string
+			Expiry      *loss.Expiry
 		}
 		if json.Unmarshal(textfile.FindJSON(line, `{"room":`), &r) != nil || r.OK == nil {
 			continue // the game's own output
 		}
+		found.expiries.Add(r.Room, r.Expiry)
 		if found.rooms++; len(r.Lost) > 0 {
 			found.lost[r.Room] = r.Lost
 		} else if !*r.OK {

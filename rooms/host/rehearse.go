@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
@@ -13,6 +15,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
+	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -32,6 +36,8 @@ type rehearsal struct {
 	Version uint32      `json:"state_version"`
 	Bytes   int         `json:"bytes"`
 	Entries int         `json:"journal_entries,omitempty"`
+
+	Expiry *loss.Expiry `json:"expiry,omitempty"`
 }
 
 // rehearse loads every room of a store into this program, without claiming or writing anything.
@@ -40,11 +46,14 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	var asJSON, others bool
 	f := flags.New(program,
 		"Loads every stored room into this program, read-only, and lists those that fail and the stored data that "+
-			"the program has no place for. Exits with status 1 if there are any. limpet rehearse --roomd PACKAGE-OR-BINARY uses another program, such as your game.")
+			"the program has no place for. Exits with status 1 if there are any. Also counts the rooms that a shorter KeepFor would delete. "+
+			"limpet rehearse --roomd PACKAGE-OR-BINARY uses another program, such as your game.")
 	f.Out, f.Err = out, errOut
 	s.register(f)
 	f.Bool(&asJSON, "json", "print one JSON line per room")
 	f.Bool(&others, "other-kinds", "skip rooms of kinds that this program does not serve")
+	var forecast retention.Forecast
+	f.Duration(&forecast.Default, "keep-rooms", 0, 0, 10*365*24*time.Hour, "the hosts' retention for kinds without KeepFor; 0 is forever")
 	if status, ok := f.Parse(args); !ok {
 		return status
 	}
@@ -56,16 +65,24 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 		return f.Bad(err)
 	}
 	defer store.Shut()
+	if forecast.Running, err = repair.Retention(context.Background(), store); err != nil {
+		fmt.Fprintf(errOut, "%s: the running build's retention is unknown: %v\n", program, err)
+	}
+	expiries := loss.Expiries{}
 	all, bad, passed := 0, 0, 0
 	var lost loss.Tally
 	err = eachStored(context.Background(), store, func(room wire.RoomID, l snapshot.LoadResult) error {
-		_, served := kinds[room.Kind()]
+		k, served := kinds[room.Kind()]
 		if !served && others {
 			passed++
 			return nil
 		}
 		all++
 		r := rehearseRoom(kinds, room, l)
+		if served {
+			r.Expiry = forecast.Of(&k, l, time.Now())
+			expiries.Add(string(room), r.Expiry)
+		}
 		if lost.Add(string(room), r.Lost); r.broken() {
 			bad++
 		}
@@ -77,6 +94,9 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	}
 	if !asJSON {
 		fmt.Fprintf(out, "%d rooms, %d would not load, %d of other kinds skipped\n", all, bad, passed)
+		for _, kind := range slices.Sorted(maps.Keys(expiries)) {
+			fmt.Fprintf(out, "this build %s\n", expiries[kind])
+		}
 		if lost.Rooms > 0 {
 			fmt.Fprintf(out, "%s\n%s\n", &lost, loss.Advice)
 		}

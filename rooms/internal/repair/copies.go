@@ -97,7 +97,7 @@ func (k *Keeper) add(ctx context.Context, c Copy, have []entry, lifetime time.Du
 	if n := len(have); n > 0 && !at.After(have[n-1].Time) { // their order must not depend on the hosts' clocks
 		at = have[n-1].Time.Add(time.Millisecond)
 	}
-	saved, err := savedAt(c.StoredCopy)
+	saved, err := SavedAt(c.StoredCopy)
 	if err != nil || saved.After(at) { // another build may be able to read it
 		saved = at
 	}

@@ -130,8 +130,8 @@ func OpenState(state []byte) (at time.Time, body []byte, err error) {
 	return time.UnixMilli(int64(binary.BigEndian.Uint64(state))), state[8:], nil
 }
 
-// savedAt returns the time of a room's last write.
-func savedAt(c api.StoredCopy) (time.Time, error) {
+// SavedAt returns the time of a room's last write.
+func SavedAt(c api.StoredCopy) (time.Time, error) {
 	if n := len(c.Journal.Entries); n > 0 {
 		last, err := actor.DecodeEntry(0, c.Journal.Entries[n-1])
 		return last.Now, err
