@@ -24,10 +24,12 @@ Changes are shown and confirmed first. Reading needs the drain role, changing th
 // dataCommand is one run of limpet data.
 type dataCommand struct {
 	opsFlags
-	std Streams
+	std  Streams
+	name string // of the subcommand
 
-	where, field, from         string
-	yes, dryRun, force, noScan bool
+	where, field, from, before, only string
+	yes, dryRun, force, noScan       bool
+	keepGains                        bool
 }
 
 // dataSubcommand describes what a subcommand takes.
@@ -42,7 +44,8 @@ var dataSubcommands = map[string]dataSubcommand{
 	"export":      {1, 1, "where field from", (*dataCommand).export},
 	"set":         {3, 3, "yes dry-run force", (*dataCommand).set},
 	"import":      {1, 2, "field yes dry-run force", (*dataCommand).importFile},
-	"restore":     {1, 1, "where field from yes dry-run force", (*dataCommand).restore},
+	"changes":     {0, 1, "", (*dataCommand).changes},
+	"restore":     {1, 1, "where field from before only keep-gains yes dry-run force", (*dataCommand).restore},
 	"undo":        {1, 1, "where field yes dry-run force", (*dataCommand).undo},
 	"export-user": {1, 1, "", (*dataCommand).exportUser},
 	"delete-user": {1, 1, "yes dry-run force no-scan", (*dataCommand).deleteUser},
@@ -61,8 +64,16 @@ func runData(ctx context.Context, args []string, std Streams) int {
 		_, err := document.ParsePath(s)
 		return err
 	})
-	f.String(&d.from, "from", "", "SOURCE", "a backup or an export; an age such as 1d, for a scheduled backup; an archived room; "+
-		"or kept, for what a host has kept in a deploy")
+	f.String(&d.from, "from", "", "SOURCE", "a time, such as 1d or 2030-01-02T15:04; the file of a backup or an export; or an archived room")
+	f.String(&d.before, "before", "", "ID", "with restore: take back what this deploy or command has changed")
+	f.String(&d.only, "only", "", "WHAT", "restore only rooms that are gone, or with --before only losses: numbers that fell, and what was removed",
+		func(s string) error {
+			if s != onlyGone && s != onlyLosses {
+				return fmt.Errorf("%q: want %s or %s", s, onlyGone, onlyLosses)
+			}
+			return nil
+		})
+	f.Bool(&d.keepGains, "keep-gains", "with --before: the field's numbers are amounts, so keep what was earned and spent after that deploy")
 	f.Bool(&d.dryRun, "dry-run", "only show the changes")
 	f.Bool(&d.yes, "yes", "skip the confirmation prompt")
 	f.Bool(&d.force, "force", "replace the state even if it has changed since it was read, or delete a user who has no data")
@@ -75,12 +86,13 @@ func runData(ctx context.Context, args []string, std Streams) int {
 		return f.Bad(err)
 	}
 	sub := dataSubcommands[name]
+	d.name = name
 	if len(operands) < sub.least || len(operands) > sub.most {
 		i := slices.IndexFunc(subcommandsOf["data"], func(c subcommand) bool { return c.name == name })
 		return f.Bad(fmt.Errorf("want %s", subcommandsOf["data"][i].usage()))
 	}
 	for flag, set := range map[string]bool{"where": d.where != "", "field": d.field != "", "from": d.from != "", "dry-run": d.dryRun,
-		"force": d.force, "no-scan": d.noScan} {
+		"force": d.force, "no-scan": d.noScan, "before": d.before != "", "only": d.only != "", "keep-gains": d.keepGains} {
 		if set && !slices.Contains(strings.Fields(sub.flags), flag) {
 			return f.Bad(fmt.Errorf("--%s does not apply to %s", flag, name))
 		}

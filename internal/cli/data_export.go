@@ -33,9 +33,9 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 	if err != nil {
 		return err
 	}
-	var scanned, found, failed int
-	var unknown []string
-	seen := &nameSet{seed: maphash.MakeSeed()} // Redis may list a room twice
+	var scanned, found int
+	var unknown, failed []string
+	seen := newNameSet() // Redis may list a room twice
 	for told := time.Now(); ; {
 		page, err := admin.ScanStates.Call(ctx, &d.Client, o)
 		for n := 1; err != nil && o.After != "" && n < scanAttempts && retry.Sleep(ctx, time.Second); n++ {
@@ -52,12 +52,13 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 		}
 		for _, f := range page.Failed {
 			d.notef("%s: %s", f.Room, f.Error)
+			failed = append(failed, f.Room)
 		}
 		if o.After == "" {
 			unknown = page.Unknown
 		}
 		unknown = slices.DeleteFunc(unknown, func(name string) bool { return !slices.Contains(page.Unknown, name) })
-		scanned, found, failed = scanned+page.Scanned, found+len(page.Rooms), failed+len(page.Failed)
+		scanned, found = scanned+page.Scanned, found+len(page.Rooms)
 		if o.After = page.Next; o.After == "" {
 			break
 		}
@@ -66,10 +67,10 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 			d.notef("%s read, %d selected", counted(scanned, "room"), found)
 		}
 	}
-	if len(unknown) > 0 && scanned > failed {
+	if len(unknown) > 0 && scanned > len(failed) {
 		d.notef("no room has %s; limpet data export %s shows the fields", strings.Join(unknown, " or "), o.Kind)
 	}
-	if d.notef("%d of %s", found, counted(scanned, "stored room")); failed > 0 {
+	if d.notef("%d of %s", found, counted(scanned, "stored room")); len(failed) > 0 {
 		return &skippedError{failed}
 	}
 	return nil
@@ -79,6 +80,15 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 type nameSet struct {
 	seed    maphash.Seed
 	buckets [4096][]uint64 // each sorted
+}
+
+func newNameSet() *nameSet { return &nameSet{seed: maphash.MakeSeed()} }
+
+// has reports whether name was added.
+func (s *nameSet) has(name string) bool {
+	h := maphash.String(s.seed, name)
+	_, found := slices.BinarySearch(s.buckets[h%uint64(len(s.buckets))], h)
+	return found
 }
 
 // add reports whether name is new.
@@ -93,9 +103,9 @@ func (s *nameSet) add(name string) bool {
 }
 
 // skippedError ends a scan that was complete but for some rooms.
-type skippedError struct{ rooms int }
+type skippedError struct{ rooms []string }
 
-func (e *skippedError) Error() string { return counted(e.rooms, "room") + " could not be read" }
+func (e *skippedError) Error() string { return counted(len(e.rooms), "room") + " could not be read" }
 
 // printLines prints rooms as JSON lines.
 func (d *dataCommand) printLines(rooms []api.Exported) error {
@@ -146,12 +156,12 @@ func (d *dataCommand) export(ctx context.Context, operands []string) error {
 		return err
 	}
 	defer from.close()
-	state, err := from.get(ctx, room)
+	state, err := from.get(ctx, room, d.field)
 	if err != nil {
 		return err
 	}
-	d.noteLost(state)
-	return PrintJSON(d.std.Out, newBaseWriter(d.std.Out).file(state))
+	d.noteLost(state.Exported)
+	return PrintJSON(d.std.Out, newBaseWriter(d.std.Out).file(state.Exported))
 }
 
 func (d *dataCommand) noteLost(s api.Exported) {

@@ -4,18 +4,20 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -27,10 +29,22 @@ import (
 // errNotInSource means that a source does not have a room.
 var errNotInSource = errors.New("no earlier state of this room")
 
-// source has states of rooms. get is safe for concurrent use.
+// source has states of rooms.
 type source struct {
-	get   func(ctx context.Context, room string) (api.Exported, error)
-	close func()
+	// get returns a room's state, or one field of it. It is safe for concurrent use.
+	get func(ctx context.Context, room, field string) (earlier, error)
+	// rooms lists its rooms of the kind. It is nil if the states are copies in the cluster's store.
+	rooms   func(ctx context.Context, visit func([]string)) error
+	since   time.Time // rooms that are unchanged since then need no restore
+	archive string    // the archived room that stands for any room
+	close   func()
+}
+
+// earlier is a state, and the copy or backup of the whole room that has it, if there is one.
+type earlier struct {
+	api.Exported
+	key    string
+	backup *api.StoredCopy
 }
 
 // openSource opens what --from names. Without it, the source is the current state.
@@ -48,55 +62,23 @@ func (d *dataCommand) openSource(ctx context.Context, kind string) (source, erro
 	if name == "" || name == api.FromKept {
 		return d.clusterSource(name, ""), nil
 	}
-	age, err := parseAge(name)
+	at, err := flags.ParseTime(name, time.Now())
 	if err != nil {
-		return source{}, fmt.Errorf("--from %s: no such file, and neither an age such as 1d, an archived room, nor kept", name)
+		return source{}, fmt.Errorf("--from: no such file or archived room, and not a time: %w", err)
 	}
-	if name, err = d.scheduledBackup(age); err != nil {
-		return source{}, err
-	}
-	return d.openFile(ctx, name, kind)
+	return d.openTime(ctx, at, kind)
 }
 
 // clusterSource reads the cluster's own store. If archive is set, it stands for every room.
 func (d *dataCommand) clusterSource(from, archive string) source {
-	return source{close: func() {}, get: func(ctx context.Context, room string) (api.Exported, error) {
-		o := api.ExportOrder{Room: room, Field: d.field, From: from}
-		if archive != "" {
-			o.Room = archive
-		}
-		s, err := admin.ExportState.Call(ctx, &d.Client, o)
+	return source{archive: archive, close: func() {}, get: func(ctx context.Context, room, field string) (earlier, error) {
+		s, err := admin.ExportState.Call(ctx, &d.Client, api.ExportOrder{Room: cmp.Or(archive, room), Field: field, From: from})
 		if from != "" && admin.IsNotFound(err) {
 			err = fmt.Errorf("%w is kept", errNotInSource)
 		}
 		s.Room = room
-		return s, err
+		return earlier{Exported: s}, err
 	}}
-}
-
-// scheduledBackup returns the newest backup that has at least the given age.
-func (d *dataCommand) scheduledBackup(age time.Duration) (string, error) {
-	local, err := d.program.local(d.data)
-	if err != nil {
-		return "", err
-	}
-	var all []datadir.Backup
-	if local.Store != "" && len(d.URLs) > 0 && slices.Contains(local.Ops, strings.TrimSuffix(d.URLs[0], "/")) {
-		if all, err = datadir.Dir(filepath.Dir(local.Store)).Backups(); err != nil {
-			return "", err
-		}
-	}
-	if len(all) == 0 {
-		return "", errors.New("found no scheduled backups of this cluster: run this on its server, with --data DIR if necessary, or name a file")
-	}
-	for _, b := range all {
-		if time.Since(b.Time) >= age {
-			d.notef("using the backup of %s", b.Time.Local().Format(time.DateTime))
-			return b.Path, nil
-		}
-	}
-	oldest := all[len(all)-1]
-	return "", fmt.Errorf("no backup is that old; the oldest, of %s, is %s", oldest.Time.Local().Format(time.DateTime), oldest.Path)
 }
 
 func (d *dataCommand) openFile(ctx context.Context, name, kind string) (source, error) {
@@ -114,44 +96,78 @@ func (d *dataCommand) openFile(ctx context.Context, name, kind string) (source, 
 	if !isArchive && !bytes.HasPrefix(head, []byte("SQLite format 3")) {
 		return d.openExport(name, kind)
 	}
+	return d.openStore(ctx, "the backup "+name, kind, func(ctx context.Context, dir string) error {
+		file := name
+		if isArchive {
+			file = filepath.Join(dir, "backup.db")
+			defer func() { _ = os.Remove(file) }()
+			if err := extractStore(in, file); err != nil {
+				return err
+			}
+		}
+		_, err := sqlitestore.Restore(ctx, file, dir) // which verifies it
+		return err
+	})
+}
+
+// openStore opens the store that fetch writes to a temporary directory.
+func (d *dataCommand) openStore(ctx context.Context, what, kind string, fetch func(ctx context.Context, dir string) error) (source, error) {
 	dir, err := os.MkdirTemp("", "limpet-backup-")
 	if err != nil {
 		return source{}, err
 	}
-	store, err := openBackup(ctx, name, in, isArchive, dir)
+	b := backupSource{dataCommand: d, kind: kind}
+	if err = fetch(ctx, dir); err == nil {
+		b.store, err = sqlitestore.OpenReadOnly(ctx, dir, sqlitestore.Config{})
+	}
 	if err != nil {
-		return source{}, errors.Join(fmt.Errorf("read the backup %s: %w", name, err), os.RemoveAll(dir))
+		return source{}, errors.Join(fmt.Errorf("read %s: %w", what, err), os.RemoveAll(dir))
 	}
-	get := func(ctx context.Context, room string) (api.Exported, error) {
-		all, err := store.Load(ctx, []wire.RoomID{wire.RoomID(room)})
-		if err != nil {
-			return api.Exported{}, err
-		}
-		l := all[0]
-		if l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) || l.Err == nil && l.Data == nil && len(l.Journal.Entries) == 0 {
-			return api.Exported{}, fmt.Errorf("%w is in the backup", errNotInSource)
-		} else if l.Err != nil {
-			return api.Exported{}, l.Err
-		}
-		return admin.ExportState.Call(ctx, &d.Client, api.ExportOrder{Room: room, Field: d.field,
-			Backup: &api.StoredCopy{Claim: l.Claim, Data: l.Data, Journal: l.Journal, Note: l.Note}})
-	}
-	return source{get, func() { _, _ = store.Shut(), os.RemoveAll(dir) }}, nil
+	return source{get: b.get, rooms: b.rooms, close: func() { _, _ = b.store.Shut(), os.RemoveAll(dir) }}, nil
 }
 
-// openBackup verifies a backup, and opens a copy of it in dir.
-func openBackup(ctx context.Context, name string, in io.Reader, isArchive bool, dir string) (*sqlitestore.Store, error) {
-	if isArchive {
-		name = filepath.Join(dir, "backup.db")
-		defer func() { _ = os.Remove(name) }()
-		if err := extractStore(in, name); err != nil {
-			return nil, err
+// backupSource reads the rooms of one kind from a backup. A host decodes them.
+type backupSource struct {
+	*dataCommand
+	store *sqlitestore.Store
+	kind  string
+}
+
+func (b backupSource) get(ctx context.Context, room, field string) (s earlier, err error) {
+	all, err := b.store.Load(ctx, []wire.RoomID{wire.RoomID(room)})
+	if err != nil {
+		return s, err
+	}
+	l := all[0]
+	switch {
+	case l.Err != nil && !errors.Is(l.Err, snapshot.ErrNoRoom):
+		return s, fmt.Errorf("unreadable in the backup: %w", l.Err)
+	case l.Closed, l.Data == nil && len(l.Journal.Entries) == 0:
+		return s, fmt.Errorf("%w is in the backup", errNotInSource)
+	}
+	s.backup = &api.StoredCopy{Claim: l.Claim, Data: l.Data, Journal: l.Journal, Note: l.Note}
+	s.Exported, err = admin.ExportState.Call(ctx, &b.Client, api.ExportOrder{Room: room, Field: field, Backup: s.backup})
+	return s, err
+}
+
+func (b backupSource) rooms(ctx context.Context, visit func([]string)) error {
+	const pageSize = 1000
+	for cursor := ""; ; {
+		page, next, err := b.store.List(ctx, cursor, pageSize)
+		if err != nil {
+			return fmt.Errorf("read the backup: %w", err)
+		}
+		var rooms []string
+		for _, e := range page {
+			if id := e.Claim.Room; !e.Closed && id.Kind() == b.kind && !snapshot.IsAside(id) {
+				rooms = append(rooms, string(id))
+			}
+		}
+		visit(rooms)
+		if cursor = next; cursor == "" {
+			return nil
 		}
 	}
-	if _, err := sqlitestore.Restore(ctx, name, dir); err != nil {
-		return nil, err
-	}
-	return sqlitestore.OpenReadOnly(ctx, dir, sqlitestore.Config{})
 }
 
 // extractStore copies the store in a backup of limpet serve to a file.
@@ -163,7 +179,7 @@ func extractStore(in io.Reader, name string) error {
 	for archive := tar.NewReader(compressed); ; {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
-			return errors.New("it has no rooms; with Redis, restore from a file of limpet data export")
+			return errors.New("it has no rooms; with Redis, restore from a time, or from a file of limpet data export")
 		} else if err != nil {
 			return err
 		}
@@ -195,13 +211,17 @@ func (d *dataCommand) openExport(name, kind string) (source, error) {
 	if len(byRoom) == 0 {
 		return source{}, fmt.Errorf("%s is not an export of rooms of the kind %s", name, kind)
 	}
-	return source{close: func() {}, get: func(_ context.Context, room string) (api.Exported, error) {
+	rooms := func(_ context.Context, visit func([]string)) error {
+		visit(slices.Sorted(maps.Keys(byRoom)))
+		return nil
+	}
+	return source{rooms: rooms, close: func() {}, get: func(_ context.Context, room, field string) (earlier, error) {
 		s, ok := byRoom[room]
 		if !ok {
-			return api.Exported{}, fmt.Errorf("%w is in %s", errNotInSource, name)
+			return earlier{}, fmt.Errorf("%w is in %s", errNotInSource, name)
 		}
-		err := s.narrow(d.field)
+		err := s.narrow(field)
 		s.Exported.Version = *s.Version
-		return s.Exported, err
+		return earlier{Exported: s.Exported}, err
 	}}, nil
 }

@@ -15,6 +15,9 @@ type Changes interface {
 	FindCopies(context.Context, CopiesOrder) (CopiesPage, error)
 }
 
+// CopiesKeptFor is how long copies are kept.
+const CopiesKeptFor = 7 * 24 * time.Hour
+
 // Values of Change.Action that hosts interpret. The others are the names of operators' commands.
 const (
 	ActionDeploy   = "deploy"
@@ -105,6 +108,7 @@ type CopiesPage struct {
 type RoomCopies struct {
 	Room   string `json:"room"`
 	Gone   bool   `json:"gone,omitempty"`
+	Lost   bool   `json:"lost,omitempty"` // it is gone because the store has lost its state; set only for CopiesOrder.Room
 	Copies []Copy `json:"copies"`
 
 	// What CopiesOrder.Change has done to the room. Copies are named by their keys.

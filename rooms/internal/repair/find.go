@@ -58,8 +58,9 @@ func (s *search) one(ctx context.Context, room wire.RoomID) error {
 		return err
 	}
 	l := loaded[0]
-	absent := errors.Is(l.Err, snapshot.ErrNoRoom)
-	if l.Err != nil && !absent && l.Claim.Epoch == 0 {
+	lost := errors.Is(l.Err, snapshot.ErrMissing)
+	absent := lost || errors.Is(l.Err, snapshot.ErrNoRoom)
+	if l.Err != nil && !absent {
 		return l.Err
 	}
 	have, _, err := s.withOriginals(ctx, room)
@@ -68,6 +69,9 @@ func (s *search) one(ctx context.Context, room wire.RoomID) error {
 	}
 	l.Claim.Room = room
 	s.add(snapshot.Entry{Claim: l.Claim, Closed: l.Closed || absent}, have)
+	for i := range s.page.Rooms {
+		s.page.Rooms[i].Lost = lost
+	}
 	return nil
 }
 

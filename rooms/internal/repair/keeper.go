@@ -34,7 +34,7 @@ import (
 )
 
 // KeptFor is how long copies are kept. Tombstones last as long, so the store's listing leads to every copy.
-const KeptFor = 7 * day
+const KeptFor = api.CopiesKeptFor
 
 const (
 	day            = 24 * time.Hour

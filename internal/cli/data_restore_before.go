@@ -1,0 +1,216 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/state/document"
+)
+
+// This file plans restore --before. It takes back only what differs between the two ends of each span in which the change
+// was in effect. Rooms that the change has not touched, and values that it has not altered, stay as they are.
+
+// findChange returns the change that has an ID, or that api.FromKept stands for.
+func (r *restoration) findChange(ctx context.Context, id string) (api.Change, error) {
+	anyRoom := cmp.Or(r.room, r.kind+"/-") // naming one saves the search
+	page, err := admin.FindCopies.Call(ctx, &r.Client, api.CopiesOrder{Room: anyRoom, Change: id})
+	if err != nil {
+		return api.Change{}, explainNoRecord(err)
+	}
+	if page.Change == nil {
+		return api.Change{}, errors.New("the node's response names no change")
+	}
+	return *page.Change, nil
+}
+
+// takeBack restores the selected rooms to before a change.
+func (r *restoration) takeBack(ctx context.Context, c api.Change) error {
+	if r.keepGains && !c.IsDeploy() {
+		return errors.New("--keep-gains applies to deploys; limpet data undo " + c.ID + " takes back only that edit")
+	}
+	r.notef("restoring to before %s of %s: %s", c.ID, exactTime(c.Time), describeChange(c))
+	r.change.Before = c.ID
+	touched := 0
+	err := r.eachSelected(ctx, api.CopiesOrder{Change: c.ID}, func(room api.RoomCopies) {
+		r.count(&touched)
+		if err := r.tryTakeBack(ctx, room); err != nil {
+			r.fail(room.Room, err)
+		}
+	})
+	if err == nil && r.room != "" && touched == 0 {
+		r.report.Unchanged = 0
+		r.fail(r.room, errors.New("no earlier state of this room is kept from before that change"))
+	}
+	err = r.finish(ctx, err)
+	if mayHaveMissed := r.room == "" && (c.Expired || c.Incomplete); err == nil && mayHaveMissed {
+		return errors.New("this change lacks some of its copies, so rooms may have been missed: restore those with --from TIME")
+	}
+	return err
+}
+
+// reversal takes a change back in one room.
+type reversal struct {
+	*restoration
+	api.RoomCopies
+	scope  document.Path          // the part of the state that is read
+	states map[string]parsedState // by the key of their copy; "" is the current one
+}
+
+func (r *restoration) tryTakeBack(ctx context.Context, c api.RoomCopies) error {
+	switch {
+	case c.Gone && c.Ended == "":
+		r.skip(c.Room, skipEndedSince)
+		return nil
+	case r.only == onlyGone && c.Ended == "":
+		r.count(&r.report.Unchanged)
+		return nil
+	case r.only == onlyGone:
+		c.Spans = nil
+	}
+	if r.force || c.Gone {
+		c.Restored = nil
+	}
+	v := &reversal{restoration: r, RoomCopies: c}
+	altered, err := v.read(ctx)
+	if err != nil && len(r.path) > 0 && c.Ended == "" { // the whole state may be too large
+		v.scope = r.path
+		altered, err = v.read(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if !altered {
+		r.count(&r.report.Unchanged)
+		return nil
+	}
+	return v.plan(ctx)
+}
+
+// read reads the room's states, and reports whether the change may have altered the field. Only then does it start the room.
+func (v *reversal) read(ctx context.Context) (altered bool, err error) {
+	v.states = map[string]parsedState{}
+	keys := []string{v.Ended}
+	for _, s := range v.Spans {
+		keys = append(keys, s.Before, s.After)
+	}
+	for _, earlier := range v.Restored {
+		keys = append(keys, earlier.Before)
+	}
+	for _, key := range keys {
+		if _, known := v.states[key]; known || key == "" {
+			continue
+		}
+		if v.states[key], err = v.readState(ctx, api.ExportOrder{Room: v.Room, Field: v.scope.String(), Copy: key}); err != nil {
+			return false, err
+		}
+	}
+	if v.Gone {
+		return true, nil
+	}
+	current := api.ExportOrder{Room: v.Room, Field: v.scope.String()}
+	if !v.mayRun(ctx, v.Room) {
+		current.From = api.FromStore
+	}
+	if v.states[""], err = v.readState(ctx, current); err != nil {
+		return false, err
+	}
+	altered = v.Ended != "" || slices.ContainsFunc(v.Spans, func(s api.Span) bool { return v.differ(v.path, s.Before, s.After) })
+	if !altered || current.From == "" {
+		return altered, nil
+	}
+	if n := len(v.Spans); n > 0 && v.Spans[n-1].After == "" { // starting the room ends the span
+		v.Spans[n-1].After, v.states[api.FromStore] = api.FromStore, v.states[""]
+	}
+	current.From = ""
+	v.states[""], err = v.readState(ctx, current)
+	return true, err
+}
+
+// relative returns the part of a field that lies in the scope, or false if they do not overlap.
+func (v *reversal) relative(field document.Path) (document.Path, bool) {
+	n := min(len(field), len(v.scope))
+	return field[n:], slices.Equal(field[:n], v.scope[:n])
+}
+
+// differ reports whether two states differ in a field.
+func (v *reversal) differ(field document.Path, a, b string) bool {
+	field, overlaps := v.relative(field)
+	x, missingA := field.Get(v.states[a].doc)
+	y, missingB := field.Get(v.states[b].doc)
+	return overlaps && (!document.Equal(x, y) || (missingA == nil) != (missingB == nil))
+}
+
+// restoredFields returns the fields that earlier restores have repaired. Repairing them again would overwrite play, or
+// add gains twice. A restore that has failed, or was undone, has left its field as it was.
+func (v *reversal) restoredFields() (fields []document.Path) {
+	for _, earlier := range v.Restored {
+		field, err := document.ParsePath(earlier.Field)
+		if err == nil && v.differ(field, earlier.Before, "") {
+			field, _ = v.relative(field)
+			fields = append(fields, field)
+		}
+	}
+	return fields
+}
+
+// reverted returns a state without what the change has done to the field, and whether that overwrites later changes.
+func (v *reversal) reverted(state any) (_ any, overwrites bool, err error) {
+	field, _ := v.relative(v.path)
+	revert := document.Revert{Counters: v.keepGains}
+	for _, s := range slices.Backward(v.Spans) {
+		after := v.states[s.After].doc
+		before, err := field.Take(after, v.states[s.Before].doc)
+		if err != nil {
+			return nil, false, err
+		}
+		if v.only == onlyLosses {
+			before = document.WithoutLosses(before, after)
+		}
+		state = revert.Apply(before, after, state)
+	}
+	return state, revert.Overwritten > 0, nil
+}
+
+func (v *reversal) plan(ctx context.Context) error {
+	current, restored := v.states[""], v.restoredFields()
+	base, oldest := current, v.states[v.Ended]
+	if len(v.Spans) > 0 {
+		oldest = v.states[v.Spans[0].Before]
+	}
+	// A room that has ended returns to its last state, even if a player has since created an empty one of its name.
+	returns := v.Ended != "" && len(restored) == 0
+	if returns {
+		base = v.states[v.Ended]
+	}
+	wanted, overwrites, err := v.reverted(base.doc)
+	for i := 0; i < len(restored) && err == nil; i++ {
+		wanted, err = restored[i].Take(wanted, current.doc)
+	}
+	if err != nil {
+		return err
+	}
+	if len(restored) > 0 && document.Equal(wanted, current.doc) {
+		v.skip(v.Room, skipRestored)
+		return nil
+	}
+	v.noteState(oldest.Exported)
+	o := api.ImportOrder{Room: v.Room, Field: v.scope.String(), Version: &oldest.Version, AsOf: oldest.AsOf()}
+	if v.Gone {
+		o.Edit, o.Force = new(document.NewEdit(base.doc, wanted)), true
+		return v.tryBringBack(ctx, api.BringBackOrder{Room: v.Room, Copy: v.Ended, AsOf: o.AsOf}, &o)
+	}
+	o.Edit = new(document.NewEdit(current.doc, wanted))
+	if err := v.try(ctx, o); err != nil {
+		return err
+	}
+	if overwrites || returns {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.report.Overwritten = append(v.report.Overwritten, v.Room)
+	}
+	return nil
+}
