@@ -141,7 +141,7 @@ groups:
           or (limpet_room_originals_total unless limpet_room_originals_total offset 10m) > 0
         labels: { severity: page }
         annotations:
-          summary: "rooms of kind {{ $labels.kind }} on {{ $labels.instance }} lost stored data; their originals are archived for 7 days"
+          summary: "rooms of kind {{ $labels.kind }} on {{ $labels.instance }} lost stored data; their copies are kept for 7 days"
       - alert: LimpetCallsFailed
         expr: limpet_rooms_with_failed_calls > 0
         for: 2m

@@ -33,7 +33,7 @@ func (d *dataCommand) changes(ctx context.Context, operands []string) error {
 		w := tabwriter.NewWriter(d.std.Out, 0, 4, 2, ' ', 0)
 		_, _ = fmt.Fprintln(w, "ID\tTIME\tCHANGE") // Flush reports errors
 		for _, c := range list.Changes {
-			_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", c.ID, exactTime(c.Time), display.Printable(describeChange(c)))
+			_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", c.ID, localTime(c.Time), display.Printable(describeChange(c)))
 		}
 		return w.Flush()
 	})
@@ -45,8 +45,6 @@ func explainNoRecord(err error) error {
 	}
 	return err
 }
-
-func exactTime(t time.Time) string { return t.Local().Format(time.DateTime) }
 
 func describeChange(c api.Change) string {
 	text := c.Action + " " + cmp.Or(c.Build, c.Rooms)

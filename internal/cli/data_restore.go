@@ -96,7 +96,7 @@ func (r *restoration) finish(ctx context.Context, planned error) error {
 	if !isPartial(planned) {
 		return planned
 	}
-	switch oldest, latest := exactTime(r.oldest), exactTime(r.latest); {
+	switch oldest, latest := localTime(r.oldest), localTime(r.latest); {
 	case r.latest.IsZero():
 	case oldest == latest:
 		r.notef("restoring the state of %s", latest)

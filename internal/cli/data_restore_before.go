@@ -32,7 +32,7 @@ func (r *restoration) takeBack(ctx context.Context, c api.Change) error {
 	if r.keepGains && !c.IsDeploy() {
 		return errors.New("--keep-gains applies to deploys; limpet data undo " + c.ID + " takes back only that edit")
 	}
-	r.notef("restoring to before %s of %s: %s", c.ID, exactTime(c.Time), describeChange(c))
+	r.notef("restoring to before %s of %s: %s", c.ID, localTime(c.Time), describeChange(c))
 	r.change.Before = c.ID
 	touched := 0
 	err := r.eachSelected(ctx, api.CopiesOrder{Change: c.ID}, func(room api.RoomCopies) {

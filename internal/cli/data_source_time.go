@@ -25,7 +25,7 @@ func (d *dataCommand) openTime(ctx context.Context, at time.Time, kind string) (
 	if every == 0 || time.Since(at) >= api.CopiesKeptFor {
 		return d.openBackupAt(ctx, at, kind)
 	}
-	d.notef("using the scheduled copies up to %s", exactTime(at))
+	d.notef("using the scheduled copies up to %s", localTime(at))
 	return source{since: at, close: func() {}, get: func(ctx context.Context, room, field string) (earlier, error) {
 		return d.stateAt(ctx, api.ExportOrder{Room: room, Field: field}, at, every)
 	}}, nil
@@ -101,7 +101,7 @@ func (d *dataCommand) openBackupAt(ctx context.Context, at time.Time, kind strin
 		case err != nil:
 			d.notef("the remote backups cannot be read, and may be closer to that time: %v", err)
 		case taken.After(nearest.Time):
-			d.notef("using the remote backup of %s", exactTime(taken))
+			d.notef("using the remote backup of %s", localTime(taken))
 			return d.openStore(ctx, "the remote backup", kind, fetch)
 		}
 	}
@@ -110,8 +110,8 @@ func (d *dataCommand) openBackupAt(ctx context.Context, at time.Time, kind strin
 		return source{}, none
 	case nearest.Path == "":
 		oldest := all[len(all)-1]
-		return source{}, fmt.Errorf("no backup is that old; the oldest, of %s, is %s", exactTime(oldest.Time), oldest.Path)
+		return source{}, fmt.Errorf("no backup is that old; the oldest, of %s, is %s", localTime(oldest.Time), oldest.Path)
 	}
-	d.notef("using the backup of %s", exactTime(nearest.Time))
+	d.notef("using the backup of %s", localTime(nearest.Time))
 	return d.openFile(ctx, nearest.Path, kind)
 }

@@ -104,6 +104,6 @@ func (o *rolloutFlags) losing(plan, s api.RestartState) error {
 	if s.Failures.Lost <= int64(o.tolerated) || o.force || o.rollsBack || plan.Failures.Lost > 0 && haltOf(plan) == nil {
 		return nil
 	}
-	return fmt.Errorf("build %s has no place for stored data of %d rooms: limpet ps names it, and limpet set-aside lists "+
-		"their originals", s.Build, s.Failures.Lost)
+	return fmt.Errorf("build %s has no place for stored data of %d rooms: limpet ps names it, and limpet data restore "+
+		"--before brings it back after a rollback", s.Build, s.Failures.Lost)
 }

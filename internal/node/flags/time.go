@@ -27,6 +27,10 @@ func parseDate(s string, zone *time.Location) (time.Time, bool) {
 	if rest, isUTC := strings.CutSuffix(s, " UTC"); isUTC {
 		s, zone = rest, time.UTC
 	}
+	// As commands print it. Go takes the abbreviation of any other zone for UTC.
+	if t, err := time.ParseInLocation(time.DateTime+" MST", s, zone); err == nil && t.Location() == zone {
+		return t, true
+	}
 	s = strings.Replace(s, " ", "T", 1)
 	for _, clock := range []string{"", "T15:04", "T15:04:05"} {
 		for _, offset := range []string{"", "Z07:00", "Z0700", " Z07:00", " Z0700"} {

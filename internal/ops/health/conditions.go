@@ -320,14 +320,14 @@ var (
 		byBuild: true, symptomOf: []*Condition{StateGrowing, StateNearLimit},
 		Do: "The host's log names the rooms and the cause, usually their size. " + raiseLimit})
 	DataLost = condition(byHosts, api.Warning, "data_lost", Condition{
-		Title: "Rooms have lost stored data: their originals are archived for 7 days", Runbook: "LimpetDataLost",
+		Title: "Rooms have lost stored data: their copies are kept for 7 days", Runbook: "LimpetDataLost",
 		Status: "loses data", Counts: "rooms", byBuild: true,
-		Do: "Unless the loss is intended, roll back or fix the build. limpet set-aside lists the originals, and limpet " +
-			"put-back restores one."})
+		Do: "Unless the loss is intended, roll back or fix the build. Then find the deploy with limpet data changes, and run " +
+			"limpet data restore KIND --before ID --field NAME."})
 	OriginalsKept = condition(byHosts, api.Hint, "originals_kept", Condition{
-		Title: "The store has originals of rooms that lost data in the last 7 days", Runbook: "LimpetDataLost",
-		Counts: "archives", causes: []*Condition{DataLost},
-		Do: "limpet set-aside lists them. Restore their data with limpet data restore --from kept before they expire, or delete them with limpet close."})
+		Title: "The store has copies of rooms that lost data in the last 7 days", Runbook: "LimpetDataLost",
+		Counts: "rooms", causes: []*Condition{DataLost},
+		Do: "limpet data changes names the deploy and the data. Restore it with limpet data restore KIND --before ID --field NAME before they expire."})
 	CallsFailed = condition(byHosts, api.Warning, "calls_failed", Condition{
 		Title: "Timers, replies or results have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
 		Do: "The host's log has the stack. Deploy a fix or roll back: the next build retries them. limpet failed KIND/ROOM " +
