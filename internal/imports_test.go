@@ -93,7 +93,7 @@ var only = map[string][]string{
 		"internal/cluster/link", "internal/sys/...", otherModules,
 	},
 	"rooms/internal/retention": {
-		"rooms/internal/repair",
+		"rooms/internal/repair", "internal/state/loss",
 		"rooms", "rooms/internal/actor", "rooms/internal/lease", "directory", "snapshot", "wire", "internal/ops/api",
 		"internal/sys/...", otherModules,
 	},
