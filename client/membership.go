@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -94,6 +95,9 @@ func (r *Room) joined(n *conn, f wire.Joined) error {
 	if err := r.checkOwner(f.Attach); err != nil {
 		return err
 	}
+	if err := r.checkUndone(&f.Attach, f.Token); err != nil {
+		return err
+	}
 	r.name, r.member = f.Name, f.Member
 	r.bound, r.handle = true, f.Handle
 	n.handles[f.Handle] = r
@@ -117,6 +121,9 @@ func (r *Room) attached(n *conn, f wire.Attached) error {
 	if err := r.checkOwner(f.Attach); err != nil {
 		return err
 	}
+	if err := r.checkUndone(&f.Attach, f.Token); err != nil {
+		return err
+	}
 	facts := Facts{Attach: f.Attach, Member: r.member, Gateway: n.welcome.Gateway}
 	if f.How == wire.HowResumed { // withheld messages will still be delivered
 		facts.Seq, facts.Count = r.shared.heard(f.Seq, f.Count)
@@ -134,6 +141,28 @@ func (r *Room) checkOwner(a wire.Attach) error {
 	}
 	if r.incarnation != 0 && a.Incarnation != r.incarnation {
 		return r.violate("incarnation changed from %d to %d", r.incarnation, a.Incarnation)
+	}
+	return nil
+}
+
+// checkUndone recognizes a rewind that a new owner cannot know of, because the store has lost writes that it had confirmed.
+// It corrects a.How if the full state follows. Otherwise it returns an error, which closes the connection, to ask for it.
+func (r *Room) checkUndone(a *wire.Attach, token []byte) error {
+	undone := a.Epoch > r.epoch && a.Applied < r.in.applied
+	awaitsGap := r.at == wire.Position{} && !r.undone // after messagesMissing
+	r.undone = false
+	switch {
+	case undone && a.How == wire.HowResumed:
+		r.inspect(*a)
+		if len(token) > 0 {
+			r.token = bytes.Clone(token)
+		}
+		r.shared.forgetKept()
+		r.at, r.undone = wire.Position{}, true
+		return errors.New("the room has lost applied inputs")
+	case undone && a.How == wire.HowGap && !awaitsGap:
+		r.inspect(*a)
+		a.How = wire.HowRewound
 	}
 	return nil
 }

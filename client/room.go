@@ -49,6 +49,7 @@ type Room struct {
 	progress    time.Time   // time of the last ack, or when the first unacknowledged input was sent
 	timer       *time.Timer // ends a pause, or retries a resume
 	reset       time.Time   // when at was last reset because of missing messages
+	undone      bool        // it has asked for the full state in checkUndone
 	gaveUp      GaveUp      // not emitted yet
 	over        error       // why the membership ended
 	leaving     bool

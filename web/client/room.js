@@ -228,7 +228,7 @@ export class Room extends View {
 
   _joined(f, gateway) {
     const first = this.state === 'joining', away = this.state === 'dropped';
-    if (this._isStale(f)) return;
+    if (this._isStale(f) || this._resyncIfUndone(f)) return;
     const { kind, name, member } = f;
     if (this._next && !first) this._next = { kind, name, member };
     else Object.assign(this, { kind, name, member, _next: null });
@@ -280,6 +280,17 @@ export class Room extends View {
     const other = this.incarnation !== 0 && f.incarnation !== this.incarnation;
     if (f.epoch >= this.epoch && !other) return false;
     this._link.reconnect(other ? 'another room answered' : 'the room answered with an old epoch');
+    return true;
+  }
+
+  // Recognizes a rewind that a new owner cannot know of, because the store has lost writes that it had confirmed. Returns
+  // true if it has to ask for the full state first.
+  _resyncIfUndone(f) {
+    if (f.epoch === this.epoch || f.applied >= this.applied) return false;
+    if (f.how === 'gap') f.how = 'rewound';
+    if (f.how !== 'resumed') return false;
+    if (f.token.length > 0) this._token = f.token;
+    this._resync('the room has lost applied inputs');
     return true;
   }
 
@@ -570,7 +581,7 @@ export class Room extends View {
   }
 
   _attached(f) {
-    if (!this._isStale(f)) this._attach(f, true);
+    if (!this._isStale(f) && !this._resyncIfUndone(f)) this._attach(f, true);
   }
 
   _error(f) {

@@ -105,7 +105,7 @@ sealed class Driver
         outputs.Clear();
         rooms.Clear();
         if (!c.ContainsKey("again")) saved.Clear();
-        var options = new ClientOptions { Token = (string)Json.Field(c, "token"), Version = (string)Json.Field(c, "version"), Clock = () => now };
+        var options = new ClientOptions { Token = (string)Json.Field(c, "token"), Version = Json.ToText(Json.Field(c, "version")), Clock = () => now };
         types = c.ContainsKey("types") ? new Types() : new GameTypes();
         if (c.ContainsKey("maxInputs")) options.MaxInputs = (int)Json.ToLong(c["maxInputs"]);
         if (c.ContainsKey("guest")) (options.LoadGuest, options.SaveGuest) = (key => saved.GetValueOrDefault(key), (key, value) => saved[key] = value);

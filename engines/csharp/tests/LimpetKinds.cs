@@ -286,3 +286,19 @@ namespace LimpetKinds
         }
     }
 }
+
+#region Version
+#pragma warning disable CS0436, CA2255
+static class LimpetGameVersion
+{
+#if UNITY_5_3_OR_NEWER
+    [UnityEngine.RuntimeInitializeOnLoadMethod(UnityEngine.RuntimeInitializeLoadType.SubsystemRegistration)]
+#else
+    [System.Runtime.CompilerServices.ModuleInitializer]
+#endif
+    internal static void Register() => System.AppDomain.CurrentDomain.SetData("LimpetGameVersion", "1.4.0");
+}
+#if !UNITY_5_3_OR_NEWER && !NET5_0_OR_GREATER
+namespace System.Runtime.CompilerServices { sealed partial class ModuleInitializerAttribute : Attribute { } }
+#endif
+#endregion

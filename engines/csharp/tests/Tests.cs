@@ -87,6 +87,17 @@ sealed class Tests
         Equal(log, new[] { "-1", "-1" });
     }
 
+    public void GeneratedTypesGiveTheVersionAndFindMismatches()
+    {
+        Room<Board> room = Join();
+        Check(Encoding.UTF8.GetString(sent[0]).Contains(" game-version/1.4.0"), "the version in hello");
+        Equal(room.MismatchedFields, new[] { "blob", "board", "boss", "ends", "hand", "limit", "players.maxHp", "ranks" });
+        room.Error += e => log.Add(e.Code.ToString());
+        State("omitted");
+        State("first");
+        Check(log.Contains("OldClient"), "a game without a handler gets an error");
+    }
+
     public void WritesOfTheGameDoNotCorruptDeltas()
     {
         Room<Board> room = Join();

@@ -7,6 +7,8 @@ extends LimpetTypes
 
 @warning_ignore_start("shadowed_global_identifier", "unused_parameter")
 
+const VERSION := "1.4.0"
+
 const CONSTANTS := {
 	"board": {"board": "a \"b\"\n\u003c/c\u003e", "far": 1099511627776, "huge": 1e+19, "items": {"oar": {"Item": "wood", "JSON": false}}, "mixed": [1, "a", {"Item": "", "JSON": false}], "none": null, "round": 60000, "size": 600, "speed": 1.5, "steps": [1, 2.5]},
 }

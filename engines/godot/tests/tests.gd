@@ -300,6 +300,12 @@ func test_frames_match_vectors() -> void:
 			equal(Frames.encode(v.type, fields).hex_encode(), v.hex + ("00" if v.frame == "hello" and not fields.guest else ""))
 
 
+func test_generated_types_give_the_version_and_find_mismatches() -> void:
+	join()
+	equal(sent[0].hex_encode().contains(hex(" game-version/1.4.0")), true)
+	equal(Array(room.mismatched_fields), ["blob", "board", "boss", "ends", "hand", "limit", "players.maxHp", "ranks"])
+
+
 func test_changes_of_a_thousand_rows() -> void:
 	join()
 	var rows := range(64, 1064).map(func(id: int) -> String: return "07 %02x%02x" % [2 * id & 0x7f | 0x80, 2 * id >> 7] + states.row)
@@ -376,7 +382,10 @@ func joined(kind: String = "board") -> void:
 
 func join() -> void:
 	connect_client()
-	(func() -> void: room = await client.join("board", "a")).call()
+	var enter := func() -> void:
+		room = await client.join("board", "a")
+		room.mismatch.connect(func(_fields: PackedStringArray) -> void: pass) # the states have only some of the fields
+	enter.call()
 	joined()
 	state("first")
 	board = room.state

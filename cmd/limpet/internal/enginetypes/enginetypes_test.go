@@ -98,7 +98,7 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &d); err != nil {
 		t.Fatal(err)
 	}
-	d.Path = "the tests of package enginetypes"
+	d.Path, d.Clients.Current = "the tests of package enginetypes", "1.4.0"
 	for _, file := range []string{"csharp/tests/LimpetKinds.cs", "godot/tests/limpet_kinds.gd"} {
 		o := typescript.Outputs(&d, "../../../../engines/"+file)[0]
 		if *update {

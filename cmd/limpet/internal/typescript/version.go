@@ -36,7 +36,7 @@ func latestTag(ctx context.Context, dir string) string {
 }
 
 // versionLines matches the lines of generated files that hold the version, or declare it.
-var versionLines = regexp.MustCompile(`(?m)\n\n(export (declare )?const types\b|\[assembly: |const VERSION ).*$`)
+var versionLines = regexp.MustCompile(`(?m)\n\n(export (declare )?const types\b|#region Version(?s:.*)#endregion|const VERSION ).*$`)
 
 const typesDeclaration = "\nexport declare const types: { readonly version: string; readonly shared: object };\n"
 

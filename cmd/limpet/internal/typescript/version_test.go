@@ -15,7 +15,7 @@ func TestVersionIsWrittenButOutdatesNothing(t *testing.T) {
 	}}
 	for name, want := range map[string]string{
 		"kinds.d.ts": `types = { version: '1.4', shared: {"shop":{"bags":[["text"],"number"]}} };`,
-		"Kinds.cs":   `AssemblyMetadata("LimpetGameVersion", "1.4")`,
+		"Kinds.cs":   `SetData("LimpetGameVersion", "1.4")`,
 		"kinds.gd":   `const VERSION := "1.4"`,
 	} {
 		d, path := &schema.Program{Data: map[string]*schema.Kind{"shop": {Shared: &state}}}, filepath.Join(t.TempDir(), name)

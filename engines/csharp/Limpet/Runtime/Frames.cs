@@ -54,7 +54,7 @@ namespace Limpet
         public long Ref, Handle, Member, Epoch, Incarnation, Seq, Count, Applied, Durable, From, To, N, Key, Flags, Version;
         public long Minor, Heartbeat, InputLimit, FrameRate, ByteRate, Ms, SpreadMs, Echo, Asked, Answered, Covered;
         public bool Shares, Running, Update;
-        public string Kind, Name, Host, Gateway, User, Guest, Text, Next;
+        public string Kind, Name, Host, Gateway, User, Guest, Text, Next, Current, Page;
         public ArraySegment<byte> Token, Payload;
 
         byte[] message;
@@ -104,7 +104,7 @@ namespace Limpet
                 case FrameType.Answer: (Handle, N, Code, Payload) = (Number(4), Number(8), (Code)Number(2), Rest()); break;
                 case FrameType.Led: (Ref, Handle, Kind, Name, Token) = (Number(4), Number(4), Str(1), Str(1), Take(Number(2))); break;
                 case FrameType.Notice: (Handle, Text) = (Number(4), Str(2)); break;
-                case FrameType.Update: Text = Str(1); break;
+                case FrameType.Update: (Current, Page) = (Str(1), Str(1)); break;
                 case FrameType.Probe: (Handle, Echo) = (Number(4), Number(4)); break;
             }
         }

@@ -1,6 +1,5 @@
 using System;
 using System.Linq;
-using System.Reflection;
 using System.Security.Cryptography;
 using System.Threading.Tasks;
 
@@ -17,7 +16,7 @@ namespace Limpet
         readonly string[] keys; // one per gateway's address, so that no other cluster gets the guest token
         readonly byte[] instance = new byte[16];
         Task<string> token;
-        string guest, generatedVersion;
+        string guest;
 
         public Identity(ClientOptions options, string[] urls)
         {
@@ -30,15 +29,10 @@ namespace Limpet
             random.GetBytes(instance);
         }
 
-        public string Version => options.Version ?? (generatedVersion ??= FindGeneratedVersion()) ?? "";
+        // Generated types register their version when the program starts.
+        public string Version => options.Version ?? AppDomain.CurrentDomain.GetData("LimpetGameVersion") as string ?? "";
 
         static bool IsInVersion(char c) => c < 128 && (char.IsLetterOrDigit(c) || "._+-/".Contains(c));
-
-        // The client connects before a join has named any generated type, and Unity compiles those into another assembly.
-        static string FindGeneratedVersion() => AppDomain.CurrentDomain.GetAssemblies()
-            .Where(assembly => !assembly.IsDynamic && assembly.GetType("LimpetKinds.Kinds") != null)
-            .SelectMany(assembly => assembly.GetCustomAttributes<AssemblyMetadataAttribute>())
-            .FirstOrDefault(attribute => attribute.Key == "LimpetGameVersion")?.Value;
 
         /// <summary>Returns hello, or null while the token is pending. It throws what the game's functions throw.</summary>
         public byte[] Hello(bool overdue)

@@ -231,7 +231,7 @@ namespace Limpet
             else if (f.Type == FrameType.Error && f.Code == Code.RateLimited && IsConnected) connection.Rest();
             else if (f.Type == FrameType.Error) connection.LastError = f.Error;
             else if (f.Type == FrameType.Notice) Announce(f.Text);
-            else if (f.Type == FrameType.Update) AnnounceUpdate(f.Text);
+            else if (f.Type == FrameType.Update) AnnounceUpdate(f.Current);
         }
 
         Membership Find(long reference, long handle)

@@ -194,8 +194,16 @@ namespace Limpet
             bool first = incarnation == 0;
             // A room responds to a resync as if it had been restored. Within one epoch that is a gap.
             How how = resyncing && f.How == How.Rewound && f.Epoch == epoch ? How.Gap : f.How;
-            if (f.Type == FrameType.Joined) (Ref, Handle, kind, name, member) = (0, f.Handle, f.Kind, f.Name, f.Member);
             if (f.Token.Count > 0 || token == null) token = f.Token.ToArray();
+            // A new owner cannot know of a rewind if the store has lost writes that it had confirmed.
+            bool undone = f.Epoch > epoch && f.Applied < Inputs.Applied;
+            if (undone && how == How.Gap) how = How.Rewound;
+            if (undone && how == How.Resumed)
+            {
+                Resync("the room has lost applied inputs");
+                return;
+            }
+            if (f.Type == FrameType.Joined) (Ref, Handle, kind, name, member) = (0, f.Handle, f.Kind, f.Name, f.Member);
             if (how != How.Resumed) Discard();
             if (held.Count == 0) delivered = f.Seq;
             (epoch, positionEpoch, incarnation, received, count) = (f.Epoch, f.Epoch, f.Incarnation, f.Seq, f.Count);

@@ -252,14 +252,21 @@ func _attach(frame: Dictionary) -> void:
 	var how := mini(frame.how, How.REWOUND)
 	if _resyncing and how == How.REWOUND and frame.epoch == _epoch: # a room responds to a resync as if it had been restored
 		how = How.GAP
+	if frame.token:
+		_token = frame.token
+	# A new owner cannot know of a rewind if the store has lost writes that it had confirmed.
+	var undone: bool = frame.epoch > _epoch and frame.applied < inputs.applied
+	if undone and how == How.GAP:
+		how = How.REWOUND
+	if undone and how == How.RESUMED:
+		resync("the room has lost applied inputs")
+		return
 	if frame.type == Frames.Type.JOINED:
 		ref = 0
 		handle = frame.handle
 		_kind = frame.kind
 		_name = frame.name
 		_member = frame.member
-	if frame.token:
-		_token = frame.token
 	if how != How.RESUMED:
 		_discard()
 	if _held.is_empty():
