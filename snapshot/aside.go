@@ -159,40 +159,57 @@ func Unarchive(ctx context.Context, s Store, as wire.RoomID, holder Holder, nonc
 	case l.Closed || !is:
 		return "", ErrNoRoom
 	}
-	var head Header
-	var state []byte
-	if l.Data != nil {
-		if head, state, err = Decode(l.Data, o.Room.Kind(), 0); err != nil {
-			return "", fmt.Errorf("read archived room: %w", err)
-		}
-	}
-	to, done, err := reopen(ctx, s, as, o, holder, nonce)
-	if err != nil {
+	if err := revive(ctx, s, as, o, l, holder, nonce, prepare); err != nil {
 		return "", err
-	}
-	if !done {
-		var data []byte
-		if state, err = prepare(o, to, state, &l.Journal); err == nil && l.Data != nil {
-			head.Incarnation, head.Epoch, head.Seq = to.Incarnation, to.Epoch, 1
-			data, err = Encode(head, state)
-		}
-		if err == nil {
-			err = write(ctx, s, to, data, l.Journal)
-		}
-		if err == nil { // the archive may have been deleted or replaced since it was loaded
-			err = stillOpen(ctx, s, l.Claim)
-		}
-		if err == nil {
-			err = only(s.Note(ctx, []NoteRequest{{Claim: to, Number: 2}}))
-		}
-		if err != nil {
-			return "", fmt.Errorf("unarchive room: %w", err)
-		}
 	}
 	if err := only(s.Close(ctx, []CloseRequest{{Claim: l.Claim}})); err != nil {
 		return "", fmt.Errorf("unarchived %s, but could not remove the archive: %w", o.Room, err)
 	}
 	return o.Room, nil
+}
+
+// Reopen is like Unarchive, for a room's data that the caller has, unsealed. If that is the last state of its incarnation,
+// set final, and the room continues the incarnation.
+func Reopen(ctx context.Context, s Store, l LoadResult, final bool, holder Holder, nonce Nonce,
+	prepare func(o Origin, c Claim, state []byte, j *Journal) ([]byte, error)) error {
+	o := Origin{Room: l.Claim.Room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch, At: time.UnixMilli(int64(l.Claim.Epoch))}
+	if !final {
+		o.Expires = o.At // like an original
+	}
+	return revive(ctx, s, "", o, l, holder, nonce, prepare)
+}
+
+// revive writes l under the name of its origin. as is the archive that l was loaded from, or "".
+func revive(ctx context.Context, s Store, as wire.RoomID, o Origin, l LoadResult, holder Holder, nonce Nonce,
+	prepare func(o Origin, c Claim, state []byte, j *Journal) ([]byte, error)) (err error) {
+	var head Header
+	var state, data []byte
+	if l.Data != nil {
+		if head, state, err = Decode(l.Data, o.Room.Kind(), 0); err != nil {
+			return fmt.Errorf("read archived room: %w", err)
+		}
+	}
+	to, done, err := reopen(ctx, s, as, o, holder, nonce)
+	if err != nil || done {
+		return err
+	}
+	if state, err = prepare(o, to, state, &l.Journal); err == nil && l.Data != nil {
+		head.Incarnation, head.Epoch, head.Seq = to.Incarnation, to.Epoch, 1
+		data, err = Encode(head, state)
+	}
+	if err == nil {
+		err = write(ctx, s, to, data, l.Journal)
+	}
+	if err == nil && as != "" { // the archive may have been deleted or replaced since it was loaded
+		err = stillOpen(ctx, s, l.Claim)
+	}
+	if err == nil {
+		err = only(s.Note(ctx, []NoteRequest{{Claim: to, Number: 2}}))
+	}
+	if err != nil {
+		return fmt.Errorf("unarchive room: %w", err)
+	}
+	return nil
 }
 
 // reopen claims the name of an archived room again, and marks the room as incomplete. It reports done instead if an earlier

@@ -84,7 +84,7 @@ func runRoom(ctx context.Context, args []string, std Streams) int {
 
 func runClose(ctx context.Context, args []string, std Streams) int {
 	reason := "closed by the operators"
-	return roomCommand(ctx, args, std, "close", "KIND/ROOM", "Ends a room permanently, live or not. Returns once durable.", registerReason(&reason),
+	return roomCommand(ctx, args, std, "close", "KIND/ROOM", "Ends a room, live or not. Returns once durable. limpet data undo brings it back for 7 days.", registerReason(&reason),
 		func(ctx context.Context, o *opsFlags, given []string) error {
 			return o.act(ctx, std.Out, admin.Close, api.RoomOrder{Room: given[0], Reason: reason},
 				given[0]+" is closed")
@@ -101,6 +101,9 @@ func (o *opsFlags) act(ctx context.Context, out io.Writer, route admin.Route[api
 	answer, err := route.Call(ctx, &o.Client, order)
 	if err != nil {
 		return err
+	}
+	if answer.Change != "" {
+		done += "; to take it back: limpet data undo " + answer.Change
 	}
 	return o.say(out, answer, func() error {
 		_, err := fmt.Fprintln(out, done)

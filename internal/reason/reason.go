@@ -30,6 +30,7 @@ const (
 	NoticeKeyUsed Code = "notice_key_used" // the idempotency key belongs to a different notice
 	NoState       Code = "no_state"        // the kind's handler has no state to export
 	UserDeleted   Code = "user_deleted"    // the data is from before its user was deleted
+	Started       Code = "started"         // the room that was to be closed in the store is live now
 	ConfirmResume Code = "confirm_resume"  // see peer.ConfirmResume
 	SameClient    Code = "same_client"     // see peer.ReplacedByItself
 

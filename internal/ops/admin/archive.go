@@ -6,7 +6,9 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -28,6 +30,7 @@ var (
 	hostSetAside    = hostCall("set_aside", api.Host.SetAside)
 	hostPutBack     = hostCall("put_back", api.Host.PutBack)
 	hostCloseStored = hostCall("close_stored", done(api.Host.CloseStored))
+	hostArchived    = dataCall("archived", api.Data.Archived)
 	hostForget      = hostCall("forget", api.Host.Forget)
 	hostAsides      = hostCall("asides", func(h api.Host, ctx context.Context, _ api.RoomOrder) ([]snapshot.Kept, error) {
 		return h.Asides(ctx)
@@ -59,7 +62,15 @@ func (s *server) putBack(ctx context.Context, o api.RoomOrder) (a api.Relayed[ap
 	if err := checkRoomCommand(o); err != nil {
 		return a, err
 	}
-	if a, err = hostPutBack.atAny(ctx, s, o); err == nil {
+	from, err := unwrap(hostArchived.atAny(ctx, s, api.RoomName{Room: o.Room}))
+	if err != nil && reason.Of(err) != reason.NoSuchCommand && reason.Of(err) != reason.NotAHost {
+		return a, err
+	}
+	err = s.withoutDeleted(ctx, deletion.Return{Room: wire.RoomID(from.Room), AsOf: from.AsOf}, func() (err error) {
+		a, err = hostPutBack.atAny(ctx, s, o)
+		return err
+	})
+	if err == nil {
 		o.Room = a.V.Room
 	}
 	if err == nil || dispatch.IsNoRoom(err) {
@@ -70,8 +81,8 @@ func (s *server) putBack(ctx context.Context, o api.RoomOrder) (a api.Relayed[ap
 
 // closeStored closes a room that is not live. It also succeeds for a room that is not stored, if a host knew it as
 // broken.
-func (s *server) closeStored(ctx context.Context, o api.RoomOrder) (api.Relayed[api.RoomOrder], error) {
-	a, err := hostCloseStored.atAny(ctx, s, o)
+func (s *server) closeStored(ctx context.Context, call Call[api.RoomOrder, api.RoomOrder], o api.RoomOrder) (api.Relayed[api.RoomOrder], error) {
+	a, err := call.atAny(ctx, s, o)
 	if err != nil && !dispatch.IsNoRoom(err) {
 		return a, err
 	}

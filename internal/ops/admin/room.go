@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -17,7 +18,7 @@ import (
 var (
 	GetRoom = route(opshttp.RoleRead, "GET /v1/room", (*server).room)
 	Kick    = toNode(opshttp.RoleDestroy, "POST /v1/kick", hostKick, (*server).hostToKick)
-	Close   = relay(opshttp.RoleDestroy, "POST /v1/close", (*server).close)
+	Close   = relay(opshttp.RoleDestroy, "POST /v1/close", (*server).closeAsChange)
 )
 
 var (
@@ -43,8 +44,35 @@ func (s *server) hostToKick(ctx context.Context, o api.RoomOrder) (at *directory
 	return at, o, err
 }
 
-// close closes a room on its host or, if it is not live, in the store.
-func (s *server) close(ctx context.Context, o api.RoomOrder) (closed api.Relayed[api.RoomOrder], err error) {
+// closeCalls close a room that is live, and one that is not.
+type closeCalls struct {
+	live, stored Call[api.RoomOrder, api.RoomOrder]
+}
+
+var recordedClose = closeCalls{dataCall("close_recorded", api.Data.Close), dataCall("close_stored_recorded", api.Data.CloseStored)}
+
+// closeAsChange closes a room for an operator, who can undo that unless its host runs 0.10.0.
+func (s *server) closeAsChange(ctx context.Context, o api.RoomOrder) (closed api.Relayed[api.RoomOrder], err error) {
+	o.Change = ""
+	for range maxCloseAttempts {
+		closed, err = s.closeWith(ctx, recordedClose, o)
+		if reason.Of(err) != reason.Started {
+			break
+		}
+	}
+	if why := reason.Of(err); why == reason.NoSuchCommand || why == reason.NotAHost {
+		return s.close(ctx, o)
+	}
+	return closed, err
+}
+
+// close closes a room without recording a change.
+func (s *server) close(ctx context.Context, o api.RoomOrder) (api.Relayed[api.RoomOrder], error) {
+	return s.closeWith(ctx, closeCalls{hostClose, hostCloseStored}, o)
+}
+
+// closeWith closes a room on its host or, if it is not live, in the store.
+func (s *server) closeWith(ctx context.Context, how closeCalls, o api.RoomOrder) (closed api.Relayed[api.RoomOrder], err error) {
 	if err := checkRoomCommand(o); err != nil {
 		return closed, err
 	}
@@ -58,11 +86,11 @@ func (s *server) close(ctx context.Context, o api.RoomOrder) (closed api.Relayed
 		if err != nil {
 			return closed, err
 		}
-		if closed, err = hostClose.at(ctx, s, at, o); !dispatch.IsNoRoom(err) { // otherwise it has just left that host
+		if closed, err = how.live.at(ctx, s, at, o); !dispatch.IsNoRoom(err) { // otherwise it has just left that host
 			return closed, err
 		}
 	}
-	if closed, err = s.closeStored(ctx, o); dispatch.IsNoRoom(err) && !askedAll { // the store may have just lost it
+	if closed, err = s.closeStored(ctx, how.stored, o); dispatch.IsNoRoom(err) && !askedAll { // the store may have just lost it
 		err = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "the room may be live on a host that does not respond"}
 	}
 	return closed, err

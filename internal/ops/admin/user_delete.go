@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -24,6 +25,8 @@ var (
 		}
 		return s.deletions.Delete(ctx, o.User)
 	})
+	// hostRecordDeletion skips hosts of 0.10.0, which keep no record and do not erase copies.
+	hostRecordDeletion  = nodeCall("delete_user_recorded", hostDeleteUser.do)
 	hostDeleteOriginals = dataCall("delete_originals", func(d api.Data, ctx context.Context, o api.OriginalsOrder) (Nothing, error) {
 		return Nothing{}, d.DeleteOriginals(ctx, o)
 	})
@@ -41,6 +44,10 @@ const (
 
 func (s *server) deleteUser(ctx context.Context, o api.UserOrder) (a api.UserDeletion, err error) {
 	if err := checkUser(o.User); err != nil {
+		return a, err
+	}
+	a, err = unwrap(hostRecordDeletion.atAny(ctx, s, o))
+	if reason.Of(err) != reason.NoSuchCommand {
 		return a, err
 	}
 	return unwrap(hostDeleteUser.atAny(ctx, s, o))

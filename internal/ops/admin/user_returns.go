@@ -61,8 +61,8 @@ func (s *server) withoutDeleted(ctx context.Context, ret deletion.Return, change
 // returnStep executes a step on a host of the room's kind. If all of them run 0.10.0, which has no records, it does nothing.
 func (s *server) returnStep(ctx context.Context, step Call[deletion.Return, bool], ret deletion.Return) (takesPart bool, err error) {
 	hosts, err := s.hostsOf(ret.Room.Kind())
-	if err != nil {
-		return false, err
+	if err != nil { // no host serves the kind, so deletions leave it out too
+		return false, nil
 	}
 	takesPart, err = unwrap(step.atOneOf(ctx, s, hosts, ret))
 	if reason.Of(err) == reason.NoSuchCommand {

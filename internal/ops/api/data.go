@@ -19,6 +19,14 @@ type Data interface {
 	Import(context.Context, ImportOrder) (Imported, error)
 	// Repair is like Import, for a broken room, which it changes in the store.
 	Repair(context.Context, ImportOrder) (Imported, error)
+	// Close closes a room that is live on this host, and CloseStored one that no host runs. Both keep a copy if they can,
+	// and then set Change.
+	Close(context.Context, RoomOrder) (RoomOrder, error)
+	CloseStored(context.Context, RoomOrder) (RoomOrder, error)
+	// BringBack brings back a room that is gone. Its result is zero if there is no data for that.
+	BringBack(context.Context, BringBackOrder) (Returning, error)
+	// Archived describes what unarchiving would bring back. Its result is zero if there is no such archive.
+	Archived(context.Context, RoomName) (Returning, error)
 	// Scan reads a part of the stored rooms, without starting them.
 	Scan(context.Context, ScanOrder) (ScanPage, error)
 	// UserRooms lists the rooms of this program's kinds that take part in the export or deletion of a user.
@@ -86,6 +94,15 @@ type BringBackOrder struct {
 	AsOf   time.Time   `json:"as_of,omitzero"` // of the source; see Exported.AsOf
 	Change string      `json:"change,omitempty"`
 	DryRun bool        `json:"dry_run,omitempty"`
+	// Replace closes a new room that has taken the name.
+	Replace bool `json:"replace,omitempty"`
+}
+
+// Returning describes the data from which a room is brought back.
+type Returning struct {
+	Room  string    `json:"room"`
+	AsOf  time.Time `json:"as_of"`           // see Exported.AsOf
+	Taken bool      `json:"taken,omitempty"` // with Replace: it has not returned, because a new room must be closed first
 }
 
 // ImportOrder changes the state of a room, or one field of it. It has either State or Edit.

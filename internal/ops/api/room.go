@@ -18,6 +18,7 @@ type RoomOrder struct {
 	Room   string `json:"room"`             // KIND/NAME
 	Member uint64 `json:"member,omitempty"` // the member to kick, or whose view to show
 	Reason string `json:"reason,omitempty"` // shown to players
+	Change string `json:"change,omitempty"` // in the response to a close that can be undone, its ID
 }
 
 // CallsOrder selects failed calls of a room.

@@ -76,6 +76,7 @@ type saved struct {
 
 	Failed   *failed.Saved `cbor:"92,keyasint,omitempty"`
 	Effects  *savedEffects `cbor:"91,keyasint,omitempty"`
+	Remains  *remains      `cbor:"110,keyasint,omitempty"`
 	TaskKeys task.Keys     `cbor:"93,keyasint,omitempty"`
 
 	transfer.Saved
@@ -144,7 +145,7 @@ func (r *Room) fill(s *saved) {
 	*s = saved{
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
 		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private,
-		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped,
+		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
 	r.eachPart(usedParts, func(p part) { p.save(s) })
@@ -207,7 +208,7 @@ func (r *Room) restore(body []byte) error {
 	r.seq, r.base, r.cleanStop = s.Seq, stream.Origin{Epoch: s.Epoch, Seq: s.Seq}, s.Stopped
 	r.out.log.Reset(s.Seq)
 	r.acks.counted = s.Seq
-	r.locked, r.private = s.Locked, s.Private
+	r.locked, r.private, r.remains = s.Locked, s.Private, s.Remains
 	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed, encoded: s.Closed}
 	if err := r.restoreMembers(s.Members); err != nil {
 		return err

@@ -260,7 +260,12 @@ func (f failedPart) next() time.Time {
 	return at
 }
 
-func (f failedPart) close() { f.apply(&Entry{Flag: true, Data: make([]byte, 8)}) }
+func (f failedPart) close() {
+	for _, c := range f.r.failed.Calls() {
+		f.r.missCall(c)
+	}
+	f.apply(&Entry{Flag: true, Data: make([]byte, 8)})
+}
 
 // save requires no format, so that a rollback to a release that would have skipped the calls still works.
 func (f failedPart) save(s *saved) { s.Failed = f.r.failed.Saved(f.r.now) }

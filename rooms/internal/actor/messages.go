@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
-	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
@@ -33,8 +32,6 @@ type messaging struct {
 
 	savedBy    string      // see Room.SavedBy
 	lostRoutes replyShapes // of earlier builds, for which messages were unresolved when the room was loaded
-
-	unheard []*failed.Call // the outcomes that the handler has missed because the room has closed; see EncodeReopened
 
 	marks    []promisedMark // oldest first
 	recorded bool           // an event was journaled since the last mark
@@ -205,7 +202,7 @@ func (m *messaging) apply() {
 	} else if resolved {
 		m.remember(mail.StepOf(e.Code), e.Peer.Room, sent.Service, sent.Data)
 		if m.room.ending.on {
-			m.miss(e.Peer.Room, sent, e.Code, e.Data)
+			m.miss(e, sent)
 		}
 	}
 	switch {

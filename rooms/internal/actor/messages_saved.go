@@ -92,13 +92,7 @@ func (p messagePart) dispatch(o Outside) {
 
 func (p messagePart) forget(id wire.MemberID) { p.r.mail.dropRequests(id) }
 
-func (p messagePart) close() {
-	m := p.r.mail
-	for to, sent := range m.box.Deferred {
-		m.miss(to, sent, mail.Deferred, nil)
-	}
-	m.box.Close()
-}
+func (p messagePart) close() { p.r.mail.box.Close() }
 
 // markJournal marks the box for the entries that are about to be stored. They
 // must include an EntryMessage, so that builds without messages reject them.

@@ -156,6 +156,7 @@ type Room struct {
 	tasks    *task.Queue // nil unless the kind or its checkpoint has tasks
 	mail     *messaging  // nil until needed
 	ending   ending
+	remains  *remains // nil unless the room has closed
 
 	// The room's history.
 	base    stream.Origin

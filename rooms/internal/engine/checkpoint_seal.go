@@ -54,7 +54,7 @@ const taskOverhead = 512
 // pendingBytes returns an upper bound for the size of a room's messages and tasks in its checkpoint. They do not count
 // toward the store's limit: they leave only once they are stored, so a checkpoint that they made too large would stay so.
 func pendingBytes(a *actor.Room) int {
-	n := a.MessageStatus().Bytes
+	n := a.MessageStatus().Bytes + a.MissedBytes()
 	if tasks := a.WaitingTasks(); tasks > 0 {
 		n += rooms.MaxTaskBytes + tasks*taskOverhead
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -11,26 +12,30 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// copyOfClosed returns a function that keeps a copy of a room that the game has closed, as it would be if it were open.
-// Only the room's loop may call copyOfClosed.
-func (r *room) copyOfClosed() (keep func()) {
-	h, claim := r.host, r.claim
-	if !r.calls.closedItself || !h.Copies.Lasts(r.kind, claim) {
-		return func() {}
+// copyOfClosed returns a function that keeps the copy of a closed room, if it gets one. Only the room's loop may call
+// copyOfClosed.
+func (r *room) copyOfClosed(claim snapshot.Claim) (keep func(context.Context)) {
+	h, c := r.host, repair.Copy{Cause: api.CauseEnd, Change: r.actor.ClosedBy()}
+	switch {
+	case c.Change != "":
+		c.Why = closedByOperator + r.close.end.text
+	case r.actor.ClosedItself() && h.Copies.Lasts(r.kind, claim):
+		c.Why = fmt.Sprintf("build %s has closed it: %s", h.Supervisor.quarantine.build, r.close.end.text)
+	default:
+		return func(context.Context) {}
 	}
-	body, version, err := r.actor.EncodeReopened()
-	c := repair.Copy{Cause: api.CauseEnd, Why: fmt.Sprintf("build %s has closed it: %s", h.Supervisor.quarantine.build, r.close.end.text)}
-	return func() {
+	body, version, err := r.actor.EncodeClosed()
+	return func(ctx context.Context) {
 		if err == nil {
 			c.StoredCopy, err = encodeCopy(claim, version, h.clock.At(time.Now()), body)
 		}
 		if err == nil {
-			err = h.Copies.Keep(h.table.runCtx(), c)
+			err = keepEnd(ctx, h.Copies, c)
 		}
 		if err != nil {
 			h.log.Warn().Err(err).Str("room", string(claim.Room)).Msg("failed to keep a copy of a closed room")
 		} else {
-			h.log.Info().Str("room", string(claim.Room)).Msg("the game has closed a room: its original is archived")
+			h.log.Info().Str("room", string(claim.Room)).Msg("room has closed: its original is archived")
 		}
 	}
 }

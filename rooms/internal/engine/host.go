@@ -107,7 +107,7 @@ func New(cfg Config) (*Host, error) {
 	h.initMigration()
 	h.initBuilds()
 	h.initCommands()
-	h.gone = newGoneCheck(h.table, h.claims)
+	h.gone = newGoneCheck(h.table, h.claims, h.Copies)
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health, h.gone}
 	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Older: h.builds, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
 	h.LookUp = h.newRoomLookups(targets.Absent).lookUp

@@ -100,7 +100,7 @@ func (r *room) noteMessages() {
 func (r *room) handlePacket(now time.Time, p *mail.Packet) {
 	if r.claimState().Closes() {
 		r.returnPacket(p)
-	} else {
+	} else if !r.keepsOutcomes(p) {
 		r.actor.Finish(now, actor.Received{Packet: p})
 	}
 }

@@ -53,6 +53,7 @@ type roomCommand struct {
 	do       commandKind
 	member   wire.MemberID
 	reason   string
+	change   string             // of commandClose, if it can be undone
 	answer   chan commandAnswer // capacity 1
 	late     atomic.Bool        // the caller has stopped waiting
 	taken    atomic.Bool        // by the loop to execute it, or by the caller to withdraw it
@@ -233,7 +234,8 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 		r.log().Info().Uint64("member", uint64(o.member)).Str("reason", o.reason).Msg("operator kicked a member")
 	case commandClose:
 		r.log().Info().Str("reason", o.reason).Msg("operator closed the room")
-		r.actor.AdminClose(now, o.reason)
+		r.actor.CloseAs(now, o.reason, o.change)
+		o.change = r.actor.ClosedBy()
 	case commandExpel:
 		if r.expel(now, o); o.expelled == 0 {
 			o.answer <- commandAnswer{}

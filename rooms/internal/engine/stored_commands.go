@@ -99,6 +99,8 @@ func (s *StoredRooms) storedClaim(ctx context.Context, id wire.RoomID) (snapshot
 
 func storedRefusal(err error) error {
 	switch {
+	case errors.Is(err, errStartedToClose):
+		return err
 	case errors.Is(err, snapshot.ErrNoRoom):
 		return wire.Refuse(wire.CodeNoRoom, "the store has no such room")
 	case errors.Is(err, snapshot.ErrExists):
@@ -113,6 +115,11 @@ func storedRefusal(err error) error {
 
 // Close closes a room that no host runs.
 func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) error {
+	return s.closeAfter(ctx, id, reason, func(snapshot.LoadResult) error { return nil })
+}
+
+// closeAfter is like Close, but first passes the room to before. If that returns snapshot.ErrFenced, it starts over.
+func (s *StoredRooms) closeAfter(ctx context.Context, id wire.RoomID, reason string, before func(snapshot.LoadResult) error) error {
 	free, err := s.operatorSlots.acquire()
 	if err != nil {
 		return err
@@ -129,6 +136,9 @@ func (s *StoredRooms) Close(ctx context.Context, id wire.RoomID, reason string) 
 	var unknown error // why the outcome is unknown
 	err = s.onStored(ctx, id, func(c snapshot.Claim) error {
 		all, err := s.cfg.Store.Load(ctx, []wire.RoomID{id})
+		if err == nil {
+			err = before(all[0])
+		}
 		if err == nil && !snapshot.IsAside(id) {
 			err = s.archives.writeStored(ctx, all[0])
 		}
@@ -214,7 +224,7 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 	}
 	kept, isCopy, err := s.copies.Original(ctx, as)
 	if err == nil && isCopy {
-		as, err = s.copies.Stage(ctx, kept)
+		return kept.Claim.Room, s.bringBack(ctx, kept)
 	}
 	if err != nil {
 		return "", storedRefusal(err)

@@ -85,7 +85,6 @@ func (p *callWatch) Kicked(who actor.Player, reason string) {
 
 // Closed counts a room that has closed itself.
 func (p *callWatch) Closed(reason string) {
-	p.closedItself = true
 	p.counts.kind.tallies.closed.Add(cmp.Or(p.counts.player(), p.actor.Name()), reason)
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/courier"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -20,7 +22,7 @@ import (
 // forgetting their part of it meanwhile.
 
 var errUnarchiving = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
-	Text: "room is being unarchived; if limpet put-back was interrupted, run it again"}
+	Text: "room is being unarchived; if the command was interrupted, run it again"}
 
 // unarchivedDelay is the time for the rest of an unarchived room to be written, before its reminder is due.
 const unarchivedDelay = time.Second
@@ -29,11 +31,19 @@ const unarchivedDelay = time.Second
 // It may add to the journal.
 func (m *reminders) prepareUnarchived(ctx context.Context, c snapshot.Claim, state []byte, j *snapshot.Journal) ([]byte, error) {
 	idle := false // a state that this build cannot read may be another build's
-	if at, body, err := openState(state); err == nil {
+	if at, body, err := openState(state); err == nil || state == nil {
 		s, err := actor.InspectCheckpoint(body)
 		idle = err == nil && !s.Unfinished && !s.Exchanges && s.Alarm.IsZero() && len(j.Entries) == 0
 		// Delayed copies of the messages that have failed in the meantime must not be accepted.
-		raise := func(b []byte) ([]byte, error) { return actor.RaiseMessageFloor(b, m.now().Add(unarchivedDelay)) }
+		last, _, rest := actor.Fold(body, 0, j.Entries)
+		raise := func(b []byte) (_ []byte, err error) {
+			if len(rest) == 0 && bytes.Equal(b, last) { // a replay needs the deferred messages
+				if b, err = actor.FailDeferred(b); err != nil {
+					return nil, err
+				}
+			}
+			return actor.RaiseMessageFloor(b, m.now().Add(unarchivedDelay))
+		}
 		if raised, entries, err := actor.Amend(body, j.Entries, raise); err == nil {
 			state, j.Entries = sealState(nil, at, raised), entries
 		}
@@ -54,11 +64,12 @@ const maxGoneChecks = 4096
 type goneCheck struct {
 	table   *roomTable
 	claims  *claimer
+	copies  *repair.Keeper
 	packets chan *mail.Packet
 }
 
-func newGoneCheck(table *roomTable, claims *claimer) *goneCheck {
-	return &goneCheck{table: table, claims: claims, packets: make(chan *mail.Packet, maxGoneChecks)}
+func newGoneCheck(table *roomTable, claims *claimer, copies *repair.Keeper) *goneCheck {
+	return &goneCheck{table: table, claims: claims, copies: copies, packets: make(chan *mail.Packet, maxGoneChecks)}
 }
 
 // submit queues a packet, and does not block.
@@ -96,6 +107,9 @@ func (g *goneCheck) check(ctx context.Context, p *mail.Packet) *mail.Packet {
 	if snapshot.IsAside(peer.Room) || !p.Is(mail.Ack) && p.Attempt.Last == 0 {
 		return p
 	}
+	if err := g.copies.KeepOutcomes(ctx, p); err != nil { // before the room is read, which may be returning
+		return retry
+	}
 	// A batch is for a name. Other incarnations may have had it since the archive's, if only during an unarchiving.
 	incarnations := []wire.Incarnation{peer.Incarnation}
 	if !p.Is(mail.Ack) {
@@ -123,6 +137,24 @@ func (g *goneCheck) check(ctx context.Context, p *mail.Packet) *mail.Packet {
 		return retry
 	}
 	return p
+}
+
+// keepsOutcomes reports whether the room must not learn yet that a sender is gone, because it would drop outcomes that
+// the store does not have. It has the packet checked again, with them.
+func (r *room) keepsOutcomes(p *mail.Packet) bool {
+	if p.Returned != mail.Gone || !p.Is(mail.Ack) {
+		return false
+	}
+	outcomes, stored := r.actor.Undelivered(p.To)
+	if slices.EqualFunc(outcomes, p.Outcomes, func(a, b mail.Outcome) bool { return a.Seq == b.Seq }) {
+		return false
+	}
+	if stored { // otherwise, or if the queue is full, the room's next acknowledgment returns too
+		again := *p
+		again.Outcomes = outcomes
+		r.host.gone.submit(&again)
+	}
+	return true
 }
 
 // archivesFor is how long the store records which incarnations of a name were archived.

@@ -28,9 +28,8 @@ type callWatch struct {
 	slot  *isolate.Slot
 	actor *actor.Room
 
-	labels       context.Context // for CPU profiles; nil while the room sleeps
-	lag          roomLag
-	closedItself bool // the handler has called Close; owned by the goroutine that runs the room
+	labels context.Context // for CPU profiles; nil while the room sleeps
+	lag    roomLag
 
 	// Owned by the watchdog.
 	seen  uint64

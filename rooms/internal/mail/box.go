@@ -123,8 +123,10 @@ func (b *Box) Sent(to wire.RoomID, n uint64) (Message, bool) {
 func (b *Box) Close() {
 	b.state.closed, b.changed, b.urgent = true, true, true
 	for _, l := range b.sortedLanes() {
-		for len(l.open) > 0 {
-			b.out.remove(l, &l.open, len(l.open)-1)
+		for i, m := range slices.Backward(l.open) {
+			if !m.OfGame() { // the game's stay for the room's return, and keep no lane busy
+				b.out.remove(l, &l.open, i)
+			}
 		}
 		b.touchLane(l)
 		b.rest(l)

@@ -146,17 +146,6 @@ func (l *lane) stuck(before int64) bool {
 // OfGame reports whether the game has sent m, and not the runtime.
 func (m Message) OfGame() bool { return m.Service == Game }
 
-// Deferred iterates over the messages that their targets have deferred, in a fixed order.
-func (b *Box) Deferred(yield func(wire.RoomID, Message) bool) {
-	for _, l := range b.sortedLanes() {
-		for _, m := range l.open {
-			if !yield(l.room, m) {
-				return
-			}
-		}
-	}
-}
-
 // DropSent forgets the game's messages that have no outcome. Call it before anything is transmitted.
 func (b *Box) DropSent() {
 	for _, l := range b.sortedLanes() {
@@ -254,7 +243,7 @@ func (b *Box) resolve(from Address, n uint64, code Code) (Message, bool) {
 	}
 	m := b.out.remove(l, list, i)
 	l.held = false
-	if code == Deferred && !b.state.closed {
+	if code == Deferred && (m.OfGame() || !b.state.closed) {
 		b.out.add(l, &l.open, m)
 		l.view.bound = from.Incarnation // a replay lacks the binding of a lane that was empty at the checkpoint
 	}

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -60,17 +58,6 @@ func fromOriginal(l snapshot.LoadResult) Copy {
 func (c Copy) origin() snapshot.Origin {
 	return snapshot.Origin{Room: c.Claim.Room, Incarnation: c.Claim.Incarnation, Epoch: c.Claim.Epoch, At: c.Time, Why: c.Why,
 		Expires: c.Time.Add(KeptFor)}
-}
-
-// Stage writes a copy as an original, which snapshot.Unarchive can put into service, and returns its name.
-func (k *Keeper) Stage(ctx context.Context, c Copy) (wire.RoomID, error) {
-	req := snapshot.OriginalRequest{Origin: c.origin(), Data: c.Data, Journal: c.Journal, Nonce: snapshot.Nonce(rand.Uint64() | 1)}
-	req.Origin.Note = c.Note
-	staged, err := snapshot.KeepOriginals(ctx, k.cfg.Store, lease.Idle, []snapshot.OriginalRequest{req})
-	if err != nil {
-		return "", err
-	}
-	return staged[0].As, staged[0].Err
 }
 
 // hasLostData reports whether a copy has data that its room has certainly lost.

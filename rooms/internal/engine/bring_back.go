@@ -1,0 +1,154 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/repair"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// BringBack implements api.Data.
+func (d *Data) BringBack(ctx context.Context, o api.BringBackOrder) (api.Returning, error) {
+	return callRetention(ctx, d.commands.operatorSlots, func(ctx context.Context, id wire.RoomID) (ret api.Returning, err error) {
+		if err := d.stored.awaitRecovery(ctx); err != nil {
+			return ret, err
+		}
+		record, exists := d.copies.CheckGone(ctx, id)
+		if mayReplace := o.Replace && errors.Is(exists, snapshot.ErrExists); exists != nil && !mayReplace {
+			return ret, exists
+		}
+		c, found, err := d.sourceOf(ctx, o)
+		if err != nil || !found {
+			return ret, cmp.Or(err, exists)
+		}
+		ret = api.Returning{Room: o.Room, AsOf: c.AsOf(), Taken: exists != nil}
+		switch {
+		case ret.Taken && record.Claim.Incarnation == c.Claim.Incarnation:
+			return ret, wire.Refuse(wire.CodeRoomExists, "the room is back already, or has not finished closing")
+		case ret.Taken, o.DryRun:
+			return ret, nil
+		}
+		return ret, d.stored.bringBack(ctx, c)
+	}, wire.RoomID(o.Room))
+}
+
+// sourceOf returns the data from which a room returns. It prefers the copy from the room's end, which agrees with all
+// other rooms.
+func (d *Data) sourceOf(ctx context.Context, o api.BringBackOrder) (c repair.Copy, found bool, err error) {
+	id := wire.RoomID(o.Room)
+	switch {
+	case o.Copy != "":
+		c, err = d.loadCopy(ctx, api.ExportOrder{Room: o.Room, Copy: o.Copy})
+	case o.Backup != nil:
+		var l snapshot.LoadResult
+		l, err = d.load(ctx, api.ExportOrder{Room: o.Room, Backup: o.Backup})
+		c.StoredCopy = repair.Stored(l)
+	default:
+		return d.copies.EndOf(ctx, id, 0)
+	}
+	if err != nil {
+		return c, false, err
+	}
+	if c.Claim.Room != id {
+		return c, false, badRequest("the data is not that of %s", id)
+	}
+	if end, found, err := d.copies.EndOf(ctx, id, c.Claim.Incarnation); found || err != nil {
+		return end, found, err
+	}
+	return c, true, nil
+}
+
+// Archived implements api.Data.
+func (d *Data) Archived(ctx context.Context, o api.RoomName) (api.Returning, error) {
+	return callRetention(ctx, d.commands.operatorSlots, func(ctx context.Context, as wire.RoomID) (api.Returning, error) {
+		if c, found, err := d.copies.Original(ctx, as); found || err != nil {
+			return api.Returning{Room: string(c.Claim.Room), AsOf: c.AsOf()}, err
+		}
+		l, err := d.stored.claims.loadLatest(ctx, as)
+		from, _ := snapshot.ReadOrigin(l.Note)
+		return api.Returning{Room: string(from.Room), AsOf: from.At}, err
+	}, wire.RoomID(o.Room))
+}
+
+// bringBack puts a copy into service, in place of a room that is gone.
+func (s *StoredRooms) bringBack(ctx context.Context, c repair.Copy) (err error) {
+	id := c.Claim.Room
+	if c.StoredCopy, err = folded(c); err != nil {
+		return badRequest("the copy cannot be read: %s", brief(err))
+	}
+	needsReplay := len(c.Journal.Entries) > 0
+	prepare := func(from snapshot.Origin, next snapshot.Claim, state []byte, j *snapshot.Journal) (_ []byte, err error) {
+		if !needsReplay {
+			if state, err = s.reopened(ctx, from, state); err != nil {
+				return nil, err
+			}
+		}
+		if next.Incarnation != from.Incarnation {
+			state, *j = settleOriginal(from.Incarnation, state, *j)
+		}
+		return s.reminders.prepareUnarchived(ctx, next, state, j)
+	}
+	final := !needsReplay
+	err = s.retryFenced(ctx, func() error {
+		record, err := s.copies.CheckGone(ctx, id)
+		if err != nil {
+			return err
+		}
+		final = final && c.IsFinal(record) // a failed attempt replaces the record
+		return snapshot.Reopen(ctx, s.cfg.Store, c.Loaded(), final, lease.Released(s.cfg.Node), newNonce(), prepare)
+	})
+	if err == nil {
+		s.supervisor.Forget(id)
+		s.log.Info().Str("room", string(id)).Bool("from_its_end", final).Msg("operator brought a room back")
+	}
+	return err
+}
+
+// reopened returns the state of a room that has just been claimed again, with the outcomes that it has missed.
+func (s *StoredRooms) reopened(ctx context.Context, from snapshot.Origin, state []byte) ([]byte, error) {
+	outcomes, err := s.copies.Outcomes(ctx, mail.Address{Room: from.Room, Incarnation: from.Incarnation})
+	if err != nil {
+		return nil, err
+	}
+	at, body, err := openState(state)
+	if err == nil {
+		body, err = actor.Reopen(body, outcomes, at)
+	}
+	return sealState(nil, at, body), err
+}
+
+// folded returns a copy whose checkpoint includes its journal. One that needs a replay stays as it is.
+func folded(c repair.Copy) (api.StoredCopy, error) {
+	version, body, err := bodyOf(c.Loaded())
+	if err != nil {
+		return c.StoredCopy, err
+	}
+	body, version, rest := actor.Fold(body, version, c.Journal.Entries)
+	if len(rest) > 0 {
+		return c.StoredCopy, nil
+	}
+	if _, err := actor.Reopen(body, nil, time.Time{}); err != nil { // before anything is written
+		return c.StoredCopy, err
+	}
+	return encodeCopy(c.Claim, version, c.AsOf(), body)
+}
+
+// bodyOf returns the state version and the body of a stored room's checkpoint, which is nil if it has none.
+func bodyOf(l snapshot.LoadResult) (version uint32, body []byte, err error) {
+	if l.Data == nil {
+		return 0, nil, nil
+	}
+	head, state, err := snapshot.Decode(l.Data, l.Claim.Room.Kind(), 0)
+	if err == nil {
+		_, body, err = openState(state)
+	}
+	return head.StateVersion, body, err
+}
