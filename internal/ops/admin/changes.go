@@ -60,6 +60,3 @@ func KeepsNoRecord(err error) bool {
 	r, responded := errors.AsType[*responseError](err)
 	return dispatch.IsUnsupported(err) || (responded && r.noRoute)
 }
-
-// BringBack brings back a room that is gone.
-var BringBack = Route[api.BringBackOrder, api.Imported]{"POST", opshttp.DataRoutes + "bring-back", true}
