@@ -99,7 +99,7 @@ func TestReleaseGetsNothingThatItWouldCutShort(t *testing.T) {
 
 	player, err := client.Dial(ctx, client.Config{URLs: cl.URLs()})
 	must(err)
-	defer func() { _ = player.Close() }()
+	defer player.Close()
 	_, err = player.Join(ctx, wire.ModeJoin, "oyster", "a", nil)
 	must(err)
 	wantLog("looked-up", "got {1 2}")
