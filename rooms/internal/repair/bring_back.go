@@ -56,7 +56,7 @@ func (c Copy) IsFinal(now snapshot.LoadResult) bool {
 
 // AsOf returns a time that the copy's state is not older than.
 func (c Copy) AsOf() time.Time {
-	if saved, err := savedAt(c.StoredCopy); err == nil && saved.After(createdAt(c.Claim)) {
+	if saved, err := SavedAt(c.StoredCopy); err == nil && saved.After(createdAt(c.Claim)) {
 		return saved
 	}
 	return createdAt(c.Claim)
