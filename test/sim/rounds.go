@@ -137,7 +137,7 @@ func (s *simulation) inject(r random, f faultKind) {
 
 // pickRound picks one to three faults that may coincide.
 func (s *simulation) pickRound(r random) (round []faultKind, c class) {
-	if slices.ContainsFunc(s.workloads, isDeployer) && r.oneIn(3) {
+	if s.rollsOut && r.oneIn(3) {
 		return []faultKind{rollout}, rollout.class
 	}
 	for range 1 + r.IntN(3) {

@@ -238,7 +238,9 @@ func (s *market) Timer(r rooms.Room, id string) {
 		delete(s.books.Orders, id)
 		s.sell(r, id)
 	})
-	if err := rooms.RunTask(r, "invoice", mustJSON(d)); err != nil {
+	if d.Draw%2 == 0 {
+		r.All().Send(mustJSON(d))
+	} else if err := rooms.RunTask(r, "invoice", mustJSON(d)); err != nil {
 		panic(err)
 	}
 }
@@ -274,19 +276,21 @@ func (s *market) settle(r rooms.Room, to string, p marketPayment, accepted decis
 	})
 }
 
-// tickingMarket also earns and pays in its ticks.
+// tickingMarket also earns, pays and tells its members in its ticks.
 type tickingMarket struct{ *market }
 
 func (s tickingMarket) Tick(r rooms.Room, _ time.Duration) {
 	if s.books.Closing {
 		return
 	}
-	s.decide(r, decision{What: "tick"}, func() {
+	d := s.decide(r, decision{What: "tick"}, func() {
 		s.books.Ticks++
 		s.mint(s.rules.wage)
 	})
 	if s.books.Ticks%s.rules.taxEvery == 0 {
 		s.pay(r, decision{What: "pay a tax"}, markets[0], s.rules.price)
+	} else if s.books.Ticks%3 == 0 {
+		r.All().Send(mustJSON(d))
 	}
 }
 

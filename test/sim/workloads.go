@@ -65,13 +65,12 @@ var workloadKinds = []workloadKind{
 	{"audiences", newAudiences},
 	{"rejections", newRejections},
 	{"updates", newUpdates},
-}
-
-// namedWorkloads run only in a scenario that names them.
-var namedWorkloads = []workloadKind{
 	{"rules", newChangedRules},
 	{"formats", newChangedFormats},
 }
+
+// inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
+var inEverySeed = []string{"rules", "formats"}
 
 // expectedCounts names what the fixed seeds must have done, because a simulation that has stopped doing something would pass.
 var expectedCounts = []string{
@@ -82,5 +81,6 @@ var expectedCounts = []string{
 	"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
 	"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
 	"lists", "watched lists", "incomplete lists", "states upgraded", "addressed messages", "petitions", "rejected inputs",
+	"confirmed decisions", "shipments across builds",
 	"client versions",
 }
