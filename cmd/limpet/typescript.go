@@ -110,7 +110,7 @@ func writeTypes(ctx context.Context, game, file, lang string, check bool, s cli.
 	for _, o := range outputs {
 		file, text := o.Path, o.Text
 		if check {
-			err = errors.Join(err, checkTypes(s.Out, file, text))
+			err = errors.Join(err, checkTypes(s.Out, file, text), typescript.CheckMinimum(d, file))
 			continue
 		}
 		written, wrong := typescript.Update(file, text)

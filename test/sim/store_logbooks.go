@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -116,7 +117,8 @@ func (e logbookEntry) mayBeLost() bool {
 func (d *scribe) join() error {
 	ctx, cancel := context.WithTimeout(context.Background(), retryFor)
 	defer cancel()
-	c, err := client.Dial(ctx, client.Config{URLs: d.s.gatewayURLs(), Token: playerToken(d.name), NetDial: d.dial, OnEvent: d.onEvent})
+	c, err := client.Dial(ctx, client.Config{URLs: d.s.gatewayURLs(), Token: playerToken(d.name), NetDial: d.dial, OnEvent: d.onEvent,
+		Version: clientversion.Tool})
 	if err != nil {
 		return err
 	}
@@ -130,16 +132,13 @@ func (d *scribe) join() error {
 }
 
 // onEvent notes whether the player is told of a loss. A host detects one only by the messages that a client has received. In
-// the silent logbook, all that shows it is the client's report that its acks have gone back.
+// the silent logbook, the client detects it by its acks.
 func (d *scribe) onEvent(_ *client.Room, e client.Event) {
 	switch e := e.(type) {
 	case *client.Rewound:
 		d.told.Store(true)
 	case *client.Violation:
 		if strings.Contains(e.Text, "input decreased") { // verify checks that the store was allowed to lose it
-			if nameOf(d.room) == silentLogbook {
-				d.told.Store(true)
-			}
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
@@ -37,6 +38,17 @@ func latestTag(ctx context.Context, dir string) string {
 
 // versionLines matches the lines of generated files that hold the version, or declare it.
 var versionLines = regexp.MustCompile(`(?m)\n\n(export (declare )?const types\b|#region Version(?s:.*)#endregion|const VERSION ).*$`)
+
+var writtenVersion = regexp.MustCompile(`(?:const types = \{ version:|"LimpetGameVersion",|const VERSION :=) ['"]([^'"]+)`)
+
+// CheckMinimum returns an error if a generated file gives clients a version that the game refuses.
+func CheckMinimum(d *schema.Program, path string) error {
+	text, _ := os.ReadFile(path) // Current reports the error
+	if m := writtenVersion.FindSubmatch(text); m != nil && clientversion.Compare(string(m[1]), d.Clients.Minimum) < 0 {
+		return fmt.Errorf("%s has version %s, below the game's minimum %s: run limpet types", path, m[1], d.Clients.Minimum)
+	}
+	return nil
+}
 
 const typesDeclaration = "\nexport declare const types: { readonly version: string; readonly shared: object };\n"
 

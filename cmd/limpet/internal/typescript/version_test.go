@@ -31,6 +31,15 @@ func TestVersionIsWrittenButOutdatesNothing(t *testing.T) {
 				t.Errorf("the version outdates %s: %v", o.Path, err)
 			}
 		}
+		if _, err := Update(path, all); err != nil {
+			t.Fatal(err)
+		}
+		for minimum, accepted := range map[string]bool{"1.4": true, "1.5": false} {
+			d.Clients.Minimum = minimum
+			if err := CheckMinimum(d, path); (err == nil) != accepted {
+				t.Errorf("%s with the minimum %s: %v", name, minimum, err)
+			}
+		}
 		if !strings.Contains(all, want) {
 			t.Errorf("no %s in\n%s", want, all)
 		}
