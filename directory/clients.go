@@ -36,9 +36,6 @@ func appendClients(b []byte, n *Node) []byte {
 }
 
 func readClients(r *wire.Reader, n *Node) {
-	if r.Err() != nil || r.Len() == 0 {
-		return
-	}
 	n.Clients.Current = r.Str8("current client version", clientversion.MaxLen)
 	n.Clients.Minimum = r.Str8("minimum client version", clientversion.MaxLen)
 	n.Clients.Page = r.Str8("page", clientversion.MaxLen)

@@ -11,7 +11,7 @@ import (
 
 // A node's metadata is part of every gossip alive message, which allows 512 bytes. The layout is:
 //
-//	u8 version | u8 role | u8 flags (1: draining, 2: HTTP routes) | u16 rooms | u32 members |
+//	u8 version | u8 role | u8 flags (1: draining, 2: HTTP routes, 4: client versions) | u16 rooms | u32 members |
 //	u8 cpu % | u64 started ms | str8 link | str8 ops | str8 build |
 //	u8 kinds | that many str8 |
 //	u8 memory % | u8 1: full | u8 placements | each: u8 which kind, str8 how |
@@ -31,6 +31,7 @@ const (
 
 	flagDraining = 1
 	flagRoutes   = 2
+	flagClients  = 4
 )
 
 func appendMeta(b []byte, n *Node) []byte {
@@ -40,6 +41,9 @@ func appendMeta(b []byte, n *Node) []byte {
 	}
 	if n.Routes {
 		flags |= flagRoutes
+	}
+	if n.hasClients() {
+		flags |= flagClients
 	}
 	b = append(b, metaVersion, byte(n.Role), flags)
 	b = binary.BigEndian.AppendUint16(b, n.Load.Rooms)
@@ -103,7 +107,9 @@ func decodeMeta(p []byte, n *Node) error {
 	n.Kinds = decodeKinds(&r)
 	readPlacing(&r, n)
 	readPerUser(&r, n)
-	readClients(&r, n)
+	if flags&flagClients != 0 {
+		readClients(&r, n)
+	}
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("node metadata: %w", err)
 	}

@@ -92,6 +92,9 @@ func New(cfg Config) (*Gateway, error) {
 	g.routes.init(&g.limits, m, g.newRoute)
 	g.hosts.init(&cfg, &g.group)
 	g.watchWaiting()
+	if cfg.Metrics != nil {
+		cfg.Metrics.MustRegister(versionMetric(g.ClientVersions))
+	}
 	g.loops.open(cfg.Batcher, cfg.Alarms, cfg.Log)
 	g.registerHandlers(cfg.Mesh)
 	if cfg.Legacy != nil {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"unique"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -86,4 +88,24 @@ func (g *Gateway) ClientVersions() map[string]int {
 	}
 	counts.Limit()
 	return counts
+}
+
+// versionMetric exports the result of Gateway.ClientVersions.
+type versionMetric func() map[string]int
+
+var versionDesc = prometheus.NewDesc("limpet_gateway_clients",
+	"Connections by the game's version: the most common versions, (other) and (none).", []string{"version"}, nil)
+
+// Describe implements prometheus.Collector.
+func (versionMetric) Describe(to chan<- *prometheus.Desc) { to <- versionDesc }
+
+// Collect implements prometheus.Collector.
+func (count versionMetric) Collect(to chan<- prometheus.Metric) {
+	counts := count()
+	if len(counts) == 0 { // so that the metric always exists
+		counts[clientversion.None] = 0
+	}
+	for version, n := range counts {
+		to <- prometheus.MustNewConstMetric(versionDesc, prometheus.GaugeValue, float64(n), version)
+	}
 }

@@ -253,7 +253,6 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	if err != nil {
 		return daemon.BadSetting(err)
 	}
-	p.Metrics.MustRegister(versionMetric(g.ClientVersions))
 	pressed.Count("connections", func() (used, most int) { return g.Connections(), s.limits.Connections })
 	cluster.Keys.OnChange(func([]keyring.Keys) {
 		if err := g.SetTokenKeys(cluster.Keys.Tokens()); err != nil {

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
@@ -92,24 +91,4 @@ func (v *clientVersions) policy() clientversion.Policy {
 	v.view, v.agreed = view, clientversion.Agree(hosts, gateways)
 	v.agreed.AcceptUnknown = v.dev
 	return v.agreed
-}
-
-// versionMetric exports the result of gateway.Gateway.ClientVersions.
-type versionMetric func() map[string]int
-
-var versionDesc = prometheus.NewDesc("limpet_gateway_clients",
-	"Connections by the game's version: the most common versions, (other) and (none).", []string{"version"}, nil)
-
-// Describe implements prometheus.Collector.
-func (versionMetric) Describe(to chan<- *prometheus.Desc) { to <- versionDesc }
-
-// Collect implements prometheus.Collector.
-func (count versionMetric) Collect(to chan<- prometheus.Metric) {
-	counts := count()
-	if len(counts) == 0 { // so that the metric always exists
-		counts[clientversion.None] = 0
-	}
-	for version, n := range counts {
-		to <- prometheus.MustNewConstMetric(versionDesc, prometheus.GaugeValue, float64(n), version)
-	}
 }
