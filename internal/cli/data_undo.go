@@ -2,14 +2,142 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/state/document"
 )
 
+// undo takes back one change of an operator: the one with an ID, or the latest of a room or a kind.
 func (d *dataCommand) undo(ctx context.Context, operands []string) error {
-	r, err := d.newRestoration(operands[0])
+	r, badOperand := d.newRestoration(operands[0])
+	list, err := admin.ListChanges.Call(ctx, &d.Client, api.ChangesOrder{Room: r.room})
+	if err != nil && !admin.KeepsNoRecord(err) {
+		return err
+	}
+	i := slices.IndexFunc(list.Changes, func(c api.Change) bool { return c.ID == operands[0] })
+	switch {
+	case i >= 0 && list.Changes[i].IsDeploy():
+		return fmt.Errorf("%s is a deploy: roll back, and then use limpet data restore KIND --before %[1]s", operands[0])
+	case i >= 0:
+		kinds := kindsOf(list.Changes[i])
+		r.kind = ""
+		if len(kinds) == 1 {
+			r.kind = kinds[0]
+		} else if d.where != "" {
+			return errors.New("--where selects rooms of one kind, but the change has several")
+		}
+	case badOperand != nil:
+		return badOperand
+	default:
+		i = slices.IndexFunc(list.Changes, func(c api.Change) bool { return slices.Contains(kindsOf(c), r.kind) })
+	}
+	if i < 0 {
+		return r.undoUnrecorded(ctx, operands[0])
+	}
+	return r.undoChange(ctx, list.Changes[i])
+}
+
+// kindsOf returns the kinds of the rooms that an operator has changed.
+func kindsOf(c api.Change) (kinds []string) {
+	for name := range strings.FieldsSeq(c.Rooms) {
+		kind, _, _ := strings.Cut(name, "/")
+		kinds = append(kinds, kind)
+	}
+	return kinds
+}
+
+// undoUnrecorded takes back the imports of 0.10.0, which has not recorded what they have changed.
+func (r *restoration) undoUnrecorded(ctx context.Context, operand string) error {
+	if !r.force {
+		return fmt.Errorf("%s: no earlier state is on record: see limpet data changes. After an import on release 0.10.0, --force "+
+			"restores the previous state, without what players have done since", operand)
+	}
+	return r.restoreFrom(ctx, r.clusterSource(api.FromImport, ""))
+}
+
+func (r *restoration) undoChange(ctx context.Context, c api.Change) error {
+	r.notef("taking back %s of %s: %s", c.ID, localTime(c.Time), describeChange(c))
+	r.change.Before = c.ID
+	if c.Count == 1 && strings.Contains(c.Rooms, "/") && !strings.Contains(c.Rooms, "*") {
+		r.room = c.Rooms // which saves the search
+	}
+	touched, edits := 0, 0
+	scanned := r.eachSelected(ctx, api.CopiesOrder{Change: c.ID}, func(room api.RoomCopies) {
+		r.count(&touched)
+		var err error
+		if key := editCopy(room, c.ID); key != "" {
+			r.count(&edits)
+			err = r.tryUndoEdit(ctx, room.Room, key)
+		} else {
+			err = r.tryUndoEnd(ctx, room)
+		}
+		if err != nil {
+			r.fail(room.Room, err)
+		}
+	})
+	if !isPartial(scanned) {
+		return scanned
+	}
+	if touched == 0 && r.where == "" {
+		return errors.New("no earlier state is kept from that change: it has edited or closed nothing, its copies have expired, or their user was deleted")
+	}
+	r.report.Unchanged = touched - len(r.report.Rooms) - len(r.report.Failed) - len(r.report.Skipped[skipDeleted])
+	if r.where == "" && r.room == "" {
+		r.report.Missing = max(0, c.Count-touched)
+	}
+	var warning string
+	if edits > 0 {
+		warning = restoreWarning
+	}
+	err := r.apply(ctx, warning)
+	if len(r.report.Failed) > 0 && edits > 0 && !r.force {
+		err = fmt.Errorf("%w; to overwrite values that have changed since: limpet data undo %s --force", err, c.ID)
+	}
+	return errors.Join(err, scanned)
+}
+
+// editCopy returns the key of the copy that has a change's edit of a room, or "".
+func editCopy(room api.RoomCopies, change string) string {
+	for _, c := range slices.Backward(room.Copies) {
+		if c.Change == change && c.Cause == api.CauseEdit {
+			return c.Key
+		}
+	}
+	return ""
+}
+
+// tryUndoEdit plans the reverse of the edit in a copy.
+func (r *restoration) tryUndoEdit(ctx context.Context, room, key string) error {
+	kept, err := admin.ExportState.Call(ctx, &r.Client, api.ExportOrder{Room: room, Copy: key, WithEdit: true})
 	if err != nil {
 		return err
 	}
-	return r.restoreFrom(ctx, d.clusterSource(api.FromImport, ""))
+	var made document.Edit
+	if err := json.Unmarshal(kept.Edit, &made); err != nil {
+		return fmt.Errorf("the edit cannot be read, so use limpet data restore --before: %w", err)
+	}
+	reverse, err := made.Reverse().Only(r.path)
+	if err != nil {
+		return err
+	}
+	return r.try(ctx, api.ImportOrder{Room: room, Edit: &reverse, AsOf: kept.AsOf()})
+}
+
+// tryUndoEnd plans the return of a room that the change has closed or removed.
+func (r *restoration) tryUndoEnd(ctx context.Context, room api.RoomCopies) error {
+	switch {
+	case room.Ended == "": // it is back
+		return nil
+	case r.field != "":
+		return errors.New("a closed room returns as a whole: omit --field")
+	case !room.Gone && !r.force:
+		return errors.New("conflict: a new room has its name; --force closes that one, which can be undone in turn")
+	}
+	return r.tryBringBack(ctx, api.BringBackOrder{Room: room.Room, Copy: room.Ended, Replace: r.force}, nil)
 }

@@ -37,7 +37,7 @@ var subcommandsOf = map[string]subcommands{
 		{"import", "FILE [KIND/ROOM]", "replace states with an edited export; - is standard input"},
 		{"changes", "[ID|KIND/ROOM]", "list deploys and edits, or the rooms that one has touched"},
 		{"restore", "KIND[/ROOM]", "restore rooms or one --field, --from a time or --before a change"},
-		{"undo", "KIND[/ROOM]", "take back the last set, import or restore"},
+		{"undo", "ID|KIND[/ROOM]", "take back a set, import, restore or close, or the last one"},
 		{"export-user", "USER", "print all data of a user as JSON"},
 		{"delete-user", "USER", "delete a user permanently, and list what mentions the user"},
 		{"mentions", "USER", "list the stored rooms that mention a user"},

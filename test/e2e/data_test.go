@@ -86,6 +86,7 @@ func TestPlayersData(t *testing.T) {
 			d.set("scores/all", profile.State{Items: map[string]int{"ann": 31, "bob": 2}})
 			d.edits()
 			d.restores(cfg.Data)
+			d.undoes()
 			d.deletes()
 		})
 	}
@@ -141,6 +142,35 @@ func (d dataTest) restores(data string) {
 	d.run(0, `Items: null -> {"sword":1}|1 room changed`, "data", "restore", "profile/ann", "--from", "old", "--yes")
 }
 
+// undoes checks that imports and undos keep what has happened since.
+func (d dataTest) undoes() {
+	const a, b = "stash/a", "stash/b"
+	d.must(d.cluster.Create(d.ctx, b))
+	d.set(a, profile.State{Name: "A", Gold: 100})
+	d.set(b, profile.State{Name: "B", Gold: 7})
+	d.run(1, "is a number", "data", "find", "stash", "state.Gold > lots")
+	all := d.run(0, "", "data", "export", "stash")
+	d.write("all", strings.NewReplacer(`"Gold":100`, `"Gold":150`, `"A"`, `"Ann"`).Replace(all))
+	d.set(a, profile.State{Name: "A", Gold: 1000})
+	d.set(b, profile.State{Name: "B", Gold: 70})
+	d.run(0, `Name: "B" -> "1337"`, "data", "set", b, "Name", "1337", "--yes")
+	d.run(1, "Gold has changed since, from 100 to 1000", "data", "import", "all", "--field", "Gold", "--yes")
+	d.run(0, "1 room changed, 1 without a difference", "data", "import", "all", "--field", "Name", "--yes")
+	d.set(a, profile.State{Name: "Annie", Gold: 2000})
+	d.run(1, "Name has changed since|--force", "data", "undo", a, "--yes")
+	d.run(0, "1 room changed", "data", "undo", "stash", "--force", "--yes")
+	d.run(0, `"Gold": 2000|"Name": "A"`, "data", "export", a)
+
+	hint := strings.Fields(d.run(0, "to take it back: limpet data undo", "close", b))
+	d.run(0, "1 room changed", "data", "undo", hint[len(hint)-1], "--yes")
+	d.run(0, "0 rooms changed", "data", "undo", hint[len(hint)-1], "--yes")
+	d.run(0, "is closed", "close", b)
+	d.must(d.cluster.Create(d.ctx, b))
+	d.run(1, "a new room has its name", "data", "undo", b, "--yes")
+	d.run(0, "1 room changed", "data", "undo", b, "--force", "--yes")
+	d.run(0, `"Gold": 70|"Name": "1337"`, "data", "export", b)
+}
+
 func (d dataTest) deletes() {
 	d.run(0, `"sword": 1|"scores/all": 31`, "data", "export-user", "ann")
 	d.run(0, "would delete|profile/ann, scores/all", "data", "delete-user", "ann", "--dry-run")
@@ -151,6 +181,6 @@ func (d dataTest) deletes() {
 	}
 	d.run(0, `"rooms": {}|"global": {}`, "data", "export-user", "ann")
 	d.run(1, "no earlier state", "data", "undo", "profile/ann", "--yes")
-	d.run(1, "profile/ann: no such room", "data", "restore", "profile/ann", "--from", "old", "--yes")
+	d.run(1, "profile/ann: the user was deleted", "data", "restore", "profile/ann", "--from", "old", "--yes")
 	d.run(0, "requested: import stash/a|requested: delete-user ann", "history")
 }

@@ -90,9 +90,9 @@ async function read(room) {
 /** @param {string} room @param {string} from */
 async function readEarlier(room, from) {
   /** @type {Exported} */
-  const earlier = await post('/v1/data/export', { room, from }, 120);
+  const earlier = await post('/v1/data/export', { room, from, with_edit: from === 'import' }, 120);
   if (base?.room !== room) return;
-  if (from === 'import' && earlier.edit) await offerUndo(earlier, earlier.edit);
+  if (earlier.edit) await offerUndo(earlier, earlier.edit);
   else await offer(earlier, `The state of ${new Date(earlier.saved ?? '').toLocaleString()}.`);
 }
 

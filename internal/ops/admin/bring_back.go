@@ -34,6 +34,9 @@ func (s *server) bringBack(ctx context.Context, o api.BringBackOrder) (a api.Imp
 	if snapshot.IsAside(id) {
 		return a, wire.Refuse(wire.CodeBadRequest, "that is the name of an archive: use limpet put-back")
 	}
+	if o.Replace && o.Copy == "" { // the latest copy would be that of the new room
+		return a, wire.Refuse(wire.CodeBadRequest, "replace requires a copy")
+	}
 	hosts, err := s.hostsOf(id.Kind())
 	if err != nil {
 		return a, err
