@@ -19,4 +19,27 @@ type Backups struct {
 	Thinned      bool   `json:"thinned,omitempty"`       // the last attempt removed backups early, for lack of space
 	Overdue      bool   `json:"overdue,omitempty"`
 	Error        string `json:"error,omitempty"` // of the last attempt
+
+	Remote *RemoteBackups `json:"remote,omitempty"` // nil without --backup-to
+}
+
+// RemoteBackups describes the backups that serve sends to a bucket or a directory.
+type RemoteBackups struct {
+	To      string `json:"to"` // without credentials
+	EveryMS int64  `json:"every_ms"`
+
+	Last       time.Time `json:"last,omitzero"` // the instant of the newest backup; zero if there is none
+	AgeMS      *int64    `json:"age_ms,omitempty"`
+	LastBytes  int64     `json:"last_bytes,omitempty"` // what it has uploaded, without a full copy
+	LastTookMS int64     `json:"last_took_ms,omitempty"`
+	Oldest     time.Time `json:"oldest,omitzero"`
+
+	Count int   `json:"count"`
+	Bytes int64 `json:"bytes"`
+
+	Damaged     []string `json:"damaged,omitempty"`      // some of what cannot be read from the store
+	KeyUnsaved  bool     `json:"key_unsaved,omitempty"`  // nobody has asked for the key yet
+	OtherServer bool     `json:"other_server,omitempty"` // it has the bucket, so this one writes nothing
+	Overdue     bool     `json:"overdue,omitempty"`
+	Error       string   `json:"error,omitempty"`
 }

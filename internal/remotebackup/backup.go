@@ -1,0 +1,224 @@
+package remotebackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// objectsPerBackup is how many objects are listed for each backup, on average. Listings are billed.
+const objectsPerBackup = 500
+
+// attempt is the making of one backup.
+type attempt struct {
+	*Uploader
+	claim    claim
+	next     ID               // the backup's position
+	objects  map[string]int64 // of the whole bucket; nil unless this attempt has surveyed it
+	chain    chain
+	cutAt    time.Time // the moment whose state the backup has
+	uploaded int64     // bytes, without a base
+}
+
+// BackUp makes one backup. If the bucket has no base of the store, it waits until it has uploaded one.
+func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
+	a, began := &attempt{Uploader: u}, time.Now()
+	err := a.run(ctx)
+	u.update(func() { u.backupErr = err })
+	if err != nil {
+		u.untilSurvey = 0
+		return ID{}, err
+	}
+	u.update(func() {
+		s := &u.status
+		u.fresh, s.Last, s.LastBytes, s.LastTookMS = a.cutAt, u.head.Time, a.uploaded, time.Since(began).Milliseconds()
+		s.Count, s.Bytes, s.Damaged = s.Count+1, s.Bytes+a.uploaded, slices.Clone(a.chain.Damaged)
+		if s.Oldest.IsZero() {
+			s.Oldest = s.Last
+		}
+	})
+	return u.head, nil
+}
+
+func (a *attempt) run(ctx context.Context) error {
+	if err := a.findPosition(ctx); err != nil {
+		return err
+	}
+	if err := a.recallFiles(ctx); err != nil {
+		return err
+	}
+	if a.cfg.Store != "" {
+		return a.runWithStore(ctx)
+	}
+	a.startPruning()
+	return a.commit(ctx)
+}
+
+// findPosition reads the head, and fails unless this server may write its successor.
+func (a *attempt) findPosition(ctx context.Context) (err error) {
+	if err := a.findHead(ctx); err != nil {
+		return err
+	}
+	if _, err := os.Lstat(filepath.Join(a.cfg.Dir, takeOverFile)); err == nil {
+		if _, err := a.cfg.Manifest(ctx, a.head); errors.Is(err, ErrOtherKey) {
+			return fmt.Errorf("%w in %s, and %w", ErrOtherServer, a.cfg.Bucket, ErrOtherKey)
+		} else if err != nil && !isDamage(err) {
+			return err
+		}
+		a.claim = claim{Inherited: a.head.String()}
+	} else if a.claim, err = readClaim(a.cfg.Dir); err != nil {
+		return err
+	}
+	var ok bool
+	if a.next, ok = a.claim.successor(a.head); !ok {
+		a.Close()
+		a.base = nil
+		return fmt.Errorf("%w in %s, at %s", ErrOtherServer, a.cfg.Bucket, a.head.Time.Format(time.RFC3339))
+	}
+	return nil
+}
+
+// findHead lists the end of the bucket or, from time to time, all of it.
+func (a *attempt) findHead(ctx context.Context) error {
+	if a.untilSurvey > 0 {
+		objects, err := a.cfg.Bucket.List(ctx, manifestFolder, manifestFolder+"/"+a.head.position())
+		if err != nil {
+			return err
+		}
+		if all := backupsIn(objects); len(all) > 0 {
+			a.head = all[len(all)-1]
+			return nil
+		}
+	}
+	return a.survey(ctx)
+}
+
+// survey lists the whole bucket.
+func (a *attempt) survey(ctx context.Context) error {
+	objects, size := map[string]int64{}, int64(0)
+	for _, folder := range []string{manifestFolder, blobFolder} {
+		listed, err := a.cfg.Bucket.List(ctx, folder, "")
+		if err != nil {
+			return err
+		}
+		for name, n := range listed {
+			objects[name], size = n, size+n
+		}
+	}
+	all := backupsIn(objects)
+	var oldest ID
+	a.objects, a.untilSurvey, a.head = objects, 1+len(objects)/objectsPerBackup, ID{}
+	if len(all) > 0 {
+		oldest, a.head = all[0], all[len(all)-1]
+	}
+	a.update(func() { a.status.Count, a.status.Bytes, a.status.Oldest = len(all), size, oldest.Time })
+	return nil
+}
+
+// recallFiles finds out which files need no upload.
+func (a *attempt) recallFiles(ctx context.Context) error {
+	if a.files == nil {
+		i, m, err := a.cfg.findManifest(ctx, backupsIn(a.objects), func(Manifest) bool { return true })
+		if err != nil {
+			return err
+		}
+		if i < 0 && a.head != (ID{}) { // the key was lost or replaced
+			if _, err := a.cfg.Manifest(ctx, a.head); errors.Is(err, ErrOtherKey) {
+				return err
+			}
+		}
+		a.files = map[string]storedFile{}
+		if !a.beginsGeneration() { // the reason for the restore may be a damaged blob
+			maps.Copy(a.files, m.Files)
+			a.update(func() { a.status.Last = a.head.Time })
+		}
+	}
+	if a.objects != nil {
+		maps.DeleteFunc(a.files, func(_ string, f storedFile) bool { return !wholeIn(a.objects, f.blob) })
+	}
+	return nil
+}
+
+func (a *attempt) beginsGeneration() bool { return a.next.Generation != a.head.Generation }
+
+// startPruning prunes once per period. It comes before the uploads, which fail while the bucket is full.
+func (a *attempt) startPruning() {
+	due := time.Since(a.prunedAt) >= a.retention.period() && !a.pruning.isRunning()
+	safe := a.objects != nil && a.base == nil // no manifest lists a new base yet
+	if !due || !safe {
+		return
+	}
+	u, objects, generation := a.Uploader, a.objects, a.next.Generation
+	inUse := Manifest{Files: a.files, Layers: a.chain.Layers}.blobs()
+	u.prunedAt, u.pruner.keepsOldest = time.Now(), len(a.chain.Damaged) > 0
+	u.pruning = startJob(func(ctx context.Context) (struct{}, error) {
+		err := u.pruner.prune(ctx, objects, inUse, generation)
+		if ctx.Err() != nil {
+			return struct{}{}, ctx.Err()
+		}
+		if err != nil {
+			err = fmt.Errorf("remove old backups: %w", err)
+			u.cfg.Log.Error().Err(err).Msg("remote backups do not expire")
+		}
+		u.update(func() { u.pruneErr = err })
+		return struct{}{}, err
+	})
+}
+
+// uploadFiles uploads the files that have changed, and forgets those that are gone.
+func (a *attempt) uploadFiles(ctx context.Context, files []File) error {
+	current := map[string]storedFile{}
+	for _, f := range files {
+		if stored, ok := a.files[f.Name]; !ok || stored.Version != f.Version {
+			b, err := a.upload(ctx, a.next, f.Write)
+			if err != nil {
+				return fmt.Errorf("back up %s: %w", f.Name, err)
+			}
+			a.files[f.Name] = storedFile{b, f.Version}
+			a.uploaded += b.Size
+		}
+		current[f.Name] = a.files[f.Name]
+	}
+	a.files = current
+	return nil
+}
+
+// commit completes the backup with the server's files, some more, and the manifest.
+func (a *attempt) commit(ctx context.Context, more ...File) error {
+	files, err := a.cfg.Files(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.uploadFiles(ctx, append(more, files...)); err != nil {
+		return err
+	}
+	if err := a.findPosition(ctx); err != nil { // the uploads may have taken long
+		return err
+	}
+	if a.cfg.Store == "" {
+		a.cutAt = time.Now()
+	}
+	id := a.next.at(a.cutAt)
+	a.claim.add(a.head)
+	a.claim.add(id)
+	if err := a.claim.write(a.cfg.Dir); err != nil {
+		return err
+	}
+	if err := a.cfg.putManifest(ctx, id, Manifest{Files: a.files, Layers: a.chain.Layers, Damaged: a.chain.Damaged}); err != nil {
+		return err
+	}
+	tookOver := a.beginsGeneration()
+	a.head, a.untilSurvey = id, a.untilSurvey-1
+	if tookOver {
+		if err := os.Remove(filepath.Join(a.cfg.Dir, takeOverFile)); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package remotebackup
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+)
+
+const (
+	// Interval is the usual time between two backups.
+	Interval = time.Minute
+	// StopTimeout limits the last backup before a stop, during which players may be waiting for a restart.
+	StopTimeout = 5 * time.Second
+	// minOverdue is the least age at which the last backup is too old.
+	minOverdue = 15 * time.Second
+)
+
+// Config configures an Uploader.
+type Config struct {
+	Repository
+	Dir   string // an existing directory for the uploader's own files
+	Store string // the directory of the SQLite store, or "" if there is none
+	// Files returns what each backup includes beside the store.
+	Files       func(context.Context) ([]File, error)
+	Every, Keep time.Duration
+	Log         zerolog.Logger
+	// Pause, if set, replaces the pauses with which the uploader leaves the CPU to the game. It is called between rows.
+	Pause func()
+}
+
+// File is a file to back up.
+type File struct {
+	Name    string // relative, with slashes
+	Version string // differs whenever the contents do
+	Write   func(io.Writer) error
+}
+
+// FileOf returns a file with the given contents.
+func FileOf(name string, data []byte) File {
+	return File{name, fmt.Sprintf("%x", sha256.Sum256(data)), func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	}}
+}
+
+// Uploader makes a server's backups. Only Status is safe for concurrent use.
+type Uploader struct {
+	cfg       Config
+	retention retention
+	stopping  atomic.Bool // the game has stopped, so work needs no pauses
+
+	head        ID                    // as last seen or written
+	untilSurvey int                   // backups
+	files       map[string]storedFile // known to be in the bucket; nil until the head has been read
+	base        *job[base]            // being uploaded, or waiting for its first backup
+	pruning     *job[struct{}]
+	pruner      pruner // belongs to that job
+	prunedAt    time.Time
+
+	mu                           sync.Mutex // guards the rest
+	status                       api.RemoteBackups
+	fresh                        time.Time // of the last backup, or of the start
+	backupErr, baseErr, pruneErr error
+}
+
+// NewUploader returns an Uploader. Call either Run, or BackUp and then Close.
+func NewUploader(cfg Config) *Uploader {
+	r := retention{every: cfg.Every, keep: cfg.Keep}
+	return &Uploader{
+		cfg: cfg, retention: r, pruner: pruner{Repository: cfg.Repository, retention: r}, fresh: time.Now(),
+		status: api.RemoteBackups{To: cfg.Bucket.String(), EveryMS: cfg.Every.Milliseconds()},
+	}
+}
+
+// Status describes the backups.
+func (u *Uploader) Status() api.RemoteBackups {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	s := u.status
+	s.Overdue = time.Since(u.fresh) > max(2*u.cfg.Every, minOverdue)
+	s.OtherServer = errors.Is(u.backupErr, ErrOtherServer)
+	for _, err := range []error{u.pruneErr, u.baseErr, u.backupErr} { // the last is the most urgent
+		if err != nil {
+			s.Error = fmt.Sprintf("%.500s", err)
+		}
+	}
+	return s
+}
+
+func (u *Uploader) update(change func()) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	change()
+}
+
+// Run makes backups until ctx is done, and then a last one. Failures go to the log and to Status.
+func (u *Uploader) Run(ctx context.Context) {
+	defer u.Close()
+	backoff := retry.Backoff{Initial: u.cfg.Every / 8, Max: u.cfg.Every}
+	failures, announced := 0, false
+	for ctx.Err() == nil {
+		began := time.Now()
+		_, err := u.BackUp(ctx)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			u.cfg.Log.Error().Err(err).Msg("remote backup failed")
+			retry.Sleep(ctx, backoff.Delay(failures))
+			failures, announced = failures+1, false
+		default:
+			if !announced {
+				u.cfg.Log.Info().Stringer("to", u.cfg.Bucket).Stringer("every", u.cfg.Every).Msg("remote backups are up to date")
+			}
+			failures, announced = 0, true
+			retry.Sleep(ctx, u.cfg.Every-time.Since(began))
+		}
+	}
+	u.stopping.Store(true)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), StopTimeout)
+	defer cancel()
+	if _, err := u.BackUp(last); err != nil {
+		u.cfg.Log.Error().Err(err).Msg("the bucket lacks the last changes before this stop")
+	}
+}
+
+// Close ends the work in the background.
+func (u *Uploader) Close() {
+	u.base.stop()
+	u.pruning.stop()
+}
+
+// Work alternates with pauses, so that it delays players by one slice at most. A low priority would not do: on a busy core
+// a backup would take many minutes.
+const (
+	workSlice = time.Millisecond
+	workPause = 4 * time.Millisecond
+)
+
+// seal is like Key.seal, with pauses.
+func (u *Uploader) seal(ctx context.Context, to io.Writer, fill func(io.Writer) error) error {
+	return u.cfg.Key.seal(to, func(w io.Writer) error {
+		resumed := time.Now()
+		return fill(writerFunc(func(p []byte) (int, error) {
+			if u.cfg.Pause != nil {
+				u.cfg.Pause()
+			} else if time.Since(resumed) >= workSlice && !u.stopping.Load() {
+				time.Sleep(workPause)
+				resumed = time.Now()
+			}
+			if err := ctx.Err(); err != nil {
+				return 0, err
+			}
+			return w.Write(p)
+		}))
+	})
+}
+
+// upload seals and stores a blob.
+func (u *Uploader) upload(ctx context.Context, position ID, fill func(io.Writer) error) (blob, error) {
+	return putBlob(ctx, u.cfg.Bucket, position.at(time.Now()), func(w io.Writer) error { return u.seal(ctx, w, fill) })
+}
