@@ -30,15 +30,27 @@ var storeEntry = path.Join(datadir.Store, sqlitestore.FileName)
 func (a *app) runBackup(ctx context.Context, args []string, std cli.Streams) int {
 	f := flags.New("limpet backup", "Writes a consistent backup of limpet serve, which may be running, as a .tar.gz file: the "+
 		"rooms, tasks and bans, the secrets and the certificates. An existing FILE is replaced; - is standard output.")
-	f.Operands("FILE", 1, 1)
+	f.Operands("FILE", 0, 1)
 	var data string
 	f.String(&data, "data", "", "DIR", dataHelp)
+	var showKey, takesOver bool
+	f.Bool(&showKey, "print-key", "in place of FILE: print the key of the remote backups, which a restore on another machine needs")
+	f.Bool(&takesOver, "take-over", "in place of FILE: go on with remote backups although another server has written the last")
 	if status, ok := std.Parse(f, args); !ok {
 		return status
 	}
+	hasFile, hasAction := len(f.Args()) > 0, showKey || takesOver
+	if hasFile == hasAction || (showKey && takesOver) {
+		return f.Bad(errors.New("want one of FILE, --print-key and --take-over"))
+	}
 	found, err := a.find(data)
-	if err != nil {
+	switch {
+	case err != nil:
 		return std.Status("backup", err)
+	case showKey:
+		return std.Status("backup", printKey(found.Dir, std))
+	case takesOver:
+		return std.Status("backup", takeOver(found.Dir, std))
 	}
 	if found.State.Redis {
 		_, _ = fmt.Fprintln(std.Err, "The rooms are in Redis, and not in this backup: back up Redis too.")
@@ -123,10 +135,24 @@ func writeBackup(ctx context.Context, found datadir.Found, scratch string, out i
 	defer func() { _ = root.Close() }()
 	compressed, _ := gzip.NewWriterLevel(out, gzip.BestSpeed) // the level is valid
 	archive := tar.NewWriter(compressed)
+	if err := eachSecret(root.FS(), func(name string) error { return addFile(archive, root.FS(), name, name) }); err != nil {
+		return err
+	}
+	var damage error
+	if !found.State.Redis {
+		if damage, err = splitDamage(addStore(ctx, archive, found.Dir, scratch)); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(archive.Close(), compressed.Close(), damage)
+}
+
+// eachSecret calls f with the names of a data directory's secrets and certificates.
+func eachSecret(data fs.FS, f func(name string) error) error {
 	for _, dir := range []string{datadir.Secrets, datadir.Certificates} {
-		err := fs.WalkDir(root.FS(), dir, func(name string, entry fs.DirEntry, err error) error {
+		err := fs.WalkDir(data, dir, func(name string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() && path.Ext(name) != ".lock" {
-				err = addFile(archive, root.FS(), name, name)
+				err = f(name)
 			}
 			if dir == datadir.Certificates && errors.Is(err, fs.ErrNotExist) { // there are none, or one is being replaced
 				return nil
@@ -137,13 +163,7 @@ func writeBackup(ctx context.Context, found datadir.Found, scratch string, out i
 			return err
 		}
 	}
-	var damage error
-	if !found.State.Redis {
-		if damage, err = splitDamage(addStore(ctx, archive, found.Dir, scratch)); err != nil {
-			return err
-		}
-	}
-	return cmp.Or(archive.Close(), compressed.Close(), damage)
+	return nil
 }
 
 func addStore(ctx context.Context, archive *tar.Writer, dir datadir.Dir, scratch string) error {

@@ -60,6 +60,7 @@ func newApp(game Game, typed string) *app {
 	a.program = &cli.Program{
 		Name: typed, About: game.Name + " is a multiplayer game, built with Limpet.", Version: version.About(),
 		Groups: slices.Concat(own, operations, []cli.Group{legal}),
+		Remote: findRemote,
 		Local:  func(data string) (cli.Local, error) { return cli.Served(a.name, data) },
 	}
 	return a

@@ -137,7 +137,7 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 	var r reloadRequest
 	line, err := in.ReadSlice('\n')
 	if string(line) == datadir.BackupsRequest {
-		_ = json.NewEncoder(conn).Encode(srv.backups.Status()) // the gateway asks again
+		_ = json.NewEncoder(conn).Encode(srv.backupStatus()) // the gateway asks again
 		return
 	}
 	if request, ok := strings.CutPrefix(string(line), datadir.StateRequest); ok && err == nil {

@@ -13,8 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/bucket"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/remotebackup"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
@@ -24,6 +26,9 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 		"as an unprivileged user, and starts it. Run it again to change the settings, which restarts the service. "+
 		"It rejects a build other than the one that the server runs: use limpet reload for that. "+
 		"With --join it installs a room host or a gateway of a cluster, or both, in place of serve.")
+	if err == nil {
+		err = s.inherit(a, args)
+	}
 	if err != nil {
 		return std.Status("install", err)
 	}
@@ -71,7 +76,7 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 		secret, err = m.secret(v.data, r.Force)
 	}
 	if hasStore := !m.joins() || s.redis != ""; err == nil && hasStore {
-		err = s.checkStore(v.data)
+		err = errors.Join(s.checkStore(v.data), s.checkDestination(ctx, v.data))
 	}
 	if err == nil && !r.Force {
 		err = v.checkBuild(ctx, s, r, out)
@@ -123,6 +128,9 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 	}
 	if !m.joins() || s.hasGateway() {
 		say(serving(state, s))
+	}
+	if s.backupTo != "" && !absent(v.data.Path(unsavedFile)) {
+		say(saveKeyAdvice("sudo " + v.name))
 	}
 	return nil
 }
@@ -204,8 +212,13 @@ func (v service) write(ctx context.Context, secret []byte) error {
 			return err
 		}
 	}
-	for _, f := range v.files() {
+	for _, f := range append(v.files(), v.adopted...) {
 		if err := installFile(f.path, strings.NewReader(f.text), f.mode); err != nil {
+			return err
+		}
+	}
+	if v.inherited { // the unit has these settings now
+		if err := os.Remove(v.data.Path(settingsEntry)); err != nil {
 			return err
 		}
 	}
@@ -228,7 +241,33 @@ func (v service) write(ctx context.Context, secret []byte) error {
 			return fmt.Errorf("give %s to user %s: %w", v.data, v.user(), err)
 		}
 	}
+	if v.backupDir != "" {
+		if err := v.giveBackupDir(ctx); err != nil {
+			return err
+		}
+	}
 	return v.data.Announce(system)
+}
+
+// giveBackupDir creates the directory of the remote backups, and gives it to the service's user if it has nothing else.
+func (v service) giveBackupDir(ctx context.Context) error {
+	if err := os.MkdirAll(v.backupDir, 0o755); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(v.backupDir)
+	if err != nil {
+		return err
+	}
+	backups, err := remotebackup.List(ctx, bucket.Dir(v.backupDir))
+	if err != nil {
+		return err
+	}
+	onlyBackups := len(backups) > 0 && len(entries) <= remotebackup.Folders
+	if len(entries) == 0 || onlyBackups {
+		// Network file systems may reject this, and yet let the user write. Otherwise the server reports the failure.
+		_ = exec.CommandContext(ctx, "chown", "-R", v.user()+":", v.backupDir+"/").Run()
+	}
+	return nil
 }
 
 // installFile replaces a file. A new parent directory is open to all users, whatever the umask.

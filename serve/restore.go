@@ -21,42 +21,65 @@ import (
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
-// restored lists the directories that a restore replaces.
+// restored lists the directories that a backup file replaces.
 var restored = []string{datadir.Secrets, datadir.Certificates, datadir.Store}
 
 func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) int {
-	f := flags.New("limpet restore", "Restores a file of limpet backup, on this or a new machine. Stop limpet serve first. What "+
-		"it replaces is kept in the data directory. - is standard input.")
-	f.Operands("FILE", 1, 1)
+	f := flags.New("limpet restore", "Restores a backup, on this or a new machine. Stop limpet serve first. What it replaces is "+
+		"kept in the data directory.\n\nFILE is from limpet backup; - is standard input. URL is a bucket or a directory, as for "+
+		"--backup-to. With --at or --list it defaults to this server's.")
+	f.Operands("FILE|URL", 0, 1)
 	var data string
 	f.String(&data, "data", "", "DIR", dataHelp)
+	remote := remoteRestore{app: a}
+	remote.register(f)
 	if status, ok := std.Parse(f, args); !ok {
 		return status
 	}
 	if err := checkSystem(); err != nil {
 		return f.Bad(err)
 	}
-	backup := std.In
-	if name := f.Args()[0]; name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return std.Status("restore", err)
-		}
-		defer func() { _ = file.Close() }()
-		backup = file
-	}
 	found, err := datadir.Find(a.name, data)
 	if err == nil && found.Dir == "" {
 		found.Dir, err = a.dataDir(data)
 	}
-	if err == nil {
-		err = restore(ctx, backup, found.Dir, std.Out)
+	if err != nil {
+		return std.Status("restore", err)
 	}
-	return std.Status("restore", err)
+	name, selects := strings.Join(f.Args(), ""), remote.list || !remote.at.IsZero()
+	switch {
+	case name == "" && !selects:
+		return f.Bad(errors.New("want FILE or URL"))
+	case name == "" || isRemote(name):
+		return std.Status("restore", remote.run(ctx, name, found.Dir, std.Out))
+	case selects:
+		return f.Bad(fmt.Errorf("--at and --list need a bucket or a directory, and %s is neither", name))
+	case name == "-":
+		return std.Status("restore", restore(ctx, std.In, found.Dir, std.Out))
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return std.Status("restore", err)
+	}
+	defer func() { _ = file.Close() }()
+	return std.Status("restore", restore(ctx, file, found.Dir, std.Out))
 }
 
-// restore changes nothing until the whole backup has been unpacked and checked.
+// restore restores a file of limpet backup.
 func restore(ctx context.Context, backup io.Reader, dir datadir.Dir, out io.Writer) error {
+	return restoreWith(ctx, dir, out, func(staging datadir.Dir) error {
+		if err := unpackBackup(ctx, backup, staging); err != nil {
+			return err
+		}
+		return keepDestination(dir, staging)
+	})
+}
+
+// stagingDir is where a restore unpacks a backup.
+const stagingDir = "restoring"
+
+// restoreWith changes nothing until unpack has written and checked a whole backup.
+func restoreWith(ctx context.Context, dir datadir.Dir, out io.Writer, unpack func(staging datadir.Dir) error) error {
 	lock, err := lockData(dir)
 	if err != nil {
 		return err
@@ -69,14 +92,19 @@ func restore(ctx context.Context, backup io.Reader, dir datadir.Dir, out io.Writ
 	if err != nil {
 		return err
 	}
-	staging := datadir.Dir(dir.Path("restoring"))
+	staging := datadir.Dir(dir.Path(stagingDir))
 	if err := os.RemoveAll(string(staging)); err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(string(staging)) }()
-	if err := unpackBackup(ctx, backup, staging); err != nil {
+	if err := unpack(staging); err != nil {
 		return fmt.Errorf("read the backup: %w", err)
 	}
+	deleted := cli.DeletionsIn(ctx, dir.Path(datadir.Store), out)
+	if err := cli.AddDeletions(ctx, staging.Path(datadir.Store), deleted, out); err != nil {
+		return err
+	}
+	carryRemoteDeletions(ctx, staging, out)
 	uid, gid := owner(info) // the server's user, if root restores
 	err = filepath.WalkDir(string(staging), func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || uid == os.Geteuid() {
@@ -92,7 +120,7 @@ func restore(ctx context.Context, backup io.Reader, dir datadir.Dir, out io.Writ
 		return err
 	}
 	inRedis := absent(staging.Path(datadir.Store))
-	for _, name := range restored {
+	for _, name := range slices.Concat(restored, []string{settingsDir, restoredBuildDir, restoredRoomsDir, remoteDir}) {
 		if absent(staging.Path(name)) {
 			continue
 		}

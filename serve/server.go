@@ -21,6 +21,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/remotebackup"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -43,10 +44,11 @@ type server struct {
 	gateway       *node
 	hosts         []*node
 	backups       *autobackup.Scheduler
-	readingBackup sync.Mutex    // see stateInBackup
-	started       chan struct{} // closed when the children have started
-	stored        bool          // a host has been ready, and so has reached the store; owned by watchStart
-	current       build         // whose pages are served; only the reloader changes it
+	uploader      *remotebackup.Uploader // nil without --backup-to
+	readingBackup sync.Mutex             // see stateInBackup
+	started       chan struct{}          // closed when the children have started
+	stored        bool                   // a host has been ready, and so has reached the store; owned by watchStart
+	current       build                  // whose pages are served; only the reloader changes it
 }
 
 // node is a child.
@@ -101,6 +103,9 @@ func newServer(a *app, s *settings, bs builds, own build, out io.Writer) (*serve
 		return nil, err
 	}
 	srv.backups = srv.newBackups()
+	if srv.uploader, err = srv.newUploader(); err != nil {
+		return nil, err
+	}
 	var seeds []string
 	for _, n := range srv.state.Nodes {
 		seeds = append(seeds, n.Gossip)
@@ -232,6 +237,7 @@ func (srv *server) run(ctx context.Context) error {
 	srv.log.Info().Str("build", srv.current.Version).Str("data", string(dir)).Int("pid", os.Getpid()).Msg("starting")
 
 	var parts daemon.Parts
+	parts.Add("remote backups", srv.runUploader)
 	parts.Add("spawner", srv.spawner.Run)
 	parts.Add("hosts", func(ctx context.Context) error { return supervisor.RunAll(ctx, srv.hosts, (*node).Run) })
 	parts.Add("gateway", srv.gateway.Run)

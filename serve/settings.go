@@ -32,6 +32,8 @@ type settings struct {
 	noGuests     bool
 	confirmAfter time.Duration
 	backups      autobackup.Settings
+	backupTo     destination
+	inherited    bool // from a restored backup
 	log          daemon.LogFlags
 	hostArgs     []string // those after "--"
 }
@@ -60,10 +62,17 @@ func newSettings(command, about string) (*settings, error) {
 	f.Bool(&s.noGuests, "no-guests", "admit only players who sign in")
 	f.Int(&s.hosts, "hosts", 2, 1, 16, "room hosts; a new server with a single CPU has one")
 	f.String(&s.redis, "redis", "", "URL", "Redis store, in place of the embedded one")
+	f.Choice(new(string), "sync", "second", "WHEN", "when the embedded store syncs to disk: every second, so that a power cut loses at "+
+		"most 2 s, or always, before it confirms a write", "second", "always")
 	f.String(&s.ops, "ops", "", "HOST:PORT", "operations listener of the gateway; defaults to that of the last run, at first "+
 		defaultOps+" if that is free", flags.OptionalAddr)
 	f.Duration(&s.confirmAfter, "confirm-after", 10*time.Minute, 0, 365*24*time.Hour,
 		"confirm new state versions once a build has run this long without a failure; 0 leaves it to limpet rollout --confirm")
+	f.String(new(string), "backup-to", "", "URL", "bucket or directory that gets an encrypted backup every minute, as "+
+		"s3://BUCKET/PATH?endpoint=URL with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; or off", func(text string) (err error) {
+		s.backupTo, err = parseDestination(text)
+		return err
+	})
 	s.backups.Register(f)
 	s.log.Register(f)
 	return s, nil
@@ -174,6 +183,9 @@ var managed = []string{
 	"cluster-ca", "node-cert", "node-key", "data", "redis", "undo-dir",
 }
 
+// withheld lists the variables that children do not inherit.
+var withheld = slices.Concat(managed, []string{"backup-to", "backup-key"})
+
 // setting returns the environment entry for a flag. Of several entries for one variable, the last counts.
 func setting(flag, value string) string { return flags.EnvName(flag) + "=" + value }
 
@@ -181,8 +193,7 @@ func setting(flag, value string) string { return flags.EnvName(flag) + "=" + val
 func (s *settings) environment(defaults ...string) []string {
 	return slices.DeleteFunc(slices.Concat(defaults, os.Environ(), s.flags.Environment()), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
-		return name == "NOTIFY_SOCKET" || strings.HasPrefix(name, "WATCHDOG_") ||
-			slices.ContainsFunc(managed, func(flag string) bool { return name == flags.EnvName(flag) })
+		return name == "NOTIFY_SOCKET" || strings.HasPrefix(name, "WATCHDOG_") || isSetting(v, withheld...)
 	})
 }
 

@@ -24,6 +24,9 @@ import (
 func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int {
 	s, err := newSettings("serve", "Runs the game on this machine: a gateway, which serves the page and gets its certificate, and "+
 		"room hosts. Restarts them if they crash or hang. SIGHUP rolls out the executable that is now at this path, like limpet reload.")
+	if err == nil {
+		err = s.inherit(a, args)
+	}
 	if err != nil {
 		return std.Status("serve", err)
 	}
@@ -60,10 +63,13 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 	bs := builds{dir: dir, name: a.name}
 	own, copied := bs.running()
 	if !copied {
-		if err := checkPorts(s.publicAddrs()); err != nil {
+		if err := errors.Join(checkPorts(s.publicAddrs()), s.checkDestination(ctx, dir)); err != nil {
 			return err
 		}
 		return executeCopy(ctx, bs, a.game.Pages)
+	}
+	if s.inherited {
+		log.Info().Str("file", dir.Path(settingsEntry)).Msg("settings default to those of the restored backup")
 	}
 	if err := ensureSecrets(dir); err != nil {
 		return fmt.Errorf("generate secrets: %w", err)
@@ -129,7 +135,7 @@ func initData(dir datadir.Dir) error {
 		return err
 	}
 	for _, e := range entries {
-		if !slices.Contains([]string{"lock", "lost+found", datadir.Store, datadir.Secrets, datadir.Certificates, datadir.Backups}, e.Name()) {
+		if !slices.Contains([]string{"lock", "lost+found", stagingDir, datadir.Store, datadir.Secrets, datadir.Certificates, datadir.Backups}, e.Name()) {
 			return fmt.Errorf("data directory %s holds other files, such as %q: choose a new or empty one", dir, e.Name())
 		}
 	}

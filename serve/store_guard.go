@@ -34,6 +34,8 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 		return checkDatabase(dir)
 	case ran && last.Redis:
 		return s.checkOtherRedis(dir, last.RedisAt)
+	case !ran && !absent(dir.Path(restoredRoomsDir)):
+		return s.checkRestoredRedis(dir.Path(restoredRoomsDir))
 	}
 	return s.checkCopy(dir, ran)
 }
@@ -72,6 +74,16 @@ func (s *settings) checkOtherRedis(dir datadir.Dir, last string) error {
 		}
 		return fmt.Errorf("it has no rooms, and this server last used %s: copy that Redis, or remove %s to start without its rooms",
 			last, dir.Path(datadir.StateFile))
+	})
+}
+
+// checkRestoredRedis rejects an empty Redis on a machine to which a restore has brought a copy of the rooms.
+func (s *settings) checkRestoredRedis(rooms string) error {
+	return s.withRedis(func(ctx context.Context, target *redisstore.Store) error {
+		if found, err := hasRooms(ctx, target); found || err != nil {
+			return err
+		}
+		return fmt.Errorf("it has no rooms: run limpet copy-store --data %s, or remove that to start without them", rooms)
 	})
 }
 
@@ -153,15 +165,20 @@ func eachOpenRoom(ctx context.Context, store snapshot.Store, f func(snapshot.Cla
 	}
 }
 
-// withRedis calls f with the Redis of the settings, and names that in errors. Each call of the store has its default timeout.
-func (s *settings) withRedis(f func(context.Context, *redisstore.Store) error) error {
-	redisstore.LogClient(zerolog.Nop())
+// openRedis returns the hosts' store.
+func (s *settings) openRedis() (*redisstore.Store, error) {
 	files := daemon.RedisTLS{CA: s.hostSetting("redis-ca"), Cert: s.hostSetting("redis-cert"), Key: s.hostSetting("redis-key")}
 	tls, err := files.Open(certs.Watch{Log: zerolog.Nop(), What: "redis"})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	store, err := redisstore.New(s.redis, redisstore.Config{TLS: tls})
+	return redisstore.New(s.redis, redisstore.Config{TLS: tls})
+}
+
+// withRedis calls f with the Redis of the settings, and names that in errors. Each call of the store has its default timeout.
+func (s *settings) withRedis(f func(context.Context, *redisstore.Store) error) error {
+	redisstore.LogClient(zerolog.Nop())
+	store, err := s.openRedis()
 	if err != nil {
 		return err
 	}
@@ -173,14 +190,8 @@ func (s *settings) withRedis(f func(context.Context, *redisstore.Store) error) e
 
 // hostSetting returns the value that the hosts get for a flag that serve does not have.
 func (s *settings) hostSetting(name string) string {
-	for i, arg := range slices.Backward(s.hostArgs) {
-		switch _, value, joined := strings.Cut(arg, "="); {
-		case flagName(arg) != name:
-		case joined:
-			return value
-		case i+1 < len(s.hostArgs):
-			return s.hostArgs[i+1]
-		}
+	if i, prefix := findValue(s.hostArgs, name); i >= 0 {
+		return s.hostArgs[i][len(prefix):]
 	}
 	return variable(name)
 }

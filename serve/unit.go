@@ -26,6 +26,10 @@ type service struct {
 	copied   []string    // the settings that name the copies
 	certbot  bool        // certbot renews its certificate
 
+	backupDir string // of the remote backups, unless they go to a bucket
+	inherited bool   // its settings default to those of a restored backup
+	adopted   []file // from that backup
+
 	nodes []clusterNode // if there are any, they run in place of serve
 }
 
@@ -59,6 +63,7 @@ func saved(env []string) (all []string) {
 	// They would turn the unit's other commands into dry runs, or force them.
 	delete(values, flags.EnvName("dry-run"))
 	delete(values, flags.EnvName("force"))
+	delete(values, flags.EnvName("backup-key")) // of a restore
 	delete(values, flags.EnvName("accept"))
 	for variable, value := range values {
 		all = append(all, variable+"="+value)
@@ -69,10 +74,10 @@ func saved(env []string) (all []string) {
 
 // newService returns the service that runs serve with the settings, including other LIMPET_ variables.
 func newService(name string, s *settings) (service, error) {
-	v := service{name: name, data: datadir.System(name), hostArgs: s.hostArgs}
+	v := service{name: name, data: datadir.System(name), hostArgs: s.hostArgs, inherited: s.inherited}
 	if s.data != "" {
 		abs, err := filepath.Abs(s.data)
-		if err != nil || strings.ContainsAny(abs, `:"'\`) || strings.ContainsFunc(abs, unicode.IsControl) {
+		if err != nil || !suitsUnit(abs) {
 			return v, errors.Join(fmt.Errorf("--data %q: a unit needs a path without colons, quotes and backslashes", s.data), err)
 		}
 		v.data = datadir.Dir(abs)
@@ -93,12 +98,30 @@ func newService(name string, s *settings) (service, error) {
 		}
 		v.copied = append(v.copied, setting("auth-keys", strings.Join(copied, ",")))
 	}
-	v.settings = saved(slices.Concat(os.Environ(), s.flags.Environment(), []string{setting("data", string(v.data))}, v.copied))
+	if v.inherited {
+		err = errors.Join(err, v.adoptRestored())
+	}
+	resolved := []string{setting("data", string(v.data))}
+	if s.backupTo != "" {
+		resolved = append(resolved, setting("backup-to", string(s.backupTo)))
+		v.copies = append(v.copies, [2]string{v.gameEnv(), v.gameEnvCopy()})
+	}
+	if s.backupTo.isDir() {
+		v.backupDir = string(s.backupTo)
+	}
+	if !suitsUnit(v.backupDir) {
+		return v, fmt.Errorf("--backup-to %q: a unit needs a path without colons, quotes and backslashes", v.backupDir)
+	}
+	v.settings = saved(slices.Concat(os.Environ(), s.flags.Environment(), resolved, v.copied))
 	if i := slices.IndexFunc(v.settings, func(s string) bool { return !utf8.ValidString(s) }); i >= 0 {
 		variable, _, _ := strings.Cut(v.settings[i], "=")
 		return v, fmt.Errorf("%s: systemd accepts only UTF-8", variable)
 	}
 	return v, err
+}
+
+func suitsUnit(path string) bool {
+	return !strings.ContainsAny(path, `:"'\`) && !strings.ContainsFunc(path, unicode.IsControl)
 }
 
 // copy has the unit copy a file at each start and reload, and returns the path of the copy. Links in the path stay
@@ -221,6 +244,9 @@ func (v service) unitWith(role, commands string) string {
 	if v.data != datadir.System(v.name) {
 		writable = `BindPaths="` + data + `"`
 	}
+	if v.backupDir != "" { // the game runs without it (-)
+		writable += "\n" + `BindPaths="-` + strings.ReplaceAll(v.backupDir, "%", "%%") + `"`
+	}
 	return `[Unit]
 Description=` + strings.TrimSpace(v.name+" "+role) + `, a Limpet game
 After=network-online.target
@@ -232,7 +258,7 @@ Type=notify
 User=` + v.user() + `
 EnvironmentFile=` + v.settingsFile(role) + `
 # The game's own variables, as NAME=VALUE.
-EnvironmentFile=-` + v.config() + `/game.env
+EnvironmentFile=-` + v.gameEnv() + `
 WorkingDirectory=` + data + `
 ` + commands + `Restart=always
 RestartSec=5s

@@ -94,11 +94,11 @@ groups:
         annotations:
           summary: "the store ({{ $labels.store }}) is {{ $value | humanizePercentage }} full; a full store saves no rooms"
       - alert: LimpetBackupsFail
-        expr: limpet_problems{problem=~"backups_fail|backups_overdue|backups_too_large"} > 0
+        expr: limpet_problems{problem=~"backups_fail|backups_overdue|backups_too_large|remote_backups_fail|bucket_taken|backup_key_unsaved"} > 0
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "scheduled backups on {{ $labels.instance }} need attention: {{ $labels.problem }}"
+          summary: "backups on {{ $labels.instance }} need attention: {{ $labels.problem }}"
       - alert: LimpetReplicationAsync
         expr: max by (cluster, namespace, release) (limpet_problems{problem="replication_async"}) > 0
         for: 5m

@@ -16,6 +16,7 @@ func printBackups(out io.Writer, gateways []api.NodeReport) {
 		if g.Backups != nil {
 			_, _ = fmt.Fprintln(out)
 			put(out, widthOf(out), "", describeBackups(g.Backups))
+			put(out, widthOf(out), "", describeRemoteBackups(g.Backups.Remote))
 		}
 	}
 }
@@ -36,6 +37,18 @@ func describeBackups(b *api.Backups) string {
 		text += ". The rooms are in Redis, and NOT in these backups: back up Redis too."
 	}
 	return text
+}
+
+func describeRemoteBackups(b *api.RemoteBackups) string {
+	switch {
+	case b == nil:
+		return "No backup leaves this machine: see --backup-to."
+	case b.AgeMS == nil:
+		return "Last remote backup: none yet, to " + b.To
+	}
+	age := time.Duration(*b.AgeMS) * time.Millisecond
+	return fmt.Sprintf("Last remote backup: %s ago, to %s; %d kept, back to %s ago, in %s", backupAge(age), b.To, b.Count,
+		backupAge(age+b.Last.Sub(b.Oldest)), display.Bytes(b.Bytes))
 }
 
 // backupAge formats a duration in its two largest units.

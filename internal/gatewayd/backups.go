@@ -41,6 +41,14 @@ func watchBackups(p *daemon.Wiring) *backupWatch {
 		}
 		return 0
 	}))
+	p.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "limpet_backup_remote_last_seconds", Help: "Instant of the last remote backup, as Unix time in seconds, or 0.",
+	}, func() float64 {
+		if b := w.status(); b != nil && b.Remote != nil && !b.Remote.Last.IsZero() {
+			return float64(b.Remote.Last.Unix())
+		}
+		return 0
+	}))
 	p.Parts.Add("backups", func(ctx context.Context) error {
 		w.run(ctx, func() (api.Backups, error) { return askForBackups(dir) })
 		return nil
@@ -55,6 +63,9 @@ func (w *backupWatch) run(ctx context.Context, ask func() (api.Backups, error)) 
 			w.latest.Store(&b)
 		} else if last := w.status(); last != nil && time.Since(heard) > backupsSilence {
 			last.Error = "serve does not respond: " + err.Error()
+			if last.Remote != nil {
+				last.Remote.Error = last.Error
+			}
 			w.latest.Store(last)
 		}
 		if !timer.Tick(ctx, backupsPoll) {
@@ -70,10 +81,19 @@ func (w *backupWatch) status() *api.Backups {
 		return nil
 	}
 	b := *latest
-	if !b.Last.IsZero() {
-		b.AgeMS = new(max(0, time.Since(b.Last).Milliseconds()))
+	b.AgeMS = ageMS(b.Last)
+	if b.Remote != nil {
+		b.Remote = new(*b.Remote)
+		b.Remote.AgeMS = ageMS(b.Remote.Last)
 	}
 	return &b
+}
+
+func ageMS(t time.Time) *int64 {
+	if t.IsZero() {
+		return nil
+	}
+	return new(max(0, time.Since(t).Milliseconds()))
 }
 
 func askForBackups(dir datadir.Dir) (b api.Backups, err error) {

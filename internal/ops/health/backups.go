@@ -8,15 +8,15 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
-// CheckBackups adds the problems of scheduled backups. b is nil if the node knows of none.
+// CheckBackups adds the problems of scheduled and remote backups. b is nil if the node knows of none.
 func CheckBackups(l *Findings, b *api.Backups) {
+	if b != nil && b.Remote != nil {
+		checkRemoteBackups(l, b.Remote)
+	}
 	if b == nil || b.EveryMS == 0 {
 		return
 	}
-	last := "there is no backup yet"
-	if b.AgeMS != nil {
-		last = "the last backup is " + roughly(time.Duration(*b.AgeMS)*time.Millisecond) + " old"
-	}
+	last := lastBackup(b.AgeMS)
 	switch {
 	case b.Error != "":
 		l.Found(BackupsFail, b.Error+"; "+last)
@@ -30,4 +30,11 @@ func CheckBackups(l *Findings, b *api.Backups) {
 		l.Found(BackupsThinned, fmt.Sprintf("%s use %s, and the limit is %s", plural(b.Count, "backup"), display.Bytes(b.Bytes),
 			display.Bytes(b.LimitBytes)))
 	}
+}
+
+func lastBackup(ageMS *int64) string {
+	if ageMS == nil {
+		return "there is no backup yet"
+	}
+	return "the last backup is " + roughly(time.Duration(*ageMS)*time.Millisecond) + " old"
 }

@@ -1,0 +1,37 @@
+package health
+
+import (
+	"strings"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+// The conditions of remote backups.
+var (
+	RemoteBackupsFail = condition(byGateways, api.Warning, "remote_backups_fail", Condition{
+		Title: "Remote backups are failing or late", Runbook: "LimpetBackupsFail",
+		Do: "Check the bucket's address, credentials and quota. The server retries by itself, and players are not affected."})
+	BucketTaken = condition(byGateways, api.Warning, "bucket_taken", Condition{
+		Title: "Another server backs up to this bucket, so this one does not", Runbook: "LimpetBackupsFail",
+		Do: "Stop the server that is outdated. If this one is right, run limpet backup --take-over, or give --backup-to another path."})
+	BackupKeyUnsaved = condition(byGateways, api.Warning, "backup_key_unsaved", Condition{
+		Title: "The key of the remote backups exists only on this machine", Runbook: "LimpetBackupsFail",
+		Do: "Run limpet backup --print-key, and keep the key elsewhere, as in a password manager."})
+)
+
+func checkRemoteBackups(l *Findings, b *api.RemoteBackups) {
+	switch {
+	case b.OtherServer:
+		l.Found(BucketTaken, b.Error)
+		return
+	case b.Error != "":
+		l.Found(RemoteBackupsFail, b.Error+"; "+lastBackup(b.AgeMS))
+	case b.Overdue:
+		l.Found(RemoteBackupsFail, "the upload to "+b.To+" is slow; "+lastBackup(b.AgeMS))
+	case len(b.Damaged) > 0:
+		l.Found(RemoteBackupsFail, "they lack the latest state of damaged data: "+strings.Join(b.Damaged[:min(len(b.Damaged), api.MaxNamed)], ", "))
+	}
+	if b.KeyUnsaved {
+		l.Found(BackupKeyUnsaved, "the backups in "+b.To+" cannot be restored without it")
+	}
+}

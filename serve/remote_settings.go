@@ -1,0 +1,204 @@
+package serve
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/remotebackup"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+)
+
+// A remote backup has the server's settings, and the files that they name. A restore on a new machine leaves them in the
+// data directory, as the defaults of serve and install.
+const (
+	settingsDir   = "restored-settings"
+	settingsEntry = settingsDir + "/settings.json"
+	gameEnvEntry  = settingsDir + "/game.env"
+)
+
+// savedSettings are the contents of settingsEntry. The paths of saved files are relative to the data directory.
+type savedSettings struct {
+	Game      string   `json:"game"`
+	Variables []string `json:"variables"` // NAME=VALUE
+	HostArgs  []string `json:"host_args,omitempty"`
+}
+
+// fileFlags are the settings of serve and its children that name a file, beside auth-keys.
+var fileFlags = []string{"tls-cert", "tls-key", "acme-ca", "acme-eab-file", "checkpoint-keys-file", "redis-ca", "redis-cert", "redis-key"}
+
+// withPaths returns the settings with each path replaced. The names that it passes to replace are distinct.
+func (s savedSettings) withPaths(replace func(name, path string) string) savedSettings {
+	s.Variables, s.HostArgs = slices.Clone(s.Variables), slices.Clone(s.HostArgs)
+	for i, entry := range s.Variables {
+		for _, flag := range fileFlags {
+			if file, ok := strings.CutPrefix(entry, setting(flag, "")); ok {
+				s.Variables[i] = setting(flag, replace(flag, file))
+			}
+		}
+		if list, ok := strings.CutPrefix(entry, setting("auth-keys", "")); ok {
+			keys := strings.Split(list, ",")
+			for j, key := range keys {
+				if algorithm, file, ok := strings.Cut(key, ":"); ok {
+					keys[j] = algorithm + ":" + replace(fmt.Sprint("auth-key-", j+1), file)
+				}
+			}
+			s.Variables[i] = setting("auth-keys", strings.Join(keys, ","))
+		}
+	}
+	for _, flag := range fileFlags {
+		if i, prefix := findValue(s.HostArgs, flag); i >= 0 {
+			s.HostArgs[i] = prefix + replace("host-"+flag, s.HostArgs[i][len(prefix):])
+		}
+	}
+	return s
+}
+
+// findValue returns the index of the argument that has a flag's value, or -1, and what precedes the value there.
+func findValue(args []string, flag string) (int, string) {
+	for i, arg := range slices.Backward(args) {
+		if flagName(arg) != flag {
+			continue
+		}
+		if name, _, joined := strings.Cut(arg, "="); joined {
+			return i, name + "="
+		}
+		if i+1 < len(args) {
+			return i + 1, ""
+		}
+	}
+	return -1, ""
+}
+
+// settingsSaver provides the files of settingsDir for each backup.
+type settingsSaver struct {
+	settings savedSettings
+	gameEnv  string
+	contents map[string][]byte // by entry; like the children, it keeps what it has read if a file goes away
+}
+
+func newSettingsSaver(s *settings, game string, dir datadir.Dir) *settingsSaver {
+	variables := slices.DeleteFunc(saved(append(os.Environ(), s.flags.Environment()...)), func(entry string) bool {
+		return isSetting(entry, "data", "backup-to")
+	})
+	saver := &settingsSaver{savedSettings{game, variables, s.hostArgs}, service{name: game}.gameEnvCopy(), map[string][]byte{}}
+	if absent(saver.gameEnv) {
+		saver.gameEnv = dir.Path(gameEnvEntry)
+	}
+	return saver
+}
+
+// isSetting reports whether an entry of an environment sets one of the flags.
+func isSetting(entry string, names ...string) bool {
+	return slices.ContainsFunc(names, func(flag string) bool { return strings.HasPrefix(entry, setting(flag, "")) })
+}
+
+func (s *settingsSaver) files() (files []remotebackup.File, err error) {
+	add := func(name, file string) string {
+		entry := path.Join(settingsDir, name)
+		if data, err := os.ReadFile(flags.Trim(file)); err == nil {
+			s.contents[entry] = data
+		}
+		if s.contents[entry] == nil { // the children have started without it
+			return file
+		}
+		files = append(files, remotebackup.FileOf(entry, s.contents[entry]))
+		return entry
+	}
+	add(path.Base(gameEnvEntry), s.gameEnv)
+	text, err := json.MarshalIndent(s.settings.withPaths(add), "", "  ")
+	return append(files, remotebackup.FileOf(settingsEntry, text)), err
+}
+
+func readSavedSettings(dir datadir.Dir) (s savedSettings, err error) {
+	text, err := os.ReadFile(dir.Path(settingsEntry))
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	if err != nil {
+		return s, fmt.Errorf("read %s: %w", dir.Path(settingsEntry), err)
+	}
+	return s, nil
+}
+
+// inherit makes the settings that a restore has left the defaults, by setting the variables that are unset. It must
+// precede parse.
+func (s *settings) inherit(a *app, args []string) error {
+	if end := slices.Index(args, "--"); end >= 0 {
+		args = args[:end]
+	}
+	data := variable("data")
+	if i, prefix := findValue(args, "data"); i >= 0 {
+		data = args[i][len(prefix):]
+	}
+	dir, err := a.dataDir(data)
+	if err != nil || !isOwn(dir.Path(settingsEntry)) { // root does not take settings from the server's user
+		return nil // the command reports a directory that it cannot use
+	}
+	restored, err := readSavedSettings(dir)
+	if err != nil {
+		return err
+	}
+	restored = restored.withPaths(func(_, file string) string {
+		if path.Dir(file) == settingsDir {
+			return dir.Path(file)
+		}
+		return file
+	})
+	s.inherited, s.hostArgs = true, restored.HostArgs
+	for _, entry := range restored.Variables {
+		name, value, _ := strings.Cut(entry, "=")
+		if _, given := os.LookupEnv(name); !given {
+			err = errors.Join(err, os.Setenv(name, value))
+		}
+	}
+	return err
+}
+
+// isOwn reports whether a file exists, and belongs to this process's user.
+func isOwn(file string) bool {
+	info, err := os.Lstat(file)
+	if err != nil {
+		return false
+	}
+	uid, _ := owner(info)
+	return uid == os.Geteuid()
+}
+
+func (v service) gameEnv() string { return v.config() + "/game.env" }
+
+// gameEnvCopy is a copy that the service's user can read.
+func (v service) gameEnvCopy() string { return v.gameEnv() + ".copy" }
+
+// adoptRestored moves restored files that root will read out of the data directory, where the service could replace them.
+func (v *service) adoptRestored() error {
+	adopt := func(from, to string) error {
+		text, err := os.ReadFile(from)
+		if err == nil {
+			v.adopted = append(v.adopted, file{to, 0o600, string(text)})
+		}
+		return err
+	}
+	for i, c := range v.copies {
+		if filepath.Dir(c[0]) == v.data.Path(settingsDir) {
+			v.copies[i][0] = c[1] + ".restored"
+			if err := adopt(c[0], v.copies[i][0]); err != nil {
+				return err
+			}
+		}
+	}
+	if !absent(v.gameEnv()) {
+		return nil
+	}
+	if err := adopt(v.data.Path(gameEnvEntry), v.gameEnv()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

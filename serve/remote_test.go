@@ -1,0 +1,126 @@
+//go:build integration && linux
+
+package serve
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/deletion"
+	"github.com/limpet-games/limpet/internal/remotebackup"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/test/harness/cluster"
+)
+
+// backedUp waits for a remote backup of the present, and returns its time.
+func (m *machine) backedUp() string {
+	m.t.Helper()
+	status, err := cluster.AwaitRemoteBackup(wait.Context(m.t), m.data, time.Now())
+	must(m.t, err)
+	return status.Last.Format(time.RFC3339Nano)
+}
+
+func (m *machine) reports(problem string) {
+	m.t.Helper()
+	wait.Until(m.t, "ps reports "+problem, func() bool {
+		out, _ := m.command("ps", "--json").Output()
+		return strings.Contains(string(out), `"`+problem+`"`)
+	})
+}
+
+func (m *machine) knowsDeletion(store string) {
+	m.t.Helper()
+	s, err := sqlitestore.OpenReadOnly(m.t.Context(), m.data.Path(store), sqlitestore.Config{})
+	must(m.t, err)
+	defer func() { must(m.t, s.Shut()) }()
+	if records, err := deletion.Export(m.t.Context(), s); err != nil || records == nil {
+		m.t.Errorf("the restored store has no record of the deleted user: %v", err)
+	}
+}
+
+func TestRemoteBackups(t *testing.T) {
+	t.Parallel()
+	to, old := filepath.Join(t.TempDir(), "off site"), newMachine(t, variant{Version: "v1"})
+	old.write("keys", []byte(strings.Repeat("5a", 32)+"\n"))
+	args := []string{"--hosts", "1", "--backup-to", to, "--backup-every", "2s", "--", "--word", "kept", "--checkpoint-keys-file", "keys"}
+	server := old.serve(args...)
+	old.reports("backup_key_unsaved")
+	key := old.run(0, remotebackup.KeyPrefix, "backup", "--print-key")
+	p := old.join("new", 0)
+	user := p.play("v1", "").User
+	p.save()
+	early := old.backedUp()
+	old.run(0, "backed up", "backup", "early.tar.gz")
+	p.play("v1", "")
+	p.save()
+	old.run(0, "", "data", "delete-user", "ann", "--yes", "--force")
+	old.backedUp()
+	p.Close()
+	server.stop()
+
+	m := newMachine(t, variant{Version: "v2"})
+	m.run(1, "has backups up to", "serve", "--listen", m.listen, "--backup-to", to)
+	m.run(0, early[:len(time.DateTime)], "restore", to, "--list")
+	m.run(1, "--backup-key", "restore", to)
+	other, err := remotebackup.NewKey()
+	must(t, err)
+	m.run(1, "another key", "restore", to, "--backup-key", other.Text())
+	m.write("key.txt", []byte(key))
+	m.run(1, "the oldest is of", "restore", to, "--backup-key", "key.txt", "--at", "1d")
+	build := m.data.Path(restoredBuildDir, "serve-test")
+	m.run(0, build, "restore", to, "--backup-key", "key.txt", "--at", early)
+	m.knowsDeletion(datadir.Store)
+	m.run(0, `LIMPET_BACKUP_TO="`+to, "install", "--dry-run", "--force", "--data", string(m.data))
+	must(t, os.Rename(build, filepath.Join(m.home, "mygame")))
+	successor := m.serve()
+	p = m.join(p.Guest(), 1)
+	if r := p.play("v1", ""); r.User != user || r.Word != "kept" {
+		t.Errorf("after the restore: %+v, want user %s and the host's argument", r, user)
+	}
+	m.backedUp()
+	m.run(0, `"state": 1`, "data", "export", "count/one", "--from", early) // this machine has no file of that time
+
+	server = old.serve(args...)
+	old.reports("bucket_taken")
+	old.run(0, "takes", "backup", "--take-over")
+	old.backedUp()
+	successor.logs(remotebackup.ErrOtherServer.Error())
+	server.stop()
+
+	third := newMachine(t, variant{Version: "v1"})
+	third.run(0, "restored", "restore", filepath.Join(old.home, "early.tar.gz"))
+	third.knowsDeletion(datadir.Store)
+}
+
+func TestRemoteBackupsOfRedis(t *testing.T) {
+	t.Parallel()
+	ip := cluster.NewLoopback().Addr(cluster.NodeRedis)
+	redis, err := cluster.LaunchRedis(t.Context(), t.TempDir(), ip)
+	must(t, err)
+	t.Cleanup(func() { redis.Signal(syscall.SIGKILL) })
+	url, to, old := "redis://"+ip+":6379", t.TempDir(), newMachine(t, variant{Version: "v1"})
+	server := old.serve("--hosts", "1", "--redis", url, "--backup-to", to, "--backup-every", "1s")
+	p := old.join("new", 0)
+	p.play("v1", "")
+	p.save()
+	old.run(0, "", "data", "delete-user", "ann", "--yes", "--force")
+	for range 3 { // until a copy has begun and ended
+		old.backedUp()
+	}
+	p.Close()
+	server.stop()
+
+	m, empty := newMachine(t, variant{Version: "v1"}), url+"?prefix=empty"
+	m.run(0, "copy-store", "restore", to, "--backup-key", old.data.Path(backupKeyFile))
+	m.knowsDeletion(restoredRoomsDir)
+	m.run(1, "copy-store", "serve", "--redis", empty)
+	m.run(0, "", "copy-store", "--data", m.data.Path(restoredRoomsDir), "--redis", empty)
+	m.serve("--redis", empty)
+	m.join(p.Guest(), 1).play("v1", "")
+}
