@@ -80,7 +80,9 @@ func (r *restoration) restoreFrom(ctx context.Context, from source) (err error) 
 		r.planRoom(ctx, from, api.Exported{Room: r.room})
 	case from.rooms == nil:
 		err = r.eachSelected(ctx, api.CopiesOrder{Since: from.since}, func(c api.RoomCopies) {
-			r.planRoom(ctx, from, api.Exported{Room: c.Room})
+			if shortLived := c.Gone && len(c.Copies) == 0 && !from.since.IsZero(); !shortLived {
+				r.planRoom(ctx, from, api.Exported{Room: c.Room})
+			}
 		})
 		if admin.KeepsNoRecord(err) {
 			_, err = r.planStored(ctx, from)

@@ -51,14 +51,17 @@ func (d *dataCommand) stateAt(ctx context.Context, o api.ExportOrder, at time.Ti
 	next, _ := slices.BinarySearchFunc(c.Copies, at, func(c api.Copy, t time.Time) int { return c.Time.Compare(t) })
 	hasNext := next < len(c.Copies)
 	if !hasNext && !c.Gone {
-		stored := o
-		stored.From = api.FromStore
-		s, err := admin.ExportState.Call(ctx, &d.Client, stored)
-		if err == nil && !s.Saved.After(at) {
-			return earlier{Exported: s}, nil
+		s, err := admin.ExportState.Call(ctx, &d.Client, api.ExportOrder{Room: o.Room, Field: o.Field, From: api.FromStore})
+		saved := s.Saved
+		if err != nil && o.Field != "" { // the room may have lost the field since
+			whole, failed := admin.ExportState.Call(ctx, &d.Client, api.ExportOrder{Room: o.Room, From: api.FromStore})
+			if failed != nil {
+				return earlier{}, failed
+			}
+			saved = whole.Saved
 		}
-		if err != nil && next == 0 { // otherwise a copy stands in, as for a room that has lost the field
-			return earlier{}, err
+		if !saved.After(at) {
+			return earlier{Exported: s}, err
 		}
 	}
 	none := fmt.Errorf("%w is kept from that time", errNotInSource)

@@ -174,8 +174,10 @@ func TestOneProcedureRepairsSixBadDeploys(t *testing.T) {
 		} {
 			m.play("away", "spared", "active")
 			m.deploy(bad.build, bad.how)
-			m.visit("active", "once")
-			if strings.Contains(bad.flags, "--only") { // a player whom the bug spares makes progress, in the damaged field too
+			if bad.build != "expires" { // which needs no players
+				m.visit("active", "once")
+			}
+			if bad.build == "truncates" || bad.build == "closes" { // a player whom the bug spares makes progress, in the damaged field too
 				m.play("spared")
 			}
 			for bad.build == "expires" && len(m.wrong()) < len(m.want) {
@@ -190,7 +192,7 @@ func TestOneProcedureRepairsSixBadDeploys(t *testing.T) {
 			}
 			id := m.deployID(bad.build)
 			m.run(0, "hero/once", "data", "changes", id)
-			m.Log(m.run(0, "\n"+bad.preview+" ", "data", "restore", "hero", "--before", id, "--dry-run"))
+			m.run(0, "\n"+bad.preview+" ", "data", "restore", "hero", "--before", id, "--dry-run")
 			m.repair(append(strings.Fields(bad.flags), "--before", id)...)
 		}
 	})

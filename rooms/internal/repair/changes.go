@@ -35,6 +35,7 @@ type changeTable struct {
 
 	turn     chan struct{} // a mutex for the following fields, which callers can give up on
 	revision uint64
+	warned   bool
 	all      []api.Change // the oldest first; replaced, never modified
 }
 
@@ -93,7 +94,8 @@ func (t *changeTable) refresh(ctx context.Context) error {
 		}
 		t.all = append(t.all, c)
 	}
-	if err != nil {
+	if err != nil && !t.warned {
+		t.warned = true
 		t.log.Warn().Err(err).Msg("some records of changes are unreadable")
 	}
 	return nil
