@@ -222,7 +222,11 @@ func (s *settings) hostEnv(dir datadir.Dir) []string {
 		store = setting("redis", s.redis)
 	}
 	// Hosts stop together, so they save their rooms instead of migrating them.
-	return append(s.environment(setting("drain-deadline", "0s"), memoryShare(hostsMemory/s.hosts), historyIn(dir)), store,
+	defaults := []string{setting("drain-deadline", "0s"), memoryShare(hostsMemory / s.hosts), historyIn(dir)}
+	if s.redis != "" {
+		defaults = append(defaults, setting("copy-every", min(s.backups.Every, 24*time.Hour).String()))
+	}
+	return append(s.environment(defaults...), store,
 		setting("cluster-key-file", dir.Path(datadir.ClusterKey)))
 }
 

@@ -99,6 +99,15 @@ func (d *dataCommand) openBackupAt(ctx context.Context, at time.Time, kind strin
 	if i := slices.IndexFunc(all, func(b datadir.Backup) bool { return !b.Time.After(at) }); i >= 0 {
 		nearest = all[i]
 	}
+	if d.program.Remote != nil {
+		switch taken, fetch, err := d.program.Remote(ctx, dir, at); {
+		case err != nil:
+			d.notef("the remote backups cannot be read, and may be closer to that time: %v", err)
+		case taken.After(nearest.Time):
+			d.notef("using the remote backup of %s", localTime(taken))
+			return d.openStore(ctx, "the remote backup", kind, fetch)
+		}
+	}
 	switch {
 	case len(all) == 0:
 		return source{}, none
