@@ -32,7 +32,7 @@ func TestRetiringAKind(t *testing.T) {
 	must(t, os.Remove(m.data.Path(currentLink)))
 	m.upload("mygame", variant{Version: "v2", Kind: "other"})
 	install := []string{"install", "--dry-run", "--data", string(m.data)}
-	m.run(0, strings.Join(install, " ")+" --accept retired:count\n", install...)
+	m.run(0, "install --dry-run --data '"+string(m.data)+"' --accept retired:count\n", install...)
 	out := m.run(0, "accepted: build v2 does not serve kind count", append(install, "--accept", "retired:count")...)
 	if strings.Contains(out, "ACCEPT") || strings.Contains(out, "intended") {
 		t.Errorf("install halts, or the service's reloads would accept the finding too:\n%s", out)
