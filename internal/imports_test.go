@@ -80,6 +80,7 @@ var only = map[string][]string{
 	"rooms/internal/mail":     {"rooms", "wire"},
 	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},
 	"rooms/internal/batch":    {"snapshot", "internal/sys/..."},
+	"rooms/internal/renames":  {"rooms", "rooms/internal/route", "snapshot", "internal/state/schema", "internal/sys/retry", otherModules},
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
 	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", "internal/reason", otherModules},
@@ -123,6 +124,7 @@ var only = map[string][]string{
 		"internal/state/document", "internal/clientversion", "internal/sys/textfile",
 	},
 	"internal/ops/explain": {},
+	"internal/ops/judge":   {"internal/ops/api"},
 	"internal/ops/query":   {"internal/state/document", otherModules},
 	"internal/ops/ticket":  {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {

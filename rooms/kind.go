@@ -43,6 +43,10 @@ type Kind struct {
 	// for fails the rehearsal. The list may also name what rooms of this kind ignore
 	// when another build sends it: "message Give.Memo", "reply Give.Total",
 	// "join.Pet" or "settings.Mode".
+	//
+	// If a type that clients send loses a field and gains another, hosts take that
+	// for a renaming, and reject values in the old field. Its name here, such as
+	// "Sell.Price", makes them ignore those values instead.
 	Obsolete []string
 	// Placement selects the host for each new room. The default is [LeastLoaded].
 	Placement Placement
