@@ -131,10 +131,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found a corrupt {{ $labels.what }} in the store and reverted to the state before it"
       - alert: LimpetStoreDamaged
-        expr: limpet_problems{problem="store_damaged"} == 1
+        expr: limpet_problems{problem=~"store_damaged|sync_fails"} == 1
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} found its SQLite database damaged, so some rooms cannot be loaded or saved"
+          summary: "{{ $labels.instance }} found its SQLite database damaged, or could not sync it to disk"
       - alert: LimpetDataLost
         expr: >-
           increase(limpet_room_originals_total[1h]) > 0

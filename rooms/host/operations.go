@@ -48,6 +48,7 @@ func serveOperations(p *daemon.Wiring, local *sqlitestore.Store, h *engine.Host,
 		Check: func(l *health.Findings) {
 			if l.LocalStore = local != nil; l.LocalStore {
 				l.Wrong(health.StoreDamaged, local.Damage())
+				l.Wrong(health.SyncFails, local.SyncFailure())
 			}
 			checkHealth(l, h, isolated)
 		},

@@ -18,7 +18,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var randomFlips = flag.Int("flips", 20, "bits that TestFlippedBitsAreSurvived tries")
+var randomFlips = flag.Int("flips", 20, "bits that TestFlippedBitsInTheSpoolStopNoRoom tries")
 
 const pageSize = 4096
 
@@ -237,7 +237,7 @@ func TestEveryDamagedPageStaysWithItsRooms(t *testing.T) {
 	}
 }
 
-func TestFlippedBitsAreSurvived(t *testing.T) {
+func TestFlippedBitsInTheSpoolStopNoRoom(t *testing.T) {
 	var sp *specimen
 	synctest.Test(t, func(t *testing.T) { sp = newSpecimen(t) })
 	random, flips := rand.New(rand.NewPCG(1, 0)), *randomFlips
@@ -330,6 +330,19 @@ func TestDamagedStoreStillFences(t *testing.T) {
 		t.Errorf("claimed %+v; the old claim gets %v", got[0], err)
 	}
 	must(t, errors.Join(saveAll(t.Context(), s, claims[1:], 5), s.Damage(), other.Damage(), other.Shut()))
+}
+
+// SQLite's own check accepts such a row.
+func TestWrongTypeInTheSpoolStopsNoRoom(t *testing.T) {
+	dir := t.TempDir()
+	s, _ := spooledTo(t, dir, 4)
+	_, err := s.write.Exec("UPDATE spool SET writer = 'x' WHERE id = 1")
+	must(t, err)
+	other := mustOpen(t, dir)
+	if claims, err := claimAll(t.Context(), other, "host#1/1"); len(claims) != childRooms || other.Damage() == nil {
+		t.Errorf("claimed %d rooms: %v; damage: %v", len(claims), err, other.Damage())
+	}
+	must(t, other.Shut())
 }
 
 func TestRunningRoomRestoresItsLostRow(t *testing.T) {

@@ -87,9 +87,12 @@ func (w *wreck) copyRooms(to *conn, found *damageLog) error {
 		return err
 	}
 	if !intact && !allWitnessed {
-		found.incomplete("room")
-		err = w.eachIndexed("sqlite_autoindex_room_1", func(room wire.RoomID, _ int64) error {
-			return to.Exec("INSERT OR IGNORE INTO _witness VALUES (?, 1, 1, 0, 0)", string(room))
+		const index = "sqlite_autoindex_room_1"
+		if !w.isWhole("room") && !w.isWhole(index) {
+			found.incomplete("room")
+		}
+		err = w.eachIndexed(index, func(room wire.RoomID, _ int64) error {
+			return to.Exec("INSERT OR IGNORE INTO _witness VALUES (?, 1, ?, 0, 0)", string(room), nowMS()) // retention counts from the epoch
 		})
 	}
 	if err != nil {

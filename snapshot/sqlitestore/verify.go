@@ -142,13 +142,25 @@ func (s *Store) completeWitnesses(ctx context.Context, proceed func() bool) erro
 	return err
 }
 
-// checkTable checks the structure of a table and its indexes. For sqlite_schema, that includes the freelist.
-func checkTable(c *conn, table string) error { return check(c, "PRAGMA integrity_check("+table+")") }
+// checkTable checks the structure of a table and its indexes, and the types of its values. For sqlite_schema, it also checks
+// the freelist.
+func checkTable(c *conn, table string) error {
+	if err := check(c, "PRAGMA integrity_check("+table+")"); err != nil {
+		return err
+	}
+	wrong, err := column[string](c, "SELECT printf(iif(type LIKE 'INT%', ?, ?), name) FROM pragma_table_info(?)",
+		"typeof(%s) NOT IN ('null', 'integer')", "typeof(%s) IN ('integer', 'real')", table)
+	if err != nil {
+		return err
+	}
+	return check(c, fmt.Sprintf("SELECT iif(EXISTS (SELECT 1 FROM %[1]s WHERE %[2]s), 'a value in %[1]s has the wrong type', 'ok')",
+		table, strings.Join(wrong, " OR ")))
+}
 
-// check runs one of SQLite's integrity checks.
-func check(c *conn, pragma string) error {
+// check runs a query that answers like an integrity check: with "ok", or with what is wrong.
+func check(c *conn, query string) error {
 	var result string
-	if err := c.QueryRow(pragma).Scan(&result); err != nil || result == "ok" {
+	if err := c.QueryRow(query).Scan(&result); err != nil || result == "ok" {
 		return err
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(result, "*** in database main ***\n"), "\n")

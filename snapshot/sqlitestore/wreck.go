@@ -99,15 +99,17 @@ func (s shape) fits(r btree.Row) bool {
 	}
 	for i, v := range r.Values {
 		c, fits := s.columns[i], false
+		// The store reads texts and blobs alike, but only their difference tells the journal from an index of reminders.
+		eitherBytes := s.hasID && c.kind != "INTEGER"
 		switch v.(type) {
 		case nil:
 			fits = c.isID || !c.notNull || r.Cut
 		case int64:
 			fits = c.kind == "INTEGER" && !c.isID
 		case string:
-			fits = c.kind == "TEXT"
+			fits = c.kind == "TEXT" || eitherBytes
 		case []byte:
-			fits = c.kind == "BLOB"
+			fits = c.kind == "BLOB" || eitherBytes
 		}
 		if !fits {
 			return false
@@ -118,15 +120,14 @@ func (s shape) fits(r btree.Row) bool {
 
 // insert adds a row that fits, unless the table has one with its key, or it lacks a value that it needs.
 func (s shape) insert(to *conn, table string, r btree.Row) error {
-	var names []string
+	var names, values []string
 	for i := range r.Values {
-		names = append(names, s.columns[i].name)
+		names, values = append(names, s.columns[i].name), append(values, "CAST(? AS "+s.columns[i].kind+")")
 		if s.columns[i].isID {
 			r.Values[i] = r.ID
 		}
 	}
-	return to.Exec(fmt.Sprintf("INSERT OR IGNORE INTO %s (%s) VALUES (?%s)", table, strings.Join(names, ", "),
-		strings.Repeat(", ?", len(names)-1)), r.Values...)
+	return to.Exec(fmt.Sprintf("INSERT OR IGNORE INTO %s (%s) VALUES (%s)", table, strings.Join(names, ", "), strings.Join(values, ", ")), r.Values...)
 }
 
 // eachRow calls f with the readable rows of a table, and reports whether the table is intact. If it is not, the rows include
@@ -195,6 +196,16 @@ func (w *wreck) copyTable(to *conn, table string, found *damageLog) error {
 	}
 	found.incomplete(table)
 	return err
+}
+
+// isWhole reports whether all pages of a table or an index are readable.
+func (w *wreck) isWhole(name string) bool {
+	for r := range w.Rows(w.roots[name]) {
+		if r.Cut {
+			return false
+		}
+	}
+	return true
 }
 
 // eachIndexed calls f with the readable entries of an index of room names.

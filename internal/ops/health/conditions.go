@@ -94,8 +94,11 @@ var (
 		doLocal: "The disk of the data directory is the bottleneck, unless the CPU is listed too. Stop other programs that " +
 			"write to it, or use a faster one. More hosts do not help."})
 	StoreDamaged = condition(byHosts, api.Warning, "store_damaged", Condition{
-		Title: "The database file is damaged: some rooms cannot be loaded or saved", Runbook: "LimpetStoreDamaged",
-		Do: "Check the disk for errors. Then stop the hosts, and restore a backup."})
+		Title: "The database file is damaged: some rooms may be unreadable, or lack their latest writes", Runbook: "LimpetStoreDamaged",
+		Do: "Check the disk for errors. Then stop the server or its hosts, and run limpet repair-store, which keeps all readable rooms."})
+	SyncFails = condition(byHosts, api.Warning, "sync_fails", Condition{
+		Title: "The disk has failed to sync: nothing is confirmed while that lasts", Runbook: "LimpetStoreDamaged",
+		Do: "Check the kernel's log and the disk's free space. If the disk has errors, back up the store and replace the disk."})
 	StoreSilent = condition(byHosts, api.Critical, "store_silent", Condition{
 		Title: "The store is unreachable: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
 		Status: "no store", causes: []*Condition{StoreSlow}, symptomOf: []*Condition{StoreDamaged},

@@ -234,6 +234,9 @@ const restoreTimeout = 1500 * time.Millisecond
 // an error or an older state.
 func (cl *claimer) claimStored(ctx context.Context, req snapshot.ClaimRequest) (grant, error) {
 	req.Guard.Epoch = req.Floor
+	if req.Mode == wire.ModeCreate && req.Floor == 0 { // it replaces a lost room, so ErrMissing means damage, which lasts
+		return cl.claim(ctx, req)
+	}
 	until := time.Now().Add(restoreTimeout)
 	for range storePoll.Attempts(ctx) {
 		if !time.Now().Before(until) {
