@@ -119,6 +119,10 @@ func (w *deletions) run(ctx context.Context, r random) {
 		w.s.failf(census, "has inherited from %d lockers, want %d to %d", e.state.Inherited, len(deleted), all)
 	}
 	for _, user := range deleted {
+		back := mustJSON(api.BringBackOrder{Room: "locker/" + user, AsOf: api.UnknownAge}) // as from an old export
+		if res := w.s.retry(r, http.MethodPost, "/v1/data/bring-back", "", string(back)); res.status != http.StatusBadRequest {
+			w.s.failf(user, "a restore of the deleted user was answered %s", res)
+		}
 		var page api.ScanPage
 		res := w.s.retry(r, http.MethodPost, "/v1/data/scan", "", string(mustJSON(api.ScanOrder{Mentions: user})))
 		if json.Unmarshal([]byte(res.body), &page) != nil || !res.ok() || e.state.Users[user] {

@@ -43,7 +43,7 @@ func TestScriptedRoomThatANewBuildClosesCanBePutBack(t *testing.T) {
 		}
 		s.request(http.MethodPost, "/v1/put-back", fmt.Sprintf(`{"room":%q}`, archived.Rooms[0].As))
 		time.Sleep(time.Minute)
-		s.wantNotes(room, "treasure", "sent: <nil>, <nil>", "gift: <nil>", "offer: the sender was closed and restored before the reply")
+		s.wantNotes(room, "treasure", "sent: <nil>, <nil>", "gift: <nil>") // the offer is still open
 		s.wantNotes("pad/p", "gift")
 	})
 }

@@ -64,6 +64,7 @@ var workloadKinds = []workloadKind{
 	{"versions", newVersions},
 	{"audiences", newAudiences},
 	{"rejections", newRejections},
+	{"repairs", newRepairs},
 	{"updates", newUpdates},
 	{"rules", newChangedRules},
 	{"formats", newChangedFormats},
@@ -81,6 +82,7 @@ var expectedCounts = []string{
 	"view times", "causes of lag", "spectated states", "spectated messages", "payments across builds", "failed calls",
 	"lossy deploys", "joins below the capacity", "donations", "ranks", "guests moved",
 	"lists", "watched lists", "incomplete lists", "states upgraded", "addressed messages", "petitions", "rejected inputs",
+	"undone edits", "rooms brought back", "bazaars",
 	"confirmed decisions", "shipments across builds",
 	"client versions",
 }

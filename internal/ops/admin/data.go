@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -153,12 +154,26 @@ func (s *server) importState(ctx context.Context, o api.ImportOrder) (a api.Impo
 		call = hostEdit
 	}
 	err = s.withoutDeleted(ctx, returnOf(o), func() (err error) {
-		if a, err = call.atStarted(ctx, s, o.Room, o); err != nil && wire.CodeOf(err).Code == wire.CodeRoomBroken {
+		if a, err = s.importLive(ctx, call, o); err != nil && wire.CodeOf(err).Code == wire.CodeRoomBroken {
 			a, err = s.repair(ctx, o)
 		}
 		return err
 	})
 	return a, err
+}
+
+// A room in use is often unable to restart for a moment, for example until it has stored a message.
+const busyRetry, busyFor = 100 * time.Millisecond, 2 * time.Second
+
+// importLive imports into a running room. It retries for a while if the room is busy, which means that nothing has changed.
+func (s *server) importLive(ctx context.Context, call Call[api.ImportOrder, api.Imported], o api.ImportOrder) (api.Imported, error) {
+	for began := time.Now(); ; {
+		a, err := call.atStarted(ctx, s, o.Room, o)
+		busy := err != nil && wire.CodeOf(err).Code == wire.CodeBusy
+		if !busy || time.Since(began) >= busyFor || !retry.Sleep(ctx, busyRetry) {
+			return a, err
+		}
+	}
 }
 
 func checkImport(o api.ImportOrder) error {
