@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -32,16 +33,14 @@ func verifyStore(ctx context.Context, store *sqlitestore.Store, log zerolog.Logg
 
 // logDiskFaults logs each change of the store's reports, which end with the process, until ctx is done.
 func logDiskFaults(ctx context.Context, store *sqlitestore.Store, log zerolog.Logger) error {
-	var logged [2]string
+	var logged [2]error
 	for running := true; running; {
 		running = retry.Sleep(ctx, damagePoll)
 		for i, err := range [...]error{store.Damage(), store.SyncFailure()} {
-			if err == nil {
-				logged[i] = ""
-			} else if text := err.Error(); text != logged[i] {
-				logged[i] = text
+			if err != nil && !reflect.DeepEqual(err, logged[i]) {
 				log.Error().Err(err).Msg("fault of the store's disk")
 			}
+			logged[i] = err
 		}
 	}
 	return nil
