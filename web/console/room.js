@@ -153,7 +153,7 @@ async function move(r) {
 
 /** @param {string} room */
 const close = (room) => orderWithReason(`${room} is closed`, '/v1/close', { room }, {
-  title: `Close ${room} permanently?`, text: `${members ? `Its ${some(members, 'member')} will be notified, and its` : 'Its'} state will be deleted.`, ok: 'Close room', bad: true,
+  title: `Close ${room}?`, text: `${members ? `Its ${some(members, 'member')} will be notified, and its` : 'Its'} state will be deleted. If it is durable, limpet data undo can bring it back for 7 days.`, ok: 'Close room', bad: true,
   fields: [{ label: 'reason, shown to the players', value: 'closed by the operators' }],
 });
 
