@@ -16,6 +16,7 @@ import (
 func TestScriptedDeployHasACopyOfEachRoomThatItRuns(t *testing.T) {
 	runDurableScript(t, func(s *script, d rooms.Durability) {
 		a, b, touched := s.hosts[0], s.hosts[1], []string{"purse/moved", "purse/crashed", "purse/stored"}
+		s.nextBuild = nil
 		s.serve(rooms.Kind{Name: "purse", Durability: d, EmptyAfter: time.Minute, New: func() rooms.Handler {
 			return &purse[gold]{coins: func(s *gold) *int { return &s.Gold }}
 		}})

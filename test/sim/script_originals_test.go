@@ -37,6 +37,17 @@ func (w *purses) kinds(*process) []rooms.Kind {
 	}
 }
 
+// serve starts the cluster with the first build.
+func (w *purses) serve(s *script) {
+	s.nextBuild = func() int {
+		if w.second.Load() {
+			return 1
+		}
+		return 0
+	}
+	s.serveKindsOf(w)
+}
+
 // fill creates purses with two coins each.
 func (s *script) fill(purses ...string) {
 	for _, room := range purses {
@@ -94,7 +105,7 @@ func (s *script) wantOriginals(w *purses, purses ...string) {
 func TestScriptedLossyDeployKeepsOriginals(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		w, a, b := new(purses), s.hosts[0], s.hosts[1]
-		s.serveKindsOf(w)
+		w.serve(s)
 		s.fill("purse/stored", "journaled-purse/unchanged")
 		s.createRoom("purse/empty")
 		time.Sleep(30 * time.Second)
@@ -128,7 +139,7 @@ func TestScriptedLossyDeployKeepsOriginals(t *testing.T) {
 func TestScriptedOriginalIsKeptBeforeTheRoomStarts(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		w, host := new(purses), s.hosts[0]
-		s.serveKindsOf(w)
+		w.serve(s)
 		s.fill("purse/one")
 		time.Sleep(30 * time.Second)
 		w.second.Store(true)
@@ -158,7 +169,7 @@ func TestScriptedOriginalIsKeptBeforeTheRoomStarts(t *testing.T) {
 func TestScriptedJournaledOriginalPaysOnce(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		w, host := new(purses), s.hosts[0]
-		s.serveKindsOf(w)
+		w.serve(s)
 		s.fill("logged-purse/payer")
 		w.second.Store(true)
 		wait := s.at("journal.appended", func(p *process) { p.kill() })
@@ -178,7 +189,7 @@ func TestScriptedJournaledOriginalPaysOnce(t *testing.T) {
 func TestScriptedOriginalPaysOnce(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		w, host := new(purses), s.hosts[0]
-		s.serveKindsOf(w)
+		w.serve(s)
 		s.fill("purse/payer")
 		time.Sleep(5 * time.Second)
 		w.second.Store(true)

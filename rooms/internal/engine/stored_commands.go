@@ -208,6 +208,7 @@ func (s *StoredRooms) SetAside(ctx context.Context, id wire.RoomID, reason strin
 	})
 	if err == nil {
 		s.log.Info().Str("room", string(id)).Str("as", string(as)).Str("reason", reason).Msg("operator archived a room")
+		s.record(ctx, "set-aside", id)
 	}
 	return as, err
 }
@@ -224,7 +225,10 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 	}
 	kept, isCopy, err := s.copies.Original(ctx, as)
 	if err == nil && isCopy {
-		return kept.Claim.Room, s.bringBack(ctx, kept)
+		if err = s.bringBack(ctx, kept); err == nil {
+			s.record(ctx, "put-back", kept.Claim.Room)
+		}
+		return kept.Claim.Room, err
 	}
 	if err != nil {
 		return "", storedRefusal(err)
@@ -245,7 +249,15 @@ func (s *StoredRooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID,
 	}
 	s.supervisor.Forget(id)
 	s.log.Info().Str("room", string(id)).Str("from", string(as)).Msg("operator unarchived a room")
+	s.record(ctx, "put-back", id)
 	return id, nil
+}
+
+// record records a finished command that has destroyed nothing, and so needs no copy.
+func (s *StoredRooms) record(ctx context.Context, action string, id wire.RoomID) {
+	if _, err := s.copies.Record(ctx, api.Change{Action: action, Rooms: string(id), Count: 1}); err != nil {
+		s.log.Warn().Err(err).Str("room", string(id)).Str("action", action).Msg("failed to record a change")
+	}
 }
 
 // Asides lists up to maxAsides archived rooms.
