@@ -174,17 +174,18 @@ func (r *restarter) RestartState(context.Context) (api.RestartState, error) {
 	return s, nil
 }
 
-// closedByPlayers returns the number of connections that have ended with a client's close frame.
-func (r *restarter) closedByPlayers() int {
+// closedByPlayers returns the number of connections that have ended with a client's close frame, or because the client
+// is outdated. A minimum version may take effect with this restart, and a rollout must not take that for a failure.
+func (r *restarter) closedByPlayers() (closed int) {
 	families, _ := r.closes.Gather() // the health checks report an error
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
-			if m.GetLabel()[0].GetValue() == "1000" {
-				return int(m.GetCounter().GetValue())
+			if code := m.GetLabel()[0].GetValue(); code == "1000" || code == wire.CloseOutdated.String() {
+				closed += int(m.GetCounter().GetValue())
 			}
 		}
 	}
-	return 0
+	return closed
 }
 
 // inherited returns the previous process's handover, or nil on a fresh start.

@@ -51,6 +51,7 @@ try {
   const loads = []; // for each, the seats that it has got and the errors of its connection
   page.on('framenavigated', () => loads.push({ seats: {}, errors: [] }));
   page.on('pageerror', (err) => loads.at(-1).errors.push(err.message));
+  page.on('console', (line) => line.text().startsWith('limpet:') && loads.at(-1).errors.push(line.text())); // such as a mismatch
   page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => {
     const f = decode(payload);
     if (f?.type === Type.Joined && f.kind !== 'ranks') loads.at(-1).seats[f.kind] = `${f.name} ${f.member}`;

@@ -229,7 +229,8 @@ func TestBuildRunsTheGamesBundler(t *testing.T) {
 		t.Fatal(err)
 	}
 	printed := c.Log.(*bytes.Buffer).String() + output(t, "./"+r.File)
-	for _, want := range []string{"index.html=<script>fetch", "has not written old.js in web/www", "web/second.html is not part",
+	for _, want := range []string{`index.html=<meta name="limpet-version"`, "><script>fetch",
+		"has not written old.js in web/www", "web/second.html is not part",
 		`names web/boom.mp3, which "npm run build" has left out`, "inner's license"} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("no %q in\n%.3000s", want, printed)
@@ -271,14 +272,19 @@ func TestOutdatedConstantsAreNotShipped(t *testing.T) {
 		t.Errorf("with other constants: %v", err)
 	}
 	g, err := openGame(t.Context(), c, t.TempDir(), "windows/arm64")
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := g.kinds(t.Context(), "windows/arm64", "cannot-run-here.exe")
 	if err == nil {
-		err = c.checkConstants(t.Context(), g, "web", "windows/arm64", "cannot-run-here.exe")
+		d.Path = g.ImportPath
+		err = checkConstants(d, "web")
 	}
 	if err == nil || !strings.Contains(err.Error(), "web/k.js differs") {
 		t.Errorf("with other constants, for another platform: %v", err)
 	}
-	write(t, ".", game(`{"data": {"tug": {"constants": {"size": 600}}}}`))
-	if _, printed := run(t, c, nil); strings.Contains(printed, "warning") {
+	write(t, ".", game(`{"data": {"tug": {"constants": {"size": 600}}}, "clients": {"minimum": "7"}}`))
+	if _, printed := run(t, c, nil, `.limpet-version={"current":"7","minimum":"7",`); strings.Contains(printed, "warning") {
 		t.Error(printed)
 	}
 	write(t, ".", game("no database"))
