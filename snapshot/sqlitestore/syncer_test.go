@@ -31,6 +31,7 @@ func newDiskRoom(t *testing.T, cfg Config) diskRoom {
 	t.Cleanup(func() { must(t, s.Shut()); disk.Unmount() })
 	res, err := s.Claim(t.Context(), []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
 	must(t, err)
+	synctest.Wait() // for a sync that the claim has hastened
 	return diskRoom{t, disk, s, []snapshot.Claim{res[0].Claim}}
 }
 
