@@ -13,7 +13,8 @@ const MaxObject = 4 << 20
 // Bucket stores small objects, which are named FOLDER/NAME. It needs no conditional writes, but a listing must include the
 // objects that were put before it began. Its methods are safe for concurrent use.
 type Bucket interface {
-	// Put stores an object durably, and either whole or not at all. After an error it may still appear.
+	// Put stores an object durably, and either whole or not at all. After an error it may still appear, so the
+	// caller must not change data.
 	Put(ctx context.Context, name string, data []byte) error
 	// Get returns an object. If there is none, the error wraps [io/fs.ErrNotExist].
 	Get(ctx context.Context, name string) ([]byte, error)

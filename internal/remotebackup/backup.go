@@ -24,6 +24,7 @@ type attempt struct {
 	chain    chain
 	cutAt    time.Time // the moment whose state the backup has
 	uploaded int64     // bytes, without a base
+	surveyed int64     // how many of those the last survey has counted
 }
 
 // BackUp makes one backup. If the bucket has no base of the store, it waits until it has uploaded one.
@@ -38,7 +39,7 @@ func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
 	u.update(func() {
 		s := &u.status
 		u.fresh, s.Last, s.LastBytes, s.LastTookMS = a.cutAt, u.head.Time, a.uploaded, time.Since(began).Milliseconds()
-		s.Count, s.Bytes, s.Damaged = s.Count+1, s.Bytes+a.uploaded, slices.Clone(a.chain.Damaged)
+		s.Count, s.Bytes, s.Damaged = s.Count+1, s.Bytes+a.uploaded-a.surveyed, slices.Clone(a.chain.Damaged)
 		if s.Oldest.IsZero() {
 			s.Oldest = s.Last
 		}
@@ -47,17 +48,21 @@ func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
 }
 
 func (a *attempt) run(ctx context.Context) error {
-	if err := a.findPosition(ctx); err != nil {
-		return err
-	}
-	if err := a.recallFiles(ctx); err != nil {
-		return err
-	}
 	if a.cfg.Store != "" {
 		return a.runWithStore(ctx)
 	}
+	if err := a.readBucket(ctx); err != nil {
+		return err
+	}
 	a.startPruning()
 	return a.commit(ctx)
+}
+
+func (a *attempt) readBucket(ctx context.Context) error {
+	if err := a.findPosition(ctx); err != nil {
+		return err
+	}
+	return a.recallFiles(ctx)
 }
 
 // findPosition reads the head, and fails unless this server may write its successor.
@@ -113,6 +118,7 @@ func (a *attempt) survey(ctx context.Context) error {
 	}
 	all := backupsIn(objects)
 	var oldest ID
+	a.surveyed = a.uploaded
 	a.objects, a.untilSurvey, a.head = objects, 1+len(objects)/objectsPerBackup, ID{}
 	if len(all) > 0 {
 		oldest, a.head = all[0], all[len(all)-1]

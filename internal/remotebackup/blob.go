@@ -53,18 +53,25 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 // putBlob stores what fill writes. It holds one part in memory, so a write waits for the bucket.
 func putBlob(ctx context.Context, to bucket.Bucket, id ID, fill func(io.Writer) error) (blob, error) {
 	b, sum := blob{ID: id.String()}, sha256.New()
-	var pending bytes.Buffer
+	var pending []byte
 	putPart := func() error {
-		name, part := b.partAt(b.Size), pending.Next(bucket.MaxObject)
-		b.Size += int64(len(part))
+		name, part := b.partAt(b.Size), pending
+		b.Size, pending = b.Size+int64(len(part)), nil
 		return to.Put(ctx, name, part)
 	}
-	err := fill(io.MultiWriter(sum, &pending, writerFunc(func(p []byte) (n int, err error) {
-		for pending.Len() > bucket.MaxObject && err == nil {
-			err = putPart()
+	err := fill(writerFunc(func(p []byte) (int, error) {
+		for rest := p; len(rest) > 0; {
+			if len(pending) == bucket.MaxObject {
+				if err := putPart(); err != nil {
+					return 0, err
+				}
+				pending = make([]byte, 0, bucket.MaxObject)
+			}
+			n := min(len(rest), bucket.MaxObject-len(pending))
+			pending, rest = append(pending, rest[:n]...), rest[n:]
 		}
-		return len(p), err
-	})))
+		return sum.Write(p)
+	}))
 	if err == nil {
 		err = putPart()
 	}

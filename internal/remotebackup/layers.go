@@ -16,11 +16,15 @@ import (
 
 // runWithStore adds a layer to the store's chain, and commits the backup.
 func (a *attempt) runWithStore(ctx context.Context) error {
+	// Opening replaces a damaged log, which fails the hosts' writes. That must not wait for a bucket that is gone.
 	log, err := sqlitestore.OpenChangeLog(ctx, a.cfg.Store)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }() // its writes are committed
+	if err := a.readBucket(ctx); err != nil {
+		return err
+	}
 	if err := a.recallChain(ctx, log); err != nil {
 		return err
 	}

@@ -30,7 +30,18 @@ type layerWriter struct {
 	layout  layout
 	drafts  map[wire.RoomID]*draft // nil if the layer ignores the spool
 	out     *cbor.Encoder
+	raw     io.Writer // below out
 	damaged []string
+}
+
+func (l *ChangeLog) newLayer(out io.Writer) *layerWriter {
+	return &layerWriter{conn: l.conn, layout: l.catalog.layout, out: cbor.NewEncoder(out), raw: out}
+}
+
+// yield lets the caller's writer pace or cancel work that writes nothing.
+func (w *layerWriter) yield() error {
+	_, err := w.raw.Write(nil)
+	return err
 }
 
 // maxNamed limits the names of damaged data that a layer reports.
@@ -47,7 +58,7 @@ var errSchemaChanged = errors.New("the store's schema has just changed")
 // WriteSince writes a layer with everything that has changed after a round, as it is at one instant, which it returns. It
 // omits and names what is damaged. It holds a read transaction, so out should not be slow.
 func (l *ChangeLog) WriteSince(ctx context.Context, round int64, out io.Writer) (at time.Time, damaged []string, err error) {
-	w := &layerWriter{conn: l.conn, layout: l.catalog.layout, out: cbor.NewEncoder(out)}
+	w := l.newLayer(out)
 	err = l.view(ctx, func() error {
 		at = time.Now()
 		if now, err := readFingerprint(l.conn); err != nil {
@@ -132,7 +143,7 @@ const stepRows, stepBytes = 64, 256 << 10
 // transaction while it writes, so out may be slow, but the rows are of different times. They become consistent
 // under a later layer of WriteSince, for a round that had ended before this call.
 func (l *ChangeLog) WriteAll(ctx context.Context, out io.Writer) (damaged []string, err error) {
-	w := &layerWriter{conn: l.conn, layout: l.catalog.layout, out: cbor.NewEncoder(out)}
+	w := l.newLayer(out)
 	before, err := l.schemaCookie(ctx)
 	if err != nil {
 		return nil, err
@@ -147,11 +158,7 @@ func (l *ChangeLog) WriteAll(ctx context.Context, out io.Writer) (damaged []stri
 			return nil, err
 		}
 	}
-	pause := func() error { // out may pace the work
-		_, err := out.Write(nil)
-		return err
-	}
-	if err := l.reportAbsentRooms(ctx, w, pause); isDamage(err) {
+	if err := l.reportAbsentRooms(ctx, w); isDamage(err) {
 		w.report("table room")
 	} else if err != nil {
 		return nil, err

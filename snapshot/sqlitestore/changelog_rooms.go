@@ -11,6 +11,7 @@ import (
 
 // readSpool reads the drafts of all writers. The rooms of a damaged spool have none.
 func (w *layerWriter) readSpool() error {
+	defer w.conn.OnProgress(func() bool { return w.yield() == nil })()
 	w.drafts = map[wire.RoomID]*draft{}
 	writers := w.conn.Query("SELECT id FROM spool_writer")
 	defer writers.Close()
@@ -70,7 +71,7 @@ func (w *layerWriter) completeRoom(t copiedTable, u *unit) error {
 }
 
 // reportAbsentRooms reports the rooms that have a witness but no row, which a scan of the rows cannot notice.
-func (l *ChangeLog) reportAbsentRooms(ctx context.Context, w *layerWriter, pause func() error) error {
+func (l *ChangeLog) reportAbsentRooms(ctx context.Context, w *layerWriter) error {
 	const selectWitnesses = `SELECT name, seq = ? OR EXISTS (SELECT 1 FROM room WHERE room.name = w.name AND epoch > 0)
 		FROM _witness w WHERE name > ? ORDER BY name LIMIT +?`
 	for name, more := "", w.layout >= withWitnesses; more; {
@@ -89,7 +90,7 @@ func (l *ChangeLog) reportAbsentRooms(ctx context.Context, w *layerWriter, pause
 			}
 			return rows.Err()
 		})
-		if err := errors.Join(err, pause()); err != nil {
+		if err := errors.Join(err, w.yield()); err != nil {
 			return err
 		}
 	}

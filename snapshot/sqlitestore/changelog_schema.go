@@ -185,7 +185,7 @@ func changeTriggers(table, owner string, key []string) (script string) {
 		}
 		script += fmt.Sprintf(`CREATE TRIGGER %s AFTER %s ON %s BEGIN
 			INSERT INTO _backup_change VALUES (%s, (SELECT round FROM _backup_round))
-			ON CONFLICT DO UPDATE SET round = excluded.round WHERE round != excluded.round; END;`,
+			ON CONFLICT (tab, key1, key2) DO UPDATE SET round = excluded.round WHERE round != excluded.round; END;`,
 			identifiers(fmt.Sprintf("_backup_%s_%d", table, i)), on[0], identifiers(table), strings.Join(values, ", "))
 	}
 	return script

@@ -2,6 +2,7 @@ package sqlitestore
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -101,6 +102,25 @@ func TestLayersEqualABackupOfTheirInstant(t *testing.T) {
 	})
 }
 
+func TestLayersHaveWritesThatAreOnlyInTheSpool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, dir, rebuilt := t.Context(), t.TempDir(), t.TempDir()
+		s, _ := spooledTo(t, dir, 5)
+		log, err := OpenChangeLog(ctx, dir)
+		must(t, err)
+		var layers [2]bytes.Buffer
+		_, errAll := log.WriteAll(ctx, &layers[0])
+		_, _, errSince := log.WriteSince(ctx, 0, &layers[1])
+		must(t, errors.Join(errAll, errSince, log.Close(), s.Shut()))
+		must(t, Rebuild(ctx, rebuilt, 2, func(i int, use func(io.Reader) error) error { return use(&layers[i]) }))
+		s = mustOpen(t, rebuilt)
+		defer func() { must(t, s.Shut()) }()
+		if n := count(t, s, "room WHERE seq = 5"); n != childRooms {
+			t.Errorf("%d of %d rooms have their last checkpoint", n, childRooms)
+		}
+	})
+}
+
 func TestChangeLogBeginsAnewIfItMayLackChanges(t *testing.T) {
 	dir := t.TempDir()
 	must(t, mustOpen(t, dir).Shut())
@@ -133,7 +153,9 @@ func TestChangeLogBeginsAnewIfItMayLackChanges(t *testing.T) {
 	}
 
 	must(t, RemoveChangeLog(t.Context(), dir))
-	if n := count(t, mustOpen(t, dir), "sqlite_schema WHERE type = 'trigger' AND name GLOB '_backup*'"); n > 0 {
+	s = mustOpen(t, dir)
+	defer func() { must(t, s.Shut()) }()
+	if n := count(t, s, "sqlite_schema WHERE type = 'trigger' AND name GLOB '_backup*'"); n > 0 {
 		t.Errorf("%d triggers remain", n)
 	}
 }

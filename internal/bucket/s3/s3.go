@@ -59,8 +59,7 @@ func (c *client) Put(ctx context.Context, name string, data []byte) error {
 	defer cancel()
 	// Every service accepts these two checksums in headers. DisableContentSha256 only turns off signatures in chunks, which some reject.
 	md5Sum, shaSum := md5.Sum(data), sha256.Sum256(data)
-	// The transport may still read the body after an error, when the caller reuses data.
-	_, err := c.core.PutObject(ctx, c.cfg.bucket, c.key(name), bytes.NewReader(bytes.Clone(data)), int64(len(data)),
+	_, err := c.core.PutObject(ctx, c.cfg.bucket, c.key(name), bytes.NewReader(data), int64(len(data)),
 		base64.StdEncoding.EncodeToString(md5Sum[:]), hex.EncodeToString(shaSum[:]), minio.PutObjectOptions{DisableContentSha256: true})
 	return c.wrap("write to", err)
 }
@@ -95,6 +94,9 @@ func (c *client) List(ctx context.Context, folder, after string) (map[string]int
 	for object := range c.core.ListObjectsIter(ctx, c.cfg.bucket, options) {
 		if object.Err != nil {
 			return nil, c.wrap("list", object.Err)
+		}
+		if object.Key < options.StartAfter { // some services ignore a name that no object has
+			continue
 		}
 		if dir, name := path.Split(object.Key); dir == options.Prefix && name != "" {
 			sizes[folder+"/"+name] = object.Size
