@@ -213,6 +213,7 @@ test-realtime: setup
 	tests=$$(test/tagged e2e $$($(RACE_PACKAGES) | grep -v '/test/sim$$')) && CGO_ENABLED=1 $(E2E) $(RACE) -p=1 $$tests
 
 test-e2e: setup
+	.ci/setup.sh s3
 	$(E2E) -parallel=2 ./test/e2e
 	$(E2E) -p=2 -parallel=2 $$(go list -tags=e2e ./test/e2e/... | grep -Ev '/(e2e|faults|redis|partition|hostile)$$')
 

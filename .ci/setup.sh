@@ -6,6 +6,7 @@
 #   setup.sh          for make test-all: also a C compiler for the race detector, nftables to cut
 #                     links, nginx and HAProxy, the ACME server Pebble, the checkers of Prometheus
 #                     and systemd, and two Python WebSocket clients
+#   setup.sh s3       for make test-e2e: rclone, as an S3 server
 #   setup.sh valkey   for make test-valkey: Valkey
 #   setup.sh wine     for make test-wine: Wine, and a linker for Windows
 #   setup.sh csharp   for make test-csharp: the .NET 8 SDK and Mono, with micromamba
@@ -25,7 +26,7 @@ die() {
 has() { command -v "$1" >/dev/null; }
 
 level=${1:-all}
-[[ $level =~ ^(quick|browser|all|valkey|wine|csharp|godot)$ ]] || die "usage: setup.sh [quick|browser|valkey|wine|csharp|godot]"
+[[ $level =~ ^(quick|browser|all|s3|valkey|wine|csharp|godot)$ ]] || die "usage: setup.sh [quick|browser|s3|valkey|wine|csharp|godot]"
 for program in go node npm; do
   has "$program" || die "$program is missing: install it first"
 done
@@ -162,9 +163,14 @@ unpack_godot() {
   done
 }
 
+serves_s3() { [[ $("$1" serve s3 --help 2>&1) == *--auth-key* ]]; }
+
+unpack_rclone() { unpack rclone && rm -f "$cache/bin/rclone" && expose rclone && serves_s3 "$cache/bin/rclone"; }
+
 case $level in
   quick) redis ;;
   browser) redis && browser ;;
+  s3) serves_s3 rclone || serves_s3 "$cache/bin/rclone" || from_conda rclone rclone || unpack_rclone || missing+=("rclone 1.65 or later (rclone), or micromamba") ;;
   valkey) has valkey-server || from_conda valkey-server valkey-server || server valkey-server "valkey-server valkey-tools" ;;
   wine)
     system wine wine wine64

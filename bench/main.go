@@ -39,6 +39,7 @@ var commands = []command{
 	{"capacity", 5, capacityCommand, "predicts a scenario's needs from a small run with the sizing formulas, and measures them"},
 	{"game", 5, gameCommand, "finds the most players of the world template under serve on one core, and overloads it (needs Redis)"},
 	{"cpu", 8, cpuCommand, "compares the world template's CPU time per player with a release's, both on one core at the same time"},
+	{"recovery", 1, recoveryCommand, "measures what syncs and remote backups cost the world template, what is lost, and a restore (needs rclone)"},
 	{"stored", 3, storedCommand, "compares serve's start, joins, ps, backup and rehearsal with a million stored rooms and with 100,000"},
 	{"room", 5, roomCommand, "measures the host's cost per tick, with all clients in one room and with 10% of them"},
 	{"memory", 5, memoryCommand, "measures memory per member, from runs with all clients and with 10% of them"},

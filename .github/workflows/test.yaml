@@ -73,6 +73,7 @@ jobs:
     with:
       command: test/summarize test-${{ matrix.suite }}
       debian: ${{ matrix.suite == 'valkey' && 'trixie' || 'bookworm' }} # Debian 12 has no Valkey
+      micromamba: ${{ matrix.suite == 'e2e' }} # its rclone is no S3 server
 
   # This job has never been run: the project has had no Windows or macOS machine. Until it has passed,
   # its failure does not fail the workflow.

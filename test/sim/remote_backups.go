@@ -1,0 +1,129 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/remotebackup"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/testkit/membucket"
+	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// remoteBackups backs the SQLite store up as serve does, to a bucket that is slow and fails, while the other workloads
+// write. Each backup that it restores must have the writes of one moment, which is not before the backup began.
+type remoteBackups struct {
+	s        *simulation
+	bucket   membucket.Bucket
+	cfg      remotebackup.Config
+	uploader *remotebackup.Uploader
+	made     map[remotebackup.ID]madeBackup
+
+	mu     sync.Mutex
+	random random // of the bucket and the pauses; guarded by mu
+}
+
+type madeBackup struct {
+	boot  *boot
+	began simdisk.Position
+}
+
+const remoteBackupsName = "remote-backups"
+
+var errBucket = errors.New("the bucket fails")
+
+func (*remoteBackups) kinds(*process) []rooms.Kind { return nil }
+
+func (w *remoteBackups) run(ctx context.Context, r random) {
+	key, err := remotebackup.NewKey()
+	mustWork(err)
+	w.made, w.random = map[remotebackup.ID]madeBackup{}, r.fork()
+	w.cfg = remotebackup.Config{
+		Repository: remotebackup.Repository{Bucket: &w.bucket, Key: key}, Dir: w.s.sqlite.newDir(), Log: zerolog.Nop(),
+		Every: 5 * time.Second, Keep: time.Minute, // so that a run has summaries, new bases and expired backups
+		Files: func(context.Context) ([]remotebackup.File, error) { return nil, nil },
+		Pause: func() { time.Sleep(time.Duration(w.draw(4)) * time.Millisecond) },
+	}
+	w.uploader = remotebackup.NewUploader(w.cfg)
+	defer func() { w.uploader.Close() }()
+	for r.pause(ctx, time.Second, 2*w.cfg.Every) {
+		w.bucket.SetFault(w.disturb)
+		id, err := w.backUp(r.oneIn(8))
+		w.bucket.SetFault(nil)
+		if err == nil && r.oneIn(3) {
+			w.verify(id)
+		}
+	}
+	last, err := w.backUp(true)
+	if err != nil {
+		w.s.failf(remoteBackupsName, "after the last fault: %v", err)
+		return
+	}
+	w.uploader.Close()
+	kept, err := remotebackup.List(context.Background(), &w.bucket)
+	mustWork(err)
+	w.verify(last)
+	w.verify(kept[0])
+}
+
+func (w *remoteBackups) draw(n int) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.random.IntN(n)
+}
+
+// disturb delays a call of the bucket, and may lose it or its response.
+func (w *remoteBackups) disturb(ctx context.Context, _, _ string, call func() error) error {
+	retry.Sleep(ctx, time.Duration(w.draw(300))*time.Millisecond)
+	switch w.draw(60) {
+	case 0:
+		return errBucket
+	case 1:
+		return errors.Join(call(), errBucket)
+	}
+	return call()
+}
+
+func (w *remoteBackups) backUp(restart bool) (remotebackup.ID, error) {
+	b := w.s.sqlite.current()
+	if restart || w.cfg.Store != b.disk.Dir() {
+		w.uploader.Close()
+		w.cfg.Store = b.disk.Dir()
+		w.uploader = remotebackup.NewUploader(w.cfg)
+	}
+	began := b.lastAnswered()
+	id, err := w.uploader.BackUp(context.Background())
+	w.s.notef("remote backup %s: %v", id, err)
+	if errors.Is(err, remotebackup.ErrOtherServer) {
+		w.s.failf(remoteBackupsName, "the only server is refused: %v", err)
+	}
+	if err == nil && !b.disk.IsOff() { // a real uploader ends with the power
+		w.made[id] = madeBackup{b, began}
+	}
+	return id, err
+}
+
+func (w *remoteBackups) verify(id remotebackup.ID) {
+	made, ok := w.made[id]
+	if !ok {
+		return
+	}
+	ctx, dir := context.Background(), w.s.sqlite.newDir()
+	m, err := w.cfg.Manifest(ctx, id)
+	if err == nil {
+		err = w.cfg.RestoreStore(ctx, m, dir)
+	}
+	if err != nil || len(m.Damaged) > 0 {
+		w.s.failf(remoteBackupsName, "restore %s: %v; damaged: %v", id, err, m.Damaged)
+		return
+	}
+	w.s.verifyFiles("in a remote backup", dir, made.boot.writes, made.began)
+	w.s.count("remote backups", 1)
+	mustWork(os.RemoveAll(dir))
+}
