@@ -386,3 +386,17 @@ func TestFileOfTheLastRelease(t *testing.T) {
 		must(t, s.Shut())
 	}
 }
+
+func TestReadingTheSpoolDuringAWriteFindsNoDamage(t *testing.T) {
+	s, claims := spooledTo(t, t.TempDir(), 4)
+	must(t, s.change(t.Context(), func(tx *conn) error {
+		for _, c := range claims[:3] { // more than a row holds
+			verdict, err := s.write.spool.save(tx, snapshot.SaveRequest{Claim: c, Seq: 5, Data: make([]byte, maxSpoolWrite)}, 3)
+			if verdict != nil || err != nil {
+				return errors.Join(verdict, err)
+			}
+		}
+		return withWitnesses.replay(tx, nil, &s.damage) // as when it takes over a room of another spool
+	}))
+	must(t, s.Damage())
+}

@@ -41,10 +41,8 @@ type spool struct {
 	damage *damageLog
 	busy   func(writes, rooms int) bool // whether to spool a room, given its writes and the rooms in its call
 
-	id      int64                  // in spool_writer, or 0
-	drafts  map[wire.RoomID]*draft // of the spooled rooms
-	tally   int64                  // the sum of the IDs of its rows, by which readers notice a missing one
-	tallied int64                  // the tally in spool_writer
+	id     int64                  // in spool_writer, or 0
+	drafts map[wire.RoomID]*draft // of the spooled rooms
 
 	// Since the last flush began.
 	began          time.Time
@@ -209,24 +207,20 @@ func (s *spool) writeRow(tx *conn) error {
 		return err
 	}
 	s.rows, s.contents = append(s.rows, tx.LastInsertID()), s.contents[:0]
-	s.tally += tx.LastInsertID()
-	return nil
+	return s.addToTally(tx, tx.LastInsertID())
 }
 
-// finish is the last step of a transaction.
+// addToTally keeps the writer's tally equal to the sum of the IDs of its rows, by which readers notice a missing one. It must
+// follow each change of the rows at once, because the same transaction may read the spool.
+func (s *spool) addToTally(tx *conn, ids int64) error {
+	return tx.Exec("UPDATE spool_writer SET tally = tally + ? WHERE id = ?", ids, s.id)
+}
+
+// finish is the last step of a transaction. It also does a part of a flush.
 func (s *spool) finish(tx *conn) error {
 	if err := s.writeRow(tx); err != nil {
 		return err
 	}
-	if err := s.continueFlush(tx); err != nil || s.tally == s.tallied {
-		return err
-	}
-	s.tallied = s.tally
-	return tx.Exec("UPDATE spool_writer SET tally = ? WHERE id = ?", s.tally, s.id)
-}
-
-// continueFlush does the part of a flush that is due.
-func (s *spool) continueFlush(tx *conn) error {
 	left, full := len(s.unflushed)+len(s.obsolete), s.fullness()
 	if left == 0 && full < 1 || left > 0 && float64(s.flushSize-left) > float64(s.flushSize)*full/flushSpread {
 		return nil
@@ -282,8 +276,12 @@ func (s *spool) flush(tx *conn, n int) (err error) {
 	}
 	if n = min(n, len(s.obsolete)); n > 0 && err == nil {
 		err = tx.Exec("DELETE FROM spool WHERE id BETWEEN ? AND ? AND writer = ?", s.obsolete[0], s.obsolete[n-1], s.id)
+		var deleted int64
 		for _, id := range s.obsolete[:n] {
-			s.tally -= id
+			deleted += id
+		}
+		if err == nil {
+			err = s.addToTally(tx, -deleted)
 		}
 		s.obsolete = s.obsolete[n:]
 	}

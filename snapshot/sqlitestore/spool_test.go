@@ -156,7 +156,7 @@ func TestSpoolChangesNoResult(t *testing.T) {
 				s := mustOpen(t, dir)
 				s.write.spool.busy = func(int, int) bool { return file == 0 }
 				w.stores[file][process] = s
-				defer func() { must(t, s.Shut()) }()
+				defer func() { must(t, errors.Join(s.Damage(), s.Shut())) }()
 			}
 		}
 		for i := range w.rooms {
