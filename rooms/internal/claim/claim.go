@@ -17,7 +17,8 @@
 //  2. Once the store has executed that request, it fences the old claim, just as if another host had taken the room. So
 //     [Fenced] and [Lost] decide nothing in a pending state. Only the response to the request does. Until then a fenced
 //     room does not play on: it is contested, or has closed.
-//  3. An instance that returns to Held asks the store about its claim again, because of what it may have ignored.
+//  3. An instance that returns to Held asks the store about its claim again, because of what it may have ignored. A
+//     contested one never returns.
 //  4. Only in Held does an instance schedule a checkpoint, unload or migrate.
 //  5. A close is never forgotten: no state that is [State.Closes] leads back to Held, or to a successor.
 //  6. An instance that has ended stays ended.
@@ -156,7 +157,7 @@ var transitions = map[State]map[Event]transition{
 		Fenced:     {HandOffContested, None},
 		Granted:    {Spent, PassOn},
 		Denied:     {Spent, Stop},
-		Failed:     {Held, Resume},
+		Failed:     {Spent, Stop},
 		Unanswered: {Contested, RequestClaim},
 	},
 	Replacing: {
@@ -173,7 +174,7 @@ var transitions = map[State]map[Event]transition{
 		Lost:    {Contested, None},
 		Granted: {Spent, PassOn},
 		Denied:  {Spent, Stop},
-		Failed:  {Held, Resume},
+		Failed:  {Spent, Stop},
 	},
 	ReplacingToClose: {
 		Fenced:  {ReplacingToClose, None},

@@ -31,7 +31,7 @@ Fenced      .                       .                  .         .         .
 Lost        -                       .                  .         .         .
 Granted     Spent,PassOn            Spent,PassOn       .         .         .
 Denied      Spent,Stop              Spent,Stop         .         .         .
-Failed      Held,Resume             Held,Resume        .         .         .
+Failed      Spent,Stop              Spent,Stop         .         .         .
 Unanswered  Contested,RequestClaim  -                  .         .         .
 End         Ended,CloseInputs       Ended,CloseInputs  .         .         .
 Unload      -                       -                  Unloaded  .         .
