@@ -108,6 +108,7 @@ func (p effectPart) carryOut(e *effect.Effect) (err error) {
 		r.close(string(e.Data))
 		return nil
 	case effect.Group:
+		r.awaitResult() // before the group takes its promise
 		err = source{partRoom{r}}.startGroup(e)
 	case effect.Redirect:
 		p.record(e) // before the effects of Leave

@@ -352,11 +352,13 @@ func (st *stage) called(want string) {
 // requests collects what a room asks for.
 type requests struct {
 	Outside
-	tasks []task.Attempt
-	seats []transfer.SeatRequest
+	tasks   []task.Attempt
+	seats   []transfer.SeatRequest
+	targets []transfer.TargetRequest
 }
 
 func (q *requests) Send(*mail.Packet)                   {}
+func (q *requests) FindTarget(r transfer.TargetRequest) { q.targets = append(q.targets, r) }
 func (q *requests) RunTask(a task.Attempt)              { q.tasks = append(q.tasks, a) }
 func (q *requests) RequestSeats(s transfer.SeatRequest) { q.seats = append(q.seats, s) }
 

@@ -151,10 +151,12 @@ func TestRecoveredCloseStillCallsStop(t *testing.T) {
 
 func TestOnlyTicksThatConfirmSomethingWaitForAResult(t *testing.T) {
 	for name, then := range map[string]func(*till, rooms.Room){
-		"":        func(_ *till, r rooms.Room) { r.All().Latest(1, nil) },
-		"message": func(_ *till, r rooms.Room) { r.All().Send(nil) },
-		"kick":    func(_ *till, r rooms.Room) { r.Kick(r.Member(1), "") },
-		"durable": func(_ *till, r rooms.Room) { r.Durable(func() {}) },
+		"":         func(_ *till, r rooms.Room) { r.All().Latest(1, nil) },
+		"message":  func(_ *till, r rooms.Room) { r.All().Send(nil) },
+		"kick":     func(_ *till, r rooms.Room) { r.Kick(r.Member(1), "") },
+		"lead":     func(_ *till, r rooms.Room) { _, _ = rooms.Lead(r, match, r.Member(1)) },
+		"transfer": func(_ *till, r rooms.Room) { _ = rooms.Transfer(r, match, r.Member(1)) },
+		"durable":  func(_ *till, r rooms.Room) { r.Durable(func() {}) },
 	} {
 		s := &till{price: 1}
 		j := openJournaled(t, new(script), runBy(tickingTill{s}))
@@ -170,6 +172,9 @@ func TestOnlyTicksThatConfirmSomethingWaitForAResult(t *testing.T) {
 		tick()
 		if waits := j.Depends() > stored; waits != (name != "") {
 			t.Errorf("%q: output waits: %t", name, waits)
+		}
+		if out := j.requests(j.now); len(out.seats)+len(out.targets) > 0 {
+			t.Errorf("%q: another room is asked before the result is stored", name)
 		}
 		j.keep()
 		next := j.crash(func() rooms.Handler { return tickingTill{new(till)} }, nil)

@@ -104,7 +104,7 @@ func (l *Log) Current() Promise {
 	if !l.records() {
 		return l.NextCheckpoint()
 	}
-	return Promise{l.checkpoint + 1, l.entry}
+	return Promise{l.checkpoint + 1, max(l.entry, l.output)} // a tick may wait for an entry that follows it
 }
 
 // NextCheckpoint returns a promise that the next checkpoint fulfills, without
