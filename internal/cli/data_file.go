@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -107,6 +108,14 @@ func parseExport(doc any) (s fileState, err error) {
 			*field = t
 		}
 		delete(object, key)
+	}
+	if v := object["state_version"]; v != nil {
+		n, err := strconv.ParseUint(strings.TrimSuffix(fmt.Sprint(v), ".0"), 10, 32)
+		if err != nil {
+			return s, fmt.Errorf("state_version is %.40s: want a whole number", document.Encode(v))
+		}
+		s.Version = new(uint32(n))
+		delete(object, "state_version")
 	}
 	if err := json.Unmarshal(document.Encode(object), &s); err != nil {
 		return s, err

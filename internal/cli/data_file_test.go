@@ -17,12 +17,12 @@ func TestExportsAsToolsRewriteThem(t *testing.T) {
 		a + "\r\n\r\n" + b + "\n": "p/a=1 p/b=2 ",
 		"[" + a + ",\n" + b + "]": "p/a=1 p/b=2 ",
 		`[{"room":1}]`:            `=[{"room":1}] `,
-		`{"room":"p/a","saved":"2030-01-02 03:04:05","state":1}`: "p/a=1 ",
-		`{"room":"p/c@example.com","state":1}`:                   "p/user~",
-		b + "\n" + a + "\n" + a:                                  "line 6: p/a is also in line 5",
-		a + "\n{\"room\" 1}\n":                                   "line 2, column 9",
-		a + "\n7":                                                "line 2: want an object",
-		"":                                                       "line 1",
+		`{"room":"p/a","state_version":1.0,"saved":"2030-01-02 03:04:05","state":1}`: "p/a=1 ",
+		`{"room":"p/c@example.com","state":1}`:                                       "p/user~",
+		b + "\n" + a + "\n" + a:                                                      "line 6: p/a is also in line 5",
+		a + "\n{\"room\" 1}\n":                                                       "line 2, column 9",
+		a + "\n7":                                                                    "line 2: want an object",
+		"":                                                                           "line 1",
 	} {
 		all, err := parseStates([]byte(text))
 		var got string

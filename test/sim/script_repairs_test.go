@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/deletion"
 )
 
 func (s *script) stallState(room string) (state stallState) {
@@ -90,6 +91,7 @@ func TestScriptedDeletedUserDoesNotReturn(t *testing.T) {
 		s.must(json.Unmarshal([]byte(s.operate("data/export", locker)), &own))
 		s.must(json.Unmarshal([]byte(s.operate("data/export", census)), &global))
 		time.Sleep(8 * time.Second)
+		backup := s.store.Snapshot()
 		s.must(json.Unmarshal([]byte(s.operate("set-aside", locker)), &archive))
 		s.request(http.MethodPost, "/v1/delete-user", `{"user":"ann"}`)
 
@@ -106,6 +108,20 @@ func TestScriptedDeletedUserDoesNotReturn(t *testing.T) {
 		s.request(http.MethodPost, "/v1/data/import", string(mustJSON(api.ImportOrder{Room: census, State: global.State, AsOf: global.AsOf(), Force: true})))
 		if state := s.command(census, `{"type":"Audit"}`); strings.Contains(state, "ann") || !strings.Contains(string(global.State), "ann") {
 			t.Errorf("restored from %s, the census has %s", global.State, state)
+		}
+
+		s.current(s.hosts[0]).kill()
+		records, err := deletion.Export(s.t.Context(), s.store.Store)
+		s.must(err)
+		s.store.Rollback(backup)
+		_, err = deletion.Merge(s.t.Context(), s.store.Store, records)
+		s.must(err)
+		time.Sleep(time.Minute)
+		s.start(s.hosts[0])
+		s.awaitReady()
+		time.Sleep(10 * time.Second)
+		if room, _ := s.store.Room(locker); !room.Closed || strings.Contains(s.command(census, `{"type":"Audit"}`), "ann") {
+			t.Error("the restore of the whole store has brought the user back")
 		}
 	})
 }

@@ -42,14 +42,19 @@ export async function editsData(browser, at, demo, shoot) {
   await click('Review');
   await page.locator('#editor-changes td', { hasText: '"<i>Eve</i>"' }).waitFor();
   await shoot(page, 'console-editor');
+  await player.evaluate(() => window.room.send('still playing')); // neither the edit nor its undo may take this back
+  const keepsPlaying = () => player.waitForFunction(() => window.room.shared.lines.some((l) => l.text === 'still playing'));
+  await keepsPlaying();
   await click('Apply 1 change');
   await said('The state was replaced');
   await player.waitForFunction(() => [...window.room.shared.members.values()].some((m) => m.name === '<i>Eve</i>'));
 
   await click('Before the last edit');
   await page.locator('#editor-note', { hasText: 'exists twice' }).waitFor();
+  await shoot(page, 'console-undo');
   await click('Apply 1 change');
   await player.waitForFunction(() => [...window.room.shared.members.values()].every((m) => !m.name.includes('Eve')));
+  await keepsPlaying();
   await click('From a backup');
   await page.click('#ask-ok');
   await page.locator('#editor-error', { hasText: 'only the gateway of serve has scheduled backups' }).waitFor();

@@ -107,6 +107,9 @@ func digits(doc any) string {
 	return s
 }
 
+// integer is like digits, without the ".0" of tools that read all numbers as floats.
+func integer(doc any) string { return strings.TrimSuffix(digits(doc), ".0") }
+
 // base64In decodes the only value of an object with the given key.
 func base64In(doc any, key string) ([]byte, bool) {
 	object, _ := doc.(map[string]any)
@@ -129,11 +132,11 @@ func importScalar(doc any, v reflect.Value, n *node) (ok bool) {
 				return true
 			}
 		}
-		i, err := strconv.ParseInt(digits(doc), 10, n.t.Bits())
+		i, err := strconv.ParseInt(integer(doc), 10, n.t.Bits())
 		v.SetInt(i)
 		return err == nil
 	case unsigned:
-		u, err := strconv.ParseUint(digits(doc), 10, n.t.Bits())
+		u, err := strconv.ParseUint(integer(doc), 10, n.t.Bits())
 		v.SetUint(u)
 		return err == nil
 	case floating:
@@ -169,6 +172,9 @@ func importScalar(doc any, v reflect.Value, n *node) (ok bool) {
 func importTime(s string, v reflect.Value) bool {
 	s, zone, zoned := strings.Cut(s, "[")
 	s = strings.Replace(s, " ", "T", 1)
+	if t, err := time.Parse("2006-01-02T15:04:05-0700", s); err == nil {
+		s = t.Format(time.RFC3339Nano)
+	}
 	var e encoder
 	e.text(s)
 	d := decoder{b: e.b}
