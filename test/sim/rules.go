@@ -25,6 +25,7 @@ var markets = []string{"market/small", "market/large", "ticking-market/small", "
 type changedRules struct {
 	s          *simulation
 	emptyAfter time.Duration
+	tickRate   int // only above 10 do ticks lie between the writes of a journal, but that costs more
 
 	mu        sync.Mutex
 	decisions map[uint64]decision // by After
@@ -42,6 +43,7 @@ func newChangedRules(s *simulation, r random) workload {
 	s.mixBuilds()
 	return &changedRules{
 		s: s, emptyAfter: pick(r, []time.Duration{2 * time.Second, time.Hour, time.Hour}),
+		tickRate:  pick(r, []int{3, 3, 30}),
 		decisions: map[uint64]decision{}, refused: map[string]bool{},
 	}
 }
@@ -62,7 +64,7 @@ func (w *changedRules) kinds(p *process) []rooms.Kind {
 		}},
 	}
 	ticking := k
-	ticking.Name, ticking.TickRate = "ticking-market", 8
+	ticking.Name, ticking.TickRate = "ticking-market", w.tickRate
 	ticking.New = func() rooms.Handler { return tickingMarket{newMarket()} }
 	return []rooms.Kind{k, ticking}
 }

@@ -20,14 +20,14 @@ type marketRules struct {
 	dice         int           // random numbers per gamble
 	deliverAfter time.Duration // 0: at once, without a timer
 	wage         int           // per tick
-	taxEvery     int           // ticks
+	taxEvery     int           // seconds
 	unwelcome    string        // the join data that it refuses
 }
 
 var marketRulesOf = [builds]marketRules{
-	{price: 10, maxPayment: 50, maxReceipt: 30, dice: 1, deliverAfter: 300 * time.Millisecond, wage: 1, taxEvery: 7},
-	{price: 25, maxPayment: 20, maxReceipt: 50, dice: 3, deliverAfter: 2 * time.Second, wage: 2, taxEvery: 11, unwelcome: "1"},
-	{price: 45, maxPayment: 40, maxReceipt: 10, dice: 2, wage: 0, taxEvery: 5, unwelcome: "2"},
+	{price: 10, maxPayment: 50, maxReceipt: 30, dice: 1, deliverAfter: 300 * time.Millisecond, wage: 1, taxEvery: 2},
+	{price: 25, maxPayment: 20, maxReceipt: 50, dice: 3, deliverAfter: 2 * time.Second, wage: 2, taxEvery: 3, unwelcome: "1"},
+	{price: 45, maxPayment: 40, maxReceipt: 10, dice: 2, wage: 0, taxEvery: 1, unwelcome: "2"},
 }
 
 // largeMarketRows is the number of rows in each collection of a large market. Its state has about 40 KB.
@@ -287,9 +287,9 @@ func (s tickingMarket) Tick(r rooms.Room, _ time.Duration) {
 		s.books.Ticks++
 		s.mint(s.rules.wage)
 	})
-	if s.books.Ticks%s.rules.taxEvery == 0 {
+	if s.books.Ticks%(s.rules.taxEvery*s.w.tickRate) == 0 {
 		s.pay(r, decision{What: "pay a tax"}, markets[0], s.rules.price)
-	} else if s.books.Ticks%3 == 0 {
+	} else if d.Draw%3 == 0 && r.Len() > 0 {
 		r.All().Send(mustJSON(d))
 	}
 }
