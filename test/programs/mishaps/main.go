@@ -61,6 +61,8 @@ type Visit struct{}
 func (h *hero) visit(r rooms.Room, _ Visit) (any, error) {
 	h.state.Visits++
 	switch h.build {
+	case "resets": // a journaled room that was handed over ignores what its Start has changed
+		h.Start(r, rooms.Start{})
 	case "inflates":
 		h.state.Gold *= 1000
 	case "truncates":
