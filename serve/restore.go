@@ -140,6 +140,9 @@ func restoreWith(ctx context.Context, dir datadir.Dir, out io.Writer, unpack fun
 		text += "; the previous data is in " + kept
 	}
 	if inRedis {
+		if err := os.WriteFile(dir.Path(inRedisFile), nil, 0o600); err != nil {
+			return err
+		}
 		text += "\nThis backup has no rooms, because they were in Redis: pass --redis to serve or install."
 	}
 	_, err = fmt.Fprintln(out, text)

@@ -39,7 +39,7 @@ func TestRestoreKeepsWhatItReplaces(t *testing.T) {
 	}
 	old := filepath.Base(kept[0]) + "/"
 	want := map[string]string{
-		"lock": "", datadir.ClusterKey: "saved", "certificates/ca/saved.crt": "saved",
+		"lock": "", inRedisFile: "", datadir.ClusterKey: "saved", "certificates/ca/saved.crt": "saved",
 		old + datadir.ClusterKey: "later", old + "certificates/ca/later.crt": "later",
 	}
 	if got := contents(t, string(dir)); !maps.Equal(got, want) {

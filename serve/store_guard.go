@@ -19,12 +19,18 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
+// inRedisFile marks a directory that was restored from the backup of a server on Redis.
+const inRedisFile = "rooms-in-redis"
+
 // checkStore keeps a server from starting on a store that lacks its rooms. Players would get new profiles there, which
 // could never be merged with their old ones.
 func (s *settings) checkStore(dir datadir.Dir) error {
 	last, err := dir.ReadState()
 	ran := err == nil && !last.Unused
+	awaitsRedis := !ran && !absent(dir.Path(inRedisFile)) && absent(databaseIn(dir))
 	switch {
+	case s.redis == "" && awaitsRedis:
+		return fmt.Errorf("the restored server kept its rooms in Redis: set --redis, or remove %s to start without them", dir.Path(inRedisFile))
 	case s.redis == "" && !ran:
 		return nil
 	case s.redis == "" && last.Redis:
@@ -36,6 +42,13 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 		return s.checkOtherRedis(dir, last.RedisAt)
 	case !ran && !absent(dir.Path(restoredRoomsDir)):
 		return s.checkRestoredRedis(dir.Path(restoredRoomsDir))
+	case awaitsRedis:
+		return s.withRedis(func(ctx context.Context, target *redisstore.Store) error {
+			if found, err := hasRooms(ctx, target); found || err != nil {
+				return err
+			}
+			return fmt.Errorf("it has no rooms: restore Redis too, or remove %s to start without them", dir.Path(inRedisFile))
+		})
 	}
 	return s.checkCopy(dir, ran)
 }

@@ -400,3 +400,17 @@ func TestReadingTheSpoolDuringAWriteFindsNoDamage(t *testing.T) {
 	}))
 	must(t, s.Damage())
 }
+
+func TestArchiveMayHoldACorruptCheckpoint(t *testing.T) {
+	for room, damaged := range map[wire.RoomID]bool{"k/a": true, "k/a~aside-1": false} {
+		ctx, dir := t.Context(), t.TempDir()
+		s := mustOpen(t, dir)
+		res, err := s.Claim(ctx, []snapshot.ClaimRequest{{Room: room, Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
+		must(t, err)
+		errs, err := s.Save(ctx, []snapshot.SaveRequest{{Claim: res[0].Claim, Seq: 1, Data: []byte("LMPT")}})
+		must(t, errors.Join(append(errs, err, s.Verify(ctx), s.Shut())...))
+		if found, _, err := Repair(ctx, dir); err != nil || (found != nil) != damaged || (s.Damage() != nil) != damaged {
+			t.Errorf("%s: the check finds %v, and the repair %v, %v", room, s.Damage(), found, err)
+		}
+	}
+}

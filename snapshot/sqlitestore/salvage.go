@@ -154,10 +154,10 @@ func settleRoom(tx *conn, room wire.RoomID, found *damageLog) error {
 	case r.outdated() && r.witness.seq == closedSeq:
 		found.add(cause)
 		return replaceRow(tx, room, r.witness)
-	case cause == nil && !r.rewound && !isCorrupt(r.data):
+	case cause == nil && !r.rewound && !r.isCorrupt():
 		return nil
 	}
-	if isCorrupt(r.data) {
+	if r.isCorrupt() {
 		if _, err := setCheckpointAside(tx, snapshot.MendRequest{Claim: r.claim()}); err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func settleRoom(tx *conn, room wire.RoomID, found *damageLog) error {
 	}
 	onlyJournal := len(r.journal.Entries) > 0 && !r.outdated() // it has never had a checkpoint
 	hasState := r.data != nil || onlyJournal
-	if !hasState || isCorrupt(r.data) || r.incarnation != latest.incarnation {
+	if !hasState || r.isCorrupt() || r.incarnation != latest.incarnation {
 		_ = found.lost(room, errDamaged)
 		return replaceRow(tx, room, version{incarnation: max(latest.incarnation, 1), epoch: max(latest.epoch, 1)})
 	}
@@ -194,11 +194,12 @@ func replaceRow(tx *conn, room wire.RoomID, v version) error {
 			[]any{name, v.incarnation, v.epoch, noHolder, closed}})
 }
 
-// isCorrupt reports whether a checkpoint fails its own checksum. A sealed one can be checked only with its key, when it is loaded.
-func isCorrupt(checkpoint []byte) bool {
-	if !bytes.HasPrefix(checkpoint, []byte("LMPT")) {
+// isCorrupt reports whether the checkpoint fails its own checksum. A sealed one can be checked only with its key, when it is loaded.
+// An archive is exempt, because keeping unreadable data is its purpose.
+func (r *row) isCorrupt() bool {
+	if snapshot.IsAside(r.name) || !bytes.HasPrefix(r.data, []byte("LMPT")) {
 		return false
 	}
-	_, err := snapshot.ReadHeader(checkpoint)
+	_, err := snapshot.ReadHeader(r.data)
 	return errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, snapshot.ErrTruncated)
 }

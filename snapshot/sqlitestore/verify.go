@@ -76,7 +76,7 @@ func (s *Store) verifyRooms(ctx context.Context, proceed func() bool) error {
 						return err
 					}
 				case r.spooled: // a later checkpoint may replace these rows
-				case r.rewound || isCorrupt(r.data):
+				case r.rewound || r.isCorrupt():
 					s.damage.rewound(room)
 				}
 				if err == nil && r.witness.behind(r.version()) {
