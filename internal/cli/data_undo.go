@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,11 @@ func (d *dataCommand) undo(ctx context.Context, operands []string) error {
 		return badOperand
 	default:
 		i = slices.IndexFunc(list.Changes, func(c api.Change) bool { return slices.Contains(kindsOf(c), r.kind) })
+		if i >= 0 && r.room == "" && list.Changes[i].Action == d.name { // the operator may be repeating an interrupted command
+			last := list.Changes[i]
+			return fmt.Errorf("the latest change of %s is an undo: continue it with limpet data undo %s, or take it back with limpet data undo %s",
+				r.kind, cmp.Or(last.Before, "KIND/ROOM"), last.ID)
+		}
 	}
 	if i < 0 {
 		return r.undoUnrecorded(ctx, operands[0])
@@ -63,6 +69,9 @@ func (r *restoration) undoUnrecorded(ctx context.Context, operand string) error 
 
 func (r *restoration) undoChange(ctx context.Context, c api.Change) error {
 	r.notef("taking back %s of %s: %s", c.ID, localTime(c.Time), describeChange(c))
+	if c.Action == api.ActionRestore || c.Action == r.name {
+		r.notef("Rooms that it has brought back stay, because they may be in use: end them with limpet close.")
+	}
 	r.change.Before = c.ID
 	if c.Count == 1 && strings.Contains(c.Rooms, "/") && !strings.Contains(c.Rooms, "*") {
 		r.room = c.Rooms // which saves the search

@@ -179,6 +179,7 @@ func (d dataTest) deletes() {
 	if out := d.run(0, "erased profile/ann|told 1 global room|still mentioned in profile/bob", "data", "delete-user", "ann", "--yes"); strings.Count(out, "still") != 2 {
 		d.Errorf("want only profile/bob and its original in\n%s", out)
 	}
+	d.run(0, "Items.bob: 3 -> 2", "data", "undo", "scores/all", "--yes")
 	d.run(0, `"rooms": {}|"global": {}`, "data", "export-user", "ann")
 	d.run(1, "no earlier state", "data", "undo", "profile/ann", "--yes")
 	d.run(1, "profile/ann: the user was deleted", "data", "restore", "profile/ann", "--from", "old", "--yes")

@@ -104,6 +104,7 @@ func TestScriptedDeletedUserDoesNotReturn(t *testing.T) {
 		refused("data/bring-back", api.BringBackOrder{Room: locker, AsOf: own.AsOf()})
 		s.request(http.MethodPost, "/api/v1/rooms", `{"kind":"locker","name":"ann"}`)
 		refused("data/import", api.ImportOrder{Room: locker, State: own.State, AsOf: own.AsOf(), Force: true})
+		refused("data/import", api.ImportOrder{Room: locker, Source: archive.As, State: own.State, AsOf: own.AsOf(), Force: true})
 
 		s.request(http.MethodPost, "/v1/data/import", string(mustJSON(api.ImportOrder{Room: census, State: global.State, AsOf: global.AsOf(), Force: true})))
 		if state := s.command(census, `{"type":"Audit"}`); strings.Contains(state, "ann") || !strings.Contains(string(global.State), "ann") {

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
@@ -73,6 +74,9 @@ func (h *releasedHost) serve(_ context.Context, _ *link.Link, body []byte) ([]by
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.asked = append(h.asked, string(body))
+	if h.answers[call.Op] == nil {
+		return nil, reason.RefuseFor(reason.NoSuchCommand, call.Op)
+	}
 	return h.answers[call.Op], nil
 }
 

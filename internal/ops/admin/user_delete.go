@@ -75,7 +75,7 @@ func (s *server) eraseUser(ctx context.Context, a *api.UserDeletion) error {
 	if err != nil {
 		return err
 	}
-	originals := api.OriginalsOrder{OfImports: slices.Clone(all.deleting)} // an undo would bring the user back
+	originals := api.OriginalsOrder{OfImports: slices.Clone(all.deleting)} // an undo on 0.10.0 would bring the user back
 	for _, r := range all.own {
 		originals.OfImports, originals.OfDeploys = append(originals.OfImports, r.Room), append(originals.OfDeploys, r.Room)
 		if err := s.eraseRoom(ctx, r, a); err != nil {

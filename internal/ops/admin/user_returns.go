@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -73,7 +75,7 @@ func (s *server) returnStep(ctx context.Context, step Call[deletion.Return, bool
 
 // returnOf describes the earlier data in an import.
 func returnOf(o api.ImportOrder) deletion.Return {
-	ret := deletion.Return{Room: wire.RoomID(o.Room), Source: wire.RoomID(o.Source), AsOf: o.AsOf, DryRun: o.DryRun}
+	ret := deletion.Return{Room: wire.RoomID(o.Room), Source: sourceOf(o), AsOf: o.AsOf, DryRun: o.DryRun}
 	part := func(value json.RawMessage) []byte {
 		return fmt.Appendf(nil, "[%s,%s]", document.Encode(o.Field), value)
 	}
@@ -83,4 +85,18 @@ func returnOf(o api.ImportOrder) deletion.Return {
 		ret.Part = part(o.State)
 	}
 	return ret
+}
+
+// sourceOf returns the room whose data an import has. An archive may be gone since it was exported, so its name must tell.
+func sourceOf(o api.ImportOrder) wire.RoomID {
+	source := wire.RoomID(o.Source)
+	if !snapshot.IsAside(source) {
+		return source
+	}
+	room := strings.TrimSuffix(o.Source[:strings.LastIndexByte(o.Source, '~')], "~original")
+	mayBeTruncated := len(wire.RoomID(room).Name()) > wire.MaxRoomNameLen/2
+	if mayBeTruncated && strings.HasPrefix(o.Room, room) {
+		room = o.Room
+	}
+	return wire.RoomID(room)
 }

@@ -205,13 +205,13 @@ func (q *Queue) erase(ctx context.Context, d *api.UserDeletion) error {
 	if names := rowsOf(rows, d.User); len(names) > 0 {
 		name, since = names[0], rows[names[0]].Since
 	}
-	if err := q.records.add(ctx, d.User, name, since); err != nil {
+	if err := q.records.add(ctx, d.User, name, 0, since); err != nil {
 		return err
 	}
 	if err := q.cfg.Erase(ctx, d); err != nil {
 		return err
 	}
-	if err := q.records.add(ctx, d.User, name, q.cfg.Now()); err != nil {
+	if err := q.records.add(ctx, d.User, name, 0, q.cfg.Now()); err != nil {
 		return err
 	}
 	return q.finish(ctx, d.User)

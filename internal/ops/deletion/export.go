@@ -11,6 +11,9 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
+// clockError is how far the clock of the machine that restores a store may be ahead of the store's.
+const clockError = time.Minute
+
 // Export returns the records of all deletions, for [Merge], or nil if there are none. Equal records give equal bytes. It
 // needs no keys: what the store has encrypted stays so.
 func Export(ctx context.Context, store snapshot.Tables) ([]byte, error) {
@@ -55,7 +58,7 @@ func Merge(ctx context.Context, store snapshot.Tables, exported []byte) (deletio
 			return 0, err
 		}
 		// The store may have dropped an expired record, and its user may have returned long ago.
-		if known[name] || !r.covers(now.Add(-KeepRecords)) {
+		if known[name] || r.expired(now) {
 			continue
 		}
 		if changes[r.table()] == nil {
@@ -63,7 +66,7 @@ func Merge(ctx context.Context, store snapshot.Tables, exported []byte) (deletio
 		}
 		changes[r.table()][name] = rows[name]
 		if !known[r.deletion] {
-			known[r.deletion], changes[repeatTable][repeat{record: r}.String()] = true, dueAt(time.UnixMilli(0))
+			known[r.deletion], changes[repeatTable][repeat{record: r}.String()] = true, dueAt(now.Add(-clockError))
 		}
 	}
 	// The repeats come first. After an interruption, a record without one would pass for a deletion that is done.

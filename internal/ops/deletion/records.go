@@ -16,7 +16,7 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// A deletion leaves a record when it begins, and one when it ends. Data that was saved before a user's latest record is
+// A deletion leaves a record when it begins, and one when it ends. Data that was saved in the span of a record is
 // data of the deleted user. A record is a row whose name says everything but the user's ID, so records can be looked up
 // and copied without the store's keys.
 
@@ -30,7 +30,9 @@ const recordTablePrefix, hexDigits = "deleted-", "0123456789abcdef"
 type record struct {
 	hash     string // of the name of the user's rooms
 	deletion string // the name of the deletion's row in the queue
-	at       int64  // Unix milliseconds, by the store's clock
+	// The store had the user's data in this span of Unix milliseconds, by its clock. from is 0, unless a restore had
+	// brought the data back.
+	from, at int64
 }
 
 func hashOf(roomName string) string {
@@ -38,17 +40,23 @@ func hashOf(roomName string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-func (r record) String() string { return fmt.Sprintf("%s.%s.%d", r.hash, r.deletion, r.at) }
+func (r record) String() string { return fmt.Sprintf("%s.%s.%d.%d", r.hash, r.deletion, r.from, r.at) }
 func (r record) table() string  { return recordTablePrefix + r.hash[:1] }
 
 // covers reports whether data that was current at the given time may be the deleted user's.
-func (r record) covers(asOf time.Time) bool { return asOf.UnixMilli() <= r.at }
+func (r record) covers(asOf time.Time) bool {
+	return r.from <= max(asOf.UnixMilli(), 0) && asOf.UnixMilli() <= r.at
+}
+
+func (r record) expired(now time.Time) bool { return now.Sub(time.UnixMilli(r.at)) > KeepRecords }
 
 func parseRecord(name string) (record, error) {
 	parts := strings.Split(name, ".")
-	if len(parts) == 3 && parts[0] != "" && strings.Trim(parts[0], hexDigits) == "" {
-		if at, err := strconv.ParseInt(parts[2], 10, 64); err == nil {
-			return record{parts[0], parts[1], at}, nil
+	if len(parts) == 4 && parts[0] != "" && strings.Trim(parts[0], hexDigits) == "" {
+		from, badFrom := strconv.ParseInt(parts[2], 10, 64)
+		at, badAt := strconv.ParseInt(parts[3], 10, 64)
+		if badFrom == nil && badAt == nil {
+			return record{parts[0], parts[1], from, at}, nil
 		}
 	}
 	return record{}, fmt.Errorf("%.100q is not the record of a deletion", name)
@@ -106,12 +114,12 @@ func (rs *records) read(ctx context.Context, table string) (recordTable, error) 
 	return current, nil
 }
 
-// latest returns the latest record of the user whose rooms have a name.
-func (rs *records) latest(ctx context.Context, roomName string) (latest record, found bool, err error) {
+// covering returns the latest record that covers data of the user whose rooms have a name.
+func (rs *records) covering(ctx context.Context, roomName string, asOf time.Time) (latest record, found bool, err error) {
 	latest.hash = hashOf(roomName)
 	t, err := rs.read(ctx, latest.table())
 	for _, r := range t.all {
-		if r.hash == latest.hash && r.at > latest.at {
+		if r.hash == latest.hash && r.covers(asOf) && r.at > latest.at {
 			latest, found = r, true
 		}
 	}
@@ -139,8 +147,8 @@ func (rs *records) users(ctx context.Context, of []record) (map[record]string, e
 }
 
 // add stores a record, and removes the expired ones from its table.
-func (rs *records) add(ctx context.Context, user, deletion string, now time.Time) error {
-	r := record{hashOf(userroom.Name(user)), deletion, now.UnixMilli()}
+func (rs *records) add(ctx context.Context, user, deletion string, from int64, now time.Time) error {
+	r := record{hashOf(userroom.Name(user)), deletion, from, now.UnixMilli()}
 	return untilUnchanged(ctx, func() error {
 		t, err := rs.read(ctx, r.table())
 		if err != nil {
@@ -151,7 +159,7 @@ func (rs *records) add(ctx context.Context, user, deletion string, now time.Time
 			if old.deletion == deletion && old.at >= r.at {
 				return nil
 			}
-			if !old.covers(now.Add(-KeepRecords)) {
+			if old.expired(now) {
 				rows[old.String()] = nil
 			}
 		}

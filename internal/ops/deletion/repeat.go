@@ -22,6 +22,7 @@ const repeatTable = "deletions-to-repeat"
 type repeat struct {
 	record
 	room string // the global room that must be told; "" for the whole deletion
+	due  int64  // Unix milliseconds; not part of the name
 }
 
 func (r repeat) String() string { return r.record.String() + " " + r.room }
@@ -42,7 +43,7 @@ func (q *Queue) dueRepeats(ctx context.Context) (due []repeat, err error) {
 			return nil, err
 		}
 		if at <= q.cfg.Now().UnixMilli() {
-			due = append(due, repeat{r, room})
+			due = append(due, repeat{r, room, at})
 		}
 	}
 	return due, nil
@@ -105,7 +106,7 @@ func (q *Queue) repeat(ctx context.Context, r repeat, user string) (err error) {
 		if r.room != "" {
 			err = q.cfg.Tell(ctx, r.room, user)
 		} else if err = q.cfg.Erase(ctx, &api.UserDeletion{User: user}); err == nil {
-			err = q.records.add(ctx, user, r.deletion, q.cfg.Now()) // backups since the restore have the user too
+			err = q.records.add(ctx, user, r.deletion, r.due, q.cfg.Now()) // backups since the restore have the user too
 		}
 		if err == nil {
 			q.cfg.Log.Info().Str("user", user).Str("room", r.room).Msg("user deleted again after a restore")

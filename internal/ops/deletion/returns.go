@@ -37,8 +37,8 @@ func (q *Queue) Before(ctx context.Context, ret Return) error {
 		if ret.Source != "" {
 			owner = ret.Source
 		}
-		r, deleted, err := q.records.latest(ctx, owner.Name())
-		if err == nil && deleted && r.covers(ret.AsOf) {
+		r, deleted, err := q.records.covering(ctx, owner.Name(), ret.AsOf)
+		if err == nil && deleted {
 			return refusal(r)
 		}
 		return err
@@ -64,7 +64,7 @@ func (q *Queue) After(ctx context.Context, ret Return) error {
 		return err
 	}
 	for _, r := range slices.SortedFunc(maps.Keys(users), func(a, b record) int { return strings.Compare(a.hash, b.hash) }) {
-		if err := q.repeat(ctx, repeat{r, room}, users[r]); err != nil {
+		if err := q.repeat(ctx, repeat{record: r, room: room}, users[r]); err != nil {
 			return err
 		}
 		if !ret.Global {
@@ -82,7 +82,7 @@ func refusal(r record) error {
 func (q *Queue) storeRepeats(ctx context.Context, users map[record]string, room string) error {
 	rows := map[string][]byte{}
 	for r := range users {
-		rows[repeat{r, room}.String()] = dueAt(q.cfg.Now().Add(returnTime))
+		rows[repeat{record: r, room: room}.String()] = dueAt(q.cfg.Now().Add(returnTime))
 	}
 	return setRows(ctx, q.records.raw, repeatTable, rows)
 }
@@ -90,9 +90,9 @@ func (q *Queue) storeRepeats(ctx context.Context, users map[record]string, room 
 // returning returns the deleted users that the data may have, by their latest records.
 func (q *Queue) returning(ctx context.Context, ret Return) (map[record]string, error) {
 	if !ret.Global {
-		r, deleted, err := q.records.latest(ctx, ret.Room.Name())
+		r, deleted, err := q.records.covering(ctx, ret.Room.Name(), ret.AsOf)
 		ownData := ret.Source == "" || ret.Source == ret.Room
-		if returns := deleted && ownData && r.covers(ret.AsOf); err != nil || !returns {
+		if err != nil || !deleted || !ownData {
 			return nil, err
 		}
 		return q.records.users(ctx, []record{r})

@@ -131,9 +131,12 @@ func TestRestoredStoreRepeatsLaterDeletions(t *testing.T) {
 		before := h.store.Snapshot()
 		h.delete(ann)
 		after := h.store.Snapshot() // she may have a new profile in this one
+		afresh := Return{Room: annsRoom, AsOf: time.Now()}
+		time.Sleep(time.Hour)
 		restore(before)
 		h.want("erase " + ann)
 		restore(after)
 		h.want()
+		h.must(h.Before(t.Context(), afresh))
 	})
 }

@@ -149,7 +149,7 @@ func (r *Room) closedRefusal() *wire.Error {
 	if !r.ending.announced {
 		return stream.Busy("the room is closing")
 	}
-	return wire.Refuse(wire.CodeRoomClosed, r.ending.text)
+	return wire.Refuse(wire.CodeRoomClosed, r.closeReason())
 }
 
 var errMembershipOver = wire.Refuse(wire.CodeGraceOver, "the membership has ended")

@@ -145,7 +145,7 @@ func (r *Room) fill(s *saved) {
 	*s = saved{
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
 		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private,
-		Closed: r.ending.on, Reason: r.ending.text, Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
+		Closed: r.ending.on, Reason: r.closeReason(), Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
 	r.eachPart(usedParts, func(p part) { p.save(s) })
@@ -209,7 +209,10 @@ func (r *Room) restore(body []byte) error {
 	r.out.log.Reset(s.Seq)
 	r.acks.counted = s.Seq
 	r.locked, r.private, r.remains = s.Locked, s.Private, s.Remains
-	r.ending = ending{on: s.Closed, text: clip(s.Reason), announced: s.Closed, stopped: s.Closed, encoded: s.Closed}
+	if s.Closed {
+		r.keepRemains().reason = clip(s.Reason)
+	}
+	r.ending = ending{on: s.Closed, announced: s.Closed, stopped: s.Closed, encoded: s.Closed}
 	if err := r.restoreMembers(s.Members); err != nil {
 		return err
 	}

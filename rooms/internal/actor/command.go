@@ -126,7 +126,7 @@ func (r *Room) configure(request wire.Instance, settings []byte) error {
 	case err != nil:
 		return r.commandRefusal(err)
 	case r.ending.on:
-		return wire.Refuse(wire.CodeRefused, r.ending.text)
+		return wire.Refuse(wire.CodeRefused, r.closeReason())
 	}
 	return nil
 }

@@ -215,9 +215,10 @@ func (r *Room) close(reason string) {
 	}
 	r.resendMissed()
 	r.eachPart(usedParts, part.close)
-	r.ending = ending{on: true, text: reason, saved: r.commit.Unjournaled()}
+	r.keepRemains().reason = reason
+	r.ending = ending{on: true, saved: r.commit.Unjournaled()}
 	if o := r.observer(); o != nil && r.depth > 0 {
-		o.Closed(r.ending.text)
+		o.Closed(r.closeReason())
 	}
 	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
@@ -231,7 +232,7 @@ func (r *Room) close(reason string) {
 	lingers := r.Needs().Lingers
 	for _, m := range left {
 		if m.port != nil && lingers { // see announceEnd
-			r.hold(heldRemoval{port: m.port, who: m.who(), code: wire.CodeRoomClosed, text: r.ending.text, after: r.ending.saved})
+			r.hold(heldRemoval{port: m.port, who: m.who(), code: wire.CodeRoomClosed, text: r.closeReason(), after: r.ending.saved})
 		}
 		r.removeMember(m)
 	}
@@ -263,7 +264,7 @@ func (r *Room) announceEnd() {
 		return
 	}
 	for _, q := range r.out.portList {
-		g := peer.Gone{Handle: q.Handle, Epoch: r.cfg.Epoch, Code: wire.CodeRoomClosed, Text: r.ending.text}
+		g := peer.Gone{Handle: q.Handle, Epoch: r.cfg.Epoch, Code: wire.CodeRoomClosed, Text: r.closeReason()}
 		q.Port.Send(peer.KindGone, g.Append(r.out.Head[:0]), nil)
 	}
 }

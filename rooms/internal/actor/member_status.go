@@ -85,7 +85,7 @@ func (r *Room) Stopped() bool { return r.cleanStop }
 // record of it.
 func (r *Room) WhyGone(m wire.MemberID) *wire.Error {
 	if r.ending.on {
-		return wire.Refuse(wire.CodeRoomClosed, r.ending.text)
+		return wire.Refuse(wire.CodeRoomClosed, r.closeReason())
 	}
 	e := r.checkReturn(m)
 	if e != nil && e.Code == wire.CodeBusy { // the member itself gets this error until its removal is durable

@@ -27,6 +27,8 @@ type remains struct {
 	Calls   []*failed.Call `cbor:"2,keyasint,omitempty"` // that the handler has missed
 	Bytes   int            `cbor:"3,keyasint,omitempty"` // of Calls, at most
 	Ordered bool           `cbor:"4,keyasint,omitempty"` // an operator or the backend has closed the room
+
+	reason string // for its members; stored as saved.Reason
 }
 
 const (
@@ -43,7 +45,7 @@ func (r *Room) CloseAs(now time.Time, reason, change string) {
 }
 
 // ClosedItself reports whether the room's handler has closed it.
-func (r *Room) ClosedItself() bool { return r.ending.on && (r.remains == nil || !r.remains.Ordered) }
+func (r *Room) ClosedItself() bool { return r.ending.on && !r.remains.Ordered }
 
 // ClosedBy returns the change that was passed to CloseAs, or "".
 func (r *Room) ClosedBy() string {
@@ -59,6 +61,13 @@ func (r *Room) MissedBytes() int {
 		return 0
 	}
 	return r.remains.Bytes
+}
+
+func (r *Room) closeReason() string {
+	if r.remains == nil {
+		return ""
+	}
+	return r.remains.reason
 }
 
 func (r *Room) keepRemains() *remains {

@@ -147,7 +147,7 @@ func (c *Config) planRecovery() {
 func (r *Room) resumeRecording() error {
 	c := r.from
 	if c.closing {
-		r.ending = ending{on: true, text: r.ending.text, saved: r.commit.Unjournaled()}
+		r.ending = ending{on: true, saved: r.commit.Unjournaled()}
 	}
 	if c.unfit != nil {
 		r.effects.diverge(false, "from its start: the recorded results are unusable: %v", c.unfit)

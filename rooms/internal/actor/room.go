@@ -179,7 +179,6 @@ type Room struct {
 
 // ending records that the room was closed, and why.
 type ending struct {
-	text      string
 	saved     commit.Promise // covers the close
 	on        bool
 	held      bool // see HoldAnnouncement
@@ -434,7 +433,7 @@ func (r *Room) Ended() (code wire.Code, text string, ended bool) {
 	if !r.ending.on {
 		return wire.CodeNone, "", false
 	}
-	return wire.CodeRoomClosed, r.ending.text, true
+	return wire.CodeRoomClosed, r.closeReason(), true
 }
 
 // Announced reports whether members have been notified of the room's end.

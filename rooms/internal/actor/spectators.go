@@ -81,5 +81,5 @@ func (spectatorPart) stored(*saved, [][]byte) needs { return needs{} }
 type spectatedRoom struct{ partRoom }
 
 func (r spectatedRoom) Replaying() bool                     { return r.journal.replaying }
-func (r spectatedRoom) Announced() (string, bool)           { return r.ending.text, r.ending.announced }
+func (r spectatedRoom) Announced() (string, bool)           { return r.closeReason(), r.ending.announced }
 func (r spectatedRoom) Describe(at wire.Attach) wire.Attach { return r.withRoomInfo(at) }

@@ -35,12 +35,15 @@ func (d *Data) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoom
 
 // DeleteOriginals implements api.Data.
 func (d *Data) DeleteOriginals(ctx context.Context, o api.OriginalsOrder) error {
-	for ofImports, names := range map[bool][]string{true: o.OfImports, false: o.OfDeploys} {
-		for _, room := range names {
-			err := d.copies.Delete(ctx, wire.RoomID(room), func(c api.Copy) bool { return (c.Cause == api.CauseEdit) == ofImports })
-			if err != nil {
-				return storedRefusal(err)
-			}
+	for _, room := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.OfImports, o.OfDeploys)))) {
+		own := slices.Contains(o.OfDeploys, room)
+		err := d.copies.Delete(ctx, wire.RoomID(room), func(c api.Copy) bool {
+			// A global room keeps its copies, because it is told of the deletion again when one returns. 0.10.0 would not do that.
+			ofOldImport := c.Cause == api.CauseEdit && c.Change == ""
+			return own || ofOldImport
+		})
+		if err != nil {
+			return storedRefusal(err)
 		}
 	}
 	return nil
