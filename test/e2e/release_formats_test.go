@@ -77,7 +77,7 @@ func TestReleaseGetsNothingThatItWouldCutShort(t *testing.T) {
 	}
 	wantLog := func(name, want string) {
 		t.Helper()
-		for len(do(name, "", "")) == 0 {
+		for len(do(name, "", "")) <= strings.Count(want, "; ") {
 			must(cluster.Sleep(ctx, 50*time.Millisecond))
 		}
 		if got := strings.Join(do(name, "", ""), "; "); got != want {
@@ -105,4 +105,20 @@ func TestReleaseGetsNothingThatItWouldCutShort(t *testing.T) {
 	wantLog("looked-up", "got {1 2}")
 	do("a", "transfer", "joined")
 	wantLog("joined", "joined {1 2}")
+
+	// In a rollback, no room can move to the later build. What is unchanged still arrives, and the rest fails whole.
+	must(next.Admin(ctx, "/v1/drain", map[string]any{"host": next.Name}, nil))
+	do("joined", "found", "new")
+	for !runs(old, "new") {
+		must(cluster.Sleep(ctx, 50*time.Millisecond))
+	}
+	wantLog("new", "founded; joined {0}")
+	do("joined", "give", "stays")
+	for !runs(old, "joined") {
+		must(cluster.Sleep(ctx, 50*time.Millisecond))
+	}
+	if log := do("joined", "", ""); len(log) != 2 || strings.HasSuffix(log[1], "<nil>") {
+		t.Errorf("the sender has the log %q, want a failure", log)
+	}
+	wantLog("stays", "hello")
 }

@@ -77,6 +77,8 @@ type Mediator struct {
 	moves   chan struct{} // a semaphore
 	running sync.WaitGroup
 
+	withheld withheld
+
 	mu       sync.Mutex
 	ctx      context.Context // nil unless Run is running; guarded by mu, like the rest
 	waits    map[waitKey]*wait
@@ -103,6 +105,7 @@ func New(cfg Config) *Mediator {
 			Help: "Attempts to deliver data between rooms that the target's build does not read in full, by result.",
 		}, metric.By("result", held, rejected, unsure)),
 	}
+	m.withheld.lanes = recent.NewMap[lane, withholding](maxWaits)
 	if cfg.Metrics != nil {
 		cfg.Metrics.MustRegister(m.counts)
 	}
@@ -138,6 +141,17 @@ func (m *Mediator) Check(p compat.Payload) compat.Verdict {
 		return v
 	}
 	return m.await(waitKey{room: p.Room, author: p.Author}, p, v.Why, m.moveToReader)
+}
+
+// CheckLookupReply is like Check, but ignores fields that this build has removed, unless the author's callers are known to read them.
+func (m *Mediator) CheckLookupReply(p compat.Payload) compat.Verdict {
+	mayIgnore := p.Author == compat.Unknown || (m.catalog.precedes(p.Author) && !m.cfg.Build.SharesType(&p))
+	if mayIgnore {
+		if l := m.cfg.Build.Loses(&p, nil); !l.Renamed && !l.Retyped {
+			return compat.Verdict{}
+		}
+	}
+	return m.Check(p)
 }
 
 // Judge is like Check for a reader that cannot move: it rejects whatever this build would lose a part of.

@@ -162,12 +162,19 @@ func TestRoles(t *testing.T) {
 }
 
 func TestTraits(t *testing.T) {
-	seen := Traits(&Payload{Role: Join, Room: "k/1", Data: []byte(`{"A":200,"X":[{"A":1}]}`)})
+	b := buildWith("a", nil, onJoin[struct {
+		two
+		X []two
+		M map[string]two
+		R [3]int
+	}]())
+	seen := b.Traits(&Payload{Role: Join, Room: "k/1", Data: []byte(`{"A":200,"X":[{"A":1}],"M":{"ann":{"A":1}},"R":[1,2]}`)}).Needs
 	for data, want := range map[string]bool{
-		`{"A":3,"X":[{"A":9}]}`: true, `{"X":null}`: true,
+		`{"A":3,"X":[{"A":9},{"A":1}]}`: true, `{"X":null}`: true, `{"M":{"bob":{"A":2}}}`: true, `{"Ignored":1}`: true,
 		`{"B":1}`: false, `{"X":[{"B":1}]}`: false, `{"A":"1"}`: false, `{"A":256}`: false, `{"A":-1}`: false, `{"A":0.5}`: false,
+		`{"M":{"ann":{"B":1}}}`: false, `{"R":[1,2,3]}`: false,
 	} {
-		traits := Traits(&Payload{Role: Join, Room: "k/2", Data: []byte(data)})
+		traits := b.Traits(&Payload{Role: Join, Room: "k/2", Data: []byte(data)}).Needs
 		if known := !slices.ContainsFunc(traits, func(s string) bool { return !slices.Contains(seen, s) }); known != want {
 			t.Errorf("%s is known: %t", data, known)
 		}

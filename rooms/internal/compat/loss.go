@@ -14,6 +14,7 @@ type Loss struct {
 	Lost    []string
 	Unsure  []string // not read, and nothing shows whether the author would have
 	Renamed bool     // as in route.Loss
+	Retyped bool     // a value does not fit the field that the reader has for it
 }
 
 // Loses returns what b, which Describe has returned, would lose of p. If author is nil, an
@@ -58,8 +59,9 @@ func (b *Build) losesOfUnknown(p *Payload, actual reader) Loss {
 		return Loss{Unsure: unread.Paths}
 	}
 	foreign := writer.loses(p, route.Anything).Paths
+	retyped := len(unread.Paths) > len(unread.Fields)
 	lost := slices.DeleteFunc(unread.Paths, func(path string) bool { return !Covers(foreign, path) })
-	return Loss{Lost: lost, Renamed: unread.Renamed}
+	return Loss{Lost: lost, Renamed: unread.Renamed, Retyped: retyped}
 }
 
 // loses returns the parts of p that the intended layout reads, and r does not.
@@ -119,6 +121,16 @@ func Covers(names []string, name string) bool {
 		rest, ok := strings.CutPrefix(name, outer)
 		return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
 	})
+}
+
+// SharesType reports whether the caller of a lookup decodes the reply p into the very type that b's route returns.
+// Callers in other builds then do so too, so they read all that their own route writes.
+func (b *Build) SharesType(p *Payload) bool {
+	result := b.writerOf(p).of
+	if result == nil || p.Into == nil {
+		return false
+	}
+	return p.Into == result || p.Into == reflect.PointerTo(result) || reflect.PointerTo(p.Into) == result
 }
 
 // ReadsAll reports whether b loses nothing of p, whatever its author reads.

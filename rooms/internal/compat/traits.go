@@ -1,58 +1,51 @@
 package compat
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
-// Traits lists what a route needs in order to read p: each of its fields, with the sort and the range of
-// its value. They stand in for the description of a build that has none: it is taken to read the
-// traits that it has been seen to write. Data that is not JSON has no traits.
-func Traits(p *Payload) (traits []string) {
+// Traits returns the traits of p according to b's routes. They stand in for the description of a build that has
+// none: it is taken to read what it has been seen to write. Data that is not JSON has no traits.
+func (b *Build) Traits(p *Payload) route.Traits {
 	v, err := route.Parse(p.Data)
 	if err != nil {
-		return nil
+		return route.Traits{}
 	}
-	root := p.Room.Kind() + " " + p.Name()
-	if p.Role == Reply || p.Role == LookupReply { // a reply does not name its type, so its fields do
-		object, _ := v.(map[string]any)
-		root += fmt.Sprintf(" from %s %q", p.Peer.Kind(), slices.Sorted(maps.Keys(object)))
+	if p.Role == Reply || p.Role == LookupReply {
+		return b.replyTraits(p, v)
 	}
-	return appendTraits(nil, root, v)
+	return b.readerFor(p).Layout.Traits(p.Room.Kind()+" "+p.Name(), v)
 }
 
-func appendTraits(traits []string, path string, v any) []string {
-	if v != nil {
-		traits = append(traits, fmt.Sprintf("%s: %T", path, v))
-	}
-	switch v := v.(type) {
-	case []any:
-		traits = append(traits, fmt.Sprintf("%s: %d elements", path, len(v))) // it may be for an array
-		for _, x := range v {
-			traits = appendTraits(traits, path+"[]", x)
-		}
-	case map[string]any:
-		for key, x := range v {
-			traits = appendTraits(traits, path+"."+key, x)
-		}
-	case json.Number:
-		f, _ := v.Float64() // infinite if it is out of range
-		if f < 0 {
-			traits = append(traits, path+": negative")
-		}
-		if f != math.Trunc(f) {
-			traits = append(traits, path+": fraction")
-		}
-		for _, bits := range [...]int{7, 8, 15, 16, 24, 31, 32, 53, 63} {
-			if math.Abs(f) >= math.Ldexp(1, bits) {
-				traits = append(traits, fmt.Sprintf("%s: over %d bits", path, bits))
+// replyTraits uses the result type of the route that has written a reply. A packet does not name that route.
+func (b *Build) replyTraits(p *Payload, v any) route.Traits {
+	root := fmt.Sprintf("%s reply from %s to ", p.Room.Kind(), p.Peer.Kind())
+	results := b.Kinds[p.Peer.Kind()][LookupReply]
+	var typed []string // the routes whose result has a place for all of v
+	untyped := false
+	for name, r := range results {
+		switch {
+		case p.Type != "" && p.Type != name:
+		case !r.typed():
+			untyped = true
+		default:
+			if l := route.Compare(v, route.Anything, r.Layout); len(l.Paths) == 0 && !l.Zeros {
+				typed = append(typed, name)
 			}
 		}
 	}
-	return traits
+	if len(typed) == 0 { // its fields stand for its type
+		object, _ := v.(map[string]any)
+		return route.Anything.Traits(fmt.Sprintf("%s%s %q", root, p.Type, slices.Sorted(maps.Keys(object))), v)
+	}
+	slices.Sort(typed)
+	t := results[typed[0]].Layout.Traits(fmt.Sprint(root, typed), v)
+	if untyped || len(typed) > 1 { // it may be a complete value of another type
+		t.Absent = nil
+	}
+	return t
 }

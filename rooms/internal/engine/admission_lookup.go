@@ -76,7 +76,7 @@ func (ls *roomLookups) checkReply(l admit.Lookup, reply admit.LookupReply) error
 	switch p := l.PayloadOf(reply); {
 	case l.Into == nil, reply.Author == l.Author:
 	case ls.table.find(l.From) != nil:
-		return refusalOf(ls.builds.Check(p))
+		return refusalOf(ls.builds.CheckLookupReply(p))
 	case ls.builds.Misreads(p): // an HTTP route cannot move, and is better off without a new field than without a reply
 		return refusalOf(ls.builds.Judge(p))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
@@ -63,6 +64,7 @@ type Handover struct {
 	claims     *claimer
 	supervisor *Supervisor
 	copies     *repair.Keeper
+	builds     *builds.Mediator
 	starter    roomStarter
 	draining   func() bool
 
@@ -81,6 +83,9 @@ type HandOverOptions struct {
 // Start leaves all rooms to the next process, and returns the state that it needs to adopt them. After an error the
 // host continues as before, unless over is true: then the rooms have left this process.
 func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverState, over bool, err error) {
+	if !o.Away {
+		ho.builds.Settle(ctx, builds.AllRooms) // the next program may be of 0.10.0
+	}
 	l = &HandoverState{Began: time.Now(), Marks: 1}
 	if in := ho.cfg.Inherited; in != nil {
 		l.Marks = in.Marks + 1

@@ -19,6 +19,7 @@ type migrator struct {
 	metrics *metrics
 	table   *roomTable
 	health  *StoreHealth
+	settle  func(context.Context, wire.RoomID, *link.Link) error // see Host.settleWithheld
 }
 
 func (m *migrator) StoreDown() bool         { return m.health.unavailable() }
@@ -72,6 +73,9 @@ func (m *migrator) move(ctx context.Context, id wire.RoomID, to target, patience
 	}
 	defer r.moving.Store(false)
 	l, err := m.dial(ctx, to.node, to.addr)
+	if err == nil {
+		err = m.settle(ctx, id, l)
+	}
 	if err != nil {
 		return Moved{}, fmt.Errorf("connect to %s: %w", to.node, err)
 	}

@@ -22,7 +22,21 @@ func (h *Host) initBuilds() {
 		Node: cfg.Node, Build: compat.Describe(h.Supervisor.quarantine.build, time.Now(), slices.Concat(cfg.Kinds, cfg.Program)),
 		Host: buildsHost{h.migrator}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
 	})
-	h.incoming.builds = h.builds
+	h.incoming.builds, h.Handover.builds, h.migrator.settle = h.builds, h.builds, h.settleWithheld
+}
+
+// settleWithheld fails the messages that a room would send unscreened from the host at the end of a link.
+func (h *Host) settleWithheld(ctx context.Context, id wire.RoomID, to *link.Link) error {
+	if !h.builds.Withholds(id) {
+		return nil
+	}
+	ask, cancel := context.WithTimeout(ctx, moveTimeout)
+	defer cancel()
+	older, err := h.courier.IsOlder(ask, to)
+	if older {
+		h.builds.Settle(ctx, id)
+	}
+	return err
 }
 
 // buildsHost implements builds.Host.
@@ -89,7 +103,7 @@ func (h *Host) withSettings(ctx context.Context, q *directory.Request, author co
 	if q.Make == nil || len(q.Make.Settings) == 0 {
 		return nil
 	}
-	q.Filter.Build, err = h.builds.Creator(ctx, settingsOf(q.Room, q.Make.Settings, author))
+	q.Filter.Build, err = h.builds.Creator(ctx, settingsOf(q.Room, q.Make.Settings, author), q.Make.Labels)
 	if err == nil {
 		q.Make.Author = author
 	}

@@ -96,8 +96,11 @@ func (h *Host) expectAt(ctx context.Context, at directory.Location, g *seatCall)
 		return h.expectMembers(ctx, g)
 	}
 	l, v, err := h.linkFor(ctx, at, g.payloads()...)
-	if err != nil || v.Action != compat.Read {
+	if err != nil || v.Action == compat.Hold {
 		return a, cmp.Or(err, refusalOf(v))
+	}
+	if v.Action == compat.Reject { // the members have no room to return to
+		h.log.Error().Str("room", string(g.Room)).Str("why", v.Why).Msg("members of a Lead arrive without a part of their data")
 	}
 	reply, err := l.Call(ctx, callExpect, encodeCall(g))
 	if err != nil {

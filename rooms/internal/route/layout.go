@@ -41,6 +41,8 @@ type node struct {
 	Key    int            `json:"key,omitempty"`
 	Fields map[string]int `json:"fields,omitempty"` // by name in lower case
 	Custom bool           `json:"custom,omitempty"` // the type decodes itself, so it may read other values too
+
+	always []string // the fields that every encoded value has; not stored
 }
 
 // Anything is the layout of a reader that ignores nothing. It must not be modified.
@@ -73,7 +75,7 @@ func (l *Layout) add(t reflect.Type, known map[reflect.Type]int) int {
 	n := node{Form: anyForm, Custom: encodesItself(t)}
 	switch k := t.Kind(); {
 	case k == reflect.Struct: // one that decodes itself usually still uses its fields
-		n.Form, n.Fields = structForm, l.addFields(t, known)
+		n.Form, n.Fields, n.always = structForm, l.addFields(t, known), alwaysWritten(t)
 	case n.Custom, t == reflect.TypeFor[json.Number]():
 	case k == reflect.Bool:
 		n.Form = boolForm
@@ -111,6 +113,21 @@ func (l *Layout) addFields(t reflect.Type, known map[reflect.Type]int) map[strin
 		indexes[name] = i
 	}
 	return indexes
+}
+
+// alwaysWritten returns the names of the fields that the encoding of a struct is sure to have.
+func alwaysWritten(t reflect.Type) (names []string) {
+	embedsPointer := func(f reflect.StructField) bool { return f.Anonymous && f.Type.Kind() == reflect.Pointer }
+	if encodesItself(t) || slices.ContainsFunc(reflect.VisibleFields(t), embedsPointer) {
+		return nil
+	}
+	for name, f := range structFields(t) {
+		if !strings.Contains(f.Tag.Get("json"), ",omit") { // omitempty or omitzero
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func isQuoted(f reflect.StructField) bool {

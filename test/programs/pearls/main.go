@@ -38,6 +38,8 @@ func (o *oyster[Give]) Command(r rooms.Room, data []byte) ([]byte, error) {
 		err = rooms.Send(r, "oyster/"+c.To, Hello{"hello"})
 	case "give":
 		err = rooms.Send(r, "oyster/"+c.To, o.gift)
+	case "found":
+		err = rooms.Transfer(r, rooms.To{Kind: "oyster", Name: c.To, Settings: []byte(`{"Text":"founded"}`)}, slices.Collect(r.Members)...)
 	case "transfer":
 		to := rooms.To{Kind: "oyster", Name: c.To, Join: func(rooms.Member) any { return o.gift }}
 		err = rooms.Transfer(r, to, slices.Collect(r.Members)...)
@@ -46,6 +48,18 @@ func (o *oyster[Give]) Command(r rooms.Room, data []byte) ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(o.log)
+}
+
+// Drain keeps one room on a draining host until it has logged a second event.
+func (o *oyster[Give]) Drain(r rooms.Room, _ time.Duration) bool {
+	return r.Name() != "joined" || len(o.log) > 1
+}
+
+func (o *oyster[Give]) configure(_ rooms.Room, h Hello) error {
+	if h.Text != "" {
+		o.log = append(o.log, h.Text)
+	}
+	return nil
 }
 
 func (o *oyster[Give]) hello(_ rooms.Room, _ string, h Hello) (any, error) {
@@ -78,7 +92,7 @@ func serve[Give any](gift Give) {
 		Name: "oyster", New: func() rooms.Handler { return &oyster[Give]{gift: gift} }, Durability: rooms.Journal(), EmptyAfter: time.Hour,
 		Routes: []rooms.Route{
 			rooms.OnMessage((*oyster[Give]).hello), rooms.OnMessage((*oyster[Give]).give), rooms.OnReply((*oyster[Give]).gave),
-			rooms.OnAdmit(admit, (*oyster[Give]).join),
+			rooms.OnAdmit(admit, (*oyster[Give]).join), rooms.OnConfigure((*oyster[Give]).configure),
 		},
 	})
 }
