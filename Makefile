@@ -22,12 +22,14 @@ UNAVAILABLE := $(if $(shell command -v valkey-server || command -v micromamba),,
 
 # The slow suites take turns in .ci/run. The turns are about equally long. A suite that is in none runs every time.
 TURN_1 = race
-TURN_2 = e2e hostile
-TURN_3 = realtime browser
-TURN_4 = network systems
-TURN_5 = sim fuzz bench valkey
-TURN_6 = sim-redis
-TURNS = 1 2 3 4 5 6
+TURN_2 = e2e
+TURN_3 = realtime
+TURN_4 = network
+TURN_5 = sim fuzz
+TURN_6 = sim-redis hostile
+TURN_7 = browser
+TURN_8 = systems bench valkey
+TURNS = 1 2 3 4 5 6 7 8
 OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)))
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
