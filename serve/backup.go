@@ -13,7 +13,9 @@ import (
 	"os/signal"
 	"path"
 	"path/filepath"
+	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/term"
 
@@ -135,7 +137,7 @@ func writeBackup(ctx context.Context, found datadir.Found, scratch string, out i
 	defer func() { _ = root.Close() }()
 	compressed, _ := gzip.NewWriterLevel(out, gzip.BestSpeed) // the level is valid
 	archive := tar.NewWriter(compressed)
-	if err := eachSecret(root.FS(), func(name string) error { return addFile(archive, root.FS(), name, name) }); err != nil {
+	if err := eachSecret(root.FS(), func(name string) error { return addSecret(archive, root.FS(), name) }); err != nil {
 		return err
 	}
 	var damage error
@@ -164,6 +166,22 @@ func eachSecret(data fs.FS, f func(name string) error) error {
 		}
 	}
 	return nil
+}
+
+func addSecret(archive *tar.Writer, data fs.FS, name string) error {
+	if name != backupURLFile {
+		return addFile(archive, data, name, name)
+	}
+	text, err := fs.ReadFile(data, name)
+	if err != nil {
+		return err
+	}
+	to := destination(strings.TrimSuffix(string(text), "\n")).withoutCredentials() + "\n"
+	if err := archive.WriteHeader(&tar.Header{Name: name, Size: int64(len(to)), Mode: 0o600, ModTime: time.Now()}); err != nil {
+		return err
+	}
+	_, err = archive.Write([]byte(to))
+	return err
 }
 
 func addStore(ctx context.Context, archive *tar.Writer, dir datadir.Dir, scratch string) error {

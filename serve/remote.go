@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -38,7 +39,7 @@ func parseDestination(text string) (destination, error) {
 	case text == "" || text == "off":
 		return "", nil
 	case strings.HasPrefix(text, s3.Scheme):
-		cfg, err := s3.Parse(text, func(name string) string { return flags.Trim(os.Getenv(name)) })
+		cfg, err := s3.Parse(text, trimmedEnv)
 		if err != nil {
 			return "", err
 		}
@@ -50,13 +51,31 @@ func parseDestination(text string) (destination, error) {
 	return destination(path), err
 }
 
+func trimmedEnv(name string) string { return flags.Trim(os.Getenv(name)) }
+
+// withoutCredentials returns d for a backup file, which must not give access to the bucket. open then takes them from the
+// environment.
+func (d destination) withoutCredentials() destination {
+	if d.isDir() {
+		return d
+	}
+	u, err := url.Parse(string(d))
+	if err != nil {
+		return ""
+	}
+	query := u.Query()
+	query.Del("token")
+	u.User, u.RawQuery = nil, query.Encode()
+	return destination(u.String())
+}
+
 func (d destination) isDir() bool { return filepath.IsAbs(string(d)) }
 
 func (d destination) open() (bucket.Bucket, error) {
 	if d.isDir() {
 		return bucket.Dir(d), nil
 	}
-	cfg, err := s3.Parse(string(d), func(string) string { return "" })
+	cfg, err := s3.Parse(string(d), trimmedEnv)
 	if err != nil {
 		return nil, err
 	}

@@ -3,12 +3,17 @@ package serve
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/remotebackup"
 	"github.com/limpet-games/limpet/serve/internal/rediscopy"
@@ -22,9 +27,35 @@ const roomsEntry = sqlitestore.FileName
 // redisRooms provides what remote backups include of Redis: the records of deleted users each time, and the rooms at the
 // interval of the scheduled backups.
 type redisRooms struct {
-	settings *settings
-	scratch  string    // a directory that it may replace
-	copied   time.Time // when the last complete copy began
+	settings   *settings
+	scratch    string // a directory that it may replace
+	repository remotebackup.Repository
+	log        zerolog.Logger
+
+	recalled  bool     // deletions has been read from the bucket
+	deletions []byte   // the last records
+	lost      []string // in the last copy
+
+	mu      sync.Mutex // guards the rest
+	copied  time.Time  // when the last complete copy began
+	copying time.Time  // when the running one began, or zero
+}
+
+func (r *redisRooms) interval() time.Duration { return cmp.Or(r.settings.backups.Every, time.Hour) }
+
+// describe adds the time of the rooms to a status. A copy holds the backups up, and may take an interval. It is safe for
+// concurrent use.
+func (r *redisRooms) describe(status *api.RemoteBackups) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	status.RoomsCopied = r.copied
+	status.Overdue = status.Overdue && time.Since(r.copying) > r.interval()
+}
+
+func (r *redisRooms) setTimes(copied, copying time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.copied, r.copying = copied, copying
 }
 
 func (r *redisRooms) use(f func(*redisstore.Store) error) error {
@@ -32,31 +63,54 @@ func (r *redisRooms) use(f func(*redisstore.Store) error) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = store.Shut() }() // it was only read
+	defer func() { _ = store.Shut() }() // its calls have returned
 	if err := f(store); err != nil {
 		return fmt.Errorf("copy from Redis: %w", err)
 	}
 	return nil
 }
 
-func (r *redisRooms) files(ctx context.Context) ([]remotebackup.File, error) {
-	var records []byte
-	err := r.use(func(store *redisstore.Store) (err error) {
-		records, err = deletion.Export(ctx, store)
+// syncDeletions reads the records of deleted users. First it gives Redis those back that it has lost, as by a restore.
+func (r *redisRooms) syncDeletions(ctx context.Context) error {
+	if !r.recalled {
+		records, err := r.repository.Deletions(ctx)
+		if errors.As(err, new(*remotebackup.DamageError)) {
+			r.log.Error().Err(err).Msg("the bucket's latest records of deleted users are unreadable")
+		} else if err != nil {
+			return err
+		}
+		r.deletions, r.recalled = records, true
+	}
+	return r.use(func(store *redisstore.Store) error {
+		if _, err := deletion.Merge(ctx, store, r.deletions); err != nil {
+			return err
+		}
+		records, err := deletion.Export(ctx, store)
+		if err == nil {
+			r.deletions = records
+		}
 		return err
 	})
-	began := r.copied
-	if time.Since(began) >= cmp.Or(r.settings.backups.Every, time.Hour) {
+}
+
+func (r *redisRooms) files(ctx context.Context) ([]remotebackup.File, error) {
+	if err := r.syncDeletions(ctx); err != nil {
+		return nil, err
+	}
+	last, began := r.copied, r.copied // only this goroutine changes it
+	if time.Since(last) >= r.interval() {
 		began = time.Now()
 	}
 	rooms := remotebackup.File{Name: roomsEntry, Version: began.UTC().Format(time.RFC3339Nano), Write: func(w io.Writer) error {
+		r.setTimes(last, time.Now())
 		err := r.writeRooms(ctx, w)
 		if err == nil {
-			r.copied = began
+			last = began
 		}
+		r.setTimes(last, time.Time{})
 		return err
 	}}
-	return []remotebackup.File{remotebackup.FileOf(remotebackup.DeletionsFile, records), rooms}, err
+	return []remotebackup.File{remotebackup.FileOf(remotebackup.DeletionsFile, r.deletions), rooms}, nil
 }
 
 func (r *redisRooms) writeRooms(ctx context.Context, w io.Writer) error {
@@ -64,7 +118,11 @@ func (r *redisRooms) writeRooms(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(r.scratch) }() // or the next call does
-	if err := r.use(func(store *redisstore.Store) error { return rediscopy.Copy(ctx, store, r.scratch) }); err != nil {
+	err := r.use(func(store *redisstore.Store) (err error) {
+		r.lost, err = rediscopy.Copy(ctx, store, r.scratch)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	return sendFile(w, filepath.Join(r.scratch, sqlitestore.FileName))

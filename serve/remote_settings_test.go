@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -58,5 +59,18 @@ func TestInstallTakesRestoredSettings(t *testing.T) {
 		if !slices.Contains(v.adopted, want) {
 			t.Errorf("no %v in %v", want, v.adopted)
 		}
+	}
+}
+
+func TestBackupFilesLackTheCredentialsOfTheBucket(t *testing.T) {
+	dir, unpacked := dataWith(t, "key"), datadir.Dir(t.TempDir())
+	to, err := parseDestination("s3://hidden:hidden/@games/a?endpoint=http://127.0.0.1:1&token=hidden")
+	must(t, err)
+	must(t, to.prepare(dir))
+	var backup bytes.Buffer
+	must(t, writeBackup(t.Context(), datadir.Found{Dir: dir, State: datadir.State{Redis: true}}, "", &backup))
+	must(t, unpackBackup(t.Context(), &backup, unpacked))
+	if got, err := lastDestination(unpacked); !strings.HasPrefix(string(got), "s3://games/a?") || strings.Contains(string(got), "hidden") {
+		t.Errorf("got %q, %v", got, err)
 	}
 }

@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,11 +12,15 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/deletion"
+	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/remotebackup"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // backedUp waits for a remote backup of the present, and returns its time.
@@ -98,6 +103,20 @@ func TestRemoteBackups(t *testing.T) {
 	third.knowsDeletion(datadir.Store)
 }
 
+// forgetful empties the tables that are read, as the restore of an older Redis would.
+type forgetful struct{ snapshot.Tables }
+
+func (f forgetful) Table(ctx context.Context, name string, _ uint64) (snapshot.Table, error) {
+	table, err := f.Tables.Table(ctx, name, 0)
+	if err != nil || len(table.Rows) == 0 {
+		return table, err
+	}
+	for row := range table.Rows {
+		table.Rows[row] = nil
+	}
+	return table, f.ChangeTable(ctx, name, table.Revision, table.Revision+1, table.Rows)
+}
+
 func TestRemoteBackupsOfRedis(t *testing.T) {
 	t.Parallel()
 	ip := cluster.NewLoopback().Addr(cluster.NodeRedis)
@@ -110,6 +129,17 @@ func TestRemoteBackupsOfRedis(t *testing.T) {
 	p.play("v1", "")
 	p.save()
 	old.run(0, "", "data", "delete-user", "ann", "--yes", "--force")
+	old.backedUp()
+	old.backedUp()
+	store, err := redisstore.New(url, redisstore.Config{})
+	must(t, err)
+	defer func() { _ = store.Shut() }()
+	_, err = deletion.Export(t.Context(), forgetful{store})
+	must(t, err)
+	_, err = store.Claim(t.Context(), []snapshot.ClaimRequest{{
+		Room: "count/lost", Holder: explain.Nobody, Nonce: 1, Mode: wire.ModeJoin, Restore: true, Incarnation: 1, Floor: 1,
+	}})
+	must(t, err)
 	for range 3 { // until a copy has begun and ended
 		old.backedUp()
 	}
@@ -117,7 +147,7 @@ func TestRemoteBackupsOfRedis(t *testing.T) {
 	server.stop()
 
 	m, empty := newMachine(t, variant{Version: "v1"}), url+"?prefix=empty"
-	m.run(0, "copy-store", "restore", to, "--backup-key", old.data.Path(backupKeyFile))
+	m.run(0, "count/lost", "restore", to, "--backup-key", old.data.Path(backupKeyFile))
 	m.knowsDeletion(restoredRoomsDir)
 	m.run(1, "copy-store", "serve", "--redis", empty)
 	m.run(0, "", "copy-store", "--data", m.data.Path(restoredRoomsDir), "--redis", empty)

@@ -35,10 +35,9 @@ func (srv *server) newUploader() (*remotebackup.Uploader, error) {
 		return nil, fmt.Errorf("--backup-to: %w", err)
 	}
 	saver := newSettingsSaver(s, srv.app.name, dir)
-	var redis *redisRooms
 	cfg := remotebackup.Config{
 		Repository: repository, Dir: dir.Path(remoteDir), Every: remotebackup.Interval, Keep: s.backups.Keep, Log: srv.log,
-		Files: func(ctx context.Context) ([]remotebackup.File, error) { return srv.filesToBackUp(ctx, saver, redis) },
+		Files: func(ctx context.Context) ([]remotebackup.File, error) { return srv.filesToBackUp(ctx, saver) },
 	}
 	if s.backups.Every > 0 {
 		cfg.Every = min(cfg.Every, max(s.backups.Every, time.Second))
@@ -47,7 +46,8 @@ func (srv *server) newUploader() (*remotebackup.Uploader, error) {
 		cfg.Store = dir.Path(datadir.Store)
 	} else {
 		redisstore.LogClient(zerolog.Nop()) // its errors are returned too
-		redis = &redisRooms{settings: s, scratch: dir.Path(remoteDir, "rooms.partial")}
+		srv.redisRooms = &redisRooms{repository: repository, log: srv.log, settings: s, scratch: dir.Path(remoteDir, "rooms.partial")}
+		cfg.Lost = func() []string { return srv.redisRooms.lost }
 	}
 	return remotebackup.NewUploader(cfg), nil
 }
@@ -105,10 +105,13 @@ func (srv *server) backupStatus() api.Backups {
 		status.Remote = new(srv.uploader.Status())
 		status.Remote.KeyUnsaved = !absent(srv.builds.dir.Path(unsavedFile))
 	}
+	if srv.redisRooms != nil {
+		srv.redisRooms.describe(status.Remote)
+	}
 	return status
 }
 
-func (srv *server) filesToBackUp(ctx context.Context, saver *settingsSaver, redis *redisRooms) ([]remotebackup.File, error) {
+func (srv *server) filesToBackUp(ctx context.Context, saver *settingsSaver) ([]remotebackup.File, error) {
 	bs := srv.builds
 	files, err := saver.files()
 	if err != nil {
@@ -127,10 +130,10 @@ func (srv *server) filesToBackUp(ctx context.Context, saver *settingsSaver, redi
 	id := bs.linked(currentLink)
 	write := func(w io.Writer) error { return sendFile(w, bs.dir.Path(buildsDir, id, binDir, bs.name)) }
 	files = append(files, remotebackup.File{Name: buildEntry, Version: id, Write: write})
-	if redis == nil {
+	if srv.redisRooms == nil {
 		return files, nil
 	}
-	more, err := redis.files(ctx)
+	more, err := srv.redisRooms.files(ctx)
 	return append(files, more...), err
 }
 

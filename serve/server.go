@@ -45,6 +45,7 @@ type server struct {
 	hosts         []*node
 	backups       *autobackup.Scheduler
 	uploader      *remotebackup.Uploader // nil without --backup-to
+	redisRooms    *redisRooms            // nil unless it backs up Redis
 	readingBackup sync.Mutex             // see stateInBackup
 	started       chan struct{}          // closed when the children have started
 	stored        bool                   // a host has been ready, and so has reached the store; owned by watchStart

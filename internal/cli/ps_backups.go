@@ -47,8 +47,12 @@ func describeRemoteBackups(b *api.RemoteBackups) string {
 		return "Last remote backup: none yet, to " + b.To
 	}
 	age := time.Duration(*b.AgeMS) * time.Millisecond
-	return fmt.Sprintf("Last remote backup: %s ago, to %s; %d kept, back to %s ago, in %s", backupAge(age), b.To, b.Count,
+	text := fmt.Sprintf("Last remote backup: %s ago, to %s; %d kept, back to %s ago, in %s", backupAge(age), b.To, b.Count,
 		backupAge(age+b.Last.Sub(b.Oldest)), display.Bytes(b.Bytes))
+	if !b.RoomsCopied.IsZero() {
+		text += ". Its copy of the rooms in Redis is " + backupAge(max(0, age+b.Last.Sub(b.RoomsCopied))) + " old."
+	}
+	return text
 }
 
 // backupAge formats a duration in its two largest units.

@@ -54,6 +54,7 @@ func (a *attempt) run(ctx context.Context) error {
 	if err := a.readBucket(ctx); err != nil {
 		return err
 	}
+	a.chain.Damaged = a.Status().Damaged
 	a.startPruning()
 	return a.commit(ctx)
 }
@@ -142,7 +143,7 @@ func (a *attempt) recallFiles(ctx context.Context) error {
 		a.files = map[string]storedFile{}
 		if !a.beginsGeneration() { // the reason for the restore may be a damaged blob
 			maps.Copy(a.files, m.Files)
-			a.update(func() { a.status.Last = a.head.Time })
+			a.update(func() { a.status.Last, a.status.Damaged = a.head.Time, m.Damaged })
 		}
 	}
 	if a.objects != nil {
@@ -208,7 +209,8 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 		return err
 	}
 	if a.cfg.Store == "" {
-		a.cutAt = time.Now()
+		a.cutAt, a.chain = time.Now(), chain{}
+		a.chain.addDamaged(a.cfg.Lost())
 	}
 	id := a.next.at(a.cutAt)
 	a.claim.add(a.head)

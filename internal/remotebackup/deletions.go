@@ -2,9 +2,11 @@ package remotebackup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -42,26 +44,30 @@ func exportDeletions(ctx context.Context, dir string) ([]byte, error) {
 // CarryDeletions adds the bucket's newest records of deleted users to the store in dir, whose hosts then delete those
 // users again. It passes over damaged backups, and returns a [*DamageError] if it had to.
 func (r Repository) CarryDeletions(ctx context.Context, dir string) error {
-	all, err := List(ctx, r.Bucket)
-	if err != nil {
-		return err
-	}
-	var damage error
-	for i := len(all) - 1; i >= 0; i-- {
-		records, err := r.readDeletions(ctx, all[i])
-		if isDamage(err) {
-			damage = err
-			continue
-		}
-		if err == nil && len(records) > 0 {
-			err = mergeDeletions(ctx, dir, records)
-		}
-		if err != nil {
+	records, readErr := r.Deletions(ctx)
+	if len(records) > 0 {
+		if err := mergeDeletions(ctx, dir, records); err != nil {
 			return err
 		}
-		break
 	}
-	return damage
+	return readErr
+}
+
+// Deletions returns the newest readable records of deleted users, with a [*DamageError] if there may be newer ones.
+func (r Repository) Deletions(ctx context.Context) ([]byte, error) {
+	all, err := List(ctx, r.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	var damage error
+	for _, id := range slices.Backward(all) {
+		records, err := r.readDeletions(ctx, id)
+		if !isDamage(err) {
+			return records, cmp.Or(err, damage)
+		}
+		damage = err
+	}
+	return nil, damage
 }
 
 func (r Repository) readDeletions(ctx context.Context, id ID) (records []byte, err error) {

@@ -92,9 +92,11 @@ func (a *attempt) addChanges(ctx context.Context, log *sqlitestore.ChangeLog) er
 	if err != nil {
 		return err
 	}
-	if a.chain.addDamaged(damaged) { // keep the layers that have the last good state
+	if a.chain.addDamaged(damaged) {
 		a.cfg.Log.Error().Strs("damaged", a.chain.Damaged).Msg("remote backups keep the last readable state of damaged data")
-		below, summary = a.chain, a.base == nil
+	}
+	if len(damaged) > 0 { // keep the layers that have that state
+		below = a.chain
 	}
 	a.chain = below.with(layer, round)
 	if summary {

@@ -31,7 +31,9 @@ type Config struct {
 	Dir   string // an existing directory for the uploader's own files
 	Store string // the directory of the SQLite store, or "" if there is none
 	// Files returns what each backup includes beside the store.
-	Files       func(context.Context) ([]File, error)
+	Files func(context.Context) ([]File, error)
+	// Lost is required without Store. It names the rooms that were unreadable when Files last copied them.
+	Lost        func() []string
 	Every, Keep time.Duration
 	Log         zerolog.Logger
 	// Pause, if set, replaces the pauses with which the uploader leaves the CPU to the game. It is called between rows.

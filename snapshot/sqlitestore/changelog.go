@@ -27,7 +27,7 @@ type ChangeLog struct {
 	note    []byte
 }
 
-// OpenChangeLog opens the log of the store in dir. It begins a new one if there is none, if it is damaged, or if the
+// OpenChangeLog opens the log of the store in dir. It begins a new one if there is none, if it is damaged or too long, or if the
 // store's ID or schema has changed.
 func OpenChangeLog(ctx context.Context, dir string) (*ChangeLog, error) {
 	l, err := connectLog(dir)

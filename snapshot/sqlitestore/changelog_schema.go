@@ -139,19 +139,23 @@ func identifiers(names ...string) string {
 
 func parameters(n int) string { return strings.TrimSuffix(strings.Repeat("?, ", n), ", ") }
 
+// maxChanges limits a log that nothing confirms, as while a bucket is gone.
+const maxChanges = 2_000_000
+
 // readState reads the log's ID and note, and reports whether the log is intact and has seen every change since it began.
 func (l *ChangeLog) readState() (valid bool, err error) {
 	if !l.catalog.hasLog {
 		return false, nil
 	}
 	err = l.conn.QueryRow("SELECT id, note FROM _backup_state WHERE fingerprint = ?", l.catalog.fingerprint).Scan(&l.id, &l.note)
+	var changes int
 	if err == nil { // counting visits every page
-		err = l.conn.QueryRow("SELECT (SELECT count(*) FROM _backup_change) FROM _backup_round").Scan(new(int))
+		err = l.conn.QueryRow("SELECT (SELECT count(*) FROM _backup_change) FROM _backup_round").Scan(&changes)
 	}
 	if errors.Is(err, sql.ErrNoRows) || isDamage(err) {
 		return false, nil
 	}
-	return err == nil, err
+	return err == nil && changes <= maxChanges, err
 }
 
 // install creates the log.

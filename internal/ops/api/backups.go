@@ -33,6 +33,8 @@ type RemoteBackups struct {
 	LastBytes  int64     `json:"last_bytes,omitempty"` // what it has uploaded, without a full copy
 	LastTookMS int64     `json:"last_took_ms,omitempty"`
 	Oldest     time.Time `json:"oldest,omitzero"`
+	// RoomsCopied is the time of the last copy of the rooms, if they are in Redis.
+	RoomsCopied time.Time `json:"rooms_copied,omitzero"`
 
 	Count int   `json:"count"`
 	Bytes int64 `json:"bytes"`

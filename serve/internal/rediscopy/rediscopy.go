@@ -22,24 +22,35 @@ const page = 64
 
 // Copy creates a store in dir with the rooms of from, and its records of deleted users. It copies data as stored, so it
 // needs no keys. Each room is as it was at some time during the call. Reminders, receipts and bans are left out.
-func Copy(ctx context.Context, from snapshot.Store, dir string) (err error) {
+//
+// It returns the rooms whose state from has lost. They are lost in the copy too, not absent.
+func Copy(ctx context.Context, from snapshot.Store, dir string) (lost []string, err error) {
 	to, err := sqlitestore.Open(ctx, dir, sqlitestore.Config{MaxBytes: 2 * snapshot.MaxState})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, to.Shut()) }()
 	// The records come first: one in the copy says that its user's rooms are not.
 	if _, err := deletion.Export(ctx, tee{snapshot.TablesOf(from), to}); err != nil {
-		return err
+		return nil, err
 	}
 	for cursor := ""; ; {
 		began := time.Now()
 		listed, next, err := from.List(ctx, cursor, page)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if err := copyRooms(ctx, from, to, listed); err != nil || next == "" {
-			return err
+		rooms, err := load(ctx, from, listed)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rooms {
+			if r.Err != nil {
+				lost = append(lost, string(r.Claim.Room))
+			}
+		}
+		if err := store(ctx, to, rooms); err != nil || next == "" {
+			return lost, err
 		}
 		cursor = next
 		retry.Sleep(ctx, time.Since(began)) // for the game
@@ -60,18 +71,19 @@ func (t tee) Table(ctx context.Context, name string, _ uint64) (snapshot.Table, 
 	return table, err
 }
 
-// load returns the rooms of a listing that still have a state.
+// load returns the rooms of a listing that have a state, and those that have lost it.
 func load(ctx context.Context, from snapshot.Store, listed []snapshot.Entry) (rooms []snapshot.LoadResult, err error) {
 	var ids []wire.RoomID
+	listed = slices.DeleteFunc(listed, func(e snapshot.Entry) bool { return e.Closed })
 	for _, e := range listed {
-		if !e.Closed {
-			ids = append(ids, e.Claim.Room)
-		}
+		ids = append(ids, e.Claim.Room)
 	}
 	loaded, err := from.Load(ctx, ids)
 	for i, l := range loaded {
 		switch {
-		case l.Closed, errors.Is(l.Err, snapshot.ErrNoRoom), errors.Is(l.Err, snapshot.ErrMissing):
+		case l.Closed, errors.Is(l.Err, snapshot.ErrNoRoom):
+		case errors.Is(l.Err, snapshot.ErrMissing):
+			rooms = append(rooms, snapshot.LoadResult{Claim: listed[i].Claim, Err: l.Err})
 		case l.Err != nil:
 			return nil, fmt.Errorf("load %s: %w", ids[i], l.Err)
 		case l.Data != nil || len(l.Journal.Entries) > 0:
@@ -81,11 +93,7 @@ func load(ctx context.Context, from snapshot.Store, listed []snapshot.Entry) (ro
 	return rooms, err
 }
 
-func copyRooms(ctx context.Context, from, to snapshot.Store, listed []snapshot.Entry) error {
-	rooms, err := load(ctx, from, listed)
-	if err != nil {
-		return err
-	}
+func store(ctx context.Context, to snapshot.Store, rooms []snapshot.LoadResult) error {
 	var claims []snapshot.ClaimRequest
 	for _, r := range rooms {
 		claims = append(claims, snapshot.ClaimRequest{
