@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -126,6 +127,9 @@ func (d *dataCommand) editOf(ctx context.Context, s fileState, alone bool) (api.
 	tooLarge := len(edit.Before)+len(edit.After) > api.MaxStateBytes
 	// If the only room of a file has nothing to apply, the operator should learn whether it has changed.
 	stale := alone && !d.force && err == nil && would.Count == 0
+	if stale && !bytes.Equal(edit.Before, edit.After) && would.Revision != s.Revision {
+		return o, errors.New("the state has changed since the export, and has the edited values already")
+	}
 	if tooOld || tooLarge || stale {
 		return d.replacementIfUnchanged(ctx, s)
 	}

@@ -106,7 +106,7 @@ func (r *restoration) undoChange(ctx context.Context, c api.Change) error {
 	}
 	err := r.apply(ctx, warning)
 	if len(r.report.Failed) > 0 && edits > 0 && !r.force {
-		err = fmt.Errorf("%w; to overwrite values that have changed since: limpet data undo %s --force", err, c.ID)
+		err = fmt.Errorf("%w; correct values that have changed since with limpet data set, or overwrite them with limpet data undo %s --force", err, c.ID)
 	}
 	return errors.Join(err, scanned)
 }
@@ -147,6 +147,8 @@ func (r *restoration) tryUndoEnd(ctx context.Context, room api.RoomCopies) error
 		return errors.New("a closed room returns as a whole: omit --field")
 	case !room.Gone && !r.force:
 		return errors.New("conflict: a new room has its name; --force closes that one, which can be undone in turn")
+	case !room.Gone:
+		r.notef("This closes the new %s. To get that back, undo its close, which limpet data changes %[1]s then lists.", room.Room)
 	}
 	return r.tryBringBack(ctx, api.BringBackOrder{Room: room.Room, Copy: room.Ended, Replace: r.force}, nil)
 }

@@ -176,8 +176,8 @@ func (d dataTest) deletes() {
 	d.run(0, "would delete|profile/ann, scores/all", "data", "delete-user", "ann", "--dry-run")
 	d.run(1, "not a display name", "data", "delete-user", "Ann", "--yes")
 	d.run(0, "1 room changed", "data", "set", "scores/all", "Items.bob", "3", "--yes")
-	if out := d.run(0, "erased profile/ann|told 1 global room|still mentioned in profile/bob", "data", "delete-user", "ann", "--yes"); strings.Count(out, "still") != 2 {
-		d.Errorf("want only profile/bob and its original in\n%s", out)
+	if out := d.run(0, "erased profile/ann|told 1 global room|still mentioned in profile/bob", "data", "delete-user", "ann", "--yes"); strings.Count(out, "still") != 1 {
+		d.Errorf("want only profile/bob in\n%s", out)
 	}
 	d.run(0, "Items.bob: 3 -> 2", "data", "undo", "scores/all", "--yes")
 	d.run(0, `"rooms": {}|"global": {}`, "data", "export-user", "ann")

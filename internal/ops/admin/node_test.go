@@ -64,7 +64,7 @@ func startNodeWith(t *testing.T, name string, role directory.Role, key string, s
 	if role == directory.RoleHost {
 		ops.Warn("clock", func() error { return errors.New("an hour behind") })
 		n.host = &fakeHost{name: name}
-		process.Host, process.Data, process.Tables = n.host, noUserRooms{}, memstore.New()
+		process.Host, process.Data, process.Tables = n.host, noUserRooms{host: n.host}, memstore.New()
 		process.Check = func(l *health.Findings) { l.Found(health.StoreFull, "redis is out of memory") }
 		process.Report = func(r *api.NodeReport) {
 			r.SetRooms([]api.RoomReport{{Room: "chat/" + name, Host: name, Epoch: 7, Members: 2}})
@@ -197,7 +197,22 @@ func tokenFile(t *testing.T, text string) string {
 }
 
 // noUserRooms is the data of a game in which users have no rooms.
-type noUserRooms struct{ api.Data }
+type noUserRooms struct {
+	api.Data
+	host *fakeHost
+}
+
+func (d noUserRooms) Close(ctx context.Context, o api.RoomOrder) (api.RoomOrder, error) {
+	return o, d.host.Close(ctx, o)
+}
+
+func (d noUserRooms) CloseStored(ctx context.Context, o api.RoomOrder) (api.RoomOrder, error) {
+	return o, d.host.CloseStored(ctx, o)
+}
+
+func (noUserRooms) Archived(context.Context, api.RoomName) (api.Returning, error) {
+	return api.Returning{}, nil
+}
 
 func (noUserRooms) UserRooms(context.Context, api.UserOrder) ([]api.UserRoom, error) { return nil, nil }
 
