@@ -30,7 +30,7 @@ var mayMatchTexts = []string{
 
 var (
 	errorText   = regexp.MustCompile(`\.(Error\(\)|Error|Text|Message)$`)
-	enumValue   = regexp.MustCompile(`^(schema|effect|route)\.`) // such as schema.Text
+	enumValue   = regexp.MustCompile(`^(schema|effect|route|document)\.`) // such as schema.Text
 	textMatcher = regexp.MustCompile(`^strings\.(Contains|HasPrefix|HasSuffix|CutPrefix|CutSuffix|Index|EqualFold)$|^slices\.Contains$|\.(MatchString|FindString\w*)$`)
 	// fairOperand matches what a text may be compared with: nothing, a shared constant, or another error's text.
 	fairOperand = regexp.MustCompile(`^(""|nil|reason\.\w+)$|\.(Error\(\)|Error|[tT]ext)$`)

@@ -60,7 +60,7 @@ var only = map[string][]string{
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
 		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect", "rooms/internal/result",
-		"rooms/internal/failed", "rooms/internal/compat", "wire/...", "internal/state/statesync", "internal/sys/recent",
+		"rooms/internal/failed", "rooms/internal/compat", "wire/...", "internal/state/document", "internal/state/statesync", "internal/sys/recent",
 		"internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
 	"rooms/internal/deadline": {},
@@ -85,7 +85,7 @@ var only = map[string][]string{
 	"rooms/internal/runqueue": {"internal/sys/..."},
 	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", "internal/reason", otherModules},
 	"rooms/internal/repair": {
-		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "snapshot", "wire",
+		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "rooms/internal/mail", "snapshot", "wire",
 		"internal/ops/api", "internal/ops/query", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,
 	},
 	"rooms/internal/compat": {"rooms", "rooms/internal/route", "wire"},
@@ -125,7 +125,7 @@ var only = map[string][]string{
 	},
 	"internal/ops/explain": {},
 	"internal/ops/judge":   {"internal/ops/api"},
-	"internal/ops/query":   {"internal/state/document", otherModules},
+	"internal/ops/query":   {"internal/state/document", "internal/node/flags", otherModules},
 	"internal/ops/ticket":  {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {
 		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "client/bot", "web", "engines",
