@@ -49,13 +49,13 @@ func TestRecorder(t *testing.T) {
 	var r Recorder
 	fired, pay := Effect{Kind: Timer, To: "t", N: 7, Data: []byte{}}, message(1, "bank", "pay")
 	r.Add(&fired)
-	if r.Output([]byte("x")); r.Take(0, false, 0) != nil {
+	if r.Output([]byte("x")); r.Take(0, false) != nil {
 		t.Error("a timer without effects has a record")
 	}
 	r.Begin("v1")
 	r.Add(&pay)
 	r.Add(&fired)
-	b := r.Take(9, false, 0)
+	b := r.Take(9, false)
 	got, err := Decode(b)
 	if want := (&Record{Build: "v1", Checksum: r.Checksum, LastNumber: 9, Effects: []Effect{fired, pay}}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
@@ -63,7 +63,7 @@ func TestRecorder(t *testing.T) {
 	if _, err := Decode(b[:len(b)-1]); err == nil {
 		t.Error("a truncated record decodes")
 	}
-	if n := testing.AllocsPerRun(100, func() { r.Output(b[:1]); r.Take(9, true, 0) }); n != 0 || r.Take(9, true, 0) != nil {
+	if n := testing.AllocsPerRun(100, func() { r.Output(b[:1]); r.Take(9, true) }); n != 0 || r.Take(9, true) != nil {
 		t.Errorf("a checksum takes %v allocations, or is recorded twice", n)
 	}
 }
