@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"

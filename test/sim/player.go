@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/wire"
 )

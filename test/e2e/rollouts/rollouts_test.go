@@ -92,7 +92,7 @@ func (s *server) killOldHost(from, to string) {
 	ended := s.beginReload(to, "--watch-for", "5m")
 	canary := s.awaitCanary(to, ended)
 	s.play()
-	s.kill(1-canary)
+	s.kill(1 - canary)
 	s.play()
 	s.crashInto(to)
 	<-ended // it has lost its server
