@@ -52,7 +52,7 @@ func describeChange(c api.Change) string {
 	case c.Action == api.ActionRollback:
 		text = fmt.Sprintf("rollback from %s to %s", c.Previous, c.Build)
 	case c.IsDeploy() && c.Previous == c.Build:
-		text += ", with other settings"
+		text += ", with another executable or other settings"
 	case c.Previous != "":
 		text += ", after " + c.Previous
 	}

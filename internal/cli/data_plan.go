@@ -37,6 +37,8 @@ type importPlan struct {
 type planStep struct {
 	back  *api.BringBackOrder
 	state *api.ImportOrder
+	// refresh, if set, returns the edit that replaces that of state just before it is made.
+	refresh func(context.Context) (*document.Edit, error)
 }
 
 // importReport is the output with --json.
@@ -60,13 +62,17 @@ const (
 	skipDeleted    skipReason = "user_deleted"
 	skipEndedSince skipReason = "ended_since"
 	skipRestored   skipReason = "restored"
+	skipUnsure     skipReason = "maybe_restored"
+	skipEnded      skipReason = "ended"
 	skipGone       skipReason = "gone"
 )
 
 var skipTexts = map[skipReason]string{
 	skipDeleted:    "the user was deleted",
 	skipEndedSince: "closed or expired after that change",
-	skipRestored:   "restored already; --force repeats that",
+	skipRestored:   "restored or set by an operator already, and no other field differs",
+	skipUnsure:     "restored already, but as before that again; if that restore has failed, name the room and add --force",
+	skipEnded:      "closed or expired under that change; --only gone brings back whole rooms",
 	skipGone:       "gone, so --where does not apply",
 }
 
@@ -166,7 +172,7 @@ func (p *importPlan) tryBringBack(ctx context.Context, back api.BringBackOrder, 
 	if _, err := admin.BringBack.Call(ctx, &p.Client, trial); err != nil {
 		return explainNoRecord(err)
 	}
-	p.add(would, planStep{&back, then})
+	p.add(would, planStep{back: &back, state: then})
 	return nil
 }
 
@@ -226,7 +232,7 @@ func (p *importPlan) preview(warning string) (reported int) {
 	}
 	reported = p.noteFailed(0)
 	if len(r.Overwritten) > 0 {
-		p.notef("This overwrites later changes in %s. For amounts such as gold, --keep-gains keeps them.", someOf(r.Overwritten))
+		p.notef("This overwrites later changes in %s. --keep-gains keeps only those of numbers in a --field.", someOf(r.Overwritten))
 	}
 	if warning != "" {
 		p.notef("%s", warning)
@@ -282,6 +288,13 @@ func (p *importPlan) executeStep(ctx context.Context, room *api.Imported) error 
 	}
 	if step.state == nil {
 		return nil
+	}
+	if step.refresh != nil {
+		edit, err := step.refresh(ctx)
+		if err != nil {
+			return err
+		}
+		step.state.Edit = edit
 	}
 	step.state.Change = p.report.Change
 	done, err := admin.ImportState.Call(ctx, &p.Client, *step.state)

@@ -65,18 +65,21 @@ func (r *restoration) tryTakeBack(ctx context.Context, c api.RoomCopies) error {
 	case c.Gone && c.Ended == "":
 		r.skip(c.Room, skipEndedSince)
 		return nil
+	case r.field != "" && c.Ended != "":
+		r.skip(c.Room, skipEnded)
+		return nil
 	case r.only == onlyGone && c.Ended == "":
 		r.count(&r.report.Unchanged)
 		return nil
 	case r.only == onlyGone:
 		c.Spans = nil
 	}
-	if r.force || c.Gone {
+	if repeats := r.force && r.room != ""; repeats || c.Gone {
 		c.Restored = nil
 	}
 	v := &reversal{restoration: r, RoomCopies: c}
 	altered, err := v.read(ctx)
-	if err != nil && len(r.path) > 0 && c.Ended == "" { // the whole state may be too large
+	if err != nil && len(r.path) > 0 { // the whole state may be too large
 		v.scope = r.path
 		altered, err = v.read(ctx)
 	}
@@ -145,12 +148,11 @@ func (v *reversal) differ(field document.Path, a, b string) bool {
 }
 
 // restoredFields returns the fields that earlier restores have repaired. Repairing them again would overwrite play, or
-// add gains twice. A restore that has failed, or was undone, has left its field as it was.
+// add gains twice.
 func (v *reversal) restoredFields() (fields []document.Path) {
 	for _, earlier := range v.Restored {
 		field, err := document.ParsePath(earlier.Field)
-		if err == nil && v.differ(field, earlier.Before, "") {
-			field, _ = v.relative(field)
+		if field, overlaps := v.relative(field); err == nil && overlaps {
 			fields = append(fields, field)
 		}
 	}
@@ -160,7 +162,7 @@ func (v *reversal) restoredFields() (fields []document.Path) {
 // reverted returns a state without what the change has done to the field, and whether that overwrites later changes.
 func (v *reversal) reverted(state any) (_ any, overwrites bool, err error) {
 	field, _ := v.relative(v.path)
-	revert := document.Revert{Counters: v.keepGains}
+	given, revert := state, document.Revert{Counters: v.keepGains}
 	for _, s := range slices.Backward(v.Spans) {
 		after := v.states[s.After].doc
 		before, err := field.Take(after, v.states[s.Before].doc)
@@ -171,6 +173,11 @@ func (v *reversal) reverted(state any) (_ any, overwrites bool, err error) {
 			before = document.WithoutLosses(before, after)
 		}
 		state = revert.Apply(before, after, state)
+	}
+	for _, restored := range v.restoredFields() {
+		if state, err = restored.Take(state, given); err != nil {
+			return nil, false, err
+		}
 	}
 	return state, revert.Overwritten > 0, nil
 }
@@ -187,14 +194,11 @@ func (v *reversal) plan(ctx context.Context) error {
 		base = v.states[v.Ended]
 	}
 	wanted, overwrites, err := v.reverted(base.doc)
-	for i := 0; i < len(restored) && err == nil; i++ {
-		wanted, err = restored[i].Take(wanted, current.doc)
-	}
 	if err != nil {
 		return err
 	}
 	if len(restored) > 0 && document.Equal(wanted, current.doc) {
-		v.skip(v.Room, skipRestored)
+		v.skip(v.Room, v.whyNotAgain())
 		return nil
 	}
 	v.noteState(oldest.Exported)
@@ -207,10 +211,36 @@ func (v *reversal) plan(ctx context.Context) error {
 	if err := v.try(ctx, o); err != nil {
 		return err
 	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if step, planned := v.steps[v.Room]; planned && v.keepGains {
+		step.refresh = v.freshEdit
+		v.steps[v.Room] = step
+	}
 	if overwrites || returns {
-		v.mu.Lock()
-		defer v.mu.Unlock()
 		v.report.Overwritten = append(v.report.Overwritten, v.Room)
 	}
 	return nil
+}
+
+// whyNotAgain tells the rooms whose last restore is evident from those that look as if it had failed. A player may have
+// spent just what it gave, so only an operator can decide about those.
+func (v *reversal) whyNotAgain() skipReason {
+	if v.differ(v.path, v.Restored[len(v.Restored)-1].Before, "") {
+		return skipRestored
+	}
+	return skipUnsure
+}
+
+// freshEdit computes the edit again, so that gains since the preview are kept too, instead of being a conflict.
+func (v *reversal) freshEdit(ctx context.Context) (*document.Edit, error) {
+	current, err := v.readState(ctx, api.ExportOrder{Room: v.Room, Field: v.scope.String()})
+	if err != nil {
+		return nil, err
+	}
+	wanted, _, err := v.reverted(current.doc)
+	if err != nil {
+		return nil, err
+	}
+	return new(document.NewEdit(current.doc, wanted)), nil
 }

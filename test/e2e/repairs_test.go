@@ -143,9 +143,11 @@ func (m *mishaps) repair(flags ...string) {
 	var report struct {
 		Rooms              []api.Imported
 		Unchanged, Missing int
+		Skipped            struct{ Restored []string }
 	}
 	m.decode(&report, command...)
-	if len(damaged) == 0 || len(report.Rooms) != len(damaged) || len(report.Rooms)+report.Unchanged+report.Missing != len(m.want) {
+	others := report.Unchanged + report.Missing + len(report.Skipped.Restored)
+	if len(damaged) == 0 || len(report.Rooms) != len(damaged) || len(report.Rooms)+others != len(m.want) {
 		m.Errorf("%q reports %+v for %d players; the damaged ones were %v", flags, report, len(m.want), damaged)
 	}
 	m.run(0, "0 rooms changed", command...)
@@ -193,6 +195,9 @@ func TestOneProcedureRepairsSixBadDeploys(t *testing.T) {
 			id := m.deployID(bad.build)
 			m.run(0, "hero/once", "data", "changes", id)
 			m.run(0, "\n"+bad.preview+" ", "data", "restore", "hero", "--before", id, "--dry-run")
+			if bad.build == "expires" {
+				m.run(0, "0 rooms changed|--only gone", "data", "restore", "hero", "--before", id, "--field", "Gold", "--yes")
+			}
 			m.repair(append(strings.Fields(bad.flags), "--before", id)...)
 		}
 	})
@@ -213,6 +218,23 @@ func TestKeptMeansTheDeployThatWasRolledBack(t *testing.T) {
 			m.repair("--field", "Gold", "--from", "kept")
 			m.play(player)
 		}
+	})
+}
+
+func TestRepeatedRestorePaysOnce(t *testing.T) {
+	forMishapsOn(t, []string{"SQLite"}, func(m *mishaps) {
+		m.play("ann", "refunded")
+		m.deploy("renames", inPlace)
+		m.visit("ann", "refunded")
+		m.deploy("good", inPlace)
+		restore := []string{"data", "restore", "hero", "--before", m.deployID("renames"), "--field", "Gold", "--keep-gains", "--yes"}
+		m.run(0, "1 room changed", "data", "set", "hero/refunded", "Gold", "100", "--yes")
+		m.run(0, "Gold: 0 -> 100|1 room changed", restore...)
+		m.run(0, "0 rooms changed", append(restore, "--force")...)
+		m.run(0, "1 room changed", "data", "undo", "hero/ann", "--yes")
+		m.run(0, "Gold: 0 -> 100|1 room changed", restore...)
+		m.run(0, "1 room changed", "data", "set", "hero/ann", "Gold", "0", "--yes") // as if she had spent it
+		m.run(0, "0 rooms changed|skipping hero/ann", restore...)
 	})
 }
 

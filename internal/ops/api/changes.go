@@ -43,6 +43,7 @@ type Change struct {
 
 	// Of a deploy.
 	Build       string             `json:"build,omitempty"`
+	Executable  string             `json:"executable,omitempty"`   // its platform, a dot and a hash; builds may share a version
 	Previous    string             `json:"previous,omitempty"`     // the build that it has replaced, if known
 	KeepSeconds map[string]float64 `json:"keep_seconds,omitempty"` // the retention of each of its kinds; 0 is forever
 	CopySeconds float64            `json:"copy_seconds,omitempty"` // the interval of scheduled copies; 0 without them

@@ -67,6 +67,14 @@ func About() string {
 // Build returns the program's version, shortened for gossip.
 func Build() string { return gossiped(Program()) }
 
+// Executable returns the platform of this program, a dot and a hash of its executable, or "" if that is unreadable.
+func Executable() string {
+	if hash := digest(executable()); hash != "" {
+		return runtime.GOOS + "-" + runtime.GOARCH + hash
+	}
+	return ""
+}
+
 // gossiped shortens a version to at most 48 bytes. It drops the middle, because the end distinguishes builds.
 func gossiped(version string) string {
 	if len(version) <= 48 {

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
@@ -25,7 +26,8 @@ func (h *Host) newKeeper() *repair.Keeper {
 	}
 	return repair.New(repair.Config{
 		Host:  keeperHost{cfg: cfg, build: build, clock: h.clock, table: h.table, health: h.Health},
-		Store: cfg.Store, Build: build, KeepFor: keepFor, Every: cfg.CopyEvery, Alone: cfg.Peers == nil, Log: h.log, Metrics: cfg.Metrics,
+		Store: cfg.Store, Build: build, Executable: version.Executable(), KeepFor: keepFor, Every: cfg.CopyEvery,
+		Alone: cfg.Peers == nil, Log: h.log, Metrics: cfg.Metrics,
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -35,7 +36,10 @@ func sameProgram(a, b api.Change) bool {
 			return false
 		}
 	}
-	return a.Build == b.Build && a.CopySeconds == b.CopySeconds
+	platformA, hashA, _ := strings.Cut(a.Executable, ".")
+	platformB, hashB, _ := strings.Cut(b.Executable, ".")
+	rebuilt := platformA == platformB && hashA != hashB
+	return !rebuilt && a.Build == b.Build && a.CopySeconds == b.CopySeconds
 }
 
 // deploysBeside returns the deploys that share a kind with c. The hosts of other kinds are deployed independently.
@@ -59,7 +63,7 @@ func deploysOf(kind string, all []api.Change) []api.Change {
 // newDeploy returns the record for a host that starts, and whether the store lacks it.
 func (k *Keeper) newDeploy(all []api.Change) (c api.Change, isNew bool) {
 	c = api.Change{Time: k.now(), Action: api.ActionDeploy, Build: k.cfg.Build, CopySeconds: k.cfg.Every.Seconds(),
-		KeepSeconds: map[string]float64{}}
+		Executable: k.cfg.Executable, KeepSeconds: map[string]float64{}}
 	for kind, keep := range k.cfg.KeepFor {
 		c.KeepSeconds[kind] = keep.Seconds()
 	}

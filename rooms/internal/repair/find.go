@@ -129,7 +129,7 @@ func namesOf(listed []snapshot.Entry) []wire.RoomID {
 // untouched reports whether the listing alone rules a room out, as it does for most of a large store.
 func (s *search) untouched(e snapshot.Entry) bool {
 	if s.target != nil {
-		return !claimedSince(e, s.target.Time)
+		return !claimedSince(e, s.target.since)
 	}
 	return e.Holder == lease.Idle && !claimedSince(e, s.order.Since)
 }
@@ -160,6 +160,9 @@ type target struct {
 	// ids has its ID. A bad build is bad whenever it runs, so for a deploy it also has the later ones of the same program.
 	ids      map[string]bool
 	restores map[string]string // the field of each restore that has taken it back already, by ID
+	edits    map[string]string // for a deploy, the field of each later command that has set one, by ID
+	undoes   map[string]string // by ID, the change that a later one takes back
+	since    time.Time         // of the first of ids
 }
 
 // targetOf looks up a change by its ID, or by api.FromKept.
@@ -175,17 +178,44 @@ func (k *Keeper) targetOf(ctx context.Context, id, kind string) (*target, error)
 	if i < 0 {
 		return nil, wire.Refuse(wire.CodeNoRoom, fmt.Sprintf("no change has the ID %.40q: limpet data changes lists them", id))
 	}
-	t := &target{Change: all[i], ids: map[string]bool{id: true}, restores: map[string]string{}}
-	t.Expired = k.expired(t.Change, all[i+1:])
-	for _, c := range all[i+1:] {
+	t := &target{Change: all[i], ids: map[string]bool{id: true}, restores: map[string]string{}, undoes: map[string]string{},
+		edits: map[string]string{}}
+	first := startOfRollout(t.Change, all[:i])
+	i = slices.IndexFunc(all, func(c api.Change) bool { return c.ID == first.ID })
+	t.since, t.Expired = first.Time, k.expired(first, all[i+1:])
+	for _, c := range all[i:] {
 		switch {
 		case t.IsDeploy() && sameProgram(t.Change, c):
 			t.ids[c.ID], t.Incomplete = true, t.Incomplete || c.Incomplete
 		case c.Action == api.ActionRestore && t.ids[c.Before]:
 			t.restores[c.ID] = c.Field
+		case c.Before != "":
+			t.undoes[c.ID] = c.Before
+		case t.IsDeploy() && c.Field != "":
+			t.edits[c.ID] = c.Field
 		}
 	}
 	return t, nil
+}
+
+// startOfRollout returns the first record of the rollout that c belongs to. An old host that restarts in the middle of one
+// splits it with a record of its own, which never finishes.
+func startOfRollout(c api.Change, earlier []api.Change) api.Change {
+	deploys := deploysBeside(c, earlier)
+	for n := len(deploys); n >= 2 && deploys[n-1].Finished.IsZero() && sameProgram(c, deploys[n-2]); n -= 2 {
+		c = deploys[n-2]
+	}
+	return c
+}
+
+// undone reports whether one of a room's later edits has taken a change back, and was not undone itself.
+func (t *target) undone(id string, later []entry) bool {
+	for i, e := range later {
+		if t.undoes[e.Change] == id && !t.undone(e.Change, later[i+1:]) {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *target) owns(e entry) bool { return t.ids[e.Change] }
@@ -198,16 +228,23 @@ func (t *target) trace(r *api.RoomCopies, current wire.Incarnation, have []entry
 			r.Spans[len(r.Spans)-1].After, open = e.Key, false
 		}
 	}
-	for _, e := range have {
+	for i, e := range have {
 		field, restored := t.restores[e.Change]
+		if set, edited := t.edits[e.Change]; edited && len(r.Spans) > 0 && r.Ended == "" { // neither damage nor gains
+			field, restored = set, true
+		}
 		switch {
-		case restored:
+		case restored && !t.undone(e.Change, have[i+1:]):
 			r.Restored = append(r.Restored, api.Restored{Before: e.Key, Field: field})
 		case r.Ended != "": // later copies are of other rooms with this name
 		case e.Cause == api.CauseEnd:
 			endSpan(e)
-			if isBack := !r.Gone && e.incarnation == current; t.owns(e) && !isBack {
-				r.Ended = e.Key
+			switch isBack := !r.Gone && e.incarnation == current; {
+			case isBack:
+			case t.owns(e):
+				r.Ended, r.Restored = e.Key, nil
+			case t.IsDeploy(): // what it did to that room does not concern the next of this name
+				r.Spans = nil
 			}
 		case t.owns(e) && !open:
 			r.Spans, open = append(r.Spans, api.Span{Before: e.Key}), true

@@ -63,10 +63,11 @@ type Config struct {
 	Host  Host
 	Store snapshot.Store
 
-	// These three identify the deploy.
-	Build   string
-	KeepFor map[string]time.Duration // the retention of each kind that the program serves; 0 is forever
-	Every   time.Duration            // the interval of scheduled copies; 0 makes none
+	// These four identify the deploy.
+	Build      string
+	Executable string                   // see version.Executable
+	KeepFor    map[string]time.Duration // the retention of each kind that the program serves; 0 is forever
+	Every      time.Duration            // the interval of scheduled copies; 0 makes none
 
 	Alone   bool // the host is not part of a cluster
 	Log     zerolog.Logger

@@ -166,6 +166,29 @@ func TestSpansFollowARoomBetweenBuilds(t *testing.T) {
 	})
 }
 
+func TestOtherCodeUnderOneVersionIsADeploy(t *testing.T) {
+	inWorld(t, func(w *world) {
+		var k *Keeper
+		for _, executable := range []string{"amd64.a", "arm64.x", "amd64.a", "amd64.b"} {
+			k = w.host("v1", func(c *Config) { c.Executable = executable })
+		}
+		if all := w.changes(k); len(all) != 2 {
+			w.t.Errorf("the changes are %+v", all)
+		}
+	})
+}
+
+func TestRestartOfAnOldHostDoesNotSplitADeploy(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.host("v1")
+		w.mixed.Store(true)
+		w.must(w.start(w.host("v2"), "k/a", "early"))
+		w.host("v1")
+		k := w.host("v2")
+		w.want("the spans", w.spans(k, w.changes(k)[0].ID), "early-now")
+	})
+}
+
 func TestCostFollowsTheRoomsInUse(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for i := range 3 * findListed {
