@@ -49,7 +49,7 @@ func dataRoute[Q, A any](role opshttp.Role, name string, answer func(*server, co
 			}
 			a, err := answer(s, r.Context(), q)
 			if e, ok := errors.AsType[*wire.Error](err); ok {
-				err = plainError{e}
+				err = reason.With(plainError{e}, reason.Of(err))
 			}
 			return a, err
 		})
