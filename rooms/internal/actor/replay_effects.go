@@ -95,7 +95,7 @@ func (p replayer) run() error {
 		if err := p.step(&steps[i], followed); err != nil {
 			return fmt.Errorf("replay %s: %w", steps[i].Entry, err)
 		}
-		if k := steps[i].Kind; k != EntryResult && k != EntryEffects {
+		if k := steps[i].Kind; k != EntryResult && k != EntryEffects && k != EntryReserve {
 			event = steps[i].Entry
 		} else if steps[i].Tick > event.Tick {
 			event = Entry{Kind: EntryTick, Tick: steps[i].Tick - 1}
