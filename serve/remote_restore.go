@@ -1,8 +1,8 @@
 package serve
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -62,7 +62,7 @@ func (r *remoteRestore) run(ctx context.Context, operand string, dir datadir.Dir
 		return err
 	}
 	if r.list {
-		return r.printList(out)
+		return r.printList(ctx, out)
 	}
 	if r.repository.Key, err = r.readKey(); err != nil {
 		return err
@@ -108,9 +108,26 @@ func (r *remoteRestore) open(ctx context.Context, operand string) (err error) {
 
 func (r *remoteRestore) head() remotebackup.ID { return r.backups[len(r.backups)-1] }
 
-func (r *remoteRestore) printList(out io.Writer) error {
+// serverOf names the maker of a backup, or says why it cannot.
+func (r *remoteRestore) serverOf(ctx context.Context, id remotebackup.ID) string {
+	key, err := r.readKey()
+	if err != nil {
+		return fmt.Sprintf("server %d (its name needs a valid --backup-key)", id.Generation)
+	}
+	m, err := remotebackup.Repository{Bucket: r.repository.Bucket, Key: key}.Manifest(ctx, id)
+	if err != nil {
+		return fmt.Sprintf("server %d (its name is unreadable)", id.Generation)
+	}
+	return display.Printable(m.Server)
+}
+
+func (r *remoteRestore) printList(ctx context.Context, out io.Writer) error {
+	servers := map[int]string{} // by generation
 	for i, id := range r.backups {
-		line := backupTime(id)
+		if _, known := servers[id.Generation]; !known {
+			servers[id.Generation] = r.serverOf(ctx, id)
+		}
+		line := backupTime(id) + "  by " + servers[id.Generation]
 		if i > 0 && id.Generation != r.backups[i-1].Generation {
 			line += "  (the first after a restore or a takeover)"
 		}
@@ -160,6 +177,9 @@ func (r *remoteRestore) unpack(ctx context.Context, id remotebackup.ID, staging 
 	if err != nil {
 		return err
 	}
+	if m.Server != serverName(r.dir) {
+		r.notef("This backup was made by %s.", display.Printable(m.Server))
+	}
 	var names []string
 	for name := range m.Files {
 		if top, _, _ := strings.Cut(name, "/"); top == datadir.Secrets || top == datadir.Certificates || top == settingsDir {
@@ -200,26 +220,31 @@ func (r *remoteRestore) unpackSettings(staging datadir.Dir) error {
 		return os.RemoveAll(staging.Path(settingsDir))
 	}
 	s.Variables = append(s.Variables, setting("backup-to", string(r.from)))
-	text, err := json.MarshalIndent(s, "", "  ")
-	if err != nil {
-		return err
-	}
 	r.notef("serve and install now default to the backup's settings, and go on backing up to %s. If the old server still runs, as "+
 		"in a trial, add --backup-to off.", r.repository.Bucket)
-	return supervisor.WriteFile(staging.Path(settingsEntry), append(text, '\n'))
+	return s.write(staging)
 }
 
 func (r *remoteRestore) hasRun() bool { return !absent(r.dir.Path(datadir.StateFile)) }
 
 // unpackBuild downloads the backup's build, unless it is this executable. The data is worth restoring without it.
 func (r *remoteRestore) unpackBuild(ctx context.Context, m remotebackup.Manifest, staging datadir.Dir) error {
-	if own := hashFile(self); own != nil && buildID(own) == m.Files[buildEntry].Version {
+	version := cmp.Or(m.Files[buildEntry].Version, m.Pending[buildEntry])
+	if own := hashFile(self); own != nil && buildID(own) == version {
 		if !r.hasRun() {
 			r.notef("Start the server with %s install, or with serve.", r.app.program.Name)
 		}
 		return nil
 	}
-	err := r.repository.RestoreFiles(ctx, m, staging.Path(restoredBuildDir), []string{buildEntry})
+	m, err := r.repository.WithPending(ctx, m, r.backups)
+	if err != nil {
+		return err
+	}
+	if _, ok := m.Files[buildEntry]; !ok {
+		r.notef("The server ran another build than this one, %s, which had not been uploaded yet.", display.Printable(version))
+		return nil
+	}
+	err = r.repository.RestoreFiles(ctx, m, staging.Path(restoredBuildDir), []string{buildEntry})
 	if damage, ok := errors.AsType[*remotebackup.DamageError](err); ok {
 		r.notef("The server ran another build than this one, which is lost: %v", damage)
 		return nil

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/remotebackup"
+	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
@@ -126,6 +128,27 @@ func readSavedSettings(dir datadir.Dir) (s savedSettings, err error) {
 		return s, fmt.Errorf("read %s: %w", dir.Path(settingsEntry), err)
 	}
 	return s, nil
+}
+
+func (s savedSettings) write(dir datadir.Dir) error {
+	text, err := json.MarshalIndent(s, "", "  ")
+	if err != nil {
+		return err
+	}
+	return supervisor.WriteFile(dir.Path(settingsEntry), append(text, '\n'))
+}
+
+// forgetOtherDestination makes the destination of this run the restored default. A copy that has once run without the bucket
+// of its origin may be a trial, and must not return there unasked.
+func forgetOtherDestination(dir datadir.Dir, to destination) error {
+	s, err := readSavedSettings(dir)
+	current := setting("backup-to", cmp.Or(string(to), "off"))
+	if err != nil || slices.Contains(s.Variables, current) {
+		return err
+	}
+	s.Variables = slices.DeleteFunc(s.Variables, func(entry string) bool { return isSetting(entry, "backup-to") })
+	s.Variables = append(s.Variables, current)
+	return s.write(dir)
 }
 
 // inherit makes the settings that a restore has left the defaults, by setting the variables that are unset. It must

@@ -4,6 +4,7 @@ package serve
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,9 +12,12 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
+	"github.com/limpet-games/limpet/internal/bucket"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/remotebackup"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
@@ -72,5 +76,48 @@ func TestBackupFilesLackTheCredentialsOfTheBucket(t *testing.T) {
 	must(t, unpackBackup(t.Context(), &backup, unpacked))
 	if got, err := lastDestination(unpacked); !strings.HasPrefix(string(got), "s3://games/a?") || strings.Contains(string(got), "hidden") {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestTrialDoesNotReturnToTheRestoredDestination(t *testing.T) {
+	for _, trial := range []destination{"", "/mnt/trial"} {
+		t.Setenv(flags.EnvName("backup-to"), "") // to restore it afterwards
+		must(t, os.Unsetenv(flags.EnvName("backup-to")))
+		dir := datadir.Dir(t.TempDir())
+		must(t, os.Mkdir(dir.Path(settingsDir), 0o700))
+		must(t, savedSettings{Variables: []string{setting("backup-to", "/mnt/real")}}.write(dir))
+		must(t, forgetOtherDestination(dir, trial))
+		s, err := newSettings("serve", "")
+		must(t, err)
+		args := []string{"--data", string(dir)}
+		must(t, s.inherit(&app{name: "restore-test"}, args))
+		if _, ok := s.parse(args, cli.Streams{Out: io.Discard, Err: t.Output()}); !ok || s.backupTo != trial {
+			t.Errorf("the next start backs up to %q, want %q", s.backupTo, trial)
+		}
+	}
+}
+
+func TestListNamesTheServerOfEachBackup(t *testing.T) {
+	to := t.TempDir()
+	key, err := remotebackup.NewKey()
+	must(t, err)
+	for _, name := range []string{"ash", "elm"} {
+		dir := t.TempDir()
+		must(t, remotebackup.TakeOver(dir))
+		u := remotebackup.NewUploader(remotebackup.Config{
+			Repository: remotebackup.Repository{Bucket: bucket.Dir(to), Key: key}, Server: name, Dir: dir, Every: time.Minute, Keep: time.Hour,
+			Files: func(context.Context) ([]remotebackup.File, error) { return nil, nil }, Lost: func() []string { return nil },
+		})
+		_, err := u.BackUp(t.Context())
+		u.Close()
+		must(t, err)
+	}
+	for given, want := range map[string][2]string{key.Text(): {"by ash", "by elm"}, "": {"by server 1", "by server 2"}} {
+		var out strings.Builder
+		r := remoteRestore{list: true, key: given}
+		must(t, r.run(t.Context(), to, datadir.Dir(t.TempDir()), &out))
+		if first, second, _ := strings.Cut(out.String(), "\n"); !strings.Contains(first, want[0]) || !strings.Contains(second, want[1]) {
+			t.Errorf("want %q in\n%s", want, &out)
+		}
 	}
 }

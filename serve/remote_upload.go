@@ -24,6 +24,11 @@ const buildEntry = "build"
 // newUploader returns the maker of the server's remote backups, or nil if it has none.
 func (srv *server) newUploader() (*remotebackup.Uploader, error) {
 	s, dir := srv.settings, srv.builds.dir
+	if s.inherited {
+		if err := forgetOtherDestination(dir, s.backupTo); err != nil {
+			return nil, err
+		}
+	}
 	if s.backupTo == "" {
 		return nil, nil
 	}
@@ -37,7 +42,8 @@ func (srv *server) newUploader() (*remotebackup.Uploader, error) {
 	saver := newSettingsSaver(s, srv.app.name, dir)
 	cfg := remotebackup.Config{
 		Repository: repository, Dir: dir.Path(remoteDir), Every: remotebackup.Interval, Keep: s.backups.Keep, Log: srv.log,
-		Files: func(ctx context.Context) ([]remotebackup.File, error) { return srv.filesToBackUp(ctx, saver) },
+		Server: serverName(dir),
+		Files:  func(ctx context.Context) ([]remotebackup.File, error) { return srv.filesToBackUp(ctx, saver) },
 	}
 	if s.backups.Every > 0 {
 		cfg.Every = min(cfg.Every, max(s.backups.Every, time.Second))
@@ -50,6 +56,15 @@ func (srv *server) newUploader() (*remotebackup.Uploader, error) {
 		cfg.Lost = func() []string { return srv.redisRooms.lost }
 	}
 	return remotebackup.NewUploader(cfg), nil
+}
+
+// serverName names this server in its backups.
+func serverName(dir datadir.Dir) string {
+	host, err := os.Hostname()
+	if err != nil {
+		host = "unknown"
+	}
+	return host + ":" + string(dir)
 }
 
 // runUploader makes remote backups until ctx is done, which is after the hosts have saved their rooms.
@@ -129,7 +144,7 @@ func (srv *server) filesToBackUp(ctx context.Context, saver *settingsSaver) ([]r
 	}
 	id := bs.linked(currentLink)
 	write := func(w io.Writer) error { return sendFile(w, bs.dir.Path(buildsDir, id, binDir, bs.name)) }
-	files = append(files, remotebackup.File{Name: buildEntry, Version: id, Write: write})
+	files = append(files, remotebackup.File{Name: buildEntry, Version: id, Write: write, Background: true})
 	if srv.redisRooms == nil {
 		return files, nil
 	}

@@ -68,8 +68,12 @@ func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) in
 // restore restores a file of limpet backup.
 func restore(ctx context.Context, backup io.Reader, dir datadir.Dir, out io.Writer) error {
 	return restoreWith(ctx, dir, out, func(staging datadir.Dir) error {
-		if err := unpackBackup(ctx, backup, staging); err != nil {
-			return err
+		err := unpackBackup(ctx, backup, staging)
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return errors.New("the file is truncated\nnothing was changed: copy it again, or restore another backup")
+		}
+		if err != nil {
+			return fmt.Errorf("%w\nnothing was changed", err)
 		}
 		return keepDestination(dir, staging)
 	})

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -70,6 +71,8 @@ func TestBadBackupChangesNothing(t *testing.T) {
 		before := contents(t, string(dir))
 		if err := restore(t.Context(), bytes.NewReader(backup), dir, io.Discard); err == nil {
 			t.Errorf("%s: restored", name)
+		} else if name == "truncated" && !strings.Contains(err.Error(), "truncated\nnothing was changed") {
+			t.Errorf("%s: %v", name, err)
 		}
 		if after := contents(t, string(dir)); !maps.Equal(before, after) {
 			t.Errorf("%s: the directory now has %v", name, after)

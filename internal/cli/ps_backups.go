@@ -43,12 +43,19 @@ func describeRemoteBackups(b *api.RemoteBackups) string {
 	switch {
 	case b == nil:
 		return "No backup leaves this machine: see --backup-to."
+	case b.Unlisted:
+		return "Last remote backup: unknown until " + b.To + " answers"
+	case b.AgeMS == nil && b.Count > 0:
+		return fmt.Sprintf("Last remote backup: none since this server started; %s has %d", b.To, b.Count)
 	case b.AgeMS == nil:
 		return "Last remote backup: none yet, to " + b.To
 	}
 	age := time.Duration(*b.AgeMS) * time.Millisecond
 	text := fmt.Sprintf("Last remote backup: %s ago, to %s; %d kept, back to %s ago, in %s", backupAge(age), b.To, b.Count,
 		backupAge(age+b.Last.Sub(b.Oldest)), display.Bytes(b.Bytes))
+	if len(b.Pending) > 0 {
+		text += "; still to upload: " + strings.Join(b.Pending, ", ")
+	}
 	if !b.RoomsCopied.IsZero() {
 		text += ". Its copy of the rooms in Redis is " + backupAge(max(0, age+b.Last.Sub(b.RoomsCopied))) + " old."
 	}

@@ -17,6 +17,8 @@ func TestPsShowsBackups(t *testing.T) {
 		},
 		"Last backup: none (scheduled backups are off)\n":                         {},
 		"Last backup: none yet (every 1m30s). The rooms are in Redis, and NOT in": {EveryMS: 90_000, WithoutRooms: true},
+		"unknown until s3://b answers":                                            {Remote: &api.RemoteBackups{To: "s3://b", Unlisted: true}},
+		"s3://b has 19":                                                           {Remote: &api.RemoteBackups{To: "s3://b", Count: 19}},
 	} {
 		var out strings.Builder
 		err := printPs(&out, verdict{}, api.Overview{Gateways: []api.NodeReport{{}, {Backups: b}}})

@@ -39,7 +39,8 @@ func runRepairStore(ctx context.Context, args []string, std Streams) int {
 	default:
 		next := "Nothing was lost."
 		if printDamage(std.Out, damage) > 0 {
-			next = "Start the hosts. Then return rooms to a backup with limpet data restore KIND/NAME --from FILE."
+			next = std.program.reword("Start the hosts. Then run limpet data restore KIND/NAME --from FILE, with a backup from before " +
+				"the damage: later ones lack the same data.")
 		}
 		_, err = fmt.Fprintf(std.Out, "repaired the store in %s; the damaged file is kept as %s\n%s\n", dir, kept, next)
 	}

@@ -22,9 +22,10 @@ type attempt struct {
 	next     ID               // the backup's position
 	objects  map[string]int64 // of the whole bucket; nil unless this attempt has surveyed it
 	chain    chain
-	cutAt    time.Time // the moment whose state the backup has
-	uploaded int64     // bytes, without a base
-	surveyed int64     // how many of those the last survey has counted
+	pending  map[string]string // see Manifest
+	cutAt    time.Time         // the moment whose state the backup has
+	uploaded int64             // bytes, without a base
+	surveyed int64             // how many of those the last survey has counted
 }
 
 // BackUp makes one backup. If the bucket has no base of the store, it waits until it has uploaded one.
@@ -40,6 +41,10 @@ func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
 		s := &u.status
 		u.fresh, s.Last, s.LastBytes, s.LastTookMS = a.cutAt, u.head.Time, a.uploaded, time.Since(began).Milliseconds()
 		s.Count, s.Bytes, s.Damaged = s.Count+1, s.Bytes+a.uploaded-a.surveyed, slices.Clone(a.chain.Damaged)
+		s.Pending = slices.Sorted(maps.Keys(a.pending))
+		if len(s.Pending) == 0 {
+			u.sendErr = nil
+		}
 		if s.Oldest.IsZero() {
 			s.Oldest = s.Last
 		}
@@ -63,7 +68,11 @@ func (a *attempt) readBucket(ctx context.Context) error {
 	if err := a.findPosition(ctx); err != nil {
 		return err
 	}
-	return a.recallFiles(ctx)
+	if err := a.recallFiles(ctx); err != nil {
+		return err
+	}
+	a.collectSent()
+	return nil
 }
 
 // findPosition reads the head, and fails unless this server may write its successor.
@@ -84,7 +93,7 @@ func (a *attempt) findPosition(ctx context.Context) (err error) {
 	var ok bool
 	if a.next, ok = a.claim.successor(a.head); !ok {
 		a.Close()
-		a.base = nil
+		a.base, a.sending = nil, nil
 		return fmt.Errorf("%w in %s, at %s", ErrOtherServer, a.cfg.Bucket, a.head.Time.Format(time.RFC3339))
 	}
 	return nil
@@ -124,13 +133,16 @@ func (a *attempt) survey(ctx context.Context) error {
 	if len(all) > 0 {
 		oldest, a.head = all[0], all[len(all)-1]
 	}
-	a.update(func() { a.status.Count, a.status.Bytes, a.status.Oldest = len(all), size, oldest.Time })
+	a.update(func() {
+		a.status.Count, a.status.Bytes, a.status.Oldest, a.status.Unlisted = len(all), size, oldest.Time, false
+	})
 	return nil
 }
 
 // recallFiles finds out which files need no upload.
 func (a *attempt) recallFiles(ctx context.Context) error {
 	if a.files == nil {
+		a.update(func() { a.status.Last = a.head.Time })
 		i, m, err := a.cfg.findManifest(ctx, backupsIn(a.objects), func(Manifest) bool { return true })
 		if err != nil {
 			return err
@@ -140,10 +152,10 @@ func (a *attempt) recallFiles(ctx context.Context) error {
 				return err
 			}
 		}
-		a.files = map[string]storedFile{}
+		a.files, a.remembered = map[string]storedFile{}, m.Remembered
 		if !a.beginsGeneration() { // the reason for the restore may be a damaged blob
 			maps.Copy(a.files, m.Files)
-			a.update(func() { a.status.Last, a.status.Damaged = a.head.Time, m.Damaged })
+			a.update(func() { a.status.Damaged = m.Damaged })
 		}
 	}
 	if a.objects != nil {
@@ -157,7 +169,7 @@ func (a *attempt) beginsGeneration() bool { return a.next.Generation != a.head.G
 // startPruning prunes once per period. It comes before the uploads, which fail while the bucket is full.
 func (a *attempt) startPruning() {
 	due := time.Since(a.prunedAt) >= a.retention.period() && !a.pruning.isRunning()
-	safe := a.objects != nil && a.base == nil // no manifest lists a new base yet
+	safe := a.objects != nil && a.base == nil && a.sending == nil // no manifest lists their blobs yet
 	if !due || !safe {
 		return
 	}
@@ -181,8 +193,14 @@ func (a *attempt) startPruning() {
 // uploadFiles uploads the files that have changed, and forgets those that are gone.
 func (a *attempt) uploadFiles(ctx context.Context, files []File) error {
 	current := map[string]storedFile{}
+	a.pending = map[string]string{}
 	for _, f := range files {
 		if stored, ok := a.files[f.Name]; !ok || stored.Version != f.Version {
+			if f.Background {
+				a.pending[f.Name] = f.Version
+				a.sendInBackground(f)
+				continue
+			}
 			b, err := a.upload(ctx, a.next, f.Write)
 			if err != nil {
 				return fmt.Errorf("back up %s: %w", f.Name, err)
@@ -218,7 +236,10 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 	if err := a.claim.write(a.cfg.Dir); err != nil {
 		return err
 	}
-	if err := a.cfg.putManifest(ctx, id, Manifest{Files: a.files, Layers: a.chain.Layers, Damaged: a.chain.Damaged}); err != nil {
+	m := Manifest{
+		Files: a.files, Layers: a.chain.Layers, Damaged: a.chain.Damaged, Server: a.cfg.Server, Pending: a.pending, Remembered: a.remembered,
+	}
+	if err := a.cfg.putManifest(ctx, id, m); err != nil {
 		return err
 	}
 	tookOver := a.beginsGeneration()

@@ -30,6 +30,11 @@ type Manifest struct {
 	Layers []blob                `json:"layers,omitempty"` // of the store, oldest first; none if the rooms are in Redis
 	// Damaged names some of what was unreadable in the store. The backup has an earlier state of it, or none.
 	Damaged []string `json:"damaged,omitempty"`
+	Server  string   `json:"server,omitempty"` // see Config
+	// Pending has the versions of the background files that had not arrived yet. See [Repository.WithPending].
+	Pending map[string]string `json:"pending,omitempty"`
+	// Remembered are recent versions of background files, newest first. They expire with the backups that have them in Files.
+	Remembered []fileVersion `json:"remembered,omitempty"`
 }
 
 type storedFile struct {

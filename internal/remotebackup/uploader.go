@@ -20,7 +20,9 @@ const (
 	// Interval is the usual time between two backups.
 	Interval = time.Minute
 	// StopTimeout limits the last backup before a stop, during which players may be waiting for a restart.
-	StopTimeout = 5 * time.Second
+	StopTimeout = 25 * time.Second
+	// briefStop is the limit if the bucket has been failing, and for the wait for a background file.
+	briefStop = 5 * time.Second
 	// minOverdue is the least age at which the last backup is too old.
 	minOverdue = 15 * time.Second
 )
@@ -28,8 +30,9 @@ const (
 // Config configures an Uploader.
 type Config struct {
 	Repository
-	Dir   string // an existing directory for the uploader's own files
-	Store string // the directory of the SQLite store, or "" if there is none
+	Server string // tells an operator who has made a backup
+	Dir    string // an existing directory for the uploader's own files
+	Store  string // the directory of the SQLite store, or "" if there is none
 	// Files returns what each backup includes beside the store.
 	Files func(context.Context) ([]File, error)
 	// Lost is required without Store. It names the rooms that were unreadable when Files last copied them.
@@ -45,11 +48,13 @@ type File struct {
 	Name    string // relative, with slashes
 	Version string // differs whenever the contents do
 	Write   func(io.Writer) error
+	// Background marks a large file that a restore can do without. No backup waits for it.
+	Background bool
 }
 
 // FileOf returns a file with the given contents.
 func FileOf(name string, data []byte) File {
-	return File{name, fmt.Sprintf("%x", sha256.Sum256(data)), func(w io.Writer) error {
+	return File{Name: name, Version: fmt.Sprintf("%x", sha256.Sum256(data)), Write: func(w io.Writer) error {
 		_, err := w.Write(data)
 		return err
 	}}
@@ -65,14 +70,16 @@ type Uploader struct {
 	untilSurvey int                   // backups
 	files       map[string]storedFile // known to be in the bucket; nil until the head has been read
 	base        *job[base]            // being uploaded, or waiting for its first backup
+	sending     *job[fileVersion]     // likewise, a background file
+	remembered  []fileVersion         // see Manifest
 	pruning     *job[struct{}]
 	pruner      pruner // belongs to that job
 	prunedAt    time.Time
 
-	mu                           sync.Mutex // guards the rest
-	status                       api.RemoteBackups
-	fresh                        time.Time // of the last backup, or of the start
-	backupErr, baseErr, pruneErr error
+	mu                                    sync.Mutex // guards the rest
+	status                                api.RemoteBackups
+	fresh                                 time.Time // of the last backup, or of the start
+	backupErr, baseErr, sendErr, pruneErr error
 }
 
 // NewUploader returns an Uploader. Call either Run, or BackUp and then Close.
@@ -80,7 +87,7 @@ func NewUploader(cfg Config) *Uploader {
 	r := retention{every: cfg.Every, keep: cfg.Keep}
 	return &Uploader{
 		cfg: cfg, retention: r, pruner: pruner{Repository: cfg.Repository, retention: r}, fresh: time.Now(),
-		status: api.RemoteBackups{To: cfg.Bucket.String(), EveryMS: cfg.Every.Milliseconds()},
+		status: api.RemoteBackups{To: cfg.Bucket.String(), EveryMS: cfg.Every.Milliseconds(), Unlisted: true},
 	}
 }
 
@@ -91,7 +98,7 @@ func (u *Uploader) Status() api.RemoteBackups {
 	s := u.status
 	s.Overdue = time.Since(u.fresh) > max(2*u.cfg.Every, minOverdue)
 	s.OtherServer = errors.Is(u.backupErr, ErrOtherServer)
-	for _, err := range []error{u.pruneErr, u.baseErr, u.backupErr} { // the last is the most urgent
+	for _, err := range []error{u.pruneErr, u.sendErr, u.baseErr, u.backupErr} { // the last is the most urgent
 		if err != nil {
 			s.Error = fmt.Sprintf("%.500s", err)
 		}
@@ -124,20 +131,49 @@ func (u *Uploader) Run(ctx context.Context) {
 				u.cfg.Log.Info().Stringer("to", u.cfg.Bucket).Stringer("every", u.cfg.Every).Msg("remote backups are up to date")
 			}
 			failures, announced = 0, true
-			retry.Sleep(ctx, u.cfg.Every-time.Since(began))
+			u.rest(ctx, began.Add(u.cfg.Every))
 		}
 	}
-	u.stopping.Store(true)
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), StopTimeout)
+	limit := StopTimeout
+	if failures > 0 && u.Status().Overdue {
+		limit = briefStop
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
-	if _, err := u.BackUp(last); err != nil {
+	u.finish(last)
+}
+
+// rest waits until the next backup is due, or a background file has arrived, which only a backup makes known.
+func (u *Uploader) rest(ctx context.Context, due time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, due)
+	defer cancel()
+	if !await(ctx, u.sending) {
+		<-ctx.Done()
+	}
+}
+
+// finish makes the last backup, and one more if a background file arrives soon after it.
+func (u *Uploader) finish(ctx context.Context) {
+	u.stopping.Store(true)
+	if _, err := u.BackUp(ctx); err != nil {
 		u.cfg.Log.Error().Err(err).Msg("the bucket lacks the last changes before this stop")
+		return
+	}
+	soon, cancel := context.WithTimeout(ctx, briefStop)
+	defer cancel()
+	var err error
+	if await(soon, u.sending) {
+		_, err = u.BackUp(ctx)
+	}
+	if pending := u.Status().Pending; len(pending) > 0 {
+		u.cfg.Log.Warn().Err(err).Strs("files", pending).Msg("the last remote backup is made, but some files are left to the next start")
 	}
 }
 
 // Close ends the work in the background.
 func (u *Uploader) Close() {
 	u.base.stop()
+	u.sending.stop()
 	u.pruning.stop()
 }
 

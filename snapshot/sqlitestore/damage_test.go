@@ -414,3 +414,27 @@ func TestArchiveMayHoldACorruptCheckpoint(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAndRepairAgreeOnACorruptCheckpoint(t *testing.T) {
+	sound, err := snapshot.Encode(snapshot.Header{Kind: "k"}, []byte("state"))
+	must(t, err)
+	corrupt := sound[:len(sound)-1]
+	for _, saves := range [][][]byte{{corrupt}, {corrupt, corrupt}, {sound, corrupt}} {
+		ctx, dir := t.Context(), t.TempDir()
+		s := mustOpen(t, dir)
+		s.write.spool.busy = func(int, int) bool { return false }
+		res, err := s.Claim(ctx, []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
+		must(t, err)
+		for i, data := range saves {
+			errs, err := s.Save(ctx, []snapshot.SaveRequest{{Claim: res[0].Claim, Seq: uint64(i + 1), Data: data}})
+			must(t, errors.Join(append(errs, err)...))
+		}
+		must(t, errors.Join(s.Verify(ctx), s.Shut()))
+		repaired, _, err := Repair(ctx, dir)
+		must(t, err)
+		checked, ok := errors.AsType[*DamageError](s.Damage())
+		if !ok || !slices.Equal(checked.Lost, repaired.Lost) || !slices.Equal(checked.Rewound, repaired.Rewound) {
+			t.Errorf("the check finds %v, and the repair %v", s.Damage(), repaired)
+		}
+	}
+}

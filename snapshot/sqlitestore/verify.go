@@ -76,7 +76,11 @@ func (s *Store) verifyRooms(ctx context.Context, proceed func() bool) error {
 						return err
 					}
 				case r.spooled: // a later checkpoint may replace these rows
-				case r.rewound || r.isCorrupt():
+				case r.isCorrupt():
+					if err := s.reportCorrupt(tx, room); err != nil {
+						return err
+					}
+				case r.rewound:
 					s.damage.rewound(room)
 				}
 				if err == nil && r.witness.behind(r.version()) {
@@ -97,6 +101,18 @@ func (s *Store) verifyRooms(ctx context.Context, proceed func() bool) error {
 		after = string(names[len(names)-1])
 	}
 	return ctx.Err()
+}
+
+// reportCorrupt records a room whose checkpoint is corrupt. It is lost unless the previous checkpoint is sound.
+func (s *Store) reportCorrupt(tx *conn, room wire.RoomID) error {
+	previous := row{name: room}
+	err := tx.QueryRow("SELECT prev FROM room WHERE name = ?", string(room)).Scan(&previous.data)
+	if err != nil && !isDamage(err) {
+		return err
+	}
+	lost := len(previous.data) == 0 || previous.isCorrupt()
+	s.damage.addRoom(room, lost, errDamaged)
+	return nil
 }
 
 func (s *Store) addWitnesses(ctx context.Context, rooms []wire.RoomID) error {

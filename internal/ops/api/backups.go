@@ -40,6 +40,8 @@ type RemoteBackups struct {
 	Bytes int64 `json:"bytes"`
 
 	Damaged     []string `json:"damaged,omitempty"`      // some of what cannot be read from the store
+	Pending     []string `json:"pending,omitempty"`      // files, such as the build, that the newest backup has not waited for
+	Unlisted    bool     `json:"unlisted,omitempty"`     // the bucket has not answered yet, so its backups are unknown
 	KeyUnsaved  bool     `json:"key_unsaved,omitempty"`  // nobody has asked for the key yet
 	OtherServer bool     `json:"other_server,omitempty"` // it has the bucket, so this one writes nothing
 	Overdue     bool     `json:"overdue,omitempty"`

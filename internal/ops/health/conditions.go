@@ -252,9 +252,9 @@ var (
 		Do: "limpet history shows the failures. The quarantine ends with another build, or after ten minutes."})
 	RoomsBroken = condition(byHosts, api.Critical, "rooms_broken", Condition{
 		Title: "Players request rooms that cannot run", Runbook: "LimpetRoomsBroken", Counts: "rooms",
-		byBuild: true, symptomOf: []*Condition{RoomsFailing, KindQuarantined},
-		Do: "The list of broken rooms shows why. If an upgrade caused it, roll back. Otherwise, limpet set-aside " +
-			"KIND/ROOM archives a room so that it starts from scratch."})
+		byBuild: true, symptomOf: []*Condition{RoomsFailing, KindQuarantined, StoreDamaged},
+		Do: "The list of broken rooms shows why. If stored data is damaged, restore the room from an earlier backup. " +
+			"If an upgrade caused it, roll back. As a last resort, limpet set-aside KIND/ROOM archives a room so that it starts from scratch."})
 )
 
 const raiseLimit = "As a stopgap, raise --checkpoint-bytes on all hosts."

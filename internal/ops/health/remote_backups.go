@@ -20,14 +20,18 @@ var (
 )
 
 func checkRemoteBackups(l *Findings, b *api.RemoteBackups) {
+	last := lastBackup(b.AgeMS)
+	if b.Unlisted {
+		last = "its backups could not be listed yet"
+	}
 	switch {
 	case b.OtherServer:
 		l.Found(BucketTaken, b.Error)
 		return
 	case b.Error != "":
-		l.Found(RemoteBackupsFail, b.Error+"; "+lastBackup(b.AgeMS))
+		l.Found(RemoteBackupsFail, b.Error+"; "+last)
 	case b.Overdue:
-		l.Found(RemoteBackupsFail, "the upload to "+b.To+" is slow; "+lastBackup(b.AgeMS))
+		l.Found(RemoteBackupsFail, "the upload to "+b.To+" is slow; "+last)
 	case len(b.Damaged) > 0:
 		l.Found(RemoteBackupsFail, "they lack the latest state of damaged data: "+strings.Join(b.Damaged[:min(len(b.Damaged), api.MaxNamed)], ", "))
 	}

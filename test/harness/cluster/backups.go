@@ -18,7 +18,8 @@ import (
 func AwaitRemoteBackup(ctx context.Context, data datadir.Dir, t time.Time) (api.RemoteBackups, error) {
 	for {
 		status, err := remoteBackups(data)
-		if err != nil || status.Last.After(t) {
+		complete := status.Last.After(t) && len(status.Pending) == 0
+		if err != nil || complete {
 			return status, err
 		}
 		if err := Sleep(ctx, 200*time.Millisecond); err != nil {
