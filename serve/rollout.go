@@ -310,7 +310,7 @@ func (r *rollout) undo(ctx context.Context, s *step) error {
 	r.out.printf("rolling %s back to build %s", h.Name, s.before.Version)
 	if _, silent := notReady(ctx, h.ops)["process"]; upgraded && !silent {
 		// Forced, because the next build may have added kinds. What counts is which build runs afterwards.
-		_ = r.inPlace(ctx, s, reloadRequest{Force: true, WatchFor: time.Nanosecond}, cli.Rollout{}, io.Discard)
+		_ = r.inPlace(ctx, s, reloadRequest{Force: true, Undo: true, WatchFor: time.Nanosecond}, cli.Rollout{}, io.Discard)
 	}
 	if runs(h, s.before) {
 		return awaitReady(ctx, h.ops, hostTimeout)

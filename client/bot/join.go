@@ -93,6 +93,9 @@ func (p *player) leave(ctx context.Context) (closed bool) {
 	told, ok := errors.AsType[*wire.Error](over)
 	closed = ok && told.Code == wire.CodeRoomClosed
 	confirmed := closed || (over == nil && p.room.Leave(ctx) == nil)
+	if p.abandon != nil {
+		p.abandon()
+	}
 	p.endMatch(stopped, time.Now(), confirmed, over == nil)
 	return closed
 }

@@ -307,3 +307,21 @@ func TestRequestsAndTransfersMatchKnownDelays(t *testing.T) {
 		}
 	})
 }
+
+func TestResponseAfterTheEndIsTimed(t *testing.T) {
+	for _, late := range []time.Duration{2500 * ms, 6000 * ms} { // the second outlasts leaveTimeout
+		var upstream atomic.Int64
+		d := delays{toGateway: func() time.Duration { return time.Duration(upstream.Load()) }}
+		r, _ := trial{d, "field", 1, 3 * time.Second}.run(t, func(me Player, _ *tally) {
+			upstream.Store(int64(late))
+			_, _ = me.Ask(1) // the test ends first
+		})
+		got := r.Total
+		if got.Requests.Count != 1 || math.Abs(got.Requests.Max-float64(late/ms)) > 100 || got.Errors > 0 || r.Waiting > 0 {
+			t.Errorf("delay %v: %+v", late, r)
+		}
+		if rate := float64(got.States) / got.Played; math.Abs(rate-20) > 1 {
+			t.Errorf("delay %v: %.1f states per second", late, rate)
+		}
+	}
+}

@@ -41,6 +41,8 @@ type player struct {
 	arrival *arrival
 
 	refusal error // error of the last attempt to play
+	// abandon stops waiting for the request that the end of the test has interrupted. It is nil if there is none.
+	abandon func()
 
 	mu       sync.Mutex
 	others   map[*client.Room]*player // from Join
@@ -112,6 +114,7 @@ func (p *player) Input(data any) {
 }
 
 func (p *player) Ask(data any) ([]byte, error) {
+	p.must(p.ctx.Err())
 	b := p.encode(data)
 	p.tally.count(&p.tally.last.Inputs)
 	asked, room := time.Now(), p.room.ID()
@@ -121,25 +124,55 @@ func (p *player) Ask(data any) ([]byte, error) {
 	p.silence.expect(asked)
 	p.meter.Asked(n, p.action(data, b), asked)
 	p.mu.Unlock()
-	answer, err := p.room.Request(p.ctx, b)
-	if p.ctx.Err() == nil || err == nil {
-		p.mu.Lock()
-		p.asked = time.Time{}
-		if p.silence.sent == n { // otherwise the bot is in another room by now
-			p.tally.silent(p.silence.hear(time.Now(), n))
+
+	// The request outlasts Play, so that a response which arrives while the bot leaves is timed like any other.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(p.ctx))
+	var answer []byte
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer cancel()
+		answer, err = p.room.Request(ctx, b)
+		p.endRequest(n, err)
+	}()
+	select {
+	case <-done:
+	case <-p.ctx.Done():
+		p.abandon = func() {
+			cancel()
+			<-done
 		}
-		p.mu.Unlock()
+		p.must(p.ctx.Err())
 	}
 	switch told, ok := errors.AsType[*wire.Error](err); {
 	case ok && told.Code == wire.CodeAnswerLost && p.room.ID() != room:
-		return nil, err // the bot was transferred before the request arrived, which is not a failure
+		// The bot was transferred before the request arrived, which is not a failure.
 	case !ok || told.Code != wire.CodeRefused:
 		p.must(err)
-	case told.Text == reason.TextRequestFailed:
+	}
+	return answer, err
+}
+
+// endRequest measures request n, which has just returned err.
+func (p *player) endRequest(n wire.Input, err error) {
+	told, ok := errors.AsType[*wire.Error](err)
+	refused := ok && told.Code == wire.CodeRefused
+	if refused && told.Text == reason.TextRequestFailed {
 		p.tally.fault(errRequestFailed)
 	}
-	p.tally.responded(p.arrival.before(time.Now()).Sub(asked))
-	return answer, err
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err == nil || refused {
+		p.tally.responded(p.arrival.before(now).Sub(p.asked))
+	} else if p.ctx.Err() != nil {
+		return // endMatch counts it
+	}
+	p.asked = time.Time{}
+	if p.silence.sent == n { // otherwise the bot is in another room by now
+		p.tally.silent(p.silence.hear(now, n))
+	}
 }
 
 func (p *player) Receive() []byte {

@@ -62,7 +62,7 @@ func (s *squad) run(ctx context.Context, tell func(botproto.Report)) {
 	s.follow(ctx, players, tell)
 	stop()
 	ended := time.Now()
-	all.Wait()
+	s.tally.withoutTraffic(all.Wait)
 	r := s.tally.reportAt(ended)
 	r.Done = true
 	tell(r)

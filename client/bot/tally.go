@@ -235,6 +235,20 @@ func (t *tally) settle() {
 	t.down.Store(0)
 }
 
+// withoutTraffic calls wait, and forgets the traffic during it. Rates are per second of the test, which the final wait for
+// responses is no part of. No report may be made meanwhile.
+func (t *tally) withoutTraffic(wait func()) {
+	t.mu.Lock()
+	states, messages, up, down := t.last.States, t.last.Messages, t.up.Load(), t.down.Load()
+	t.mu.Unlock()
+	wait()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.last.States, t.last.Messages = states, messages
+	t.up.Store(up)
+	t.down.Store(down)
+}
+
 // report returns the measurements since the last call.
 func (t *tally) report() botproto.Report { return t.reportAt(time.Now()) }
 

@@ -62,6 +62,11 @@ func printFailed(out io.Writer, room, done string, calls []api.FailedCall) error
 			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\n", c.ID, c.Method, display.Printable(c.Name), c.Since.Local().Format(time.DateTime), c.Failures,
 				c.Retry.Local().Format(time.TimeOnly))
 		}
+		for _, c := range calls {
+			if c.Unreadable != "" {
+				fmt.Fprintf(w, "%d waits for a build that can read it: %s\n", c.ID, display.Printable(c.Unreadable))
+			}
+		}
 	}
 	return w.Flush()
 }

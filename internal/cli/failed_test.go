@@ -23,6 +23,7 @@ func TestFailedListsRetriesAndDiscards(t *testing.T) {
 		asked  string
 	}{
 		{"k/a", 0, "7   Timer   daily\ufffd[2J", "GET /v1/failed 0"},
+		{"k/a", 0, "7 waits for a build that can read it: no place", "GET /v1/failed 0"},
 		{"k/a --json", 0, `"method": "Timer"`, "GET /v1/failed 0"},
 		{"k/healthy", 0, "k/healthy has no failed calls", "GET /v1/failed 0"},
 		{"k/a --retry 7", 0, "retrying 1 call of k/a", "POST /v1/failed/retry 7"},
@@ -39,7 +40,7 @@ func TestFailedListsRetriesAndDiscards(t *testing.T) {
 					asked = fmt.Sprint(r.Method, " ", r.URL.Path, " ", o.Call)
 					var a api.FailedCalls
 					if o.Room == "k/a" {
-						a.Calls = []api.FailedCall{{ID: 7, Method: "Timer", Name: "daily\x1b[2J", Failures: 3}}
+						a.Calls = []api.FailedCall{{ID: 7, Method: "Timer", Name: "daily\x1b[2J", Failures: 3, Unreadable: "no place"}}
 					}
 					opshttp.WriteJSON(w, http.StatusOK, a)
 				}))

@@ -73,8 +73,8 @@ func (o *restartFlags) order(ctx context.Context, name string, order api.Restart
 	s, err := admin.Restart.Call(ctx, &o.Client, api.RestartRequest{Host: name, RestartOrder: order})
 	switch plain := (api.RestartOrder{DryRun: order.DryRun, Force: order.Force}); {
 	case reason.Of(err) != reason.UnknownField || reflect.DeepEqual(order, plain):
-	case order.Accept != nil: // a node of release 0.10.0 knows the other fields
-		order.Accept = nil
+	case order.Accept != nil || order.RollsBack: // a node of release 0.10.0 knows the other fields
+		order.Accept, order.RollsBack = nil, false
 		return o.order(ctx, name, order)
 	case order.Undo:
 		err = errors.New("the contacted node runs an older build that cannot undo a rollout: choose a newer node with --ops")

@@ -20,7 +20,7 @@ func (o *rolloutFlags) upgrade(ctx context.Context, name string, out io.Writer) 
 			return api.RestartState{}, err
 		}
 	}
-	plan, order := o.plans[name], api.RestartOrder{Force: o.forces(name), Accept: o.accepted}
+	plan, order := o.plans[name], api.RestartOrder{Force: o.forces(name), Accept: o.accepted, RollsBack: o.rollsBack}
 	if onTrial(plan) {
 		order.Rollout = o.id
 	}

@@ -77,3 +77,49 @@ func TestPlanNamesWhatBreaksClients(t *testing.T) {
 			"response to Sell changes from integer to number")
 	}
 }
+
+func bank[In, Out any](t *testing.T) *description {
+	d, err := describeKinds(map[string]rooms.Kind{"bank": {
+		Name: "bank", New: func() rooms.Handler { return rooms.Base{} },
+		Routes: []rooms.Route{rooms.OnCommand(func(rooms.Base, rooms.Room, In) (out Out, _ error) { return out, nil })},
+	}})
+	if err != nil || len(d.Structs) > 0 {
+		t.Fatalf("error %v, structs for clients %v", err, d.Structs)
+	}
+	return &d
+}
+
+func TestPlanNamesWhatBreaksBackends(t *testing.T) {
+	type Grant struct {
+		Amount, Level          int32
+		Lines                  []struct{ Qty int }
+		Wider, Signed, Shorter uint16
+	}
+	shipped := bank[Grant, int](t)
+	check := func(next *description, want ...string) {
+		t.Helper()
+		if got := shipped.Breaks(&next.Program); !slices.Equal(got, want) {
+			t.Errorf("got  %q\nwant %q", got, want)
+		}
+	}
+	check(shipped)
+	type Give Grant
+	check(bank[Give, int](t), "kind bank: command Grant is removed; old clients that send it get an error")
+	{
+		type Grant struct {
+			Sum, Level uint64
+			Lines      []struct{ Count int }
+			Wider      int32
+			Signed     int16
+			Shorter    uint8
+		}
+		const rejected = "; what old clients send may be rejected or misread"
+		check(bank[Grant, string](t),
+			"kind bank: command Grant.Amount is removed; old clients send it instead of Sum",
+			"kind bank: command Grant.Level changes from int32 to uint64"+rejected,
+			"kind bank: command Grant.Lines.Qty is removed; old clients send it instead of Lines.Count",
+			"kind bank: command Grant.Signed changes from uint16 to int16"+rejected,
+			"kind bank: command Grant.Shorter changes from uint16 to uint8"+rejected,
+			"kind bank: response to command Grant changes from number to text; old clients may misread it")
+	}
+}

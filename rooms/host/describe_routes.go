@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
-// describeRoutes adds the join data, inputs, requests and responses of typed routes to d.
+// describeRoutes adds the join data, inputs, requests, commands and responses of typed routes to d.
 func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Structs) error {
 	for _, r := range routes {
 		r := route.Route(r)
@@ -20,6 +20,12 @@ func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Struct
 				return err
 			}
 			d.Join = &t
+		}
+		if r.Role() == route.Command && !r.Raw() {
+			if d.Commands == nil {
+				d.Commands = map[string]schema.Command{}
+			}
+			d.Commands[r.Name()] = describeCommand(in, out)
 		}
 		if r.Raw() || r.Role() != route.Input && r.Role() != route.Request {
 			continue
@@ -45,6 +51,20 @@ func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Struct
 		d.Responses[in.Name()] = response
 	}
 	return nil
+}
+
+// describeCommand describes the types of a command. One that has no description is unknown, and does not keep a host from starting.
+func describeCommand(in, out reflect.Type) schema.Command {
+	var structs schema.Structs
+	describe := func(of reflect.Type) schema.Type {
+		t, err := structs.JSONType(of)
+		if err != nil || of == reflect.TypeFor[[]byte]() {
+			return schema.Type{Form: schema.Unknown}
+		}
+		return t
+	}
+	data, response := describe(in), describe(out)
+	return schema.Command{Data: data, Response: response, Structs: structs.All}
 }
 
 // describeTells adds the types of rooms.Tell to d. Kind.Checked has accepted them.

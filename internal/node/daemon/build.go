@@ -29,7 +29,7 @@ func buildAfter(in *Inheritance, name string, now time.Time) *Build {
 		return in.Build
 	}
 	undone := in.Build.New && !in.Build.Inferred && in.Build.Previous == name
-	return &Build{Name: name, Since: now, Previous: in.Build.Name, New: !undone}
+	return &Build{Name: name, Since: now, Previous: in.Build.Name, New: !undone && !in.RollsBack}
 }
 
 // beside returns b for a process that has found another build on its peers.

@@ -29,3 +29,10 @@ func TestBuildIsNewOnANodeThatStartedDuringItsRollout(t *testing.T) {
 		t.Errorf("got %+v, want a new build after v1", b)
 	}
 }
+
+func TestRollbackIsNotNewOnANodeThatStartedWithTheUndoneBuild(t *testing.T) {
+	now := time.Now()
+	if b := buildAfter(&Inheritance{Build: buildAfter(nil, "v2", now), RollsBack: true}, "v1", now); b.New {
+		t.Errorf("got %+v", b)
+	}
+}

@@ -36,6 +36,8 @@ type Inheritance struct {
 	Kept map[string]json.RawMessage `json:"kept,omitempty"`
 	// Stopping is set if a stop signal arrived during the handover. The successor has to act on it.
 	Stopping bool `json:"stopping,omitempty"`
+	// RollsBack is set if the successor is known to be an earlier build.
+	RollsBack bool `json:"rolls_back,omitempty"`
 }
 
 // inherit returns the predecessor's inheritance, or nil on a fresh start.
@@ -132,6 +134,7 @@ const maxPeers = 32
 
 func (w *Wiring) inheritance(c *Cluster, parts any) (*Inheritance, error) {
 	in := &Inheritance{PID: os.Getpid(), Boot: c.boot, Gossip: c.Members.Addr(), Build: c.build.Load(), Kept: c.kept.encode()}
+	in.RollsBack = w.rollsBack
 	in.Stopping = w.stopSignals.stopped.Err() != nil
 	if in.Gossip == "" {
 		return in, errNoGossip

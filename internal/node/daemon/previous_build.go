@@ -11,7 +11,8 @@ import (
 
 // Target selects the program to which a process hands over. The zero value is the installed one.
 type Target struct {
-	Undo bool // the build that ran before the last change
+	Undo      bool // the build that ran before the last change
+	RollsBack bool // the installed program is an earlier build
 	// The other fields are the arguments of [undo.Keeper.Keep].
 	Build, Rollout string
 	KeepOlder      bool
@@ -60,6 +61,7 @@ func (w *Wiring) programOf(t Target) (string, error) {
 // PrepareHandover records the change of build that a handover to t makes, and returns the path for [Wiring.Exec]. It
 // copies a file, so call it before pausing anything. A full disk does not prevent a handover.
 func (w *Wiring) PrepareHandover(t Target) (string, error) {
+	w.rollsBack = t.RollsBack
 	if !t.Undo {
 		if err := w.Builds.Keep(t.Build, t.Rollout, t.KeepOlder); err != nil {
 			w.Log.Warn().Err(err).Msg("cannot keep this build: limpet rollout --undo will not return to it")

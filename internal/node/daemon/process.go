@@ -56,6 +56,7 @@ type Wiring struct {
 	opsAddr      string
 	closers      []func() error
 	checks       []func(trial *Wiring) error // run before a handover
+	rollsBack    bool                        // of the Target of the handover that was prepared last
 	hurry        chan struct{}               // nil unless a part has called Hurry
 	hurried      bool
 	stopSignals  *stopSignals

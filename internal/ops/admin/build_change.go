@@ -13,7 +13,7 @@ import (
 
 // TargetOf returns the program that a restart command selects.
 func TargetOf(o api.RestartOrder) daemon.Target {
-	return daemon.Target{Undo: o.Undo, Rollout: o.Rollout, KeepOlder: o.KeepOlder}
+	return daemon.Target{Undo: o.Undo, RollsBack: o.RollsBack, Rollout: o.Rollout, KeepOlder: o.KeepOlder}
 }
 
 // ChangeOf returns the change that led to a node's build, or nil if the node has no record of one.

@@ -23,6 +23,8 @@ type RestartOrder struct {
 	KeepOlder bool `json:"keep_older,omitempty"`
 	// Accept names the findings that are intended. In those, the next program is not compared with this one.
 	Accept []string `json:"accept,omitempty"`
+	// RollsBack says that the installed program is an earlier build, so problems are not blamed on it as on a new one.
+	RollsBack bool `json:"rolls_back,omitempty"`
 }
 
 // Confirmed lists the kinds whose rooms are saved in their new state version from now on.

@@ -40,6 +40,8 @@ type FailedCall struct {
 	Since    time.Time `json:"since"`
 	Failures int       `json:"failures"` // 0 if it is kept without a try, because others have just failed
 	Retry    time.Time `json:"retry"`
+	// Unreadable says why the call waits for another build, if it does.
+	Unreadable string `json:"unreadable,omitempty"`
 }
 
 // RoomAnswer describes a room's current state and its recent activations.

@@ -44,7 +44,7 @@ func (p *Program) JSONBreaks(kind string, next *Program) (lines []string) {
 		lines = append(lines, "kind "+kind+": rooms no longer take inputs; those of old clients are rejected")
 	}
 	for _, f := range []flow{sent, received} {
-		c := newComparison(p, next, f)
+		c := newComparison(p.Structs, next.Structs, f)
 		now, then := p.jsonTypes(kind, f), next.jsonTypes(kind, f)
 		for _, name := range slices.Sorted(maps.Keys(now)) {
 			for _, text := range c.breaks(name, now[name], then[name]) {
@@ -52,7 +52,22 @@ func (p *Program) JSONBreaks(kind string, next *Program) (lines []string) {
 			}
 		}
 	}
+	commands := p.Data[kind].Commands
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		for _, text := range commands[name].breaks("command "+name, next.Data[kind].Commands[name]) {
+			lines = append(lines, "kind "+kind+": "+text)
+		}
+	}
 	return lines
+}
+
+// breaks describes the changes of a command and its response. next is zero if the command is removed.
+func (c Command) breaks(name string, next Command) []string {
+	lines := newComparison(c.Structs, next.Structs, sent).breaks(name, c.Data, next.Data)
+	if next.Data.Form == "" {
+		return lines
+	}
+	return append(lines, newComparison(c.Structs, next.Structs, received).breaks("response to "+name, c.Response, next.Response)...)
 }
 
 const joinData = "join data"
@@ -64,15 +79,19 @@ func (c *comparison) breaks(name string, a, b Type) (lines []string) {
 		changes = c.compare(a, b)
 	}
 	ifRemoved, ifChanged := "what old clients send in it is ignored", "what old clients send may be rejected or misread"
-	switch added := Lacks(Paths(a, c.now), Paths(b, c.next)); {
+	var added []string
+	switch {
 	case c.flow == received:
 		ifRemoved, ifChanged = "old clients lose it", "old clients may misread it"
 	case b.Form == "" && name != joinData:
 		ifRemoved = "old clients that send it get an error"
-	case len(added) > 0:
-		ifRemoved = "old clients send it instead of " + PathName(strings.Join(added, " or "))
+	default:
+		added = Lacks(Paths(a, c.now), Paths(b, c.next))
 	}
 	for _, change := range changes {
+		if len(added) > 0 {
+			ifRemoved = "old clients send it instead of " + Replacements(change.Field, added)
+		}
 		lines = append(lines, change.describe(strings.TrimSuffix(name+"."+change.Field, "."), ifRemoved, ifChanged))
 	}
 	return lines

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -27,7 +28,7 @@ func (p *Program) SharedChanges(kind string, next *Program) []Change {
 	case then == nil:
 		return []Change{{Was: now.String()}}
 	}
-	return newComparison(p, next, shared).compare(*now, *then)
+	return newComparison(p.Structs, next.Structs, shared).compare(*now, *then)
 }
 
 func (p *Program) shared(kind string) *Type {
@@ -46,8 +47,8 @@ const (
 	sent                 // JSON, from clients
 )
 
-func newComparison(now, next *Program, f flow) *comparison {
-	return &comparison{flow: f, now: now.Structs, next: next.Structs, known: map[[2]string][]Change{}}
+func newComparison(now, next map[string]*Struct, f flow) *comparison {
+	return &comparison{flow: f, now: now, next: next, known: map[[2]string][]Change{}}
 }
 
 type comparison struct {
@@ -81,6 +82,9 @@ func (c *comparison) compare(a, b Type) []Change {
 	otherUnit := c.flow != shared && a.Note != b.Note // the notes of shared state also say who sees it
 	if losesFractions || otherUnit {
 		return []Change{{Was: a.detailed(), Is: b.detailed()}}
+	}
+	if c.flow == sent && b.narrows(a) { // clients have one type for all integers that they read
+		return []Change{{Was: a.integerName(), Is: b.integerName()}}
 	}
 	switch a.Form {
 	case List, Map, Record:
@@ -139,6 +143,25 @@ func (t Type) fields(structs map[string]*Struct) []Field {
 func (t Type) takesAny(f Form) bool {
 	anyObject := t.Form == Record && t.Of.Form == Unknown
 	return t.Form == Unknown || (anyObject && f == Object)
+}
+
+// narrows reports whether t is known to lack some values of the integer type old.
+func (t Type) narrows(old Type) bool {
+	switch {
+	case t.Bits == 0 || old.Bits == 0:
+		return false
+	case t.Unsigned == old.Unsigned:
+		return t.Bits < old.Bits
+	}
+	return t.Unsigned || t.Bits <= old.Bits
+}
+
+// integerName returns a name such as uint8.
+func (t Type) integerName() string {
+	if t.Unsigned {
+		return "uint" + strconv.Itoa(t.Bits)
+	}
+	return "int" + strconv.Itoa(t.Bits)
 }
 
 // detailed is like String, and also tells integers and units apart.

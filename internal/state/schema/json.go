@@ -86,10 +86,12 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	switch t.Kind() {
 	case reflect.Bool:
 		return Type{Form: Boolean}, nil
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
-		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr,
-		reflect.Float32, reflect.Float64:
-		return Type{Form: Number, Integer: isInteger(t)}, nil
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		return Type{Form: Number, Integer: true, Bits: t.Bits()}, nil
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
+		return Type{Form: Number, Integer: true, Bits: t.Bits(), Unsigned: true}, nil
+	case reflect.Float32, reflect.Float64:
+		return Type{Form: Number}, nil
 	case reflect.String:
 		return Type{Form: Text}, nil
 	case reflect.Interface:

@@ -34,8 +34,17 @@ type Kind struct {
 	NoInputs  bool            `json:"no_inputs,omitempty"` // rooms reject all inputs
 	PerUser   bool            `json:"per_user,omitempty"`
 
+	Commands map[string]Command `json:"commands,omitempty"` // typed ones, by name
+
 	Exposed []string  `json:"exposed,omitempty"` // warnings about shared fields that look private
 	Defined []Defined `json:"defined,omitempty"`
+}
+
+// Command describes a command of backends. It has its own structs, because those of the Program are published to clients.
+type Command struct {
+	Data     Type               `json:"data"`
+	Response Type               `json:"response"`
+	Structs  map[string]*Struct `json:"structs,omitempty"`
 }
 
 // Form is the JavaScript type of a value.
@@ -65,6 +74,9 @@ type Type struct {
 	Note   string  `json:"note,omitempty"` // additional information, such as a unit
 	// Integer is set if a number is always whole.
 	Integer bool `json:"integer,omitempty"`
+	// Bits and Unsigned give the range of an integer in JSON. Bits is 0 if that is unknown.
+	Bits     int  `json:"bits,omitempty"`
+	Unsigned bool `json:"unsigned,omitempty"`
 	// Wide is set if numbers beyond 2^53 are strings in JavaScript.
 	Wide bool `json:"wide,omitempty"`
 	// Texts holds the fields with constant string values, which distinguish this

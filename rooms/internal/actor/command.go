@@ -56,6 +56,9 @@ func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	case r.isPoison(c.poison()):
 		return commandFailed, commit.Promise{}
 	}
+	if err := r.checkFields(OnCommand, nil, c.Data); err != nil {
+		return Answer{Err: r.commandRefusal(err)}, commit.Promise{}
+	}
 	what := commandOnce
 	if c.Keyed {
 		what = commandKeyed

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -185,5 +186,27 @@ func TestClosedRoomRefusesOnceTheCloseIsDurable(t *testing.T) {
 	}
 	if r.Saved(start, r.Mark()); !r.commit.Durable(promise) {
 		t.Error("the refusal still waits after the save")
+	}
+}
+
+// renamedFields is a FieldChecker that rejects everything.
+type renamedFields struct{}
+
+func (renamedFields) Begin()                          {}
+func (renamedFields) End() bool                       { return true }
+func (renamedFields) Returned(Handler, string, error) {}
+
+func (renamedFields) CheckFields(Handler, []byte) (string, error) { return "", route.Error("renamed") }
+
+func TestOutdatedCommandIsRejectedUnlessItHasRun(t *testing.T) {
+	r := newClerk(t, rooms.Journal(), Config{})
+	r.Command(start, keyed(1, "a"))
+	r.cfg.Calls = renamedFields{}
+	if a, _ := r.Command(start, keyed(1, "a")); a.Err != nil {
+		t.Errorf("a retry: %v", a.Err)
+	}
+	a, _ := r.Command(start, keyed(2, "a"))
+	if calls := r.game.handler.(*clerk).state.Calls; a.Err == nil || a.Err.Text != "renamed" || calls != 1 {
+		t.Errorf("error %v after %d calls", a.Err, calls)
 	}
 }

@@ -198,10 +198,15 @@ func (f failedPart) awaitsBuild(c *failed.Call) bool {
 	if err != nil { // apply discards it
 		return false
 	}
-	switch v := r.checkReply(&d, false); {
-	case v.Action == compat.Hold:
+	v := r.checkReply(&d, false)
+	if lost := r.misfits(d.Shape, d.Sent); v.Action == compat.Read && len(lost) > 0 {
+		v = compat.Verdict{Action: compat.Reject, Why: lost.ofReplies().Error()}
+	}
+	c.Unreadable = clip(v.Why)
+	switch v.Action {
+	case compat.Hold:
 		r.failed.Hold(r.wall, c)
-	case v.Action == compat.Reject, len(r.misfits(d.Shape, d.Sent)) > 0:
+	case compat.Reject:
 		r.failed.Postpone(r.wall, c)
 	default:
 		return false

@@ -51,3 +51,16 @@ func TestReplyThatCannotBeKeptStaysWithItsTarget(t *testing.T) {
 		t.Error("the reply is not held")
 	}
 }
+
+func TestKeptOutcomeSaysWhyItWaits(t *testing.T) {
+	f := failedPart{roomOfBuild(t, 7)}
+	f.keep(Poison{}, delivery{Kind: callReply, SentBy: 8}, false)
+	c := f.r.FailedCalls().Calls[0]
+	if !f.awaitsBuild(c) || c.Unreadable != "no place" {
+		t.Errorf("under another build: %+v", c)
+	}
+	f.r.cfg.Builds = rejectingBuild(8)
+	if f.awaitsBuild(c) || c.Unreadable != "" {
+		t.Errorf("under its author: %+v", c)
+	}
+}

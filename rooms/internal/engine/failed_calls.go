@@ -68,7 +68,7 @@ func failedCalls(a *actor.Room) []api.FailedCall {
 	if s := a.FailedCalls(); s != nil {
 		for _, x := range s.Calls {
 			list = append(list, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
-				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC()})
+				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC(), Unreadable: x.Unreadable})
 		}
 	}
 	return list
@@ -122,8 +122,12 @@ func (t *Troubles) note(r *room) {
 	t.any.Store(true)
 	switch {
 	case calls != nil:
-		t.rooms.Put(id, trouble{text: fmt.Sprintf("%s: %s for %.80q", id, calls.Calls[0].Method, calls.Calls[0].Name), at: time.Now(),
-			incarnation: r.claim.Incarnation})
+		oldest := calls.Calls[0]
+		text := fmt.Sprintf("%s: %s for %.80q", id, oldest.Method, oldest.Name)
+		if oldest.Unreadable != "" {
+			text += " waits for a build that can read it"
+		}
+		t.rooms.Put(id, trouble{text: text, at: time.Now(), incarnation: r.claim.Incarnation})
 	case spins:
 		t.rooms.Put(id, trouble{spins: true, text: fmt.Sprintf("%s: timer %.80q", id, name), at: time.Now(),
 			incarnation: r.claim.Incarnation})

@@ -35,14 +35,15 @@ const (
 
 // Call is a call that waits for a retry. It is part of the checkpoint format.
 type Call struct {
-	ID       uint64 `cbor:"1,keyasint"`
-	Method   string `cbor:"2,keyasint"`
-	Name     string `cbor:"3,keyasint,omitempty"` // of the timer or the task, or the other room
-	Args     []byte `cbor:"4,keyasint,omitempty"`
-	Since    int64  `cbor:"5,keyasint"` // in Unix nanoseconds, like Due
-	Due      int64  `cbor:"6,keyasint"`
-	Failures int    `cbor:"7,keyasint,omitempty"` // 0 if it was kept without a try
-	Attempt  uint64 `cbor:"8,keyasint,omitempty"` // changes with each failure and build
+	ID         uint64 `cbor:"1,keyasint"`
+	Method     string `cbor:"2,keyasint"`
+	Name       string `cbor:"3,keyasint,omitempty"` // of the timer or the task, or the other room
+	Args       []byte `cbor:"4,keyasint,omitempty"`
+	Since      int64  `cbor:"5,keyasint"` // in Unix nanoseconds, like Due
+	Due        int64  `cbor:"6,keyasint"`
+	Failures   int    `cbor:"7,keyasint,omitempty"` // 0 if it was kept without a try
+	Attempt    uint64 `cbor:"8,keyasint,omitempty"` // changes with each failure and build
+	Unreadable string `cbor:"9,keyasint,omitempty"` // why it waits for another build, if it does
 
 	kept commit.Promise // must be durable before a retry, which may fail
 }
@@ -77,6 +78,7 @@ func New(s *Saved, build string, log *commit.Log) (*List, error) {
 		l.saved.Build = build
 		l.Retry(0)
 		for _, c := range l.saved.Calls {
+			c.Unreadable = ""
 			c.Attempt += xxhash.Sum64String(build)
 		}
 	}

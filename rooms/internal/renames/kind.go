@@ -18,7 +18,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
-// Kind checks what clients send to the rooms of one kind. It is safe for concurrent use.
+// Kind checks what clients and backends send to the rooms of one kind. It is safe for concurrent use.
 type Kind struct {
 	kind   *rooms.Kind
 	fields map[typeName][]string // of this build, as schema.Paths returns them; constant
@@ -41,11 +41,11 @@ func NewKind(k *rooms.Kind) *Kind {
 	var structs schema.Structs
 	for _, r := range k.Routes {
 		r := route.Route(r)
-		if !slices.Contains([]route.Role{route.Input, route.Request, route.Join}, r.Role()) {
+		if !slices.Contains([]route.Role{route.Input, route.Request, route.Join, route.Command}, r.Role()) {
 			continue
 		}
 		in, _ := r.Types()
-		t, _ := structs.JSONType(in) // a host does not start with a type that JSON cannot carry
+		t, _ := structs.JSONType(in) // a type that JSON cannot carry has no paths
 		if paths := schema.Paths(t, structs.All); len(paths) > 0 {
 			c.fields[c.nameOf(r)] = paths
 		}
@@ -102,7 +102,7 @@ func (k *Kind) Check(role route.Role, data []byte) (typ string, err error) {
 			name := strings.TrimPrefix(r.Name()+"."+schema.PathName(path), ".")
 			if route.HasData(valuesAt(sent, path)) && !slices.Contains(k.kind.Obsolete, name) {
 				return r.Name(), route.Error(fmt.Sprintf("%s belongs to another version of the game, and %s is missing: update the client",
-					name, schema.PathName(strings.Join(x.added, " or "))))
+					name, schema.Replacements(schema.PathName(path), x.added)))
 			}
 		}
 	}

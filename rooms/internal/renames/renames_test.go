@@ -11,10 +11,11 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// deploy starts a build whose inputs and joins have the type In.
+// deploy starts a build whose inputs, joins and commands have the type In.
 func deploy[In any](t *testing.T, store snapshot.Tables, obsolete ...string) *Kind {
 	handle := func(rooms.Base, rooms.Room, rooms.Member, In) error { return nil }
-	k := NewKind(&rooms.Kind{Name: "shop", Obsolete: obsolete, Routes: []rooms.Route{rooms.OnInput(handle), rooms.OnJoin(handle)}})
+	command := rooms.OnCommand(func(rooms.Base, rooms.Room, In) (int, error) { return 0, nil })
+	k := NewKind(&rooms.Kind{Name: "shop", Obsolete: obsolete, Routes: []rooms.Route{rooms.OnInput(handle), rooms.OnJoin(handle), command}})
 	if err := (History{Store: store, Kinds: []*Kind{k}}).sync(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -48,14 +49,15 @@ func TestOnlyRenamedFieldsAreRejected(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"Item":"oar","price":40`:        "Sell.Price belongs",
 		`"Pr\u0069ce":40`:                "Sell.Price belongs",
-		`"Lots":[{},{"a":{"Count":2}}]`:  "Sell.Lots.Count belongs",
+		`"Lots":[{},{"a":{"Count":2}}]`:  "Sell.Lots.Count belongs to another version of the game, and Lots.Amount is missing",
 		`"Price":0`:                      "<nil>",
 		`"Price":40,"ask":{"Gold":40}`:   "<nil>",
 		`"Item":"Price","sentAt":123`:    "<nil>",
 		`"Note":"obsolete"`:              "<nil>",
 		`"Extra":{"Color":"still read"}`: "<nil>",
 	} {
-		for role, data := range map[route.Role]string{route.Input: `{"type":"Sell",` + fields + "}", route.Join: "{" + fields + "}"} {
+		typed := `{"type":"Sell",` + fields + "}"
+		for role, data := range map[route.Role]string{route.Input: typed, route.Command: typed, route.Join: "{" + fields + "}"} {
 			if _, err := k.Check(role, []byte(data)); !strings.HasPrefix(fmt.Sprint(err), want) {
 				t.Errorf("%s: got %v, want %s", data, err, want)
 			}
@@ -70,7 +72,7 @@ func TestOnlyRenamedFieldsAreRejected(t *testing.T) {
 func TestOldestRecordsAreDeleted(t *testing.T) {
 	store, many := memstore.New(), &Kind{fields: map[typeName][]string{}}
 	deploy[struct{ First int }](t, store)
-	for i := range maxRecords - 2 {
+	for i := range maxRecords - 3 {
 		many.fields[typeName{Name: fmt.Sprint(i)}] = []string{"X"}
 	}
 	h := History{Store: store, Kinds: []*Kind{many}}
