@@ -49,6 +49,7 @@ type roomStarter interface {
 	prepare(k rooms.Kind, c snapshot.Claim, from startState, now time.Time) (prepared, error)
 	start(k rooms.Kind, g grant, p prepared, from startState, now time.Time) (*room, error)
 	addLive(r *room) bool
+	addSuccessor(r *room) bool
 }
 
 // failedForAll reports whether the activation failed for a reason other than its own settings or ticket.

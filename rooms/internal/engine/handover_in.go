@@ -387,7 +387,8 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 		r.save.SetDue(now.Add(f.kind.Durability.Interval()))
 		r.save.Postpone(now.Add(r.host.spread(f.id, staleSaveSpread)))
 	}
-	if !ho.starter.addLive(r) {
+	if !ho.starter.addSuccessor(r) {
+		r.discard()
 		return errors.New("host lost its lease during adoption")
 	}
 	fault.Point("adopt.resumed")

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -95,6 +96,26 @@ func TestRestartInPlaceKeepsMembersInputsAndOutputs(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAdoptionOutlastsItsLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newHandedOver(t, tallyKind())
+		slow, adopting := tallyKind(), false
+		slow.New = func() rooms.Handler {
+			if _, err := os.Stat(w.path); os.IsNotExist(err) && !adopting { // the host has opened the file
+				adopting = true
+				w.mem.endLease(snapshot.Holder(hostA + "/1"))
+				time.Sleep(2 * time.Second)
+			}
+			return tallyKind().New()
+		}
+		n := w.next(t, true, slow)
+		if rep, _ := n.Handover.Adoption(); rep.Shared != 1 || n.lease.Holder() == snapshot.Holder(hostA+"/1") {
+			t.Errorf("adoption under lease %s is %+v", n.lease.Holder(), rep)
+		}
+		w.resumes(t, string(n.cfg.Node), n.addr)
+	})
 }
 
 func TestRoomThatClosesDuringAHandoverIsNotRolledBack(t *testing.T) {
