@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -22,6 +23,7 @@ func TestHelpListsCommandsInGroups(t *testing.T) {
 }
 
 func TestHelpForEveryCommandAndSubcommand(t *testing.T) {
+	otherSubcommand := regexp.MustCompile(`\| *[a-z]`) // arguments are in capitals
 	var topics []string
 	for _, c := range limpet().Commands() {
 		topics = append(topics, c.Name)
@@ -35,7 +37,7 @@ func TestHelpForEveryCommandAndSubcommand(t *testing.T) {
 		status, out, errOut := say(append([]string{"help"}, words...)...)
 		_, usage, _ := strings.Cut(out, "\nUsage: ")
 		usage, _, _ = strings.Cut(usage, "\n")
-		if status != 0 || errOut != "" || !strings.Contains(usage, topic) || len(words) > 1 && strings.Contains(usage, "|") {
+		if status != 0 || errOut != "" || !strings.Contains(usage, topic) || len(words) > 1 && otherSubcommand.MatchString(usage) {
 			t.Errorf("help %s: status %d, usage %q, stderr %q", topic, status, usage, errOut)
 		}
 		if (cli.Command{Name: words[0]}).HasFlags() {

@@ -171,7 +171,7 @@ func (w *bazaar) restoreSign(r random, room, sign string) {
 func (w *bazaar) closeAndUndo(r random, all ...string) {
 	began := time.Now()
 	watch := func() {
-		if !w.s.rollbacks.noneSince(began) || w.s.history.storeWasFull(began) {
+		if !w.s.rollbacks.noneSince(began) || w.s.storeWasFull(began) {
 			w.mayLose.Store(true)
 		}
 	}

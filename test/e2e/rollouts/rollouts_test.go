@@ -95,7 +95,7 @@ func (s *server) killOldHost(from, to string) {
 	s.kill(1 - canary)
 	s.play()
 	s.crashInto(to)
-	<-ended // it has lost its server
+	s.t.Log("the reload that has lost its server:", <-ended)
 	s.play()
 	s.must(s.reload(from, "--force"))
 }
