@@ -28,13 +28,13 @@ const (
 func (o *outbox) beginOverflowLocked() {
 	if o.overflow == 0 {
 		o.overflow = frameOverhead
-		o.c.g.overflows.Add(frameOverhead)
+		o.c.g.conns.overflows.Add(frameOverhead)
 	}
 }
 
 // overflowLocked queues a frame beyond the outbox's limits. It returns false if an overflow limit is reached too.
 func (o *outbox) overflowLocked(f *frame) bool {
-	cost, all := len(f.b)+frameOverhead, &o.c.g.overflows
+	cost, all := len(f.b)+frameOverhead, &o.c.g.conns.overflows
 	if int(o.overflow)+cost > maxOverflow {
 		return false
 	}
@@ -52,7 +52,7 @@ func (o *outbox) overflowLocked(f *frame) bool {
 // endOverflowLocked restores the outbox's normal limits.
 func (o *outbox) endOverflowLocked() {
 	if o.overflow > 0 {
-		o.c.g.overflows.Add(-int64(o.overflow))
+		o.c.g.conns.overflows.Add(-int64(o.overflow))
 		o.overflow = 0
 		o.c.noteSync()
 	}

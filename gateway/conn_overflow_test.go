@@ -52,7 +52,7 @@ func TestLargeSyncArrivesAtTheClientsPace(t *testing.T) {
 						time.Sleep(200 * time.Millisecond)
 					}
 				}
-				until(t, "the memory is returned", func() bool { return n.overflows.Load() == 0 })
+				until(t, "the memory is returned", func() bool { return n.conns.overflows.Load() == 0 })
 				if behind := testutil.ToFloat64(n.metrics.behind); behind != 0 || n.Connections() != 1 {
 					t.Errorf("behind %v times, %d connections", behind, n.Connections())
 				}
@@ -90,7 +90,7 @@ func TestOverflowIsBounded(t *testing.T) {
 		t.Errorf("%d bytes wait for one socket", got)
 	}
 	p.conns[0].out.close()
-	if left := p.g.overflows.Swap(maxOverflows); left != 0 {
+	if left := p.g.conns.overflows.Swap(maxOverflows); left != 0 {
 		t.Errorf("%d bytes count for a closed socket", left)
 	}
 	if got := fill(&p.conns[1].out); got > p.g.limits.OutboxBytes {

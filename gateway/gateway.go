@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -47,8 +46,6 @@ type Gateway struct {
 	auth      authState
 	lag       lagWatch
 	versions  versionState
-
-	overflows atomic.Int64 // memory that outboxes use beyond their limits
 }
 
 // New creates a gateway and registers its handlers with the mesh. Call it before Mesh.Run.
