@@ -221,7 +221,7 @@ func (r *remoteRestore) unpackSettings(staging datadir.Dir) error {
 	}
 	s.Variables = append(s.Variables, setting("backup-to", string(r.from)))
 	r.notef("serve and install now default to the backup's settings, and go on backing up to %s. If the old server still runs, as "+
-		"in a trial, add --backup-to off.", r.repository.Bucket)
+		"in a trial, add --backup-to off --alert-url off --heartbeat-url off.", r.repository.Bucket)
 	return s.write(staging)
 }
 

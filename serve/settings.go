@@ -43,7 +43,7 @@ var gatewayFlags = []string{
 	"domain", "acme-email", "acme-directory", "acme-ca", "acme-profile", "acme-eab-file",
 	"listen-http", "tls-cert", "tls-key", "insecure-no-tls",
 	"trusted-proxies", "origins", "canonical-host", "cross-origin-isolation", "auth-keys", "auth-jwks", "auth-issuer", "auth-audience",
-	"auth-tickets", "max-connections", "max-cpu", "address-connections", "address-guests", "log-history",
+	"auth-tickets", "max-connections", "max-cpu", "address-connections", "address-guests", "log-history", "alert-url", "heartbeat-url",
 }
 
 const aboutSettings = "\n\nArguments after -- go to the room hosts. The environment goes to all children, so it can hold the " +

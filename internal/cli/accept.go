@@ -18,7 +18,7 @@ func AcceptFlag(f *flags.Set, a *judge.Accepted) {
 
 var (
 	plainWord = regexp.MustCompile(`^[\w./:,=+-]+$`)
-	secretURL = regexp.MustCompile(`://.*[@?]`)
+	secretURL = regexp.MustCompile(`://.*[@?]|^--?(alert|heartbeat)-url`)
 )
 
 // AdviseAccept adds to an error the command that accepts its findings, if it has any. command has the words of the one that failed.

@@ -25,6 +25,7 @@ func Operations(offline func(Command) Command) []Group {
 			row("history", "show recent cluster events", runHistory),
 			row("query", "query all live rooms", runQuery),
 			row("explain", "compare all nodes' views of a room", runExplain),
+			row("test-alert", "send a test message to the webhook for alerts", runTestAlert),
 			row("context", "save clusters by name, and switch between them", runContext),
 		}},
 		{"Manage players", []Command{

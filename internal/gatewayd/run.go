@@ -20,6 +20,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/alert"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/site/autotls"
@@ -30,6 +31,7 @@ import (
 type settings struct {
 	cluster daemon.ClusterFlags
 	ops     opshttp.Flags
+	alerts  alert.Flags
 	memory  daemon.MemoryFlags
 	log     daemon.LogFlags
 	auth    authFlags
@@ -71,6 +73,7 @@ func newFlags(s *settings) *flags.Set {
 	s.ioURing.register(f)
 	s.memory.Register(f)
 	s.ops.Register(f, "127.0.0.1:7412")
+	s.alerts.Register(f)
 	s.log.Register(f)
 	return f
 }
@@ -296,6 +299,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	backups := watchBackups(p)
 	admin.Serve(admin.Node{
 		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Believe: describeRoom(g, resolver),
+		Alerts: admin.Alerts{URLs: s.alerts, Transport: p.Transport(), Dir: s.cluster.HistoryDir, Public: site.own},
 		Check: func(l *health.Findings) {
 			s.checkHealth(l, g, verifier)
 			s.checkGate(l, cfg.Gate)

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/ops/alert"
 	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
@@ -20,6 +21,7 @@ import (
 type settings struct {
 	cluster daemon.ClusterFlags
 	ops     opshttp.Flags
+	alerts  alert.Flags
 	memory  daemon.MemoryFlags
 	log     daemon.LogFlags
 	store   storeFlags
@@ -76,6 +78,7 @@ func newFlags(program string, s *settings) *flags.Set {
 	f.Bool(&s.host.Patient, "debugger", "allow a debugger to attach and pause room code; set by limpet dev --debug")
 	s.isolate.register(f)
 	s.ops.Register(f, "127.0.0.1:7402")
+	s.alerts.Register(f)
 	s.log.Register(f)
 	return f
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
-	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// serveOperations registers this host's readiness checks and admin API. local is nil with Redis.
-func serveOperations(p *daemon.Wiring, local *sqlitestore.Store, h *engine.Host, cluster *daemon.Cluster, service *directory.Service,
+// serveOperations registers this host's readiness checks and admin API.
+func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, cluster *daemon.Cluster, service *directory.Service,
 	resolver *directory.Resolver, monitor *pressure.Monitor,
 	isolated *isolation, restart *restarter) {
+	local := s.store.local // nil with Redis
 	rules := access.New(access.Config{Cluster: cluster, Store: h.Tables(), Metrics: p.Metrics})
 	h.UseRules(rules.Admit)
 	p.Parts.Add("bans and maintenance", rules.Run)
@@ -45,6 +45,7 @@ func serveOperations(p *daemon.Wiring, local *sqlitestore.Store, h *engine.Host,
 		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Host: isolated.admin(commands{restart}), Rooms: resolver,
 		Members: h.Players, Data: h.Data, Tables: h.Tables(),
 		Access: rules, Pressure: monitor, Costs: h.Costs, Calls: h.Calls, Builds: p.Builds,
+		Alerts: admin.Alerts{URLs: s.alerts, Transport: p.Transport(), Dir: s.cluster.HistoryDir},
 		Check: func(l *health.Findings) {
 			if l.LocalStore = local != nil; l.LocalStore {
 				l.Wrong(health.StoreDamaged, local.Damage())

@@ -229,6 +229,7 @@ func (s *simulation) flags(p *process) []string {
 		"--name", n.name, "--gossip", n.ip + gossipPort, "--link", n.ip + linkPort, "--ops", n.ip + opsPort,
 		"--join", strings.Join(seeds, ","), "--cluster-key-file", s.files.clusterKey, "--ops-token-file", s.files.opsTokens,
 	}
+	flags = append(flags, s.alertFlags()...)
 	if n.host {
 		return append(flags, "--shared-memory", p.memory.link)
 	}

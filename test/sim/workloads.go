@@ -68,6 +68,7 @@ var workloadKinds = []workloadKind{
 	{"updates", newUpdates},
 	{"rules", newChangedRules},
 	{"formats", newChangedFormats},
+	{"alerts", newPager},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.

@@ -13,7 +13,7 @@ const hidden = "***"
 var (
 	urlScheme = regexp.MustCompile(`^[a-z][a-z0-9+.-]*$`)
 	urlHost   = regexp.MustCompile(`^([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
-	urlPath   = regexp.MustCompile(`^([0-9]*|\.well-known/[A-Za-z0-9._/-]+)$`)
+	urlPath   = regexp.MustCompile(`^([0-9]{0,3}|\.well-known/[A-Za-z0-9._/-]+)$`)
 	urlValue  = regexp.MustCompile(`^[A-Za-z0-9._-]*$`)
 
 	// openParameters are the URL query parameters that never hold a secret.

@@ -28,7 +28,7 @@ func (o *Server) guard(next http.Handler) http.Handler {
 	checked := crossOrigin.Handler(next)
 	dev := os.Getenv(flags.DevNodeVariable) != ""
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		anyName := !dev && (isProbe(r) || r.URL.Path == "/metrics")
+		anyName := !dev && (isProbe(r) || r.URL.Path == "/metrics" || r.URL.Path == "/metrics/all")
 		if !anyName && !o.hostAllowed(r.Host) {
 			o.reject(w, r, "host", http.StatusMisdirectedRequest, "host name is not listed in --ops-hosts")
 			return

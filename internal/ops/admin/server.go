@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/access"
+	"github.com/limpet-games/limpet/internal/ops/alert"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/backend"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
@@ -29,7 +30,8 @@ type Node struct {
 	Ops     *opshttp.Server
 	Metrics *metric.Registry
 
-	Parts *daemon.Parts
+	Parts  *daemon.Parts
+	Alerts Alerts
 
 	// Pressure measures the process. It may be nil.
 	Pressure *pressure.Monitor
@@ -73,6 +75,7 @@ type server struct {
 
 	recorder  *trend.Recorder
 	deletions *deletion.Queue // nil on gateways
+	alerts    *alert.Agent    // nil without URLs
 }
 
 func newServer(n Node) *server {
@@ -104,6 +107,9 @@ func (s *server) check(l *health.Findings) {
 		s.Check(l)
 	}
 	l.Wrong(health.DeletionOverdue, s.deletions.Overdue())
+	if s.alerts != nil {
+		l.Wrong(health.AlertsFail, s.alerts.Err())
+	}
 }
 
 // Serve registers the admin API, the backend API and the console on a node, and starts its health checks with its
@@ -112,6 +118,8 @@ func Serve(n Node) {
 	s := newServer(n)
 	n.Parts.AddFirst("health", s.watcher.Run)
 	n.Parts.AddFirst("trends", s.recorder.Run)
+	s.serveAlerts()
+	s.serveAllMetrics()
 	s.handleCommands()
 	s.handleReports()
 	s.handleExplain()

@@ -1,0 +1,52 @@
+package alert
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/limpet-games/limpet/internal/node/flags"
+)
+
+// Flags hold the URLs. They are secrets, which no error or log line may contain.
+type Flags struct {
+	webhook, heartbeat *url.URL // nil if not set
+}
+
+// Register adds --alert-url and --heartbeat-url.
+func (o *Flags) Register(f *flags.Set) {
+	f.String(new(string), "alert-url", "", "URL", "Slack, Discord or ntfy webhook that gets a message when a problem begins or ends; or off",
+		func(text string) (err error) {
+			o.webhook, err = parseURL(text)
+			if o.webhook != nil && formatOf(o.webhook) == nil {
+				return errors.New("want #slack, #discord or #ntfy at the end of the URL, or no #")
+			}
+			return err
+		})
+	f.String(new(string), "heartbeat-url", "", "URL", "requested every minute while players can play, for a service that notices silence; or off",
+		func(text string) (err error) {
+			o.heartbeat, err = parseURL(text)
+			return err
+		})
+}
+
+// IsSet reports whether there is a URL.
+func (o Flags) IsSet() bool { return o.webhook != nil || o.heartbeat != nil }
+
+// group identifies the URLs without revealing them. Nodes with other URLs have their own sender and ledger.
+func (o Flags) group() string {
+	sum := sha256.Sum256(fmt.Appendln(nil, o.webhook, o.heartbeat))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+func parseURL(text string) (*url.URL, error) {
+	if text == "" || text == "off" {
+		return nil, nil
+	}
+	u, err := url.Parse(text)
+	if err == nil && u.Hostname() != "" && (u.Scheme == "https" || u.Scheme == "http") {
+		return u, nil
+	}
+	return nil, fmt.Errorf("%s: want https://HOST/PATH, or off", flags.MaskURL(text))
+}

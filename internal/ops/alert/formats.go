@@ -1,0 +1,73 @@
+package alert
+
+import (
+	"encoding/json"
+	"mime"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/limpet-games/limpet/internal/sys/version"
+)
+
+// A format returns the body with which a service is sent a message, and completes the request's URL and header.
+type format func(message, *url.URL, http.Header) ([]byte, error)
+
+var (
+	discordPath = regexp.MustCompile(`^/api(/v\d+)?/webhooks/[^/]+/[^/]+`)
+	slackPath   = regexp.MustCompile(`^/services/[^/]+/[^/]+/[^/]+`)
+)
+
+// formatOf returns the format that a URL's fragment names, or nil for an unknown name. Without a fragment it goes by the
+// path, which stays the same behind a proxy.
+func formatOf(u *url.URL) format {
+	switch {
+	case u.Fragment != "":
+		return map[string]format{"slack": slack, "discord": discord, "ntfy": ntfy}[u.Fragment]
+	case discordPath.MatchString(u.Path):
+		return discord
+	case slackPath.MatchString(u.Path), u.Hostname() == "hooks.slack.com":
+		return slack
+	}
+	return ntfy
+}
+
+type object = map[string]any
+
+var slackEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+
+// slack shows the block, in which it parses neither markup nor links. It uses the text for push notifications.
+func slack(m message, _ *url.URL, h http.Header) ([]byte, error) {
+	h.Set("Content-Type", "application/json")
+	text := m.from + ": " + m.text
+	return json.Marshal(object{
+		"text": slackEscapes.Replace(text), "mrkdwn": false, "unfurl_links": false, "unfurl_media": false,
+		"blocks": []object{{"type": "section", "text": object{"type": "plain_text", "text": text, "emoji": false}}},
+	})
+}
+
+// discord has no plain text, so all that may come from players goes into a code block.
+func discord(m message, u *url.URL, h http.Header) ([]byte, error) {
+	const suppressEmbeds = 1 << 2
+	query := u.Query()
+	query.Set("wait", "true") // otherwise Discord reports success for a message that it then drops
+	u.RawQuery, u.Path = query.Encode(), strings.TrimSuffix(u.Path, "/slack")
+	h.Set("Content-Type", "application/json")
+	h.Set("User-Agent", "DiscordBot (https://github.com/limpet-games/limpet, "+version.Limpet+")") // the form that it requires
+	headline, rest, _ := strings.Cut(m.text, "\n")
+	return json.Marshal(object{
+		"content": m.from + ": " + headline + "\n```\n" + rest + "\n```", "flags": suppressEmbeds,
+		"allowed_mentions": object{"parse": []string{}},
+	})
+}
+
+// ntfy takes plain text, which suits other receivers too.
+func ntfy(m message, _ *url.URL, h http.Header) ([]byte, error) {
+	h.Set("Content-Type", "text/plain; charset=utf-8")
+	h.Set("X-Title", mime.BEncoding.Encode("UTF-8", m.from))
+	if m.urgent {
+		h.Set("X-Priority", "high")
+	}
+	return []byte(m.text), nil
+}
