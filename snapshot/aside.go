@@ -214,6 +214,8 @@ func revive(ctx context.Context, s Store, as wire.RoomID, o Origin, l LoadResult
 
 // reopen claims the name of an archived room again, and marks the room as incomplete. It reports done instead if an earlier
 // call of Unarchive has only failed to remove the archive.
+//
+// The room cannot start between any two of its writes: it is reserved until it has data, and marked from before then.
 func reopen(ctx context.Context, s Store, as wire.RoomID, o Origin, holder Holder, nonce Nonce) (c Claim, done bool, err error) {
 	l, err := loadOne(ctx, Unsealed(s), o.Room)
 	if err != nil && !errors.Is(err, ErrNoRoom) && !errors.Is(err, ErrMissing) {
@@ -239,7 +241,7 @@ func reopen(ctx context.Context, s Store, as wire.RoomID, o Origin, holder Holde
 		return c, true, nil
 	}
 	// The first claim takes the name and a new epoch. Only the second can choose the incarnation.
-	c, err = claimOne(ctx, s, ClaimRequest{Room: o.Room, Holder: holder, Nonce: nonce ^ 1<<40, Mode: wire.ModeCreate, Floor: o.Epoch})
+	c, err = claimOne(ctx, s, ClaimRequest{Room: o.Room, Holder: holder, Nonce: nonce ^ 1<<40, Mode: wire.ModeCreate, Floor: o.Epoch, Reserve: true})
 	if errors.As(err, new(*HeldError)) { // a host has tried to start a record without data, and will release it
 		err = ErrFenced
 	}

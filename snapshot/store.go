@@ -63,6 +63,9 @@ type ClaimRequest struct {
 	// not closed at Floor. Otherwise the result is ErrNoRoom if the incarnation has ended, or else ErrFenced. A retry
 	// with the same nonce and another holder passes the claim to that holder.
 	Restore bool
+	// Reserve is set, together with ModeCreate, by a caller that will store the room's data itself. Until then the store
+	// treats the room as lost, like an adopted incarnation with no data, so that nobody can start it empty.
+	Reserve bool
 	// Guard prevents a store that is not as the caller observed it, such as after a rollback, from granting the claim.
 	Guard Guard
 }

@@ -66,7 +66,7 @@ func (s *Store) claimBatch(ctx context.Context, reqs []snapshot.ClaimRequest, le
 	var probed, guarded bool
 	for i, t := range left {
 		r := reqs[t.index]
-		args := []any{string(r.Holder), uint64(r.Nonce), modeWord(r.Mode), uint64(r.Floor), uint64(r.Incarnation), t.proof, "",
+		args := []any{string(r.Holder), uint64(r.Nonce), modeWord(r), uint64(r.Floor), uint64(r.Incarnation), t.proof, "",
 			r.Restore, r.Guard.Beat, r.Guard.Server, uint64(r.Guard.Epoch), uint64(r.Guard.Unseen)}
 		for _, h := range ended {
 			args = append(args, string(h))
@@ -138,11 +138,14 @@ func (s *Store) claimable(ctx context.Context, held []attempt, errs *outcome) []
 	return again
 }
 
-func modeWord(m wire.Mode) string {
-	switch m {
+func modeWord(r snapshot.ClaimRequest) string {
+	switch r.Mode {
 	case wire.ModeJoin:
 		return "join"
 	case wire.ModeCreate:
+		if r.Reserve {
+			return "reserve"
+		}
 		return "create"
 	default:
 		return "either"

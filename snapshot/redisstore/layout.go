@@ -34,7 +34,7 @@ package redisstore
 //	data or blob               the checkpoint, up to 4 KiB, or the key of a larger one
 //	pdata or pblob             the previous checkpoint
 //	jbase, jlast               the last journal entry that the checkpoint covers, and the last entry
-//	owed                       1 if a live instance restored the claim after the store lost it
+//	owed                       1 if a live instance restored the claim after the store lost it, or it was reserved
 //	mended                     the epoch of the claim that set a corrupt checkpoint aside
 //	note, noted                the room's note
 //	closed                     set on a tombstone

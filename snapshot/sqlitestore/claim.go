@@ -78,7 +78,7 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	r.nonce, r.holder, r.created = int64(req.Nonce), string(req.Holder), fresh
 	if fresh {
 		r.incarnation, r.data, r.note, r.journal = int64(req.Incarnation), nil, nil, snapshot.Journal{}
-		r.owed = req.Incarnation > 0
+		r.owed = req.Incarnation > 0 || req.Reserve
 		if r.incarnation == 0 {
 			r.incarnation = r.epoch
 		}

@@ -64,7 +64,7 @@ func (c *Client) claim(q snapshot.ClaimRequest) (Room, error) {
 		epoch = q.Floor + 1
 	}
 	if fresh {
-		r = Room{Claim: snapshot.Claim{Room: q.Room, Incarnation: q.Incarnation}, reclaimed: q.Incarnation != 0}
+		r = Room{Claim: snapshot.Claim{Room: q.Room, Incarnation: q.Incarnation}, reclaimed: q.Incarnation != 0 || q.Reserve}
 		if q.Incarnation == 0 {
 			r.Claim.Incarnation = wire.Incarnation(epoch)
 		}

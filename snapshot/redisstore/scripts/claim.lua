@@ -1,6 +1,6 @@
 -- claim: take a room.
 -- KEYS 1 room, 2 journal, 3 the caller's beat, if it is to be checked
--- ARGV 1 holder, 2 nonce, 3 mode (join|create|either), 4 floor,
+-- ARGV 1 holder, 2 nonce, 3 mode (join|create|reserve|either), 4 floor,
 --      5 incarnation of a live copy or 0, 6 nonce whose holder is known to have
 --      ended or "", 7 "lost" if what is beside the room is, 8 "1" to restore,
 --      9 beat, 10 server, 11 epoch and 12 unseen incarnation of the guard,
@@ -16,6 +16,8 @@ local held, owner, closed, data, blob = r[3], r[5], r[6], r[7], r[8]
 local note = r[12] or ''
 local holder, nonce, mode, floor = ARGV[1], ARGV[2], ARGV[3], tonumber(ARGV[4])
 local wanted, restore = tonumber(ARGV[5]), ARGV[8] == '1'
+local reserve = mode == 'reserve'
+if reserve then mode = 'create' end
 local open = epoch > 0 and not closed
 
 local function number(n) return string.format('%.0f', n) end
@@ -85,7 +87,7 @@ end
 if alone and not whole(tonumber(base), tonumber(last)) then return {'APART'} end
 inc = wanted > 0 and wanted or epoch
 redis.call('HSET', KEYS[1], 'inc', number(inc), 'epoch', number(epoch), 'nonce', nonce, 'created', '1',
-	'holder', holder, 'seq', '0', 'owed', wanted > 0 and '1' or '0')
+	'holder', holder, 'seq', '0', 'owed', (wanted > 0 or reserve) and '1' or '0')
 redis.call('HDEL', KEYS[1], 'closed', 'data', 'blob', 'pdata', 'pblob', 'len', 'jbase', 'jlast', 'note', 'noted')
 redis.call('PERSIST', KEYS[1])
 drop(journal)
