@@ -110,11 +110,11 @@ E2E = $(GOTEST) -tags=integration,e2e -count=1
 # Packages that consist of real-process tests.
 PROCESSES = /test/integration|/test/e2e|/bench/smoke
 
-# What make test leaves to test-long: the limpet command with its bundler, serve, the benchmark and the tools of other
-# suites, which take long to compile; whole clusters, simulated or real; and the JavaScript client's hour of play.
+# What make test leaves to test-long and test-replay: the limpet command with its bundler, serve, the benchmark and the tools of
+# other suites, which take long to compile; whole clusters, simulated or real; and the JavaScript client's hour of play.
 LEFT_OUT = /(cmd/limpet|serve|internal/(cli|ship|site|supervisor)|bench|test)(/|$$)
 MAIN_PACKAGES = go list -e -find -tags=integration ./... | grep -Ev '$(LEFT_OUT)'
-OTHER_PACKAGES = go list -e -find -tags=integration ./... | grep -E '$(LEFT_OUT)'
+OTHER_PACKAGES = go list -e -find -tags=integration ./... | grep -E '$(LEFT_OUT)' | grep -v '/test/sim$$'
 BROWSER_TESTS = ^TestBrowserPlaysTheDemo$$
 JS_LONG = web/test/unit/heap.test.mjs
 JS_LINT = web/test/unit/lint.test.mjs web/test/unit/types.test.mjs
@@ -149,8 +149,9 @@ test-go: setup-quick
 
 test-long: setup-browser
 	tests=$$(test/shortened $$($(MAIN_PACKAGES))) && $(GOTEST) -tags=integration -count=1 -p=4 $$tests
-	$(GOTEST) -tags=integration -count=1 -p=4 -skip='$(BROWSER_TESTS)' ./test/sim $$($(OTHER_PACKAGES))
+	$(GOTEST) -tags=integration -count=1 -p=4 -skip='$(BROWSER_TESTS)' $$($(OTHER_PACKAGES))
 	$(GOTEST) -tags=integration -count=1 -run='$(BROWSER_TESTS)' ./test/integration
+	tests=$$(test/tagged integration ./test/sim) && $(GOTEST) -tags=integration -count=1 $$tests
 	$(NODE_TEST) $(JS_LONG)
 
 test-unit:
@@ -193,12 +194,16 @@ test-sim:
 test-sim-redis: setup-quick
 	$(E2E) -run='^TestRedis$$' ./test/sim
 
-# Unlike the simulation, this suite fails on a version of Go that the overlay does not know.
+# The simulation's fixed seeds and scripts run here, on a core each, so that a commit has the same result in every run.
+# Unlike make sim, this suite fails on a version of Go that the overlay does not know.
+SIMULATE = $(GOTESTSUM) --format=pkgname --raw-command -- \
+	go run cmd/test2json -t -p test/sim test/simulate -test.v=test2json -test.timeout=20m
 test-replay:
 	go run ./test/replay/overlay -o tmp/sim/replay.test ./test/replay
 	tmp/sim/replay.test -test.v -test.timeout=10m
 	$(GOTEST) -tags=replay -count=1 ./test/replay/overlay
-	LIMPET_SIM_SEED=1 LIMPET_SIM_SEEDS=2 LIMPET_SIM_TWICE=1 test/simulate -test.v -test.run='^Test(Simulation$$|Failure)'
+	LIMPET_SIM_SEED=1 LIMPET_SIM_SEEDS=2 LIMPET_SIM_TWICE=1 test/simulate -test.v -test.run='^TestSimulation$$'
+	printf '%s\n' -test.{run,skip}='^TestSimulation$$' | xargs -P2 -n1 $(SIMULATE)
 
 test-releases: setup-quick
 	test/releases
