@@ -13,7 +13,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/display"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 // changes lists all changes or those of a room, or the rooms that one change has touched.
@@ -104,10 +103,7 @@ func (d *dataCommand) listTouched(ctx context.Context, id string) error {
 func (d *dataCommand) eachCopies(ctx context.Context, o api.CopiesOrder, visit func(api.CopiesPage)) error {
 	seen := newNameSet() // Redis may list a room twice
 	for read, told := 0, time.Now(); ; {
-		page, err := admin.FindCopies.Call(ctx, &d.Client, o)
-		for n := 1; err != nil && o.After != "" && n < scanAttempts && retry.Sleep(ctx, time.Second); n++ {
-			page, err = admin.FindCopies.Call(ctx, &d.Client, o)
-		}
+		page, err := readPage(ctx, o.After, func() (api.CopiesPage, error) { return admin.FindCopies.Call(ctx, &d.Client, o) })
 		if err != nil {
 			return explainNoRecord(err)
 		}

@@ -37,10 +37,7 @@ func (d *dataCommand) scan(ctx context.Context, o api.ScanOrder, visit func([]ap
 	var unknown, failed []string
 	seen := newNameSet() // Redis may list a room twice
 	for told := time.Now(); ; {
-		page, err := admin.ScanStates.Call(ctx, &d.Client, o)
-		for n := 1; err != nil && o.After != "" && n < scanAttempts && retry.Sleep(ctx, time.Second); n++ {
-			page, err = admin.ScanStates.Call(ctx, &d.Client, o)
-		}
+		page, err := readPage(ctx, o.After, func() (api.ScanPage, error) { return admin.ScanStates.Call(ctx, &d.Client, o) })
 		if err != nil && o.After != "" {
 			return fmt.Errorf("incomplete after %s: %w", counted(scanned, "room"), err)
 		} else if err != nil {
@@ -167,5 +164,16 @@ func (d *dataCommand) export(ctx context.Context, operands []string) error {
 func (d *dataCommand) noteLost(s api.Exported) {
 	if len(s.Lost) > 0 {
 		d.notef("%s: left out, because the game's build has no place for it: %s", s.Room, strings.Join(s.Lost, ", "))
+	}
+}
+
+// readPage reads the page after a cursor. It retries all but the first, so that a long scan outlasts a failover.
+func readPage[P any](ctx context.Context, after string, read func() (P, error)) (P, error) {
+	for attempt := 1; ; attempt++ {
+		page, err := read()
+		mayRetry := after != "" && attempt < scanAttempts
+		if err == nil || !mayRetry || !retry.Sleep(ctx, time.Second) {
+			return page, err
+		}
 	}
 }

@@ -65,12 +65,13 @@ func (d *dataCommand) stateAt(ctx context.Context, o api.ExportOrder, at time.Ti
 		}
 	}
 	none := fmt.Errorf("%w is kept from that time", errNotInSource)
+	endedWithoutCopy := c.Gone && !c.Lost && !hasNext
 	switch {
 	case hasNext && !c.Copies[next].Saved.After(at):
 		o.Copy = c.Copies[next].Key
 	case next == 0 || c.Copies[next-1].Cause == api.CauseEnd:
 		return earlier{}, none
-	case c.Gone && !c.Lost && !hasNext && at.Sub(c.Copies[next-1].Time) > every: // it was short-lived, and had ended by then
+	case endedWithoutCopy && at.Sub(c.Copies[next-1].Time) > every: // it was short-lived, and had ended by then
 		return earlier{}, none
 	default:
 		o.Copy = c.Copies[next-1].Key

@@ -36,7 +36,7 @@ func Parse(raw string, getenv func(string) string) (Config, error) {
 		c.keyID, c.secret, c.token = getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN")
 	}
 	u, err := url.Parse(Scheme + rest)
-	if err != nil || u.Port() != "" || u.Fragment != "" || s3utils.CheckValidBucketName(u.Host) != nil {
+	if err != nil || !namesBucket(u) {
 		return c, errors.New("want s3://BUCKET/PATH, with ?endpoint=URL for a service other than Amazon's")
 	}
 	c.bucket, c.path = u.Host, strings.Trim(u.Path, "/")
@@ -104,4 +104,9 @@ func (c Config) URL() string {
 	}
 	path := strings.ReplaceAll((&url.URL{Path: "/" + c.path}).EscapedPath(), "@", "%40")
 	return Scheme + url.UserPassword(c.keyID, c.secret).String() + "@" + c.bucket + path + "?" + query.Encode()
+}
+
+// namesBucket reports whether the host of u is a bucket, and not a server's address.
+func namesBucket(u *url.URL) bool {
+	return u.Port() == "" && u.Fragment == "" && s3utils.CheckValidBucketName(u.Host) == nil
 }
