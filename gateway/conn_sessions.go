@@ -117,7 +117,7 @@ func (c *conn) detachAll() {
 	c.mu.Lock()
 	s, q := c.sessions, c.requests
 	if c.state == connPlaying {
-		c.g.cfg.Gate.Leave()
+		c.g.cfg.Gate.Leave(c.player())
 	}
 	c.sessions, c.requests, c.state = nil, nil, connClosed
 	c.mu.Unlock()

@@ -159,20 +159,28 @@ func (g *Gateway) closeTLSConns(ctx context.Context, spread time.Duration) int {
 // has just finished, it also waits until the inherited connections are being read.
 func (g *Gateway) endJoins(ctx context.Context) error {
 	none := func() bool { return g.admission.InFlight() == 0 && !g.inherited.waiting() }
+	g.cancelJoins((*request).waitsForPlaceLocked)
 	if await(ctx, g.cfg.timeouts.joins, none) {
 		return nil
 	}
-	for _, c := range g.conns.all() {
-		c.mu.Lock()
-		for q := c.requests; q != nil; q = q.next {
-			q.cancel()
-		}
-		c.mu.Unlock()
-	}
+	g.cancelJoins(func(*request) bool { return true })
 	if !await(ctx, g.cfg.timeouts.joinsCanceled, none) {
 		return errors.New("timed out waiting for joins in flight")
 	}
 	return nil
+}
+
+// cancelJoins cancels the requests that match. It calls match with their connection's mutex held.
+func (g *Gateway) cancelJoins(match func(*request) bool) {
+	for _, c := range g.conns.all() {
+		c.mu.Lock()
+		for q := c.requests; q != nil; q = q.next {
+			if match(q) {
+				q.cancel()
+			}
+		}
+		c.mu.Unlock()
+	}
 }
 
 // halt stops all accepting, reading and writing. Afterwards, all output received from hosts is either written or in the

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -31,7 +32,7 @@ func (q *request) limitNewcomers() *wire.Error {
 	case q.why != peer.WhyJoin:
 		c.playLocked()
 	default:
-		admitted, waits := gate.Try()
+		admitted, waits := gate.Try(c.player())
 		if q.waits = waits; admitted {
 			c.state = connPlaying
 		} else if !waits {
@@ -45,24 +46,39 @@ func (q *request) limitNewcomers() *wire.Error {
 func (c *conn) playLocked() {
 	if gate := c.g.cfg.Gate; gate != nil && c.state == connNew {
 		c.state = connPlaying
-		gate.Enter()
+		gate.Enter(c.player())
 	}
 }
 
 // awaitPlace waits until the connection is admitted. The join's timeout starts afterwards.
 func (q *request) awaitPlace(ctx context.Context) *wire.Error {
 	c, gate := q.c, q.c.g.cfg.Gate
-	admitted := gate.Wait(ctx)
+	admitted := gate.Wait(ctx, c.player())
 	q.began = time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case admitted && c.state != connNew: // another join was first, or the connection has closed
-		gate.Leave()
+		gate.Leave(c.player())
 	case admitted:
 		c.state = connPlaying
 	case c.state != connPlaying:
-		return errNoPlace()
+		e := errNoPlace()
+		if ctx.Err() == nil { // the wait has paced the retry, and no place is kept for the client until then
+			e.RetryMS = 250
+		}
+		return e
 	}
 	return nil
 }
+
+// player identifies the connection's player. It does not change after the hello.
+func (c *conn) player() overload.Player {
+	if c.id.User == "" {
+		return overload.User(string(c.instance[:]))
+	}
+	return overload.User(c.id.User)
+}
+
+// waitsForPlaceLocked reports whether the request is in the gate's line. The connection's mutex must be held.
+func (q *request) waitsForPlaceLocked() bool { return q.waits && q.c.state == connNew }

@@ -16,8 +16,9 @@ func (s *settings) newGate(p *daemon.Wiring, cluster *daemon.Cluster) *overload.
 		return nil
 	}
 	gate := overload.NewGate(read().Cores)
+	gate.Serve(cluster.Mesh)
 	meter := &overload.Meter{
-		Gate: gate, Limit: float64(s.maxCPU) / 100, Own: read, Call: cluster.Mesh.Call, View: cluster.Members.View,
+		Gate: gate, Self: cluster.Members.Self(), Limit: float64(s.maxCPU) / 100, Own: read, Call: cluster.Mesh.Call, View: cluster.Members.View,
 	}
 	p.Parts.Add("overload", meter.Run)
 	return gate
@@ -35,7 +36,7 @@ func (s *settings) checkGate(l *health.Findings, gate *overload.Gate) {
 	if time.Since(g.Rejected) >= fullFor {
 		return
 	}
-	detail := fmt.Sprintf("Limpet uses %.0f%% of the CPU with %d players; the limit is %d%%", g.Load*float64(s.maxCPU), g.Players, s.maxCPU)
+	detail := fmt.Sprintf("Limpet uses %.0f%% of the CPU, including steal time, with %d players; the limit is %d%%", g.Load*float64(s.maxCPU), g.Players, s.maxCPU)
 	if g.Starved {
 		detail = fmt.Sprintf("with %d players, Limpet waits for CPU time that other programs or the hypervisor take", g.Players)
 	}

@@ -15,18 +15,25 @@ func TestScriptedLaunchIsShed(t *testing.T) {
 		s.serveKindsOf(w)
 		var mu sync.Mutex
 		var playing []*tab
-		for n := range 540 {
+		var tabs [540]*tab
+		join := func(n int) {
+			tab, err := w.join(n)
+			if err != nil {
+				t.Errorf("player %d: %v", n, err)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			playing, tabs[n] = append(playing, tab), tab
+		}
+		for n := range len(tabs) {
 			time.Sleep(4 * time.Millisecond)
-			s.background.Go(func() {
-				tab, err := w.join(n)
-				if err != nil {
-					t.Errorf("player %d: %v", n, err)
-					return
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				playing = append(playing, tab)
-			})
+			s.background.Go(func() { join(n) })
+		}
+		inAmong := func(from, to int) int {
+			mu.Lock()
+			defer mu.Unlock()
+			return len(slices.DeleteFunc(slices.Clone(tabs[from:to]), func(tab *tab) bool { return tab == nil }))
 		}
 		in := func() []*tab {
 			mu.Lock()
@@ -44,6 +51,24 @@ func TestScriptedLaunchIsShed(t *testing.T) {
 			t.Errorf("%d players are in, and the problem is %s", n, mustJSON(s.problem("cpu_full")))
 		}
 
+		for n := range 10 { // their pages are reloaded, and reach either gateway
+			tabs[n].Close()
+			began := time.Now()
+			join(n)
+			if took := time.Since(began); took > 8*time.Second { // one retry
+				t.Errorf("player %d is back after %v", n, took)
+			}
+		}
+		for _, tab := range in()[:60] {
+			tab.Close()
+			time.Sleep(250 * time.Millisecond)
+		}
+		time.Sleep(10 * time.Second)
+		if early, late := inAmong(0, 360), inAmong(360, 540); early < len(first)+30 || late > 10 {
+			t.Errorf("%d of the first 360 players have got in, and %d of the last 180", early, late)
+		}
+		first = in()
+
 		s.current(s.gateways[0]).kill()
 		time.Sleep(10 * time.Second)
 		if slices.ContainsFunc(first, func(tab *tab) bool { return tab.over() != nil }) {
@@ -51,7 +76,7 @@ func TestScriptedLaunchIsShed(t *testing.T) {
 		}
 		s.start(s.gateways[0])
 
-		for left := 540; left > 120; left -= 60 {
+		for left := 480; left > 120; left -= 60 {
 			for _, tab := range in()[:60] {
 				tab.Close()
 			}

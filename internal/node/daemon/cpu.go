@@ -8,6 +8,8 @@ import (
 	"path"
 	"runtime"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/process"
@@ -22,10 +24,40 @@ func (w *Wiring) CPU() func() pressure.CPU {
 	if w.embedded {
 		return nil
 	}
-	pool, cores := cpuPool(os.DirFS("/"), runtime.NumCPU())
-	return func() pressure.CPU {
-		return pressure.CPU{Used: process.CPUTime(), Procs: float64(runtime.GOMAXPROCS(0)), Pool: pool, Cores: cores}
+	r := &cpuReader{root: os.DirFS("/")}
+	return func() pressure.CPU { return r.read(process.CPUTime()) }
+}
+
+const (
+	poolInterval     = 10 * time.Second       // between reads of the quota, which can change while a container runs
+	withheldInterval = 200 * time.Millisecond // at least, between reads of the kernel's counters; many gateways may ask
+)
+
+// cpuReader reads what the kernel knows about this process's CPUs. It is safe for concurrent use.
+type cpuReader struct {
+	root fs.FS
+
+	mu                 sync.Mutex
+	pool               string
+	cores              float64
+	withheld           withheld
+	poolAt, withheldAt time.Time
+}
+
+func (r *cpuReader) read(used time.Duration) pressure.CPU {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	if now.Sub(r.poolAt) >= poolInterval {
+		r.pool, r.cores = cpuPool(r.root, runtime.NumCPU())
+		r.poolAt = now
 	}
+	if now.Sub(r.withheldAt) >= withheldInterval {
+		r.withheld.update(r.root, used)
+		r.withheldAt = now
+	}
+	return pressure.CPU{Used: used, Queued: r.withheld.queued, Stolen: r.withheld.stolen,
+		Procs: float64(runtime.GOMAXPROCS(0)), Pool: r.pool, Cores: r.cores}
 }
 
 // Cores returns the number of CPUs that this process may use. A quota can make it a fraction.

@@ -6,7 +6,7 @@
 package overload
 
 import (
-	"container/list"
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -14,148 +14,169 @@ import (
 )
 
 const (
-	// window is the number of samples of which the best counts, so that a stall or a rollout does not lower the capacity.
-	window = 16
-	// fullAfter is the number of samples near the limit after which newcomers no longer wait for the next ones.
-	fullAfter = 4
-	nearLimit = 0.9
-
-	stepPerCore = 50 // players that an idle core takes before their cost is known
-	minCapacity = 32 // so few say nothing about what a player costs
-
 	maxWait    = 5 * time.Second
 	maxWaiting = 2048
 )
 
-// Sample is the state of the cluster's CPUs over the last second.
-type Sample struct {
-	Load    float64 // the use of the busiest part of the cluster; 1 at the limit
-	Cores   float64
-	Starved bool    // processes have had to wait for CPUs for seconds, whatever they use
-	Waiting float64 // how near they are to that, from 0 to 1
+// Gate limits the connections of a gateway that play. It is safe for concurrent use.
+//
+// A player who finds no place gets a ticket, which outlasts retries and reloads. A free place goes to the lowest ticket
+// among the calls of Wait, so none is kept empty for somebody who has given up. A player who comes back needs no free place.
+type Gate struct {
+	mu          sync.Mutex
+	capacity    capacity
+	players     int              // the sum of connections
+	connections map[Player]int32 // that play; no value is 0
+	away        memory[struct{}] // players whose last connection has closed, or who play at another gateway
+
+	tickets    memory[uint64]
+	lastTicket uint64
+	line       []*waiter // sorted by ticket; empty while there is a free place
+	strangers  []Player  // new ticket holders, about whom the other gateways have not been asked; at most maxWaiting
+	rejected   time.Time // when a newcomer last was
 }
 
-// Gate limits the players of a gateway. It is safe for concurrent use.
-type Gate struct {
-	mu        sync.Mutex
-	players   int
-	counted   [3]int     // players at the last samples, the latest first; their cost shows with a delay
-	loads     [5]float64 // likewise
-	estimates [window]int
-	next      int // index into estimates
-	busy      int // consecutive samples near the limit
-	last      Sample
-	waiting   list.List // of chan struct{}, each closed when it is admitted
-	rejected  time.Time // when a newcomer last was
+// waiter is a call of Wait.
+type waiter struct {
+	player   Player
+	ticket   uint64
+	admitted chan bool // receives one value, when the waiter leaves the line
 }
 
 // NewGate returns the gate of a gateway with so many cores.
 func NewGate(cores float64) *Gate {
-	g := new(Gate)
+	g := &Gate{connections: map[Player]int32{}}
 	g.Observe(Sample{Cores: cores})
 	return g
 }
 
-// Observe updates the capacity. It assumes that players cost as much as those so far, but fills only half of what is left,
-// because newcomers cost little at first. It at most doubles the players.
+// Observe updates the capacity.
 func (g *Gate) Observe(s Sample) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	players, mean := float64(min(g.players, slices.Min(g.counted[:]))), 0.0
-	shift(g.counted[:], g.players)
-	shift(g.loads[:], s.Load)
-	for _, load := range g.loads { // the best of many single samples would be too low
-		mean += load / float64(len(g.loads))
-	}
-	headroom := 1/max(s.Load, mean) - 1
-	// Beside a busy neighbor, the CPUs run out below the limit, and only the waits show how much is left.
-	headroom = min(headroom, min(headroom/2, 1)*(1-s.Waiting)*(1-s.Waiting))
-	g.estimates[g.next], g.next = int(players+headroom*(players+stepPerCore*s.Cores)), (g.next+1)%window
-	if s.Starved {
-		for i, e := range g.estimates {
-			g.estimates[i] = min(e, g.players)
-		}
-	}
-	if g.last, g.busy = s, g.busy+1; s.Load < nearLimit && !s.Starved {
-		g.busy = 0
-	}
+	g.capacity.observe(s, g.players)
+	g.away.expire()
+	g.tickets.expire()
 	g.admitLocked()
 }
-
-// shift makes v the first element of s, and drops the last.
-func shift[T any](s []T, v T) {
-	copy(s[1:], s)
-	s[0] = v
-}
-
-func (g *Gate) capacityLocked() int { return max(minCapacity, slices.Max(g.estimates[:])) }
 
 func (g *Gate) admitLocked() {
-	for n := g.capacityLocked(); g.players < n && g.waiting.Len() > 0; g.players++ {
-		close(g.waiting.Remove(g.waiting.Front()).(chan struct{}))
+	for len(g.line) > 0 && g.players < g.capacity.players() {
+		g.dismissLocked(0, true)
 	}
 }
 
-// Enter counts a player who must be admitted, such as one who resumes.
-func (g *Gate) Enter() {
+// dismissLocked ends the wait at position i of the line.
+func (g *Gate) dismissLocked(i int, admitted bool) {
+	w := g.line[i]
+	g.line = slices.Delete(g.line, i, i+1)
+	if admitted {
+		g.enterLocked(w.player)
+	}
+	w.admitted <- admitted
+}
+
+// Enter counts a connection that must be admitted, such as one that resumes.
+func (g *Gate) Enter(p Player) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.enterLocked(p)
+}
+
+func (g *Gate) enterLocked(p Player) {
 	g.players++
+	g.connections[p]++
+	g.away.forget(p)
+	g.tickets.forget(p)
 }
 
-// Leave frees a player's place. Near the limit it is filled only once the load shows it, because every gateway then does.
-func (g *Gate) Leave() {
+// Leave frees the place of a connection that was admitted.
+func (g *Gate) Leave(p Player) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.players--; g.busy > 0 {
-		for i := range g.estimates {
-			g.estimates[i]--
-		}
+	g.players--
+	g.connections[p]--
+	if g.connections[p] == 0 {
+		delete(g.connections, p)
+		g.away.put(p, struct{}{})
 	}
+	g.capacity.playerLeft()
 	g.admitLocked()
 }
 
-// Try admits a newcomer if there is a place. If not, wait reports whether there may soon be one; otherwise the newcomer is
-// rejected.
-func (g *Gate) Try() (admitted, wait bool) {
+// comesBackLocked reports whether p has just left, or may be replacing a connection whose end has not been noticed. That
+// gives nobody more than two connections.
+func (g *Gate) comesBackLocked(p Player) bool {
+	_, away := g.away.get(p)
+	return away || g.connections[p] == 1
+}
+
+// Try admits a connection if there is a place, or if its player comes back. If not, wait reports whether to call Wait;
+// otherwise the connection is rejected. That is so at a player's first attempt on a full gateway, to say so at once.
+func (g *Gate) Try(p Player) (admitted, wait bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch {
-	case g.players < g.capacityLocked():
-		g.players++
+	if g.players < g.capacity.players() || g.comesBackLocked(p) {
+		g.enterLocked(p)
 		return true, false
-	case g.busy < fullAfter && g.waiting.Len() < maxWaiting:
+	}
+	ticket, known := g.ticketLocked(p)
+	fitsInLine := len(g.line) < maxWaiting || ticket < g.line[len(g.line)-1].ticket
+	if fitsInLine && (known || g.capacity.mayGrow()) {
 		return false, true
 	}
 	g.rejected = time.Now()
 	return false, false
 }
 
-// Wait admits a newcomer in turn, and returns false if that takes more than 5 s or ctx is done first.
-func (g *Gate) Wait(ctx context.Context) (admitted bool) {
-	turn := make(chan struct{})
-	g.mu.Lock()
-	place := g.waiting.PushBack(turn)
-	g.admitLocked()
-	g.mu.Unlock()
-	late := time.NewTimer(maxWait)
-	defer late.Stop()
+// ticketLocked renews or issues the ticket of p.
+func (g *Gate) ticketLocked(p Player) (ticket uint64, known bool) {
+	ticket, known = g.tickets.get(p)
+	if !known {
+		g.lastTicket++
+		ticket = g.lastTicket
+		if len(g.strangers) < maxWaiting {
+			g.strangers = append(g.strangers, p)
+		}
+	}
+	g.tickets.put(p, ticket)
+	return ticket, known
+}
+
+// Wait admits a connection in turn. It returns false after 5 s, when ctx is done, or if earlier tickets fill the line.
+func (g *Gate) Wait(ctx context.Context, p Player) (admitted bool) {
+	w := g.enqueue(p)
+	waiting, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
 	select {
-	case <-turn:
-	case <-late.C:
-	case <-ctx.Done():
+	case admitted = <-w.admitted:
+		return admitted
+	case <-waiting.Done():
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	select {
-	case <-turn:
-		return true
-	default:
+	if i := slices.Index(g.line, w); i >= 0 {
+		g.dismissLocked(i, false)
+		if ctx.Err() == nil {
+			g.rejected = time.Now()
+		}
 	}
-	if g.waiting.Remove(place); ctx.Err() == nil {
+	return <-w.admitted
+}
+
+func (g *Gate) enqueue(p Player) *waiter {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	w := &waiter{player: p, admitted: make(chan bool, 1)}
+	w.ticket, _ = g.ticketLocked(p)
+	i, _ := slices.BinarySearchFunc(g.line, w, func(a, b *waiter) int { return cmp.Compare(a.ticket, b.ticket) })
+	g.line = slices.Insert(g.line, i, w)
+	g.admitLocked()
+	if len(g.line) > maxWaiting {
+		g.dismissLocked(maxWaiting, false)
 		g.rejected = time.Now()
 	}
-	return false
+	return w
 }
 
 // Status describes a Gate.
@@ -169,5 +190,5 @@ type Status struct {
 func (g *Gate) Status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return Status{g.last, g.players, g.capacityLocked(), g.rejected}
+	return Status{g.capacity.last, g.players, g.capacity.players(), g.rejected}
 }

@@ -23,8 +23,8 @@ const (
 	interval = 500 * time.Millisecond
 	maxAsked = 32 // hosts; placement keeps the others like them
 
-	// Processes are starved if they mostly wait for starvedLag although they want a part of the CPUs. Other programs or
-	// the hypervisor have the rest then.
+	// Processes are starved if they mostly wait for starvedLag, and want at least starvedLoad, however little of that they
+	// get. Those that want less are late for another reason, such as the network.
 	starvedLag     = 25 * time.Millisecond
 	starvedLoad    = 0.25
 	starvedSamples = 9
@@ -49,6 +49,7 @@ func handleCPU(read func() pressure.CPU, awaitTurn func(context.Context), p *Pac
 // Meter measures the CPUs of a gateway and of the hosts.
 type Meter struct {
 	Gate  *Gate
+	Self  directory.NodeID
 	Limit float64 // the part of the CPUs that may be used
 	Own   func() pressure.CPU
 	View  func() *directory.View
@@ -63,15 +64,16 @@ type Meter struct {
 type process struct {
 	pressure.CPU
 	past    [2]reading    // the older first
-	cores   float64       // in use
+	cores   float64       // in use, or stolen by the hypervisor
+	wanted  float64       // those, and the cores that it waits for
 	load    float64       // of the CPUs that it runs on
 	fastest time.Duration // response
 	lag     time.Duration // of its last response beyond that
 }
 
 type reading struct {
-	at   time.Time
-	used time.Duration
+	at time.Time
+	pressure.CPU
 }
 
 // read records a reading. The use is the mean of two intervals, because much work repeats every second.
@@ -80,9 +82,13 @@ func (p *process) read(now time.Time, c pressure.CPU) {
 	if from.at.IsZero() {
 		from = p.past[1]
 	}
-	if p.CPU, p.past = c, [2]reading{p.past[1], {now, c.Used}}; !from.at.IsZero() && now.After(from.at) {
-		p.cores = max(0, float64(c.Used-from.used)/float64(now.Sub(from.at)))
+	p.CPU, p.past = c, [2]reading{p.past[1], {now, c}}
+	if from.at.IsZero() || !now.After(from.at) {
+		return
 	}
+	cores := func(d time.Duration) float64 { return max(0, float64(d)/float64(now.Sub(from.at))) }
+	p.cores = cores(c.Used-from.Used) + cores(c.Stolen-from.Stolen)
+	p.wanted = p.cores + cores(c.Queued-from.Queued)
 }
 
 // Run measures until ctx is done.
@@ -93,7 +99,7 @@ func (m *Meter) Run(ctx context.Context) error {
 		m.own.read(now, m.Own())
 		if v := m.View(); m.Gate.Status().Players > 0 || len(v.Nodes) > len(v.Hosts)+1 { // another gateway may have players
 			due = now.Add(interval - rand.N(interval/10)) // the lag must not be that of other chores, or of one phase of the ticks
-			m.ask(ctx, v.Hosts)
+			m.ask(ctx, v)
 		} else {
 			m.hosts = nil
 		}
@@ -102,13 +108,14 @@ func (m *Meter) Run(ctx context.Context) error {
 	return nil
 }
 
-// ask reads the hosts that accept rooms. One that does not respond keeps its last figures.
-func (m *Meter) ask(ctx context.Context, nodes []*directory.Node) {
+// ask reads the hosts that accept rooms. One that does not respond keeps its last figures. Meanwhile it calls askGateways.
+func (m *Meter) ask(ctx context.Context, v *directory.View) {
 	ctx, cancel := context.WithTimeout(ctx, interval*3/4)
 	defer cancel()
 	hosts := map[directory.NodeID]*process{}
 	var wg sync.WaitGroup
-	for _, n := range nodes {
+	wg.Go(func() { m.askGateways(ctx, v.Nodes) })
+	for _, n := range v.Hosts {
 		if n.Draining || len(hosts) == maxAsked {
 			continue
 		}
@@ -142,13 +149,16 @@ func (m *Meter) sample() Sample {
 			all = append(all, p)
 		}
 	}
-	pools := map[string]float64{}
+	pools, wantedOf := map[string]float64{}, map[string]float64{}
 	for _, p := range all {
 		pools[p.Pool] += p.cores
+		wantedOf[p.Pool] += p.wanted
 	}
-	var load, cores float64
+	var load, cores, wanted float64
 	var lags []time.Duration
 	for i, p := range all {
+		// Limpet's processes also wait for each other, so this is too high to be the load.
+		wanted = max(wanted, p.wanted/p.Procs, wantedOf[p.Pool]/p.Cores)
 		if p.load = max(p.cores/p.Procs, pools[p.Pool]/p.Cores) / m.Limit; i > 0 {
 			load, cores, lags = load+p.load*p.Cores, cores+p.Cores, append(lags, p.lag)
 		}
@@ -158,7 +168,7 @@ func (m *Meter) sample() Sample {
 		s.Load, s.Cores = max(s.Load, load/cores), min(s.Cores, cores)
 	}
 	shift(m.lags[:], max(m.own.lag, median(lags)))
-	if s.Load >= starvedLoad {
+	if wanted/m.Limit >= starvedLoad {
 		s.Waiting = min(1, float64(median(m.lags[:]))/float64(starvedLag))
 	}
 	if s.Starved = s.Waiting == 1; s.Starved {

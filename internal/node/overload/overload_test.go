@@ -2,6 +2,7 @@ package overload
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -17,14 +18,24 @@ type machine struct {
 	gate  *Gate
 	pacer Pacer
 	scans []time.Duration // how long each long job has worked in the last step
+	last  Player
 
-	mu    sync.Mutex
-	used  time.Duration // by each process
-	extra float64       // cores that the processes use for other things
-	lag   time.Duration // of the host
+	share        float64 // of the core, which the processes can get
+	byHypervisor bool    // it takes the rest, and not other programs
+
+	mu             sync.Mutex
+	stolen, queued time.Duration // of each process
+	used           time.Duration // by each process
+	extra          float64       // cores that the processes use for other things
+	lag            time.Duration // of the host
 }
 
 const jobCost = time.Millisecond
+
+func (m *machine) newPlayer() Player {
+	m.last++
+	return m.last
+}
 
 func (m *machine) set(extra float64, lag time.Duration) {
 	m.mu.Lock()
@@ -35,7 +46,7 @@ func (m *machine) set(extra float64, lag time.Duration) {
 func (m *machine) read() pressure.CPU {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return pressure.CPU{Used: m.used, Procs: 1, Pool: "machine", Cores: 1}
+	return pressure.CPU{Used: m.used, Stolen: m.stolen, Queued: m.queued, Procs: 1, Pool: "machine", Cores: 1}
 }
 
 func (m *machine) awaitTurn(context.Context) {
@@ -56,7 +67,7 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 	const step = 20 * time.Millisecond
 	for range d / step {
 		for range joins / int(time.Second/step) {
-			if in, wait := m.gate.Try(); !in && !wait {
+			if in, wait := m.gate.Try(m.newPlayer()); !in && !wait {
 				o.rejected++
 			}
 		}
@@ -72,6 +83,14 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 		}
 		m.mu.Lock()
 		cpu := min(1, float64(m.gate.Status().Players)/1000+m.extra+scanned+float64(time.Duration(jobs)*jobCost)/float64(step))
+		if cpu > m.share {
+			cpu, m.lag = m.share, 80*time.Millisecond
+			if withheld := time.Duration((1 - cpu) * float64(step) / 2); m.byHypervisor {
+				m.stolen += withheld
+			} else {
+				m.queued += withheld
+			}
+		}
 		m.used += time.Duration(cpu * float64(step) / 2)
 		m.mu.Unlock()
 		o.jobs, o.cpu = o.jobs+jobs, o.cpu+cpu/float64(d/step)
@@ -82,9 +101,9 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 
 func onMachine(t *testing.T, players int, f func(*machine)) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &machine{gate: NewGate(1)}
+		m := &machine{gate: NewGate(1), share: 1}
 		for range players {
-			m.gate.Enter()
+			m.gate.Enter(m.newPlayer())
 		}
 		meter := &Meter{
 			Gate: m.gate, Limit: 0.8, Own: m.read,
@@ -111,8 +130,8 @@ func TestLaunchFillsTheMachineToItsLimit(t *testing.T) {
 				t.Errorf("%d players are in and %d were rejected, want about 800 in", n, o.rejected)
 			}
 		}
-		for range 100 {
-			m.gate.Leave()
+		for _, p := range slices.Collect(maps.Keys(m.gate.connections))[:100] {
+			m.gate.Leave(p)
 		}
 		if m.run(10*time.Second, 50, false); m.gate.Status().Players < 770 {
 			t.Errorf("free places are not filled: %+v", m.gate.Status())
@@ -141,7 +160,7 @@ func TestOnlyALastingShortageRejectsPlayers(t *testing.T) {
 			}
 			m.set(0, 0)
 			m.run(3*time.Second, 0, false)
-			if in, _ := m.gate.Try(); !in {
+			if in, _ := m.gate.Try(m.newPlayer()); !in {
 				t.Errorf("%s: nobody is admitted afterwards", tc.name)
 			}
 		})
@@ -190,22 +209,27 @@ func TestScansYieldToPlayers(t *testing.T) {
 	}
 }
 
-func TestWaitAdmitsInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := NewGate(1)
-		for in := true; in; in, _ = g.Try() {
+func TestThrottledMachineAdmitsThoseWhoFit(t *testing.T) {
+	for _, byHypervisor := range []bool{false, true} {
+		for _, share := range []float64{0.06, 0.1, 0.2, 0.5} {
+			onMachine(t, 0, func(m *machine) {
+				m.share, m.byHypervisor = share, byHypervisor
+				o := m.run(time.Minute, 50, false)
+				// Nothing shows the limit until it is exceeded, and the players of the next seconds get in.
+				if n, fit := m.gate.Status().Players, int(1000*share); n < fit || n > fit+150 || o.rejected == 0 {
+					t.Errorf("%d players fit, and %d are in (by the hypervisor: %t)", fit, n, byHypervisor)
+				}
+			})
 		}
-		full, admitted := g.Status().Players, make([]bool, 3)
-		var wg sync.WaitGroup
-		for i := range admitted {
-			wg.Go(func() { admitted[i] = g.Wait(t.Context()) })
-			synctest.Wait()
-		}
-		g.Leave()
-		g.Leave()
-		wg.Wait()
-		if s := g.Status(); [3]bool(admitted) != [3]bool{true, true, false} || s.Players != full || !s.Rejected.Equal(time.Now()) {
-			t.Errorf("admitted %v; %+v", admitted, s)
+	}
+}
+
+func TestSlowNetworkRejectsNobodyOnAnIdleMachine(t *testing.T) {
+	onMachine(t, 50, func(m *machine) {
+		m.set(0, 100*time.Millisecond)
+		m.run(time.Minute, 0, false)
+		if o := m.run(time.Second, 50, false); o.rejected > 0 {
+			t.Errorf("%d were rejected; %+v", o.rejected, m.gate.Status())
 		}
 	})
 }

@@ -8,10 +8,12 @@ import (
 
 // CPU is a reading of a process's CPU time.
 type CPU struct {
-	Used  time.Duration `json:"used"`  // since it started
-	Procs float64       `json:"procs"` // cores that it can use at once
-	Pool  string        `json:"pool"`  // the same for all processes that share Cores
-	Cores float64       `json:"cores"`
+	Used   time.Duration `json:"used"`             // since it started
+	Stolen time.Duration `json:"stolen,omitempty"` // likewise, its share of the machine's steal time
+	Queued time.Duration `json:"queued,omitempty"` // likewise, how long its threads have waited in the kernel's run queue
+	Procs  float64       `json:"procs"`            // cores that it can use at once
+	Pool   string        `json:"pool"`             // the same for all processes that share Cores
+	Cores  float64       `json:"cores"`
 }
 
 // cpuClock measures this process's CPU utilization.

@@ -1,0 +1,84 @@
+package overload
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// fullGate returns a gate that the players from 0 to minCapacity-1 fill.
+func fullGate() *Gate {
+	g := NewGate(1)
+	for p := range Player(minCapacity) {
+		g.Enter(p)
+	}
+	for range window {
+		g.Observe(Sample{Load: 2, Cores: 1})
+	}
+	return g
+}
+
+func TestPlacesGoToThoseWhoCameFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := fullGate()
+		const first, crowd = 100, maxWaiting + 50
+		for i := range Player(crowd) {
+			if in, wait := g.Try(first + i); in || wait {
+				t.Fatalf("player %d is not told at once that the gateway is full", i)
+			}
+		}
+		admitted := make([]bool, crowd)
+		var wg sync.WaitGroup
+		for i := Player(crowd - 1); i > 0; i-- { // they retry in reverse order, and the first has given up
+			if _, wait := g.Try(first + i); wait {
+				wg.Go(func() { admitted[i] = g.Wait(t.Context(), first+i) })
+				synctest.Wait()
+			}
+		}
+		g.Leave(0)
+		g.Leave(1)
+		if in, _ := g.Try(first + crowd); in {
+			t.Error("a newcomer has passed the line")
+		}
+		wg.Wait()
+		if !admitted[1] || !admitted[2] || slices.Contains(admitted[3:], true) {
+			t.Errorf("the admitted begin with %v", admitted[:5])
+		}
+		if s := g.Status(); s.Players != minCapacity || !s.Rejected.Equal(time.Now()) {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestPlayerWhoComesBackNeedsNoPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := fullGate()
+		try := func(what string, p Player, want bool) {
+			t.Helper()
+			if in, _ := g.Try(p); in != want {
+				t.Errorf("%s: admitted is %t", what, in)
+			}
+		}
+		pass := func(d time.Duration) {
+			for range d / interval {
+				time.Sleep(interval)
+				g.Observe(Sample{Load: 2, Cores: 1})
+			}
+		}
+		g.Leave(0)
+		g.Leave(1)
+		try("a newcomer, with two places free", 100, true)
+		try("a newcomer, with one place free", 101, true)
+		try("a newcomer, with none free", 102, false)
+		try("before the old connection has closed", 2, true)
+		try("a third connection", 2, false)
+		g.expect([]Player{2})
+		try("a third connection of somebody whom another gateway knows", 2, false)
+		pass(rememberFor)
+		try("soon after leaving", 0, true)
+		pass(rememberFor)
+		try("long after leaving", 1, false)
+	})
+}
