@@ -68,6 +68,9 @@ type Config struct {
 	// or Watch. It may call Send, SendLatest and Sees. The event and the data it refers to are valid only during the
 	// call.
 	OnEvent func(*Room, Event)
+	// OnThrottled is called when a room's inputs start to fall behind, because they exceed the gateway's rate limit, and
+	// then every 10 s at most. Nothing is sent during the call, which may be concurrent with OnEvent, and has its rules.
+	OnThrottled func(*Room)
 
 	// MaxInputs and MaxInputBytes limit the inputs that the client buffers per room until they are durable. If either
 	// is exceeded, the oldest inputs are discarded; see GaveUp. The defaults are 1024 inputs and 1 MiB.

@@ -50,11 +50,14 @@ func (r *Room) request() {
 		r.end(&wire.Error{Code: wire.CodeUnavailable, Text: "gateway " + n.welcome.Gateway + " is too old to support filters"})
 		return
 	}
-	frame := r.join(r.asked)
-	if r.token != nil {
-		frame = wire.Resume{Ref: r.asked, Token: r.token, At: r.at, Data: r.data, State: r.shared.at}.Append(nil)
+	switch {
+	case r.token != nil:
+		n.out = append(n.out, wire.Resume{Ref: r.asked, Token: r.token, At: r.at, Data: r.data, State: r.shared.at}.Append(nil))
+	case r.creation != nil:
+		n.out = r.appendCreation(n.out, r.asked)
+	default:
+		n.out = append(n.out, r.join(r.asked))
 	}
-	n.out = append(n.out, frame)
 	n.wakeWriter()
 }
 
@@ -91,7 +94,7 @@ func (r *Room) giveUp(from, to wire.Input) {
 // joined handles the response to a join or a resume.
 func (r *Room) joined(n *conn, f wire.Joined) error {
 	first := r.token == nil || r.follows
-	r.asked, r.follows = 0, false
+	r.asked, r.follows, r.creation = 0, false, nil
 	if err := r.checkOwner(f.Attach); err != nil {
 		return err
 	}
@@ -349,7 +352,8 @@ func (r *Room) dropped(end *ending) {
 	asked := r.asked
 	r.asked, r.queued, r.full, r.overlap = 0, false, nil, overlap{}
 	r.stopTimer()
-	if r.token == nil && (r.abandoned || asked != 0 && r.mode == wire.ModeCreate) {
+	unrepeatable := asked != 0 && r.mode == wire.ModeCreate && r.creation == nil
+	if r.token == nil && (r.abandoned || unrepeatable) {
 		e := wire.Refuse(wire.CodeTimeout, "connection lost before the response: the room may or may not have been created")
 		r.ended(e.Code, e.Text, e)
 		return

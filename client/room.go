@@ -25,9 +25,10 @@ type Room struct {
 	// Guarded by c.mu.
 	kind, name  string
 	stay        *stay
-	follows     bool   // transferred, and the destination room has not responded yet
-	unsettled   bool   // transferred before all inputs were durable, and Settle has not reported it yet
-	asked       uint32 // ref of the join or resume in flight, or 0
+	creation    *creation // set by Create, until it has joined
+	follows     bool      // transferred, and the destination room has not responded yet
+	unsettled   bool      // transferred before all inputs were durable, and Settle has not reported it yet
+	asked       uint32    // ref of the join or resume in flight, or 0
 	askedAt     time.Time
 	abandoned   bool // the caller stopped waiting for the join: leave immediately
 	overlap     overlap
@@ -50,6 +51,8 @@ type Room struct {
 	timer       *time.Timer // ends a pause, or retries a resume
 	reset       time.Time   // when at was last reset because of missing messages
 	undone      bool        // it has asked for the full state in checkUndone
+	piling      bool        // an input that no later one replaces has been added since the queue was empty
+	throttledAt time.Time   // of the last call of Config.OnThrottled
 	gaveUp      GaveUp      // not emitted yet
 	over        error       // why the membership ended
 	leaving     bool
@@ -67,6 +70,9 @@ type Room struct {
 // waiting for a place. If the join still succeeds later, the client leaves the room. Another join of a room that the
 // client is leaving waits until it has left.
 func (c *Client) Join(ctx context.Context, mode wire.Mode, kind, name string, data []byte) (*Room, error) {
+	if mode == wire.ModeCreate && name == "" { // that frame is for Create
+		return nil, fmt.Errorf("join %s/: %w", kind, wire.CheckName(name))
+	}
 	return c.join(ctx, &Room{c: c, mode: mode, kind: kind, name: name, data: append([]byte(nil), data...)})
 }
 
@@ -200,6 +206,7 @@ func (r *Room) send(payload []byte, in input, a *request) (wire.Input, error) {
 	if from != 0 {
 		r.giveUp(from, to)
 	}
+	r.piling = r.piling || (r.bound && !in.latest)
 	r.enqueue()
 	return n, nil
 }

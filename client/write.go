@@ -14,6 +14,8 @@ const (
 	resendAfter = 5 * time.Second  // inputs are resent after this long without an ack
 	minPause    = 20 * time.Millisecond
 	restFor     = time.Second // pause after the gateway has caught up with rate-limited input
+
+	throttledEvery = 10 * time.Second
 )
 
 // write is the writer goroutine. It runs until the connection ends.
@@ -34,6 +36,9 @@ func (c *Client) write(n *conn) {
 		wait, bye, err := c.flush(n)
 		if wait > 0 {
 			turn.Reset(wait)
+			for _, r := range c.newlyThrottled(n) {
+				c.cfg.OnThrottled(r)
+			}
 		}
 		if bye != nil {
 			n.setCause(bye) // before the gateway can reply, which the reader would treat as a drop
@@ -49,6 +54,21 @@ func (c *Client) write(n *conn) {
 			return
 		}
 	}
+}
+
+// newlyThrottled returns the rooms for which Config.OnThrottled is due, while the rate limit holds the queue back.
+func (c *Client) newlyThrottled(n *conn) (due []*Room) {
+	if c.cfg.OnThrottled == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range n.queue {
+		if r.piling && time.Since(r.throttledAt) >= throttledEvery {
+			r.throttledAt, due = time.Now(), append(due, r)
+		}
+	}
+	return due
 }
 
 // writeFailed closes a connection after a write error. If the gateway closed it, the reader gets time to read the
@@ -103,7 +123,7 @@ func (c *Client) fill(n *conn) (more bool, wait time.Duration, bye *ending, err 
 				return false, 0, nil, err
 			}
 		}
-		r.queued = false
+		r.queued, r.piling = false, false
 		n.queue = append(n.queue[:0], n.queue[1:]...)
 	}
 	return false, 0, n.goodbye, nil

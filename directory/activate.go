@@ -28,7 +28,7 @@ type activation struct {
 	req   Request
 	tried map[NodeID]bool // hosts that rejected the room
 	older int             // how many of them are too old to create a room with settings
-	fails error           // returned if no host accepts the room because the kind keeps failing
+	fails error           // returned if no host accepts the room because the kind keeps failing, or does not allow it
 }
 
 func (s *Service) activate(ctx context.Context, req Request) (Location, error) {
@@ -112,6 +112,8 @@ func (a *activation) round(ctx context.Context) (Location, error) {
 			return a.askHolder(ctx, h)
 		case ctx.Err() != nil:
 			return Location{}, &wire.Error{Code: wire.CodeTimeout, RetryMS: 500, Text: "activate room: " + err.Error()}
+		case a.req.Make.ByPlayer() && wire.CodeOf(err).Code == wire.CodeUnauthorized: // another build may allow it
+			a.fails = err
 		case !turnedDown(err):
 			return Location{}, err
 		}
@@ -191,7 +193,9 @@ func (s *Service) callActivate(ctx context.Context, n *Node, q *Request) (Locati
 		return s.activateHere(ctx, &call)
 	}
 	kind := callActivate
-	if !q.Make.known(q.Mode) {
+	if q.Make.ByPlayer() {
+		kind = callMakeForPlayer
+	} else if !q.Make.known(q.Mode) {
 		kind = callMake
 	}
 	reply, err := s.cfg.Mesh.Call(ctx, string(n.ID), n.Link, kind, encode(call))

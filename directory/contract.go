@@ -51,6 +51,7 @@ type Request struct {
 	Filter   wire.Filter
 	Member   wire.MemberID
 	NotRooms []wire.RoomID // at most MaxNotRooms
+	New      bool          // matchmaking skips all rooms, and creates one; hosts before 0.11.0 ignore it
 
 	// Make describes the room to create, with ModeCreate, or with ModeJoinOrCreate if the room does not exist. It is
 	// nil for a room without labels and settings. With ModeAny it makes matchmaking create Room, with its Settings and
@@ -77,14 +78,33 @@ type Made struct {
 
 	// Author identifies the build that has written Settings for a transfer. Hosts that would read less of them decline.
 	Author uint64 `cbor:"8,keyasint,omitempty"`
+
+	Creator Creator `cbor:"9,keyasint,omitzero"` // set if Settings come from a client
 }
+
+// Creator is a player who creates a room with settings.
+type Creator struct {
+	Member wire.MemberID `cbor:"1,keyasint"`           // as which it will join
+	Player string        `cbor:"2,keyasint,omitempty"` // tells players apart in statistics
+	Named  bool          `cbor:"3,keyasint,omitempty"` // it has chosen the room's name
+}
+
+// ByPlayer reports whether m has a Creator. m may be nil.
+func (m *Made) ByPlayer() bool { return m != nil && m.Creator.Member != 0 }
 
 // Lasting reports whether m holds data that the room must not lose. Such a room is saved before its creation is
 // reported.
-func (m *Made) Lasting() bool { return len(m.Settings) > 0 || m.ID != wire.Instance{} }
+func (m *Made) Lasting() bool { return len(m.Labels) > 0 || m.configures() }
+
+// configures reports whether m holds settings, or identifies who has sent none.
+func (m *Made) configures() bool {
+	return len(m.Settings) > 0 || m.ByPlayer() || m.ID != wire.Instance{}
+}
 
 // known reports whether hosts of the previous release support creating this room.
-func (m *Made) known(mode wire.Mode) bool { return m == nil || mode == wire.ModeCreate && !m.Lasting() }
+func (m *Made) known(mode wire.Mode) bool {
+	return m == nil || mode == wire.ModeCreate && !m.configures()
+}
 
 // Reservation requests a seat reservation in a room. The seats are held for ReservedFor: one for the member, and the
 // others for any player who joins the room by name.

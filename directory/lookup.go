@@ -137,9 +137,12 @@ func (s *Service) suspect(id NodeID, err error) {
 // callLocation asks a host for a room's location.
 func callLocation(ctx context.Context, m *link.Mesh, to *Node, req Request, hops uint8) (Location, error) {
 	kind := callLocate
-	if req.Make != nil && req.Mode == wire.ModeAny {
+	switch {
+	case req.Make.ByPlayer():
+		kind = callLocateForPlayer
+	case req.Make != nil && req.Mode == wire.ModeAny:
 		kind = callFindMade
-	} else if !req.Make.known(req.Mode) {
+	case !req.Make.known(req.Mode):
 		kind = callLocateMade
 	}
 	reply, err := m.Call(ctx, string(to.ID), to.Link, kind, encode(newLocateCall(&req, hops)))

@@ -234,7 +234,7 @@ func (k *openKey) pick(v *View, req *Request) (best wire.RoomID, unsure <-chan s
 	defer k.mu.Unlock()
 	var room *trackedRoom
 	for id, r := range k.rooms {
-		if slices.Contains(req.NotRooms, id) || !r.suits(v, req) {
+		if req.New || slices.Contains(req.NotRooms, id) || !r.suits(v, req) {
 			continue
 		}
 		if r.last.Max-r.taken() < req.Filter.Places() {

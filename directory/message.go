@@ -25,6 +25,9 @@ const (
 	callLocateMade uint8 = 0x19
 	callMake       uint8 = 0x1a
 	callFindMade   uint8 = 0x1b // callLocateMade for matchmaking, which older hosts would reject
+	// callLocateForPlayer and callMakeForPlayer are for a player's settings, which older hosts would take for the backend's.
+	callLocateForPlayer uint8 = 0x1c
+	callMakeForPlayer   uint8 = 0x1d
 
 	callLocateBatch   uint8 = 0x58 // batchCall -> batchReply, on hosts
 	callActivateBatch uint8 = 0x59 // batchCall -> batchReply, on hosts
@@ -81,12 +84,13 @@ type locateCall struct {
 	NotRooms []wire.RoomID `cbor:"8,keyasint,omitempty"`
 
 	Make *Made `cbor:"9,keyasint,omitempty"`
+	New  bool  `cbor:"10,keyasint,omitempty"`
 }
 
 func newLocateCall(q *Request, hops uint8) locateCall {
 	c := locateCall{Room: q.Room, Mode: q.Mode, After: q.After, Not: q.Not, Hops: hops, Make: q.Make}
 	if q.Mode == wire.ModeAny {
-		c.Member, c.NotRooms = q.Member, q.NotRooms
+		c.Member, c.NotRooms, c.New = q.Member, q.NotRooms, q.New
 		if !q.Filter.IsZero() {
 			c.Filter = &q.Filter
 		}
@@ -98,7 +102,7 @@ func newLocateCall(q *Request, hops uint8) locateCall {
 
 func (c *locateCall) request() Request {
 	q := Request{Room: c.Room, Mode: c.Mode, After: c.After, Not: c.Not, Member: c.Member, NotRooms: c.NotRooms,
-		Make: c.Make}
+		Make: c.Make, New: c.New}
 	if c.Filter != nil {
 		q.Filter = *c.Filter
 	}

@@ -88,10 +88,12 @@ func NewService(cfg ServiceConfig) *Service {
 	cfg.Mesh.OnCall(callLocateMade, s.handleLocate)
 	cfg.Mesh.OnCall(callFindMade, s.handleLocate)
 	cfg.Mesh.OnCall(callMake, s.handleActivate)
+	cfg.Mesh.OnCall(callLocateForPlayer, s.handleLocate)
+	cfg.Mesh.OnCall(callMakeForPlayer, s.handleActivate)
 	cfg.Mesh.OnCall(callOpen, s.handleOpen)
 	cfg.Mesh.OnCall(callLocateBatch, s.handleLocateBatch)
 	cfg.Mesh.OnCall(callActivateBatch, s.handleActivateBatch)
-	cfg.Mesh.Only(RoleHost.String(), callEntries, callActivate, callActivateBatch, callMake, callReserve)
+	cfg.Mesh.Only(RoleHost.String(), callEntries, callActivate, callActivateBatch, callMake, callMakeForPlayer, callReserve)
 	cfg.Mesh.OnCall(callReserve, s.handleReserve)
 	return s
 }

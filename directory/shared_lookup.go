@@ -161,7 +161,7 @@ func (q *sharedLookup) answers(req Request) bool {
 	}
 	if req.Make != nil || q.req.Make != nil { // whether the room is created depends on the request
 		switch wire.CodeOf(q.err).Code {
-		case wire.CodeNoRoom, wire.CodeEnded, wire.CodeRefused:
+		case wire.CodeNoRoom, wire.CodeEnded, wire.CodeRefused, wire.CodeUnauthorized:
 			return false
 		}
 	}

@@ -79,6 +79,7 @@ type connExtra struct {
 	listing   atomic.Bool      // a list request is in flight; its goroutine resets this
 	errors    ratelimit.Bucket // errors that the client can trigger at will
 	badTokens uint8            // invalid resume tokens
+	settings  *sentSettings    // nil unless settings await their join
 }
 
 // ensureExtra returns the connection's connExtra, allocating it if necessary.

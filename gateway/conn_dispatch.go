@@ -43,6 +43,8 @@ func (c *conn) handle(msg []byte) error {
 		return c.handleLeave(msg)
 	case wire.TypeJoin:
 		return c.handleJoin(msg)
+	case wire.TypeSettings:
+		return c.handleSettings(msg)
 	case wire.TypeResume:
 		return c.handleResume(msg)
 	case wire.TypeList:

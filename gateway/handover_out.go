@@ -57,8 +57,9 @@ func (g *Gateway) saveConns(now time.Time, kept map[*conn]bool, all *savedGatewa
 		if k := c.pending; k != nil && !k.upgraded {
 			l.New, passes = true, k.tls == nil && !k.headerRead // otherwise the next process would wait for bytes already consumed
 		} else {
-			// The next process may be an older build, which would send a spectator the members' output.
-			passes = c.out.cipher() == nil && !c.spectates() && c.save(now, &l)
+			// The next process may be an older build, which would send a spectator the members' output. A client
+			// that is sending settings starts again on its next connection.
+			passes = c.out.cipher() == nil && !c.spectates() && !c.awaitsJoin() && c.save(now, &l)
 		}
 		if !passes || !kept[c] && !c.out.closeOnExec(false) {
 			delete(standing, c)

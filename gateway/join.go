@@ -25,6 +25,7 @@ type request struct {
 	ref    uint32
 	lookup directory.Request
 	found  wire.Incarnation // by the last lookup
+	tried  wire.RoomID      // likewise
 
 	began  time.Time
 	waits  bool         // for a place in Config.Gate
@@ -55,9 +56,12 @@ func (c *conn) handleJoin(msg []byte) error {
 	if err != nil {
 		return c.rejectRequest(msg, err)
 	}
-	if f.Mode == wire.ModeAny {
+	switch {
+	case f.Mode == wire.ModeAny:
 		c.joinAny("join", f.Ref, f.Kind, wire.Filter{}, f.Data)
-	} else {
+	case f.HasSettings():
+		c.create(f)
+	default:
 		c.joinNamed(f)
 	}
 	return nil
@@ -194,7 +198,11 @@ var (
 
 // join retries until a room attaches the member or rejects it permanently.
 func (q *request) join(ctx context.Context) *wire.Error {
+	var refused refusals
 	for try := 1; ; try++ {
+		if refused.count > 0 {
+			q.nameNewRoom()
+		}
 		before := q.found
 		err := q.tryHost(ctx)
 		if err == nil {
@@ -202,14 +210,18 @@ func (q *request) join(ctx context.Context) *wire.Error {
 		}
 		var e *wire.Error
 		again := !errors.As(err, &e) || e.Code == wire.CodeNone || q.mayTryAnotherRoom(e)
+		again = again || reason.Of(err) == reason.CreatorFirst
 		if before != 0 && q.found != before && (e == nil || e.Code == wire.CodeNone) {
 			try-- // a rejected first join deletes the new room, which must not use up other clients' attempts
 		}
 		switch {
 		case ctx.Err() != nil:
 			return &wire.Error{Code: wire.CodeTimeout, RetryMS: 500, Text: "timed out waiting for the room"}
+		case q.movesOn(e, &refused):
+			try-- // refusals have their own limit, and need no pause
+			continue
 		case !again:
-			return q.forClient(e)
+			return q.forClient(refused.explain(e))
 		case try >= maxAttempts && (e == nil || e.Code == wire.CodeNone):
 			return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "the room's host is unreachable"}
 		case try >= maxAttempts:
@@ -270,7 +282,7 @@ func (q *request) tryHost(ctx context.Context) error {
 	if err != nil {
 		return wire.CodeOf(err)
 	}
-	q.found = at.Incarnation
+	q.found, q.tried = at.Incarnation, at.Room
 	h, err := g.hosts.dial(ctx, at)
 	if err != nil {
 		q.lookup.Not = at.Node
@@ -318,7 +330,10 @@ func (q *request) newJoin(tentative bool) *pendingJoin {
 	if q.state != (wire.StatePosition{}) {
 		s.synced = &clientState{last: q.state}
 	}
-	return &pendingJoin{session: s, ref: q.ref, why: q.why, tokenEpoch: q.tokenEpoch, tentative: tentative, answer: make(chan *wire.Error, 1)}
+	return &pendingJoin{
+		session: s, ref: q.ref, why: q.why, tokenEpoch: q.tokenEpoch, tentative: tentative, creates: q.lookup.Make.ByPlayer(),
+		answer: make(chan *wire.Error, 1),
+	}
 }
 
 // attachAt asks the room's host to attach a new session, and waits for the response.

@@ -37,7 +37,7 @@ func (r *route) startJoinLocked(j *pendingJoin) error {
 		return errAttachPending
 	}
 	a := j.session.attachLocked(j.why)
-	a.Tentative, a.TokenEpoch = j.tentative, j.tokenEpoch
+	a.Tentative, a.TokenEpoch, a.Creates = j.tentative, j.tokenEpoch, j.creates
 	switch err := r.sendAttachLocked(a); {
 	case errors.Is(err, link.ErrFull):
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: reason.TextHostQueueFull}
@@ -184,6 +184,9 @@ func (r *route) onRefusedLocked(body []byte) error {
 	case j != nil && j.session.generation == w.Generation:
 		if isLed {
 			j.transfer = &led
+		}
+		if j.creates && e.Code == wire.CodeBadRequest { // an older host, which cannot have created the room for it
+			e = errRoomExists
 		}
 		j.reason = why
 		r.refuseJoinLocked(j, e)

@@ -35,14 +35,14 @@ type Limits struct {
 	Joins  int // maximum joins and resumes in flight; others get "busy"; default 4096
 
 	// Frames and Bytes limit the rate at which a connection sends. A faster client receives an error and is throttled;
-	// if it continues for FloodAfter, it is disconnected. Defaults 120, 64 KiB and 10 s.
+	// if it continues for FloodAfter, it is disconnected. Defaults 600, 64 KiB and 10 s.
 	Frames     int
 	Bytes      int
 	FloodAfter time.Duration
 	// Controls limits a connection's rate of pings, pongs and fragments; above it the connection is closed. Default 10.
 	Controls int
 	// Reads limits the rate of read calls that a connection causes; above it the connection is read 50 times per
-	// second. Default 500, or four times Frames if that is more.
+	// second. Default 500, or four times Frames if that is above its default.
 	Reads    int
 	JoinRate int // rate of joins and resumes per connection; others are rejected; default 20
 	Lists    int // rate of list requests per connection; others are rejected; default 4
@@ -83,8 +83,11 @@ const maxMessage = wire.MaxInput
 // inputLimit is the maximum payload of an input: maxMessage without type, handle and number.
 const inputLimit = maxMessage - 1 - 4 - 8
 
+// defaultFrames allows an input for each frame of a 500 Hz display.
+const defaultFrames = 600
+
 func (l *Limits) setDefaults() {
-	if l.Reads == 0 && 4*l.Frames > 500 {
+	if l.Reads == 0 && l.Frames > defaultFrames {
 		l.Reads = 4 * l.Frames
 	}
 	for _, f := range []struct {
@@ -92,7 +95,7 @@ func (l *Limits) setDefaults() {
 		def int
 	}{
 		{&l.Connections, 20_000}, {&l.HTTP, 1024}, {&l.Static, 4096}, {&l.Rooms, 16}, {&l.Routes, 100_000}, {&l.Joins, 4096},
-		{&l.Frames, 120}, {&l.Bytes, 64 << 10}, {&l.Controls, 10}, {&l.Reads, 500}, {&l.Lists, 4},
+		{&l.Frames, defaultFrames}, {&l.Bytes, 64 << 10}, {&l.Controls, 10}, {&l.Reads, 500}, {&l.Lists, 4},
 		{&l.Accepts, 1500}, {&l.Admits, 2000}, {&l.JoinRate, 20}, {&l.AddressConnections, 64}, {&l.AddressHandshakes, 10},
 		{&l.OutboxBytes, 256 << 10}, {&l.OutboxFrames, 1024}, {&l.SendBuffer, 64 << 10}, {&l.Finds, 64},
 		{&l.AddressGuests, 300},

@@ -169,7 +169,7 @@ var (
 		wire.TypeHello: "hello", wire.TypeJoin: "join", wire.TypeResume: "resume", wire.TypeInput: "input",
 		wire.TypeSkip: "skip", wire.TypeLeave: "leave", wire.TypePing: "ping", wire.TypeList: "list",
 		wire.TypeFind: "find", wire.TypeBrowse: "browse", wire.TypeQuit: "quit", wire.TypeRequest: "request",
-		wire.TypeTimed: "timed", wire.TypeEcho: "echo",
+		wire.TypeTimed: "timed", wire.TypeEcho: "echo", wire.TypeSettings: "settings",
 	}
 	gatewayTypes = map[wire.Type]string{
 		wire.TypeWelcome: "welcome", wire.TypeJoined: "joined", wire.TypeMessage: "message",

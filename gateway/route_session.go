@@ -75,6 +75,7 @@ type pendingJoin struct {
 	why        peer.Why
 	tokenEpoch wire.Epoch       // 0 for a join
 	tentative  bool             // see peer.ConfirmResume
+	creates    bool             // see peer.Attach
 	abandoned  bool             // the request timed out, or the connection ended
 	answer     chan *wire.Error // capacity 1
 	direct     *request         // set if the request began without a goroutine

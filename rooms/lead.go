@@ -26,6 +26,10 @@ type To struct {
 	// Existing, with a Name, makes [Transfer] fail with [ErrNoRoom] instead of
 	// creating the room. Lead does not support it.
 	Existing bool
+	// Spectators makes the room's spectators follow, as to a rematch, once the
+	// transfer has succeeded and [Kind.SpectatorDelay] has passed. The target admits
+	// them like any spectator.
+	Spectators bool
 }
 
 // Lead transfers members to another room, for example from a lobby to a match,

@@ -155,9 +155,14 @@ func OnAdmit[H Handler, In, Out any](
 }
 
 // OnConfigure returns the route for a new room's settings, which are plain JSON
-// of any type. It replaces [Configurer], whose rules apply.
+// of any type. It replaces [Configurer], whose rules apply. Players cannot reach
+// it; see [OnCreate].
 func OnConfigure[H Handler, In any](f func(h H, r Room, settings In) error) Route {
-	return Route(route.New[H, In, any](route.Configure, func(e route.Event) ([]byte, error) {
+	return settingsRoute(route.Configure, f)
+}
+
+func settingsRoute[H Handler, In any](role route.Role, f func(h H, r Room, settings In) error) Route {
+	return Route(route.New[H, In, any](role, func(e route.Event) ([]byte, error) {
 		settings, err := route.DecodeResult[In](e.Data)
 		if err != nil {
 			return nil, err

@@ -22,6 +22,8 @@ const (
 	TypeRequest Type = 0x0C // u32 handle | u64 n | u64 answered | rest payload: an input that expects a response; since minor 2
 	TypeTimed   Type = 0x0D // u64 view time | rest input or request frame; since minor 3, like the next
 	TypeEcho    Type = 0x0E // u32 handle | u32 nonce of a probe
+
+	TypeSettings Type = 0x0F // u32 ref | 16B id | str8 name | rest part; since minor 4
 )
 
 // Frames from gateways.

@@ -98,6 +98,7 @@ var clientFrames = []frameKind{
 	kindOf("request", TypeRequest, DecodeRequest),
 	kindOf("timed", TypeTimed, DecodeTimed),
 	kindOf("echo", TypeEcho, DecodeEcho),
+	kindOf("settings", TypeSettings, DecodeSettings),
 }
 
 var gatewayFrames = []frameKind{

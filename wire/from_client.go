@@ -61,7 +61,8 @@ func (f Join) Append(b []byte) []byte {
 	return AppendBytes16(b, f.Data)
 }
 
-// DecodeJoin decodes a message of TypeJoin. The name must be empty if and only if the mode is ModeAny.
+// DecodeJoin decodes a message of TypeJoin. The name must be empty with ModeAny, and may be with ModeCreate; see
+// [Settings].
 func DecodeJoin(msg []byte) (Join, error) {
 	r := body(msg)
 	f := Join{Ref: r.U32("ref"), Mode: Mode(r.U8("mode"))}
@@ -89,6 +90,9 @@ func (f Join) check() error {
 	}
 	if err := CheckKind(f.Kind); err != nil {
 		return err
+	}
+	if f.HasSettings() {
+		return nil
 	}
 	if f.Mode != ModeAny {
 		return CheckName(f.Name)

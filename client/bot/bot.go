@@ -42,6 +42,9 @@ type Bot struct {
 	// page. By default, and in load tests, bots use matchmaking.
 	Alone string
 	Data  any // join data: []byte and string unchanged, nothing for nil, anything else as JSON
+	// Settings, unless nil, makes the bot create its room with them; see [rooms.OnCreate]. They are encoded like Data. Add
+	// Bots without Settings to fill those rooms.
+	Settings any
 	// Typed sends inputs and requests with their type's name, as [rooms.Encode] does. Set it if the kind has Routes.
 	Typed bool
 

@@ -59,6 +59,19 @@ func join(ctx context.Context, c *client.Client, kind, name string, filter wire.
 	return c.Find(ctx, kind, filter, data)
 }
 
+// create creates a room with a bot's settings. Bots that share a name join the room of the first.
+func create(ctx context.Context, c *client.Client, b Bot, name string, data []byte) (*client.Room, error) {
+	settings, err := encode(b.Settings)
+	if err != nil {
+		return nil, fmt.Errorf("encode settings: %w", err)
+	}
+	room, err := c.Create(ctx, b.Kind, name, settings, data)
+	if err != nil && wire.CodeOf(err).Code == wire.CodeRoomExists {
+		return c.Join(ctx, wire.ModeJoin, b.Kind, name, data)
+	}
+	return room, err
+}
+
 // setJoining sets the player that gets the events of the next unknown room. When the join is over, it records that
 // player's room, whose first event may still be to come.
 func (p *player) setJoining(other *player) {

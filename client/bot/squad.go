@@ -219,5 +219,8 @@ func (s *squad) join(ctx context.Context, c *client.Client, b Bot, n int) (*clie
 	if s.alone {
 		name = b.Alone
 	}
+	if b.Settings != nil {
+		return create(ctx, c, b, name, data)
+	}
 	return join(ctx, c, b.Kind, name, s.order.Filter, data)
 }

@@ -101,7 +101,7 @@ func (s *settings) registerLimits(f *flags.Set) {
 	f.Int(&l.Joins, "max-joins", 4096, 1, 1_000_000, "maximum joins and resumes in flight; others get busy")
 	f.Int(&l.Rooms, "connection-rooms", 16, 1, 1024, "maximum rooms per connection")
 	f.Int(&l.JoinRate, "connection-joins", 20, 1, 10_000, "joins and resumes per second per connection (burst 2x)")
-	f.Int(&l.Frames, "connection-frames", 120, 1, 100_000,
+	f.Int(&l.Frames, "connection-frames", 600, 1, 100_000,
 		"frames per second per connection (burst 2x); faster clients are throttled, then disconnected")
 	f.Int(&l.Bytes, "connection-bytes", 64<<10, 1<<10, 1<<30,
 		"bytes per second per connection (burst 2x); faster clients are throttled, then disconnected")

@@ -33,6 +33,7 @@ const (
 	Started       Code = "started"         // the room that was to be closed in the store is live now
 	ConfirmResume Code = "confirm_resume"  // see peer.ConfirmResume
 	SameClient    Code = "same_client"     // see peer.ReplacedByItself
+	CreatorFirst  Code = "creator_first"   // a new room admits others after its creator, who is usually about to join
 
 	// RoomClosed makes a wire.CodeNoRoom final: the room has closed durably, and stays on its host only for other rooms
 	// or spectators. Without it, the room may be on another host.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -16,6 +17,7 @@ type creation struct {
 	labels   map[string]string
 	settings []byte
 	request  wire.Instance
+	creator  actor.Creator
 }
 
 // open returns the running room with the given ID. It loads the room or, unless
@@ -43,7 +45,7 @@ func (w *World) open(id wire.RoomID, create *creation) (*Room, error) {
 		return nil, wire.Refuse(wire.CodeNoRoom, "no such room")
 	}
 	rt := w.add(kind, id.Name())
-	rt.labels, rt.request = create.labels, create.request
+	rt.labels, rt.request, rt.creator = create.labels, create.request, create.creator
 	if last != nil {
 		rt.epoch = last.epoch
 	}
@@ -61,7 +63,8 @@ func (rt *Room) createWith(settings []byte) error {
 	rt.t.Helper()
 	rt.begin()
 	err := rt.startWith(settings)
-	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+	_, panicked := errors.AsType[*actor.Panic](err)
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && !panicked {
 		return refusal
 	}
 	if err != nil {

@@ -74,6 +74,7 @@ type Room struct {
 	name         string
 	labels       map[string]string // of a new room
 	request      wire.Instance     // that created the room
+	creator      actor.Creator
 	unloaded     bool
 	unloadAt     time.Time                 // zero unless the room is idle
 	unused       bool                      // a message or a transfer created it, and it has accepted none
@@ -171,7 +172,7 @@ func (rt *Room) startWith(settings []byte) error {
 		rt.gateways[i] = &gateway{rt: rt, handle: wire.Handle(i + 1)}
 	}
 	cfg := actor.Config{
-		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request,
+		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator,
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
 		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },

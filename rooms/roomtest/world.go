@@ -2,7 +2,6 @@ package roomtest
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -110,8 +109,8 @@ func (w *World) Rooms(kind string) (all []*Room) {
 
 // Join adds a player to the room with the given ID, as a client does: it creates
 // the room if necessary. If room is only a kind's name, matchmaking picks the
-// oldest open room or creates one; for a PerUser kind, it is the user's room.
-// Otherwise it is like [Room.Join].
+// oldest open room that accepts the player, or creates one; for a PerUser kind, it
+// is the user's room. Otherwise it is like [Room.Join].
 func (w *World) Join(room, user string, data any) *Player {
 	w.t.Helper()
 	p, err := w.TryJoin(room, user, data)
@@ -136,18 +135,25 @@ func (w *World) TryJoinAs(room string, id Identity, data any) (*Player, error) {
 // join is TryJoin with the claims of a token.
 func (w *World) join(room, user string, data, claims any) (*Player, error) {
 	w.t.Helper()
-	id := wire.RoomID(room)
-	if w.kinds[room].PerUser {
-		id = wire.RoomID(rooms.UserRoom(room, user))
-	} else if !strings.Contains(room, "/") {
-		id = w.match(room)
+	kind, _, named := strings.Cut(room, "/")
+	var create *creation
+	if w.kinds[kind].CreatedBy < rooms.Backend {
+		create = &creation{}
 	}
+	if w.kinds[room].PerUser {
+		room = rooms.UserRoom(kind, user)
+	} else if !named {
+		return w.quickPlay(kind, create, user, data, claims)
+	}
+	return w.enter(wire.RoomID(room), create, user, data, claims)
+}
+
+// enter adds a player to a room, which it opens. A room that it creates is deleted if it
+// rejects the player.
+func (w *World) enter(id wire.RoomID, create *creation, user string, data, claims any) (*Player, error) {
+	w.t.Helper()
 	if e := actor.CheckOwner(w.kinds[id.Kind()].PerUser, id, user); e != nil {
 		return nil, e
-	}
-	var create *creation
-	if w.kinds[id.Kind()].CreatedBy < rooms.Backend {
-		create = &creation{}
 	}
 	before := len(w.rooms)
 	rt, err := w.open(id, create)
@@ -160,20 +166,6 @@ func (w *World) join(room, user string, data, claims any) (*Player, error) {
 		w.remove(rt)
 	}
 	return p, err
-}
-
-// match returns the ID of an open room of a kind, or a new ID.
-func (w *World) match(kind string) wire.RoomID {
-	for _, rt := range w.Rooms(kind) {
-		if !rt.unloaded && rt.Open() {
-			return rt.id()
-		}
-	}
-	for n := 1; ; n++ {
-		if id := wire.Room(kind, strconv.Itoa(n)); w.byID[id] == nil {
-			return id
-		}
-	}
 }
 
 // Crash crashes all loaded rooms; see [Room.Crash].

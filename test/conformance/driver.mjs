@@ -7,6 +7,9 @@ const TYPES = { shared: { arena: { turn: 'number', hand: ['text'], seats: [{ car
 let outputs = [], client, socket, rooms, limits, unwatch, saved = new Map();
 const report = (output) => outputs.push(output);
 
+let added, shown; // the rows that `each` has reported
+const textOf = (row) => row.text ?? row;
+
 let now = 0;
 const timers = new Set();
 const env = {
@@ -53,7 +56,7 @@ function listen(room, label) {
   const on = (name, fields, event = name) => room.on(name, (e) => report({ event, room: label, ...fields(e) }));
   for (const name of ['message', 'latest', 'ephemeral']) on(name, (m) => ({ data: m.text, key: m.key }));
   for (const name of ['gap', 'rewound', 'skipped', 'ack', 'failed', 'left', 'store', 'notice', 'waiting', 'mismatch']) on(name, (e) => e);
-  for (const name of ['dropped', 'resumed']) on(name, () => ({}));
+  for (const name of ['dropped', 'resumed', 'throttled']) on(name, () => ({}));
   on('error', ({ code }) => ({ code }));
   on('led', ({ to }) => ({ to }), 'transferred');
   room.follow((shared) => report({ event: 'state', room: label, value: exact(shared) }));
@@ -88,8 +91,9 @@ const commands = {
     socket.onclose({ code, reason: '' });
   },
   wait: ({ ms }) => advance(ms),
-  join({ id, room: label, kind, name, mode, data, filter }) {
-    settle(id, client.join(kind, name, { mode, data, filter, limits: limits }), (room) => {
+  join({ id, room: label, kind, name, mode, data, filter, settings }) {
+    const joining = settings === undefined ? client.join(kind, name, { mode, data, filter, limits }) : client.create(kind, settings, { name, data, limits });
+    settle(id, joining, (room) => {
       listen(room, label);
       return { id: room.id, member: room.member };
     });
@@ -108,6 +112,17 @@ const commands = {
     const failed = (err) => { if (!err.retryable) report({ result: id, code: err.code }); };
     unwatch = client.watch(kind, { most, after, filter }, (page) => report({ event: 'page', rooms: roomsOf(page) }), failed);
   },
+  each({ room: label }) {
+    const room = rooms.get(label), all = shown = [];
+    added = [];
+    room.each(() => room.shared.log, (row) => { added.push(textOf(row)); });
+    room.each(() => room.shared.log, (row) => {
+      const text = textOf(row);
+      all.push(text);
+      return () => all.splice(all.indexOf(text), 1);
+    });
+  },
+  rows: () => report({ returned: true, added: added.splice(0).join(''), shown: shown.sort().join('') }),
   unwatch: () => unwatch(),
   look: ({ room }) => report({ returned: true, user: client.user, id: rooms.get(room)?.id }),
 };

@@ -5,6 +5,7 @@ import * as Type from './frame-types.js';
 import { isFinalClose, isRetryable, LimpetError, OUTDATED } from './codes.js';
 import { Connection } from './connection.js';
 import { bindMembers } from './containers.js';
+import { Creation } from './creation.js';
 import { Emitter } from './emitter.js';
 import { getGlobal, newInstance, platformEnv, watchPage } from './globals.js';
 import { Guest } from './guest.js';
@@ -27,6 +28,12 @@ const HELLO_MS = 15_000;
 const OPEN_MS = 5_000; // connect timeout if there are other gateways; grows with each attempt
 const MAX_INPUT = 16 << 10;
 const EVENTS = ['open', 'dropped', 'waiting', 'full', 'goaway', 'notice', 'update', 'closed', 'error'];
+
+/** @param {string} name @param {unknown} settings */
+function defaultMode(name, settings) {
+  if (settings !== undefined) return 'create';
+  return name ? 'joinOrCreate' : 'any';
+}
 
 /** Maintains a connection to a cluster, through any reachable gateway. */
 export class Client extends Emitter {
@@ -71,7 +78,8 @@ export class Client extends Emitter {
     this.state = 'connecting'; // 'open', 'waiting' for the next attempt, 'closed'
     this.gateway = this.user = '';
     this.attempts = 0;
-    this.#unwatch = watchPage(() => this.wake(), () => this.#saveAll(), (e) => this.#guest?.follow(e.oldValue) && this.#changeGuest());
+    this.#unwatch = watchPage(() => this.wake(), () => this.#saveAll(), (e) => this.#guest?.follow(e.oldValue) && this.#changeGuest(),
+      () => this.#pageRestored());
     this.#connect();
   }
 
@@ -103,14 +111,20 @@ export class Client extends Emitter {
     return joining;
   }
 
-  #newRoom(kind, name, { data, mode = name ? 'joinOrCreate' : 'any', filter, persist = false, position = 'fresh', limits }) {
+  /** Creates a room with settings and joins it, or rejects with a LimpetError. */
+  create(kind, settings = null, { name, ...options } = {}) { return this.join(kind, name, { ...options, settings }); }
+
+  #newRoom(kind, name, { data, settings, mode = defaultMode(name, settings), filter, persist = false, position = 'fresh', limits }) {
     if (!(mode in Mode)) throw new TypeError(`mode ${mode}: want ${Object.keys(Mode).join(', ')}`);
     if (filter && mode !== 'any') throw new TypeError(`a filter requires mode any, not ${mode}`);
+    const creation = settings === undefined ? null : new Creation(settings);
+    if (creation && mode !== 'create') throw new TypeError(`settings require mode create, not ${mode}`);
     const storage = persist === true ? getGlobal('sessionStorage') : persist;
-    const saves = storage ? memo(storage, `limpet:${kind}/${name}${mode === 'spectate' ? ':spectate' : ''}`, this.#names, this.#warn) : null;
+    const memoFor = (key) => (storage ? memo(storage, `limpet:${kind}/${key}${mode === 'spectate' ? ':spectate' : ''}`, this.#names, this.#warn) : null);
+    const saves = creation && !name ? null : memoFor(name); // a created room is saved under the name that it gets
     const saved = saves?.load() ?? null;
     if (saved && position !== 'kept') saved.at = null;
-    return new Room(this.#link(), { kind, name, mode, filter: filterBytes(filter), data, memo: saves, saved, limits });
+    return new Room(this.#link(), { kind, name, mode, filter: filterBytes(filter), data, creation, memo: saves, memoFor, saved, limits });
   }
 
   /** Lists joinable rooms of a kind by name, and reports how complete the list is. */
@@ -207,6 +221,13 @@ export class Client extends Emitter {
     else this.#connection?.probe(2_000);
   }
 
+  // The back button has brought this page out of the browser's cache. Other pages may have used its memberships.
+  #pageRestored() {
+    const taken = [...this.#rooms].filter((room) => room._takeBack());
+    if (taken.length > 0) this.#connection?.end('the page was restored');
+    this.wake();
+  }
+
   // Returns the part of the client that a room uses.
   #link() {
     const client = this;
@@ -215,6 +236,7 @@ export class Client extends Emitter {
       types: this.options.types,
       get minor() { return client.#minor; },
       get rtt() { return client.rtt; },
+      get exceeded() { return client.#connection?.exceeded ?? ''; },
       get inputLimit() { return client.#connection?.welcome?.inputLimit || client.inputLimit || MAX_INPUT; },
       send: (frame) => client.#connection?.send(frame),
       queue: (room) => client.#connection?.queue(room),
@@ -346,9 +368,9 @@ export class Client extends Emitter {
     for (const room of [...this.#rooms]) this.#roomDropped(room, end);
   }
 
-  // A create whose response is lost is not retried, because the room may have been created.
+  // Without settings, a create whose response is lost is not retried, because the room may have been created.
   #roomDropped(room, end) {
-    if (room.state === 'joining' && room._ref && room._mode === 'create' && !room._token) {
+    if (room.state === 'joining' && room._ref && room._mode === 'create' && !room._token && !room._creation) {
       room._end(204, 'the connection was lost before the response arrived');
     } else room._dropped(end);
   }

@@ -92,6 +92,7 @@ export const encode = {
   },
   join: ({ ref, mode, kind, name = '', data = NONE }) =>
     new Writer(Type.Join, data.length).u32(ref).u8(mode).str8(kind).str8(name).bytes16(data).bytes,
+  settings: ({ ref, id, name, part }) => new Writer(Type.Settings, part.length).u32(ref).raw(id).str8(name).raw(part).bytes,
   resume({ ref, token, epoch, seq, data = NONE, stateEpoch = 0, version = 0 }) {
     const w = new Writer(Type.Resume, token.length + data.length).u32(ref).bytes16(token).u64(epoch).u64(seq).bytes16(data);
     return (stateEpoch ? w.u64(stateEpoch).u64(version) : w).bytes;

@@ -61,6 +61,9 @@ export class Connection {
     if (!this.ended) this.#out.queue(room);
   }
 
+  /** The rate limit that holds inputs back, or ''. */
+  get exceeded() { return this.#out.exceeded; }
+
   /** Pauses inputs for ms milliseconds. */
   pause(ms) { this.#out.pause(ms); }
 

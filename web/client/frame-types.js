@@ -15,6 +15,7 @@ export const Quit = 0x0b;
 export const Request = 0x0c;
 export const Timed = 0x0d;
 export const Echo = 0x0e;
+export const Settings = 0x0f;
 
 // From gateways.
 export const Welcome = 0x81;

@@ -43,15 +43,16 @@ export function newInstance() {
 }
 
 /**
- * In a page, calls wake when it becomes visible or is online again, save when it unloads, and stored when another tab has
- * changed the storage.
- * @param {() => void} wake @param {() => void} save @param {(event: any) => void} stored @returns {() => void} stops it
+ * In a page, calls wake when it becomes visible or is online again, save when it unloads, stored when another tab has
+ * changed the storage, and restored when it returns from the back/forward cache.
+ * @param {() => void} wake @param {() => void} save @param {(event: any) => void} stored @param {() => void} restored
+ * @returns {() => void} stops it
  */
-export function watchPage(wake, save, stored) {
+export function watchPage(wake, save, stored, restored) {
   const doc = getGlobal('document');
   const seen = () => { if (doc.visibilityState === 'visible') wake(); };
   const stops = [listen(doc, 'visibilitychange', seen), listen(globalThis, 'online', wake), listen(globalThis, 'pagehide', save),
-    listen(globalThis, 'storage', stored)];
+    listen(globalThis, 'storage', stored), listen(globalThis, 'pageshow', (e) => { if (e.persisted) restored(); })];
   return () => { for (const stop of stops) stop(); };
 }
 

@@ -22,6 +22,8 @@ export class Outbox {
   /** @type {Set<Sender>} rooms with something to send, the next one first */
   #rooms = new Set();
   #timer = null;
+  /** The rate limit that holds inputs back, or ''. */
+  exceeded = '';
 
   /** @param {import('./limpet.js').WebSocketLike} socket @param {import('./deadline.js').Env} env */
   constructor(socket, env) {
@@ -38,6 +40,7 @@ export class Outbox {
     if (this.#socket.readyState !== 1) return;
     this.#pace.spend(this.#env.now(), frame.length);
     this.#socket.send(frame);
+    if (this.#pace.needsPing) this.ping();
   }
 
   ping() {
@@ -65,10 +68,12 @@ export class Outbox {
   #flush() {
     this.#env.clearTimeout(this.#timer);
     this.#timer = null;
+    this.exceeded = '';
     for (const room of this.#rooms) { // a room that is added again is visited again, after the others
       const size = room._due;
       const ms = size > 0 ? this.#wait(size) : 0;
       if (ms > 0) {
+        this.exceeded = this.#pace.exceeded(size);
         this.#timer = this.#env.setTimeout(() => this.#flush(), Math.max(ms, MIN_PAUSE_MS));
         return;
       }
@@ -76,7 +81,6 @@ export class Outbox {
       if (size === 0) continue;
       this.#rooms.add(room);
       this.send(room._take());
-      if (this.#pace.needsPing) this.ping();
     }
   }
 

@@ -53,6 +53,13 @@ export class Pace {
     return Math.max(0, Math.ceil(Math.max(this.#frames.delay(1), this.#bytes.delay(size)) / this.#share(now) * 1_000));
   }
 
+  /** Describes the limit for which a frame waits, or returns '' if it waits for the network. @param {number} size in bytes */
+  exceeded(size) {
+    const spent = (/** @type {TokenBucket} */ bucket, /** @type {number} */ n) => bucket.delay(n) > -0.5; // half of the burst
+    if (spent(this.#frames, 1)) return `${this.#frames.rate} messages per second`;
+    return spent(this.#bytes, size) ? `${this.#bytes.rate} bytes per second` : '';
+  }
+
   /**
    * Counts a frame that is sent now, whether it has waited or not.
    * @param {number} now @param {number} size in bytes

@@ -14,19 +14,30 @@ export function memo(storage, key, names, warn) {
     return null;
   };
   const cluster = isShared(storage) ? names : undefined;
+  const read = () => attempt(() => JSON.parse(now(storage.getItem(key))));
+  // Pages share the storage. One that has not been given a newer token neither overwrites nor removes another's.
+  let mine; // the token that this page has last loaded or saved
+  const taken = () => (read()?.token ?? mine) !== mine;
   return {
     storage,
+    taken,
     load() {
-      const v = attempt(() => JSON.parse(now(storage.getItem(key))));
+      const v = read();
       if (!v || typeof v.token !== 'string' || typeof v.name !== 'string') return null;
       if (cluster && Array.isArray(v.cluster) && !cluster.some((name) => v.cluster.includes(name))) return null; // another game's
       const token = attempt(() => unhex(v.token)), data = attempt(() => unhex(v.data ?? ''));
+      mine = v.token;
       return token && data ? { ...v, token, data } : null;
     },
     save(v) {
-      attempt(() => now(storage.setItem(key, JSON.stringify({ ...v, token: hex(v.token), data: hex(v.data), cluster }))));
+      const token = hex(v.token);
+      if (token === mine && taken()) return;
+      attempt(() => {
+        now(storage.setItem(key, JSON.stringify({ ...v, token, data: hex(v.data), cluster })));
+        mine = token;
+      });
     },
-    clear() { attempt(() => now(storage.removeItem(key))); },
+    clear() { if (!taken()) attempt(() => now(storage.removeItem(key))); },
   };
 }
 

@@ -18,8 +18,9 @@ const FIRST_STATE_MS = 100; // timeout for the first state, if the gateway does 
 const STATE_MS = 1_000; // the same, after the join has resolved
 const ACK_TIMEOUT_MS = 5_000; // without an ack, inputs are resent after this time
 const EVENTS = ['message', 'latest', 'ephemeral', 'ack', 'dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store',
-  'failed', 'skipped', 'led', 'notice', 'mismatch', 'left', 'error'];
+  'failed', 'skipped', 'throttled', 'led', 'notice', 'mismatch', 'left', 'error'];
 const RESYNC_INTERVAL_MS = 10_000; // ms between requests for full state after missed messages
+const THROTTLED_INTERVAL_MS = 10_000; // ms between reports that inputs exceed the rate limit
 const TRANSFERRED = 'the member was transferred before the room responded';
 const SHARES_SINCE = 2; // the minor version that added shared state and requests
 const TIMED_SINCE = 3, SPECTATORS_SINCE = 3;
@@ -30,8 +31,8 @@ const equal = (a, b) => a.length === b.length && a.every((v, i) => v === b[i]);
  * A membership in a room. It outlives connections. Properties that start with an underscore are private to the package.
  */
 export class Room extends View {
-  constructor(link, { kind, name, mode, filter, data, memo, saved, limits }) {
-    super(EVENTS, link); // {send, queue, request, env, minor, rtt, inputLimit, reconnect, forget, settled, why}
+  constructor(link, { kind, name, mode, filter, data, creation, memo, memoFor, saved, limits }) {
+    super(EVENTS, link); // {send, queue, request, env, minor, rtt, exceeded, inputLimit, reconnect, forget, settled, why}
     bindMembers(this);
     this.kind = kind;
     this.name = name;
@@ -47,7 +48,9 @@ export class Room extends View {
     if (this._data.length > MAX_JOIN_DATA) throw new RangeError(`join data of ${this._data.length} bytes: want at most ${MAX_JOIN_DATA}`);
     encode.join({ ref: 0, mode: 0, kind, name }); // an invalid request throws here, not at each connection
     encode.find({ ref: 0, kind, filter: this._filter });
-    checkNames(kind, name, mode);
+    checkNames(kind, name, creation && !name ? 'any' : mode);
+    this._creation = creation; // until it has joined
+    this._memoFor = memoFor;
     this._memo = memo;
     this._limits = limits;
     this._inputs = new Inputs(limits);
@@ -59,7 +62,8 @@ export class Room extends View {
     this._overlaps = false; // that request was sent while what may be the same room was being joined or left
     this._handle = null;
     this._expected = { n: 0, at: -Infinity };
-    this._resyncedAt = -Infinity;
+    this._resyncedAt = this._throttledAt = -Infinity;
+    this._takenBack = false; // the token is from another page, and may be for another room
     this._fresh = false;
     this._joins = new PendingJoins();
     this._sharers = 0; // joins that received this room in the current turn
@@ -94,6 +98,7 @@ export class Room extends View {
     const n = this._inputs.push(payload, { latest, view });
     this._predict(n, data, payload);
     this._pump();
+    if (latest === undefined) this._checkRate();
     return n;
   }
 
@@ -105,7 +110,17 @@ export class Room extends View {
       if (this._next) throw new LimpetError(401, TRANSFERRED);
       this._inputs.requests.add(this._inputs.push(payload, { request: true, view }), resolve, reject);
       this._pump();
+      this._checkRate();
     });
+  }
+
+  // Tells the page if the rate limit holds back the input that it has just sent.
+  _checkRate() {
+    const { exceeded: limit, env } = this._link;
+    if (!limit || env.now() - this._throttledAt < THROTTLED_INTERVAL_MS) return;
+    this._throttledAt = env.now();
+    if (!this.listens('throttled')) getGlobal('console')?.warn(`limpet: ${this.id}: inputs fall behind, because the gateway allows ${limit}: combine them, or send less`);
+    this.emit('throttled', { limit });
   }
 
   _payload(data, max) {
@@ -179,6 +194,7 @@ export class Room extends View {
   // Reports whether another join has the same arguments, and can share this membership. Two joins with mode any get two
   // rooms.
   _shares(other) {
+    if (this._creation || other._creation) return false;
     return !this._begun && this.state !== 'left' && !this._leaving && this._requested.kind === other.kind && this._requested.name === other._requested.name && this._mode === other._mode &&
       this._memo?.storage === other._memo?.storage && equal(this._requested._data, other._requested._data) && equal(this._filter, other._filter) &&
       (this._mode !== 'any' || this._joins.size === 0);
@@ -198,6 +214,24 @@ export class Room extends View {
     if (saved.at) this._at = saved.at;
   }
 
+  // Continues with the token that another page has stored, if any, as a reload would. The caller must reconnect.
+  _takeBack() {
+    const saved = this._memo?.taken() && !this._leaving && this._memo.load();
+    if (!saved) return false;
+    this._restartInputs('another page has used the membership');
+    Object.assign(this, { _token: saved.token, _data: saved.data, _at: { epoch: 0, seq: 0 }, _fresh: true, _takenBack: true });
+    this._sharing.at = { stateEpoch: 0, version: 0 };
+    return true;
+  }
+
+  // Drops all inputs, because the room will number them from 1.
+  _restartInputs(why) {
+    this._inputs.requests.fail(new LimpetError(401, why));
+    this._inputs = new Inputs(this._limits);
+    for (const p of this._predictions) p.restart();
+    this._diverge(true);
+  }
+
   // Returns the request that joins or resumes this membership, or null if the gateway does not support it.
   _request(ref) {
     const { _data: data, kind, name } = this;
@@ -207,6 +241,10 @@ export class Room extends View {
       return null;
     }
     if (this._token) return encode.resume({ ref, token: this._token, ...this._at, data, ...this._sharing.at });
+    if (this._creation) {
+      for (const frame of this._creation.frames(ref, name)) this._link.send(frame);
+      return encode.join({ ref, mode: Mode.create, kind, data });
+    }
     if (this._filter.length === 0) return encode.join({ ref, mode: Mode[this._mode], kind, name, data });
     if (this._link.minor >= 1) return encode.find({ ref, kind, filter: this._filter, data });
     this._end(203, "the gateway's version does not support filters");
@@ -228,11 +266,16 @@ export class Room extends View {
 
   _joined(f, gateway) {
     const first = this.state === 'joining', away = this.state === 'dropped';
-    if (this._isStale(f) || this._resyncIfUndone(f)) return;
     const { kind, name, member } = f;
+    if (this._takenBack && (`${kind}/${name}` !== this.id || f.incarnation !== this.incarnation)) { // to this page, it is a transfer
+      this._restartInputs(TRANSFERRED);
+      Object.assign(this, { epoch: 0, incarnation: 0, _next: { kind, name } });
+    }
+    if (this._isStale(f) || this._resyncIfUndone(f)) return;
+    if (this._creation) this._memo ??= this._memoFor(name);
     if (this._next && !first) this._next = { kind, name, member };
     else Object.assign(this, { kind, name, member, _next: null });
-    Object.assign(this, { state: 'joined', _handle: f.handle, _ref: 0 });
+    Object.assign(this, { state: 'joined', _handle: f.handle, _ref: 0, _creation: null, _takenBack: false });
     if (first) this._holding = 0;
     else if (away) this.emit('resumed', { ms: Math.round(this._link.env.now() - this._droppedAt), how: f.how, gateway });
     this._attach(f, !first && !this._next);
@@ -244,10 +287,7 @@ export class Room extends View {
     this._sharing.release();
     this._emitAck();
     this._stopTimers();
-    this._inputs.requests.fail(new LimpetError(401, TRANSFERRED));
-    this._inputs = new Inputs(this._limits);
-    for (const p of this._predictions) p.restart();
-    this._diverge(true);
+    this._restartInputs(TRANSFERRED);
     Object.assign(this, { epoch: 0, incarnation: 0, _at: { epoch: 0, seq: 0 }, _token: token, _handle: null, _next: { kind, name } });
     this._sharing.at = { stateEpoch: 0, version: 0 };
     this.save();

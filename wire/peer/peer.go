@@ -63,6 +63,8 @@ const (
 	WhyResume   Why = 1 // a client reconnected with a token; Generation is the token's
 	WhyReattach Why = 2 // the gateway lost the room's host or was redirected; the client stayed connected
 	WhyBehind   Why = 3 // like WhyReattach, for a slow client, which gets the full state; older hosts reply wire.CodeBadRequest
+
+	whyCreate Why = 4 // the encoding of Attach.Creates; older hosts reply wire.CodeBadRequest
 )
 
 // Attach binds a membership to a gateway's connection:
@@ -84,6 +86,7 @@ type Attach struct {
 	Generation  wire.Generation
 	Instance    wire.Instance
 	Why         Why
+	Creates     bool // with WhyJoin: the room must have been created for Member
 	Incarnation wire.Incarnation
 	At          wire.Position
 	Room        wire.RoomID
@@ -127,6 +130,9 @@ const MaxClaims = 2 << 10
 func (f Attach) Append(b []byte) []byte {
 	b = appendWho(b, Who{f.Handle, f.Member, f.Generation})
 	b = append(b, f.Instance[:]...)
+	if f.Creates {
+		f.Why = whyCreate
+	}
 	b = append(b, byte(f.Why))
 	b = be.AppendUint64(b, uint64(f.Incarnation))
 	b = be.AppendUint64(b, uint64(f.At.Epoch))
@@ -166,6 +172,9 @@ func DecodeAttach(p []byte) (Attach, error) {
 	f := Attach{Handle: who.Handle, Member: who.Member, Generation: who.Generation}
 	copy(f.Instance[:], r.Fixed("instance", len(f.Instance)))
 	f.Why = Why(r.U8("why"))
+	if f.Why == whyCreate {
+		f.Why, f.Creates = WhyJoin, true
+	}
 	f.Incarnation = wire.Incarnation(r.U64("incarnation"))
 	f.At = wire.Position{Epoch: wire.Epoch(r.U64("epoch")), Seq: wire.Seq(r.U64("seq"))}
 	kind, name := r.Str8("kind", wire.MaxKindLen), r.Str8("name", wire.MaxRoomNameLen)

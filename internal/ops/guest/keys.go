@@ -51,6 +51,9 @@ func (k key) token(secret string) string {
 // Sign returns the token for a secret.
 func (k *Keys) Sign(secret string) string { return k.all[0].token(secret) }
 
+// Digest returns a hash of data that is the same on all gateways, and that clients cannot predict.
+func (k *Keys) Digest(data []byte) []byte { return mac(k.all[0].sign, "digest "+string(data)) }
+
 // Signed reports whether one of the keys has signed a token.
 func (k *Keys) Signed(token string) bool {
 	secret := Secret(token)

@@ -74,7 +74,7 @@ func (r *Room) decide(a *peer.Attach) stay.Decision {
 	if m := r.members[a.Member]; m != nil {
 		f.Member = &stay.Member{
 			Instance: m.instance, Generation: m.gen, Proved: m.proved,
-			Newcomer: r.IsNewcomer(m.id), TakenOver: r.takenOver[m.id], InTransit: m.InTransit(),
+			Newcomer: r.IsNewcomer(m.id), TakenOver: r.takenOver[m.id], InTransit: m.InTransit(), Creator: r.isCreator(m.id),
 		}
 	}
 	return stay.Decide(a, &f)
@@ -92,6 +92,10 @@ func replacedError(d stay.Decision) error {
 func (r *Room) attachNew(p Port, a peer.Attach, d stay.Decision, v *admit.Verdict) {
 	if e := r.checkOwner(a.User); e != nil {
 		r.refuseNew(p, a, e)
+		return
+	}
+	if r.yieldsToCreator(a.Member, d.Outcome) {
+		stream.Refuse(p, a, errCreatorFirst)
 		return
 	}
 	if e := r.checkAdmission(a, d.Outcome); e != nil {
@@ -134,6 +138,8 @@ func (r *Room) checkAttach(a peer.Attach) *wire.Error {
 		return wire.Refuse(wire.CodeEnded, "the room has ended")
 	case a.At.Epoch > r.cfg.Epoch && !r.descends(a.At):
 		return wire.Refuse(wire.CodeNone, "the room has a newer owner")
+	case a.Creates && !r.isCreator(a.Member):
+		return wire.Refuse(wire.CodeRoomExists, "room exists")
 	case r.ending.on:
 		return r.closedRefusal()
 	}
@@ -171,6 +177,9 @@ func (r *Room) checkAdmission(a peer.Attach, how stay.Outcome) *wire.Error {
 	if len(r.held) >= maxHeld {
 		return stream.Busy("too many removals are waiting for the store")
 	}
+	if r.awaitsCreator() && r.isCreator(a.Member) { // its settings may have locked the room
+		return r.checkSeatFree()
+	}
 	return r.checkOpen()
 }
 
@@ -183,7 +192,7 @@ func (r *Room) checkOpen() *wire.Error {
 }
 
 func (r *Room) checkSeatFree() *wire.Error {
-	if len(r.members)+r.transfers.in.Seats() >= r.cfg.Kind.MaxMembers {
+	if len(r.members)+r.transfers.in.Seats() >= r.MaxMembers() {
 		return wire.Refuse(wire.CodeRoomFull, "no open seat")
 	}
 	return nil
@@ -362,6 +371,7 @@ func (r *Room) Admitted() bool { return r.admitted }
 
 func (r *Room) sendAttached(m *member, at wire.Attach) {
 	r.admitted = true
+	r.endCreation()
 	at = r.withRoomInfo(at)
 	at.Applied, at.Durable = m.applied, m.durableInput()
 	m.owe()

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/spectate"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
@@ -71,6 +72,9 @@ type saved struct {
 
 	Alarms       []int `cbor:"60,keyasint,omitempty"` // indexes of Timers
 	RemovedAlarm int64 `cbor:"61,keyasint,omitempty"` // due time of an alarm that the previous checkpoint may have
+
+	Seating savedSeating     `cbor:"130,keyasint,omitzero"`
+	Sequel  *spectate.Sequel `cbor:"131,keyasint,omitempty"`
 
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
@@ -144,7 +148,7 @@ func (r *Room) fill(s *saved) {
 	r.responses.expire(r.now, r.cfg.Kind.Grace, r.transfers.out.Has)
 	*s = saved{
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
-		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private,
+		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private, Seating: r.seating.get(),
 		Closed: r.ending.on, Reason: r.closeReason(), Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
@@ -217,6 +221,9 @@ func (r *Room) restore(body []byte) error {
 		return err
 	}
 	r.restoreSeats(s.Seats)
+	if s.Seating != (savedSeating{}) {
+		r.ownSeating().savedSeating = s.Seating
+	}
 	err = r.restoreLive(s)
 	r.eachPart(allParts, func(p part) {
 		if err == nil {

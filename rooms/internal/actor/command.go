@@ -23,9 +23,10 @@ type Command struct {
 
 // Values of Entry.Count for an EntryCommand.
 const (
-	commandOnce  = iota // a command without a receipt
-	commandKeyed        // a command with a receipt
-	newSettings         // the settings of a new room
+	commandOnce    = iota // a command without a receipt
+	commandKeyed          // a command with a receipt
+	newSettings           // the settings of a new room
+	playerSettings        // likewise, from the player whose member ID starts Entry.Instance
 )
 
 // Answer is a room's response to a command.
@@ -148,8 +149,12 @@ func (r *Room) applySettings(request wire.Instance, settings []byte) (err error)
 
 // replayCommand replays a command or the settings of a new room.
 func (r *Room) replayCommand(e *Entry) {
+	if e.Count == playerSettings {
+		_ = r.applyCreation(e) // a room that rejected its settings has no journal
+		return
+	}
 	if e.Count == newSettings {
-		_ = r.applySettings(e.Instance, e.Data) // a room that rejected its settings has no journal
+		_ = r.applySettings(e.Instance, e.Data) // likewise
 		return
 	}
 	r.applyCommand(Command{ID: e.Instance, Keyed: e.Count == commandKeyed, Data: e.Data}, commit.Promise{})

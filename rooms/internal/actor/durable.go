@@ -112,7 +112,9 @@ func (r *Room) ackSaved(marks []inputMark) {
 // sendHeld sends the held notifications that are now durable, and the redirects
 // of transfers that are now open.
 func (r *Room) sendHeld() {
-	if r.transfers.out.OpenReady(); len(r.held) == 0 {
+	r.transfers.out.OpenReady()
+	spectatorPart{r}.follow()
+	if len(r.held) == 0 {
 		return
 	}
 	for _, q := range r.out.portList {

@@ -19,7 +19,7 @@ type Listing struct {
 func (r *Room) Listing() Listing {
 	l := Listing{
 		Members: len(r.members),
-		Max:     r.cfg.Kind.MaxMembers,
+		Max:     r.MaxMembers(),
 		Labels:  r.labels,
 		Changed: r.listingNew,
 
@@ -40,7 +40,8 @@ func (r *Room) listingChanged() {
 // Matches reports whether matchmaking may add members, provided that there are
 // free seats.
 func (r *Room) Matches() bool {
-	return !r.locked && !r.private && !r.cfg.Kind.PerUser && len(r.cfg.Kind.Names) == 0 && r.runs()
+	hidden := r.locked || r.private || r.awaitsCreator()
+	return !hidden && !r.cfg.Kind.PerUser && len(r.cfg.Kind.Names) == 0 && r.runs()
 }
 
 // Locked reports whether the room rejects new members.

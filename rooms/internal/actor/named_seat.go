@@ -37,27 +37,28 @@ func (r *Room) checkNamedSeatFree(seat string) *wire.Error {
 	return nil
 }
 
-// seatHolder returns the member that has a named seat, or nil. The index seatOf
+// seatHolder returns the member that has a named seat, or nil. The index
 // may contain removed members.
 func (r *Room) seatHolder(seat string) *member {
-	if r.seatOf == nil || len(r.seatOf) > 2*len(r.members)+64 {
-		r.seatOf = map[string]wire.MemberID{}
+	s := r.ownSeating()
+	if s.named == nil || len(s.named) > 2*len(r.members)+64 {
+		s.named = map[string]wire.MemberID{}
 		for _, m := range r.order {
 			if !m.gone {
 				r.noteSeat(m)
 			}
 		}
 	}
-	if m := r.members[r.seatOf[seat]]; m != nil && m.identity.seat == seat {
+	if m := r.members[s.named[seat]]; m != nil && m.identity.seat == seat {
 		return m
 	}
 	return nil
 }
 
-// noteSeat adds m to the index seatOf, if that exists.
+// noteSeat adds m to the index, if that exists.
 func (r *Room) noteSeat(m *member) {
-	if r.seatOf != nil && m.identity.seat != "" {
-		r.seatOf[m.identity.seat] = m.id
+	if s := r.seating; s != nil && s.named != nil && m.identity.seat != "" {
+		s.named[m.identity.seat] = m.id
 	}
 }
 

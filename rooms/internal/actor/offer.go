@@ -72,7 +72,7 @@ func (r destination) checkOffer(o *transfer.Offer) error {
 			return errors.New(e.Text)
 		}
 	}
-	if len(r.members)+in.Seats()+len(o.Members) > r.cfg.Kind.MaxMembers {
+	if len(r.members)+in.Seats()+len(o.Members) > r.MaxMembers() {
 		return rooms.ErrFull
 	}
 	return nil

@@ -70,7 +70,7 @@ func (k *resultCheck) compare(r *Room) (differs string, err error) {
 		return "other random numbers", nil
 	case !slices.Equal(s.Timers, r.timers):
 		return "other timers", nil
-	case !maps.Equal(s.Labels, r.labels), s.Locked != r.locked, s.Private != r.private:
+	case !maps.Equal(s.Labels, r.labels), s.Locked != r.locked, s.Private != r.private, s.Seating.Max != r.seating.get().Max:
 		return "another listing", nil
 	case slices.ContainsFunc(s.Commands, otherResponse):
 		return "other responses to commands", nil

@@ -36,6 +36,7 @@ type Config struct {
 	Saved       []byte            // body of a checkpoint; nil for a new room
 	Labels      map[string]string // for a new room
 	Settings    []byte            // for a new room
+	Creator     Creator           // set if Settings are a player's
 	Request     wire.Instance     // ID of the request that created the room, for Room.HasReceipt; may be zero
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
@@ -133,9 +134,9 @@ type Room struct {
 	holes       int32     // number of removed members in order
 	spins       spinCount // of timers; here to avoid padding
 	away        awayList
-	gaps        map[wire.MemberID]gap    // members with a gap in their inputs; nil until needed
-	takenOver   map[wire.MemberID]bool   // members that a new client has taken over in this instance; nil until needed
-	seatOf      map[string]wire.MemberID // index of named seats; nil until needed; see seatHolder
+	gaps        map[wire.MemberID]gap  // members with a gap in their inputs; nil until needed
+	takenOver   map[wire.MemberID]bool // members that a new client has taken over in this instance; nil until needed
+	seating     *seating               // nil until needed
 	kicked      []kickedID
 	departed    []departedID
 	receipts    *receipts      // nil if there are none
@@ -305,6 +306,9 @@ func (r *Room) activate(now time.Time) error {
 	r.ticks.open(r)
 	r.awaitFollowers()
 	r.start(r.from.Age)
+	if r.failure == nil && r.from.Saved == nil && r.from.Creator.Member != 0 {
+		return r.create(r.from.Creator, r.from.Settings)
+	}
 	if r.failure == nil && r.from.Saved == nil && (len(r.from.Settings) > 0 || r.from.Request != wire.Instance{}) {
 		return r.configure(r.from.Request, r.from.Settings)
 	}

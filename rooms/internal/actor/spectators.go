@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/spectate"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -30,7 +31,7 @@ func (s spectatorPart) attach(p Port, a peer.Attach, v *admit.Verdict) {
 		stream.Refuse(p, a, e)
 		return
 	}
-	if a.Why == peer.WhyJoin { // otherwise its token proves that it was admitted
+	if spectate.IsNew(&a) {
 		if _, ok := s.r.screen(p, a, "", a.Data, v); !ok {
 			return
 		}
@@ -68,18 +69,33 @@ func (s spectatorPart) next() time.Time { return s.r.feed.Next() }
 func (s spectatorPart) disconnect(p Port, w *peer.Who) { s.r.feed.Disconnect(p, w) }
 func (s spectatorPart) close()                         { s.r.feed.Close() }
 
+func (s spectatorPart) save(to *saved) { to.Sequel = s.r.feed.Sequel }
+
+func (s spectatorPart) restore(from *saved) error {
+	if s.r.feed != nil {
+		s.r.feed.Sequel = from.Sequel
+	}
+	return nil
+}
+
+// follow lets the spectators follow a transfer that has just opened, if it asks for that.
+func (s spectatorPart) follow() {
+	if t := s.r.transfers.out.TakeSequel(); t != nil && s.r.feed != nil {
+		s.r.feed.Follow(t.Room, t.Incarnation, t.Epoch)
+	}
+}
+
 func (spectatorPart) tick()                         {}
 func (spectatorPart) flush()                        {}
 func (spectatorPart) dispatch(Outside)              {}
 func (spectatorPart) forget(wire.MemberID)          {}
 func (spectatorPart) markJournal()                  {}
-func (spectatorPart) save(*saved)                   {}
-func (spectatorPart) restore(*saved) error          { return nil }
 func (spectatorPart) stored(*saved, [][]byte) needs { return needs{} }
 
 // spectatedRoom implements spectate.Room.
 type spectatedRoom struct{ partRoom }
 
+func (r spectatedRoom) AwaitsSequel() bool                  { return r.transfers.out.AwaitsSequel() }
 func (r spectatedRoom) Replaying() bool                     { return r.journal.replaying }
 func (r spectatedRoom) Announced() (string, bool)           { return r.closeReason(), r.ending.announced }
 func (r spectatedRoom) Describe(at wire.Attach) wire.Attach { return r.withRoomInfo(at) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -18,7 +19,7 @@ import (
 // byClient reports whether a room would be created for a client: by name, by matchmaking or with a ticket. The backend
 // and other rooms always send a Made.
 func byClient(made *directory.Made) bool {
-	return made == nil || made.By != "" && !byTransfer(made) || made.After != 0
+	return made == nil || made.By != "" && !byTransfer(made) || made.After != 0 || made.ByPlayer()
 }
 
 // byTransfer reports whether a room would be created for a rooms.Transfer.
@@ -29,6 +30,9 @@ func byMessage(made *directory.Made) bool { return made != nil && made.ByMessage
 
 // forbids reports whether a kind's CreatedBy excludes the origin of a request.
 func forbids(k *rooms.Kind, made *directory.Made) bool {
+	if made.ByPlayer() { // see actor.CheckCreator
+		return false
+	}
 	return len(k.Names) == 0 && (k.CreatedBy == rooms.Backend && byMessage(made) || k.CreatedBy >= rooms.Backend && byClient(made))
 }
 
@@ -37,6 +41,8 @@ const backendCreates = "only the game's backend creates rooms of this kind"
 // allowedMode returns the effective mode of a request. For some kinds, clients may only join.
 func allowedMode(k *rooms.Kind, id wire.RoomID, mode wire.Mode, made *directory.Made) (wire.Mode, error) {
 	switch {
+	case k != nil && made.ByPlayer():
+		return mode, actor.CheckCreator(k, made.Creator.Named)
 	case k != nil && len(k.Names) > 0:
 		return globalMode(k, id, mode)
 	case k != nil && k.PerUser && made != nil && made.By != "":

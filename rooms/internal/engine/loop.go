@@ -291,6 +291,7 @@ func (r *room) attachWith(p *port, a *peer.Attach, attach func()) {
 	before := len(r.out.bytes)
 	attach()
 	r.noteAttach(a)
+	r.reserved.releaseRefused(r.actor, a.Member)
 	if sent := len(r.out.bytes) - before; sent >= minReserved {
 		p.Reserve(sent)
 	}

@@ -17,5 +17,8 @@ func (h *Host) FieldHistory() renames.History {
 
 // CheckFields implements actor.FieldChecker.
 func (p *callWatch) CheckFields(h actor.Handler, data []byte) (typ string, err error) {
+	if h == actor.OnConfigure { // only the settings of players are checked
+		return p.counts.kind.renames.Check(route.Create, data)
+	}
 	return p.counts.kind.renames.Check(route.Role(handlerNames[h]), data)
 }

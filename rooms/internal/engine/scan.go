@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -39,13 +40,14 @@ func (r *room) HasUser(match func(user string) bool) bool {
 // observe copies what the room has last published.
 func (r *room) observe(now time.Time, to *query.Room) {
 	*to = query.Room{
-		Room: string(r.id), Kind: r.kind.Name, Name: r.id.Name(), Max: r.kind.MaxMembers,
+		Room: string(r.id), Kind: r.kind.Name, Name: r.id.Name(),
 		Epoch: uint64(r.claim.Epoch), Age: now.Sub(r.began).Seconds(), Waiting: r.box.waiting(), Numbers: to.Numbers[:0],
 		Users: r,
 	}
 	s := &r.status
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	to.Max = cmp.Or(s.listing.Max, r.kind.MaxMembers)
 	to.Labels, to.Open, to.Members, to.Connected = s.listing.Labels, s.listing.Open, s.listing.Members, int(s.connected)
 	to.Saves, to.Inputs, to.Ticks, to.Skipped, to.Tasks = s.saves, s.inputs, s.ticks, s.skipped, int(s.tasks)
 	s.messages.observe(now, to)

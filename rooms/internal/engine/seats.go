@@ -12,7 +12,8 @@ import (
 )
 
 // reservedSeats holds the seat reservations of matchmaking. The room's loop owns them, and they end with the instance.
-// They never exceed the free seats. Seats named in tokens are separate, and belong to package actor.
+// They exceed the free seats only if the room lowers its limit.
+// Seats named in tokens are separate, and belong to package actor.
 type reservedSeats struct {
 	held  map[wire.MemberID]seatReservation
 	own   int       // seats that only their own member can take
@@ -88,6 +89,13 @@ func (s *reservedSeats) admit(now time.Time, room *actor.Room, a *peer.Attach) *
 		s.useGroup()
 	}
 	return nil
+}
+
+// releaseRefused releases the seats of a group whose first member has not been admitted.
+func (s *reservedSeats) releaseRefused(room *actor.Room, id wire.MemberID) {
+	if h, ok := s.held[id]; ok && room.Member(rooms.MemberID(id)) == nil && !room.Needs().Undecided {
+		s.remove(id, h)
+	}
 }
 
 // useGroup consumes one seat that is reserved for a group member.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -127,7 +128,7 @@ func (r *room) info(now time.Time) api.RoomInfo {
 	defer s.mu.Unlock()
 	i := api.RoomInfo{
 		Room: r.id, Host: r.host.cfg.Node, Epoch: r.claim.Epoch, Incarnation: r.claim.Incarnation,
-		Members: s.listing.Members, Max: r.kind.MaxMembers, Connected: int(s.connected), Spectators: int(s.watching),
+		Members: s.listing.Members, Max: cmp.Or(s.listing.Max, r.kind.MaxMembers), Connected: int(s.connected), Spectators: int(s.watching),
 		Open: s.listing.Open, Labels: s.listing.Labels,
 		Age: now.Sub(r.began).Seconds(), Saves: s.saves,
 	}

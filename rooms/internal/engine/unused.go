@@ -41,7 +41,7 @@ func (r *room) noteAttach(a *peer.Attach) {
 	switch n := r.actor.Needs(); {
 	case r.actor.Admitted() || r.actor.HasRedirects():
 		r.usage = used
-	case a.Why == peer.WhyJoin && !peer.IsSpectator(a.Member) && !n.Due && !n.Undecided:
+	case r.actor.MayBeFor(a) && !n.Due && !n.Undecided:
 		r.usage = refused
 	}
 }

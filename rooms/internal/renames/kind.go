@@ -29,7 +29,7 @@ type Kind struct {
 type typeName struct {
 	Kind string     `json:"kind"`
 	Role route.Role `json:"role"`
-	Name string     `json:"name,omitempty"` // empty for join data, which does not name its type
+	Name string     `json:"name,omitempty"` // empty for join data and settings, which do not name their types
 }
 
 // rename is how a type differs from that of another build. Neither list of paths is empty.
@@ -41,7 +41,7 @@ func NewKind(k *rooms.Kind) *Kind {
 	var structs schema.Structs
 	for _, r := range k.Routes {
 		r := route.Route(r)
-		if !slices.Contains([]route.Role{route.Input, route.Request, route.Join, route.Command}, r.Role()) {
+		if !slices.Contains([]route.Role{route.Input, route.Request, route.Join, route.Create, route.Command}, r.Role()) {
 			continue
 		}
 		in, _ := r.Types()
@@ -54,7 +54,7 @@ func NewKind(k *rooms.Kind) *Kind {
 }
 
 func (k *Kind) nameOf(r route.Route) typeName {
-	if r.Role() == route.Join {
+	if r.Role().Single() {
 		return typeName{k.kind.Name, r.Role(), ""}
 	}
 	return typeName{k.kind.Name, r.Role(), r.Name()}
@@ -80,7 +80,7 @@ func (k *Kind) Check(role route.Role, data []byte) (typ string, err error) {
 		return "", nil
 	}
 	r, routed := route.First(k.kind.Routes, role)
-	if routed && role != route.Join {
+	if routed && !role.Single() {
 		r, routed = route.Typed(k.kind.Routes, role, data)
 	}
 	if !routed {

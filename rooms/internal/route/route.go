@@ -24,9 +24,11 @@ const (
 	// A kind has at most one route of each of these roles. Their data does not name its type.
 	Join      Role = "join"
 	Configure Role = "configure"
+	Create    Role = "create"
 )
 
-func (r Role) single() bool { return r == Join || r == Configure }
+// Single reports whether a kind has at most one route of the role.
+func (r Role) Single() bool { return r == Join || r == Configure || r == Create }
 
 // Event holds the arguments of a route's function. The fields of type any hold
 // types of package rooms, which imports this package.
@@ -97,7 +99,7 @@ func Check[R Any](routes []R) error {
 		if r.call == nil {
 			return errors.New("a route is empty: create it with a function such as rooms.OnInput")
 		}
-		if r.role.single() {
+		if r.role.Single() {
 			if err := checkFields(r.in, false, map[reflect.Type]bool{}); err != nil {
 				return fmt.Errorf("%s type %v: %w", r.role, r.in, err)
 			}

@@ -40,6 +40,7 @@ func (f *Feed) play() {
 	if ends {
 		f.endsAt = time.Time{}
 	}
+	f.playSequel()
 	f.End()
 	if r.on && r.delay == 0 && !f.watched() { // without a delay, nothing needs to be recorded in advance
 		r.on, r.started = false, false
@@ -52,7 +53,7 @@ func (f *Feed) Next() time.Time {
 	if f.room.Closed() && !f.Lingers() {
 		return time.Time{}
 	}
-	next := deadline.Earlier(f.rec.next(), f.endsAt)
+	next := deadline.Earlier(f.rec.next(), deadline.Earlier(f.endsAt, f.sequelAt()))
 	if len(f.owed) > 0 && f.state != nil {
 		next = deadline.Earlier(next, deadline.NotBefore(f.serveAt(), f.room.Wall()))
 	}

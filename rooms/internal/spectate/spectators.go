@@ -26,6 +26,8 @@ type Room interface {
 	Closed() bool
 	// Announced reports whether members have been told of the close, and its reason.
 	Announced() (reason string, ok bool)
+	// AwaitsSequel reports whether a transfer is under way that may lead to Follow.
+	AwaitsSequel() bool
 	// Describe adds the fields that are the same for all clients.
 	Describe(wire.Attach) wire.Attach
 }
@@ -33,6 +35,8 @@ type Room interface {
 // Feed records a room's public output, and plays it to its spectators after the
 // kind's delay. It is not safe for concurrent use.
 type Feed struct {
+	Sequel *Sequel // nil if there is none; the room saves and restores it
+
 	room   Room
 	kind   *rooms.Kind
 	out    *stream.Writer
@@ -75,8 +79,23 @@ func (f *Feed) Len() int {
 }
 
 // Lingers reports whether the room is closed, and its spectators have yet to see
-// the end. A nil Feed does not.
-func (f *Feed) Lingers() bool { return f != nil && !f.endsAt.IsZero() }
+// the end or to follow its members. A nil Feed does not.
+func (f *Feed) Lingers() bool {
+	if f == nil {
+		return false
+	}
+	return f.holdsEnd() || (f.Sequel != nil && f.room.Closed())
+}
+
+// holdsEnd reports whether the room is closed, and the connected spectators must not
+// be told yet.
+func (f *Feed) holdsEnd() bool {
+	if !f.endsAt.IsZero() {
+		return true
+	}
+	waits := f.Sequel != nil && !f.Sequel.begun
+	return f.room.Closed() && (waits || f.room.AwaitsSequel())
+}
 
 // HasSeat reports whether the spectator is connected, or there is space for it.
 func (f *Feed) HasSeat(id wire.MemberID) bool {
@@ -86,6 +105,9 @@ func (f *Feed) HasSeat(id wire.MemberID) bool {
 // Attach connects a spectator that the room has admitted, unless a newer
 // connection holds its seat.
 func (f *Feed) Attach(p stream.Port, a peer.Attach) {
+	if f.redirect(p, &a) {
+		return
+	}
 	gen := a.Generation
 	if s := f.seats[a.Member]; s != nil {
 		if stream.NeedsConfirmation(a, s.instance, s.who.Generation) {
@@ -139,7 +161,7 @@ func (f *Feed) position(a peer.Attach) wire.Attach {
 		continues = continues || a.At.Epoch == o.Epoch && a.At.Seq <= o.Seq
 	}
 	switch {
-	case a.Why == peer.WhyJoin:
+	case IsNew(&a):
 		at.How = wire.HowJoined
 	case continues && a.At.Seq >= f.log.Floor() && a.Why != peer.WhyBehind:
 		at.How, at.Seq = wire.HowResumed, a.At.Seq
@@ -228,7 +250,7 @@ func (f *Feed) Close() {
 // End notifies the spectators of a close that is announced and has passed the
 // delay.
 func (f *Feed) End() {
-	if reason, announced := f.room.Announced(); announced && !f.Lingers() {
+	if reason, announced := f.room.Announced(); announced && !f.holdsEnd() {
 		for _, s := range f.seats {
 			f.dismiss(s, wire.Refuse(wire.CodeRoomClosed, reason))
 		}

@@ -33,6 +33,7 @@ func newArena() *arena {
 func (a *arena) Wall() time.Time                     { return a.now }
 func (a *arena) Log() *slog.Logger                   { return slog.New(slog.DiscardHandler) }
 func (a *arena) Replaying() bool                     { return a.replaying }
+func (a *arena) AwaitsSequel() bool                  { return false }
 func (a *arena) Closed() bool                        { return a.closed }
 func (a *arena) Announced() (string, bool)           { return "over", a.closed }
 func (a *arena) Describe(at wire.Attach) wire.Attach { return at }

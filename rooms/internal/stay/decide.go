@@ -33,6 +33,7 @@ type Member struct {
 	Newcomer   bool            // no client has followed its transfer, so Generation is the stay's first
 	TakenOver  bool            // it has changed clients in this instance of the room
 	InTransit  bool            // its transfer from this room has no outcome yet
+	Creator    bool            // its client may have sent its join on several connections
 }
 
 // Outcome is what a room does with an attach.
@@ -141,7 +142,13 @@ func (m *Member) reconnect(a *peer.Attach, restored bool) Decision {
 	superseded := a.Generation+1 < m.Generation && a.Generation < m.Proved
 
 	d := Decision{Outcome: Reconnect, Generation: max(m.Generation, a.Generation), Proved: m.Proved, SameClient: sameClient && behind}
-	switch resumes := a.Why == peer.WhyResume; {
+	resumes := a.Why == peer.WhyResume
+	if m.Creator && !resumes { // the connection that loses may be the one that the client still has
+		d.SameClient = sameClient
+	}
+	switch {
+	case repeatsJoin && a.Creates:
+		d.Generation++
 	case repeatsJoin:
 	case wasReplaced, superseded, behind && !resumes:
 		return m.refuse(a)

@@ -43,6 +43,8 @@ type Group struct {
 	Claims    [][]byte          `cbor:"13,keyasint,omitempty"` // as in Offer
 	Author    compat.ID         `cbor:"14,keyasint,omitempty"` // of Settings and the members' data
 
+	Spectators bool `cbor:"15,keyasint,omitempty"` // as in rooms.To
+
 	search  targetSearch
 	refused wire.MemberID // for TransferDone, in the event that fails the group
 }
@@ -116,6 +118,7 @@ func (g *Group) Result(err error) rooms.TransferResult {
 // NewGroup returns a group of plan's members, which have the given users and claims.
 func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
+	g.Spectators = to.Spectators
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members {
 		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + stay.Slack, User: users[i], Seat: x.Seat, Data: x.Data})
@@ -198,7 +201,7 @@ func (d *Outgoing) Resolve(e *mail.Event, sent []byte) error {
 
 // release ends the transit of g's members, and returns those that are left.
 func (d *Outgoing) release(g *Group) (left *Redirect) {
-	left = &Redirect{Room: g.Room, Joined: true}
+	left = &Redirect{Room: g.Room, Joined: true, Spectators: g.Spectators}
 	for _, x := range g.Members {
 		if d.groupOf[x.ID] == g {
 			delete(d.groupOf, x.ID)

@@ -40,6 +40,7 @@ type Redirect struct {
 	Group       uint64            `cbor:"10,keyasint,omitempty"` // in a closed room, the group whose outcome it waits for
 	LeftIn      wire.Epoch        `cbor:"11,keyasint,omitempty"` // as in stay.Facts; hosts before 0.11.0 drop it
 	Author      compat.ID         `cbor:"12,keyasint,omitempty"` // as in SeatRequest
+	Spectators  bool              `cbor:"13,keyasint,omitempty"` // as in rooms.To, until TakeSequel
 	ForOwner    bool              `cbor:"64,keyasint,omitempty"` // as in SeatRequest
 
 	promise    commit.Promise // must be durable before the first request
@@ -122,6 +123,7 @@ func (t *Redirect) AppendRefused(b []byte, w peer.Who) []byte {
 // NewRedirect returns a redirect from the room source, without members.
 func NewRedirect(now time.Time, source wire.RoomID, to rooms.To) (*Redirect, error) {
 	t := &Redirect{Room: wire.Room(to.Kind, to.Name), Labels: maps.Clone(to.Labels), Settings: slices.Clone(to.Settings), At: now.UnixNano()}
+	t.Spectators = to.Spectators
 	if _, err := wire.ParseRoom(string(t.Room)); err != nil {
 		return nil, err
 	}

@@ -85,6 +85,7 @@ export function heard(bytes) {
     case Type.List: return { is: 'list', ref: u.u32(), kind: str(u.u8()), most: u.u16() };
     case Type.Find: return { is: 'find', ref: u.u32(), kind: str(u.u8()), filter: str(u.u16()), data: str(u.u16()) };
     case Type.Browse: return { is: 'browse', ref: u.u32(), watch: u.u8(), most: u.u16(), kind: str(u.u8()), after: str(u.u8()), filter: str(u.u16()) };
+    case Type.Settings: return { is: 'settings', ref: u.u32(), id: take(16), name: str(u.u8()), part: str(bytes.length - at) };
     case Type.Quit: return { is: 'quit', ref: u.u32() };
     default: throw new Error(`client sent type ${bytes[0]}`);
   }

@@ -1,0 +1,103 @@
+package gateway
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// This file handles a client that creates a room with settings.
+//
+// Invariant: the room's name and the member's ID are functions of the client's request, and the room stores that ID. So
+// a request that is sent again, through any gateway, reaches the same seat, and any other finds that the room exists.
+
+// sentSettings holds the settings that a client has sent for its next join.
+type sentSettings struct {
+	ref  uint32
+	id   wire.Instance
+	name string
+	size int    // of all parts
+	data []byte // incomplete if size exceeds wire.MaxPayload
+}
+
+var errRoomExists = wire.Refuse(wire.CodeRoomExists, "room exists")
+
+func (c *conn) handleSettings(msg []byte) error {
+	f, err := wire.DecodeSettings(msg)
+	if err != nil {
+		return badFrame(err)
+	}
+	e := c.ensureExtra()
+	if e.settings == nil || e.settings.ref != f.Ref {
+		e.settings = &sentSettings{ref: f.Ref, id: f.ID, name: f.Name}
+	}
+	e.settings.size += len(f.Part)
+	if e.settings.size <= wire.MaxPayload {
+		e.settings.data = append(e.settings.data, f.Part...)
+	}
+	return nil
+}
+
+// awaitsJoin reports whether the connection has sent settings, but not their join.
+func (c *conn) awaitsJoin() bool {
+	e := c.extra.Load()
+	return e != nil && e.settings != nil
+}
+
+// takeSettings removes and returns the settings for a join.
+func (c *conn) takeSettings(ref uint32) (*sentSettings, *wire.Error) {
+	e := c.ensureExtra()
+	u := e.settings
+	e.settings = nil
+	switch {
+	case u == nil || u.ref != ref:
+		return nil, wire.Refuse(wire.CodeBadRequest, "mode create needs a room name, or settings before the join")
+	case u.size > wire.MaxPayload:
+		return nil, wire.Refuse(wire.CodeTooBig, fmt.Sprintf("settings of %d bytes: want at most %d", u.size, wire.MaxPayload))
+	case u.name == "":
+		return u, nil
+	}
+	if err := wire.CheckName(u.name); err != nil {
+		return nil, wire.Refuse(wire.CodeBadRequest, err.Error())
+	}
+	return u, nil
+}
+
+// create handles the join that follows settings.
+func (c *conn) create(f wire.Join) {
+	u, e := c.takeSettings(f.Ref)
+	if e != nil {
+		c.refuseJoin("join", f.Ref, e)
+		return
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %x %q %s/%s", c.instance[:], u.id[:], c.id.User, f.Kind, u.name))
+	name := cmp.Or(u.name, roomName(sum[:]))
+	// Without the key, a client could search for a request that gives it the ID of another player.
+	member := wire.MemberID(binary.BigEndian.Uint64(c.g.auth.keys.Load().Digest(sum[:])))&wire.MaxMemberID | 1
+	q := &request{
+		c: c, what: "join", ref: f.Ref,
+		lookup: directory.Request{Room: wire.Room(f.Kind, name), Mode: wire.ModeCreate},
+		why:    peer.WhyJoin, member: member, generation: 1, data: append([]byte(nil), f.Data...),
+	}
+	if e := cmp.Or(c.id.mayJoin(f.Kind, name), c.g.closedKind(f.Kind), q.restrictToTicket()); e != nil {
+		q.refuse(e)
+		return
+	}
+	made := cmp.Or(q.lookup.Make, new(directory.Made))
+	made.Settings = u.data
+	made.Creator = directory.Creator{Member: member, Player: cmp.Or(c.id.User, c.g.addressHash(c.from.addr())), Named: u.name != ""}
+	q.lookup.Mode, q.lookup.Make = wire.ModeJoinOrCreate, made // an earlier attempt may have created it
+	c.start(q)
+}
+
+// roomName returns a name like those of matchmaking, made of 60 of the random bits.
+func roomName(random []byte) string {
+	return strings.ToLower(base32.StdEncoding.EncodeToString(random)[:12])
+}
