@@ -34,9 +34,12 @@ func Defer(r Room) ResponseID {
 // is not nil; use [Refuse] to give a reason. A []byte is sent as is, nil as no
 // data, and any other value as JSON.
 //
-// It returns an error, and sends nothing, if the response cannot be encoded or
-// exceeds 64 KiB, or if id is not waiting for a response: it has one, or its
-// member has left.
+// It returns an error, and sends nothing, if id is not waiting for a response: it
+// has one, or its member has left.
+//
+// It also does so if the response cannot be encoded, as with NaN, or exceeds 64 KiB.
+// Unless the handler sends another one before it returns, the error is logged, and
+// a request fails with "answer_lost". A message keeps waiting for its response.
 func Respond(r Room, id ResponseID, response any, err error) error {
 	d, ok := r.(interface {
 		Respond(id ResponseID, data []byte, err error) error
@@ -48,10 +51,13 @@ func Respond(r Room, id ResponseID, response any, err error) error {
 		return d.Respond(id, nil, err)
 	}
 	data, err := route.EncodeResult(response)
-	if err != nil {
-		return fmt.Errorf("respond: %w", err)
+	if err == nil {
+		return d.Respond(id, data, nil)
 	}
-	return d.Respond(id, data, nil)
+	if f, ok := r.(interface{ FailResponse(ResponseID, error) error }); ok {
+		return f.FailResponse(id, err)
+	}
+	return fmt.Errorf("respond: %w", err)
 }
 
 // MaxDeferred is the maximum number of postponed responses per room, of which 64

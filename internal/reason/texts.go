@@ -45,7 +45,8 @@ const (
 
 // These are log messages of rooms that the fuzzer in roomtest acts on.
 const (
-	LogMessageNotSent = "message not sent"
-	LogMessageFailed  = "message failed"
-	LogTransferFailed = "transfer failed"
+	LogMessageNotSent  = "message not sent"
+	LogMessageFailed   = "message failed"
+	LogResponseNotSent = "deferred response cannot be sent"
+	LogTransferFailed  = "transfer failed"
 )

@@ -300,3 +300,7 @@ func (l strictLog) Handle(_ context.Context, r slog.Record) error {
 	}
 	return nil
 }
+
+func (*checks) sending(*Player, []byte) {}
+func (*checks) sent(*Player, []byte)    {}
+func (*checks) exceeded(*Room, string)  {}

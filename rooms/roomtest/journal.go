@@ -7,8 +7,9 @@ import "github.com/limpet-games/limpet/rooms/internal/actor"
 type journal struct {
 	base    uint64
 	entries [][]byte
-	seen    map[moment]uint64 // digests of the room before each event
+	seen    map[moment]uint64 // digests of the room before each event, or notTaken
 
+	skipped   int    // events since the last digest
 	last      uint64 // digest before the last event
 	ended     uint64 // digest at the time of the crash
 	untraced  bool   // until the next checkpoint, which must precede any crash
@@ -17,6 +18,9 @@ type journal struct {
 	before    string // the last event that replayed identically
 	differs   string // the first event that did not
 }
+
+// notTaken stands for a digest that was skipped because the state is large; see Room.stride.
+const notTaken = 0
 
 // moment identifies the point just before an entry or, if entry is 0, a tick.
 type moment struct{ entry, tick uint64 }
@@ -57,19 +61,32 @@ func (rt *Room) trace(e actor.Entry, r *actor.Room) {
 	if j.untraced {
 		return
 	}
-	sum, err := r.Digest()
-	if err != nil {
-		rt.t.Fatalf("encode state: %v", err)
+	digest := func() uint64 {
+		sum, err := r.Digest()
+		if err != nil {
+			rt.t.Fatalf("encode state: %v", err)
+		}
+		return sum
 	}
 	at := moment{entry: e.Number}
 	if e.Kind == actor.EntryTick {
 		at = moment{tick: e.Tick + 1}
 	}
 	if !j.replaying {
-		j.seen[at], j.last = sum, sum
+		j.seen[at] = notTaken
+		j.skipped++
+		if j.skipped >= rt.stride() || rt.stall.next > 0 { // a call that times out goes back to j.last
+			j.skipped, j.last = 0, digest()
+			j.seen[at] = j.last
+		}
 		return
 	}
 	was, known := j.seen[at]
+	if known && was == notTaken {
+		j.before = e.String() + ", or shortly before"
+		return
+	}
+	sum := digest()
 	if !known {
 		j.seen[at] = sum
 		was, known, j.atEnd = j.ended, !j.atEnd, true

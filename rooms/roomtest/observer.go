@@ -1,8 +1,11 @@
 package roomtest
 
 import (
+	"fmt"
 	"log/slog"
+	"os"
 	"strings"
+	"testing"
 
 	"github.com/limpet-games/limpet/rooms"
 )
@@ -19,6 +22,11 @@ type observer interface {
 	started(*Room)
 	// botJoined follows a bot's join of a further room.
 	botJoined(p *Player, room string)
+	// sending and sent precede and follow the handling of a connected player's new input, which is nil for a leave.
+	sending(p *Player, data []byte)
+	sent(p *Player, data []byte)
+	// exceeded reports what a cluster would reject as too large.
+	exceeded(rt *Room, text string)
 }
 
 // logOnly is the observer of an ordinary test.
@@ -33,6 +41,23 @@ func (logOnly) stopped(*Room)                 {}
 func (logOnly) restored(*Room, rooms.Handler) {}
 func (logOnly) started(*Room)                 {}
 func (logOnly) botJoined(*Player, string)     {}
+func (logOnly) sending(*Player, []byte)       {}
+func (logOnly) sent(*Player, []byte)          {}
+
+func (logOnly) exceeded(rt *Room, text string) {
+	rt.t.Helper()
+	warn(rt.t, text)
+}
+
+// warn reports a problem without failing the test. Without -v, the log of a test that passes is discarded, so the
+// warning also goes to standard error.
+func warn(t T, text string) {
+	t.Helper()
+	t.Logf("warning: %s", text)
+	if test, real := t.(*testing.T); real && !testing.Verbose() {
+		fmt.Fprintf(os.Stderr, "--- WARNING: %s\n    %s\n", test.Name(), strings.ReplaceAll(text, "\n", "\n    "))
+	}
+}
 
 // testLog writes a room's log to the test's.
 type testLog struct{ t T }

@@ -31,6 +31,7 @@ type Player struct {
 
 	sent       wire.Input            // number of the last input
 	kept       map[wire.Input][]byte // inputs that are not yet durable; nil means a leave
+	durable    wire.Input            // of the last ack
 	requests   map[wire.Input]bool   // inputs that are requests
 	answer     *wire.Answer          // response to the last request, or nil
 	failed     *wire.Error           // the rejection of the last input, or nil
@@ -97,6 +98,7 @@ func (rt *Room) newPlayer(user string, data, claims any) *Player {
 	binary.BigEndian.PutUint64(p.instance[:], uint64(n))
 	rt.players = append(rt.players, p)
 	p.conn = p.gateway()
+	p.checkJoin()
 	return p
 }
 
@@ -170,7 +172,10 @@ func (p *Player) send(b []byte) {
 	p.failed = nil
 	p.kept[p.sent] = b
 	if p.conn != nil {
+		p.rt.w.observer.sending(p, b)
 		p.transmit(p.sent, b)
+		p.rt.w.observer.sent(p, b)
+		p.rt.updates.mayWait = b != nil
 	}
 	p.rt.endEvent()
 }
@@ -182,6 +187,7 @@ func (p *Player) Drop() {
 	if p.conn == nil {
 		p.rt.t.Fatalf("%q is not connected", p.user)
 	}
+	p.rt.catchUp()
 	g := p.conn
 	p.conn = nil
 	p.rt.actor.Detach(p.rt.w.now, g, peer.Who{Handle: g.handle, Member: p.id, Generation: p.gen})

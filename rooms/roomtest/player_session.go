@@ -48,6 +48,7 @@ func (p *Player) attached(gen wire.Generation, a wire.Attach) {
 	}
 	p.shared.on, p.shared.owed, p.shared.pieces = a.Shares, a.Shares, nil
 	p.following = false
+	p.durable = 0
 	p.forget(a.Durable)
 	p.resendFrom = a.Applied + 1
 }
@@ -126,6 +127,10 @@ func (p *Player) acked(a peer.MemberAck) {
 }
 
 func (p *Player) forget(durable wire.Input) {
+	if durable == p.durable { // as in most acks
+		return
+	}
+	p.durable = durable
 	for n := range p.kept {
 		if n <= durable {
 			delete(p.kept, n)

@@ -16,7 +16,8 @@
 // like real clients: they number their inputs, keep them until they are
 // durable, and resend them to a restored room. The test fails if a guarantee of
 // package rooms is violated, if the handler panics, or if its Shared, Eye or At
-// methods are not read-only.
+// methods are not read-only. It logs a warning if a state or a join is too large
+// for a host.
 //
 // Tasks run on the test's goroutine, right after the event that scheduled them.
 // Replace the task functions that call external services with fakes. Failed
@@ -67,8 +68,9 @@ type Room struct {
 	saved        []byte
 	savedAt      time.Time
 	journal      journal // of a journaled kind
-	updates      int     // number of state updates
-	commands     byte    // number of commands sent
+	size         stateSize
+	updates      updates
+	commands     byte // number of commands sent
 	led          map[wire.MemberID]Led
 	transferErr  error // see FailTransfers
 	name         string
@@ -135,6 +137,9 @@ func checkKind(t T, kind rooms.Kind, all ...rooms.Kind) rooms.Kind {
 func (w *World) add(kind rooms.Kind, name string) *Room {
 	rt := &Room{t: w.t, w: w, kind: kind, name: name}
 	w.rooms, w.byID[rt.id()] = append(w.rooms, rt), rt
+	if t, ok := w.t.(interface{ Cleanup(func()) }); ok {
+		t.Cleanup(rt.measure)
+	}
 	return rt
 }
 
@@ -304,6 +309,7 @@ func (rt *Room) save() {
 	if err := rt.actor.CheckOlder(); err != nil {
 		rt.t.Fatalf("checkpoint of kind %s in the previous state version: %v", rt.kind.Name, err)
 	}
+	rt.checkCheckpoint(body)
 	rt.saved, rt.savedAt = body, rt.w.now
 	rt.journal.base, rt.journal.entries = cut.Journal(), nil
 	clear(rt.journal.seen) // no replay starts before this point
@@ -367,6 +373,7 @@ func (rt *Room) endEvent() {
 	if !rt.unloaded {
 		rt.w.observer.event(rt)
 		rt.flush()
+		rt.watchSize()
 		rt.noteIdle()
 	}
 	rt.w.deliver()

@@ -30,22 +30,56 @@ func (p *Player) Sees(to any) {
 	if !p.shared.on {
 		p.rt.t.Fatalf("kind %s shares no state: its handler has no method Shared() rooms.View", p.rt.kind.Name)
 	}
+	p.rt.catchUp()
 	if err := p.shared.Into(to, uint64(p.id)); err != nil {
 		p.rt.t.Fatalf("decode shared state of %q: %v", p.user, err)
 	}
 }
 
-// verifiedUpdates is how many initial state updates are checked for side
-// effects. After that one in 64 is checked, because each check encodes the
-// state twice.
-const verifiedUpdates = 100
+// The first verifiedUpdates state updates are checked for side effects. After
+// that at most one in verifyEvery is, because each check encodes the state twice.
+const (
+	verifiedUpdates = 100
+	verifyEvery     = 64
+)
+
+// updates schedules a room's state updates. An update compares the whole state, so
+// consecutive inputs to a large state share one, as on a host. Players cannot tell:
+// any other event, and any look at the state, sends it.
+type updates struct {
+	events   int  // that were followed by an update, or wait for one
+	sent     int  // the value of events at the last update
+	verified int  // and at the last one that was checked
+	mayWait  bool // the current event is an input
+}
 
 // share sends state updates to players, and fails the test if the handler's
 // Shared has side effects.
 func (rt *Room) share() {
 	rt.t.Helper()
-	rt.updates++
-	if err := rt.actor.ShareNow(rt.w.now, rt.updates <= verifiedUpdates || rt.updates%64 == 0); err != nil {
+	u := &rt.updates
+	u.events++
+	botsLook := len(rt.w.bots) > 0
+	waits := u.mayWait && !botsLook && u.events-u.sent < rt.stride()
+	u.mayWait = false
+	if !waits {
+		rt.catchUp()
+	}
+}
+
+// catchUp sends the state update that is due, if any.
+func (rt *Room) catchUp() {
+	rt.t.Helper()
+	u := &rt.updates
+	if u.sent == u.events {
+		return
+	}
+	u.sent = u.events
+	verify := u.events <= verifiedUpdates || u.events-u.verified >= max(verifyEvery, rt.stride())
+	if verify {
+		u.verified = u.events
+	}
+	if err := rt.actor.ShareNow(rt.w.now, verify); err != nil {
 		rt.fail(err)
 	}
 }

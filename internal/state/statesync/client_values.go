@@ -14,6 +14,7 @@ type value struct {
 	list   []*value
 	slots  map[int]*value // keyed rows
 	order  []int          // order of the slots in a keyed list
+	keys   map[key]bool   // of many keyed rows, while rows are only added; otherwise nil
 }
 
 // whole reads a complete value.
@@ -167,7 +168,7 @@ func (d *decoder) list(f *form, x *value) {
 func replace[T any](d *decoder, was []T, from int, come func(n int) []T) []T {
 	gone := d.count(len(was) - from)
 	is := come(d.count(maxRows))
-	return slices.Concat(was[:from], is, was[from+gone:])
+	return slices.Replace(was, from, from+gone, is...)
 }
 
 // heads reads and applies row changes. row returns the row to change, or nil if
@@ -202,7 +203,8 @@ func (d *decoder) heads(f *form, row func(i, what int) *value) {
 }
 
 func (d *decoder) slots(f *form, x *value) {
-	come := false
+	var added []int // in ascending order
+	removed := false
 	d.heads(f, func(i, what int) *value {
 		switch what {
 		case rowGone:
@@ -210,9 +212,10 @@ func (d *decoder) slots(f *form, x *value) {
 				d.fail("deletion of an absent row")
 			}
 			delete(x.slots, i)
+			removed = true
 			return nil
 		case rowNew:
-			come = true
+			added, removed = append(added, i), removed || x.slots[i] != nil
 			if d.rows--; d.rows < 0 {
 				d.fail("too many rows")
 				return nil
@@ -235,17 +238,35 @@ func (d *decoder) slots(f *form, x *value) {
 		}
 	})
 	if f.kind == kindKeyed && d.err == nil {
-		d.order(x)
+		d.order(x, added, removed)
 	}
-	if come && d.err == nil {
-		keys := map[key]bool{}
-		for _, row := range x.slots {
-			keys[f.keyOf(row)] = true
-		}
-		if len(keys) != len(x.slots) {
-			d.fail("duplicate row key")
-		}
+	if removed {
+		x.keys = nil
 	}
+	if len(added) > 0 && d.err == nil && !x.hasUniqueKeys(f, added) {
+		d.fail("duplicate row key")
+	}
+}
+
+// manyRows is the number of rows from which a value keeps their keys, so that adding one takes constant time.
+const manyRows = 256
+
+// hasUniqueKeys reports whether the rows have different keys, after those in the given slots were added.
+func (x *value) hasUniqueKeys(f *form, added []int) bool {
+	if x.keys != nil {
+		for _, slot := range added {
+			x.keys[f.keyOf(x.slots[slot])] = true
+		}
+		return len(x.keys) == len(x.slots)
+	}
+	keys := map[key]bool{}
+	for _, row := range x.slots {
+		keys[f.keyOf(row)] = true
+	}
+	if len(keys) >= manyRows {
+		x.keys = keys
+	}
+	return len(keys) == len(x.slots)
 }
 
 func (f *form) keyOf(row *value) key {
@@ -256,8 +277,10 @@ func (f *form) keyOf(row *value) key {
 	return key{k.number, k.text}
 }
 
-func (d *decoder) order(x *value) {
-	from := d.count(len(x.order))
+// order reads the new order of a keyed list, which has got the given slots, and may have lost some.
+func (d *decoder) order(x *value, added []int, removed bool) {
+	had := len(x.order)
+	from := d.count(had)
 	x.order = replace(d, x.order, from, func(n int) []int {
 		var come []int
 		for range n {
@@ -268,6 +291,9 @@ func (d *decoder) order(x *value) {
 		}
 		return come
 	})
+	if !removed && from == had && slices.Equal(x.order[had:], added) { // they were appended
+		return
+	}
 	here := slices.Sorted(slices.Values(x.order))
 	if d.err == nil && !slices.Equal(here, slices.Sorted(maps.Keys(x.slots))) {
 		d.fail("row order does not match the rows")

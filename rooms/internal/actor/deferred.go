@@ -36,6 +36,7 @@ type deferrals struct {
 	byID     map[uint64]deferral
 	byMember map[wire.MemberID][]uint64
 	current  uint64 // deferred in the current event, or 0
+	unsent   []unsent
 }
 
 func (d *deferrals) len() int { return len(d.byID) }
@@ -135,7 +136,7 @@ func (r *Room) Respond(id rooms.ResponseID, data []byte, failure error) error {
 	}
 	if len(data) > rooms.MaxMessageBytes {
 		r.log.Error("deferred response exceeds the size limit", "bytes", len(data), "limit", rooms.MaxMessageBytes)
-		return fmt.Errorf("respond: the response has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes)
+		return r.FailResponse(id, fmt.Errorf("the response has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes))
 	}
 	n, err := strconv.ParseUint(string(id), 36, 64)
 	k, waits := deferral{}, false

@@ -167,6 +167,8 @@ func (r *Room) guard() {
 		r.failure = ErrCallTimeout
 	case v != nil:
 		r.failure = panics.New(v)
+	case r.mail.hasUnsent() && !r.answering: // a request's handler may return the error as its response
+		r.reportUnsent()
 	}
 }
 

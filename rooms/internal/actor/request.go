@@ -71,6 +71,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 		return
 	}
 	defer r.announceEnd()
+	defer r.reportUnsent()
 	r.took(OnRequest, routedType(h), payload)
 	if r.mail.endRequest(err) != immediate && (err == nil || !m.gone) {
 		return
@@ -94,7 +95,7 @@ func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte)
 		code, data = wire.CodeBadRequest, []byte(r.noteInvalid(m, err))
 	case isLost(err):
 		r.log.Error("request was handled, but its response cannot be sent", "member", m.id, "err", err)
-		code, data = wire.CodeAnswerLost, []byte(clip("the request was handled, but "+err.Error()))
+		code, data = wire.CodeAnswerLost, lostText(err)
 	case err != nil:
 		r.log.Warn("request failed", "member", m.id, "conn", m.conn.String(), "user", m.identity.user, "err", err)
 		code, data = wire.CodeRefused, []byte(reason.TextRequestFailed)

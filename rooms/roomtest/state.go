@@ -1,0 +1,29 @@
+package roomtest
+
+import (
+	"reflect"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
+)
+
+// encodedState is a handler's state at one moment, as a checkpoint would hold it.
+type encodedState struct {
+	cbor  []byte
+	marks codec.Marks
+	form  codec.Form
+	typ   reflect.Type
+}
+
+// encodeState returns false if h has no state, or if it cannot be encoded, which the next checkpoint reports.
+func encodeState(h rooms.Handler) (_ encodedState, ok bool) {
+	stateful, saves := h.(rooms.Stateful)
+	if !saves {
+		return encodedState{}, false
+	}
+	defer func() { _ = recover() }() // of a marshaler
+	state := stateful.State()
+	form := codec.FormOf(state)
+	cbor, marks, err := form.Append(nil, state)
+	return encodedState{cbor, marks, form, reflect.TypeOf(state).Elem()}, err == nil
+}
