@@ -84,6 +84,10 @@ var only = map[string][]string{
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
 	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", "internal/reason", otherModules},
+	"rooms/internal/profiles": {
+		"rooms", "rooms/internal/actor", "rooms/internal/lease", "rooms/internal/repair", "snapshot", "wire",
+		"internal/ops/api", "internal/state/document", "internal/userroom", otherModules,
+	},
 	"rooms/internal/repair": {
 		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "rooms/internal/mail", "snapshot", "wire",
 		"internal/ops/api", "internal/ops/query", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
@@ -27,6 +28,10 @@ type app struct {
 // newApp returns the app for an executable that was invoked as typed.
 func newApp(game Game, typed string) *app {
 	a := &app{game: game, name: safeName(game.Name)}
+	command := installation.CommandFor(typed)
+	if underSudo() {
+		command = "sudo " + command
+	}
 	if filepath.IsAbs(typed) {
 		typed = filepath.Base(typed)
 	}
@@ -59,9 +64,11 @@ func newApp(game Game, typed string) *app {
 	}}
 	a.program = &cli.Program{
 		Name: typed, About: game.Name + " is a multiplayer game, built with Limpet.", Version: version.About(),
-		Groups: slices.Concat(own, operations, []cli.Group{legal}),
-		Remote: findRemote,
-		Local:  func(data string) (cli.Local, error) { return cli.Served(a.name, data) },
+		Groups:  slices.Concat(own, operations, []cli.Group{legal}),
+		Command: command,
+		Daily:   []string{"serve", "install", "reload", "ps", "player", "data", "ban", "notice", "backup", "restore"},
+		Remote:  findRemote,
+		Local:   func(data string) (cli.Local, error) { return cli.Served(a.name, data) },
 	}
 	return a
 }

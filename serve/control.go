@@ -144,6 +144,10 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 		_ = json.NewEncoder(conn).Encode(srv.stateInBackup(ctx, request)) // the gateway reports a missing response
 		return
 	}
+	if request, ok := strings.CutPrefix(string(line), datadir.OrderRequest); ok && err == nil {
+		_ = json.NewEncoder(conn).Encode(srv.execute(ctx, request, requests)) // likewise
+		return
+	}
 	if err != nil || json.Unmarshal(line, &r) != nil {
 		return
 	}

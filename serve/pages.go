@@ -60,6 +60,11 @@ func (bs builds) publish(b build, inUse ...build) error {
 	if err := replaceLink(filepath.Join(buildsDir, b.id), bs.dir.Path(currentLink)); err != nil {
 		return err
 	}
+	if bs.linked(rejectedLink) == b.id {
+		if err := os.Remove(bs.dir.Path(rejectedLink)); err != nil {
+			return err
+		}
+	}
 	return bs.prune(b, inUse...)
 }
 

@@ -52,7 +52,7 @@ func (a *app) runReload(_ context.Context, args []string, std cli.Streams) int {
 
 // asTyped returns the words that repeat a command. The path matters, because the executable is the build to deploy.
 func asTyped(command string, args []string) (words []string) {
-	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" {
+	if underSudo() {
 		words = append(words, "sudo")
 	}
 	return append(append(words, os.Args[0], command), args...)

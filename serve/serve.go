@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
@@ -28,6 +29,7 @@ type Game struct {
 // os.Args. Call it from an init function.
 func Main(game Game) {
 	version.Stamp(game.Version)
+	installation.Stamp(game.Name)
 	a := newApp(game, os.Args[0])
 	args := os.Args[1:]
 	if filepath.Base(os.Args[0]) == "gatewayd" && !a.program.Handles(args) { // a link, as in images

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/remotebackup"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -50,6 +52,8 @@ type server struct {
 	started       chan struct{}          // closed when the children have started
 	stored        bool                   // a host has been ready, and so has reached the store; owned by watchStart
 	current       build                  // whose pages are served; only the reloader changes it
+
+	rollback atomic.Pointer[api.Rollback] // the latest that the console has ordered
 }
 
 // node is a child.
@@ -120,6 +124,7 @@ func newServer(a *app, s *settings, bs builds, own build, out io.Writer) (*serve
 			Name: at.Name, Command: append([]string{bs.program(at.Name)}, args...),
 			Env: append(env, setting("name", at.Name), setting("gossip", at.Gossip), setting("link", at.Link), setting("ops", at.Ops),
 				setting("undo-dir", undo.Off), // the server keeps the builds
+				srv.installation().Env(),
 				setting("join", strings.Join(seeds, ",")), setting("ops-token-file", bs.dir.Path(datadir.OpsTokens))),
 			Output: out, Spawner: srv.spawner, StopTimeout: stopTimeout,
 			Report: func(event string) { srv.log.Warn().Str("node", at.Name).Msg(event) },

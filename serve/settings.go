@@ -51,6 +51,7 @@ const aboutSettings = "\n\nArguments after -- go to the room hosts. The environm
 
 func newSettings(command, about string) (*settings, error) {
 	f := flags.New("limpet "+command, about+aboutSettings)
+	f.Usual("domain", "listen", "data", "backup-to", "alert-url", "heartbeat-url")
 	s := &settings{flags: f}
 	f.String(&s.data, "data", "", "DIR", "directory for rooms, secrets, certificates and builds; defaults to "+
 		"/var/lib/limpet-GAME for root, otherwise ~/.local/state/limpet-GAME")

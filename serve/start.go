@@ -66,6 +66,10 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 		if err := errors.Join(checkPorts(s.publicAddrs()), s.checkDestination(ctx, dir)); err != nil {
 			return err
 		}
+		if good, ok := bs.insteadOf(self); ok {
+			log.Warn().Str("build", good.Version).Msg("this executable was rolled back in the console, so the last build runs instead: reload deploys it again")
+			return fmt.Errorf("run %s: %w", good.program, execute(good.program))
+		}
 		return executeCopy(ctx, bs, a.game.Pages)
 	}
 	if s.inherited {

@@ -34,6 +34,7 @@ func limpet() *cli.Program {
 	}}
 	return &cli.Program{
 		Name: "limpet", About: "Limpet is a multiplayer game server.", Version: version.About(), Local: localCluster,
+		Daily:  []string{"new", "dev", "vet", "load", "build", "join", "ps", "player", "data", "history"},
 		Groups: slices.Concat([]cli.Group{develop}, cli.Operations(offline), []cli.Group{nodes}),
 	}
 }

@@ -43,6 +43,9 @@ func runBan(ctx context.Context, args []string, std Streams) int {
 			return printExpelled(std.Out, a.Ban.User, a.Expelled)
 		})
 	}
+	if a.Unknown {
+		_, _ = fmt.Fprintf(std.Err, "warning: no player has the ID %q, so the ban affects nobody so far%s\n", a.Ban.User, userHint(a.Ban.User))
+	}
 	if err == nil && a.Answered < a.Asked {
 		return exitIncomplete
 	}

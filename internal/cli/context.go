@@ -92,7 +92,7 @@ func (c *contextFlags) check(f *flags.Set, do, name string) error {
 // say reports a change, unless the output is JSON.
 func (c *contextFlags) say(format string, args ...any) {
 	if !c.json {
-		fmt.Fprintln(c.std.Out, fmt.Sprintf(c.std.program.reword(format), args...))
+		fmt.Fprintf(c.std.Out, format+"\n", args...)
 	}
 }
 

@@ -20,7 +20,12 @@ func (d *dataCommand) exportUser(ctx context.Context, operands []string) error {
 	if err != nil {
 		return err
 	}
-	if len(data.Rooms)+len(data.Global)+len(data.History) == 0 {
+	switch {
+	case data.Deleted: // the empty export is the proof
+		d.notef("%q has no data, and a deletion of that ID is on record", data.User)
+	case data.Unknown:
+		return fmt.Errorf("no data of %q was found%s", data.User, userHint(data.User))
+	case len(data.Rooms)+len(data.Global)+len(data.History) == 0:
 		d.notef("no data of %q was found%s", data.User, userHint(data.User))
 	}
 	return PrintJSON(d.std.Out, data)
@@ -33,7 +38,7 @@ func userHint(user string) string {
 	} else if strings.HasPrefix(user, "user~") {
 		return "; that is the name of a user's rooms, which is a hash of the user's ID"
 	}
-	return "; USER is the exact ID, not a display name"
+	return "; USER is the exact ID, not a display name, for which limpet player NAME finds the ID"
 }
 
 func (d *dataCommand) mentions(ctx context.Context, operands []string) error {
@@ -88,6 +93,9 @@ func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err er
 	}
 	return errors.Join(d.say(d.std.Out, result, func() error {
 		var text strings.Builder
+		if result.Unknown {
+			fmt.Fprintf(&text, "no data of %q was found\n", user)
+		}
 		for _, room := range result.Erased {
 			text.WriteString("erased " + room + "\n")
 		}

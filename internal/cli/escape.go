@@ -60,7 +60,10 @@ func (s Streams) escaped() Streams {
 // unescaped returns the stream for a command's own control sequences.
 func unescaped(w io.Writer) io.Writer {
 	if t, ok := w.(daemon.TerminalText); ok {
-		return t.W
+		w = t.W
+	}
+	if a, ok := w.(adviser); ok {
+		w = a.w
 	}
 	return w
 }

@@ -43,7 +43,16 @@ func (p *Program) runHelp(ctx context.Context, args []string, s Streams) int {
 
 func (p *Program) printOverview(w io.Writer) {
 	fmt.Fprintf(w, "%s\n\nUsage: %s COMMAND [flags]\n", p.About, p.Name)
-	for _, g := range p.groups() {
+	groups, daily := p.groups(), Group{Title: "Everyday commands"}
+	for _, name := range p.Daily {
+		if c, ok := p.find(name); ok {
+			daily.Commands = append(daily.Commands, c)
+		}
+	}
+	if len(daily.Commands) > 0 {
+		groups = slices.Insert(groups, 0, daily)
+	}
+	for _, g := range groups {
 		fmt.Fprintf(w, "\n%s:\n", g.Title)
 		for _, c := range g.Commands {
 			fmt.Fprintf(w, "  %-12s %s\n", c.Name, c.About)

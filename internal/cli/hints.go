@@ -1,42 +1,82 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
+	"io"
+	"slices"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/sys/installation"
 )
 
 // Help, errors and the advice that nodes send all write commands as "limpet COMMAND". A server that runs a built game
-// has no limpet, so they are reworded before they are printed. JSON output never is.
+// has no limpet, so a command's streams reword them. JSON and quoted text stay as they are.
 
-var mention = regexp.MustCompile(`\blimpet [a-z][a-z-]*`)
-
-// reword makes text name this program wherever it mentions a command that the program has. In a built game, serve
-// takes the place of dev.
+// reword makes advice name what runs this program.
 func (p *Program) reword(text string) string {
-	if p == nil || p.Name == "limpet" {
+	if p == nil {
 		return text
 	}
-	return mention.ReplaceAllStringFunc(text, func(m string) string {
-		name := strings.TrimPrefix(m, "limpet ")
-		if _, ok := p.find(name); !ok && name == "dev" {
-			name = "serve"
+	return p.rewordAs(cmp.Or(p.Command, p.Name), text)
+}
+
+// rename is like reword for help and headings, for which the program's name is enough.
+func (p *Program) rename(text string) string {
+	if p == nil {
+		return text
+	}
+	return p.rewordAs(p.Name, text)
+}
+
+// rewordAs replaces limpet wherever text mentions a command that the program has. In a built game, serve takes the
+// place of dev.
+func (p *Program) rewordAs(program, text string) string {
+	if p.Name == "limpet" {
+		return text
+	}
+	return installation.Rewrite(text, func(command, _ string) string {
+		if _, ok := p.find(command); ok {
+			return program + " " + command
 		}
-		if _, ok := p.find(name); !ok {
-			return m
+		if _, ok := p.find("serve"); ok && command == "dev" {
+			return program + " serve"
 		}
-		return p.Name + " " + name
+		return "limpet " + command
 	})
+}
+
+// adviser is a writer that rewords advice. A write must not end within a line's command or quotation.
+type adviser struct {
+	w       io.Writer
+	program *Program
+}
+
+func (a adviser) Write(b []byte) (int, error) {
+	if _, err := io.WriteString(a.w, a.program.reword(string(b))); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// verbatim lists the commands whose standard output has no advice, but has other people's text without quotes.
+var verbatim = []string{"join", "rooms", "player", "history", "query", "kick", "ban", "unban", "bans", "completion", "licenses"}
+
+// advising returns streams that reword all advice of a command.
+func (s Streams) advising(c Command) Streams {
+	s.Err = adviser{s.Err, s.program}
+	if !slices.Contains(verbatim, c.Name) {
+		s.Out = adviser{s.Out, s.program}
+	}
+	return s
 }
 
 // Parse is f.Parse with the command's streams, and with messages that name the program that runs.
 func (s Streams) Parse(f *flags.Set, args []string) (status int, ok bool) {
 	f.Out, f.Err = s.Out, s.Err
-	f.Reword(s.program.reword)
+	f.Reword(s.program.rename)
 	return f.Parse(args)
 }
 
@@ -48,6 +88,6 @@ func (s Streams) Status(command string, err error) int {
 	if errors.Is(err, admin.ErrNoNodes) {
 		err = errors.New("no limpet dev is running with that data directory")
 	}
-	fmt.Fprintln(s.Err, s.program.reword(fmt.Sprintf("limpet %s: %v", command, err)))
+	fmt.Fprintln(s.Err, s.program.rename("limpet "+command+":"), s.program.reword(err.Error()))
 	return 1
 }

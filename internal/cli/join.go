@@ -89,7 +89,7 @@ func runJoin(ctx context.Context, args []string, std Streams) int {
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	j := &joiner{set: s, out: json.NewEncoder(terminalJSON{std.Out}), errOut: std.Err, name: std.program.reword("limpet join"),
+	j := &joiner{set: s, out: json.NewEncoder(terminalJSON{std.Out}), errOut: std.Err, name: std.program.rename("limpet join"),
 		ended: make(chan wire.Code, 1), state: map[string]any{}}
 	j.out.SetEscapeHTML(false)
 	return std.Status("join", j.run(ctx, std.In))

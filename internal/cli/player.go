@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
@@ -20,7 +21,7 @@ func runPlayer(ctx context.Context, args []string, std Streams) int {
 	var o opsFlags
 	var times rangeFlags
 	f := flags.New("limpet player", "Shows a user's connections, rooms and events, with round-trip times, lag and its cause, and "+
-		"the reason for each disconnect; or who is at an address hash."+aboutIncomplete)
+		"the reason for each disconnect; or who is at an address hash. If no player has the ID, it searches IDs and display names."+aboutIncomplete)
 	f.Operands("USER", 1, 1)
 	o.register(f)
 	times.register(f)
@@ -34,6 +35,10 @@ func runPlayer(ctx context.Context, args []string, std Streams) int {
 	p.Events = times.covered(p.Events)
 	if err == nil {
 		err = o.say(std.Out, p, func() error { return times.printPlayer(std.Out, p) })
+	}
+	offline := len(p.Connections)+len(p.Places) == 0 && !guest.IsAddress(p.User)
+	if err == nil && offline && !o.json {
+		o.suggestPlayers(ctx, std, p.User)
 	}
 	if err == nil && len(p.Missing) > 0 {
 		return exitIncomplete

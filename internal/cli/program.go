@@ -24,6 +24,9 @@ type Program struct {
 	Version string  // what the version command prints
 	Groups  []Group // all commands but completion, version and help; one hides later ones with its name
 
+	Daily   []string // the commands with which the help begins
+	Command string   // what runs the program in advice, if that takes more than Name, such as "sudo mygame"
+
 	// Local finds the cluster that runs on this machine with the data directory given by --data, which may be empty.
 	// It returns the zero Local if there is none, and an error if the user must act, for example to get access.
 	Local func(data string) (Local, error)
@@ -143,7 +146,7 @@ func (p *Program) Run(ctx context.Context, args []string, s Streams) int {
 		return flags.ExitUsage
 	}
 	if !c.Raw {
-		s = s.escaped()
+		s = s.advising(c).escaped()
 	}
 	return c.run(ctx, args[1:], s)
 }

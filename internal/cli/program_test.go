@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -69,6 +70,7 @@ func TestSideTablesNameRealCommands(t *testing.T) {
 
 func TestHelpNamesTheProgramThatRuns(t *testing.T) {
 	p := testProgram("./mygame")
+	mention := regexp.MustCompile(`\blimpet [a-z]`)
 	lines := [][]string{{"help"}, {"nonsense"}, {"help", "nonsense"}, {"ps", "--nonsense"}, {"ps", "--data", t.TempDir()}}
 	for _, c := range p.Commands() {
 		if c.Run != nil && c.Name != "serve" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"sync/atomic"
 	"time"
@@ -97,15 +96,7 @@ func ageMS(t time.Time) *int64 {
 }
 
 func askForBackups(dir datadir.Dir) (b api.Backups, err error) {
-	conn, err := dir.Dial()
-	if err != nil {
-		return b, err
-	}
-	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(backupsPoll)) // fails only for a closed connection
-	if _, err = io.WriteString(conn, datadir.BackupsRequest); err == nil {
-		err = json.NewDecoder(conn).Decode(&b)
-	}
+	err = askServe(dir, datadir.BackupsRequest, backupsPoll, &b)
 	return b, err
 }
 
@@ -116,16 +107,8 @@ func backupReader() func(string, time.Duration) (api.Exported, error) {
 		return nil
 	}
 	return func(room string, age time.Duration) (state api.Exported, err error) {
-		conn, err := dir.Dial()
-		if err != nil {
-			return state, err
-		}
-		defer func() { _ = conn.Close() }()
-		_ = conn.SetDeadline(time.Now().Add(2 * time.Minute)) // serve gives up earlier
 		var r datadir.StateResponse
-		if _, err = fmt.Fprintf(conn, "%s%v %s\n", datadir.StateRequest, age, room); err == nil {
-			err = json.NewDecoder(conn).Decode(&r)
-		}
+		err = askServe(dir, fmt.Sprintf("%s%v %s\n", datadir.StateRequest, age, room), 2*time.Minute, &r) // serve gives up earlier
 		switch {
 		case err != nil:
 			return state, fmt.Errorf("serve does not respond: %w", err)

@@ -296,7 +296,7 @@ func (s *settings) wire(p *daemon.Wiring) error {
 	p.Ops.Ready("hosts", cluster.SomeHost)
 	p.Ops.Ready("bans", rules.Ready)
 	p.Ops.Ready("players", g.Ready)
-	backups := watchBackups(p)
+	backups, players := watchBackups(p), countPlayers(p, g)
 	admin.Serve(admin.Node{
 		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Believe: describeRoom(g, resolver),
 		Alerts: admin.Alerts{URLs: s.alerts, Transport: p.Transport(), Dir: s.cluster.HistoryDir, Public: site.own},
@@ -311,9 +311,9 @@ func (s *settings) wire(p *daemon.Wiring) error {
 		Report: func(r *api.NodeReport) {
 			r.Connections, r.TokensUntil = g.Connections(), cluster.Keys.TokensUntil(s.limits.TokenFor)
 			r.Clients = &api.Clients{Release: versions.policy().Release, Versions: g.ClientVersions()}
-			r.Backups = backups.status()
+			r.Backups, r.Players = backups.status(), new(players())
 		},
-		InBackup: backupReader(),
+		InBackup: backupReader(), AskServe: serveAsker(),
 		Pressure: pressed, Builds: p.Builds, Rooms: resolver, Access: rules, Gateway: commands{g, restarter, s.cluster.Name},
 	})
 	p.Log.Info().Stringer("listen", ln.Addr()).Msg("accepting players")

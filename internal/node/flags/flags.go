@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -29,8 +30,9 @@ type Set struct {
 	describes      bool // DescribeFlag was given
 	set            *flag.FlagSet
 	order          []*setting
-	usage          string // the operands as shown in the help; "" if there are none
-	least, most    int    // number of operands
+	usual          []string // see Usual
+	usage          string   // the operands as shown in the help; "" if there are none
+	least, most    int      // number of operands
 	operands       []string
 	strays         bool // misspelled variables have been reported
 }
@@ -68,6 +70,9 @@ func (f *Set) Reword(change func(string) string) {
 		s.help = change(s.help)
 	}
 }
+
+// Usual makes the help begin with the settings of these names, for a program that has many.
+func (f *Set) Usual(names ...string) { f.usual = names }
 
 // Args returns the operands.
 func (f *Set) Args() []string { return f.operands }
@@ -351,7 +356,24 @@ func (f *Set) Help(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "\nFlags override environment variables, which override defaults.\n")
+	var usual, others []*setting
 	for _, s := range f.order {
+		if slices.Contains(f.usual, s.name) {
+			usual = append(usual, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	if len(usual) > 0 {
+		fmt.Fprintf(w, "\nThe usual flags:\n")
+		f.printSettings(w, usual)
+		fmt.Fprintf(w, "\nOther flags:\n")
+	}
+	f.printSettings(w, others)
+}
+
+func (f *Set) printSettings(w io.Writer, settings []*setting) {
+	for _, s := range settings {
 		head := dashed(s.name)
 		if s.kind != "" {
 			head += " " + s.kind

@@ -32,6 +32,7 @@ const ConfigDirVariable = "LIMPET_CONFIG_DIR"
 
 // otherVariables are known variables that have no flag: processes set them for their children, or tests read them.
 var otherVariables = []string{
+	"LIMPET_INSTALLATION",
 	DevNodeVariable, DevSecretVariable, InheritVariable, "LIMPET_ISOLATED", "LIMPET_NODE", "LIMPET_CHROMIUM", "LIMPET_E2E_LOGS",
 	"LIMPET_HOSTILE", "LIMPET_SHOTS", "LIMPET_SIM_HOURS", "LIMPET_SIM_SEED", "LIMPET_SOAK", ConfigDirVariable, ServeDataVariable,
 	"LIMPET_CONFIRM_AFTER", "LIMPET_NO_GUESTS", // flags of a built game's serve command

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/limpet-games/limpet/internal/sys/installation"
 )
 
 const maxTitle = 64 // characters
@@ -17,8 +19,13 @@ func checkTitle(s string) error {
 	return nil
 }
 
-// Title returns the value of --ops-title, which may be empty.
-func (o *Server) Title() string { return o.cfg.Title }
+// Title returns the value of --ops-title, or else the name of the game that serve runs. It may be empty.
+func (o *Server) Title() string {
+	if here := installation.Current(); here.Served && o.cfg.Title == "" {
+		return here.Game
+	}
+	return o.cfg.Title
+}
 
 // Caller returns the name and role of the token of a request. The name is empty if the listener requires no token.
 func (o *Server) Caller(r *http.Request) (name string, role Role) {

@@ -148,11 +148,11 @@ func (b backendAdmin) Bans() ([]access.Ban, error) {
 	return b.s.Access.Rules().Bans(b.s.Access.Now()), nil
 }
 
-func (b backendAdmin) Ban(ctx context.Context, o api.BanOrder) (access.Ban, error) {
+func (b backendAdmin) Ban(ctx context.Context, o api.BanOrder) (_ access.Ban, unknown bool, _ error) {
 	came := time.Now()
-	a, err := b.s.ban(ctx, o)
+	a, err := b.s.banAndCheck(ctx, o)
 	b.s.recordCommand(ctx, came, "ban", o, err)
-	return a.Ban, err
+	return a.Ban, a.Unknown, err
 }
 
 // Unban lets the store decide whether the user is banned, because this node's copy of the rules may be stale.

@@ -14,7 +14,7 @@ import (
 // SetBan bans a user for a time, and removes them from all rooms and gateways. Unban lifts a ban, and GetBans lists the
 // active ones.
 var (
-	SetBan  = route(opshttp.RoleDestroy, "POST /v1/ban", (*server).ban)
+	SetBan  = route(opshttp.RoleDestroy, "POST /v1/ban", (*server).banAndCheck)
 	Unban   = route(opshttp.RoleDestroy, "POST /v1/unban", (*server).unban)
 	GetBans = route(opshttp.RoleRead, "GET /v1/bans",
 		func(s *server, _ context.Context, _ Nothing) (Bans, error) {
@@ -102,6 +102,7 @@ func (s *server) changeRules(ctx context.Context, o ruleCommand) (r api.Reached,
 type BanAnswer struct {
 	Ban access.Ban `json:"ban"`
 	api.Expelled
+	Unknown bool `json:"unknown,omitempty"` // nobody has the ID; see api.UserStatus
 }
 
 // Bans lists all active bans, newest first.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/docs"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/web"
 )
 
@@ -17,7 +18,10 @@ func (s *server) serveConsole() {
 	files.Handle("GET /", http.FileServerFS(web.Console()))
 	files.HandleFunc("GET /runbook.md", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
-		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(docs.Runbook))
+		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(installation.Current().Reword(docs.Runbook)))
+	})
+	files.HandleFunc("GET /installation.json", func(w http.ResponseWriter, _ *http.Request) {
+		opshttp.WriteJSON(w, http.StatusOK, installation.Current())
 	})
 	page := http.StripPrefix("/console", files)
 	s.Ops.HandleRole(opshttp.RoleNone, "GET /console/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -104,12 +104,23 @@ func (c Call[O, A]) atStarted(ctx context.Context, s *server, room string, cmd O
 	return a, &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room is not at its host: retry"}
 }
 
+// backupAge returns the age that from names, directly or as a time, or else 0.
+func backupAge(from string) time.Duration {
+	if at, err := time.Parse(time.RFC3339, from); err == nil {
+		return time.Since(at)
+	}
+	if age, err := flags.ParseDuration(from); err == nil {
+		return age
+	}
+	return 0
+}
+
 func (s *server) exportState(ctx context.Context, o api.ExportOrder) (a api.Exported, err error) {
 	opshttp.AuditAbout(ctx, strings.TrimSpace(o.Room+" "+o.Field))
 	if err := checkRoom(o.Room); err != nil {
 		return a, err
 	}
-	if age, err := flags.ParseDuration(o.From); err == nil && age > 0 && o.Field == "" {
+	if age := backupAge(o.From); age > 0 && o.Field == "" {
 		if s.InBackup == nil {
 			return a, wire.Refuse(wire.CodeBadRequest, "only the gateway of serve has scheduled backups: use limpet data restore with a file")
 		}

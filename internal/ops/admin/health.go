@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
@@ -24,7 +25,15 @@ func (s *server) health(ctx context.Context) api.Health {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	answers := dispatch.All(ctx, s.nodes(), func(n *directory.Node) (api.NodeReport, error) { return s.reportOf(ctx, n, 0) })
-	return health.Judge(answers, s.maintenanceProblems())
+	verdict := health.Judge(answers, s.maintenanceProblems())
+	if here := installation.Current(); here.Served { // a cluster may be operated with any program, which then names itself
+		for _, all := range [][]api.Problem{verdict.Problems, verdict.Hints} {
+			for i := range all {
+				all[i].Do = here.Reword(all[i].Do)
+			}
+		}
+	}
+	return verdict
 }
 
 // maintenanceProblems returns one problem for each active maintenance.

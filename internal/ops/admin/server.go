@@ -54,6 +54,8 @@ type Node struct {
 	Access *access.Keeper
 	// InBackup returns a room's state in the newest scheduled backup of an age. It is nil except on the gateway of serve.
 	InBackup func(room string, age time.Duration) (api.Exported, error)
+	// AskServe sends an order to serve. It is nil except on the gateway of serve.
+	AskServe func(api.ServerOrder) (api.ServerResponse, error)
 	// Host executes commands on a room host. It is nil on gateways.
 	Host api.Host
 	// Data and Tables are those of a room host. They are nil on gateways.

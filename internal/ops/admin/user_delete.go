@@ -30,6 +30,12 @@ var (
 	hostDeleteOriginals = dataCall("delete_originals", func(d api.Data, ctx context.Context, o api.OriginalsOrder) (Nothing, error) {
 		return Nothing{}, d.DeleteOriginals(ctx, o)
 	})
+	hostWasDeleted = readCall("was_deleted", func(s *server, ctx context.Context, o api.UserOrder) (bool, error) {
+		if s.deletions == nil {
+			return false, nil
+		}
+		return s.deletions.WasDeleted(ctx, o.User)
+	})
 	nodeForgetUser = readCall("forget_user", func(s *server, _ context.Context, o api.UserOrder) (Nothing, error) {
 		s.Cluster.History.Forget(o.User)
 		return Nothing{}, nil
@@ -46,11 +52,13 @@ func (s *server) deleteUser(ctx context.Context, o api.UserOrder) (a api.UserDel
 	if err := checkUser(o.User); err != nil {
 		return a, err
 	}
+	unknown := s.isUnknown(ctx, o.User) // the deletion runs all the same, because copies and backups may have the user
 	a, err = unwrap(hostRecordDeletion.atAny(ctx, s, o))
-	if reason.Of(err) != reason.NoSuchCommand {
-		return a, err
+	if reason.Of(err) == reason.NoSuchCommand {
+		a, err = unwrap(hostDeleteUser.atAny(ctx, s, o))
 	}
-	return unwrap(hostDeleteUser.atAny(ctx, s, o))
+	a.Unknown = unknown && len(a.Erased) == 0
+	return a, err
 }
 
 // serveDeletions makes this host finish the deletions that any host has recorded.

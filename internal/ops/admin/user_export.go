@@ -127,11 +127,22 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 	if err := checkUser(o.User); err != nil {
 		return a, err
 	}
-	all, err := s.userRooms(ctx, o.User)
+	if a, err = s.collectUser(ctx, o.User); err != nil || !a.Unknown {
+		return a, err
+	}
+	if a.Deleted, err = unwrap(hostWasDeleted.atAny(ctx, s, o)); dispatch.IsUnsupported(err) { // 0.10.0 keeps no records
+		return a, nil
+	}
+	return a, err
+}
+
+// collectUser returns all data of a user, or an error.
+func (s *server) collectUser(ctx context.Context, user string) (a api.UserData, err error) {
+	all, err := s.userRooms(ctx, user)
 	if err != nil {
 		return a, err
 	}
-	a = api.UserData{User: o.User, Exported: came.UTC(), Rooms: map[string]json.RawMessage{}, Global: map[string]json.RawMessage{}}
+	a = api.UserData{User: user, Exported: time.Now().UTC(), Rooms: map[string]json.RawMessage{}, Global: map[string]json.RawMessage{}}
 	for _, r := range all.own {
 		if state, err := s.exportState(ctx, api.ExportOrder{Room: r.Room}); err == nil {
 			a.Rooms[r.Room] = state.State
@@ -139,7 +150,7 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 			return api.UserData{}, inRoom(r.Room, err)
 		}
 	}
-	err = s.tellAll(ctx, all.exporting, "UserExport", o.User, func(room string, response []byte) {
+	err = s.tellAll(ctx, all.exporting, "UserExport", user, func(room string, response []byte) {
 		if len(response) > 0 && string(response) != "null" {
 			a.Global[room] = response
 		}
@@ -147,7 +158,9 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 	if err != nil {
 		return api.UserData{}, err
 	}
-	events := s.collectEvents(ctx, api.EventsOrder{Period: api.Period{Within: history.Keep.Seconds()}, User: o.User, Most: maxEvents}, nil)
-	a.History = slices.DeleteFunc(append([]api.Event{}, events.Events...), func(e api.Event) bool { return e.User != o.User })
+	events := s.collectEvents(ctx, api.EventsOrder{Period: api.Period{Within: history.Keep.Seconds()}, User: user, Most: maxEvents}, nil)
+	a.History = slices.DeleteFunc(append([]api.Event{}, events.Events...), func(e api.Event) bool { return e.User != user })
+	played := slices.ContainsFunc(a.History, func(e api.Event) bool { return e.What != history.Order })
+	a.Unknown = len(a.Rooms)+len(a.Global) == 0 && !played && s.isAbsent(ctx, user)
 	return a, allReached(api.Reached{Asked: events.Asked, Missing: events.Missing})
 }

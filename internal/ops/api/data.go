@@ -29,6 +29,8 @@ type Data interface {
 	Archived(context.Context, RoomName) (Returning, error)
 	// Scan reads a part of the stored rooms, without starting them.
 	Scan(context.Context, ScanOrder) (ScanPage, error)
+	// Profiles searches a part of the stored rooms of users, without starting them.
+	Profiles(context.Context, ProfilesOrder) (ProfilesPage, error)
 	// UserRooms lists the rooms of this program's kinds that take part in the export or deletion of a user.
 	UserRooms(context.Context, UserOrder) ([]UserRoom, error)
 	// DeleteOriginals deletes the copies that hosts have kept of rooms.
@@ -171,9 +173,10 @@ type UserOrder struct {
 // UserRoom is a room that may have data of a user.
 type UserRoom struct {
 	Room    string `json:"room"`
-	Own     bool   `json:"own"`     // of a kind with one room per user; otherwise it is global
-	Deletes bool   `json:"deletes"` // it has a route for rooms.UserDeleted
-	Exports bool   `json:"exports"` // it has a route for rooms.UserExport
+	Own     bool   `json:"own"`             // of a kind with one room per user; otherwise it is global
+	Deletes bool   `json:"deletes"`         // it has a route for rooms.UserDeleted
+	Exports bool   `json:"exports"`         // it has a route for rooms.UserExport
+	Ranks   bool   `json:"ranks,omitempty"` // it is the main room of a leaderboard
 }
 
 // UserData is the export of a user.
@@ -183,6 +186,8 @@ type UserData struct {
 	Rooms    map[string]json.RawMessage `json:"rooms"`  // the state of the user's own rooms
 	Global   map[string]json.RawMessage `json:"global"` // the responses of global rooms to rooms.UserExport
 	History  []Event                    `json:"history"`
+	Unknown  bool                       `json:"unknown,omitempty"` // see UserStatus
+	Deleted  bool                       `json:"deleted,omitempty"` // with Unknown: a deletion of the ID is on record
 }
 
 // UserDeletion is the progress of a deletion, which continues until it is done.
@@ -192,4 +197,5 @@ type UserDeletion struct {
 	Waiting string   `json:"waiting,omitempty"` // why it is not done
 	Erased  []string `json:"erased"`            // the user's own rooms that this request has found
 	Told    []string `json:"told"`              // the global rooms that have handled rooms.UserDeleted
+	Unknown bool     `json:"unknown,omitempty"` // there was nothing to delete; see UserStatus
 }

@@ -67,7 +67,8 @@ type Admin interface {
 
 	// Bans returns the active bans, newest first, or an error if the node has not loaded them yet.
 	Bans() ([]access.Ban, error)
-	Ban(context.Context, api.BanOrder) (access.Ban, error)
+	// Ban also reports whether nobody has the ID.
+	Ban(context.Context, api.BanOrder) (_ access.Ban, unknown bool, _ error)
 	// Unban lifts a ban. It succeeds if the user is not banned.
 	Unban(context.Context, api.UnbanOrder) error
 

@@ -27,10 +27,11 @@ type NewBan struct {
 
 // Ban describes a ban.
 type Ban struct {
-	User   string    `json:"user"`
-	Reason string    `json:"reason"`
-	Since  time.Time `json:"since"`
-	Until  time.Time `json:"until"`
+	User    string    `json:"user"`
+	Reason  string    `json:"reason"`
+	Since   time.Time `json:"since"`
+	Until   time.Time `json:"until"`
+	Unknown bool      `json:"unknown,omitempty"` // of a new ban: nobody has the ID
 }
 
 // Bans lists all active bans, newest first.
@@ -58,8 +59,10 @@ func (s *server) listBans(*http.Request, Nothing) (Bans, error) {
 
 func (s *server) createBan(r *http.Request, q NewBan) (Ban, error) {
 	opshttp.AuditAbout(r.Context(), q.User)
-	b, err := s.Admin.Ban(r.Context(), api.BanOrder{User: q.User, For: float64(q.For), Reason: q.Reason})
-	return toBan(b), err
+	b, unknown, err := s.Admin.Ban(r.Context(), api.BanOrder{User: q.User, For: float64(q.For), Reason: q.Reason})
+	ban := toBan(b)
+	ban.Unknown = unknown
+	return ban, err
 }
 
 func (s *server) deleteBan(r *http.Request, _ Nothing) (Nothing, error) {

@@ -28,6 +28,7 @@ type Deletion struct {
 	Done    bool   `json:"done"`
 	Erased  int    `json:"erased"`            // the user's own rooms that this request has found
 	Waiting string `json:"waiting,omitempty"` // why it is not done; hosts retry it
+	Unknown bool   `json:"unknown,omitempty"` // nobody has the ID, so there was nothing to delete
 }
 
 func (s *server) exportUser(r *http.Request, _ Nothing) (raw, error) {
@@ -43,5 +44,5 @@ func (s *server) exportUser(r *http.Request, _ Nothing) (raw, error) {
 func (s *server) deleteUser(r *http.Request, _ Nothing) (Deletion, error) {
 	opshttp.AuditAbout(r.Context(), r.PathValue("user"))
 	d, err := s.Users.DeleteUser(r.Context(), api.UserOrder{User: r.PathValue("user")})
-	return Deletion{d.Done, len(d.Erased), d.Waiting}, err
+	return Deletion{d.Done, len(d.Erased), d.Waiting, d.Unknown}, err
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -80,6 +81,12 @@ func (q *Queue) Delete(ctx context.Context, user string) (api.UserDeletion, erro
 		return api.UserDeletion{}, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "record the deletion: " + err.Error()}
 	}
 	return q.attempt(ctx, user), nil
+}
+
+// WasDeleted reports whether a deletion of a user is on record.
+func (q *Queue) WasDeleted(ctx context.Context, user string) (bool, error) {
+	_, found, err := q.records.covering(ctx, userroom.Name(user), api.UnknownAge)
+	return found, err
 }
 
 // record adds a row for a user, unless there is one.

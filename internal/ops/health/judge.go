@@ -255,10 +255,10 @@ func (j *verdict) healthySummary() string {
 		plural(j.players(), "player"))
 }
 
-// players returns the number of connections on all gateways.
+// players returns the number of people on all gateways.
 func (j *verdict) players() (n int) {
 	for _, h := range j.reporting {
-		n += h.report.Connections
+		n += *cmp.Or(h.report.Players, &h.report.Connections)
 	}
 	return n
 }

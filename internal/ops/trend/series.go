@@ -44,6 +44,7 @@ var all = [...]series{
 	{name: "lag_ms", role: host, metric: "limpet_room_lateness_seconds", method: p99, scale: 1000},
 	{name: "unsaved_seconds", role: host, metric: "limpet_checkpoint_unsaved_seconds", method: highest, scale: 1},
 	{name: "connections", role: gateway, metric: "limpet_gateway_connections", scale: 1, sum: true},
+	{name: "people", role: gateway, metric: "limpet_gateway_players", scale: 1, sum: true},
 	{name: "cpu_percent", metric: "limpet_capacity_used_ratio", label: [2]string{"resource", "cpu"}, scale: 100},
 	{name: "memory_bytes", metric: "limpet_memory_used_bytes", scale: 1},
 }

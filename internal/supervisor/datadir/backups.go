@@ -15,6 +15,9 @@ const Backups = "backups"
 // BackupsRequest asks serve, on the control socket, for the status of its backups as JSON.
 const BackupsRequest = "backups\n"
 
+// OrderRequest is followed by an api.ServerOrder as a line of JSON. The response is an api.ServerResponse.
+const OrderRequest = "order "
+
 // StateRequest, followed by an age, a space, a room and a newline, asks serve for that room's state in the newest backup
 // of that age. The response is a StateResponse.
 const StateRequest = "state "

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/profiles"
 	"github.com/limpet-games/limpet/rooms/internal/repair"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -26,6 +27,7 @@ type Data struct {
 	stored   *StoredRooms
 	copies   *repair.Keeper
 	versions *Versions
+	profiles profiles.Finder
 }
 
 var _ api.Data = (*Data)(nil)

@@ -21,6 +21,7 @@ func (d *Data) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoom
 			return ok
 		}
 		r := api.UserRoom{Own: k.PerUser, Deletes: handles("UserDeleted"), Exports: handles("UserExport")}
+		r.Ranks = slices.Equal(k.Names, []string{"main"}) && handles("Score") && handles("Readmit")
 		if k.PerUser {
 			r.Room = rooms.UserRoom(name, o.User)
 			all = append(all, r)
@@ -31,6 +32,13 @@ func (d *Data) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoom
 		}
 	}
 	return all, nil
+}
+
+// Profiles implements api.Data.
+func (d *Data) Profiles(ctx context.Context, o api.ProfilesOrder) (api.ProfilesPage, error) {
+	return callRetention(ctx, d.commands.operatorSlots, func(ctx context.Context, o api.ProfilesOrder) (api.ProfilesPage, error) {
+		return d.profiles.Find(ctx, d.reader, o)
+	}, o)
 }
 
 // DeleteOriginals implements api.Data.

@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/state/document"
-	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -22,8 +21,6 @@ const (
 	scanBytes  = 128 << 10 // plus one state of up to api.MaxStateBytes, which must fit a link together
 	scanListed = 100       // rooms per call of List
 	scanLoaded = 25        // rooms per call of Load
-	// A scan rests whenever it has worked for scanSlice. On a single core, nothing else in the process runs until then.
-	scanSlice = 250 * time.Microsecond
 )
 
 // scanCursor is the position of a scan.
@@ -45,8 +42,7 @@ type dataScan struct {
 	page  api.ScanPage
 	bytes int
 
-	timer  *timer.Timer // Go's own would round each rest up to a millisecond
-	rested time.Time
+	pace *Pace
 }
 
 // Scan implements api.Data.
@@ -81,34 +77,21 @@ func (s *dataScan) bindFilter() error {
 }
 
 func (s *dataScan) run(ctx context.Context, until time.Time) (_ api.ScanPage, err error) {
-	s.timer, s.rested = s.NewTimer(), time.Now()
-	defer s.timer.Stop()
+	s.pace = s.NewPace()
+	defer s.pace.Stop()
 	for err == nil && s.bytes < scanBytes && time.Now().Before(until) && !s.complete() {
 		if len(s.at.Listed) == 0 {
 			err = s.list(ctx)
 		} else {
 			err = s.readSome(ctx, until)
 		}
-		s.rest(ctx)
+		s.pace.Rest(ctx)
 	}
 	if s.page.Unknown = s.filter.Unknown(); !s.complete() {
 		next, _ := json.Marshal(s.at) // cannot fail
 		s.page.Next = string(next)
 	}
 	return s.page, err
-}
-
-// rest leaves the CPU to the players, for longer if they need more of it.
-func (s *dataScan) rest(ctx context.Context) {
-	now := time.Now()
-	if worked := now.Sub(s.rested); worked >= scanSlice {
-		s.timer.Set(now, min(s.Rest(now, worked), scanTime))
-		select {
-		case <-s.timer.C:
-		case <-ctx.Done():
-		}
-		s.rested = time.Now()
-	}
 }
 
 func (s *dataScan) complete() bool { return s.at.Last && len(s.at.Listed) == 0 }
@@ -137,7 +120,7 @@ func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
 		if s.at.Listed = s.at.Listed[1:]; l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) {
 			continue
 		}
-		s.rest(ctx)
+		s.pace.Rest(ctx)
 		s.page.Scanned++
 		switch found, ok, err := s.examine(id, l); {
 		case errors.Is(err, actor.ErrNoState):

@@ -16,7 +16,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 const (
@@ -50,14 +49,17 @@ type Scheduler struct {
 	cfg Config
 	now func() time.Time // the wall clock, which may jump; tests replace it
 
-	mu      sync.Mutex
-	status  api.Backups
-	running time.Time // when the backup in progress began; zero if there is none
+	wake chan struct{} // see Request
+
+	mu        sync.Mutex
+	requested bool
+	status    api.Backups
+	running   time.Time // when the backup in progress began; zero if there is none
 }
 
 // New returns a Scheduler.
 func New(cfg Config) *Scheduler {
-	return &Scheduler{cfg: cfg, now: time.Now, status: api.Backups{EveryMS: cfg.Every.Milliseconds(), WithoutRooms: cfg.Redis}}
+	return &Scheduler{cfg: cfg, now: time.Now, wake: make(chan struct{}, 1), status: api.Backups{EveryMS: cfg.Every.Milliseconds(), WithoutRooms: cfg.Redis}}
 }
 
 // Status describes the backups. It is safe for concurrent use.
@@ -93,14 +95,14 @@ func (s *Scheduler) Run(ctx context.Context, ready <-chan struct{}) error {
 	}
 	// After the clock is set back, old backups look recent. So the time since began, which is monotonic, counts too.
 	began, backoff := time.Now(), time.Duration(0)
-	for pause := min(startDelay, s.cfg.Every); retry.Sleep(ctx, pause); {
+	for pause := min(startDelay, s.cfg.Every); s.sleep(ctx, pause); {
 		left := min(s.survey().Add(s.cfg.Every).Sub(s.now()), s.cfg.Every-time.Since(began))
-		if left > 0 && backoff == 0 {
+		if left > 0 && backoff == 0 && !s.Busy() {
 			pause = min(left, pollInterval)
 			continue
 		}
 		began = time.Now()
-		s.update(func() { s.running = began })
+		s.update(func() { s.running, s.requested = began, false })
 		thinned, err := s.backUp(ctx)
 		if ctx.Err() != nil {
 			break

@@ -1,0 +1,51 @@
+package api
+
+import "time"
+
+// Server describes the builds and the backups of serve.
+type Server struct {
+	Build    string   `json:"build"`
+	BuildID  string   `json:"build_id"`           // builds may share a version
+	Previous string   `json:"previous,omitempty"` // the build to which a rollback returns, if one is kept
+	Rollback Rollback `json:"rollback,omitzero"`  // the latest that the API has started
+
+	Backups   Backups      `json:"backups"`
+	BackingUp bool         `json:"backing_up,omitempty"`
+	Files     []BackupFile `json:"files"` // the newest first
+}
+
+// Rollback is the progress of a return to the previous build.
+type Rollback struct {
+	Running bool   `json:"running"`
+	Text    string `json:"text,omitempty"` // the latest step
+	Error   string `json:"error,omitempty"`
+}
+
+// BackupFile is a backup in the data directory.
+type BackupFile struct {
+	Path  string    `json:"path"`
+	Time  time.Time `json:"time"`
+	Bytes int64     `json:"bytes"`
+}
+
+// RollbackOrder starts a rollback, unless another build runs by now.
+type RollbackOrder struct {
+	BuildID string `json:"build_id"`
+}
+
+// BackupName selects a BackupFile.
+type BackupName struct {
+	Time time.Time `json:"time"`
+}
+
+// ServerOrder is a gateway's request to serve. Without any field, it only asks for the status.
+type ServerOrder struct {
+	BackUp   bool           `json:"back_up,omitempty"`
+	RollBack *RollbackOrder `json:"roll_back,omitempty"`
+}
+
+// ServerResponse answers a ServerOrder.
+type ServerResponse struct {
+	Server
+	Error string `json:"error,omitempty"`
+}
