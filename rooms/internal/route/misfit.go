@@ -18,6 +18,9 @@ func (r Route) Misfit(data []byte) string {
 		return ""
 	}
 	unknown, missing := slices.Sorted(maps.Keys(fields)), ""
+	if isBareSeat(unknown) {
+		return ""
+	}
 	take := func(name string) bool {
 		n := len(unknown)
 		unknown = slices.DeleteFunc(unknown, func(key string) bool { return strings.EqualFold(key, name) })
@@ -42,17 +45,24 @@ func (r Route) Misfit(data []byte) string {
 	return fmt.Sprintf("unknown field %.*s, and no %s", maxQuoted, unknown[0], missing)
 }
 
-// CheckOverlap returns an Error if data has values, but none of the fields of r's type. A type without fields ignores its data.
+// CheckOverlap returns an Error if data has values, but none of the fields of r's type. A type without fields ignores its data,
+// and any type may ignore what a matchmaking queue adds unasked.
 func (r Route) CheckOverlap(data []byte) error {
 	var sent map[string]any
 	if r.in.Kind() != reflect.Struct || r.in.Size() == 0 || encodesItself(r.in) || json.Unmarshal(data, &sent) != nil || !hasData(sent) {
 		return nil
 	}
 	names, wanted := slices.Sorted(maps.Keys(sent)), jsonFields(r.in)
-	if slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
+	if isBareSeat(names) || slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
 		return nil
 	}
 	return Error(fmt.Sprintf("%v has none of the fields %.*s", r.in, maxQuoted, strings.Join(names, ", ")))
+}
+
+// isBareSeat reports whether the sorted names are the fields of a matchmaking.Seat without data of the game's own.
+// Queues of all releases send it without a mark, so it is known by its fields.
+func isBareSeat(names []string) bool {
+	return slices.Equal(names, []string{"Rating", "Team"}) || slices.Equal(names, []string{"Party", "Rating", "Team"})
 }
 
 // Fits reports whether the JSON of a sent type may decode into another. It

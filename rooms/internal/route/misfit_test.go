@@ -16,6 +16,7 @@ func TestMisfitFindsRenamedFields(t *testing.T) {
 		`{"type":"Walk","zone":"a"}`:                     "", // fields were added
 		`{"type":"Walk","toX":1,"Fast":true,"y":2}`:      "", // a field was removed
 		`{"type":"Walk","x":1,"Fast":true}`:              "unknown field x, and no toX",
+		`{"Team":1,"Rating":900}`:                        "", // from a queue
 		`[`:                                              "",
 	} {
 		if got := r.Misfit([]byte(data)); got != want {
