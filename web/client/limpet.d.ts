@@ -14,6 +14,9 @@ type KindTypes<K> = K extends keyof LimpetKinds ? LimpetKinds[K] : unknown;
 export type Shared<K> = KindTypes<K> extends { shared: infer S } ? S : any;
 /** An input for a room of kind K. */
 export type Input<K> = KindTypes<K> extends { inputs: infer I } ? I | Uint8Array | ArrayBuffer | ArrayBufferView : Data;
+/** Inputs and requests in which the structs of the shared state are spelled as they are there. */
+type InputAsShared<K> = KindTypes<K> extends { inputsAsShared: infer I } ? I : never;
+type RequestAsShared<K> = KindTypes<K> extends { requestsAsShared: infer R } ? R : never;
 /** An input as `predict` passes it to `step`: the sent value, parsed back from its JSON. */
 export type StepInput<K> = KindTypes<K> extends { inputs: infer I } ? I : any;
 /** A request (RPC) for a room of kind K. */
@@ -296,15 +299,15 @@ export interface Room<K extends string = string> {
    * Sends an input and returns its number. Throws if the membership has ended, and throws a TypeError for data that
    * cannot be sent unchanged, such as a Blob or NaN. During a transfer, until `led`, it drops the input and returns 0.
    */
-  send(data: Input<K>, options?: SendOptions): number;
+  send(data: Input<K> | InputAsShared<K>, options?: SendOptions): number;
   /**
    * Sends a request (RPC) and resolves with the room's response. It is delivered like any input, also across
    * reconnects. Rejects with a LimpetError: `refused` with the handler's error in `text`, `input_failed` if the
    * handler failed, or the reason why the membership ended. `answer_lost` means that the room may have handled the
    * request.
    */
-  request<T extends keyof Responses<K>>(data: { type: T } & Extract<Request<K>, { type: T }>, options?: RequestOptions): Promise<Payload<Responses<K>[T]>>;
-  request(data: Request<K>, options?: RequestOptions): Promise<Payload<Answer<K>>>;
+  request<T extends keyof Responses<K>>(data: { type: T } & Extract<Request<K> | RequestAsShared<K>, { type: T }>, options?: RequestOptions): Promise<Payload<Responses<K>[T]>>;
+  request(data: Request<K> | RequestAsShared<K>, options?: RequestOptions): Promise<Payload<Answer<K>>>;
   /** Ends the membership. Resolves when the room has confirmed it. */
   leave(): Promise<unknown>;
   /** With `persist`, saves the resume data now. The client also saves it automatically. */
@@ -332,7 +335,10 @@ export type AnyRoom = Omit<Room, 'kind' | 'on' | OfKind> & {
 } & { [K in KindName]: { readonly kind: K } & Pick<Room<K>, OfKind> }[KindName];
 
 export interface RoomInfo {
+  /** The room's ID, `KIND/NAME`. */
   room: string;
+  /** The name, for `join`. Every entry of a list has it, but a copy such as `{ ...entry }` does not. */
+  name?: string;
   members: number;
   max: number;
   /** Seats reserved for players who are joining. */

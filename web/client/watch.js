@@ -9,10 +9,19 @@ export function filterBytes(filter) {
   return filter && Object.keys(filter).length > 0 ? toBytes(filter) : new Uint8Array(0);
 }
 
+/** Adds the name that `join` takes. It is not enumerable, so that the entry still equals what the gateway has sent. */
+function withName(entry) {
+  return Object.defineProperty(entry, 'name', {
+    configurable: true,
+    get: () => entry.room.slice(entry.room.indexOf('/') + 1),
+    set(value) { Object.defineProperty(this, 'name', { value, writable: true, enumerable: true }); }, // a page's own name is an ordinary field
+  });
+}
+
 /** Decodes a page or a list of rooms. */
 export function roomList(f) {
   const rooms = f.json.length ? JSON.parse(fromBytes(f.json)) ?? [] : [];
-  const list = { rooms, asked: f.asked, answered: f.answered };
+  const list = { rooms: rooms.map(withName), asked: f.asked, answered: f.answered };
   return f.covered === undefined ? list : { ...list, covered: f.covered / 1000, next: f.next };
 }
 
@@ -52,7 +61,7 @@ export class Watch {
     if (!f.update) this.#rooms.clear();
     for (const { gone, ...room } of rooms) {
       if (gone) this.#rooms.delete(room.room);
-      else this.#rooms.set(room.room, room);
+      else this.#rooms.set(room.room, withName(room));
     }
     this.show({ rooms: [...this.#rooms.values()].sort((a, b) => (a.room < b.room ? -1 : 1)), ...page });
   }

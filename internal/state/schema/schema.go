@@ -18,6 +18,8 @@ type Program struct {
 	Structs map[string]*Struct `json:"structs,omitempty"`
 
 	Clients clientversion.Release `json:"clients,omitzero"` // as the game has declared them
+
+	Warnings []string `json:"warnings,omitempty"` // what a host logs about the kinds when it starts
 }
 
 // Kind describes the data of one kind of room.
@@ -83,6 +85,9 @@ type Type struct {
 	// type from others.
 	Texts map[string]string `json:"texts,omitempty"`
 }
+
+// NoteApplied is the note of a field of type rooms.Applied.
+const NoteApplied = "the last input of this row's member that the state contains"
 
 // Field is a field of an object.
 type Field struct {

@@ -23,7 +23,7 @@ func describeFields(all []*form, s *schema.Structs) []schema.Field {
 		t := f.schema(s)
 		switch {
 		case f.marks&markApplied != 0:
-			t.Note = "the last input of this row's member that the state contains"
+			t.Note = schema.NoteApplied
 		case f.source == fromConnected:
 			t.Note = "whether this row's member is connected"
 		case f.source == fromSight && f.kind == kindMap:

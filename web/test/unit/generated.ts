@@ -19,7 +19,15 @@ const shop = await client.join('shop');
 shop.send({ type: 'Sweep' });
 console.log((await shop.request({ type: 'Sell', item: 'hat', price: constants.shop.open })).json.toFixed());
 console.log((await shop.request({ type: 'Look' })).json.rank + constants.shop.grid[0][1], constants.shop['top-card'].Suit.length);
+const sketch = await client.join('sketch');
+sketch.send({ type: 'Mark', ToX: 1, PenID: 2 });
+sketch.send({ type: 'Mark', toX: 1, penId: 2 });
+console.log((await sketch.request({ type: 'Erase', marks: sketch.shared.marks })).json.toFixed());
 
+// @ts-expect-error the state has milliseconds, and the input nanoseconds
+sketch.send({ type: 'Fade', ...sketch.shared.fade });
+// @ts-expect-error a kind with prediction has one spelling
+room.send({ op: 'play', card: table.pile[0] });
 // @ts-expect-error that is the response to another request
 console.log((await shop.request({ type: 'Sell', item: 'hat', price: 1 })).json.rank);
 // @ts-expect-error the price is missing

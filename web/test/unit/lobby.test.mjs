@@ -46,6 +46,21 @@ test('a list is a page', async () => {
   h.client.close();
 });
 
+test('entries of lists have the name that join takes', async () => {
+  const h = await harness();
+  h.socket.up(minor);
+  const answer = () => h.socket.deliver(say.page(h.socket.last('browse').ref, [{ room: 'arena/reef' }]));
+  for (const ask of [() => h.client.rooms('arena'), () => new Promise((show) => { h.client.watch('arena', {}, show); })]) {
+    const listing = ask();
+    answer();
+    const [entry] = (await listing).rooms;
+    assert.equal(entry.name, 'reef');
+    entry.name = 'The Reef';
+    assert.deepEqual({ ...entry }, { room: 'arena/reef', name: 'The Reef' });
+  }
+  h.client.close();
+});
+
 test('a watched page follows its updates, and every connection', async () => {
   const h = await harness();
   const seen = [], errors = [];

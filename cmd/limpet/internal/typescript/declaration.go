@@ -75,6 +75,10 @@ func (w *writer) kind(name string, k *schema.Kind) {
 	}
 	w.union("messages", k.Messages)
 	w.union("requests", k.Requests)
+	if !w.predicts(k.Shared, map[string]bool{}) { // a step function reads inputs as they were sent, so it needs one spelling
+		w.union("inputsAsShared", w.asShared(k.Inputs))
+	}
+	w.union("requestsAsShared", w.asShared(k.Requests))
 	w.union("answers", k.Answers)
 	if len(k.Responses) > 0 {
 		w.text.WriteString("      responses: {\n")

@@ -98,6 +98,32 @@ var shopKind = rooms.Kind{
 	Constants: map[string]any{"open": 1500 * time.Millisecond, "sign": "Ann's", "top-card": Card{"hearts", 7}, "grid": [][]int{{1, 2}, {3}}},
 }
 
+// Mark and Fade are both shared and sent.
+type (
+	Mark  struct{ ToX, PenID int }
+	Fade  struct{ After time.Duration }
+	Erase struct {
+		Marks []Mark `json:"marks"`
+	}
+)
+
+type sketch struct {
+	rooms.Base
+	Marks []Mark
+	Fade  Fade
+}
+
+func (s *sketch) Shared() rooms.View { return s }
+
+var sketchKind = rooms.Kind{
+	Name: "sketch", New: func() rooms.Handler { return &sketch{} },
+	Routes: []rooms.Route{
+		rooms.OnInput(func(*sketch, rooms.Room, rooms.Member, Mark) error { return nil }),
+		rooms.OnInput(func(*sketch, rooms.Room, rooms.Member, Fade) error { return nil }),
+		rooms.OnRequest(func(*sketch, rooms.Room, rooms.Member, Erase) (int, error) { return 0, nil }),
+	},
+}
+
 func TestConstantsAreWrittenBesideTheirTypes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "kinds.d.ts")
 	plain := describe(t, rooms.Kind{Name: "shop", New: shopKind.New})
@@ -148,6 +174,7 @@ func TestDeclaration(t *testing.T) {
 	kinds := []rooms.Kind{
 		{Name: "cards", New: func() rooms.Handler { return game{} }, Inputs: []any{Play{Op: "play"}, &Pass{Op: "pass"}}, Messages: []any{Won{Event: "won"}, "", 0},
 			Requests: []any{Pass{Op: "peek"}}, Answers: []any{[]Card{}}},
+		sketchKind,
 		shopKind,
 		{Name: "by-hand", New: func() rooms.Handler { return struct{ rooms.Handler }{} }},
 	}
@@ -165,7 +192,7 @@ func TestDeclaration(t *testing.T) {
 	if got != string(want) {
 		t.Errorf("got\n%s\nif that is right: go test ./cmd/limpet/internal/typescript -update", got)
 	}
-	if again := Declaration(describe(t, kinds[2], kinds[1], kinds[0])); again != got {
+	if again := Declaration(describe(t, kinds[3], kinds[2], kinds[1], kinds[0])); again != got {
 		t.Error("the same kinds in another order have another file")
 	}
 }

@@ -19,7 +19,31 @@ export interface Crab {
   y: number;
 }
 
+export interface Erase {
+  marks: MarkJSON[] | null;
+}
+
+export interface Fade {
+  /** milliseconds */
+  after: number;
+}
+
+export interface FadeJSON {
+  /** nanoseconds */
+  After: number;
+}
+
 export interface Look {
+}
+
+export interface Mark {
+  toX: number;
+  penId: number;
+}
+
+export interface MarkJSON {
+  ToX: number;
+  PenID: number;
 }
 
 export interface PairStringCard {
@@ -56,6 +80,11 @@ export interface Player {
 export interface Sell {
   item: string;
   price: number;
+}
+
+export interface Sketch {
+  marks: Mark[];
+  fade: Fade;
 }
 
 export interface Sweep {
@@ -127,6 +156,18 @@ declare global {
       responses: {
         Look: CardJSON;
         Sell: number;
+      };
+    };
+    sketch: {
+      shared: Sketch;
+      inputs:
+        | (MarkJSON & { type: 'Mark' })
+        | (FadeJSON & { type: 'Fade' });
+      requests: (Erase & { type: 'Erase' });
+      inputsAsShared: ({ toX: number; penId: number } & { type: 'Mark' });
+      requestsAsShared: ({ marks: { toX: number; penId: number }[] | null } & { type: 'Erase' });
+      responses: {
+        Erase: number;
       };
     };
   }
