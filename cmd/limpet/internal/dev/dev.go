@@ -115,7 +115,9 @@ func (c *Cluster) prepare(ctx context.Context) error {
 			return setup("write key: %v", err)
 		}
 	}
-	c.noteFormerStore()
+	if err := c.noteFormerStore(); err != nil {
+		return setup("data directory %s: %v", data, err)
+	}
 	roomd := []string{c.cfg.Limpet, "roomd"} // with the sample games
 	if (c.cfg.Watch || c.cfg.Debug) && c.cfg.Roomd == "" {
 		return setup("no game in this directory: specify one with --roomd")
