@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
 func runVet(ctx context.Context, args []string, s cli.Streams) int {
@@ -68,5 +69,16 @@ func vetKinds(ctx context.Context, dir string, s cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
-	return checkVisibility(ctx, dir, d, s)
+	return checkKinds(ctx, dir, d, s)
+}
+
+// checkKinds prints the warnings that the game's hosts would log, and checks the visibility of its shared fields.
+func checkKinds(ctx context.Context, game string, d *schema.Program, s cli.Streams) error {
+	if len(d.Warnings) == 0 { // programs up to 0.10.0 report only those about visibility
+		return checkVisibility(ctx, game, d, s)
+	}
+	for _, text := range d.Warnings {
+		_, _ = fmt.Fprintln(s.Err, text) // there is nowhere else to report it
+	}
+	return checkTags(ctx, game, d, s)
 }

@@ -12,9 +12,8 @@ import (
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
-// checkVisibility returns an error if a field in the game's source is not shared as its type suggests. Otherwise it
-// prints the warnings that the game's hosts would log.
-func checkVisibility(ctx context.Context, game string, d *schema.Program, s cli.Streams) error {
+// checkTags returns an error if a field in the game's source is not shared as its type suggests.
+func checkTags(ctx context.Context, game string, d *schema.Program, s cli.Streams) error {
 	faults, err := dev.VisibilityFaults(ctx, game, d)
 	if err != nil {
 		return err
@@ -24,6 +23,14 @@ func checkVisibility(ctx context.Context, game string, d *schema.Program, s cli.
 	}
 	if len(faults) > 0 {
 		return errors.New("shared fields need a tag (see above)")
+	}
+	return nil
+}
+
+// checkVisibility is like checkTags. If the tags are right, it also prints the shared fields that look private.
+func checkVisibility(ctx context.Context, game string, d *schema.Program, s cli.Streams) error {
+	if err := checkTags(ctx, game, d, s); err != nil {
+		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Data)) {
 		if k := d.Data[name]; k != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/mistake"
 )
 
@@ -95,8 +96,11 @@ func describeJSON(list string, values []any, structs *schema.Structs) ([]schema.
 	return all, nil
 }
 
+// givenKinds holds a program's kinds as it has declared them, so that defaults can be told from settings.
+type givenKinds []rooms.Kind
+
 // describe prints the kinds that the program serves, for deployment tools.
-func describe(program string, args []string, out, errOut io.Writer, kinds map[string]rooms.Kind) int {
+func (given givenKinds) describe(program string, args []string, out, errOut io.Writer, kinds map[string]rooms.Kind) int {
 	f := flags.New(program, "Prints the program's build and kinds as JSON.")
 	f.Out, f.Err = out, errOut
 	if status, ok := f.Parse(args); !ok {
@@ -104,6 +108,11 @@ func describe(program string, args []string, out, errOut io.Writer, kinds map[st
 	}
 	d, err := describeKinds(kinds)
 	if err == nil {
+		for _, k := range given {
+			for _, text := range engine.KindWarnings(k, kinds[k.Name], given) {
+				d.Warnings = append(d.Warnings, "kind "+k.Name+": "+text)
+			}
+		}
 		err = json.NewEncoder(out).Encode(d)
 	}
 	if err != nil {

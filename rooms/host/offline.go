@@ -18,15 +18,12 @@ import (
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
-// offline holds the commands that do not run a host, by name.
-var offline = map[string]func(program string, args []string, out, errOut io.Writer, kinds map[string]rooms.Kind) int{
-	"rehearse": rehearse,
-	"replay":   replay,
-	"describe": describe,
-}
+// offlineCommand is a command that does not run a host. served holds the kinds with their defaults filled in.
+type offlineCommand func(program string, args []string, out, errOut io.Writer, served map[string]rooms.Kind) int
 
 // runOffline runs an offline command if the first argument names one.
 func runOffline(program string, args []string, out, errOut io.Writer, kinds []rooms.Kind) (status int, ran bool) {
+	offline := map[string]offlineCommand{"rehearse": rehearse, "replay": replay, "describe": givenKinds(kinds).describe}
 	if len(args) == 0 || offline[args[0]] == nil {
 		return 0, false
 	}

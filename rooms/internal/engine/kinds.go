@@ -22,34 +22,36 @@ func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, 
 			return nil, fmt.Errorf("room host: kind %s is given twice", k.Name)
 		}
 		kinds[k.Name] = &k
-		warnAboutKind(k, log)
-		for _, text := range mistake.Find(given, all) {
-			log.Warn().Str("kind", k.Name).Msg("likely mistake: " + text)
+		for _, text := range KindWarnings(given, k, all) {
+			log.Warn().Str("kind", k.Name).Msg(text)
 		}
 	}
 	return kinds, nil
 }
 
-// warnAboutKind logs the likely mistakes in a kind's code.
-func warnAboutKind(k rooms.Kind, log *zerolog.Logger) {
+// KindWarnings returns what a host logs about a kind when it starts, and what "limpet vet" prints. k is given with its
+// defaults filled in, and all holds the program's kinds.
+func KindWarnings(given, k rooms.Kind, all []rooms.Kind) (texts []string) {
 	for _, field := range actor.Lost(k) {
-		log.Warn().Str("kind", k.Name).
-			Msg("a state field cannot be saved, and is reset to its value from New on restore: " + field)
+		texts = append(texts, "a state field cannot be saved, and is reset to its value from New on restore: "+field)
 	}
 	for _, field := range actor.Exposed(k) {
-		log.Warn().Str("kind", k.Name).Msg("a shared field looks private: " + field)
+		texts = append(texts, "a shared field looks private: "+field)
 	}
 	if k.CreatedBy == 0 && actor.TakesSettings(k) {
-		log.Warn().Str("kind", k.Name).Msg("any client can create rooms of this kind, without a call to Configure: set " +
+		texts = append(texts, "any client can create rooms of this kind, without a call to Configure: set "+
 			"Kind.CreatedBy to rooms.Backend, or to rooms.Clients if that is intended")
 	}
 	if plan, _ := actor.SharedPlan(k); plan != nil { // Check has reported any error
 		for _, warning := range plan.Warnings() {
-			log.Warn().Str("kind", k.Name).Msg("a shared field may not arrive as expected: " + warning)
+			texts = append(texts, "a shared field may not arrive as expected: "+warning)
 		}
 	}
 	for _, method := range actor.Uncalled(k) {
-		log.Warn().Str("kind", k.Name).
-			Msg("a handler method is never called, because it is not " + method)
+		texts = append(texts, "a handler method is never called, because it is not "+method)
 	}
+	for _, text := range mistake.Find(given, all) {
+		texts = append(texts, "likely mistake: "+text)
+	}
+	return texts
 }

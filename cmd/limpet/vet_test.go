@@ -1,0 +1,41 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/host"
+)
+
+func TestVetPrintsTheWarningsOfAHost(t *testing.T) {
+	type bank struct {
+		rooms.Base
+		Gold int
+	}
+	handler := func() rooms.Handler { return &bank{} }
+	configure := rooms.OnConfigure(func(*bank, rooms.Room, int) error { return nil })
+	var out, said bytes.Buffer
+	host.OfflineCommand("game", []string{"describe"}, &out, &said,
+		rooms.Kind{Name: "plain", New: handler},
+		rooms.Kind{Name: "match", New: handler, Routes: []rooms.Route{configure}},
+		rooms.Kind{Name: "bank", New: handler, Durability: rooms.Journal()})
+	var d schema.Program
+	if err := json.Unmarshal(out.Bytes(), &d); err != nil {
+		t.Fatal(err, &said)
+	}
+	if err := checkKinds(t.Context(), os.Args[0], &d, cli.Streams{Out: io.Discard, Err: &said}); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]bool{"kind match: any client can create": true, "kind bank: likely mistake": true, "kind plain": false} {
+		if strings.Contains(said.String(), text) != want {
+			t.Errorf("want %q: %t, got:\n%s", text, want, &said)
+		}
+	}
+}
