@@ -3,6 +3,8 @@
 // Each kind's shared state, inputs, requests, messages and constants, derived from the game's Go types.
 // Regenerate this file with "limpet types"; "limpet dev" does so automatically.
 
+#pragma warning disable CS0108 // a field may hide a member that is internal to the client
+
 namespace LimpetKinds
 {
     public static class Kinds
@@ -27,6 +29,23 @@ namespace LimpetKinds
             if (kind == "board" && Limpet.Json.Field(json, "type") is "Message") return new Message(json);
             return json;
         }
+
+        internal static object Unsigned(object value)
+        {
+            if (value is System.Collections.IDictionary fields)
+            {
+                var copy = new System.Collections.Generic.Dictionary<object, object>();
+                foreach (System.Collections.DictionaryEntry field in fields) copy[field.Key] = Unsigned(field.Value);
+                return copy;
+            }
+            if (value is System.Collections.IList items)
+            {
+                var copy = new object[items.Count];
+                for (int i = 0; i < copy.Length; i++) copy[i] = Unsigned(items[i]);
+                return copy;
+            }
+            return value is long n ? unchecked((ulong)n) : value;
+        }
     }
 
     public static class Constants
@@ -34,22 +53,30 @@ namespace LimpetKinds
         public static class Board
         {
             public const string Board_ = "a \"b\"\n\u003c/c\u003e";
+            public const long Exact = 1152921504606846977;
             public const long Far = 1099511627776;
-            public const double Huge = 1e+19;
+            public const double Huge = 10000000000000000000.0;
             public static class Items
             {
                 public static class Oar
                 {
                     public const string Item_ = "wood";
+                    public const string Item = "wood";
                     public const bool JSON = false;
                 }
             }
+            public static readonly ulong[] Masks = new ulong[] { 1, 1099511627776, 9223372036854775808 };
             public static readonly object[] Mixed = new object[] { 1, "a", new System.Collections.Generic.Dictionary<string, object> { ["Item"] = "", ["JSON"] = false } };
             public const object None = null;
+            public static class Pace
+            {
+                public static readonly double[] Run = new double[] { 3.0 };
+            }
             public const int Round = 60000;
             public const int Size = 600;
             public const double Speed = 1.5;
-            public static readonly double[] Steps = new double[] { 1, 2.5 };
+            public static readonly double[] Steps = new double[] { 1.0, 2.5 };
+            public const double Whole = 250.0;
         }
     }
 
@@ -88,13 +115,69 @@ namespace LimpetKinds
         static readonly Limpet.Shape<string> shape0 = Limpet.Shape.Text;
         static readonly Limpet.Shape<string> shape1 = Limpet.Shape.Text;
         static readonly Limpet.Shape<string> shape2 = Limpet.Shape.Text;
-        static readonly Limpet.Layout layout = new Limpet.Layout(("class", shape0), ("script", shape1), ("system", shape2));
+        static readonly Limpet.Shape<string> shape3 = Limpet.Shape.Text;
+        static readonly Limpet.Shape<string> shape4 = Limpet.Shape.Text;
+        static readonly Limpet.Shape<string> shape5 = Limpet.Shape.Text;
+        static readonly Limpet.Shape<string> shape6 = Limpet.Shape.Text;
+        static readonly Limpet.Shape<string> shape7 = Limpet.Shape.Text;
+        static readonly Limpet.Layout layout = new Limpet.Layout(("class", shape0), ("script", shape1), ("system", shape2), ("item", shape3), ("set", shape4), ("slots", shape5), ("layout", shape6), ("form", shape7));
 
         public BoardBoard() : base(layout) { }
 
         public string Class { get => Get(0, shape0); set => Set(0, shape0, value); }
         public string Script { get => Get(1, shape1); set => Set(1, shape1, value); }
         public string System_ { get => Get(2, shape2); set => Set(2, shape2, value); }
+        public string Item_ { get => Get(3, shape3); set => Set(3, shape3, value); }
+        public string Item { get => Get(3, shape3); set => Set(3, shape3, value); }
+        public string Set_ { get => Get(4, shape4); set => Set(4, shape4, value); }
+        public string Set { get => Get(4, shape4); set => Set(4, shape4, value); }
+        public string Slots { get => Get(5, shape5); set => Set(5, shape5, value); }
+        public string Layout { get => Get(6, shape6); set => Set(6, shape6, value); }
+        public string Form { get => Get(7, shape7); set => Set(7, shape7, value); }
+    }
+
+    public sealed partial class Claim : Limpet.IRequest<Claim>
+    {
+        public long ID;
+        public System.Collections.Generic.Dictionary<string, System.Collections.Generic.List<long>> Seeds = new System.Collections.Generic.Dictionary<string, System.Collections.Generic.List<long>>();
+        public long Debt;
+        public double Gold;
+        public object Any;
+        /// <summary>a time, as in RFC 3339</summary>
+        public string At = "";
+        /// <summary>a number as text</summary>
+        public string Code = "";
+        public long? Left;
+        public Claim() { }
+
+        public Claim(object json)
+        {
+            ID = Limpet.Json.ToLong(Limpet.Json.Field(json, "ID"));
+            Seeds = Limpet.Json.ToDictionary(Limpet.Json.Field(json, "Seeds"), v0 => Limpet.Json.ToList(v0, v1 => Limpet.Json.ToLong(v1)));
+            Debt = Limpet.Json.ToLong(Limpet.Json.Field(json, "Debt"));
+            Gold = Limpet.Json.ToDouble(Limpet.Json.Field(json, "Gold"));
+            Any = Limpet.Json.Field(json, "Any");
+            At = Limpet.Json.ToText(Limpet.Json.Field(json, "At"));
+            Code = Limpet.Json.ToText(Limpet.Json.Field(json, "Code"));
+            Left = Limpet.Json.Field(json, "Left") == null ? (long?)null : Limpet.Json.ToLong(Limpet.Json.Field(json, "Left"));
+        }
+
+        public object ToJson()
+        {
+            var json = new System.Collections.Generic.Dictionary<string, object>();
+            json["type"] = "Claim";
+            json["ID"] = global::LimpetKinds.GeneratedTypes.Unsigned(ID);
+            json["Seeds"] = global::LimpetKinds.GeneratedTypes.Unsigned(Seeds);
+            json["Debt"] = Debt;
+            json["Gold"] = Gold;
+            json["Any"] = Any;
+            if (!string.IsNullOrEmpty(At)) json["At"] = At;
+            if (!string.IsNullOrEmpty(Code)) json["Code"] = Code;
+            if (Left != null) json["Left"] = Left;
+            return json;
+        }
+
+        public Claim ReadResponse(Limpet.Message response) => new Claim(response.Json);
     }
 
     public sealed partial class Count : Limpet.IRequest<long>

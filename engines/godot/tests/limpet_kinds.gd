@@ -10,7 +10,7 @@ extends LimpetTypes
 const VERSION := "1.4.0"
 
 const CONSTANTS := {
-	"board": {"board": "a \"b\"\n\u003c/c\u003e", "far": 1099511627776, "huge": 1e+19, "items": {"oar": {"Item": "wood", "JSON": false}}, "mixed": [1, "a", {"Item": "", "JSON": false}], "none": null, "round": 60000, "size": 600, "speed": 1.5, "steps": [1, 2.5]},
+	"board": {"board": "a \"b\"\n\u003c/c\u003e", "exact": 1152921504606846977, "far": 1099511627776, "huge": 10000000000000000000.0, "items": {"oar": {"Item": "wood", "JSON": false}}, "masks": [1, 1099511627776, 9223372036854775808.0], "mixed": [1, "a", {"Item": "", "JSON": false}], "none": null, "pace": {"Run": [3.0]}, "round": 60000, "size": 600, "speed": 1.5, "steps": [1.0, 2.5], "whole": 250.0},
 }
 
 
@@ -61,13 +61,81 @@ class NetBoardBoard extends LimpetStruct:
 	var class_: String = ""
 	var script_: String = ""
 	var system: String = ""
+	var item: String = ""
+	var set_: String = ""
+	var slots: String = ""
+	var layout: String = ""
+	var form: String = ""
 
 	func _layout() -> Dictionary:
 		return {
 			"class": [&"class_", TYPE_STRING],
 			"script": [&"script_", TYPE_STRING],
 			"system": [&"system", TYPE_STRING],
+			"item": [&"item", TYPE_STRING],
+			"set": [&"set_", TYPE_STRING],
+			"slots": [&"slots", TYPE_STRING],
+			"layout": [&"layout", TYPE_STRING],
+			"form": [&"form", TYPE_STRING],
 		}
+
+
+class NetClaim:
+	const _UNSIGNED := ["ID", "Seeds"]
+	var id: int
+	var seeds: Dictionary
+	var debt: int
+	var gold: float
+	var any: Variant
+	## a time, as in RFC 3339
+	var at: String
+	## a number as text
+	var code: String
+	var left: Variant
+
+	func _init(p_id: int = 0, p_seeds: Dictionary = {}, p_debt: int = 0, p_gold: float = 0.0, p_any: Variant = null, p_at: String = "", p_code: String = "", p_left: Variant = 0) -> void:
+		id = p_id
+		seeds = p_seeds
+		debt = p_debt
+		gold = p_gold
+		any = p_any
+		at = p_at
+		code = p_code
+		left = p_left
+
+	static func from_json(json: Variant) -> NetClaim:
+		return NetClaim.new(
+			LimpetTypes.to_int(LimpetTypes.field(json, "ID")),
+			LimpetTypes.to_dictionary(LimpetTypes.field(json, "Seeds"), (func(v0: Variant) -> Variant: return LimpetTypes.to_array(v0, (func(v1: Variant) -> Variant: return LimpetTypes.to_int(v1)), [] as Array[int]))),
+			LimpetTypes.to_int(LimpetTypes.field(json, "Debt")),
+			LimpetTypes.to_float(LimpetTypes.field(json, "Gold")),
+			LimpetTypes.field(json, "Any"),
+			LimpetTypes.to_text(LimpetTypes.field(json, "At")),
+			LimpetTypes.to_text(LimpetTypes.field(json, "Code")),
+			LimpetTypes.to_int(LimpetTypes.field(json, "Left")),
+		)
+
+	func to_json() -> Dictionary:
+		var json := {}
+		json["type"] = "Claim"
+		json["ID"] = id
+		json["Seeds"] = seeds
+		json["Debt"] = debt
+		json["Gold"] = gold
+		json["Any"] = any
+		if at:
+			json["At"] = at
+		if code:
+			json["Code"] = code
+		if left:
+			json["Left"] = left
+		return json
+
+	func _to_string() -> String:
+		return "%s" % [to_json()]
+
+	func read_response(json: Variant) -> NetClaim:
+		return NetClaim.from_json(json)
 
 
 class NetCount:
@@ -79,6 +147,9 @@ class NetCount:
 		var json := {}
 		json["type"] = "Count"
 		return json
+
+	func _to_string() -> String:
+		return "%s" % [to_json()]
 
 	func read_response(json: Variant) -> int:
 		return LimpetTypes.to_int(json)
@@ -104,6 +175,9 @@ class NetItem:
 		json["JSON"] = json_
 		return json
 
+	func _to_string() -> String:
+		return "%s" % [to_json()]
+
 
 class NetMessage:
 	var text: String
@@ -121,6 +195,9 @@ class NetMessage:
 		json["type"] = "Message"
 		json["Text"] = text
 		return json
+
+	func _to_string() -> String:
+		return "%s" % [to_json()]
 
 
 class NetMove:
@@ -144,6 +221,9 @@ class NetMove:
 		json["steps"] = steps
 		return json
 
+	func _to_string() -> String:
+		return "%s" % [to_json()]
+
 
 class NetN2ChatData:
 	var wave: bool
@@ -160,6 +240,9 @@ class NetN2ChatData:
 		var json := {}
 		json["Wave"] = wave
 		return json
+
+	func _to_string() -> String:
+		return "%s" % [to_json()]
 
 
 class NetNode extends LimpetStruct:
@@ -182,7 +265,7 @@ class NetOrder:
 	var extra: Variant
 	var in_: Array[Array]
 
-	func _init(p_items: Array[NetItem] = [], p_table: Dictionary = {}, p_tip: Variant = null, p_n1st_note: Variant = null, p_next: NetOrder = null, p_extra: Variant = null, p_in_: Array[Array] = []) -> void:
+	func _init(p_items: Array[NetItem] = [], p_table: Dictionary = {}, p_tip: Variant = null, p_n1st_note: Variant = "", p_next: NetOrder = null, p_extra: Variant = null, p_in_: Array[Array] = []) -> void:
 		items = p_items
 		table = p_table
 		tip = p_tip
@@ -196,7 +279,7 @@ class NetOrder:
 			LimpetTypes.to_array(LimpetTypes.field(json, "items"), (func(v0: Variant) -> Variant: return NetItem.from_json(v0)), [] as Array[NetItem]),
 			LimpetTypes.to_dictionary(LimpetTypes.field(json, "table"), (func(v0: Variant) -> Variant: return LimpetTypes.to_array(v0, (func(v1: Variant) -> Variant: return LimpetTypes.to_int(v1)), [] as Array[int]))),
 			(null if LimpetTypes.field(json, "tip") == null else LimpetTypes.to_int(LimpetTypes.field(json, "tip")) as Variant),
-			(null if LimpetTypes.field(json, "1st-note") == null else LimpetTypes.to_text(LimpetTypes.field(json, "1st-note")) as Variant),
+			LimpetTypes.to_text(LimpetTypes.field(json, "1st-note")),
 			(null if LimpetTypes.field(json, "next") == null else NetOrder.from_json(LimpetTypes.field(json, "next")) as Variant),
 			LimpetTypes.field(json, "extra"),
 			LimpetTypes.to_array(LimpetTypes.field(json, "in"), (func(v0: Variant) -> Variant: return LimpetTypes.to_array(v0, (func(v1: Variant) -> Variant: return (null if v1 == null else LimpetTypes.to_bool(v1) as Variant)), [] as Array)), [] as Array[Array]),
@@ -209,13 +292,16 @@ class NetOrder:
 		json["table"] = table
 		if tip != null:
 			json["tip"] = tip
-		if n1st_note != null:
+		if n1st_note:
 			json["1st-note"] = n1st_note
 		if next != null:
 			json["next"] = next
 		json["extra"] = extra
 		json["in"] = in_
 		return json
+
+	func _to_string() -> String:
+		return "%s" % [to_json()]
 
 	func read_response(json: Variant) -> Array[NetItem]:
 		return LimpetTypes.to_array(json, (func(v0: Variant) -> Variant: return NetItem.from_json(v0)), [] as Array[NetItem])
@@ -258,6 +344,9 @@ class NetSay:
 		json["Do"] = do
 		json["Text"] = text
 		return json
+
+	func _to_string() -> String:
+		return "%s" % [to_json()]
 
 
 class NetNodeRows extends LimpetRows:

@@ -6,30 +6,51 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 )
 
-// Constants returns a kind's constants as a page sees them: as JSON, with durations in milliseconds.
+// Values holds JSON values by name. Decoded numbers are of type json.Number, so that integers stay exact and distinct
+// from floats.
+type Values map[string]any
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (v *Values) UnmarshalJSON(raw []byte) error { return decodeExactly(raw, (*map[string]any)(v)) }
+
+func decodeExactly(raw []byte, to any) error {
+	d := json.NewDecoder(bytes.NewReader(raw))
+	d.UseNumber()
+	return d.Decode(to)
+}
+
+// AsFloat returns a number with a decimal point or an exponent.
+func AsFloat(n json.Number) json.Number {
+	if strings.ContainsAny(string(n), ".eE") {
+		return n
+	}
+	return n + ".0"
+}
+
+// Constants returns a kind's constants as a page sees them: as JSON, with durations in milliseconds. A whole float
+// is written as 2.0, for languages that tell it from an integer.
 func Constants(constants map[string]any) (map[string]any, error) {
 	all := map[string]any{}
 	for name, v := range constants {
 		var decoded any
 		raw, err := json.Marshal(v)
 		if err == nil {
-			d := json.NewDecoder(bytes.NewReader(raw))
-			d.UseNumber()
-			err = d.Decode(&decoded)
+			err = decodeExactly(raw, &decoded)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("constant %q: %w", name, err)
 		}
-		all[name] = inMilliseconds(reflect.ValueOf(v), decoded)
+		all[name] = forClients(reflect.ValueOf(v), decoded)
 	}
 	return all, nil
 }
 
-// inMilliseconds converts the durations in decoded, which is the JSON of v.
-func inMilliseconds(v reflect.Value, decoded any) any {
+// forClients converts the durations and floats in decoded, which is the JSON of v.
+func forClients(v reflect.Value, decoded any) any {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
@@ -40,14 +61,18 @@ func inMilliseconds(v reflect.Value, decoded any) any {
 		return float64(v.Int()) / float64(time.Millisecond)
 	}
 	switch d := decoded.(type) {
+	case json.Number:
+		if v.CanFloat() {
+			return AsFloat(d)
+		}
 	case []any:
 		for i := range d {
-			d[i] = inMilliseconds(v.Index(i), d[i])
+			d[i] = forClients(v.Index(i), d[i])
 		}
 	case map[string]any:
 		convert := func(name string, v reflect.Value) {
 			if x, ok := d[name]; ok {
-				d[name] = inMilliseconds(v, x)
+				d[name] = forClients(v, x)
 			}
 		}
 		if v.Kind() == reflect.Map {

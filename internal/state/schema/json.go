@@ -70,7 +70,7 @@ func marshals(t reflect.Type) bool { return marshalsJSON(t) || marshalsText(t) }
 func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	switch {
 	case t == timeType:
-		return Type{Form: Text, Note: "a time, as in RFC 3339"}, nil
+		return Type{Form: Text, Parsed: true, Note: "a time, as in RFC 3339"}, nil
 	case t == durationType:
 		return Type{Form: Number, Integer: true, Note: "nanoseconds"}, nil
 	case t == numberType:
@@ -81,7 +81,7 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	case marshalsJSON(t):
 		return Type{Form: Unknown}, nil
 	case marshalsText(t):
-		return Type{Form: Text}, nil
+		return Type{Form: Text, Parsed: true}, nil
 	}
 	switch t.Kind() {
 	case reflect.Bool:
@@ -140,10 +140,12 @@ func (s *Structs) jsonObject(t reflect.Type, path string) ([]Field, error) {
 			of = quoted(of)
 		}
 		omitted := f.omitEmpty || f.omitZero
+		scalar := of.Form == Boolean || of.Form == Number || of.Form == Text
+		omitsZero := omitted && scalar && !of.Parsed
 		if omitted && of.Form == Optional { // nil is omitted instead of encoded as null
 			of = *of.Of
 		}
-		list = append(list, Field{Name: f.name, Type: of, Omitted: omitted || f.lent})
+		list = append(list, Field{Name: f.name, Type: of, Omitted: omitted || f.lent, OmitsZero: omitsZero && !f.lent})
 	}
 	return list, nil
 }
@@ -152,7 +154,7 @@ func (s *Structs) jsonObject(t reflect.Type, path string) ([]Field, error) {
 func quoted(t Type) Type {
 	switch t.Form {
 	case Boolean, Number:
-		return Type{Form: Text, Note: "a " + string(t.Form) + " as text"}
+		return Type{Form: Text, Parsed: true, Note: "a " + string(t.Form) + " as text"}
 	case Optional:
 		return optional(quoted(*t.Of))
 	}

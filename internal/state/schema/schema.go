@@ -31,8 +31,9 @@ type Kind struct {
 	Answers  []Type `json:"answers,omitempty"`
 
 	Join      *Type           `json:"join,omitempty"`      // the data of a typed join
+	Create    *Type           `json:"create,omitempty"`    // the settings of a room that a client creates
 	Responses map[string]Type `json:"responses,omitempty"` // of typed requests, by the request's name
-	Constants map[string]any  `json:"constants,omitempty"`
+	Constants Values          `json:"constants,omitempty"`
 	NoInputs  bool            `json:"no_inputs,omitempty"` // rooms reject all inputs
 	PerUser   bool            `json:"per_user,omitempty"`
 
@@ -81,6 +82,8 @@ type Type struct {
 	Unsigned bool `json:"unsigned,omitempty"`
 	// Wide is set if numbers beyond 2^53 are strings in JavaScript.
 	Wide bool `json:"wide,omitempty"`
+	// Parsed is set if a text stands for another value, such as a time, so that "" may be invalid.
+	Parsed bool `json:"parsed,omitempty"`
 	// Texts holds the fields with constant string values, which distinguish this
 	// type from others.
 	Texts map[string]string `json:"texts,omitempty"`
@@ -95,6 +98,8 @@ type Field struct {
 	Type Type   `json:"type"`
 	// Omitted is set if the field may be missing.
 	Omitted bool `json:"omitted,omitempty"`
+	// OmitsZero is set if a missing field means 0, false or "", and not nil.
+	OmitsZero bool `json:"omits_zero,omitempty"`
 }
 
 // Struct describes a named Go struct type.

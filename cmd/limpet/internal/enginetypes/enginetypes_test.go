@@ -28,7 +28,7 @@ type (
 		Limit   *int
 		Blob    []byte
 		Ends    time.Time
-		Board   struct{ Class, Script, System string }
+		Board   struct{ Class, Script, System, Item, Set, Slots, Layout, Form string }
 	}
 	Player struct {
 		X       float64    `share:"smooth,1/8"`
@@ -58,6 +58,16 @@ type (
 		Item string
 		JSON bool
 	}
+	Claim struct {
+		ID    uint64
+		Seeds map[string][]uint64
+		Debt  int64
+		Gold  float64
+		Any   any
+		At    time.Time
+		Code  int `json:",string"`
+		Left  int `json:",omitempty"`
+	}
 	Count   struct{}
 	Message struct{ Text string }
 	Say     struct{ Do, Text string }
@@ -79,10 +89,12 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 			rooms.OnInput(func(*handler, rooms.Room, rooms.Member, Move) error { return nil }),
 			rooms.OnRequest(func(*handler, rooms.Room, rooms.Member, Order) ([]Item, error) { return nil, nil }),
 			rooms.OnRequest(func(*handler, rooms.Room, rooms.Member, Count) (int, error) { return 0, nil }),
+			rooms.OnRequest(func(*handler, rooms.Room, rooms.Member, Claim) (Claim, error) { return Claim{}, nil }),
 		},
 		Tells: []any{Message{}},
 		Constants: map[string]any{
 			"size": 600, "speed": 1.5, "far": 1 << 40, "huge": 1e19, "board": "a \"b\"\n</c>", "round": time.Minute, "none": nil,
+			"whole": 250.0, "exact": 1<<60 + 1, "masks": []uint64{1, 1 << 40, 1 << 63}, "pace": struct{ Run []float32 }{[]float32{3}},
 			"steps": []float64{1, 2.5}, "mixed": []any{1, "a", Item{}}, "items": map[string]Item{"oar": {Item: "wood"}},
 		},
 	}

@@ -1,6 +1,7 @@
 package enginetypes
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -94,6 +95,10 @@ func (w *gdscript) writeKinds() {
 func gdscriptValue(v any) string {
 	var parts []string
 	switch v := v.(type) {
+	case json.Number:
+		if _, err := v.Int64(); err != nil {
+			return string(schema.AsFloat(v))
+		}
 	case []any:
 		for _, x := range v {
 			parts = append(parts, gdscriptValue(x))
@@ -197,22 +202,52 @@ func (w *gdscript) read(t schema.Type, json string, depth int) string {
 	}
 }
 
+// listUnsigned tells the addon which fields to send without a sign.
+func (w *gdscript) listUnsigned(c *class) {
+	var names []any
+	for _, f := range c.fields {
+		if hasUint64(f) {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) > 0 {
+		w.line(1, "const _UNSIGNED := %s", gdscriptValue(names))
+	}
+}
+
+// sentIf returns the condition under which a field is sent, or "" if it always is.
+func (w *gdscript) sentIf(f schema.Field, variable string) string {
+	switch {
+	case f.OmitsZero, f.Type.Parsed:
+		return variable
+	case !f.Omitted:
+		return ""
+	case w.describe(typeOf(f), true).initial == "null":
+		return variable + " != null"
+	}
+	return variable
+}
+
 func (w *gdscript) jsonClass(c *class) {
 	members, class := newScope(gdscriptMembers), gdscriptPrefix+c.name
 	var names, parameters, arguments []string
 	w.line(0, "\n\nclass %s:", class)
+	w.listUnsigned(c)
 	for _, f := range c.fields {
 		names = append(names, members.add(snake(f.Name)))
 		w.note(f.Type)
 		w.line(1, "var %s: %s", names[len(names)-1], w.describe(typeOf(f), true).name)
 	}
 	for i, f := range c.fields {
-		t := w.describe(typeOf(f), true)
+		t, value := w.describe(typeOf(f), true), typeOf(f)
+		if f.OmitsZero { // it still accepts null
+			t.initial, value = w.describe(f.Type, true).initial, f.Type
+		}
 		if text := c.texts[f.Name]; text != "" {
 			t.initial = literal(text)
 		}
 		parameters = append(parameters, members.add("p_"+names[i])+": "+t.name+" = "+t.initial)
-		arguments = append(arguments, "\t\t\t"+w.read(typeOf(f), "LimpetTypes.field(json, "+literal(f.Name)+")", 0)+",\n")
+		arguments = append(arguments, "\t\t\t"+w.read(value, "LimpetTypes.field(json, "+literal(f.Name)+")", 0)+",\n")
 	}
 	if len(names) > 0 {
 		w.function("func _init(%s) -> void:", strings.Join(parameters, ", "))
@@ -230,13 +265,15 @@ func (w *gdscript) jsonClass(c *class) {
 	}
 	for i, f := range c.fields {
 		depth := 2
-		if f.Omitted {
-			w.line(2, "if %s%s:", names[i], map[bool]string{true: " != null"}[w.describe(typeOf(f), true).initial == "null"])
+		if condition := w.sentIf(f, names[i]); condition != "" {
+			w.line(2, "if %s:", condition)
 			depth++
 		}
 		w.line(depth, "json[%s] = %s", literal(f.Name), names[i])
 	}
 	w.line(2, "return json")
+	w.function("func _to_string() -> String:")
+	w.line(2, `return "%%s" %% [to_json()]`)
 	if c.response != nil {
 		w.function("func read_response(json: Variant) -> %s:", w.describe(*c.response, true).name)
 		w.line(2, "return %s", w.read(*c.response, "json", 0))

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -109,6 +107,9 @@ func (m *model) addKind(name string, d *schema.Kind) {
 		}
 		c.request, c.response = true, response
 	}
+	if d.Create != nil {
+		m.named(*d.Create, prefix+"Settings", true)
+	}
 	m.kinds = append(m.kinds, k)
 }
 
@@ -148,6 +149,16 @@ func typeOf(f schema.Field) schema.Type {
 		return schema.Type{Form: schema.Optional, Of: &f.Type}
 	}
 	return f.Type
+}
+
+// hasUint64 reports whether a JSON field is a uint64, or a collection of them. Both languages keep its bits in a signed
+// integer.
+func hasUint64(f schema.Field) bool {
+	t := f.Type
+	for t.Of != nil {
+		t = *t.Of
+	}
+	return t.Unsigned && t.Bits == 64
 }
 
 // plain removes the optional around a collection, which is empty instead of null, and around an unknown value.
@@ -237,9 +248,6 @@ func snake(name string) string {
 
 // literal returns a value as JSON. Its strings, numbers and booleans are valid in both languages.
 func literal(v any) string {
-	if n, ok := v.(float64); ok && n == math.Trunc(n) && math.Abs(n) >= 1<<63 {
-		return strconv.FormatFloat(n, 'e', -1, 64) // it is no integer there
-	}
 	raw, _ := json.Marshal(v)                                  // it was decoded from JSON
 	return strings.ReplaceAll(string(raw), "\u0085", `\u0085`) // a line break in C#
 }

@@ -1,6 +1,7 @@
 package typescript
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,7 +45,7 @@ func constantsOf(d *schema.Program) map[string]any {
 	all := map[string]any{}
 	for name, k := range d.Data {
 		if k != nil && len(k.Constants) > 0 {
-			all[name] = k.Constants
+			all[name] = map[string]any(k.Constants)
 		}
 	}
 	return all
@@ -67,6 +68,10 @@ func valueOf(v any, indent string) string {
 	switch v := v.(type) {
 	case nil:
 		return "null"
+	case json.Number:
+		if n, err := v.Float64(); err == nil { // otherwise JavaScript reads it as Infinity
+			return fmt.Sprint(n)
+		}
 	case string:
 		return quoted(v)
 	case map[string]any:
@@ -86,7 +91,7 @@ func typeOf(v any, indent string) string {
 	switch v := v.(type) {
 	case bool:
 		return "boolean"
-	case float64:
+	case float64, json.Number:
 		return "number"
 	case string:
 		return "string"
