@@ -3,6 +3,7 @@ package conformance
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -15,17 +16,11 @@ import (
 
 var driverFlag = flag.String("driver", "", "the `command` that runs a client's driver in the repository's root, split at spaces")
 
-func TestClient(t *testing.T) {
-	if *driverFlag == "" {
-		testProcess(t, "node", "test/conformance/driver.mjs")
-		return
-	}
-	testProcess(t, strings.Fields(*driverFlag)...)
-}
+func TestClient(t *testing.T) { testProcess(t, readSuite(t)) }
 
 // testProcess plays all scripts against a driver that reads commands and writes outputs, a line of JSON each.
-func testProcess(t *testing.T, command ...string) {
-	s := readSuite(t)
+func testProcess(t *testing.T, s *suite) {
+	command := strings.Fields(cmp.Or(*driverFlag, "node test/conformance/driver.mjs"))
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir, cmd.Stderr = "../..", os.Stderr
 	in, inErr := cmd.StdinPipe()

@@ -76,12 +76,13 @@ export class Followers {
     };
     /**
      * Ends the rows that have moved. The callback is not repeated for one without a cleanup.
-     * @param {Map<any, any>} is @param {number} by
+     * @param {Map<any, any>} is @param {number} from @param {number} by
      */
-    const scroll = (is, by) => {
+    const scroll = (is, from, by) => {
       const keys = [...is.keys()], moved = new Map();
       places.forEach((key, i) => {
-        const row = current.get(key), to = keys[i - by];
+        const row = current.get(key), to = i - by >= from ? keys[i - by] : undefined;
+        if (i < from || (from > 0 && to === key)) return; // it has kept its index, or its object in a list that the game has filtered
         if (!row || row.follows && !row.cleans) return; // it follows its index itself
         if (!row.cleans && fn.length < 2 && to !== undefined) moved.set(to, { ...row, source: sourceOf(is.get(to)) });
         end(key);
@@ -90,8 +91,8 @@ export class Followers {
     };
     const unfollow = this.add(() => {
       const list = unwrap(typeof rows === 'function' ? rows() : rows), is = rowsOf(list), unkeyed = hasNoKeys(list, is);
-      const by = scrolling.take(unkeyed ? [...is.values()] : []);
-      if (by !== 0) scroll(is, by);
+      const { from, by } = scrolling.take(unkeyed ? [...is.values()] : []);
+      if (by !== 0) scroll(is, from, by);
       places = unkeyed ? [...is.keys()] : [];
       for (const [key, row] of current) {
         if (isReplaced(row, is.get(key))) end(key);

@@ -24,8 +24,8 @@ export class Scrolling {
   #was = [];
 
   /**
-   * Records the current rows, and returns by how many positions they have shifted toward the start (negative: toward
-   * the end). Returns 0 unless a shift explains the change with fewer new rows than there are changed positions.
+   * Records the current rows, and returns by how many positions those from an index on have shifted toward the start
+   * (negative: toward the end), as docs/reference/state-format.md specifies.
    * @param {any[]} rows
    */
   take(rows) {
@@ -37,10 +37,14 @@ export class Scrolling {
         if (to <= from || is.length - (to - from) >= changed) continue;
         let i = from;
         while (i < to && is[i] === was[i + by]) i++;
-        if (i === to) return by;
+        if (i === to) return { from: 0, by };
       }
     }
-    return 0;
+    const common = Math.min(was.length, is.length);
+    let prefix = 0, suffix = 0;
+    while (prefix < common && is[prefix] === was[prefix]) prefix++;
+    while (prefix + suffix < common && is[is.length - 1 - suffix] === was[was.length - 1 - suffix]) suffix++;
+    return { from: common - suffix, by: suffix > 0 ? was.length - is.length : 0 };
   }
 }
 

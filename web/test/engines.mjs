@@ -1,6 +1,7 @@
 // Tests the clients for game engines with real sockets. test/engines runs it:
 //
 //   engines.mjs sockets CLIENT COMMAND...        against a scripted gateway, with and without TLS
+//   engines.mjs guide LANGUAGE                   prints a guide's examples as one source file
 //   engines.mjs jslib                            the socket of Unity's web builds, in Chromium
 //   engines.mjs kills N LIMPET GAME COMMAND...   against the world template, while N nodes are killed
 import assert from 'node:assert/strict';
@@ -10,20 +11,23 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { Worker } from 'node:worker_threads';
 import { WebSocketServer } from 'ws';
 import { heard, say } from './unit/gateway.mjs';
 
 const work = mkdtempSync(join(tmpdir(), 'limpet-engines-'));
 process.on('exit', () => rmSync(work, { recursive: true, force: true }));
 
-async function listen(server, connected) {
+async function listen(server, connected, host = '127.0.0.1') {
   new WebSocketServer({ server }).on('connection', connected);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(0, host), 'listening');
   return server.unref().address().port;
 }
 
@@ -54,15 +58,43 @@ function scripted(socket, request) {
   });
 }
 
+/** Serves the requests of fetch and of guest codes. @type {http.RequestListener} */
+async function routes(request, response) {
+  const { method, url, headers } = request, body = await text(request), guest = headers['limpet-guest'];
+  const json = (value) => response.end(JSON.stringify(value));
+  if (url === '/redirect') response.writeHead(302, { location: '/echo' }).end();
+  else if (url === '/large') response.write(Buffer.alloc(1 << 20), () => response.end()); // in chunks
+  else if (url === '/cut') response.writeHead(200, { 'content-length': 9 }).write('half', () => response.destroy());
+  else if (url === '/limpet/guest/code') json({ code: `for ${guest}`, seconds: 600 });
+  else if (url !== '/limpet/guest/redeem') json([method, headers.host + url, headers.authorization, guest, headers['content-type'], body]);
+  else if (body === 'for mine') json({ guest: 'moved' });
+  else response.writeHead(410).end('no such code');
+}
+
+/** Makes the kernel drop attempts to connect to a port, by filling the queue of a listener. @param {string} host @param {number} port */
+async function silence(host, port) {
+  const listener = new Worker(`const { parentPort, workerData } = require('node:worker_threads');
+    require('node:net').createServer().listen(workerData, () => {
+      parentPort.postMessage('listening');
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    });`, { eval: true, workerData: { host, port, backlog: 1 } });
+  await once(listener, 'message');
+  listener.unref();
+  for (let i = 0; i < 2; i++) await once(connect(port, host).unref(), 'connect');
+}
+
 async function sockets(client, command, ...args) {
   const [key, cert] = ['key.pem', 'cert.crt'].map((name) => join(work, name));
   execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
     '-nodes', '-keyout', key, '-out', cert, '-subj', '/CN=localhost',
-    '-addext', 'subjectAltName=DNS:localhost'], { stdio: 'ignore' });
+    '-addext', 'subjectAltName=DNS:localhost,DNS:play.test'], { stdio: 'ignore' });
   const plain = `ws://127.0.0.1:${await listen(http.createServer(), scripted)}`;
   const secure = `wss://localhost:${await listen(https.createServer({ key: readFileSync(key), cert: readFileSync(cert) }), scripted)}`;
+  const hosts = join(work, 'hosts');
+  writeFileSync(hosts, '::1 play.test other.test\n127.0.0.1 play.test other.test localhost\n');
+  const withHosts = ['-rm', 'sh', '-c', 'mount --bind "$0" /etc/hosts && no_proxy=$no_proxy,play.test,other.test exec "$@"', hosts];
   const play = async (...more) => {
-    const [line] = (await promisify(execFile)(command, [...args, ...more], { timeout: 120_000 })).stdout.match(/^{.*/m);
+    const [line] = (await promisify(execFile)('unshare', [...withHosts, command, ...args, ...more], { timeout: 120_000 })).stdout.match(/^{.*/m);
     return JSON.parse(client === 'godot' ? line.replace('banned', 'cheating') : line); // Godot discards what arrives together with a close
   };
   const all = { bytes: MESSAGES * SIZE, closed: '4505 cheating' };
@@ -77,6 +109,20 @@ async function sockets(client, command, ...args) {
   if (client !== 'dotnet') { // there the test's callback decides
     assert.deepEqual(Object.keys(await play(secure.replace('localhost', '127.0.0.1'), trust)), ['disconnected'], 'another name is rejected');
   }
+  for (const [live, dead] of [['127.0.0.1', '::1'], ['::1', '127.0.0.1']]) { // one of them comes first
+    const port = await listen(https.createServer({ key: readFileSync(key), cert: readFileSync(cert) }, routes), (socket, request) => {
+      assert.deepEqual([request.socket.servername, request.headers.host], ['play.test', `play.test:${port}`]);
+      scripted(socket, request);
+    }, live);
+    await silence(dead, port);
+    assert.deepEqual(await play(`wss://play.test:${port}`, trust), all, `${dead} is silent`);
+    assert.deepEqual(await play(`wss://play.test:${port}/fetch`, trust), {
+      redirect: 302, large: 1 << 20, cut: 1006, wrong: 109, left: 300, stored: 'moved', closed: '300 the client was closed',
+      echo: ['PUT', `play.test:${port}/echo?a=1`, 'Bearer jwt', 'moved', 'application/json', '["é"]'],
+    });
+    const untrusted = await play(`wss://other.test:${port}`, client === 'dotnet' ? '-' : trust);
+    assert.deepEqual(Object.keys(untrusted), ['disconnected'], 'the certificate is checked at every address');
+  }
   await assert.rejects(play(plain, 'quit'), { signal: 'SIGKILL' });
   await ended;
   assert.equal(lastFrame, 'leave', 'a game that quits has left');
@@ -84,7 +130,7 @@ async function sockets(client, command, ...args) {
 }
 
 async function jslib() {
-  const port = await listen(http.createServer((_, response) => response.end()), (socket) => socket.on('message', (bytes) => {
+  const port = await listen(http.createServer(routes), (socket) => socket.on('message', (bytes) => {
     for (let i = 0; i < (bytes[0] === 0 ? 300 : 1); i++) socket.send(bytes[0] === 0 ? Buffer.alloc(SIZE) : bytes);
     if (bytes[0] === 9) socket.close(4505);
   }));
@@ -116,14 +162,26 @@ async function jslib() {
         api.LimpetClose(id);
         return result;
       };
-      return [await play(url, [1, 255], [9]), await play(url, [0]), await play('ftp://invalid'), Object.keys(library.$limpet.sockets), Object.keys(api)];
+      const request = async (path) => {
+        HEAPU8.set([104, 105], 64);
+        const id = api.LimpetFetch('PUT', path, '{"Limpet-Guest":"mine"}', 64, 2);
+        await until(() => api.LimpetCloseCode(id));
+        const status = api.LimpetCloseCode(id), size = api.LimpetNextSize(id);
+        if (size >= 0) api.LimpetReceive(id, 128);
+        api.LimpetClose(id);
+        return [status, new TextDecoder().decode(HEAPU8.subarray(128, 128 + size))];
+      };
+      return [await request('/echo'), await request('/redirect'),
+        await play(url, [1, 255], [9]), await play(url, [0]), await play('ftp://invalid'), Object.keys(library.$limpet.sockets), Object.keys(api)];
     }, [readFileSync('engines/csharp/Limpet/Runtime/Plugins/Limpet.jslib', 'utf8'), `ws://127.0.0.1:${port}/`]);
     assert.deepEqual(seen, [
+      [200, JSON.stringify(['PUT', `127.0.0.1:${port}/echo`, null, 'mine', null, 'hi'])],
+      [1006, ''],
       { opened: 1, code: 4505, buffered: 0, received: [[1, 255], [9]] },
       { opened: 1, code: 4001, buffered: 0, received: Array(255).fill(SIZE) },
       { opened: 0, code: 1006, buffered: 0, received: [] },
       [],
-      readFileSync('engines/csharp/Limpet/Runtime/BrowserSocket.cs', 'utf8').match(/(?<=extern \w+ )\w+/g),
+      ['BrowserSocket', 'HttpExchange'].flatMap((name) => readFileSync(`engines/csharp/Limpet/Runtime/${name}.cs`, 'utf8').match(/(?<=extern \w+ )\w+/g)),
     ]);
   } finally {
     await browser.close();
@@ -172,6 +230,24 @@ async function kills(count, limpet, game, command, ...args) {
   }
 }
 
+/** A guide's first example is a whole script. The others become functions. @param {'csharp' | 'gdscript'} language */
+function guide(language) {
+  const page = readFileSync(`docs/guides/${language === 'csharp' ? 'unity' : 'godot'}.md`, 'utf8');
+  const [script, ...examples] = page.split(`\`\`\`${language}\n`).slice(1).map((rest) => rest.split('```')[0]);
+  assert.ok(examples.length > 0, 'the guide has examples');
+  console.log(script);
+  if (language === 'gdscript') {
+    console.log('func shake(_damage: int) -> void: pass');
+    examples.forEach((code, i) => console.log(`func example_${i}(angle: float, typed: String) -> void:\n${code.replace(/^(?=.)/gm, '\t')}`));
+    return;
+  }
+  console.log(`abstract class Examples : MonoBehaviour {
+    public abstract void Shake(long damage);
+    public abstract GameObject AddLabel(string text);
+    ${examples.map((code, i) => `async void Example${i}(LimpetClient client, Room<Net.Arena> room, float angle, string typed) {\n${code}}`).join('\n')}
+  }`);
+}
+
 const [mode, ...args] = process.argv.slice(2);
-await { sockets, jslib, kills }[mode](...args);
-console.log(`ok ${mode}`);
+await { sockets, jslib, guide, kills }[mode](...args);
+console.error(`ok ${mode}`);

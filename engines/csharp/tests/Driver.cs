@@ -12,6 +12,7 @@ sealed class Driver
     readonly List<Fields> outputs = new List<Fields>();
     readonly Dictionary<string, Room> rooms = new Dictionary<string, Room>();
     readonly Dictionary<string, string> saved = new Dictionary<string, string>();
+    readonly List<object> added = new List<object>(), shown = new List<object>();
     LimpetClient client;
     FakeSocket socket;
     IDisposable watch;
@@ -73,7 +74,9 @@ sealed class Driver
                 {
                     var options = new JoinOptions { Mode = Enum.Parse<JoinMode>(Text("mode"), true), Data = Text("data"), Filter = filter };
                     var kind = new Kind<StateObject>(Text("kind"), types);
-                    Listen(room = await client.Join(kind, Text("name"), options), Text("room"));
+                    room = await (c.ContainsKey("settings") ? client.Create(kind, Text("settings"), Text("name"), new JoinOptions { Data = Text("data") })
+                        : client.Join(kind, Text("name"), options));
+                    Listen(room, Text("room"));
                     return new (string, object)[] { ("id", room.Id), ("member", room.Member) };
                 });
                 break;
@@ -93,6 +96,20 @@ sealed class Driver
             case "watch":
                 watch = client.Watch(Text("kind"), page => Report(("event", "page"), ("rooms", Members(page))),
                     e => Report(("result", c["id"]), ("code", (int)e.Code)), filter, (int)Number("most"), Text("after"));
+                break;
+            case "each":
+                var log = (StateList<object>)room.State["log"];
+                shown.Clear();
+                log.Added += (_, row) => added.Add(row);
+                log.Track(row =>
+                {
+                    shown.Add(row);
+                    return () => shown.Remove(row);
+                });
+                break;
+            case "rows":
+                Report(("returned", true), ("added", string.Concat(added.Select(TextOf))), ("shown", string.Concat(shown.Select(TextOf).OrderBy(text => text))));
+                added.Clear();
                 break;
             case "unwatch": watch.Dispose(); break;
             case "look": Report(("returned", true), ("user", client.User), ("id", room?.Id)); break;
@@ -131,6 +148,7 @@ sealed class Driver
         room.Rewound += (from, to) => Tell("rewound", ("from", from), ("to", to));
         room.Skipped += (from, to) => Tell("skipped", ("from", from), ("to", to));
         room.Dropped += _ => Tell("dropped");
+        room.Throttled += () => Tell("throttled");
         room.Resumed += () => Tell("resumed");
         room.Transferred += _ => Tell("transferred", ("to", room.Id));
         room.Waiting += (code, _) => Tell("waiting", ("code", (int)code));
@@ -141,6 +159,8 @@ sealed class Driver
         room.InputFailed += (n, e) => Tell("failed", ("n", n), ("code", (int)e.Code), ("text", e.Text));
         room.Left += e => Tell("left", ("code", (int)e.Code), ("text", e.Text));
     }
+
+    static object TextOf(object row) => row is StateObject o ? o["text"] : row;
 
     static object Members(RoomPage page) => page.Rooms.ToDictionary(r => r.Id, r => r.Members);
 

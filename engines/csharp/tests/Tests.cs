@@ -74,6 +74,40 @@ sealed class Tests
         Check(room.Shared.Players == players && players[1] == p && room.Shared.Queue[0] == a, "identity");
     }
 
+    public void ACellThatChangesIsNewOnlyWithoutAHandlerOfChanged()
+    {
+        StateList<long> cells = Join().Shared.Grid[0];
+        cells.Added += (i, n) => log.Add($"+[{i}]{n}");
+        cells.Removed += (i, n) => log.Add($"-[{i}]{n}");
+        log.Clear();
+        State("cell");
+        cells.Changed += (i, n) => log.Add($"~[{i}]{n}");
+        State("first");
+        State("scroll");
+        Equal(log, new[] { "-[1]2", "+[1]7", "~[1]2", "-[0]1", "+[2]4", "~[0]2", "~[1]3" });
+    }
+
+    public void ADisposedTrackerCleansUp()
+    {
+        IDisposable tracker = Join().Shared.Grid[0].Track(n => () => log.Add($"-{n}"));
+        State("scroll");
+        Equal(log, new[] { "-1" });
+        tracker.Dispose();
+        State("first");
+        Equal(log.OrderBy(line => line), new[] { "-1", "-2", "-3", "-4" });
+    }
+
+    public void ValuesKeepTheirMeaningInGo()
+    {
+        const string claim = "{\"type\":\"Claim\",\"ID\":18446744073709551615,\"Seeds\":{\"a\":[76561198000000001,9223372036854775808]},\"Debt\":-9007199254740993,\"Gold\":0,\"Any\":\"\\\" 76561198000000001\"}";
+        Equal(Json.Write(new Claim(Json.Parse(claim))), claim); // without the unset time
+        Equal(Json.ToDouble(Json.Parse("10000000000000000000")), 1e19);
+        Equal(new[] { Constants.Board.Whole / 20, Constants.Board.Pace.Run[0] / 2, Constants.Board.Size / 7 }, new[] { 12.5, 1.5, 85 });
+        Equal(new object[] { Constants.Board.Exact - (1L << 60), Constants.Board.Masks[2] >> 63 }, new[] { 1, 1 });
+        Equal(new[] { new Board().Board_.Item, Constants.Board.Items.Oar.Item }, new[] { "", "wood" });
+        Equal(Join().Shared.Queue.ToString(), "[{id: \"a\", count: 1}, {id: \"b\", count: 2}]");
+    }
+
     public void TypesMayDifferFromTheRooms()
     {
         Room<Board> room = Join();
@@ -112,7 +146,8 @@ sealed class Tests
         for (int i = 0; i < 3_000; i++)
         {
             var decoder = new StateDecoder(i % 2 == 0 ? new Board() : new StateObject(), new StateChanges());
-            foreach (string name in new[] { "first", "move", "churn", "first", "omitted", "first" })
+            (decoder.Root as Board)?.Grid.Track(_ => null);
+            foreach (string name in new[] { "first", "move", "scroll", "cell", "churn", "first", "omitted", "first" })
             {
                 byte[] state = FakeSocket.Unhex(Hex(name));
                 if (random.Next(2) == 0) state[random.Next(state.Length)] = (byte)random.Next(i % 3 == 0 ? 256 : 12);

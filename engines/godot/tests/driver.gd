@@ -13,6 +13,8 @@ var watched: LimpetRoomList
 var temporary := DirAccess.create_temp("limpet")
 var starts := 0
 var send_error := 0
+var added := []
+var shown := []
 
 
 class Seat extends LimpetStruct:
@@ -81,7 +83,10 @@ func execute(c: Dictionary) -> void:
 		"wait":
 			now += c.ms
 		"join":
-			room = await client.join(c.kind, c.name, only(c, ["data", "filter"]).merged({mode = MODES.find(c.mode)}))
+			if c.has("settings"):
+				room = await client.create(c.kind, c.settings, c.name, only(c, ["data"]))
+			else:
+				room = await client.join(c.kind, c.name, only(c, ["data", "filter"]).merged({mode = MODES.find(c.mode)}))
 			if not room.error:
 				listen(room, c.room)
 			settle(c, room.error, {id = room.id, member = room.member})
@@ -101,6 +106,17 @@ func execute(c: Dictionary) -> void:
 			watched = client.watch(c.kind, only(c, ["filter", "most", "after"]))
 			watched.updated.connect(func() -> void:
 				report({result = c.id, code = watched.error.code} if watched.error else {event = "page", rooms = members(watched)}))
+		"each":
+			shown.clear()
+			room.state.get("log").each(func(_index: int, row: Variant) -> void: added.append(row))
+			room.state.get("log").track(func(row: Variant) -> Callable:
+				shown.append(row)
+				return func() -> void: shown.erase(row))
+		"rows":
+			var texts := shown.map(text_of)
+			texts.sort()
+			report({returned = true, added = "".join(added.map(text_of)), shown = "".join(texts)})
+			added.clear()
 		"unwatch":
 			watched.stop()
 		"look":
@@ -140,6 +156,7 @@ func listen(room: LimpetRoom, label: String) -> void:
 		room.connect(event, func(from: int, to: int) -> void: tell.call(event, {from = from, to = to}))
 	room.mismatch.connect(func(fields: PackedStringArray) -> void: tell.call("mismatch", {fields = fields}))
 	room.dropped.connect(func(_why: LimpetError) -> void: tell.call("dropped", {}))
+	room.throttled.connect(func() -> void: tell.call("throttled", {}))
 	room.resumed.connect(func() -> void: tell.call("resumed", {}))
 	room.transferred.connect(func(_from: String) -> void: tell.call("transferred", {to = rooms[label].id}))
 	room.waiting.connect(func(code: int, _ms: int) -> void: tell.call("waiting", {code = code}))
@@ -153,6 +170,10 @@ func listen(room: LimpetRoom, label: String) -> void:
 			send_error = why.code
 		else:
 			tell.call("failed", {n = n, code = why.code, text = why.text}))
+
+
+func text_of(row: Variant) -> String:
+	return row if row is String else row.text
 
 
 func members(page: LimpetRoomList) -> Dictionary:

@@ -18,8 +18,15 @@ func _initialize() -> void:
 		var certificate := X509Certificate.new()
 		certificate.load(arguments[1])
 		client.tls_options = TLSOptions.client(certificate)
+	var directory := DirAccess.create_temp("limpet")
+	var storage := LimpetClient.Guest.new(directory.get_current_dir(), client.urls)
+	if arguments[0].ends_with("/fetch"):
+		storage.keep("mine")
+		client.token = "jwt"
+		client.guest = true
+		client.guest_directory = directory.get_current_dir()
 	var finish := func(why: LimpetError, how: String) -> void:
-		if why.text == "no gateway answers": # a slow machine gets another try
+		if why.text == "no gateway answers" or "another guest" in why.text: # a slow machine gets another try
 			return
 		seen[how] = "%d %s" % [why.code, why.text]
 		print(JSON.stringify(seen))
@@ -28,6 +35,12 @@ func _initialize() -> void:
 	client.closed.connect(finish.bind("closed"))
 	root.add_child(client)
 	var room := await client.join("echo", "a", {timeout = 120})
+	if client.guest:
+		await fetch(client, seen)
+		storage.token = ""
+		seen.merge({left = room.error.code, stored = storage.read() + storage.token})
+		client.close()
+		return
 	if arguments[1] == "quit":
 		room.leave()
 		OS.kill(OS.get_process_id())
@@ -39,3 +52,12 @@ func _initialize() -> void:
 	room.send(PackedByteArray([0, 255]))
 	for i in 50:
 		room.send("x".repeat(16_000))
+
+
+func fetch(client: LimpetClient, seen: Dictionary) -> void:
+	seen.redirect = (await client.fetch("/redirect")).status
+	seen.large = (await client.fetch("/large")).bytes.size()
+	seen.cut = (await client.fetch("/cut")).error.code
+	seen.wrong = (await client.redeem_guest_code("wrong")).error.code
+	await client.redeem_guest_code((await client.create_guest_code()).value.code)
+	seen.echo = (await client.fetch("/echo?a=1", HTTPClient.METHOD_PUT, ["é"])).value

@@ -72,6 +72,33 @@ func test_a_resume_keeps_objects_and_reports_only_differences() -> void:
 	equal([board.players, board.players.at(1), board.queue.at(0)], before)
 
 
+func test_a_cell_that_changes_is_new_only_without_a_connection_to_changed() -> void:
+	join()
+	var cells: LimpetRows = board.grid.at(0)
+	var note := func(i: int, n: int, what: String) -> void: seen.append("%s[%d]%d" % [what, i, n])
+	cells.added.connect(note.bind("+"))
+	cells.removed.connect(note.bind("-"))
+	state("cell")
+	cells.changed.connect(note.bind("~"))
+	state("first")
+	state("scroll")
+	equal(seen, ["-[1]2", "+[1]7", "~[1]2", "-[0]1", "+[2]4", "~[0]2", "~[1]3"])
+
+
+func test_values_keep_their_meaning_in_go() -> void:
+	join()
+	var text := r'{"type":"Claim","ID":18446744073709551615,"Seeds":{"a":[76561198000000001,9223372036854775808]},"Debt":-9007199254740993,"Gold":0,"Any":"\" 76561198000000001"}'
+	var claim: LimpetKinds.NetClaim = LimpetMessage.ExactJson.parse(text, LimpetKinds.NetClaim.from_json)
+	room.send(claim)
+	equal(payload(13), text) # without the unset time
+	equal([claim.left, claim.seeds.a[0]], [0, 76561198000000001])
+	claim = LimpetMessage.ExactJson.parse('{"Gold":10000000000000000000,"Any":10000000000000000000}', LimpetKinds.NetClaim.from_json)
+	equal([claim.gold, claim.any], [1e19, 1e19])
+	var constants: Dictionary = LimpetKinds.CONSTANTS.board
+	equal([constants.whole / 20, constants.pace.Run[0] / 2, constants.exact - (1 << 60)], [12.5, 1.5, 1])
+	equal(str(board.queue), '[{ "id": "a", "count": 1 }, { "id": "b", "count": 2 }]')
+
+
 func test_types_may_differ_from_the_rooms() -> void:
 	join()
 	equal([board.players.at(1).get("mana"), board.players.at(1).max_hp, board.boss, board.limit, board.board.class_], [7, 0, null, null, ""])
@@ -96,8 +123,11 @@ func test_a_number_may_replace_a_collection() -> void:
 func test_damaged_states_cause_no_script_errors() -> void:
 	seed(1)
 	for i in 300:
-		var decoder := Decoder.new(LimpetStruct.new())
-		for name: String in ["first", "move", "churn", "first", "omitted", "first"]:
+		var top := LimpetStruct.new()
+		var decoder := Decoder.new(top)
+		decoder.apply(unhex(states.first))
+		top.get("grid").track(func(_row: Variant) -> void: pass)
+		for name: String in ["first", "move", "scroll", "cell", "churn", "first", "omitted", "first"]:
 			var bytes := unhex(states[name])
 			if randi() % 2:
 				bytes[randi() % bytes.size()] = randi() % 12
@@ -198,6 +228,7 @@ func test_a_freed_client_leaks_nothing() -> void:
 	room.smooth(board.players.at(1))
 	room.predict(board.players.at.bind(1), func(_p: LimpetStruct, _input: Variant) -> void: pass)
 	room.send("not durable")
+	room.leave()
 	var objects := [room, board, room._membership, room._membership.inputs._kept[0]].map(weakref)
 	client.free()
 	equal(room.send("late"), 0)

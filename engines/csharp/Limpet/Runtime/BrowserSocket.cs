@@ -32,12 +32,12 @@ namespace Limpet
 
         [DllImport("__Internal")] static extern int LimpetOpen(string url);
         [DllImport("__Internal")] static extern int LimpetOpened(int id);
-        [DllImport("__Internal")] static extern int LimpetCloseCode(int id);
+        [DllImport("__Internal")] public static extern int LimpetCloseCode(int id);
         [DllImport("__Internal")] static extern int LimpetBuffered(int id);
-        [DllImport("__Internal")] static extern int LimpetNextSize(int id);
-        [DllImport("__Internal")] static extern void LimpetReceive(int id, [Out] byte[] message);
+        [DllImport("__Internal")] public static extern int LimpetNextSize(int id);
+        [DllImport("__Internal")] public static extern void LimpetReceive(int id, [Out] byte[] message);
         [DllImport("__Internal")] static extern void LimpetSend(int id, byte[] message, int size);
-        [DllImport("__Internal")] static extern void LimpetClose(int id);
+        [DllImport("__Internal")] public static extern void LimpetClose(int id);
     }
 }
 #endif

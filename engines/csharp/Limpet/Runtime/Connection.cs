@@ -36,7 +36,10 @@ namespace Limpet
         public double MoveAt { get; set; } = double.PositiveInfinity;
 
         /// <summary>Whether an input may be sent now. Up to a second's worth is sent at once.</summary>
-        public bool Ready => restEcho == 0 && Math.Max(framesPaid, bytesPaid) - clock() < 1_000 && Socket.Buffered < SendAhead;
+        public bool Ready => !Throttled && Socket.Buffered < SendAhead;
+
+        /// <summary>Whether the gateway's rate limit holds inputs back.</summary>
+        public bool Throttled => restEcho != 0 || Math.Max(framesPaid, bytesPaid) - clock() >= 1_000;
 
         public void Send(byte[] frame)
         {

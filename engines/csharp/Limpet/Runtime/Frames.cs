@@ -6,7 +6,7 @@ namespace Limpet
 {
     enum FrameType : byte
     {
-        Hello = 0x01, Join, Resume, Input, Skip, Leave, Ping, List, Find, Browse, Quit, Request, Timed, Echo,
+        Hello = 0x01, Join, Resume, Input, Skip, Leave, Ping, List, Find, Browse, Quit, Request, Timed, Echo, Settings,
 
         Welcome = 0x81, Joined, Message, Latest, Ephemeral, Ack, Expect, Attached, Waiting, Failed, Skipped, Store, Left, Error,
         Pong, GoAway, Rooms, Page, State, Owed, Answer, Led, Notice, Probe, Update,

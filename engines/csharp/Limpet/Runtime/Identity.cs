@@ -32,12 +32,24 @@ namespace Limpet
         // Generated types register their version when the program starts.
         public string Version => options.Version ?? AppDomain.CurrentDomain.GetData("LimpetGameVersion") as string ?? "";
 
+        /// <summary>The guest token, or null.</summary>
+        public string Guest => guest;
+
+        public Task<string> FreshToken() => options.GetToken?.Invoke() ?? Task.FromResult(options.Token);
+
+        /// <summary>Becomes another guest, and overwrites the stored one. It throws what SaveGuest throws.</summary>
+        public void Replace(string signed)
+        {
+            guest = signed;
+            foreach (string key in keys) options.SaveGuest(key, signed);
+        }
+
         static bool IsInVersion(char c) => c < 128 && (char.IsLetterOrDigit(c) || "._+-/".Contains(c));
 
         /// <summary>Returns hello, or null while the token is pending. It throws what the game's functions throw.</summary>
         public byte[] Hello(bool overdue)
         {
-            Task<string> pending = token ??= options.GetToken?.Invoke() ?? Task.FromResult(options.Token);
+            Task<string> pending = token ??= FreshToken();
             if (!pending.IsCompleted && !overdue) return null;
             token = null;
             byte[] bytes = Json.Payload(pending.IsCompleted ? pending.GetAwaiter().GetResult() : throw new TimeoutException("GetToken has not returned"));

@@ -36,6 +36,8 @@ namespace Limpet
         /// <summary>Whether an ack or an answer is outstanding.</summary>
         public bool Waits => cursor > Applied + 1 || unanswered.Count > 0;
 
+        public bool HasUnsent => cursor < next;
+
         /// <summary>
         /// Buffers an input and returns its number. It replaces the previous one with the same key in Latest, unless an
         /// input without a key came between them, which must see the earlier value.

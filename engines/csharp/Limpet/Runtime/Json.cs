@@ -21,7 +21,7 @@ namespace Limpet
 
     /// <summary>
     /// Reads and writes JSON without reflection, and in the same way in every culture. A parsed value is null, or a bool,
-    /// long, double, string, List&lt;object&gt; or Dictionary&lt;string, object&gt;.
+    /// long, double, string, List&lt;object&gt; or Dictionary&lt;string, object&gt;. An integer that only a ulong can hold is one.
     /// </summary>
     public static class Json
     {
@@ -43,8 +43,8 @@ namespace Limpet
         // Generated code converts parsed values with these methods. A value of another type gives the default.
         public static object Field(object json, string name) => json is Dictionary<string, object> o && o.TryGetValue(name, out var v) ? v : null;
         public static bool ToBool(object json) => json is true;
-        public static long ToLong(object json) => json is long n ? n : (long)ToDouble(json);
-        public static double ToDouble(object json) => json is double d ? d : json is long n ? n : 0;
+        public static long ToLong(object json) => json is long n ? n : json is ulong wide ? unchecked((long)wide) : (long)ToDouble(json);
+        public static double ToDouble(object json) => json is double d ? d : json is long n ? n : json is ulong wide ? (double)wide : 0;
         public static string ToText(object json) => json as string ?? "";
         public static List<T> ToList<T>(object json, Converter<object, T> item) => (json as List<object>)?.ConvertAll(item) ?? new List<T>();
 
@@ -154,7 +154,7 @@ namespace Limpet
                 while (at < Text.Length && "+-.0123456789Ee".IndexOf(Text[at]) >= 0) at++;
                 string digits = Text.Substring(start, at - start);
                 if (long.TryParse(digits, NumberStyles.AllowLeadingSign, Invariant, out long n)) return n;
-                if (ulong.TryParse(digits, NumberStyles.None, Invariant, out ulong wide)) return unchecked((long)wide);
+                if (ulong.TryParse(digits, NumberStyles.None, Invariant, out ulong wide)) return wide;
                 return double.TryParse(digits, NumberStyles.Float, Invariant, out double d) ? d : throw Invalid();
             }
 

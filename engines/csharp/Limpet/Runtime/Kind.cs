@@ -24,7 +24,7 @@ namespace Limpet
 
     public enum Delivery { Reliable, Latest, Ephemeral }
 
-    /// <summary>A message from a room, or its response to a request.</summary>
+    /// <summary>A message from a room, or the response to a request.</summary>
     public sealed class Message
     {
         internal GameTypes Types;
@@ -35,6 +35,9 @@ namespace Limpet
 
         /// <summary>The key of a latest message.</summary>
         public long Key { get; internal set; }
+
+        /// <summary>The HTTP status of a response to <see cref="LimpetClient.Fetch"/>.</summary>
+        public int Status { get; internal set; }
 
         public ArraySegment<byte> Bytes { get; internal set; }
         public string Text => Encoding.UTF8.GetString(Bytes);

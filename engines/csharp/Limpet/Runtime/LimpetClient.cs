@@ -16,6 +16,7 @@ namespace Limpet
         const double BackoffMs = 250, MaxBackoffMs = 10_000, StableMs = 10_000, TokenMs = 10_000;
         const double OpenMs = 5_000; // before another gateway is tried; it grows with each attempt
         const double MaxStepMs = 1_000; // a longer time between two polls is a pause of the game
+        const int MaxSettings = 64 << 10;
 
         internal readonly ClientOptions Options;
         internal readonly EventQueue Events = new EventQueue();
@@ -25,6 +26,7 @@ namespace Limpet
 
         readonly string[] urls;
         readonly List<string> untried = new List<string>();
+        readonly List<HttpCall> calls = new List<HttpCall>();
         readonly Identity identity;
         readonly Random random = new Random(Guid.NewGuid().GetHashCode());
         Connection connection;
@@ -91,17 +93,25 @@ namespace Limpet
         /// Joins the room with a name, or any room of the kind. The task completes when the first shared state has
         /// arrived, or fails with a <see cref="LimpetException"/>.
         /// </summary>
-        public Task<Room<T>> Join<T>(Kind<T> kind, string name = "", JoinOptions options = null) where T : StateObject
-        {
-            if (closed != null) return Task.FromException<Room<T>>(closed);
-            var room = new Room<T>(this, kind, name ?? "", options ?? new JoinOptions());
-            Memberships.Add(room.Membership);
-            return room.Joining.Task;
-        }
+        public Task<Room<T>> Join<T>(Kind<T> kind, string name = "", JoinOptions options = null) where T : StateObject =>
+            Enter(kind, name, options, null);
 
         /// <summary>Joins a room without generated types.</summary>
         public Task<Room<StateObject>> Join(string kind, string name = "", JoinOptions options = null) =>
             Join(new Kind<StateObject>(kind, new GameTypes()), name, options);
+
+        /// <summary>Creates a room with settings, which the game checks, and joins it. Without a name, the cluster picks one.</summary>
+        /// <param name="settings">Up to 64 KiB, encoded like an input.</param>
+        public Task<Room<T>> Create<T>(Kind<T> kind, object settings, string name = "", JoinOptions options = null) where T : StateObject
+        {
+            byte[] bytes = Json.Payload(settings);
+            if (bytes.Length <= MaxSettings) return Enter(kind, name, options, bytes);
+            return Task.FromException<Room<T>>(new LimpetException(Code.TooBig, $"settings of {bytes.Length} bytes: want at most {MaxSettings}"));
+        }
+
+        /// <summary>Creates a room without generated types.</summary>
+        public Task<Room<StateObject>> Create(string kind, object settings, string name = "", JoinOptions options = null) =>
+            Create(new Kind<StateObject>(kind, new GameTypes()), settings, name, options);
 
         /// <summary>Lists up to <paramref name="most"/> open rooms of a kind by name, starting after a name.</summary>
         public Task<RoomPage> List(string kind, Filter filter = null, int most = 50, string after = "")
@@ -114,6 +124,33 @@ namespace Limpet
         /// <summary>Like <see cref="List"/>, but calls show again after each change, until the result is disposed or fails.</summary>
         public IDisposable Watch(string kind, Action<RoomPage> show, Action<LimpetException> failed, Filter filter = null, int most = 50, string after = "") =>
             Start(new RoomWatch(this, true, kind, filter, most, after, show, failed));
+
+        /// <summary>
+        /// Requests one of the game's HTTP routes as this player, once the client is connected. The task fails only if no
+        /// response arrives within 30 seconds: check <see cref="Message.Status"/>. Redirects are not followed.
+        /// </summary>
+        /// <param name="body">It is encoded like an input.</param>
+        public Task<Message> Fetch(string path, string method = "GET", object body = null) =>
+            Call(method, path, body, identity.FreshToken(), response => response);
+
+        /// <summary>Returns a short-lived code with which another device becomes this guest.</summary>
+        public Task<(string Code, double ExpiresInMs)> CreateGuestCode() =>
+            CallAsGuest("/limpet/guest/code", null, json => (Json.ToText(Json.Field(json, "code")), 1_000 * Json.ToDouble(Json.Field(json, "seconds"))));
+
+        /// <summary>
+        /// Becomes the guest who has created a code. That ends all memberships, and <see cref="User"/> is empty until the
+        /// client has reconnected. If SaveGuest throws, so does the task, and the new guest lasts only as long as this client.
+        /// </summary>
+        public Task RedeemGuestCode(string code) => CallAsGuest("/limpet/guest/redeem", code, json =>
+        {
+            string guest = Json.Field(json, "guest") as string ?? throw new LimpetException(Code.Unavailable, "the response has no guest token");
+            var why = new LimpetException(Code.Left, "the player has become another guest");
+            foreach (Membership m in Memberships) m.End(why);
+            Reconnect(why.Text);
+            User = "";
+            identity.Replace(guest);
+            return true;
+        });
 
         /// <summary>Handles what has arrived and what is due. What an event's handler throws is rethrown at the end.</summary>
         public void Poll()
@@ -130,6 +167,8 @@ namespace Limpet
                 if (connection == null && closed == null && Clock() >= connectAt) Connect(running);
                 for (int i = 0; i < Memberships.Count; i++) Memberships[i].Tick(running);
                 for (int i = 0; i < Watches.Count; i++) Watches[i].Tick(running);
+                foreach (HttpCall call in calls) call.Tick(running, url, identity.Guest);
+                calls.RemoveAll(call => call.Ended);
                 Memberships.RemoveAll(m => m.Ended != null);
                 Watches.RemoveAll(w => w.Ended);
                 Flush();
@@ -178,6 +217,32 @@ namespace Limpet
             if (!Uri.TryCreate(url, UriKind.Absolute, out Uri u) || !(u.Scheme is "ws" or "wss" or "http" or "https"))
                 throw new ArgumentException($"{url}: want ws://HOST:PORT or wss://HOST:PORT");
             return u.Scheme.Replace("http", "ws") + "://" + u.Authority + (u.Scheme[0] == 'h' ? u.AbsolutePath : u.PathAndQuery);
+        }
+
+        Task<Room<T>> Enter<T>(Kind<T> kind, string name, JoinOptions options, byte[] settings) where T : StateObject
+        {
+            if (closed != null) return Task.FromException<Room<T>>(closed);
+            var room = new Room<T>(this, kind, name ?? "", options ?? new JoinOptions(), settings);
+            Memberships.Add(room.Membership);
+            return room.Joining.Task;
+        }
+
+        Task<T> CallAsGuest<T>(string path, string body, Func<object, T> read)
+        {
+            if (Options.LoadGuest == null) throw new InvalidOperationException("guest codes need the options LoadGuest and SaveGuest");
+            return Call("POST", path, body, Task.FromResult(""), response => read(HttpCall.JsonOf(response)));
+        }
+
+        Task<T> Call<T>(string method, string path, object body, Task<string> token, Func<Message, T> read)
+        {
+            if (closed != null) return Task.FromException<T>(closed);
+            var result = new TaskCompletionSource<T>();
+            calls.Add(new HttpCall(this, method, path, body, token, (response, error) =>
+            {
+                try { result.SetResult(error == null ? read(response) : throw error); }
+                catch (Exception e) when (!result.Task.IsCompleted) { result.SetException(e); }
+            }));
+            return result.Task;
         }
 
         RoomWatch Start(RoomWatch watch)
@@ -293,6 +358,7 @@ namespace Limpet
             connection = null;
             foreach (Membership m in Memberships) m.End(why);
             foreach (RoomWatch w in Watches) w.Fail(why);
+            foreach (HttpCall call in calls) call.End(null, why);
             Events.Post(() => Closed?.Invoke(why));
         }
     }

@@ -9,13 +9,15 @@ namespace Limpet
     /// <summary>The protocol's rules for one membership: joins, resumes, transfers, and the order of states and messages.</summary>
     sealed class Membership
     {
-        const int MaxJoinData = 4096, MaxState = 4 << 20, MaxHeld = 12 << 20, HeldCost = 64;
-        const double AckMs = 5_000, ResyncMs = 10_000;
+        const int MaxJoinData = 4096, SettingsPart = 16_000, MaxState = 4 << 20, MaxHeld = 12 << 20, HeldCost = 64;
+        const double AckMs = 5_000, ResyncMs = 10_000, ThrottledMs = 10_000;
 
         public readonly Room Room;
         readonly LimpetClient client;
         readonly JoinMode mode;
         readonly byte[] data, filter;
+        readonly byte[] settings; // null unless the game has called Create
+        readonly byte[] creation = Guid.NewGuid().ToByteArray(); // makes it safe to repeat that
         readonly double timeoutMs;
         readonly CancellationToken cancellation;
         readonly MemoryStream fragments = new MemoryStream();
@@ -24,21 +26,23 @@ namespace Limpet
         string kind, name;
         long member, epoch, incarnation, count, heldBytes, expected;
         long positionEpoch, delivered, received; // the last two are numbers of reliable messages
-        double waited, unacked, retryAt, pausedUntil, expectedAt, resyncedAt = double.NegativeInfinity;
+        double waited, unacked, retryAt, pausedUntil, expectedAt, resyncedAt = double.NegativeInfinity, throttledAt = double.NegativeInfinity;
         int failures;
         bool owed, acked, dropped, leaving, resyncing;
 
-        public Membership(LimpetClient client, Room room, string kind, string name, JoinOptions options)
+        public Membership(LimpetClient client, Room room, string kind, string name, JoinOptions options, byte[] settings)
         {
             (this.client, Room, this.kind, this.name) = (client, room, kind, name);
             (timeoutMs, cancellation) = (options.TimeoutMs, options.Cancellation);
-            mode = options.Mode ?? (name == "" ? JoinMode.Any : JoinMode.JoinOrCreate);
+            this.settings = settings;
+            mode = settings != null ? JoinMode.Create : options.Mode ?? (name == "" ? JoinMode.Any : JoinMode.JoinOrCreate);
             (data, filter) = (Json.Payload(options.Data), Json.Payload(options.Filter));
             Inputs = new Inputs(client.Options, client.Events);
-            if (mode == JoinMode.Any != (name == "")) throw new ArgumentException("the mode Any takes no room name, and the others need one");
+            if (settings == null && mode == JoinMode.Any != (name == "")) throw new ArgumentException("the mode Any takes no room name, and the others need one");
             if (mode != JoinMode.Any && filter.Length > 0) throw new ArgumentException("a filter requires the mode Any");
             if (data.Length > MaxJoinData) throw new ArgumentException($"join data of {data.Length} bytes: want at most {MaxJoinData}");
-            Request(); // an invalid join throws here
+            if (settings != null && (options.Mode ?? mode) != mode) throw new ArgumentException("Create takes no mode");
+            Requests(); // an invalid join throws here
         }
 
         public Inputs Inputs { get; private set; }
@@ -64,6 +68,12 @@ namespace Limpet
             if (InTransit) return input.Settle == null ? 0 : throw Transferred();
             long n = Inputs.Add(input);
             client.Flush();
+            bool heldBack = Handle != 0 && Inputs.HasUnsent && client.Link.Throttled;
+            if (heldBack && input.Latest == null && client.Clock() - throttledAt >= ThrottledMs)
+            {
+                throttledAt = client.Clock();
+                Room.OnThrottled();
+            }
             return n;
         }
 
@@ -89,7 +99,7 @@ namespace Limpet
             else if (Handle == 0 && Ref == 0 && client.IsConnected && client.Clock() >= retryAt && !Blocked())
             {
                 Ref = client.NextRef();
-                client.Link.Send(Request());
+                Requests().ForEach(client.Link.Send);
             }
             unacked = Handle != 0 && Inputs.Waits ? unacked + running : 0;
             if (unacked > AckMs) Resend(Inputs.Applied + 1);
@@ -99,7 +109,8 @@ namespace Limpet
         /// <summary>Handles the loss of the connection.</summary>
         public void Drop(LimpetException why)
         {
-            if (Ref != 0 && token == null && mode == JoinMode.Create) End(new LimpetException(Code.Timeout, "the connection was lost before the response arrived"));
+            bool repeatable = token != null || mode != JoinMode.Create || settings != null;
+            if (Ref != 0 && !repeatable) End(new LimpetException(Code.Timeout, "the connection was lost before the response arrived"));
             if (Handle != 0 && !dropped) Room.OnDropped(why);
             dropped |= Handle != 0;
             (Ref, Handle, received) = (0, 0, delivered);
@@ -158,12 +169,21 @@ namespace Limpet
 
         static LimpetException Transferred() => new LimpetException(Code.AnswerLost, "the member was transferred before the room responded");
 
-        byte[] Request()
+        /// <summary>Returns the frames of a join or a resume.</summary>
+        List<byte[]> Requests()
         {
+            var frames = new List<byte[]>();
+            bool creates = token == null && settings != null;
+            for (int at = 0; creates && at < Math.Max(1, settings.Length); at += SettingsPart)
+            {
+                byte[] part = settings.AsSpan(at, Math.Min(SettingsPart, settings.Length - at)).ToArray();
+                frames.Add(new FrameWriter(FrameType.Settings).U32(Ref).Rest(creation).Str8(name).Rest(part).ToArray());
+            }
             FrameWriter frame = token != null ? new FrameWriter(FrameType.Resume).U32(Ref).Bytes16(token).U64(positionEpoch).U64(delivered)
                 : filter.Length > 0 ? new FrameWriter(FrameType.Find).U32(Ref).Str8(kind).Bytes16(filter)
-                : new FrameWriter(FrameType.Join).U32(Ref).U8((int)mode).Str8(kind).Str8(name);
-            return frame.Bytes16(data).ToArray();
+                : new FrameWriter(FrameType.Join).U32(Ref).U8((int)mode).Str8(kind).Str8(creates ? "" : name);
+            frames.Add(frame.Bytes16(data).ToArray());
+            return frames;
         }
 
         // A connection can be in a room only once, so a join waits while what may be the same room is being left.

@@ -1,7 +1,10 @@
 using System;
 using System.Collections.Concurrent;
 using System.IO;
+using System.Net;
+using System.Net.Security;
 using System.Net.WebSockets;
+using System.Security.Authentication;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -10,14 +13,15 @@ namespace Limpet
     /// <summary>The socket of every platform but the browser. It reads in the background.</summary>
     public sealed class NetSocket : ISocket
     {
-        const string Subprotocol = "limpet.v1";
+        internal const string Subprotocol = "limpet.v1";
         const int MaxMessage = 66_560;
         const int MaxUnread = 16 << 20, MessageCost = 64; // bytes that may wait while the game does not poll
         const int CloseMs = 1_000;
 
-        readonly ClientWebSocket socket = new ClientWebSocket();
+        readonly ClientWebSocket first = new ClientWebSocket();
         readonly ConcurrentQueue<byte[]> inbox = new ConcurrentQueue<byte[]>();
         readonly CancellationTokenSource abort = new CancellationTokenSource();
+        WebSocket socket; // first, or the one to another address; set before opened
         Task written = Task.CompletedTask; // the last write; ClientWebSocket allows only one at a time
         volatile bool opened;
         LimpetException ended;
@@ -26,14 +30,24 @@ namespace Limpet
         /// <param name="configure">Sets further options, such as a proxy or the validation of a private certificate.</param>
         public NetSocket(string url, Action<ClientWebSocketOptions> configure = null)
         {
-            socket.Options.AddSubProtocol(Subprotocol);
-            configure?.Invoke(socket.Options);
+            IWebProxy systemProxy = first.Options.Proxy;
+            first.Options.AddSubProtocol(Subprotocol);
+            configure?.Invoke(first.Options);
+            Proxy = first.Options.Proxy == systemProxy ? null : first.Options.Proxy;
             Task.Run(() => Run(new Uri(url)));
         }
 
         public bool Opened => opened;
         public LimpetException Ended => Volatile.Read(ref ended);
         public long Buffered => Interlocked.Read(ref unsent);
+
+        /// <summary>The proxy that the game has set, or null.</summary>
+        internal IWebProxy Proxy { get; }
+
+        internal RemoteCertificateValidationCallback Trusts => first.Options.RemoteCertificateValidationCallback;
+
+        /// <summary>The address that has answered instead of the name's first one, or null.</summary>
+        internal IPAddress FallbackAddress { get; private set; }
 
         public byte[] Receive()
         {
@@ -55,9 +69,13 @@ namespace Limpet
 
         async Task Run(Uri url)
         {
+            using var stopFirst = CancellationTokenSource.CreateLinkedTokenSource(abort.Token);
+            using var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(abort.Token);
             try
             {
-                await socket.ConnectAsync(url, abort.Token);
+                socket = await Open(url, stopFirst.Token, stopOthers.Token);
+                (socket == first ? stopOthers : stopFirst).Cancel();
+                if (socket != first) first.Abort(); // it may have opened meanwhile
                 if (socket.SubProtocol != Subprotocol) throw new IOException("the server is not a gateway");
                 opened = true;
                 Volatile.Write(ref ended, await Read());
@@ -66,7 +84,37 @@ namespace Limpet
             {
                 Volatile.Write(ref ended, new LimpetException(Code.ConnectionLost, $"{url}: {e.GetBaseException().Message}"));
             }
-            socket.Dispose();
+            stopOthers.Cancel();
+            socket?.Dispose();
+            first.Dispose();
+        }
+
+        /// <summary>Returns the socket that opens first. The runtime's own attempt goes on if the other addresses are unreachable.</summary>
+        async Task<WebSocket> Open(Uri url, CancellationToken stopFirst, CancellationToken stopOthers)
+        {
+            Task usual = first.ConnectAsync(url, stopFirst);
+            if (!UsesProxy(url))
+            {
+                Task<(WebSocket Socket, IPAddress Address)> other = FallbackDialer.Connect(url, first.Options, stopOthers);
+                await Task.WhenAny(FallbackDialer.Succeeds(usual), FallbackDialer.Succeeds(other));
+                if (other.IsCompletedSuccessfully)
+                {
+                    FallbackAddress = other.Result.Address;
+                    return other.Result.Socket;
+                }
+                if (other.Exception?.InnerException is AuthenticationException untrusted && !usual.IsCompleted) throw untrusted;
+            }
+            await usual;
+            return first;
+        }
+
+        bool UsesProxy(Uri url)
+        {
+            if (first.Options.Proxy == null) return false;
+            IWebProxy proxy = Proxy ?? WebRequest.DefaultWebProxy;
+            Uri http = new UriBuilder(url) { Scheme = url.Scheme.Replace("ws", "http") }.Uri;
+            if (proxy == null || proxy.IsBypassed(http)) return false;
+            return proxy.GetProxy(http) is Uri through && through != http;
         }
 
         async Task<LimpetException> Read()

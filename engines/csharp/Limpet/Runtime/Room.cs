@@ -23,10 +23,10 @@ namespace Limpet
         long unheardBytes;
         bool unheardLost, shares;
 
-        private protected Room(LimpetClient client, GameTypes types, string kind, string name, JoinOptions options)
+        private protected Room(LimpetClient client, GameTypes types, string kind, string name, JoinOptions options, byte[] settings)
         {
             (this.client, this.types, events, Kind, Name) = (client, types, client.Events, kind, name);
-            Membership = new Membership(client, this, kind, name, options);
+            Membership = new Membership(client, this, kind, name, options, settings);
             decoder = new StateDecoder(types.NewState(kind), changes);
             raiseAcked = () => Acked?.Invoke();
             raiseChanged = () =>
@@ -67,6 +67,12 @@ namespace Limpet
 
         /// <summary>The room has continued without a range of inputs, because the buffer had overflowed.</summary>
         public event Action<long, long> Skipped;
+
+        /// <summary>
+        /// The game sends faster than the gateway allows, so its inputs fall behind. It is raised at most every 10 seconds.
+        /// Without a handler, it is an <see cref="Error"/> with Code.RateLimited.
+        /// </summary>
+        public event Action Throttled;
 
         /// <summary><see cref="StoreRunning"/> has changed.</summary>
         public event Action StoreChanged;
@@ -207,6 +213,7 @@ namespace Limpet
             (Kind, Name, Member) = (kind, name, member);
             if (!transferred) return;
             smoother.Restart();
+            decoder.Diverged = true;
             foreach (Prediction p in predictions) p.Restart();
             StateObject next = types.NewState(kind);
             if (next.Layout != State.Layout)
@@ -292,6 +299,7 @@ namespace Limpet
 
         internal void OnBreak(bool rewound, long from, long to) => events.Post(() =>
         {
+            decoder.Diverged |= rewound;
             unheard.Clear();
             (unheardLost, unheardBytes) = (false, 0);
             (rewound ? Rewound : Gap)?.Invoke(from, to);
@@ -314,6 +322,12 @@ namespace Limpet
             events.Post(() => left.SetResult(true));
         }
 
+        internal void OnThrottled() => events.Post(() =>
+        {
+            if (Throttled != null) Throttled();
+            else Error?.Invoke(new LimpetException(Code.RateLimited, "inputs exceed the gateway's rate limit, and fall behind"));
+        });
+
         internal void OnAcked() => events.Post(raiseAcked);
         internal void OnDropped(LimpetException why) => events.Post(() => Dropped?.Invoke(why));
         internal void OnResumed() => events.Post(() => Resumed?.Invoke());
@@ -330,7 +344,7 @@ namespace Limpet
         internal readonly TaskCompletionSource<Room<T>> Joining = new TaskCompletionSource<Room<T>>();
         T shared;
 
-        internal Room(LimpetClient client, Kind<T> kind, string name, JoinOptions options) : base(client, kind.Types, kind.Name, name, options)
+        internal Room(LimpetClient client, Kind<T> kind, string name, JoinOptions options, byte[] settings) : base(client, kind.Types, kind.Name, name, options, settings)
         {
             shared = (T)State;
         }

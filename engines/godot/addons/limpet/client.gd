@@ -29,7 +29,9 @@ enum Mode {
 const Connection := preload("connection.gd")
 const Frames := preload("frames.gd")
 const Guest := preload("guest.gd")
+const HttpCall := preload("http_call.gd")
 const Membership := preload("membership.gd")
+const Payload := preload("payload.gd")
 const Socket := preload("socket.gd")
 
 const _MINOR := 3 # the oldest that it works with
@@ -67,6 +69,10 @@ var game_version: String:
 		return game_version if game_version else LimpetTypes.to_text(types.get(&"VERSION"))
 ## The player's user name or guest ID, once connected.
 var user := ""
+## The guest's token, once connected. It is as secret as a password.
+var guest_token: String:
+	get:
+		return _guest.token if _guest else ""
 ## Why the client has stopped for good, or null.
 var error: LimpetError
 ## The round-trip time to the gateway in milliseconds, including up to one frame of the game.
@@ -76,12 +82,13 @@ var rtt: float:
 
 # Tests replace these two.
 var _clock := func() -> float: return Time.get_ticks_usec() / 1_000.0
-var _open_socket := func(url: String) -> RefCounted: return Socket.new(url, tls_options)
+var _open_socket := func(url: String) -> RefCounted: return Socket.new(url, tls_options, Socket.MAX_MESSAGES, _attempt)
 
 var _instance := Crypto.new().generate_random_bytes(16)
 var _random := RandomNumberGenerator.new() # a game may seed the global one
 var _memberships: Array[Membership] = []
 var _lists: Array[LimpetRoomList] = []
+var _calls: Array[HttpCall] = []
 var _events: Array[Callable] = [] # deferred until a frame is handled, so that the game may call the client
 var _connection: Connection
 var _guest: Guest
@@ -136,12 +143,13 @@ func open() -> void:
 ## [code]filter[/code]: a dictionary with any of pool, labels, seats and build, for matchmaking with the mode ANY.[br]
 ## [code]timeout[/code]: seconds to wait for a response, by default 20. Waiting for a place in a full cluster does not count.
 func join(kind: String, room_name: String = "", options: Dictionary = {}) -> LimpetRoom:
-	open()
-	var room := LimpetRoom.new(self, kind, room_name, options)
-	if not room.error:
-		_memberships.append(room._membership)
-		await room._joined
-	return room
+	return await _enter(kind, room_name, options, null)
+
+
+## Creates a room with settings of up to 64 KiB, which are encoded like an input and which the game checks, and joins it.
+## Without a name, the cluster picks one. The options are [code]data[/code] and [code]timeout[/code], as for [method join].
+func create(kind: String, settings: Variant, room_name: String = "", options: Dictionary = {}) -> LimpetRoom:
+	return await _enter(kind, room_name, options, Payload.new(settings))
 
 
 ## Returns a page of the open rooms of a kind. The options are [code]filter[/code], as for [method join],
@@ -156,6 +164,37 @@ func list(kind: String, options: Dictionary = {}) -> LimpetRoomList:
 ## Like [method list], but returns at once, and keeps the page up to date until [method LimpetRoomList.stop].
 func watch(kind: String, options: Dictionary = {}) -> LimpetRoomList:
 	return _browse(kind, options, true)
+
+
+## Requests one of the game's HTTP routes as this player, once the client is connected. The body is encoded like an input.
+## The result has a [member LimpetMessage.status], or an error if no response arrives within 30 seconds. Only web exports
+## follow redirects.
+func fetch(path: String, method: HTTPClient.Method = HTTPClient.METHOD_GET, body: Variant = null) -> LimpetMessage:
+	open()
+	var request := HttpCall.new(self, method, path, body)
+	_fetch_token(request.token)
+	return await _perform(request)
+
+
+## Returns a short-lived code with which another device becomes this guest. The result has an error, or a value with
+## [code]code[/code] and its lifetime in [code]seconds[/code].
+func create_guest_code() -> LimpetMessage:
+	return await _call_as_guest("/limpet/guest/code", null, "code")
+
+
+## Becomes the guest who has created a code. That ends all memberships, and [member user] is empty until the client has
+## reconnected. The result has an error, or a value in which [code]stored[/code] tells whether the guest outlasts this client.
+func redeem_guest_code(code: String) -> LimpetMessage:
+	var response := await _call_as_guest("/limpet/guest/redeem", code, "guest")
+	if response.error:
+		return response
+	var why := LimpetError.new(LimpetError.Code.LEFT, "the player has become another guest")
+	for membership in _memberships:
+		membership.end(why)
+	_reconnect(why.text)
+	user = ""
+	response.value = {stored = _guest.replace(response.value.guest)}
+	return response
 
 
 func is_open() -> bool:
@@ -198,6 +237,8 @@ func poll() -> void:
 		membership.tick(running)
 	for page: LimpetRoomList in _lists.duplicate():
 		page._tick(running)
+	for request: HttpCall in _calls.duplicate():
+		request.tick(running)
 	_flush()
 	_run_events()
 	_polling = false
@@ -209,6 +250,33 @@ func _run_events() -> void:
 		_events = []
 		for event in batch:
 			event.call()
+
+
+func _enter(kind: String, room_name: String, options: Dictionary, settings: Payload) -> LimpetRoom:
+	open()
+	var room := LimpetRoom.new(self, kind, room_name, options, settings)
+	if not room.error:
+		_memberships.append(room._membership)
+		await room._joined
+	return room
+
+
+func _call_as_guest(path: String, body: Variant, field: String) -> LimpetMessage:
+	open()
+	var request := HttpCall.new(self, HTTPClient.METHOD_POST, path, body)
+	request.token = [""]
+	if not _guest and not error:
+		request.response.error = LimpetError.new(LimpetError.Code.BAD_REQUEST, "guest codes need the property guest")
+	var response := await _perform(request)
+	response.error = HttpCall.error_in(response, field)
+	return response
+
+
+func _perform(request: HttpCall) -> LimpetMessage:
+	if not request.response.error:
+		_calls.append(request)
+		await request.settled
+	return request.response
 
 
 func _browse(kind: String, options: Dictionary, watches: bool) -> LimpetRoomList:
@@ -377,4 +445,6 @@ func _close(why: LimpetError) -> void:
 		membership.end(why)
 	for page: LimpetRoomList in _lists.duplicate():
 		page._fail(why)
+	for request: HttpCall in _calls.duplicate():
+		request.end(why)
 	_events.append(closed.emit.bind(why))

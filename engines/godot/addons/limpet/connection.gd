@@ -43,7 +43,12 @@ func _init(p_socket: RefCounted, hello: PackedByteArray, clock: Callable, open_m
 
 ## Returns whether an input may be sent now. Up to a second's worth is sent at once.
 func is_ready() -> bool:
-	return _rest_echo == 0 and maxf(_frames_paid, _bytes_paid) - _clock.call() < 1_000 and socket.buffered() < _SEND_AHEAD
+	return not is_throttled() and socket.buffered() < _SEND_AHEAD
+
+
+## Returns whether the gateway's rate limit holds inputs back.
+func is_throttled() -> bool:
+	return _rest_echo != 0 or maxf(_frames_paid, _bytes_paid) - _clock.call() >= 1_000
 
 
 func send(frame: PackedByteArray) -> void:

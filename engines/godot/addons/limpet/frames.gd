@@ -2,7 +2,7 @@ extends RefCounted
 ## Encodes and decodes frames, as docs/reference/protocol.md specifies. A frame is a dictionary of its fields.
 
 enum Type {
-	HELLO = 0x01, JOIN, RESUME, INPUT, SKIP, LEAVE, PING, LIST, FIND, BROWSE, QUIT, REQUEST, TIMED, ECHO,
+	HELLO = 0x01, JOIN, RESUME, INPUT, SKIP, LEAVE, PING, LIST, FIND, BROWSE, QUIT, REQUEST, TIMED, ECHO, SETTINGS,
 	WELCOME = 0x81, JOINED, MESSAGE, LATEST, EPHEMERAL, ACK, EXPECT, ATTACHED, WAITING, FAILED, SKIPPED, STORE, LEFT, ERROR,
 	PONG, GO_AWAY, ROOMS, PAGE, STATE, OWED, ANSWER, LED, NOTICE, PROBE, UPDATE,
 }
@@ -33,6 +33,7 @@ static var _layouts := {
 	Type.REQUEST: {handle = U32, n = U64, answered = U64, payload = REST},
 	Type.TIMED: {view = U64, input = REST},
 	Type.ECHO: {handle = U32, nonce = U32},
+	Type.SETTINGS: {ref = U32, id = REST, name = STR8, part = REST},
 	Type.WELCOME: {
 		minor = U8, heartbeat = U32, input_limit = U32, gateway = STR8, frame_rate = U32, byte_rate = U32, user = STR8, guest = STR8,
 	},

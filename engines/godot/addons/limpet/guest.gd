@@ -31,10 +31,22 @@ func keep(signed: String) -> void:
 	for path in _files:
 		if FileAccess.file_exists(path) and (offered == signed or FileAccess.get_file_as_string(path).strip_edges() != offered):
 			continue # it is current, or holds another guest
-		DirAccess.make_dir_recursive_absolute(_directory)
-		var file := FileAccess.open(path + ".new", FileAccess.WRITE)
-		var stored := file != null and file.store_string(signed)
-		if file:
-			file.close()
-		if not stored or DirAccess.rename_absolute(path + ".new", path) != OK:
-			push_warning("limpet: cannot write %s, so the guest lasts only as long as this client" % path)
+		_write(path)
+
+
+## Becomes another guest, overwrites the stored one, and returns whether that has worked.
+func replace(signed: String) -> bool:
+	token = signed
+	return not false in Array(_files).map(_write)
+
+
+func _write(path: String) -> bool:
+	DirAccess.make_dir_recursive_absolute(_directory)
+	var file := FileAccess.open(path + ".new", FileAccess.WRITE)
+	var stored := file != null and file.store_string(token)
+	if file:
+		file.close()
+	if stored and DirAccess.rename_absolute(path + ".new", path) == OK:
+		return true
+	push_warning("limpet: cannot write %s, so the guest lasts only as long as this client" % path)
+	return false

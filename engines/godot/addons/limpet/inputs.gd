@@ -44,6 +44,10 @@ func waits() -> bool:
 	return _cursor > applied + 1 or not _unanswered.is_empty()
 
 
+func has_unsent() -> bool:
+	return _cursor < _next
+
+
 ## Buffers an input and numbers it. It replaces the previous one with the same key in latest, unless an input without a
 ## key came between them, which must see the earlier value.
 func add(input: Entry) -> void:

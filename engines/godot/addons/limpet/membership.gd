@@ -8,11 +8,14 @@ const Payload := preload("payload.gd")
 enum How { JOINED, RESUMED, GAP, REWOUND }
 
 const _MAX_JOIN_DATA := 4096
+const _MAX_SETTINGS := 64 << 10
+const _SETTINGS_PART := 16_000
 const _MAX_STATE := 4 << 20
 const _MAX_HELD := 12 << 20 # bytes, with _HELD_COST for each message
 const _HELD_COST := 64
 const _ACK_MS := 5_000.0
 const _RESYNC_MS := 10_000.0
+const _THROTTLED_MS := 10_000.0
 const _TRANSFERRED := "the member was transferred before the room responded"
 
 var inputs: Inputs
@@ -29,6 +32,8 @@ var _name: String
 var _mode: int
 var _data: PackedByteArray
 var _filter: PackedByteArray
+var _settings: Payload # null unless the game has called create
+var _creation: PackedByteArray # the ID that makes it safe to repeat that
 var _timeout_ms: float
 var _token: PackedByteArray # empty until the first joined
 var _member: int
@@ -49,6 +54,7 @@ var _unacked: float
 var _retry_at: float
 var _paused_until: float
 var _resynced_at := -INF
+var _throttled_at := -INF
 var _owed := false
 var _acked := false # while state is owed
 var _dropped := false
@@ -57,7 +63,7 @@ var _resyncing := false
 var _in_transit := false # the game still sees the previous room
 
 
-func _init(client: LimpetClient, room: LimpetRoom, options: Dictionary) -> void:
+func _init(client: LimpetClient, room: LimpetRoom, options: Dictionary, settings: Payload) -> void:
 	var data := Payload.new(options.get("data"))
 	var filter := Payload.new(options.get("filter"))
 	_client = client
@@ -68,6 +74,13 @@ func _init(client: LimpetClient, room: LimpetRoom, options: Dictionary) -> void:
 	_filter = filter.bytes
 	_timeout_ms = 1_000.0 * options.get("timeout", 20)
 	inputs = Inputs.new(client.max_inputs, client.max_input_bytes)
+	if settings:
+		_settings = settings
+		_creation = Crypto.new().generate_random_bytes(16)
+		_mode = options.get("mode", LimpetClient.Mode.CREATE)
+		ended = settings.error
+		if settings.bytes.size() > _MAX_SETTINGS:
+			ended = LimpetError.new(LimpetError.Code.TOO_BIG, "settings of %d bytes: want at most %d" % [settings.bytes.size(), _MAX_SETTINGS])
 	var problem := _check(options)
 	for why: LimpetError in [client.error, data.error, filter.error, LimpetError.new(LimpetError.Code.BAD_REQUEST, problem) if problem else null]:
 		ended = ended if ended else why
@@ -88,6 +101,10 @@ func send(input: Inputs.Entry) -> LimpetError:
 		return LimpetError.new(LimpetError.Code.ANSWER_LOST, _TRANSFERRED) if is_request else null
 	inputs.add(input)
 	_client._flush()
+	var held_back := handle != 0 and inputs.has_unsent() and _client._connection.is_throttled()
+	if held_back and not input.latest and _client._clock.call() - _throttled_at >= _THROTTLED_MS:
+		_throttled_at = _client._clock.call()
+		_room._on_throttled()
 	return null
 
 
@@ -114,7 +131,8 @@ func tick(running: float) -> void:
 		return
 	if handle == 0 and ref == 0 and _client.is_open() and _client._clock.call() >= _retry_at and not _is_blocked():
 		ref = _client._next_ref()
-		_client._connection.send(_request())
+		for frame in _requests():
+			_client._connection.send(frame)
 	_unacked = _unacked + running if handle and inputs.waits() else 0.0
 	if _unacked > _ACK_MS:
 		_resend(inputs.applied + 1)
@@ -123,7 +141,8 @@ func tick(running: float) -> void:
 
 ## Handles the loss of the connection.
 func drop(why: LimpetError) -> void:
-	if ref and not _token and _mode == LimpetClient.Mode.CREATE:
+	var repeatable := not _token.is_empty() or _mode != LimpetClient.Mode.CREATE or _settings != null
+	if ref and not repeatable:
 		end(LimpetError.new(LimpetError.Code.TIMEOUT, "the connection was lost before the response arrived"))
 	if handle and not _dropped:
 		_dropped = true
@@ -203,21 +222,30 @@ func _check(options: Dictionary) -> String:
 	for option: String in options:
 		if not option in ["data", "mode", "filter", "timeout"]:
 			return "unknown option %s: want data, mode, filter or timeout" % option
-	if (_mode == LimpetClient.Mode.ANY) != _name.is_empty():
+	if _settings and _mode != LimpetClient.Mode.CREATE:
+		return "create takes no mode"
+	if not _settings and (_mode == LimpetClient.Mode.ANY) != _name.is_empty():
 		return "the mode ANY takes no room name, and the others need one"
 	if _filter and _mode != LimpetClient.Mode.ANY:
 		return "a filter requires the mode ANY"
 	if _data.size() > _MAX_JOIN_DATA:
 		return "join data of %d bytes: want at most %d" % [_data.size(), _MAX_JOIN_DATA]
-	return "" if _request() else "the kind, the name or the filter is too long"
+	return "" if PackedByteArray() not in _requests() else "the kind, the name or the filter is too long"
 
 
-func _request() -> PackedByteArray:
+## Returns the frames of a join or a resume.
+func _requests() -> Array[PackedByteArray]:
+	var frames: Array[PackedByteArray] = []
+	if _settings and not _token:
+		for at in range(0, maxi(1, _settings.bytes.size()), _SETTINGS_PART):
+			var part := _settings.bytes.slice(at, at + _SETTINGS_PART)
+			frames.append(Frames.encode(Frames.Type.SETTINGS, {ref = ref, id = _creation, name = _name, part = part}))
 	var type := Frames.Type.RESUME if _token else Frames.Type.FIND if _filter else Frames.Type.JOIN
-	return Frames.encode(type, {
-		ref = ref, mode = _mode, kind = _kind, name = _name, filter = _filter, data = _data,
+	frames.append(Frames.encode(type, {
+		ref = ref, mode = _mode, kind = _kind, name = "" if _settings else _name, filter = _filter, data = _data,
 		token = _token, epoch = _position_epoch, seq = _delivered,
-	})
+	}))
+	return frames
 
 
 # A connection can be in a room only once, so a join waits while what may be the same room is being left.

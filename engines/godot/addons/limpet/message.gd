@@ -1,12 +1,16 @@
 class_name LimpetMessage
 extends RefCounted
-## A message from a room, or its response to a request.
+## A message from a room, or the response to a request.
 
 enum Delivery { RELIABLE, LATEST, EPHEMERAL }
+
+const ExactJson := preload("exact_json.gd")
 
 var delivery := Delivery.RELIABLE
 ## The key of a latest message.
 var key: int
+## The HTTP status of a response to [method LimpetClient.fetch].
+var status: int
 var bytes := PackedByteArray()
 ## Why a request has failed, or null.
 var error: LimpetError
@@ -19,9 +23,7 @@ var text: String:
 var value: Variant:
 	get:
 		if value == null and not bytes.is_empty():
-			value = JSON.parse_string(text)
-			if _read:
-				value = _read.call(value)
+			value = ExactJson.parse(text, _read)
 		return value
 
 var _read: Callable

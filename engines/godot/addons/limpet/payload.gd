@@ -20,11 +20,14 @@ func _init(value: Variant) -> void:
 		bytes = _json(value, 0).to_utf8_buffer()
 
 
-func _json(value: Variant, depth: int) -> String:
+## [param unsigned] tells that the integers in the value stand for uint64s, and [param unsigned_fields] in which fields.
+func _json(value: Variant, depth: int, unsigned: bool = false, unsigned_fields: Array = []) -> String:
 	var parts := PackedStringArray()
 	match typeof(value) if depth < _MAX_DEPTH and not error else TYPE_MAX:
 		TYPE_NIL:
 			return "null"
+		TYPE_INT when unsigned:
+			return String.num_uint64(value)
 		TYPE_BOOL, TYPE_INT:
 			return str(value)
 		TYPE_FLOAT when is_finite(value):
@@ -34,15 +37,15 @@ func _json(value: Variant, depth: int) -> String:
 		TYPE_PACKED_BYTE_ARRAY:
 			return _quote(Marshalls.raw_to_base64(value) if value else "")
 		TYPE_OBJECT when is_instance_valid(value) and value.has_method(&"to_json"):
-			return _json(value.to_json(), depth + 1)
+			return _json(value.to_json(), depth + 1, false, value._UNSIGNED if &"_UNSIGNED" in value else [])
 		TYPE_DICTIONARY:
 			for key: Variant in value:
-				parts.append(_quote(str(key)) + ":" + _json(value[key], depth + 1))
+				parts.append(_quote(str(key)) + ":" + _json(value[key], depth + 1, unsigned or key in unsigned_fields))
 			return "{" + ",".join(parts) + "}"
 		TYPE_ARRAY, TYPE_PACKED_INT32_ARRAY, TYPE_PACKED_INT64_ARRAY, TYPE_PACKED_FLOAT32_ARRAY, TYPE_PACKED_FLOAT64_ARRAY, \
 		TYPE_PACKED_STRING_ARRAY:
 			for item: Variant in value:
-				parts.append(_json(item, depth + 1))
+				parts.append(_json(item, depth + 1, unsigned))
 			return "[" + ",".join(parts) + "]"
 	if not error:
 		var want := "want a generated class, a dictionary, an array, a string or a finite number"

@@ -25,6 +25,9 @@ signal acked
 signal input_failed(n: int, why: LimpetError)
 ## The room has continued without a range of inputs, because the buffer had overflowed.
 signal skipped(from: int, to: int)
+## The game sends faster than the gateway allows, so its inputs fall behind. It is emitted at most every 10 seconds.
+## Without a connection to this signal, it is a [signal warning] with RATE_LIMITED.
+signal throttled
 signal store_changed(running: bool)
 ## An operator has sent a text to this room's players, or to all.
 signal notice(text: String)
@@ -89,14 +92,14 @@ var _shares := false
 var _last_time: float
 
 
-func _init(client: LimpetClient, p_kind: String, p_name: String, options: Dictionary) -> void:
+func _init(client: LimpetClient, p_kind: String, p_name: String, options: Dictionary, settings: Payload = null) -> void:
 	_client = client
 	_types = client.types
 	kind = p_kind
 	name = p_name
 	state = _types.new_state(kind)
 	_decoder = Decoder.new(state)
-	_membership = Membership.new(client, self, options)
+	_membership = Membership.new(client, self, options, settings)
 	error = _membership.ended
 
 
@@ -222,6 +225,7 @@ func _on_entered(p_kind: String, p_name: String, p_member: int, after_transfer: 
 	if not after_transfer:
 		return
 	_smoother = Smoother.new()
+	_decoder.diverged = true
 	for prediction in _predictions:
 		prediction.restart()
 	var next := _types.new_state(kind)
@@ -317,8 +321,17 @@ func _tick() -> void:
 
 
 func _on_break(event: StringName, from: int, to: int) -> void:
+	if event == &"rewound":
+		_decoder.diverged = true
 	_client._events.append(func() -> void: _forget_unheard())
 	_post(event, [from, to])
+
+
+func _on_throttled() -> void:
+	if throttled.has_connections():
+		_post(&"throttled")
+	else:
+		_warn(LimpetError.new(LimpetError.Code.RATE_LIMITED, "inputs exceed the gateway's rate limit, and fall behind"))
 
 
 func _on_store(running: bool) -> void:

@@ -1,6 +1,9 @@
 extends RefCounted
 ## A WebSocket to a gateway. It never continues after omitting a message. Godot discards the last ones before a close.
 
+const Fallback := preload("fallback.gd")
+
+const MAX_MESSAGES := 16_384
 const _MAX_MESSAGE := 66_560
 
 var opened := false
@@ -11,15 +14,17 @@ var drops_when_full := OS.has_feature("web")
 
 var _peer := WebSocketPeer.new()
 var _url: String
+var _attempt: int
 
 
-func _init(url: String, tls: TLSOptions, max_messages: int = 16_384) -> void:
+func _init(url: String, tls: TLSOptions, max_messages: int = MAX_MESSAGES, attempt: int = 0) -> void:
+	_attempt = attempt
 	_url = url
 	_peer.supported_protocols = ["limpet.v1"]
 	_peer.inbound_buffer_size = (4 << 20) - 1
 	_peer.outbound_buffer_size = (1 << 20) - 1
 	_peer.max_queued_packets = max_messages
-	var status := _peer.connect_to_url(url, tls)
+	var status: Error = Fallback.during(attempt, _peer.connect_to_url.bind(url, tls))
 	if status != OK:
 		ended = LimpetError.new(LimpetError.Code.CONNECTION_LOST, "%s: %s" % [url, error_string(status)])
 
@@ -29,7 +34,10 @@ func receive() -> Array[PackedByteArray]:
 	var messages: Array[PackedByteArray] = []
 	if ended:
 		return messages
-	_peer.poll()
+	if opened:
+		_peer.poll()
+	else:
+		Fallback.during(_attempt, _peer.poll)
 	opened = opened or _peer.get_ready_state() == WebSocketPeer.STATE_OPEN
 	var size := 0
 	while _peer.get_available_packet_count() > 0:

@@ -2,6 +2,8 @@ class_name LimpetTypes
 extends RefCounted
 ## The types of a game's kinds of rooms. [code]limpet types --lang gdscript[/code] generates a subclass.
 
+const _ExactJson := preload("exact_json.gd")
+
 
 ## Returns an empty shared state of a kind.
 func new_state(_kind: String) -> LimpetStruct:
@@ -25,11 +27,15 @@ static func to_bool(json: Variant) -> bool:
 
 
 static func to_float(json: Variant) -> float:
+	if json is _ExactJson.Unsigned:
+		return json.rounded
 	return json if json is float or json is int else 0.0
 
 
 static func to_int(json: Variant) -> int:
-	return int(to_float(json))
+	if json is _ExactJson.Unsigned:
+		return json.bits
+	return json if json is int else int(to_float(json))
 
 
 static func to_text(json: Variant) -> String:

@@ -64,6 +64,25 @@ var LimpetLibrary = {
     limpet.sockets[id].end(1000);
     delete limpet.sockets[id];
   },
+
+  // The request of HttpExchange.cs acts as a socket: its only message is the response, and its close code the status.
+  LimpetFetch: function (method, url, headers, address, size) {
+    var abort = new AbortController(), s = { closeCode: 0, inbox: [], next: 0, end: function () { abort.abort(); } };
+    limpet.sockets[++limpet.lastId] = s;
+    fetch(UTF8ToString(url), {
+      method: UTF8ToString(method), headers: JSON.parse(UTF8ToString(headers)), redirect: 'error', signal: abort.signal,
+      body: size ? HEAPU8.slice(address >>> 0, (address >>> 0) + size) : null,
+    }).then(function (response) {
+      return response.arrayBuffer().then(function (body) {
+        s.inbox.push(new Uint8Array(body));
+        s.closeCode = response.status;
+      });
+    }).catch(function (err) {
+      console.error('limpet: ' + err.message);
+      s.closeCode = 1006;
+    });
+    return limpet.lastId;
+  },
 };
 
 autoAddDeps(LimpetLibrary, '$limpet');

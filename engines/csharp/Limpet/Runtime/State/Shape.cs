@@ -23,6 +23,8 @@ namespace Limpet
             ValueKind.Integer => Steps,
             _ => Object,
         };
+
+        public override string ToString() => Boxed is double or StateObject or StateCollection ? Convert.ToString(Boxed, CultureInfo.InvariantCulture) : Json.Write(Boxed);
     }
 
     /// <summary>The type that a game expects of a value of the shared state. Generated code uses shapes instead of reflection.</summary>

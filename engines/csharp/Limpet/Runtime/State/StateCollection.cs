@@ -60,10 +60,20 @@ namespace Limpet
         internal Delegate OnAdded, OnChanged, OnRemoved;
         internal FormKind Kind;
         internal bool IsVector, Unsubscribed;
+        internal StateCollection Preview; // of a list without keys: null, or a copy that gets each delta first
+        private protected Row current; // for which a handler is being called
+        private protected int trackers;
 
         private protected StateCollection() { }
 
         internal IEnumerable<Row> All => Kind == FormKind.Map ? ByKey.Values : (IEnumerable<Row>)Items;
+
+        /// <summary>Whether a row with another text is reported as a new one, because the game would otherwise miss it.</summary>
+        internal bool Replaces => trackers > 0 || (OnAdded != null && OnChanged == null);
+
+        public override string ToString() => Kind == FormKind.Map
+            ? "{" + string.Join(", ", All.Select(row => $"{row.Key}: {row.Value}")) + "}"
+            : "[" + string.Join(", ", All.Select(row => row.Value)) + "]";
 
         /// <summary>Returns a handler without the parts that the game has removed since, or null.</summary>
         internal Delegate StillSubscribed(Delegate handler)
@@ -107,7 +117,7 @@ namespace Limpet
             remove => (OnAdded, Unsubscribed) = (Delegate.Remove(OnAdded, value), true);
         }
 
-        /// <summary>A row, or anything within it, has changed.</summary>
+        /// <summary>A row, or anything within it, has changed. In a list without keys: its index has other contents.</summary>
         public event Action<TKey, T> Changed
         {
             add => OnChanged = Delegate.Combine(OnChanged, value);
@@ -119,6 +129,52 @@ namespace Limpet
         {
             add => OnRemoved = Delegate.Combine(OnRemoved, value);
             remove => (OnRemoved, Unsubscribed) = (Delegate.Remove(OnRemoved, value), true);
+        }
+
+        /// <summary>
+        /// Calls show for each existing and future row, and the action that it returns, if any, when that row is removed or
+        /// the result is disposed. Unlike an index, that stays right when the rows of a list move.
+        /// </summary>
+        public IDisposable Track(Func<T, Action> show) => new Tracker(this, show);
+
+        sealed class Tracker : IDisposable
+        {
+            readonly StateCollection<TKey, T> rows;
+            readonly Func<T, Action> show;
+            readonly Dictionary<Row, Action> cleanups = new Dictionary<Row, Action>();
+            bool disposed;
+
+            public Tracker(StateCollection<TKey, T> rows, Func<T, Action> show)
+            {
+                (this.rows, this.show) = (rows, show);
+                rows.trackers++;
+                rows.Removed += Remove;
+                rows.Added += Add;
+            }
+
+            public void Dispose()
+            {
+                if (disposed) return;
+                disposed = true;
+                rows.trackers--;
+                rows.Removed -= Remove;
+                rows.Added -= Add;
+                foreach (Action cleanup in cleanups.Values) cleanup?.Invoke();
+                cleanups.Clear();
+            }
+
+            void Add(TKey key, T value)
+            {
+                Row row = rows.current;
+                Action cleanup = show(value);
+                if (disposed) cleanup?.Invoke();
+                else cleanups[row] = cleanup;
+            }
+
+            void Remove(TKey key, T value)
+            {
+                if (cleanups.Remove(rows.current, out Action cleanup)) cleanup?.Invoke();
+            }
         }
     }
 
@@ -149,7 +205,7 @@ namespace Limpet
         {
             for (var call = (Action<int, T>)handler; next < end && !Unsubscribed;)
             {
-                Row row = rows[next++];
+                Row row = current = rows[next++];
                 call(row.Index, shape.Read(row.Value));
             }
         }
@@ -187,7 +243,7 @@ namespace Limpet
         {
             for (var call = (Action<TKey, T>)handler; next < end && !Unsubscribed;)
             {
-                Row row = rows[next++];
+                Row row = current = rows[next++];
                 call(keys.Read(row.Key), shape.Read(row.Value));
             }
         }

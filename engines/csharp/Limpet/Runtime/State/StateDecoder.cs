@@ -13,6 +13,7 @@ namespace Limpet
 
         public readonly StateObject Root;
         public string[] Mismatched = Array.Empty<string>(); // as of the last whole state
+        public bool Diverged; // the next state does not continue this one, so a key may name another row there
         readonly StateChanges events;
         readonly Place place;
         readonly Form[] parts = new Form[2]; // public and private
@@ -45,7 +46,7 @@ namespace Limpet
                 (hasPrivate, wasBroken, hasForm) = (part == 1, false, true);
                 Struct(parts[part], Root, parts[1 - part]);
             }
-            broken = wasBroken;
+            (broken, Diverged) = (wasBroken, false);
             if (hasForm) Mismatched = Mismatches.Find(Root.Layout, parts);
         }
 
@@ -95,8 +96,8 @@ namespace Limpet
                 case FormKind.Struct: Fields(f, s.Object as StateObject ?? throw Invalid(), Bitmap(f)); break;
                 case FormKind.List or FormKind.Keyed or FormKind.Map:
                     var rows = s.Object as StateCollection ?? throw Invalid();
-                    if (f.Kind == FormKind.List && Count(rows.Items.Count + 1) is int from && from > 0) Splice(f, rows, from - 1, Count(rows.Items.Count - from + 1));
-                    Rows(f, rows, loose.Count);
+                    if (f.Kind == FormKind.List) PlainList(f, rows, whole: false);
+                    else Rows(f, rows, loose.Count);
                     break;
                 default: Whole(f, ref s); break;
             }
@@ -228,7 +229,7 @@ namespace Limpet
             rows.Order.Clear();
             if (f.Kind == FormKind.List)
             {
-                Splice(f, rows, 0, rows.Items.Count);
+                PlainList(f, rows, whole: true);
                 return;
             }
             foreach (Row row in rows.ByKey.Values) Loosen(row);
@@ -238,6 +239,73 @@ namespace Limpet
         /// <summary>Returns the key of a list's row. Rows that are null have a key of their own.</summary>
         static Slot KeyOf(Form f, Row row) =>
             row.Value is { Kind: ValueKind.Object, Object: StateObject o } && f.Key.Slot < o.Slots.Length ? o.Slots[f.Key.Slot] : Shape.Integer(long.MinValue);
+
+        /// <summary>
+        /// Reads a plain list or its delta, which addresses rows by index. If the game wants to know which rows without keys come
+        /// and go, the bytes are first applied to a preview, which shows where each row moves.
+        /// </summary>
+        void PlainList(Form f, StateCollection rows, bool whole)
+        {
+            bool watched = rows.OnAdded != null || rows.OnRemoved != null;
+            bool byContents = watched && f.Key == null && !rows.IsVector;
+            if (whole || !byContents) rows.Preview = null;
+            int[] sources = null;
+            if (byContents)
+            {
+                var before = (at, changes, budget);
+                ByIndex(f, rows.Preview ??= StandIn(f, rows, Array.Empty<int>(), whole), whole);
+                (at, changes, budget) = before;
+                sources = ListMatcher.Match(rows.Items, rows.Preview.Items, rows.Replaces);
+            }
+            if (sources == null) ByIndex(f, rows, whole);
+            else Rearrange(f, rows, sources, whole);
+        }
+
+        void ByIndex(Form f, StateCollection rows, bool whole)
+        {
+            if (whole)
+            {
+                Splice(f, rows, 0, rows.Items.Count);
+                return;
+            }
+            if (Count(rows.Items.Count + 1) is int from && from > 0) Splice(f, rows, from - 1, Count(rows.Items.Count - from + 1));
+            Rows(f, rows, loose.Count);
+        }
+
+        /// <summary>Returns a list without handlers that has the rows which keep their places, and substitutes for the others.</summary>
+        static StateCollection StandIn(Form f, StateCollection rows, int[] sources, bool whole)
+        {
+            var list = new StateList<object>(Shape.Any);
+            for (int i = 0; i < rows.Items.Count; i++)
+            {
+                if (i < sources.Length && sources[i] == i) list.Items.Add(rows.Items[i]);
+                else list.Items.Add(whole ? new Row() : ListMatcher.Copy(f.Of, rows.Items[i]));
+            }
+            return list;
+        }
+
+        /// <summary>Reads a list so that the rows which move or leave keep their values.</summary>
+        void Rearrange(Form f, StateCollection rows, int[] sources, bool whole)
+        {
+            List<Row> was = rows.Items;
+            bool[] differs = rows.Preview.Items.Select((row, i) => i >= was.Count || !ListMatcher.Same(was[i].Value, row.Value)).ToArray();
+            StateCollection next = StandIn(f, rows, sources, whole);
+            ByIndex(f, next, whole);
+            rows.Items = next.Items;
+            for (int i = 0; i < sources.Length; i++)
+            {
+                if (sources[i] < 0 || sources[i] == i) continue;
+                ListMatcher.TakePlace(was[sources[i]].Value, rows.Items[i].Value);
+                rows.Items[i] = was[sources[i]];
+                rows.Items[i].Index = i;
+            }
+            foreach (Row row in was.Except(rows.Items)) Report(rows, rows.OnRemoved, row);
+            foreach (Row row in rows.Items.Except(was)) Report(rows, rows.OnAdded, row);
+            foreach (Row row in rows.Items.Intersect(was).Where(row => differs[row.Index])) Report(rows, rows.OnChanged, row);
+        }
+
+        /// <summary>Reports whether a row of a list has only its key in common with the previous one.</summary>
+        bool TakesKey(StateCollection rows, Row old, Row row) => Diverged && rows.Replaces && ListMatcher.IsAnother(old.Value, row.Value);
 
         /// <summary>Replaces rows of a plain list. A new row reuses the removed one with its key or, without keys, its index.</summary>
         void Splice(Form f, StateCollection rows, int from, int count)
@@ -251,6 +319,7 @@ namespace Limpet
                 int start = at;
                 Row old = byKey == null && come.Count < count ? gone[come.Count] : null, row = old ?? NewRow(f);
                 if (byKey != null && byKey.TryGetValue(KeyOf(f, row).Key, out var same)) same.TryDequeue(out old);
+                if (old != null && TakesKey(rows, old, row)) old = null;
                 if (old == null) reports.Add((rows.OnAdded, row));
                 else if (Reread(f, row = old, start)) reports.Add((rows.OnChanged, row));
                 row.Number = 0;
@@ -329,6 +398,12 @@ namespace Limpet
             int start = at;
             Row fresh = f.Kind == FormKind.Map ? null : NewRow(f);
             if (fresh != null) key = KeyOf(f, fresh);
+            if (fresh != null && rows.ByKey.TryGetValue(key.Key, out Row old) && TakesKey(rows, old, fresh))
+            {
+                old.Number = number; // it is no longer loose
+                rows.ByKey.Remove(key.Key);
+                Report(rows, rows.OnRemoved, old);
+            }
             if (!rows.ByKey.TryGetValue(key.Key, out Row row)) Report(rows, rows.OnAdded, rows.ByKey[key.Key] = row = fresh ?? NewRow(f));
             else if (Reread(f, row, start)) Report(rows, rows.OnChanged, row);
             (row.Key, row.Number) = (key, number);

@@ -39,6 +39,8 @@ namespace Limpet
             set => Set(IndexOf(name) is int i && i >= 0 ? i : throw new KeyNotFoundException($"the state has no field {name}"), Shape.Any, value);
         }
 
+        public override string ToString() => "{" + string.Join(", ", FieldNames.Select(name => $"{name}: {Slots[IndexOf(name)]}")) + "}";
+
         protected T Get<T>(int field, Shape<T> shape) => shape.Read(Slots[field]);
 
         protected void Set<T>(int field, Shape<T> shape, T value)

@@ -3,6 +3,7 @@ extends "reader.gd"
 ## it, which for a number is in steps, and which the game cannot change.
 
 const Form := preload("form.gd")
+const ListMatcher := preload("list_matcher.gd")
 const Mismatches := preload("mismatches.gd")
 const Row := LimpetRows.Row
 
@@ -12,6 +13,7 @@ const _MAX_ROWS := 1 << 20
 const _NEXT_AGAIN := 1 << 2 | AGAIN # the next row has the same changed fields
 
 var mismatched := PackedStringArray() # as of the last whole state
+var diverged := false # the next state does not continue this one, so a key may name another row there
 
 var _root: LimpetStruct
 var _place: Form.Place
@@ -53,6 +55,7 @@ func apply(state: PackedByteArray) -> bool:
 			broken = false
 			_struct(form, _root, _parts[1 - part])
 	failed = failed or broken
+	diverged = false
 	if has_form and not failed:
 		mismatched = Mismatches.find(_place, _parts)
 	return not failed
@@ -68,12 +71,16 @@ func announce() -> void:
 	var events := _events
 	_events = []
 	for event in events:
-		var is_map: bool = event[0]._is_map
+		var rows: LimpetRows = event[0]
+		var is_map := rows._is_map
 		var what: Signal = event[1]
-		var is_new: bool = what == event[0].added
+		var is_new: bool = what == rows.added
+		var is_gone: bool = what == rows.removed
 		for row: Row in event[2]:
 			if is_new:
-				row.announced = true
+				rows._announce(row)
+			elif is_gone:
+				rows._retire(row)
 			what.emit(row.key if is_map else row.index, row.value)
 
 
@@ -81,14 +88,6 @@ func announce() -> void:
 func _report(what: Signal, rows: Array) -> void:
 	_changes += rows.size()
 	_events.append([what.get_object(), what, rows])
-
-
-## Returns what the game sees of a value.
-static func _shown(f: Form, x: Variant) -> Variant:
-	f = f.inner()
-	if x != null and f.kind == Form.NUMBER and f.per != 1:
-		return x / float(f.per)
-	return x.duplicate() if x is PackedByteArray else x
 
 
 ## Reads a value, and reuses the objects of the previous one.
@@ -135,10 +134,9 @@ func _delta(f: Form, x: Variant) -> Variant:
 			return _runs(x)
 		Form.STRUCT:
 			_fields(x, _bitmap(f))
-		Form.LIST, Form.KEYED, Form.MAP:
-			var from := count(x._items.size() + 1) if f.kind == Form.LIST else 0
-			if from > 0:
-				_splice(f, x, from - 1, count(x._items.size() - from + 1))
+		Form.LIST:
+			_plain_list(f, x, false)
+		Form.KEYED, Form.MAP:
 			_rows(f, x, [])
 		_:
 			return _whole(f, x)
@@ -176,7 +174,7 @@ func _struct(f: Form, x: LimpetStruct, other: Form) -> void:
 	x._has.resize(f.place.fields.size())
 	x._form = f
 	for field in f.fields:
-		_put(x, field, _whole(field, _had(x, field)))
+		x._put(field, _whole(field, _had(x, field)))
 	if f.fields.size() == f.place.fields.size():
 		return
 	var kept: Array = (f.fields + other.fields if other else f.fields).map(func(field: Form) -> int: return field.slot)
@@ -194,11 +192,6 @@ static func _had(x: LimpetStruct, field: Form) -> Variant:
 	return x.get(field.place.property) if field.inner().kind >= Form.STRUCT and had is not Object and field.place.initial is Object else had
 
 
-static func _put(x: LimpetStruct, field: Form, value: Variant) -> void:
-	x._has[field.slot] = value
-	x._write(field.place, _shown(field, value))
-
-
 ## Reads which fields of a struct have changed.
 func _bitmap(f: Form) -> Form.Selection:
 	var bitmap := take((f.fields.size() + 7) >> 3)
@@ -208,7 +201,7 @@ func _bitmap(f: Form) -> Form.Selection:
 
 func _fields(x: LimpetStruct, changed: Form.Selection) -> void:
 	for field in changed.fields:
-		_put(x, field, _delta(field, _had(x, field)))
+		x._put(field, _delta(field, _had(x, field)))
 
 
 func _runs(was: PackedByteArray) -> PackedByteArray:
@@ -239,7 +232,7 @@ func _whole_rows(f: Form, rows: LimpetRows) -> void:
 	rows._by_number.clear()
 	rows._order.clear()
 	if f.kind == Form.LIST:
-		_splice(f, rows, 0, rows._items.size())
+		_plain_list(f, rows, true)
 		return
 	var loose := rows._by_key.values()
 	for row: Row in loose:
@@ -250,6 +243,95 @@ func _whole_rows(f: Form, rows: LimpetRows) -> void:
 ## Returns the key of a list's row, or null if the row is null.
 static func _key_in(f: Form, row: Row) -> Variant:
 	return row.has._has[f.key.slot] if row.has is LimpetStruct and f.key.slot < row.has._has.size() else null
+
+
+## Reads a plain list or its delta, which addresses rows by index. If the game wants to know which rows without keys come
+## and go, the bytes are first applied to a preview, which shows where each row moves.
+func _plain_list(f: Form, rows: LimpetRows, whole: bool) -> void:
+	var by_contents := not rows._is_vector and not f.key and rows._is_watched()
+	if whole or not by_contents:
+		rows._preview = null
+	var sources := _look_ahead(f, rows, whole) if by_contents and not failed else PackedInt32Array()
+	if sources:
+		_rearrange(f, rows, sources, whole)
+	else:
+		_by_index(f, rows, whole)
+
+
+func _by_index(f: Form, rows: LimpetRows, whole: bool) -> void:
+	if whole:
+		_splice(f, rows, 0, rows._items.size())
+		return
+	var from := count(rows._items.size() + 1)
+	if from > 0:
+		_splice(f, rows, from - 1, count(rows._items.size() - from + 1))
+	_rows(f, rows, [])
+
+
+## Updates a list's preview without consuming the bytes, and matches the rows.
+func _look_ahead(f: Form, rows: LimpetRows, whole: bool) -> PackedInt32Array:
+	var before := {at = _at, changes = _changes, budget = _budget, events = _events.size()}
+	if not rows._preview:
+		rows._preview = _stand_in(f, rows, [], whole)
+	_by_index(f, rows._preview, whole)
+	if failed:
+		return []
+	_at = before.at
+	_changes = before.changes
+	_budget = before.budget
+	_events.resize(before.events)
+	return ListMatcher.sources_of(rows._items, rows._preview._items, rows._replaces())
+
+
+## Returns a list without connections that has the rows which keep their places, and substitutes for the others.
+static func _stand_in(f: Form, rows: LimpetRows, sources: PackedInt32Array, whole: bool) -> LimpetRows:
+	var list := LimpetRows.new()
+	for i in rows._items.size():
+		if i < sources.size() and sources[i] == i:
+			list._items.append(rows._items[i])
+		else:
+			list._items.append(Row.new() if whole else ListMatcher.copy_row(f.of, rows._items[i]))
+	return list
+
+
+## Reads a list so that the rows which move or leave keep their values.
+func _rearrange(f: Form, rows: LimpetRows, sources: PackedInt32Array, whole: bool) -> void:
+	var was := rows._items
+	var differs: Array[bool] = []
+	for i in sources.size():
+		differs.append(i >= was.size() or not ListMatcher.same(was[i].has, rows._preview._items[i].has))
+	var next := _stand_in(f, rows, sources, whole)
+	var earlier := _events
+	_events = []
+	_by_index(f, next, whole)
+	earlier.append_array(_events.filter(func(event: Array) -> bool: return event[0] != next)) # those within rows
+	_events = earlier
+	if failed:
+		return
+	var gone := {}
+	for row in was:
+		gone[row] = true
+	var added: Array[Row] = []
+	var changed: Array[Row] = []
+	for i in sources.size():
+		if sources[i] >= 0 and sources[i] != i:
+			ListMatcher.take_place(was[sources[i]].has, next._items[i].has)
+			next._items[i] = was[sources[i]]
+		var row := next._items[i]
+		if not gone.erase(row):
+			row.announced = false
+			added.append(row)
+		elif differs[i]:
+			changed.append(row)
+	_arrange(rows, next._items)
+	_report(rows.removed, gone.keys())
+	_report(rows.added, added)
+	_report(rows.changed, changed)
+
+
+## Returns whether a row of a list has only its key in common with the previous one.
+func _takes_key(rows: LimpetRows, old: Row, row: Row) -> bool:
+	return diverged and rows._replaces() and ListMatcher.is_another(old.has, row.has)
 
 
 ## Replaces rows of a plain list. A new row reuses the removed one with its key or, without keys, its index.
@@ -270,6 +352,8 @@ func _splice(f: Form, rows: LimpetRows, from: int, size: int) -> void:
 		var row := old if old else _new_row(f)
 		if f.key:
 			old = by_key.get(_key_in(f, row), []).pop_front()
+		if old and _takes_key(rows, old, row):
+			old = null
 		if not old:
 			reports.append([rows.added, [row]])
 		elif _reread(f, old, offset):
@@ -308,7 +392,7 @@ func _reread(f: Form, row: Row, offset: int) -> bool:
 	if not failed:
 		_at = offset
 	row.has = _whole(f.of, row.has)
-	row.value = _shown(f.of, row.has)
+	row.value = f.of.shown(row.has)
 	return _changes != before
 
 
@@ -383,7 +467,7 @@ func _rows(f: Form, rows: LimpetRows, loose: Array) -> void:
 			break
 		if not changed:
 			row.has = _delta(of, row.has)
-			row.value = _shown(of, row.has)
+			row.value = of.shown(row.has)
 		elif not only_numbers:
 			_fields(row.has, changed)
 		if listens:
@@ -411,13 +495,17 @@ func _renumber(f: Form, rows: LimpetRows, i: int, what: int, loose: Array) -> vo
 
 func _insert(f: Form, rows: LimpetRows, number: int) -> Row:
 	var before := _changes
-	var key: Variant = _shown(f.key, _whole(f.key, null)) if f.kind == Form.MAP else null
+	var key: Variant = f.key.shown(_whole(f.key, null)) if f.kind == Form.MAP else null
 	_changes = before
 	var offset := _at
 	var fresh := _new_row(f) if f.kind == Form.KEYED else null
 	if fresh:
 		key = _key_in(f, fresh)
 	var row: Row = rows._by_key.get(key)
+	if row and fresh and _takes_key(rows, row, fresh):
+		row.number = number # it is no longer loose
+		_report(rows.removed, [row])
+		row = null
 	if not row:
 		row = fresh if fresh else _new_row(f)
 		rows._by_key[key] = row

@@ -90,6 +90,14 @@ func inner() -> Form:
 	return of if kind == OPTIONAL else self
 
 
+## Returns what the game sees of the decoder's copy of a value.
+func shown(x: Variant) -> Variant:
+	var f := inner()
+	if x != null and f.kind == NUMBER and f.per != 1:
+		return x / float(f.per)
+	return x.duplicate() if x is PackedByteArray else x
+
+
 ## Returns the fields that a bitmap selects.
 func select(bitmap: PackedByteArray, reader: Reader) -> Selection:
 	var selection := Selection.new()

@@ -2,10 +2,11 @@ class_name LimpetRows
 extends RefCounted
 ## A map or a list in the shared state. It and its rows keep their identity, also across reconnects.
 ##
-## In a list, a row's key is its index. The signals are emitted after a whole state has been applied.
+## In a list, a row's key is its index, which changes when the row moves: see [method track].
+## The signals are emitted after a whole state has been applied.
 
 signal added(key: Variant, row: Variant)
-## A row, or anything within it, has changed.
+## A row, or anything within it, has changed. In a list without keys: its index has other contents.
 signal changed(key: Variant, row: Variant)
 ## The row keeps its last values.
 signal removed(key: Variant, row: Variant)
@@ -27,6 +28,9 @@ var _by_key := {}
 var _by_number: Array[Row] = []
 var _order: Array[int] = [] # the row numbers of a keyed list
 var _items: Array[Row] = [] # of any list
+var _preview: LimpetRows # of a list without keys: null, or a copy that gets each delta first
+var _trackers: Array[Callable] = []
+var _cleanups: Dictionary[Row, Array] = {}
 
 
 ## Calls [param on_added] with the key and the row for each existing and future row, and [param on_removed] when one is
@@ -38,6 +42,15 @@ func each(on_added: Callable, on_removed: Callable = Callable()) -> void:
 	for row: Row in _all():
 		if row.announced:
 			on_added.call(_key_of(row), row.value)
+
+
+## Calls [param show] with each existing and future row. If it returns a Callable, such as a node's queue_free, that is
+## called when the row is removed. Unlike an index, that stays right when the rows of a list move.
+func track(show: Callable) -> void:
+	_trackers.append(show)
+	for row: Row in _all():
+		if row.announced:
+			_show(show, row)
 
 
 ## Returns a row, or null if there is none.
@@ -71,6 +84,46 @@ func values() -> Array:
 func set_component(index: int, value: float) -> void:
 	assert(_is_vector, "only the room changes this collection")
 	_items[index].value = value
+
+
+func _to_string() -> String:
+	if not _is_map:
+		return str(values())
+	var rows := {}
+	for key: Variant in _by_key:
+		rows[key] = _by_key[key].value
+	return str(rows)
+
+
+func _announce(row: Row) -> void:
+	row.announced = true
+	for show: Callable in _trackers.duplicate():
+		if show.is_valid():
+			_show(show, row)
+		else: # its node was freed
+			_trackers.erase(show)
+
+
+func _show(show: Callable, row: Row) -> void:
+	var cleanup: Variant = show.call(row.value)
+	if cleanup is Callable:
+		_cleanups.get_or_add(row, []).append(cleanup)
+
+
+func _retire(row: Row) -> void:
+	for cleanup: Callable in _cleanups.get(row, []):
+		if cleanup.is_valid():
+			cleanup.call()
+	_cleanups.erase(row)
+
+
+func _is_watched() -> bool:
+	return added.has_connections() or removed.has_connections() or not _trackers.is_empty()
+
+
+## Returns whether a row with another text is reported as a new one, because the game would otherwise miss it.
+func _replaces() -> bool:
+	return not _trackers.is_empty() or (added.has_connections() and not changed.has_connections())
 
 
 func _all() -> Array:

@@ -31,6 +31,20 @@ func _set(property: StringName, value: Variant) -> bool:
 	return true
 
 
+func _to_string() -> String:
+	var fields := {}
+	for declared: Array in _layout().values():
+		fields[str(declared[0])] = get(declared[0])
+	for name: String in extra_fields:
+		fields[name] = extra_fields[name]
+	return str(fields)
+
+
+func _put(field: Form, value: Variant) -> void:
+	_has[field.slot] = value
+	_write(field.place, field.shown(value))
+
+
 func _read(place: Form.Place) -> Variant:
 	return get(place.property) if place.declared else extra_fields.get(place.property)
 
