@@ -144,9 +144,12 @@ func (d *goDriver) do(c object, cl *client.Client, room *client.Room) error {
 	case "join":
 		go func() {
 			var err error
-			if c["filter"] != nil {
+			switch {
+			case c["settings"] != nil:
+				room, err = cl.Create(ctx, kind, text(c["name"]), []byte(text(c["settings"])), data)
+			case c["filter"] != nil:
 				room, err = cl.Find(ctx, kind, filter, data)
-			} else {
+			default:
 				room, err = cl.Join(ctx, modes[c["mode"]], kind, text(c["name"]), data)
 			}
 			o := object{"result": c["id"], "code": codeOf(err)}
@@ -205,6 +208,7 @@ func (d *goDriver) start(c object, previous *client.Client) {
 	cfg := client.Config{URLs: []string{"ws://gateway/"}, Token: []byte(text(c["token"])), MaxInputs: int(number(c["maxInputs"])), OnEvent: d.event}
 	cfg.Version = text(c["version"])
 	cfg.OnUpdate = func(version string) { d.report(object{"event": "update", "version": version}) }
+	cfg.OnThrottled = func(r *client.Room) { d.report(object{"event": "throttled", "room": r}) }
 	if c["guest"] == true {
 		if cfg.Guest = client.NewGuest; previous != nil {
 			cfg.Guest = previous.Guest()

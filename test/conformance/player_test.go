@@ -206,6 +206,9 @@ func (p *player) call(step object) error {
 	if size := number(pop(command, "size")); size > 0 {
 		command["data"] = strings.Repeat("x", int(size))
 	}
+	if size := number(command["settings"]); size > 0 {
+		command["settings"] = strings.Repeat("x", int(size))
+	}
 	if command["do"] = name; name == "start" {
 		p.live, p.pings = false, nil
 	}

@@ -69,6 +69,7 @@ var workloadKinds = []workloadKind{
 	{"rules", newChangedRules},
 	{"formats", newChangedFormats},
 	{"alerts", newPager},
+	{"lobbies", newLobbies},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
@@ -86,4 +87,5 @@ var expectedCounts = []string{
 	"undone edits", "rooms brought back", "bazaars",
 	"confirmed decisions", "shipments across builds",
 	"client versions",
+	"lobbies", "followed rematches", "refused lobbies",
 }

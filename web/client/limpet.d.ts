@@ -29,6 +29,8 @@ export type Responses<K> = KindTypes<K> extends { responses: infer R } ? R : {};
 export type Message<K> = KindTypes<K> extends { messages: infer M } ? M : any;
 /** The data for joining a room of kind K. */
 export type JoinData<K> = KindTypes<K> extends { join: infer J } ? J : Data;
+/** The settings with which a player creates a room of kind K. */
+export type Settings<K> = KindTypes<K> extends { create: infer S } ? S : Data;
 type KindWithoutJoinType = { [K in KindName]: KindTypes<K> extends { join: unknown } ? never : K }[KindName];
 
 export type JoinMode = 'join' | 'create' | 'joinOrCreate' | 'any' | 'spectate';
@@ -140,9 +142,16 @@ export interface SmoothOptions {
   teleport?: string | false;
 }
 
+export interface CreateOptions<D = Data> extends Omit<JoinOptions<D>, 'mode' | 'filter' | 'settings'> {
+  /** The room's name. By default the server chooses one that cannot be guessed. */
+  name?: string;
+}
+
 export interface JoinOptions<D = Data> {
   /** Data for the room's join handler; at most 4 KiB. */
   data?: D;
+  /** Creates the room with these settings, as `Client.create` does. */
+  settings?: Data;
   /**
    * Default: 'joinOrCreate' with a name, and 'any' (matchmaking) without one. 'spectate' watches an existing room without
    * taking a seat; `send` and `request` then fail.
@@ -220,6 +229,8 @@ export interface RoomEvents<M = any> {
   failed: { n: number; code: number; reason: string; text: string };
   /** Inputs from..to will never be applied: the input buffer overflowed and they were dropped. */
   skipped: { from: number; to: number };
+  /** Inputs fall behind, because they exceed the gateway's rate limit. At most every 10 s; logged if it has no listener. */
+  throttled: { limit: string };
   /** Whether inputs become durable. It is false during a store outage. */
   store: { running: boolean };
   /** The member was transferred to another room. Both values have the form KIND/NAME. */
@@ -421,6 +432,12 @@ export interface Client {
   join<K extends KindWithoutJoinType>(kind: K, name?: string, options?: JoinOptions): Promise<Room<K>>;
   join<K extends KindName>(kind: K, name?: string, options?: JoinOptions<JoinData<K>>): Promise<Room<K>>;
   join<K extends string>(kind: string extends K ? K : never, name?: string, options?: JoinOptions): Promise<Room>;
+  /**
+   * Creates a room with settings for its kind's `rooms.OnCreate`, at most 64 KiB, and joins it. If the game refuses, it
+   * rejects with a LimpetError, and no room remains. With `persist`, a join of the room's name resumes the membership.
+   */
+  create<K extends KindName>(kind: K, settings: Settings<K>, options?: CreateOptions<JoinData<K>>): Promise<Room<K>>;
+  create<K extends string>(kind: string extends K ? K : never, settings: Data, options?: CreateOptions): Promise<Room>;
   /** Lists joinable rooms of a kind by name, at most `most` (default 100). */
   rooms(kind: string, options?: ListOptions): Promise<RoomList>;
   /**
