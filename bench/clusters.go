@@ -20,14 +20,20 @@ import (
 
 // startCluster starts a cluster with an empty store, and waits until its nodes know each other. Its hosts serve the
 // given set of kinds of bench/roomd. It runs until stopClusters, or the end of the benchmark.
-func (r *runner) startCluster(ctx context.Context, kinds string, cfg cluster.Config) (c *cluster.Cluster, err error) {
-	if err := system.Build(ctx, r.programs, "limpet"); err != nil {
+func (r *runner) startCluster(ctx context.Context, kinds string, cfg cluster.Config) (*cluster.Cluster, error) {
+	return r.startClusterOf(ctx, "limpet", kinds, cfg)
+}
+
+// startClusterOf is like startCluster, for the system "limpet" or "limpet@COMMIT".
+func (r *runner) startClusterOf(ctx context.Context, name, kinds string, cfg cluster.Config) (c *cluster.Cluster, err error) {
+	if err := system.Build(ctx, r.programs, name); err != nil {
 		return nil, err
 	}
 	if cfg.Dir, err = os.MkdirTemp(r.dir, "cluster-"); err != nil {
 		return nil, err
 	}
-	cfg.Gatewayd, cfg.Roomd = filepath.Join(r.programs, "gatewayd"), filepath.Join(r.programs, "roomd")
+	programs := system.Programs(r.programs, name)
+	cfg.Gatewayd, cfg.Roomd = filepath.Join(programs, "gatewayd"), filepath.Join(programs, "roomd")
 	cfg.Env = append(cfg.Env, "BENCH_KINDS="+kinds)
 	if c, err = cluster.Start(ctx, cfg); err != nil {
 		return nil, err

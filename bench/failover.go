@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ type failoverRun struct {
 	fault, kind           string
 	rooms, large, members int
 	rate                  float64
+	system                string // as for startClusterOf
 
 	cluster *cluster.Cluster
 	fleet   *load.Fleet
@@ -41,20 +43,25 @@ type failoverRun struct {
 const suspendFor = 10 * time.Second
 
 func failoverCommand(r *runner, f *flags) action {
-	m := &failoverRun{runner: r}
+	m := &failoverRun{runner: r, system: "limpet"}
 	m.kind, m.rooms, m.large, m.members, m.rate = "chat", 2000, 10_000, 1, 0.1
 	if f.peek("kill", "") != "" {
 		m.kind, m.rooms, m.large, m.members, m.rate = "ledger", 200, 0, 4, 1
 	}
 	f.choiceVar(&m.fault, "kill", "host", "what to kill; stop suspends a host for 10 s. If given, the defaults are 200 ticking rooms of 4", "host", "gateway", "stop")
-	f.StringVar(&m.kind, "kind", m.kind, "room kind of the end-to-end tests; ledger ticks at 10 Hz, so two cores cannot run 10,000")
+	f.StringVar(&m.kind, "kind", m.kind, "room kind of the end-to-end tests; ledger ticks at 10 Hz, so two cores cannot run 10,000. state sends only in its ticks")
 	f.intVar(&m.rooms, "rooms", m.rooms, 1, "number of rooms")
 	f.intVar(&m.large, "large", m.large, 0, "rooms in a second run after each kill of a host, for the ratio; 0 skips it")
 	f.require("large", "0 with -kill gateway", func() bool { return m.large == 0 || m.fault != "gateway" })
 	f.intVar(&m.members, "members", m.members, 1, "members per room")
 	f.Float64Var(&m.rate, "rate", m.rate, "inputs per second per member")
 	f.StringVar(&r.profiles, "profiles", "", "write the surviving nodes' CPU profiles of the last kill to this directory")
+	release := f.String("release", "", "version or commit to compare with: each round also fails a host of that, and -large is ignored")
+	f.require("release", "empty with -kill gateway", func() bool { return *release == "" || m.fault != "gateway" })
 	return func(ctx context.Context) error {
+		if *release != "" {
+			return m.compare(ctx, *release)
+		}
 		if m.fault == "gateway" {
 			return m.killGateways(ctx)
 		}
@@ -75,6 +82,30 @@ func failoverCommand(r *runner, f *flags) action {
 	}
 }
 
+// compare fails a host of the working tree and one of a release in each round. They take turns to be first.
+func (m *failoverRun) compare(ctx context.Context, release string) error {
+	list, err := os.ReadFile("test/released/releases.txt")
+	if err != nil {
+		return fmt.Errorf("run this in the repository's root: %w", err)
+	}
+	name, commit := findRelease(string(list), release)
+	systems := [2]string{"limpet", "limpet@" + commit}
+	return m.eachRound(func(round int) error {
+		var waits [2][]time.Duration
+		for _, i := range []int{round % 2, 1 - round%2} {
+			m.system = systems[i]
+			if waits[i], err = m.failHost(ctx, m.rooms); err != nil {
+				return fmt.Errorf("%s: %w", m.system, err)
+			}
+		}
+		ours, theirs := waits[0], waits[1]
+		m.of(m.figure(m.rooms)).by(name, percentile(theirs, 99).Seconds())
+		m.add("p50 above "+name+", ms", 1000*(percentile(ours, 50)-percentile(theirs, 50)).Seconds())
+		m.add("p99 above "+name+", ms", 1000*(percentile(ours, 99)-percentile(theirs, 99)).Seconds())
+		return nil
+	})
+}
+
 func (m *failoverRun) figure(rooms int) string {
 	what := map[string]string{"host": "killed", "stop": "suspended"}[m.fault]
 	return fmt.Sprintf("host %s with %d rooms: p99 until members hear from them, s", what, rooms)
@@ -86,7 +117,11 @@ func (m *failoverRun) start(ctx context.Context, rooms int) (err error) {
 	if m.fault != "gateway" { // only to shorten the preparation: reconnecting clients must meet the default limits
 		cfg.Edge = []string{"--accepts", "10000", "--admits", "10000"}
 	}
-	if m.cluster, err = m.startCluster(ctx, "e2e", cfg); err != nil {
+	kinds := "e2e"
+	if m.kind == "state" {
+		kinds = ""
+	}
+	if m.cluster, err = m.startClusterOf(ctx, m.system, kinds, cfg); err != nil {
 		return err
 	}
 	var absent []*cluster.Process
@@ -163,6 +198,9 @@ func (m *failoverRun) failHost(ctx context.Context, rooms int) (waits []time.Dur
 	cpu, errCPU := used()
 	if err := errors.Join(err, errCPU); err != nil {
 		return nil, err
+	}
+	if m.system != "limpet" { // compare reports it
+		return waits, nil
 	}
 	m.add(m.figure(rooms), percentile(waits, 99).Seconds())
 	m.add(fmt.Sprintf("- %d rooms: p50, s", rooms), percentile(waits, 50).Seconds())

@@ -139,6 +139,9 @@ func (r *route) attachedLocked(w peer.Who, facts wire.Attach, departed bool) {
 		}
 		r.dismissLocked(last, wire.CodeReplaced, text, why)
 	}
+	if j != nil && j.why == peer.WhyJoin { // a client that resumes may have inputs that this gateway has not seen
+		s.sent = peer.MarkInput(facts.Applied)
+	}
 	was := s.state
 	r.members[w.Member] = s
 	s.generation, s.incarnation, s.departed = w.Generation, facts.Incarnation, departed

@@ -70,6 +70,7 @@ func (r *route) setStateLocked(s *session, to sessionState) {
 	s.state = to
 	if to == ended {
 		delete(r.retries, s)
+		r.g.routes.ended.add(s)
 	}
 	switch list := r.audienceLocked(s); {
 	case to == live:
@@ -311,9 +312,14 @@ func (r *route) retireIfEmptyLocked() {
 // sendDetachLocked notifies the host that a session is gone. It does so even for a session that awaits a reattach: the
 // host may still have it, and otherwise ignores the message.
 func (r *route) sendDetachLocked(s *session) {
-	if r.host != nil {
-		r.host.link.Send(peer.KindDetach, peer.AppendDetach(nil, s.who()), nil)
+	if r.host == nil {
+		return
 	}
+	encode := peer.AppendDetach
+	if s.displaced() {
+		encode = peer.AppendDisplaced
+	}
+	r.host.link.Send(peer.KindDetach, encode(nil, s.who()), nil)
 }
 
 // leave removes a session whose connection has ended.

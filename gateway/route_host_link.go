@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/cluster/rollcall"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -91,6 +92,8 @@ func (g *Gateway) registerHandlers(m *link.Mesh) {
 		m.OnMessage(kind, handle)
 		m.Only("host", kind)
 	}
+	m.OnCall(rollcall.Kind, g.routes.answerRollCall)
+	m.Only("host", rollcall.Kind)
 	m.BatchUpTo(batchBytes)
 	m.OnBatch(g.hosts.onBatch)
 	m.OnDown(g.onDown)

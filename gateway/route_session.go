@@ -53,6 +53,7 @@ type session struct {
 	route      *route          // static
 	member     wire.MemberID   // static
 	state      sessionState    // guarded by route.mu
+	departed   bool            // see departedEpoch; guarded by route.mu
 	probeRound uint16          // the lagWatch's round of its next ping; guarded like at
 	generation wire.Generation // guarded by route.mu
 	conn       *conn           // static
@@ -61,7 +62,7 @@ type session struct {
 	next        *session         // in conn.sessions; guarded by conn.mu, as is counted
 	counted     bool             // counts towards the connection's room limit; until then its request does
 	invited     bool             // see resumetoken.Token; static
-	departed    bool             // see departedEpoch; guarded by route.mu
+	sent        peer.InputMark   // the client's last input; see noteSent
 	index       int32            // in route.live or route.watching; guarded by route.mu, as are the next two
 	incarnation wire.Incarnation // of the room
 	synced      *clientState     // nil if the room shares no state
@@ -131,7 +132,7 @@ func (s *session) attachLocked(why peer.Why) peer.Attach {
 		Handle: s.route.handle, Member: s.member, Generation: s.generation, Instance: s.conn.instance,
 		Why: why, Incarnation: s.incarnation, At: s.at, Room: s.route.room,
 		User: s.conn.id.User, Data: []byte(s.data), Claims: s.conn.id.Claims, State: s.syncedLocked(),
-		Conn: s.conn.number,
+		Conn: s.conn.number, Sent: s.sent,
 	}
 	if s.departed {
 		a.TokenEpoch = departedEpoch
@@ -144,6 +145,7 @@ func (s *session) send(kind peer.Kind, head, tail []byte) error {
 	r := s.route
 	r.mu.RLock()
 	defer r.mu.RUnlock()
+	s.noteSent(kind, head)
 	if s.state != live || r.host == nil {
 		return errNoHost
 	}

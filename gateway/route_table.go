@@ -20,6 +20,7 @@ type routeTable struct {
 	lookups  chan struct{} // semaphore for the lookups of recoveries
 
 	direct directJoins
+	ended  endedSessions
 
 	mu         sync.RWMutex           // locked after route.mu
 	rooms      map[wire.RoomID]*route // guarded by mu, as is the rest

@@ -32,7 +32,7 @@
 //
 // A handler enables a callback by implementing its interface:
 //
-//   - Lifecycle: [Starter], [Stopper], [Drainer]
+//   - Lifecycle: [Starter], [Stopper], [Drainer], [Recoverer]
 //   - Reconnects: [Dropper], [Syncer]
 //   - State migration: [Upgrader], [Downgrader]; areas of interest: [Looker]
 //   - Outcomes of transfers and tasks: [Transferred], [Tasked]; metrics: [Measured]
@@ -40,7 +40,7 @@
 //
 // A host refuses to start if a handler has a method with the name of a callback but a
 // different signature, or if a kind sets TickRate but has no Tick method. The exceptions
-// are Shared, Eye and those for raw bytes: the room then does not call them.
+// are Shared, Eye, Recovered and those for raw bytes: the room then does not call them.
 package rooms
 
 import "time"
@@ -92,9 +92,31 @@ type Syncer interface {
 // Dropper is implemented by handlers that track disconnects. Dropped is called
 // when a member loses its connection, and Back when it reconnects within
 // [Kind.Grace]. If the grace period expires, Leave is called instead of Back.
+//
+// A crash or restart of a host or gateway is not a disconnect: its players count
+// as connected, and Dropped is called only for those who do not return.
 type Dropper interface {
 	Dropped(r Room, m Member)
 	Back(r Room, m Member)
+}
+
+// Recoverer is implemented by handlers whose clocks stop during an outage, such
+// as a failover, a migration or a restart of the server.
+//
+// For such a handler, [Room.Now] stands still from the start of the outage until
+// the members are back and their resent inputs are handled. It then advances by
+// down, and Recovered is called, before any overdue timer or tick:
+//
+//	func (g *game) Recovered(r rooms.Room, down time.Duration) {
+//		g.TurnEnds = g.TurnEnds.Add(down)
+//		r.SetTimer("turn", g.TurnEnds.Sub(r.Now()))
+//	}
+//
+// After a crash, down counts from the room's last write to the store. To keep that
+// recent, a room with connected members or timers writes once per second, or once
+// per checkpoint interval if that is longer and it has no journal.
+type Recoverer interface {
+	Recovered(r Room, down time.Duration)
 }
 
 // Timed is implemented by handlers that use timers. Timer is called when a

@@ -27,6 +27,14 @@ type Kind struct {
 	TickRate   int        // calls of Ticker.Tick per second: 1 to 128; default 20
 	MaxMembers int        // 1 to 100,000; default 50
 	Durability Durability // default Checkpoint(time.Second)
+	// Seamless hides the last traces of a failover from the handler. Set it in every
+	// new kind. Start then finds the members connected as they were, Back only ever
+	// follows Dropped, and ticks continue as if the outage had taken no time. In a
+	// journaled room, that takes a write for each tick.
+	//
+	// Without it, members are disconnected during Start(Restored), and Back is called
+	// for those who were connected.
+	Seamless bool
 	// StateVersion is the version of the type that State returns. Increase it,
 	// and implement [Upgrader], when this build cannot decode the state of an
 	// older build directly. A build rejects checkpoints with a higher version

@@ -14,7 +14,9 @@ type Room interface {
 	Name() string
 	// Now returns the time of the current event, in UTC. It never decreases, and
 	// it advances steadily across system clock changes, migrations and restores,
-	// so the difference between two results is the elapsed time.
+	// so the difference between two results is the elapsed time. While a room waits
+	// for its members after an outage, Now stops short of the first overdue timer,
+	// so that resent inputs are in time; see also [Recoverer].
 	Now() time.Time
 	// Rand returns the room's random number generator. Its state is saved with
 	// the room.
@@ -42,7 +44,8 @@ type Room interface {
 	// It replaces any timer with the same name.
 	//
 	// Timers are saved with the room. A timer that expired while the room was
-	// down fires when the room starts; use [SetAlarm] to start it. SetTimer panics
+	// down fires when the room has started and its members are back with their
+	// inputs; use [SetAlarm] to start it. SetTimer panics
 	// if the handler does not implement Timed or if more than [MaxTimers] timers
 	// would be set.
 	SetTimer(name string, d time.Duration)
@@ -121,7 +124,8 @@ type Member interface {
 	// same seat, even after a restore.
 	Seat() string
 	// Connected reports whether the member has a connection. It returns false
-	// during the grace period after a disconnect.
+	// during the grace period after a disconnect, but not because a host or
+	// gateway has failed; see [Dropper].
 	Connected() bool
 }
 

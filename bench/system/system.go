@@ -94,7 +94,7 @@ func Build(ctx context.Context, dir string, names ...string) error {
 		return err
 	}
 	for _, name := range names {
-		if err := build(ctx, top, programs(dir, name), name); err != nil {
+		if err := build(ctx, top, Programs(dir, name), name); err != nil {
 			return fmt.Errorf("build %s: %w", name, err)
 		}
 	}
@@ -115,8 +115,8 @@ func Checkout(ctx context.Context, dir, commit string) (string, error) {
 	return source, err
 }
 
-// programs returns the directory of a system's programs.
-func programs(dir, name string) string {
+// Programs returns the directory of a system's programs.
+func Programs(dir, name string) string {
 	if strings.HasPrefix(name, "limpet@") {
 		return filepath.Join(dir, url.PathEscape(name))
 	}
@@ -169,7 +169,7 @@ func Start(ctx context.Context, name string, p Params) (*System, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create directory: %w", err)
 	}
-	p.Dir, p.Binaries = dir, programs(p.Binaries, name)
+	p.Dir, p.Binaries = dir, Programs(p.Binaries, name)
 	s := &System{Name: name}
 	if strings.HasPrefix(name, "limpet") {
 		err = s.startLimpet(ctx, p)

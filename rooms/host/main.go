@@ -227,6 +227,7 @@ func (s *settings) configure(cfg *engine.Config, p *daemon.Wiring, cluster *daem
 	cfg.Node, cfg.Addr, cfg.Mesh = cluster.ID, cluster.Addr, cluster.Mesh
 	cfg.Restarting = func(gateway directory.NodeID) bool { return !detector.Restarting(gateway).IsZero() }
 	cfg.Peers = func() []*directory.Node { return cluster.Members.View().Hosts }
+	cfg.Nodes = func() []*directory.Node { return cluster.Members.View().Nodes }
 	cfg.Program, cfg.OrderMove = s.served, moveOrders(cluster)
 	if cfg.Isolated == nil {
 		cfg.Served = s.served

@@ -168,6 +168,7 @@ func (rt *Room) stop() {
 // load starts the room if it is unloaded.
 func (rt *Room) load() {
 	rt.t.Helper()
+	rt.requireUp()
 	if !rt.unloaded {
 		return
 	}

@@ -171,7 +171,7 @@ func (p *Player) send(b []byte) {
 	p.sent++
 	p.failed = nil
 	p.kept[p.sent] = b
-	if p.conn != nil {
+	if p.conn != nil && !p.rt.down {
 		p.rt.w.observer.sending(p, b)
 		p.transmit(p.sent, b)
 		p.rt.w.observer.sent(p, b)
@@ -190,6 +190,9 @@ func (p *Player) Drop() {
 	p.rt.catchUp()
 	g := p.conn
 	p.conn = nil
+	if p.rt.down {
+		return
+	}
 	p.rt.actor.Detach(p.rt.w.now, g, peer.Who{Handle: g.handle, Member: p.id, Generation: p.gen})
 	p.rt.endEvent()
 }

@@ -42,7 +42,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mistake"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // T is the subset of [testing.TB] that this package uses.
@@ -78,6 +77,8 @@ type Room struct {
 	request      wire.Instance     // that created the room
 	creator      actor.Creator
 	unloaded     bool
+	down         bool                      // within CrashFor
+	crashedAt    time.Time                 // zero once the room is restored
 	unloadAt     time.Time                 // zero unless the room is idle
 	unused       bool                      // a message or a transfer created it, and it has accepted none
 	peers        map[wire.RoomID]*peerRoom // of a lone room
@@ -191,6 +192,7 @@ func (rt *Room) startWith(settings []byte) error {
 		rt.journal.replaying = len(rt.journal.entries) > 0
 		rt.journal.before, rt.journal.differs, rt.journal.atEnd = "the start", "", false
 	}
+	cfg.HidesOutages, cfg.DownSince = !rt.w.exposesCrashes, rt.crashedAt
 	cfg.StateVersion = rt.kind.StateVersion
 	cfg.Kind.Routes = slices.Clone(rt.kind.Routes) // an instance runs one build, even if the test prepares the next
 	room, err := actor.Prepare(cfg, rt.w.now)
@@ -316,61 +318,11 @@ func (rt *Room) save() {
 	rt.actor.Saved(rt.w.now, cut)
 }
 
-// Crash simulates a crash of the room's host, followed by a failover. The
-// result depends on the kind's Durability:
-//
-//   - With Checkpoint, the room is restored from its last checkpoint, or
-//     created again if there is none. Connected players stay connected and
-//     resend the inputs that were not durable. Their unread messages are
-//     discarded, as in a real client after a rewind.
-//   - With Journal, the room continues where it was and players notice nothing.
-//     If the replay diverges, the test fails and names the first event with a
-//     different outcome.
-//   - With None, all memberships end and a new room is created.
-func (rt *Room) Crash() {
-	rt.t.Helper()
-	rt.load()
-	if rt.kind.Durability.Journaled() {
-		rt.noteCrash()
-	}
-	rt.restore()
-}
-
-// restore replaces the running instance with one restored from the saved state.
-func (rt *Room) restore() {
-	rt.t.Helper()
-	if rt.kind.Durability.Interval() == 0 {
-		for _, p := range rt.players {
-			p.end(wire.CodeEnded, "the room has ended")
-		}
-		rt.create()
-		return
-	}
-	rt.w.net.paused++
-	rt.startInstance()
-	for _, p := range rt.players {
-		if p.conn != nil {
-			p.attach(peer.WhyReattach)
-		}
-	}
-	rt.w.net.paused--
-	rt.endEvent()
-}
-
-// Restart simulates a planned migration to another host: it calls Stop, saves a
-// checkpoint, and restores the room from it. No progress is lost.
-func (rt *Room) Restart() {
-	rt.t.Helper()
-	rt.load()
-	rt.stop()
-	rt.Crash()
-}
-
 // endEvent runs after every event, and finishes what it has caused in this room
 // and in others.
 func (rt *Room) endEvent() {
 	rt.t.Helper()
-	if !rt.unloaded {
+	if !rt.unloaded && !rt.down {
 		rt.w.observer.event(rt)
 		rt.flush()
 		rt.watchSize()

@@ -30,7 +30,8 @@ type World struct {
 	byID  map[wire.RoomID]*Room
 	net   network
 
-	observer observer
+	observer       observer
+	exposesCrashes bool // rooms do not wait for their players after a crash; for tests of Fuzz
 
 	lookups sync.Mutex // Kind.Admit may call Lookup from several goroutines
 
@@ -184,6 +185,10 @@ func (w *World) Crash() {
 // pass advances the clock to end, or until enough returns true.
 func (w *World) pass(end time.Time, enough func() bool) bool {
 	w.t.Helper()
+	if w.hasOutage() {
+		w.passOutage(end)
+		return enough()
+	}
 	var due []*Room
 	for stuck := 0; ; stuck++ {
 		next := earlier(w.runBots(), w.net.next())

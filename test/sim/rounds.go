@@ -132,6 +132,9 @@ func (s *simulation) inject(r random, f faultKind) {
 	if f.impact == disrupts {
 		defer s.nodeFaults.begin()()
 	}
+	if !slices.Contains(cleanFaults, f.name) && f.impact > planned {
+		defer s.murkyFaults.begin()()
+	}
 	f.inject(s, r)
 }
 

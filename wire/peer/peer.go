@@ -25,7 +25,7 @@ const (
 	KindInput   Kind = 0x41 // u32 handle | u64 member | u32 generation | u64 n | rest payload
 	KindSkip    Kind = 0x42 // u32 handle | u64 member | u32 generation | u64 from | u64 to
 	KindLeave   Kind = 0x43 // u32 handle | u64 member | u32 generation | u64 n
-	KindDetach  Kind = 0x44 // u32 handle | u64 member | u32 generation: the member disconnected
+	KindDetach  Kind = 0x44 // u32 handle | u64 member | u32 generation [| u8 displaced]: the member disconnected
 	KindRelease Kind = 0x45 // u32 handle
 	KindBehind  Kind = 0x46 // u32 handle | u64 member | u32 generation | u64 state epoch | u64 version: see AppendBehind
 	KindRequest Kind = 0x47 // u32 handle | u64 member | u32 generation | u64 n | u64 answered | rest payload: see AnswersRequests
@@ -71,15 +71,15 @@ const (
 //
 //	u32 handle | u64 member | u32 generation | 16B instance | u8 why | u64 incarnation
 //	| u64 epoch | u64 seq | str8 kind | str8 name | str8 user | bytes16 data
-//	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn [| u8 tentative [| u64 token epoch]]]]]
+//	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn [| u8 tentative [| u64 token epoch [| u16 sent]]]]]]
 //
 // An Attach may be repeated. A host that knows the member reattaches it. A host that does not, because the room was
 // restored to a point before the join, admits the member with Data.
 //
 // At is the last reliable message written to the client. Incarnation is 0 for a new membership; a room with a different
 // incarnation replies wire.CodeEnded. Claims is a JSON object, omitted if the user's token had no claims. State is the
-// last shared state written or queued for the client, omitted if there is none and TokenEpoch is 0. Older gateways
-// omit Conn, Tentative and TokenEpoch, and older hosts ignore them.
+// last shared state written or queued for the client, omitted if there is none and TokenEpoch and Sent are 0. Older gateways
+// omit Conn and the fields after it, and older hosts ignore them.
 type Attach struct {
 	Handle      wire.Handle
 	Member      wire.MemberID
@@ -97,6 +97,7 @@ type Attach struct {
 	Conn        ConnID
 	Tentative   bool       // the room may respond with ConfirmResume
 	TokenEpoch  wire.Epoch // the room's epoch when it issued Generation; if 0, the room takes that of At
+	Sent        InputMark  // the last input that the client has sent on this connection
 }
 
 // ConfirmResume is the text sent with CodeBusy if another client has resumed since a tentative resume's token was
@@ -142,13 +143,14 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
 	// Except for State, an optional field is present if it or a later one is set.
-	hasTentative := f.Tentative || f.TokenEpoch != 0
+	hasTokenEpoch := f.TokenEpoch != 0 || f.Sent.Known()
+	hasTentative := f.Tentative || hasTokenEpoch
 	hasConn := f.Conn != 0 || hasTentative
 	if len(f.Claims) == 0 && f.State == (wire.StatePosition{}) && !hasConn {
 		return b
 	}
 	b = f.State.Append(wire.AppendBytes16(b, f.Claims))
-	if f.State == (wire.StatePosition{}) && f.TokenEpoch != 0 { // a reader would take the next 16 bytes for it
+	if f.State == (wire.StatePosition{}) && hasTokenEpoch { // a reader would take the next 16 bytes for it
 		b = append(b, make([]byte, 16)...)
 	}
 	if hasConn {
@@ -159,8 +161,11 @@ func (f Attach) Append(b []byte) []byte {
 	} else if hasTentative {
 		b = append(b, 0)
 	}
-	if f.TokenEpoch != 0 {
+	if hasTokenEpoch {
 		b = be.AppendUint64(b, uint64(f.TokenEpoch))
+	}
+	if f.Sent.Known() {
+		b = be.AppendUint16(b, uint16(f.Sent))
 	}
 	return b
 }
@@ -196,6 +201,9 @@ func DecodeAttach(p []byte) (Attach, error) {
 		f.Tentative = r.Err() == nil && r.Len() > 0 && r.U8("tentative") == 1
 		if r.Err() == nil && r.Len() > 0 {
 			f.TokenEpoch = wire.Epoch(r.U64("token epoch"))
+		}
+		if r.Err() == nil && r.Len() > 0 {
+			f.Sent = InputMark(r.U16("sent"))
 		}
 	}
 	return f, named(&r, "attach")

@@ -34,7 +34,7 @@ func (r *Room) ack(m *member) {
 // acksFollowTicks reports whether acks are sent together with tick output. That
 // saves socket writes, which are most of an ack's cost.
 func (r *Room) acksFollowTicks() bool {
-	return r.game.ticker != nil && r.runs() && r.ticks.every <= ackEvery
+	return r.ticksRun() && r.ticks.every <= ackEvery
 }
 
 // next returns when the next flush is due.

@@ -29,6 +29,7 @@ func (r *Room) Attach(now time.Time, p Port, a peer.Attach) {
 
 // attach implements Attach. v is nil unless the attach has waited for Kind.Admit.
 func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
+	defer r.noteAttach(p, &a, v != nil || r.cfg.Kind.Admit == nil)
 	if peer.IsSpectator(a.Member) {
 		spectatorPart{r}.attach(p, a, v)
 		return
@@ -323,6 +324,9 @@ func (r *Room) connect(p Port, m *member, greet func(follows bool), resync bool)
 	r.share.Invalidate()
 	greet(follows)
 	if wasAway {
+		r.presenceChanged()
+	}
+	if r.takeOwedBack(m) || wasAway {
 		r.onBack(m)
 	}
 	if resync && r.failure == nil {

@@ -53,5 +53,8 @@ func Uncalled(k rooms.Kind) (methods []string) {
 	if _, has := t.MethodByName("Request"); has && !is[rooms.Requested](g.handler) {
 		methods = append(methods, "Request(rooms.Room, rooms.Member, []byte) ([]byte, error)")
 	}
+	if _, has := t.MethodByName("Recovered"); has && !is[rooms.Recoverer](g.handler) {
+		methods = append(methods, "Recovered(rooms.Room, time.Duration)")
+	}
 	return methods
 }

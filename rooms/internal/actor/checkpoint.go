@@ -83,6 +83,8 @@ type saved struct {
 	Remains  *remains      `cbor:"110,keyasint,omitempty"`
 	TaskKeys task.Keys     `cbor:"93,keyasint,omitempty"`
 
+	Presence savedPresence `cbor:"120,keyasint,omitzero"`
+
 	transfer.Saved
 
 	// Journaled kinds only.
@@ -160,6 +162,7 @@ func (r *Room) fill(s *saved) {
 	if r.cfg.Kind.Durability.Journaled() {
 		r.saveLive(s)
 	}
+	r.savePresence(s)
 }
 
 // savedLog returns the last n messages of the resume log.
@@ -224,6 +227,7 @@ func (r *Room) restore(body []byte) error {
 	if s.Seating != (savedSeating{}) {
 		r.ownSeating().savedSeating = s.Seating
 	}
+	r.restorePresence(s)
 	err = r.restoreLive(s)
 	r.eachPart(allParts, func(p part) {
 		if err == nil {

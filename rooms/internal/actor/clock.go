@@ -58,7 +58,7 @@ func (r *Room) Slept(now time.Time, d time.Duration, is time.Time) {
 		a.since = a.since.Add(d)
 	}
 	if !r.followUntil.IsZero() {
-		r.followUntil = r.followUntil.Add(d)
+		r.followUntil += instant(d)
 	}
 }
 
@@ -80,6 +80,7 @@ func (r *Room) continueClock(packed time.Time) {
 		way = min(way, r.from.MaxTransit)
 	}
 	at := packed.Add(way)
+	r.from.DownSince = packed
 	r.setClock(r.hostTime(r.from.Time), at)
 	if !r.live { // otherwise the next journal entry advances it
 		r.now = at

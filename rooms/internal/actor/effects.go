@@ -134,7 +134,7 @@ func (p effectPart) record(e *effect.Effect) {
 	case s.build == "", !r.commit.Journaling(), r.commit.Stopping(), r.inCall(callDrain), r.ending.on && e.Kind == effect.Offer:
 	default:
 		s.Add(e)
-		if e.Kind != effect.Timer {
+		if e.Kind != effect.Timer || r.cfg.HidesOutages { // see runReserved
 			r.awaitResult()
 		}
 	}

@@ -99,7 +99,7 @@ func (r *Room) holder(now time.Time, p Port, w peer.Who) *member {
 		return nil
 	}
 	m := r.members[w.Member]
-	if m == nil || m.port == nil || m.port.Port != p || m.gen != w.Generation {
+	if !m.heldBy(p, w) {
 		return nil
 	}
 	m.proved = m.gen

@@ -110,6 +110,9 @@ func (r *Room) show(e Entry) {
 // counter.
 func (r *Room) recordInput(m *member, e Entry) {
 	e.Member = m.id
+	if w := r.waiting(); w != nil {
+		w.Applied(r.wall, m.id, e.Input)
+	}
 	if r.lag != nil && e.Kind == EntryInput {
 		e.Age = r.acceptView(m)
 	}
@@ -244,15 +247,22 @@ func (r *Room) tickRecorded() {
 		r.reserve()
 		r.runTick()
 	}
-	if r.runs() {
+	if r.runs() && r.reservesAhead() {
 		r.reserve()
 	}
 }
 
+// reservesAhead reports whether ticks are reserved before they are due. A recovery
+// runs those before members can resend their inputs.
+func (r *Room) reservesAhead() bool { return !r.cfg.HidesOutages || !r.stopsTicks() }
+
 // reserve reserves ticks ahead of time, so that their output does not wait for
 // the store.
 func (r *Room) reserve() {
-	ahead := uint64(max(1, r.cfg.Kind.TickRate/4))
+	ahead := uint64(1)
+	if r.reservesAhead() {
+		ahead = uint64(max(1, r.cfg.Kind.TickRate/4))
+	}
 	if r.ticks.run+ahead/2 >= r.journal.reserved {
 		r.journal.reserved = r.ticks.run + ahead
 		entry := r.note(Entry{Kind: EntryReserve, Count: r.journal.reserved}) // output depends on it once its ticks run

@@ -33,7 +33,7 @@ const (
 	EntryPass    EntryKind = 10 // u64 n: n ticks were skipped
 	EntryClock   EntryKind = 11 // timers and grace periods expire, in a room without ticks
 	EntryDurable EntryKind = 12 // u64 n: the first n pending functions of Durable ran
-	EntryMoved   EntryKind = 13 // u64 epoch: a new instance after a live migration; members stay connected
+	EntryMoved   EntryKind = 13 // u64 epoch: a new instance after a live migration or a failover; members stay connected
 	EntryKick    EntryKind = 14 // u64 member | rest reason: by an operator
 	EntryClose   EntryKind = 15 // rest reason: by an operator
 	EntryCommand EntryKind = 16 // u8 what | 16B id | rest data: by a backend
@@ -57,6 +57,8 @@ const (
 	EntryRetry   EntryKind = 51 // u64 ID of a failed call; the flag is set if it is discarded, and the ID may then be 0 for all
 	EntryCopied  EntryKind = 52 // u64 incarnation: the preceding entries are an original of that incarnation
 	EntryResult  EntryKind = 53 // a piece of the result of all preceding entries, or nothing; the flag is set if more follow
+	EntryHold    EntryKind = 56 // u8 phase | u64 since | u64 limit: the room's hold has changed; the flag is set if ticks omit the pause
+	EntryPulse   EntryKind = 57 // the room was running
 
 	// EntryTick is never stored. A trace receives it for each tick.
 	EntryTick EntryKind = 0
@@ -72,6 +74,8 @@ var entryNames = [...]string{
 	EntryRetry:    "retry of a failed call",
 	EntryCopied:   "end of an original",
 	EntryResult:   "result",
+	EntryHold:     "wait for members",
+	EntryPulse:    "pulse",
 }
 
 // String returns the kind's name.

@@ -2,7 +2,6 @@ package actor
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/recent"
@@ -84,6 +83,9 @@ func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
 
 // expire removes the members whose grace period has expired.
 func (r *Room) expire() {
+	if r.holdsTimers() {
+		return
+	}
 	for r.runs() && r.away.first != nil && !r.away.next(r.cfg.Kind.Grace).After(r.now) {
 		m := r.away.first.member
 		if r.transfers.in.Awaits(r.now, m.id) || m.InTransit() {
@@ -103,7 +105,7 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 		return
 	}
 	m := r.members[w.Member]
-	if m != nil && m.port != nil && m.port.Port == p && m.gen == w.Generation {
+	if m.heldBy(p, w) {
 		r.record(Entry{Kind: EntryDrop, Members: []wire.MemberID{m.id}})
 		r.drop(m)
 		return
@@ -112,32 +114,12 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 	r.eachPart(usedParts, func(x part) { x.disconnect(p, new(w)) })
 }
 
-// PortDown tells the room that a port was released or its link failed. The
-// port's members are disconnected.
+// PortDown tells the room that a port was released. Its members are disconnected.
 func (r *Room) PortDown(now time.Time, p Port) {
 	if r.beginEvent(now) {
 		r.eachPart(usedParts, func(x part) { x.disconnect(p, nil) })
 		r.losePort(p)
 	}
-}
-
-// PortAway tells the room that the port's gateway is restarting in place. Its
-// members stay connected for up to followTimeout, as after a migration.
-func (r *Room) PortAway(now time.Time, p Port) {
-	if !r.beginEvent(now) {
-		return
-	}
-	r.eachPart(usedParts, func(x part) { x.disconnect(p, nil) })
-	q := r.out.port(p)
-	if q == nil {
-		return
-	}
-	r.closePort(q)
-	for _, m := range slices.Clone(q.members) {
-		r.unbind(m)
-		r.bind(m, discardPort{})
-	}
-	r.awaitFollowers()
 }
 
 // losePort disconnects the members of p.
@@ -166,6 +148,8 @@ func (r *Room) drop(m *member) {
 
 func (r *Room) setAway(m *member) {
 	r.away.add(m, r.now)
+	r.stopAwaiting(m)
+	r.presenceChanged()
 	r.memberChanges++
 	r.share.Invalidate()
 }

@@ -88,6 +88,7 @@ func (r *Room) removeMember(m *member) {
 	r.away.remove(m)
 	m.detach()
 	r.unbind(m)
+	r.stopAwaiting(m)
 	r.forgetPoison(m.id)
 	r.eachPart(usedParts, func(p part) { p.forget(m.id) })
 	if !r.transfers.out.Has(m.id) { // a transferred member may reconnect to fetch its responses

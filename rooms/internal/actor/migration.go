@@ -202,6 +202,10 @@ func (r *Room) continueMoved(now time.Time) error {
 	if err := r.startReplayed(); err != nil {
 		return err
 	}
+	if r.startsPaused(true) {
+		r.continuePaused()
+		return r.failure
+	}
 	r.record(Entry{Kind: EntryMoved, Epoch: r.cfg.Epoch})
 	r.succeedEpoch(r.cfg.Epoch)
 	r.awaitFollowers()
@@ -212,22 +216,26 @@ func (r *Room) continueMoved(now time.Time) error {
 // they are bound to a discardPort and count as connected.
 func (r *Room) awaitFollowers() {
 	if r.out.port(discardPort{}) != nil {
-		r.followUntil = r.wall.Add(followTimeout)
+		r.followUntil = instantOf(r.wall.Add(followTimeout))
 	}
 }
 
 // hasNotFollowed reports whether a member has yet to follow a migration.
 func (r *Room) hasNotFollowed(m *member) bool {
-	return !r.followUntil.IsZero() && m.port != nil && m.port.Port == Port(discardPort{})
+	return !r.followUntil.IsZero() && m.isFollower()
 }
 
 // dropUnfollowed disconnects the members that have not followed a migration in
 // time.
 func (r *Room) dropUnfollowed() {
-	if r.followUntil.IsZero() || r.followUntil.After(r.wall) {
-		return
+	if !r.followUntil.IsZero() && !r.Waits() && r.followUntil <= instantOf(r.wall) {
+		r.endFollowing()
 	}
-	r.followUntil, r.unseen = time.Time{}, nil
+}
+
+// endFollowing disconnects the remaining followers.
+func (r *Room) endFollowing() {
+	r.followUntil, r.unseen = 0, nil
 	if r.runs() {
 		r.losePort(discardPort{})
 	}

@@ -67,6 +67,9 @@ func instantOf(t time.Time) instant {
 	return instant(max(1, t.UnixNano()))
 }
 
+// IsZero reports whether i is the zero time.
+func (i instant) IsZero() bool { return i == 0 }
+
 func (i instant) time() time.Time {
 	if i == 0 {
 		return time.Time{}

@@ -91,4 +91,7 @@ type partRoom struct{ *Room }
 // Wall returns the time on the room's clock. Now may be behind it.
 func (r partRoom) Wall() time.Time { return r.wall }
 
+// Now is like Room.Now, but does not stand still.
+func (r partRoom) Now() time.Time { return r.now.UTC() }
+
 func (r partRoom) Closed() bool { return r.ending.on }

@@ -37,11 +37,12 @@ const (
 	callTransferDone
 	callRetry // of a failed call
 	callReply // only in a delivery; see replyInput
+	callRecovered
 )
 
 var callNames = [...]string{
 	"", "Leave", "Dropped", "Back", "Sync", "Timer", "a function given to Durable", "Drain", "Stop", "Measure", "Done",
-	"TransferDone", "the retry of a failed call", "Reply",
+	"TransferDone", "the retry of a failed call", "Reply", "Recovered",
 }
 
 // callInput is the N of a Poison that identifies a call. Builds that predate

@@ -84,6 +84,14 @@ func (r *Room) closePort(q *port) {
 	r.held = kept
 }
 
+// heldBy reports whether the connection w of port p holds m, which may be nil.
+func (m *member) heldBy(p Port, w peer.Who) bool {
+	if m == nil || m.port == nil {
+		return false
+	}
+	return m.port.Port == p && m.gen == w.Generation
+}
+
 // who returns the address of m's connection.
 func (m *member) who() peer.Who {
 	return peer.Who{Handle: m.port.Handle, Member: m.id, Generation: m.gen}

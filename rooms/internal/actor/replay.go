@@ -15,7 +15,7 @@ import (
 )
 
 // discardPort drops all output. Members are bound to it during a replay, whose
-// output has already been sent, and until they follow a migration.
+// output has already been sent, and until they are back after an outage.
 type discardPort struct{}
 
 func (discardPort) Send(peer.Kind, []byte, []byte)      {}
@@ -96,7 +96,12 @@ func (r *Room) replayEntry(e *Entry) error {
 		r.changeOwner(e.Epoch)
 	case EntryMoved:
 		r.succeedEpoch(e.Epoch)
-	case EntryAlarm: // only a marker
+		if r.outage != nil { // an EntryHold follows, unless the instance was of a build without them
+			r.outage.hold = hold{}
+		}
+	case EntryHold:
+		return r.replayHold(e)
+	case EntryAlarm, EntryPulse: // only markers
 	case EntryReserve:
 		r.journal.reserved = e.Count
 	case EntryPass:
@@ -189,13 +194,19 @@ func (r *Room) replayStart(e *Entry) error {
 	}
 	r.succeedEpoch(e.Epoch)
 	r.ticks.open(r)
-	r.start(e.Age)
+	if e.Flag && e.Seed == pausedStart {
+		r.startPaused(e.Age)
+	} else {
+		r.outage = nil
+		r.start(e.Age)
+	}
 	return r.failure
 }
 
 // changeOwner starts the epoch of a new instance, and disconnects all members.
 func (r *Room) changeOwner(epoch wire.Epoch) {
 	r.succeedEpoch(epoch)
+	r.outage = nil
 	var ids []wire.MemberID
 	for _, m := range r.order {
 		if !m.gone && m.port != nil {
@@ -219,8 +230,15 @@ func (r *Room) dropMembers(ids []wire.MemberID) {
 // setAllAway disconnects all of ms, and then calls Dropped for each.
 func (r *Room) setAllAway(ms []*member) {
 	for _, m := range ms {
-		r.unbind(m)
-		r.setAway(m)
+		if r.takeOwedBack(m) && r.runs() {
+			r.onBack(m)
+		}
+	}
+	for _, m := range ms {
+		if !m.gone {
+			r.unbind(m)
+			r.setAway(m)
+		}
 	}
 	for _, m := range ms {
 		if r.runs() {
@@ -272,13 +290,17 @@ func (r *Room) finishReplay(now time.Time) {
 	if r.effects.diverged != "" {
 		r.commit.Unjournaled()
 	}
-	r.record(Entry{Kind: EntryEpoch, Epoch: r.cfg.Epoch})
-	r.changeOwner(r.cfg.Epoch)
+	if r.startsPaused(true) {
+		r.continuePaused()
+	} else {
+		r.record(Entry{Kind: EntryEpoch, Epoch: r.cfg.Epoch})
+		r.changeOwner(r.cfg.Epoch)
+	}
 	for i := range r.barriers {
 		r.barriers[i].after = commit.Promise{} // their events are in the stored journal
 	}
 	r.transfers.out.Replayed()
-	if q := r.out.port(discardPort{}); q != nil {
+	if q := r.out.port(discardPort{}); q != nil && len(q.members) == 0 {
 		r.closePort(q)
 	}
 	r.acks.counted = r.seq

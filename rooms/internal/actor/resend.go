@@ -2,7 +2,6 @@ package actor
 
 import (
 	"slices"
-	"time"
 
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -122,7 +121,7 @@ func (r *Room) sendUnseen(all []resumingMember) {
 		})
 	}
 	if q := r.out.port(discardPort{}); q == nil || len(q.members) == 0 {
-		r.unseen, r.followUntil = nil, time.Time{}
+		r.unseen, r.followUntil = nil, 0
 		if q != nil {
 			r.closePort(q)
 		}

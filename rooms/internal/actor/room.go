@@ -67,7 +67,15 @@ type Config struct {
 	PerUser func(kind string) bool
 	Builds  compat.Checker // nil if no other build exchanges messages with this one
 
+	// HidesOutages makes the room wait for the members that a fault has cut off. The host must serve TakeRollCall.
+	HidesOutages bool
+	// DownSince is the room time at which the previous instance stopped. A host that cannot know that sets Pulses instead,
+	// which makes the room store its time regularly if its handler needs that.
+	DownSince time.Time
+	Pulses    bool
+
 	recovery
+	presence savedPresence // of Saved
 }
 
 // settings is the part of Config that a running room needs.
@@ -85,6 +93,8 @@ type settings struct {
 // hostHooks holds the parts of Config that are rarely used.
 type hostHooks struct {
 	StateVersion uint32
+	HidesOutages bool
+	Pulses       bool // and the room needs them
 	Build        string
 
 	Writes  func() uint32
@@ -142,9 +152,11 @@ type Room struct {
 	receipts    *receipts      // nil if there are none
 	responses   *responseCache // nil before the first request
 	transfers   *transfers
-	admissions  *admissions // nil until needed
-	followUntil time.Time   // deadline for members to follow a migration; zero if none has to
-	unseen      *unseen     // nil if empty
+	admissions  *admissions  // nil until needed
+	followUntil instant      // deadline for the followers, unless a wait sets it; zero if there are none
+	outage      *outageState // nil unless the room holds something back
+	pulsedAt    instant
+	unseen      *unseen // nil if empty
 
 	// What the handler controls, besides its state.
 	source   *rand.PCG
@@ -255,6 +267,9 @@ func (r *Room) prepare(cfg *Config, now time.Time) error {
 	if err := r.load(); err != nil {
 		return err
 	}
+	r.cfg.HidesOutages = cfg.HidesOutages
+	savesOnlyChanges := r.commit.Checkpointed() && r.game.ticker == nil
+	r.cfg.Pulses = cfg.Pulses && r.recovers() && savesOnlyChanges
 	r.commit.Restored()
 	return r.resumeRecording()
 }
@@ -266,6 +281,9 @@ func (r *Room) Begin(epoch wire.Epoch, now time.Time) error {
 	r.cfg.Epoch, r.out.Epoch = epoch, epoch
 	if err := r.activate(now); err != nil {
 		return fmt.Errorf("start room %s: %w", r.cfg.Room, err)
+	}
+	if !r.Waits() { // nothing would end a stored hold
+		r.outage = nil
 	}
 	r.from = nil
 	return nil
@@ -296,6 +314,10 @@ func (r *Room) activate(now time.Time) error {
 	if r.from.Saved == nil {
 		e.Labels = r.labels
 	}
+	paused := r.startsPaused(false)
+	if paused {
+		e.Seed = pausedStart
+	}
 	r.record(e)
 	if r.from.MigrationState == nil { // a migration does not restart grace periods
 		for a := r.away.first; a != nil; a = a.next {
@@ -305,6 +327,12 @@ func (r *Room) activate(now time.Time) error {
 	r.succeedEpoch(r.cfg.Epoch)
 	r.ticks.open(r)
 	r.awaitFollowers()
+	if paused {
+		r.startPaused(r.from.Age)
+		r.beginWait()
+		return r.failure
+	}
+	r.outage = nil
 	r.start(r.from.Age)
 	if r.failure == nil && r.from.Saved == nil && r.from.Creator.Member != 0 {
 		return r.create(r.from.Creator, r.from.Settings)
@@ -424,7 +452,13 @@ func (r *Room) Next() time.Time {
 	if r.ending.on {
 		return r.hostTime(next)
 	}
-	next = deadline.Earlier(deadline.Earlier(next, r.followUntil), r.ticks.next(r))
+	if w := r.waiting(); w != nil {
+		if r.game.ticker != nil && !r.holdsTicks() {
+			next = deadline.Earlier(next, r.ticks.due)
+		}
+		return r.hostTime(deadline.Earlier(next, w.Next()))
+	}
+	next = deadline.Earlier(deadline.Earlier(next, r.followUntil.time()), deadline.Earlier(r.ticks.next(r), r.nextPulse()))
 	if !r.commit.Journaling() || r.game.ticker == nil { // otherwise grace periods expire during ticks
 		next = deadline.Earlier(next, r.away.next(r.cfg.Kind.Grace))
 	}
@@ -450,6 +484,9 @@ func (r *Room) Stop(now time.Time) {
 	} else {
 		r.StopClosed(now)
 	}
+	if r.marksStop() {
+		r.commit.Changed()
+	}
 	r.stopped = true
 }
 
@@ -469,9 +506,6 @@ func (r *Room) Kind() string { return r.cfg.Room.Kind() }
 
 // Name returns the second part of the room's ID.
 func (r *Room) Name() string { return r.cfg.Room.Name() }
-
-// Now returns the time of the event being handled, in UTC.
-func (r *Room) Now() time.Time { return r.now.UTC() }
 
 // Rand returns the room's random source.
 func (r *Room) Rand() *rand.Rand { return r.rng }

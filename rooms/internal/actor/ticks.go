@@ -56,8 +56,11 @@ const maxPacedTick = 50 * time.Millisecond
 // Paced reports whether the tick rate is high enough for inputs to wait for the
 // next tick.
 func (r *Room) Paced() bool {
-	return r.game.ticker != nil && r.failure == nil && r.runs() && r.ticks.every <= maxPacedTick
+	return r.ticksRun() && r.ticks.every <= maxPacedTick
 }
+
+// ticksRun reports whether the room has ticks, and is running them.
+func (r *Room) ticksRun() bool { return r.game.ticker != nil && r.runs() && !r.holdsTicks() }
 
 // Ticks reports whether the handler has ticks.
 func (r *Room) Ticks() bool { return r.game.ticker != nil }
@@ -84,8 +87,13 @@ func (r *Room) Tick(now time.Time) {
 	if !r.beginEvent(now) {
 		return
 	}
+	r.advanceWait()
 	r.dropUnfollowed()
 	r.eachPart(usedParts, part.tick)
+	if r.holdsTicks() {
+		return
+	}
+	r.pulse()
 	if r.commit.Journaling() {
 		r.tickRecorded()
 		return

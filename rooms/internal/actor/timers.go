@@ -76,6 +76,9 @@ func (r *Room) stopTimer(name string) {
 // runTimers runs the timers that are due, but not those set in the meantime.
 // Otherwise a timer that resets itself with no delay would block the room.
 func (r *Room) runTimers() {
+	if r.holdsTimers() {
+		return
+	}
 	now := r.now.UnixNano()
 	n := 0
 	for n < len(r.timers) && r.timers[n].Due <= now {

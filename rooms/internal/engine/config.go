@@ -71,6 +71,9 @@ type Config struct {
 	Released func(wire.RoomID, wire.Epoch)
 	// Peers returns the cluster's hosts. If it is nil, rooms are never rebalanced.
 	Peers func() []*directory.Node
+	// Nodes returns the cluster's nodes. If it is nil, rooms cannot ask the gateways for their members, and do not wait for
+	// them after an outage.
+	Nodes func() []*directory.Node
 	// Rebalance starts rebalancing automatically when the host's load stays well above the mean.
 	Rebalance bool
 	// Restarting reports whether a gateway is in a handover, and so keeps its players. It may be nil.

@@ -234,7 +234,7 @@ func (h *Host) Run(ctx context.Context) error {
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
-		h.Supervisor.sweepTroubles,
+		h.Supervisor.sweepTroubles, h.gateways.rollCalls.Run,
 		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.run, h.builds.Run)
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.table.open(roomsCtx)

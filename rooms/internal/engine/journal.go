@@ -109,6 +109,7 @@ func (r *room) checkJournalLag(now time.Time) {
 		r.log().Debug().Bool("frozen", frozen).Msg(text)
 	}
 	r.noteJournalLag(since, now)
+	r.noteSuspension(now, frozen && !since.IsZero() && now.Sub(since) >= freezeAfter)
 }
 
 // degrade makes the room continue with checkpoints only.

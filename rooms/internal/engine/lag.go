@@ -19,12 +19,16 @@ type lagWatch struct {
 	lease  *lease.Lease
 	base   time.Time // origin of the times in a roomLag
 	stalls *history.Stalls
+
+	standstills standstills
 }
 
 // roomLag is a room's part of the lagWatch.
 type roomLag struct {
 	began, ended time.Duration              // its last step; owned by the loop
 	frozenBy     atomic.Pointer[batch.Tail] // the journal for which the room is paused, or nil
+	standstill   *standstill                // the last that the room has seen; owned by the loop
+	suspended    bool                       // the actor knows that the room is paused for its journal; owned by the loop
 
 	// lostGateway holds why members lost their gateway, until the history has them; owned by the loop.
 	lostGateway map[wire.MemberID]string
@@ -61,6 +65,7 @@ func (w *lagWatch) delayed(r *room, cause history.Cause, from, to time.Time, why
 
 // check is called by the watchdog. It records the delays that keep rooms from recording any.
 func (w *lagWatch) check(now time.Time, next time.Duration, rooms []*room) {
+	w.standstills.beat(now, next, rooms)
 	due := w.stalls.Beat(now, next)
 	pause, _ := w.stalls.Ends(now)
 	lapsed, valid := w.lease.LastLapse()

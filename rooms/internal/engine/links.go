@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/cluster/rollcall"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
@@ -23,6 +24,7 @@ type gatewayLinks struct {
 	table     *roomTable
 	redirects *redirects
 	admitter  *admitter
+	rollCalls *rollcall.Caller
 
 	mu    sync.RWMutex
 	links map[conn]*gatewayLink // guarded by mu
@@ -30,7 +32,7 @@ type gatewayLinks struct {
 }
 
 func newGatewayLinks(cfg *Config, m *metrics, table *roomTable) *gatewayLinks {
-	return &gatewayLinks{cfg: cfg, log: cfg.Log, metrics: m, table: table, redirects: newRedirects(),
+	return &gatewayLinks{cfg: cfg, log: cfg.Log, metrics: m, table: table, redirects: newRedirects(), rollCalls: newRollCaller(cfg),
 		links: map[conn]*gatewayLink{}, held: map[string]*heldLink{}}
 }
 
@@ -158,7 +160,7 @@ func (g *gatewayLink) receive(kind peer.Kind, body []byte) error {
 		ev.kind = evLeave
 		ev.who, ev.n, err = peer.DecodeLeave(body)
 	case peer.KindDetach:
-		ev.kind = evDetach
+		ev.kind, ev.displaced = evDetach, peer.IsDisplaced(body)
 		ev.who, err = peer.DecodeDetach(body)
 	case peer.KindBehind: // the client's position is irrelevant: it gets the full state
 		ev.kind = evBehind

@@ -93,6 +93,7 @@ func (r *room) step(ctx context.Context) error {
 		return r.stepContested(now)
 	}
 	defer r.noteStep(now)
+	r.noteStandstill(now)
 	if err := r.runDeferredTicks(now); err != nil {
 		return err
 	}
@@ -239,7 +240,11 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 	case evLeave:
 		r.actor.Leave(now, ev.port, ev.who, ev.n)
 	case evDetach:
-		r.actor.Detach(now, ev.port, ev.who)
+		if ev.displaced {
+			r.actor.Displaced(now, ev.port, ev.who)
+		} else {
+			r.actor.Detach(now, ev.port, ev.who)
+		}
 		fault.Point("detach.done")
 	case evEcho:
 		r.actor.Echo(now, ev.port, ev.who, uint32(ev.n))
@@ -249,7 +254,13 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 		ev.port.down = true
 		delete(r.ports, ev.port)
 		r.noteLostPort(ev.port)
-		r.actor.PortDown(now, ev.port)
+		if ev.port.lost {
+			r.actor.PortLost(now, ev.port)
+		} else {
+			r.actor.PortDown(now, ev.port)
+		}
+	case evRollCall:
+		r.actor.RollCalled(*ev.reports)
 	case evPortAway:
 		ev.port.down = true
 		delete(r.ports, ev.port)

@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"github.com/limpet-games/limpet/internal/cluster/rollcall"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/runqueue"
@@ -14,6 +15,7 @@ import (
 type event struct {
 	kind       eventKind
 	timed      bool   // a view time precedes the payload
+	displaced  bool   // of a detach: see peer.IsDisplaced
 	at, end    uint32 // the payload's range in eventBatch.bytes
 	port       *port
 	who        peer.Who
@@ -34,6 +36,7 @@ type eventData struct {
 	reserve  *reserveRequest
 	result   actor.Result // of outside work
 	packet   *mail.Packet
+	reports  *[]rollcall.Member
 }
 
 type eventKind uint8
@@ -63,6 +66,7 @@ const (
 	evTargetFound // result of a target request
 	evPacket      // from another room
 	evAdmitted    // result of Kind.Admit
+	evRollCall    // result of a roll call
 	eventKinds
 )
 
@@ -80,6 +84,7 @@ var eventNames = [eventKinds]string{
 	evReserve: "reserve", evTransferred: "led", evTargetFound: "target_found", evPacket: "packet",
 	evAdmitted: "admitted",
 	evEcho:     "echo",
+	evRollCall: "roll_call",
 }
 
 // putResult is the result of mailbox.put.

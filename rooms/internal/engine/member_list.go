@@ -87,7 +87,7 @@ func (r *room) noteChanges(before, after []actor.MemberStatus) {
 		was := &before[i]
 		if len(after) > 0 && after[0].Member == was.Member {
 			switch is := &after[0]; {
-			case !was.IsAway() && is.IsAway():
+			case !was.IsAway() && is.IsAway(), lostGateway[is.Member] != "": // the latter may still count as connected
 				why := "the seat is held for " + r.kind.Grace.String()
 				if cause := lostGateway[is.Member]; cause != "" {
 					why = cause + "; " + why

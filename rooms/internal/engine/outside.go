@@ -16,6 +16,7 @@ import (
 func (r *room) dispatch(now time.Time) {
 	redirects := r.actor.HasRedirects()
 	r.actor.Dispatch(now, (*outside)(r))
+	r.callRoll()
 	if r.actor.UsesMessages() {
 		r.noteMessages()
 	}

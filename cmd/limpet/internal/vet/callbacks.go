@@ -90,7 +90,8 @@ func (g *game) whyUncalled(h *handler, f *types.Func, decl *ast.FuncDecl) string
 		return ": rooms call " + g.signatures(meant)
 	case takesRoom && f.Exported():
 		for name := range g.callbacks { // parameters that only one callback has
-			if want := g.signature(name); len(params) > 1 && types.Identical(want.Params(), f.Signature().Params()) && name != "Back" && name != "Sync" {
+			lessLikely := slices.Contains([]string{"Back", "Sync", "Recovered"}, name)
+			if want := g.signature(name); len(params) > 1 && types.Identical(want.Params(), f.Signature().Params()) && !lessLikely {
 				return ": if it handles an event, name it as in " + g.signatures(name)
 			}
 		}

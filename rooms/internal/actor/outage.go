@@ -1,0 +1,276 @@
+package actor
+
+import (
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/cluster/rollcall"
+	"github.com/limpet-games/limpet/rooms/internal/outage"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// A fault of the server must not look like players leaving, or like their time running out. So the members that it cuts
+// off become followers: they are bound to a discardPort, and count as connected. The room holds its clock until they are
+// back with their inputs.
+//
+// This file connects an outage.Wait to the room. The wait is never stored; outage_hold.go has all that the handler can
+// observe of it, and outage_start.go begins it in a new instance.
+
+// outageState is the state of a room during an outage and the wait that follows it.
+type outageState struct {
+	hold
+	wait  *outage.Wait // nil before the room runs, and during a replay
+	saved bool         // a checkpoint has the hold, and must be replaced once that ends
+	// owedBack has the followers that Start has seen as disconnected. Each gets a call of Back, before any of Dropped.
+	owedBack map[wire.MemberID]bool
+}
+
+func (r *Room) ownOutage() *outageState {
+	if r.outage == nil {
+		r.outage = new(outageState)
+	}
+	return r.outage
+}
+
+// waiting returns the room's wait, or nil.
+func (r *Room) waiting() *outage.Wait {
+	if r.outage == nil {
+		return nil
+	}
+	return r.outage.wait
+}
+
+// Waits reports whether the room is waiting for its members after an outage.
+func (r *Room) Waits() bool { return r.waiting() != nil }
+
+func (r *Room) ownWait() *outage.Wait {
+	o := r.ownOutage()
+	if o.wait == nil {
+		o.wait = outage.New(r.wall, r.game.ticker != nil, r.cfg.Kind.Grace)
+	}
+	return o.wait
+}
+
+func (r *Room) hidesOutages() bool { return r.cfg.HidesOutages && r.runs() }
+
+// followers returns the members that count as connected without having a connection.
+func (r *Room) followers() []*member {
+	if q := r.out.port(discardPort{}); q != nil {
+		return q.members
+	}
+	return nil
+}
+
+func (m *member) isFollower() bool { return m.port != nil && m.port.discards() }
+
+// PortLost tells the room that the port's gateway has crashed, or that its link has broken.
+func (r *Room) PortLost(now time.Time, p Port) {
+	if r.hidesOutages() {
+		r.cutOffPort(now, p, outage.GatewayLost)
+	} else {
+		r.PortDown(now, p)
+	}
+}
+
+// PortAway tells the room that the port's gateway is restarting in place.
+func (r *Room) PortAway(now time.Time, p Port) { r.cutOffPort(now, p, outage.Moved) }
+
+func (r *Room) cutOffPort(now time.Time, p Port, cause outage.Cause) {
+	if !r.beginEvent(now) {
+		return
+	}
+	r.eachPart(usedParts, func(x part) { x.disconnect(p, nil) })
+	if q := r.out.port(p); q != nil {
+		r.closePort(q)
+		r.cutOff(slices.Clone(q.members), cause)
+	}
+}
+
+// Displaced is like Detach, for a client that its gateway has sent elsewhere.
+func (r *Room) Displaced(now time.Time, p Port, w peer.Who) {
+	m := r.members[w.Member]
+	if !r.hidesOutages() || !m.heldBy(p, w) {
+		r.Detach(now, p, w)
+	} else if r.beginEvent(now) {
+		r.cutOff([]*member{m}, outage.GatewayLost)
+	}
+}
+
+// cutOff makes followers of connected members.
+func (r *Room) cutOff(ms []*member, cause outage.Cause) {
+	if len(ms) == 0 {
+		return
+	}
+	for _, m := range ms {
+		r.unbind(m)
+		r.bind(m, discardPort{})
+	}
+	r.memberChanges++
+	r.awaitFollowers()
+	if !r.hidesOutages() {
+		return
+	}
+	w := r.ownWait()
+	for _, m := range ms {
+		w.Lose(r.wall, m.id)
+	}
+	if len(r.followers()) == r.Connected() {
+		w.Interrupt(r.wall, cause, r.wall)
+	}
+	r.raiseHold(w.Phase())
+}
+
+// Stalled tells the room that its host has stood still since the given time. Inputs may still be on their way.
+func (r *Room) Stalled(now, since time.Time) {
+	if !r.pause(now, since) {
+		return
+	}
+	for _, q := range r.out.portList {
+		if q.discards() {
+			continue
+		}
+		for _, m := range q.members {
+			r.awaitInputs(m, 0)
+		}
+	}
+}
+
+// Suspend tells the room that the host keeps its events queued, and does not call Tick. The host calls it again before
+// it continues.
+func (r *Room) Suspend(now time.Time) { r.pause(now, now) }
+
+// pause begins an outage in which members keep their connections. It reports whether it did.
+func (r *Room) pause(now, since time.Time) bool {
+	if !r.hidesOutages() || r.Connected() == 0 {
+		return false
+	}
+	paused := r.pausedSince(r.roomTime(since), r.now, r.roomTime(now)) // before the room's time advances
+	r.beginEvent(now)
+	r.ownWait().Interrupt(r.wall, outage.Stalled, paused.Since.time())
+	if r.phase() != outage.Paused {
+		r.setHold(paused)
+	}
+	return true
+}
+
+// resendProbe is the nonce of the probes whose echoes follow a client's resent inputs.
+const resendProbe = 0
+
+func (r *Room) awaitInputs(m *member, sent peer.InputMark) {
+	if m.InTransit() { // its inputs wait for the transfer
+		sent = peer.MarkInput(m.applied)
+	}
+	if r.outage.wait.Attached(r.wall, m.id, sent, m.applied) {
+		r.probeResend(m)
+	}
+}
+
+func (r *Room) probeResend(m *member) {
+	r.out.tell(m, wire.Probe{Handle: m.port.Handle, Nonce: resendProbe}.Append(r.out.scratch[:0]))
+}
+
+// noteEcho passes a client's response to a probe to the wait. m may be nil.
+func (r *Room) noteEcho(m *member, nonce uint32) {
+	w := r.waiting()
+	if w == nil || m == nil || nonce != resendProbe {
+		return
+	}
+	if w.Echoed(r.wall, m.id) {
+		r.probeResend(m)
+	}
+}
+
+// noteAttach passes the outcome of an attach to the wait. decided is false if it may still be waiting for Kind.Admit.
+func (r *Room) noteAttach(p Port, a *peer.Attach, decided bool) {
+	w := r.waiting()
+	if w == nil || peer.IsSpectator(a.Member) {
+		return
+	}
+	switch m := r.members[a.Member]; {
+	case m == nil && decided:
+		w.Settle(a.Member)
+	case m == nil, m.port == nil, m.port.Port != p: // another attach may succeed
+	case a.At == wire.Position{}: // a new client has nothing to resend
+		r.awaitInputs(m, peer.MarkInput(m.applied))
+	default:
+		r.awaitInputs(m, a.Sent)
+	}
+}
+
+// stopAwaiting ends the wait for a member that was disconnected or removed.
+func (r *Room) stopAwaiting(m *member) {
+	if w := r.waiting(); w != nil {
+		w.Settle(m.id)
+	}
+}
+
+// TakeRollCall reports whether the host must ask the gateways for the room's members, and pass the result to RollCalled.
+func (r *Room) TakeRollCall() (_ rollcall.Room, ask bool) {
+	w := r.waiting()
+	if w == nil || !w.TakeRollCall(r.wall) {
+		return rollcall.Room{}, false
+	}
+	restored := w.Cause() == outage.Restored || w.Cause() == outage.Rewound
+	return rollcall.Room{ID: r.cfg.Room, Epoch: r.cfg.Epoch, Incarnation: r.cfg.Incarnation, Restored: restored}, true
+}
+
+// RollCalled handles the result of a roll call. It takes effect in the next Tick.
+func (r *Room) RollCalled(reports []rollcall.Member) {
+	w := r.waiting()
+	if w == nil {
+		return
+	}
+	var coming []wire.MemberID
+	for _, report := range reports {
+		switch m := r.members[report.ID]; {
+		case m != nil && report.Generation < m.gen: // about an earlier connection
+		case report.Left:
+			w.Left(report.ID)
+		case m == nil, m.port == nil, m.isFollower():
+			coming = append(coming, report.ID)
+		}
+	}
+	w.Answered(coming)
+}
+
+// advanceWait releases what need not be held any longer. The handler gets Recovered, then Dropped, and then its timers.
+func (r *Room) advanceWait() {
+	w := r.waiting()
+	if w == nil || !r.runs() {
+		return
+	}
+	phase := w.Advance(r.wall)
+	if phase != outage.Paused && r.phase() == outage.Paused {
+		r.setHold(hold{Phase: outage.TimersHeld, omitsTicks: r.omitsTicks(w.Cause())})
+	}
+	if phase != outage.Running || !r.runs() {
+		return
+	}
+	absent := slices.DeleteFunc(w.Absentees(r.wall), func(id wire.MemberID) bool {
+		return r.members[id] == nil || !r.members[id].isFollower()
+	})
+	if len(absent) > 0 {
+		r.record(Entry{Kind: EntryDrop, Members: absent})
+		r.dropMembers(absent)
+	}
+	if !r.runs() {
+		return
+	}
+	r.setHold(hold{})
+	if len(r.followers()) == 0 {
+		r.endFollowing()
+	}
+	if !r.commit.Journaling() {
+		r.runTimers()
+	}
+}
+
+// takeOwedBack reports whether the handler is owed a call of Back for m, which the caller then makes.
+func (r *Room) takeOwedBack(m *member) bool {
+	if r.outage == nil || !r.outage.owedBack[m.id] {
+		return false
+	}
+	delete(r.outage.owedBack, m.id)
+	return true
+}

@@ -1,0 +1,179 @@
+package actor
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/outage"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// savedPresence is what the next instance needs to hide an outage. Builds before 0.11.0 ignore it.
+type savedPresence struct {
+	Known     bool            `cbor:"0,keyasint"`           // the members that are not Away were connected
+	Away      []wire.MemberID `cbor:"1,keyasint,omitempty"` // unless saved.Live has them
+	Hold      hold            `cbor:"2,keyasint,omitzero"`
+	OwedBack  []wire.MemberID `cbor:"3,keyasint,omitempty"`
+	MarksStop bool            `cbor:"4,keyasint,omitempty"` // see Room.marksStop
+}
+
+// marksStop reports whether the room saves a last checkpoint when it is unloaded, even if nothing has changed. The next
+// instance can then tell that from a crash, before which players may have joined.
+func (r *Room) marksStop() bool {
+	hasClock := r.game.ticker != nil || slices.ContainsFunc(r.timers, func(t timer) bool { return !t.alarm })
+	return r.hidesOutages() && (hasClock || r.recovers())
+}
+
+func (r *Room) savePresence(s *saved) {
+	if !r.hidesOutages() {
+		return
+	}
+	p := &s.Presence
+	p.Known, p.MarksStop = true, r.marksStop()
+	for a := r.away.first; a != nil && s.Live == nil; a = a.next {
+		p.Away = append(p.Away, a.member.id)
+	}
+	if o := r.outage; o != nil {
+		p.Hold, p.OwedBack, o.saved = o.hold, slices.Sorted(maps.Keys(o.owedBack)), true
+	}
+}
+
+func (r *Room) restorePresence(s *saved) {
+	p := s.Presence
+	r.from.presence = p
+	if p.Hold.Phase == outage.Running {
+		return
+	}
+	r.outage = &outageState{hold: p.Hold, saved: true, owedBack: map[wire.MemberID]bool{}}
+	for _, id := range p.OwedBack {
+		r.outage.owedBack[id] = true
+	}
+}
+
+// presenceChanged makes the next checkpoint record that a member was disconnected, or has returned.
+func (r *Room) presenceChanged() {
+	if r.cfg.HidesOutages {
+		r.commit.Changed()
+	}
+}
+
+// wereConnected returns the members that were connected at the checkpoint, and are not now.
+func (r *Room) wereConnected() (ms []*member) {
+	if !r.from.presence.Known {
+		return nil
+	}
+	away := map[wire.MemberID]bool{}
+	for _, id := range r.from.presence.Away {
+		away[id] = true
+	}
+	for _, m := range r.order {
+		if r.away.has(m) && !away[m.id] {
+			ms = append(ms, m)
+		}
+	}
+	return ms
+}
+
+// startsPaused reports whether a new instance follows an outage that could matter to its handler. If it continues a
+// journal, the replay must be over.
+func (r *Room) startsPaused(replayed bool) bool {
+	switch {
+	case !r.hidesOutages():
+		return false
+	case r.holdsTimers(), len(r.followers()) > 0:
+		return true
+	case r.from.MigrationState != nil:
+		return false
+	case replayed:
+		return len(r.members) > 0 || r.recovers()
+	case r.from.Saved == nil:
+		return false
+	case r.cleanStop:
+		return len(r.wereConnected()) > 0
+	case len(r.members) > 0:
+		return true
+	}
+	mayHaveJoiners := r.from.Age < r.cfg.Kind.Durability.Interval()+outage.MaxWait
+	return r.from.presence.MarksStop && (mayHaveJoiners || r.recovers())
+}
+
+// pausedStart is the seed in the EntryStart of a room that starts paused. A restored room has no use for a seed, and
+// builds before 0.11.0 write a random one.
+const pausedStart = 0x706175736564
+
+// startPaused is like start, after an outage. A replay repeats it.
+func (r *Room) startPaused(age time.Duration) {
+	seen := deadline.Earlier(r.now.Add(time.Millisecond-age), r.now) // the time of a checkpoint is truncated
+	since := seen
+	if known := r.from.DownSince; !known.IsZero() && !r.commit.Journaling() {
+		since, seen = known, deadline.Earlier(seen, known)
+	}
+	r.applyHold(r.pausedSince(since, seen, r.now))
+	switch {
+	case r.from.MigrationState != nil:
+		r.start(age)
+	case r.cfg.Kind.Seamless:
+		r.presumeConnected()
+		r.start(age)
+	default:
+		r.start(age)
+		r.outage.owedBack = r.presumeConnected()
+	}
+}
+
+// presumeConnected makes followers of the members that were connected at the checkpoint, and returns them.
+func (r *Room) presumeConnected() map[wire.MemberID]bool {
+	ids := map[wire.MemberID]bool{}
+	for _, m := range r.wereConnected() {
+		r.away.remove(m)
+		r.bind(m, discardPort{})
+		ids[m.id] = true
+	}
+	return ids
+}
+
+// continuePaused begins the epoch of a journaled room whose members stay connected.
+func (r *Room) continuePaused() {
+	paused := r.pausedSince(cmp.Or(r.from.DownSince, r.now), r.now, r.wall)
+	r.record(Entry{Kind: EntryMoved, Epoch: r.cfg.Epoch})
+	r.succeedEpoch(r.cfg.Epoch)
+	r.setHold(paused)
+	r.beginWait()
+}
+
+// beginWait makes a new instance that is paused wait for its followers.
+func (r *Room) beginWait() {
+	cause, d := outage.Rewound, r.cfg.Kind.Durability
+	knowsMembers := d.Journaled() && !d.Degrades()
+	if r.from.MigrationState != nil {
+		cause = outage.Moved
+	} else if knowsMembers {
+		cause = outage.Restored
+	}
+	w := r.ownWait()
+	w.Interrupt(r.wall, cause, r.outage.Since.time())
+	for _, m := range r.followers() {
+		w.Lose(r.wall, m.id)
+	}
+	r.awaitFollowers()
+}
+
+// runReserved runs the reserved ticks at the end of a replay, because members may have seen their state. It stops before a
+// tick that would fire a timer: nobody has seen that, or the journal would have its result.
+func (r *Room) runReserved() {
+	sameWriter := len(r.from.Journal) == 0 || r.effects.writer == r.effects.build // no release before 0.11.0 has continued it
+	recordsTimers := r.effects.build != "" && r.from.presence.Known && sameWriter
+	for r.game.ticker != nil && r.runs() && r.ticks.run < r.journal.reserved {
+		firesTimer := len(r.timers) > 0 && !r.holdsTimers() && r.timers[0].Due <= deadline.NotBefore(r.ticks.due, r.now).UnixNano()
+		afterCrash := !r.from.DownSince.IsZero() && r.ticks.due.After(r.from.DownSince)
+		unseen := firesTimer && (recordsTimers || afterCrash)
+		if unseen && r.hidesOutages() {
+			return
+		}
+		r.runTick()
+		r.from.progress()
+	}
+}

@@ -1,0 +1,92 @@
+package actor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/cluster/rollcall"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+type recoveringScript struct{ *script }
+
+func (s recoveringScript) Recovered(_ rooms.Room, down time.Duration) {
+	s.note("recovered:%s", down.Round(time.Second))
+}
+
+func hidingOutages(s *script) func(*Config) {
+	return func(c *Config) {
+		c.HidesOutages, c.Kind.New = true, func() rooms.Handler { return recoveringScript{s} }
+	}
+}
+
+// openTurn returns a room with one member, and a timer that is due in a second.
+func openTurn(t *testing.T, hides bool) *stage {
+	s := &script{}
+	st := open(t, s, func(c *Config) { hidingOutages(s)(c); c.HidesOutages = hides })
+	st.joins(st.a, 1)
+	st.SetTimer("turn", time.Second)
+	return st
+}
+
+// failsOver restores a room after 10 s.
+func (st *stage) failsOver() *stage {
+	s, body := &script{}, st.saves()
+	return st.again(body, s, func(c *Config) {
+		hidingOutages(s)(c)
+		c.Age, c.Time = 10*time.Second, st.Clock(st.now).Add(10*time.Second)
+	})
+}
+
+func (st *stage) wantHeld() {
+	st.t.Helper()
+	st.sleep(10 * time.Millisecond)
+	if calls := st.s.took(); strings.Contains(calls, "timer") || strings.Contains(calls, "recovered") {
+		st.t.Fatalf("the room has not waited: %s", calls)
+	}
+}
+
+// wantAfterEchoes checks that the room waits for two echoes of member 1, and which calls follow.
+func (st *stage) wantAfterEchoes(want string) {
+	st.t.Helper()
+	for range 2 {
+		st.wantHeld()
+		st.Echo(st.now, st.a, st.members[1].who(), resendProbe)
+	}
+	st.sleep(0)
+	if calls := st.s.took(); calls != want {
+		st.t.Errorf("calls %q, want %q", calls, want)
+	}
+}
+
+func TestRoomWaitsAfterAStandstill(t *testing.T) {
+	st := openTurn(t, true)
+	since := st.now
+	st.now = since.Add(5 * time.Second)
+	st.Stalled(st.now, since)
+	st.wantAfterEchoes("recovered:5s timer:turn")
+}
+
+// Such a checkpoint does not say who was connected, and the attach of such a gateway has no input number.
+func TestRoomWaitsAfterACheckpointOfAnEarlierRelease(t *testing.T) {
+	st := openTurn(t, false).failsOver()
+	if _, ask := st.TakeRollCall(); !ask {
+		t.Fatal("no roll call")
+	}
+	st.wantHeld()
+	st.RollCalled([]rollcall.Member{{ID: 1, Generation: st.members[1].gen}})
+	st.wantHeld()
+	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5})
+	st.wantAfterEchoes("recovered:10s timer:turn")
+}
+
+func TestCrashDuringAWaitAddsToTheOutage(t *testing.T) {
+	st := openTurn(t, true).failsOver().failsOver()
+	st.RollCalled([]rollcall.Member{{ID: 1, Generation: st.members[1].gen - 1, Left: true}}) // an earlier connection
+	st.wantHeld()
+	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5})
+	st.wantAfterEchoes("recovered:20s timer:turn")
+}
