@@ -70,6 +70,7 @@ var workloadKinds = []workloadKind{
 	{"formats", newChangedFormats},
 	{"alerts", newPager},
 	{"lobbies", newLobbies},
+	{"presence", newPresence},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.

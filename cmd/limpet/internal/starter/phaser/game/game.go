@@ -26,6 +26,8 @@ func Kind() rooms.Kind {
 		TickRate:  20,
 		Routes:    []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).step)}, // add one for each type of input
 		Constants: map[string]any{"size": size, "radius": radius, "stride": stride},       // for the page
+
+		Seamless: true, // the rules do not notice a failover
 	}
 }
 

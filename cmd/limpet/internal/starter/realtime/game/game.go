@@ -27,6 +27,8 @@ func Kind() rooms.Kind {
 		Constants: map[string]any{"size": size, "radius": radius},                         // for the page
 
 		MaxSpectators: 100, // they take no seat; try it in the playground
+
+		Seamless: true, // the rules do not notice a failover
 	}
 }
 

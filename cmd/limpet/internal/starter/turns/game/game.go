@@ -16,6 +16,8 @@ func Kind() rooms.Kind {
 		MaxMembers: 2,
 		Durability: rooms.Journal(),                                                        // a crash never rolls back a move that a player has seen
 		Routes:     []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).move)}, // add one for each type of input
+
+		Seamless: true, // the rules do not notice a failover
 	}
 }
 

@@ -29,6 +29,8 @@ func duelKind() rooms.Kind {
 			rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict), rooms.OnMessage((*duel).rename),
 		},
 		Constants: map[string]any{"goal": goal},
+
+		Seamless: true,
 	}
 }
 
@@ -45,7 +47,22 @@ func (d *duel) configure(r rooms.Room, match matchmaking.Match) error {
 	d.state.Finds = []Point{{size / 2, size / 2}}
 	d.state.Starts, d.state.Ends = r.Now().Add(countdown), r.Now().Add(countdown+duelFor)
 	r.SetPrivate(true)
-	// Unlike timers, alarms fire even if both players have left and the room is unloaded.
+	return d.setAlarms(r)
+}
+
+// Recovered gives back the time that an outage has taken.
+func (d *duel) Recovered(r rooms.Room, down time.Duration) {
+	if d.state.Over || d.state.Ends.IsZero() {
+		return
+	}
+	d.state.Starts, d.state.Ends = d.state.Starts.Add(down), d.state.Ends.Add(down)
+	if err := d.setAlarms(r); err != nil {
+		r.Log().Error("cannot extend the duel", "err", err)
+	}
+}
+
+// setAlarms schedules the end. Unlike timers, alarms fire even if both players have left and the room is unloaded.
+func (d *duel) setAlarms(r rooms.Room) error {
 	return errors.Join(rooms.SetAlarm(r, "finish", d.state.Ends), rooms.SetAlarm(r, "close", d.state.Ends.Add(15*time.Second)))
 }
 

@@ -40,6 +40,8 @@ func profileKind() rooms.Kind {
 			rooms.OnCommand((*profile).deleted),
 		},
 		Constants: map[string]any{"maxWhisper": maxWhisper, "botsAfter": botsAfter},
+
+		Seamless: true,
 	}
 }
 

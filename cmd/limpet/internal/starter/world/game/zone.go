@@ -22,6 +22,8 @@ func zoneKind(name, neighbor string, find Items) rooms.Kind {
 		},
 		Tells:     []any{Stranded{}},
 		Constants: map[string]any{"size": size, "radius": radius},
+
+		Seamless: true, // the rules do not notice a failover
 	}
 }
 
