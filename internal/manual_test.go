@@ -53,7 +53,7 @@ func TestIndexLinksEveryPage(t *testing.T) {
 	}
 }
 
-// Readers find a topic by its standard term, so each must be in a heading or be defined in the glossary.
+// Readers find a topic by its standard term, so each must be in a heading, the glossary or a question of the FAQ.
 func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 	pages := manualPages(t)
 	var entries []string
@@ -64,15 +64,17 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 	}
 	_, glossary, _ := strings.Cut(pages[indexPage], "\n## Glossary\n")
 	entries = append(entries, regexp.MustCompile(`\*\*[^*]+\*\*`).FindAllString(glossary, -1)...)
+	entries = append(entries, regexp.MustCompile(`\*\*[^*]+\?\*\*`).FindAllString(pages["docs/guides/faq.md"], -1)...)
 	all := strings.Join(entries, "\n")
 	for _, term := range []string{
 		"area of interest", "authentication", "backpressure", "cheating", "delta", "failover", "fencing", "fog of war", "glossary",
 		"graceful shutdown", "hot reload", "interpolation", "key rotation", "matchmaking", "maximum", "migration",
 		"monitoring", "mTLS", "outage", "RPC", "spectator", "split brain", "TLS", "troubleshooting", "tutorial",
 		"webhook", "zero-downtime",
+		"chess clock", "lockstep", "owner leaves", "replay", "settings", "third-party",
 	} {
 		if !regexp.MustCompile(`(?i)\b` + term + `s?\b`).MatchString(all) {
-			t.Errorf("%q is in no heading and no glossary entry", term)
+			t.Errorf("%q is in no heading, glossary entry or question", term)
 		}
 	}
 }
