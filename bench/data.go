@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/bench/system"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
@@ -51,6 +53,9 @@ func dataCommand(r *runner, f *flags) action {
 			return err
 		}
 		if m.players, err = r.join(ctx, m.cluster, load.Config{Kind: "ledger", Rooms: dataPlayers, PerRoom: 1, OnEvent: m.trips.echo}); err != nil {
+			return err
+		}
+		if err := cmp.Or(m.findPlayer(ctx, "first", copyName(count-1)), m.findPlayer(ctx, "next", copyName(count-2))); err != nil {
 			return err
 		}
 		return r.eachRound(func(round int) error {
@@ -131,6 +136,28 @@ func (m *dataRun) scan(ctx context.Context, name string, want int, args ...strin
 	m.add(name+": CPU of the host and the command, s", (cpu[0] + time.Duration(usage.Utime.Nano()+usage.Stime.Nano())).Seconds())
 	m.add(name+": memory of the command and growth of the host's, MB", (float64(usage.Maxrss)*1024+float64(most.RSS-memory.RSS))/1e6)
 	m.add(name+": players' round trip: p99, ms", ms(percentile(m.trips.take(), 99))).by("before", ms(percentile(before, 99)))
+	return nil
+}
+
+// findPlayer measures the console's search, for a part of a name in capitals.
+func (m *dataRun) findPlayer(ctx context.Context, which, name string) error {
+	var found time.Duration
+	began, o := time.Now(), api.ProfilesOrder{Text: strings.ToUpper(name[1:])}
+	for more := true; more; more = o.After != "" {
+		var page api.ProfilesPage
+		if err := m.cluster.Hosts[0].Admin(ctx, "/v1/data/profiles", o, &page); err != nil {
+			return err
+		}
+		if found == 0 && len(page.Profiles) == 1 && page.Profiles[0].Name == name {
+			found = time.Since(began)
+		}
+		o.After = page.Next
+	}
+	if found == 0 {
+		return fmt.Errorf("the search does not find %s", name)
+	}
+	m.add(which+" search for a player: found after, s", found.Seconds())
+	m.add(which+" search for a player: complete after, s", time.Since(began).Seconds())
 	return nil
 }
 

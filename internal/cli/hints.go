@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
@@ -28,7 +29,11 @@ func (p *Program) rename(text string) string {
 	if p == nil {
 		return text
 	}
-	return p.rewordAs(p.Name, text)
+	parts := strings.Split(text, `"`) // they quote no players, so quotes protect nothing
+	for i, part := range parts {
+		parts[i] = p.rewordAs(p.Name, part)
+	}
+	return strings.Join(parts, `"`)
 }
 
 // rewordAs replaces limpet wherever text mentions a command that the program has. In a built game, serve takes the

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -36,8 +37,9 @@ func runPlayer(ctx context.Context, args []string, std Streams) int {
 	if err == nil {
 		err = o.say(std.Out, p, func() error { return times.printPlayer(std.Out, p) })
 	}
-	offline := len(p.Connections)+len(p.Places) == 0 && !guest.IsAddress(p.User)
-	if err == nil && offline && !o.json {
+	played := slices.ContainsFunc(p.Events, func(e api.Event) bool { return e.What != history.Order })
+	noTrace := len(p.Connections)+len(p.Places) == 0 && !played && !guest.IsAddress(p.User)
+	if err == nil && noTrace && !o.json {
 		o.suggestPlayers(ctx, std, p.User)
 	}
 	if err == nil && len(p.Missing) > 0 {

@@ -1,6 +1,7 @@
 // Dialogs and short messages for the operator.
 import { Refused } from './api.js';
 import { $, h, sayOrHide } from './dom.js';
+import { installation } from './installation.js';
 import { message } from './text.js';
 
 for (const d of document.querySelectorAll('dialog')) d.querySelector('[data-close]')?.addEventListener('click', () => d.close());
@@ -15,14 +16,15 @@ function inputOf({ value = '', secret = false, most, choices }) {
 
 /**
  * Has the operator confirm. Resolves with what the fields hold, or null if cancelled.
- * @param {{title: string, text?: string, fields?: Field[], ok?: string, bad?: boolean}} question
+ * @param {{title: string, text?: string, detail?: Node, fields?: Field[], ok?: string, bad?: boolean}} question
  * @returns {Promise<string[] | null>}
  */
-export function ask({ title, text, fields = [], ok = 'OK', bad = false }) {
+export function ask({ title, text, detail, fields = [], ok = 'OK', bad = false }) {
   const d = $('ask'), form = $('ask-form'), button = $('ask-ok'), inputs = fields.map(inputOf);
   $('ask-title').textContent = title;
-  sayOrHide($('ask-cluster'), $('cluster').textContent && `Cluster: ${$('cluster').textContent}`);
+  sayOrHide($('ask-cluster'), $('cluster').textContent && `${installation.served ? 'Game' : 'Cluster'}: ${$('cluster').textContent}`);
   sayOrHide($('ask-text'), text);
+  $('ask-detail').replaceChildren(detail ?? '');
   $('ask-fields').replaceChildren(...inputs.map((input, i) => h('label', {}, fields[i].label, input)));
   button.textContent = ok;
   button.className = bad ? 'strong danger' : 'strong';

@@ -4,6 +4,7 @@ import { act, ask } from './asking.js';
 import { $, h, say, table } from './dom.js';
 import { asOf, download, editButton, formatted, RESTORE_WARNING } from './editor.js';
 import { userLink } from './events.js';
+import { command } from './installation.js';
 import { applyRules, order } from './orders.js';
 import { count, message, quoted, some, visible } from './text.js';
 
@@ -56,9 +57,9 @@ async function scan(what, visit) {
       [scanned, found, failed, after] = [scanned + page.scanned, found + page.rooms.length, failed + page.failed.length, page.next];
       unknown = (unknown ?? page.unknown).filter((/** @type {string} */ name) => page.unknown.includes(name));
       if (shown.length < MOST && page.failed.length + page.rooms.length) show(shown = [...shown, ...page.failed, ...page.rooms].slice(0, MOST));
-      say($('find-note'), visible([`${count(found)} of ${some(scanned, 'stored room')}`, what.mentions && ` mention ${quoted(String(what.mentions))}`,
+      say($('find-note'), [`${count(found)} of ${some(scanned, 'stored room')}`, what.mentions && ` mention ${quoted(String(what.mentions))}`,
         after && ' so far', failed && `; ${count(failed)} unreadable`, found > MOST && `; showing the first ${MOST}`,
-        !after && scanned && unknown?.length && `; no room has ${unknown.join(' or ')}`, '.'].filter(Boolean).join('')));
+        !after && scanned && unknown?.length && `; no room has ${visible(unknown.join(' or '))}`, '.'].filter(Boolean).join(''));
     } while (after);
   } catch (err) {
     if (current === mine) say($('find-note'), visible(message(err)));
@@ -83,7 +84,7 @@ async function exportKind() {
   let size = 0;
   const complete = await scan({ ...what, states: true }, (rooms) => {
     const lines = rooms.map((r) => `${JSON.stringify(r)}\n`).join('');
-    if ((size += lines.length) > MAX_DOWNLOAD) throw new Error(`This is too much for a browser: use limpet data export ${what.kind}.`);
+    if ((size += lines.length) > MAX_DOWNLOAD) throw new Error(`This is too much for a browser: use ${command('data export')} ${what.kind}.`);
     parts.push(lines);
   });
   if (complete) download(`${what.kind}.jsonl`, parts);
@@ -137,16 +138,22 @@ async function restoreField() {
   report(`${count(changed)} of ${some(orders.length, 'room')} changed`);
 }
 
+/** @param {string} user */
+export const nobody = (user) => `No player has the ID “${quoted(user)}”`;
+
 /** Makes the buttons for a user's data. @param {string} user @param {() => void} deleted */
 export const userButtons = (user, deleted) => [
   order('Export data', 'data/export-user', '', () => act('The export was downloaded', async () => {
-    download(`${user}.json`, [formatted(await post('/v1/data/export-user', { user }))]);
+    const data = await post('/v1/data/export-user', { user });
+    if (data.unknown) throw new Error(`${nobody(user)}, so there is nothing to export.`);
+    download(`${user}.json`, [formatted(data)]);
   })),
   order('Delete data', 'delete-user', '', async () => {
     if (!await ask({ title: `Delete the data of ${quoted(user)}?`, ok: 'Delete', bad: true,
       text: 'The player\'s rooms, entries in global rooms and history are deleted permanently. The player is banned for an hour.' })) return;
     await act('', async () => {
       const d = await post('/v1/delete-user', { user });
+      if (d.unknown) return `${nobody(user)}, so there was nothing to delete.`;
       if (!d.done) return visible(`The deletion is recorded, and hosts will finish it. It waits for ${d.waiting}`);
       deleted();
       scan({ mentions: user });

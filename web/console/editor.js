@@ -2,6 +2,7 @@
 import { post, postJSON, Refused } from './api.js';
 import { act, ask } from './asking.js';
 import { $, h, say, sayOrHide, table } from './dom.js';
+import { command } from './installation.js';
 import { applyRules, order } from './orders.js';
 import { clock, message, some, visible } from './text.js';
 
@@ -30,18 +31,18 @@ export const asOf = (state) => new Date(Math.max(...[state.saved, state.not_befo
 export const formatted = (value) => JSON.stringify(value, null, 2).replace(/[\p{Cf}\p{Zl}\p{Zp}\u007f-\u009f]/gu,
   (c) => c.split('').map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''));
 
-/** Offers text as a file. @param {string} name @param {string[]} parts */
-export function download(name, parts) {
-  const href = URL.createObjectURL(new Blob(parts, { type: 'application/json' }));
+/** Offers text as a file. @param {string} name @param {BlobPart[]} parts */
+export function download(name, parts, type = 'application/json') {
+  const href = URL.createObjectURL(new Blob(parts, { type }));
   h('a', { href, download: name.replace(/[^\w.-]/g, '-') }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
 /** Makes the button that opens the editor. @param {string} room */
-export const editButton = (room) => order('Edit state', 'data/export', '', () => edit(room));
+export const editButton = (room, label = 'Edit state') => order(label, 'data/export', '', () => edit(room));
 
-/** @param {string} room */
-function edit(room) {
+/** Opens the editor. @param {string} room @param {string} [backup] the time of a backup whose state it offers */
+export function edit(room, backup) {
   base = null;
   text.value = '';
   say($('editor-name'), visible(room));
@@ -49,11 +50,14 @@ function edit(room) {
     button('Current', () => attempt(() => read(room))),
     button('Before the last edit', () => attempt(() => readEarlier(room, 'import'))),
     button('Kept in a deploy', () => attempt(() => readEarlier(room, 'kept'))),
-    button('From a backup', () => attempt(() => readBackup(room))),
+    button('From a backup', () => attempt(() => askForBackup(room))),
     button('Open a file', () => file.click()),
     button('Download', () => base && download(`${room}.json`, [formatted(base)])));
   $('editor').showModal();
-  attempt(() => read(room));
+  attempt(async () => {
+    await read(room);
+    if (backup) await readBackup(room, backup);
+  });
 }
 
 /** @param {string} label @param {() => unknown} click */
@@ -105,13 +109,17 @@ async function offerUndo(earlier, made) {
 }
 
 /** @param {string} room */
-async function readBackup(room) {
+async function askForBackup(room) {
   const [age] = await ask({ title: 'Read a scheduled backup', ok: 'Read', text: 'Nothing changes until you apply the difference.',
     fields: [{ label: 'the newest that is at least this old, such as 1s, 3h or 1d', value: '1d' }] }) ?? [];
-  if (!age) return;
+  if (age) await readBackup(room, age.trim());
+}
+
+/** @param {string} room @param {string} from an age or a time */
+async function readBackup(room, from) {
   sayOrHide($('editor-note'), 'Reading the backup…');
   try {
-    await readEarlier(room, age.trim());
+    await readEarlier(room, from);
   } catch (err) {
     sayOrHide($('editor-note'), '');
     throw err;
@@ -137,7 +145,7 @@ file.addEventListener('change', () => attempt(async () => {
   const bytes = new Uint8Array(await chosen.arrayBuffer());
   file.value = '';
   const encoding = bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : bytes[0] === 0xfe || bytes[0] === 0 ? 'utf-16be' : 'utf-8';
-  if (bytes[0] === 0x1f || bytes[0] === 0x53) throw new Error(`To restore from this backup, use limpet data restore ${base?.room} --from FILE.`);
+  if (bytes[0] === 0x1f || bytes[0] === 0x53) throw new Error(`To restore from this backup, use ${command('data restore')} ${base?.room} --from FILE.`);
   const earlier = JSON.parse(new TextDecoder(encoding, { fatal: true }).decode(bytes));
   if (typeof earlier?.room !== 'string') throw new Error(`${chosen.name} is not the export of a room.`);
   await offer(earlier, `From ${chosen.name}.`);
@@ -159,6 +167,12 @@ function send(to, state, dryRun) {
   });
 }
 
+/** @param {Change[]} changes */
+export function changeTable(changes) {
+  const cell = (/** @type {string | undefined} */ value) => h('div', { class: 'wrap' }, visible(value ?? '(none)'));
+  return table(['field', 'now', 'new'], changes.map((c) => [cell(c.field || 'state'), cell(c.old), cell(c.new)]));
+}
+
 /** Shows what a change would do, and offers to apply it. @param {typeof send} [change] */
 async function review(change = send) {
   const to = base, state = text.value;
@@ -166,10 +180,9 @@ async function review(change = send) {
   /** @type {{changes: Change[], count: number}} */
   const { changes, count } = await change(to, state, true);
   if (base !== to || text.value !== state) return;
-  const cell = (/** @type {string | undefined} */ value) => h('div', { class: 'wrap' }, visible(value ?? '(none)'));
   $('editor-changes').replaceChildren(
     h('p', {}, count ? `${some(count, 'change')}${count > changes.length ? `; the first ${changes.length}` : ''}:` : 'No changes.'),
-    count ? table(['field', 'now', 'new'], changes.map((c) => [cell(c.field || 'state'), cell(c.old), cell(c.new)])) : '');
+    count ? changeTable(changes) : '');
   if (!count) return;
   $('editor-orders').replaceChildren(order(`Apply ${some(count, 'change')}`, 'data/import', '', () => attempt(async () => {
     await change(to, state, false);

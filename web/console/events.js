@@ -15,8 +15,8 @@ export function roomLink(room) {
   return button;
 }
 
-/** @param {string} user */
-export const userLink = (user) => h('a', { href: `#players?user=${encodeURIComponent(user)}` }, h('bdi', {}, visible(user)));
+/** @param {string} user @param {string} [name] */
+export const userLink = (user, name) => h('a', { href: `#players?user=${encodeURIComponent(user)}` }, h('bdi', {}, visible(name || user)));
 
 /** @param {string} name */
 export const nodeLink = (name) => h('a', { class: 'node', href: `#node?name=${encodeURIComponent(name)}` }, visible(name));

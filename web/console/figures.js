@@ -12,7 +12,8 @@ const PER_NODE = 200; // or this for each node, in a large cluster
 
 /** Each figure's series, title and format. @satisfies {Record<string, [string, string, (n: Amount) => string]>} */
 const FIGURES = {
-  players: ['players', 'players', count], rooms: ['rooms', 'rooms', count], connections: ['connections', 'connections', count],
+  players: ['people', 'players', count], members: ['players', 'members', count],
+  rooms: ['rooms', 'rooms', count], connections: ['connections', 'connections', count],
   inputs: ['inputs_per_second', 'inputs/s', rate], errors: ['errors_per_second', 'game errors/s', rate],
   sent: ['sent_bytes_per_second', 'sent by rooms', traffic],
   late: ['lag_ms', 'lag p99', ms], unsaved: ['unsaved_seconds', 'unsaved for', time], code: ['code_percent', 'game code, of one core', percent],

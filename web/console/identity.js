@@ -1,10 +1,20 @@
 // The cluster's name and the token's, for the header, and what that token cannot do.
 import { Refused, get, token } from './api.js';
 import { $, say } from './dom.js';
+import { installation } from './installation.js';
 import { quoted, visible } from './text.js';
 
 /** What GET /v1/whoami says. @type {{title: string, name: string, role: string, denied: Record<string, string>} | undefined} */
 let caller;
+
+const DEFAULT_CLUSTER = 'limpet';
+
+/** @param {string} title */
+function showTitle(title) {
+  say($('cluster'), visible(title));
+  $('product').hidden = Boolean(title);
+}
+showTitle(installation.game ?? '');
 
 /** Asks again, because a token's role can change. Failures are left for the health request to report. */
 export async function refreshIdentity() {
@@ -16,7 +26,7 @@ export async function refreshIdentity() {
     caller = undefined; // also if the node has been rolled back to a release without that route
     locked = err.status === 401;
   }
-  if (caller) say($('cluster'), visible(caller.title));
+  if (caller && caller.title !== DEFAULT_CLUSTER) showTitle(caller.title);
   say($('who'), !caller ? '' : !caller.name ? 'no token required' : caller.name === caller.role ? `role ${caller.role}` : `${quoted(caller.name)}, role ${caller.role}`);
   say($('token'), token.get() ? 'Sign out' : 'Sign in');
   $('token').hidden = !token.get() && !locked;

@@ -1,9 +1,11 @@
 // The operators' page: asks its node for the verdict once a second, and for what else the open page shows.
 import { Refused, get, token } from './api.js';
 import { ask } from './asking.js';
+import * as changes from './changes.js';
 import { $, sayOrHide } from './dom.js';
 import * as history from './history.js';
 import { refreshIdentity } from './identity.js';
+import { installation } from './installation.js';
 import * as node from './node.js';
 import * as notices from './notices.js';
 import * as now from './now.js';
@@ -22,7 +24,7 @@ const SILENT = 5000; // after that the page says that its node does not answer
 let health;
 
 /** @type {Record<string, {refresh: (health: Health | undefined, question: Record<string, string>) => Promise<void>}>} */
-const pages = { now, node, players, history, saved, notices };
+const pages = { now, node, players, changes, history, saved, notices };
 
 /** Does something again and again, each time once the last has ended. Returns what does it at once. @param {() => Promise<void>} work */
 function repeat(work) {
@@ -77,7 +79,8 @@ let refused = false; // the operator has closed the dialog without a token
 
 async function askToken() {
   if (refused || $('ask').open) return;
-  const answer = await ask({ title: 'Token', text: 'Enter a token from the operations listener\'s --ops-token-file. It is stored only in this tab.', fields: [{ label: 'token', secret: true }], ok: 'Sign in' });
+  const where = installation.served ? `the word after “destroy” in ${installation.token_file} on the server` : 'a token from this node\'s --ops-token-file';
+  const answer = await ask({ title: 'Sign in', text: `Enter ${where}. It is stored only in this tab.`, fields: [{ label: 'token', secret: true }], ok: 'Sign in' });
   refused = answer === null;
   if (!answer) return;
   token.set(answer[0].trim());

@@ -43,7 +43,7 @@ export async function refresh(health, { name = '' }) {
     return;
   }
   if (!figures) {
-    figures = new Figures($('node-figures'), x.role === 'host' ? ['players', 'rooms', 'inputs', 'errors', 'sent', 'late', 'unsaved', 'code', 'cpu', 'memory'] : ['connections', 'cpu', 'memory'], name);
+    figures = new Figures($('node-figures'), x.role === 'host' ? ['members', 'rooms', 'inputs', 'errors', 'sent', 'late', 'unsaved', 'code', 'cpu', 'memory'] : ['players', 'connections', 'cpu', 'memory'], name);
     $('node-orders').replaceChildren(...buttons(x));
   }
   showStatus($('node-status'), x);

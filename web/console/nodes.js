@@ -12,7 +12,7 @@ import { bytes, count, ms, percent, rate, some, time, visible } from './text.js'
  * @typedef {{state: string, total: number, left: number, rate: number, eta: number, waits?: string, blockers?: {room: string, error: string}[]}} Drain
  * @typedef {{memory_bytes: number, memory_limit_bytes: number, cpu_percent: number, cores: number}} Usage
  * @typedef {{kind: string, state: string, node?: string, memory_bytes: number, deaths: number, last_death?: string}} Isolated
- * @typedef {{build: string, up_ms: number, sees: number, connections: number, broken?: import('./rooms.js').Broken[], isolated?: Isolated[],
+ * @typedef {{build: string, up_ms: number, sees: number, connections: number, players?: number, broken?: import('./rooms.js').Broken[], isolated?: Isolated[],
  *   clients?: {current?: string, minimum?: string, versions: Record<string, number>},
  *   build_since?: string, previous_build?: string, usage?: Usage, errors?: number, costs?: {kind: string, cost: import('./rooms.js').Cost}[]}} Report older nodes have no usage or costs
  * @typedef {{node: string, name: string, role: string, build: string, ops: string, link: string, gossip: string, cpu: number, memory: number, rooms: number, members: number,
@@ -21,7 +21,7 @@ import { bytes, count, ms, percent, rate, some, time, visible } from './text.js'
  *
  * What the page shows of a node. part: the kind of an isolated kind's process, HOST~KIND
  * @typedef {{name: string, role: string, status: string, severity: string, cpu?: number, build?: string, up?: number, connections?: number, fleet?: FleetNode,
- *   part?: string, there?: boolean, draining?: boolean, drain?: Drain, rooms?: Amount, players?: Amount, rate?: Amount, errors?: Amount, late?: Amount, unsaved?: Amount}} Shown
+ *   part?: string, there?: boolean, draining?: boolean, drain?: Drain, rooms?: Amount, players?: Amount, members?: Amount, rate?: Amount, errors?: Amount, late?: Amount, unsaved?: Amount}} Shown
  */
 
 const WHAT = {
@@ -92,7 +92,7 @@ export function showDrain(box, x) {
 }
 
 const hostRows = new Rows($('hosts').tBodies[0], (/** @type {Shown} */ x) => makeRow(x, 7),
-  (row, x) => showRow(row, x, count(x.players), count(x.rooms), rate(x.rate), ms(x.late), time(x.unsaved)));
+  (row, x) => showRow(row, x, count(x.members), count(x.rooms), rate(x.rate), ms(x.late), time(x.unsaved)));
 const gatewayRows = new Rows($('gateways').tBodies[0], (/** @type {Shown} */ x) => makeRow(x, 4),
   (row, x) => showRow(row, x, count(x.connections), time(x.up)));
 

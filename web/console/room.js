@@ -4,6 +4,7 @@ import { act, ask, toast } from './asking.js';
 import { $, fact, h, renew, table } from './dom.js';
 import { nodeLink } from './events.js';
 import { editButton } from './editor.js';
+import { command } from './installation.js';
 import { applyRules, order } from './orders.js';
 import { showState } from './state.js';
 import { bytes, clock, count, message, ms, percent, quoted, some, time, traffic, visible } from './text.js';
@@ -104,7 +105,7 @@ function failedCalls({ room, failed_calls: calls = [] }, host) {
     if (sure && await act('The call was discarded', () => post('/v1/failed/discard', { room, call: c.id }))) refresh();
   };
   return [
-    h('h3', {}, calls.length < MOST_CALLS ? 'Failed calls' : `Failed calls (oldest ${calls.length}; limpet failed lists all)`),
+    h('h3', {}, calls.length < MOST_CALLS ? 'Failed calls' : `Failed calls (oldest ${calls.length}; ${command('failed')} lists all)`),
     table(['method', 'for', 'since', 'failures', 'next retry', '', ''], calls.map((c) => [
       c.method, h('div', { class: 'wrap' }, visible(c.name)), clock(c.since), count(c.failures), clock(c.retry),
       order('Retry now', 'failed/retry', host, () => act('The call is being retried', () => post('/v1/failed/retry', { room, call: c.id }))),
@@ -153,13 +154,13 @@ async function move(r) {
 
 /** @param {string} room */
 const close = (room) => orderWithReason(`${room} is closed`, '/v1/close', { room }, {
-  title: `Close ${room}?`, text: `${members ? `Its ${some(members, 'member')} will be notified, and its` : 'Its'} state will be deleted. If it is durable, limpet data undo can bring it back for 7 days.`, ok: 'Close room', bad: true,
+  title: `Close ${room}?`, text: `${members ? `Its ${some(members, 'member')} will be notified, and its` : 'Its'} state will be deleted. If it is durable, you can undo this under Changes for 7 days.`, ok: 'Close room', bad: true,
   fields: [{ label: 'reason, shown to the players', value: 'closed by the operators' }],
 });
 
 /** @param {{room: string}} b */
 const setAside = ({ room }) => orderWithReason(`${room} was archived`, '/v1/set-aside', { room }, {
-  title: `Archive ${room}?`, text: 'Its saved state is kept under another name, and the room can start from scratch. limpet put-back restores it.', ok: 'Archive',
+  title: `Archive ${room}?`, text: 'Its saved state is kept under another name, and the room can start from scratch. You can unarchive it under Saved rooms.', ok: 'Archive',
   fields: [{ label: 'note to store with the archive' }],
 });
 

@@ -29,7 +29,7 @@ const ROOMS = [
 ];
 /** @type {Column[]} */
 const KINDS = [
-  { key: 'kind', title: 'kind', write: visible, text: true }, { key: 'players', title: 'players', write: count }, { key: 'rooms', title: 'rooms', write: count },
+  { key: 'kind', title: 'kind', write: visible, text: true }, { key: 'members', title: 'members', write: count }, { key: 'rooms', title: 'rooms', write: count },
   { key: 'rate', title: 'inputs/s', write: rate, minor: true }, ...COSTS, { key: 'lateness', title: 'lag p99', write: ms }, { key: 'unsaved', title: 'unsaved', write: time, minor: true },
 ];
 
@@ -43,7 +43,7 @@ function opening(row, room) {
 }
 
 /** @param {HTMLTableElement} table */
-export const kindList = (table) => new Sorted(table, KINDS, 'players');
+export const kindList = (table) => new Sorted(table, KINDS, 'members');
 
 const brokenRows = new Rows($('broken').tBodies[0], (/** @type {Broken} */ b) => opening(blank(4), b.room),
   (row, b) => cells(row, visible(b.room), visible(`${b.why}: ${b.cause}`), b.host, clock(b.since)));

@@ -3,6 +3,7 @@ import { get, post } from './api.js';
 import { act, ask } from './asking.js';
 import { $, Rows, blank, cells, h, say, table } from './dom.js';
 import { editButton } from './editor.js';
+import { reworded } from './installation.js';
 import { applyRules, order } from './orders.js';
 import { go } from './pages.js';
 import { open } from './room.js';
@@ -82,10 +83,10 @@ async function inspect(room) {
   try {
     const r = await get('/v1/saved/room', { room });
     body.replaceChildren(...[
-      `${bytes(r.bytes)}${r.saved ? `, saved ${clock(r.saved)}` : ''}, state version ${r.state_version}`, r.kept,
+      `${bytes(r.bytes)}${r.saved ? `, saved ${clock(r.saved)}` : ''}, state version ${r.state_version}`, reworded(r.kept.charAt(0).toUpperCase() + r.kept.slice(1)),
       r.error && `Unreadable: ${r.error}`, r.tasks ? `${some(r.tasks, 'task')} pending` : '',
       r.members.length ? `Members: ${r.members.map((/** @type {{id: number, user: string}} */ m) => m.user || m.id).join(', ')}` : 'No members.',
-    ].filter(Boolean).map((text) => h('p', { class: 'wrap' }, visible(text))),
+    ].filter(Boolean).map((text) => h('p', {}, visible(text))),
     h('pre', { tabindex: 0 }, r.state == null ? '' : visible(JSON.stringify(r.state, null, 2))),
     h('div', { class: 'line end' }, r.aside ? order('Unarchive', 'put-back', '', () => putBack(room)) : editButton(room), order('Remove', 'remove-saved', '', () => remove(room), 'bad')));
   } catch (err) {
@@ -96,7 +97,7 @@ async function inspect(room) {
 
 /** @param {string} room */
 async function remove(room) {
-  if (!await ask({ title: `Remove ${room}?`, text: 'Its saved state is deleted permanently. Returning players see that the room has ended.', ok: 'Remove', bad: true })) return;
+  if (!await ask({ title: `Remove ${room}?`, text: 'Returning players see that the room has ended. Unless it is an archive, you can undo this under Changes for 7 days.', ok: 'Remove', bad: true })) return;
   if (await act(`${room} was removed`, () => post('/v1/saved/remove', { room }))) {
     $('saved-room').close();
     shown = '';
@@ -120,7 +121,7 @@ async function removeUnused() {
   const [kind, unused] = [answer[0].trim(), Number(answer[1])];
   let found = { rooms: 0, bytes: 0 };
   if (!await act('Counted', async () => { found = await removeAll({ kind, unused, dry_run: true }); return `${some(found.rooms, 'room')} found`; }) || !found.rooms) return;
-  if (!await ask({ title: `Remove ${some(found.rooms, 'room')} of ${kind}?`, text: `Their saved state (${bytes(found.bytes)}) is deleted permanently.`, ok: 'Remove', bad: true })) return;
+  if (!await ask({ title: `Remove ${some(found.rooms, 'room')} of ${kind}?`, text: `Their saved state (${bytes(found.bytes)}) is deleted. Changes lists the way back for 7 days.`, ok: 'Remove', bad: true })) return;
   await act('', async () => { const gone = await removeAll({ kind, unused }); return `${some(gone.rooms, 'room')} removed, ${bytes(gone.bytes)}`; });
   shown = '';
 }

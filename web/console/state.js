@@ -1,6 +1,7 @@
 // What a room shows all its members, and which fields it sends most for.
 import { get } from './api.js';
 import { $, say } from './dom.js';
+import { command } from './installation.js';
 import { count, message, visible } from './text.js';
 
 const MOST = 200_000; // characters of a state that are shown
@@ -32,7 +33,7 @@ function textOf({ room, state }) {
   if (state === null) return 'This room has no shared state.';
   const text = visible(JSON.stringify(state, null, 2));
   return text.length <= MOST ? text
-    : `${text.slice(0, MOST)}\n… ${count(text.length - MOST)} more characters: limpet room ${room} --state`;
+    : `${text.slice(0, MOST)}\n… ${count(text.length - MOST)} more characters: ${command('room')} ${room} --state`;
 }
 
 /** @param {{fields: {field: string, share: number}[]}} answer */

@@ -43,9 +43,9 @@ function join(health, fleet, { rows: rooms, hosts: { missing } }, now) {
     const n = fleet.find((f) => f.name === s.name), r = rooms.find((q) => q.host === s.name);
     const there = Boolean(n) && !n?.error, idle = there && !missing.some((m) => m.host.split('#')[0] === s.name) ? 0 : null;
     return { ...s, there, part: s.name.split('~')[1], fleet: n, cpu: n?.report?.usage?.cpu_percent ?? n?.cpu, build: n?.report?.build ?? n?.build,
-      up: n?.report && n.report.up_ms / 1000, connections: n?.report?.connections,
+      up: n?.report && n.report.up_ms / 1000, connections: n?.report?.connections, players: n?.report?.players ?? n?.report?.connections,
       draining: n?.draining || n?.drain?.state === 'draining', drain: n?.drain,
-      rooms: r?.count ?? idle, players: r?.['sum(connected)'] ?? idle, late: r?.['p99(lateness)'], unsaved: r?.['max(unsaved)'],
+      rooms: r?.count ?? idle, members: r?.['sum(connected)'] ?? idle, late: r?.['p99(lateness)'], unsaved: r?.['max(unsaved)'],
       rate: r ? rates.of(`host ${n?.node}`, r['sum(inputs)'], now) : null,
       errors: n?.report?.errors == null ? null : rates.of(`errors ${n.node}`, n.report.errors, now) };
   });
@@ -67,7 +67,8 @@ function costOf(nodes, kind) {
 export function figuresOf(nodes) {
   const of = (/** @type {(x: Shown) => Amount} */ value, role = '') => nodes.filter((x) => !role || x.role === role).map(value), { code, sent } = costOf(nodes);
   return {
-    players: sum(of((x) => x.players, 'host')), rooms: sum(of((x) => x.rooms, 'host')), inputs: sum(of((x) => x.rate)), sent, code,
+    players: sum(of((x) => x.players, 'gateway')), members: sum(of((x) => x.members, 'host')),
+    rooms: sum(of((x) => x.rooms, 'host')), inputs: sum(of((x) => x.rate)), sent, code,
     errors: sum(of((x) => x.errors)),
     late: top(of((x) => x.late)), unsaved: top(of((x) => x.unsaved)), connections: sum(of((x) => x.connections, 'gateway')),
     cpu: top(of((x) => x.cpu)), memory: top(of((x) => x.fleet?.report?.usage?.memory_bytes)),
@@ -86,7 +87,7 @@ export async function survey(health, only = '') {
   asked = now;
   const nodes = join(health, fleet.nodes, answer, now), counted = nodes.filter((x) => !only || x.name === only);
   return { nodes, kinds: kinds.rows.map((k) => ({
-    kind: k.kind, players: k['sum(connected)'], rooms: k.count, lateness: k['p99(lateness)'], unsaved: k['max(unsaved)'],
+    kind: k.kind, members: k['sum(connected)'], rooms: k.count, lateness: k['p99(lateness)'], unsaved: k['max(unsaved)'],
     rate: rates.of(`kind ${k.kind} ${only}`, k['sum(inputs)'], now), ...costOf(counted, k.kind),
   })) };
 }

@@ -1,6 +1,7 @@
 // The verdict on the cluster, which heads the page: what is wrong and what to do, or that all is well.
 import { $, Rows, h, renew, say, sayOrHide } from './dom.js';
 import { nodeLink, roomLink } from './events.js';
+import { reworded } from './installation.js';
 import { entry } from './runbook.js';
 import { clock, count, some, time, visible } from './text.js';
 
@@ -38,7 +39,7 @@ function where({ nodes, since, count: n, of, counts }) {
 }
 
 /** What to do, for the host that has the problem where it is one, with flags apart, which must not be torn. @param {Problem} p */
-const advice = ({ do: text, nodes }) => (nodes.length === 1 ? text.replaceAll(/\bHOST\b/g, nodes[0]) : text).split(/(--[\w-]+)/);
+const advice = ({ do: text, nodes }) => reworded(nodes.length === 1 ? text.replaceAll(/\bHOST\b/g, nodes[0]) : text).split(/(--[\w-]+)/);
 
 /** What else to look at: a new build, likely causes, and the rooms at fault. @param {Problem} p */
 function related({ after_build: after, causes = [], rooms = [] }) {

@@ -75,8 +75,8 @@ export async function showsLag(browser, at) {
   const page = await open(browser, `${at}#players?user=ann`, { ...LAPTOP, timezoneId: 'Asia/Tokyo' }, ANSWERS);
   await page.locator('#player-trips', { hasText: 'peak 240 ms' }).waitFor();
   assert.deepEqual((await page.locator('#player-lag td').allTextContents()).slice(1, 5), ['store', '50 s', '2.0 s', 'arena/reef']);
-  await page.fill('#player-form [name=from]', '2026-03-04T21:00');
-  await Promise.all([page.waitForRequest((r) => new URL(r.url()).searchParams.get('from') === '2026-03-04T12:00:00.000Z'), page.click('#player-form button')]);
+  await page.fill('#period-form [name=from]', '2026-03-04T21:00');
+  await Promise.all([page.waitForRequest((r) => new URL(r.url()).searchParams.get('from') === '2026-03-04T12:00:00.000Z'), page.click('#period-form button')]);
   await page.context().close();
 
   // A steady round trip is recorded once, and lasts until now.

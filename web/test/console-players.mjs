@@ -26,7 +26,7 @@ export async function caresForPlayers(browser, at, demo) {
   await visit(page, `${at}#players`);
   await page.fill('#player', 'zoë');
   await page.click('#player-form button');
-  await page.click('#player-places a');
+  await page.click('#results a');
   await page.locator('#player-places', { hasText: ROOM }).waitFor();
   assert.equal(await page.locator('#player-name').innerText(), NAME);
   await page.locator('#player-events li', { hasText: `joined ${ROOM}` }).first().waitFor();

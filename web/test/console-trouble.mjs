@@ -9,7 +9,7 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true, bypassCSP: true }; // the checker is put into the page
 export const LAPTOP = { viewport: { width: 1400, height: 900 }, bypassCSP: true };
 const KNOWN = ':is([data-state=ok], [data-state=degraded], [data-state=critical])'; // a busy machine may be late
-const ALL = ['now', 'node?name=host-1', 'players?user=ann', 'history', 'saved', 'notices'];
+const ALL = ['now', 'node?name=host-1', 'players', 'players?user=ann', 'changes', 'history', 'saved', 'notices'];
 const EVIL = `<img src=x onerror="document.title='broken'">\u202egnp.exe${'W'.repeat(80)}`;
 
 /** What other nodes' answers are in these tests: operators' text of every length, on every page. */
@@ -19,6 +19,11 @@ const measured = [{ time: ago(30), what: 'round_trip', rtt_ms: 40 }, { time: ago
   { time: ago(19), what: 'lag', cause: 'store', seconds: 50, worst_ms: 2000, room: 'arena/reef', text: EVIL }];
 export const ANSWERS = {
   '/v1/player': { user: EVIL, asked: 4, answered: 3, connections: [{ conn: 'c8', gateway: 'gateway-1', address: '192.0.2.7', since: ago(9), rooms: [] }], places: [{ room: 'arena/reef', host: 'host-1', member: 7, connected: true, away: 0, gateway: 'gateway-1', conn: 'c7' }], events: [...measured, event] },
+  '/v1/user': { unknown: false },
+  '/v1/data/profiles': { profiles: [{ room: 'profile/ann', user: EVIL, name: EVIL, used: ago(9), live: false, match: 1 }], scanned: 1, unreadable: 0, next: '' },
+  '/v1/data/export': { room: 'profile/ann', revision: '1', state: { Name: EVIL, Items: { [EVIL]: 1 }, [EVIL]: [true] } },
+  '/v1/leaderboards': { boards: [{ room: 'wins/main', top: { entries: [{ rank: 1, user: EVIL, name: EVIL, score: 7 }] } }] },
+  '/v1/changes': { changes: [{ id: 'b', time: ago(8), action: 'set', rooms: 'profile/ann', field: EVIL }, { id: 'a', time: ago(9), action: 'deploy', build: EVIL }] },
   '/v1/whoami': { title: EVIL, name: EVIL, role: 'destroy', denied: {} },
   '/v1/history': { asked: 4, answered: 4, events: [event] },
   '/v1/bans': { bans: [{ user: EVIL, reason: EVIL, by: EVIL, since: ago(9), until: ago(-9) }] },
@@ -97,7 +102,8 @@ export async function isPlainForAll(browser, at) {
     const page = await open(browser, at, how, { ...ANSWERS, '/v1/health': FULL });
     for (const name of names) {
       await page.evaluate((hash) => { location.hash = hash; }, name);
-      await page.locator(`.page:not([hidden]) :is(td, .events li)`).first().waitFor();
+      await page.locator(`.page:not([hidden]) :is(td, .events li, .records li):visible`).first().waitFor();
+      if (name.startsWith('players')) await page.locator(name === 'players' ? '#results a' : '#player-data input').first().waitFor();
       await fits(page, name);
       assert.equal(await page.locator('img[src=x]').count(), 0, `markup in a name on ${name}`);
       assert.ok(!(await page.locator('body').innerText()).includes('\u202e'), `a name turns text around on ${name}`);

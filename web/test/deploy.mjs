@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { decode, Type } from '../client/codec.js';
 import { drawSlowly, launch } from './chromium.mjs';
+import { runsTheGame } from './console-game.mjs';
 
 const [limpet, template] = process.argv.slice(2);
 const work = mkdtempSync(join(tmpdir(), 'limpet-')), game = join(work, 'game'), data = ['--data', join(work, 'data')];
@@ -41,8 +42,8 @@ try {
   appendFileSync(join(game, 'web/index.html'), '<!-- changed -->');
   await build('v2');
 
-  const address = await freeAddress(), url = `http://${address}/`;
-  server = spawn('./v1', ['serve', '--listen', address, '--ops', await freeAddress(), ...data], { cwd: work, env: { ...process.env, LIMPET_MAX_CPU: '0' }, stdio: 'ignore' });
+  const address = await freeAddress(), url = `http://${address}/`, ops = await freeAddress();
+  server = spawn('./v1', ['serve', '--listen', address, '--ops', ops, ...data], { cwd: work, env: { ...process.env, LIMPET_MAX_CPU: '0' }, stdio: 'ignore' });
   stopped = once(server, 'exit');
   await until('the server is ready', () => fetch(`${url}readyz`).then((r) => r.ok, () => assert.equal(server.exitCode, null)));
 
@@ -70,6 +71,13 @@ try {
   await seated(2, 'v1');
   const { seats } = loads[0];
   assert.deepEqual(loads, [{ seats, errors: [4507] }, { seats, errors: [] }, { seats, errors: [] }]);
+  if (template === 'world') {
+    await operate('v2', 'reload', '--canary', '0', '--watch-for', '1ms');
+    const player = await (await browser.newContext()).newPage();
+    await Promise.all([page.close(), player.goto(url)]);
+    const [, token] = /^destroy (\S+)/m.exec(readFileSync(join(work, 'data/secrets/ops-tokens'), 'utf8'));
+    await runsTheGame(await browser.newPage(), player, { at: `http://${ops}/console/`, token, operate: (...args) => operate('v1', ...args) });
+  }
   console.log(`--- PASS: deploy ${template}`);
 } finally {
   await browser?.close();

@@ -152,7 +152,7 @@ func match(e entry, text []byte) api.Match {
 	_, name, _ := bytes.Cut(e.room, []byte("/"))
 	best := matchTerm(name, text)
 	isRandom := bytes.IndexByte(name, '~') >= 0
-	if best == api.MatchPart && isRandom && len(text) < minRandomPart {
+	if isRandom && len(text) < minRandomPart {
 		best = api.MatchNone
 	}
 	for term := range bytes.SplitSeq(e.terms, []byte("\n")) {

@@ -1,0 +1,107 @@
+// The page of deploys, edits and backups, each with its way back.
+import { get, post, Refused } from './api.js';
+import { act, ask, toast } from './asking.js';
+import { showBackups } from './backups.js';
+import { $, h, renew, sayOrHide } from './dom.js';
+import { asOf, RESTORE_WARNING } from './editor.js';
+import { review } from './fields.js';
+import { installation } from './installation.js';
+import { applyRules, order } from './orders.js';
+import { item, showItems, typed } from './records.js';
+import { message, quoted, some, visible } from './text.js';
+
+/**
+ * @typedef {{id: string, time: string, action: string, incomplete?: boolean, expired?: boolean, rooms?: string, count?: number, field?: string,
+ *   before?: string, build?: string, previous?: string, lost?: Record<string, string[]>}} Change
+ * @typedef {import('./backups.js').Server} Server
+ */
+
+/** @param {Change} c */
+const isDeploy = (c) => c.action === 'deploy' || c.action === 'rollback';
+
+/** The parts fail separately: a rollback is needed most when no host can list the changes. */
+export async function refresh() {
+  const parts = await Promise.allSettled([showServer(), showChanges()]);
+  applyRules();
+  for (const part of parts) if (part.status === 'rejected') throw part.reason;
+}
+
+async function showServer() {
+  /** @type {Server | null} */
+  const server = !installation.served ? null : await get('/v1/server').catch((err) => {
+    if (err instanceof Refused && err.status === 404) return null;
+    throw err;
+  });
+  showBackups(server);
+  const { running = false, text = '', error = '' } = server?.rollback ?? {};
+  sayOrHide($('rollback-note'), visible(running ? `Rolling back… ${text}` : error && `The last rollback has failed: ${error}`));
+  if (!server) {
+    renew($('running'), h('p', {}, 'To return to the previous build, run ', typed(installation.served ? 'reload --undo' : 'rollout --undo')));
+    return;
+  }
+  const button = order(`Roll back to ${visible(server.previous ?? '')}`, 'server/rollback', '', () => rollBack(server), 'bad');
+  button.dataset.build = server.build_id; // so that renew replaces it with the build
+  renew($('running'), h('p', {}, `Build ${quoted(server.build)} is running.${server.previous ? '' : ' No previous build is kept.'}`), server.previous && !running ? button : '');
+}
+
+/** @param {Server} server */
+async function rollBack({ build, build_id: id, previous = '' }) {
+  if (!await ask({ title: `Roll back from ${quoted(build)} to ${quoted(previous)}?`, ok: 'Roll back', bad: true,
+    text: 'Players stay connected. The data stays as it is now, except for fields that the previous build does not have.' })) return;
+  await act('The rollback has started', () => post('/v1/server/rollback', { build_id: id }));
+}
+
+async function showChanges() {
+  /** @type {Change[]} */
+  const changes = (await get('/v1/changes')).changes ?? [];
+  showItems($('deploys'), changes.filter(isDeploy), deploy, 'No deploys are on record.');
+  showItems($('edits'), changes.filter((c) => !isDeploy(c)), edit, 'No operator has changed any data.');
+}
+
+/** @param {Change} c */
+function caveats({ expired, incomplete, lost = {} }) {
+  const all = Object.entries(lost).map(([kind, names]) => `${kind} has lost ${names.join(', ')}.`);
+  if (expired) all.push('Its copies expire or have expired: use a backup.');
+  else if (incomplete) all.push('Some of its copies are missing.');
+  return all.length ? h('p', { class: 'note' }, visible(all.join(' '))) : null;
+}
+
+/** @param {Change} c */
+function deploy(c) {
+  const what = c.action === 'rollback' ? `Rolled back from ${c.previous} to ${c.build}` : `Deployed ${c.build}${c.previous ? `, after ${c.previous}` : ''}`;
+  const repair = h('p', { class: 'soft small' }, 'If it has damaged data, start with ', typed(`data restore KIND --before ${c.id} --dry-run`));
+  return item(c.time, [h('p', {}, visible(what)), caveats(c), c.expired ? null : repair]);
+}
+
+/** @type {Record<string, string>} */
+const DONE = { import: 'Edited', set: 'Edited', restore: 'Restored', undo: 'Undid a change of', close: 'Closed', remove: 'Removed' };
+
+/** @param {Change} c */
+function edit(c) {
+  const { rooms = '', count = 0 } = c, isOneRoom = /^[^ *]+\/[^ *]+$/.test(rooms);
+  const what = `${DONE[c.action] ?? c.action} ${rooms}${c.field ? `, field ${c.field}` : ''}${count > 1 ? ` (${some(count, 'room')})` : ''}`;
+  const lines = [h('p', {}, visible(what), ' ', h('code', { class: 'soft' }, c.id)), caveats(c)];
+  if (c.expired) return item(c.time, lines);
+  if (!isOneRoom) return item(c.time, [...lines, h('p', { class: 'soft small' }, 'To take it back, run ', typed(`data undo ${c.id}`))]);
+  return item(c.time, lines, order('Undo', 'data/import', '', () => undo(c.id, rooms).catch((err) => toast(visible(message(err))))));
+}
+
+/** Takes back the edit or the close of one room. @param {string} id of the change @param {string} room */
+async function undo(id, room) {
+  /** @type {{copies: {key: string, cause: string, change?: string}[], ended?: string} | undefined} */
+  const touched = (await post('/v1/data/copies', { room, change: id })).rooms?.[0];
+  const copy = touched?.copies.findLast((c) => c.change === id && c.cause === 'edit');
+  const record = async () => (await post('/v1/data/record', { action: 'undo', rooms: room, count: 1, before: id })).id;
+  if (copy) {
+    const kept = await post('/v1/data/export', { room, copy: copy.key, with_edit: true });
+    if (!kept.edit) throw new Error('The edit was not kept: restore an earlier state of the room instead.');
+    const reviewed = await review({ room, edit: { before: kept.edit.after, after: kept.edit.before }, as_of: asOf(kept) }, 'Undo', RESTORE_WARNING);
+    if (reviewed) await act('The edit was undone', async () => post('/v1/data/import', { ...reviewed, change: await record() }));
+  } else if (touched?.ended) {
+    await post('/v1/data/bring-back', { room, copy: touched.ended, dry_run: true });
+    if (!await ask({ title: `Bring back ${room}?`, text: 'It returns with its last state.', ok: 'Bring back' })) return;
+    await act(`${room} is back`, async () => post('/v1/data/bring-back', { room, copy: touched.ended, change: await record() }));
+  } else {
+    toast('There is nothing to take back. A room that is back stays until you close it, and no copies are kept of a deleted user.');
+  }
+}

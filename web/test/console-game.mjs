@@ -1,0 +1,104 @@
+// The operator of the world template under serve looks after a player, and takes each way back.
+import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
+
+const NAME = 'Zoe Seadog';
+
+/**
+ * @param {import('playwright-core').Page} page an empty tab @param {import('playwright-core').Page} player a tab that plays
+ * @param {{at: string, token: string, operate: (...args: string[]) => Promise<string>}} server its console, and its commands
+ */
+export async function runsTheGame(page, player, { at, token, operate }) {
+  const errors = [];
+  page.on('pageerror', (err) => errors.push(err.stack));
+  for (const tab of [page, player]) tab.setDefaultTimeout(120_000);
+  const shows = (where, text) => page.locator(where, { hasText: text }).first().waitFor();
+  const click = (text, where = 'main') => page.locator(`${where} :is(a, button):visible`, { hasText: text }).first().click();
+  const confirm = async (text) => { await shows('#ask[open]', text); await page.click('#ask-ok'); };
+  const field = (name) => page.locator(`[data-field="${name}"]`);
+  const playerIs = (name) => player.locator('#name', { hasText: name }).waitFor();
+  const find = async (text) => {
+    await click('Live', 'nav');
+    await page.fill('#player', text);
+    await page.press('#player', 'Enter');
+    await page.click('#results a');
+    await field('Card.Name').waitFor();
+  };
+
+  await page.goto(at);
+  await page.fill('#ask input', token);
+  await confirm('secrets/ops-tokens');
+  assert.equal((await page.innerText('h1')).trim(), 'game');
+  await shows('#figure-players b', /^1$/); // in three rooms
+  await click('Players', 'nav');
+  await shows('#leaderboards', 'ranks');
+
+  await player.locator('#shells', { hasText: /[1-9]/ }).waitFor();
+  const first = await player.innerText('#name');
+  await find(first.toUpperCase());
+  await shows('#player-places', /Online in .*harbor\//);
+  const user = await page.innerText('#player-id'), room = `profile/${user}`;
+  await field('Card.Rating').fill('many');
+  await click('Review and save');
+  await shows('.unsaved .why', 'Rating');
+  await click('Discard');
+
+  // Another field changes during the edit, and keeps its new value.
+  await field('Card.Name').fill(NAME);
+  await operate('data', 'set', room, 'Card.Rating', '1234', '--yes');
+  await click('Review and save');
+  await confirm('Save 1 change?');
+  await playerIs(NAME);
+  await page.waitForFunction(() => document.querySelector('[data-field="Card.Rating"]').value === '1234');
+
+  await click('Changes', 'nav');
+  await click('Undo', '#edits');
+  await confirm(NAME);
+  await playerIs(first);
+
+  // The same field changes.
+  await find(user.toUpperCase());
+  await field('Card.Name').fill(NAME);
+  await operate('data', 'set', room, 'Card.Name', 'Meanwhile', '--yes');
+  await click('Review and save');
+  await confirm('Save anyway');
+  await playerIs(NAME);
+
+  await click('Changes', 'nav');
+  await shows('#backups li', 'Download');
+  await click('Back up now');
+  await page.locator('#backups li').nth(1).waitFor();
+  const [file] = await Promise.all([page.waitForEvent('download'), click('Download', '#backups')]);
+  assert.ok(statSync(await file.path()).size > 1000);
+  await operate('data', 'set', room, 'Card.Name', 'Mistake', '--yes');
+  await click('Restore', '#backups');
+  await page.fill('#ask input', room);
+  await confirm('Restore from');
+  await shows('#editor-changes', NAME);
+  await page.click('#editor [data-close]');
+
+  await player.close();
+  assert.doesNotMatch(await operate('close', room), /limpet data/);
+  await click('Undo', '#edits li:has-text("Closed")');
+  await confirm('Bring back');
+  await shows('#toast', 'is back');
+
+  await click('Roll back to v1');
+  await confirm('Players stay connected');
+  await shows('#running', 'No previous build');
+  await shows('#deploys', 'Rolled back from v2 to v1');
+
+  // A display name is no ID, but leads to the player, who is offline by now.
+  await page.goto(`${at}#players?user=mistake`);
+  await shows('#player-unknown', 'No player has the ID');
+  assert.deepEqual(await page.locator('#player-orders button').allTextContents(), ['Ban anyway']);
+  await click('Ban');
+  await confirm('affects nobody');
+  await shows('#toast', 'affects nobody');
+  await click('Mistake', '#results');
+  await click('Delete data');
+  await confirm(user);
+  await shows('#find-note', 'mention');
+  assert.doesNotMatch(await page.innerText('#find-note'), /\\u/);
+  assert.deepEqual(errors, []);
+}
