@@ -54,7 +54,10 @@ func (e *estate) inherit(rooms.Room, string, Parcel) (any, error) {
 	return nil, nil
 }
 
-func (e *estate) enrol(_ rooms.Room, u rooms.UserExport) (any, error) {
+// EnterCensus adds a user to the census.
+type EnterCensus struct{ User string }
+
+func (e *estate) enrol(_ rooms.Room, u EnterCensus) (any, error) {
 	e.state.Users[u.User] = true
 	return true, nil
 }
@@ -94,7 +97,7 @@ func (w *deletions) run(ctx context.Context, r random) {
 		if !w.s.createBy(r, "locker/"+user, 1) {
 			break
 		}
-		w.s.retry(r, http.MethodPost, commandPath(census), "", fmt.Sprintf(`{"type":"UserExport","User":%q}`, user))
+		w.s.retry(r, http.MethodPost, commandPath(census), "", fmt.Sprintf(`{"type":"EnterCensus","User":%q}`, user))
 		if r.oneIn(2) { // which keeps a copy
 			w.s.data(r, "import", api.ImportOrder{Room: "locker/" + user, Field: "Secret", Force: true, State: []byte(`"edited"`)}, new(api.Imported))
 		}

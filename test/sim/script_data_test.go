@@ -22,7 +22,7 @@ func TestScriptedDeletionSurvivesCrashes(t *testing.T) {
 		w.refuses.Store(true)
 		s.serveKindsOf(w)
 		s.createRoom("locker/ann")
-		s.command(census, `{"type":"UserExport","User":"ann"}`)
+		s.command(census, `{"type":"EnterCensus","User":"ann"}`)
 		if got := s.request(http.MethodPost, "/v1/delete-user", `{"user":"ann"}`); !strings.Contains(got, "census/main: not now") {
 			t.Errorf("the deletion was answered %s, want it to wait", got)
 		}

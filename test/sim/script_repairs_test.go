@@ -85,7 +85,7 @@ func TestScriptedDeletedUserDoesNotReturn(t *testing.T) {
 		s.serveKindsOf(&deletions{s: s.simulation})
 		const locker = "locker/ann"
 		s.createRoom(locker)
-		s.command(census, `{"type":"UserExport","User":"ann"}`)
+		s.command(census, `{"type":"EnterCensus","User":"ann"}`)
 		var own, global api.Exported
 		var archive struct{ As string }
 		s.must(json.Unmarshal([]byte(s.operate("data/export", locker)), &own))

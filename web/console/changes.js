@@ -90,7 +90,7 @@ function edit(c) {
 async function undo(id, room) {
   /** @type {{copies: {key: string, cause: string, change?: string}[], ended?: string} | undefined} */
   const touched = (await post('/v1/data/copies', { room, change: id })).rooms?.[0];
-  const copy = touched?.copies.findLast((c) => c.change === id && c.cause === 'edit');
+  const copy = touched?.copies.filter((c) => c.change === id && c.cause === 'edit').at(-1);
   const record = async () => (await post('/v1/data/record', { action: 'undo', rooms: room, count: 1, before: id })).id;
   if (copy) {
     const kept = await post('/v1/data/export', { room, copy: copy.key, with_edit: true });

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
@@ -51,8 +52,11 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 		})
 		play := func(user, name string) {
 			room := rooms.UserRoom("profile", user)
-			cards.Store(room, nameCard{user, name})
-			activate(t, h.Host, wire.RoomID(room), wire.ModeJoinOrCreate, 0)
+			if _, exists := cards.Swap(room, nameCard{user, name}); exists {
+				activate(t, h.Host, wire.RoomID(room), wire.ModeJoin, 0)
+			} else if _, err := h.Create(t.Context(), wire.RoomID(room), 0, directory.Made{ID: wire.Instance{1}}); err != nil {
+				t.Fatal(err)
+			}
 		}
 		page := func(o api.ProfilesOrder) api.ProfilesPage {
 			p, err := h.Data.Profiles(t.Context(), o)
