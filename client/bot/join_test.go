@@ -1,6 +1,7 @@
 package bot
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 type echoes struct {
 	all  sync.WaitGroup
 	left []wire.Handle
+	made []string // names and settings
 }
 
 func (e *echoes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -41,8 +43,11 @@ func (e *echoes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case wire.TypeJoin:
 			f, _ := wire.DecodeJoin(msg)
 			handle++
-			frames[0] = wire.Joined{Ref: f.Ref, Handle: handle, Kind: f.Kind, Name: f.Name, Member: wire.MemberID(handle),
+			frames[0] = wire.Joined{Ref: f.Ref, Handle: handle, Kind: f.Kind, Name: cmp.Or(f.Name, "one"), Member: wire.MemberID(handle),
 				Token: []byte("token"), Attach: wire.Attach{Epoch: 1, Incarnation: 1}}.Append(nil)
+		case wire.TypeSettings:
+			f, _ := wire.DecodeSettings(msg)
+			e.made = append(e.made, f.Name, string(f.Part))
 		case wire.TypeInput:
 			f, _ := wire.DecodeInput(msg)
 			if string(f.Payload) == "hang up" {
@@ -127,6 +132,17 @@ func TestErrorsOfHandlersAreCounted(t *testing.T) {
 		gateway.all.Wait()
 		if len(last.Errors) != 1 || last.Errors[errInputFailed.Error()] != 1 {
 			t.Errorf("errors: %v", last.Errors)
+		}
+	})
+}
+
+func TestBotCreatesItsRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gateway, s := withEchoes(t, Bot{Kind: "game", Settings: struct{ Seats int }{8}, Play: func(me Player) { me.Sleep(time.Hour) }})
+		s.run(t.Context(), func(botproto.Report) {})
+		gateway.all.Wait()
+		if !slices.Equal(gateway.made, []string{"one", `{"Seats":8}`}) || len(gateway.left) != 1 {
+			t.Errorf("created %q, left %v", gateway.made, gateway.left)
 		}
 	})
 }

@@ -9,17 +9,18 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
-// describeRoutes adds the join data, inputs, requests, commands and responses of typed routes to d.
+// describeRoutes adds the join data, settings, inputs, requests, commands and responses of typed routes to d.
 func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Structs) error {
+	plain := map[route.Role]**schema.Type{route.Join: &d.Join, route.Create: &d.Create}
 	for _, r := range routes {
 		r := route.Route(r)
 		in, out := r.Types()
-		if r.Role() == route.Join && !r.Raw() && in.Size() > 0 {
+		if field := plain[r.Role()]; field != nil && !r.Raw() && in.Size() > 0 {
 			t, err := structs.JSONType(in)
 			if err != nil {
 				return err
 			}
-			d.Join = &t
+			*field = &t
 		}
 		if r.Role() == route.Command && !r.Raw() {
 			if d.Commands == nil {

@@ -124,12 +124,14 @@ func TestCreateAsIsChecked(t *testing.T) {
 }
 
 func TestSpectatorsFollow(t *testing.T) {
-	for i := range 16 {
+	for i := range 32 {
 		k, in, crashes := denKind(), Decamp{To: "next", Lead: i&1 != 0, Close: i&2 != 0}, i&4 != 0
 		if i&8 != 0 {
 			k.Durability = rooms.Journal()
 		}
-		k.SpectatorDelay = 5 * time.Second
+		if i&16 != 0 {
+			k.SpectatorDelay = 5 * time.Second
+		}
 		t.Run(fmt.Sprint(i, in), func(t *testing.T) {
 			w := roomtest.NewWorld(t, k)
 			ann := w.Join("den/first", "ann", nil)
@@ -141,8 +143,8 @@ func TestSpectatorsFollow(t *testing.T) {
 			if crashes {
 				w.Crash()
 			}
-			if ann.Room() == first || fan.Room() != first {
-				t.Fatal("the spectator has left before the delay, or the player has not")
+			if ann.Room() == first || (fan.Room() == first) != (k.SpectatorDelay > 0) {
+				t.Fatal("the player has stayed, or the spectator has not left with the delay")
 			}
 			w.Advance(3 * time.Second)
 			away.Back()

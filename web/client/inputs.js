@@ -9,7 +9,8 @@ export const VIEW_BYTES = 9; // added by a view time
  * client and room. Beyond its limits the oldest are dropped. If the room expects a dropped input, it gets a skip frame.
  */
 export class Inputs {
-  constructor({ maxCount = 1024, maxBytes = 1 << 20 } = {}) {
+  // By default it holds an input per pointer event through a failover: 17 s at 240 Hz.
+  constructor({ maxCount = 4096, maxBytes = 1 << 20 } = {}) {
     this.maxCount = maxCount;
     this.maxBytes = maxBytes;
     this.kept = []; // {n, payload} in order, some with latest, request or view; at the end one may have leave

@@ -91,7 +91,7 @@ export interface ClientOptions {
 }
 
 export interface InputLimits {
-  /** Maximum number of inputs buffered until they are durable; default 1024. */
+  /** Maximum number of inputs buffered until they are durable; default 4096. */
   maxCount?: number;
   /** Maximum total size of those inputs in bytes; default 1 MiB. */
   maxBytes?: number;

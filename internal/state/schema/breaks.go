@@ -117,6 +117,9 @@ func (p *Program) jsonTypes(kind string, f flow) map[string]Type {
 		if k.Join != nil {
 			all[joinData] = *k.Join
 		}
+		if k.Create != nil {
+			all["settings type"] = *k.Create
+		}
 		return all
 	}
 	add("message", k.Messages)

@@ -34,3 +34,10 @@ async function draw(t, hz, size) {
 test('an input per pointer event does not wait', async (t) => assert.deepEqual(await draw(t, 240, 200), { behind: 0, warnings: 0 }));
 test('too many inputs are reported with the first that waits', async (t) => assert.deepEqual(await draw(t, 1000, 10), { behind: 0, warnings: 1 }));
 test('so are too many bytes', async (t) => assert.deepEqual(await draw(t, 240, 1000), { behind: 0, warnings: 1 }));
+
+test('ten seconds of pointer events are kept until they are durable', async () => {
+  const room = await (await harness()).join();
+  room.on('throttled', () => {});
+  for (let n = 0; n < 2400; n++) room.send('x');
+  assert.equal(room.kept, 2400);
+});

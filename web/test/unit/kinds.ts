@@ -8,7 +8,7 @@ declare global {
   interface LimpetKinds {
     arena: { shared: Pool; inputs: { dx: number }; messages: { event: 'won'; by: number } | { event: 'hi' } };
     chat: { shared: { topic: string } };
-    stall: { join: { hat: string }; inputs: never; requests: { type: 'Buy' }; responses: { Buy: number } };
+    stall: { create: { seats: number }; join: { hat: string }; inputs: never; requests: { type: 'Buy' }; responses: { Buy: number } };
   }
 }
 
@@ -53,6 +53,10 @@ const shop = await client.join('stall', '', { data: { hat: 'fez' } });
 await client.join('stall', '', { data: { cap: 'fez' } });
 // @ts-expect-error it takes only requests
 shop.send({ type: 'Buy' });
+
+(await client.create('stall', { seats: 2 }, { name: 'mine', data: { hat: 'fez' } })).request({ type: 'Buy' });
+// @ts-expect-error no such setting
+await client.create('stall', { chairs: 2 });
 
 const place = await client.join('arena') as AnyRoom;
 place.on('led', () => place.follow(() => {}));

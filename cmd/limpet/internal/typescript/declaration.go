@@ -59,7 +59,7 @@ type writer struct {
 }
 
 func (w *writer) kind(name string, k *schema.Kind) {
-	if k == nil || k.Shared == nil && k.Join == nil && len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) == 0 {
+	if k == nil || k.Shared == nil && k.Join == nil && k.Create == nil && len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) == 0 {
 		fmt.Fprintf(&w.text, "    %s: {};\n", property(name))
 		return
 	}
@@ -69,6 +69,9 @@ func (w *writer) kind(name string, k *schema.Kind) {
 	}
 	if k.Join != nil {
 		fmt.Fprintf(&w.text, "      join: %s;\n", w.expression(*k.Join))
+	}
+	if k.Create != nil {
+		fmt.Fprintf(&w.text, "      create: %s;\n", w.expression(*k.Create))
 	}
 	if w.union("inputs", k.Inputs); k.NoInputs && len(k.Inputs) == 0 {
 		w.text.WriteString("      inputs: never;\n")

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -194,5 +195,12 @@ func TestDeclaration(t *testing.T) {
 	}
 	if again := Declaration(describe(t, kinds[3], kinds[2], kinds[1], kinds[0])); again != got {
 		t.Error("the same kinds in another order have another file")
+	}
+}
+
+func TestSettingsHaveAType(t *testing.T) {
+	k := rooms.Kind{Name: "den", New: shopKind.New, Routes: []rooms.Route{rooms.OnCreate(func(rooms.Base, rooms.Room, Sell) error { return nil })}}
+	if text := Outputs(describe(t, k), filepath.Join(t.TempDir(), "kinds.d.ts"))[0].Text; !strings.Contains(text, "create: Sell;") {
+		t.Error(text)
 	}
 }
