@@ -103,6 +103,9 @@ func (rt *Room) restore() {
 	}
 	rt.w.net.paused++
 	rt.startInstance()
+	if rt.w.exposesCrashes { // a host is quicker than its players
+		rt.actor.Tick(rt.w.now)
+	}
 	for _, p := range rt.players {
 		if p.conn != nil {
 			p.attach(peer.WhyReattach)

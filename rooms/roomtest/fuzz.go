@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 // Game describes what [Fuzz] plays. Only Kinds is required.
@@ -40,6 +41,25 @@ type Game struct {
 	// AtRest is one that must hold after all players have left and ten minutes have
 	// passed. Check sums here, because items are in messages at other times.
 	AtRest func(*World) error
+
+	// Ignore silences findings that are intended. A key is the name that Fuzz prints with
+	// one, or its first words, and the value is the reason:
+	//
+	//	"refusal quiz Guess State.Tries": "a wrong guess costs a try"
+	Ignore map[string]string
+}
+
+// fuzzer is one call of Fuzz.
+type fuzzer struct {
+	Game
+	t       T
+	strict  bool             // all findings fail the test
+	warned  map[finding]bool // so far
+	shrinks finding          // a warning that counts as a failure, while its script is shrunk
+	reached map[routeID]reach
+	entered map[string]bool // the kinds that have had members
+	probed  map[probeID]int // work so far
+	credit  int             // the work that probes may still do
 }
 
 const (
@@ -49,6 +69,8 @@ const (
 	// fixedWork limits the scripts of an ordinary test run to about half a second. Unlike a time, it gives every machine
 	// the same ones.
 	fixedWork = 30_000
+	// reachWork is the limit while a route that has accepted nothing would fail the test.
+	reachWork = 20 * fixedWork
 )
 
 // Fuzz plays random scripts against a game: inputs and requests of its routes' types,
@@ -60,10 +82,14 @@ const (
 //
 //	func TestFuzz(t *testing.T) { roomtest.Fuzz(t, roomtest.Game{Kinds: game.Kinds()}) }
 //
+// Fuzz also reports a crash that alone changes the outcome, a refused input that has
+// changed the state, and routes that never accept anything. These findings fail the test
+// if one of the kinds is [rooms.Kind.Seamless], and are warnings otherwise.
+//
 // It shrinks a failing script, prints it, and saves it in testdata/limpet-fuzz. Every
 // run plays the saved scripts first, so commit them.
 //
-// By default Fuzz plays the same scripts each time, for less than a second. If the
+// By default Fuzz plays the same scripts each time, for about a second. If the
 // variable LIMPET_FUZZ holds a duration, such as 10m, it plays new ones for that long.
 func Fuzz(t T, g Game) {
 	t.Helper()
@@ -74,30 +100,77 @@ func Fuzz(t T, g Game) {
 	if err := g.prepare(); err != nil {
 		t.Fatalf("%v", err)
 	}
-	dir := scriptDir(t)
-	scripts, err := readScripts(dir)
+	newFuzzer(t, g).fuzz(search)
+}
+
+func newFuzzer(t T, g Game) *fuzzer {
+	return &fuzzer{
+		Game: g, t: t, strict: slices.ContainsFunc(g.Kinds, func(k rooms.Kind) bool { return k.Seamless }),
+		warned: map[finding]bool{}, reached: map[routeID]reach{}, entered: map[string]bool{}, probed: map[probeID]int{},
+	}
+}
+
+// fuzz plays the saved scripts, and then random ones.
+func (g *fuzzer) fuzz(search time.Duration) {
+	t := g.t
+	t.Helper()
+	scripts, err := readScripts(scriptDir(t))
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
 	for _, file := range slices.Sorted(maps.Keys(scripts)) {
-		if f := g.replay(scripts[file]); f != nil {
-			t.Fatalf("the script %s fails:\n\n%v\n%s", file, scripts[file], f.details())
+		r := g.replay(scripts[file])
+		if r.failure != nil {
+			t.Fatalf("the script %s fails:\n\n%v\n%s", file, scripts[file], r.failure.details())
 		}
+		g.warnOf(r.script, r.warnings...)
 	}
 	seed, end := uint64(0), time.Now().Add(search)
 	if search > 0 {
 		seed = rand.Uint64()
 	}
-	played := 0
-	for work := 0; work < fixedWork || time.Now().Before(end); played++ {
+	played, work := 0, 0
+	hasTime := func() bool { return work < fixedWork || time.Now().Before(end) }
+	seeksRoutes := func() bool { return g.strict && work < reachWork && g.unreached() != "" }
+	for ; hasTime() || seeksRoutes(); played++ {
 		r := g.explore(seed + uint64(played))
-		if work += r.work; r.failure != nil {
-			t.Logf("script %d has failed after %d steps; shrinking it", played+1, len(r.script))
-			t.Fatalf("%s", g.report(r.script, r.failure, dir))
+		if r.failure != nil {
+			g.failWith(r.script, r.failure)
 			return
 		}
+		g.warnOf(r.script, r.warnings...)
+		if hasTime() && !g.probe(r, seed+uint64(played)) {
+			return
+		}
+		work += r.work
 	}
 	t.Logf("played %d saved and %d random scripts", len(scripts), played)
+	if text := g.unreached(); text != "" && g.strict {
+		t.Fatalf("%s", text)
+	} else if text != "" {
+		warn(t, text)
+	}
+}
+
+// probe plays probes for a run, with about half the work that the run took. It returns false if Fuzz must end.
+func (g *fuzzer) probe(of *run, seed uint64) bool {
+	g.t.Helper()
+	rng := rand.New(rand.NewPCG(seed, 2))
+	for g.credit += of.work / 2; g.credit > 0 && len(of.openings) > 0; {
+		r := g.playProbe(of, rng)
+		g.credit -= min(r.work, scriptWork) // or one long stream would displace all other probes
+		switch {
+		case r.failure == nil:
+			g.warnOf(r.script, r.warnings...)
+		case g.strict:
+			g.failWith(r.script, r.failure)
+			return false
+		default:
+			g.warnOf(r.script, r.failure)
+			return !r.failure.hung
+		}
+	}
+	return true
 }
 
 // prepare fills in g's defaults, and replaces its tasks.
@@ -125,7 +198,8 @@ func (g *Game) prepare() error {
 				g.Join = append(g.Join, k.Name+"/"+name)
 			}
 		}
-		if !given && len(k.Names) == 0 && k.CreatedBy < rooms.Backend {
+		playersCreate := k.CreatedBy < rooms.Backend || route.Has(k.Routes, route.Create)
+		if !given && len(k.Names) == 0 && playersCreate {
 			g.Join = append(g.Join, k.Name)
 		}
 	}
@@ -137,23 +211,9 @@ func (g *Game) prepare() error {
 	if len(g.Join) == 0 && g.Setup == nil {
 		return fmt.Errorf("players can join no room of this game: create some in Game.Setup")
 	}
-	return nil
+	return g.checkIgnore()
 }
 
 func failTask(context.Context, rooms.Task) ([]byte, error) {
 	return nil, &rooms.TaskError{Text: "roomtest.Fuzz runs no real tasks"}
-}
-
-// report shrinks and saves a failing script, and describes the result.
-func (g *Game) report(s script, f *failure, dir string) string {
-	s, f, flaky := g.shrink(s, f)
-	text := fmt.Sprintf("this script fails:\n\n%v\n%s\n", s, f.details())
-	if flaky {
-		text += "It does not fail every time: the game or its bots depend on map order, the system clock or global random numbers.\n"
-	}
-	file, err := s.save(dir, f)
-	if err != nil {
-		return text + fmt.Sprintf("It cannot be saved: %v", err)
-	}
-	return text + "It is saved as " + file + ", and is now part of this test."
 }

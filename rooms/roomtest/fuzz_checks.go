@@ -17,20 +17,15 @@ import (
 
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
 )
-
-// maxGrowth is the default limit of a checkpoint. A script is short, so a state that it grows by that much has no limit.
-const maxGrowth = 1 << 20
-
-const growsForEver = "the state grows without a limit, and a host stops saving a room at 1 MiB"
 
 // checks is the observer of a run.
 type checks struct {
-	run     *run
-	stops   map[*Room]*stop
-	sizes   map[*Room]*size
-	initial map[*Room]map[string]any // the values after a room's first Start
+	run      *run
+	stops    map[*Room]*stop
+	sizes    map[*Room]*size
+	initial  map[*Room]map[string]any // the values after a room's first Start
+	handling handling
 }
 
 // stop holds the values of a room that has stopped, until the next instance has started.
@@ -45,6 +40,13 @@ type size struct{ first, last int }
 func (c *checks) event(rt *Room) {
 	c.run.events.Add(1)
 	c.run.work += c.cost(rt)
+	if rt.Len() > 0 {
+		c.run.entered[rt.kind.Name] = true
+	}
+}
+
+func (c *checks) exceeded(rt *Room, text string) {
+	c.run.found(checkLimit.in(rt.kind.Name), "%s", text)
 }
 
 // cost estimates the work of an event in a room.
@@ -85,14 +87,17 @@ func (c *checks) started(rt *Room) {
 	}
 	after := valuesOf(rt.Handler())
 	for _, path := range slices.Sorted(maps.Keys(s.before)) {
-		switch was := s.before[path]; {
-		case was == after[path]:
+		was := s.before[path]
+		if was == after[path] {
+			continue
+		}
+		switch name := checkRestart.in(rt.kind.Name, fieldOf(path)); {
 		case was != s.restored[path] && after[path] == s.restored[path]:
-			c.run.fail("a restart of %s loses %s, which was %.100s: save it in exported fields of State, rebuild it in Start, "+
+			c.run.found(name, "a restart of %s loses %s, which was %.100s: save it in exported fields of State, rebuild it in Start, "+
 				"or tag it cbor:\"-\" if it may be lost", rt.ID(), path, fmt.Sprint(was))
 		// Start may clear flags for members that are away, and catch up with the time that has passed.
 		case starts && was != true && s.at.Equal(rt.w.now) && after[path] == c.initial[rt][path]:
-			c.run.fail("a restart of %s resets %s, which was %.100s: Start is also called for a restored room, so check that Why is "+
+			c.run.found(name, "a restart of %s resets %s, which was %.100s: Start is also called for a restored room, so check that Why is "+
 				"rooms.Created, or tag the field cbor:\"-\" if it may be lost", rt.ID(), path, fmt.Sprint(was))
 		}
 	}
@@ -106,15 +111,15 @@ func (c *checks) states() (total int) {
 		}
 		walk(rt.Handler(), func(path func() string, v reflect.Value) {
 			if v.CanFloat() && math.IsNaN(v.Float()) {
-				c.run.fail("%s of %s is NaN", path(), rt.ID())
+				c.run.found(checkValue.in(rt.kind.Name, fieldOf(path())), "%s of %s is NaN", path(), rt.ID())
 			}
 			if v.Kind() == reflect.String && isCut(v.String()) {
-				c.run.fail("%s of %s is cut inside a character: count runes, not bytes", path(), rt.ID())
+				c.run.found(checkValue.in(rt.kind.Name, fieldOf(path())), "%s of %s is cut inside a character: count runes, not bytes", path(), rt.ID())
 			}
 		})
 		s := c.measure(rt)
-		if total += s.last; s.last-s.first > maxGrowth {
-			c.run.fail("%s\nThat of %s has %d bytes.", growsForEver, rt.ID(), s.last)
+		if total += s.last; s.last-s.first > maxGrowth() {
+			c.run.found(checkGrowth.in(rt.kind.Name), "%s\nThat of %s has %d bytes.", growsForEver, rt.ID(), s.last)
 		}
 	}
 	return total
@@ -135,12 +140,8 @@ func isCut(s string) bool {
 }
 
 func (c *checks) measure(rt *Room) *size {
-	n := 0
-	if s, saves := rt.Handler().(rooms.Stateful); saves {
-		cache := codec.Cache{Form: codec.FormOf(s.State())}
-		b, _, _ := cache.Save(nil, s.State()) // the next checkpoint reports an error
-		n = len(b)
-	}
+	state, _ := encodeState(rt.Handler()) // the next checkpoint reports an error
+	n := len(state.cbor)
 	if c.sizes[rt] == nil {
 		c.sizes[rt] = &size{first: n}
 	}
@@ -291,16 +292,14 @@ func (l strictLog) Handle(_ context.Context, r slog.Record) error {
 	case !runtimeFunction.MatchString(caller.Function), r.Message == reason.LogMessageNotSent: // the game has got that error
 	case r.Message == reason.LogMessageFailed:
 		if l.rt.actor == nil || l.rt.running() {
-			l.run.fail("%s does not handle an outcome: %s\nAdd a route of rooms.OnReply, which may do nothing.", l.rt.ID(), text)
+			l.run.found(checkOutcome.in(l.rt.kind.Name), "%s does not handle an outcome: %s\nAdd a route of rooms.OnReply, which may do nothing.", l.rt.ID(), text)
 		}
 	case r.Message == reason.LogTransferFailed:
-		l.run.fail("%s does not handle an outcome: %s\nAdd a method TransferDone.", l.rt.ID(), text)
+		l.run.found(checkOutcome.in(l.rt.kind.Name), "%s does not handle an outcome: %s\nAdd a method TransferDone.", l.rt.ID(), text)
+	case r.Message == reason.LogResponseNotSent:
+		l.run.found(checkUnsent.in(l.rt.kind.Name), "%s: %s", l.rt.ID(), text)
 	case r.Level >= slog.LevelError:
 		l.run.fail("%s: %s", l.rt.ID(), text)
 	}
 	return nil
 }
-
-func (*checks) sending(*Player, []byte) {}
-func (*checks) sent(*Player, []byte)    {}
-func (*checks) exceeded(*Room, string)  {}

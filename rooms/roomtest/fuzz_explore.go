@@ -44,8 +44,8 @@ type explorer struct {
 }
 
 // explore plays the script that a seed determines.
-func (g *Game) explore(seed uint64) *run {
-	x := &explorer{run: &run{seeks: true}, rng: rand.New(rand.NewPCG(seed, 1))}
+func (g *fuzzer) explore(seed uint64) *run {
+	x := &explorer{run: &run{mode: mode{seeks: true}, openings: map[probeID][]opening{}}, rng: rand.New(rand.NewPCG(seed, 1))}
 	for _, a := range actions {
 		factor := x.rng.IntN(3)
 		if !a.optional {
@@ -82,6 +82,9 @@ func (x *explorer) choose() step {
 	case "latency":
 		return step{action: action, wait: pick(x.rng, []time.Duration{0, 5, 60}) * time.Millisecond}
 	case "checkpoint", "crash", "restart":
+		if action == "crash" && x.strict && x.rng.IntN(3) == 0 {
+			return step{action: "down", wait: pick(x.rng, []time.Duration{1, 10, 100}) * time.Second}
+		}
 		return step{action: action, room: x.anyRoom()}
 	case "crowd":
 		if x.crowded == 0 {
@@ -106,7 +109,7 @@ func (x *explorer) choose() step {
 	case "visit":
 		return x.joinStep(s.user, "join", x.anyRoom())
 	case "join":
-		return x.joinStep(s.user, action, x.entrance())
+		return x.enterStep(s.user)
 	}
 	return x.ofMember(s)
 }
@@ -137,7 +140,7 @@ func (x *explorer) ofMember(s step) step {
 		}
 	}
 	if len(joined) == 0 {
-		return x.joinStep(s.user, "join", x.entrance())
+		return x.enterStep(s.user)
 	}
 	slices.Sort(joined)
 	switch s.room = pick(x.rng, joined); s.action {
@@ -174,8 +177,8 @@ func (x *explorer) anyRoom() string {
 	return fmt.Sprint(kind, "#", 1+x.rng.IntN(max(1, min(len(x.w.Rooms(kind)), len(users)))))
 }
 
-func (x *explorer) nameOf(rt *Room) string {
-	return fmt.Sprint(rt.kind.Name, "#", 1+slices.Index(x.w.Rooms(rt.kind.Name), rt))
+func (r *run) nameOf(rt *Room) string {
+	return fmt.Sprint(rt.kind.Name, "#", 1+slices.Index(r.w.Rooms(rt.kind.Name), rt))
 }
 
 func (x *explorer) joinStep(user, action, room string) step {
@@ -195,7 +198,7 @@ func (x *explorer) sendStep(s step) step {
 		role  route.Role
 		value func() fresh // nil for bytes
 	}
-	var choices []choice
+	var choices, unreached []choice
 	rt := x.member(s).rt
 	for _, r := range rt.kind.Routes {
 		r := route.Route(r)
@@ -205,6 +208,9 @@ func (x *explorer) sendStep(s step) step {
 			choices = append(choices, choice{r.Role(), nil})
 		} else {
 			choices = append(choices, choice{r.Role(), func() fresh { return x.newValue(in).withType() }})
+			if !x.reached[routeID{rt.kind.Name, r.Role(), r.Name()}].accepted {
+				unreached = append(unreached, choices[len(choices)-1])
+			}
 		}
 	}
 	for i, examples := range [][]any{rt.kind.Inputs, rt.kind.Requests} {
@@ -214,6 +220,9 @@ func (x *explorer) sendStep(s step) step {
 	}
 	if len(choices) == 0 || x.rng.IntN(50) == 0 {
 		choices = []choice{{route.Input, nil}, {route.Input, nil}, {route.Request, nil}}
+	}
+	if x.strict && len(unreached) > 0 && x.rng.IntN(3) == 0 {
+		choices = unreached
 	}
 	c, floods := pick(x.rng, choices), s.action == "flood"
 	if s.action = string(c.role); floods {

@@ -1,6 +1,7 @@
 package roomtest
 
 import (
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -29,7 +30,7 @@ func (r *run) checkResponses() {
 		}
 	}
 	if first != nil && open <= 0 {
-		r.Fatalf("%s never responds to a %s: the ID from rooms.Defer is in no state, timer or message any more\n"+
+		r.found(checkResponse.in(first.kind.Name), "%s never responds to a %s: the ID from rooms.Defer is in no state, timer or message any more\n"+
 			"Call rooms.Respond on every path, also after an error.", first.ID(), what)
 	}
 }
@@ -38,7 +39,7 @@ func (r *run) checkResponses() {
 func (r *run) keeps(id rooms.ResponseID) bool {
 	word := regexp.MustCompile(`(^|[^a-z0-9])` + string(id) + `($|[^a-z0-9])|` + string(id) + `$`)
 	return slices.ContainsFunc(r.w.rooms, func(rt *Room) bool {
-		return slices.ContainsFunc(slices.Collect(rt.actor.TimerNames), word.MatchString) ||
+		return slices.ContainsFunc(slices.Collect(maps.Keys(maps.Collect(rt.actor.Timers))), word.MatchString) ||
 			hasText(reflect.ValueOf(rt.Handler()), word, map[any]bool{})
 	})
 }

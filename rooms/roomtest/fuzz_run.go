@@ -3,7 +3,6 @@ package roomtest
 import (
 	"fmt"
 	"hash/maphash"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -14,54 +13,42 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// failure is the reason why a script fails.
-type failure struct {
-	text string
-	late bool // it came after the last step
-	hung bool // the run is still going on, and must not be repeated
-}
-
-func (f *failure) summary() string {
-	line, _, _ := strings.Cut(f.text, "\n")
-	return fmt.Sprintf("%.300s", line)
-}
-
-func (f *failure) grows() bool { return f.summary() == growsForEver }
-
-// stackFrames matches the frames of a stack that say nothing about the game.
-var stackFrames = regexp.MustCompile(`(?m)^(goroutine \d+ .*\n|(created by )?(runtime[./]|panic\(|testing\.|iter\.|` +
-	`github\.com/limpet-games/limpet/rooms(\.|/internal/|/roomtest\.)).*\n\t.*\n?)`)
-
-func (f *failure) details() string {
-	return strings.TrimSpace(stackFrames.ReplaceAllString(f.text, ""))
+// mode says how a script is played.
+type mode struct {
+	thorough        bool // check the state after every step
+	adapts          bool // see adapt
+	skipsRest       bool // the run ends with its last step
+	seeks           bool // see step.limit
+	floodsBriefly   bool // growth counts as endless after shortFlood inputs
+	skipsInvariants bool // of the game, which expect neither the pace of a stream nor the jumps of an outage
 }
 
 // run is one execution of a script. It is also the T of its world: a failure ends the run, not the test.
 type run struct {
-	*Game
-	w             *World
-	checks        checks
-	players       map[membership]*Player
-	controls      map[*Player]*bot // until a step acts for the player
-	cleanups      []func()
-	accepted      map[string]step // the latest input or request of each sort
-	crowded       int             // number of users that crowds have had
-	thorough      bool            // check the state after every step
-	adapts        bool            // see adapt
-	skipsRest     bool            // the run ends with its last step
-	resting       bool            // that step is over
-	seeks         bool            // see step.limit
-	floodsBriefly bool            // growth counts as endless after shortFlood inputs
+	*fuzzer
+	mode
+	w         *World
+	checks    checks
+	players   map[membership]*Player
+	controls  map[*Player]*bot // until a step acts for the player
+	cleanups  []func()
+	accepted  map[string]step // the latest input or request of each sort
+	crowded   int             // number of users that crowds have had
+	resting   bool            // the last step is over
+	stepBegan time.Time
+	trial     trial
+	openings  map[probeID][]opening // nil unless the script is random
 
 	unsettled struct { // the result of Eventually; text is "" for nil
 		text  string
 		since time.Time
 	}
 
-	script  script // the steps so far
-	failure *failure
-	work    int // roughly, in tens of microseconds
-	events  atomic.Int64
+	script   script // the steps so far
+	failure  *failure
+	warnings []*failure
+	work     int // roughly, in tens of microseconds
+	events   atomic.Int64
 }
 
 // membership identifies a player in a script.
@@ -85,19 +72,22 @@ func (r *run) fail(format string, args ...any) {
 }
 
 // play runs the steps that next returns, and then lets the world come to rest.
-func (g *Game) play(r *run, next func() (step, bool)) *run {
-	r.Game, r.players, r.controls, r.accepted = g, map[membership]*Player{}, map[*Player]*bot{}, map[string]step{}
+func (g *fuzzer) play(r *run, next func() (step, bool)) *run {
+	r.fuzzer, r.players, r.controls, r.accepted = g, map[membership]*Player{}, map[*Player]*bot{}, map[string]step{}
 	var progress atomic.Pointer[script]
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		defer r.end()
 		r.begin()
-		for s, more := next(); more; s, more = next() {
+		for s, more := next(); more && !r.trial.over; s, more = next() {
 			s.futile = false
 			r.script = append(r.script, r.adapt(s))
 			progress.Store(new(r.script))
 			r.step(r.script[len(r.script)-1])
+		}
+		if r.awaitsOutage() {
+			r.outage(step{})
 		}
 		r.rest()
 	}()
@@ -111,8 +101,19 @@ func (g *Game) play(r *run, next func() (step, bool)) *run {
 	return hung
 }
 
-// replay runs a script as it is, and returns its failure or nil.
-func (g *Game) replay(s script) *failure { return g.play(&run{thorough: true}, s.steps()).failure }
+// playAs plays a given script.
+func (g *fuzzer) playAs(m mode, s script) *run {
+	if slices.ContainsFunc(s, step.compares) {
+		return g.compare(m, s)
+	}
+	if slices.ContainsFunc(s, step.streams) {
+		m.skipsInvariants, m.skipsRest = true, true
+	}
+	return g.play(&run{mode: m}, s.steps())
+}
+
+// replay plays a script as it is.
+func (g *fuzzer) replay(s script) *run { return g.playAs(mode{thorough: true}, s) }
 
 func (s script) steps() func() (step, bool) {
 	return func() (first step, ok bool) {
@@ -142,10 +143,18 @@ func (r *run) end() {
 	}
 }
 
+// stepTime passes before each step: in a cluster, too, a game can order its players' actions by their times.
+const stepTime = time.Microsecond
+
 func (r *run) step(s step) {
 	r.events.Add(1)
 	r.work += 5
-	r.w.now = r.w.now.Add(time.Microsecond) // in a cluster, too, a game can order its players' actions by their times
+	if r.awaitsOutage() {
+		r.outage(s)
+		return
+	}
+	r.w.now = r.w.now.Add(stepTime)
+	r.stepBegan = r.w.now
 	before := r.events.Load()
 	if r.do(s); r.events.Load() == before && s.action != "latency" && s.action != "wait" {
 		r.script[len(r.script)-1].futile = true
@@ -155,6 +164,10 @@ func (r *run) step(s step) {
 		r.checkResponses()
 	}
 	r.checkRules()
+	r.noteStep()
+	if r.trial.rt != nil && !r.awaitsOutage() {
+		r.look(s)
+	}
 }
 
 // patience is how long Game.Eventually may return one error.
@@ -162,6 +175,10 @@ const patience = 10 * time.Second
 
 // checkRules ends the run if it has failed, or breaks Always or Eventually.
 func (r *run) checkRules() {
+	if r.skipsInvariants {
+		r.check("", nil)
+		return
+	}
 	if r.check("Always", r.Always); r.Always != nil {
 		r.work += 1 + len(r.w.rooms)/8
 	}
@@ -222,7 +239,7 @@ func (r *run) wait(s *step) {
 func (r *run) phase() (sum uint64) {
 	for i, rt := range r.w.rooms {
 		sum += maphash.Comparable(phaseSeed, i) * uint64(rt.Len())
-		for name := range rt.actor.TimerNames {
+		for name := range rt.actor.Timers {
 			sum += maphash.String(phaseSeed, name) * uint64(i+1)
 		}
 	}
@@ -245,15 +262,16 @@ func (r *run) check(name string, invariant func(*World) error) {
 
 // rest ends a run: it lets the world settle, replays all journals, restarts the rooms, and lets all players leave.
 func (r *run) rest() {
+	if r.trial.over { // the world may have stopped halfway
+		return
+	}
 	r.checks.states()
 	r.checkResponses()
 	if r.checkRules(); r.skipsRest {
 		return
 	}
 	r.resting = true
-	for _, b := range r.w.bots {
-		b.ended = true
-	}
+	r.endBots()
 	r.advance(patience, func() bool { return r.settle() && len(r.w.net.queue) == 0 })
 	r.checkResponses()
 	for _, rt := range slices.Clone(r.w.rooms) {
@@ -280,6 +298,12 @@ func (r *run) rest() {
 	}
 	r.checks.states()
 	r.check("AtRest", r.AtRest)
+}
+
+func (r *run) endBots() {
+	for _, b := range r.w.bots {
+		b.ended = true
+	}
 }
 
 func (rt *Room) running() bool {
@@ -331,8 +355,15 @@ func (r *run) do(s step) {
 		} else {
 			r.script[len(r.script)-1].futile = true
 		}
+	case "create":
+		r.create(s)
+	case "down":
+		if r.trial.rt == nil {
+			r.crashAll(slices.Clone(r.w.rooms), s.wait)
+			r.unsettled.text = ""
+		}
 	case "bot":
-		if play := r.Bots[s.room]; play != nil {
+		if play := r.Bots[s.room]; play != nil && r.trial.rt == nil {
 			if p := r.join(s.user, s.room, ""); p != nil {
 				r.w.Go(func() {
 					r.checks.botJoined(p, s.room)
@@ -347,6 +378,8 @@ func (r *run) do(s step) {
 		}
 	case "wait":
 		r.wait(&r.script[len(r.script)-1])
+	case "failover", "outage":
+		r.beginTrial(s, rt)
 	case "latency":
 		r.w.SetLatency(s.wait)
 	case "spectate", "checkpoint", "crash", "restart":
@@ -360,8 +393,16 @@ func (r *run) do(s step) {
 	}
 }
 
+// crashAll keeps the running ones of the given rooms down for d, all at the same time.
+func (r *run) crashAll(all []*Room, d time.Duration) {
+	if i := slices.IndexFunc(all, (*Room).running); i >= 0 {
+		all[i].CrashFor(d, func() { r.crashAll(all[i+1:], d) })
+	}
+}
+
 func (r *run) disturb(s step, rt *Room) {
 	switch {
+	case r.trial.rt != nil && s.action != "spectate": // a comparison has one crash
 	case s.action == "spectate":
 		_, _ = rt.TrySpectate(s.user, nil, nil) // the room may reject it
 	case s.action == "crash":
@@ -391,6 +432,8 @@ func (r *run) act(s step, p *Player) {
 		}
 	case "flood-input", "flood-request":
 		r.flood(s, p)
+	case "stream-input", "stream-request":
+		r.stream(s, p)
 	case "leave":
 		p.Leave()
 	case "drop":
@@ -400,48 +443,6 @@ func (r *run) act(s step, p *Player) {
 	case "back":
 		if !p.Connected() && !p.following {
 			p.Back()
-		}
-	}
-}
-
-// A flood has up to maxFlood inputs, which arrive floodBatch at a time, or fewer if they are large.
-const (
-	maxFlood        = 32 << 10
-	shortFlood      = 256
-	floodBatch      = 32
-	floodBatchBytes = 32 << 10
-)
-
-// flood repeats an input for as long as the world's state grows.
-func (r *run) flood(s step, p *Player) {
-	traced := slices.Clone(r.w.rooms)
-	for _, rt := range traced { // comparing each event with its replay would take quadratic time
-		rt.journal.untraced = true
-	}
-	batch := max(1, min(floodBatch, floodBatchBytes/(len(s.data)+1)))
-	for sent, measureAt, before := 0, batch, r.checks.states(); r.member(s) != nil && p.Connected(); {
-		for n := 0; n < batch && p.Connected(); n++ {
-			p.sent++
-			p.requests[p.sent], p.kept[p.sent] = s.action == "flood-request", append([]byte{}, s.data...)
-			p.transmit(p.sent, p.kept[p.sent])
-		}
-		p.rt.endEvent()
-		p.unread = nil
-		if r.work, sent = r.work+batch/4, sent+batch; sent < measureAt {
-			continue
-		}
-		r.advance(2*r.w.net.latency, nil)
-		after := r.checks.states()
-		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
-			break
-		}
-		if before, measureAt = after, 2*sent; sent >= maxFlood || sent >= shortFlood && r.floodsBriefly {
-			r.Fatalf("%s\nIt has grown with each of %d inputs.", growsForEver, sent)
-		}
-	}
-	for _, rt := range traced {
-		if rt.journal.untraced = false; rt.running() && rt.kind.Durability.Interval() > 0 {
-			rt.Checkpoint()
 		}
 	}
 }

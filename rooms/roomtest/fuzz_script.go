@@ -52,6 +52,8 @@ var operands = map[string]int{
 	"join": ofUser | ofRoom | withData, "tab": ofUser | ofRoom | withData, "spectate": ofUser | ofRoom, "bot": ofUser | ofRoom,
 	"input": ofUser | ofRoom | withData, "request": ofUser | ofRoom | withData,
 	"flood-input": ofUser | ofRoom | withData, "flood-request": ofUser | ofRoom | withData,
+	"create": ofUser | ofRoom | withData, "down": withTime,
+	"stream-input": ofUser | ofRoom | withData, "stream-request": ofUser | ofRoom | withData, "failover": ofRoom, "outage": ofRoom,
 	"leave": ofUser | ofRoom, "drop": ofUser | ofRoom, "back": ofUser | ofRoom,
 	"wait": withTime, "latency": withTime, "crowd": ofRoom | withSize, "checkpoint": ofRoom, "crash": ofRoom, "restart": ofRoom,
 }

@@ -11,27 +11,28 @@ import (
 // maxShrinkWork limits the shrinking of a script to some seconds; see run.work.
 const maxShrinkWork = 20 * fixedWork
 
-// shrinker holds the shortest script so far that fails. The failure may change on the way: it is a bug too.
+// shrinker holds the shortest script so far that fails. The failure may change to another of the same check.
 type shrinker struct {
-	game     *Game
+	game     *fuzzer
 	script   script
 	failure  *failure
 	attempts int // for each candidate
 	work     int
+	maxWork  int
 	tried    map[string]bool
 }
 
 // shrink returns a short script and its failure. flaky is set if it does not fail every time.
-func (g *Game) shrink(s script, f *failure) (_ script, _ *failure, flaky bool) {
+func (g *fuzzer) shrink(s script, f *failure, maxWork int) (_ script, _ *failure, flaky bool) {
 	if f.hung {
 		return s, f, false
 	}
-	k := &shrinker{game: g, script: s, failure: f, attempts: 1, tried: map[string]bool{}}
-	grows := f.grows() // which takes long to prove, so that is done once
+	k := &shrinker{game: g, script: s, failure: f, attempts: 1, maxWork: maxWork, tried: map[string]bool{}}
+	slow := f.grows() || f.name.check() == checkCrash // to prove, so that is done once
 	k.remove(func(s step) bool { return s.futile })
-	k.remove(func(s step) bool { return s.user == "" && s.action != "wait" })
+	k.remove(func(s step) bool { return s.user == "" && s.action != "wait" && !s.compares() })
 	k.removeAll()
-	if !grows && k.isFlaky() {
+	if !slow && k.isFlaky() {
 		flaky, k.attempts = true, 4
 		clear(k.tried)
 		k.removeAll()
@@ -43,8 +44,8 @@ func (g *Game) shrink(s script, f *failure) (_ script, _ *failure, flaky bool) {
 			k.try(candidate)
 		}
 	}
-	if grows {
-		if k.failure = g.replay(k.script); k.failure == nil {
+	if slow {
+		if k.failure = g.replay(k.script).failure; k.failure == nil {
 			return s, f, false
 		}
 	}
@@ -54,7 +55,7 @@ func (g *Game) shrink(s script, f *failure) (_ script, _ *failure, flaky bool) {
 // isFlaky reports whether the script sometimes passes.
 func (k *shrinker) isFlaky() bool {
 	for range 3 {
-		if f := k.game.replay(k.script); f == nil || f.hung {
+		if f := k.game.replay(k.script).failure; f == nil || f.hung {
 			return true
 		}
 	}
@@ -63,8 +64,9 @@ func (k *shrinker) isFlaky() bool {
 
 // removeAll removes steps until all are needed.
 func (k *shrinker) removeAll() {
-	for before := len(k.script) + 1; len(k.script) < before && k.work < maxShrinkWork; {
+	for before := len(k.script) + 1; len(k.script) < before && k.work < k.maxWork; {
 		before = len(k.script)
+		k.useFirstRooms()
 		k.removeGroups()
 		k.mergeWaits()
 		k.removeRanges()
@@ -85,16 +87,27 @@ func (k *shrinker) try(candidate script) bool {
 		return false
 	}
 	k.tried[key] = true
-	for n := 0; n < k.attempts && k.work < maxShrinkWork; n++ {
-		r := k.game.play(&run{skipsRest: !k.failure.late, adapts: true, seeks: true, floodsBriefly: k.failure.grows()}, candidate.steps())
+	for n := 0; n < k.attempts && k.work < k.maxWork; n++ {
+		r := k.game.playAs(mode{skipsRest: !k.failure.late, adapts: true, seeks: true, floodsBriefly: k.failure.grows()}, candidate)
 		if k.work += r.work; r.failure != nil && r.failure.hung {
-			k.work = maxShrinkWork
-		} else if r.failure != nil && r.failure.grows() == k.failure.grows() {
+			k.work = k.maxWork
+		} else if r.failure != nil && r.failure.name.check() == k.failure.name.check() {
 			k.script, k.failure = r.script, r.failure
 			return true
 		}
 	}
 	return false
+}
+
+// useFirstRooms moves a comparison to the first room of its kind, so that the steps that fill the others can go.
+func (k *shrinker) useFirstRooms() {
+	if i := slices.IndexFunc(k.script, step.compares); i >= 0 {
+		candidate := slices.Clone(k.script)
+		candidate[i].room = kindOf(candidate[i].room) + "#1"
+		if !k.try(candidate) {
+			k.try(slices.DeleteFunc(candidate, func(s step) bool { return s.action == "tab" || s.action == "crowd" }))
+		}
+	}
 }
 
 // removeGroups removes all steps of one user, and all those with one action and type of data, the most frequent first.

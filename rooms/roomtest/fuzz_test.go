@@ -208,7 +208,12 @@ func TestFuzzFindsBugs(t *testing.T) {
 	}
 }
 
-func TestFuzzPassesACorrectGame(t *testing.T) { roomtest.Fuzz(t, marketWith(t, "")) }
+func TestFuzzPassesACorrectGame(t *testing.T) {
+	g := marketWith(t, "")
+	g.Kinds[0].Seamless = true
+	const defers = "ann join market\nfailover market#1\nann request market {\"type\":\"Watch\"}"
+	wantFinding(t, fuzzAfter(t, defers, g), "")
+}
 
 func TestFuzzReadsScriptsAsEditorsSaveThem(t *testing.T) {
 	t.Chdir(t.TempDir())

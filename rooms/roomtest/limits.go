@@ -2,6 +2,8 @@ package roomtest
 
 import (
 	"fmt"
+	"os"
+	"strconv"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -69,25 +71,38 @@ func (rt *Room) checkCheckpoint(body []byte) {
 	rt.checkStorable(body, pending)
 }
 
-// checkStorable warns if a store would reject data, which may exceed the limit by extra bytes.
+// checkpointVariable is the variable for a host's --checkpoint-bytes.
+const checkpointVariable = "LIMPET_CHECKPOINT_BYTES"
+
+// checkpointLimit returns the size of the largest checkpoint that a host with the test's environment would store.
+func checkpointLimit() int {
+	n, err := strconv.Atoi(os.Getenv(checkpointVariable))
+	if err != nil { // a finding names the limit that was used
+		return snapshot.DefaultMaxBytes
+	}
+	return min(n, 8<<20)
+}
+
+// checkStorable reports if a store would reject data, which may exceed the limit by extra bytes.
 func (rt *Room) checkStorable(data []byte, extra int) {
 	rt.t.Helper()
-	limit := snapshot.DefaultMaxBytes + extra
+	limit := checkpointLimit() + extra
 	if len(data) <= limit || rt.size.reported || rt.kind.Durability.Interval() == 0 {
 		return
 	}
 	stored, err := snapshot.AppendEncoded(nil, snapshot.Header{Kind: rt.kind.Name}, data)
 	if err == nil && len(stored) > limit {
-		err = fmt.Errorf("its checkpoint has %d bytes after compression, and the limit is 1 MiB", len(stored))
+		err = fmt.Errorf("its checkpoint has %d bytes after compression, and the limit is %d", len(stored), limit)
 	}
 	if err != nil {
 		rt.size.reported = true
 		rt.w.observer.exceeded(rt, fmt.Sprintf("a host would not save %s: %v\n"+
-			"Limit the state's lists, move them to other rooms, or raise --checkpoint-bytes, to at most 8 MiB.", rt.ID(), err))
+			"Limit the state's lists, move them to other rooms, or raise %s for your hosts and this test, to at most 8 MiB.",
+			rt.ID(), err, checkpointVariable))
 	}
 }
 
-// checkJoin warns if a gateway would reject a player's join.
+// checkJoin reports if a gateway would reject a player's join.
 func (p *Player) checkJoin() {
 	p.rt.t.Helper()
 	claims, _, _ := peer.CutClient(p.claims)

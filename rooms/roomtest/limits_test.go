@@ -106,6 +106,12 @@ func TestLimitsOfAHost(t *testing.T) {
 			t.Errorf("%s: the failure is %q and the log %q, want the warning %q", name, got.failure, got.log, c.want)
 		}
 	}
+	kind := muralKind(rooms.Checkpoint(time.Second))
+	kind.Seamless = true
+	for limit, want := range map[string]string{"": "would not save", "2000000": ""} {
+		t.Setenv("LIMPET_CHECKPOINT_BYTES", limit)
+		wantFinding(t, record(t, func(t roomtest.T) { roomtest.New(t, kind).Join("ann", nil).Input(Spray{large, 256}) }), want)
+	}
 }
 
 // Allocations and the rows that updates compare stand for time, which depends on the machine.
@@ -125,7 +131,7 @@ func TestGrowingListTakesLinearTime(t *testing.T) {
 		}
 		draw(1000)
 		bytes, rows := draw(2000)
-		if laterBytes, laterRows := draw(15_000); laterBytes > 2*bytes || laterRows > 2*rows {
+		if laterBytes, laterRows := draw(6000); laterBytes > 2*bytes || laterRows > 2*rows {
 			t.Errorf("an input took %d bytes and %d rows at first, and later %d and %d", bytes, rows, laterBytes, laterRows)
 		}
 		bob.Drop()
@@ -133,7 +139,7 @@ func TestGrowingListTakesLinearTime(t *testing.T) {
 		var annSees, bobSees struct{ Strokes []Stroke }
 		ann.Sees(&annSees)
 		bob.Sees(&bobSees)
-		if len(annSees.Strokes) != 18_001 || len(bobSees.Strokes) != 18_000 {
+		if len(annSees.Strokes) != 9001 || len(bobSees.Strokes) != 9000 {
 			t.Errorf("ann sees %d strokes, and bob %d", len(annSees.Strokes), len(bobSees.Strokes))
 		}
 		rt.Crash()

@@ -46,7 +46,11 @@ func (logOnly) sent(*Player, []byte)          {}
 
 func (logOnly) exceeded(rt *Room, text string) {
 	rt.t.Helper()
-	warn(rt.t, text)
+	if rt.kind.Seamless {
+		rt.t.Errorf("%s", text)
+	} else {
+		warn(rt.t, text)
+	}
 }
 
 // warn reports a problem without failing the test. Without -v, the log of a test that passes is discarded, so the

@@ -16,8 +16,8 @@
 // like real clients: they number their inputs, keep them until they are
 // durable, and resend them to a restored room. The test fails if a guarantee of
 // package rooms is violated, if the handler panics, or if its Shared, Eye or At
-// methods are not read-only. It logs a warning if a state or a join is too large
-// for a host.
+// methods are not read-only. A state or a join that is too large for a host
+// fails the test if the kind is Seamless, and is a warning otherwise.
 //
 // Tasks run on the test's goroutine, right after the event that scheduled them.
 // Replace the task functions that call external services with fakes. Failed

@@ -117,6 +117,10 @@ func (r *Room) Defer() rooms.ResponseID {
 	return rooms.ResponseID(strconv.FormatUint(d.current, 36))
 }
 
+// SkipIDsTo makes Defer return the IDs that it would return in a later epoch, and reports whether it could. A test can
+// then compare the room with one that has crashed.
+func (r *Room) SkipIDsTo(epoch wire.Epoch) bool { return r.messaging().box.SkipToEpoch(epoch) }
+
 // Deferred iterates over the responses that are still due, and reports for each whether it is to a request.
 func (r *Room) Deferred(yield func(id rooms.ResponseID, request bool) bool) {
 	if r.mail == nil {

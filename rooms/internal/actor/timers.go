@@ -99,10 +99,10 @@ func (r *Room) runTimers() {
 	r.spins.note(r)
 }
 
-// TimerNames iterates over the pending timers and alarms.
-func (r *Room) TimerNames(yield func(string) bool) {
+// Timers iterates over the names and times of the pending timers and alarms, the earliest first.
+func (r *Room) Timers(yield func(string, time.Time) bool) {
 	for _, t := range r.timers {
-		if !yield(t.Name) {
+		if !yield(t.Name, time.Unix(0, t.Due).UTC()) {
 			return
 		}
 	}

@@ -69,9 +69,17 @@ func New(self Address, room Room, floor int64) *Box {
 // Number returns a number that this incarnation has not used. Numbers follow the epoch, so they do not repeat even if
 // the store has lost the last ones.
 func (b *Box) Number() uint64 {
-	b.state.last = max(b.state.last, uint64(b.room.Epoch())<<10) + 1
+	b.state.last = max(b.state.last, firstNumber(b.room.Epoch())) + 1
 	b.changed = true
 	return b.state.last
+}
+
+func firstNumber(epoch wire.Epoch) uint64 { return uint64(epoch) << 10 }
+
+// SkipToEpoch makes Number continue as it would in a later epoch. It returns false if the box is past that point.
+func (b *Box) SkipToEpoch(epoch wire.Epoch) bool {
+	b.SkipTo(firstNumber(epoch))
+	return b.state.last == firstNumber(epoch)
 }
 
 // Handle handles a packet for this room. It does not retain p's data.

@@ -20,12 +20,21 @@ import (
 
 // TestFuzzProfiles stays in the profiles, where players trade, whisper and compete for a few names.
 func TestFuzzProfiles(t *testing.T) {
-	fuzz(t, roomtest.Game{Join: []string{"profile"}, Words: []string{"Pat", "p a t", "Sam"}})
+	const elsewhere = "TestFuzzPlaces goes there"
+	fuzz(t, roomtest.Game{
+		Join:   []string{"profile"},
+		Words:  []string{"Pat", "p a t", "Sam"},
+		Ignore: map[string]string{"unreached harbor": elsewhere, "unreached reef": elsewhere, "unreached duel": elsewhere},
+	})
 }
 
 // TestFuzzPlaces plays the whole game.
 func TestFuzzPlaces(t *testing.T) {
-	fuzz(t, roomtest.Game{Join: []string{"profile", "harbor"}, Bots: map[string]func(*roomtest.Player){"profile": compete}})
+	fuzz(t, roomtest.Game{
+		Join:   []string{"profile", "harbor"},
+		Bots:   map[string]func(*roomtest.Player){"profile": compete},
+		Ignore: map[string]string{"unreached profile": "TestFuzzProfiles covers it"},
+	})
 }
 
 func fuzz(t *testing.T, g roomtest.Game) {

@@ -1,0 +1,198 @@
+package roomtest
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// This file plays the steps failover and outage, and fuzz_compare.go judges them. docs/design/fuzzing.md explains why
+// a correct game passes.
+
+// variant is one way to play such a step.
+type variant uint8
+
+const (
+	undisturbed  variant = iota
+	crashed              // as the step says
+	crashedEarly         // the outage ends just before the timer expires
+)
+
+// instant is the unit of an outage. It orders events, and is too short to matter to any rule.
+const instant = time.Nanosecond
+
+// trial holds what a run has seen of the room of its first failover or outage.
+type trial struct {
+	variant variant
+	rt      *Room     // nil before that step, or if it does not apply
+	views   []view    // before the step, and then after each
+	due     time.Time // of the outage's timer; zero for a failover
+	over    bool      // further steps are not played
+}
+
+// view is a room at one moment.
+type view struct {
+	state   encodedState
+	timers  map[string]time.Time
+	members int
+	closed  bool
+	refused bool // the step's input
+}
+
+func (s step) compares() bool { return s.action == "failover" || s.action == "outage" }
+
+// look adds a view of the trial's room. s is the step that has just been played.
+func (r *run) look(s step) {
+	rt := r.trial.rt
+	v := view{timers: map[string]time.Time{}, members: rt.Len()}
+	v.state, _ = encodeState(rt.Handler()) // without a state, the rest is compared
+	_, v.closed = rt.Closed()
+	for name, due := range rt.actor.Timers {
+		v.timers[name] = due
+	}
+	if p := r.member(s); p != nil && s.sends() {
+		v.refused = p.rejection() != nil
+	}
+	r.trial.views = append(r.trial.views, v)
+	r.work += 1 + len(v.state.cbor)>>8
+}
+
+func (s step) sends() bool { return s.action == "input" || s.action == "request" }
+
+// beginTrial plays a failover, or prepares an outage.
+func (r *run) beginTrial(s step, rt *Room) {
+	t := &r.trial
+	if t.rt != nil {
+		return
+	}
+	r.endBots()       // they would react to the full state that follows a crash
+	r.advance(0, nil) // so that nothing is overdue
+	t.over = rt == nil || !r.prepareTrial(s, rt)
+	if t.over {
+		return
+	}
+	rt.Checkpoint() // so that nothing is rolled back
+	t.rt = rt
+	r.look(step{})
+	if s.action == "outage" {
+		return
+	}
+	seesTaskKeys := len(rt.kind.Tasks) > 0 && len(r.Tasks) > 0
+	t.over = rt.actor.Ticks() || seesTaskKeys || mayForget(reflect.ValueOf(rt.Handler()), map[uintptr]bool{})
+	if t.variant == crashed {
+		rt.Crash()
+	}
+}
+
+// prepareTrial brings a room to the moment of a step's crash, and reports whether a comparison is sound there.
+func (r *run) prepareTrial(s step, rt *Room) bool {
+	runsAhead := rt.kind.Durability.Journaled() && rt.actor.Ticks() && !rt.kind.Seamless // by its reserved ticks
+	switch {
+	case runsAhead, rt.kind.Durability.Interval() == 0:
+		return false
+	case s.action == "outage" && !r.approachTimer(rt):
+		return false
+	case s.action == "failover" && !r.isQuiet(rt):
+		return false
+	}
+	firstInstance := uint64(rt.epoch) == uint64(rt.incarnation)
+	return firstInstance && rt.running() && rt.actor.SkipIDsTo(rt.epoch+1)
+}
+
+// isQuiet reports whether a room waits for nothing that a crash would repeat or prolong: a message, a transfer,
+// a task or a member.
+func (r *run) isQuiet(rt *Room) bool {
+	quiet := rt.Len() > 0 && len(r.w.net.queue) == 0 && rt.actor.MessageStatus().Outbox == 0 && rt.actor.WaitingTasks() == 0
+	rt.actor.Members(func(m rooms.Member) bool {
+		quiet = quiet && m.Connected()
+		return quiet
+	})
+	return quiet
+}
+
+// approachTimer advances the clock until the room's next timer is about to expire, and reports whether it is.
+func (r *run) approachTimer(rt *Room) bool {
+	const lead = 3 * instant
+	left, limit := rt.timeLeft(), r.work+scriptWork
+	if len(left) == 0 || left[0] < lead {
+		return false
+	}
+	r.advance(left[0]-lead, func() bool { return r.work > limit })
+	r.trial.due = r.w.now.Add(lead)
+	return slices.Index(rt.timeLeft(), lead) == 0
+}
+
+// awaitsOutage reports whether the next step is that of an outage.
+func (r *run) awaitsOutage() bool { return !r.trial.due.IsZero() && !r.trial.over }
+
+// outage passes the timer, and ends the trial. s is the next step. If it is an input, it is sent just in time:
+//
+//	due-3  due-1  due+1
+//	       input  timer   undisturbed
+//	       [input ]timer  crashed
+//	[input ]      timer   crashedEarly
+func (r *run) outage(s step) {
+	t, rt := &r.trial, r.trial.rt
+	send := func() {
+		if p := r.member(s); p != nil && p.rt == rt && s.sends() {
+			r.act(s, p)
+		}
+	}
+	r.w.net.paused++ // for good: other rooms have no say
+	if t.variant != crashedEarly {
+		r.w.now = t.due.Add(-instant)
+		rt.Checkpoint()
+	}
+	ticks := uint64(0)
+	if t.variant == undisturbed {
+		ticks = rt.actor.TicksRun()
+		send()
+	} else {
+		rt.CrashFor(2*instant, send)
+	}
+	r.w.now = t.due.Add(instant)
+	rt.wake()
+	r.w.now = t.due.Add(time.Microsecond) // the game may have postponed the timer by the outage
+	rt.wake()
+	for rt.running() && rt.actor.Ticks() && rt.actor.TicksRun() == ticks { // its timers wait for a tick
+		r.w.now, _ = rt.actor.NextTick()
+		rt.wake()
+	}
+	r.look(s)
+	t.over = true
+}
+
+// mayForget reports whether v has a value that a crash may lose: one in a field tagged cbor:"-", or a rate limiter.
+func mayForget(v reflect.Value, seen map[uintptr]bool) bool {
+	switch v.Kind() {
+	case reflect.Pointer:
+		if seen[v.Pointer()] {
+			return false
+		}
+		seen[v.Pointer()] = true
+		return mayForget(v.Elem(), seen)
+	case reflect.Interface:
+		return mayForget(v.Elem(), seen)
+	case reflect.Struct:
+		if v.Type().PkgPath() == "golang.org/x/time/rate" {
+			return true
+		}
+		if isForeign(v.Type()) {
+			return false
+		}
+		for f, x := range v.Fields() {
+			if tagged := f.Tag.Get("cbor") == "-" && !x.IsZero(); tagged || mayForget(x, seen) {
+				return true
+			}
+		}
+	case reflect.Slice, reflect.Array, reflect.Map:
+		for _, x := range v.Seq2() {
+			if mayForget(x, seen) {
+				return true
+			}
+		}
+	}
+	return false
+}

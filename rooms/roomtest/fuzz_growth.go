@@ -1,0 +1,123 @@
+package roomtest
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// maxGrowth returns how much a script may grow a state. It counts bytes before compression, because repeated inputs compress
+// far better than real ones.
+func maxGrowth() int { return max(checkpointLimit(), snapshot.DefaultMaxBytes) }
+
+const growsForEver = "the state grows without a limit, or with one above the size at which a host stops saving a room (1 MiB by default)"
+
+const (
+	// A flood's inputs arrive floodBatch at a time, or fewer if they are large.
+	floodBatch      = 32
+	floodBatchBytes = 32 << 10
+	// shortFlood is enough inputs to recognize a growth that is already known.
+	shortFlood = 256
+	// From longFlood inputs on, maxGrowth also applies to the sum of all rooms.
+	longFlood = 32 << 10
+
+	// A stream has streamBatch inputs after each streamPause, which any gateway allows.
+	streamBatch = 10
+	streamPause = 100 * time.Millisecond
+	// longestMatch is the time in which a stream must be able to fill a room.
+	longestMatch = time.Hour
+)
+
+// flood repeats an input for as long as the world's state grows. Growth is a finding only once it has exceeded maxGrowth,
+// so any lower cap passes.
+func (r *run) flood(s step, p *Player) {
+	resume := r.pauseTraces()
+	name := checkGrowth.in(p.rt.kind.Name)
+	batch := max(1, min(floodBatch, floodBatchBytes/(len(s.data)+1)))
+	first := r.checks.states()
+	for sent, measureAt, before := 0, batch, first; r.member(s) != nil && p.Connected(); {
+		r.repeat(s, p, batch)
+		if sent += batch; sent < measureAt {
+			continue
+		}
+		r.advance(2*r.w.net.latency, nil)
+		after := r.checks.states()
+		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
+			break
+		}
+		known := sent >= shortFlood && (r.floodsBriefly || r.ignores(name))
+		if proven := sent >= longFlood && after-first > maxGrowth(); proven || known {
+			r.found(name, "%s\n%d inputs have added %d bytes to all rooms.", growsForEver, sent, after-first)
+			break
+		}
+		before, measureAt = after, 2*sent
+	}
+	resume()
+}
+
+// stream is like flood, but time passes, and only the player's room counts. It finds a log whose turns are limited,
+// but not their number.
+func (r *run) stream(s step, p *Player) {
+	rt, began := p.rt, r.w.now
+	name := checkGrowth.in(rt.kind.Name)
+	if r.ignores(name) {
+		return
+	}
+	resume := r.pauseTraces()
+	r.endBots()
+	before := r.checks.measure(rt).last
+	for period := time.Second / 2; r.failure == nil; period = r.w.now.Sub(began) {
+		for range period / streamPause {
+			if r.member(s) == nil || p.rt != rt || !p.Connected() {
+				resume()
+				return
+			}
+			r.repeat(s, p, streamBatch)
+			r.advance(streamPause, nil)
+		}
+		r.checks.states()
+		after := r.checks.sizes[rt].last
+		if (after-before)*int(longestMatch/period) < maxGrowth() {
+			break
+		}
+		if before = after; r.floodsBriefly && period > time.Second {
+			r.found(name, growsForEver)
+		}
+	}
+	resume()
+}
+
+func (s step) streams() bool { return strings.HasPrefix(s.action, "stream-") }
+
+// repeat sends the input of a step n times, as one event.
+func (r *run) repeat(s step, p *Player, n int) {
+	data, request := []byte(s.data), strings.HasSuffix(s.action, "request")
+	for i := 0; i < n && p.Connected(); i++ {
+		p.sent++
+		p.requests[p.sent], p.kept[p.sent] = request, data
+		p.transmit(p.sent, data)
+	}
+	p.rt.updates.mayWait = true
+	p.rt.endEvent()
+	p.unread = nil
+	r.work += n / 4
+}
+
+// pauseTraces stops recording events for the comparison with their replay, which is slow.
+func (r *run) pauseTraces() (resume func()) {
+	traced := slices.Clone(r.w.rooms)
+	for _, rt := range traced {
+		rt.journal.untraced = true
+	}
+	return func() {
+		r.check("", nil)
+		for _, rt := range traced {
+			rt.journal.untraced = false
+			if rt.running() && rt.kind.Durability.Interval() > 0 {
+				rt.Checkpoint()
+			}
+		}
+	}
+}
