@@ -1,4 +1,5 @@
-// Recipes is a game that consists of the manual's tested examples. To try its pages, run "limpet dev" in this directory.
+// Recipes is a game that consists of the manual's tested examples. To try its pages, run
+// "limpet dev --roomd . --pages web" in this directory.
 package main
 
 import (
