@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -51,14 +52,19 @@ func (s *script) duringOutage(f func()) {
 	s.inject(s.r, faultKind{"outage", losesHost, disrupts, func(*simulation, random) { f() }})
 }
 
-func TestScriptedHealthyHourWithDeploysSendsNoAlert(t *testing.T) {
+func TestScriptedHealthyPlayWithDeploysSendsNoAlert(t *testing.T) {
+	minutes := 6
+	if os.Getenv("LIMPET_SIM_LARGE") != "" {
+		minutes = 60
+	}
+	deploys := map[int]int{minutes / 6: 1, minutes / 2: 2} // the builds, by minute
 	runScript(t, 2, func(s *script) {
 		w, stop := s.playWithPager()
 		defer stop()
-		for minute := range 60 {
-			if minute == 10 || minute == 40 {
+		for minute := range minutes {
+			if build, ok := deploys[minute]; ok {
 				s.mu.Lock()
-				s.nextBuild = func() int { return 1 + minute/40 }
+				s.nextBuild = func() int { return build }
 				s.mu.Unlock()
 				s.inject(s.r, rollout)
 			}
@@ -68,7 +74,7 @@ func TestScriptedHealthyHourWithDeploysSendsNoAlert(t *testing.T) {
 		s.wantAlerts(w)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if n := len(w.heartbeats); n < 59 || n > 66 {
+		if n := len(w.heartbeats); n < minutes-1 || n > minutes+6 {
 			t.Errorf("%d heartbeats: %v", n, w.heartbeats)
 		}
 	})
@@ -86,7 +92,7 @@ func TestScriptedAlertsOfAStoreOutage(t *testing.T) {
 			s.wantPublic("/limpet/status", http.StatusServiceUnavailable)
 			s.wantPublic("/healthz", http.StatusOK)
 			s.wantPublic("/readyz", http.StatusOK)
-			for _, n := range s.gateways { // one of them is the sender
+			for _, n := range s.gateways { // the sender may be among them
 				s.current(n).kill()
 				s.start(n)
 			}
@@ -137,5 +143,23 @@ func TestScriptedAlertsWithoutGateways(t *testing.T) {
 				t.Errorf("the metrics of all nodes lack %s", line)
 			}
 		}
+	})
+}
+
+func TestScriptedAlertsThroughRestartsOfAllNodes(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w := &pager{s: s.simulation}
+		defer w.listen()()
+		s.serveKindsOf(w)
+		s.request(http.MethodPost, "/v1/maintenance", `{"on":true}`)
+		time.Sleep(time.Minute)
+		for _, n := range s.nodes {
+			s.replace(n)
+			time.Sleep(3 * time.Second)
+		}
+		time.Sleep(2 * time.Minute)
+		s.request(http.MethodPost, "/v1/maintenance", `{"on":false}`)
+		time.Sleep(90 * time.Second)
+		s.wantAlerts(w, "WARNING: Maintenance", "RESOLVED: Maintenance")
 	})
 }

@@ -14,10 +14,12 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/quiet"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 const (
 	roundInterval     = 10 * time.Second
+	joinTime          = 2 * time.Second
 	heartbeatInterval = time.Minute
 	heartbeatRetry    = 2 * roundInterval
 	// failuresToReport is the number of consecutive failed requests that are a problem of their own.
@@ -88,6 +90,10 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	rounds := time.NewTicker(roundInterval)
 	defer rounds.Stop()
+	// A rollout can replace all nodes within one round, so the ledger is fetched as soon as this node knows the others.
+	if retry.Sleep(ctx, joinTime) {
+		a.broadcast(ctx)
+	}
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():

@@ -393,7 +393,7 @@ func TestHeartbeatsComeWhilePlayersCanPlay(t *testing.T) {
 		w.has(10*time.Minute, backupsFail)
 		w.has(10*time.Minute, storeDown)
 		w.has(roundInterval)
-		if w.heartbeats < 11 || w.heartbeats > 13 { // nodes that start together may each send the first
+		if w.heartbeats != 11 {
 			t.Errorf("%d heartbeats", w.heartbeats)
 		}
 	})

@@ -119,7 +119,9 @@ func about(p api.Problem, began time.Time) string {
 var lookAlikes = strings.NewReplacer("@", "＠", "<", "‹", "`", "'", "://", "[:]//", "](", "] (")
 
 // inert returns text that may come from players as one line that mentions nobody, even if a receiver passes it on to a chat.
-func inert(text string) string { return lookAlikes.Replace(display.Printable(text)) }
+func inert(text string) string {
+	return lookAlikes.Replace(display.Printable(strings.Join(strings.Fields(text), " ")))
+}
 
 // clip shortens text to at most n bytes.
 func clip(text string, n int) string {
