@@ -65,6 +65,9 @@ func (r release) check(program string) error {
 	if err != nil {
 		return err
 	}
+	if !r.Snapshot && about.Main.Version != "v"+r.Version {
+		return fmt.Errorf("programs have the version %s, but limpet new needs v%s: build the release in a clone of its own", about.Main.Version, r.Version)
+	}
 	for _, s := range about.Settings {
 		if s.Key == "vcs.revision" && s.Value == r.Commit {
 			return nil

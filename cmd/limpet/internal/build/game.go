@@ -178,7 +178,10 @@ func (c Config) vet(ctx context.Context, g *game, platform string) {
 	var findings []string
 	packages, err := g.tool.run(ctx, target(platform), "list", g.tool.mod, "-deps", "-json="+vet.ListFields, g.ImportPath)
 	if err == nil {
-		findings, _ = vet.Lines(packages) // the compiler reports syntax errors, like those of go list
+		findings, err = vet.Lines(packages)
+	}
+	if err != nil {
+		c.logf("warning: the game's source was not checked: %v", err)
 	}
 	for _, line := range findings {
 		c.logf("warning: %s", line)

@@ -41,9 +41,10 @@ type Project struct {
 
 // manifest is a package.json.
 type manifest struct {
-	Scripts      struct{ Build string }
-	Dependencies map[string]string
-	Limpet       struct{ Bundler, Output string }
+	Scripts        struct{ Build string }
+	Dependencies   map[string]string
+	Limpet         struct{ Bundler, Output string }
+	PackageManager string // NAME@VERSION
 }
 
 // readManifest returns the package.json in dir, which is empty if there is none.
@@ -89,11 +90,11 @@ func (p Project) Choose() (bundler, why string, err error) {
 		return chosen, "", nil
 	case chosen == Auto && checksTypes.MatchString(m.Scripts.Build):
 		return BuiltIn, "", nil
-	case chosen == Auto && m.Scripts.Build == "tsc && vite build" && isFile(absolute(p.Dir, "client/limpet.js")) && findPackage(p.Dir, "vite") == "":
+	case chosen == Auto && m.Scripts.Build == "tsc && vite build" && isFile(absolute(p.Dir, "client/limpet.js")) && !p.isInstalled("vite"):
 		// Games that limpet new created before 0.10.0 have no limpet.bundler, and need no Node.
 		return BuiltIn, "Limpet bundles the page, because Vite is not installed in " + p.Dir, nil
 	}
-	return NPM, `"npm run build" builds the page, because ` + file + " has that script", nil
+	return NPM, `"` + p.manager() + ` run build" builds the page, because ` + file + " has that script", nil
 }
 
 // Build builds the page, and checks that it has the files that it refers to.
@@ -134,12 +135,12 @@ func (p Project) withAdvice(err error) error {
 	m, _ := readManifest(p.Dir) // without it, there is no advice
 	unresolved := strings.Contains(err.Error(), "Could not resolve")
 	for name := range m.Dependencies {
-		if unresolved && findPackage(p.Dir, name) == "" {
-			return fmt.Errorf("%w\n\nThe page's packages are not installed: run \"npm install\" in %s", err, p.Dir)
+		if unresolved && !p.isInstalled(name) {
+			return fmt.Errorf("%w\n\nThe page's packages are not installed: run \"%s install\" in %s", err, p.manager(), p.Dir)
 		}
 	}
 	if m.Scripts.Build != "" && (unresolved || strings.Contains(err.Error(), "No loader")) {
-		return fmt.Errorf("%w\n\nIf the page needs \"npm run build\", %s", err, useOwnBundler)
+		return fmt.Errorf("%w\n\nIf the page needs \"%s run build\", %s", err, p.manager(), useOwnBundler)
 	}
 	return err
 }

@@ -65,10 +65,10 @@ func (p Project) runScript(ctx context.Context) (*Page, error) {
 		return nil, err
 	}
 	before := takeSnapshot(p.Dir)
-	err = p.npm(ctx)
+	err = p.runManager(ctx)
 	after := takeSnapshot(p.Dir)
 	if p.Development && slices.ContainsFunc(after.since(before), func(name string) bool { return after.pageOf(name) == "." }) {
-		err = p.npm(ctx) // a source was saved meanwhile
+		err = p.runManager(ctx) // a source was saved meanwhile
 		after = takeSnapshot(p.Dir)
 	}
 	if err != nil {
@@ -78,8 +78,8 @@ func (p Project) runScript(ctx context.Context) (*Page, error) {
 	out := filepath.ToSlash(filepath.Clean(m.Limpet.Output))
 	if m.Limpet.Output == "" {
 		if out, err = after.output(written); err != nil {
-			return nil, fmt.Errorf(`"npm run build" in %s %w: name the page's directory in package.json, as in "limpet": {"output": "dist"}, `+
-				`or set "limpet": {"bundler": "limpet"}`, p.Dir, err)
+			return nil, fmt.Errorf(`"%s run build" in %s %w: name the page's directory in package.json, as in "limpet": {"output": "dist"}, `+
+				`or set "limpet": {"bundler": "limpet"}`, p.manager(), p.Dir, err)
 		}
 	}
 	src, err := p.open(filepath.Join(p.Dir, filepath.FromSlash(out)))
@@ -92,8 +92,8 @@ func (p Project) runScript(ctx context.Context) (*Page, error) {
 		return nil, err
 	}
 	if old := after.leftOver(out, written); len(old) > 0 && m.Limpet.Output == "" {
-		src.warn(`"npm run build" has not written %s in %s. They are part of the page: delete them if they are stale, `+
-			`or accept them with "limpet": {"output": %q} in package.json`, Some(old), src.dir, out)
+		src.warn(`"%s run build" has not written %s in %s. They are part of the page: delete them if they are stale, `+
+			`or accept them with "limpet": {"output": %q} in package.json`, p.manager(), Some(old), src.dir, out)
 	}
 	page.sources = nil
 	for _, name := range slices.Sorted(maps.Keys(after)) {
@@ -102,16 +102,20 @@ func (p Project) runScript(ctx context.Context) (*Page, error) {
 		}
 		page.sources = append(page.sources, name)
 		if _, ok := page.Files[name]; !ok && isHTML(name) && path.Dir(name) == "." && name != "index.html" && after["index.html"] != nil {
-			src.warn(`%s is not part of the page: "npm run build" has not written it to %s`, filepath.Join(p.Dir, name), src.dir)
+			src.warn(`%s is not part of the page: "%s run build" has not written it to %s`, filepath.Join(p.Dir, name), p.manager(), src.dir)
 		}
+	}
+	if !p.Development && len(m.Dependencies) > 0 && usesPlugAndPlay(p.Dir) {
+		src.warn("the licenses of the page's packages are not included, because Yarn keeps them in archives: set nodeLinker: node-modules in .yarnrc.yml")
 	}
 	page.Packages, page.Warnings = dependencies(p.Dir), src.warnings
 	return page, nil
 }
 
-func (p Project) npm(ctx context.Context) error {
+func (p Project) runManager(ctx context.Context) error {
 	var said bytes.Buffer
-	cmd := exec.CommandContext(ctx, "npm", "run", "build")
+	manager := p.manager()
+	cmd := exec.CommandContext(ctx, manager, "run", "build")
 	cmd.Dir, cmd.Stdout, cmd.WaitDelay = p.Dir, p.Log, time.Second
 	if p.Log == nil {
 		cmd.Stdout, cmd.Env = &said, append(cmd.Environ(), "NO_COLOR=1")
@@ -119,11 +123,11 @@ func (p Project) npm(ctx context.Context) error {
 	cmd.Stderr = cmd.Stdout
 	switch err := cmd.Run(); {
 	case errors.Is(err, exec.ErrNotFound):
-		return errors.New("the page has its own bundler, but npm is not on the PATH: install Node, or use --bundler limpet")
-	case err != nil && findPackage(p.Dir, ".") == "":
-		return fmt.Errorf("%snpm run build: %w: first run \"npm install\" in %s", &said, err, p.Dir)
+		return fmt.Errorf("the page has its own bundler, but %s is not on the PATH: install it, or use --bundler limpet", manager)
+	case err != nil && !p.isInstalled("."):
+		return fmt.Errorf("%s%s run build: %w: first run \"%s install\" in %s", &said, manager, err, manager, p.Dir)
 	case err != nil:
-		return fmt.Errorf("%snpm run build: %w", &said, err)
+		return fmt.Errorf("%s%s run build: %w", &said, manager, err)
 	}
 	return nil
 }
@@ -204,13 +208,12 @@ func Some(names []string) string {
 
 // findPackage returns the directory of the npm package that code in dir would import, or "".
 func findPackage(dir, name string) string {
-	for dir = absolute(dir, "."); ; dir = filepath.Dir(dir) {
+	for _, dir := range ancestors(dir) {
 		if found, err := filepath.EvalSymlinks(filepath.Join(dir, "node_modules", name)); err == nil {
 			return found
-		} else if dir == filepath.Dir(dir) {
-			return ""
 		}
 	}
+	return ""
 }
 
 // dependencies returns the directories of a project's direct and indirect dependencies, sorted.

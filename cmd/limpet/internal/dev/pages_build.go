@@ -115,8 +115,10 @@ func (b *pageBuilder) sum() uint64 {
 		tree.kind = scriptTree
 	}
 	sum := sumOf(tree) + b.imports.version()
-	if info, err := os.Stat(filepath.Join(b.project.Dir, "node_modules")); err == nil {
-		sum += uint64(info.ModTime().UnixNano())
+	for _, installed := range []string{"node_modules", bundle.PlugAndPlay} {
+		if info, err := os.Stat(filepath.Join(b.project.Dir, installed)); err == nil {
+			sum += uint64(info.ModTime().UnixNano())
+		}
 	}
 	return sum
 }
@@ -144,7 +146,7 @@ func (b *pageBuilder) update(ctx context.Context) {
 		next.page, next.previous = page, was.page
 		b.finish(page, sum, was.page.Warnings)
 		if bundler == bundle.NPM {
-			b.out.Event("dev", "npm run build took %.1f s", time.Since(next.began).Seconds())
+			b.out.Event("dev", "the build script took %.1f s", time.Since(next.began).Seconds())
 		}
 	case was.err == nil || was.err.Error() != err.Error():
 		b.out.Event("dev", "%s does not build:", b.project.Dir)

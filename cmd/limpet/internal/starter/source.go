@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -27,8 +28,8 @@ func Own() (Source, error) {
 	return sourceOf(info, file, program)
 }
 
-// sourceOf reads a program's build information. If it has no published version, sourceOf looks for a checkout above
-// the given files.
+// sourceOf reads a program's build information. Unless the go command has downloaded its source, sourceOf prefers
+// a checkout above the given files.
 func sourceOf(info *debug.BuildInfo, files ...string) (Source, error) {
 	for _, m := range append(info.Deps, &info.Main) {
 		if m.Path != limpet {
@@ -50,8 +51,15 @@ func sourceOf(info *debug.BuildInfo, files ...string) (Source, error) {
 			}
 		}
 	}
+	if info.Main.Path == limpet && releaseTag.MatchString(info.Main.Version) {
+		return Source{Version: info.Main.Version}, nil
+	}
 	return Source{}, ErrNoCheckout
 }
+
+// releaseTag matches the version that Go records in an unchanged clone at a release's tag, where downloads are built. Other
+// commits may never be published.
+var releaseTag = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
 
 // Checkout returns the source for a Limpet checkout in dir.
 func Checkout(dir string) (Source, error) {

@@ -27,6 +27,8 @@ func TestSourceOfAProgram(t *testing.T) {
 			{Path: limpet, Version: "v0.0.0", Replace: &debug.Module{Path: checkout}}}}, nil, Source{Checkout: checkout}, nil},
 		"built in the checkout": {debug.BuildInfo{Main: debug.Module{Path: limpet, Version: "v1.2.4-0.2026+dirty"}}, []string{limpet + "/source.go", binary},
 			Source{Checkout: checkout}, nil},
+		"a release's download": {debug.BuildInfo{Main: debug.Module{Path: limpet, Version: "v1.2.3"}}, nil, Source{Version: "v1.2.3"}, nil},
+		"a changed release":    {debug.BuildInfo{Main: debug.Module{Path: limpet, Version: "v1.2.3+dirty"}}, nil, Source{}, ErrNoCheckout},
 		"copied away": {debug.BuildInfo{Main: debug.Module{Path: limpet, Version: "(devel)"}}, []string{limpet + "/source.go", filepath.Join(t.TempDir(), "limpet")},
 			Source{}, ErrNoCheckout},
 	} {

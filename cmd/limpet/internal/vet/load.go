@@ -29,8 +29,8 @@ type listedPackage struct {
 	ImportMap                  map[string]string
 	DepOnly                    bool
 	Module                     *struct {
-		Path string
-		Main bool
+		Path, GoVersion string
+		Main            bool
 	}
 }
 
@@ -71,7 +71,7 @@ type source struct {
 }
 
 // load type-checks the game's packages, and the declarations of those that they import. All others are left empty,
-// which takes a fraction of the time, needs no build, and works with any version of Go.
+// which takes a fraction of the time, and needs no build.
 func load(listing []byte) (*source, error) {
 	all, err := decode(listing)
 	if err != nil {
@@ -111,13 +111,15 @@ func load(listing []byte) (*source, error) {
 func (s *source) check(p *listedPackage, pkg *types.Package, checked map[string]*types.Package) error {
 	mode, info := parser.SkipObjectResolution, (*types.Info)(nil)
 	if p.ofGame() {
-		mode, info, s.own[pkg] = mode|parser.ParseComments, &s.info, true
+		mode, info, s.own[pkg] = mode|parser.ParseComments|parser.AllErrors, &s.info, true
 	}
 	var files []*ast.File
 	for _, name := range append(p.GoFiles, p.CgoFiles...) {
 		file, err := parser.ParseFile(s.files, filepath.Join(p.Dir, name), nil, mode)
 		if err != nil && p.ofGame() {
-			return err
+			if err := p.syntaxError(file, err); err != nil {
+				return err
+			}
 		}
 		if file != nil { // a library may use the syntax of a later version of Go
 			files = append(files, file)
