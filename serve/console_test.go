@@ -60,7 +60,7 @@ func TestConsoleBacksUpAndRollsBack(t *testing.T) {
 	m := newMachine(t, variant{Version: "v1"})
 	server := m.serve("--hosts", "1")
 	c := m.console()
-	if _, book := c.request("GET", "/console/runbook.md", ""); !bytes.Contains(book, []byte("mygame reload --undo")) {
+	if _, book := c.request("GET", "/console/runbook.md", ""); !bytes.Contains(book, []byte("/mygame' reload --undo")) {
 		t.Error("the runbook does not name this server's way back")
 	}
 

@@ -43,11 +43,11 @@ func (p *Program) rewordAs(program, text string) string {
 		return text
 	}
 	return installation.Rewrite(text, func(command, _ string) string {
+		if command == "serve" || command == "dev" { // usually the name of the running server, which takes no sudo
+			return p.Name + " serve"
+		}
 		if _, ok := p.find(command); ok {
 			return program + " " + command
-		}
-		if _, ok := p.find("serve"); ok && command == "dev" {
-			return program + " serve"
 		}
 		return "limpet " + command
 	})
