@@ -21,7 +21,7 @@ func Operations(offline func(Command) Command) []Group {
 		{"Inspect a cluster", []Command{
 			row("ps", "show cluster health, gateways, hosts and rooms", runPs),
 			row("room", "show a live room and its members", runRoom),
-			row("player", "show a player's connections, rooms and events", runPlayer),
+			row("player", "find a player, with connections, rooms and events", runPlayer),
 			row("history", "show recent cluster events", runHistory),
 			row("query", "query all live rooms", runQuery),
 			row("explain", "compare all nodes' views of a room", runExplain),
