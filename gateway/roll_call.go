@@ -28,16 +28,17 @@ type endedSession struct {
 	room       wire.RoomID
 	member     wire.MemberID
 	generation wire.Generation
+	quit       bool // see rollcall.Member
 }
 
 // add records a session that ends. Its route is locked.
-func (e *endedSessions) add(s *session) {
+func (e *endedSessions) add(s *session, quit bool) {
 	if s.spectates() || s.displaced() {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	last := endedSession{s.route.room, s.member, s.generation}
+	last := endedSession{s.route.room, s.member, s.generation, quit}
 	if len(e.ring) < maxEndedSessions {
 		e.ring = append(e.ring, last)
 		return
@@ -51,7 +52,7 @@ func (e *endedSessions) report(to []rollcall.Member, index map[wire.RoomID]int) 
 	defer e.mu.Unlock()
 	for _, s := range e.ring {
 		if i, asked := index[s.room]; asked {
-			to = append(to, rollcall.Member{Room: i, ID: s.member, Generation: s.generation, Left: true})
+			to = append(to, rollcall.Member{Room: i, ID: s.member, Generation: s.generation, Left: true, Quit: s.quit})
 		}
 	}
 	return to

@@ -70,7 +70,6 @@ func (r *route) setStateLocked(s *session, to sessionState) {
 	s.state = to
 	if to == ended {
 		delete(r.retries, s)
-		r.g.routes.ended.add(s)
 	}
 	switch list := r.audienceLocked(s); {
 	case to == live:
@@ -248,6 +247,7 @@ func (r *route) dismissLocked(s *session, code wire.Code, text string, why reaso
 func (r *route) endSessionLocked(s *session, code wire.Code, text string) {
 	code, text = leaveReason(code, text)
 	s.noteLeft(code, text)
+	r.g.routes.ended.add(s, code == wire.CodeLeft)
 	r.endWithLocked(s, encode(wire.Left{Handle: r.handle, Code: code, Text: text}))
 }
 
@@ -330,6 +330,7 @@ func (r *route) leave(s *session) {
 		return
 	}
 	r.sendDetachLocked(s)
+	r.g.routes.ended.add(s, false)
 	r.setStateLocked(s, ended)
 	r.g.metrics.sessions.Dec()
 	delete(r.members, s.member)

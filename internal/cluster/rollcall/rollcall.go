@@ -35,12 +35,13 @@ type Room struct {
 
 // Member is a gateway's report on a member. A response is a list of them:
 //
-//	each: u16 room | u64 member | u32 generation | u8 left
+//	each: u16 room | u64 member | u32 generation | u8 left | u8 quit
 type Member struct {
 	Room       int // index in Request.Rooms
 	ID         wire.MemberID
 	Generation wire.Generation
 	Left       bool // that connection has ended; otherwise it is open, and has yet to be attached to the instance
+	Quit       bool // with Left: the player has ended the membership
 }
 
 var be = binary.BigEndian
@@ -83,6 +84,7 @@ func AppendResponse(b []byte, members []Member) []byte {
 	for _, m := range members[:min(len(members), maxMembers)] {
 		b = be.AppendUint64(be.AppendUint16(b, uint16(m.Room)), uint64(m.ID))
 		b = appendBool(be.AppendUint32(b, uint32(m.Generation)), m.Left)
+		b = appendBool(b, m.Quit)
 	}
 	return b
 }
@@ -92,7 +94,7 @@ func DecodeResponse(b []byte, rooms int) (members []Member, err error) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		m := Member{
 			Room: int(r.U16("room")), ID: wire.MemberID(r.U64("member")),
-			Generation: wire.Generation(r.U32("generation")), Left: r.U8("left") == 1,
+			Generation: wire.Generation(r.U32("generation")), Left: r.U8("left") == 1, Quit: r.U8("quit") == 1,
 		}
 		if err := r.Err(); err != nil {
 			return nil, err

@@ -145,6 +145,10 @@ func (r *Room) pause(now, since time.Time) bool {
 	if !r.hidesOutages() || r.Connected() == 0 {
 		return false
 	}
+	hasClock := r.game.ticker != nil || len(r.timers) > 0 || r.recovers()
+	if !hasClock && !r.Waits() {
+		return false
+	}
 	paused := r.pausedSince(r.roomTime(since), r.now, r.roomTime(now)) // before the room's time advances
 	r.beginEvent(now)
 	r.ownWait().Interrupt(r.wall, outage.Stalled, paused.Since.time())
@@ -225,6 +229,9 @@ func (r *Room) RollCalled(reports []rollcall.Member) {
 	for _, report := range reports {
 		switch m := r.members[report.ID]; {
 		case m != nil && report.Generation < m.gen: // about an earlier connection
+		case report.Quit && m != nil && r.staysAway(m):
+			r.unbind(m)
+			r.setAway(m)
 		case report.Left:
 			w.Left(report.ID)
 		case m == nil, m.port == nil, m.isFollower():
@@ -232,6 +239,12 @@ func (r *Room) RollCalled(reports []rollcall.Member) {
 		}
 	}
 	w.Answered(coming)
+}
+
+// staysAway reports whether the handler needs no call for a follower whose leave a rewind has undone, because Start has
+// seen it as disconnected. Its grace period completes the leave.
+func (r *Room) staysAway(m *member) bool {
+	return m.isFollower() && !r.commit.Journaling() && r.takeOwedBack(m)
 }
 
 // advanceWait releases what need not be held any longer. The handler gets Recovered, then Dropped, and then its timers.

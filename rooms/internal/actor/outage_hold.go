@@ -139,7 +139,7 @@ func (r *Room) endPause(was hold, omitsTicks bool) {
 	}
 	if h, ok := r.game.handler.(rooms.Recoverer); ok && r.runs() {
 		stopped := was.Since.earlier(was.Limit)
-		r.call(callOf(callRecovered, 0, "", 0), "", func() { h.Recovered(r, max(0, r.now.Sub(stopped.time()))) })
+		r.call(callOf(callRecovered, 0, "", uint64(stopped)), "", func() { h.Recovered(r, max(0, r.now.Sub(stopped.time()))) })
 	}
 }
 

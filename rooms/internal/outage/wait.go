@@ -46,8 +46,9 @@ const (
 	MaxWait = 30 * time.Second
 	// Once one member is connected, the others get between minPatience and maxPatience. The backoff of clients grows with
 	// the length of an outage, up to 10 s.
-	minPatience, maxPatience = 3 * time.Second, 11 * time.Second
-	backoffFactor            = 4
+	minPatience   = 3 * time.Second
+	maxPatience   = 11 * time.Second
+	backoffFactor = 4
 	// briefPause is how long ticks wait for the others if no connection was lost. Otherwise they wait for minPatience.
 	briefPause = 250 * time.Millisecond
 	// maxSilence ends the wait for inputs if none arrives.
