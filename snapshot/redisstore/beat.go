@@ -10,145 +10,157 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// beatTTL is how long a process's last heartbeat is kept.
-const beatTTL = 24 * time.Hour
+const (
+	// beatTTL is how long a process's last heartbeat is kept.
+	beatTTL = 24 * time.Hour
+	// maxBeating is the number of processes whose witnesses a Store remembers. A host uses two names.
+	maxBeating = 64
+)
 
-// Beat implements [snapshot.Store]. On a Cluster it records the heartbeat on every node in one round trip: Mark and
-// Server combine those of all nodes, Last is the lowest and Time is the median. It fails if any node does not respond.
+// Beat implements [snapshot.Store]. On a Cluster it records the heartbeat on every shard in one round trip: Mark and
+// Server combine those of all shards, Last reveals a loss on any of them, and Time is the median. It fails if any shard
+// does not respond.
 func (s *Store) Beat(ctx context.Context, process string, n uint64) (snapshot.Beat, error) {
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
 	s.beats.mu.Lock()
 	defer s.beats.mu.Unlock()
-	b := &s.beats
-	b.setProcess(process, s)
-	calls := make([]*call, len(b.parts))
-	for i, p := range b.parts {
-		calls[i] = &call{script: beatScript, keys: p.keys, args: []any{p.draw, n, beatTTL.Milliseconds()}}
+	w := s.witnessesLocked(process)
+	if s.cluster {
+		return s.beatShards(ctx, w, n)
 	}
-	s.pipeline(ctx, calls)
-	var got snapshot.Beat
-	var marks, servers []string
-	var times []int64
-	for i, c := range calls {
-		one, err := b.answer(i, c)
-		if err != nil {
-			return snapshot.Beat{}, fmt.Errorf("read store ID: %w", err)
-		}
-		marks, servers, times = append(marks, one.Mark), append(servers, one.Server), append(times, one.Time.UnixMicro())
-		if i == 0 || one.Last < got.Last {
-			got.Last = one.Last
-		}
+	if err := s.beatOn(ctx, w.fixed, n); err != nil {
+		return snapshot.Beat{}, err
 	}
-	slices.Sort(times)
-	got.Mark, got.Time = strings.Join(marks, " "), time.UnixMicro(times[len(times)/2])
-	got.Server = strings.Join(servers, "")
-	return got, nil
+	return w.result(n), nil
 }
 
-// beats holds the state of a process's heartbeats, which mu serializes.
+// beats holds the state of heartbeats, which mu serializes.
 type beats struct {
-	mu      sync.Mutex
+	mu        sync.Mutex
+	byProcess recent.Map[string, *witnesses]
+}
+
+// witnesses are the places where one process records its heartbeats. Every shard has at least one.
+type witnesses struct {
 	process string
-	parts   []part
+	fixed   []*witness // their marks form the store ID, so all hosts and releases have the same
+	extra   []*witness // one on each shard that has none of those
 }
 
-// part is a slot range of a Cluster, or the whole store.
-type part struct {
-	keys   []string // keys of the store ID and the heartbeat
-	draw   string   // the store ID to set if there is none
-	server string   // the server that responded last
+// witness is a heartbeat in one slot. A rollback of the slot's shard takes it back.
+type witness struct {
+	keys []string // of the mark and the heartbeat
+	draw string   // the mark to set if there is none
+
+	seen     snapshot.Beat // the last response
+	failures int           // consecutive; 0 if seen is the response to the current heartbeat
+	acked    uint64        // the highest heartbeat that it is known to have had
 }
 
-func (b *beats) setProcess(process string, s *Store) {
-	if b.process == process {
-		return
+func newWitness(tag, process string) *witness {
+	return &witness{keys: []string{tag + ":mark", beatKey(tag, process)}, draw: rand.Text()}
+}
+
+func beatKey(tag, process string) string { return tag + ":beat:" + process }
+
+func (s *Store) witnessesLocked(process string) *witnesses {
+	if w, ok := s.beats.byProcess.Get(process); ok {
+		return w
 	}
 	tags := []string{"{" + s.cfg.Prefix + "}"}
 	if s.cluster {
 		tags = clusterTags(s.cfg.Prefix)
 	}
-	b.process, b.parts = process, nil
+	w := &witnesses{process: process}
 	for _, tag := range tags {
-		b.parts = append(b.parts, part{keys: []string{tag + ":mark", beatKey(tag, process)}, draw: rand.Text()})
+		w.fixed = append(w.fixed, newWitness(tag, process))
 	}
+	s.beats.byProcess.Put(process, w)
+	return w
 }
 
-func beatKey(tag, process string) string { return tag + ":beat:" + process }
+// beatOn records a heartbeat on the witnesses of one shard, and returns an error if any of them fails.
+func (s *Store) beatOn(ctx context.Context, some []*witness, n uint64) (failure error) {
+	calls := make([]*call, len(some))
+	for i, w := range some {
+		calls[i] = &call{script: beatScript, keys: w.keys, args: []any{w.draw, n, beatTTL.Milliseconds()}}
+	}
+	s.pipeline(ctx, calls)
+	for i, w := range some {
+		got, err := w.parse(calls[i])
+		if err != nil || got.Mark == w.draw {
+			w.draw = rand.Text() // a mark that may have been set is never proposed again, which would hide its loss
+		}
+		if err != nil {
+			w.failures++
+			failure = fmt.Errorf("read store ID: %w", err)
+			continue
+		}
+		w.seen, w.failures = got, 0
+	}
+	return failure
+}
 
-// answer returns one part's heartbeat. A store ID that may have been set is never proposed again, because that would
-// hide its loss.
-func (b *beats) answer(i int, c *call) (snapshot.Beat, error) {
+func (w *witness) parse(c *call) (snapshot.Beat, error) {
 	text, err := c.cmd.Text()
 	if err != nil {
-		b.process = "" // generate new IDs for all parts
 		return snapshot.Beat{}, err
 	}
-	f := strings.Split(text, " ")
+	f, server := strings.Split(text, " "), w.seen.Server
 	switch len(f) {
 	case 3: // from beatInSteps: a migrating slot has no single server
 	case 4:
-		b.parts[i].server = f[3]
+		server = f[3]
 	default:
 		return snapshot.Beat{}, fmt.Errorf("%w: %q", errScriptAnswer, text)
-	}
-	if f[0] == b.parts[i].draw {
-		b.parts[i].draw = rand.Text()
 	}
 	last, err := parse(f[1])
 	if err != nil {
 		return snapshot.Beat{}, err
 	}
 	at, err := strconv.ParseInt(f[2], 10, 64)
-	return snapshot.Beat{Mark: f[0], Last: last, Time: time.UnixMicro(at), Server: b.parts[i].server}, err
+	return snapshot.Beat{Mark: f[0], Last: last, Time: time.UnixMicro(at), Server: server}, err
 }
 
-// regions is the number of store IDs in a Cluster. They are spread evenly over the slots, so that a node has at least
-// one if it owns a contiguous range of slightly more than 1/16 of the slots.
-const regions = 16
-
-// clusterTags returns a hash tag for each region, whose slot is near the start of the region.
-func clusterTags(prefix string) []string {
-	tagsMu.Lock()
-	defer tagsMu.Unlock()
-	if tags[prefix] != nil {
-		return tags[prefix]
+// result combines the responses to heartbeat n, of which there must be one. A witness has lost data only if it is
+// behind what it has acknowledged itself: one that is new, or was down, has merely missed heartbeats.
+func (ws *witnesses) result(n uint64) snapshot.Beat {
+	var got snapshot.Beat
+	var marks, servers []string
+	var times []time.Time
+	var previous, rolledBackTo []uint64
+	for _, w := range ws.fixed {
+		marks, servers = append(marks, w.seen.Mark), append(servers, w.seen.Server)
 	}
-	const size = slotCount / regions
-	found := make([]string, regions)
-	for i, left := 0, regions; left > 0; i++ {
-		tag := fmt.Sprintf("%s.%d", prefix, i)
-		if at := slot(tag); at%size < size/16 && found[at/size] == "" {
-			found[at/size] = "{" + tag + "}"
-			left--
+	for _, w := range ws.extra {
+		// A new witness cannot tell what its shard has lost before, so it counts as another server.
+		if w.seen.Server != "" {
+			servers = append(servers, w.keys[0], w.seen.Server)
 		}
 	}
-	tags[prefix] = found
-	return found
-}
-
-var (
-	tagsMu sync.Mutex
-	tags   = map[string][]string{} // by prefix, of which a process has one; guarded by tagsMu
-)
-
-const slotCount = 16384
-
-// slot returns the Cluster slot of a hash tag (CRC16/XMODEM).
-func slot(tag string) int {
-	crc := uint16(0)
-	for i := range len(tag) {
-		crc ^= uint16(tag[i]) << 8
-		for range 8 {
-			if crc&0x8000 != 0 {
-				crc = crc<<1 ^ 0x1021
-			} else {
-				crc <<= 1
-			}
+	for _, w := range slices.Concat(ws.fixed, ws.extra) {
+		got.Last = max(got.Last, w.acked)
+		if w.failures > 0 {
+			continue
 		}
+		if w.seen.Last < w.acked {
+			rolledBackTo = append(rolledBackTo, w.seen.Last)
+		}
+		if n > 0 {
+			w.acked = max(n, w.seen.Last)
+		}
+		previous, times = append(previous, w.seen.Last), append(times, w.seen.Time)
 	}
-	return int(crc % slotCount)
+	got.Last = max(got.Last, slices.Min(previous))
+	if len(rolledBackTo) > 0 {
+		got.Last = slices.Min(rolledBackTo)
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	got.Mark, got.Server, got.Time = strings.Join(marks, " "), strings.Join(servers, ""), times[len(times)/2]
+	return got
 }

@@ -85,14 +85,14 @@ func (im *importer) stepsOf(record storedump.Record) ([]step, error) {
 		}
 		return []step{setFields(key, fmt.Sprintf("%s at %d", field, r.At.UnixMilli()), string(r.Data)), expire(key, damagedDataTTL)}, nil
 	case storedump.Reminder:
-		keys, who := s.reminderKeys(r.Room.Kind()), reminderName(r.Room, r.Incarnation)
+		keys, who := s.reminders.keysOf(r.Room), reminderName(r.Room, r.Incarnation)
 		steps := []step{setScore(keys[0], who, r.At)} // never expires: an alarm may be months away
 		if len(r.Data) > 0 {
 			steps = append(steps, setFields(keys[1], who, string(r.Data)), expire(keys[1], snapshot.RemindersKept))
 		}
 		return steps, nil
 	case storedump.ReminderVersion:
-		keys, who := s.reminderKeys(r.Room.Kind()), reminderName(r.Room, r.Incarnation)
+		keys, who := s.reminders.keysOf(r.Room), reminderName(r.Room, r.Incarnation)
 		return []step{
 			setFields(keys[2], who, decimal(r.Version)), expire(keys[2], versionTTL),
 			setScore(keys[3], who, r.Written.Add(versionTTL)), expire(keys[3], versionTTL),

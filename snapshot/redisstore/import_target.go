@@ -59,6 +59,8 @@ func (s *Store) classOf(key string) keyClass {
 		return leaseKey
 	case lease:
 		return takenKey
+	case strings.HasPrefix(tag, own+slotTagInfix) && !strings.HasPrefix(rest, dueInfix):
+		return hostKey
 	case strings.HasPrefix(tag, own+":"):
 		return dataKey
 	case tag != own && (!s.cluster || !slices.Contains(clusterTags(s.cfg.Prefix), tag+"}")):

@@ -225,7 +225,7 @@ func TestImportedStoreBehavesLikeItsSource(t *testing.T) {
 			for key, expires := range map[string]bool{
 				copied.roomKey("k/closed"): true, copied.roomKey("k/mended") + asideOf: true, copied.receiptsKey("k/big"): true,
 				copied.roomKey("k/big"): false, copied.roomKey("k/big") + ":blob:copy:last": false, copied.tableKeys("access")[0]: false,
-				copied.reminderKeys("k")[0]: false, copied.reminderKeys("k")[1]: true,
+				copied.reminders.keysOf("k/a")[0]: false, copied.reminders.keysOf("k/a")[1]: true,
 			} {
 				if left, err := copied.client.Do(ctx, "PTTL", key).Int64(); err != nil || left == -2 || (left > 0) != expires {
 					t.Errorf("%s expires in %d ms, %v", key, left, err)

@@ -102,6 +102,7 @@ func (s *Store) inspectNode(ctx context.Context, c redis.UniversalClient) ([]str
 		if text, err := c.ClusterInfo(ctx).Result(); err == nil && parseInfo(text)["cluster_size"] != "1" { // a single-node Cluster serves all slots
 			return nil, fmt.Errorf("%w: it is a node of a Cluster: add cluster=true to the URL", ErrUnsuitable)
 		}
+		s.slots.apart.Store(true)
 	}
 	return crashWarnings(info, s.cfg.WaitReplicas, conf), nil
 }

@@ -52,7 +52,7 @@ func (s *Store) runWhileMoving(ctx context.Context, c *call) {
 			c.answer(s.endLeaseInSteps(ctx, c))
 		case beatScript:
 			c.answer(s.beatInSteps(ctx, c))
-		case mendScript:
+		case mendScript, remindScript, takeDueScript, mergeReminderScript, dropReminderScript, readRemindersScript:
 			s.run(ctx, []*call{c})
 		default:
 			s.runOnRoomKey(ctx, c)

@@ -13,7 +13,7 @@ import (
 // An alarm may be further away than any expiry time.
 func TestRemindersDoNotExpire(t *testing.T) {
 	s, ctx, now := dialed(t, shared.URL()), wait.Context(t), time.Now()
-	key := s.reminderKeys("k")[0]
+	key := s.reminders.keysOf("k/a")[0]
 	err := s.Remind(ctx, []snapshot.Reminder{{Room: "k/a", Incarnation: 1, At: now.Add(2 * snapshot.RemindersKept)}})
 	if ttl := s.client.PTTL(ctx, key).Val(); err != nil || ttl != -1 {
 		t.Errorf("the reminders expire in %v; %v", ttl, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -62,6 +63,10 @@ type Store struct {
 	beats   beats
 	slots   slotProbe
 
+	reminders      reminderLayout // in which this process writes
+	otherReminders reminderLayout // in which others may write; only on a Cluster
+
+	topology *topology // nil without a Cluster
 	follower *follower // nil without Sentinels
 }
 
@@ -124,7 +129,14 @@ func newStore(rawURL string, cfg Config, timeout time.Duration) (*Store, error) 
 	} else {
 		s.client = redis.NewUniversalClient(opts)
 	}
-	_, s.cluster = s.client.(*redis.ClusterClient)
+	s.beats.byProcess = recent.NewMap[string, *witnesses](maxBeating)
+	s.reminders = centralLayout(cfg.Prefix)
+	if client, ok := s.client.(*redis.ClusterClient); ok {
+		s.cluster, s.topology, s.otherReminders = true, newTopology(client), spreadLayout(cfg.Prefix)
+	}
+	if set.SpreadReminders {
+		s.reminders, s.otherReminders = s.otherReminders, s.reminders
+	}
 	return s, nil
 }
 

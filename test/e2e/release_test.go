@@ -197,6 +197,7 @@ func TestRelease(t *testing.T) {
 	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t) })
 	t.Run("transfers", func(t *testing.T) { t.Parallel(); last.transfersBeside(t) })
 	t.Run("spectators and alarms", func(t *testing.T) { t.Parallel(); last.rollTower(t) })
+	t.Run("spread reminders", func(t *testing.T) { t.Parallel(); last.rollSpreadReminders(t) })
 }
 
 // roll rolls a cluster of the last release to this build, and back, under players of both

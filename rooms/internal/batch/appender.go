@@ -26,6 +26,10 @@ const (
 	maxCalls     = 3
 )
 
+// restFor is the longest wait before a request is retried that has failed while its call succeeded, as it does when one
+// shard of the store is down. Other rooms do not wait for it.
+const restFor = 50 * time.Millisecond
+
 var appendBackoff = retry.Backoff{Initial: 20 * time.Millisecond, Max: 250 * time.Millisecond, Jitter: 0.5}
 
 // JournalStore is the part of a snapshot.Store that an Appender uses.
@@ -40,8 +44,9 @@ type Appender struct {
 	observe func(rooms int, took time.Duration, err error)
 	wake    chan struct{} // capacity 1
 
-	mu    sync.Mutex
-	queue []*Tail // tails with entries to send; guarded by mu
+	mu      sync.Mutex
+	queue   []*Tail // tails with entries to send; guarded by mu
+	resting []*Tail // tails that wait for a retry of their own; guarded by mu
 }
 
 // NewAppender returns an Appender that calls observe after each call to the store.
@@ -62,6 +67,7 @@ func (a *Appender) Run(ctx context.Context) error {
 	overlap := time.NewTimer(time.Hour)
 	defer overlap.Stop()
 	calls, failures, slow := 0, 0, false // failures are consecutive
+	var rested <-chan time.Time          // nil while no tail rests
 	for ctx.Err() == nil {
 		var wake <-chan struct{}
 		if calls == 0 || slow && calls < maxCalls && failures == 0 {
@@ -81,7 +87,13 @@ func (a *Appender) Run(ctx context.Context) error {
 		case <-wake:
 		case <-overlap.C:
 			slow = true
+		case <-rested:
+			rested = nil
+			a.endRest()
 		case ok := <-results:
+			if rested == nil && a.anyResting() {
+				rested = time.After(restFor)
+			}
 			if calls--; calls == 0 {
 				overlap.Stop()
 			}
@@ -97,6 +109,18 @@ func (a *Appender) Run(ctx context.Context) error {
 		<-results
 	}
 	return nil
+}
+
+func (a *Appender) anyResting() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.resting) > 0
+}
+
+func (a *Appender) endRest() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.queue, a.resting = append(a.queue, a.resting...), nil
 }
 
 // take returns the tails and requests for the next call.
@@ -120,7 +144,7 @@ func (a *Appender) take() (batch []*Tail, reqs []snapshot.AppendRequest) {
 	return batch, reqs
 }
 
-// send makes one call and notifies its rooms. It returns false if any request must be retried.
+// send makes one call and notifies its rooms. It returns false if the call as a whole has failed.
 func (a *Appender) send(ctx context.Context, batch []*Tail, reqs []snapshot.AppendRequest) bool {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), appendTimeout)
@@ -132,18 +156,21 @@ func (a *Appender) send(ctx context.Context, batch []*Tail, reqs []snapshot.Appe
 		err = fmt.Errorf("got %d responses to %d requests", len(errs), len(reqs))
 	}
 	a.observe(len(reqs), time.Since(start), err)
-	ok := err == nil
 	a.mu.Lock()
 	for i, t := range batch {
 		e := err
 		if err == nil {
 			e = errs[i]
 		}
-		ok = t.completeLocked(reqs[i], e) && ok
+		if final := t.completeLocked(reqs[i], e); final || err != nil {
+			t.enqueueLocked()
+		} else {
+			t.queued, a.resting = true, append(a.resting, t)
+		}
 	}
 	a.mu.Unlock()
 	for _, t := range batch {
 		t.notify()
 	}
-	return ok
+	return err == nil
 }

@@ -24,7 +24,7 @@ type Tail struct {
 	bytes    int
 	since    time.Time // when the oldest entry was added, or the store last made progress
 	inFlight int       // entries in the current call
-	queued   bool
+	queued   bool      // or resting
 	paused   bool
 	closed   bool
 }
@@ -158,6 +158,5 @@ func (t *Tail) completeLocked(req snapshot.AppendRequest, err error) bool {
 		t.paused, final = true, true
 		t.err.Store(&err)
 	}
-	t.enqueueLocked()
 	return final
 }

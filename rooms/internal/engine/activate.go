@@ -179,6 +179,8 @@ func (h *Host) canClaimLocked(id wire.RoomID, mode wire.Mode) (rooms.Kind, error
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "host uses a different store from most hosts"}
 	case !h.lease.Granted():
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "host has no lease in the store"}
+	case h.Health.confined.Load() != nil && h.Health.downFor(id): // by waiting, it would take the place of other rooms
+		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "the room's shard of the store is unreachable"}
 	case len(h.table.pending) >= h.cfg.MaxActivations:
 		return k, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: reason.TextRoomsStarting}
 	}

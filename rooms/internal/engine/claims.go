@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/shard"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
@@ -39,6 +40,7 @@ type claimer struct {
 	log      zerolog.Logger
 	lease    *lease.Lease
 	table    *roomTable
+	outage   func() *shard.Outage
 	receipts snapshot.Receipts // nil if the store keeps none
 
 	requests *batch.Batcher[snapshot.ClaimRequest, snapshot.ClaimResult]
@@ -55,10 +57,10 @@ type claimer struct {
 	neighbors    *neighborRooms
 }
 
-func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite.Scheduler) *claimer {
+func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, outage func() *shard.Outage, rewrites *rewrite.Scheduler) *claimer {
 	store, queue := cfg.Store, cfg.MaxActivations
 	cl := &claimer{
-		cfg: cfg, log: cfg.Log, lease: l, table: table, receipts: snapshot.ReceiptsOf(store),
+		cfg: cfg, log: cfg.Log, lease: l, table: table, outage: outage, receipts: snapshot.ReceiptsOf(store),
 		closes:       batch.New("close rooms", queue, store.Close),
 		handOffs:     batch.New("hand off rooms", queue, store.HandOff),
 		notes:        batch.New("record failures", queue, store.Note),
@@ -66,7 +68,8 @@ func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, rewrites *rewrite
 		loads:        batch.New("load rooms", queue, store.Load),
 		recentWrites: newRecentWrites(cfg, rewrites, l.Holder),
 	}
-	cl.monitor = newClaimMonitor(store, lease.Released(cfg.Node), l.Granted, cl.gate.pass, cfg.Log)
+	noOutage := func() bool { return l.Granted() && outage() == nil }
+	cl.monitor = newClaimMonitor(store, lease.Released(cfg.Node), noOutage, cl.gate.pass, cfg.Log)
 	cl.requests = batch.New("claim rooms", queue, cl.monitor.claim)
 	cl.neighbors = findNeighborRooms(cfg.Shared, cl.checks.Do)
 	return cl
@@ -134,6 +137,9 @@ func (cl *claimer) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (sn
 	if !req.Restore {
 		if err := cl.neighbors.pass(ctx, req.Room); err != nil {
 			return snapshot.ClaimResult{}, err
+		}
+		if o := cl.outage(); o.HasRoom(req.Room) { // the shard may return without its last writes
+			return snapshot.ClaimResult{}, o
 		}
 		guard, err := cl.gate.pass()
 		if err != nil {

@@ -240,7 +240,7 @@ var errAbandoned = errors.New("instance was abandoned")
 // stopAndSave sends a room's last messages and saves it, so that it can restart from the store. A room without
 // durability is closed instead. An error other than errAbandoned means that the last changes were not saved.
 func (r *room) stopAndSave() error {
-	if !r.host.Health.unavailable() && !r.host.Health.bypassed.Load() {
+	if !r.host.Health.unavailableFor(r.id) && !r.host.Health.bypassed.Load() {
 		r.runCallbacks(snapshot.ClaimResult{Claim: r.claim}, callbackSaveTimeout)
 	}
 	if r.calls.isAbandoned() || !r.stop() {
@@ -269,7 +269,7 @@ func (r *room) stopAndSave() error {
 		r.leaveTasks()
 	case r.durable() && r.needsLastSave():
 		err = r.lastSave(r.claim)
-	case r.save.compression.worthRepeating() && !r.host.Health.unavailable():
+	case r.save.compression.worthRepeating() && !r.host.Health.unavailableFor(r.id):
 		_ = r.lastSave(r.claim) // the store already has this state
 	}
 	fault.Point("park.saved")

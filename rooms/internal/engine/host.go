@@ -144,7 +144,7 @@ func (h *Host) initStore() {
 	h.Health, h.lease = health, lease.New(lc)
 	h.rewrites = rewrite.New(cfg.beatInterval(), h.log)
 	h.checkpoints = registerCheckpoints(cfg, h.rewrites, h.table)
-	h.claims = newClaimer(cfg, h.lease, h.table, h.rewrites)
+	h.claims = newClaimer(cfg, h.lease, h.table, health.shards.Load, h.rewrites)
 	h.claims.strays = newStrayClaims(h.claims, health, h.clock)
 	h.heartbeat = &storeHeartbeat{cfg: cfg, log: h.log, clock: h.clock, metrics: h.metrics, table: h.table, health: health,
 		claims: h.claims, rewrites: h.rewrites, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}

@@ -176,7 +176,7 @@ func (r *room) holdsCut() bool {
 
 // rejournal ends degraded mode with the next checkpoint. Later entries are sent once that is stored.
 func (r *room) rejournal() {
-	if !r.journaled() || r.actor.Journaled() || r.host.Health.down.Load() {
+	if !r.journaled() || r.actor.Journaled() || r.storeDown() {
 		return
 	}
 	if r.actor.Rejournal() {

@@ -68,7 +68,7 @@ func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 		return true
 	}
 	l, err := h.claims.loadLatest(ctx, id)
-	return err == nil && (l.Closed || l.Claim.Incarnation == 0) && h.health.stableFor(remindAhead)
+	return err == nil && (l.Closed || l.Claim.Incarnation == 0) && h.health.trusts(id)
 }
 
 // messageState is the state of an instance that uses messages. The loop owns it.

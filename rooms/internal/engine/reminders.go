@@ -64,7 +64,7 @@ func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind,
 	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
 	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]struct{}{}
 	m.build = cmp.Or(cfg.build, version.Build())
-	m.writer = newReminderWriter(m.store, m.now, rewrites, cfg.Log)
+	m.writer = newReminderWriter(m.store, m.now, health.shards.Load, rewrites, cfg.Log)
 	factory{cfg.Metrics}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "limpet_task_reminders", Help: "Task reminders that this host renews, or retains to rewrite after a store" +
 			" rollback.",
@@ -94,8 +94,8 @@ func (m *reminders) run(ctx context.Context) error {
 		}
 		// After an outage or a rollback, hosts need time to renew or rewrite their reminders and rooms. A store that
 		// keeps failing briefly does not extend that pause.
-		switch stable := m.health.stableFor(remindAhead); {
-		case m.health.unavailable():
+		switch stable := m.health.unchangedFor(remindAhead); {
+		case m.health.unavailableForAll():
 		case !stable && paused <= remindAhead+remindInterval:
 			paused += wait
 		default:
@@ -157,9 +157,12 @@ func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind, early time.Durat
 	m.polls.note(err)
 	m.cfg.Background.Started(len(due))
 	for _, r := range due {
+		if m.health.downFor(r.Room) { // it becomes due again
+			continue
+		}
 		m.slots <- struct{}{}
 		m.table.running.Go(func() {
-			over := m.writer.current(&r) && m.resume(ctx, r) && m.health.stableFor(remindAhead)
+			over := m.writer.current(&r) && m.resume(ctx, r) && m.health.trusts(r.Room)
 			<-m.slots
 			if over {
 				m.finish(ctx, k, r)
@@ -216,7 +219,7 @@ func (m *reminders) load(ctx context.Context, rem snapshot.Reminder) (snapshot.L
 			return got, true
 		}
 		if !first {
-			return got, m.health.stableFor(remindAhead)
+			return got, m.health.trusts(rem.Room)
 		}
 		retry.Sleep(ctx, m.cfg.LeaseTTL)
 	}

@@ -139,7 +139,7 @@ func (r *room) remindLater() {
 		return
 	}
 	write := r.host.reminders.writer.put(r.unloadedReminder(r.actor.Needs().StoredAlarm))
-	if !r.awaitsReminder() || r.host.Health.unavailable() {
+	if !r.awaitsReminder() || r.host.Health.unavailableFor(r.id) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), lastReminderTimeout)

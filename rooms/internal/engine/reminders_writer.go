@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/shard"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
@@ -30,6 +31,7 @@ type reminderWriter struct {
 	now        func() time.Time // by the cluster's clock
 	wake       chan struct{}    // capacity 1
 
+	outage  func() *shard.Outage
 	uptime  func() time.Duration // of the store
 	written *rewrite.Log[*reminderEntry, *reminderEntry]
 
@@ -38,11 +40,13 @@ type reminderWriter struct {
 	// Entries to write: rooms wait for the urgent ones, which go ahead of renewals and repeats. Guarded by mu.
 	urgent, routine []*reminderEntry
 	relaxed         []*reminderEntry // they become routine at the next sweep; guarded by mu
+	blocked         []*reminderEntry // their shard is down; they are tried again at the next sweep; guarded by mu
 }
 
-func newReminderWriter(store snapshot.Reminders, now func() time.Time, rewrites *rewrite.Scheduler, log zerolog.Logger) *reminderWriter {
+func newReminderWriter(store snapshot.Reminders, now func() time.Time, outage func() *shard.Outage, rewrites *rewrite.Scheduler,
+	log zerolog.Logger) *reminderWriter {
 	w := &reminderWriter{
-		store: store, now: now, uptime: rewrites.Uptime, wake: make(chan struct{}, 1),
+		store: store, now: now, outage: outage, uptime: rewrites.Uptime, wake: make(chan struct{}, 1),
 		entries:    map[remindedOf]*reminderEntry{},
 		rejections: newRejections(log, "store rejects reminders: rooms with new alarms, tasks or messages are not saved"),
 	}
@@ -63,11 +67,13 @@ func keyOf(r snapshot.Reminder) remindedOf { return remindedOf{r.Room, r.Incarna
 // reminderEntry is the desired stored reminder of one incarnation.
 type reminderEntry struct {
 	snapshot.Reminder
-	held    bool           // it is renewed before it is due
-	dirty   bool           // it is queued
-	write   *reminderWrite // not nil while it is queued as urgent or relaxed
-	checked bool           // it was written a last time since it was set; see sweep
-	since   time.Duration  // the store's uptime when it was last written or needed
+	held    bool             // it is renewed before it is due
+	dirty   bool             // it is queued
+	write   *reminderWrite   // not nil while it is queued as urgent or relaxed
+	failed  []*reminderWrite // earlier writes that a shard's outage has interrupted; they are done with the next
+	blocked bool             // it is in the writer's list of that name
+	checked bool             // it was written a last time since it was set; see sweep
+	since   time.Duration    // the store's uptime when it was last written or needed
 }
 
 // reminderWrite signals when a reminder, or a later one of its incarnation, is stored. A nil write is done.
@@ -273,8 +279,28 @@ func (w *reminderWriter) flush(ctx context.Context) bool {
 			}
 			return true
 		}
+		if w.requeueIfBlocked(batch, writes) {
+			return true
+		}
 	}
 	return false
+}
+
+// requeueIfBlocked puts a failed batch back if part of it is for a shard that is down, so that take can separate that.
+func (w *reminderWriter) requeueIfBlocked(batch []*reminderEntry, writes []*reminderWrite) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.ContainsFunc(batch, func(e *reminderEntry) bool { return w.outage().HasReminder(e.Room) }) {
+		return false
+	}
+	for _, write := range writes {
+		write.entry.failed = append(write.entry.failed, write)
+	}
+	for _, e := range batch {
+		e.dirty = true
+	}
+	w.urgent = append(w.urgent, batch...)
+	return true
 }
 
 // take returns the next entries of the queues, and the writes that wait for them.
@@ -285,6 +311,13 @@ func (w *reminderWriter) take() (entries []*reminderEntry, writes []*reminderWri
 		for len(*queue) > 0 && len(entries) < batch.MaxSize {
 			e := (*queue)[0]
 			(*queue)[0], *queue = nil, (*queue)[1:]
+			if w.outage().HasReminder(e.Room) {
+				if !e.blocked {
+					e.blocked, w.blocked = true, append(w.blocked, e)
+				}
+				continue
+			}
+			writes, e.failed = append(writes, e.failed...), nil
 			if e.dirty || e.write != nil {
 				entries = append(entries, e)
 			}
@@ -330,6 +363,10 @@ func (w *reminderWriter) sweep() {
 		}
 	}
 	w.relaxed = nil
+	for _, e := range w.blocked {
+		e.blocked = false
+	}
+	w.urgent, w.blocked = append(w.urgent, w.blocked...), nil
 	var spare []*reminderEntry
 	bytes := 0
 	for key, e := range w.entries {

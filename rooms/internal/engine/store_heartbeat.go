@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"hash/fnv"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/shard"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
@@ -42,6 +44,7 @@ type storeHeartbeat struct {
 	server   string
 	sum      atomic.Uint32 // hash of mark; 0 until known
 	failures int
+	failedAt time.Time
 	trips    roundTrips
 	slept    atomic.Int64 // total machine suspend time at the last check
 }
@@ -58,8 +61,14 @@ func (b *storeHeartbeat) run(ctx context.Context) error {
 		if err == nil {
 			b.failures = 0
 			b.health.setDown(&b.health.beatDown, false)
+			b.endShardOutage()
 		} else if ctx.Err() == nil {
-			wait = beatRetry
+			outage, partial := errors.AsType[*shard.Outage](err)
+			b.health.setShardOutage(outage)
+			b.failedAt = time.Now()
+			if !partial || b.failures < beatFailures { // the other shards get no extra load
+				wait = beatRetry
+			}
 			b.claims.gate.beatFailed()
 			b.health.recordError(err)
 			if b.failures++; b.failures == beatFailures {
@@ -76,6 +85,19 @@ func (b *storeHeartbeat) run(ctx context.Context) error {
 	return nil
 }
 
+// saveRetryTime is how long a save that has kept failing may wait for its next attempt.
+const saveRetryTime = 2 * time.Second
+
+// endShardOutage ends the outage of some shards once their saves have been retried. Until then, those would look like
+// an outage of the whole store.
+func (b *storeHeartbeat) endShardOutage() {
+	if !b.health.down.Load() || time.Since(b.failedAt) > saveRetryTime {
+		b.health.setShardOutage(nil)
+	}
+}
+
+// beat sends a heartbeat and acts on its result. While some shards are down, it does so for the others, and returns a
+// *shard.Outage.
 func (b *storeHeartbeat) beat(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -87,10 +109,15 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	sent := time.Now()
 	got, err := b.send(short, b.n)
 	b.trips.add(time.Since(sent))
-	if err != nil {
+	_, partial := errors.AsType[*shard.Outage](err)
+	switch {
+	case err == nil:
+		b.machineWoke(clock.Asleep())
+	case partial:
+		b.claims.gate.beatFailed() // so that this heartbeat does not open it
+	default:
 		return err
 	}
-	b.machineWoke(clock.Asleep())
 	fault.Point("beat.counted")
 	lost := ""
 	switch {
@@ -114,8 +141,8 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	if lost != "" {
 		b.onLoss(lost)
 	}
-	b.rewrites.Beat(rewrite.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != ""})
-	return nil
+	b.rewrites.Beat(rewrite.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial})
+	return err
 }
 
 // sleptFrom is the shortest machine suspend that rooms are notified of.

@@ -12,9 +12,11 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/shard"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // StoreHealth tracks whether the store serves this host. Durable acks pause while the lease, the checkpoint writer or the
@@ -34,6 +36,9 @@ type StoreHealth struct {
 	down     atomic.Bool
 	// shaken is when the store last failed, recovered or was found to have lost data; nil if never.
 	shaken atomic.Pointer[time.Time]
+	// shards is set while only some shards of the store are down. confined is the same, but nil if the lease is on one
+	// of them. So while confined is set, down does not apply to the rooms on other shards. Both are written under mu.
+	shards, confined atomic.Pointer[shard.Outage]
 
 	mu                              sync.Mutex
 	leaseDown, writerDown, beatDown bool  // guarded by mu
@@ -77,13 +82,19 @@ func (s *StoreHealth) setDown(which *bool, down bool) {
 	if now != s.down.Load() {
 		s.shaken.Store(new(time.Now()))
 	}
-	before := s.down.Swap(now)
+	before, otherRooms := s.down.Swap(now), s.confineLocked()
 	s.mu.Unlock()
 	if before == now {
+		if otherRooms {
+			s.table.wakeAll()
+		}
 		return
 	}
 	if now {
 		why := "the store is unreachable or rejects writes"
+		if o := s.confined.Load(); o != nil {
+			why = "shard " + o.Shards + " of " + why
+		}
 		if s.Starved() {
 			why = "this host was stopped or short of CPU, and its calls to the store timed out"
 		}
@@ -96,18 +107,75 @@ func (s *StoreHealth) setDown(which *bool, down bool) {
 	s.table.wakeAll()
 }
 
-// stableFor reports whether the store has served this host without a failure or data loss for the given time.
-func (s *StoreHealth) stableFor(least time.Duration) bool {
-	if s.unavailable() {
+// setShardOutage records which shards are down. o is nil if none is, or if all are.
+func (s *StoreHealth) setShardOutage(o *shard.Outage) {
+	s.mu.Lock()
+	s.shards.Store(o)
+	otherRooms := s.confineLocked()
+	s.mu.Unlock()
+	if otherRooms {
+		s.table.wakeAll()
+	}
+}
+
+// confineLocked updates confined, and reports whether an outage now applies to other rooms than before.
+func (s *StoreHealth) confineLocked() bool {
+	o := s.shards.Load()
+	if s.leaseDown {
+		o = nil
+	}
+	if before := s.confined.Swap(o); before.Same(o) || !s.down.Load() {
 		return false
 	}
+	s.shaken.Store(new(time.Now()))
+	return true
+}
+
+// downFor reports whether an outage applies to a room.
+func (s *StoreHealth) downFor(id wire.RoomID) bool {
+	if !s.down.Load() {
+		return false
+	}
+	o := s.confined.Load()
+	return o == nil || o.HasRoom(id)
+}
+
+// unavailableFor is like unavailable, but ignores the outage of shards that a room does not need.
+func (s *StoreHealth) unavailableFor(id wire.RoomID) bool { return !s.lease.Granted() || s.downFor(id) }
+
+// unavailableForAll is like unavailable, but false if some shards still serve this host.
+func (s *StoreHealth) unavailableForAll() bool {
+	return !s.lease.Granted() || (s.down.Load() && s.confined.Load() == nil)
+}
+
+// trusts reports whether what the store says of a room can be believed: hosts have had the time to repair a rollback.
+func (s *StoreHealth) trusts(id wire.RoomID) bool {
+	return !s.unavailableFor(id) && s.unchangedFor(remindAhead)
+}
+
+// stableFor reports whether the store has served this host without a failure or data loss for the given time.
+func (s *StoreHealth) stableFor(least time.Duration) bool {
+	return !s.unavailable() && s.unchangedFor(least)
+}
+
+// unchangedFor reports whether no part of the store has failed, recovered or lost data for the given time.
+func (s *StoreHealth) unchangedFor(least time.Duration) bool {
 	at := s.shaken.Load()
 	return at == nil || time.Since(*at) >= least
 }
 
+// storeDown reports whether an outage keeps the room from being saved.
+func (r *room) storeDown() bool {
+	health := r.host.Health
+	if !health.down.Load() {
+		return false
+	}
+	return health.downFor(r.id) || (r.awaitsReminder() && health.shards.Load().HasReminder(r.id))
+}
+
 // updateStoreState notifies the actor when durable acks pause or resume. Kinds without durability have none.
 func (r *room) updateStoreState(now time.Time) {
-	paused := r.host.Health.down.Load() || r.save.IsRejected()
+	paused := r.storeDown() || r.save.IsRejected()
 	if r.kind.Durability != rooms.None() && paused != r.acksPaused {
 		r.acksPaused = paused
 		if len(r.out.items) == 0 || !r.host.lease.Valid() {
@@ -145,7 +213,7 @@ func (s *StoreHealth) noLease() error {
 // errMoveNeedsStore rejects a migration during a store outage.
 var errMoveNeedsStore = errors.New("store outage: rooms cannot migrate without the store")
 
-// unavailable reports a store outage: nothing can be saved, and no claim can be transferred.
+// unavailable reports an outage of the store or of any shard, during which no claim is transferred.
 func (s *StoreHealth) unavailable() bool { return !s.lease.Granted() || s.down.Load() }
 
 // CheckSplit returns an error that names the hosts that use a different store, or nil if there are none.

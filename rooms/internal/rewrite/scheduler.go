@@ -67,6 +67,7 @@ type Heartbeat struct {
 	Sent      time.Time
 	Anonymous bool // the store does not name its server
 	Rollback  bool // the store has lost writes, or may have
+	Partial   bool // some shards are down, so by rule 3 no time passes
 }
 
 // Beat records a heartbeat, and schedules the repeats that it makes due. It does not block.
@@ -78,7 +79,7 @@ func (s *Scheduler) Beat(h Heartbeat) {
 	}
 	if h.Rollback {
 		s.rolledBack.Store(new(time.Now()))
-	} else {
+	} else if !h.Partial {
 		s.uptime.Add(int64(since))
 	}
 	for _, k := range s.kinds {

@@ -7,6 +7,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,8 @@ type Config struct {
 	Log      io.Writer // what the cluster does, a line each; nil: nothing
 
 	RedisPrefix []string // replaces Prefix for Redis, unless it is nil
-	NoRedis     bool     // Redis is not started; it needs Data
+	NoRedis     bool     // Redis is not started; it needs Data or RedisURL
+	RedisURL    string   // of a Redis that the caller runs
 }
 
 // Network has the addresses of a cluster's nodes, by number: Redis is 1, hosts
@@ -194,7 +196,7 @@ func (c *Cluster) host(i int) *Process {
 	if c.cfg.Data != "" {
 		args = append(args, "--data", c.cfg.Data)
 	} else {
-		args = append(args, "--redis", redisURL(c.addr(c.storeOf(i))))
+		args = append(args, "--redis", cmp.Or(c.cfg.RedisURL, redisURL(c.addr(c.storeOf(i)))))
 	}
 	return c.process(name, NodeHost+i, slices.Concat([]string{c.cfg.Roomd}, args, c.cfg.Host))
 }

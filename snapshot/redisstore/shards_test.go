@@ -1,0 +1,188 @@
+//go:build integration
+
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/limpet-games/limpet/internal/shard"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/wire"
+)
+
+const spread = "&spread_reminders=true"
+
+func TestShards(t *testing.T) {
+	url, nodes := startCluster(t)
+	t.Run("spread reminders", func(t *testing.T) { testSpreadReminders(t, url) })
+	t.Run("both layouts", func(t *testing.T) { testBothLayouts(t, url) })
+	if !testing.Short() {
+		storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url+spread) })
+	}
+	t.Run("silent shard", func(t *testing.T) { testSilentShard(t, dialed(t, url), nodes) })
+	t.Run("rollback after resharding", func(t *testing.T) { testRollbackAfterResharding(t, dialed(t, url), nodes) })
+}
+
+func testSpreadReminders(t *testing.T, url string) {
+	s, ctx, now := dialed(t, url+spread), wait.Context(t), time.Now()
+	var all []snapshot.Reminder
+	for i := range 600 {
+		all = append(all, snapshot.Reminder{Room: wire.Room("k", fmt.Sprint(i)), Incarnation: 1, Version: 1<<42 + 1,
+			At: now.Add(time.Duration(i) * time.Second), Data: fmt.Append(nil, i)})
+	}
+	noError(t, s.Remind(ctx, all))
+	perShard := make([]int64, 4)
+	for _, tag := range s.reminders.tags {
+		perShard[s.topology.slots.Load().shardOf(tag)] += s.client.ZCard(ctx, bucketKeys(tag, "k")[0]).Val()
+	}
+	if min(perShard[1], perShard[2], perShard[3]) < 150 {
+		t.Errorf("the shards have %v reminders", perShard[1:])
+	}
+	wantTaken := func(got, want []snapshot.Reminder) {
+		t.Helper()
+		if len(got) != len(want) {
+			t.Fatalf("took %d reminders, want %d", len(got), len(want))
+		}
+		for i, r := range got {
+			if r.Room != want[i].Room || r.Version != want[i].Version || string(r.Data) != string(want[i].Data) {
+				t.Fatalf("took %+v, want %+v", r, want[i])
+			}
+		}
+	}
+	due, err := s.TakeDue(ctx, "k", now.Add(time.Hour), now.Add(2*time.Hour), 100)
+	noError(t, err)
+	wantTaken(due, all[:100])
+
+	for _, want := range []int{len(all), 0} {
+		if moved, err := s.UnspreadReminders(ctx); err != nil || moved != want {
+			t.Errorf("moved %d reminders, want %d; %v", moved, want, err)
+		}
+	}
+	due, err = s.take(ctx, centralLayout(s.cfg.Prefix), reminderPoll{"k", all[499].At, now.Add(time.Hour), 1000})
+	noError(t, err)
+	wantTaken(due, all[100:500])
+}
+
+// Hosts that disagree on the layout have written the same reminder. Each of them takes the same, and only once.
+func testBothLayouts(t *testing.T, url string) {
+	stores := []*Store{dialed(t, url), dialed(t, url+spread)}
+	ctx, now, kinds := wait.Context(t), time.Now(), 0
+	later, tasks := now.Add(time.Hour), []byte("tasks")
+	type rem = snapshot.Reminder
+	for name, tc := range map[string]struct {
+		writes [2]rem
+		want   string
+	}{
+		"in one layout":            {[2]rem{{}, {At: now, Version: 3, Data: tasks}}, "3=tasks"},
+		"closed by the other":      {[2]rem{{At: now, Version: 2}, {At: now, Version: 3, Data: tasks}}, "3=tasks"},
+		"close undone":             {[2]rem{{At: now, Version: 3, Data: tasks}, {At: later, Version: 4}}, ""},
+		"tasks done by the other":  {[2]rem{{At: now, Version: 3, Data: tasks}, {Version: 4}}, ""},
+		"move interrupted":         {[2]rem{{At: now, Version: 3, Data: tasks}, {At: now, Version: 3, Data: tasks}}, "3=tasks"},
+		"versions expired":         {[2]rem{{At: later}, {At: now}}, "0="},
+		"only the newer expired":   {[2]rem{{Version: 2}, {At: now}}, "0= 2="},
+		"tasks outlived a version": {[2]rem{{At: now}, {At: now, Data: tasks}}, "0=tasks"},
+	} {
+		for variant := range 4 {
+			kinds++
+			kind, writer, taker := fmt.Sprint("k", kinds), variant%2, variant/2
+			for i, r := range tc.writes {
+				r.Room, r.Incarnation = wire.Room(kind, "a"), 1
+				noError(t, stores[(writer+i)%2].Remind(ctx, []rem{r}))
+			}
+			got := ""
+			for i := range stores {
+				due, err := stores[(taker+i)%2].TakeDue(ctx, kind, now, now.Add(time.Minute), 9)
+				noError(t, err)
+				for _, r := range due {
+					got += fmt.Sprintf("%d=%s", r.Version, r.Data)
+				}
+			}
+			if one, other, two := strings.Cut(tc.want, " "); got != one && (!two || got != other) {
+				t.Errorf("%s, variant %d: took %q, want %q", name, variant, got, tc.want)
+			}
+		}
+	}
+}
+
+func testSilentShard(t *testing.T, s *Store, nodes []*storetest.Redis) {
+	var saves []snapshot.SaveRequest
+	for i := range 30 {
+		saves = append(saves, snapshot.SaveRequest{Claim: made(t, s, wire.Room("k", fmt.Sprint(i)), 7), Seq: 1, Data: big})
+	}
+	n := uint64(1)
+	first, err := s.Beat(wait.Context(t), "n#1", n)
+	noError(t, err)
+	noError(t, nodes[1].Pause())
+	wait.For(t, "the other shards to work without the silent one", func() error {
+		n++
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(n)*20*time.Millisecond)
+		defer cancel()
+		got, err := s.Beat(ctx, "n#1", n)
+		outage, _ := errors.AsType[*shard.Outage](err)
+		if n <= suspendAfter || outage == nil || outage.Shards != nodes[1].Addr {
+			return fmt.Errorf("heartbeat %d: %w", n, err)
+		}
+		if got.Mark != first.Mark || got.Server != first.Server {
+			t.Errorf("the store went from %+v to %+v", first, got)
+		}
+		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		errs, err := s.Save(ctx, saves)
+		for i, e := range errs {
+			if room := saves[i].Claim.Room; (e != nil) != outage.HasRoom(room) {
+				return fmt.Errorf("save %s: %w", room, e)
+			}
+		}
+		return errors.Join(err, ctx.Err())
+	})
+	noError(t, nodes[1].Resume())
+	if got, err := s.Beat(wait.Context(t), "n#1", n+1); err != nil || got.Last != n || got.Server != first.Server {
+		t.Errorf("the shard has lost nothing, but heartbeat %d returned %+v, %v", n+1, got, err)
+	}
+	errs, err := s.Save(wait.Context(t), saves)
+	noError(t, errors.Join(append(errs, err)...))
+}
+
+// A shard gives away all slots with a part of the store ID, and so becomes like the 17th of a large Cluster.
+func testRollbackAfterResharding(t *testing.T, s *Store, nodes []*storetest.Redis) {
+	ctx, n := wait.Context(t), uint64(0)
+	beat := func() snapshot.Beat {
+		n++
+		got, err := s.Beat(ctx, "n#1", n)
+		noError(t, err)
+		return got
+	}
+	first := beat()
+	for _, tag := range clusterTags(s.cfg.Prefix) {
+		if keySlot(tag) < slots/len(nodes) {
+			startMoving(t, nodes, tag).finish()
+		}
+	}
+	node := redis.NewClient(&redis.Options{Addr: nodes[0].Addr, ReadTimeout: ioTimeout})
+	t.Cleanup(func() { _ = node.Close() })
+	wait.For(t, "a heartbeat on the shard", func() error {
+		if got := beat(); got.Last != n-1 || got.Mark != first.Mark {
+			t.Fatalf("resharding looks like a loss: heartbeat %d returned %+v", n, got)
+		}
+		if len(node.Keys(ctx, "{"+s.cfg.Prefix+":*:beat:n#1").Val()) == 0 {
+			return errors.New("it has none")
+		}
+		return nil
+	})
+	noError(t, node.FlushAll(ctx).Err())
+	if got := beat(); got.Last >= n-1 {
+		t.Errorf("the loss went unnoticed: heartbeat %d returned %+v", n, got)
+	}
+	if got := beat(); got.Last != n-1 {
+		t.Errorf("the loss is reported again: heartbeat %d returned %+v", n, got)
+	}
+}

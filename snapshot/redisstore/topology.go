@@ -1,0 +1,148 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// topology knows the shards of a Cluster, and suspends the calls to those that are down. It sees the replies by which
+// the client routes, so it knows a shard as soon as the client does. It is safe for concurrent use.
+type topology struct {
+	client    *redis.ClusterClient
+	slots     atomic.Pointer[slotMap]
+	suspended atomic.Pointer[suspension]
+}
+
+func newTopology(client *redis.ClusterClient) *topology {
+	t := &topology{client: client}
+	client.OnNewNode(func(node *redis.Client) { node.AddHook(nodeHook{t, node.Options().Addr}) })
+	return t
+}
+
+// slotMap assigns slots to shards, which it numbers from 1. Shard 0 has the slots that nobody serves. It is immutable.
+type slotMap struct {
+	owner  [slotCount]uint16
+	shards []shardInfo
+}
+
+type shardInfo struct {
+	addr     string // of the primary
+	lastSlot int
+}
+
+func newSlotMap(ranges []redis.ClusterSlot) *slotMap {
+	m := &slotMap{shards: []shardInfo{{addr: "(unassigned slots)"}}}
+	numbers := map[string]uint16{}
+	for _, r := range ranges {
+		if len(r.Nodes) == 0 {
+			continue
+		}
+		primary := r.Nodes[0]
+		n, known := numbers[primary.ID+primary.Addr]
+		if !known {
+			n = uint16(len(m.shards))
+			numbers[primary.ID+primary.Addr] = n
+			m.shards = append(m.shards, shardInfo{addr: primary.Addr})
+		}
+		for at := max(r.Start, 0); at <= min(r.End, slotCount-1); at++ {
+			m.owner[at] = n
+			m.shards[n].lastSlot = max(m.shards[n].lastSlot, at)
+		}
+	}
+	return m
+}
+
+// shardOf returns the number of the shard that has a key.
+func (m *slotMap) shardOf(key string) int { return int(m.owner[keySlot(key)]) }
+
+// current returns the slots as the client knows them. Only the first call uses the network.
+func (t *topology) current(ctx context.Context) (*slotMap, error) {
+	if _, err := t.client.MasterForKey(ctx, "any"); err != nil {
+		return nil, explained(err)
+	}
+	if m := t.slots.Load(); m != nil {
+		return m, nil
+	}
+	return nil, errors.New("the redis Cluster has not listed its slots")
+}
+
+// errShardDown is the error of a call that was not sent, because its shard misses heartbeats.
+var errShardDown = errors.New("the redis shard is down")
+
+// suspendFor ends a suspension that no further heartbeat renews or lifts.
+const suspendFor = 2 * time.Second
+
+// suspension makes calls to some nodes fail at once. A pipeline waits for its slowest node, so without it a silent
+// shard would delay the rooms of all others.
+type suspension struct {
+	nodes map[string]error // by address
+	until time.Time
+}
+
+// suspend suspends the nodes that have the given keys, for the given causes, and resumes all others.
+func (t *topology) suspend(ctx context.Context, causes map[string]error) {
+	next := &suspension{nodes: map[string]error{}, until: time.Now().Add(suspendFor)}
+	for key, cause := range causes {
+		if node, err := t.client.MasterForKey(ctx, key); err == nil {
+			// The cause is not wrapped, or the client would retry.
+			next.nodes[node.Options().Addr] = fmt.Errorf("%w: %s", errShardDown, cause.Error())
+		}
+	}
+	t.suspended.Store(next)
+}
+
+// isHeartbeat is the key of a context whose calls reach suspended nodes too.
+type isHeartbeat struct{}
+
+// nodeHook connects the client of one node to the topology.
+type nodeHook struct {
+	topology *topology
+	addr     string
+}
+
+func (h nodeHook) admit(ctx context.Context) error {
+	s := h.topology.suspended.Load()
+	if s == nil || s.nodes[h.addr] == nil {
+		return nil
+	}
+	if ctx.Value(isHeartbeat{}) != nil || time.Now().After(s.until) {
+		return nil
+	}
+	return s.nodes[h.addr]
+}
+
+// DialHook implements redis.Hook.
+func (nodeHook) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+// ProcessHook implements redis.Hook.
+func (h nodeHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if err := h.admit(ctx); err != nil {
+			return err
+		}
+		err := next(ctx, cmd)
+		if slots, ok := cmd.(*redis.ClusterSlotsCmd); ok && err == nil {
+			h.topology.slots.Store(newSlotMap(slots.Val()))
+		}
+		return err
+	}
+}
+
+// ProcessPipelineHook implements redis.Hook.
+func (h nodeHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		err := h.admit(ctx)
+		if err == nil {
+			return next(ctx, cmds)
+		}
+		for _, cmd := range cmds {
+			cmd.SetErr(err)
+		}
+		return err
+	}
+}
