@@ -45,26 +45,45 @@ func Share(rooms, expected uint64, answered, asked int) float64 {
 
 const listTimeout = 500 * time.Millisecond
 
-// List queries all hosts of a kind for their open rooms. It takes at most 500 ms. Errors are *wire.Error.
+// List queries all hosts of a kind for their open rooms. It waits for them for at most 500 ms. Equal lists in quick
+// succession share their queries, which adds up to 250 ms, or 875 ms if the host that shares them is silent. A result is
+// never older than the call. Errors are *wire.Error.
 func (r *Resolver) List(ctx context.Context, q Query) (Listing, error) {
 	call := openCall{Kind: q.Kind, Most: min(max(q.Most, 0), maxOpen), Filter: q.Filter, ByName: true, After: q.After}
 	if err := call.check(); err != nil {
 		return Listing{}, wire.Refuse(wire.CodeBadRequest, err.Error())
 	}
-	v := r.cfg.Members.View()
-	var hosts []*Node
+	l, err := r.sharedLists.do(ctx, call.key(), func(popular bool) Listing {
+		v := r.cfg.Members.View()
+		hosts, gateways := call.hosts(v), len(v.Nodes)-len(v.Hosts)
+		if popular && gateways > 1 {
+			if l, ok := r.listAtOwner(ctx, hosts, call); ok {
+				return l
+			}
+		}
+		return listAll(ctx, hosts, call, r.lists)
+	})
+	if err == nil && l.Asked == 0 {
+		return Listing{}, noHost(r.cfg.Members.View(), Want{Room: wire.Room(q.Kind, ""), Build: q.Filter.Build})
+	}
+	return l, err
+}
+
+// hosts returns the hosts that may have rooms for a list.
+func (c *openCall) hosts(v *View) (hosts []*Node) {
 	for _, h := range v.Hosts {
-		if h.Serves(q.Kind) && (q.Filter.Build == "" || h.Build == q.Filter.Build) {
+		if h.Serves(c.Kind) && (c.Filter.Build == "" || h.Build == c.Filter.Build) {
 			hosts = append(hosts, h)
 		}
 	}
-	if len(hosts) == 0 {
-		return Listing{}, noHost(v, Want{Room: wire.Room(q.Kind, ""), Build: q.Filter.Build})
-	}
+	return hosts
+}
+
+// listAll queries hosts with ask, and merges their pages.
+func listAll(ctx context.Context, hosts []*Node, call openCall, ask func(context.Context, []*Node, openCall) []list) Listing {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	all := askSome(hosts, func(some []*Node) []list { return r.lists(ctx, some, call) })
-	return mergeLists(all, call.Most), nil
+	return mergeLists(askSome(hosts, func(some []*Node) []list { return ask(ctx, some, call) }), call.Most)
 }
 
 var errNotAsked = errors.New("too many hosts for one list")
@@ -131,6 +150,7 @@ func (s *Service) lists(ctx context.Context, hosts []*Node, call openCall) []lis
 }
 
 func (s *Service) openHere(c *openCall) (r openReply) {
+	s.metrics.openAnswered.Inc()
 	if c.ByName {
 		r.Rooms, r.More = s.cfg.Host.Page(c.Kind, c.Filter, c.After, c.Most)
 	} else {

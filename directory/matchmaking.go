@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -17,61 +16,26 @@ const (
 	// with its own filter.
 	refreshEvery   = 250 * time.Millisecond
 	refreshTimeout = 200 * time.Millisecond
-	reserveTimeout = 500 * time.Millisecond
-	maxOpenKeys    = 256  // kinds and pools in use for matchmaking
-	maxOpenRooms   = 4096 // tracked rooms per key
-	maxOpenGone    = 256  // per key: counted surplus rooms, and as many hidden rooms
-	maxOpenWait    = 8192 // requests in flight per key
-	maxSeatTries   = 8    // rooms that may reject one request's reservation
+	// refreshPatience is how long a refresh holds up the other requests of a key that is in steady use.
+	refreshPatience = 20 * time.Millisecond
+	reserveTimeout  = 500 * time.Millisecond
+	maxOpenKeys     = 256  // kinds and pools in use for matchmaking
+	maxOpenRooms    = 4096 // tracked rooms per key
+	maxOpenGone     = 256  // per key: counted surplus rooms, and as many hidden rooms
+	maxOpenWait     = 8192 // requests in flight per key
+	maxOpenServed   = 256  // of those, the ones that choose, reserve or create; the others queue
+	maxSeatTries    = 8    // rooms that may reject one request's reservation
 )
 
 // matchmaker implements matchmaking, on the host that owns a request's key: its kind and pool. The index is a hint: the
-// room's host confirms each seat, and reserves it for the member. Requests for one key are serialized, so that they
-// fill one room at a time.
+// room's host confirms each seat, and reserves it for the member. Requests for one key choose one after the other, so
+// that they fill the fullest room first, but make their calls concurrently.
 type matchmaker struct {
 	s *Service
 
 	mu   sync.Mutex
 	rand *rand.Rand               // guarded by mu
 	keys map[wire.RoomID]*openKey // guarded by mu
-}
-
-// openKey is the index of one kind and pool.
-type openKey struct {
-	kind string
-	pool string
-
-	turn    chan struct{} // capacity 1
-	waiting int           // guarded by matchmaker.mu
-
-	// Owned by the holder of turn.
-	fetched time.Time
-	since   time.Time                          // when this node started serving the key as its owner; zero if it is not the owner
-	surplus recent.Map[wire.RoomID, time.Time] // rooms already counted as surplus
-	hidden  recent.Map[wire.RoomID, hidden]    // open rooms whose hosts left the view
-
-	mu       sync.Mutex
-	more     bool // rooms is incomplete; guarded by mu
-	rooms    map[wire.RoomID]*trackedRoom
-	answered chan struct{} // closed on the next response to a reservation; guarded by mu
-}
-
-// trackedRoom is an open room as its host last reported it.
-type trackedRoom struct {
-	node    NodeID
-	born    time.Time // when the instance started
-	last    OpenRoom
-	pending int  // seats whose reservation is in flight
-	counted bool // last may already include some pending seats
-}
-
-// update applies a report from the room's host.
-func (r *trackedRoom) update(o OpenRoom) { r.last, r.counted = o, r.pending > 0 }
-
-// hidden is an open room whose host has left the view.
-type hidden struct {
-	since time.Time
-	epoch wire.Epoch
 }
 
 // matchmakingKey returns the key by which a matchmaking request is hashed.
@@ -104,16 +68,23 @@ func (x *matchmaker) find(ctx context.Context, req Request) (Location, error) {
 	defer x.exit(k)
 	ctx, cancel := detached(ctx, x.s.cfg.Within)
 	defer cancel()
+	if !acquire(ctx, k.serving) {
+		return Location{}, errMatchmakingLate
+	}
+	defer func() { <-k.serving }()
 	for range maxSeatTries {
-		room, at, err := x.choose(ctx, k, &req)
-		if err != nil || room == "" {
-			return at, err
+		room, plan, err := x.choose(ctx, k, &req)
+		if err != nil {
+			return Location{}, err
+		}
+		if plan != nil {
+			return x.create(ctx, k, plan, &req)
 		}
 		if at, ok := x.reserve(ctx, k, room, &req); ok {
 			x.s.metrics.openFound.Inc()
 			return at, nil
 		}
-		req.NotRooms = append(req.NotRooms, room)
+		req.NotRooms = append(req.NotRooms, room.id)
 	}
 	return Location{}, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "open rooms fill up faster than seats can be reserved"}
 }
@@ -132,11 +103,7 @@ func (x *matchmaker) enter(req *Request) (*openKey, error) {
 			x.s.metrics.openBusy.Inc()
 			return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 1000, Text: "too many kinds and pools in matchmaking"}
 		}
-		k = &openKey{
-			kind: req.Room.Kind(), pool: req.Filter.Pool, turn: make(chan struct{}, 1),
-			rooms: map[wire.RoomID]*trackedRoom{}, answered: make(chan struct{}),
-			surplus: recent.NewMap[wire.RoomID, time.Time](maxOpenGone), hidden: recent.NewMap[wire.RoomID, hidden](maxOpenGone),
-		}
+		k = newOpenKey(req.Room.Kind(), req.Filter.Pool)
 		x.keys[key] = k
 	}
 	if k.waiting >= maxOpenWait {
@@ -166,156 +133,120 @@ func (x *matchmaker) dropIdleLocked() {
 	}
 }
 
-// choose waits for its turn, picks a room with enough seats, and marks the seats as pending. If there is no such room,
-// it creates one and reserves the seats: room is then "", and at is the new room's location.
-func (x *matchmaker) choose(ctx context.Context, k *openKey, req *Request) (room wire.RoomID, at Location, err error) {
-	late := wire.Refuse(wire.CodeTimeout, "matchmaking timed out")
-	select {
-	case k.turn <- struct{}{}:
-		defer func() { <-k.turn }()
-	case <-ctx.Done():
-		return "", at, late
+var errMatchmakingLate = wire.Refuse(wire.CodeTimeout, "matchmaking timed out")
+
+// choose returns either a room in which it has marked the request's seats as pending, or a room that the caller must create.
+func (x *matchmaker) choose(ctx context.Context, k *openKey, req *Request) (*trackedRoom, *plannedRoom, error) {
+	began, searched := time.Now(), false
+	for ctx.Err() == nil {
+		x.keepFresh(ctx, k)
+		switch c := x.decide(k, req, time.Since(began) < reserveTimeout, searched); {
+		case c.room != nil || c.plan != nil:
+			return c.room, c.plan, nil
+		case c.wait != nil:
+			await(ctx, c.wait)
+		default:
+			if room := x.search(ctx, k, req); room != nil {
+				return room, nil, nil
+			}
+			searched = true
+		}
 	}
-	if ctx.Err() != nil {
-		return "", at, late
-	}
-	x.noteOwnership(k)
-	if time.Since(k.fetched) >= refreshEvery {
-		x.refresh(ctx, k, wire.Filter{Pool: k.pool}, true)
-		k.fetched = time.Now()
-	}
+	return nil, nil, errMatchmakingLate
+}
+
+// choice is a request's next step. At most one field is set; if none is, it must search beyond the index.
+type choice struct {
+	room *trackedRoom
+	wait <-chan struct{}
+	plan *plannedRoom
+}
+
+// decide takes the first step that is possible. Only a patient request waits for seats that may be counted twice.
+func (x *matchmaker) decide(k *openKey, req *Request, patient, searched bool) choice {
 	v := x.s.cfg.Members.View()
-	if room = k.pickOrWait(ctx, v, req); room != "" {
-		return room, at, nil
-	}
-	if k.truncated() {
-		x.refresh(ctx, k, req.Filter, false)
-		if room, _ = k.pick(v, req); room != "" {
-			return room, at, nil
-		}
-	}
-	at, err = x.create(ctx, k, req)
-	return "", at, err
-}
-
-// noteOwnership records when this node started serving the key as its owner.
-func (x *matchmaker) noteOwnership(k *openKey) {
-	key := matchmakingKey(&Request{Room: wire.Room(k.kind, ""), Filter: wire.Filter{Pool: k.pool}})
-	if owner := x.s.cfg.Members.View().Ring.Primary(key); owner == nil || owner.ID != x.s.self {
-		k.since = time.Time{}
-	} else if k.since.IsZero() {
-		k.since = time.Now()
-	}
-}
-
-// pickOrWait picks a room. If a room looks full only because of seats that may be counted twice, it waits briefly for
-// the host's response, to avoid creating a surplus room.
-func (k *openKey) pickOrWait(ctx context.Context, v *View, req *Request) wire.RoomID {
-	ctx, cancel := context.WithTimeout(ctx, reserveTimeout)
-	defer cancel()
-	for {
-		room, unsure := k.pick(v, req)
-		if room != "" || unsure == nil {
-			return room
-		}
-		select {
-		case <-unsure:
-		case <-ctx.Done():
-			return ""
-		}
-	}
-}
-
-// pick returns the matching room with the most members, or "", and marks its seats as pending. Names break ties. A
-// host's report may include seats that are still pending here. If a room would have enough seats in that case, unsure
-// is closed on the next response from a host.
-func (k *openKey) pick(v *View, req *Request) (best wire.RoomID, unsure <-chan struct{}) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var room *trackedRoom
-	for id, r := range k.rooms {
-		if req.New || slices.Contains(req.NotRooms, id) || !r.suits(v, req) {
-			continue
-		}
-		if r.last.Max-r.taken() < req.Filter.Places() {
-			if r.counted && r.last.Max-r.taken()+r.pending >= req.Filter.Places() {
-				unsure = k.answered
-			}
-			continue
-		}
-		if room == nil || r.taken() > room.taken() || r.taken() == room.taken() && id < best {
-			best, room = id, r
+	if room := k.pickLocked(v, req); room != nil {
+		return choice{room: room}
+	}
+	if patient {
+		if answered := k.awaitCountLocked(v, req); answered != nil {
+			return choice{wait: answered}
 		}
 	}
-	if room != nil {
-		room.pending += req.Filter.Places()
+	if done := k.awaitPlanLocked(req); done != nil {
+		return choice{wait: done}
 	}
-	return best, unsure
+	if k.more && !searched {
+		return choice{}
+	}
+	if req.Make != nil {
+		return choice{plan: k.planLocked(req.Room, req)}
+	}
+	return choice{plan: k.planLocked(wire.Room(k.kind, x.name()), req)}
 }
 
-func (r *trackedRoom) taken() int { return r.last.Members + r.last.Reserved + r.pending }
-
-func (r *trackedRoom) suits(v *View, req *Request) bool {
-	n := v.Node(r.node)
-	return n != nil && r.node != req.Not && r.last.Epoch > req.After &&
-		(req.Filter.Build == "" || n.Build == req.Filter.Build) && req.Filter.Matches(r.last.Labels)
+// await reports whether done is closed before ctx ends.
+func await(ctx context.Context, done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
-// reserve asks the room's host to reserve the seats that pick marked.
-func (x *matchmaker) reserve(ctx context.Context, k *openKey, room wire.RoomID, req *Request) (Location, bool) {
+// acquire reports whether it has acquired a semaphore before ctx ends.
+func acquire(ctx context.Context, semaphore chan<- struct{}) bool {
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// reserve asks the room's host to reserve the request's pending seats.
+func (x *matchmaker) reserve(ctx context.Context, k *openKey, r *trackedRoom, req *Request) (Location, bool) {
 	k.mu.Lock()
-	r := k.rooms[room]
-	var host NodeID
-	if r != nil {
-		host = r.node
-	}
+	host := r.node
 	k.mu.Unlock()
-	if r == nil {
-		return Location{}, false
-	}
-	reply, n, err := x.s.reserve(ctx, host, Reservation{Room: room, Member: req.Member, Filter: req.Filter})
+	reply, n, err := x.s.reserve(ctx, host, Reservation{Room: r.id, Member: req.Member, Filter: req.Filter})
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.answerLocked(r, req.Filter.Places(), reply.Room)
 	if err == nil && reply.Refused == 0 {
 		o := reply.Room
-		return Location{Room: room, Node: n.ID, Addr: n.Link, Epoch: o.Epoch, Incarnation: o.Incarnation}, true
+		return Location{Room: r.id, Node: n.ID, Addr: n.Link, Epoch: o.Epoch, Incarnation: o.Incarnation}, true
 	}
 	x.s.metrics.openRefused.Inc()
-	if reply.Refused != wire.CodeRoomFull && k.rooms[room] == r {
-		delete(k.rooms, room) // until its host lists it again
+	if reply.Refused != wire.CodeRoomFull {
+		k.forgetLocked(r)
 	}
 	return Location{}, false
 }
 
-// answerLocked applies a host's response for pending seats. o is nil if there was none.
-func (k *openKey) answerLocked(r *trackedRoom, places int, o *OpenRoom) {
-	r.pending -= places
-	r.counted = r.counted && r.pending > 0
-	if o != nil && o.newer(&r.last) {
-		r.update(*o)
-	}
-	close(k.answered)
-	k.answered = make(chan struct{})
-}
-
-// create creates a room and reserves its first seats.
-func (x *matchmaker) create(ctx context.Context, k *openKey, req *Request) (Location, error) {
-	room, mode, made := wire.Room(k.kind, x.name()), wire.ModeCreate, &Made{Labels: req.Filter.Made(), By: x.s.self}
+// create creates a planned room and reserves its first seats.
+func (x *matchmaker) create(ctx context.Context, k *openKey, plan *plannedRoom, req *Request) (Location, error) {
+	var room *trackedRoom
+	defer func() { k.endPlan(plan, room) }()
+	mode, made := wire.ModeCreate, &Made{Labels: req.Filter.Made(), By: x.s.self}
 	if req.Make != nil { // a retry may have created it
-		room, mode, made.Settings, made.ID = req.Room, wire.ModeJoinOrCreate, req.Make.Settings, req.Make.ID
+		mode, made.Settings, made.ID = wire.ModeJoinOrCreate, req.Make.Settings, req.Make.ID
 		made.Author = req.Make.Author
 	}
 	loc, err := x.s.activate(ctx, Request{
-		Room: room, Mode: mode, After: req.After, Not: req.Not, Filter: wire.Filter{Build: req.Filter.Build},
+		Room: plan.id, Mode: mode, After: req.After, Not: req.Not, Filter: wire.Filter{Build: req.Filter.Build},
 		Make: made,
 	})
 	if err != nil {
 		return Location{}, err
 	}
 	x.s.metrics.openCreated.Inc()
+	room = &trackedRoom{id: plan.id, node: loc.Node, born: time.Now(), pending: req.Filter.Places()}
 	k.mu.Lock()
-	k.rooms[room] = &trackedRoom{node: loc.Node, born: time.Now(), pending: req.Filter.Places()}
+	k.rooms[plan.id] = room
 	k.mu.Unlock()
 	at, ok := x.reserve(ctx, k, room, req)
 	if !ok && req.Make != nil {

@@ -8,9 +8,69 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// refresh updates the index from the hosts' current lists. Rooms of an unresponsive host are left unchanged. If all is
+// refresh is a query of all hosts for all open rooms of a key.
+type refresh struct {
+	began time.Time
+	done  chan struct{}
+}
+
+// keepFresh refreshes the index if that is due. Other requests wait for the same refresh, but only briefly if the index
+// was in use until then, so that a silent host does not hold up a busy pool.
+func (x *matchmaker) keepFresh(ctx context.Context, k *openKey) {
+	k.mu.Lock()
+	x.noteOwnershipLocked(k)
+	inFlight, fetched := k.refreshing, k.fetched
+	due := inFlight == nil && time.Since(fetched) >= refreshEvery
+	if due {
+		k.refreshing = &refresh{began: time.Now(), done: make(chan struct{})}
+	}
+	k.mu.Unlock()
+	switch {
+	case due:
+		x.query(ctx, k, wire.Filter{Pool: k.pool}, true)
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		close(k.refreshing.done)
+		k.refreshing, k.fetched = nil, time.Now()
+	case inFlight == nil:
+	case inFlight.began.Sub(fetched) < refreshEvery+refreshPatience:
+		ctx, cancel := context.WithDeadline(ctx, inFlight.began.Add(refreshPatience))
+		defer cancel()
+		await(ctx, inFlight.done)
+	default:
+		await(ctx, inFlight.done)
+	}
+}
+
+// noteOwnershipLocked records when this node started serving the key as its owner.
+func (x *matchmaker) noteOwnershipLocked(k *openKey) {
+	key := matchmakingKey(&Request{Room: wire.Room(k.kind, ""), Filter: wire.Filter{Pool: k.pool}})
+	if owner := x.s.cfg.Members.View().Ring.Primary(key); owner == nil || owner.ID != x.s.self {
+		k.since = time.Time{}
+	} else if k.since.IsZero() {
+		k.since = time.Now()
+	}
+}
+
+// search adds the rooms that match a request to an incomplete index. One request searches at a time. If an earlier one
+// has found seats for this one meanwhile, search marks them as pending and returns their room instead.
+func (x *matchmaker) search(ctx context.Context, k *openKey, req *Request) *trackedRoom {
+	if !acquire(ctx, k.searching) {
+		return nil
+	}
+	defer func() { <-k.searching }()
+	k.mu.Lock()
+	room := k.pickLocked(x.s.cfg.Members.View(), req)
+	k.mu.Unlock()
+	if room == nil {
+		x.query(ctx, k, req.Filter, false)
+	}
+	return room
+}
+
+// query updates the index from the hosts' current lists. Rooms of an unresponsive host are left unchanged. If all is
 // set, a room that its host does not list is no longer open.
-func (x *matchmaker) refresh(ctx context.Context, k *openKey, f wire.Filter, all bool) {
+func (x *matchmaker) query(ctx context.Context, k *openKey, f wire.Filter, all bool) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	v := x.s.cfg.Members.View()
@@ -24,7 +84,7 @@ func (x *matchmaker) refresh(ctx context.Context, k *openKey, f wire.Filter, all
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if all {
-		k.more = false
+		k.more, v = false, x.s.cfg.Members.View()
 		for id, r := range k.rooms {
 			if v.Node(r.node) == nil {
 				k.hidden.Put(id, hidden{time.Now(), r.last.Epoch})
@@ -56,6 +116,9 @@ func (k *openKey) takeLocked(l list, self NodeID, all bool) (surplus []wire.Room
 		if r != nil && !o.newer(&r.last) {
 			continue
 		}
+		if k.isPlannedLocked(o.Room) { // its first seats are for its creator
+			continue
+		}
 		if r == nil {
 			if len(k.rooms) >= maxOpenRooms {
 				k.more = true
@@ -64,7 +127,7 @@ func (k *openKey) takeLocked(l list, self NodeID, all bool) (surplus []wire.Room
 			if id := k.surplusLocked(o, self); id != "" {
 				surplus = append(surplus, id)
 			}
-			r = &trackedRoom{born: o.born()}
+			r = &trackedRoom{id: o.Room, born: o.born()}
 			k.rooms[o.Room] = r
 		}
 		r.node = l.node.ID
@@ -72,7 +135,9 @@ func (k *openKey) takeLocked(l list, self NodeID, all bool) (surplus []wire.Room
 	}
 	k.more = k.more || l.more
 	for id, r := range k.rooms {
-		if all && r.node == l.node.ID && !listed[id] && r.pending == 0 {
+		unlisted := all && r.node == l.node.ID && !listed[id]
+		newerThanList := r.pending > 0 || (r.overtook != nil && r.overtook == k.refreshing)
+		if unlisted && !newerThanList {
 			delete(k.rooms, id)
 		}
 	}
@@ -107,10 +172,4 @@ func (k *openKey) surplusLocked(o *OpenRoom, self NodeID) wire.RoomID {
 
 func (o *OpenRoom) born() time.Time {
 	return time.Now().Add(-time.Duration(o.AgeMS) * time.Millisecond)
-}
-
-func (k *openKey) truncated() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.more
 }

@@ -29,6 +29,8 @@ const (
 	callLocateForPlayer uint8 = 0x1c
 	callMakeForPlayer   uint8 = 0x1d
 
+	callList uint8 = 0x1e // openCall -> listReply, on hosts
+
 	callLocateBatch   uint8 = 0x58 // batchCall -> batchReply, on hosts
 	callActivateBatch uint8 = 0x59 // batchCall -> batchReply, on hosts
 )

@@ -94,6 +94,7 @@ type serviceMetrics struct {
 	activations, failures, held, turnedDown       prometheus.Counter
 	evicted, entries, unsent, duplicates          prometheus.Counter
 	openFound, openCreated, openAsked, openMissed prometheus.Counter
+	openAnswered                                  prometheus.Counter
 	openRefused, openSurplus, openBusy            prometheus.Counter
 }
 
@@ -104,26 +105,27 @@ func newServiceMetrics(r prometheus.Registerer, s *Service) serviceMetrics {
 		return m
 	}
 	x := serviceMetrics{
-		lookups:     c("lookups", "Room lookups received by this host."),
-		hits:        c("hits", "Lookups served from a directory entry."),
-		forwards:    c("forwards", "Lookups forwarded to the room's directory owner."),
-		limit:       c("hop_limit", "Lookups handled here because they had been forwarded twice."),
-		unreachable: c("unreachable", "Calls to hosts that did not respond."),
-		activations: c("activations", "Room activations completed through this host."),
-		failures:    c("activation_failures", "Room activations that failed."),
-		held:        c("held", "Activations that found the room claimed by another host."),
-		turnedDown:  c("turned_down", "Activation attempts that a host rejected."),
-		evicted:     c("entries_evicted", "Entries evicted because the table was full."),
-		entries:     c("entries_received", "Entry updates received from other hosts."),
-		duplicates:  c("duplicates", "Duplicate room instances detected; the older instance is stopped."),
-		unsent:      c("entries_unsent", "Entry updates that could not be sent."),
-		openFound:   c("open_found", "Matchmaking requests that found an open room."),
-		openCreated: c("open_created", "Matchmaking requests that created a room."),
-		openAsked:   c("open_asked", "Queries to hosts for their open rooms."),
-		openRefused: c("open_refused", "Seat reservations that the room's host did not confirm."),
-		openBusy:    c("open_busy", "Matchmaking requests rejected at the limit on requests in flight, or on kinds and pools."),
-		openSurplus: c("open_surplus", "Rooms that matchmaking created although another room had a seat, because views differed."),
-		openMissed:  c("open_missed", "Queries for open rooms that a host did not respond to in time."),
+		lookups:      c("lookups", "Room lookups received by this host."),
+		hits:         c("hits", "Lookups served from a directory entry."),
+		forwards:     c("forwards", "Lookups forwarded to the room's directory owner."),
+		limit:        c("hop_limit", "Lookups handled here because they had been forwarded twice."),
+		unreachable:  c("unreachable", "Calls to hosts that did not respond."),
+		activations:  c("activations", "Room activations completed through this host."),
+		failures:     c("activation_failures", "Room activations that failed."),
+		held:         c("held", "Activations that found the room claimed by another host."),
+		turnedDown:   c("turned_down", "Activation attempts that a host rejected."),
+		evicted:      c("entries_evicted", "Entries evicted because the table was full."),
+		entries:      c("entries_received", "Entry updates received from other hosts."),
+		duplicates:   c("duplicates", "Duplicate room instances detected; the older instance is stopped."),
+		unsent:       c("entries_unsent", "Entry updates that could not be sent."),
+		openFound:    c("open_found", "Matchmaking requests that found an open room."),
+		openCreated:  c("open_created", "Matchmaking requests that created a room."),
+		openAsked:    c("open_asked", "Queries to hosts for their open rooms."),
+		openAnswered: c("open_answered", "Queries for its open rooms that this host has answered."),
+		openRefused:  c("open_refused", "Seat reservations that the room's host did not confirm."),
+		openBusy:     c("open_busy", "Matchmaking requests rejected at the limit on requests in flight, or on kinds and pools."),
+		openSurplus:  c("open_surplus", "Rooms that matchmaking created although another room had a seat, because views differed."),
+		openMissed:   c("open_missed", "Queries for open rooms that a host did not respond to in time."),
 	}
 	register(r,
 		gauge("limpet_directory_entries", "Directory entries on this host.", func() float64 { return float64(s.table.len()) }),

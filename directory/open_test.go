@@ -185,7 +185,8 @@ func TestSurplusRoomsAreCounted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := other.service.open.create(context.Background(), k, &Request{Room: "arena/", Member: 7}); err != nil {
+		req := &Request{Room: "arena/", Member: 7}
+		if _, err := other.service.open.create(context.Background(), k, k.planLocked("arena/surplus", req), req); err != nil {
 			t.Fatal(err)
 		}
 		c.until("the surplus room is counted", func() bool {
@@ -260,36 +261,35 @@ func TestSeatsCountedTwiceAreWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host := someHosts(1)[0]
 		v, req := viewOf(host), &Request{Room: "chat/", Mode: wire.ModeAny}
-		r := &trackedRoom{node: host.ID, last: OpenRoom{Room: "chat/a", Members: 1, Max: 4, Epoch: 7, Rev: 1}}
-		k := &openKey{kind: "chat", rooms: map[wire.RoomID]*trackedRoom{"chat/a": r}, answered: make(chan struct{})}
+		r := &trackedRoom{id: "chat/a", node: host.ID, last: OpenRoom{Room: "chat/a", Members: 1, Max: 4, Epoch: 7, Rev: 1}}
+		k := &openKey{kind: "chat", rooms: map[wire.RoomID]*trackedRoom{"chat/a": r}}
 		word := func(reserved int, rev uint64) {
 			k.mu.Lock()
 			defer k.mu.Unlock()
 			k.answerLocked(r, 1, &OpenRoom{Room: "chat/a", Members: 1, Reserved: reserved, Max: 4, Epoch: 7, Rev: rev})
 		}
-		search := func(want wire.RoomID, took time.Duration) {
+		search := func(seat, wait bool) (answered <-chan struct{}) {
 			t.Helper()
-			start := time.Now()
-			if got := k.pickOrWait(t.Context(), v, req); got != want || time.Since(start) != took {
-				t.Errorf("%q after %s, want %q after %s", got, time.Since(start), want, took)
+			room := k.pickLocked(v, req)
+			if room == nil {
+				answered = k.awaitCountLocked(v, req)
 			}
+			if (room != nil) != seat || (answered != nil) != wait {
+				t.Fatalf("a seat: %t, want %t; waits: %t, want %t", room != nil, seat, answered != nil, wait)
+			}
+			return answered
 		}
-		search("chat/a", 0)
-		search("chat/a", 0)
+		search(true, false)
+		search(true, false)
 		word(2, 3) // both seats: the second word is on its way
-		go func() {
-			time.Sleep(time.Millisecond)
-			word(2, 2)
-		}()
-		search("chat/a", time.Millisecond) // the fourth of four
-		search("", 0)                      // no word of a host has these three
+		answered := search(false, true)
+		search(false, false) // one seat is in doubt, and another request waits for it
+		word(2, 2)
+		<-answered
+		search(true, false)  // the fourth of four
+		search(false, false) // no word of a host has these three
 		word(3, 4)
-		search("", 0) // full
-		search("", 0)
-		k.mu.Lock()
-		r.last.Max, r.last.Rev, r.pending, r.counted = 5, 5, 1, true
-		k.mu.Unlock()
-		search("", reserveTimeout) // the host keeps silent
+		search(false, false) // full
 	})
 }
 

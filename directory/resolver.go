@@ -40,6 +40,8 @@ type Resolver struct {
 	cache    *cache
 	searches *sharedLookups
 	metrics  resolverMetrics
+
+	sharedLists *sharedLists
 }
 
 const (
@@ -56,7 +58,7 @@ var lookupBackoff = retry.Backoff{Initial: 30 * time.Millisecond, Max: 750 * tim
 // NewResolver returns a resolver with an empty cache.
 func NewResolver(cfg ResolverConfig) *Resolver {
 	cfg.FailureDetector = cmp.Or(cfg.FailureDetector, cfg.Coroner)
-	r := &Resolver{cfg: cfg}
+	r := &Resolver{cfg: cfg, sharedLists: newSharedLists()}
 	r.cache = newCache(cmp.Or(cfg.MaxCached, 100_000), func() { r.metrics.evicted.Inc() })
 	r.searches = newSharedLookups(cmp.Or(cfg.MaxSearches, 16384), cmp.Or(cfg.MaxWaiters, 16384), lookupTimeout)
 	r.metrics = newResolverMetrics(cfg.Metrics, r)

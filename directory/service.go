@@ -62,6 +62,7 @@ type Service struct {
 	outbox   *outbox
 	open     *matchmaker
 
+	sharedLists   *sharedLists
 	batchedStarts chan struct{} // semaphore
 }
 
@@ -77,6 +78,7 @@ func NewService(cfg ServiceConfig) *Service {
 	s.placer = newPlacer(rand.New(rand.NewPCG(cfg.Seed, cfg.Seed)))
 	s.outbox = newOutbox(maxOutbox, s.sendEntries, func(n int) { s.metrics.unsent.Add(float64(n)) })
 	s.open = newMatchmaker(s, rand.New(rand.NewPCG(cfg.Seed, 1)))
+	s.sharedLists = newSharedLists()
 	s.metrics = newServiceMetrics(cfg.Metrics, s)
 	cfg.Members.OnRemove(s.nodeRemoved)
 	if cfg.FailureDetector != nil {
@@ -91,6 +93,7 @@ func NewService(cfg ServiceConfig) *Service {
 	cfg.Mesh.OnCall(callLocateForPlayer, s.handleLocate)
 	cfg.Mesh.OnCall(callMakeForPlayer, s.handleActivate)
 	cfg.Mesh.OnCall(callOpen, s.handleOpen)
+	cfg.Mesh.OnCall(callList, s.handleList)
 	cfg.Mesh.OnCall(callLocateBatch, s.handleLocateBatch)
 	cfg.Mesh.OnCall(callActivateBatch, s.handleActivateBatch)
 	cfg.Mesh.Only(RoleHost.String(), callEntries, callActivate, callActivateBatch, callMake, callMakeForPlayer, callReserve)

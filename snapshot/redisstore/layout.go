@@ -25,7 +25,8 @@ package redisstore
 //	{limpet}:table:access              hash    bans and maintenance; the field with an empty name holds the revision
 //
 // The data of a kind's reminders expires 7 days after the last reminder. A Cluster has 16 copies of the mark and of
-// each heartbeat, under tags {limpet.N} with evenly spread slots, so that nearly every node holds one.
+// each heartbeat, under tags {limpet.N} with evenly spread slots, and one under {limpet:slot:N} on each shard that has
+// none of those. With spread_reminders=true, the keys of reminders are under 64 tags {limpet:slot:N}: see spreadLayout.
 //
 // The fields of a room's hash are:
 //

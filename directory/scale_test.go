@@ -1,0 +1,136 @@
+package directory
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// findParties has n parties that need half a room arrive at an interval. It returns their waiting times, sorted.
+func findParties(t *testing.T, c *cluster, n int, interval time.Duration) []time.Duration {
+	took := make([]time.Duration, n)
+	var all sync.WaitGroup
+	for i := range n {
+		all.Go(func() {
+			began := time.Now()
+			if _, err := resolve(c.gateways()[0], Request{Room: "arena/", Mode: wire.ModeAny, Filter: wire.Filter{Seats: seats / 2}}); err != nil {
+				t.Error(err)
+			}
+			took[i] = time.Since(began)
+		})
+		time.Sleep(interval)
+	}
+	all.Wait()
+	if rooms, _ := c.claims.counts(); len(rooms) != n/2 {
+		t.Errorf("%d rooms for %d parties", len(rooms), n)
+	}
+	slices.Sort(took)
+	return took
+}
+
+func TestRoomsOfAPoolStartConcurrently(t *testing.T) {
+	for _, interval := range []time.Duration{0, time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3, 1)
+			c.net.SetDelay(500 * time.Microsecond)
+			c.claims.delays.Store(int64(20 * time.Millisecond))
+			if took := findParties(t, c, 600, interval); slices.Max(took) > 200*time.Millisecond {
+				t.Errorf("a party has waited for %s", slices.Max(took))
+			}
+		})
+	}
+}
+
+// slowLists is a host that lists its rooms after the matchmaker has given up.
+type slowLists struct{ Host }
+
+func (slowLists) Open(string, wire.Filter, int) ([]OpenRoom, bool) {
+	time.Sleep(refreshTimeout + time.Millisecond)
+	return nil, false
+}
+
+func TestSlowRefreshDoesNotHoldUpABusyPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, 1)
+		synctest.Wait()
+		for _, h := range c.hosts() {
+			if h.Self() != h.View().Ring.Primary("arena/").ID {
+				h.service.cfg.Host = slowLists{h.host}
+			}
+		}
+		if took := findParties(t, c, 400, 7*time.Millisecond); took[340] > refreshPatience {
+			t.Errorf("15%% of the parties have waited for %s", took[340])
+		}
+		time.Sleep(time.Second)
+	})
+}
+
+func TestEqualListsShareQueriesAndAreCurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const gateways = 4
+		c := newCluster(t, 3, gateways)
+		c.net.SetDelay(500 * time.Microsecond)
+		var all sync.WaitGroup
+		for i := range 1000 {
+			all.Go(func() {
+				own := wire.Room("chat", fmt.Sprint(i/49))
+				c.resolve(c.gateways()[0], Request{Room: own, Mode: wire.ModeJoinOrCreate})
+				l, err := c.gateways()[i%gateways].resolver.List(t.Context(), Query{Kind: "chat", Most: 50})
+				if l.Answered != 3 || !slices.ContainsFunc(l.Rooms, func(o OpenRoom) bool { return o.Room == own }) {
+					t.Errorf("%s is not in the list of %d hosts: %v", own, l.Answered, err)
+				}
+			})
+			time.Sleep(time.Millisecond)
+		}
+		all.Wait()
+		for _, h := range c.hosts() {
+			if n := testutil.ToFloat64(h.service.metrics.openAnswered); n > gateways+10 {
+				t.Errorf("%s has answered %v queries", h.Self(), n)
+			}
+		}
+	})
+}
+
+func TestPopularListOutlivesItsOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, 2)
+		g, call := c.gateways()[0], openCall{Kind: "chat", Most: 50}
+		ip, _, _ := strings.Cut(g.View().Ring.Primary(wire.RoomID(call.key())).Link, ":")
+		c.net.Pause(ip)
+		defer c.net.Resume(ip)
+		for range 2 {
+			if l, err := g.resolver.List(t.Context(), Query{Kind: "chat", Most: 50}); err != nil || l.Answered != 2 {
+				t.Errorf("%+v, %v", l, err)
+			}
+		}
+	})
+}
+
+func TestCanceledListFailsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lists := newSharedLists()
+		var queries atomic.Int64
+		list := func(timeout time.Duration, want int) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			l, err := lists.do(ctx, "chat", func(bool) Listing { return Listing{Asked: int(queries.Add(1))} })
+			if l.Asked != want || (err != nil) != (want == 0) {
+				t.Errorf("got query %d, want %d; %v", l.Asked, want, err)
+			}
+		}
+		list(time.Second, 1)
+		go list(listPace/2, 0)
+		synctest.Wait()
+		list(time.Second, 2)
+	})
+}
