@@ -34,7 +34,7 @@ OTHER_TURNS = $(if $(TURN),$(foreach n,$(filter-out $(TURN),$(TURNS)),$(TURN_$n)
 SELECTED = $(addprefix test-,$(filter-out $(OTHER_TURNS) $(UNAVAILABLE),$(REST)))
 
 .PHONY: help build goflags test test-all test-rest $(SUITES) turns prepare setup setup-quick setup-browser lint bench-smoke soak mutations \
-	apidiff govulncheck faults sim sim-seed sim-seeds sim-cover sim-coins fuzz fuzz-long hostile newgame console-states deploys fmt release snapshot manifests release-check install-check test-kubernetes
+	apidiff govulncheck faults sim sim-seed sim-seeds sim-cover sim-coins scale fuzz fuzz-long hostile newgame console-states deploys fmt release snapshot manifests release-check install-check test-kubernetes
 
 help:
 	@echo "make build          build the three programs into bin/"
@@ -50,6 +50,7 @@ help:
 	@echo "make sim-seed       replay the simulation's SEED, and print the hash of its trace; DEBUG=1 adds debug logs"
 	@echo "make sim-seeds      as many SEEDS as given, from SEED on; TWICE=1 checks that each replays"
 	@echo "make sim-cover      the statement coverage of the simulation's scripts and its fixed seeds, or SEEDS from SEED on"
+	@echo "make scale          measure 100 simulated hosts beside 10, and 24 real hosts on 20 Redis shards"
 	@echo "make sim-coins      1,000 simulated rooms that exchange a million messages under all faults"
 	@echo "make sim            the cluster, then the directory, for LIMPET_SIM_HOURS (default 100) simulated hours each"
 	@echo "make faults         inject faults into a real cluster for FOR (default 60s) from SEED (default: random), and check it"
@@ -299,6 +300,10 @@ sim-cover:
 sim-coins:
 	LIMPET_SIM_LARGE=1 LIMPET_SIM_WORKLOADS=coins LIMPET_SIM_FAULTS=all LIMPET_SIM_HOSTS=3 LIMPET_SIM_STORE=memory \
 		LIMPET_SIM_SEED=$${LIMPET_SIM_SEED:-random} $(SIM_SETTINGS) $(RUN_SEEDS) -test.v
+
+scale: setup
+	status=0; go test -v -count=1 -timeout=2h ./test/sim -run '^TestScale$$' -scale 100 || status=1; \
+		go test -v -count=1 -timeout=30m -tags=e2e ./test/e2e/shards -hosts 24 -shards 20 -rollbacks 20 && exit $$status
 
 sim:
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} $(SIM_SETTINGS) test/simulate -test.v
