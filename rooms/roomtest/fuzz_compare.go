@@ -33,13 +33,13 @@ func (g *fuzzer) compare(m mode, s script) *run {
 }
 
 func (g *fuzzer) compareOnce(m mode, s script) (_ *run, difference *failure) {
-	r := g.play(&run{mode: mode{adapts: m.adapts, skipsRest: true, skipsInvariants: true}}, s.steps())
+	r := g.play(&run{mode: mode{adapts: m.adapts, skipsRest: true, probes: true}}, s.steps())
 	if r.failure != nil || r.trial.rt == nil {
 		return r, nil
 	}
 	// viewsOf returns nil unless the run reaches the step in the same state.
 	viewsOf := func(v variant) []view {
-		other := g.play(&run{mode: mode{skipsRest: true, skipsInvariants: true}, trial: trial{variant: v}}, r.script.steps())
+		other := g.play(&run{mode: mode{skipsRest: true, probes: true}, trial: trial{variant: v}}, r.script.steps())
 		r.work, r.failure = r.work+other.work, other.failure
 		if other.failure != nil || other.trial.rt == nil || len(r.trial.views[0].changesTo(other.trial.views[0])) > 0 {
 			return nil
@@ -48,7 +48,8 @@ func (g *fuzzer) compareOnce(m mode, s script) (_ *run, difference *failure) {
 	}
 	with, rt := viewsOf(crashed), r.trial.rt
 	var changes []change
-	advice := "Keep everything that the rules depend on in State, or rebuild it in Start, which must not start the game again."
+	advice := "Keep everything that the rules depend on in State, or rebuild it in Start, which must not start the game again. " +
+		`Tag a field cbor:"-" if it may be lost.`
 	switch {
 	case with == nil:
 	case r.trial.due.IsZero():
@@ -60,7 +61,7 @@ func (g *fuzzer) compareOnce(m mode, s script) (_ *run, difference *failure) {
 		}
 	}
 	for _, c := range changes {
-		if name := checkCrash.in(rt.kind.Name, c.field); !g.ignores(name) {
+		if name := checkCrash.in(rt.kind.Name, c.field); !r.omits(name) {
 			return r, &failure{name: name, text: fmt.Sprintf("a crash alone changes the outcome in %s: %s is %s with the crash, and %s without it\n%s",
 				rt.ID(), c.path, show(c.to), show(c.from), advice)}
 		}

@@ -93,20 +93,27 @@ func (g *Game) checkIgnore() error {
 	return nil
 }
 
-// ignores reports whether a finding is intended, or has been reported.
+// ignores reports whether a finding is intended.
 func (g *fuzzer) ignores(name finding) bool {
 	for outer := range g.Ignore {
 		if within(string(name), outer) {
 			return true
 		}
 	}
-	return g.warned[name]
+	return false
+}
+
+// omits reports whether a finding is intended, or would only repeat a warning. What a probe has warned of may still
+// fail a random script.
+func (r *run) omits(name finding) bool {
+	onlyWarns := r.probes || !failsEveryGame[name.check()]
+	return r.ignores(name) || (onlyWarns && r.warned[name])
 }
 
 // found records a finding as the run's failure or as a warning. It may be called within a handler.
 func (r *run) found(name finding, format string, args ...any) {
 	known := slices.ContainsFunc(r.warnings, func(f *failure) bool { return f.name == name })
-	if known || r.failure != nil || r.ignores(name) {
+	if known || r.failure != nil || r.omits(name) {
 		return
 	}
 	f := &failure{text: fmt.Sprintf(format, args...), name: name, late: r.resting}

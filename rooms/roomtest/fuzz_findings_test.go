@@ -224,6 +224,9 @@ func TestFuzzTellsCapsFromGrowth(t *testing.T) {
 	wantFinding(t, fuzzAfter(t, flood, endless), `"growth log"`)
 	wantFinding(t, fuzzAfter(t, "", game(8000, 1<<30, 100*time.Millisecond)), " stream-input log")
 	if !testing.Short() {
+		lenient := game(100, 1<<30, 0)
+		lenient.Kinds[0].Seamless = false
+		wantFinding(t, fuzzAfter(t, "", lenient), " flood-input log") // even after a stream's warning
 		wantFinding(t, fuzzAfter(t, flood, game(4, 40_000, 0)), "")
 		endless.Ignore = map[string]string{"growth log": "only the staff can write"}
 		wantFinding(t, fuzzAfter(t, flood, endless), "")

@@ -47,7 +47,7 @@ func (r *run) flood(s step, p *Player) {
 		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
 			break
 		}
-		known := sent >= shortFlood && (r.floodsBriefly || r.ignores(name))
+		known := sent >= shortFlood && (r.floodsBriefly || r.omits(name))
 		if proven := sent >= longFlood && after-first > maxGrowth(); proven || known {
 			r.found(name, "%s\n%d inputs have added %d bytes to all rooms.", growsForEver, sent, after-first)
 			break
@@ -62,7 +62,7 @@ func (r *run) flood(s step, p *Player) {
 func (r *run) stream(s step, p *Player) {
 	rt, began := p.rt, r.w.now
 	name := checkGrowth.in(rt.kind.Name)
-	if r.ignores(name) {
+	if r.omits(name) {
 		return
 	}
 	resume := r.pauseTraces()

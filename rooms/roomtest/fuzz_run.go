@@ -15,12 +15,12 @@ import (
 
 // mode says how a script is played.
 type mode struct {
-	thorough        bool // check the state after every step
-	adapts          bool // see adapt
-	skipsRest       bool // the run ends with its last step
-	seeks           bool // see step.limit
-	floodsBriefly   bool // growth counts as endless after shortFlood inputs
-	skipsInvariants bool // of the game, which expect neither the pace of a stream nor the jumps of an outage
+	thorough      bool // check the state after every step
+	adapts        bool // see adapt
+	skipsRest     bool // the run ends with its last step
+	seeks         bool // see step.limit
+	floodsBriefly bool // growth counts as endless after shortFlood inputs
+	probes        bool // it has a stream or a comparison, whose timing the game's invariants do not expect
 }
 
 // run is one execution of a script. It is also the T of its world: a failure ends the run, not the test.
@@ -107,7 +107,7 @@ func (g *fuzzer) playAs(m mode, s script) *run {
 		return g.compare(m, s)
 	}
 	if slices.ContainsFunc(s, step.streams) {
-		m.skipsInvariants, m.skipsRest = true, true
+		m.probes, m.skipsRest = true, true
 	}
 	return g.play(&run{mode: m}, s.steps())
 }
@@ -175,7 +175,7 @@ const patience = 10 * time.Second
 
 // checkRules ends the run if it has failed, or breaks Always or Eventually.
 func (r *run) checkRules() {
-	if r.skipsInvariants {
+	if r.probes {
 		r.check("", nil)
 		return
 	}
