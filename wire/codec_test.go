@@ -151,6 +151,8 @@ func fixed(k frameKind, msg []byte) int {
 		return 1 + 4
 	case "timed":
 		return 1 + 8
+	case "settings":
+		return 1 + 4 + 16 + 1 + int(msg[21])
 	case "rooms":
 		return 1 + 4 + 2 + 2
 	case "page":
@@ -178,7 +180,7 @@ func TestTruncatedFramesAreErrors(t *testing.T) {
 func TestTrailingBytesAreIgnored(t *testing.T) {
 	for _, k := range allFrames() {
 		switch k.name {
-		case "input", "message", "latest", "ephemeral", "rooms", "page", "state", "request", "answer", "timed":
+		case "input", "message", "latest", "ephemeral", "rooms", "page", "state", "request", "answer", "timed", "settings":
 			continue // what follows is payload
 		}
 		for _, e := range examplesOf(t, k) {
