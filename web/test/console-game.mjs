@@ -21,6 +21,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
     await click('Live', 'nav');
     await page.fill('#player', text);
     await page.press('#player', 'Enter');
+    await shows('#results-title', text);
     await page.click('#results a');
     await field('Card.Name').waitFor();
   };
