@@ -143,13 +143,19 @@ func open() -> void:
 ## [code]filter[/code]: a dictionary with any of pool, labels, seats and build, for matchmaking with the mode ANY.[br]
 ## [code]timeout[/code]: seconds to wait for a response, by default 20. Waiting for a place in a full cluster does not count.
 func join(kind: String, room_name: String = "", options: Dictionary = {}) -> LimpetRoom:
-	return await _enter(kind, room_name, options, null)
+	var room := _enter(kind, room_name, options, null)
+	if not room.error:
+		await room._joined
+	return room
 
 
 ## Creates a room with settings of up to 64 KiB, which are encoded like an input and which the game checks, and joins it.
 ## Without a name, the cluster picks one. The options are [code]data[/code] and [code]timeout[/code], as for [method join].
 func create(kind: String, settings: Variant, room_name: String = "", options: Dictionary = {}) -> LimpetRoom:
-	return await _enter(kind, room_name, options, Payload.new(settings))
+	var room := _enter(kind, room_name, options, Payload.new(settings))
+	if not room.error:
+		await room._joined
+	return room
 
 
 ## Returns a page of the open rooms of a kind. The options are [code]filter[/code], as for [method join],
@@ -173,19 +179,27 @@ func fetch(path: String, method: HTTPClient.Method = HTTPClient.METHOD_GET, body
 	open()
 	var request := HttpCall.new(self, method, path, body)
 	_fetch_token(request.token)
-	return await _perform(request)
+	if _start(request):
+		await request.settled
+	return request.response
 
 
 ## Returns a short-lived code with which another device becomes this guest. The result has an error, or a value with
 ## [code]code[/code] and its lifetime in [code]seconds[/code].
 func create_guest_code() -> LimpetMessage:
-	return await _call_as_guest("/limpet/guest/code", null, "code")
+	var request := _guest_call("/limpet/guest/code", null)
+	if _start(request):
+		await request.settled
+	return request.checked("code")
 
 
 ## Becomes the guest who has created a code. That ends all memberships, and [member user] is empty until the client has
 ## reconnected. The result has an error, or a value in which [code]stored[/code] tells whether the guest outlasts this client.
 func redeem_guest_code(code: String) -> LimpetMessage:
-	var response := await _call_as_guest("/limpet/guest/redeem", code, "guest")
+	var request := _guest_call("/limpet/guest/redeem", code)
+	if _start(request):
+		await request.settled
+	var response := request.checked("guest")
 	if response.error:
 		return response
 	var why := LimpetError.new(LimpetError.Code.LEFT, "the player has become another guest")
@@ -252,31 +266,29 @@ func _run_events() -> void:
 			event.call()
 
 
+# The public functions do the waiting themselves, because Godot leaks nested awaits when the client is freed.
 func _enter(kind: String, room_name: String, options: Dictionary, settings: Payload) -> LimpetRoom:
 	open()
 	var room := LimpetRoom.new(self, kind, room_name, options, settings)
 	if not room.error:
 		_memberships.append(room._membership)
-		await room._joined
 	return room
 
 
-func _call_as_guest(path: String, body: Variant, field: String) -> LimpetMessage:
+func _guest_call(path: String, body: Variant) -> HttpCall:
 	open()
 	var request := HttpCall.new(self, HTTPClient.METHOD_POST, path, body)
 	request.token = [""]
 	if not _guest and not error:
 		request.response.error = LimpetError.new(LimpetError.Code.BAD_REQUEST, "guest codes need the property guest")
-	var response := await _perform(request)
-	response.error = HttpCall.error_in(response, field)
-	return response
+	return request
 
 
-func _perform(request: HttpCall) -> LimpetMessage:
+## Starts a request, unless it has already failed.
+func _start(request: HttpCall) -> bool:
 	if not request.response.error:
 		_calls.append(request)
-		await request.settled
-	return request.response
+	return not request.response.error
 
 
 func _browse(kind: String, options: Dictionary, watches: bool) -> LimpetRoomList:

@@ -47,11 +47,13 @@ func _init(client: LimpetClient, method: HTTPClient.Method, path: String, body: 
 		response.error = LimpetError.new(LimpetError.Code.BAD_REQUEST, "%s: want a URI-encoded path on the gateway, such as /api/scores" % path)
 
 
-## Returns the error of a response from one of the gateway's own routes, which must have a text field, or null.
-static func error_in(got: LimpetMessage, field: String) -> LimpetError:
-	if got.error or (got.status == HTTPClient.RESPONSE_OK and LimpetTypes.field(got.value, field) is String):
-		return got.error
-	return LimpetError.new(_CODES.get(got.status, LimpetError.Code.UNAVAILABLE), got.text.strip_edges())
+## Returns the response of one of the gateway's own routes, with an error unless it has a text in a field.
+func checked(field: String) -> LimpetMessage:
+	if response.error:
+		return response
+	if response.status != HTTPClient.RESPONSE_OK or LimpetTypes.field(response.value, field) is not String:
+		response.error = LimpetError.new(_CODES.get(response.status, LimpetError.Code.UNAVAILABLE), response.text.strip_edges())
+	return response
 
 
 func tick(running: float) -> void:

@@ -41,7 +41,7 @@ func main() {
 		Name: "arena", New: func() rooms.Handler { return &arena{} },
 		Routes: []rooms.Route{
 			rooms.OnJoin(func(*arena, rooms.Room, rooms.Member, Hello) error { return nil }),
-			rooms.OnInput(func(*arena, rooms.Room, rooms.Member, Rules) error { return nil }),
+			rooms.OnCreate(func(*arena, rooms.Room, Rules) error { return nil }),
 			rooms.OnInput(func(*arena, rooms.Room, rooms.Member, Shoot) error { return nil }),
 			rooms.OnInput(func(*arena, rooms.Room, rooms.Member, Step) error { return nil }),
 			rooms.OnRequest(func(*arena, rooms.Room, rooms.Member, Buy) (Receipt, error) { return Receipt{}, nil }),
