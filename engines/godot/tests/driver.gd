@@ -136,7 +136,7 @@ func start(c: Dictionary) -> void:
 		client.types = Types.new()
 	client.guest = c.has("guest")
 	client.guest_directory = temporary.get_current_dir().path_join(str(starts))
-	client.max_inputs = c.get("maxInputs", 1024)
+	client.max_inputs = c.get("maxInputs", client.max_inputs)
 	client._clock = func() -> float: return now
 	client._open_socket = func(_url: String) -> RefCounted:
 		socket = FakeSocket.new(report)

@@ -27,7 +27,7 @@ namespace Limpet
         public string Version;
 
         /// <summary>The limits of the inputs that a room buffers until they are durable. Beyond them the oldest are dropped.</summary>
-        public int MaxInputs = 1024, MaxInputBytes = 1 << 20;
+        public int MaxInputs = 4096, MaxInputBytes = 1 << 20;
 
         /// <summary>Opens a socket to a URL.</summary>
         public Func<string, ISocket> OpenSocket =

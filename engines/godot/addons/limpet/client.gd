@@ -51,7 +51,7 @@ const _MAX_STEP_MS := 1_000.0 # a longer time between two polls is a pause of th
 @export var guest := false
 @export var guest_directory := "user://limpet"
 ## The limits of the inputs that a room buffers until they are durable. Beyond them the oldest are dropped.
-@export var max_inputs := 1024
+@export var max_inputs := 4096
 @export var max_input_bytes := 1 << 20
 
 ## The authentication token, or a ticket.

@@ -113,9 +113,9 @@ func take(handle: int) -> PackedByteArray:
 		return _encode(handle, again)
 	if _cursor >= _next:
 		return PackedByteArray()
-	var i := _kept.size()
-	while i > 0 and _kept[i - 1].n >= _cursor:
-		i -= 1
+	var i := maxi(0, _kept.size() - (_next - _cursor)) # exact, unless inputs after the cursor were replaced
+	while i < _kept.size() and _kept[i].n < _cursor:
+		i += 1
 	var from := _cursor
 	_cursor = _kept[i].n if i < _kept.size() else _next
 	if from < _cursor:
