@@ -96,9 +96,6 @@ func (s *server) serveAlerts() {
 	if s.Alerts.Public != nil {
 		s.Alerts.Public.Handle("GET /limpet/status", alert.Status(s.playable))
 	}
-	if !s.Alerts.URLs.IsSet() {
-		return
-	}
 	c := s.Cluster
 	cfg := alert.Config{
 		URLs: s.Alerts.URLs, Node: string(c.ID), Title: cmp.Or(s.Ops.Title(), c.Label), Transport: s.Alerts.Transport,
@@ -107,7 +104,11 @@ func (s *server) serveAlerts() {
 	if s.Alerts.Dir != "" {
 		cfg.File = filepath.Join(s.Alerts.Dir, url.QueryEscape(c.ID.Name())+".alerts")
 	}
-	s.alerts = alert.New(cfg)
+	agent := alert.New(cfg) // in any case, so that every node has its metric
+	if !s.Alerts.URLs.IsSet() {
+		return
+	}
+	s.alerts = agent
 	var earlier alert.State
 	c.Keep("record of alerts", &earlier, func() any { return s.alerts.State() })
 	s.alerts.Restore(earlier)
