@@ -13,7 +13,7 @@ import (
 
 // After this many refusals, or this much time since the first, the remaining open rooms are skipped.
 const (
-	maxRefusals = directory.MaxNotRooms / 2 // the other half is for the connection's own rooms
+	maxRefusals = 16 // half of directory.MaxNotRooms; the rest is for the connection's own rooms
 	searchFor   = 2 * time.Second
 )
 
