@@ -64,6 +64,7 @@ const (
 type connExtra struct {
 	writers sync.WaitGroup // the goroutine that waits for a full socket; started under out.mu
 	refused atomic.Uint32  // a lastRefusal; 0 if the last join or resume succeeded
+	cutOff  atomic.Bool    // it was closed because this gateway cannot reach a room's host
 	synced  atomic.Int64   // when a large Sync last started or was written, since Gateway.start; 0 if never
 
 	// For the history; nil if that has not happened.

@@ -58,10 +58,13 @@ func (e *endedSessions) report(to []rollcall.Member, index map[wire.RoomID]int) 
 	return to
 }
 
-// displaced reports whether this gateway has told the session's client to connect elsewhere.
+// displaced reports whether this gateway has told the session's client to connect elsewhere. Its room then
+// holds its timers, so a client must be unable to cause this. It can cause wire.CloseCutOff; see dismissLocked.
 func (s *session) displaced() bool {
-	code := wire.Code(s.conn.out.code.Load())
-	return code == wire.CloseCutOff || code == wire.CloseShutdown || s.route.g.Draining()
+	if e := s.conn.extra.Load(); e != nil && e.cutOff.Load() {
+		return true
+	}
+	return wire.Code(s.conn.out.code.Load()) == wire.CloseShutdown || s.route.g.Draining()
 }
 
 // noteSent records the input number in a message to the room, whether or not that arrives. The caller is the connection's

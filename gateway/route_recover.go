@@ -266,6 +266,7 @@ func (rec *recovery) disconnectMembers(cause error) {
 		Dur("for_ms", time.Since(rec.began)).Msg(reason.LogRoomUnreachable)
 	r.noteCutOffLocked()
 	for _, s := range r.members {
+		s.conn.ensureExtra().cutOff.Store(true)
 		s.conn.close(wire.CloseCutOff, "this gateway cannot reach the room's host")
 	}
 }

@@ -182,7 +182,7 @@ func tinyPieces(t *testing.T, x *target) {
 				t.Error(err)
 				return
 			}
-			if n%8 > 0 {
+			if n%40 > 0 { // about four times the limit on frames
 				continue
 			}
 			select {
