@@ -2,6 +2,7 @@ package roomtest_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -256,4 +257,32 @@ func TestFuzzCreatesRoomsWithSettings(t *testing.T) {
 	got := fuzzAfter(t, "", roomtest.Game{Kinds: []rooms.Kind{kind}})
 	wantFinding(t, got, ` create bench {"settings":{"Seats":`)
 	wantFinding(t, got, "index out of range [2]")
+}
+
+// breeder creates a room for each input: by a rematch, or by a message.
+type breeder struct {
+	rooms.Base
+	Children int
+}
+
+func (g *breeder) State() any { return g }
+
+func (*breeder) Receive(rooms.Room, rooms.Message) ([]byte, error) { return nil, nil }
+
+func (g *breeder) Input(r rooms.Room, m rooms.Member, data []byte) {
+	g.Children++
+	switch string(data) { // the test counts the rooms
+	case "rematch":
+		_ = rooms.Transfer(r, rooms.To{Kind: r.Kind()}, m)
+	case "send":
+		_ = rooms.Send(r, fmt.Sprint("breeder/child", g.Children), data)
+	}
+}
+
+func TestFloodThatCreatesRoomsEnds(t *testing.T) {
+	kind := rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }}
+	count := func(w *roomtest.World) error { return fmt.Errorf("%d rooms", len(w.Rooms("breeder"))) }
+	for input, want := range map[string]string{"rematch": "AtRest: 2 rooms", "send": "AtRest: 33 rooms"} {
+		wantFinding(t, fuzzAfter(t, "ann join breeder\nann flood-input breeder "+input, roomtest.Game{Kinds: []rooms.Kind{kind}, AtRest: count}), want)
+	}
 }

@@ -20,8 +20,8 @@ const (
 	floodBatchBytes = 32 << 10
 	// shortFlood is enough inputs to recognize a growth that is already known.
 	shortFlood = 256
-	// From longFlood inputs on, maxGrowth also applies to the sum of all rooms.
-	longFlood = 32 << 10
+	// maxNewRooms ends a flood or a stream. A host limits the size of each room, and many rooms slow every step down.
+	maxNewRooms = 32
 
 	// A stream has streamBatch inputs after each streamPause, which any gateway allows.
 	streamBatch = 10
@@ -30,14 +30,14 @@ const (
 	longestMatch = time.Hour
 )
 
-// flood repeats an input for as long as the world's state grows. Growth is a finding only once it has exceeded maxGrowth,
+// flood repeats an input for as long as the world's state grows. Growth is a finding only once a room has exceeded maxGrowth,
 // so any lower cap passes.
 func (r *run) flood(s step, p *Player) {
 	resume := r.pauseTraces()
 	name := checkGrowth.in(p.rt.kind.Name)
 	batch := max(1, min(floodBatch, floodBatchBytes/(len(s.data)+1)))
-	first := r.checks.states()
-	for sent, measureAt, before := 0, batch, first; r.member(s) != nil && p.Connected(); {
+	lasts := r.canRepeat(s, p)
+	for sent, measureAt, before := 0, batch, r.checks.states(); lasts(); {
 		r.repeat(s, p, batch)
 		if sent += batch; sent < measureAt {
 			continue
@@ -47,9 +47,8 @@ func (r *run) flood(s step, p *Player) {
 		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
 			break
 		}
-		known := sent >= shortFlood && (r.floodsBriefly || r.omits(name))
-		if proven := sent >= longFlood && after-first > maxGrowth(); proven || known {
-			r.found(name, "%s\n%d inputs have added %d bytes to all rooms.", growsForEver, sent, after-first)
+		if sent >= shortFlood && (r.floodsBriefly || r.omits(name)) {
+			r.found(name, growsForEver)
 			break
 		}
 		before, measureAt = after, 2*sent
@@ -60,7 +59,7 @@ func (r *run) flood(s step, p *Player) {
 // stream is like flood, but time passes, and only the player's room counts. It finds a log whose turns are limited,
 // but not their number.
 func (r *run) stream(s step, p *Player) {
-	rt, began := p.rt, r.w.now
+	rt, began, lasts := p.rt, r.w.now, r.canRepeat(s, p)
 	name := checkGrowth.in(rt.kind.Name)
 	if r.omits(name) {
 		return
@@ -70,7 +69,7 @@ func (r *run) stream(s step, p *Player) {
 	before := r.checks.measure(rt).last
 	for period := time.Second / 2; r.failure == nil; period = r.w.now.Sub(began) {
 		for range period / streamPause {
-			if r.member(s) == nil || p.rt != rt || !p.Connected() {
+			if !lasts() {
 				resume()
 				return
 			}
@@ -90,6 +89,15 @@ func (r *run) stream(s step, p *Player) {
 }
 
 func (s step) streams() bool { return strings.HasPrefix(s.action, "stream-") }
+
+// canRepeat returns a function that reports whether a flood or a stream that begins now may go on.
+func (r *run) canRepeat(s step, p *Player) func() bool {
+	rt, limit := p.rt, len(r.w.rooms)+maxNewRooms
+	return func() bool {
+		stays := r.member(s) != nil && p.Connected() && p.rt == rt
+		return stays && len(r.w.rooms) < limit
+	}
+}
 
 // repeat sends the input of a step n times, as one event.
 func (r *run) repeat(s step, p *Player, n int) {
