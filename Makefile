@@ -1,4 +1,4 @@
-# CONTRIBUTING.md describes the tests and their build tags.
+# test/README.md describes the tests and their build tags.
 
 SHELL = /bin/bash
 .NOTPARALLEL:
