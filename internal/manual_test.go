@@ -85,7 +85,7 @@ var figureSources = map[string]struct{ pattern, unit string }{
 	"failover after a room host is killed": {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
 	"reconnect after a gateway is killed":  {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
 	"pause during a live migration":        {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
-	"round trip from client to room":       {`\| p50 \| ([\d.]+) ms .*\n\| p99 \| ([\d.]+) ms`, "ms"},
+	"round trip from client to room†":      {`\| p50 \| ([\d.]+) ms .*\n\| p99 \| ([\d.]+) ms`, "ms"},
 }
 
 var figureRow = regexp.MustCompile(`(?m)^\| ([^|]+) \| (\d[^|]*) \| (\d[^|]*) \|$`)

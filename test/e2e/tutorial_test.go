@@ -131,7 +131,10 @@ func manualFiles(t *testing.T, root string) map[string]string {
 		t.Fatal(err)
 	}
 	files := map[string]string{}
-	pages := []string{filepath.Join(root, "README.md"), filepath.Join(root, "docs", "tutorial", "first-game.md")}
+	pages := []string{filepath.Join(root, "README.md")}
+	for _, name := range []string{"first-game.md", "crashes.md", "progress.md"} {
+		pages = append(pages, filepath.Join(root, "docs", "tutorial", name))
+	}
 	for _, page := range append(pages, guides...) {
 		for _, m := range codeBlock.FindAllStringSubmatch(read(page), -1) {
 			files[m[1]] += m[2]
