@@ -18,7 +18,7 @@ var AlertsFail = condition(byAll, api.Warning, "alerts_fail", Condition{
 const Aftermath = eventWindow
 
 // Playable reports whether players can play: a gateway and a host work, and most players are not held up. It does not judge the
-// game's own errors.
+// game's own errors, and ignores LoginsRefused and JoinsFail, which any client can cause with a bad token or an unknown kind.
 func Playable(verdict *api.Health) bool {
 	useless := map[string]bool{} // nodes, by name
 	for _, p := range verdict.Problems {
@@ -32,8 +32,6 @@ func Playable(verdict *api.Health) bool {
 			}
 		case StoreFull, StoreRefuses, StoreSilent, ClaimsRejected, NoLease, NodeSilent, NodeLost, NodeDied, KeysMissing, ShortOfResources:
 			disables = true
-		case LoginsRefused, JoinsFail: // any client can add failures, so one success refutes them
-			disables = p.Count == p.Of
 		}
 		for _, name := range p.Nodes {
 			useless[name] = useless[name] || disables

@@ -16,11 +16,11 @@ func TestPlayable(t *testing.T) {
 	for want, verdicts := range map[bool][][]api.Problem{
 		true: {
 			nil, {BackupsFail.On("gateway", "")}, {NodeDied.On("a", "")}, {StoreSilent.On("a", ""), RoomsBroken.On("b", "")},
-			{of10(LoginsRefused, 9)}, {of10(PlayersWithoutRoom, 1)}, {{Code: "of a later release"}},
+			{of10(LoginsRefused, 10)}, {of10(JoinsFail, 10)}, {of10(PlayersWithoutRoom, 1)}, {{Code: "of a later release"}},
 		},
 		false: {
 			{NoHost.On("", "")}, {StoreFull.On("a", ""), NodeDied.On("b", ""), ClockOff.On("a", "")}, {KeysMissing.On("gateway", "")},
-			{of10(JoinsFail, 10)}, {of10(PlayersWithoutRoom, 6)},
+			{of10(PlayersWithoutRoom, 6)},
 		},
 	} {
 		for _, problems := range verdicts {
