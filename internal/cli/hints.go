@@ -66,8 +66,8 @@ func (a adviser) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// verbatim lists the commands whose standard output has no advice, but has other people's text without quotes.
-var verbatim = []string{"join", "rooms", "player", "history", "query", "kick", "ban", "unban", "bans", "completion", "licenses"}
+// verbatim lists the commands whose standard output has other people's text without quotes. They reword any advice themselves.
+var verbatim = []string{"join", "room", "rooms", "player", "history", "query", "kick", "ban", "unban", "bans", "completion", "licenses"}
 
 // advising returns streams that reword all advice of a command.
 func (s Streams) advising(c Command) Streams {

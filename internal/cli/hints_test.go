@@ -3,8 +3,12 @@ package cli
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+
+	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
 func TestStreamsRewordAdviceButNotData(t *testing.T) {
@@ -20,4 +24,17 @@ func TestStreamsRewordAdviceButNotData(t *testing.T) {
 	if out+errOut != strings.Join(want, "\n") {
 		t.Errorf("got:\n%s%s", out, errOut)
 	}
+}
+
+func TestRoomRewordsAdviceButNotLabels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ops := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = fmt.Fprint(w, `{"room":{"labels":{"title":"the limpet room"},"failed_calls":[{}]}}`)
+		}))
+		defer ops.Close()
+		_, out, errOut := testProgram("mygame").say("room", "chat/a", "--ops", ops.URL)
+		if !strings.Contains(out, "the limpet room") || !strings.Contains(out, "see mygame failed") {
+			t.Errorf("got:\n%s%s", out, errOut)
+		}
+	})
 }

@@ -148,7 +148,7 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 		printCost(w, r.Cost)
 		printAlarm(w, r.Alarm)
 		if len(r.Failed) > 0 {
-			fmt.Fprintf(w, "failed calls\tsince %s; see limpet failed\n", r.Failed[0].Since.Local().Format(time.DateTime))
+			fmt.Fprintf(w, "failed calls\tsince %s; see %s\n", r.Failed[0].Since.Local().Format(time.DateTime), o.program.reword("limpet failed"))
 		}
 		printMessages(w, &r)
 		fmt.Fprintln(w, "\nMEMBER\tUSER\tAPPLIED\tDURABLE\tDISCONNECTED")
