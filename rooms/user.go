@@ -19,5 +19,5 @@ type UserDeleted struct{ User string }
 
 // UserExport is the command that global rooms receive when a user's data is exported. A
 // kind takes part with a route of [OnCommand] for it, whose response becomes a part of
-// the export unless it is null.
+// the export unless it is null. It also tells whether an ID is known, so it must change nothing.
 type UserExport struct{ User string }

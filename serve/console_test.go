@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
@@ -69,15 +67,6 @@ func TestConsoleBacksUpAndRollsBack(t *testing.T) {
 		if files := c.idle().Files; err != nil || len(files) < n {
 			t.Fatalf("backup %d: %v, %v", n, files, err)
 		}
-	}
-	file := c.idle().Files[1]
-	want, err := os.ReadFile(file.Path)
-	must(t, err)
-	if status, got := c.request("POST", "/v1/server/download", fmt.Sprintf(`{"time":%q}`, file.Time.Format(time.RFC3339))); !bytes.Equal(got, want) {
-		t.Errorf("download: status %d, and %d of %d bytes", status, len(got), len(want))
-	}
-	if status, _ := c.request("POST", "/v1/server/download", "{}"); status != http.StatusNotFound {
-		t.Errorf("download of no backup: status %d", status)
 	}
 
 	stale := c.idle()

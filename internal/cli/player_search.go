@@ -17,7 +17,7 @@ import (
 // suggestPlayers lists the players that text may mean, if it is nobody's ID.
 func (o *opsFlags) suggestPlayers(ctx context.Context, std Streams, text string) {
 	status, err := admin.GetUser.Call(ctx, &o.Client, api.UserOrder{User: text})
-	if err != nil || !status.Unknown { // 0.10.0 cannot tell
+	if err != nil || !status.Unknown { // 0.10.0 cannot tell, and the role read may not ask
 		return
 	}
 	_, _ = fmt.Fprintf(std.Out, "\nNo player has the ID %q.\n", text)

@@ -16,22 +16,16 @@ export class Refused extends Error {
   constructor(status, text) { super(text); this.status = status; }
 }
 
-/** @param {string} path @param {number} within seconds @param {RequestInit} [init] */
-async function request(path, within, init = {}) {
+/** @param {string} path @param {number} within seconds @param {RequestInit} [init] @returns {Promise<any>} */
+async function call(path, within, init = {}) {
   /** @type {Record<string, string>} */
   const headers = { 'Content-Type': 'application/json' };
   if (token.get()) headers.Authorization = `Bearer ${token.get()}`;
   const res = await fetch(path, { ...init, headers, cache: 'no-store', signal: AbortSignal.timeout(1000 * within) });
-  if (res.ok) return res;
+  if (res.ok) return res.json();
   const body = await res.json().catch(() => ({})); // it may be a proxy's error page
   throw new Refused(res.status, reworded(body.error ?? `${res.status} ${res.statusText}`));
 }
-
-/** @param {Parameters<typeof request>} args @returns {Promise<any>} */
-const call = async (...args) => (await request(...args)).json();
-
-/** @param {string} path @param {object} body */
-export const postForFile = async (path, body) => (await request(path, 3600, { method: 'POST', body: JSON.stringify(body) })).blob();
 
 /** @param {string} path @param {Record<string, string | number | undefined>} [question] */
 export function get(path, question = {}) {

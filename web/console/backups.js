@@ -1,8 +1,8 @@
 // The backups of serve.
-import { post, postForFile } from './api.js';
-import { act, ask, toast } from './asking.js';
+import { post } from './api.js';
+import { act, ask } from './asking.js';
 import { $, h, renew } from './dom.js';
-import { download, edit } from './editor.js';
+import { edit } from './editor.js';
 import { installation } from './installation.js';
 import { order } from './orders.js';
 import { item, showItems, typed } from './records.js';
@@ -35,7 +35,7 @@ export function showBackups(server) {
   renew($('backup-state'), h('p', {}, every ? `This server makes a backup every ${time(every / 1000)}.` : 'Scheduled backups are off.', withoutRooms ? ' The rooms are in Redis, and not in these files.' : ''),
     withoutRooms ? copies() : '', warning(error), describeRemote(remote), warning(remote?.error));
   showItems($('backups'), server.files, (file) => item(file.time, [bytes(file.bytes)],
-    order('Restore', 'data/import', '', () => restore(file, Boolean(withoutRooms))), order('Download', 'server/download', '', () => fetchFile(file))), 'No backups yet.');
+    order('Restore', 'data/import', '', () => restore(file, Boolean(withoutRooms)))), 'No backups yet.');
 }
 
 /** @param {Remote | undefined} remote */
@@ -54,12 +54,4 @@ async function restore(file, withoutRooms) {
   const [room] = await ask(withoutRooms ? { title, detail: whole } : {
     title, ok: 'Review changes', detail: h('div', { class: 'stack' }, kind, whole), fields: [{ label: 'or name one room, such as profile/ann' }] }) ?? [];
   if (room) edit(room.trim(), file.time);
-}
-
-/** @param {BackupFile} file */
-function fetchFile(file) {
-  toast(`Downloading ${bytes(file.bytes)}…`);
-  act('The backup was downloaded. It has the server\'s secrets, so keep it safe.', async () => {
-    download(file.path.slice(file.path.lastIndexOf('/') + 1), [await postForFile('/v1/server/download', { time: file.time })], 'application/gzip');
-  });
 }

@@ -31,9 +31,9 @@ export const asOf = (state) => new Date(Math.max(...[state.saved, state.not_befo
 export const formatted = (value) => JSON.stringify(value, null, 2).replace(/[\p{Cf}\p{Zl}\p{Zp}\u007f-\u009f]/gu,
   (c) => c.split('').map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''));
 
-/** Offers text as a file. @param {string} name @param {BlobPart[]} parts */
-export function download(name, parts, type = 'application/json') {
-  const href = URL.createObjectURL(new Blob(parts, { type }));
+/** Offers text as a file. @param {string} name @param {string[]} parts */
+export function download(name, parts) {
+  const href = URL.createObjectURL(new Blob(parts, { type: 'application/json' }));
   h('a', { href, download: name.replace(/[^\w.-]/g, '-') }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }

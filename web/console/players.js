@@ -1,5 +1,5 @@
 // The page of players: the search, one player with the orders about them, and who is banned.
-import { get, post } from './api.js';
+import { get, post, Refused } from './api.js';
 import { act, ask } from './asking.js';
 import { nobody, userButtons } from './data.js';
 import { $, h, renew, say, sayOrHide, table } from './dom.js';
@@ -47,7 +47,10 @@ export async function refresh(_, question) {
   $('bans-card').hidden = Boolean(room || q);
   await showBans(user); // it also shows that the token is valid, before a search starts
   if (user && unknown === undefined) {
-    const status = await get('/v1/user', { user });
+    const status = await get('/v1/user', { user }).catch((err) => {
+      if (err instanceof Refused && err.status === 403) return { unknown: false }; // such a token can give no orders either
+      throw err;
+    });
     if (shown === asked) showOrders(user, status.unknown);
   }
   if (shown !== asked) return;

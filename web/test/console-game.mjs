@@ -1,6 +1,5 @@
 // The operator of the world template under serve looks after a player, and takes each way back.
 import assert from 'node:assert/strict';
-import { statSync } from 'node:fs';
 
 const NAME = 'Zoe Seadog';
 
@@ -66,11 +65,9 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await playerIs(NAME);
 
   await click('Changes', 'nav');
-  await shows('#backups li', 'Download');
+  await shows('#backups li', 'Restore');
   await click('Back up now');
   await page.locator('#backups li').nth(1).waitFor();
-  const [file] = await Promise.all([page.waitForEvent('download'), click('Download', '#backups')]);
-  assert.ok(statSync(await file.path()).size > 1000);
   await operate('data', 'set', room, 'Card.Name', 'Mistake', '--yes');
   await click('Restore', '#backups');
   await page.fill('#ask input', room);

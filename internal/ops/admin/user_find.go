@@ -13,8 +13,9 @@ import (
 var (
 	// FindProfiles searches the rooms of users for about a second. If the response has Next, the search is incomplete.
 	FindProfiles = dataRoute(opshttp.RoleDrain, "profiles", (*server).findProfiles)
-	// GetUser reports whether an ID belongs to anybody.
-	GetUser = route(opshttp.RoleRead, "GET /v1/user", func(s *server, ctx context.Context, o api.UserOrder) (api.UserStatus, error) {
+	// GetUser reports whether an ID belongs to anybody. It may run an export, and so needs the role for that.
+	GetUser = route(opshttp.RoleDrain, "GET /v1/user", func(s *server, ctx context.Context, o api.UserOrder) (api.UserStatus, error) {
+		opshttp.AuditAbout(ctx, o.User)
 		if err := checkUser(o.User); err != nil {
 			return api.UserStatus{}, err
 		}
@@ -38,6 +39,9 @@ func (s *server) isUnknown(ctx context.Context, user string) bool {
 	defer cancel()
 	stored, err := unwrap(hostProfiles.atAny(ctx, s, api.ProfilesOrder{User: user}))
 	if err == nil && len(stored.Profiles) > 0 { // the usual case, for which no room has to start
+		return false
+	}
+	if !s.isAbsent(ctx, user) {
 		return false
 	}
 	data, err := s.collectUser(ctx, user)

@@ -33,11 +33,6 @@ type RollbackOrder struct {
 	BuildID string `json:"build_id"`
 }
 
-// BackupName selects a BackupFile.
-type BackupName struct {
-	Time time.Time `json:"time"`
-}
-
 // ServerOrder is a gateway's request to serve. Without any field, it only asks for the status.
 type ServerOrder struct {
 	BackUp   bool           `json:"back_up,omitempty"`
