@@ -137,10 +137,10 @@ var errMatchmakingLate = wire.Refuse(wire.CodeTimeout, "matchmaking timed out")
 
 // choose returns either a room in which it has marked the request's seats as pending, or a room that the caller must create.
 func (x *matchmaker) choose(ctx context.Context, k *openKey, req *Request) (*trackedRoom, *plannedRoom, error) {
-	began, searched := time.Now(), false
+	tried := attempts{began: time.Now()}
 	for ctx.Err() == nil {
 		x.keepFresh(ctx, k)
-		switch c := x.decide(k, req, time.Since(began) < reserveTimeout, searched); {
+		switch c := x.decide(k, req, &tried); {
 		case c.room != nil || c.plan != nil:
 			return c.room, c.plan, nil
 		case c.wait != nil:
@@ -149,7 +149,7 @@ func (x *matchmaker) choose(ctx context.Context, k *openKey, req *Request) (*tra
 			if room := x.search(ctx, k, req); room != nil {
 				return room, nil, nil
 			}
-			searched = true
+			tried.search = true
 		}
 	}
 	return nil, nil, errMatchmakingLate
@@ -162,15 +162,22 @@ type choice struct {
 	plan *plannedRoom
 }
 
-// decide takes the first step that is possible. Only a patient request waits for seats that may be counted twice.
-func (x *matchmaker) decide(k *openKey, req *Request, patient, searched bool) choice {
+// attempts records what a request has tried, so that it comes to plan a room in the end.
+type attempts struct {
+	began     time.Time
+	otherPlan bool // it has waited for a room that was not certain to suit it
+	search    bool
+}
+
+// decide takes the first step that is possible.
+func (x *matchmaker) decide(k *openKey, req *Request, tried *attempts) choice {
 	v := x.s.cfg.Members.View()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if room := k.pickLocked(v, req); room != nil {
 		return choice{room: room}
 	}
-	if patient {
+	if time.Since(tried.began) < reserveTimeout {
 		if answered := k.awaitCountLocked(v, req); answered != nil {
 			return choice{wait: answered}
 		}
@@ -178,7 +185,11 @@ func (x *matchmaker) decide(k *openKey, req *Request, patient, searched bool) ch
 	if done := k.awaitPlanLocked(req); done != nil {
 		return choice{wait: done}
 	}
-	if k.more && !searched {
+	if i := slices.IndexFunc(k.planned, req.mayAccept); i >= 0 && !tried.otherPlan {
+		tried.otherPlan = true
+		return choice{wait: k.planned[i].done}
+	}
+	if k.more && !tried.search {
 		return choice{}
 	}
 	if req.Make != nil {

@@ -1,6 +1,8 @@
 package directory
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -103,6 +105,18 @@ type plannedRoom struct {
 	done   chan struct{} // closed when its creator has seats, or has failed
 }
 
+func (p *plannedRoom) hasSeats(n int) bool { return p.seats == 0 || p.wanted+n <= p.seats }
+
+// mayAccept reports whether a planned room could turn out to suit q. Its host decides its build, and its game can add labels.
+func (q *Request) mayAccept(p *plannedRoom) bool {
+	if !p.hasSeats(q.Filter.Places()) {
+		return false
+	}
+	labels := q.Filter.Made()
+	maps.Copy(labels, p.labels)
+	return q.accepts(p.id, cmp.Or(p.build, q.Filter.Build), labels)
+}
+
 // pickLocked marks seats as pending in the fullest suitable room, and returns that room or nil.
 func (k *openKey) pickLocked(v *View, req *Request) (best *trackedRoom) {
 	places := req.Filter.Places()
@@ -142,8 +156,7 @@ func (k *openKey) awaitPlanLocked(req *Request) <-chan struct{} {
 		if req.Make != nil && p.id == req.Room {
 			return p.done
 		}
-		hasSeats := p.seats == 0 || p.wanted+places <= p.seats
-		if hasSeats && req.accepts(p.id, p.build, p.labels) {
+		if p.hasSeats(places) && req.accepts(p.id, p.build, p.labels) {
 			p.wanted += places
 			return p.done
 		}

@@ -51,6 +51,34 @@ func TestRoomsOfAPoolStartConcurrently(t *testing.T) {
 	}
 }
 
+// labeling is a host whose game labels each new room.
+type labeling struct {
+	Host
+	labels map[string]string
+}
+
+func (h labeling) Create(ctx context.Context, room wire.RoomID, floor wire.Epoch, made Made) (Location, error) {
+	made.Labels = h.labels
+	return h.Host.Create(ctx, room, floor, made)
+}
+
+func TestPlayersMeetInARoomThatLabelsItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, desert := newCluster(t, 1, 1), map[string]string{"map": "desert"}
+		synctest.Wait()
+		h := c.hosts()[0]
+		h.service.cfg.Host = labeling{h.host, desert}
+		c.claims.delays.Store(int64(20 * time.Millisecond))
+		first := make(chan Location, 1)
+		go func() { first <- c.resolve(c.gateways()[0], Request{Room: "arena/", Mode: wire.ModeAny}) }()
+		time.Sleep(10 * time.Millisecond)
+		second := c.resolve(c.gateways()[0], Request{Room: "arena/", Mode: wire.ModeAny, Filter: wire.Filter{Labels: desert}})
+		if at := <-first; at.Room != second.Room {
+			t.Errorf("the players are in %s and %s", at.Room, second.Room)
+		}
+	})
+}
+
 // slowLists is a host that lists its rooms after the matchmaker has given up.
 type slowLists struct{ Host }
 
