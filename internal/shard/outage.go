@@ -1,15 +1,21 @@
 // Package shard describes the outage of part of a sharded store, so that hosts can keep using the rest.
 package shard
 
-import "github.com/limpet-games/limpet/wire"
+import (
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
 
-// Outage is the error of a heartbeat that some shards have recorded and others have not. The result that comes with it
-// is valid: it reveals what the responding shards have lost, and shows the others as they last were.
+// Outage is the error of a heartbeat that some shards have recorded and others have not.
 //
 // An Outage is immutable. A nil Outage affects nothing.
 type Outage struct {
 	Shards string // names the shards that have failed
 	Err    error  // of one of them
+
+	// Beat reveals what the responding shards have lost, and shows the others as they last were. It is part of the error
+	// because a wrapper of a store need not pass on the result of a call that has failed.
+	Beat snapshot.Beat
 
 	// Room and Reminder report whether a room's state, or its reminder, is on a shard that has failed.
 	Room, Reminder func(wire.RoomID) bool

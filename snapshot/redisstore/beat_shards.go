@@ -16,7 +16,7 @@ import (
 // suspendAfter is the number of heartbeats that a shard must miss in a row before other calls to it are suspended.
 const suspendAfter = 2
 
-// beatShards is Beat on a Cluster. If only some shards fail, it returns a result together with a *shard.Outage.
+// beatShards is Beat on a Cluster. If only some shards fail, the error is a *shard.Outage.
 func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapshot.Beat, error) {
 	slots, err := s.topology.current(ctx)
 	if err != nil {
@@ -28,7 +28,7 @@ func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapsho
 	for i, some := range byShard {
 		// Each has its own pipeline, because the client fails all commands of one that reaches its deadline.
 		if len(some) > 0 {
-			calls.Go(func() { errs[i] = s.beatOn(context.WithValue(ctx, isHeartbeat{}, true), some, n) })
+			calls.Go(func() { errs[i] = s.beatOn(exempt(ctx), some, n) })
 		}
 	}
 	calls.Wait()
@@ -52,7 +52,8 @@ func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapsho
 		}
 	}
 	s.topology.suspend(ctx, causes)
-	return w.result(n), outage
+	outage.Beat = w.result(n)
+	return snapshot.Beat{}, outage
 }
 
 // cover gives every shard a witness, and returns the witnesses by shard.

@@ -36,7 +36,7 @@ func (s *Store) RenewLease(ctx context.Context, h snapshot.Holder, ttl time.Dura
 	}
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
-	there, err := s.client.PExpire(ctx, s.leaseKeys(h)[0], ttl).Result()
+	there, err := s.client.PExpire(exempt(ctx), s.leaseKeys(h)[0], ttl).Result() // a shard that is only slow costs no lease
 	if err != nil {
 		return fmt.Errorf("renew lease of %s: %w", h, explained(err))
 	}

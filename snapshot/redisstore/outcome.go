@@ -27,10 +27,9 @@ func (o *outcome) unknown(i int, err error) {
 	}
 }
 
-// callError returns the error of the call as a whole. The outage of a shard is none, even if all rooms of the call are
-// on it: callers would slow down for the other shards too.
+// callError returns the error of the call as a whole.
 func (o *outcome) callError() error {
-	if o.first == nil || errors.Is(o.first, errShardDown) {
+	if o.first == nil {
 		return nil
 	}
 	for _, err := range o.errs {

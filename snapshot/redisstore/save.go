@@ -2,6 +2,7 @@ package redisstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/limpet-games/limpet/snapshot"
@@ -106,7 +107,8 @@ func (s *Store) each(ctx context.Context, what string, n int, build func(i int) 
 		}
 	}
 	flush()
-	if err := o.callError(); err != nil {
+	// The outage of a shard fails only its rooms, even if the call has no others, or writers would slow down for all shards.
+	if err := o.callError(); err != nil && !errors.Is(err, errShardDown) {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	return o.errs, nil

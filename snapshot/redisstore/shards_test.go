@@ -25,6 +25,8 @@ func TestShards(t *testing.T) {
 	url, nodes := startCluster(t)
 	t.Run("spread reminders", func(t *testing.T) { testSpreadReminders(t, url) })
 	t.Run("both layouts", func(t *testing.T) { testBothLayouts(t, url) })
+	t.Run("crossing moves", func(t *testing.T) { testCrossingMoves(t, dialed(t, url)) })
+	t.Run("suspension", func(t *testing.T) { testSuspension(t, dialed(t, url), nodes) })
 	if !testing.Short() {
 		storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url+spread) })
 	}
@@ -113,6 +115,43 @@ func testBothLayouts(t *testing.T, url string) {
 	}
 }
 
+// Two hosts move a reminder in opposite directions. Both have merged it before either drops its source.
+func testCrossingMoves(t *testing.T, s *Store) {
+	ctx, now := wait.Context(t), time.Now()
+	for kind, data := range map[string][]byte{"alarm": nil, "closed": []byte("tasks")} {
+		rs := []snapshot.Reminder{{Room: wire.Room(kind, "a"), Incarnation: 1, Version: 3, At: now, Data: data}}
+		for _, step := range []*redis.Script{remindScript, mergeReminderScript, dropReminderScript} {
+			for _, layout := range []reminderLayout{s.reminders, s.otherReminders} {
+				_, err := s.writeReminders(ctx, step, layout, rs)
+				noError(t, err)
+			}
+		}
+		due, err := s.TakeDue(ctx, kind, now, now.Add(time.Minute), 9)
+		if err != nil || len(due) != 1 || string(due[0].Data) != string(data) {
+			t.Errorf("%s: took %+v, %v", kind, due, err)
+		}
+	}
+}
+
+func testSuspension(t *testing.T, s *Store, nodes []*storetest.Redis) {
+	ctx, claim := wait.Context(t), made(t, s, "k/suspended", 7)
+	noError(t, s.TakeLease(ctx, "slow#1/1", time.Hour))
+	all := &suspension{nodes: map[string]error{}, until: time.Now().Add(time.Hour)}
+	for _, node := range nodes {
+		all.nodes[node.Addr] = errShardDown
+	}
+	s.topology.suspended.Store(all)
+	defer s.topology.suspend(ctx, nil)
+	noError(t, s.RenewLease(ctx, "slow#1/1", time.Hour))
+	if got, err := s.Load(ctx, []wire.RoomID{claim.Room}); !errors.Is(err, errShardDown) {
+		t.Errorf("a load that has read nothing returned %+v, %v", got, err)
+	}
+	errs, err := s.Save(ctx, []snapshot.SaveRequest{{Claim: claim, Seq: 1, Data: []byte("state")}})
+	if err != nil || !errors.Is(errs[0], snapshot.ErrUnknown) {
+		t.Errorf("a save returned %v, %v, want an error for its room only", errs, err)
+	}
+}
+
 func testSilentShard(t *testing.T, s *Store, nodes []*storetest.Redis) {
 	var saves []snapshot.SaveRequest
 	for i := range 30 {
@@ -126,12 +165,12 @@ func testSilentShard(t *testing.T, s *Store, nodes []*storetest.Redis) {
 		n++
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(n)*20*time.Millisecond)
 		defer cancel()
-		got, err := s.Beat(ctx, "n#1", n)
+		_, err := s.Beat(ctx, "n#1", n)
 		outage, _ := errors.AsType[*shard.Outage](err)
 		if n <= suspendAfter || outage == nil || outage.Shards != nodes[1].Addr {
 			return fmt.Errorf("heartbeat %d: %w", n, err)
 		}
-		if got.Mark != first.Mark || got.Server != first.Server {
+		if got := outage.Beat; got.Mark != first.Mark || got.Server != first.Server {
 			t.Errorf("the store went from %+v to %+v", first, got)
 		}
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)

@@ -96,8 +96,10 @@ func (t *topology) suspend(ctx context.Context, causes map[string]error) {
 	t.suspended.Store(next)
 }
 
-// isHeartbeat is the key of a context whose calls reach suspended nodes too.
-type isHeartbeat struct{}
+type exemptKey struct{}
+
+// exempt returns a context whose calls reach suspended nodes too. They must not share a pipeline with other shards.
+func exempt(ctx context.Context) context.Context { return context.WithValue(ctx, exemptKey{}, true) }
 
 // nodeHook connects the client of one node to the topology.
 type nodeHook struct {
@@ -110,7 +112,7 @@ func (h nodeHook) admit(ctx context.Context) error {
 	if s == nil || s.nodes[h.addr] == nil {
 		return nil
 	}
-	if ctx.Value(isHeartbeat{}) != nil || time.Now().After(s.until) {
+	if ctx.Value(exemptKey{}) != nil || time.Now().After(s.until) {
 		return nil
 	}
 	return s.nodes[h.addr]

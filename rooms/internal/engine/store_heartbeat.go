@@ -109,11 +109,12 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	sent := time.Now()
 	got, err := b.send(short, b.n)
 	b.trips.add(time.Since(sent))
-	_, partial := errors.AsType[*shard.Outage](err)
+	outage, partial := errors.AsType[*shard.Outage](err)
 	switch {
 	case err == nil:
 		b.machineWoke(clock.Asleep())
 	case partial:
+		got = outage.Beat
 		b.claims.gate.beatFailed() // so that this heartbeat does not open it
 	default:
 		return err

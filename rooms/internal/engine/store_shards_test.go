@@ -28,7 +28,7 @@ var errShard = errors.New("connection refused")
 func (s *twoShards) Beat(ctx context.Context, process string, n uint64) (snapshot.Beat, error) {
 	got, err := s.Client.Beat(ctx, process, n)
 	if err == nil && s.down.Load() {
-		err = &shard.Outage{Shards: "far", Err: errShard, Room: isFar, Reminder: isFar}
+		return snapshot.Beat{}, &shard.Outage{Shards: "far", Err: errShard, Beat: got, Room: isFar, Reminder: isFar}
 	}
 	return got, err
 }

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// MaxBytes limits the writes in one Log. The oldest is evicted.
+	// MaxBytes limits the writes in one Log.
 	MaxBytes = 64 << 20
 	overhead = 256 // bytes counted per write in addition to Kind.Size
 )
@@ -50,6 +50,8 @@ type Log[K comparable, W any] struct {
 	byKey map[K]*list.Element
 	bytes int
 	all   state // of the call of RepeatAll
+
+	partialSince time.Time // when the current outage of some shards began; zero if there is none
 }
 
 type entry[K comparable, W any] struct {
@@ -103,9 +105,25 @@ func (l *Log[K, W]) Add(sent time.Time, key K, w W) {
 	}
 	e.write, e.state, e.added = w, waiting, time.Now()
 	for l.bytes += l.size(w); l.bytes > MaxBytes; {
-		l.removeLocked(l.order.Front().Value.(*entry[K, W]))
+		l.removeLocked(l.leastNeededLocked())
 		l.s.evicted.Store(int64(l.s.Uptime()))
 	}
+}
+
+// leastNeededLocked returns the entry to evict, which is normally the oldest. But while a shard is down nothing expires,
+// and its last writes are the oldest. So the writes that other shards have accepted since, and kept for Window, go first.
+func (l *Log[K, W]) leastNeededLocked() *entry[K, W] {
+	expired := time.Now().Add(-Window)
+	for el := l.order.Front(); el != nil && !l.partialSince.IsZero(); el = el.Next() {
+		e := el.Value.(*entry[K, W])
+		if e.added.After(expired) {
+			break
+		}
+		if e.state == done && e.added.After(l.partialSince) {
+			return e
+		}
+	}
+	return l.order.Front().Value.(*entry[K, W])
 }
 
 // Get returns the write that is kept for a key.
@@ -161,6 +179,11 @@ func (l *Log[K, W]) beat(h Heartbeat) {
 	defer l.mu.Unlock()
 	if h.Rollback && !l.retains() || l.all == waiting {
 		l.makeDue(&l.all)
+	}
+	if !h.Partial {
+		l.partialSince = time.Time{}
+	} else if l.partialSince.IsZero() {
+		l.partialSince = time.Now()
 	}
 	if len(l.byKey) == 0 {
 		l.byKey = nil // maps do not shrink

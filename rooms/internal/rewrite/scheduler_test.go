@@ -21,6 +21,7 @@ type host struct {
 	*Scheduler
 	log       *Log[byte, string] // keyed by the first letter
 	anonymous bool
+	partial   bool
 
 	mu    sync.Mutex
 	calls []string // the writes of each call; "*" for RepeatAll
@@ -68,7 +69,7 @@ func (h *host) add(writes ...string) {
 func (h *host) send(rollback bool) {
 	time.Sleep(interval)
 	synctest.Wait()
-	h.Beat(Heartbeat{Sent: time.Now(), Anonymous: h.anonymous, Rollback: rollback})
+	h.Beat(Heartbeat{Sent: time.Now(), Anonymous: h.anonymous, Rollback: rollback, Partial: h.partial})
 	synctest.Wait()
 }
 
@@ -97,6 +98,7 @@ func TestWriteIsRepeatedOnceAfterAHeartbeat(t *testing.T) {
 	for name, tc := range map[string]struct {
 		kind      Kind[string]
 		anonymous bool
+		partial   bool
 		want      []string
 	}{
 		"retained":                     {want: []string{"a2 b"}},
@@ -254,6 +256,22 @@ func TestOldestWriteIsEvicted(t *testing.T) {
 		if h.beats(interval); !h.Covers(1) {
 			h.Error("an eviction counts beyond the window")
 		}
+	})
+}
+
+func TestOtherShardsDoNotEvictTheWritesOfOneThatIsDown(t *testing.T) {
+	withHost(t, Kind[string]{Size: func(string) int { return MaxBytes / 3 }}, func(h *host) {
+		h.add("a")
+		h.beats(interval)
+		h.partial = true
+		for _, w := range []string{"b", "c", "d"} {
+			h.beats(Window + interval)
+			h.add(w)
+		}
+		h.want("during the outage", "a", "b", "c")
+		h.partial = false
+		h.rollback()
+		h.want("after it", "a d")
 	})
 }
 
