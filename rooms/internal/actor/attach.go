@@ -307,8 +307,9 @@ func (r *Room) reattach(p Port, m *member, a peer.Attach, d stay.Decision) {
 		if missed == 0 {
 			at.Seq = r.seq
 		}
-		if follows || at.Seq < r.seq {
-			r.out.resuming = append(r.out.resuming, resumingMember{m, at.Seq, follows})
+		lacksLatest := follows && !resync // a Sync replaces those messages, and nothing may precede it
+		if lacksLatest || at.Seq < r.seq {
+			r.out.resuming = append(r.out.resuming, resumingMember{m, at.Seq, lacksLatest})
 		}
 	}, resync)
 }

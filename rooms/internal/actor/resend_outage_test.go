@@ -1,0 +1,19 @@
+package actor
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+func TestNoLatestMessagePrecedesTheSyncAfterARewind(t *testing.T) {
+	st := openTurn(t, true).failsOver()
+	st.All().Latest(7, []byte("early"))
+	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 3})
+	st.resendMissed()
+	if got := st.a.took(); !strings.HasPrefix(got, "rewound") || strings.Contains(got, "early") {
+		t.Errorf("got %q, want a rewind without the earlier message", got)
+	}
+}
