@@ -51,13 +51,25 @@ type Request struct {
 	Filter   wire.Filter
 	Member   wire.MemberID
 	NotRooms []wire.RoomID // at most MaxNotRooms
-	New      bool          // matchmaking skips all rooms, and creates one; hosts before 0.11.0 ignore it
+	Scope    Scope         // hosts before 0.11.0 ignore it
 
 	// Make describes the room to create, with ModeCreate, or with ModeJoinOrCreate if the room does not exist. It is
 	// nil for a room without labels and settings. With ModeAny it makes matchmaking create Room, with its Settings and
 	// ID, instead of a room with a random name; that room is returned even if it has no seats.
 	Make *Made
 }
+
+// Scope narrows matchmaking for a player whom rooms have refused. A matchmade room is one that matchmaking has created.
+// No player has chosen its settings, such as a password, so it is the most likely to accept a stranger.
+type Scope uint8
+
+// The scopes, from the widest to the narrowest. In each, a room is created if none qualifies.
+const (
+	ScopeAll            Scope = iota // the fullest room goes first
+	ScopeMatchmadeFirst              // matchmade rooms go before all others
+	ScopeMatchmade                   // only those qualify
+	ScopeNew                         // no existing room qualifies
+)
 
 // MaxNotRooms is the maximum length of Request.NotRooms.
 const MaxNotRooms = 32

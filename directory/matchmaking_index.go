@@ -65,8 +65,13 @@ func (r *trackedRoom) update(o OpenRoom) { r.last, r.counted = o, r.pending > 0 
 
 func (r *trackedRoom) taken() int { return r.last.Members + r.last.Reserved + r.pending }
 
-// before reports whether r is filled before other: the fullest room goes first, and names break ties.
-func (r *trackedRoom) before(other *trackedRoom) bool {
+func (r *trackedRoom) matchmade() bool { return r.last.By != "" }
+
+// before reports whether r is filled before other: within the scope's order the fullest goes first, and names break ties.
+func (r *trackedRoom) before(other *trackedRoom, scope Scope) bool {
+	if scope == ScopeMatchmadeFirst && r.matchmade() != other.matchmade() {
+		return r.matchmade()
+	}
 	if r.taken() != other.taken() {
 		return r.taken() > other.taken()
 	}
@@ -78,13 +83,14 @@ func (r *trackedRoom) suits(v *View, req *Request) bool {
 	if n == nil || r.node == req.Not || r.last.Epoch <= req.After {
 		return false
 	}
-	return req.accepts(r.id, n.Build, r.last.Labels)
+	inScope := req.Scope != ScopeMatchmade || r.matchmade()
+	return inScope && req.accepts(r.id, n.Build, r.last.Labels)
 }
 
 // accepts reports whether matchmaking may answer q with a room.
 func (q *Request) accepts(room wire.RoomID, build string, labels map[string]string) bool {
 	rightBuild := q.Filter.Build == "" || q.Filter.Build == build
-	skipped := q.New || slices.Contains(q.NotRooms, room)
+	skipped := q.Scope == ScopeNew || slices.Contains(q.NotRooms, room)
 	return !skipped && rightBuild && q.Filter.Matches(labels)
 }
 
@@ -121,7 +127,7 @@ func (q *Request) mayAccept(p *plannedRoom) bool {
 func (k *openKey) pickLocked(v *View, req *Request) (best *trackedRoom) {
 	places := req.Filter.Places()
 	for _, r := range k.rooms {
-		better := r.last.Max-r.taken() >= places && (best == nil || r.before(best))
+		better := r.last.Max-r.taken() >= places && (best == nil || r.before(best, req.Scope))
 		if better && r.suits(v, req) {
 			best = r
 		}

@@ -134,10 +134,16 @@ func (k *openKey) takeLocked(l list, self NodeID, all bool) (surplus []wire.Room
 		r.update(*o)
 	}
 	k.more = k.more || l.more
+	spared := 0
 	for id, r := range k.rooms {
 		unlisted := all && r.node == l.node.ID && !listed[id]
 		newerThanList := r.pending > 0 || (r.overtook != nil && r.overtook == k.refreshing)
-		if unlisted && !newerThanList {
+		crowdedOut := l.more && r.matchmade() && r.last.Free() > 0 // by fuller rooms, which may refuse everybody
+		switch {
+		case !unlisted || newerThanList:
+		case crowdedOut && spared < maxOpen:
+			spared++
+		default:
 			delete(k.rooms, id)
 		}
 	}

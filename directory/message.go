@@ -85,14 +85,14 @@ type locateCall struct {
 	Member   wire.MemberID `cbor:"7,keyasint,omitempty"`
 	NotRooms []wire.RoomID `cbor:"8,keyasint,omitempty"`
 
-	Make *Made `cbor:"9,keyasint,omitempty"`
-	New  bool  `cbor:"10,keyasint,omitempty"`
+	Make  *Made `cbor:"9,keyasint,omitempty"`
+	Scope Scope `cbor:"10,keyasint,omitempty"`
 }
 
 func newLocateCall(q *Request, hops uint8) locateCall {
 	c := locateCall{Room: q.Room, Mode: q.Mode, After: q.After, Not: q.Not, Hops: hops, Make: q.Make}
 	if q.Mode == wire.ModeAny {
-		c.Member, c.NotRooms, c.New = q.Member, q.NotRooms, q.New
+		c.Member, c.NotRooms, c.Scope = q.Member, q.NotRooms, q.Scope
 		if !q.Filter.IsZero() {
 			c.Filter = &q.Filter
 		}
@@ -104,7 +104,7 @@ func newLocateCall(q *Request, hops uint8) locateCall {
 
 func (c *locateCall) request() Request {
 	q := Request{Room: c.Room, Mode: c.Mode, After: c.After, Not: c.Not, Member: c.Member, NotRooms: c.NotRooms,
-		Make: c.Make, New: c.New}
+		Make: c.Make, Scope: c.Scope}
 	if c.Filter != nil {
 		q.Filter = *c.Filter
 	}

@@ -79,6 +79,38 @@ func TestPlayersMeetInARoomThatLabelsItself(t *testing.T) {
 	})
 }
 
+func TestRefusedPlayersMeetAmongManyFullerLobbies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, 1)
+		g := c.gateways()[0]
+		for i := range maxOpen + 10 {
+			lobby := c.resolve(g, Request{Room: wire.Room("arena", fmt.Sprint("lobby-", i)), Mode: wire.ModeCreate})
+			c.claims.change(lobby.Room, func(c *claim) { c.joined = seats - 1 })
+		}
+		find := func(scope Scope, not ...wire.RoomID) wire.RoomID {
+			return c.resolve(g, Request{Room: "arena/", Mode: wire.ModeAny, Scope: scope, NotRooms: not}).Room
+		}
+		isLobby := func(id wire.RoomID) bool { return strings.HasPrefix(id.Name(), "lobby-") }
+		c.claims.delays.Store(int64(20 * time.Millisecond))
+		second := make(chan wire.RoomID, 1)
+		go func() { second <- find(ScopeMatchmade) }()
+		room := find(ScopeMatchmade)
+		if other := <-second; other != room || isLobby(room) {
+			t.Fatalf("two players whom the lobbies have refused are in %s and %s", room, other)
+		}
+		time.Sleep(2 * refreshEvery)
+		if kicked, fresh := find(ScopeMatchmadeFirst, room), find(ScopeAll); !isLobby(kicked) || !isLobby(fresh) {
+			t.Errorf("a kicked player got %s and a new one %s, want lobbies", kicked, fresh)
+		}
+		if got := find(ScopeMatchmadeFirst); got != room {
+			t.Errorf("after one refusal a player got %s, want %s", got, room)
+		}
+		if got := find(ScopeNew); got == room || isLobby(got) {
+			t.Errorf("%s is not new", got)
+		}
+	})
+}
+
 // slowLists is a host that lists its rooms after the matchmaker has given up.
 type slowLists struct{ Host }
 

@@ -11,17 +11,20 @@ import (
 // Matchmaking moves on when a room's code refuses a player, because the reason may be the room's own, such as a password
 // or a vote. The refusal of a room that was created for the player is final.
 
-// After this many refusals, or this much time since the first, the remaining open rooms are skipped.
+// After this many refusals, or this much time since the first, only rooms that matchmaking has created are tried, so that
+// refused players meet there. After lastRefusals more, a room is created for the player.
 const (
-	maxRefusals = 16 // half of directory.MaxNotRooms; the rest is for the connection's own rooms
-	searchFor   = 2 * time.Second
+	maxRefusals  = 16 // half of directory.MaxNotRooms; the rest is for the connection's own rooms
+	searchFor    = 2 * time.Second
+	lastRefusals = 3
 )
 
 // refusals records the rooms that have refused a request.
 type refusals struct {
-	count int
-	since time.Time
-	last  *wire.Error
+	count    int
+	narrowed int // of count, those in ScopeMatchmade
+	since    time.Time
+	last     *wire.Error
 }
 
 // movesOn reports whether e, which may be nil, is a refusal after which another room is tried, and prepares that lookup.
@@ -30,14 +33,24 @@ func (q *request) movesOn(e *wire.Error, r *refusals) bool {
 	if !byHandler || q.lookup.Mode != wire.ModeAny || q.transfer != nil {
 		return false
 	}
-	if q.lookup.New || q.tried == q.lookup.Room {
+	if q.lookup.Scope == directory.ScopeNew || q.tried == q.lookup.Room {
 		return false
 	}
 	if r.count == 0 {
 		r.since = time.Now()
 	}
 	r.count, r.last = r.count+1, e
-	q.lookup.New = r.count >= maxRefusals || time.Since(r.since) >= searchFor
+	if q.lookup.Scope == directory.ScopeMatchmade {
+		r.narrowed++
+	}
+	switch {
+	case r.narrowed >= lastRefusals:
+		q.lookup.Scope = directory.ScopeNew
+	case r.count >= maxRefusals || time.Since(r.since) >= searchFor:
+		q.lookup.Scope = directory.ScopeMatchmade
+	default:
+		q.lookup.Scope = directory.ScopeMatchmadeFirst
+	}
 	return true
 }
 
