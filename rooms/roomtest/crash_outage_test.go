@@ -120,3 +120,37 @@ func TestTurnClockStopsDuringAnOutage(t *testing.T) {
 		}
 	}
 }
+
+// extendingWitness starts a new turn with each move that is in time.
+type extendingWitness struct{ witness }
+
+func (w *extendingWitness) Input(r rooms.Room, _ rooms.Member, how []byte) {
+	if r.Now().After(w.state.Ends) {
+		return
+	}
+	w.note(r, "move")
+	w.state.Ends = r.Now().Add(8 * time.Second)
+	if string(how) == "timer" {
+		r.SetTimer("turn", 8*time.Second)
+	} else if err := rooms.SetAlarm(r, "turn", w.state.Ends); err != nil {
+		panic(err)
+	}
+}
+
+func TestTurnThatAResentInputBeginsHasItsFullTime(t *testing.T) {
+	for _, how := range []string{"timer", "alarm"} {
+		rt := roomtest.New(t, rooms.Kind{Name: "witness", Durability: rooms.Journal(), New: func() rooms.Handler { return new(extendingWitness) }})
+		ann := rt.Join("ann", nil)
+		rt.CrashFor(40*time.Second, func() { ann.Input(how) })
+		for range 2 { // from the journal, and then from a checkpoint
+			rt.Crash()
+			rt.Advance(7 * time.Second)
+			ann.Input(how)
+			rt.Checkpoint()
+		}
+		rt.Advance(8 * time.Second)
+		if calls := strings.Join(roomtest.State[testimony](rt).Calls, " "); calls != "move:1 move:1 move:1 timer:1" {
+			t.Errorf("%s: %s", how, calls)
+		}
+	}
+}

@@ -39,7 +39,12 @@ func (r *Room) SetAlarm(name string, at time.Time) error {
 	if r.readOnly || r.ending.on {
 		return nil
 	}
-	_, err := effectPart{r}.issue(effect.Effect{Kind: effect.Alarm, To: name, N: uint64(deadline.NotBefore(at, r.now).UnixNano())})
+	due := deadline.NotBefore(at, r.now)
+	if lag := r.clockLag(); lag > 0 && at.Sub(r.Now()) <= maxClockLag { // a distant alarm keeps its date
+		due = deadline.NotBefore(at.Add(lag), r.now)
+		r.noteTimerSet(name, due)
+	}
+	_, err := effectPart{r}.issue(effect.Effect{Kind: effect.Alarm, To: name, N: uint64(due.UnixNano())})
 	return err
 }
 

@@ -143,6 +143,7 @@ func (r *Room) enterFor(p Poison, blamed bool) {
 	if r.depth++; r.depth > 1 {
 		return
 	}
+	r.outageClock.beginCall(r.timers)
 	r.blame, r.blamed, r.settles = p, blamed, r.willSettle(p)
 	if r.cfg.Calls != nil {
 		r.cfg.Calls.Begin()

@@ -48,6 +48,7 @@ func (r *Room) ownWait() *outage.Wait {
 	o := r.ownOutage()
 	if o.wait == nil {
 		o.wait = outage.New(r.wall, r.game.ticker != nil, r.cfg.Kind.Grace)
+		o.wait.StopsClock = r.recovers()
 	}
 	return o.wait
 }

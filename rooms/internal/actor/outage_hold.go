@@ -22,9 +22,9 @@ type hold struct {
 	omitsTicks bool // in the change that ends a pause: no dt includes the pause
 }
 
-// maxClockLag is how far Now may be behind at the start of a wait, unless the handler is a Recoverer. Any other would
-// derive deadlines from it that have long passed.
-const maxClockLag = time.Minute
+// maxClockLag is how far Now may be behind at the start of a wait, unless the handler is a Recoverer. It covers the
+// restart of a machine. A room that starts much later must not show newcomers a day that has passed.
+const maxClockLag = 15 * time.Minute
 
 func (r *Room) phase() outage.Phase {
 	if r.outage == nil {
@@ -50,14 +50,20 @@ func (r *Room) omitsTicks(cause outage.Cause) bool {
 
 // Now returns the time of the event being handled, in UTC. It stands still while the room is paused.
 func (r *Room) Now() time.Time {
-	o := r.outage
-	if o == nil || o.Limit == 0 || instantOf(r.now) <= o.Limit {
-		return r.now.UTC()
+	if r.starting && r.holdsTicks() {
+		r.revealTime()
 	}
-	if r.starting && !r.readOnly && !r.recovers() { // Start may account for the outage itself, with Start.Age
-		o.Limit = instantOf(r.now)
+	if limit := r.nowLimit(); limit != 0 && limit < instantOf(r.now) {
+		return limit.time().UTC()
 	}
-	return o.Limit.time().UTC()
+	return r.now.UTC()
+}
+
+// revealTime gives Start the true time, because it may account for the outage itself, with Start.Age.
+func (r *Room) revealTime() {
+	if o := r.outage; o.Limit != 0 && !r.readOnly && !r.recovers() {
+		o.Limit = max(o.Limit, instantOf(r.now))
+	}
 }
 
 // pausedSince returns the hold for an outage from since until now. seen is the last time that the handler may have seen.
@@ -134,6 +140,7 @@ func (r *Room) endPause(was hold, omitsTicks bool) {
 			a.since = deadline.Earlier(a.since.Add(down), r.now)
 		}
 	}
+	r.outageClock.endPause(r.now, r.timers)
 	if late := r.now.Sub(r.ticks.due); omitsTicks && late > 0 {
 		r.ticks.due = r.ticks.due.Add(late.Truncate(r.ticks.every))
 	}
@@ -157,14 +164,14 @@ func (r *Room) nextPulse() time.Time {
 	case r.commit.Journaling():
 		return r.now.Add(pulseEvery)
 	}
-	return time.Unix(0, int64(r.pulsedAt)).Add(pulseEvery)
+	return time.Unix(0, int64(r.ownOutageClock().pulsedAt)).Add(pulseEvery)
 }
 
 func (r *Room) pulse() {
 	if at := r.nextPulse(); at.IsZero() || at.After(r.wall) || !r.runs() {
 		return
 	}
-	r.pulsedAt = instantOf(r.wall)
+	r.ownOutageClock().pulsedAt = instantOf(r.wall)
 	r.record(Entry{Kind: EntryPulse})
 	r.commit.Changed()
 }

@@ -18,6 +18,7 @@ type savedPresence struct {
 	Hold      hold            `cbor:"2,keyasint,omitzero"`
 	OwedBack  []wire.MemberID `cbor:"3,keyasint,omitempty"`
 	MarksStop bool            `cbor:"4,keyasint,omitempty"` // see Room.marksStop
+	Late      []lateTimer     `cbor:"5,keyasint,omitempty"`
 }
 
 // marksStop reports whether the room saves a last checkpoint when it is unloaded, even if nothing has changed. The next
@@ -36,6 +37,9 @@ func (r *Room) savePresence(s *saved) {
 	for a := r.away.first; a != nil && s.Live == nil; a = a.next {
 		p.Away = append(p.Away, a.member.id)
 	}
+	if c := r.outageClock; c != nil {
+		p.Late = c.late
+	}
 	if o := r.outage; o != nil {
 		p.Hold, p.OwedBack, o.saved = o.hold, slices.Sorted(maps.Keys(o.owedBack)), true
 	}
@@ -44,6 +48,9 @@ func (r *Room) savePresence(s *saved) {
 func (r *Room) restorePresence(s *saved) {
 	p := s.Presence
 	r.from.presence = p
+	if len(p.Late) > 0 {
+		r.ownOutageClock().late = p.Late
+	}
 	if p.Hold.Phase == outage.Running {
 		return
 	}

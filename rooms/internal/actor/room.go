@@ -155,8 +155,8 @@ type Room struct {
 	admissions  *admissions  // nil until needed
 	followUntil instant      // deadline for the followers, unless a wait sets it; zero if there are none
 	outage      *outageState // nil unless the room holds something back
-	pulsedAt    instant
-	unseen      *unseen // nil if empty
+	outageClock *outageClock // nil until needed
+	unseen      *unseen      // nil if empty
 
 	// What the handler controls, besides its state.
 	source   *rand.PCG

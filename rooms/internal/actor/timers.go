@@ -35,7 +35,9 @@ func (r *Room) SetTimer(name string, d time.Duration) {
 	if len(r.timers) >= rooms.MaxTimers {
 		panic(fmt.Errorf("timer %.70q: the limit is %d timers per room", name, rooms.MaxTimers))
 	}
-	r.addTimer(timer{Name: name, Due: r.now.Add(max(d, 0)).UnixNano()})
+	due := r.now.Add(max(d, 0))
+	r.addTimer(timer{Name: name, Due: due.UnixNano()})
+	r.noteTimerSet(name, due)
 }
 
 func (r *Room) addTimer(t timer) {
@@ -88,6 +90,7 @@ func (r *Room) runTimers() {
 	if n == 0 {
 		return
 	}
+	r.outageClock.catchUp()
 	r.firing = append(r.firing[:0], r.timers[:n]...)
 	r.timers = slices.Delete(r.timers, 0, n)
 	r.commit.Changed()

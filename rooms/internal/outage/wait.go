@@ -2,7 +2,7 @@
 //
 // A [Wait] is a pure state machine. It keeps these invariants:
 //
-//  1. Until a limit has passed, the room's timers are held while a member is missing or resending, and while a rewound
+//  1. Until a limit has passed, the room's timers are held while a member is missing, resending or probed, and while a rewound
 //     room has no result of its roll call.
 //  2. Nobody waits for a member that is known to have left.
 //  3. Only Interrupt, which reports another fault, raises the phase or restarts the limits. Whatever members do, the phase
@@ -51,7 +51,7 @@ const (
 	backoffFactor = 4
 	// briefPause is how long ticks wait for the others if no connection was lost. Otherwise they wait for minPatience.
 	briefPause = 250 * time.Millisecond
-	// maxSilence ends the wait for inputs if none arrives.
+	// maxSilence is how long ticks wait for an input, and timers for an echo, which old clients never send.
 	maxSilence = time.Second
 	// rollCallAfter spares the roll call if everybody returns promptly.
 	rollCallAfter = 25 * time.Millisecond
@@ -59,8 +59,8 @@ const (
 
 // status is what a Wait knows about a member:
 //
-//	missing -> resending -> settled
-//	missing -> absent    -> resending
+//	missing -> resending or probed -> settled
+//	missing -> absent -> resending or probed
 //
 // A further fault can make any member missing again.
 type status uint8
@@ -68,7 +68,8 @@ type status uint8
 const (
 	settled   status = iota // it is back with its inputs, or no longer a member
 	missing                 // it has not attached yet
-	resending               // it has attached, and may have more inputs
+	resending               // it has attached, and its gateway has seen more inputs
+	probed                  // it has attached, and may have more inputs
 	absent                  // its client has disconnected
 	statuses
 )
@@ -76,8 +77,8 @@ const (
 type member struct {
 	status status
 	lostAt time.Time      // if missing
-	sent   peer.InputMark // if resending: its last input, if that is known
-	echoes int            // otherwise the number of echoes that it still owes
+	sent   peer.InputMark // if resending: its last input
+	echoes int            // if probed: the number of echoes that it still owes
 }
 
 // echoRounds is the number of probes after which a client has resent its inputs. The first echo may overtake them.
@@ -93,6 +94,9 @@ const (
 
 // Wait is a room's wait for its members. Times are room times.
 type Wait struct {
+	// StopsClock makes ticks wait as long as timers after a crash, for a game whose clock must not run without a player.
+	StopsClock bool
+
 	ticks bool
 	limit time.Duration // of the whole wait
 
@@ -157,7 +161,7 @@ func (w *Wait) Attached(now time.Time, id wire.MemberID, sent peer.InputMark, ap
 	}
 	switch {
 	case !sent.Known():
-		w.set(id, member{status: resending, echoes: echoRounds})
+		w.set(id, member{status: probed, echoes: echoRounds})
 	case sent.After(applied):
 		w.set(id, member{status: resending, sent: sent})
 	default:
@@ -171,7 +175,7 @@ func (w *Wait) Attached(now time.Time, id wire.MemberID, sent peer.InputMark, ap
 // Applied reports that the room has applied a member's inputs up to n.
 func (w *Wait) Applied(now time.Time, id wire.MemberID, n wire.Input) {
 	m := w.members[id]
-	if m.status != resending || !m.sent.Known() {
+	if m.status != resending {
 		return
 	}
 	w.heard = now
@@ -260,9 +264,9 @@ func (w *Wait) givesUpAt() time.Time {
 // endsAt returns when the wait ends unless something happens. That may be in the past.
 func (w *Wait) endsAt() time.Time {
 	switch {
-	case w.count[missing] > 0, w.lacksMembers():
+	case w.count[missing] > 0, w.count[resending] > 0, w.lacksMembers():
 		return w.givesUpAt()
-	case w.count[resending] > 0:
+	case w.count[probed] > 0:
 		return deadline.Earlier(w.givesUpAt(), w.heard.Add(maxSilence))
 	}
 	return w.opened
@@ -275,6 +279,10 @@ func (w *Wait) ticksAt() time.Time {
 		return time.Time{}
 	case w.keptConnections():
 		return w.reached.Add(briefPause)
+	case w.StopsClock:
+		return time.Time{}
+	case w.count[missing] == 0 && !w.lacksMembers():
+		return deadline.Earlier(w.reached.Add(minPatience), w.heard.Add(maxSilence))
 	}
 	return w.reached.Add(minPatience)
 }
