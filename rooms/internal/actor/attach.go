@@ -29,7 +29,12 @@ func (r *Room) Attach(now time.Time, p Port, a peer.Attach) {
 
 // attach implements Attach. v is nil unless the attach has waited for Kind.Admit.
 func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
-	defer r.noteAttach(p, &a, v != nil || r.cfg.Kind.Admit == nil)
+	r.decideAttach(p, a, v)
+	r.noteAttach(p, &a, v != nil || r.cfg.Kind.Admit == nil)
+}
+
+// decideAttach accepts, redirects or refuses an attach.
+func (r *Room) decideAttach(p Port, a peer.Attach, v *admit.Verdict) {
 	if peer.IsSpectator(a.Member) {
 		spectatorPart{r}.attach(p, a, v)
 		return
@@ -47,7 +52,11 @@ func (r *Room) attach(p Port, a peer.Attach, v *admit.Verdict) {
 	case stay.Join, stay.Rejoin, stay.Arrive:
 		r.attachNew(p, a, d, v)
 	case stay.Reconnect:
-		r.reattach(p, r.members[a.Member], a, d)
+		if m := r.members[a.Member]; !r.dropBeforeBack(m) {
+			r.reattach(p, m, a, d)
+		} else if r.failure == nil {
+			r.decideAttach(p, a, v) // Dropped may have removed the member
+		}
 	case stay.Confirm:
 		stream.Refuse(p, a, stream.ErrConfirmResume)
 	case stay.Replaced:

@@ -23,7 +23,8 @@ type outageState struct {
 	wait  *outage.Wait // nil before the room runs, and during a replay
 	saved bool         // a checkpoint has the hold, and must be replaced once that ends
 	// owedBack has the followers that Start has seen as disconnected. Each gets a call of Back, before any of Dropped.
-	owedBack map[wire.MemberID]bool
+	owedBack   map[wire.MemberID]bool
+	lostLatest map[wire.MemberID]bool // see outage_latest.go
 }
 
 func (r *Room) ownOutage() *outageState {
@@ -115,6 +116,9 @@ func (r *Room) cutOff(ms []*member, cause outage.Cause) {
 	w := r.ownWait()
 	for _, m := range ms {
 		w.Lose(r.wall, m.id)
+	}
+	if cause != outage.Moved {
+		r.noteLostLatest(ms)
 	}
 	if len(r.followers()) == r.Connected() {
 		w.Interrupt(r.wall, cause, r.wall)

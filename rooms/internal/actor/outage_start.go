@@ -18,6 +18,7 @@ type savedPresence struct {
 	Hold      hold            `cbor:"2,keyasint,omitzero"`
 	OwedBack  []wire.MemberID `cbor:"3,keyasint,omitempty"`
 	MarksStop bool            `cbor:"4,keyasint,omitempty"` // see Room.marksStop
+	Resends   bool            `cbor:"6,keyasint,omitempty"` // Room.resends
 	Late      []lateTimer     `cbor:"5,keyasint,omitempty"`
 }
 
@@ -33,7 +34,7 @@ func (r *Room) savePresence(s *saved) {
 		return
 	}
 	p := &s.Presence
-	p.Known, p.MarksStop = true, r.marksStop()
+	p.Known, p.MarksStop, p.Resends = true, r.marksStop(), r.resends
 	for a := r.away.first; a != nil && s.Live == nil; a = a.next {
 		p.Away = append(p.Away, a.member.id)
 	}
@@ -47,7 +48,7 @@ func (r *Room) savePresence(s *saved) {
 
 func (r *Room) restorePresence(s *saved) {
 	p := s.Presence
-	r.from.presence = p
+	r.from.presence, r.resends = p, p.Resends
 	if len(p.Late) > 0 {
 		r.ownOutageClock().late = p.Late
 	}
@@ -164,6 +165,9 @@ func (r *Room) beginWait() {
 	w.Interrupt(r.wall, cause, r.outage.Since.time())
 	for _, m := range r.followers() {
 		w.Lose(r.wall, m.id)
+	}
+	if cause != outage.Moved {
+		r.noteLostLatest(r.followers())
 	}
 	r.awaitFollowers()
 }

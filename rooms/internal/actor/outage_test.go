@@ -90,3 +90,23 @@ func TestCrashDuringAWaitAddsToTheOutage(t *testing.T) {
 	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5})
 	st.wantAfterEchoes("recovered:20s timer:turn")
 }
+
+func TestOlderKindCanResendLatestInBack(t *testing.T) {
+	for _, c := range []struct {
+		usesLatest, seamless bool
+		want                 string
+	}{{true, false, "dropped:1 back:1"}, {true, true, ""}, {false, false, ""}} {
+		s := &script{}
+		st := open(t, s, func(cfg *Config) { hidingOutages(s)(cfg); cfg.Kind.Seamless = c.seamless })
+		st.joins(st.a, 1)
+		if c.usesLatest {
+			st.All().Latest(1, []byte("score"))
+		}
+		s.took()
+		st.PortLost(st.now, st.a)
+		st.attach(st.b, 1, st.members[1].gen, peer.WhyResume, wire.Position{Epoch: 5, Seq: st.seq})
+		if calls := s.took(); calls != c.want {
+			t.Errorf("%+v: calls %q", c, calls)
+		}
+	}
+}

@@ -124,6 +124,7 @@ type Room struct {
 	starting  bool // Start is running; see commit.Log.Dirty
 	readOnly  bool // the handler's messages and changes to the room are ignored
 	stopped   bool // Stop was called
+	resends   bool // the handler may send Latest messages again in Back; see outage_latest.go
 	locked    bool // by the handler, like private; these five fields are here to avoid padding
 	private   bool
 	live      bool // restored from a running journaled room, which it continues
