@@ -145,7 +145,8 @@ func (c change) decides() bool {
 // overwrites reports whether the change replaces data. Counting a restart, adding a notice, clearing a flag and
 // moving a deadline do not.
 func (c change) overwrites() bool {
-	if !c.replaces() || c.from.IsZero() || c.to.IsZero() || c.isTime() {
+	bothSet := c.replaces() && !c.from.IsZero() && !c.to.IsZero()
+	if !bothSet || c.isTime() {
 		return false
 	}
 	countsStarts := numberOf(c.from) == 1 && numberOf(c.to) == 2

@@ -104,7 +104,8 @@ func (r *run) prepareTrial(s step, rt *Room) bool {
 // isQuiet reports whether a room waits for nothing that a crash would repeat or prolong: a message, a transfer,
 // a task or a member.
 func (r *run) isQuiet(rt *Room) bool {
-	quiet := rt.Len() > 0 && len(r.w.net.queue) == 0 && rt.actor.MessageStatus().Outbox == 0 && rt.actor.WaitingTasks() == 0
+	noMessages := len(r.w.net.queue) == 0 && rt.actor.MessageStatus().Outbox == 0
+	quiet := rt.Len() > 0 && noMessages && rt.actor.WaitingTasks() == 0
 	rt.actor.Members(func(m rooms.Member) bool {
 		quiet = quiet && m.Connected()
 		return quiet

@@ -40,7 +40,8 @@ type handling struct {
 func (c *checks) sending(p *Player, data []byte) {
 	c.handling = handling{}
 	m, member := p.Member().(interface{ InTransit() bool })
-	if data == nil || !member || m.InTransit() || p.asking {
+	present := member && !m.InTransit()
+	if data == nil || !present || p.asking {
 		return
 	}
 	c.handling.rt, c.handling.timers = p.rt, p.rt.timeLeft()

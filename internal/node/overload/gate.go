@@ -2,7 +2,7 @@
 //
 // Players who are in a game cannot be removed again, so admission has to stop before the CPUs are saturated. Each gateway
 // runs a [Meter], which asks the hosts for their CPU time. From that its [Gate] estimates how many players fit, and the
-// [Pacer] of each host how fast background work may start. docs/operations/scaling.md has the rules.
+// [Pacer] of each host how fast background work may start. docs/design/health.md has the rules.
 package overload
 
 import (

@@ -19,7 +19,11 @@ import (
 // byClient reports whether a room would be created for a client: by name, by matchmaking or with a ticket. The backend
 // and other rooms always send a Made.
 func byClient(made *directory.Made) bool {
-	return made == nil || made.By != "" && !byTransfer(made) || made.After != 0 || made.ByPlayer()
+	if made == nil {
+		return true
+	}
+	byMatchmaking, withTicket := made.By != "" && !byTransfer(made), made.After != 0
+	return byMatchmaking || withTicket || made.ByPlayer()
 }
 
 // byTransfer reports whether a room would be created for a rooms.Transfer.

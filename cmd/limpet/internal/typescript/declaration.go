@@ -58,8 +58,14 @@ type writer struct {
 	names   map[string]string // in the file, of structs
 }
 
+func hasTypes(k *schema.Kind) bool {
+	hasRoutes := len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) > 0
+	takesData := k.Join != nil || k.Create != nil
+	return hasRoutes || takesData || k.Shared != nil
+}
+
 func (w *writer) kind(name string, k *schema.Kind) {
-	if k == nil || k.Shared == nil && k.Join == nil && k.Create == nil && len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) == 0 {
+	if k == nil || !hasTypes(k) {
 		fmt.Fprintf(&w.text, "    %s: {};\n", property(name))
 		return
 	}
