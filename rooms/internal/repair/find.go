@@ -199,10 +199,15 @@ func (k *Keeper) targetOf(ctx context.Context, id, kind string) (*target, error)
 }
 
 // startOfRollout returns the first record of the rollout that c belongs to. An old host that restarts in the middle of one
-// splits it with a record of its own, which never finishes.
+// splits it with a record of its own, which never finishes. A deploy that has been taken back is over, however soon its
+// program returns.
 func startOfRollout(c api.Change, earlier []api.Change) api.Change {
 	deploys := deploysBeside(c, earlier)
 	for n := len(deploys); n >= 2 && deploys[n-1].Finished.IsZero() && sameProgram(c, deploys[n-2]); n -= 2 {
+		takesBack := func(r api.Change) bool { return r.Action == api.ActionRestore && r.Before == deploys[n-2].ID }
+		if slices.ContainsFunc(earlier, takesBack) {
+			break
+		}
 		c = deploys[n-2]
 	}
 	return c
