@@ -18,6 +18,9 @@ import (
 // package roomtest it fails the test. On a host, clients get the change up to
 // two seconds late; the room then logs an error that names the row, and stops
 // relying on the field's marks.
+//
+// Data that never changes needs only the tag. Do not use the tag for rows that
+// contain an [Applied] or a [Connected].
 func Changed[M ~map[K]V, K rowKey, V any](r Room, rows M, keys ...K) {
 	markRows(r, reflect.ValueOf(rows).UnsafePointer(), keys)
 }

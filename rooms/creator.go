@@ -1,6 +1,10 @@
 package rooms
 
 // Creator specifies who may create the rooms of a kind.
+//
+// A client that may not create a room gets "no_room", or "unauthorized" if it has
+// explicitly asked to create it. A new restriction holds once all hosts run the
+// build.
 type Creator uint8
 
 // Values of [Kind.CreatedBy]. The zero value means Clients. Hosts log a warning

@@ -40,6 +40,9 @@ func Defer(r Room) ResponseID {
 // It also does so if the response cannot be encoded, as with NaN, or exceeds 64 KiB.
 // Unless the handler sends another one before it returns, the error is logged, and
 // a request fails with "answer_lost". A message keeps waiting for its response.
+//
+// Use the goods of a deferred message only if Respond succeeds. In a closed room
+// that an operator has brought back, the sender may have had its refund already.
 func Respond(r Room, id ResponseID, response any, err error) error {
 	d, ok := r.(interface {
 		Respond(id ResponseID, data []byte, err error) error

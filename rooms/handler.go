@@ -46,6 +46,17 @@ package rooms
 import "time"
 
 // Handler is the game logic of one room.
+//
+// If a call panics, calls runtime.Goexit or blocks for a second, the room is
+// restored as after a crash. A timer, a reply, or the result of a task or transfer
+// is then retried: after a second, at growing intervals of up to 10 minutes, and
+// at once under another build. Later events are handled meanwhile. Stopping the
+// timer, setting it again or closing the room drops the call.
+//
+// Three failures in ten minutes quarantine the room. Only inputs, joins, commands,
+// messages, replies, Start and Tick count. If three rooms of a kind keep failing
+// whatever their inputs, the whole kind is quarantined. Another build ends a
+// quarantine, but a restart does not.
 type Handler interface {
 	// Join is called when a player asks to join. It returns nil to admit the
 	// player, or an error to reject it; use [Refuse] to give the player a reason.
@@ -132,6 +143,21 @@ type Timed interface {
 // The room saves the state between calls, as CBOR, using exported fields or
 // [encoding.BinaryMarshaler]. When the room is restored, the state is filled in
 // before Start is called.
+//
+// A field that the saved state lacks keeps its value from [Kind.New]. A saved map
+// or slice replaces the one from New.
+//
+// If the state has a Member, or a struct without exported fields, the room does
+// not start. If it has a cycle of pointers, or a year outside 0 to 9999, the room
+// runs but is not saved. Its members are notified, and the host logs the value's
+// path.
+//
+// An interface can hold numbers, strings, times, slices and maps of those, and the
+// types that occur elsewhere in the state or that New puts there.
+//
+// A time keeps its zone, or only its offset if the next host's zone database lacks
+// that zone or disagrees. Avoid time.Local, which can differ between hosts.
+// time.Unix returns times in that zone, so call UTC on them.
 type Stateful interface {
 	State() any
 }

@@ -34,6 +34,15 @@ type Kind struct {
 	//
 	// Without it, members are disconnected during Start(Restored), and Back is called
 	// for those who were connected.
+	//
+	// For a member who does not return, Dropped follows that Back. Neither is called
+	// for one who had left after the checkpoint. A room that has sent Latest messages
+	// gets Dropped and at once Back for each member who returns from a crash, so that
+	// it can send them again.
+	//
+	// With neither Seamless nor a [Recoverer], the dt of the next ticks includes the
+	// outage after a migration, and always with a journal. A journaled room then also
+	// runs up to 250 ms of ticks before the resent inputs, but no timer.
 	Seamless bool
 	// StateVersion is the version of the type that State returns. Increase it,
 	// and implement [Upgrader], when this build cannot decode the state of an
@@ -124,9 +133,20 @@ type Kind struct {
 	// cannot send. They receive the shared state without its [Own] entries, and the
 	// messages sent to All or AllBut. They are not members, and the handler is not
 	// called for them; use Admit to reject them.
+	//
+	// Watching loads a room and keeps it loaded, but never creates one. A spectator's
+	// join fails with "refused" if MaxSpectators is 0, and with "room_full" at the
+	// limit. A PerUser room accepts only its user.
 	MaxSpectators int
 	// SpectatorDelay delays everything that spectators receive, including the
 	// room's close: at most 5 minutes.
+	//
+	// Labels and the errors of joins are not delayed. A join waits while the room, or
+	// the saved state from which it was loaded, is younger than the delay.
+	//
+	// The delayed output survives a migration or a restart, except in roomtest, but
+	// not a crash. Spectators then get "gap" or "rewound", and wait for up to the
+	// delay. If the room had closed, they leave without seeing the end.
 	SpectatorDelay time.Duration
 	// SpectatorReach is the distance from (0, 0) within which spectators see the
 	// entries of a [Near] field. By default they see none; use math.Inf(1) for all.
@@ -189,6 +209,10 @@ const JournalCheckpoints = 5 * time.Second
 //
 // During a store outage the room pauses and queues its inputs; see
 // [Durability.Degrading].
+//
+// Hosts on amd64 and arm64 can round x*y + z differently, so write float64(x*y) +
+// z. math.Sin and math.Exp can differ too, although math.Sqrt cannot. Use
+// integers, or only one architecture.
 func Journal() Durability { return Durability{interval: JournalCheckpoints, journal: true} }
 
 // Degrading returns a copy of d whose rooms keep running during a store outage.

@@ -29,6 +29,9 @@ type To struct {
 	// Spectators makes the room's spectators follow, as to a rematch, once the
 	// transfer has succeeded and [Kind.SpectatorDelay] has passed. The target admits
 	// them like any spectator.
+	//
+	// A disconnected spectator has [Kind.Grace] to return and follow. If the old room
+	// closes, its name stays taken for that time.
 	Spectators bool
 }
 
@@ -51,6 +54,12 @@ type To struct {
 // If Lead returns an error, nothing has changed. It fails if none of the
 // members is in the room, if one is in a [Transfer], if the target or the data
 // is invalid, or if more than [MaxLed] members would be in transit.
+//
+// What a member did in r is durable before its client moves, and its later inputs
+// to r are dropped. Its membership ends if no host serves the target's kind, or if
+// the target closes before it arrives. If r crashes, it reserves the seat again
+// when it has recovered, if one is free. A room with [None] does not recover, so
+// players who have not moved yet get "ended".
 func Lead(r Room, to To, members ...Member) (name string, err error) {
 	if l, ok := r.(interface {
 		Lead(to To, members []Member) (string, error)

@@ -25,6 +25,15 @@ import (
 //
 // A fake Room in a test can support Send by implementing the method
 // SendMessage(to string, data []byte) error.
+//
+// A message to a room that has just closed fails with [ErrNoRoom]. Once that
+// room's last messages are settled, it counts as missing. A message also fails so
+// if no host has served the target's kind for 10 s, unless the target is in the
+// store. If the store has lost the target, the message waits.
+//
+// Until a room's messages are delivered, it stays in memory, and its name stays
+// taken even if it has closed. If a room with [None] crashes, its unsent messages
+// are lost, and a new room of that name may receive the last messages again.
 func Send(r Room, to string, msg any) error {
 	s, ok := r.(interface {
 		SendMessage(to string, data []byte) error

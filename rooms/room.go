@@ -17,6 +17,14 @@ type Room interface {
 	// so the difference between two results is the elapsed time. While a room waits
 	// for its members after an outage, Now stops short of the first overdue timer,
 	// so that resent inputs are in time; see also [Recoverer].
+	//
+	// If a resent input then sets a timer, or an alarm of up to 15 minutes, that runs
+	// for its full duration. Without a Recoverer, a deadline computed from Now is
+	// earlier than the timer, so a page's countdown ends too soon. Inputs are still in
+	// time, because Now stays just before that deadline until a timer fires.
+	//
+	// Without a Recoverer, Now does not stop for a timer that is more than 15 minutes
+	// overdue, or once Start has read it.
 	Now() time.Time
 	// Rand returns the room's random number generator. Its state is saved with
 	// the room.
@@ -62,6 +70,14 @@ type Room interface {
 	// journaled room calls f again after a crash, unless the store has lost the
 	// journal. Durable panics if more than [MaxBarriers] functions would be
 	// pending.
+	//
+	// A room calls f before it migrates, unloads or stops. But f can be lost although
+	// the state is not: if the room stops or crashes around a store outage, or
+	// recovers on a build that would have handled the event differently.
+	//
+	// Do not call Durable in every event of a journaled room. It cannot take a
+	// checkpoint while a function is pending, so its journal can grow to 65,536
+	// entries, and recovery becomes slow.
 	Durable(f func())
 
 	// Labels returns a copy of the labels that matchmaking and room lists use. A
@@ -73,6 +89,9 @@ type Room interface {
 	// key or value exceeds [MaxLabelBytes].
 	SetLabels(labels map[string]string)
 	// SetLocked sets whether the room rejects new members.
+	//
+	// A lock also keeps out players for whom a seat is reserved. Disconnected members
+	// can still resume.
 	SetLocked(locked bool)
 	// SetPrivate sets whether the room is hidden from matchmaking and room lists.
 	// A private room can still be joined by name.

@@ -28,6 +28,11 @@ import (
 //
 // If In is []byte, the function receives all data that names no other route's
 // type. The bytes are valid only during the call.
+//
+// As in encoding/json, the case of field names is ignored, and a Go array takes a
+// JSON array of any length. To check the length, use a slice. The TypeScript types
+// also allow the shared state's spelling of a field, except for the inputs of a
+// kind with prediction.
 type Route route.Route
 
 // OnInput returns a route for inputs of type In. If f returns an error, the

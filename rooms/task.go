@@ -18,6 +18,14 @@ import (
 //
 // A fake Room in a test can support RunTask by implementing the method
 // RunTask(name string, payload []byte) error.
+//
+// If the host crashes, another runs the task within about 10 s. Pending tasks
+// neither keep an empty room loaded nor a closed room's name taken. While the
+// store is down, new tasks wait, and so do those of closed and unloaded rooms.
+//
+// If the store loses writes while the host fails too, or a checkpoint is corrupt,
+// the room is rewound. Tasks from the lost time may then never run, or may have
+// reported events that are undone.
 func RunTask(r Room, name string, payload []byte) error {
 	if runs, ok := r.(interface {
 		RunTask(name string, payload []byte) error

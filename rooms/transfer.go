@@ -28,6 +28,12 @@ import "errors"
 // If Transfer returns an error, nothing has changed. It fails as Lead does, if
 // any of the members has left or is in transit, and if their data and user
 // names exceed 63 KiB together, plus about 16 bytes per member.
+//
+// A room that the transfer creates admits the members even if it locks itself at
+// once, and is deleted if it refuses them. Clients have at least the longer grace
+// period of the two kinds to follow. If r closes, its name stays taken until they
+// have followed or their seats have expired. An operator's kick of a member in
+// transit fails, and must be repeated.
 func Transfer(r Room, to To, members ...Member) error {
 	if t, ok := r.(interface {
 		Transfer(to To, members []Member) error
@@ -43,6 +49,9 @@ func Transfer(r Room, to To, members ...Member) error {
 // transfer failed, before their waiting inputs.
 //
 // Without Transferred, failures are logged.
+//
+// A request can [Defer] its response until TransferDone, to report a failure. On
+// success the client gets "answer_lost" instead, because it is no longer a member.
 type Transferred interface {
 	TransferDone(r Room, t TransferResult)
 }

@@ -34,6 +34,11 @@ package rooms
 // Shared must be read-only, apart from filling the value that it returns:
 // messages and changes to the Room have no effect, and other changes may be
 // lost. Shared is also called on a new handler, before Start.
+//
+// The tag "own" works on any map keyed by MemberID, and "near" on any map whose
+// values have At. A field looks private if it is a named map of such a shape, has
+// a tag such as json:"-", or has Secret, Password, Private or Hidden in its name.
+// share:"all" does not cover the fields within a field.
 type Sharer interface{ Shared() View }
 
 // View is the result type of [Sharer.Shared]. It is a distinct type so that an

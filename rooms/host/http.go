@@ -31,6 +31,17 @@ var handled struct {
 // Each request goes to any room host, so handlers must keep their state in rooms or in a database. They run concurrently,
 // and a panic fails only its request. A request's RemoteAddr and URL.Scheme are the player's, as the gateway has
 // determined them.
+//
+// The reserved paths are /healthz, /readyz, /client/, /dev/, /playground/, /limpet/ and /.well-known/acme-challenge/.
+// During a rollout, a request goes only to hosts whose build has a route for it. When a host or gateway stops, requests
+// in flight have 5 s to finish. Limpet itself responds with these statuses:
+//
+//   - 403: the player is banned.
+//   - 413, 429: a limit is exceeded. The handler has not read the whole body.
+//   - 500: the handler has panicked.
+//   - 502: the host has crashed or is cut off. A GET or HEAD is first repeated once, if at least two hosts remain.
+//   - 503: no host has taken the request, so the handler has not run.
+//   - 504: the response has not begun within 60 s. The request's context is canceled.
 func Handle(pattern string, handler http.Handler) {
 	handled.Lock()
 	defer handled.Unlock()
@@ -73,6 +84,8 @@ func CallerOf(r *http.Request) Caller { return Caller(routes.ClientOf(r.Context(
 
 // Backend returns a client for the backend API, for a handler of [Handle] that is serving r. It needs no token, and its
 // URLs are paths, such as "/api/v1/rooms". Escape players' text in them with [net/url.PathEscape].
+//
+// The client's responses need no Close.
 func Backend(r *http.Request) *http.Client {
 	if s, ok := r.Context().Value(servicesKey{}).(*services); ok {
 		return &http.Client{Transport: s.backend}

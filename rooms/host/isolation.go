@@ -95,6 +95,9 @@ func (s *settings) child(kinds []rooms.Kind) ([]rooms.Kind, error) {
 
 // isolation runs a host's isolated kinds in child processes, each of which joins the cluster as a host. It is nil if
 // there are none.
+//
+// A child takes about 30 MB. Hung calls end there within two seconds, and an input that ends the process is skipped if
+// it can be identified.
 type isolation struct {
 	cluster  *daemon.Cluster
 	store    snapshot.Store

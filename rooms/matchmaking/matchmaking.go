@@ -112,6 +112,22 @@ const (
 // Kind returns the kind of a queue. It is journaled and holds 5,000 players per
 // room; the caller may change fields such as Grace and CreatedBy. Kind panics if
 // c is invalid.
+//
+// For 10,000 players, set MaxMembers, and raise the hosts' --checkpoint-bytes to 2
+// MiB, or further if players have large claims or ticket data. "limpet query"
+// shows a queue's num.longest_wait_seconds and num.vacancies.
+//
+// Each place in the queue leads to at most one match. If a user joins from a
+// second tab, that tab takes the place over. Anonymous players get a place for
+// each tab.
+//
+// The teams' total ratings are as close as possible. With more than twelve tickets
+// or two teams, the result is an approximation.
+//
+// If a new match refuses a player, the whole group stays in the queue, and the
+// others are matched again first. After five refusals, that player is kicked. If
+// no host serves Config.Match, or its MaxMembers is too low, the queue logs an
+// error for each attempt, and kicks the players after five.
 func Kind(c Config) rooms.Kind {
 	rules := matching.Rules{
 		Teams: cmp.Or(c.Teams, 2), TeamSize: cmp.Or(c.TeamSize, 1),

@@ -91,6 +91,40 @@ const (
 //
 // By default Fuzz plays the same scripts each time, for about a second. If the
 // variable LIMPET_FUZZ holds a duration, such as 10m, it plays new ones for that long.
+//
+// The test also fails if Start resets the state, if the state holds text that is cut
+// inside a character, and on whatever a host warns about as a likely mistake.
+//
+// # Scripts
+//
+// A script is a .txt file in testdata/limpet-fuzz/TEST, with one step on each line:
+//
+//   - USER join ROOM [DATA] joins, unless the user has joined there.
+//   - USER create KIND {"settings":DATA,"data":DATA} creates a room, and joins it.
+//   - USER tab ROOM [DATA] joins from a second tab, which takes the user's further steps.
+//   - USER input ROOM DATA and USER request ROOM DATA send, without waiting for a response.
+//   - flood-input and flood-request repeat that for as long as the state grows, until the
+//     player is transferred or 32 rooms have been created.
+//   - stream-input and stream-request do the same 100 times a second, while time passes.
+//   - USER leave ROOM leaves. Likewise, drop disconnects, back reconnects and spectate watches.
+//   - USER bot ROOM joins, and runs that entry of [Game.Bots] until another step acts for
+//     one of the bot's memberships.
+//   - crowd ROOM N joins N new users.
+//   - wait DURATION advances the clock, and latency DURATION sets the delay between rooms.
+//   - checkpoint ROOM, crash ROOM and restart ROOM act like those methods of [Room].
+//   - down DURATION crashes all rooms, and keeps them down that long.
+//   - failover ROOM plays the remaining steps with and without a crash, and compares the room.
+//   - outage ROOM compares the room's next timer with and without a crash, and ends the
+//     script. An input in the next step is sent just in time.
+//
+// ROOM is KIND/NAME, or KIND#2 for the second room of a kind. A join may name only a
+// kind, for matchmaking or the user's own room. A user's later steps repeat the ROOM of
+// the join, also after a transfer. DATA is JSON, or a quoted Go string. A step that does
+// not apply, such as an input before the join, is skipped.
+//
+// After the last step, Fuzz waits for messages and for Eventually. Then it replays the
+// journals, restarts the rooms, and lets all players leave. If the script has a stream,
+// failover or outage step, it skips all that, and checks no invariants.
 func Fuzz(t T, g Game) {
 	t.Helper()
 	search, err := time.ParseDuration(os.Getenv(fuzzVariable))

@@ -20,7 +20,7 @@ import (
 // script is a list of steps. One that does not apply is skipped, so any part of a script is a script.
 type script []step
 
-// step is one line of a script. docs/guides/testing.md describes them.
+// step is one line of a script. The comment of [Fuzz] describes them.
 type step struct {
 	user   string // "" for a step of the world
 	action string

@@ -91,6 +91,10 @@ type Room struct {
 // test fails if a host would reject the kind. New logs any fields of the state
 // that are not saved. A room of a PerUser kind admits only the user "test"; use
 // [NewWith] or a [World] for others.
+//
+// If the state or a join is too large for a host, the test of a Seamless kind fails, and
+// other kinds get a warning. If your hosts raise --checkpoint-bytes, set
+// LIMPET_CHECKPOINT_BYTES for the tests too.
 func New(t T, kind rooms.Kind) *Room {
 	t.Helper()
 	return NewWith(t, kind, "test", nil)

@@ -3,6 +3,17 @@
 // Files with a hash in their name may be cached for a year. Browsers revalidate all others by an ETag of their content,
 // which is the same on every gateway. A file NAME may have precompressed siblings, NAME.br and NAME.gz.
 // A browser that opens an address without a file gets the first of 200.html, 404.html and index.html that exists.
+//
+// Requests from scripts, and names with a known extension such as .png, get 404 instead. /levels/ serves
+// levels/index.html, and a browser that opens /help gets help.html. There are no listings, and symbolic links are not
+// served if they are absolute or leave the directory. Range requests work, and a download may take any time while it
+// makes progress.
+//
+// A page that is served under another path gets a base element, if it has relative URLs and none of its own. Unless it
+// has a content security policy, it also gets a script that keeps links such as #help working.
+//
+// The files of earlier builds are served too, except HTML pages, robots.txt, sitemap.xml and /.well-known/. To withdraw
+// one, ship an empty file of its name. An HTTP route replaces it too, unless the route's path begins with a wildcard.
 package pages
 
 import (

@@ -7,6 +7,20 @@
 //  2. Nobody waits for a member that is known to have left.
 //  3. Only Interrupt, which reports another fault, raises the phase or restarts the limits. Whatever members do, the phase
 //     is Running at most MaxWait later.
+//
+// The limits depend on the fault:
+//
+//   - After a host's crash or a restart of the server, timers and ticks wait 11 s for the first member. That holds even if
+//     the room was stored with connected members days ago. If all members have lost their gateways, they wait 30 s.
+//   - Once one member is back, timers wait for the others for 3 s plus four times the outage, up to 11 s. Ticks wait 3 s,
+//     or as long as timers if the handler has Recovered.
+//   - If a gateway is lost while other members play on, timers wait 3 s, and ticks do not wait.
+//   - After a migration, or if the host has stood still for half a second, timers wait 3 s, and ticks 250 ms.
+//
+// The whole wait is at most MaxWait. A shorter grace period lowers that, but not below 3 s.
+//
+// The same limits apply to a member that is slow to resend inputs that its gateway has seen, except that without
+// Recovered, ticks wait only a second. If no gateway has seen further inputs, the room waits at most a second for any.
 package outage
 
 import (

@@ -28,6 +28,11 @@ namespace Limpet
         long unread, unsent;
 
         /// <param name="configure">Sets further options, such as a proxy or the validation of a private certificate.</param>
+        /// <remarks>
+        /// Mono ignores the certificate callback, and trusts what "cert-sync --user FILE" has imported. If the name's first
+        /// address does not respond for a second, the others are tried too, without the headers and cookies set here.
+        /// .NET Standard hides the status of a failed handshake, so the client uses its own backoff instead of Retry-After.
+        /// </remarks>
         public NetSocket(string url, Action<ClientWebSocketOptions> configure = null)
         {
             IWebProxy systemProxy = first.Options.Proxy;
