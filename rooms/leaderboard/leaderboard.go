@@ -40,9 +40,12 @@ type Config struct {
 
 	// Shards is the number of rooms that keep the scores: 1 to 256. Each query asks all
 	// of them. The default, 72 without seasons and 128 with them, holds a million users.
+	// By default a shard holds 896 KiB. A user takes the length of its ID and its name,
+	// plus 3 bytes, plus about 10 for each season in which it has a score.
 	Shards int
 	// CheckpointBytes must not exceed the hosts' --checkpoint-bytes; default 1 MiB. A
-	// shard refuses new entries before it outgrows this size. Raise both to make room.
+	// shard refuses new entries before it outgrows this size. Raise both to make room,
+	// up to 8 MiB. Queries of rooms show a shard's num.users and num.percent_full.
 	CheckpointBytes int
 }
 

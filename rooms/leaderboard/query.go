@@ -55,6 +55,11 @@ type Entry struct {
 // Read answers a query outside rooms, without the main room. lookup is
 // [rooms.Applicant.Lookup], or a function that calls host.Lookup; Read calls it concurrently.
 // The error wraps a [*rooms.Refusal] if q is invalid.
+//
+//	lookup := func(_ context.Context, to string, msg, reply any) error { return host.Lookup(req, to, msg, reply) }
+//	result, err := wins.Read(req.Context(), lookup, leaderboard.Query{Around: req.PathValue("user")})
+//
+// Each call asks all shards. Send frequent queries to the main room instead, which combines them.
 func (b *Board) Read(ctx context.Context, lookup func(ctx context.Context, to string, msg, reply any) error, q Query) (Result, error) {
 	s, err := b.newSearch(q)
 	if err != nil {

@@ -9,6 +9,9 @@ import (
 
 // Seasons is the schedule on which a board starts empty again. Set Start, and one of Days,
 // Months and Every. With the zero value, season 1 lasts for ever.
+//
+// A board that has scores may change from Every to the same length in Days. A shard erases
+// the seasons beyond Keep at its next score.
 type Seasons struct {
 	Start  time.Time     // of season 1, which also takes any earlier scores
 	Every  time.Duration // fixed length, which ignores daylight saving time: at least 1 s

@@ -55,6 +55,9 @@ export interface ClientOptions {
   /**
    * Plays as a guest with a lasting identity, kept in localStorage or in the given storage. With a token, it proves the
    * earlier guest ID to rooms. It has an effect only on gateways that admit guests.
+   *
+   * With sessionStorage, each tab is its own guest. Use a storage of your own for only one cluster. If it cannot be read, its
+   * guest is never overwritten: the client retries after a rejected promise, and is a temporary guest if getItem throws.
    */
   guest?: boolean | {
     getItem(key: string): string | null | undefined | PromiseLike<string | null | undefined>;

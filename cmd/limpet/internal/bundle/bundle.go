@@ -1,4 +1,33 @@
 // Package bundle turns a game's web directory into the files that browsers get, both for limpet dev and for limpet build.
+//
+// # The built-in bundler
+//
+// A script is always bundled if browsers cannot run it as it is, because it is TypeScript or imports a package, a style
+// sheet or an image. That includes workers and scripts inside HTML. If a page loads two such scripts, each gets its own
+// copy of a module that both import.
+//
+// Any other script stays in separate files if a bundle could behave differently: because of an import map, several
+// module scripts, import.meta, import(), eval, or a top-level await in an imported module. It also keeps its name if the
+// page's code names it, as for a service worker, or if it looks for its own element. The same goes for a style sheet.
+//
+// In a bundle, ?raw and ?url work as in Vite, names from an import map stay imports, and
+// new URL('./a.wasm', import.meta.url) is relative to its source file. A top-level await delays all later modules.
+//
+// Development has source maps, and production has no comments or white space. Otherwise they differ only in
+// process.env.NODE_ENV, and in MODE, DEV and PROD of import.meta.env.
+//
+// # A project's own bundler
+//
+// The build script runs under npm, Yarn, pnpm or Bun, according to packageManager in package.json or the lock file. The
+// page is the directory in limpet.output, or else the subdirectory with an index.html or 200.html to which the script has
+// written. If it has written nothing, dist, build or out is taken if that is newer than all sources. Dotfiles are left
+// out, and so are source maps in production. The list of licenses covers dependencies, but not devDependencies.
+//
+// # Checks
+//
+// With any bundler, a reference that will fail in a browser is only a warning, because an HTTP route may serve its path.
+// Of a computed path, only the constant directory is checked. Packages, .min.js files and files over 256 KiB are not
+// searched for paths.
 package bundle
 
 import (
