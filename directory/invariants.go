@@ -60,6 +60,28 @@ package directory
 //   - A kind's only host is draining: existing rooms are found, and new ones get kind_unavailable (TestUnknownKinds,
 //     TestNoHostSaysWhy).
 //
+// # Membership
+//
+//   - If gossip declares a node dead, the node may still return. Only one that is proven dead is removed for good.
+//   - When a process starts, it replaces the previous one of its name. So it first checks whether that one still responds,
+//     and exits if it does.
+//   - After a partition, memberlist has forgotten the other side. Each process therefore contacts a seed or a departed node
+//     about every 5 s.
+//
+// # Creating rooms and matchmaking
+//
+// If several nodes create a room at once, exactly one succeeds. Should its response be lost, its retry gets "room exists"
+// too.
+//
+// While views differ, two hosts may act as a pool's owner, and each create a room. Both rooms fill before a third is
+// created. A crash or a migration loses a room's reservations. The extra seats of a request are hidden from matchmaking,
+// but anyone can take them by the room's name.
+//
+// # Placement
+//
+// Reports of load are stale, so an owner adds the rooms that it has placed since, and ignores differences of up to 10%. A
+// broken room stays on its host, unless another build has yet to try it.
+//
 // # The simulator
 //
 // sim_test.go runs clusters in virtual time: real gossip, links and directory over an in-memory network and store, with

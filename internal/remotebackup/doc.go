@@ -7,4 +7,17 @@
 //   - A manifest is written after its blobs, and deleted before them. It does not depend on other manifests.
 //   - Manifests are ordered by their names, in which counters come before the clock. The last is the head.
 //   - A server writes manifests and deletes objects only after it has seen that the head is its own (see claim).
+//
+// # Layers
+//
+// A backup is a list of layers, in which later rows replace earlier ones:
+//
+//   - The base has all rows. A new one is written in short transactions beside the backups, once the summaries are as large
+//     as the last base, or that is a week old.
+//   - A summary has an hour's changes, and replaces that hour's other layers.
+//   - The other layers have a minute's changes, with the spool applied. Each is read in one transaction, which makes the
+//     backup consistent.
+//
+// A power cut may take writes from the store that the bucket already has. The store therefore holds the list of its own
+// layers. That list goes back too, and the next backup builds on the one before.
 package remotebackup

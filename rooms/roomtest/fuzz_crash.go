@@ -8,8 +8,27 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-// This file plays the steps failover and outage, and fuzz_compare.go judges them. docs/design/fuzzing.md explains why
-// a correct game passes.
+// This file plays the steps failover and outage, and fuzz_compare.go judges them. docs/design/fuzzing.md describes
+// both steps.
+//
+// Two runs of a correct game may differ. Each item names a reason, and then how the comparison removes it. The control run
+// is the variant crashedEarly.
+//
+//   - A room without a journal goes back to its checkpoint. The room is saved right before the crash. Kinds without
+//     checkpoints are not compared.
+//   - A journaled room that ticks runs ahead after a crash, unless it is Seamless. Only Seamless ones are compared.
+//   - The IDs of Defer and the keys of tasks follow the epoch. Both runs skip to the next epoch's IDs. With fakes for its
+//     tasks, failover compares only the moment of recovery.
+//   - Time passes during an outage. The outage takes no time, or two nanoseconds.
+//   - Players react to what they see. Bots stop at the crash, in both runs. The remaining steps are fixed.
+//   - The game depends on map order or the system clock. Both runs must reach the crash in the same state, and 52
+//     repetitions must give the same difference.
+//   - A crash repeats messages and tasks, and prolongs grace periods. failover applies only if none is pending. outage has
+//     a control run.
+//   - A restored room ticks at other times. failover compares only the moment of recovery. outage compares after one tick,
+//     and only booleans, member IDs, members and closing.
+//   - A value may be lost: a field tagged cbor:"-", or a rate.Limiter. If the handler has one, failover compares only the
+//     moment of recovery. outage has a control run.
 
 // variant is one way to play such a step.
 type variant uint8

@@ -1,5 +1,36 @@
 // Package sqlitestore implements [snapshot.Store] on a single SQLite file, which the processes of one machine share.
 // See docs/design/store.md for its durability.
+//
+// # Special cases
+//
+//   - After a power cut, a journaled room's members get rewound only if it has undone one of their reliable messages or
+//     acknowledged inputs.
+//   - If the clock jumps forward, a host may have to take a new lease.
+//   - If the file has another schema version, a host rejects it and leaves it unchanged.
+//   - If a game's go.mod selects an untested version of modernc.org/libc, its hosts warn, and print the command that
+//     corrects it.
+//   - When a sync fails, Linux does not retry its pages, so the process writes the whole log again.
+//
+// # Damage
+//
+// SQLite notices only pages that are malformed. The store adds these checks:
+//
+//   - Each room has a witness in the table _witness, with its last claim, checkpoint number and journal entry. It reveals a
+//     row or an entry that is missing or outdated.
+//   - Journal entries and spooled records have checksums, which include their room and position.
+//   - A row of the spool lists its records twice, which tells whose records are damaged. Its writer keeps the sum of its
+//     rows' IDs, which reveals a missing row.
+//   - The file limpet.db-synced notes how far the store was at a recent sync. It reveals a missing database, and a log that
+//     is damaged or removed.
+//
+// If a table that all rooms share is damaged, such as the leases, the store replaces it with its readable rows, so that the
+// other rooms keep running. SQLite cannot reach the rows below a damaged page, so the store reads the pages itself
+// (snapshot/sqlitestore/internal/btree).
+//
+// # The spool and older hosts
+//
+// Hosts before 0.10.0 know no spool. When one of them takes a lease, a trigger applies the spool, and nothing is spooled
+// while that lease lasts. Without a lease, they see spooled rooms as of the last flush, and cannot change them.
 package sqlitestore
 
 import (

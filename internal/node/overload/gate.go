@@ -2,7 +2,30 @@
 //
 // Players who are in a game cannot be removed again, so admission has to stop before the CPUs are saturated. Each gateway
 // runs a [Meter], which asks the hosts for their CPU time. From that its [Gate] estimates how many players fit, and the
-// [Pacer] of each host how fast background work may start. docs/design/health.md has the rules.
+// [Pacer] of each host how fast background work may start.
+//
+// # CPU use
+//
+// A gateway applies --max-cpu to its own machine, and to the average of the hosts. All of Limpet's processes that share
+// cores count together, and a container's quota counts as its cores. Time that a hypervisor withholds (steal time) counts
+// as used. Redis and other programs count once they keep Limpet waiting for a CPU for seconds.
+//
+// # Capacity
+//
+// Twice a second, a gateway measures what the current players cost, and computes how many would fit. It uses the best
+// figure of the last 8 s, so that a stall or a rollout changes nothing.
+//
+// # A rush of players
+//
+// An idle cluster has no such measurement, so a gateway first admits 50 players per core, and then at most doubles their
+// number every 1.5 s. Meanwhile a join waits for up to 5 s. The gateway admits fewer while its processes wait for the CPU,
+// but always at least 32.
+//
+// # Background work
+//
+// From 72% of the CPUs, hosts start unloaded rooms for their alarms and other work more slowly, down to 20 rooms a second.
+// Such rooms take at most half of the space that players leave under --max-rooms. If there are many, they unload as soon as
+// they are idle. Scans of stored rooms pause for up to a second at a time.
 package overload
 
 import (

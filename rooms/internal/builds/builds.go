@@ -3,6 +3,31 @@
 //
 // Nothing here holds data or is durable. A room that is told to hold a payload simply does not accept it, and its
 // sender repeats it, so order and exactly-once delivery remain those of package mail.
+//
+// After a renaming, neither build reads the other, and a room could move back and forth. So a sender that calls a room back
+// to the earlier build is itself moved to the later one. While builds differ, rooms with messages are not rebalanced, and a
+// room whose state does not fit a build is passed to the one that saved it.
+//
+// # Hosts of 0.10.0
+//
+// A host of 0.10.0 checks nothing, and does not describe its routes. So before a newer host sends it data, it infers what
+// that build reads from what it has seen the build send:
+//
+//   - The data is known if the build has sent all of its fields and ranges of numbers. It is sent.
+//   - The data is new if the build has sent its type, but always without a field that is now set and has no omitempty or
+//     omitzero. The room first moves to the sender's build. If it cannot, the data waits and is rejected, except that a
+//     reply waits until the room moves, and a Lead goes ahead after 10 s.
+//   - Other data is uncertain, and the room moves too. If it cannot, the data is sent after 1 s with a warning, because the
+//     game may be unchanged.
+//
+// A room never moves to 0.10.0 to read something. If it goes there for another reason, its waiting messages with new data
+// fail first, which may take up to 3 s. Even so, 0.10.0 can drop a new field of:
+//
+//   - uncertain data, settings, and the data of a Lead, if the room cannot run on the new build;
+//   - a waiting message whose sender reaches 0.10.0 through the store, as after a crash, or whose target does not respond
+//     in those 3 s;
+//   - a message or reply that is otherwise on its way when its author's room gets to 0.10.0, and the message that OnReply
+//     gets back there.
 package builds
 
 import (

@@ -4,6 +4,13 @@
 // Everything that rooms exchange has an author: the build that wrote it. A part of it
 // is lost if the author's own route for it would read that part, and the reader's does
 // not. So a build loses nothing of its own, and a field that both ignore is not lost.
+//
+// The author's route is unknown for a lookup's reply, for a kind that the author does not serve, and for data from 0.10.0.
+// The receiver then compares the data with the type that its own build would send. If it has none, it ignores unknown
+// fields.
+//
+// If a lookup's build has removed a field from the reply, that is a loss only if the field looks renamed, or if the lookup
+// decodes into the route's own result type. The latter does not apply to replies from 0.10.0.
 package compat
 
 import (

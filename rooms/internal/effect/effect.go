@@ -3,10 +3,23 @@
 // A replay runs the handler again, and the handler may by then belong to another
 // build. So after each event the journal gets a [Record] of what the event has
 // issued. A replay issues exactly that, whatever the handler asks for, and reports
-// the difference. docs/design/durability.md has the rules.
+// the difference.
 //
 // A recovery prefers the journal's results (package result). Records serve the replays
 // of 0.10.0 and of its journals, and those that restore callbacks or show events.
+//
+// If the handler asks for an effect that is not in the record:
+//
+//   - A message, task or reply is issued after the replay, unless the handler has omitted a recorded one of the same call
+//     or target.
+//   - A kick or a change of an alarm takes effect.
+//   - A transfer fails.
+//   - A close is ignored.
+//
+// An additional effect waits for a checkpoint, because the next replay might issue another. If the replay gives members
+// other messages or responses than they have had, they get rewound.
+//
+// Results and effects are stored as outcomes of task 0, which earlier releases ignore.
 package effect
 
 import (

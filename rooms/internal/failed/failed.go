@@ -3,6 +3,13 @@
 //
 // Which calls a [List] has follows from the room's events, so a replay gets the same.
 // When they are due does not: each retry is an event of its own.
+//
+// A timer, a reply or a result that fails is kept for a retry. Each failure restarts the room. So if three new calls have
+// failed within two minutes, further timers and results wait up to 30 s for their first try. If a retry never returns, the
+// host exits only if it is using CPU time, or once 64 calls hang there.
+//
+// If another call keeps failing, such as Leave or Back, it stays skipped until another build runs the room. With a journal,
+// it is skipped permanently.
 package failed
 
 import (

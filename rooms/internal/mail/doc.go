@@ -14,4 +14,42 @@
 //     attempts that are not above the floor. A sender must store a new stamp before it uses it.
 //
 // Every change of stored state that a packet causes is an [Event], so that a journal can record it.
+//
+// # Flow control
+//
+// One broken room must not use up the limits of its peers:
+//
+//   - If a target has been silent for 5 s, the messages for it no longer count against those for others, until the outbox
+//     has twice its limits.
+//   - If a sender has been silent for 2 s, the replies for it hold up other senders only once such replies add up to 4 MiB.
+//   - If a room has too many senders, they take turns of a second, in the order of their arrival.
+//
+// A room can get rid of a message only after storing it, so messages do not count toward the size limit of a checkpoint.
+//
+// # Closed and recreated rooms
+//
+// After an outage or a rollback, a room may only seem to be gone. A host therefore waits 6 s before it believes that, and
+// always asks both the directory and the store.
+//
+// A new room of the same name does not know the old one's floor, so a delayed packet could reach it. For its first minute,
+// it therefore accepts only attempts that the sender has stored for this very incarnation. That costs each sender a round
+// trip and a write, and needs clocks that differ by less than 30 s.
+//
+// # Rooms that are brought back
+//
+// An operator can bring back a closed room, which may have missed outcomes meanwhile. So before a host tells a target that
+// its sender is gone, it stores the outcomes for that sender, and checks that the sender is still gone. A room that returns
+// is claimed first, and then reads them. Each outcome is thus either read or sent again, and the room ignores a second one.
+// If only an older state is left, it returns as a new incarnation.
+//
+// An archived room may return too, so a host looks for archives before it reports that a room is gone. An unarchived room
+// raises its floor above the attempts that have failed meanwhile.
+//
+// # Formats
+//
+// A journal records a room's decisions instead of its packets, so that a replay does not depend on timing.
+//
+// Hosts before 0.9.0 would drop messages and transfers. While a room has any, it therefore writes checkpoints of format 3
+// and journal entries of kind 18, which those hosts reject. Hosts before 0.10.0 cannot replace a checkpoint that its
+// messages have made oversized. Authors are optional fields, which 0.10.0 drops.
 package mail

@@ -21,6 +21,17 @@
 //
 // The same limits apply to a member that is slow to resend inputs that its gateway has seen, except that without
 // Recovered, ticks wait only a second. If no gateway has seen further inputs, the room waits at most a second for any.
+//
+// # What the room has to find out
+//
+// Who is still there? The saved state says who was connected, but players may have left or joined since. So the host asks
+// all gateways in a roll call. A rewound room always asks, and any other room does if somebody is missing after 25 ms.
+//
+// Have all their inputs arrived? A gateway normally reports the last input that it has seen from a client. After a resume
+// it does not know that, and a gateway of 0.10.0 does not say. The room then sends the client two probes in turn. The
+// second echo arrives behind the resent inputs, unless the client's rate limit has held some back.
+//
+// A room also waits like this when a gateway drains, and while the store does not take its journal.
 package outage
 
 import (

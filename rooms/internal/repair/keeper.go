@@ -10,6 +10,19 @@
 //
 // A room's copies therefore divide its past into spans, in each of which one deploy has run it. What a deploy has done
 // to the room is the difference between the copies at the ends of its spans.
+//
+// If a room's copy for a deploy cannot be stored, its start fails. But if the build loses none of its data, the room goes
+// on without a copy at the second failure, or at the first after a migration or a handover. Copies are not written again
+// after a store rollback.
+//
+// # Layout in the store
+//
+//   - Changes are rows of the table "changes".
+//   - Copies are expiring values under the room's name; see format.go.
+//   - An archive is the room KIND/NAME~aside-N, where N is its incarnation in base 36 (before 0.10.0, its epoch).
+//   - The list of a name's archives is kept as receipts under KIND/NAME/archived, for 366 days.
+//   - Outcomes of messages for a room that is gone are receipts under KIND/NAME/outcomes.
+//   - Deleted users are rows of the tables "deleted-0" to "deleted-f", and of "deletions-to-repeat" after a restore.
 package repair
 
 import (

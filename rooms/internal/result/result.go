@@ -16,6 +16,18 @@
 //	u8 flags | u32 checksum of the sections | state version |
 //	each section: bytes delta, empty if it is unchanged |
 //	each queue: length | bytes CBOR array of its new items, empty if there are none
+//
+// # Cost and exceptions
+//
+// To find a result, the room keeps a copy of its encoded state, and encodes the state again for each write, except for
+// unchanged rows. If that is slow, several events share a write, so that results take at most about a quarter of the room's
+// time. This prints the cost:
+//
+//	go test -run=^$ -bench=Result ./rooms/internal/actor
+//
+// Pending functions of Room.Durable cannot be stored, so a recovery replays the events that made them. If that leads to
+// another result, the room takes the recorded one and drops the functions. It also loses them if an operator archives or
+// closes it before it has recovered.
 package result
 
 import (

@@ -5,6 +5,15 @@
 // it receives it. A member that has just attached or has missed a delta is "owed"
 // a full state. That is sent after the messages, which the client holds until it
 // arrives.
+//
+// These cases are special:
+//
+//   - When a room gets a new host, that host sends the full state. So the copy of what clients have is never saved or
+//     migrated.
+//   - If a client reads slowly, its gateway skips deltas, and the client gets a full state instead. The gateway never skips
+//     that one, or the client might get no state at all.
+//   - When a room closes, members get the state as of the call to Close, because Leave would remove what they should see
+//     last.
 package share
 
 import (

@@ -3,6 +3,21 @@
 // A task belongs to its room from rooms.RunTask until its result is delivered.
 // Both events are as durable as any other. In between, the host runs the task's
 // function as often as necessary.
+//
+// # Reminders
+//
+// Before a host saves a task, it stores a reminder, by which any host starts the room after a crash. Messages between rooms
+// have one too, and an alarm has one 2 s before its time.
+//
+// When a room closes, it moves its tasks into the reminder, and then writes its tombstone. A crash between the two undoes
+// the close, so those tasks count only if the tombstone exists.
+//
+// In a Redis Cluster, a reminder is in another slot than its room, so the claim cannot keep a former host from writing it.
+// Each write therefore has a version that follows from the epoch, and the store ignores lower ones.
+//
+// The tasks of a closed or unloaded room can be up to 1 s late, and wait 6 s after a store outage or rollback. If only
+// their host has lost the store, no other takes them over while gossip still sees it. If a None() room has closed, its task
+// is stored only once an attempt has failed.
 package task
 
 import (

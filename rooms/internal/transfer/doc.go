@@ -23,4 +23,12 @@
 //   - The source sends the target an [Offer], as a message with exactly one
 //     outcome. The target calls Join.
 //   - If it succeeds, the members depart, and are redirected as after Lead.
+//
+// If a partitioned host repeats a SeatRequest after the target has closed, an empty room of that name starts, but no player
+// is sent there.
+//
+// If a redirected client may have missed responses, it is first attached to the source, just long enough to get them.
+//
+// Transfers use the stored formats of package mail, and journal entries of the kinds 30 and 31. compat.go of package stay
+// says how stays work beside nodes before 0.11.0.
 package transfer
