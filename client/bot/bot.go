@@ -64,6 +64,7 @@ type Player interface {
 	// handler's Shared method points to or, faster, a struct with a subset of its fields.
 	Sees(to any)
 	// Await calls Sees immediately and after each change, until enough returns true.
+	// A bot that sleeps and then calls Sees costs less CPU time, because it decodes the states together.
 	Await(to any, enough func() bool)
 	// Input sends an input: []byte and string unchanged, anything else as JSON; see [Bot.Typed].
 	Input(data any)

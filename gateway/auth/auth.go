@@ -2,6 +2,10 @@
 // from files or from a JSON Web Key Set at a URL.
 //
 // Each key is valid for one algorithm, which a token cannot override. A token's key ID only selects among known keys.
+// Keys, key URLs and certificates in a token's header are ignored, because a forger could supply them. A token with
+// critical extensions (crit) is rejected.
+//
+// Shared secrets come only from files. If a key set has one, or any other unusable key, that key is skipped.
 package auth
 
 import (

@@ -52,6 +52,9 @@ const expiryGrace = 20 * time.Second
 
 // Verify verifies a token and returns the player's identity. It reloads the keys if the token's key is unknown. Its
 // errors state the cause but never contain the token; they wrap gateway.ErrNotYet if a retry may succeed.
+//
+// A retry may succeed if the token is not valid yet or has only just expired, or if the keys have yet to be fetched. The
+// gateway then closes the connection with the code 4006, and the client tries again. Other errors give the final code 4502.
 func (v *Verifier) Verify(ctx context.Context, token []byte) (gateway.Identity, error) {
 	if len(token) == 0 {
 		return gateway.Identity{}, errNoToken

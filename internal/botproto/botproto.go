@@ -43,6 +43,7 @@ type Report struct {
 }
 
 // Figures are the measurements of one period.
+// "limpet load --json" prints those of the whole run as "total". Up and Down include the overhead of WebSocket and TLS.
 type Figures struct {
 	Seconds float64 `json:"seconds"`
 	Played  float64 `json:"played"` // seconds, summed over all bots

@@ -46,6 +46,8 @@ type clusterContext struct {
 type contextStore string
 
 // userContexts returns the store in the user's configuration directory.
+// By default, that is ~/.config/limpet on Linux, ~/Library/Application Support/limpet on macOS, and %AppData%\limpet on
+// Windows.
 func userContexts() contextStore {
 	if dir := flags.Trim(os.Getenv(flags.ConfigDirVariable)); dir != "" {
 		return contextStore(dir)

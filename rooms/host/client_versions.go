@@ -10,6 +10,9 @@ import (
 
 // ClientVersions describes the clients of a build. A version consists of numbers, such as 7, 1.4.0 or v2.0.0-beta.1.
 // Each field takes effect once all hosts and pages have it, and a rollback undoes it.
+//
+// A client can lie about its version, so rooms must still validate inputs. Bots report the version "tool", which is always
+// accepted.
 type ClientVersions struct {
 	// Current is the version that limpet build and limpet types give to clients. Older clients are told of the update. The
 	// default is the build's latest Git tag, or Minimum if that is higher.

@@ -26,7 +26,17 @@ const (
 	offlineTimeout = 30 * time.Second // per store call
 )
 
-// rehearsal is the result for one room.
+// rehearsal is the result for one room. With --json, each is printed as a line.
+//
+// Lost names the data that the build has no place for, as Kind.Obsolete accepts it:
+//
+//   - "State.Players.Gold" is a field. The path has the saved names, without map keys and indexes.
+//   - "State.Slots[3:]" is the end of an array that has become shorter.
+//   - "State.Pet.(mygame/game.Dog)" is a value in an interface, whose type the build lacks.
+//   - "State" is the whole state, if the handler has no State method or the durability is None.
+//   - "message Credit" is a message that has no route.
+//   - "task survey" is a pending task that has no function.
+//   - "alarms" are lost if the handler has no Timer method.
 type rehearsal struct {
 	Room    wire.RoomID `json:"room"`
 	OK      bool        `json:"ok"`

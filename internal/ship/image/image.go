@@ -1,5 +1,9 @@
 // Package image writes a container image without a container engine or a base image. The image holds static programs,
 // CA certificates and time zones, and runs as a non-root user.
+//
+// The result is an OCI archive, which docker load, podman load and skopeo read. The programs are in /usr/local/bin, and
+// their licenses in /usr/share/doc. The user, 65532, can write to /tmp and /var/lib/limpet. In a game's image, the latter
+// is a volume, and roomd, gatewayd and limpet are links to the game, so that the Helm chart and the Compose file can run it.
 package image
 
 import (

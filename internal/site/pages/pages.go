@@ -14,6 +14,9 @@
 //
 // The files of earlier builds are served too, except HTML pages, robots.txt, sitemap.xml and /.well-known/. To withdraw
 // one, ship an empty file of its name. An HTTP route replaces it too, unless the route's path begins with a wildcard.
+//
+// Gateways serve files only over HTTP/1.1, because TLS chooses the version before they know whether a connection is a
+// WebSocket.
 package pages
 
 import (

@@ -4,6 +4,10 @@
 // A room is deleted under the claim that it had when it was inspected. Every start creates a new claim, so a room that
 // is in use again is never deleted. A claim shows who holds a room, not whether it has members. A host that unloads an
 // empty room therefore passes the claim to lease.Idle; the rooms of a crashed host are judged by their checkpoints.
+//
+// A room counts as unused from the moment when it is unloaded. If its host has crashed, an empty room counts from its last
+// save. The members of any other room may be reconnecting, so a sweep first releases its claim, and the room counts as
+// unused once the kind's grace period has passed after that.
 package retention
 
 import (
