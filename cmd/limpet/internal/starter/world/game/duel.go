@@ -148,3 +148,12 @@ func (d *duel) Timer(r rooms.Room, name string) {
 		r.Close("the duel is over")
 	}
 }
+
+// TransferDone closes the room once its players have gone home, because an empty room keeps ticking.
+func (d *duel) TransferDone(r rooms.Room, t rooms.TransferResult) {
+	if t.Err != nil {
+		r.Log().Warn("player stays in the duel", "err", t.Err)
+	} else if r.Len() == 0 {
+		r.Close("the duel is over")
+	}
+}
