@@ -14,8 +14,6 @@ const (
 
 	deliveryUS = 15
 	tickUS     = 15
-	messageUS  = 150 // of a message between rooms, on SQLite
-	messageKiB = 9   // that it writes to the disk
 )
 
 // need is what a cluster needs while it plays a plan.

@@ -8,14 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/bench/system"
 	"github.com/limpet-games/limpet/internal/botproto"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
@@ -26,14 +23,12 @@ const cpuFigure = "CPU per player, µs/s"
 // same time, so that a change in the machine's speed affects them alike.
 func cpuCommand(r *runner, f *flags) action {
 	g := &gameRun{runner: r}
-	release := f.String("release", "", "version or commit to compare with (default: the last release)")
-	f.StringVar(&g.game, "game", "", "executable of the template, in place of building the working tree")
-	f.StringVar(&g.baseline, "baseline", "", "executable of the template, in place of building the release")
+	g.templateFlags(f)
 	f.intVar(&g.from, "players", 500, 10, "players of each server")
 	f.DurationVar(&g.duration, "duration", 15*time.Second, "duration of each round's measurement")
 	f.require("duration", "at least 2s", func() bool { return g.duration >= 2*time.Second })
 	return func(ctx context.Context) error {
-		name, err := g.buildBaseline(ctx, *release)
+		name, err := g.buildBaseline(ctx)
 		if err != nil {
 			return err
 		}
@@ -52,37 +47,6 @@ func cpuCommand(r *runner, f *flags) action {
 	}
 }
 
-// buildBaseline builds the template of a release with that release's own tools, and returns the release's name.
-func (g *gameRun) buildBaseline(ctx context.Context, release string) (name string, err error) {
-	if g.baseline != "" {
-		return "baseline", nil
-	}
-	list, err := os.ReadFile("test/released/releases.txt")
-	if err != nil {
-		return "", fmt.Errorf("run this in the repository's root: %w", err)
-	}
-	name, commit := findRelease(string(list), release)
-	g.progress.line("building the template of %s", name)
-	checkout, err := system.Checkout(ctx, g.programs, commit)
-	if err == nil {
-		g.baseline, err = g.buildTemplate(ctx, checkout)
-	}
-	return name, err
-}
-
-// findRelease looks a version up in the list of releases. The empty one is the last, and any other is taken as a commit.
-func findRelease(list, version string) (name, commit string) {
-	name, commit = version, version
-	for line := range strings.Lines(list) {
-		fields := strings.Fields(line)
-		isRelease := len(fields) == 2 && !strings.HasPrefix(line, "#")
-		if isRelease && (version == "" || version == fields[0]) {
-			name, commit = fields[0], fields[1]
-		}
-	}
-	return name, commit
-}
-
 // contender is one of two servers on a CPU.
 type contender struct {
 	game   string
@@ -99,12 +63,7 @@ func (c *contender) playing() int {
 }
 
 // writtenKiB returns how much the server has written to the disk so far.
-func (c *contender) writtenKiB() (sum float64) {
-	for _, p := range c.server.pids() {
-		sum += float64(p.field("io", "write_bytes:")) / 1024
-	}
-	return sum
-}
+func (c *contender) writtenKiB() float64 { return c.server.sum("io", "write_bytes:") / 1024 }
 
 // compareCPU runs a round on new servers. They take turns to start first.
 func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (err error) {

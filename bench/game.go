@@ -7,153 +7,165 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/limpet-games/limpet/internal/botproto"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// gameRun measures the world template and its bots, as limpet build ships it. The server has CPU 0, and the bots CPU 1.
-type gameRun struct {
-	*runner
-	game, baseline, bots string // executables
-	from                 int
-	duration             time.Duration
-}
-
+// A server first has only the travelers, for idleFor. Then they come again, and three waves of the template's bots follow.
 const (
-	maxLatencyMS = 100 // p99, from an input to its state
-	// minStates is 90% of the states that a player gets per second. Late ticks share one, which costs little latency.
-	minStates = 16.2
-	gameStep  = 1.1
-	offered   = 3 // times the capacity, in an overload
+	travelers = 20
+	idleFor   = 12 * time.Second
+
+	firstWave = 1000 // players; the second wave makes them busy, and the third all that are offered
+	busy      = 1500
+
+	// Times since the first wave began.
+	secondWaveAt        = 15 * time.Second
+	travelFrom          = 35 * time.Second
+	thirdWaveAt         = 65 * time.Second
+	fullFrom, fullUntil = 120 * time.Second, 135 * time.Second
 )
 
+// launch measures what players feel while a server fills up, with HTTPS and default settings.
+type launch struct {
+	*gameRun
+	travelers string // executable
+	offered   int
+	redis     bool
+}
+
 func gameCommand(r *runner, f *flags) action {
-	g := &gameRun{runner: r}
-	only := f.only("parts", []string{"sqlite", "redis", "overload"})
-	f.StringVar(&g.game, "game", "", "executable of the template, in place of building it")
-	f.StringVar(&g.baseline, "baseline", "", "executable of the template from another release, to run beside it")
-	f.intVar(&g.from, "players", 1000, 10, "players of the first step")
-	f.DurationVar(&g.duration, "duration", 15*time.Second, "duration of each step")
+	l := &launch{gameRun: &gameRun{runner: r}}
+	l.templateFlags(f)
+	f.intVar(&l.offered, "players", 3000, busy+1, "players who try to join; they must be more than fit")
+	f.BoolVar(&l.redis, "redis", false, "store the rooms in a Redis on the same core")
 	return func(ctx context.Context) error {
-		if err := g.build(ctx); err != nil {
-			return err
-		}
-		return r.eachRound(func(int) error {
-			for _, part := range only() {
-				if err := g.measure(ctx, part); err != nil {
-					return fmt.Errorf("%s: %w", part, err)
-				}
-			}
-			return nil
-		})
-	}
-}
-
-// build creates the template and builds it, as a user would.
-func (g *gameRun) build(ctx context.Context) (err error) {
-	if err := os.MkdirAll(g.programs, 0o755); err != nil {
-		return err
-	}
-	if g.bots, err = cluster.Program(ctx, g.programs, "cmd/limpet/internal/starter/world/bots"); err != nil || g.game != "" {
-		return err
-	}
-	g.progress.line("building the template")
-	g.game, err = g.buildTemplate(ctx, ".")
-	return err
-}
-
-// buildTemplate builds the template of a checkout of Limpet, and returns the executable.
-func (g *gameRun) buildTemplate(ctx context.Context, checkout string) (string, error) {
-	dir, err := os.MkdirTemp(g.dir, "template-")
-	if err != nil {
-		return "", err
-	}
-	limpet, source := filepath.Join(dir, "limpet"), filepath.Join(dir, "mygame")
-	if _, err := cluster.Output(ctx, checkout, "go", "build", "-buildvcs=false", "-o", limpet, "./cmd/limpet"); err != nil {
-		return "", err
-	}
-	if _, err := cluster.Output(ctx, checkout, limpet, "new", "--template", "world", "--checkout", ".", source); err != nil {
-		return "", err
-	}
-	_, err = cluster.Output(ctx, source, limpet, "build")
-	return filepath.Join(source, "mygame"), err
-}
-
-func (g *gameRun) measure(ctx context.Context, part string) error {
-	names := []string{
-		"players", "p99 of input to state, ms", "states per player and second", "CPU per player, µs/s", "disk writes per player, KiB/s",
-		"bots' share of their CPU, %", "p99 of requests, ms", "p50 of transfers, ms", "p99 of transfers, ms",
-	}
-	for i, game := range []string{g.game, g.baseline} {
-		if game == "" {
-			continue
-		}
-		var p played
-		var err error
-		if part == "overload" {
-			p, err = g.play(ctx, game, playSettings{players: offered * g.from, sheds: true})
-		} else {
-			p, err = g.climb(ctx, game, part == "redis")
-		}
+		name, err := l.buildBaseline(ctx)
 		if err != nil {
 			return err
 		}
-		players := float64(max(1, p.players))
-		for j, value := range []float64{
-			float64(p.players), p.latencyMS, p.states / players, p.cores * 1e6 / players, p.written / 1024 / players, 100 * p.botCores,
-			p.requests.P99, p.transfers.P50, p.transfers.P99,
-		} {
-			if name := part + ": " + names[j]; i == 0 {
-				g.add(name, value)
-			} else {
-				g.of(name).by("baseline", value)
-			}
+		if err := l.build(ctx); err != nil {
+			return err
 		}
-		if i == 0 && part == "sqlite" {
-			g.add("sqlite: cores", p.cores).by("formula", (p.states*deliveryUS+p.ticks*tickUS+p.messages*messageUS)/1e6)
-			g.add("sqlite: disk writes, MiB/s", p.written/(1<<20)).by("formula", p.messages*messageKiB/1024)
+		if l.travelers, err = cluster.Program(ctx, l.programs, "bench/travelers"); err != nil {
+			return err
 		}
+		return r.eachRound(func(round int) error { return l.compare(ctx, name, round) })
+	}
+}
+
+// compare measures both builds. They take turns to go first.
+func (l *launch) compare(ctx context.Context, baseline string, round int) (err error) {
+	games, names := [2]string{l.game, l.baseline}, [2]string{"limpet", baseline}
+	var results [2]figures
+	for _, i := range []int{round % 2, 1 - round%2} {
+		if results[i], err = l.measure(ctx, games[i]); err != nil {
+			return fmt.Errorf("%s: %w", names[i], err)
+		}
+		for _, f := range results[i] {
+			l.progress.line("%s: %s: %s", names[i], f.Name, withRange(f.Limpet))
+		}
+	}
+	for i, f := range results[0] {
+		l.add(f.Name, f.Limpet[0]).by(baseline, results[1][i].Limpet[0])
 	}
 	return nil
 }
 
-// climb returns the largest step within maxLatencyMS and minStates. Later runs start from there, and an overload is a multiple of it.
-func (g *gameRun) climb(ctx context.Context, game string, redis bool) (best played, err error) {
-	failed := false
-	for players := g.from; players >= 10; {
-		p, err := g.play(ctx, game, playSettings{players: players, redis: redis})
-		if err != nil {
-			return best, err
-		}
-		next := float64(players) * gameStep
-		if p.latencyMS <= maxLatencyMS && p.players >= players*99/100 && p.states >= minStates*float64(players) {
-			best = p
-		} else {
-			failed, next = true, float64(players)/gameStep
-		}
-		if failed && best.players > 0 {
-			if game == g.game && !redis {
-				g.from = best.players
-			}
-			return best, nil
-		}
-		players = int(next + 0.5)
-	}
-	return best, errors.New("no number of players stays within the latency limit")
+// wave is a bot program that starts at some time, and measures over some period.
+type wave struct {
+	program         string
+	bots            int
+	at, from, until time.Duration
+
+	playing atomic.Int64
+	total   botproto.Figures // once run has returned
 }
 
-// play starts a new server, and measures it under load.
-func (g *gameRun) play(ctx context.Context, game string, s playSettings) (p played, err error) {
-	server, err := g.newServer(ctx, game, s)
+func (w *wave) run(ctx context.Context, s *gameServer) error {
+	if err := cluster.Sleep(ctx, w.at); err != nil {
+		return err
+	}
+	ramp := min(arrivalOf(w.bots), (w.from-w.at)/2)
+	order := botproto.Order{Bots: w.bots, Ramp: ramp, Rest: w.from - w.at - ramp, For: w.until - w.from}
+	defer w.playing.Store(0)
+	return s.order(ctx, w.program, order, func(r botproto.Report) error {
+		w.playing.Store(int64(r.Playing))
+		w.total = r.Total
+		return nil
+	})
+}
+
+// demand is what a server needs over some period.
+type demand struct {
+	players    float64 // at its end
+	memoryKiB  float64 // likewise
+	cores      float64
+	writtenKiB float64 // per second
+}
+
+func (u *demand) measure(ctx context.Context, s *gameServer, waves []*wave, from, until time.Duration) error {
+	if err := cluster.Sleep(ctx, from); err != nil {
+		return err
+	}
+	period := until - from - time.Second // the bots leave at its end
+	used, written := measureCPU(s.pids()), s.sum("io", "write_bytes:")
+	errSleep := cluster.Sleep(ctx, period)
+	cpu, errCPU := used()
+	u.cores, u.writtenKiB = cpu[0].Seconds()/period.Seconds(), (s.sum("io", "write_bytes:")-written)/1024/period.Seconds()
+	u.memoryKiB = s.sum("status", "RssAnon:")
+	for _, w := range waves {
+		u.players += float64(w.playing.Load())
+	}
+	return errors.Join(errSleep, errCPU)
+}
+
+// measure fills a new server.
+func (l *launch) measure(ctx context.Context, game string) (all figures, err error) {
+	server, err := l.newServer(ctx, game, playSettings{https: true, sheds: true, redis: l.redis})
 	if err != nil {
-		return p, err
+		return nil, err
 	}
 	defer func() { err = cmp.Or(err, server.discard()) }()
-	p, err = server.playBots(ctx, g.bots, s.players, g.duration)
-	g.progress.line("%s: %d of %d players, p99 %.0f ms, %.1f states each, %.0f%% of the CPU",
-		filepath.Base(game), p.players, s.players, p.latencyMS, p.states/float64(max(1, p.players)), 100*p.cores)
-	return p, err
+	idle := &wave{program: l.travelers, bots: travelers, from: time.Second, until: idleFor}
+	if err := idle.run(ctx, server); err != nil {
+		return nil, err
+	}
+	travel := &wave{program: l.travelers, bots: travelers, from: travelFrom, until: thirdWaveAt}
+	first := &wave{program: l.bots, bots: firstWave, from: fullFrom, until: fullUntil}
+	waves := []*wave{
+		travel, first,
+		{program: l.bots, bots: busy - firstWave - travelers, at: secondWaveAt, from: fullFrom, until: fullUntil},
+		{program: l.bots, bots: l.offered - busy + travelers, at: thirdWaveAt, from: fullFrom, until: fullUntil},
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	for _, w := range waves {
+		group.Go(func() error { return w.run(ctx, server) })
+	}
+	var whenBusy, whenFull demand
+	group.Go(func() error { return whenBusy.measure(ctx, server, waves, travelFrom, thirdWaveAt) })
+	group.Go(func() error { return whenFull.measure(ctx, server, waves, fullFrom, fullUntil) })
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if idle.total.Transfers.Count == 0 || travel.total.Transfers.Count == 0 || first.total.Latency.Count == 0 {
+		return nil, errors.New("the bots have not played")
+	}
+	all.add("nearly idle: travel, p50, ms", idle.total.Transfers.P50)
+	all.add("1,000 arrive in 10 s: join, p50, ms", first.total.Joins.P50)
+	all.add("1,500 offered: players admitted", whenBusy.players)
+	all.add("- travel, p50, ms", travel.total.Transfers.P50)
+	all.add("- travel, p99, ms", travel.total.Transfers.P99)
+	all.add("full: players admitted", whenFull.players)
+	all.add("- inputs and requests, p99, ms", first.total.Latency.P99)
+	all.add("- states per player and second", float64(first.total.States)/first.total.Played)
+	all.add("- share of the core, %", 100*whenFull.cores)
+	all.add("- memory per player, KiB", whenFull.memoryKiB/whenFull.players)
+	all.add("- disk writes per player, KiB/s", whenFull.writtenKiB/whenFull.players)
+	return all, nil
 }

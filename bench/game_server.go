@@ -18,20 +18,22 @@ import (
 )
 
 type playSettings struct {
-	players int
-	redis   bool
-	sheds   bool     // the server keeps its default of --max-cpu
-	args    []string // further flags of serve
+	https bool
+	redis bool
+	sheds bool     // the server keeps its default of --max-cpu
+	args  []string // further flags of serve
 }
 
 // gameServer is a game's serve command on CPU 0, and its Redis if it has one.
 type gameServer struct {
 	*cluster.Server
-	dir string
+	dir         string
+	certificate string // its file; empty without HTTPS
 }
 
 // serveGame starts a server with the data in dir.
-func serveGame(ctx context.Context, dir, game string, set playSettings) (*gameServer, error) {
+func serveGame(ctx context.Context, dir, game string, set playSettings) (s *gameServer, err error) {
+	s = &gameServer{dir: dir}
 	cfg := cluster.ServeConfig{
 		Game: game, Dir: dir, Redis: set.redis, Flags: append([]string{"--log-level", "error"}, set.args...),
 		Prefix: []string{"taskset", "-c", "0"}, Output: os.Stderr,
@@ -39,8 +41,17 @@ func serveGame(ctx context.Context, dir, game string, set playSettings) (*gameSe
 	if !set.sheds {
 		cfg.Env = []string{"LIMPET_MAX_CPU=0"}
 	}
-	server, err := cluster.Serve(ctx, cfg)
-	return &gameServer{server, dir}, err
+	if set.https {
+		var key string
+		if s.certificate, key, err = system.Certificate(dir); err != nil {
+			return nil, err
+		}
+		cfg.Flags = append(cfg.Flags, "--tls-cert", s.certificate, "--tls-key", key)
+	}
+	if s.Server, err = cluster.Serve(ctx, cfg); err == nil && set.https {
+		s.URL = strings.Replace(s.URL, "ws:", "wss:", 1)
+	}
+	return s, err
 }
 
 // newServer starts a server without data.
@@ -63,44 +74,12 @@ func (s *gameServer) pids() (all []pid) {
 	return all
 }
 
-// hostCounts sums up the hosts' counters.
-type hostCounts struct {
-	at              time.Time
-	ticks, messages float64
-}
-
-func (s *gameServer) count() (hostCounts, error) {
-	c := hostCounts{at: time.Now()}
-	state, err := s.Data.ReadState()
-	if err != nil {
-		return c, err
+// sum adds up a field of a file in /proc over the server's processes.
+func (s *gameServer) sum(file, field string) (sum float64) {
+	for _, p := range s.pids() {
+		sum += float64(p.field(file, field))
 	}
-	for _, host := range state.Nodes[1:] {
-		metrics, err := system.ScrapeWith("http://"+host.Ops+"/metrics", s.OpsToken)
-		if err != nil {
-			return c, err
-		}
-		for series, n := range metrics {
-			if strings.HasPrefix(series, "limpet_room_ticks_total{") {
-				c.ticks += n
-			} else if strings.HasPrefix(series, `limpet_messages_total{event="sent"`) {
-				c.messages += n
-			}
-		}
-	}
-	return c, nil
-}
-
-// played is what a server did once its bots had joined.
-type played struct {
-	players             int
-	latencyMS           float64 // p99
-	requests, transfers botproto.Times
-	joinMS              float64 // p50
-	cores, botCores     float64
-	written             float64 // bytes per second
-
-	states, ticks, messages float64 // per second
+	return sum
 }
 
 const (
@@ -109,19 +88,29 @@ const (
 	restAfterJoins = 5 * time.Second
 )
 
-// runBots runs a bot program on CPU 1 as limpet load does, and calls each with its reports.
-func (s *gameServer) runBots(ctx context.Context, program string, bots int, duration time.Duration, each func(botproto.Report) error) (err error) {
+// runBots lets bots arrive and then play for the duration, and calls each with their reports.
+func (s *gameServer) runBots(ctx context.Context, program string, bots int, duration time.Duration, each func(botproto.Report) error) error {
+	return s.order(ctx, program, botproto.Order{Bots: bots, Ramp: arrivalOf(bots), Rest: restAfterJoins, For: duration}, each)
+}
+
+// arrivalOf returns the time in which so many bots arrive.
+func arrivalOf(bots int) time.Duration { return time.Duration(bots) * time.Second / joinsPerSecond }
+
+// order runs a bot program on CPU 1 as limpet load does.
+func (s *gameServer) order(ctx context.Context, program string, order botproto.Order, each func(botproto.Report) error) (err error) {
 	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
 	// The bots' own collections would count as latency, and one takes half a second in an overload.
-	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(2048, bots/2))), os.Stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(2048, order.Bots/2))), os.Stderr
+	if s.certificate != "" {
+		cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+s.certificate)
+	}
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()
 	if err := errors.Join(errIn, errOut, cmd.Start()); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, cmd.Wait()) }()
-	order := botproto.Order{Gateways: []string{s.URL}, Bots: bots, Ramp: time.Duration(bots) * time.Second / joinsPerSecond,
-		Rest: restAfterJoins, For: duration}
+	order.Gateways = []string{s.URL}
 	defer func() { _ = in.Close() }() // it ends the bots, unless they have ended
 	if err := json.NewEncoder(in).Encode(order); err != nil {
 		return err
@@ -137,46 +126,11 @@ func (s *gameServer) runBots(ctx context.Context, program string, bots int, dura
 	}
 }
 
-// playBots runs bots, and measures the server's processes.
-func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (p played, err error) {
-	server := s.pids()
-	written := func() (bytes int) {
-		for _, p := range server {
-			bytes += p.field("io", "write_bytes:")
-		}
-		return bytes
-	}
-	var used func() ([]time.Duration, error)
-	var began time.Time
-	var before int
-	var first, last hostCounts
-	err = s.runBots(ctx, program, bots, duration, func(r botproto.Report) (err error) {
-		switch {
-		case r.Done:
-			p.latencyMS, p.botCores = r.Total.Latency.P99, r.Total.CPU/r.Total.Seconds
-			p.joinMS, p.states = r.Total.Joins.P50, float64(r.Total.States)/r.Total.Seconds
-			seconds := last.at.Sub(first.at).Seconds()
-			p.ticks, p.messages = (last.ticks-first.ticks)/seconds, (last.messages-first.messages)/seconds
-			p.requests, p.transfers = r.Total.Requests, r.Total.Transfers
-		case r.Settled && used == nil:
-			if first, err = s.count(); err != nil {
-				return err
-			}
-			used, began, before = measureCPU(server), time.Now(), written()
-		case r.Settled:
-			cpu, err := used()
-			if err != nil {
-				return err
-			}
-			if time.Since(began) > duration-2*time.Second && last.at.IsZero() {
-				if last, err = s.count(); err != nil {
-					return err
-				}
-			}
-			seconds := time.Since(began).Seconds()
-			p.players, p.cores, p.written = r.Playing, cpu[0].Seconds()/seconds, float64(written()-before)/seconds
-		}
+// playBots runs bots, and returns what they have measured.
+func (s *gameServer) playBots(ctx context.Context, program string, bots int, duration time.Duration) (total botproto.Figures, err error) {
+	err = s.runBots(ctx, program, bots, duration, func(r botproto.Report) error {
+		total = r.Total
 		return nil
 	})
-	return p, err
+	return total, err
 }

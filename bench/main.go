@@ -37,7 +37,7 @@ var commands = []command{
 	{"compare", 5, compareCommand, "runs a scenario on Limpet and on baselines or earlier commits in turn, and prints ratios"},
 	{"ladder", 5, ladderCommand, "does the same with increasing load, and prints each system's maximum number of clients"},
 	{"capacity", 5, capacityCommand, "predicts a scenario's needs from a small run with the sizing formulas, and measures them"},
-	{"game", 5, gameCommand, "finds the most players of the world template under serve on one core, and overloads it (needs Redis)"},
+	{"game", 5, gameCommand, "compares travel, joins and capacity of the world template on one core with those of a release (about 30 minutes)"},
 	{"cpu", 8, cpuCommand, "compares the world template's CPU time per player with a release's, both on one core at the same time"},
 	{"recovery", 1, recoveryCommand, "measures what syncs and remote backups cost the world template, what is lost, and a restore (needs rclone)"},
 	{"stored", 3, storedCommand, "compares serve's start, joins, ps, backup and rehearsal with a million stored rooms and with 100,000"},

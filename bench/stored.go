@@ -92,7 +92,7 @@ func (g *storedGame) measure(ctx context.Context) (all figures, err error) {
 		if err != nil {
 			return err
 		}
-		all.add("join: p50, ms", p.joinMS)
+		all.add("join: p50, ms", p.Joins.P50)
 		perRoom := time.Microsecond * time.Duration(g.rooms)
 		for _, c := range []struct {
 			name string

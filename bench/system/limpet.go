@@ -70,7 +70,7 @@ func (p Params) clusterConfig() (cluster.Config, error) {
 		cfg.Edge = append(cfg.Edge, "--insecure-no-tls")
 		return cfg, nil
 	}
-	cert, key, err := certificate(p.Dir)
+	cert, key, err := Certificate(p.Dir)
 	cfg.Edge = append(cfg.Edge, "--tls-cert", cert, "--tls-key", key)
 	return cfg, err
 }

@@ -211,7 +211,7 @@ func (s *System) startBaseline(ctx context.Context, p Params) error {
 		if s.Name != "gorilla" {
 			return errors.New("TLS is not supported")
 		}
-		cert, key, err := certificate(p.Dir)
+		cert, key, err := Certificate(p.Dir)
 		if err != nil {
 			return err
 		}
