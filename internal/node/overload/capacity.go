@@ -23,7 +23,7 @@ type Sample struct {
 
 // capacity estimates how many players fit.
 type capacity struct {
-	counted   [3]int     // players at the last samples, the latest first; their cost shows with a delay
+	counted   [3]int     // players at the last samples, the latest first; they span the time that a load covers
 	loads     [5]float64 // likewise
 	estimates [window]int
 	busy      int // consecutive samples near the limit
@@ -33,8 +33,9 @@ type capacity struct {
 // observe assumes that players cost as much as those so far, but fills only half of what is left, because newcomers cost
 // little at first. It at most doubles the players.
 func (c *capacity) observe(s Sample, playing int) {
-	players, mean := float64(min(playing, slices.Min(c.counted[:]))), 0.0
 	shift(c.counted[:], playing)
+	meanwhile := float64(c.counted[0]+2*c.counted[1]+c.counted[2]) / 4 // those who have caused the load
+	players, mean := min(float64(playing), meanwhile), 0.0
 	shift(c.loads[:], s.Load)
 	for _, load := range c.loads { // the best of many single samples would be too low
 		mean += load / float64(len(c.loads))
