@@ -63,12 +63,13 @@ type Request struct {
 // No player has chosen its settings, such as a password, so it is the most likely to accept a stranger.
 type Scope uint8
 
-// The scopes, from the widest to the narrowest. In each, a room is created if none qualifies.
+// The scopes. The first four go from the widest to the narrowest, and create a room if none qualifies.
 const (
 	ScopeAll            Scope = iota // the fullest room goes first
 	ScopeMatchmadeFirst              // matchmade rooms go before all others
 	ScopeMatchmade                   // only those qualify
 	ScopeNew                         // no existing room qualifies
+	ScopeExisting                    // like ScopeAll, but it fails with wire.CodeNoRoom instead of creating a room
 )
 
 // MaxNotRooms is the maximum length of Request.NotRooms.

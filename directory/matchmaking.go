@@ -143,6 +143,8 @@ func (x *matchmaker) choose(ctx context.Context, k *openKey, req *Request) (*tra
 		switch c := x.decide(k, req, &tried); {
 		case c.room != nil || c.plan != nil:
 			return c.room, c.plan, nil
+		case c.err != nil:
+			return nil, nil, c.err
 		case c.wait != nil:
 			await(ctx, c.wait)
 		default:
@@ -160,6 +162,7 @@ type choice struct {
 	room *trackedRoom
 	wait <-chan struct{}
 	plan *plannedRoom
+	err  error
 }
 
 // attempts records what a request has tried, so that it comes to plan a room in the end.
@@ -191,6 +194,9 @@ func (x *matchmaker) decide(k *openKey, req *Request, tried *attempts) choice {
 	}
 	if k.more && !tried.search {
 		return choice{}
+	}
+	if req.Scope == ScopeExisting {
+		return choice{err: wire.Refuse(wire.CodeNoRoom, "no open room qualifies")}
 	}
 	if req.Make != nil {
 		return choice{plan: k.planLocked(req.Room, req)}

@@ -111,6 +111,20 @@ func TestRefusedPlayersMeetAmongManyFullerLobbies(t *testing.T) {
 	})
 }
 
+func TestMatchmakingAmongExistingRoomsCreatesNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, 1)
+		g, probe := c.gateways()[0], Request{Room: "arena/new", Mode: wire.ModeAny, Scope: ScopeExisting, Make: &Made{}}
+		if at, err := resolve(g, probe); err == nil || wire.CodeOf(err).Code != wire.CodeNoRoom {
+			t.Fatalf("without a room: got %v, %v", at, err)
+		}
+		open := c.resolve(g, Request{Room: "arena/", Mode: wire.ModeAny})
+		if got := c.resolve(g, probe); got.Room != open.Room {
+			t.Errorf("got %s, want %s", got.Room, open.Room)
+		}
+	})
+}
+
 // slowLists is a host that lists its rooms after the matchmaker has given up.
 type slowLists struct{ Host }
 

@@ -191,7 +191,7 @@ func None() Durability { return Durability{none: true} }
 // interval, and clients resend the lost inputs.
 func Checkpoint(interval time.Duration) Durability { return Durability{interval: interval} }
 
-// JournalCheckpoints is the checkpoint interval of a journaled room. A crowded
+// JournalCheckpoints is the checkpoint interval of a journaled room. A busy
 // host lengthens it for rooms without ticks, whose journals hold the changes.
 const JournalCheckpoints = 5 * time.Second
 

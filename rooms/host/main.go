@@ -223,6 +223,7 @@ func (s *settings) configure(cfg *engine.Config, p *daemon.Wiring, cluster *daem
 	}
 	if p.CPU() != nil {
 		cfg.Background = new(overload.Pacer)
+		cfg.CPULoad = overload.HostLoad(p.CPU(), cfg.Background)
 	}
 	cfg.Node, cfg.Addr, cfg.Mesh = cluster.ID, cluster.Addr, cluster.Mesh
 	cfg.Restarting = func(gateway directory.NodeID) bool { return !detector.Restarting(gateway).IsZero() }

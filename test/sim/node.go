@@ -188,6 +188,8 @@ func (s *simulation) launch(n *node, l launch) *process {
 			net.cpu = func() pressure.CPU {
 				return pressure.CPU{Used: time.Duration(p.cpu.Load()), Procs: 1, Pool: n.name, Cores: 1}
 			}
+		} else if s.Busy && n.host {
+			net.cpu = func() pressure.CPU { return pressure.CPU{Used: s.now(), Procs: 1, Pool: n.name, Cores: 1} }
 		}
 		if n.host {
 			p.daemon, err = roomd.Embed(s.flags(p), machine{net, s, p, l.inheritance}, s.store.connect(p, s.reached), log,

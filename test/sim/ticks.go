@@ -142,8 +142,6 @@ func (w *ticks) run(ctx context.Context, r random) {
 		p, r := w.s.newPlayer("paced-"+name), r.fork()
 		wg.Go(func() { w.steer(ctx, r, p, "paced/"+name) })
 	}
-	p := w.s.newPlayer("paced-visitor")
-	w.visit(ctx, r.fork(), p, "paced/p3")
 	wg.Wait()
 }
 

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -10,20 +9,12 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // paced is a room that repeats its inputs in its next tick, so gateways batch them.
 type paced struct {
 	rooms.Base
 	inputs []byte
-
-	s    *simulation
-	last time.Time // of the previous tick
-
-	idle    int       // ticks without members
-	changed time.Time // when changeRarely made a change that it has yet to check
 }
 
 func (p *paced) State() any { return &p.inputs }
@@ -32,56 +23,15 @@ func (p *paced) Input(_ rooms.Room, _ rooms.Member, data []byte) {
 	p.inputs = append(p.inputs, data...)
 }
 
-// Tick checks that an empty room cannot tell when a crowded host defers its ticks.
 func (p *paced) Tick(r rooms.Room, _ time.Duration) {
-	if r.Len() == 0 && r.Now().Equal(p.last) && p.s.delayFaults.noneSince(time.Now().Add(-5*time.Second)) {
-		p.s.failf("paced/"+r.Name(), "without a fault, two ticks ran at %v", p.last)
-	}
-	p.last = r.Now()
 	if len(p.inputs) > 0 {
 		r.All().Ephemeral(p.inputs)
 		p.inputs = nil
 	}
-	if r.Len() == 0 {
-		p.changeRarely(r)
-	}
-}
-
-// changeRarely changes an empty room whose checkpoints have been the same for a while, and checks that the store gets the change.
-func (p *paced) changeRarely(r rooms.Room) {
-	switch p.idle++; {
-	case p.changed.IsZero() && p.idle%50 == 0:
-		p.changed = time.Now()
-		r.SetLabels(map[string]string{"changed": p.changed.String()})
-	case !p.changed.IsZero() && time.Since(p.changed) >= 2*time.Second: // an interval, and a batch of ticks
-		room, at := "paced/"+r.Name(), p.changed
-		if p.changed = (time.Time{}); !p.s.delayFaults.noneSince(at) || !p.s.rollbacks.noneSince(at) {
-			return
-		}
-		stored, _ := p.s.store.Room(wire.RoomID(room))
-		if _, state, err := snapshot.Decode(stored.Data, "paced", 0); err != nil || !bytes.Contains(state, []byte(at.String())) {
-			p.s.failf(room, "without a fault, the store lacks the change of %v: %v", at, err)
-		}
-		p.s.count("changes of empty rooms", 1)
-	}
 }
 
 func (w *ticks) pacedKind() rooms.Kind {
-	return rooms.Kind{Name: "paced", Grace: longGrace, EmptyAfter: 5 * time.Second, New: func() rooms.Handler { return &paced{s: w.s} }}
-}
-
-// visit leaves a paced room empty, again and again.
-func (w *ticks) visit(ctx context.Context, r random, p *player, room string) {
-	for r.pause(ctx, 2*time.Second, 20*time.Second) {
-		t, err := p.open(room, nil, nil, func(*client.Room, client.Event) {})
-		if err != nil {
-			w.s.failf(room, "join: %v", err)
-			return
-		}
-		r.pause(ctx, 0, time.Second)
-		_ = t.room.Leave(ctx) // it fails only at the end of the run
-		t.Close()
-	}
+	return rooms.Kind{Name: "paced", Grace: longGrace, EmptyAfter: 5 * time.Second, New: func() rooms.Handler { return new(paced) }}
 }
 
 // oneTick is the longest round trip of an input that makes the next tick of a paced room.

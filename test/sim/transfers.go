@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -34,8 +33,8 @@ func newTransfers(s *simulation, r random) workload {
 
 func (w *transfers) kinds(*process) []rooms.Kind {
 	k := rooms.Kind{Name: "zone", TickRate: 5, Grace: longGrace, EmptyAfter: 500 * time.Millisecond}
-	if w.tickTime == 0 && fault.Bystanders.Load() > 0 {
-		k.TickRate = 20 // so that its packets and checkpoints wait for ticks
+	if w.tickTime == 0 && w.s.Busy {
+		k.TickRate = 20 // so that the budget spaces its checkpoints
 	}
 	k.New = func() rooms.Handler { return &zone{zoneView{Bag: rooms.Own[bag]{}}, w.tickTime} }
 	journaled := k

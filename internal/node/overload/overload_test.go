@@ -3,6 +3,7 @@ package overload
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -135,6 +136,26 @@ func TestLaunchFillsTheMachineToItsLimit(t *testing.T) {
 		}
 		if m.run(10*time.Second, 50, false); m.gate.Status().Players < 770 {
 			t.Errorf("free places are not filled: %+v", m.gate.Status())
+		}
+	})
+}
+
+func TestIdleMachineKeepsUpWithSteadyArrivals(t *testing.T) {
+	onMachine(t, 0, func(m *machine) {
+		m.run(5*time.Second, 100, false)
+		if n := m.gate.Status().Players; n < 440 {
+			t.Errorf("%d of 500 players got in without waiting", n)
+		}
+	})
+}
+
+func TestHostLoadIncludesWhatGatewaysReport(t *testing.T) {
+	onMachine(t, 400, func(m *machine) {
+		told, alone := HostLoad(m.read, &m.pacer), HostLoad(m.read, new(Pacer))
+		alone()
+		m.run(time.Second, 0, false)
+		if told, alone := told(), alone(); math.Abs(told-0.5) > 0.03 || math.Abs(alone-0.2) > 0.01 {
+			t.Errorf("the load is %.2f with reports and %.2f without, want 0.5 and 0.2", told, alone)
 		}
 	})
 }

@@ -26,6 +26,7 @@ const (
 type Pacer struct {
 	mu       sync.Mutex
 	rate     float64 // jobs per second
+	load     float64 // in the last report
 	reported time.Time
 	started  int // jobs since then
 	tokens   float64
@@ -42,6 +43,7 @@ func (p *Pacer) report(now time.Time, load float64) {
 	if since < interval*3/4 {
 		return
 	}
+	p.load = load
 	was, spare := float64(p.started)/since.Seconds(), backgroundLoad-load
 	if p.rate = was * max(0.6, 1+4*spare); spare > 0 {
 		p.rate = max(was*(1+spare), idleRate*spare)
@@ -51,6 +53,16 @@ func (p *Pacer) report(now time.Time, load float64) {
 		spare = p.share + min(spare, spare/max(1, jobs))/3 // in steps, because the load shows a change a second late
 	}
 	p.share, p.spent = min(max(spare, minShare), maxShare), 0
+}
+
+// reportedLoad returns the load in the last report, or 0 if that has expired.
+func (p *Pacer) reportedLoad(now time.Time) float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now.Sub(p.reported) > reportLasts {
+		return 0
+	}
+	return p.load
 }
 
 // Rest returns how long a long job pauses after it has worked for the given time.

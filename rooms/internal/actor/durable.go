@@ -64,6 +64,9 @@ func (r *Room) UrgentForMessages() bool {
 	return !r.commit.Urgent() && !r.ending.on && r.mail.needsCheckpoint()
 }
 
+// PlayerAwaitsMessages reports whether those messages are part of a transfer, or were sent for a deferred request.
+func (r *Room) PlayerAwaitsMessages() bool { return r.mail != nil && r.mail.box.Awaited() }
+
 // Mark returns the current point without encoding a checkpoint. The host uses
 // it when the store records a close directly.
 func (r *Room) Mark() CheckpointMark {

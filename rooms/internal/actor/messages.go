@@ -105,6 +105,10 @@ func (m *messaging) send(service mail.Service, e *effect.Effect) error {
 		e.N = m.box.LastNumber()
 		m.count(&m.counts.Sent)
 		m.remember(mail.StepSent, wire.RoomID(e.To), service, e.Data)
+		forRequest := m.room.answering && m.deferred.current != 0
+		if forRequest || service == mail.Transfer {
+			m.box.Await(wire.RoomID(e.To))
+		}
 	}
 	return err
 }

@@ -26,6 +26,12 @@ type Outside interface {
 	Send(*mail.Packet)
 }
 
+// Prober is an Outside that can look for a transfer's target without creating a room.
+type Prober interface {
+	// CanProbe reports whether FindTarget honors [transfer.TargetRequest.Probe] now.
+	CanProbe() bool
+}
+
 // Dispatch asks o for all work that is due. Call it after each batch of events:
 // after Entries, and before Urgent.
 func (r *Room) Dispatch(now time.Time, o Outside) {
@@ -72,9 +78,16 @@ type TargetResult struct {
 	Request transfer.TargetRequest
 	Room    wire.RoomID
 	Err     error
+
+	Incarnation wire.Incarnation // of Room; 0 if unknown
 }
 
-func (t TargetResult) apply(r *Room) { r.transfers.out.FinishTarget(t.Request, t.Room, t.Err) }
+func (t TargetResult) apply(r *Room) {
+	if t.Incarnation != 0 {
+		r.messaging().box.Expect(mail.Address{Room: t.Room, Incarnation: t.Incarnation})
+	}
+	r.transfers.out.FinishTarget(t.Request, t.Room, t.Err)
+}
 
 // Received is the result of another room's Outside.Send.
 type Received struct{ Packet *mail.Packet }

@@ -206,7 +206,9 @@ func (s *tourStop) later(to *tourStop, result Result) {
 
 func (s *tourStop) Send(p *mail.Packet) { s.later(s.w.stops[stopOf(p.Destination())], Received{p}) }
 
-func (s *tourStop) FindTarget(q transfer.TargetRequest) { s.later(s, TargetResult{q, q.Room, nil}) }
+func (s *tourStop) FindTarget(q transfer.TargetRequest) {
+	s.later(s, TargetResult{Request: q, Room: q.Room})
+}
 
 func (s *tourStop) RequestSeats(q transfer.SeatRequest) {
 	resp, _, err := s.w.stops[stopOf(q.Room)].room.ReserveSeats(s.w.now, s.cfg.Room, q)

@@ -42,7 +42,7 @@ func (r *room) checkpoint(now time.Time) {
 		return
 	}
 	f.Repeats = repeats
-	if at, why := r.save.Next(now, f, r.host.table.budget()); why != saving.None && !at.After(now) {
+	if at, why := r.save.Next(now, f, r.host.budget.get()); why != saving.None && !at.After(now) {
 		r.submitCheckpoint(now, f, why)
 	}
 }
@@ -54,14 +54,9 @@ func (r *room) submitCheckpoint(now time.Time, f saving.Facts, why saving.Reason
 	r.rejournal()
 	sub := takeSubmission(r)
 	sub.later = f.MayGather(why)
-	aside, skipped := false, false
+	aside := false
 	_, err := r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) error {
 		r.noteEncoded(now, body, cut)
-		// A checkpoint that something waits for is always written, because only the write shows that the room is still claimed.
-		skipped = f.Unhurried(why) && r.repeatsLastWrite(now, body, cut.StateVersion())
-		if skipped {
-			return nil
-		}
 		sub.rest = r.newCheckpoint(now, r.claim, body, cut)
 		aside = len(body) >= sealAside && len(*sub.rest.state) <= snapshot.MaxState
 		if aside {
@@ -76,10 +71,6 @@ func (r *room) submitCheckpoint(now time.Time, f saving.Facts, why saving.Reason
 	}
 	fault.Point("save.encoded")
 	r.save.Submitted(why, f.Waiter)
-	if skipped {
-		sub.answered(sub.req, nil)
-		return
-	}
 	r.metrics.checkpoints[why].Inc()
 	if aside {
 		r.host.table.running.Go(sub.sealAndSubmit)

@@ -12,9 +12,6 @@ import (
 // skipCompressions is the number of checkpoints after which compression is tried again.
 const skipCompressions = 30
 
-// minCrowdedSaving is the number of bytes that justify a compression on a crowded host.
-const minCrowdedSaving = 1 << 10
-
 // compression decides which of a room's periodic checkpoints are compressed.
 type compression struct {
 	skips   uint8 // left
@@ -31,11 +28,10 @@ func (c *compression) skip(size, limit int) bool {
 	return c.skipped
 }
 
-// tried records the sizes of a state, which must be below 255 KiB, and of its compressed checkpoint. On a crowded host,
-// smaller savings count, because they add up to much of what it writes.
-func (c *compression) tried(size, stored int, crowded bool) {
+// tried records the sizes of a state, which must be below 255 KiB, and of its compressed checkpoint.
+func (c *compression) tried(size, stored int) {
 	*c = compression{kib: uint8(size>>10 + 1)}
-	if 2*stored > size && (!crowded || size-stored < minCrowdedSaving) {
+	if 2*stored > size {
 		c.skips = skipCompressions
 	}
 }
@@ -49,7 +45,7 @@ func (r *room) sealSmall(sub *submission) error {
 	sub.rest.plain = c.skip(size, r.host.cfg.CheckpointBytes)
 	err := sub.seal()
 	if err == nil && !c.skipped {
-		c.tried(size, len(sub.data), r.host.table.crowded())
+		c.tried(size, len(sub.data))
 	}
 	return err
 }

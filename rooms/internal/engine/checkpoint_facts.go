@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
 )
 
@@ -14,7 +15,7 @@ func (r *room) saveAt(now time.Time) time.Time {
 	if !wanted {
 		return time.Time{}
 	}
-	at, _ := r.save.Next(now, f, r.host.table.budget())
+	at, _ := r.save.Next(now, f, r.host.budget.get())
 	return at
 }
 
@@ -24,7 +25,7 @@ func (r *room) saveFacts() (f saving.Facts, wanted bool) {
 	if !r.durable() || !r.save.Wanted(f.Changes, f.Journal) {
 		return f, false
 	}
-	f.Waiter, f.Pace, f.Blocked = r.waiter(), r.savePace(), r.saveIsBlocked()
+	f.Waiter, f.TicksOften, f.Blocked = r.waiter(), r.actor.Paced(), r.saveIsBlocked()
 	f.Interval, f.NextTick = r.kind.Durability.Interval(), r.nextSharedTick()
 	return f, true
 }
@@ -46,10 +47,12 @@ func (r *room) waiter() saving.Waiter {
 	switch {
 	case !r.actor.Urgent():
 		return saving.Nobody
-	case r.actor.UrgentForMessages():
-		return saving.Mail
+	case !r.actor.UrgentForMessages():
+		return saving.Confirmation
+	case r.actor.PlayerAwaitsMessages():
+		return saving.Player
 	}
-	return saving.Confirmation
+	return saving.Mail
 }
 
 func (r *room) journalNeed() saving.JournalNeed {
@@ -62,20 +65,10 @@ func (r *room) journalNeed() saving.JournalNeed {
 	return saving.NeededSoon
 }
 
-func (r *room) savePace() saving.Pace {
-	switch {
-	case r.paceMode() == behind:
-		return saving.Late
-	case r.actor.Paced():
-		return saving.Frequent
-	}
-	return saving.Calm
-}
-
 // saveInterval returns the time from a checkpoint that is encoded now to the next periodic one.
 func (r *room) saveInterval() time.Duration {
 	if r.actor.Journaled() && !r.actor.Ticks() {
-		return r.host.table.budget().JournalInterval
+		return r.host.budget.get().Stretch(rooms.JournalCheckpoints)
 	}
 	return r.kind.Durability.Interval()
 }

@@ -91,20 +91,8 @@ func TestSavedRoomNeedsNoStoreToStop(t *testing.T) {
 
 func TestCompressionIsTriedAgainWhenTheStateGrows(t *testing.T) {
 	var c compression
-	if c.tried(3000, 2900, false); !c.skip(4000, 0) || c.skip(40_000, 0) {
+	if c.tried(3000, 2900); !c.skip(4000, 0) || c.skip(40_000, 0) {
 		t.Error("want a similar state skipped, and a much larger one compressed")
-	}
-}
-
-func TestCrowdedHostCompressesForSmallerSavings(t *testing.T) {
-	for _, tc := range []struct {
-		stored           int
-		crowded, skipped bool
-	}{{2400, false, true}, {2400, true, false}, {3500, true, true}} {
-		var c compression
-		if c.tried(4000, tc.stored, tc.crowded); c.skip(4000, 0) != tc.skipped {
-			t.Errorf("%+v: got the opposite", tc)
-		}
 	}
 }
 

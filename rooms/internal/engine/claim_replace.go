@@ -21,7 +21,6 @@ func (r *room) replaceClaim(cause claim.Event, call func(context.Context) (grant
 	if r.journaled() {
 		r.journal.tail.Pause()
 	}
-	r.forgetLastWrite()
 	r.request(evReclaimed, call)
 }
 

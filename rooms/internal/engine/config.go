@@ -96,6 +96,7 @@ type Config struct {
 	Alarms     *timer.Clock          // wakes rooms and must outlive the host; nil uses one runtime timer per room
 	Pressure   func() pressure.Level // for load shedding; nil means no limit
 	Background *overload.Pacer       // paces scans, and the rooms that reminders start; nil means no limit
+	CPULoad    func() float64        // 1 at the limit; nil means idle
 	Isolated   *isolate.Child        // connects an isolated kind's process to its parent; nil in other processes
 	History    *history.Log          // may be nil
 	Log        zerolog.Logger

@@ -64,6 +64,7 @@ type Host struct {
 	heartbeat *storeHeartbeat
 	claims    *claimer
 	writer    *snapshot.Writer
+	budget    *saveBudget
 	appender  *batch.Appender
 	archives  *receiptArchives
 	reminders *reminders
@@ -146,8 +147,9 @@ func (h *Host) initStore() {
 	h.checkpoints = registerCheckpoints(cfg, h.rewrites, h.table)
 	h.claims = newClaimer(cfg, h.lease, h.table, health.shards.Load, h.rewrites)
 	h.claims.strays = newStrayClaims(h.claims, health, h.clock)
+	h.budget = newSaveBudget(cfg)
 	h.heartbeat = &storeHeartbeat{cfg: cfg, log: h.log, clock: h.clock, metrics: h.metrics, table: h.table, health: health,
-		claims: h.claims, rewrites: h.rewrites, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
+		claims: h.claims, rewrites: h.rewrites, budget: h.budget, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
 	health.lease, health.split = h.lease, lease.NewSplitDetector(h.lease, cfg.Peers, h.heartbeat.sum.Load)
 
 	w := cfg.Writer

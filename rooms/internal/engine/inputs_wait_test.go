@@ -90,7 +90,7 @@ func TestInputsWaitForTicksOfARoomThatSpeaksOnTicksAlone(t *testing.T) {
 func TestPatientMailboxWakesForMoreThanInputs(t *testing.T) {
 	p := &port{}
 	b := newMailbox(8, 1000, 1)
-	b.letWait(1 << evInput)
+	b.letInputsWait(true)
 	put := func(kind eventKind, size int) bool {
 		_, wake := b.put(event{kind: kind, port: p}, make([]byte, size))
 		return wake
@@ -113,7 +113,7 @@ func TestPatientMailboxWakesForMoreThanInputs(t *testing.T) {
 	}
 	b.take(eventBatch{})
 	put(evInput, 1)
-	b.letWait(0)
+	b.letInputsWait(false)
 	if !b.takeSignal() {
 		t.Error("not woken for what waited when patience ended")
 	}

@@ -94,9 +94,6 @@ func (r *room) step(ctx context.Context) error {
 	}
 	defer r.noteStep(now)
 	r.noteStandstill(now)
-	if err := r.runDeferredTicks(now); err != nil {
-		return err
-	}
 	r.adjustClock(now)
 	r.updateStoreState(now)
 	if err := r.advance(ctx, now); err != nil { // events, then time
@@ -391,14 +388,7 @@ func (r *room) idleAt() time.Time {
 // arm sets the timer to the next deadline.
 func (r *room) arm(now time.Time) {
 	due := earliest(r.saveAt(now), r.journal.wakeAt)
-	switch mode := r.paceMode(); {
-	case mode != punctual:
-		tick, _ := r.actor.NextTick()
-		if mode == deferred {
-			tick = tick.Add(deferFor)
-		}
-		due = earliest(due, tick)
-	case !r.journal.frozen:
+	if !r.journal.frozen {
 		due = earliest(due, r.reserved.next, r.actor.Next(), r.idleAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
 			r.announceAt(), r.lingerEndsAt(now))
 	}

@@ -70,11 +70,6 @@ const (
 	eventKinds
 )
 
-// eventSet has one bit for each eventKind.
-type eventSet uint32
-
-func (s eventSet) has(k eventKind) bool { return s&(1<<k) != 0 }
-
 // eventNames are labels of limpet_room_events_total, so they stay when constants are renamed.
 var eventNames = [eventKinds]string{
 	evAttach: "attach", evInput: "input", evRequest: "request", evSkip: "skip", evLeave: "leave",
@@ -109,9 +104,9 @@ type mailbox struct {
 	controls    int
 	packets     int
 	packetBytes int
-	patient     eventSet // these do not wake the room, which handles them at its next tick
-	woken       bool     // a caller of put is already responsible for waking the room
-	internal    []event  // the host's own events
+	inputsWait  bool    // they do not wake the room, which handles them at its next tick
+	woken       bool    // a caller of put is already responsible for waking the room
+	internal    []event // the host's own events
 	closed      bool
 
 	signaled bool          // the room must take another step
@@ -154,8 +149,9 @@ func (b *mailbox) put(ev event, payload []byte) (v putResult, wake bool) {
 	b.next.bytes = append(b.next.bytes, payload...)
 	ev.end = uint32(len(b.next.bytes))
 	b.next.events = append(b.next.events, ev)
-	return queued, b.wakesLocked(!b.patient.has(ev.kind) || ev.timed || 2*b.inputs > b.maxInputs ||
-		2*len(b.next.bytes) > b.maxBytes || 2*b.packets > maxPackets || 2*b.packetBytes > maxPacketBytes)
+	mayWait := b.inputsWait && ev.kind == evInput && !ev.timed
+	halfFull := 2*b.inputs > b.maxInputs || 2*len(b.next.bytes) > b.maxBytes
+	return queued, b.wakesLocked(!mayWait || halfFull)
 }
 
 // wakesLocked returns true at most once per batch.
@@ -212,9 +208,7 @@ func (b *mailbox) putInternal(ev event) {
 	if !b.closed {
 		b.internal = append(b.internal, ev)
 	}
-	if !b.patient.has(ev.kind) {
-		b.wakeLocked()
-	}
+	b.wakeLocked()
 }
 
 // takeInternal returns the queued internal events, and reuses the given slice.
@@ -313,14 +307,14 @@ func (b *mailbox) take(used eventBatch) eventBatch {
 	return used
 }
 
-// letWait sets which events may wait for the room's next tick.
-func (b *mailbox) letWait(kinds eventSet) {
+// letInputsWait sets whether inputs may wait for the room's next tick.
+func (b *mailbox) letInputsWait(wait bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.patient&^kinds != 0 && (len(b.internal) > 0 || len(b.next.events) > 0 && b.wakesLocked(true)) {
+	b.inputsWait = wait
+	if b.wakesLocked(!wait && len(b.next.events) > 0) {
 		b.wakeLocked()
 	}
-	b.patient = kinds
 }
 
 // Buffer capacities that a quiet mailbox may keep.

@@ -90,6 +90,7 @@ type messageCluster struct {
 	host        *taskHost
 	hosts       int
 	unreachable atomic.Bool
+	cpuLoad     float64
 	newBuild    bool // for the hosts that start from now on
 }
 
@@ -106,6 +107,7 @@ func (c *messageCluster) startHost() {
 	c.hosts++
 	var host atomic.Pointer[Host]
 	c.host = c.start(directory.NodeID(fmt.Sprint("h#", c.hosts)), func(cfg *Config) {
+		cfg.CPULoad = func() float64 { return c.cpuLoad }
 		if c.newBuild {
 			cfg.build = "next"
 		}

@@ -56,10 +56,13 @@ func (o *outside) RequestSeats(q transfer.SeatRequest) {
 
 func (o *outside) FindTarget(q transfer.TargetRequest) {
 	o.start(evTargetFound, func(ctx context.Context) actor.Result {
-		room, err := o.host.findTarget(ctx, q)
-		return actor.TargetResult{Request: q, Room: room, Err: err}
+		at, err := o.host.findTarget(ctx, q)
+		return actor.TargetResult{Request: q, Room: at.Room, Incarnation: at.Incarnation, Err: err}
 	})
 }
+
+// CanProbe is false beside other builds, because hosts before 0.11.0 would create a room.
+func (o *outside) CanProbe() bool { return !o.host.reminders.hasOtherBuilds() }
 
 // Send drops the packet if the room may also run elsewhere.
 func (o *outside) Send(p *mail.Packet) {

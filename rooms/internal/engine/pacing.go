@@ -25,29 +25,24 @@ const (
 // pacing is the state of a room whose ticks are frequent and not journaled. The room's loop owns it.
 type pacing struct {
 	seat       phase.Seat
-	waiting    eventSet  // as last passed to letWait
+	inputsWait bool      // as last passed to letInputsWait
 	answeredAt time.Time // when an input last produced output immediately
 
 	ran       uint64        // the room's tick count after the previous step
 	spent     time.Duration // in the steps that ticked since plannedAt
 	ticks     int           // in those steps
 	plannedAt time.Time
-	due       time.Time // of the next tick
-	late      bool      // the last one began more than behindFrom after its time
 
 	offset, target time.Duration // from the room's own schedule
 	light          bool          // the room is cheap enough to share a phase
-	mode           tickMode      // crowd.go
 	batches        bool          // deadlines were last sent, rather than withdrawn
-
-	written lastWrite
 }
 
 // pace is called in each step, before its output is sent. began is the time at which the step started.
 func (r *room) pace(began time.Time) {
 	if !r.actor.Paced() || r.kind.Durability.Journaled() {
 		if r.pacing != nil {
-			r.letWait(0)
+			r.letInputsWait(false)
 			r.sendDeadlines(began, false)
 			r.endPacing()
 			r.pacing = nil
@@ -73,30 +68,15 @@ func (r *room) pace(began time.Time) {
 			r.actor.ShiftTicks(shift)
 			p.offset += shift
 		}
-		p.late = p.mode != deferred && !p.due.IsZero() && began.Sub(p.due) > behindFrom
-		p.due, _ = r.actor.NextTick()
 	}
-	var wait eventSet
-	if began.Sub(p.answeredAt) > tickOnlyAfter {
-		wait = 1 << evInput
-	}
-	if p.mode = r.tickMode(); p.mode == onTicks || p.mode == behind {
-		wait |= 1<<evPacket | 1<<evSaved
-	}
-	r.letWait(wait)
-	batches := wait.has(evInput) && p.light && p.offset == p.target && r.box.maxInputs >= minBatchEvents && r.box.maxBytes >= minBatchBytes
+	r.letInputsWait(began.Sub(p.answeredAt) > tickOnlyAfter)
+	inPhase := p.light && p.offset == p.target
+	takesBatches := r.box.maxInputs >= minBatchEvents && r.box.maxBytes >= minBatchBytes
+	batches := p.inputsWait && inPhase && takesBatches
 	if planned || batches != p.batches {
 		p.batches = batches
 		r.sendDeadlines(began, batches)
 	}
-}
-
-// paceMode returns the room's tickMode, as of its last step.
-func (r *room) paceMode() tickMode {
-	if r.pacing == nil {
-		return punctual
-	}
-	return r.pacing.mode
 }
 
 // nextSharedTick returns the time of the next tick if the room shares a phase and has ticked in this step, or zero.
@@ -108,12 +88,12 @@ func (r *room) nextSharedTick() time.Time {
 	return due
 }
 
-// letWait sets which events are left in the mailbox until the next tick. For inputs, that is unobservable in a room that
-// sends only on ticks, and waking it would cost more than handling them.
-func (r *room) letWait(kinds eventSet) {
-	if kinds != r.pacing.waiting {
-		r.pacing.waiting = kinds
-		r.box.letWait(kinds)
+// letInputsWait sets whether inputs are left in the mailbox until the next tick. That is unobservable in a room that sends
+// only on ticks, and waking it would cost more than handling them.
+func (r *room) letInputsWait(wait bool) {
+	if wait != r.pacing.inputsWait {
+		r.pacing.inputsWait = wait
+		r.box.letInputsWait(wait)
 	}
 }
 

@@ -22,7 +22,7 @@ type reminderState struct {
 	used     bool           // this instance has written or deleted one
 	held     bool           // the host renews it
 	joined   bool           // the instance has had a member, so it is no background room
-	fallback bool           // nothing waits for write, because the store has an earlier reminder; see crowd.go
+	fallback bool           // nothing waits for write, because the store has another reminder; see reminders_linger.go
 	write    *reminderWrite // of the one that is held
 	until    int64          // the one that is held is not due before this Unix millisecond, which is past if the room has work now
 
@@ -74,17 +74,17 @@ func (r *room) remind(now time.Time) {
 			s.since, s.fallback = now.Sub(r.began), s.held && r.fallsBackOn(time.UnixMilli(s.until), now)
 		}
 		s.used, s.held, s.until = true, true, at.UnixMilli()
-		s.write = w.holdUntil(r.reminder(), at, !s.fallback, r.box.wake)
+		s.write = w.holdUntil(r.reminder(), at, true, r.box.wake)
 	case !s.held && !s.stale.Load(), r.actor.Needs().Unsettled:
 	case !needed:
 		s.stale.Store(false)
 		s.used, s.held = true, false
-		w.set(r.reminder(), false, !r.host.table.crowded(), nil)
+		w.set(r.reminder(), false, false, nil)
 	case worthPostponing(r.actor.Clock(now), time.UnixMilli(s.until), at):
 		if s.until = at.UnixMilli(); s.fallback && !r.fallsBackOn(at, now) {
 			s.since, s.fallback = now.Sub(r.began), false
 		}
-		w.holdUntil(r.reminder(), at, !r.host.table.crowded() || !s.fallback && !s.write.done(), nil)
+		w.holdUntil(r.reminder(), at, false, nil)
 	}
 }
 

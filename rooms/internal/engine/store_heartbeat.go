@@ -37,6 +37,7 @@ type storeHeartbeat struct {
 	health   *StoreHealth
 	claims   *claimer
 	rewrites *rewrite.Scheduler
+	budget   *saveBudget
 	onLoss   func(what string) // called when the store has lost data, or may have
 
 	n, acked uint64
@@ -108,7 +109,7 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	fault.Point("beat.before")
 	sent := time.Now()
 	got, err := b.send(short, b.n)
-	b.trips.add(time.Since(sent))
+	b.budget.update(b.trips.add(time.Since(sent)))
 	outage, partial := errors.AsType[*shard.Outage](err)
 	switch {
 	case err == nil:

@@ -21,9 +21,11 @@ func newRoundTrips(f factory) roundTrips {
 	return roundTrips{gauge: g}
 }
 
-func (t *roundTrips) add(d time.Duration) {
+func (t *roundTrips) add(d time.Duration) (median time.Duration) {
 	t.last[t.next], t.next = d, (t.next+1)%len(t.last)
 	sorted := t.last
 	slices.Sort(sorted[:])
-	t.gauge.Set(sorted[len(sorted)/2].Seconds())
+	median = sorted[len(sorted)/2]
+	t.gauge.Set(median.Seconds())
+	return median
 }

@@ -42,6 +42,7 @@ type Box struct {
 	state, stored summary
 	changed       bool // since the last Mark
 	urgent        bool // something waits for the next Mark to be stored
+	awaited       bool // a player waits for that in turn
 
 	out  outbox
 	in   inbox
@@ -161,6 +162,9 @@ func (b *Box) Changed() bool { return b.changed }
 // Urgent reports whether packets wait for a change that no Mark covers yet.
 func (b *Box) Urgent() bool { return b.urgent }
 
+// Awaited reports whether a player waits for the packets that make the box Urgent; see Await.
+func (b *Box) Awaited() bool { return b.awaited }
+
 // Mark is a point in a box's history.
 type Mark struct {
 	summary
@@ -190,7 +194,7 @@ func (b *Box) Mark() Mark {
 	}
 	b.out.touched, b.in.touched = empty(b.out.touched), empty(b.in.touched)
 	b.state.version++
-	b.changed, b.urgent = false, false
+	b.changed, b.urgent, b.awaited = false, false, false
 	return m
 }
 

@@ -107,6 +107,7 @@ func (b *Box) handleBatch(p *Packet) {
 			if flags == 0 && !b.room.Commit(e) {
 				return
 			}
+			b.awaited = b.awaited || (flags == 0 && p.Is(Hurry))
 		}
 	}
 	// A sender that has released this incarnation only checks that it exists. An ack would start it again if it has unloaded.

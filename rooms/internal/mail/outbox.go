@@ -54,6 +54,7 @@ type lane struct {
 	sent    int     // pending messages that were transmitted
 	attempt Attempt // the last one; its stamp is at least that of any earlier attempt for this room
 	heard   uint64  // as last transmitted
+	awaited uint64  // the last message that was passed to Await
 	renew   int64   // if not 0, nothing is transmitted until a stamp of at least this is stored, and the binding
 
 	scheduled bool // it is in outbox.ready
@@ -97,6 +98,21 @@ func (b *Box) Send(now time.Time, to wire.RoomID, service Service, data []byte) 
 	b.touchLane(l)
 	b.urgent = true
 	return nil
+}
+
+// Await records that a player waits for the outcome of the message that was just sent to a room. Both rooms are then
+// Awaited whenever they have something to store for it. That is only a hint, so it is not saved.
+func (b *Box) Await(to wire.RoomID) { b.out.lanes[to].awaited, b.awaited = b.state.last, true }
+
+// isAwaited reports whether a player waits for one of the pending messages.
+func (l *lane) isAwaited() bool { return len(l.pending) > 0 && l.pending[0].N <= l.awaited }
+
+// Expect tells the box which incarnation the next message to a room will probably reach. It is only a hint; see keepYoung.
+func (b *Box) Expect(to Address) {
+	if b.out.lanes[to.Room] == nil {
+		b.out.takeYoung(to.Room)
+		b.out.keepYoung(to, b.room.Now())
+	}
 }
 
 // keepYoung remembers a target while it is new, which saves the next lane a round trip and a write to bind to it.
@@ -229,7 +245,11 @@ func (b *Box) touchLane(l *lane) {
 }
 
 // hurry asks for l's changes to be stored now.
-func (b *Box) hurry(l *lane) { b.urgent = b.urgent || l.version == b.state.version }
+func (b *Box) hurry(l *lane) {
+	if l.version == b.state.version {
+		b.urgent, b.awaited = true, b.awaited || l.isAwaited()
+	}
+}
 
 // resolve applies a Resolved event.
 func (b *Box) resolve(from Address, n uint64, code Code) (Message, bool) {
@@ -332,6 +352,9 @@ func (b *Box) transmit(l *lane) {
 	case end > l.sent:
 		l.attempt = Attempt{Stamp: max(b.stored.stamp, 1), Bound: l.stored.bound, Last: l.pending[end-1].N}
 		p := b.batch(l, l.attempt)
+		if l.isAwaited() {
+			p.Flags |= Hurry
+		}
 		if p.Messages = slices.Clone(l.pending[l.sent:end]); l.sent > 0 {
 			p.Prev = l.pending[l.sent-1].N
 		} else if due := b.after(minRetry); due.After(l.due) { // the wait for the store is not the target's

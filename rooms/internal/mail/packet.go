@@ -74,7 +74,7 @@ const (
 	Closed        // ack: the room has closed, and accepts nothing after Last
 	Busy          // ack: the inbox is full, or the room is not ready
 	Stale         // ack: the attempt needs a stamp above Floor, and must be bound to this incarnation
-	Hurry         // ack: the target is waiting for a confirmation
+	Hurry         // ack: the target is waiting for a confirmation; batch: a player waits for the outcome
 	Held          // ack, with Busy: the room is to move to another build, where it may stay only briefly
 )
 

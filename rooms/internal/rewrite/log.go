@@ -84,7 +84,7 @@ func (l *Log[K, W]) retains() bool { return l.kind.RepeatAll == nil }
 // Add records a write, and replaces the previous one of its key. Call it once the store has responded and RepeatAll
 // would include the write. sent is when the call to the store began, or earlier.
 func (l *Log[K, W]) Add(sent time.Time, key K, w W) {
-	if !l.retains() && !l.kind.Always && !l.s.CanMiss(sent) {
+	if !l.retains() && !l.kind.Always && !l.s.canMiss(sent) {
 		return
 	}
 	l.mu.Lock()

@@ -111,9 +111,9 @@ func (s *Scheduler) ReadAfter(t time.Time) time.Time {
 	return t
 }
 
-// CanMiss reports whether rule 1 can miss a write that was sent at the given time: its loss may go undetected, or was
+// canMiss reports whether rule 1 can miss a write that was sent at the given time: its loss may go undetected, or was
 // detected while the write was in flight.
-func (s *Scheduler) CanMiss(sent time.Time) bool {
+func (s *Scheduler) canMiss(sent time.Time) bool {
 	at := s.rolledBack.Load()
 	return s.anonymous.Load() || at != nil && !at.Before(sent)
 }

@@ -9,8 +9,8 @@ const (
 	journalPause = 100 * time.Millisecond
 	// earlyBytes limits a room's checkpoints for messages, in bytes per second.
 	earlyBytes = 8 << 20
-	// latePause replaces Budget.EarlyPause in a room whose ticks are late, so that its host catches up sooner.
-	latePause = time.Second
+	// tickingPause is the time between such checkpoints in a room that ticks often, with the full Budget.
+	tickingPause = 200 * time.Millisecond
 )
 
 // Reason is why a checkpoint is written.
@@ -20,7 +20,7 @@ type Reason uint8
 const (
 	None     Reason = iota // no checkpoint is wanted
 	Periodic               // the room has changed, and its interval has passed
-	Awaited                // something is confirmed only once it is stored, such as a kick or a Durable callback
+	Awaited                // something is confirmed only once it is stored, such as a kick or a step of a transfer
 	Messages               // messages between rooms leave, or are acknowledged, only once they are stored
 	Journal                // the journal is long, or cannot continue without a checkpoint
 	Retry                  // the store lacks the last one
@@ -49,10 +49,11 @@ const (
 // Waiter is what waits for a room's next checkpoint.
 type Waiter uint8
 
-// The waiters.
+// The waiters, from the most patient to the least.
 const (
 	Nobody       Waiter = iota
 	Mail                // only messages between rooms
+	Player              // such messages, and a player waits for their outcome
 	Confirmation        // anything else
 )
 
@@ -66,22 +67,13 @@ const (
 	NeededNow                     // the room is paused until then
 )
 
-// Pace is how a room ticks.
-type Pace uint8
-
-// The paces.
-const (
-	Calm     Pace = iota // rarely or never
-	Frequent             // often, so its state changes all the time, and so may the messages that it sends
-	Late                 // often, and its crowded host has not kept up
-)
-
 // Facts describes a room at one moment.
 type Facts struct {
 	Changes Changes
 	Waiter  Waiter
 	Journal JournalNeed
-	Pace    Pace
+	// TicksOften means that the state changes all the time, and so may the messages that the room sends.
+	TicksOften bool
 	// Repeats means that the room counts as Changed only so that its last checkpoint is written again.
 	Repeats bool
 	// Blocked means that something must precede the next checkpoint. Whatever that is wakes the room when it is done.
@@ -90,14 +82,6 @@ type Facts struct {
 	Interval time.Duration
 	// NextTick is set if the room has just ticked, and prefers to save with its ticks.
 	NextTick time.Time
-}
-
-// Budget is how often a host can afford the checkpoints whose time no guarantee sets.
-type Budget struct {
-	// EarlyPause is the time between checkpoints for messages in a room that ticks often.
-	EarlyPause time.Duration
-	// JournalInterval is the time between the periodic checkpoints of a journaled room without ticks.
-	JournalInterval time.Duration
 }
 
 // Wanted reports whether there is something to save, and no checkpoint in flight. If not, the other facts do not matter.
@@ -114,10 +98,8 @@ func (s *Schedule) Next(now time.Time, f Facts, b Budget) (at time.Time, why Rea
 		return time.Time{}, None
 	}
 	at, why = s.deadline(now, f)
-	if f.Waiter == Mail && why != Retry {
-		if early := s.encoded.Add(s.mailPause(f.Pace, b)); early.Before(at) {
-			at, why = early, Messages
-		}
+	if early, reason := s.forMessages(f, b); reason != None && why != Retry && !early.After(at) {
+		at, why = early, reason
 	}
 	// Saving with the last tick before the deadline needs no wake-up, and finds the state in the CPU's cache.
 	withTick := gathers(f.Interval) && !at.After(f.NextTick)
@@ -148,24 +130,25 @@ func (s *Schedule) deadline(now time.Time, f Facts) (time.Time, Reason) {
 	return s.due, Periodic
 }
 
-// mailPause returns the time from the last checkpoint to one for messages. A room saves early for them, but not so often
-// that it would do little else.
-func (s *Schedule) mailPause(p Pace, b Budget) time.Duration {
+// forMessages returns when and why the room is saved for its messages, or None if none wait. It saves early for them, but not
+// so often that it would do little else.
+func (s *Schedule) forMessages(f Facts, b Budget) (time.Time, Reason) {
 	pause := time.Duration(s.bytes) * time.Second / earlyBytes
 	switch {
-	case p == Late:
-		return max(pause, latePause)
-	case p == Frequent && s.lastWaiter == Mail:
-		return max(pause, b.EarlyPause)
+	case f.Waiter == Player:
+		return s.encoded.Add(pause), Awaited
+	case f.Waiter != Mail:
+		return time.Time{}, None
+	case f.TicksOften && s.lastWaiter == Mail:
+		pause = max(pause, b.Stretch(tickingPause))
 	}
-	return pause
+	return s.encoded.Add(pause), Messages
 }
 
-// Unhurried reports whether nothing waits for a checkpoint with this reason.
-func (f Facts) Unhurried(why Reason) bool { return why != Retry && f.Waiter == Nobody }
-
 // MayGather reports whether a checkpoint with this reason may wait for up to Gather.
-func (f Facts) MayGather(why Reason) bool { return f.Unhurried(why) && gathers(f.Interval) }
+func (f Facts) MayGather(why Reason) bool {
+	return why != Retry && f.Waiter == Nobody && gathers(f.Interval)
+}
 
 // gathers reports whether checkpoints are infrequent enough to be batched.
 func gathers(interval time.Duration) bool { return interval >= 20*Gather }

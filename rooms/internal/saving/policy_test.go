@@ -10,7 +10,7 @@ const ms = time.Millisecond
 
 var (
 	start  = time.Unix(1_000_000, 0)
-	budget = Budget{EarlyPause: 200 * ms}
+	budget = Full
 )
 
 // stored adds a checkpoint at the start.
@@ -45,7 +45,8 @@ func (h history) schedule() Schedule {
 func TestNext(t *testing.T) {
 	const now = 10 * ms
 	changed, kick := Facts{Changes: Changed}, Facts{Changes: Changed, Waiter: Confirmation}
-	mail := func(p Pace) Facts { return Facts{Changes: Changed, Waiter: Mail, Pace: p} }
+	mail, ticking := Facts{Changes: Changed, Waiter: Mail}, Facts{Changes: Changed, Waiter: Mail, TicksOften: true}
+	offer := Facts{Changes: Changed, Waiter: Player, TicksOften: true}
 	for name, c := range map[string]struct {
 		history
 		Facts
@@ -70,13 +71,15 @@ func TestNext(t *testing.T) {
 		"failed":                         {history{saved, failed}, Facts{}, 1000 * ms, Retry},
 		"rejected":                       {history{saved, refused}, kick, 10_000 * ms, Retry},
 		"stored after a rejection":       {history{refused, saved}, kick, now, Awaited},
-		"messages":                       {history{savedForMail}, mail(Calm), now, Messages},
-		"messages of a large room":       {history{stored(1<<20, Nobody)}, mail(Calm), 125 * ms, Messages},
-		"messages of a huge room":        {history{stored(32<<20, Nobody)}, mail(Calm), 1950 * ms, Periodic},
-		"first messages, with ticks":     {history{savedForMail, saved}, mail(Frequent), now, Messages},
-		"more messages, with ticks":      {history{savedForMail}, mail(Frequent), 200 * ms, Messages},
-		"more messages after a kick":     {history{savedForMail, stored(0, Confirmation)}, mail(Frequent), 200 * ms, Messages},
-		"messages, with late ticks":      {history{saved}, mail(Late), 1000 * ms, Messages},
+		"messages":                       {history{savedForMail}, mail, now, Messages},
+		"messages of a large room":       {history{stored(1<<20, Nobody)}, mail, 125 * ms, Messages},
+		"messages of a huge room":        {history{stored(32<<20, Nobody)}, mail, 1950 * ms, Periodic},
+		"first messages, with ticks":     {history{savedForMail, saved}, ticking, now, Messages},
+		"more messages, with ticks":      {history{savedForMail}, ticking, 200 * ms, Messages},
+		"more messages after a kick":     {history{savedForMail, stored(0, Confirmation)}, ticking, 200 * ms, Messages},
+		"an offer after messages":        {history{savedForMail}, offer, now, Awaited},
+		"an offer of a large room":       {history{stored(1<<20, Nobody)}, offer, 125 * ms, Awaited},
+		"first messages after an offer":  {history{stored(0, Player)}, ticking, now, Messages},
 		"last tick before the deadline":  {nil, Facts{Changes: Changed, NextTick: start.Add(700 * ms)}, now, Periodic},
 		"an earlier tick":                {nil, Facts{Changes: Changed, NextTick: start.Add(699 * ms)}, 700 * ms, Periodic},
 		"last tick, in a short interval": {nil, Facts{Changes: Changed, NextTick: start.Add(700 * ms), Interval: 900 * ms}, 700 * ms, Periodic},
@@ -94,9 +97,9 @@ func TestNext(t *testing.T) {
 
 // The numbers are those of the package's comment.
 func TestInvariantsHoldForAllFacts(t *testing.T) {
-	for i := range 3 * 3 * 3 * 3 * 2 {
-		f := Facts{Changes: Changes(i % 3), Waiter: Waiter(i / 3 % 3), Journal: JournalNeed(i / 9 % 3), Pace: Pace(i / 27 % 3),
-			Repeats: i >= 81, Interval: 2 * time.Second}
+	for i := range 3 * 4 * 3 * 2 * 2 {
+		f := Facts{Changes: Changes(i % 3), Waiter: Waiter(i / 3 % 4), Journal: JournalNeed(i / 12 % 3), TicksOften: i/36%2 == 1,
+			Repeats: i >= 72, Interval: 2 * time.Second}
 		next := func(h ...func(*Schedule)) (time.Duration, Reason) {
 			s := history(h).schedule()
 			at, why := s.Next(start, f, budget)

@@ -41,8 +41,8 @@ type Schedule struct {
 
 	inFlight Reason // None if no checkpoint is
 	backlog  backlog
-	// lastWaiter is who waited for the last checkpoint. Those for a Confirmation are left out, so that they do not interrupt
-	// the pacing of those for messages.
+	// lastWaiter is who waited for the last checkpoint. Those for a Player or a Confirmation are left out, so that they do not
+	// interrupt the pacing of those for messages.
 	lastWaiter Waiter
 }
 
@@ -70,7 +70,7 @@ func (s *Schedule) Encoded(now time.Time, bytes int, interval time.Duration) {
 // Submitted records that a checkpoint is in flight, until Answered is called.
 func (s *Schedule) Submitted(why Reason, w Waiter) {
 	s.inFlight = why
-	if w != Confirmation {
+	if w < Player {
 		s.lastWaiter = w
 	}
 }

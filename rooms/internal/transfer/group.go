@@ -139,7 +139,8 @@ func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims 
 
 // AddGroup starts g's transfer. Members for which present returns false are still offered, but do not depart.
 func (d *Outgoing) AddGroup(g *Group, id uint64, present func(wire.MemberID) bool) {
-	g.ID, g.search.promise = id, d.commit.Journaled()
+	d.commit.Changed()
+	g.ID, g.search.promise = id, d.commit.Current()
 	d.addGroup(g, present)
 }
 

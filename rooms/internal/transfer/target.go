@@ -15,13 +15,14 @@ import (
 )
 
 // This file has the host find or create the target of a group. That admits no
-// member, so it may be repeated, and may time d.
+// member, so it may be repeated, and may time out.
 
 // TargetRequest asks the host to start the target of a transfer.
 type TargetRequest struct {
 	Room     wire.RoomID       // created if it does not exist; with Find, only if no other room qualifies
 	Find     bool              // look for an open room of Room's kind that has Labels, and seats for Members
 	Existing bool              // never create Room
+	Probe    bool              // create no room yet, because a crash may still undo the transfer
 	Skip     []wire.RoomID     // rooms that Find must not return
 	ID       wire.Instance     // ID, Labels and Settings apply if Room is created
 	Labels   map[string]string // must not be modified, like the other fields
@@ -39,8 +40,9 @@ func (q *TargetRequest) ForOwner() bool {
 
 // targetSearch is the state of a group's target requests. It is not saved.
 type targetSearch struct {
-	promise  commit.Promise // must be durable first, or a room could be created with the settings of an undone call
+	promise  commit.Promise // must be durable before a room is created, or that could get the settings of an undone call
 	restored bool           // an earlier instance of the room called Transfer
+	begun    bool           // the time for a probe has passed
 	asking   bool           // a request is in flight
 	failing  time.Time
 	next     time.Time
@@ -52,23 +54,52 @@ func (s *targetSearch) backOff(now time.Time) {
 	s.next = now.Add(s.pause)
 }
 
+// lacksTarget reports whether g has neither an offer nor a target request in flight, and needs one.
+func (g *Group) lacksTarget() bool { return !g.Offered && !g.Abandoned && !g.search.asking }
+
 // needsTarget reports whether g's next step is a target request.
 func (d *Outgoing) needsTarget(g *Group) bool {
-	return !g.Offered && !g.Abandoned && !g.search.asking && d.commit.Durable(g.search.promise)
+	return g.lacksTarget() && d.commit.Durable(g.search.promise)
 }
 
-// TargetRequests calls send for each target request that is due. The host passes
-// each result to FinishTarget, in a later event.
+// Probes calls send with a probe for each new group whose target may exist, if allowed returns true. Call it before
+// TargetRequests. If a probe finds a room, one checkpoint stores both the group and its offer.
+func (d *Outgoing) Probes(allowed func() bool, send func(TargetRequest)) {
+	if d.commit.Journaling() { // the group is being written already
+		return
+	}
+	for _, g := range d.groups {
+		isNew := !g.search.begun && g.lacksTarget() && !d.commit.Durable(g.search.promise)
+		mayExist := g.Find || len(g.Settings) == 0
+		if isNew && mayExist && allowed() {
+			q := d.ask(g)
+			q.Probe = true
+			send(q)
+		}
+	}
+}
+
+// TargetRequests calls send for each target request that is due, and requests the checkpoint that others wait for. The host
+// passes each result to FinishTarget, in a later event.
 func (d *Outgoing) TargetRequests(send func(TargetRequest)) {
 	for _, g := range d.groups {
-		if d.needsTarget(g) && !g.search.next.After(d.room.Wall()) {
-			g.search.asking = true
-			send(TargetRequest{
-				Room: g.Room, Find: g.Find && len(g.Tried) < maxFoundRooms && !slices.Contains(g.Tried, g.Room),
-				Skip: append(slices.Clone(g.Tried), d.source.Room), ID: g.Request, Labels: g.Labels, Settings: g.Settings,
-				Existing: g.Existing, Members: g.Members, Author: g.Author, group: g,
-			})
+		g.search.begun = true
+		if g.lacksTarget() {
+			d.commit.Hurry(g.search.promise)
 		}
+		if d.needsTarget(g) && !g.search.next.After(d.room.Wall()) {
+			send(d.ask(g))
+		}
+	}
+}
+
+// ask returns g's next request, which is then in flight.
+func (d *Outgoing) ask(g *Group) TargetRequest {
+	g.search.asking = true
+	return TargetRequest{
+		Room: g.Room, Find: g.Find && len(g.Tried) < maxFoundRooms && !slices.Contains(g.Tried, g.Room),
+		Skip: append(slices.Clone(g.Tried), d.source.Room), ID: g.Request, Labels: g.Labels, Settings: g.Settings,
+		Existing: g.Existing, Members: g.Members, Author: g.Author, group: g,
 	}
 }
 
@@ -79,6 +110,9 @@ func (d *Outgoing) FinishTarget(q TargetRequest, target wire.RoomID, err error) 
 	if s.asking = false; err == nil {
 		s.failing = time.Time{}
 		d.recordTarget(g, mail.Replied, string(target))
+		return
+	}
+	if q.Probe { // an ordinary request follows, and decides
 		return
 	}
 	if s.failing.IsZero() {

@@ -1,0 +1,100 @@
+package engine
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// withSender runs a test with a member in a journaled room that has sent a message, on a host with that load.
+func withSender(t *testing.T, load float64, test func(c *messageCluster, send func(text string))) {
+	synctest.Test(t, func(t *testing.T) {
+		tasks := newTaskCluster(t, rooms.Journal())
+		tasks.kind.New, tasks.kind.Tasks = func() rooms.Handler { return new(messenger) }, nil
+		c := &messageCluster{taskCluster: tasks, cpuLoad: load}
+		c.startHost()
+		_, p, _ := joined(t, c.host.node, "tally/a")
+		var n wire.Input
+		send := func(text string) { n++; p.input(n, "tally/b "+text) }
+		c.tell("tally/b", "log")
+		send("first")
+		time.Sleep(10 * time.Second)
+		test(c, send)
+	})
+}
+
+func TestRoomSendsAheadOfItsReminderOnlyWhileOneLingers(t *testing.T) {
+	for _, tc := range []struct {
+		idle time.Duration
+		want string
+	}{
+		{0, "got first, got second"},
+		{lingerFor, "got first"},
+	} {
+		withSender(t, 0, func(c *messageCluster, send func(string)) {
+			time.Sleep(tc.idle)
+			if lingers := len(c.store.Reminders()) > 0; lingers != (tc.want != "got first") {
+				c.t.Errorf("%+v: reminders %+v", tc, c.store.Reminders())
+			}
+			c.host.refuse("Remind")
+			send("second")
+			time.Sleep(time.Second)
+			c.wantLog("tally/b", tc.want)
+			c.host.reconnect()
+		})
+	}
+}
+
+func TestLingeringReminderStartsSenderAfterCrash(t *testing.T) {
+	withSender(t, 0, func(c *messageCluster, send func(string)) {
+		c.host.refuse("Remind")
+		c.unreachable.Store(true)
+		send("second")
+		time.Sleep(time.Second)
+		c.failOver()
+		c.settle()
+		c.wantLog("tally/b", "got first, got second")
+	})
+}
+
+func TestWorkAdvancesALingeringReminderAtOnce(t *testing.T) {
+	withSender(t, 0, func(c *messageCluster, send func(string)) {
+		c.unreachable.Store(true)
+		send("more")
+		synctest.Wait()
+		if all := c.store.Reminders(); len(all) != 1 || time.Until(all[0].At) > remindAhead {
+			t.Errorf("the reminders are %+v", all)
+		}
+	})
+}
+
+// lateMessenger sends a message once an input is durable.
+type lateMessenger struct{ messenger }
+
+func (g *lateMessenger) Input(r rooms.Room, m rooms.Member, data []byte) {
+	text := string(data)
+	r.Durable(func() { g.messenger.Input(r, m, []byte(text)) })
+}
+
+func TestLingeringReminderIsNoJournalLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &messageCluster{taskCluster: newTaskCluster(t, rooms.Journal().Degrading())}
+		c.kind.New, c.kind.Tasks = func() rooms.Handler { return new(lateMessenger) }, nil
+		c.startHost()
+		c.tell("tally/b", "log")
+		_, p, _ := joined(t, c.host.node, "tally/a")
+		for n, text := range []string{"1", "2"} {
+			p.input(wire.Input(n+1), "tally/b "+text)
+			time.Sleep(10 * time.Second)
+		}
+		c.wantLog("tally/b", "got 1, got 2")
+		if testutil.ToFloat64(c.host.metrics.kinds["tally"].degraded) != 0 {
+			t.Error("the room gave up its journal")
+		}
+	})
+}
