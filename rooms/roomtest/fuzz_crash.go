@@ -8,8 +8,23 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-// This file plays the steps failover and outage, and fuzz_compare.go judges them. docs/design/fuzzing.md describes
-// both steps.
+// This file plays the steps failover and outage, and fuzz_compare.go judges them. It compares the crashed room's saved
+// state, timers and number of members, whether the room has closed, and which inputs it has refused.
+//
+// In the step failover, the room crashes and is back at the same instant. Both runs then get the same events and random
+// numbers. If they differ later, the game keeps something outside its state, or does something in Start or Sync that
+// affects its rules. If the recovery itself changes the room, only that change is judged:
+//
+//   - A handler with Recovered may change anything.
+//   - A journaled room without it may change nothing.
+//   - In other rooms, Start may count restarts, add or clear values, and move deadlines. It may not close the room, remove
+//     a member or set a member ID, such as the winner's. Unless the room ticks, it may not replace one value with another
+//     either, as dealing the cards again does.
+//
+// In the step outage, the host is down from one nanosecond before the room's next timer until one nanosecond after it, and
+// a player may send an input meanwhile. To tell the effect of the overdue timer from that of the crash itself, a control
+// run has its outage just before the timer. A field is reported only if that run agrees with the run without a crash.
+// Times and rounding errors are not compared.
 //
 // Two runs of a correct game may differ. Each item names a reason, and then how the comparison removes it. The control run
 // is the variant crashedEarly.
