@@ -1,3 +1,3 @@
-// Package game holds examples of the manual, which shows these files whole. After a change, run
+// Package game holds examples of the manual, which shows or links these files. After a change, run
 // "go test ./internal -run Examples -update".
 package game

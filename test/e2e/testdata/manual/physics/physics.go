@@ -1,4 +1,4 @@
-// Package physics stands for the engine of docs/guides/physics.md.
+// Package physics stands for the engine of docs/guides/libraries.md.
 package physics
 
 type World struct{ bodies []*Body }
