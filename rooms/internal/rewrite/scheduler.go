@@ -7,7 +7,15 @@
 //     is repeated once, after a heartbeat has followed it. Any later rollback that loses it loses that heartbeat too.
 //  3. Only successful heartbeats count as time, because an outage of any length can end in a rollback.
 //
-// Each kind of write calls [Register] once, and [Log.Add] for every write.
+// Each kind of write calls [Register] once, and [Log.Add] for every write. The kinds are:
+//
+//   - An unloaded room's last checkpoint, or a tombstone. It is repeated at its original epoch, and rule 2 applies on every
+//     store.
+//   - A live room's checkpoint. After a rollback, every room saves its current state. Rule 2 applies if the room is
+//     unchanged after a heartbeat's interval.
+//   - A reminder. After a rollback, the host repeats all that it renews or wrote recently, and those with a closed room's
+//     tasks. Rule 2 applies on every store, unless the reminder is replaced within a second.
+//   - A batch of idempotency keys. After a rollback, the host repeats all cached batches that the store lacks.
 package rewrite
 
 import (
