@@ -70,6 +70,7 @@ func (s *server) serveDeletions() {
 		}
 		s.deletions = deletion.New(deletion.Config{Store: s.Tables, Erase: s.eraseUser, Tell: tell, Now: s.Access.Now, Log: s.Cluster.Log})
 		s.Parts.Add("repeated deletions", s.deletions.RunRepeats)
+		s.Parts.Add("lost deletions", s.deletions.RunWatch)
 		s.Parts.Add("deletions", s.deletions.Run)
 	}
 }

@@ -35,8 +35,7 @@ const (
 	attemptTime  = 8 * time.Second // within the time limit of a request
 	pollInterval = 20 * time.Second
 	overdueAfter = 5 * time.Minute
-	// A finished row is safe from a rollback after safeAfter. It stays for longer, so that all hosts that watch it see it.
-	safeAfter, keepFinished = pollInterval, 4 * pollInterval
+	keepFinished = 2 * safeAfter // so that no host that watches a row takes its removal for a loss
 )
 
 var backoff = retry.Backoff{Initial: 50 * time.Millisecond, Max: time.Second, Jitter: 0.5}
@@ -67,12 +66,12 @@ type Queue struct {
 	finished map[string]time.Time // when Run first saw each finished row; owned by Run
 
 	mu      sync.Mutex
-	watched map[string]string // by row, the users of this host's deletions that a rollback may still lose; guarded by mu
+	watched map[string]accepted // by row, this host's deletions that a rollback may still lose; guarded by mu
 }
 
-// New returns a Queue. Call Run and RunRepeats.
+// New returns a Queue. Call Run, RunRepeats and RunWatch.
 func New(cfg Config) *Queue {
-	return &Queue{cfg: cfg, records: newRecords(cfg.Store), finished: map[string]time.Time{}, watched: map[string]string{}}
+	return &Queue{cfg: cfg, records: newRecords(cfg.Store), finished: map[string]time.Time{}, watched: map[string]accepted{}}
 }
 
 // Delete records a deletion, and works on it for a few seconds. Unless it returns an error, the deletion will finish.
@@ -109,29 +108,17 @@ func (q *Queue) record(ctx context.Context, user string) error {
 	return err
 }
 
-// finish removes a user from its rows.
-func (q *Queue) finish(ctx context.Context, user string) error {
-	var names []string
-	err := q.change(ctx, func(rows map[string]row) (map[string][]byte, error) {
+// finish removes the user from those of the named rows that are still stored.
+func (q *Queue) finish(ctx context.Context, names []string) error {
+	return q.change(ctx, func(rows map[string]row) (map[string][]byte, error) {
 		changes := map[string][]byte{}
-		names = rowsOf(rows, user)
 		for _, name := range names {
-			changes[name] = []byte("{}")
+			if rows[name].User != "" {
+				changes[name] = []byte("{}")
+			}
 		}
 		return changes, nil
 	})
-	if err == nil {
-		q.watch(names, user)
-	}
-	return err
-}
-
-func (q *Queue) watch(names []string, user string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, name := range names {
-		q.watched[name] = user
-	}
 }
 
 // rowsOf returns the names of a user's rows, or for "" those of the finished ones.
@@ -144,12 +131,9 @@ func rowsOf(rows map[string]row, user string) (names []string) {
 	return names
 }
 
-// verify returns the unfinished rows. It records the watched deletions again that the table lacks, and removes old finished
-// rows.
-func (q *Queue) verify(ctx context.Context) (rows map[string]row, err error) {
-	q.mu.Lock()
-	watched := maps.Clone(q.watched) // before the rows are read, so that they include these
-	q.mu.Unlock()
+// pending returns the unfinished rows, and removes old finished ones.
+func (q *Queue) pending(ctx context.Context) (rows map[string]row, err error) {
+	watched := q.watching()
 	if err := q.change(ctx, func(now map[string]row) (map[string][]byte, error) {
 		old := map[string][]byte{}
 		for _, name := range rowsOf(now, "") {
@@ -165,19 +149,6 @@ func (q *Queue) verify(ctx context.Context) (rows map[string]row, err error) {
 		return nil, err
 	}
 	maps.DeleteFunc(q.finished, func(name string, _ time.Time) bool { r, stored := rows[name]; return !stored || r.User != "" })
-	for name, user := range watched {
-		if _, stored := rows[name]; !stored {
-			q.cfg.Log.Warn().Str("user", user).Msg("store has lost a deletion: repeating it")
-			if err := q.record(ctx, user); err != nil {
-				return nil, err
-			}
-		} else if at, finished := q.finished[name]; !finished || time.Since(at) < safeAfter {
-			continue
-		}
-		q.mu.Lock()
-		delete(q.watched, name)
-		q.mu.Unlock()
-	}
 	maps.DeleteFunc(rows, func(_ string, r row) bool { return r.User == "" })
 	return rows, nil
 }
@@ -209,7 +180,9 @@ func (q *Queue) erase(ctx context.Context, d *api.UserDeletion) error {
 		return err
 	}
 	name, since := rand.Text(), q.cfg.Now() // if another host has finished the row, or the store has lost it
-	if names := rowsOf(rows, d.User); len(names) > 0 {
+	// Only these rows are finished. A later one may replace a row that a rollback has lost, along with steps of this attempt.
+	names := rowsOf(rows, d.User)
+	if len(names) > 0 {
 		name, since = names[0], rows[names[0]].Since
 	}
 	if err := q.records.add(ctx, d.User, name, 0, since); err != nil {
@@ -221,7 +194,7 @@ func (q *Queue) erase(ctx context.Context, d *api.UserDeletion) error {
 	if err := q.records.add(ctx, d.User, name, 0, q.cfg.Now()); err != nil {
 		return err
 	}
-	return q.finish(ctx, d.User)
+	return q.finish(ctx, names)
 }
 
 func (q *Queue) read(ctx context.Context) (rows map[string]row, revision uint64, err error) {
@@ -249,7 +222,7 @@ func (q *Queue) change(ctx context.Context, edit func(map[string]row) (map[strin
 		}
 		changes, err := edit(rows)
 		if err == nil && len(changes) > 0 {
-			err = q.cfg.Store.ChangeTable(ctx, table, revision, revision+1, changes)
+			err = q.cfg.Store.ChangeTable(ctx, table, revision, nextRevision(revision), changes)
 		}
 		return err
 	})
@@ -259,7 +232,7 @@ func (q *Queue) change(ctx context.Context, edit func(map[string]row) (map[strin
 func (q *Queue) Run(ctx context.Context) error {
 	var before map[string]row
 	for retry.Sleep(ctx, pollInterval) {
-		rows, err := q.verify(ctx)
+		rows, err := q.pending(ctx)
 		if err != nil { // the host reports a store that fails
 			q.cfg.Log.Debug().Err(err).Msg("failed to read the pending deletions")
 			continue
