@@ -1,4 +1,4 @@
-// Package remotebackup keeps a server's backups in a bucket, and restores them. docs/design/store.md explains the design.
+// Package remotebackup keeps a server's backups in a bucket, and restores them. See docs/operations/backup.md.
 //
 // A bucket holds blobs in data/, and a manifest for each backup in backups/. Both are compressed with zstd and encrypted with
 // age. A manifest lists blobs: the server's files, and the layers of its store. These invariants hold:

@@ -18,8 +18,8 @@
 // A transfer by rooms.Transfer moves all of its members or none:
 //
 //   - Transfer records a [Group]. Its members stay, but cannot act or leave.
-//   - Once that is durable, the host finds or creates the target for a
-//     [TargetRequest].
+//   - The host finds the target for a [TargetRequest]. It creates one only once
+//     the Group is durable.
 //   - The source sends the target an [Offer], as a message with exactly one
 //     outcome. The target calls Join.
 //   - If it succeeds, the members depart, and are redirected as after Lead.

@@ -10,6 +10,11 @@ import (
 
 const maxOffers, offersPerUser, listedFor = 2000, 10, 7 * 24 * time.Hour
 
+// OffersKind lists offers of games while their creators are away. If two players accept at once, the first gets the match.
+//
+// An accepted offer stays for another week, so that its creator finds the match. For a lasting list of a player's games,
+// let begin send the match's name to both profiles. For more offers or visitors, give the kind more Names, such as one for
+// each game mode.
 func OffersKind() rooms.Kind {
 	return rooms.Kind{
 		Name: "offers", Names: []string{"all"}, MaxMembers: 1000, Durability: rooms.Journal(), Seamless: true,

@@ -1,7 +1,7 @@
 // Package vet finds mistakes in a game's source that compile, but lose data or are never noticed.
 //
 // It looks at the whole game at once, because a route, its kind and the sender of its messages are often in different
-// packages. A check stays silent where it cannot tell what the code does. docs/reference/vet.md lists the checks.
+// packages. A check stays silent where it cannot tell what the code does. docs/reference/vet.md has an overview.
 package vet
 
 import (
