@@ -17,7 +17,8 @@ type Outage struct {
 	// because a wrapper of a store need not pass on the result of a call that has failed.
 	Beat snapshot.Beat
 
-	// Room and Reminder report whether a room's state, or its reminder, is on a shard that has failed.
+	// Room and Reminder report whether a room's state, or its reminder, is on a shard that has failed. Reminder is
+	// false for a shard that is only slow, because saves wait for their reminders.
 	Room, Reminder func(wire.RoomID) bool
 }
 

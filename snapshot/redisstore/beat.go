@@ -101,9 +101,17 @@ func (s *Store) beatOn(ctx context.Context, some []*witness, n uint64) (failure 
 			failure = fmt.Errorf("read store ID: %w", err)
 			continue
 		}
+		if w.mayHaveLost(got) {
+			s.moved.rollbacks.Add(1)
+		}
 		w.seen, w.failures = got, 0
 	}
 	return failure
+}
+
+// mayHaveLost reports whether a response shows a rollback since the previous one, or a server that has not responded before.
+func (w *witness) mayHaveLost(got snapshot.Beat) bool {
+	return got.Last < w.acked || got.Mark != w.seen.Mark || got.Server != w.seen.Server
 }
 
 func (w *witness) parse(c *call) (snapshot.Beat, error) {

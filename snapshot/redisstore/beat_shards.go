@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/shard"
 	"github.com/limpet-games/limpet/snapshot"
@@ -22,7 +23,7 @@ func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapsho
 	if err != nil {
 		return snapshot.Beat{}, fmt.Errorf("read store ID: %w", err)
 	}
-	byShard := w.cover(slots, s.cfg.Prefix)
+	sent, byShard := time.Now(), w.cover(slots, s.cfg.Prefix)
 	errs := make([]error, len(byShard))
 	var calls sync.WaitGroup
 	for i, some := range byShard {
@@ -36,6 +37,7 @@ func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapsho
 	outage := s.outageOf(slots, errs)
 	if outage == nil {
 		s.topology.suspend(ctx, nil)
+		s.moved.expire(sent)
 		return w.result(n), nil
 	}
 	defer s.topology.client.ReloadState(ctx) // by itself, the client would look for a promoted replica after a minute
@@ -53,6 +55,11 @@ func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapsho
 	}
 	s.topology.suspend(ctx, causes)
 	outage.Beat = w.result(n)
+	unwritable := make([]bool, len(errs))
+	for i, err := range errs {
+		unwritable[i] = err != nil && !s.topology.onlySlow(ctx, byShard[i][0].keys[0])
+	}
+	outage.Reminder = func(id wire.RoomID) bool { return unwritable[slots.shardOf(s.reminders.tagOf(id))] }
 	return snapshot.Beat{}, outage
 }
 
@@ -87,7 +94,7 @@ func (ws *witnesses) conclusive() bool {
 	return slices.ContainsFunc(slices.Concat(ws.fixed, ws.extra), responded) && !slices.ContainsFunc(ws.fixed, unseen)
 }
 
-// outageOf describes the errors of the shards. It returns nil if there are none.
+// outageOf describes the errors of the shards, except for Beat and Reminder. It returns nil if there are none.
 func (s *Store) outageOf(slots *slotMap, errs []error) *shard.Outage {
 	var addrs []string
 	var cause error
@@ -102,7 +109,6 @@ func (s *Store) outageOf(slots *slotMap, errs []error) *shard.Outage {
 	slices.Sort(addrs)
 	return &shard.Outage{
 		Shards: strings.Join(addrs, ", "), Err: cause,
-		Room:     func(id wire.RoomID) bool { return errs[slots.shardOf(s.roomKey(id))] != nil },
-		Reminder: func(id wire.RoomID) bool { return errs[slots.shardOf(s.reminders.tagOf(id))] != nil },
+		Room: func(id wire.RoomID) bool { return errs[slots.shardOf(s.roomKey(id))] != nil },
 	}
 }

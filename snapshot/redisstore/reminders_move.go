@@ -17,7 +17,8 @@ import (
 // On a Cluster, a host writes reminders in one layout and polls both, so hosts need not agree on spread_reminders. An
 // incarnation can then have a reminder in each. Three rules make that safe:
 //
-//  1. A reminder leaves a layout only after the other has it, or has a higher version.
+//  1. A reminder leaves a layout only after the other has it, or has a higher version. If the other then rolls back,
+//     the host that has moved the reminder writes it again.
 //  2. Where versions do not decide, the earlier time wins. That can only start a room needlessly.
 //  3. A closed room's tasks are handed out only if the other layout has no higher version, which would void them.
 
@@ -37,11 +38,14 @@ var (
 // takeFromBothLayouts moves the due reminders of the other layout to this host's, and then takes from that. After an
 // error, a reminder becomes due again wherever it is.
 func (s *Store) takeFromBothLayouts(ctx context.Context, p reminderPoll) ([]snapshot.Reminder, error) {
+	repairErr := s.repeatMoves(ctx)
 	found, findErr := s.take(ctx, s.otherReminders, p)
 	for i := range found {
 		found[i].At = p.now
 	}
+	rollbacks := s.moved.rollbacks.Load()
 	merged, mergeErr := s.writeReminders(ctx, mergeReminderScript, s.reminders, found)
+	s.moved.add(slices.Clone(merged), rollbacks)
 	for i := range merged {
 		merged[i].At = p.then
 	}
@@ -49,7 +53,7 @@ func (s *Store) takeFromBothLayouts(ctx context.Context, p reminderPoll) ([]snap
 
 	due, takeErr := s.take(ctx, s.reminders, p)
 	due, checkErr := s.withoutVoidTasks(ctx, due)
-	return due, cmp.Or(takeErr, checkErr, findErr, mergeErr, dropErr)
+	return due, cmp.Or(takeErr, checkErr, findErr, mergeErr, dropErr, repairErr)
 }
 
 // withoutVoidTasks applies rule 3. It also leaves out the reminders that it fails to check.

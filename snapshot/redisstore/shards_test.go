@@ -30,6 +30,8 @@ func TestShards(t *testing.T) {
 	if !testing.Short() {
 		storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url+spread) })
 	}
+	t.Run("rollback after a move", func(t *testing.T) { testRollbackAfterMove(t, dialed(t, url+spread)) })
+	t.Run("slow shard", func(t *testing.T) { testSlowShard(t, dialed(t, url+spread), nodes[1].Addr) })
 	t.Run("silent shard", func(t *testing.T) { testSilentShard(t, dialed(t, url), nodes) })
 	t.Run("rollback after resharding", func(t *testing.T) { testRollbackAfterResharding(t, dialed(t, url), nodes) })
 }
@@ -136,9 +138,9 @@ func testCrossingMoves(t *testing.T, s *Store) {
 func testSuspension(t *testing.T, s *Store, nodes []*storetest.Redis) {
 	ctx, claim := wait.Context(t), made(t, s, "k/suspended", 7)
 	noError(t, s.TakeLease(ctx, "slow#1/1", time.Hour))
-	all := &suspension{nodes: map[string]error{}, until: time.Now().Add(time.Hour)}
+	all := &suspension{nodes: map[string]*suspect{}, until: time.Now().Add(time.Hour)}
 	for _, node := range nodes {
-		all.nodes[node.Addr] = errShardDown
+		all.nodes[node.Addr] = &suspect{err: errShardDown}
 	}
 	s.topology.suspended.Store(all)
 	defer s.topology.suspend(ctx, nil)
@@ -150,6 +152,81 @@ func testSuspension(t *testing.T, s *Store, nodes []*storetest.Redis) {
 	if err != nil || !errors.Is(errs[0], snapshot.ErrUnknown) {
 		t.Errorf("a save returned %v, %v, want an error for its room only", errs, err)
 	}
+}
+
+func testRollbackAfterMove(t *testing.T, s *Store) {
+	ctx, now := wait.Context(t), time.Now()
+	r := snapshot.Reminder{Room: "k/moved", Incarnation: 1, Version: 3, At: now, Data: []byte("tasks")}
+	_, err := s.writeReminders(ctx, remindScript, s.otherReminders, []snapshot.Reminder{r})
+	noError(t, err)
+	n := uint64(0)
+	wantDue := func(when string, want int) {
+		t.Helper()
+		n++
+		_, err := s.Beat(ctx, "n#1", n)
+		noError(t, err)
+		if due, err := s.TakeDue(ctx, "k", now, now.Add(time.Minute), 9); err != nil || len(due) != want {
+			t.Fatalf("%s: took %+v, %v, want %d", when, due, err, want)
+		}
+	}
+	wantDue("at first", 1)
+	node, err := s.topology.client.MasterForKey(ctx, s.reminders.tagOf(r.Room))
+	noError(t, err)
+	for range 2 {
+		noError(t, node.FlushAll(ctx).Err())
+		wantDue("after a rollback", 1)
+	}
+	wantDue("without a rollback", 0)
+	s.moved.expire(time.Now().Add(2 * movesKept))
+	if len(s.moved.moves) != 0 {
+		t.Errorf("still kept: %+v", s.moved.moves)
+	}
+}
+
+// lateBeats makes a node too slow for heartbeats, but not for calls that wait longer.
+type lateBeats struct{ nodeHook }
+
+func (lateBeats) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if !strings.Contains(cmds[0].String(), ":beat:") {
+			return next(ctx, cmds)
+		}
+		for _, cmd := range cmds {
+			cmd.SetErr(context.DeadlineExceeded)
+		}
+		return context.DeadlineExceeded
+	}
+}
+
+func testSlowShard(t *testing.T, s *Store, addr string) {
+	var saves []snapshot.SaveRequest
+	for i := range 30 {
+		saves = append(saves, snapshot.SaveRequest{Claim: made(t, s, wire.Room("k", fmt.Sprint(i)), 7), Seq: 1, Data: big})
+	}
+	ctx, n := wait.Context(t), uint64(1)
+	_, err := s.Beat(ctx, "n#1", n)
+	noError(t, err)
+	noError(t, s.topology.client.ForEachMaster(ctx, func(_ context.Context, node *redis.Client) error {
+		if node.Options().Addr == addr {
+			node.AddHook(lateBeats{nodeHook{s.topology, addr}})
+		}
+		return nil
+	}))
+	wait.For(t, "the slow shard's rooms to be saved", func() error {
+		n++
+		_, err := s.Beat(ctx, "n#1", n)
+		outage, _ := errors.AsType[*shard.Outage](err)
+		if n <= suspendAfter || outage == nil {
+			return fmt.Errorf("heartbeat %d: %w", n, err)
+		}
+		for _, save := range saves {
+			if outage.HasReminder(save.Claim.Room) {
+				return errors.New("hosts hold back reminders, and so the saves that need them")
+			}
+		}
+		errs, err := s.Save(ctx, saves)
+		return errors.Join(append(errs, err)...)
+	})
 }
 
 func testSilentShard(t *testing.T, s *Store, nodes []*storetest.Redis) {

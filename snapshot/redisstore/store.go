@@ -65,6 +65,7 @@ type Store struct {
 
 	reminders      reminderLayout // in which this process writes
 	otherReminders reminderLayout // in which others may write; only on a Cluster
+	moved          moveLog        // from otherReminders to reminders
 
 	topology *topology // nil without a Cluster
 	follower *follower // nil without Sentinels

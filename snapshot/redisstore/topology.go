@@ -3,9 +3,7 @@ package redisstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -71,51 +69,10 @@ func (t *topology) current(ctx context.Context) (*slotMap, error) {
 	return nil, errors.New("the redis Cluster has not listed its slots")
 }
 
-// errShardDown is the error of a call that was not sent, because its shard misses heartbeats.
-var errShardDown = errors.New("the redis shard is down")
-
-// suspendFor ends a suspension that no further heartbeat renews or lifts.
-const suspendFor = 2 * time.Second
-
-// suspension makes calls to some nodes fail at once. A pipeline waits for its slowest node, so without it a silent
-// shard would delay the rooms of all others.
-type suspension struct {
-	nodes map[string]error // by address
-	until time.Time
-}
-
-// suspend suspends the nodes that have the given keys, for the given causes, and resumes all others.
-func (t *topology) suspend(ctx context.Context, causes map[string]error) {
-	next := &suspension{nodes: map[string]error{}, until: time.Now().Add(suspendFor)}
-	for key, cause := range causes {
-		if node, err := t.client.MasterForKey(ctx, key); err == nil {
-			// The cause is not wrapped, or the client would retry.
-			next.nodes[node.Options().Addr] = fmt.Errorf("%w: %s", errShardDown, cause.Error())
-		}
-	}
-	t.suspended.Store(next)
-}
-
-type exemptKey struct{}
-
-// exempt returns a context whose calls reach suspended nodes too. They must not share a pipeline with other shards.
-func exempt(ctx context.Context) context.Context { return context.WithValue(ctx, exemptKey{}, true) }
-
 // nodeHook connects the client of one node to the topology.
 type nodeHook struct {
 	topology *topology
 	addr     string
-}
-
-func (h nodeHook) admit(ctx context.Context) error {
-	s := h.topology.suspended.Load()
-	if s == nil || s.nodes[h.addr] == nil {
-		return nil
-	}
-	if ctx.Value(exemptKey{}) != nil || time.Now().After(s.until) {
-		return nil
-	}
-	return s.nodes[h.addr]
 }
 
 // DialHook implements redis.Hook.
@@ -124,7 +81,7 @@ func (nodeHook) DialHook(next redis.DialHook) redis.DialHook { return next }
 // ProcessHook implements redis.Hook.
 func (h nodeHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
-		if err := h.admit(ctx); err != nil {
+		if err := h.topology.admit(ctx, h.addr); err != nil {
 			return err
 		}
 		err := next(ctx, cmd)
@@ -138,7 +95,7 @@ func (h nodeHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 // ProcessPipelineHook implements redis.Hook.
 func (h nodeHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
-		err := h.admit(ctx)
+		err := h.topology.admit(ctx, h.addr)
 		if err == nil {
 			return next(ctx, cmds)
 		}
