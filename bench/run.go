@@ -143,6 +143,7 @@ func (r *runner) profile(sys *system.System, d time.Duration) func() error {
 	for _, proc := range sys.Procs {
 		if file := filepath.Join(r.profiles, proc.Name); proc.Ops != "" {
 			profiling.Go(func() error { return proc.Profile(max(time.Second, d-time.Second), file+".pprof") })
+			profiling.Go(func() error { return proc.MutexProfile(max(time.Second, d-time.Second), file+".mutex.pprof") })
 		}
 	}
 	return func() error {

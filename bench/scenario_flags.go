@@ -51,7 +51,7 @@ func (r *runner) scenarioFlags(f *flags, scenario string, adjust func(*plan), me
 	f.BoolVar(&p.Tickets, "tickets", p.Tickets, "use TLS session resumption, as returning players do")
 	f.BoolVar(&r.pin, "pin", false, pinUsage)
 	f.storeVar(&p.Store)
-	f.StringVar(&r.profiles, "profiles", "", "write CPU and heap profiles to this directory; profiling costs some CPU itself")
+	f.StringVar(&r.profiles, "profiles", "", "write CPU, mutex and heap profiles to this directory; profiling costs some CPU itself")
 	systems := f.String("systems", strings.Join(system.Names(), ","),
 		"systems for compare and ladder; also colyseus, which is installed from npm, and limpet@COMMIT, which is built from Git")
 	f.IntVar(&r.repeats, "repeats", 2, "retries of a run during which other programs used more than 10% of a CPU")

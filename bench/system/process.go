@@ -149,6 +149,11 @@ func (p *Process) Profile(d time.Duration, file string) error {
 	return p.fetch(fmt.Sprintf("profile?seconds=%d", int(d.Seconds())), file)
 }
 
+// MutexProfile fetches a profile of the waits for locks during d into a file.
+func (p *Process) MutexProfile(d time.Duration, file string) error {
+	return p.fetch(fmt.Sprintf("mutex?seconds=%d", int(d.Seconds())), file)
+}
+
 // HeapProfile has the process collect and fetches what it holds into a file.
 func (p *Process) HeapProfile(file string) error { return p.fetch("heap?gc=1", file) }
 

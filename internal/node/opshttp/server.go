@@ -141,6 +141,7 @@ func New(cfg Flags, log zerolog.Logger, metrics *metric.Registry) (*Server, erro
 	o.mux.HandleFunc("/debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, os.Args[0]) // flags may hold passwords
 	})
+	o.mux.HandleFunc("/debug/pprof/mutex", mutexProfile)
 	o.mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	o.mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	o.mux.HandleFunc("/debug/pprof/trace", pprof.Trace)

@@ -29,6 +29,8 @@ var (
 	hostCount     = flag.Int("hosts", 3, "room hosts")
 	shardCount    = flag.Int("shards", 4, "shards of the Redis Cluster")
 	rollbackCount = flag.Int("rollbacks", 1, "shards that roll back, one after the other")
+	lease         = flag.Duration("lease", 2*time.Second, "the hosts' --lease, in which each sends four heartbeats to every shard")
+	machines      = flag.Bool("machines", false, "give each node its own host name and one CPU, or all send their heartbeats at once (needs unshare)")
 )
 
 const roomsPerShard = 15
@@ -95,8 +97,14 @@ func start(t *testing.T) *stage {
 	s.shards, err = cluster.LaunchShards(ctx, dir, *shardCount)
 	s.must(err)
 	t.Cleanup(s.shards.Stop)
-	s.cluster, err = cluster.Start(ctx, cluster.Config{Dir: dir, Roomd: tower, Gatewayd: gatewayd, Hosts: *hostCount, Gateways: 1,
-		Edge: []string{"--max-cpu", "0"}, NoRedis: true, RedisURL: s.shards.URL() + "&spread_reminders=true"})
+	cfg := cluster.Config{Dir: dir, Roomd: tower, Gatewayd: gatewayd, Hosts: *hostCount, Gateways: 1,
+		Edge: []string{"--max-cpu", "0"}, Host: []string{"--lease", lease.String()},
+		NoRedis: true, RedisURL: s.shards.URL() + "&spread_reminders=true"}
+	if *machines {
+		cfg.Prefix = []string{"unshare", "--map-root-user", "--uts", "sh", "-c", `hostname "machine-$$" && exec "$@"`, "sh"}
+		cfg.Env = []string{"GOMAXPROCS=1", "LIMPET_LOCAL_LINKS=off"}
+	}
+	s.cluster, err = cluster.Start(ctx, cfg)
 	s.must(err)
 	t.Cleanup(func() { _ = s.cluster.Stop() })
 	s.must(s.cluster.Met(ctx))
