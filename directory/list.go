@@ -56,7 +56,7 @@ func (r *Resolver) List(ctx context.Context, q Query) (Listing, error) {
 	l, err := r.sharedLists.do(ctx, call.key(), func(popular bool) Listing {
 		v := r.cfg.Members.View()
 		hosts, gateways := call.hosts(v), len(v.Nodes)-len(v.Hosts)
-		if popular && gateways > 1 {
+		if ownerSavesQueries(gateways, popular) {
 			if l, ok := r.listAtOwner(ctx, hosts, call); ok {
 				return l
 			}

@@ -133,6 +133,15 @@ func hostsSum(hosts []*Node) uint64 {
 	return sum.Sum64()
 }
 
+// ownerSavesQueries reports whether a list is worth the detour by its owner. With enough gateways every list is, because
+// one query from each would already cost more than all that the owner makes in a second.
+func ownerSavesQueries(gateways int, popular bool) bool {
+	if popular {
+		return gateways > 1
+	}
+	return gateways > int(time.Second/listPace)
+}
+
 // listAtOwner asks the owner of a list. It returns false if that is unreachable, runs 0.10.0 or sees other hosts.
 func (r *Resolver) listAtOwner(ctx context.Context, hosts []*Node, call openCall) (Listing, bool) {
 	owner := r.cfg.Members.View().Ring.Primary(wire.RoomID(call.key()))

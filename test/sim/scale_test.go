@@ -47,7 +47,8 @@ func TestScale(t *testing.T) {
 		row("quick match, players per second", "%.0f", small.matched, large.matched, "at least 5000, and 0.9 x",
 			min(small.matched, large.matched) >= 5000 && large.matched >= 0.9*small.matched)
 	}
-	row("equal lists, queries per host in the first second", "%.1f", small.firstLists, large.firstLists, "", true)
+	row("equal lists, queries per host in the first second", "%.1f", small.firstLists, large.firstLists, "at most 10 with over 8 gateways",
+		sizes[1].gateways <= 8 || large.firstLists <= 10)
 	row("the same in the next second", "%.1f", small.lists, large.lists, "at most 10", max(small.lists, large.lists) <= 10)
 	row("a third of the hosts fail: confirmed inputs lost", "%d", small.lost, large.lost, "none", small.lost+large.lost == 0)
 	row("seconds until all rooms respond", "%.1f", small.recovery.Seconds(), large.recovery.Seconds(), "at most 15",

@@ -94,12 +94,10 @@ func (l *Link) Close(cause error) {
 
 // Send queues a one-way message that consists of head and tail, and copies both. It does not wait for the write.
 func (l *Link) Send(kind uint8, head, tail []byte) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.queueLocked(kind, head, tail); err != nil {
+	if _, err := l.Queue(kind, head, tail); err != nil {
 		return err
 	}
-	l.wakeWriter()
+	l.wakeWriter() // without the lock, because it may take a system call
 	return nil
 }
 

@@ -6,16 +6,58 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 )
 
 // Clock fires timers. It is safe for concurrent use.
 type Clock struct {
+	shards []*shard      // immutable
+	timers atomic.Uint64 // created so far
+}
+
+// cpusPerShard is the number of CPUs for which a Clock has one lock, and one goroutine that fires timers.
+const cpusPerShard = 4
+
+// NewClock returns a clock, whose timers fire while Run is running.
+func NewClock() (*Clock, error) { return newClock(runtime.GOMAXPROCS(0)) }
+
+func newClock(cpus int) (*Clock, error) {
+	c := new(Clock)
+	for len(c.shards)*cpusPerShard < cpus {
+		s, err := newShard()
+		if err != nil {
+			for _, s := range c.shards {
+				s.close()
+			}
+			return nil, err
+		}
+		c.shards = append(c.shards, s)
+	}
+	return c, nil
+}
+
+// Run fires timers until ctx is done.
+func (c *Clock) Run(ctx context.Context) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for _, s := range c.shards {
+		all.Go(func() error { return s.run(ctx) })
+	}
+	return all.Wait()
+}
+
+// nextShard returns the shard for a new timer.
+func (c *Clock) nextShard() *shard { return c.shards[c.timers.Add(1)%uint64(len(c.shards))] }
+
+// shard fires some of a clock's timers, with one kernel timer.
+type shard struct {
 	// Immutable.
 	base time.Time
 	fd   int
@@ -28,13 +70,12 @@ type Clock struct {
 	closed bool          // fd is closed; guarded by mu
 }
 
-// NewClock returns a clock, whose timers fire while Run is running.
-func NewClock() (*Clock, error) {
+func newShard() (*shard, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
 	if err != nil {
 		return nil, fmt.Errorf("create timer: %w", err)
 	}
-	c := &Clock{base: time.Now(), fd: fd, file: os.NewFile(uintptr(fd), "timer")}
+	c := &shard{base: time.Now(), fd: fd, file: os.NewFile(uintptr(fd), "timer")}
 	if c.raw, err = c.file.SyscallConn(); err != nil {
 		c.file.Close()
 		return nil, fmt.Errorf("watch timer: %w", err)
@@ -42,8 +83,7 @@ func NewClock() (*Clock, error) {
 	return c, nil
 }
 
-// Run fires timers until ctx is done.
-func (c *Clock) Run(ctx context.Context) error {
+func (c *shard) run(ctx context.Context) error {
 	defer c.close()
 	defer context.AfterFunc(ctx, func() { c.file.SetReadDeadline(time.Unix(1, 0)) })()
 	// The poller reports every expiry, even though the timer is never read.
@@ -57,7 +97,7 @@ func (c *Clock) Run(ctx context.Context) error {
 	return err
 }
 
-func (c *Clock) close() {
+func (c *shard) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
@@ -67,7 +107,7 @@ func (c *Clock) close() {
 // together is the window in which timers are coalesced. They fire at its end.
 const together = 20 * time.Microsecond
 
-func (c *Clock) ring() {
+func (c *shard) ring() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -83,7 +123,7 @@ func (c *Clock) ring() {
 	c.armLocked(past)
 }
 
-func (c *Clock) set(a *Timer, at time.Duration) {
+func (c *shard) set(a *Timer, at time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a.clear()
@@ -98,7 +138,7 @@ func (c *Clock) set(a *Timer, at time.Duration) {
 	}
 }
 
-func (c *Clock) stop(a *Timer) {
+func (c *shard) stop(a *Timer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a.clear()
@@ -108,7 +148,7 @@ func (c *Clock) stop(a *Timer) {
 }
 
 // armLocked sets the kernel timer for the first one due, unless it already expires earlier.
-func (c *Clock) armLocked(now time.Duration) {
+func (c *shard) armLocked(now time.Duration) {
 	if c.closed || len(c.due) == 0 {
 		return
 	}

@@ -8,7 +8,9 @@ import (
 )
 
 // Clock is implemented only on Linux. Elsewhere it is nil, and New uses Go's timers.
-type Clock struct{ base time.Time }
+type Clock struct{}
+
+type shard struct{ base time.Time }
 
 // NewClock returns nil.
 func NewClock() (*Clock, error) { return nil, nil }
@@ -19,5 +21,7 @@ func (c *Clock) Run(ctx context.Context) error {
 	return nil
 }
 
-func (c *Clock) set(*Timer, time.Duration) {}
-func (c *Clock) stop(*Timer)               {}
+func (c *Clock) nextShard() *shard { return nil }
+
+func (c *shard) set(*Timer, time.Duration) {}
+func (c *shard) stop(*Timer)               {}

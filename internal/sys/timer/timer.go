@@ -10,7 +10,7 @@ type Timer struct {
 	// Immutable.
 	C       <-chan time.Time // receives the time when the timer fires; nil if it calls f
 	f       func()
-	clock   *Clock // nil if it uses a Go timer
+	clock   *shard // nil if it uses a Go timer
 	runtime *time.Timer
 	bell    chan time.Time // C; capacity 1
 
@@ -28,7 +28,7 @@ func (c *Clock) New() *Timer {
 		return &Timer{C: t.C, runtime: t}
 	}
 	bell := make(chan time.Time, 1)
-	return &Timer{C: bell, clock: c, bell: bell, i: notSet}
+	return &Timer{C: bell, clock: c.nextShard(), bell: bell, i: notSet}
 }
 
 // NewFunc is like New, for a timer that calls f. It must not block, nor use a timer of c. Set and Stop may be too late to prevent a call.
@@ -38,7 +38,7 @@ func (c *Clock) NewFunc(f func()) *Timer {
 		t.Stop()
 		return &Timer{runtime: t}
 	}
-	return &Timer{f: f, clock: c, i: notSet}
+	return &Timer{f: f, clock: c.nextShard(), i: notSet}
 }
 
 // Set makes the timer fire d after now, which is the current time. It replaces any earlier setting.

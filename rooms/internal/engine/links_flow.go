@@ -37,9 +37,12 @@ type linkReserve struct {
 
 // Queued returns the link's backlog in bytes, including reserves.
 func (l *line) Queued() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.size + l.conn.Queued()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	n := l.conn.Queued()
+	l.backlogMu.Lock()
+	defer l.backlogMu.Unlock()
+	n += l.size
 	if len(l.reserves) == 0 {
 		return n
 	}
@@ -52,8 +55,8 @@ func (l *line) Queued() int {
 }
 
 func (l *line) reserve(p *port, bytes int, after uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.backlogMu.Lock()
+	defer l.backlogMu.Unlock()
 	for i := range l.reserves {
 		if r := &l.reserves[i]; r.port == p && r.after == after {
 			r.bytes += bytes
@@ -65,8 +68,8 @@ func (l *line) reserve(p *port, bytes int, after uint64) {
 
 // release drops a port's reserves up to a journal entry, and reports whether it has others.
 func (l *line) release(p *port, upTo uint64) (more bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.backlogMu.Lock()
+	defer l.backlogMu.Unlock()
 	l.reserves = slices.DeleteFunc(l.reserves, func(r linkReserve) bool {
 		more = more || r.port == p && r.after > upTo
 		return r.port == p && r.after <= upTo

@@ -22,13 +22,14 @@ var errHeldFull = errors.New("output buffer overflowed during gateway restart")
 type line struct {
 	clock gatewayClock
 
-	mu   sync.Mutex
-	conn conn // guarded by mu, like all fields below
+	mu   sync.RWMutex // rooms that send share it, so that they wait for each other only while the link copies a message
+	conn conn         // guarded by mu, like held
 	held bool
-	kept []keptMessage
-	size int // bytes in kept; above maxHeldBytes once output was lost
 
-	reserves []linkReserve
+	backlogMu sync.Mutex    // taken after mu
+	kept      []keptMessage // guarded by mu, and while that is shared also by backlogMu, like size
+	size      int           // bytes in kept; above maxHeldBytes once output was lost
+	reserves  []linkReserve // guarded by backlogMu
 }
 
 type keptMessage struct {
@@ -45,15 +46,15 @@ func (l *line) Peer() string { return l.now().Peer() }
 func (l *line) Close(cause error) { l.now().Close(cause) }
 
 func (l *line) now() conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	return l.conn
 }
 
 // Send sends a message, or buffers it for the gateway's next process.
 func (l *line) Send(kind peer.Kind, head, tail []byte) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	if !l.held {
 		return l.conn.Send(kind, head, tail)
 	}
@@ -62,8 +63,8 @@ func (l *line) Send(kind peer.Kind, head, tail []byte) error {
 
 // Queue is like Send, but the caller must call Flush.
 func (l *line) Queue(kind peer.Kind, head, tail []byte) (first bool, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	if !l.held {
 		return l.conn.Queue(kind, head, tail)
 	}
@@ -74,6 +75,8 @@ func (l *line) Queue(kind peer.Kind, head, tail []byte) (first bool, err error) 
 func (l *line) Flush() { l.now().Flush() }
 
 func (l *line) keepLocked(kind peer.Kind, head, tail []byte) error {
+	l.backlogMu.Lock()
+	defer l.backlogMu.Unlock()
 	if l.size += len(head) + len(tail); l.size > maxHeldBytes {
 		l.kept = nil
 		return errHeldFull

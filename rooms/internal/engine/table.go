@@ -33,13 +33,13 @@ type roomTable struct {
 	takeovers takeovers
 	names     nameIndex
 	phases    phase.Planner
-	queue     *runqueue.Queue // has each room at most once
+	queue     runqueue.Group // has each room at most once
 }
 
 func newRoomTable(timers *timer.Clock) *roomTable {
 	return &roomTable{
 		live: map[wire.RoomID]*room{}, pending: map[wire.RoomID]*pendingActivation{}, released: make(chan struct{}),
-		queue: runqueue.New(timers),
+		queue: runqueue.NewGroup(timers),
 	}
 }
 
