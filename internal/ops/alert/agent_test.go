@@ -201,6 +201,19 @@ func TestRestartsOfManyNodesDoNotAddUp(t *testing.T) {
 	})
 }
 
+func TestRejectedLoginsHaveAMessageOnlyIfTheyGoOn(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		rejected := health.LoginsRefused.On("gateway", "")
+		for range 3 {
+			w.has(health.Aftermath+roundInterval, rejected)
+			w.has(5 * time.Minute)
+		}
+		w.want()
+		w.has(3*time.Minute, rejected)
+		w.want("CRITICAL: Players cannot log in")
+	})
+}
+
 func TestSymptomsHaveNoMessages(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		alone := health.JoinsFail.On("gateway", "")

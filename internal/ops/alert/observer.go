@@ -94,7 +94,7 @@ func (o *observer) sight(p api.Problem, now time.Time) (since time.Time, lasts b
 		}
 		s.count, s.last = s.count+1, o.elapsed
 		o.sightings[subject{p.Code, node}] = s
-		if s.count >= beginsAfter {
+		if s.count >= sightingsNeeded(p) {
 			since, lasts = s.first, true
 		}
 	}
@@ -102,6 +102,15 @@ func (o *observer) sight(p api.Problem, now time.Time) (since time.Time, lasts b
 		since = p.Since
 	}
 	return since, lasts
+}
+
+// sightingsNeeded returns the number of verdicts after which a problem has lasted. Anybody can have logins rejected, and one
+// burst of them stays in the verdict for health.Aftermath. Only a problem that outlasts this shows that they keep failing.
+func sightingsNeeded(p api.Problem) int {
+	if p.Code == health.LoginsRefused.Code {
+		return beginsAfter + int(health.Aftermath/roundInterval)
+	}
+	return beginsAfter
 }
 
 // raise opens the incident of a problem, or makes it critical.
