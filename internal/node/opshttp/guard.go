@@ -28,7 +28,7 @@ func (o *Server) guard(next http.Handler) http.Handler {
 	checked := crossOrigin.Handler(next)
 	dev := os.Getenv(flags.DevNodeVariable) != ""
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		anyName := !dev && (isProbe(r) || r.URL.Path == "/metrics" || r.URL.Path == "/metrics/all")
+		anyName := !dev && (isProbe(r) || isScrape(r))
 		if !anyName && !o.hostAllowed(r.Host) {
 			o.reject(w, r, "host", http.StatusMisdirectedRequest, "host name is not listed in --ops-hosts")
 			return
@@ -122,6 +122,9 @@ func (o *Server) need(r *http.Request) Role {
 func isProbe(r *http.Request) bool {
 	return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" || r.URL.Path == "/" && r.Method == http.MethodOptions
 }
+
+// isScrape reports whether r asks for metrics.
+func isScrape(r *http.Request) bool { return r.URL.Path == "/metrics" || r.URL.Path == "/metrics/all" }
 
 func isProfile(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/debug/") }
 

@@ -45,8 +45,14 @@ func parseURL(text string) (*url.URL, error) {
 		return nil, nil
 	}
 	u, err := url.Parse(text)
-	if err == nil && u.Hostname() != "" && (u.Scheme == "https" || u.Scheme == "http") {
+	if err == nil && isWebURL(u) {
 		return u, nil
 	}
 	return nil, fmt.Errorf("%s: want https://HOST/PATH, or off", flags.MaskURL(text))
+}
+
+// isWebURL reports whether an HTTP client can request u.
+func isWebURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
+	return isHTTP && u.Hostname() != ""
 }

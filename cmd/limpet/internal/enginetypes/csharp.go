@@ -252,6 +252,14 @@ func (*csharp) primitive(t schema.Type) (name, word string) {
 
 func isValueType(t schema.Type) bool { return t.Form == schema.Boolean || t.Form == schema.Number }
 
+// hasSetter reports whether a state's property of this type can be assigned.
+func hasSetter(t schema.Type) bool {
+	if t.Form == schema.Optional {
+		return isValueType(*t.Of)
+	}
+	return isValueType(t) || t.Form == schema.Text
+}
+
 func (w *csharp) typeName(t schema.Type, asJSON bool) string {
 	switch t = plain(t); t.Form {
 	case schema.Optional:
@@ -307,7 +315,7 @@ func (w *csharp) stateClass(c *class) {
 		for _, id := range spellings(members.add(pascal(f.Name)), c.name) {
 			w.note(f.Type)
 			head := "public " + w.typeName(f.Type, false) + " " + id
-			if t := f.Type; isValueType(t) || t.Form == schema.Text || t.Form == schema.Optional && isValueType(*t.Of) {
+			if hasSetter(f.Type) {
 				w.line(2, "%s { get => Get(%[2]d, shape%[2]d); set => Set(%[2]d, shape%[2]d, value); }", head, i)
 			} else {
 				w.line(2, "%s => Get(%[2]d, shape%[2]d);", head, i)
