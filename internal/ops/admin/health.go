@@ -29,7 +29,7 @@ func (s *server) health(ctx context.Context) api.Health {
 	if here := installation.Current(); here.Served { // a cluster may be operated with any program, which then names itself
 		for _, all := range [][]api.Problem{verdict.Problems, verdict.Hints} {
 			for i := range all {
-				all[i].Do = here.Reword(all[i].Do)
+				all[i].Do = here.Reword(health.AdviceUnderServe(all[i]))
 			}
 		}
 	}

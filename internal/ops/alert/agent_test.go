@@ -228,7 +228,22 @@ func TestSymptomsHaveNoMessages(t *testing.T) {
 	})
 }
 
+func TestADelayedMessageSaysThatTheProblemMayBeOver(t *testing.T) {
+	l, now := Ledger{Incidents: map[string]incident{}}, time.Now()
+	raise(&l, storeDown, now, now)
+	for over, problems := range map[bool][]api.Problem{false: {storeDown}, true: nil} {
+		if m, _ := compose(&l, "game", &api.Health{Problems: problems}); strings.Contains(m.text, "may be over") != over {
+			t.Errorf("with %d problems: %s", len(problems), m.text)
+		}
+	}
+}
+
 func TestAProblemThatGetsWorseIsNotResolved(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.has(time.Minute, health.StoreSlow.On("host", ""))
+		w.has(5*time.Minute, storeDown)
+		w.want("WARNING: The store is slow", "CRITICAL: The store is unreachable")
+	})
 	inWorld(t, 1, func(w *world) {
 		w.has(time.Minute, health.StoreFilling.On("host", ""))
 		w.has(5*time.Minute, health.StoreFull.On("host", ""))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
@@ -56,7 +57,7 @@ func compose(l *Ledger, from string, verdict *api.Health) (m message, ok bool) {
 
 // add appends an incident, and reports whether there was room for it.
 func (m *message) add(code string, i incident, verdict *api.Health) bool {
-	text := clip(paragraph(i, verdict), maxIncidents)
+	text := clip(paragraph(code, i, verdict), maxIncidents)
 	if len(m.text)+len(text) > maxIncidents {
 		return false
 	}
@@ -70,9 +71,12 @@ func testMessage(from string, verdict *api.Health) message {
 }
 
 // paragraph describes an incident.
-func paragraph(i incident, verdict *api.Health) string {
+func paragraph(code string, i incident, verdict *api.Health) string {
 	text := strings.ToUpper(i.status()) + ": " + i.Title + "\n"
 	if i.open() {
+		if seemsOver(code, verdict) { // the message was delayed
+			text += "It was not found in the latest check, so it may be over.\n"
+		}
 		text += i.About
 		if i.Relapses > 0 {
 			text += fmt.Sprintf("\nIt has come back, so it counts as resolved only after %.0f minutes without it.", endsAfter.Delay(i.Relapses).Minutes())
@@ -90,6 +94,12 @@ func paragraph(i incident, verdict *api.Health) string {
 		text += " The cluster now runs without " + inert(strings.Join(gone, ", ")) + "."
 	}
 	return text
+}
+
+// seemsOver reports whether a verdict lacks a problem that it would show.
+func seemsOver(code string, verdict *api.Health) bool {
+	listed := slices.ContainsFunc(verdict.Problems, func(p api.Problem) bool { return p.Code == code })
+	return !listed && !health.MayHide(verdict, code)
 }
 
 // about returns a problem's extent, its details and the next step.

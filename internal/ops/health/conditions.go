@@ -1,6 +1,10 @@
 package health
 
-import "github.com/limpet-games/limpet/internal/ops/api"
+import (
+	"strings"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
 
 // Condition is a kind of problem, with the texts shown to the operator on call.
 type Condition struct {
@@ -14,6 +18,8 @@ type Condition struct {
 
 	// doLocal replaces Do on a host whose store is a file.
 	doLocal string
+	// doServed replaces Do under serve, whose operator does not start nodes.
+	doServed string
 
 	by finder
 	// causes suppress this condition on a node that has one of them.
@@ -57,6 +63,15 @@ func conditionOf(code string) *Condition {
 	return nil
 }
 
+// AdviceUnderServe returns p.Do for the operator of serve. It keeps what the verdict has added, such as a suspect build.
+func AdviceUnderServe(p api.Problem) string {
+	c := conditionOf(p.Code)
+	if c == nil || c.doServed == "" {
+		return p.Do
+	}
+	return strings.Replace(p.Do, c.Do, c.doServed, 1)
+}
+
 // rankOf returns the sort position of a code. Unknown codes come last.
 func rankOf(code string) int {
 	for at, c := range conditions {
@@ -69,14 +84,19 @@ func rankOf(code string) int {
 
 const keepHosts = " Do not restart any host until then: unsaved changes exist only in their memory."
 
+const serveRestarts = "The server restarts processes that crash or hang, and its log shows why. If it shows nothing, check whether the " +
+	"machine is out of CPU or memory."
+
 // Problems of the whole cluster or its store.
 var (
 	NoHost = condition(byView, api.Critical, "no_host", Condition{
 		Title: "No room host is up: players cannot play", Runbook: "LimpetNoHost",
-		Do: "Start the room hosts. The last lines of their logs show why they exited."})
+		Do:       "Start the room hosts. The last lines of their logs show why they exited.",
+		doServed: serveRestarts})
 	NoGateway = condition(byView, api.Critical, "no_gateway", Condition{
 		Title: "No gateway is up: players cannot connect", Runbook: "LimpetNodeDown",
-		Do: "Start the gateways. The last lines of their logs show why they exited."})
+		Do:       "Start the gateways. The last lines of their logs show why they exited.",
+		doServed: serveRestarts})
 	StoreFull = condition(byHosts, api.Critical, "store_full", Condition{
 		Title: "The store is full: rooms are not saved, and no new ones start", Runbook: "LimpetStoreDoesNotAnswer",
 		Status: "not saving",
@@ -125,14 +145,16 @@ var (
 		doLocal: "Find out what has replaced limpet.db. Rooms that were not live are as in the new file."})
 	KindWithoutHost = condition(byView, api.Critical, "kind_without_host", Condition{
 		Title: "No host accepts new rooms of some kinds", Runbook: "LimpetNoHost",
-		Do: "Start another host that serves them, or cancel a drain (limpet drain HOST --cancel)."})
+		Do:       "Start another host that serves them, or cancel a drain (limpet drain HOST --cancel).",
+		doServed: "Cancel any drain (limpet drain HOST --cancel). If a new build lacks those kinds, go back with limpet reload --undo."})
 )
 
 // Problems of individual nodes.
 var (
 	NodeSilent = condition(byComparison, api.Critical, "node_silent", Condition{
 		Title: "Nodes are not responding", Runbook: "LimpetNodeDown", Status: "no answer",
-		Do: "Check the process on its machine, and restart it if it hangs. Other nodes take over its rooms and players."})
+		Do:       "Check the process on its machine, and restart it if it hangs. Other nodes take over its rooms and players.",
+		doServed: serveRestarts})
 	NoLease = condition(byHosts, api.Critical, "no_lease", Condition{
 		Title: "Hosts have no lease in the store: their rooms are paused", Runbook: "LimpetHostWithoutLease",
 		Status: "no lease", causes: []*Condition{StoreFull, StoreRefuses, StoreSilent}, lasts: 3,
@@ -162,10 +184,12 @@ var (
 	NodeLost = condition(byView, api.Warning, "node_lost", Condition{
 		Title: "Nodes are lost: they hang or are unreachable", Runbook: "LimpetNodeDown", Status: "lost",
 		Do: "Check that the machine and the process are up, and restart the process if it hangs. Other nodes take over " +
-			"its rooms and players."})
+			"its rooms and players.",
+		doServed: serveRestarts})
 	NodeDied = condition(byView, api.Warning, "node_died", Condition{
 		Title: "Nodes crashed and have not restarted", Runbook: "LimpetNodeDown", Status: "died",
-		Do: "Restart them; the last lines of their logs show why they exited. Other nodes take over their rooms and players."})
+		Do:       "Restart them; the last lines of their logs show why they exited. Other nodes take over their rooms and players.",
+		doServed: serveRestarts})
 )
 
 const findCostly = "limpet query 'room, cpu, code, tick, state order by cpu desc' lists the costliest rooms"
@@ -186,7 +210,8 @@ var (
 		symptomOf: []*Condition{ShortOfResources}, // near its limit, a process collects garbage all the time
 		diagnosed: true, byBuild: true, lasts: lagLasts,
 		Do: "Start another host and run limpet rebalance. If a host does not get its cores, check its CPU limit and " +
-			"what else runs on its machine."})
+			"what else runs on its machine.",
+		doServed: "Check what else runs on the machine. Then give it more cores, or make the game cheaper: limpet ps lists what each kind costs."})
 	RoomsLate = condition(byHosts, api.Warning, "rooms_late", Condition{
 		Title: "Rooms are lagging", Runbook: "LimpetRoomsLate", Status: "late", Counts: "players",
 		diagnosed: true, byBuild: true, lasts: lagLasts, symptomOf: []*Condition{CodeSlow, StateLarge, HostBusy, StoreSlow},
@@ -224,7 +249,7 @@ var (
 		Title: "The game's handlers have returned errors in the last minute", Runbook: "LimpetHandlersFail", Counts: "calls",
 		Do: "Players do not see these texts. For an ordinary rejection, return rooms.Refuse, which is not counted."})
 	KeysMissing = condition(byGateways, api.Critical, "keys_missing", Condition{
-		Title: "Players cannot log in: gateways have no keys to verify their tokens", Runbook: "LimpetKeysNotLoaded",
+		Title: "Players cannot log in: gateways have no keys to verify their tokens", Runbook: "LimpetKeysMissing",
 		Status: "no keys",
 		Do:     "Check that the --auth-jwks URL responds. The gateways retry it every second."})
 	LoginsRefused = condition(byGateways, api.Critical, "logins_refused", Condition{
@@ -281,7 +306,8 @@ var (
 		Do:     "The hosts' logs name the rooms. Check the store's disk for errors."})
 	HostsFull = condition(byHosts, api.Warning, "hosts_full", Condition{
 		Title: "Hosts are full", Runbook: "LimpetNodeFull", Status: "full", Counts: "rooms",
-		Do: "Start another host, or raise --max-rooms if memory and CPU allow."})
+		Do:       "Start another host, or raise --max-rooms if memory and CPU allow.",
+		doServed: "Raise --hosts, or the variable LIMPET_MAX_ROOMS, if memory and CPU allow."})
 	CPUFull = condition(byGateways, api.Warning, "cpu_full", Condition{
 		Title: "The CPU is at its limit: new players wait, and get in as places become free", Runbook: "LimpetCPUFull",
 		Status: "full",
@@ -289,7 +315,8 @@ var (
 			"limpet ps lists what each kind costs."})
 	GatewaysFull = condition(byGateways, api.Warning, "gateways_full", Condition{
 		Title: "Gateways are full", Runbook: "LimpetNodeFull", Status: "full",
-		Do: "Start another gateway, or raise --max-connections if memory and CPU allow."})
+		Do:       "Start another gateway, or raise --max-connections if memory and CPU allow.",
+		doServed: "Raise --max-connections if memory and CPU allow."})
 	KindUnknown = condition(byGateways, api.Hint, "kind_unknown", Condition{
 		Title: "Players ask for kinds that no host serves", Runbook: "LimpetNoHost",
 		Do: "If the game uses them, start hosts with its program, or correct the name in its page; limpet ps lists each " +
@@ -368,8 +395,8 @@ var (
 		Title: "Nodes see different hosts: gossip is blocked between some of them", Runbook: "LimpetViewsDisagree",
 		Do: "Allow gossip between all nodes, UDP and TCP, in both directions."})
 	BuildsDiffer = condition(byComparison, api.Warning, "builds_differ", Condition{
-		Title: "Nodes have run different builds for more than an hour",
-		Do:    "Finish the rolling upgrade (limpet rollout), or roll back."})
+		Title: "Nodes have run different builds for more than an hour", Runbook: "LimpetBuildsDiffer",
+		Do: "Finish the rolling upgrade (limpet rollout), or roll back."})
 	NotReady = condition(byAll, api.Warning, "not_ready", Condition{
 		Title: "Nodes are not ready", Runbook: "LimpetNotReady", Status: "not ready", lasts: 10,
 		Do: "Check the reasons that they report, and their logs."})

@@ -52,6 +52,8 @@ func MayHide(verdict *api.Health, code string) bool {
 		return false
 	case slices.ContainsFunc(c.causes, listed):
 		return true
+	case c == StoreSlow && listed(StoreSilent):
+		return true
 	case c == NodeSilent:
 		return listed(NodeLost)
 	case c.by == byHosts, c == KindWithoutHost:

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -27,6 +28,15 @@ func TestPlayable(t *testing.T) {
 			if got := Playable(&api.Health{Nodes: nodes, Problems: problems}); got != want {
 				t.Errorf("Playable is %t with %+v", got, problems)
 			}
+		}
+	}
+}
+
+func TestAdviceUnderServeStartsNoNodes(t *testing.T) {
+	startsNodes := regexp.MustCompile(`Start (another|the) (room )?(host|gateway)|restart (it|the process) if it hangs`)
+	for _, c := range conditions {
+		if advice := AdviceUnderServe(c.On("", "")); advice == "" || startsNodes.MatchString(advice) {
+			t.Errorf("%s: %q", c.Code, advice)
 		}
 	}
 }

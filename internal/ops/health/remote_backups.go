@@ -10,7 +10,8 @@ import (
 var (
 	RemoteBackupsFail = condition(byGateways, api.Warning, "remote_backups_fail", Condition{
 		Title: "Remote backups are failing or late", Runbook: "LimpetBackupsFail",
-		Do: "Check the bucket's address, credentials and quota. The server retries by itself, and players are not affected."})
+		Do: "Check the bucket's address, credentials and quota, or the directory's free space. The server retries by itself, " +
+			"and players are not affected."})
 	BucketTaken = condition(byGateways, api.Warning, "bucket_taken", Condition{
 		Title: "Another server backs up to this bucket, so this one does not", Runbook: "LimpetBackupsFail",
 		Do: "Stop the server that is outdated. If this one is right, run limpet backup --take-over, or give --backup-to another path."})
