@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -119,12 +120,20 @@ func (s *storeFlags) open(p *daemon.Wiring) (snapshot.Store, error) {
 	return store, nil
 }
 
+// openTimeout bounds the opening of the embedded store. Hosts that start together wait for each other's checks of the file.
+const openTimeout = 30 * time.Second
+
 func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 	if s.dir != "" {
 		if build, ok := debug.ReadBuildInfo(); ok {
 			warnOfUntestedLibc(p.Log, build)
 		}
-		store, err := sqlitestore.Open(context.Background(), s.dir, sqlitestore.Config{MaxBytes: s.maxBytes, SyncAlways: s.sync == syncAlways})
+		ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
+		defer cancel()
+		store, err := sqlitestore.Open(ctx, s.dir, sqlitestore.Config{MaxBytes: s.maxBytes, SyncAlways: s.sync == syncAlways})
+		if errors.Is(err, context.DeadlineExceeded) { // no setting is wrong, so a supervisor should try again
+			return nil, fmt.Errorf("%w: the machine is overloaded, or another process has locked the database", err)
+		}
 		if err != nil {
 			return nil, daemon.BadSetting(err)
 		}

@@ -98,7 +98,7 @@ func (s *StoreHealth) setDown(which *bool, down bool) {
 		if s.Starved() {
 			why = "this host was stopped or short of CPU, and its calls to the store timed out"
 		}
-		s.log.Warn().Bool("running", false).Msg("store outage: durable acks pause")
+		s.log.Warn().Bool("running", false).Str("why", why).Msg("store outage: durable acks pause")
 		s.cfg.recordEvent(history.StoreAway, "", "cannot save rooms: "+why)
 	} else {
 		s.log.Warn().Bool("running", true).Msg("store recovered: durable acks resume")
