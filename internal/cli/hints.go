@@ -91,7 +91,7 @@ func (s Streams) Status(command string, err error) int {
 		return 0
 	}
 	if errors.Is(err, admin.ErrNoNodes) {
-		err = errors.New("no limpet dev is running with that data directory")
+		err = errors.New("no limpet dev is running with that data directory, or it is still starting")
 	}
 	fmt.Fprintln(s.Err, s.program.rename("limpet "+command+":"), s.program.reword(err.Error()))
 	return 1

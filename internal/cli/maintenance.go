@@ -90,7 +90,7 @@ func (m *maintenanceFlags) run(ctx context.Context, out io.Writer, change bool) 
 }
 
 func stillPlay(a admin.MaintenanceState) string {
-	text := fmt.Sprintf("%s in %s", counted(a.Players, "player"), counted(a.Rooms, "room"))
+	text := fmt.Sprintf("%s in %s", counted(a.Players, "member"), counted(a.Rooms, "room"))
 	if a.Hosts.Answered < a.Hosts.Asked {
 		text += fmt.Sprintf(" (%d of %d hosts responded)", a.Hosts.Answered, a.Hosts.Asked)
 	}

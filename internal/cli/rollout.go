@@ -102,7 +102,7 @@ func (o *rolloutFlags) flags() *flags.Set {
 	f.Operands("[NODE...]", 0, 1024)
 	o.register(f)
 	f.Bool(&o.dryRun, "dry-run", "print each node's new build and its changes")
-	f.Bool(&o.force, "force", "proceed even if rollback is impossible or kinds are dropped (see restart --force)")
+	f.Bool(&o.force, "force", "proceed even if rooms lose stored data, rollback is impossible or kinds are dropped (see restart --force)")
 	f.Bool(&o.confirm, "confirm", "finalize the last rollout: rooms are saved in the new state versions, which previous builds "+
 		"cannot read")
 	f.Bool(&o.undo, "undo", "return the nodes of the last rollout to their previous builds, and rebalance the rooms")

@@ -46,7 +46,7 @@ func runSaved(ctx context.Context, args []string, std Streams) int {
 		api.BySize, api.ByAge)
 	f.Int(&s.most, "most", 20, 1, api.MaxSavedListed, "maximum rooms listed")
 	f.Bool(&s.state, "state", "also show the room's full state, including private fields")
-	f.Bool(&s.remove, "remove", "permanently delete KIND/ROOM, or all matches of --unused; skips live rooms (use close)")
+	f.Bool(&s.remove, "remove", "delete KIND/ROOM, or all matches of --unused; skips live rooms (use close)")
 	unused := ""
 	f.String(&unused, "unused", "", "AGE", "with --remove: select rooms unused for this long, such as 30d", func(v string) (err error) {
 		s.unused, err = parseAge(v)
