@@ -53,7 +53,7 @@ func (srv *server) status() (api.Server, error) {
 		return api.Server{}, err
 	}
 	s := api.Server{
-		Build: current.Version, BuildID: current.id,
+		Build: current.Version, BuildID: current.id, Reloading: srv.reloading.Load(), Data: string(srv.builds.dir),
 		Backups: srv.backupStatus(), BackingUp: srv.backups.Busy(), Files: []api.BackupFile{},
 	}
 	if previous, err := srv.builds.open(srv.builds.linked(previousLink)); err == nil { // otherwise none is kept

@@ -70,6 +70,7 @@ func TestConsoleBacksUpAndRollsBack(t *testing.T) {
 	}
 
 	stale := c.idle()
+	m.run(1, "the server in "+stale.Data+" makes no remote backups", "backup", "--print-key", "--data", stale.Data)
 	m.upload("mygame", variant{Version: "v2"})
 	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms")
 	if _, err := admin.RollBack.Call(t.Context(), c.Client, api.RollbackOrder{BuildID: stale.BuildID}); err == nil {
@@ -79,7 +80,7 @@ func TestConsoleBacksUpAndRollsBack(t *testing.T) {
 		_, err := admin.RollBack.Call(t.Context(), c.Client, api.RollbackOrder{BuildID: c.idle().BuildID})
 		return err == nil
 	})
-	if s := c.idle(); s.Build != "v1" || s.Previous != "" || s.Rollback.Error != "" {
+	if s := c.idle(); s.Build != "v1" || s.Previous != "" || s.Rollback.Error != "" || s.Reloading {
 		t.Fatalf("after the rollback: %+v", s)
 	}
 	server.stop()

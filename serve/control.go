@@ -188,6 +188,8 @@ func (srv *server) reloadFile(ctx context.Context) {
 
 // reloadLogged reloads, and reports the progress and the result to the log too.
 func (srv *server) reloadLogged(ctx context.Context, r reloadRequest, executable io.Reader, report func(string)) error {
+	srv.reloading.Store(true)
+	defer srv.reloading.Store(false)
 	out := lines(func(text string) {
 		srv.log.Info().Msg(text)
 		report(text)

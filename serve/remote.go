@@ -183,12 +183,14 @@ func (s *settings) checkDestination(ctx context.Context, dir datadir.Dir) error 
 // backupTime returns a value of --at that selects a backup.
 func backupTime(id remotebackup.ID) string { return id.Time.Format("2006-01-02T15:04:05.000Z07:00") }
 
-var errNoDestination = errors.New("this server makes no remote backups: start it with --backup-to")
+func noDestination(dir datadir.Dir) error {
+	return fmt.Errorf("the server in %s makes no remote backups: start it with --backup-to, or choose another with --data", dir)
+}
 
 // printKey implements backup --print-key.
 func printKey(dir datadir.Dir, std cli.Streams) error {
 	if absent(dir.Path(backupKeyFile)) {
-		return errNoDestination
+		return noDestination(dir)
 	}
 	key, err := readBackupKey(dir.Path(backupKeyFile))
 	if err != nil {
@@ -214,7 +216,7 @@ func takeOver(dir datadir.Dir, std cli.Streams) error {
 		return err
 	}
 	if r.Bucket == nil {
-		return errNoDestination
+		return noDestination(dir)
 	}
 	if err := remotebackup.TakeOver(dir.Path(remoteDir)); err != nil {
 		return err

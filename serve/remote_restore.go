@@ -201,6 +201,9 @@ func (r *remoteRestore) unpack(ctx context.Context, id remotebackup.ID, staging 
 	if err := r.unpackBuild(ctx, m, staging); err != nil {
 		return err
 	}
+	if r.dir != datadir.System(r.app.name) {
+		r.notef("Pass --data %s to install or serve, so that it uses the restored data.", r.dir)
+	}
 	if err := supervisor.WriteFile(staging.Path(backupURLFile), []byte(r.from+"\n")); err != nil {
 		return err
 	}

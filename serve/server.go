@@ -53,7 +53,8 @@ type server struct {
 	stored        bool                   // a host has been ready, and so has reached the store; owned by watchStart
 	current       build                  // whose pages are served; only the reloader changes it
 
-	rollback atomic.Pointer[api.Rollback] // the latest that the console has ordered
+	rollback  atomic.Pointer[api.Rollback] // the latest that the console has ordered
+	reloading atomic.Bool
 }
 
 // node is a child.

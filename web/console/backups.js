@@ -11,7 +11,7 @@ import { bytes, clock, some, time, visible } from './text.js';
 /**
  * @typedef {{path: string, time: string, bytes: number}} BackupFile
  * @typedef {{to: string, count: number, last?: string, oldest?: string, error?: string}} Remote
- * @typedef {{build: string, build_id: string, previous?: string, rollback?: {running: boolean, text?: string, error?: string}, files: BackupFile[],
+ * @typedef {{build: string, build_id: string, data: string, reloading?: boolean, previous?: string, rollback?: {running: boolean, text?: string, error?: string}, files: BackupFile[],
  *   backing_up?: boolean, backups: {every_ms: number, without_rooms?: boolean, error?: string, remote?: Remote}}} Server
  */
 
@@ -35,7 +35,7 @@ export function showBackups(server) {
   renew($('backup-state'), h('p', {}, every ? `This server makes a backup every ${time(every / 1000)}.` : 'Scheduled backups are off.', withoutRooms ? ' The rooms are in Redis, and not in these files.' : ''),
     withoutRooms ? copies() : '', warning(error), describeRemote(remote), warning(remote?.error));
   showItems($('backups'), server.files, (file) => item(file.time, [bytes(file.bytes)],
-    order('Restore', 'data/import', '', () => restore(file, Boolean(withoutRooms)))), 'No backups yet.');
+    order('Restore', 'data/import', '', () => restore(file, server.data, Boolean(withoutRooms)))), 'No backups yet.');
 }
 
 /** @param {Remote | undefined} remote */
@@ -46,10 +46,11 @@ function describeRemote(remote) {
   return h('p', {}, visible(`${to} has ${some(count, 'backup')}, from ${clock(oldest || last)} to ${clock(last)}. To list them, run `), typed('restore --list'));
 }
 
-/** @param {BackupFile} file @param {boolean} withoutRooms */
-async function restore(file, withoutRooms) {
-  const whole = h('p', {}, 'For the whole server, stop it and run ', typed(`restore ${word(file.path)}`));
-  const kind = h('p', {}, 'For all rooms of a kind, run ', typed(`data restore KIND --from ${word(file.path)}`));
+/** @param {BackupFile} file @param {string} data the server's directory @param {boolean} withoutRooms */
+async function restore(file, data, withoutRooms) {
+  const fromAndTo = `${word(file.path)} --data ${word(data)}`;
+  const whole = h('p', {}, 'For the whole server, stop it and run ', typed(`restore ${fromAndTo}`));
+  const kind = h('p', {}, 'For all rooms of a kind, run ', typed(`data restore KIND --from ${fromAndTo}`));
   const title = `Restore from ${clock(file.time)}`;
   const [room] = await ask(withoutRooms ? { title, detail: whole } : {
     title, ok: 'Review changes', detail: h('div', { class: 'stack' }, kind, whole), fields: [{ label: 'or name one room, such as profile/ann' }] }) ?? [];

@@ -39,6 +39,10 @@ async function showServer() {
     renew($('running'), h('p', {}, 'To return to the previous build, run ', typed(installation.served ? 'reload --undo' : 'rollout --undo')));
     return;
   }
+  if (server.reloading) {
+    renew($('running'), h('p', {}, running ? '' : 'A reload is in progress. You can roll back when it has finished.'));
+    return;
+  }
   const button = order(`Roll back to ${visible(server.previous ?? '')}`, 'server/rollback', '', () => rollBack(server), 'bad');
   button.dataset.build = server.build_id; // so that renew replaces it with the build
   renew($('running'), h('p', {}, `Build ${quoted(server.build)} is running.${server.previous ? '' : ' No previous build is kept.'}`), server.previous && !running ? button : '');
@@ -70,7 +74,8 @@ function caveats({ expired, incomplete, lost = {} }) {
 function deploy(c) {
   const what = c.action === 'rollback' ? `Rolled back from ${c.previous} to ${c.build}` : `Deployed ${c.build}${c.previous ? `, after ${c.previous}` : ''}`;
   const repair = h('p', { class: 'soft small' }, 'If it has damaged data, start with ', typed(`data restore KIND --before ${c.id} --dry-run`));
-  return item(c.time, [h('p', {}, visible(what)), caveats(c), c.expired ? null : repair]);
+  const repairable = c.action === 'deploy' && !c.expired; // after a rollback, the damage dates from the deploy before it
+  return item(c.time, [h('p', {}, visible(what)), caveats(c), repairable ? repair : null]);
 }
 
 /** @type {Record<string, string>} */

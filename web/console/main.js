@@ -57,7 +57,7 @@ const judge = repeat(async () => {
     why = message(err);
     if (!(err instanceof Refused)) return;
     silentSince = 0;
-    showRefusal(why);
+    showRefusal(err.status === 401 ? 'a token is required' : why);
     if (err.status === 401) await askToken();
   }
 });

@@ -28,7 +28,7 @@ export async function refresh() {
   const a = await get('/v1/maintenance');
   /** @type {Maintenance[]} */
   const list = a.maintenance;
-  say($('maintenance-state'), list.length ? `Maintenance: ${some(a.players, 'player')} still in ${some(a.rooms, 'room')}.` : 'Off: new games can start.');
+  say($('maintenance-state'), list.length ? `Maintenance: ${some(a.players, 'member')} still in ${some(a.rooms, 'room')}.` : 'Off: new games can start.');
   renew($('maintenance-list'), list.length ? table(['kind', '', 'message', 'since', 'announced end', 'by'], list.map((m) => [
     m.kind || 'all kinds', order('End', 'maintenance', '', () => end(m.kind)), h('div', { class: 'wrap' }, visible(m.message)), clock(m.since), m.until ? clock(m.until) : 'none', visible(m.by ?? '–')])) : '');
   applyRules();

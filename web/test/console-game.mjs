@@ -71,7 +71,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await operate('data', 'set', room, 'Card.Name', 'Mistake', '--yes');
   await click('Restore', '#backups');
   await page.fill('#ask input', room);
-  await confirm('Restore from');
+  await confirm(/Restore from.* restore \S+ --data \S+data/s);
   await shows('#editor-changes', NAME);
   await page.click('#editor [data-close]');
 
@@ -85,6 +85,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await confirm('Players stay connected');
   await shows('#running', 'No previous build');
   await shows('#deploys', 'Rolled back from v2 to v1');
+  assert.equal(await page.locator('#deploys li:has-text("Rolled back") .command').count(), 0);
 
   // A display name is no ID, but leads to the player, who is offline by now.
   await page.goto(`${at}#players?user=mistake`);
@@ -98,5 +99,9 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await confirm(user);
   await shows('#find-note', 'mention');
   assert.doesNotMatch(await page.innerText('#find-note'), /\\u/);
+
+  await click('Changes', 'nav');
+  await Promise.all([shows('#running', 'A reload is in progress'), operate('reload', 'v2', '--canary', '0', '--watch-for', '5s')]);
+  await shows('#running button', 'Roll back to v1');
   assert.deepEqual(errors, []);
 }

@@ -8,7 +8,10 @@ type Server struct {
 	BuildID  string   `json:"build_id"`           // builds may share a version
 	Previous string   `json:"previous,omitempty"` // the build to which a rollback returns, if one is kept
 	Rollback Rollback `json:"rollback,omitzero"`  // the latest that the API has started
+	// Reloading is set during a deploy or a rollback. Build and Previous change only near its end.
+	Reloading bool `json:"reloading,omitempty"`
 
+	Data      string       `json:"data"` // the data directory
 	Backups   Backups      `json:"backups"`
 	BackingUp bool         `json:"backing_up,omitempty"`
 	Files     []BackupFile `json:"files"` // the newest first

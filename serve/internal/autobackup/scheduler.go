@@ -157,7 +157,10 @@ func (s *Scheduler) list() ([]backup, error) {
 // backUp makes one backup and removes those that it supersedes. It reports whether any had to go for lack of space.
 func (s *Scheduler) backUp(ctx context.Context) (thinned bool, err error) {
 	partial := s.cfg.Dir.Path(datadir.Backups, partialDir)
-	if err := errors.Join(os.RemoveAll(partial), os.MkdirAll(partial, 0o700)); err != nil {
+	if err := os.RemoveAll(partial); err != nil {
+		return false, err
+	}
+	if err := os.MkdirAll(partial, 0o700); err != nil {
 		return false, err
 	}
 	defer s.removePartial()
