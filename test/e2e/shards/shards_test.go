@@ -103,6 +103,7 @@ func start(t *testing.T) *stage {
 	if *machines {
 		cfg.Prefix = []string{"unshare", "--map-root-user", "--uts", "sh", "-c", `hostname "machine-$$" && exec "$@"`, "sh"}
 		cfg.Env = []string{"GOMAXPROCS=1", "LIMPET_LOCAL_LINKS=off"}
+		cfg.Stagger = time.Second
 	}
 	s.cluster, err = cluster.Start(ctx, cfg)
 	s.must(err)

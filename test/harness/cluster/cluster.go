@@ -19,6 +19,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 )
 
 // Ports are the same on every node; the addresses differ.
@@ -48,6 +49,8 @@ type Config struct {
 	Prefix   []string  // of every command, such as taskset and its arguments
 	Net      Network   // where the nodes are; nil: on loopback
 	Log      io.Writer // what the cluster does, a line each; nil: nothing
+
+	Stagger time.Duration // between the starts of two nodes
 
 	RedisPrefix []string // replaces Prefix for Redis, unless it is nil
 	NoRedis     bool     // Redis is not started; it needs Data or RedisURL
@@ -120,6 +123,7 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		if err := p.Start(); err != nil {
 			return nil, errors.Join(err, c.Stop())
 		}
+		time.Sleep(cfg.Stagger)
 	}
 	for _, p := range c.nodes() {
 		if err := p.Await(ctx, p.ask); err != nil {
