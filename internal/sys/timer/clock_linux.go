@@ -64,6 +64,8 @@ type shard struct {
 	file *os.File        // wraps fd for the runtime's poller
 	raw  syscall.RawConn // of file
 
+	calls []func() // buffer of ring
+
 	mu     sync.Mutex
 	due    timerHeap     // guarded by mu
 	armed  time.Duration // expiry of the kernel timer since base, or 0 if it is not set; guarded by mu
@@ -107,20 +109,31 @@ func (c *shard) close() {
 // together is the window in which timers are coalesced. They fire at its end.
 const together = 20 * time.Microsecond
 
+// ring fires the timers that are due. It calls their functions without the lock, because what those wake sets timers.
 func (c *shard) ring() {
+	c.calls = c.expire(c.calls[:0])
+	for _, f := range c.calls {
+		f()
+	}
+	clear(c.calls)
+}
+
+// expire removes the timers that are due. It sends on their channels, and appends their functions to calls.
+func (c *shard) expire(calls []func()) []func() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
 	past := now.Sub(c.base)
 	for len(c.due) > 0 && c.due[0].at <= past {
 		if t := heap.Pop(&c.due).(*Timer); t.f != nil {
-			t.f()
+			calls = append(calls, t.f)
 		} else {
 			t.bell <- now // never blocks: set emptied bell
 		}
 	}
 	c.armed = 0
 	c.armLocked(past)
+	return calls
 }
 
 func (c *shard) set(a *Timer, at time.Duration) {
