@@ -53,7 +53,8 @@ func (r *room) run(ctx context.Context) (why error) {
 		}
 	}()
 	for {
-		if r.prefetch(); r.needsStep() {
+		r.prefetch()
+		if r.needsStep() {
 			r.awake()
 			why = r.step(ctx)
 		}

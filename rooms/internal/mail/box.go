@@ -2,7 +2,6 @@ package mail
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -269,7 +268,14 @@ func (b *Box) backoff(since time.Time, least, most time.Duration) time.Duration 
 	return min(max(b.room.Now().Sub(since)/2, least), most)
 }
 
-func (b *Box) sortedLanes() []*lane { return slices.SortedFunc(maps.Values(b.out.lanes), compareLanes) }
+func (b *Box) sortedLanes() []*lane {
+	list := make([]*lane, 0, len(b.out.lanes))
+	for _, l := range b.out.lanes {
+		list = append(list, l)
+	}
+	slices.SortFunc(list, compareLanes)
+	return list
+}
 
 func compareLanes(x, y *lane) int { return cmp.Compare(x.room, y.room) }
 

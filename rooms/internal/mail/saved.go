@@ -78,6 +78,7 @@ func (b *Box) Save() *Saved {
 			s.Lanes = append(s.Lanes, savedLane{Room: l.room, Bound: l.view.bound, Pending: l.pending, Open: l.open})
 		}
 	}
+	s.Senders = slices.Grow(s.Senders, b.Senders())
 	for _, e := range b.sortedSenders() {
 		s.Senders = append(s.Senders, savedSender{
 			Room: e.from.Room, Incarnation: e.from.Incarnation, Last: e.view.last, Stamp: e.stamp, Outcomes: e.outcomes,

@@ -3,7 +3,6 @@ package transfer
 import (
 	"slices"
 
-	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
@@ -25,8 +24,8 @@ const (
 
 // pastMembers is part of the checkpoint format. Hosts before 0.11.0 drop the epochs.
 type pastMembers struct {
-	Recent pastList   `cbor:"1,keyasint,omitzero"`  // oldest first
-	Epochs []epochRun `cbor:"4,keyasint,omitempty"` // of Recent, in the same order
+	Recent []pastMember `cbor:"1,keyasint,omitempty"` // oldest first
+	Epochs []epochRun   `cbor:"4,keyasint,omitempty"` // of Recent, in the same order
 
 	// The floor covers the tokens of all forgotten members.
 	Floor      wire.Generation `cbor:"2,keyasint,omitempty"`
@@ -45,26 +44,6 @@ type pastMember struct {
 	ID         wire.MemberID
 	Gen        wire.Generation
 	TokensOnly bool
-}
-
-// pastList is most of the checkpoint of a room that many pass through, so it is encoded without reflection.
-type pastList []pastMember
-
-// MarshalCBOR implements cbor.Marshaler.
-func (l pastList) MarshalCBOR() ([]byte, error) {
-	const cborFalse, cborTrue, usualSize = 0xf4, 0xf5, 14
-	b := codec.AppendArray(make([]byte, 0, usualSize*(len(l)+1)), len(l))
-	for _, m := range l {
-		b = codec.AppendArray(b, 3)
-		b = codec.AppendUint(b, uint64(m.ID))
-		b = codec.AppendUint(b, uint64(m.Gen))
-		if m.TokensOnly {
-			b = append(b, cborTrue)
-		} else {
-			b = append(b, cborFalse)
-		}
-	}
-	return b, nil
 }
 
 // epochRun gives the epoch in which the past members from an index on were added,
