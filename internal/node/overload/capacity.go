@@ -9,8 +9,10 @@ const (
 	fullAfter = 4
 	nearLimit = 0.9
 
-	stepPerCore = 50 // players that an idle core takes before their cost is known
-	minCapacity = 32 // so few say nothing about what a player costs
+	stepPerCore = 50   // players that an idle core takes before their cost is known
+	smallStep   = 150  // players per core who may be in before their cost shows, if the load so far allows
+	minLoad     = 0.01 // an idle machine may report none
+	minCapacity = 32   // so few say nothing about what a player costs
 )
 
 // Sample is the state of the cluster's CPUs over the last second.
@@ -26,33 +28,42 @@ type capacity struct {
 	counted   [3]int     // players at the last samples, the latest first; they span the time that a load covers
 	loads     [5]float64 // likewise
 	estimates [window]int
-	busy      int // consecutive samples near the limit
+	busy      int // consecutive samples near the limit, since the capacity last grew
 	last      Sample
 }
 
-// observe assumes that players cost as much as those so far, but fills only half of what is left, because newcomers cost
-// little at first. It at most doubles the players.
+// observe assumes that players cost as much as those so far. Newcomers may cost little at first, so it fills what is left only
+// in small steps, or else half of it, whichever is more.
 func (c *capacity) observe(s Sample, playing int) {
+	settled := float64(min(playing, slices.Min(c.counted[:])))
 	shift(c.counted[:], playing)
-	meanwhile := float64(c.counted[0]+2*c.counted[1]+c.counted[2]) / 4 // those who have caused the load
-	players, mean := min(float64(playing), meanwhile), 0.0
+	causing := min(float64(playing), float64(c.counted[0]+2*c.counted[1]+c.counted[2])/4) // the mean during the sample
 	shift(c.loads[:], s.Load)
+	mean := 0.0
 	for _, load := range c.loads { // the best of many single samples would be too low
 		mean += load / float64(len(c.loads))
 	}
-	headroom := 1/max(s.Load, mean) - 1
+	headroom := 1/max(s.Load, mean, minLoad) - 1
 	// Beside a busy neighbor, the CPUs run out below the limit, and only the waits show how much is left.
-	headroom = min(headroom, min(headroom/2, 1)*(1-s.Waiting)*(1-s.Waiting))
-	shift(c.estimates[:], int(players+headroom*(players+stepPerCore*s.Cores)))
+	trust := (1 - s.Waiting) * (1 - s.Waiting)
+	inSteps := causing + min(headroom*causing, trust*smallStep*s.Cores)
+	growth := min(headroom, trust*min(headroom/2, 1))
+	byHalf := settled + growth*(settled+stepPerCore*s.Cores)
+	before := c.players()
+	shift(c.estimates[:], int(max(inSteps, byHalf)))
 	if s.Starved {
 		for i, e := range c.estimates {
 			c.estimates[i] = min(e, playing)
 		}
 	}
 	c.last = s
-	c.busy++
-	if s.Load < nearLimit && !s.Starved {
+	switch {
+	case s.Load < nearLimit && !s.Starved:
 		c.busy = 0
+	case c.players() > before+before/50: // as when background work makes way
+		c.busy = 1
+	default:
+		c.busy++
 	}
 }
 

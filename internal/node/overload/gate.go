@@ -17,9 +17,9 @@
 //
 // # A rush of players
 //
-// An idle cluster has no such measurement, so a gateway first admits 50 players per core, and then at most doubles their
-// number about every second. Meanwhile a join waits for up to 5 s. The gateway admits fewer while its processes wait for the CPU,
-// but always at least 32.
+// An idle cluster has no such measurement, so a gateway first admits 50 players per core, and then up to 150 more per
+// core and second, or it doubles their number every 1.5 s. Meanwhile a join waits for up to 5 s. The gateway admits fewer
+// while its processes wait for the CPU, but always at least 32.
 //
 // # Background work
 //
