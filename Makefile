@@ -172,7 +172,7 @@ test-lint: setup-quick
 	{ echo "not formatted (make fmt): $$unformatted"; exit 1; }
 	$(LINT) --config=tools/golangci-all.yaml
 	$(LINT) --new-from-rev= --new-from-patch=<(git diff --no-ext-diff --no-color -M -l0 --diff-filter=A 9263de48 -- '*.go')
-	for patch in test/mutations/*.patch; do patch --dry-run -f -s -p1 -F1 -i $$patch || { echo "$$patch does not apply"; exit 1; }; done
+	for patch in test/mutations/*.patch bench/without/*.patch; do patch --dry-run -f -s -p1 -F1 -i $$patch || { echo "$$patch does not apply"; exit 1; }; done
 	go list -export -test -deps ./... >/dev/null # the tests must also compile without tags
 	go tool -modfile=tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
 	cd release && $(subst tools/go.mod,../tools/go.mod,$(GOTESTSUM)) -- -vet=off ./source ./image ./pack

@@ -124,6 +124,9 @@ func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, base
 	g.add(cpuFigure, costA).by(baseline, costB)
 	g.add("disk writes per player, KiB/s", (ours.writtenKiB()-wroteA)/seconds/playersA).
 		by(baseline, (theirs.writtenKiB()-wroteB)/seconds/playersB)
+	g.add("memory per player, KiB", ours.server.sum("status", "RssAnon:")/playersA).
+		by(baseline, theirs.server.sum("status", "RssAnon:")/playersB)
+	g.add("p50 of requests, ms", a.Requests.P50).by(baseline, b.Requests.P50)
 	g.add("states per player and second", float64(a.States)/a.Played).by(baseline, float64(b.States)/b.Played)
 	g.add("p99 of input to state, ms", a.Latency.P99).by(baseline, b.Latency.P99)
 	g.add("p50 of transfers, ms", a.Transfers.P50).by(baseline, b.Transfers.P50)

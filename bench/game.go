@@ -101,6 +101,14 @@ func (w *wave) run(ctx context.Context, s *gameServer) error {
 	})
 }
 
+// botCores returns the CPU use of waves that have measured the same period.
+func botCores(waves []*wave) (cores float64) {
+	for _, w := range waves {
+		cores += w.total.CPU / w.total.Seconds
+	}
+	return cores
+}
+
 // demand is what a server needs over some period.
 type demand struct {
 	players    float64 // at its end
@@ -165,6 +173,7 @@ func (l *launch) measure(ctx context.Context, game string) (all figures, err err
 	all.add("- inputs and requests, p99, ms", first.total.Latency.P99)
 	all.add("- states per player and second", float64(first.total.States)/first.total.Played)
 	all.add("- share of the core, %", 100*whenFull.cores)
+	all.add("- bots' share of theirs, %", 100*botCores(waves[1:]))
 	all.add("- memory per player, KiB", whenFull.memoryKiB/whenFull.players)
 	all.add("- disk writes per player, KiB/s", whenFull.writtenKiB/whenFull.players)
 	return all, nil
