@@ -33,7 +33,7 @@ type capacity struct {
 }
 
 // observe assumes that players cost as much as those so far. Newcomers may cost little at first, so it fills what is left only
-// in small steps, or else half of it, whichever is more.
+// in small steps, or else half of it, whichever is more. Either way it at most doubles the players.
 func (c *capacity) observe(s Sample, playing int) {
 	settled := float64(min(playing, slices.Min(c.counted[:])))
 	shift(c.counted[:], playing)
@@ -46,7 +46,7 @@ func (c *capacity) observe(s Sample, playing int) {
 	headroom := 1/max(s.Load, mean, minLoad) - 1
 	// Beside a busy neighbor, the CPUs run out below the limit, and only the waits show how much is left.
 	trust := (1 - s.Waiting) * (1 - s.Waiting)
-	inSteps := causing + min(headroom*causing, trust*smallStep*s.Cores)
+	inSteps := causing + min(headroom*causing, causing, trust*smallStep*s.Cores)
 	growth := min(headroom, trust*min(headroom/2, 1))
 	byHalf := settled + growth*(settled+stepPerCore*s.Cores)
 	before := c.players()

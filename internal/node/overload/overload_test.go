@@ -142,9 +142,11 @@ func TestLaunchFillsTheMachineToItsLimit(t *testing.T) {
 
 func TestIdleMachineKeepsUpWithSteadyArrivals(t *testing.T) {
 	onMachine(t, 0, func(m *machine) {
-		m.run(5*time.Second, 100, false)
-		if n := m.gate.Status().Players; n < 440 {
-			t.Errorf("%d of 500 players got in without waiting", n)
+		m.run(3*time.Second, 100, false)
+		before := m.gate.Status().Players
+		m.run(3*time.Second, 100, false)
+		if n := m.gate.Status().Players - before; n != 300 {
+			t.Errorf("once their cost was known, %d of 300 players got in without waiting", n)
 		}
 	})
 }
