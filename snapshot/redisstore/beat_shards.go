@@ -37,6 +37,7 @@ func (s *Store) beatShards(ctx context.Context, w *witnesses, n uint64) (snapsho
 	outage := s.outageOf(slots, errs)
 	if outage == nil {
 		s.topology.suspend(ctx, nil)
+		_ = s.repeatMoves(ctx) // hosts pause their polls after a rollback; the next one retries this, and reports its error
 		s.moved.expire(sent)
 		return w.result(n), nil
 	}
