@@ -100,7 +100,7 @@ func arrivalOf(bots int) time.Duration { return time.Duration(bots) * time.Secon
 func (s *gameServer) order(ctx context.Context, program string, order botproto.Order, each func(botproto.Report) error) (err error) {
 	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
 	// The bots' own collections would count as latency, and one takes half a second in an overload.
-	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(2048, order.Bots/2))), os.Stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(256, 2*order.Bots))), os.Stderr
 	if s.certificate != "" {
 		cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+s.certificate)
 	}

@@ -91,9 +91,10 @@ func (s *squad) follow(ctx context.Context, players []*player, tell func(botprot
 		r := s.tally.report()
 		r.Waiting += waiting
 		tell(r)
+		mayMeasure := r.Total.Joins.Count > 0 || s.order.Rest > 0 // a benchmark also needs the bots that are kept out
 		switch late := now.Sub(ramped); {
 		case r.Settled, s.order.Rest > 0 && late < s.order.Rest:
-		case r.Playing >= s.order.Bots, late > settleTimeout && r.Total.Joins.Count > 0:
+		case r.Playing >= s.order.Bots, late > settleTimeout && mayMeasure:
 			s.tally.settle()
 			if s.order.For > 0 {
 				end = time.After(s.order.For)
