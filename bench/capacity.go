@@ -11,9 +11,6 @@ const (
 	roomKiB      = 30 // beside twice its state
 	processMiB   = 15
 	savedKiB     = 1.5 // of a saved room in Redis, beside its state
-
-	deliveryUS = 15
-	tickUS     = 15
 )
 
 // need is what a cluster needs while it plays a plan.
