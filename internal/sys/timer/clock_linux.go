@@ -87,7 +87,7 @@ func newShard() (*shard, error) {
 
 func (c *shard) run(ctx context.Context) error {
 	defer c.close()
-	defer context.AfterFunc(ctx, func() { c.file.SetReadDeadline(time.Unix(1, 0)) })()
+	defer context.AfterFunc(ctx, func() { _ = c.file.SetReadDeadline(time.Unix(1, 0)) })() // it fails only once the file is closed
 	// The poller reports every expiry, even though the timer is never read.
 	err := c.raw.Read(func(uintptr) bool {
 		c.ring()
@@ -176,5 +176,5 @@ func (c *shard) armLocked(now time.Duration) {
 // settime calls timerfd_settime(2) as a raw system call, like package socket. It can fail only if fd is not a timer.
 func settime(fd int, d time.Duration) {
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}
-	unix.RawSyscall6(unix.SYS_TIMERFD_SETTIME, uintptr(fd), 0, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
+	_, _, _ = unix.RawSyscall6(unix.SYS_TIMERFD_SETTIME, uintptr(fd), 0, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
 }
