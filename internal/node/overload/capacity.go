@@ -5,14 +5,17 @@ import "slices"
 const (
 	// window is the number of samples of which the best counts, so that a stall or a rollout does not lower the capacity.
 	window = 16
+	// averaged is the number of samples whose mean counts too, because the best of many single ones would be too low.
+	averaged = 5
 	// fullAfter is the number of samples near the limit after which newcomers no longer wait for the next ones.
 	fullAfter = 4
-	nearLimit = 0.9
+	nearLimit = 0.95
+	// usualWaiting is what rooms that tick together cause.
+	usualWaiting = 0.2
 
-	stepPerCore = 50   // players that an idle core takes before their cost is known
-	smallStep   = 150  // players per core who may be in before their cost shows, if the load so far allows
-	minLoad     = 0.01 // an idle machine may report none
-	minCapacity = 32   // so few say nothing about what a player costs
+	stepPerCore    = 50 // players that an idle core takes before their cost is known
+	unsettledSteps = 3  // of that size, by which a small number of players may more than double
+	minCapacity    = 32 // so few say nothing about what a player costs
 )
 
 // Sample is the state of the cluster's CPUs over the last second.
@@ -21,50 +24,63 @@ type Sample struct {
 	Cores   float64
 	Starved bool    // processes have had to wait for CPUs for seconds, whatever they use
 	Waiting float64 // how near they are to that, from 0 to 1
+	// Inexact means that Load does not show all work: the CPUs have had no time left, or a host has only just been asked.
+	Inexact bool
 }
 
-// capacity estimates how many players fit.
+// capacity estimates how many players fit. Its arrays have the latest sample first.
 type capacity struct {
-	counted   [3]int     // players at the last samples, the latest first; they span the time that a load covers
-	loads     [5]float64 // likewise
+	counted   [4]int // players; a load covers the time since the third
+	observed  [window]observation
 	estimates [window]int
-	busy      int // consecutive samples near the limit, since the capacity last grew
-	last      Sample
+	busy      int // consecutive samples near the limit
 }
 
-// observe assumes that players cost as much as those so far. Newcomers may cost little at first, so it fills what is left only
-// in small steps, or else half of it, whichever is more. Either way it at most doubles the players.
+// observe updates the estimate with a sample.
 func (c *capacity) observe(s Sample, playing int) {
-	settled := float64(min(playing, slices.Min(c.counted[:])))
 	shift(c.counted[:], playing)
-	causing := min(float64(playing), float64(c.counted[0]+2*c.counted[1]+c.counted[2])/4) // the mean during the sample
-	shift(c.loads[:], s.Load)
-	mean := 0.0
-	for _, load := range c.loads { // the best of many single samples would be too low
-		mean += load / float64(len(c.loads))
-	}
-	headroom := 1/max(s.Load, mean, minLoad) - 1
-	// Beside a busy neighbor, the CPUs run out below the limit, and only the waits show how much is left.
-	trust := (1 - s.Waiting) * (1 - s.Waiting)
-	inSteps := causing + min(headroom*causing, causing, trust*smallStep*s.Cores)
-	growth := min(headroom, trust*min(headroom/2, 1))
-	byHalf := settled + growth*(settled+stepPerCore*s.Cores)
-	before := c.players()
-	shift(c.estimates[:], int(max(inSteps, byHalf)))
+	causing := float64(c.counted[0]+2*c.counted[1]+c.counted[2]) / 4
+	// The work for a join may or may not last into the next sample, so the lower of two rates counts.
+	added := min(float64(playing-c.counted[2])/2, float64(playing-c.counted[3])/3)
+	shift(c.observed[:], observation{s, causing, max(0, added)})
+
+	latest, mean := c.lastingLoad()
+	known, settled, step := min(causing, float64(playing)), float64(slices.Min(c.counted[:])), stepPerCore*s.Cores
+	fit := known + growth(max(latest, mean), s.Waiting)*(known+step)
+	shift(c.estimates[:], int(min(fit, 2*settled+unsettledSteps*step))) // newcomers may cost little at first
 	if s.Starved {
 		for i, e := range c.estimates {
 			c.estimates[i] = min(e, playing)
 		}
 	}
-	c.last = s
-	switch {
-	case s.Load < nearLimit && !s.Starved:
+	if c.busy++; min(latest, mean) < nearLimit && !s.Starved {
 		c.busy = 0
-	case c.players() > before+before/50: // as when background work makes way
-		c.busy = 1
-	default:
-		c.busy++
 	}
+}
+
+// growth returns the share by which the players may increase, if further ones cost as much as they do. That is less certain
+// the further the load is from the limit, so it fills a smaller part of a large gap, and is at most 1.
+func growth(load, waiting float64) float64 {
+	if load > 1 {
+		return 1/load - 1
+	}
+	// Beside a busy neighbor, the CPUs run out below the limit, and only the waits show how much is left.
+	trust := min(1, (1-waiting)/(1-usualWaiting))
+	return (1 - load) * trust * trust
+}
+
+// lastingLoad returns the load without the cost of joins: in the latest sample, and on average in the last few. That cost is
+// only estimated, so it counts for at most half of a load, and never lets the capacity grow at the limit.
+func (c *capacity) lastingLoad() (latest, mean float64) {
+	perJoin := joinCost(c.observed)
+	for _, o := range slices.Backward(c.observed[:averaged]) {
+		latest = max(o.Load-perJoin*o.added, o.Load/2)
+		mean += latest / averaged
+	}
+	if o := c.observed[0]; o.Load >= 1 || o.Inexact {
+		return o.Load, mean
+	}
+	return latest, mean
 }
 
 // playerLeft keeps a place that is freed near the limit empty until the load shows it, because every gateway then fills it.

@@ -17,9 +17,9 @@
 //
 // # A rush of players
 //
-// An idle cluster has no such measurement, so a gateway first admits 50 players per core, and then up to 150 more per
-// core and second, or it doubles their number every 1.5 s. Meanwhile a join waits for up to 5 s. The gateway admits fewer
-// while its processes wait for the CPU, but always at least 32.
+// An idle cluster has no such measurement, so a gateway first admits 50 players per core, and then about doubles
+// their number every second or two. From how the load follows, it tells what joining costs once from what playing costs.
+// Meanwhile a join waits for up to 5 s. The gateway admits fewer while its processes wait for the CPU, but always at least 32.
 //
 // # Background work
 //
@@ -213,5 +213,5 @@ type Status struct {
 func (g *Gate) Status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return Status{g.capacity.last, g.players, g.capacity.players(), g.rejected}
+	return Status{g.capacity.observed[0].Sample, g.players, g.capacity.players(), g.rejected}
 }

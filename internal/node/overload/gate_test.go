@@ -15,7 +15,7 @@ func fullGate() *Gate {
 		g.Enter(p)
 	}
 	for range window {
-		g.Observe(Sample{Load: 2, Cores: 1})
+		g.Observe(Sample{Load: 2, Cores: 1, Inexact: true})
 	}
 	return g
 }
@@ -64,7 +64,7 @@ func TestPlayerWhoComesBackNeedsNoPlace(t *testing.T) {
 		pass := func(d time.Duration) {
 			for range d / interval {
 				time.Sleep(interval)
-				g.Observe(Sample{Load: 2, Cores: 1})
+				g.Observe(Sample{Load: 2, Cores: 1, Inexact: true})
 			}
 		}
 		g.Leave(0)

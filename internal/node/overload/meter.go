@@ -23,11 +23,14 @@ const (
 	interval = 500 * time.Millisecond
 	maxAsked = 32 // hosts; placement keeps the others like them
 
+	saturatedUse = 0.95 // of the CPUs; the kernel and other programs need the rest
+
 	// Processes are starved if they mostly wait for starvedLag, and want at least starvedLoad, however little of that they
 	// get. Those that want less are late for another reason, such as the network.
 	starvedLag     = 25 * time.Millisecond
 	starvedLoad    = 0.25
 	starvedSamples = 9
+	recentSamples  = 3 // suffice to keep the capacity from growing
 )
 
 // Serve makes a host report its CPU time to the gateways, and tells p what they make of it. awaitTurn must wait as long as a room
@@ -90,6 +93,9 @@ func (p *process) read(now time.Time, c pressure.CPU) {
 	p.cores = cores(c.Used-from.Used) + cores(c.Stolen-from.Stolen)
 	p.wanted = p.cores + cores(c.Queued-from.Queued)
 }
+
+// isNew reports whether p has too few readings to know its use.
+func (p *process) isNew() bool { return p.past[0].at.IsZero() }
 
 // Run measures until ctx is done.
 func (m *Meter) Run(ctx context.Context) error {
@@ -169,9 +175,11 @@ func (m *Meter) sample() Sample {
 	}
 	shift(m.lags[:], max(m.own.lag, median(lags)))
 	if wanted/m.Limit >= starvedLoad {
-		s.Waiting = min(1, float64(median(m.lags[:]))/float64(starvedLag))
+		lasting, recent := median(m.lags[:]), median(m.lags[:recentSamples])
+		s.Starved, s.Waiting = lasting >= starvedLag, min(1, float64(max(lasting, recent))/float64(starvedLag))
 	}
-	if s.Starved = s.Waiting == 1; s.Starved {
+	s.Inexact = s.Load*m.Limit >= saturatedUse || s.Waiting == 1 || slices.ContainsFunc(all[1:], (*process).isNew)
+	if s.Starved {
 		for _, p := range all {
 			p.load = max(p.load, 1) // for their background work
 		}

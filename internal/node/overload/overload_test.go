@@ -14,12 +14,17 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
-// machine is one core that a gateway and a host share. Each player takes 0.1% of it.
+// machine is one core that a gateway and a host share.
 type machine struct {
 	gate  *Gate
 	pacer Pacer
 	scans []time.Duration // how long each long job has worked in the last step
 	last  Player
+
+	perPlayer float64       // share of the core
+	perJoin   time.Duration // CPU time
+	counted   int           // players at the last step
+	joining   time.Duration // work for joins that is still to be done
 
 	share        float64 // of the core, which the processes can get
 	byHypervisor bool    // it takes the rest, and not other programs
@@ -83,7 +88,11 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 			scanned += float64(m.scans[i]) / float64(step)
 		}
 		m.mu.Lock()
-		cpu := min(1, float64(m.gate.Status().Players)/1000+m.extra+scanned+float64(time.Duration(jobs)*jobCost)/float64(step))
+		players := m.gate.Status().Players
+		cpu := min(1, float64(players)*m.perPlayer+m.extra+scanned+float64(time.Duration(jobs)*jobCost)/float64(step))
+		m.joining, m.counted = m.joining+time.Duration(max(0, players-m.counted))*m.perJoin, players
+		joined := min(m.joining, time.Duration((1-cpu)*float64(step)))
+		m.joining, cpu = m.joining-joined, min(1, cpu+float64(joined)/float64(step))
 		if cpu > m.share {
 			cpu, m.lag = m.share, 80*time.Millisecond
 			if withheld := time.Duration((1 - cpu) * float64(step) / 2); m.byHypervisor {
@@ -102,7 +111,7 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 
 func onMachine(t *testing.T, players int, f func(*machine)) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &machine{gate: NewGate(1), share: 1}
+		m := &machine{gate: NewGate(1), share: 1, perPlayer: 0.001}
 		for range players {
 			m.gate.Enter(m.newPlayer())
 		}
@@ -140,15 +149,45 @@ func TestLaunchFillsTheMachineToItsLimit(t *testing.T) {
 	})
 }
 
-func TestIdleMachineKeepsUpWithSteadyArrivals(t *testing.T) {
+func TestCostlyJoinsDoNotMakeAMachineSeemFull(t *testing.T) {
 	onMachine(t, 0, func(m *machine) {
-		m.run(3*time.Second, 100, false)
-		before := m.gate.Status().Players
-		m.run(3*time.Second, 100, false)
-		if n := m.gate.Status().Players - before; n != 300 {
-			t.Errorf("once their cost was known, %d of 300 players got in without waiting", n)
+		m.perPlayer, m.perJoin = 0.0005, 6*time.Millisecond
+		waits := make([]time.Duration, 600)
+		var wg sync.WaitGroup
+		for i := range waits {
+			p, began := m.newPlayer(), time.Now()
+			wg.Go(func() {
+				if in, wait := m.gate.Try(p); !in && (!wait || !m.gate.Wait(context.Background(), p)) {
+					t.Errorf("player %d is rejected", p)
+				}
+				waits[i] = time.Since(began)
+			})
+			if i%2 == 1 { // 100 per second
+				m.run(20*time.Millisecond, 0, false)
+			}
+		}
+		m.run(maxWait, 0, false)
+		wg.Wait()
+		if longest := slices.Max(waits); longest > 3*interval {
+			t.Errorf("players waited for up to %v", longest)
 		}
 	})
+}
+
+func TestRushDoesNotOverfillAMachine(t *testing.T) {
+	for _, fit := range []int{100, 200, 400, 900} {
+		for _, perJoin := range []time.Duration{0, time.Millisecond, 6 * time.Millisecond, 20 * time.Millisecond} {
+			for _, rate := range []int{50, 100, 500} {
+				onMachine(t, 0, func(m *machine) {
+					m.perPlayer, m.perJoin = 0.8/float64(fit), perJoin
+					m.run(2*time.Minute, rate, false)
+					if n := m.gate.Status().Players; n < fit*9/10 || n > fit+max(fit/10, stepPerCore) { // so many are admitted unmeasured
+						t.Errorf("%d players fit, and %d are in (%d joins of %v per second)", fit, n, rate, perJoin)
+					}
+				})
+			}
+		}
+	}
 }
 
 func TestHostLoadIncludesWhatGatewaysReport(t *testing.T) {
