@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -284,5 +285,35 @@ func TestScriptedLookupsThatFail(t *testing.T) {
 		s.crashHostOf("pad/p")
 		s.must(ann.join(wire.ModeJoinOrCreate, "guarded/g", "pad/p read"))
 		s.wantNotes("pad/p")
+	})
+}
+
+func TestScriptedLookupSeesNothingThatACrashUndoes(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		guarded := puppetKind("guarded", rooms.None(), nil)
+		guarded.Admit = func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+			if a.User == "ann" {
+				return nil, nil
+			}
+			return nil, a.Lookup(ctx, "pad/p", []byte("read"), nil)
+		}
+		var seen atomic.Bool
+		s.serve(guarded, puppetKind("pad", rooms.Journal(), cues{"read": func(c cue) { seen.Store(len(*c.notes) > 0) }}))
+		s.joinAs("ann", "guarded/g")
+		writer, bob := s.joinAs("writer", "pad/p"), s.dialAs("bob", client.Config{})
+		host := s.hostOf("pad/p")
+		s.cut(time.Second, func(from, to string) bool { return from == host.ip && to == storeIP })
+		began := time.Now()
+		s.background.Go(func() {
+			if _, err := writer.ask([]byte("paid")); err != nil {
+				s.failf("writer", "%v", err)
+			}
+		})
+		time.Sleep(50 * time.Millisecond)
+		s.must(bob.join(wire.ModeJoin, "guarded/g", ""))
+		if took := time.Since(began); !seen.Load() || took < time.Second {
+			s.t.Errorf("admitted after %v, while the store was out of reach for 1s; the lookup saw the note: %t", took, seen.Load())
+		}
+		s.background.Wait()
 	})
 }

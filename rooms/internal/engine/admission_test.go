@@ -260,3 +260,29 @@ func TestLookupFromAdmit(t *testing.T) {
 		}
 	})
 }
+
+func TestLookupWaitsOnlyForWhatItReads(t *testing.T) {
+	const appendTime = 100 * time.Millisecond
+	forBouncers(t, nil, func(t *testing.T, b *bouncer) {
+		b.apply(1, "quick")
+		b.want(1, "attached")
+		b.host.store.onWrite(func() error {
+			time.Sleep(appendTime)
+			return nil
+		})
+		lookUp := func(id wire.MemberID) time.Duration {
+			before := b.joined.Load()
+			b.apply(id, "ask bouncer/a hello")
+			return timeUntil(func() bool { return b.joined.Load() > before })
+		}
+		if took := lookUp(2); took > 0 {
+			t.Errorf("a lookup in a stored room took %v", took)
+		}
+		time.Sleep(time.Second)
+		b.apply(3, "quick")
+		if took := lookUp(4); b.host.kinds["bouncer"].Durability.Journaled() && took < appendTime {
+			t.Errorf("a lookup was answered after %v, before the join that it may have seen was stored", took)
+		}
+		time.Sleep(time.Second)
+	})
+}

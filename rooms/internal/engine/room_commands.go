@@ -197,11 +197,11 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	case commandSync:
 		o.entry = r.actor.Depends()
 	case commandLookup:
+		o.entry = r.actor.Depends() // what the lookup reads, and not its own entry
 		if err := r.runLookup(now, o.lookup); err != nil {
 			o.answer <- commandAnswer{err: err}
 			return
 		}
-		o.entry = r.actor.Depends()
 	case commandExport:
 		var err error
 		if o.exported, err = r.actor.Document(); err != nil || r.failed() != nil {
