@@ -13,7 +13,7 @@ func TestBusyProcessCollectsLessOften(t *testing.T) {
 	}{
 		"small heap":           {8, 50, true, 100, 100},
 		"little garbage":       {50, 1, true, 100, 100},
-		"whole game":           {50, 7, true, 100, 400},
+		"whole game":           {50, 7, true, 100, 300},
 		"flood":                {20, 500, true, 100, maxGCPercent},
 		"large heap":           {1000, 500, true, 100, 100},
 		"calm, before the end": {50, 0, false, 400, 400},

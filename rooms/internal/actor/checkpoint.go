@@ -94,6 +94,8 @@ type saved struct {
 	Now     int64          `cbor:"17,keyasint,omitempty"`
 	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
 	Claims  []packedClaims `cbor:"94,keyasint,omitempty"` // of Live.Away
+
+	spare spare
 }
 
 // require makes builds that cannot read the given format reject the checkpoint.
@@ -150,7 +152,7 @@ func (r *Room) fill(s *saved) {
 	r.responses.expire(r.now, r.cfg.Kind.Grace, r.transfers.out.Has)
 	*s = saved{
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
-		Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private, Seating: r.seating.get(),
+		spare: s.spare, Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private, Seating: r.seating.get(),
 		Closed: r.ending.on, Reason: r.closeReason(), Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
@@ -182,14 +184,16 @@ func (r *Room) saveLive(s *saved) {
 	if r.stopped {
 		return
 	}
-	l := &savedLive{
-		Ticks: r.ticks.run, Reserved: max(r.journal.reserved, r.ticks.run), Due: r.ticks.due.UnixNano(), Left: r.ticks.left,
-	}
+	l := &s.spare.live
+	l.Ticks, l.Reserved, l.Due, l.Left = r.ticks.run, max(r.journal.reserved, r.ticks.run), r.ticks.due.UnixNano(), r.ticks.left
 	for _, m := range r.order {
 		if !m.gone && m.port != nil {
 			l.Connected = append(l.Connected, m.id)
 			l.Claims = append(l.Claims, m.identity.claims)
 		}
+	}
+	if len(l.Connected) == 0 { // empty lists are encoded differently
+		l.Connected, l.Claims = nil, nil
 	}
 	for a := r.away.first; a != nil; a = a.next {
 		l.Away = append(l.Away, savedAway{ID: a.member.id, Since: a.since.UnixNano()})

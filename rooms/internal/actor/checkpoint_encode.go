@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
 
 // Encode returns the body of a checkpoint and the point that it covers. An
@@ -74,11 +75,29 @@ func release(b *bytes.Buffer) {
 	}
 }
 
+var savedPlan, marksPlan = codec.NewPlan[saved](), codec.NewPlan[codec.Marks]()
+
+func writePlanned[T any](b *bytes.Buffer, p codec.Plan[T], v *T) error {
+	encoded, err := p.Append(b.AvailableBuffer(), v)
+	b.Write(encoded)
+	return err
+}
+
 // contents pools the saved values used during encoding.
 var contents = sync.Pool{New: func() any { return new(saved) }}
 
+// spare is the memory that a pooled saved value keeps for its largest fields.
+type spare struct {
+	messages mail.Saved
+	live     savedLive
+}
+
 func (s *saved) release() {
-	*s = saved{Rand: s.Rand[:0]}
+	live := &s.spare.live
+	clear(live.Claims)
+	*live = savedLive{Connected: live.Connected[:0], Claims: live.Claims[:0]}
+	s.spare.messages.Reset()
+	*s = saved{Rand: s.Rand[:0], spare: s.spare}
 	contents.Put(s)
 }
 
@@ -125,7 +144,7 @@ func (r *Room) appendBody(b *bytes.Buffer, version uint32) error {
 		return err
 	}
 	b.WriteByte(marksKey)
-	if err := encMode.MarshalToBuffer(marks, b); err != nil {
+	if err := writePlanned(b, marksPlan, &marks); err != nil {
 		return fmt.Errorf("encode marks of room %s: %w", r.cfg.Room, err)
 	}
 	countMore(b, 3)
@@ -147,7 +166,7 @@ func (r *Room) appendRuntime(b *bytes.Buffer, queues bool) error {
 		s.Log = r.savedLog(r.out.log.Len())
 	}
 	b.WriteByte(0) // spare
-	if err := encMode.MarshalToBuffer(s, b); err != nil {
+	if err := writePlanned(b, savedPlan, s); err != nil {
 		return fmt.Errorf("encode room %s: %w", r.cfg.Room, err)
 	}
 	b.WriteByte(membersKey)

@@ -117,7 +117,7 @@ func (p messagePart) markJournal() {
 // save adds the messages and deferred responses to a checkpoint.
 func (p messagePart) save(s *saved) {
 	m := p.r.mail
-	s.Messages, s.Deferred = m.box.Save(), m.deferred.sorted()
+	s.Messages, s.Deferred = m.box.SaveIn(&s.spare.messages), m.deferred.sorted()
 	s.Messages.Build = p.r.cfg.Build
 	s.Replies = m.replyShapes(s.Messages)
 	if !s.Messages.Empty() || len(s.Deferred) > 0 {

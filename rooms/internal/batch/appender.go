@@ -127,7 +127,8 @@ func (a *Appender) endRest() {
 func (a *Appender) take() (batch []*Tail, reqs []snapshot.AppendRequest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	bytes := 0
+	bytes, most := 0, min(len(a.queue), appendRooms)
+	batch, reqs = make([]*Tail, 0, most), make([]snapshot.AppendRequest, 0, most)
 	for len(a.queue) > 0 && len(batch) < appendRooms && bytes < appendBytes {
 		t := a.queue[0]
 		a.queue[0] = nil

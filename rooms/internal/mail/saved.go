@@ -66,19 +66,24 @@ func (s *Saved) LastFrom(from Address) uint64 {
 func (s *Saved) Busy() bool { return s != nil && (len(s.Senders) > 0 || s.Pending() > 0) }
 
 // Save returns the box's state. Released senders are saved as if they were forgotten.
-func (b *Box) Save() *Saved {
-	s := &Saved{Last: b.state.last, Stamp: b.state.stamp, Floor: b.in.floor}
+func (b *Box) Save() *Saved { return b.SaveIn(new(Saved)) }
+
+// SaveIn is like Save, but fills and returns s, which must be new or Reset.
+func (b *Box) SaveIn(s *Saved) *Saved {
+	s.Last, s.Stamp, s.Floor = b.state.last, b.state.stamp, b.in.floor
 	for _, e := range b.in.expiring {
 		if e.released {
 			s.Floor = max(s.Floor, e.stamp)
 		}
 	}
-	for _, l := range b.sortedLanes() {
-		if len(l.pending)+len(l.open) > 0 {
-			s.Lanes = append(s.Lanes, savedLane{Room: l.room, Bound: l.view.bound, Pending: l.pending, Open: l.open})
+	if b.out.count > 0 {
+		for _, l := range b.out.lanes {
+			if len(l.pending)+len(l.open) > 0 {
+				s.Lanes = append(s.Lanes, savedLane{Room: l.room, Bound: l.view.bound, Pending: l.pending, Open: l.open})
+			}
 		}
+		slices.SortFunc(s.Lanes, func(x, y savedLane) int { return cmp.Compare(x.Room, y.Room) })
 	}
-	s.Senders = slices.Grow(s.Senders, b.Senders())
 	for _, e := range b.sortedSenders() {
 		s.Senders = append(s.Senders, savedSender{
 			Room: e.from.Room, Incarnation: e.from.Incarnation, Last: e.view.last, Stamp: e.stamp, Outcomes: e.outcomes,
@@ -87,6 +92,9 @@ func (b *Box) Save() *Saved {
 	s.saveAuthors(b.author)
 	return s
 }
+
+// Reset empties s, and keeps its own memory for reuse.
+func (s *Saved) Reset() { *s = Saved{Lanes: empty(s.Lanes), Senders: empty(s.Senders)} }
 
 // Restore returns the box that s describes. It sends nothing until a Mark is stored, because s itself may have come
 // from another host's memory.
