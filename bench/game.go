@@ -23,6 +23,8 @@ const (
 
 	firstWave = 1000 // players; the second wave makes them busy, and the third all that are offered
 	busy      = 1500
+	// A part of the first wave times the steps. The other bots yield to it, because they need most of their core.
+	timing = 100
 
 	// Times since the first wave began.
 	secondWaveAt        = 15 * time.Second
@@ -81,7 +83,9 @@ func (l *launch) compare(ctx context.Context, baseline string, round int) (err e
 type wave struct {
 	program         string
 	bots            int
+	ramp            time.Duration // 0 for the usual rate
 	at, from, until time.Duration
+	yields          bool
 
 	playing atomic.Int64
 	total   botproto.Figures // once run has returned
@@ -91,10 +95,14 @@ func (w *wave) run(ctx context.Context, s *gameServer) error {
 	if err := cluster.Sleep(ctx, w.at); err != nil {
 		return err
 	}
-	ramp := min(arrivalOf(w.bots), (w.from-w.at)/2)
+	ramp := min(cmp.Or(w.ramp, arrivalOf(w.bots)), (w.from-w.at)/2)
+	command := []string{w.program}
+	if w.yields {
+		command = []string{"nice", w.program}
+	}
 	order := botproto.Order{Bots: w.bots, Ramp: ramp, Rest: w.from - w.at - ramp, For: w.until - w.from}
 	defer w.playing.Store(0)
-	return s.order(ctx, w.program, order, func(r botproto.Report) error {
+	return s.order(ctx, command, order, func(r botproto.Report) error {
 		w.playing.Store(int64(r.Playing))
 		w.total = r.Total
 		return nil
@@ -145,11 +153,12 @@ func (l *launch) measure(ctx context.Context, game string) (all figures, err err
 		return nil, err
 	}
 	travel := &wave{program: l.travelers, bots: travelers, from: travelFrom, until: thirdWaveAt}
-	first := &wave{program: l.bots, bots: firstWave, from: fullFrom, until: fullUntil}
+	timed := &wave{program: l.bots, bots: timing, ramp: arrivalOf(firstWave), from: fullFrom, until: fullUntil}
+	first := &wave{program: l.bots, bots: firstWave - timing, ramp: timed.ramp, from: fullFrom, until: fullUntil, yields: true}
 	waves := []*wave{
-		travel, first,
-		{program: l.bots, bots: busy - firstWave - travelers, at: secondWaveAt, from: fullFrom, until: fullUntil},
-		{program: l.bots, bots: l.offered - busy + travelers, at: thirdWaveAt, from: fullFrom, until: fullUntil},
+		travel, timed, first,
+		{program: l.bots, bots: busy - firstWave - travelers, at: secondWaveAt, from: fullFrom, until: fullUntil, yields: true},
+		{program: l.bots, bots: l.offered - busy + travelers, at: thirdWaveAt, from: fullFrom, until: fullUntil, yields: true},
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for _, w := range waves {
@@ -161,7 +170,7 @@ func (l *launch) measure(ctx context.Context, game string) (all figures, err err
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	if idle.total.Transfers.Count == 0 || travel.total.Transfers.Count == 0 || first.total.Latency.Count == 0 {
+	if idle.total.Transfers.Count == 0 || travel.total.Transfers.Count == 0 || timed.total.InputLatency.Count == 0 {
 		return nil, errors.New("the bots have not played")
 	}
 	all.add("nearly idle: travel, p50, ms", idle.total.Transfers.P50)
@@ -170,7 +179,8 @@ func (l *launch) measure(ctx context.Context, game string) (all figures, err err
 	all.add("- travel, p50, ms", travel.total.Transfers.P50)
 	all.add("- travel, p99, ms", travel.total.Transfers.P99)
 	all.add("full: players admitted", whenFull.players)
-	all.add("- inputs and requests, p99, ms", first.total.Latency.P99)
+	all.add("- step, p99, ms", timed.total.InputLatency.P99)
+	all.add("- request, p50, ms", timed.total.Requests.P50)
 	all.add("- states per player and second", float64(first.total.States)/first.total.Played)
 	all.add("- share of the core, %", 100*whenFull.cores)
 	all.add("- bots' share of theirs, %", 100*botCores(waves[1:]))

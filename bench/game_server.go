@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,15 +91,15 @@ const (
 
 // runBots lets bots arrive and then play for the duration, and calls each with their reports.
 func (s *gameServer) runBots(ctx context.Context, program string, bots int, duration time.Duration, each func(botproto.Report) error) error {
-	return s.order(ctx, program, botproto.Order{Bots: bots, Ramp: arrivalOf(bots), Rest: restAfterJoins, For: duration}, each)
+	return s.order(ctx, []string{program}, botproto.Order{Bots: bots, Ramp: arrivalOf(bots), Rest: restAfterJoins, For: duration}, each)
 }
 
 // arrivalOf returns the time in which so many bots arrive.
 func arrivalOf(bots int) time.Duration { return time.Duration(bots) * time.Second / joinsPerSecond }
 
 // order runs a bot program on CPU 1 as limpet load does.
-func (s *gameServer) order(ctx context.Context, program string, order botproto.Order, each func(botproto.Report) error) (err error) {
-	cmd := exec.CommandContext(ctx, "taskset", "-c", "1", program, "-"+botproto.Flag)
+func (s *gameServer) order(ctx context.Context, command []string, order botproto.Order, each func(botproto.Report) error) (err error) {
+	cmd := exec.CommandContext(ctx, "taskset", slices.Concat([]string{"-c", "1"}, command, []string{"-" + botproto.Flag})...)
 	// The bots' own collections would count as latency, and one takes half a second in an overload.
 	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=off", fmt.Sprintf("GOMEMLIMIT=%dMiB", max(256, 2*order.Bots))), os.Stderr
 	if s.certificate != "" {

@@ -53,7 +53,7 @@ type figures struct {
 	since                                           time.Time
 	cpu                                             time.Duration // CPU time used before the period
 	latency, lateness, gaps, joins, timers, silence *hdrhistogram.Histogram
-	requests, transfers, unasked                    *hdrhistogram.Histogram
+	inputs, requests, transfers, unasked            *hdrhistogram.Histogram
 }
 
 const (
@@ -67,7 +67,7 @@ func newFigures(now time.Time) figures {
 	h := func() *hdrhistogram.Histogram { return hdrhistogram.New(1, longest.Microseconds(), 2) }
 	return figures{
 		since: now, cpu: process.CPUTime(), latency: h(), lateness: h(), gaps: h(), joins: h(), timers: h(), silence: h(),
-		requests: h(), transfers: h(), unasked: h(),
+		inputs: h(), requests: h(), transfers: h(), unasked: h(),
 	}
 }
 
@@ -119,6 +119,7 @@ func (t *tally) measured(kind meter.Kind, took time.Duration) {
 	defer t.mu.Unlock()
 	switch kind {
 	case meter.Input:
+		note(t.last.inputs, took)
 		note(t.last.latency, took)
 	case meter.Transfer:
 		note(t.last.transfers, took)
@@ -280,7 +281,7 @@ func (f *figures) add(g *figures) {
 	}
 	for _, h := range [][2]*hdrhistogram.Histogram{
 		{f.latency, g.latency}, {f.lateness, g.lateness}, {f.gaps, g.gaps}, {f.joins, g.joins}, {f.timers, g.timers},
-		{f.silence, g.silence}, {f.requests, g.requests}, {f.transfers, g.transfers}, {f.unasked, g.unasked},
+		{f.silence, g.silence}, {f.inputs, g.inputs}, {f.requests, g.requests}, {f.transfers, g.transfers}, {f.unasked, g.unasked},
 	} {
 		h[0].Merge(h[1])
 	}
@@ -291,7 +292,8 @@ func (f *figures) sum(now time.Time) botproto.Figures {
 	s.Seconds, s.CPU = now.Sub(f.since).Seconds(), (process.CPUTime() - f.cpu).Seconds()
 	s.Latency, s.Lateness, s.Gaps = times(f.latency), times(f.lateness), times(f.gaps)
 	s.Joins, s.Timers, s.Silence = times(f.joins), times(f.timers), times(f.silence)
-	s.Requests, s.Transfers, s.UnaskedTransfers = times(f.requests), times(f.transfers), times(f.unasked)
+	s.InputLatency, s.Requests = times(f.inputs), times(f.requests)
+	s.Transfers, s.UnaskedTransfers = times(f.transfers), times(f.unasked)
 	return s
 }
 

@@ -55,6 +55,7 @@ type Figures struct {
 	Timers   Times `json:"timers"`   // timer lag in the bot program
 	Silence  Times `json:"silence"`  // waits of 1 s or more for any response from the cluster
 
+	InputLatency     Times `json:"input_latency"`     // Latency without Requests
 	Requests         Times `json:"requests"`          // from a request to its response
 	Transfers        Times `json:"transfers"`         // from the input or request that causes one to the next room's first state
 	UnaskedTransfers Times `json:"unasked_transfers"` // from the redirect to that state, if no input caused the transfer

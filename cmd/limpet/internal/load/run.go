@@ -76,6 +76,7 @@ func join(a, b Moment) Moment {
 	for _, t := range [][2]*botproto.Times{
 		{&f.Latency, &g.Latency}, {&f.Lateness, &g.Lateness}, {&f.Gaps, &g.Gaps}, {&f.Joins, &g.Joins}, {&f.Timers, &g.Timers},
 		{&f.Silence, &g.Silence}, {&f.Requests, &g.Requests}, {&f.Transfers, &g.Transfers}, {&f.UnaskedTransfers, &g.UnaskedTransfers},
+		{&f.InputLatency, &g.InputLatency},
 	} {
 		to, of := t[0], t[1]
 		*to = botproto.Times{
