@@ -28,7 +28,7 @@ func cpuCommand(r *runner, f *flags) action {
 	f.DurationVar(&g.duration, "duration", 15*time.Second, "duration of each round's measurement")
 	f.require("duration", "at least 2s", func() bool { return g.duration >= 2*time.Second })
 	return func(ctx context.Context) error {
-		name, err := g.buildBaseline(ctx)
+		name, err := g.buildContenders(ctx)
 		if err != nil {
 			return err
 		}
@@ -45,6 +45,18 @@ func cpuCommand(r *runner, f *flags) action {
 		}
 		return nil
 	}
+}
+
+// buildContenders is like buildBaseline. For -without, it builds both servers to act as at full load, which neither reaches
+// with half of a core.
+func (g *gameRun) buildContenders(ctx context.Context) (baseline string, err error) {
+	if g.without == "" {
+		return g.buildBaseline(ctx)
+	}
+	if g.baseline, err = g.buildWithout(ctx, "idling", g.without); err == nil {
+		g.game, err = g.buildWithout(ctx, "idling")
+	}
+	return "without " + g.without, err
 }
 
 // contender is one of two servers on a CPU.
@@ -73,7 +85,7 @@ func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (e
 		slices.Reverse(both)
 	}
 	// A new server's first backup is a process of its own, which would end during the measurement.
-	settings := playSettings{sheds: true, args: []string{"--backup-every", "0"}}
+	settings := playSettings{sheds: g.without == "", args: []string{"--backup-every", "0"}}
 	for _, c := range both {
 		if c.server, err = g.newServer(ctx, c.game, settings); err != nil {
 			return err

@@ -69,7 +69,7 @@ func (g *gameRun) buildBaseline(ctx context.Context) (name string, err error) {
 		return "baseline", nil
 	}
 	if g.without != "" {
-		g.baseline, err = g.buildWithout(ctx)
+		g.baseline, err = g.buildWithout(ctx, g.without)
 		return "without " + g.without, err
 	}
 	list, err := os.ReadFile("test/released/releases.txt")
@@ -101,15 +101,16 @@ func findRelease(list, version string) (name, commit string) {
 	return name, commit
 }
 
-// buildWithout builds the template of the last commit, with a patch that turns one optimization off.
-func (g *gameRun) buildWithout(ctx context.Context) (string, error) {
-	patch, errPath := filepath.Abs(filepath.Join("bench/without", g.without+".patch"))
-	checkout, errCheckout := system.Checkout(ctx, g.programs, "HEAD")
-	if err := errors.Join(errPath, errCheckout); err != nil {
+// buildWithout builds the template of the last commit, with patches that each turn something off.
+func (g *gameRun) buildWithout(ctx context.Context, names ...string) (string, error) {
+	checkout, err := system.Checkout(ctx, g.programs, "HEAD")
+	if err != nil {
 		return "", err
 	}
-	if _, err := cluster.Output(ctx, checkout, "patch", "-f", "-p1", "-i", patch); err != nil {
-		return "", err
+	for _, name := range names {
+		if _, err := cluster.Output(ctx, checkout, "patch", "-f", "-p1", "-i", "bench/without/"+name+".patch"); err != nil {
+			return "", err
+		}
 	}
 	return g.buildTemplate(ctx, checkout)
 }
