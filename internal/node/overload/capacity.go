@@ -5,8 +5,6 @@ import "slices"
 const (
 	// window is the number of samples of which the best counts, so that a stall or a rollout does not lower the capacity.
 	window = 16
-	// averaged is the number of samples whose mean counts too, because the best of many single ones would be too low.
-	averaged = 5
 	// fullAfter is the number of samples near the limit after which newcomers no longer wait for the next ones.
 	fullAfter = 4
 	nearLimit = 0.95
@@ -44,16 +42,19 @@ func (c *capacity) observe(s Sample, playing int) {
 	added := min(float64(playing-c.counted[2])/2, float64(playing-c.counted[3])/3)
 	shift(c.observed[:], observation{s, causing, max(0, added)})
 
-	latest, mean := c.lastingLoad()
+	latest, load := c.lastingLoad()
+	if s.Load >= 1 || s.Inexact { // whatever joins seem to cost, there is no time for more
+		load = max(load, s.Load)
+	}
 	known, settled, step := min(causing, float64(playing)), float64(slices.Min(c.counted[:])), stepPerCore*s.Cores
-	fit := known + growth(max(latest, mean), s.Waiting)*(known+step)
+	fit := known + growth(load, s.Waiting)*(known+step)
 	shift(c.estimates[:], int(min(fit, 2*settled+unsettledSteps*step))) // newcomers may cost little at first
 	if s.Starved {
 		for i, e := range c.estimates {
 			c.estimates[i] = min(e, playing)
 		}
 	}
-	if c.busy++; min(latest, mean) < nearLimit && !s.Starved {
+	if c.busy++; latest < nearLimit && !s.Starved {
 		c.busy = 0
 	}
 }
@@ -69,18 +70,19 @@ func growth(load, waiting float64) float64 {
 	return (1 - load) * trust * trust
 }
 
-// lastingLoad returns the load without the cost of joins: in the latest sample, and on average in the last few. That cost is
-// only estimated, so it counts for at most half of a load, and never lets the capacity grow at the limit.
-func (c *capacity) lastingLoad() (latest, mean float64) {
-	perJoin := joinCost(c.observed)
-	for _, o := range slices.Backward(c.observed[:averaged]) {
-		latest = max(o.Load-perJoin*o.added, o.Load/2)
-		mean += latest / averaged
+// lastingLoad returns the load without the cost of joins. That cost is only estimated, so it counts for at most half of a load.
+//
+// highest is the highest mean from any sample until now. Players who are admitted stay, so a few quiet seconds must not count.
+func (c *capacity) lastingLoad() (latest, highest float64) {
+	perJoin, sum := joinCost(c.observed), 0.0
+	for i, o := range c.observed {
+		sum += max(o.Load-perJoin*o.added, o.Load/2)
+		highest = max(highest, sum/float64(i+1))
+		if i == 0 {
+			latest = sum
+		}
 	}
-	if o := c.observed[0]; o.Load >= 1 || o.Inexact {
-		return o.Load, mean
-	}
-	return latest, mean
+	return latest, highest
 }
 
 // playerLeft keeps a place that is freed near the limit empty until the load shows it, because every gateway then fills it.
