@@ -13,7 +13,7 @@ const (
 	collectEvery = 30 * time.Second
 	minPacedHeap = 16 << 20 // live bytes below which a collection is too short to matter
 	maxGCPercent = 500
-	maxGarbage   = 192 << 20
+	maxGarbage   = 160 << 20
 )
 
 // gcPacer sets the garbage collector's target.
