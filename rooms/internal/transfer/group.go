@@ -240,7 +240,6 @@ func (d *Outgoing) complete(g *Group, to wire.RoomID, resp SeatResponse) {
 		t.promise = d.commit.Unjournaled() // a closed room has no journal
 	}
 	t.Room, t.Epoch = to, resp.Epoch
-	t.next = d.room.Wall().Add(minSeatPoll) // no client has followed yet
 	if t.accept(resp); !d.room.Closed() {
 		d.room.Done(g, left, nil)
 	}
