@@ -32,8 +32,7 @@ func (s *admissions) defersLookup() bool {
 func lookupPoison(l admit.Lookup) Poison { return Poison{Instance: l.ID, N: messageInput} }
 
 // HandleLookup passes a lookup to the handler. The reply may be sent once the
-// entry is stored that Depends returned before the call. After an error, the
-// caller may retry.
+// entry that Depends returns is stored. After an error, the caller may retry.
 func (r *Room) HandleLookup(now time.Time, l admit.Lookup) (admit.LookupReply, error) {
 	switch {
 	case !r.beginEvent(now):

@@ -175,11 +175,18 @@ func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.Looku
 	return c.reply, nil
 }
 
-// runLookup is called by the room's loop.
-func (r *room) runLookup(now time.Time, c *lookupCommand) (err error) {
+// runLookup is called by the room's loop. It returns the journal entry for which the reply must wait.
+//
+// A lookup only reads, so the entries before it suffice. Its own write is needed only to store what ticks have changed, or to
+// prove that no other host has taken the room over.
+func (r *room) runLookup(now time.Time, c *lookupCommand) (entry uint64, err error) {
 	if r.journal.frozen {
-		return errWaitsForStore
+		return 0, errWaitsForStore
 	}
+	entry = r.actor.Depends()
 	c.reply, err = r.actor.HandleLookup(now, c.Lookup)
-	return err
+	if r.actor.Ticks() || !r.host.lease.Granted() || !r.holdsClaim() {
+		entry = r.actor.Depends()
+	}
+	return entry, err
 }

@@ -286,3 +286,31 @@ func TestLookupWaitsOnlyForWhatItReads(t *testing.T) {
 		time.Sleep(time.Second)
 	})
 }
+
+type tickingBouncerRoom struct{ messenger }
+
+func (*tickingBouncerRoom) Tick(rooms.Room, time.Duration) {}
+
+func TestLookupWaitsForTheStoreAfterTicksOrWithoutALease(t *testing.T) {
+	for _, ticks := range []bool{false, true} {
+		change := func(k *rooms.Kind) {
+			if ticks {
+				k.New = func() rooms.Handler { return new(tickingBouncerRoom) }
+			}
+		}
+		forBouncers(t, change, func(t *testing.T, b *bouncer) {
+			b.apply(1, "quick")
+			time.Sleep(time.Minute)
+			b.host.store.fail(errDown)
+			defer b.host.store.fail(nil)
+			if !ticks {
+				time.Sleep(10 * time.Second)
+			}
+			l := admit.Lookup{From: bouncerDoor, To: bouncerDoor, Data: []byte("hello")}
+			_, err := b.host.table.find(bouncerDoor).give(t.Context(), &roomCommand{do: commandLookup, lookup: &lookupCommand{Lookup: l}})
+			if waits := errors.Is(err, errWaitsForStore); waits != b.host.kinds["bouncer"].Durability.Journaled() {
+				t.Errorf("with ticks %t: got %v", ticks, err)
+			}
+		})
+	}
+}

@@ -197,8 +197,8 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 	case commandSync:
 		o.entry = r.actor.Depends()
 	case commandLookup:
-		o.entry = r.actor.Depends() // what the lookup reads, and not its own entry
-		if err := r.runLookup(now, o.lookup); err != nil {
+		var err error
+		if o.entry, err = r.runLookup(now, o.lookup); err != nil {
 			o.answer <- commandAnswer{err: err}
 			return
 		}
