@@ -3,7 +3,7 @@ package overload
 import "slices"
 
 const (
-	// window is the number of samples of which the best counts, so that a stall or a rollout does not lower the capacity.
+	// window is the number of samples of which the best counts, so that a stall or a rollout rejects nobody.
 	window = 16
 	// fullAfter is the number of samples near the limit after which newcomers no longer wait for the next ones.
 	fullAfter = 4
@@ -22,7 +22,7 @@ type Sample struct {
 	Cores   float64
 	Starved bool    // processes have had to wait for CPUs for seconds, whatever they use
 	Waiting float64 // how near they are to that, from 0 to 1
-	// Inexact means that Load does not show all work: the CPUs have had no time left, or a host has only just been asked.
+	// Inexact means that Load does not show all work: the CPUs have had no time left, or a process has not been measured yet.
 	Inexact bool
 }
 

@@ -13,7 +13,7 @@
 // # Capacity
 //
 // Twice a second, a gateway measures what the current players cost, and computes how many would fit. It uses the best
-// figure of the last 8 s, so that a stall or a rollout changes nothing.
+// figure of the last 8 s, so that it keeps admitting players during a stall or a rollout.
 //
 // # A rush of players
 //
@@ -69,7 +69,9 @@ type waiter struct {
 // NewGate returns the gate of a gateway with so many cores.
 func NewGate(cores float64) *Gate {
 	g := &Gate{connections: map[Player]int32{}}
-	g.Observe(Sample{Cores: cores})
+	for range window {
+		g.Observe(Sample{Cores: cores, Inexact: true})
+	}
 	return g
 }
 

@@ -82,3 +82,15 @@ func TestPlayerWhoComesBackNeedsNoPlace(t *testing.T) {
 		try("long after leaving", 1, false)
 	})
 }
+
+func TestNewGatewayDoesNotTakeTheClustersLoadForJoins(t *testing.T) {
+	g := NewGate(1)
+	for p := range Player(100) {
+		if g.Enter(p); p%20 == 0 {
+			g.Observe(Sample{Load: 0.9, Cores: 1})
+		}
+	}
+	if cost := joinCost(g.capacity.observed); cost > 0 {
+		t.Errorf("a join costs %v of the load, which has not changed", cost)
+	}
+}

@@ -178,7 +178,7 @@ func (m *Meter) sample() Sample {
 		lasting, recent := median(m.lags[:]), median(m.lags[:recentSamples])
 		s.Starved, s.Waiting = lasting >= starvedLag, min(1, float64(max(lasting, recent))/float64(starvedLag))
 	}
-	s.Inexact = s.Load*m.Limit >= saturatedUse || s.Waiting == 1 || slices.ContainsFunc(all[1:], (*process).isNew)
+	s.Inexact = s.Load*m.Limit >= saturatedUse || s.Waiting == 1 || slices.ContainsFunc(all, (*process).isNew)
 	if s.Starved {
 		for _, p := range all {
 			p.load = max(p.load, 1) // for their background work

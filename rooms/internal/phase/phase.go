@@ -5,7 +5,7 @@
 // rooms only as long as all their work takes about a millisecond. Otherwise a room keeps its home, the random phase
 // with which it started, so a busy host works evenly.
 //
-// Near its limit, a host merges neighboring phases. Rooms then wait a few milliseconds for each other, but the host and the
+// As its load rises, a host merges neighboring phases. Rooms then wait a few milliseconds for each other, but the host and the
 // gateway take turns less often, and each finds its code in the CPU's cache.
 package phase
 
