@@ -72,10 +72,11 @@ func growth(load, waiting float64) float64 {
 
 // lastingLoad returns the load without the cost of joins. That cost is only estimated, so it counts for at most half of a load.
 //
-// highest is the highest mean from any sample until now. Players who are admitted stay, so a few quiet seconds must not count.
+// highest is the highest mean from any recent sample until now. Players who are admitted stay, so a quiet second must not count.
+// It covers only half of the window, or a rollout would keep players out after it has ended.
 func (c *capacity) lastingLoad() (latest, highest float64) {
 	perJoin, sum := joinCost(c.observed), 0.0
-	for i, o := range c.observed {
+	for i, o := range c.observed[:window/2] {
 		sum += max(o.Load-perJoin*o.added, o.Load/2)
 		highest = max(highest, sum/float64(i+1))
 		if i == 0 {
