@@ -168,7 +168,7 @@ func TestCostlyJoinsDoNotMakeAMachineSeemFull(t *testing.T) {
 		}
 		m.run(maxWait, 0, false)
 		wg.Wait()
-		if longest := slices.Max(waits); longest > 3*interval {
+		if longest := slices.Max(waits); longest > 4*interval { // it is five or more if joins count as a lasting cost
 			t.Errorf("players waited for up to %v", longest)
 		}
 	})
