@@ -91,10 +91,11 @@ func omissionOf(f reflect.StructField, n *node) omission {
 	options := strings.Split(tagOf(f), ",")[1:]
 	empty, zero := slices.Contains(options, "omitempty"), slices.Contains(options, "omitzero")
 	zeroer := reflect.TypeFor[interface{ IsZero() bool }]()
+	definesZero := f.Type.Implements(zeroer) || reflect.PointerTo(f.Type).Implements(zeroer)
 	switch {
 	case !empty && !zero:
 		return notOmitted
-	case zero && !empty && !f.Type.Implements(zeroer) && !reflect.PointerTo(f.Type).Implements(zeroer):
+	case zero && !empty && !definesZero:
 		return ifZero
 	case zero, f.Type.Kind() == reflect.Array:
 		return byOtherRule
