@@ -16,6 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/sys/hugepages"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/process"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -99,6 +100,8 @@ const (
 	busyAllocation    = 2 << 20   // bytes allocated per interval from which the process is busy
 	// busyCPU is the same for CPU time. Running games allocate almost nothing, and a collection would delay their ticks.
 	busyCPU = idleCheckInterval / 20
+	// hugePagesFrom is the CPU time per interval from which a process moves its heap to huge pages.
+	hugePagesFrom = idleCheckInterval / 5
 )
 
 // collectWhenIdle returns the garbage of a finished burst to the operating system. The runtime would wait for two
@@ -106,13 +109,16 @@ const (
 // of a busy process.
 func collectWhenIdle(ctx context.Context) error {
 	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
+	var pages hugepages.Heap
 	for pacer, at := newGCPacer(), time.Now(); retry.Sleep(ctx, timer.Aligned(at, idleCheckInterval)-time.Since(at)); {
 		at = time.Now() // the interval includes the work
-		now, cpu := readHeap(), process.CPUTime()
+		now, cpu, before := readHeap(), process.CPUTime(), t.cpu
 		pacer.update(t.last, now)
 		if t.due(now, cpu) {
 			debug.FreeOSMemory()
 			t.done(readHeap(), process.CPUTime())
+		} else if now.live >= minPacedHeap && cpu-before >= hugePagesFrom {
+			pages.Collapse(ctx, idleCheckInterval*3/4)
 		}
 	}
 	return nil
