@@ -38,16 +38,17 @@ type capacity struct {
 func (c *capacity) observe(s Sample, playing int) {
 	shift(c.counted[:], playing)
 	causing := float64(c.counted[0]+2*c.counted[1]+c.counted[2]) / 4
-	// The work for a join may or may not last into the next sample, so the lower of two rates counts.
-	added := min(float64(playing-c.counted[2])/2, float64(playing-c.counted[3])/3)
-	shift(c.observed[:], observation{s, causing, max(0, added)})
+	recently, earlier := max(0, float64(playing-c.counted[2])/2), max(0, float64(playing-c.counted[3])/3)
+	shift(c.observed[:], observation{s, causing, max(recently, earlier), min(recently, earlier)})
 
-	latest, load := c.lastingLoad()
-	if s.Load >= 1 || s.Inexact { // whatever joins seem to cost, there is no time for more
+	latest, mean := c.lastingLoad()
+	load := max(latest, mean) // players who are admitted stay, so a quiet second must not count
+	if s.Inexact { // whatever joins seem to cost, there is no time for more
 		load = max(load, s.Load)
 	}
 	known, settled, step := min(causing, float64(playing)), float64(slices.Min(c.counted[:])), stepPerCore*s.Cores
-	fit := known + growth(load, s.Waiting)*(known+step)
+	// The step is large for a game of which few players fit, so it does not rely on the estimated cost of joins.
+	fit := known + growth(load, s.Waiting)*known + growth(max(load, s.Load), s.Waiting)*step
 	shift(c.estimates[:], int(min(fit, 2*settled+unsettledSteps*step))) // newcomers may cost little at first
 	if s.Starved {
 		for i, e := range c.estimates {
@@ -71,19 +72,14 @@ func growth(load, waiting float64) float64 {
 }
 
 // lastingLoad returns the load without the cost of joins. That cost is only estimated, so it counts for at most half of a load.
-//
-// highest is the highest mean from any recent sample until now. Players who are admitted stay, so a quiet second must not count.
-// It covers only half of the window, or a rollout would keep players out after it has ended.
-func (c *capacity) lastingLoad() (latest, highest float64) {
-	perJoin, sum := joinCost(c.observed), 0.0
-	for i, o := range c.observed[:window/2] {
-		sum += max(o.Load-perJoin*o.added, o.Load/2)
-		highest = max(highest, sum/float64(i+1))
-		if i == 0 {
-			latest = sum
-		}
+// The mean covers only half of the window, or a rollout would keep players out after it has ended.
+func (c *capacity) lastingLoad() (latest, mean float64) {
+	perJoin, recent := joinCost(c.observed), c.observed[:window/2]
+	lasting := func(o observation) float64 { return max(o.Load-perJoin*o.surelyAdded, o.Load/2) }
+	for _, o := range recent {
+		mean += lasting(o) / float64(len(recent))
 	}
-	return latest, highest
+	return lasting(recent[0]), mean
 }
 
 // playerLeft keeps a place that is freed near the limit empty until the load shows it, because every gateway then fills it.

@@ -12,7 +12,10 @@ const loadNoise = 0.05
 type observation struct {
 	Sample
 	players float64 // the mean during the sample
-	added   float64 // their increase per interval; joins that only replace others are a lasting cost
+	// The players' increase per interval is between these, because the work for a join may or may not last into the next
+	// sample. The higher shows what a join costs, and the lower how much to discount, so both err on the side of fewer players.
+	// Joins that only replace others are a lasting cost.
+	added, surelyAdded float64
 }
 
 // joinCost returns how much of the load each added player has caused only once, as by a TLS handshake and by loading rooms.

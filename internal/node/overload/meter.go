@@ -99,12 +99,14 @@ func (p *process) isNew() bool { return p.past[0].at.IsZero() }
 
 // Run measures until ctx is done.
 func (m *Meter) Run(ctx context.Context) error {
+	jitter := rand.New(rand.NewPCG(0, 0)) // it only has to vary, and tests must repeat
 	for due := time.Now().Add(interval); retry.Sleep(ctx, time.Until(due)); {
 		now := time.Now()
 		m.own.lag, due = now.Sub(due), now.Add(timer.Aligned(now, interval))
 		m.own.read(now, m.Own())
 		if v := m.View(); m.Gate.Status().Players > 0 || len(v.Nodes) > len(v.Hosts)+1 { // another gateway may have players
-			due = now.Add(interval - rand.N(interval/10)) // the lag must not be that of other chores, or of one phase of the ticks
+			// The lag must not be that of other chores, or of one phase of the ticks.
+			due = now.Add(interval - time.Duration(jitter.Int64N(int64(interval/10))))
 			m.ask(ctx, v)
 		} else {
 			m.hosts = nil

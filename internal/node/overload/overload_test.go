@@ -181,7 +181,7 @@ func TestRushDoesNotOverfillAMachine(t *testing.T) {
 				onMachine(t, 0, func(m *machine) {
 					m.perPlayer, m.perJoin = 0.8/float64(fit), perJoin
 					m.run(2*time.Minute, rate, false)
-					if n := m.gate.Status().Players; n < fit*9/10 || n > fit+max(fit/10, 2*stepPerCore) { // a load takes two samples to show
+					if n := m.gate.Status().Players; n < fit*9/10 || n > fit*11/10 {
 						t.Errorf("%d players fit, and %d are in (%d joins of %v per second)", fit, n, rate, perJoin)
 					}
 				})
