@@ -222,7 +222,8 @@ func TestScriptedImportThatHangsChangesNothing(t *testing.T) {
 	}
 }
 
-// The store loses the record of a deletion, and the removal of a copy that an import has kept.
+// The store loses a whole deletion. The room's host repeats its close anyway, but only repeating the deletion brings back the
+// record that keeps a restore from undoing it.
 func TestScriptedDeletionSurvivesARollback(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		s.serveKindsOf(&deletions{s: s.simulation, durability: rooms.Journal()})
@@ -235,6 +236,10 @@ func TestScriptedDeletionSurvivesARollback(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		if got := s.request(http.MethodPost, "/v1/data/scan", `{"mentions":"ann"}`); strings.Contains(got, "locker") {
 			t.Errorf("the user is still in %s", got)
+		}
+		back := mustJSON(api.BringBackOrder{Room: "locker/ann", AsOf: api.UnknownAge})
+		if res := s.retry(s.r, http.MethodPost, "/v1/data/bring-back", "", string(back)); res.ok() || !strings.Contains(res.body, "deleted") {
+			t.Errorf("a restore of the deleted user was answered %s", res)
 		}
 		if left, err := s.store.Table(s.t.Context(), "deletions", 0); err != nil || len(left.Rows) > 0 {
 			t.Errorf("the table of deletions has %q, %v", left.Rows, err)
