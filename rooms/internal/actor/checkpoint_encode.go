@@ -75,14 +75,6 @@ func release(b *bytes.Buffer) {
 	}
 }
 
-var savedPlan, marksPlan = codec.NewPlan[saved](), codec.NewPlan[codec.Marks]()
-
-func writePlanned[T any](b *bytes.Buffer, p codec.Plan[T], v *T) error {
-	encoded, err := p.Append(b.AvailableBuffer(), v)
-	b.Write(encoded)
-	return err
-}
-
 // contents pools the saved values used during encoding.
 var contents = sync.Pool{New: func() any { return new(saved) }}
 
@@ -144,7 +136,7 @@ func (r *Room) appendBody(b *bytes.Buffer, version uint32) error {
 		return err
 	}
 	b.WriteByte(marksKey)
-	if err := writePlanned(b, marksPlan, &marks); err != nil {
+	if err := encMode.MarshalToBuffer(marks, b); err != nil {
 		return fmt.Errorf("encode marks of room %s: %w", r.cfg.Room, err)
 	}
 	countMore(b, 3)
@@ -166,7 +158,7 @@ func (r *Room) appendRuntime(b *bytes.Buffer, queues bool) error {
 		s.Log = r.savedLog(r.out.log.Len())
 	}
 	b.WriteByte(0) // spare
-	if err := writePlanned(b, savedPlan, s); err != nil {
+	if err := encMode.MarshalToBuffer(s, b); err != nil {
 		return fmt.Errorf("encode room %s: %w", r.cfg.Room, err)
 	}
 	b.WriteByte(membersKey)

@@ -150,7 +150,7 @@ func (r *Room) appendStateForResult(b *bytes.Buffer, version uint32) (marksAt in
 		return 0, err
 	}
 	marksAt = b.Len()
-	return marksAt, writePlanned(b, marksPlan, &marks)
+	return marksAt, encMode.MarshalToBuffer(marks, b)
 }
 
 // appendQueues appends the last messages of the resume log and the last receipts, and returns the two arrays.

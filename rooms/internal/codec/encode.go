@@ -96,7 +96,13 @@ func (f Form) encode(b []byte, v any, c *Cache, cacheFrom int) (_ []byte, m Mark
 
 func (e *encoder) head(kind byte, n uint64) { e.b = appendHead(e.b, kind, n) }
 
-func (e *encoder) signed(i int64) { e.b = appendInt(e.b, i) }
+func (e *encoder) signed(i int64) {
+	if i < 0 {
+		e.head(isNegative, uint64(^i))
+	} else {
+		e.head(isUnsigned, uint64(i))
+	}
+}
 
 func (e *encoder) text(s string) {
 	e.head(isText, uint64(len(s)))

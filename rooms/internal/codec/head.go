@@ -21,13 +21,6 @@ func appendHead(b []byte, kind byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, kind|27), n)
 }
 
-func appendInt(b []byte, i int64) []byte {
-	if i < 0 {
-		return appendHead(b, isNegative, uint64(^i))
-	}
-	return appendHead(b, isUnsigned, uint64(i))
-}
-
 // These functions encode long, uniform data faster than reflection does.
 
 // AppendArray appends the header of an array of n items.
