@@ -122,8 +122,8 @@ func (d *differ) flush() {
 	d.written = d.to
 }
 
-// strides are the sizes in which bytes are compared.
-var strides = [...]int{1024, 32, 1}
+// strides are the sizes in which long runs are compared.
+var strides = [...]int{1024, 32}
 
 func commonPrefix(a, b []byte) (n int) {
 	limit := min(len(a), len(b))
@@ -131,6 +131,9 @@ func commonPrefix(a, b []byte) (n int) {
 		for n+k <= limit && a[n] == b[n] && bytes.Equal(a[n:n+k], b[n:n+k]) {
 			n += k
 		}
+	}
+	for n < limit && a[n] == b[n] {
+		n++
 	}
 	return n
 }
@@ -141,6 +144,9 @@ func commonSuffix(a, b []byte) int {
 		for k <= min(i, j) && a[i-1] == b[j-1] && bytes.Equal(a[i-k:i], b[j-k:j]) {
 			i, j = i-k, j-k
 		}
+	}
+	for i > 0 && j > 0 && a[i-1] == b[j-1] {
+		i, j = i-1, j-1
 	}
 	return len(a) - i
 }
