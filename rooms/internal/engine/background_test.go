@@ -116,7 +116,7 @@ func TestEarlyCheckpointsArePaced(t *testing.T) {
 	}{
 		"small":   {new(mailer), 95, 105},
 		"large":   {&mailer{state: make([]byte, 1<<20)}, 14, 18},
-		"ticking": {new(tickingMailer), 10, 14}, // with every third or fourth tick
+		"ticking": {new(tickingMailer), 8, 12},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTaskCluster(t, rooms.Checkpoint(time.Second))

@@ -14,8 +14,6 @@ const (
 	// tickOnlyAfter is how long a room must have produced output only on ticks before inputs stop waking it.
 	tickOnlyAfter = 10 * time.Second
 	planEvery     = time.Second // must be well below peer.DeadlineLife
-	// firstPlan is soon, because many rooms last only for seconds.
-	firstPlan = 100 * time.Millisecond
 	// memberCost is the estimated time that a gateway takes to write a tick's output to one client.
 	memberCost = 10 * time.Microsecond
 	// slewShare limits how fast a room changes its phase: by this fraction of the interval per tick.
@@ -52,7 +50,7 @@ func (r *room) pace(began time.Time) {
 		return
 	}
 	if r.pacing == nil {
-		r.pacing = &pacing{ran: r.actor.TicksRun(), plannedAt: began.Add(firstPlan - planEvery)}
+		r.pacing = &pacing{ran: r.actor.TicksRun(), plannedAt: began}
 	}
 	p, ran := r.pacing, r.actor.TicksRun()
 	if r.in.answered {
@@ -104,7 +102,7 @@ func (r *room) plan(now time.Time) {
 	p := r.pacing
 	cost := p.spent/time.Duration(p.ticks) + memberCost*time.Duration(1+r.actor.Len()+r.actor.Spectators())
 	due, every := r.actor.NextTick()
-	p.target = r.host.table.phases.Place(&p.seat, due, every, cost, r.host.budget.get().Stretch(phase.Width))
+	p.target = r.host.table.phases.Place(&p.seat, due, every, cost)
 	p.light, p.spent, p.ticks, p.plannedAt = cost <= phase.Budget, 0, 0, now
 }
 

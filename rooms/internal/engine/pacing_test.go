@@ -33,29 +33,15 @@ func (g laborious) Tick(r rooms.Room, dt time.Duration) {
 }
 
 func TestRoomsShareTicksOnlyIfTheyAreCheap(t *testing.T) {
-	for _, tc := range []struct {
-		work time.Duration
-		load float64
-		want [2]int
-	}{
-		{0, 0, [2]int{1, 1}},
-		{250 * time.Microsecond, 0, [2]int{3, 5}},
-		{time.Millisecond, 0, [2]int{8, 15}},
-		{time.Millisecond, 1, [2]int{4, 5}},
-		{2 * time.Millisecond, 1, [2]int{8, 15}},
-	} {
-		work, want := tc.work, tc.want
+	for work, want := range map[time.Duration][2]int{0: {1, 1}, 250 * time.Microsecond: {3, 5}, 2 * time.Millisecond: {8, 15}} {
 		synctest.Test(t, func(t *testing.T) {
 			var games []*reticent
 			made := make(chan *reticent, 100)
-			v := newView(newMemStore())
-			cfg := testConfig(v, "a#1", []rooms.Kind{{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler {
+			h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler {
 				g := &reticent{}
 				made <- g
 				return laborious{g, work}
-			}}})
-			cfg.CPULoad = func() float64 { return tc.load }
-			h := startWith(t, v, cfg)
+			}})
 			for i := range 15 {
 				joined(t, h, wire.RoomID(fmt.Sprint("reticent/", i)))
 			}
@@ -79,7 +65,7 @@ func TestRoomsShareTicksOnlyIfTheyAreCheap(t *testing.T) {
 				}
 			}
 			if n := len(phases); n < want[0] || n > want[1] {
-				t.Errorf("%+v: 15 rooms wake the host %d times per tick", tc, n)
+				t.Errorf("work of %s: 15 rooms wake the host %d times per tick, want %d to %d", work, n, want[0], want[1])
 			}
 		})
 	}

@@ -4,9 +4,6 @@
 // room, and rooms that tick at the same time share them. But they also wait for each other. So a [Planner] gathers
 // rooms only as long as all their work takes about a millisecond. Otherwise a room keeps its home, the random phase
 // with which it started, so a busy host works evenly.
-//
-// As its load rises, a host merges neighboring phases. Rooms then wait a few milliseconds for each other, but the host and the
-// gateway take turns less often, and each finds its code in the CPU's cache.
 package phase
 
 import (
@@ -15,14 +12,12 @@ import (
 )
 
 const (
-	// Width is the approximate distance between two phases.
-	Width = 2500 * time.Microsecond
+	// width is the approximate distance between two phases.
+	width = 2500 * time.Microsecond
 	// Budget is the work per tick up to which rooms are gathered.
 	Budget = 1200 * time.Microsecond
 	// Limit is the work above which they separate again. It is higher than Budget, because costs vary.
 	Limit = Budget * 3 / 2
-	// minPhases is the number of phases that merging leaves, so that no wait is a large part of the interval.
-	minPhases = 3
 )
 
 // Planner assigns the phases of a host's rooms. The zero value is ready to use. It is safe for concurrent use.
@@ -49,8 +44,8 @@ type Seat struct {
 
 // Place records a room's cost per tick, which must be positive. It returns by how much the room should deviate from its
 // own schedule: at most half an interval, either way. due is the time of any tick on that schedule. It and every are
-// read only if s has no place yet. The host can afford a phase about every spacing, which is at least Width.
-func (p *Planner) Place(s *Seat, due time.Time, every, cost, spacing time.Duration) (offset time.Duration) {
+// read only if s has no place yet.
+func (p *Planner) Place(s *Seat, due time.Time, every, cost time.Duration) (offset time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if s.ring == nil {
@@ -58,17 +53,16 @@ func (p *Planner) Place(s *Seat, due time.Time, every, cost, spacing time.Durati
 	}
 	r := s.ring
 	r.loads[s.at] -= s.cost
-	merged := r.merged(cost, spacing)
-	s.at = r.choose(s, cost, merged == 1)
+	s.at = r.choose(s, cost)
 	s.cost = cost
 	r.loads[s.at] += cost
-	return r.nearest(r.every*time.Duration(s.at-s.at%merged)/time.Duration(len(r.loads)) - s.homeAt)
+	return r.nearest(r.every*time.Duration(s.at)/time.Duration(len(r.loads)) - s.homeAt)
 }
 
 func (p *Planner) enter(s *Seat, due time.Time, every time.Duration) {
 	r := p.rings[every]
 	if r == nil {
-		r = &ring{every: every, origin: due, loads: make([]time.Duration, max(1, (every+Width/2)/Width))}
+		r = &ring{every: every, origin: due, loads: make([]time.Duration, max(1, (every+width/2)/width))}
 		if p.rings == nil {
 			p.rings = map[time.Duration]*ring{}
 		}
@@ -93,19 +87,10 @@ func (p *Planner) Leave(s *Seat) {
 	*s = Seat{}
 }
 
-// merged returns how many phases count as one for a room. It is a power of two, so that a change moves only half of the rooms.
-func (r *ring) merged(cost, spacing time.Duration) int {
-	n := 1
-	for cost <= Budget && 2*n*minPhases <= len(r.loads) && spacing >= time.Duration(n)*Width*3/2 {
-		n *= 2
-	}
-	return n
-}
-
 // choose returns the phase for a room that is not counted in r.loads: the fullest in which it fits, or else its home.
 // A room that is moving shares nothing for up to a second. So once placed, it leaves a phase that is within Limit only
-// if the phase's other rooms can follow. Without gather, it only stays or goes home.
-func (r *ring) choose(s *Seat, cost time.Duration, gather bool) int {
+// if the phase's other rooms can follow.
+func (r *ring) choose(s *Seat, cost time.Duration) int {
 	best, fullest := s.at, r.loads[s.at]
 	switch {
 	case fullest+cost > Limit, fullest+cost > Budget && s.cost == 0:
@@ -114,7 +99,7 @@ func (r *ring) choose(s *Seat, cost time.Duration, gather bool) int {
 		return s.at
 	}
 	for i, load := range r.loads {
-		if gather && load > fullest && load+cost <= Budget {
+		if load > fullest && load+cost <= Budget {
 			best, fullest = i, load
 		}
 	}

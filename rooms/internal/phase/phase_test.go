@@ -13,17 +13,16 @@ const every = 50 * time.Millisecond
 type host struct {
 	Planner
 	every   time.Duration
-	spacing time.Duration
 	seats   []Seat
 	own     []time.Duration
 	offsets []time.Duration
 }
 
 func newHost(rooms int, every time.Duration) *host {
-	h := &host{every: every, spacing: Width, seats: make([]Seat, rooms), offsets: make([]time.Duration, rooms)}
+	h := &host{every: every, seats: make([]Seat, rooms), offsets: make([]time.Duration, rooms)}
 	r := rand.New(rand.NewPCG(1, 2))
 	for range rooms {
-		h.own = append(h.own, time.Duration(r.IntN(1000))*Width)
+		h.own = append(h.own, time.Duration(r.IntN(1000))*width)
 	}
 	return h
 }
@@ -34,7 +33,7 @@ func (h *host) settle(t *testing.T, cost func(room int) time.Duration) map[time.
 	for range 10 {
 		before, work := slices.Clone(h.offsets), map[time.Duration]time.Duration{}
 		for i := range h.seats {
-			h.offsets[i] = h.Place(&h.seats[i], time.Unix(0, 0).Add(h.own[i]), h.every, cost(i), h.spacing)
+			h.offsets[i] = h.Place(&h.seats[i], time.Unix(0, 0).Add(h.own[i]), h.every, cost(i))
 			if h.offsets[i].Abs() > h.every/2 {
 				t.Fatalf("room %d deviates by %s", i, h.offsets[i])
 			}
@@ -70,7 +69,7 @@ func TestVaryingCostsMoveFewRooms(t *testing.T) {
 	for range 60 {
 		for i := range h.seats {
 			cost := time.Duration(float64(Budget/10) * (0.7 + 0.6*r.Float64()))
-			if offset := h.Place(&h.seats[i], time.Time{}, every, cost, Width); offset != h.offsets[i] {
+			if offset := h.Place(&h.seats[i], time.Time{}, every, cost); offset != h.offsets[i] {
 				h.offsets[i] = offset
 				moves++
 			}
@@ -118,30 +117,6 @@ func TestCheapRoomsDoNotWaitForAnExpensiveOne(t *testing.T) {
 	for at, w := range work {
 		if w > Budget && w != 2*Limit {
 			t.Errorf("%s of work at %s", w, at)
-		}
-	}
-}
-
-func TestHostNearItsLimitMergesPhases(t *testing.T) {
-	const rooms, cheap = 400, Budget / 10
-	for _, tc := range []struct {
-		every, cost, spacing time.Duration
-		phases               int
-	}{
-		{every, cheap, Width, 20},
-		{every, cheap, 2 * Width, 10},
-		{every, cheap, 4 * Width, 5},
-		{every, Limit, 4 * Width, 20},
-		{6 * Width, cheap, 4 * Width, 3},
-	} {
-		h := newHost(rooms, tc.every)
-		h.spacing = tc.spacing
-		if work := h.settle(t, each(tc.cost)); len(work) != tc.phases {
-			t.Errorf("%+v: got %d phases", tc, len(work))
-		}
-		h.spacing = Width
-		if work := h.settle(t, each(tc.cost)); len(work) != int(tc.every/Width) {
-			t.Errorf("%+v: got %d phases after the load has fallen", tc, len(work))
 		}
 	}
 }

@@ -3,7 +3,7 @@ package saving
 import "time"
 
 // Budget is the share of its optional checkpoints that a host can afford. A checkpoint is optional if no player waits for
-// it, and no guarantee sets its time. A budget is between [Least] and [Full]. The host also spaces groups of ticks by it.
+// it, and no guarantee sets its time. A budget is between [Least] and [Full].
 type Budget float64
 
 // The range of budgets.
