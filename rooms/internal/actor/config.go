@@ -1,0 +1,89 @@
+package actor
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Config configures a room.
+type Config struct {
+	Kind        *rooms.Kind // as returned by Kind.Checked; shared by its rooms
+	Room        wire.RoomID
+	Incarnation wire.Incarnation
+	Epoch       wire.Epoch
+	Host        string
+	Log         *slog.Logger      // nil disables logging
+	Seed        uint64            // random seed of a new room
+	Saved       []byte            // body of a checkpoint; nil for a new room
+	Labels      map[string]string // for a new room
+	Settings    []byte            // for a new room
+	Creator     Creator           // set if Settings are a player's
+	Request     wire.Instance     // ID of the request that created the room, for Room.HasReceipt; may be zero
+	Age         time.Duration     // of Saved
+	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
+	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
+	Build       string            // of this program; without it, the journal gets no results and no records of effects
+
+	StateVersion uint32  // of Saved's state
+	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil
+	// Writes returns the state version to encode: the kind's, or the previous one
+	// if the handler is a rooms.Downgrader. If Writes is nil, the kind's version
+	// is used.
+	Writes      func() uint32
+	Journal     [][]byte // entries after Saved
+	JournalBase uint64   // the number of the entry before the first
+	Progress    func()   // called after each step of the recovery from Journal; may be nil
+	// Offline stops at the end of the journal: no new epoch starts, and reserved
+	// ticks do not run.
+	Offline bool
+	// Trace, if set, is called before each entry and tick takes effect, during
+	// and after a replay. With Offline, the whole journal is then replayed, and
+	// compared with its results.
+	Trace          func(Entry, *Room)
+	MigrationState []byte        // from Room.Pack, in a live migration
+	MaxTransit     time.Duration // upper limit on the duration of the migration; 0 if unknown
+	Calls          Calls         // observes calls of the handler; may be nil
+	// PerUser reports whether the program has a PerUser kind of that name; it may
+	// be nil. A replay must get the same results, so gossip cannot be the source.
+	PerUser func(kind string) bool
+	Builds  compat.Checker // nil if no other build exchanges messages with this one
+
+	// HidesOutages makes the room wait for the members that a fault has cut off. The host must serve TakeRollCall.
+	HidesOutages bool
+	// DownSince is the room time at which the previous instance stopped. A host that cannot know that sets Pulses instead,
+	// which makes the room store its time regularly if its handler needs that.
+	DownSince time.Time
+	Pulses    bool
+
+	recovery
+	presence savedPresence // of Saved
+}
+
+// settings is the part of Config that a running room needs.
+type settings struct {
+	Kind        *rooms.Kind
+	Room        wire.RoomID
+	Incarnation wire.Incarnation
+	Epoch       wire.Epoch
+	Host        string
+	Calls       Calls
+
+	*hostHooks // a pointer, to keep Room small
+}
+
+// hostHooks holds the parts of Config that are rarely used.
+type hostHooks struct {
+	StateVersion uint32
+	HidesOutages bool
+	Pulses       bool // and the room needs them
+	Build        string
+
+	Writes  func() uint32
+	PerUser func(kind string) bool
+	Builds  compat.Checker
+	named   func(string) bool // see WatchNames; may be nil
+}
