@@ -43,7 +43,7 @@ func (c *capacity) observe(s Sample, playing int) {
 
 	latest, mean := c.lastingLoad()
 	load := max(latest, mean) // players who are admitted stay, so a quiet second must not count
-	if s.Inexact { // whatever joins seem to cost, there is no time for more
+	if s.Inexact {            // whatever joins seem to cost, there is no time for more
 		load = max(load, s.Load)
 	}
 	known, settled, step := min(causing, float64(playing)), float64(slices.Min(c.counted[:])), stepPerCore*s.Cores
