@@ -103,7 +103,7 @@ func TestPongsNeedNoGoroutine(t *testing.T) {
 	c := n.conns.all()[0]
 	for range 10 {
 		c.touch(time.Now().Add(-n.limits.Heartbeat))
-		newHeartbeats(&n.conns, &n.limits, n.metrics, nil).scan(t.Context())
+		newHeartbeats(&n.conns, &n.limits, n.metrics, nil, nil).scan(t.Context())
 		if err := p.readAlive(t); err != nil { // which answers the ping
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/ws"
+	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -31,11 +32,12 @@ var ping = func() *frame {
 // quietAfter is the idle time after which a client is pinged. Clients that ping every half heartbeat never reach it.
 func (l *Limits) quietAfter() time.Duration { return l.Heartbeat * 3 / 4 }
 
-// heartbeats pings idle clients, closes dead connections and measures the outboxes. One goroutine owns it.
+// heartbeats pings idle clients, closes dead connections and counts what needs a visit to each. One goroutine owns it.
 type heartbeats struct {
 	conns   *connTable
 	limits  *Limits
 	metrics *metrics
+	gate    *overload.Gate // may be nil
 	timer   *timer.Timer
 
 	last    time.Time // when the previous scan began
@@ -43,8 +45,8 @@ type heartbeats struct {
 	batch   batch
 }
 
-func newHeartbeats(conns *connTable, limits *Limits, m *metrics, timers *timer.Clock) *heartbeats {
-	return &heartbeats{conns: conns, limits: limits, metrics: m, timer: timers.New()}
+func newHeartbeats(conns *connTable, limits *Limits, m *metrics, gate *overload.Gate, timers *timer.Clock) *heartbeats {
+	return &heartbeats{conns: conns, limits: limits, metrics: m, gate: gate, timer: timers.New()}
 }
 
 // run scans the connections once per second, until ctx is done.
@@ -71,10 +73,13 @@ func (h *heartbeats) scan(ctx context.Context) {
 	now, quiet := time.Now(), h.limits.quietAfter()
 	since := now.Sub(h.last)
 	h.last, h.stalled = now, since > 2*slowSweepInterval && !h.stalled
-	all, most := 0, 0
+	all, most, hostless := 0, 0, 0
 	h.conns.scan(func(c *conn) {
 		bytes, _ := c.out.depth()
 		all, most = all+bytes, max(most, bytes)
+		if c.waitsForRoom(now) {
+			hostless++
+		}
 		if idle := c.idleAt(now); idle > 2*h.limits.Heartbeat && idle-since > quiet && !h.stalled {
 			c.close(wire.CloseIdle, "heartbeat timeout")
 		} else if idle > quiet {
@@ -86,6 +91,7 @@ func (h *heartbeats) scan(ctx context.Context) {
 		}
 	})
 	h.ping()
+	h.gate.ReportHostless(hostless)
 	h.metrics.outboxBytes.Set(float64(all))
 	h.metrics.outboxMax.Set(float64(most))
 }

@@ -43,7 +43,7 @@ func TestStallDisconnectsNoIdleClient(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n := start(t)
 		n.connect()
-		c, h := n.conns.all()[0], newHeartbeats(&n.conns, &n.limits, n.metrics, nil)
+		c, h := n.conns.all()[0], newHeartbeats(&n.conns, &n.limits, n.metrics, nil, nil)
 		stall := func() {
 			h.last = time.Now().Add(-2 * n.limits.Heartbeat)
 			c.touch(h.last.Add(-n.limits.Heartbeat))

@@ -82,3 +82,10 @@ func (c *conn) player() overload.Player {
 
 // waitsForPlaceLocked reports whether the request is in the gate's line. The connection's mutex must be held.
 func (q *request) waitsForPlaceLocked() bool { return q.waits && q.c.state == connNew }
+
+func (g *Gateway) countInLine() float64 {
+	if g.cfg.Gate == nil {
+		return 0
+	}
+	return float64(g.cfg.Gate.Status().InLine)
+}

@@ -12,13 +12,15 @@ import (
 // takes less.
 const waitingThreshold = 2 * time.Second
 
-// watchWaiting registers the metric for players who are waiting for a room.
+// watchWaiting registers the metrics for players who are waiting for a room or a place.
 func (g *Gateway) watchWaiting() {
 	if g.cfg.Metrics != nil {
 		g.cfg.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "limpet_gateway_sessions_waiting",
 			Help: "Players waiting for a room: memberships whose room has had no host for 2 s, and " +
 				"connections without a room whose last join or resume, in the past minute, found none available."},
 			func() float64 { return g.countWaiting(time.Now()) }))
+		g.cfg.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "limpet_gateway_joins_in_line",
+			Help: "Joins that wait for a place because the CPUs are at --max-cpu."}, g.countInLine))
 	}
 }
 

@@ -47,7 +47,7 @@ func (g *Gateway) Run(ctx context.Context, ln net.Listener) error {
 	sweeping, stop := context.WithCancel(g.group.ctx)
 	defer stop()
 	g.group.spawn(func() { g.sweep(sweeping) })
-	g.group.spawn(func() { newHeartbeats(&g.conns, &g.limits, g.metrics, g.cfg.Alarms).run(sweeping) })
+	g.group.spawn(func() { newHeartbeats(&g.conns, &g.limits, g.metrics, g.cfg.Gate, g.cfg.Alarms).run(sweeping) })
 	g.group.spawn(func() {
 		g.accepts.Adapt(sweeping, g.cfg.Alarms, g.Connections, g.metrics.lag.Observe, g.metrics.acceptRate.Set)
 	})

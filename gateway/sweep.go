@@ -51,6 +51,7 @@ func (g *Gateway) sweep(ctx context.Context) {
 // links broke.
 func (g *Gateway) sweepRoutes(now time.Time, tell bool) {
 	var told batch
+	hostless := 0
 	for _, r := range g.routes.reattaching() {
 		r.mu.Lock()
 		if r.host != nil {
@@ -58,6 +59,9 @@ func (g *Gateway) sweepRoutes(now time.Time, tell bool) {
 		}
 		r.closeBehindLocked(now)
 		r.checkOutageLocked(now)
+		if !r.broken { // that may last for days, while its members play in other rooms
+			hostless += r.hostLost
+		}
 		if tell {
 			r.queueWaitingLocked(now, &told)
 		}
@@ -67,6 +71,7 @@ func (g *Gateway) sweepRoutes(now time.Time, tell bool) {
 		}
 	}
 	told.flush()
+	g.cfg.Gate.ReportHostless(hostless)
 	g.redialLost()
 }
 

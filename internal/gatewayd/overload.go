@@ -15,7 +15,7 @@ func (s *settings) newGate(p *daemon.Wiring, cluster *daemon.Cluster) *overload.
 	if s.maxCPU == 0 || read == nil {
 		return nil
 	}
-	gate := overload.NewGate(read().Cores)
+	gate := overload.NewGate()
 	gate.Serve(cluster.Mesh)
 	meter := &overload.Meter{
 		Gate: gate, Self: cluster.Members.Self(), Limit: float64(s.maxCPU) / 100, Own: read, Call: cluster.Mesh.Call, View: cluster.Members.View,

@@ -201,7 +201,7 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	}
 	all.add()
 	if cfg.Background != nil {
-		overload.Serve(cluster.Mesh, p.CPU(), h.AwaitTurn, cfg.Background)
+		overload.Host{CPU: p.CPU(), StoreDown: h.Health.UnavailableForAll, AwaitTurn: h.AwaitTurn, Pacer: cfg.Background}.Serve(cluster.Mesh)
 	}
 	p.Parts.Add("rooms' places", resolver.Run)
 	p.Parts.Add("global rooms", func(ctx context.Context) error { return createGlobalRooms(ctx, cfg.Kinds, resolver, p.Log) })

@@ -1,10 +1,14 @@
 package sim
 
 import (
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/limpet-games/limpet/rooms"
 )
 
 // Two hosts have space for 180 players, and 540 come within two seconds.
@@ -87,6 +91,56 @@ func TestScriptedLaunchIsShed(t *testing.T) {
 		}
 		if p := s.problem("cpu_full"); p.Code != "" {
 			t.Errorf("all players are in, and the problem is %s", mustJSON(p))
+		}
+	})
+}
+
+// firstHostBurns gives the other hosts a kind that nobody joins.
+type firstHostBurns struct{ *overload }
+
+func (w firstHostBurns) kinds(p *process) []rooms.Kind {
+	kinds := w.overload.kinds(p)
+	if p.node != w.s.hosts[0] {
+		kinds[0].Name = "unused"
+	}
+	return kinds
+}
+
+// The CPUs of a full cluster are idle while the game's host is down. That lasts until the gateways have disconnected its members.
+func TestScriptedOutageAddsNoPlaces(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w := firstHostBurns{newOverload(s.simulation, s.r).(*overload)}
+		w.cost = 0.01
+		s.serveKindsOf(w)
+		const players = 300
+		in := make(chan *tab, players)
+		for n := range players {
+			time.Sleep(4 * time.Millisecond)
+			s.background.Go(func() {
+				tab, err := w.join(n)
+				if err != nil {
+					t.Errorf("player %d: %v", n, err)
+				}
+				in <- tab
+			})
+		}
+		time.Sleep(20 * time.Second)
+		before := len(in)
+		_, inLine, _ := strings.Cut(s.callNode(s.gateways[0], http.MethodGet, "/metrics", "", "").body, "\nlimpet_gateway_joins_in_line ")
+		if inLine == "" || inLine[0] == '0' {
+			t.Error("the metrics show no line")
+		}
+		s.current(s.hosts[0]).kill()
+		time.Sleep(50 * time.Second)
+		s.start(s.hosts[0])
+		time.Sleep(25 * time.Second)
+		if after := len(in); before > 200 || after > before*11/10 {
+			t.Errorf("%d players were in before the outage, and %d after it", before, after)
+		}
+		for range players {
+			if tab := <-in; tab != nil {
+				tab.Close()
+			}
 		}
 	})
 }

@@ -11,7 +11,7 @@ const (
 	// usualWaiting is what rooms that tick together cause.
 	usualWaiting = 0.2
 
-	stepPerCore    = 50 // players that an idle core takes before their cost is known
+	stepPerCore    = 60 // players that an idle core takes before their cost is known
 	unsettledSteps = 3  // of that size, by which a small number of players may more than double
 	minCapacity    = 32 // so few say nothing about what a player costs
 )
@@ -19,11 +19,13 @@ const (
 // Sample is the state of the cluster's CPUs over the last second.
 type Sample struct {
 	Load    float64 // the use of the busiest part of the cluster; 1 at the limit
-	Cores   float64
+	Cores   float64 // that may be used; 0 until the load is known
 	Starved bool    // processes have had to wait for CPUs for seconds, whatever they use
 	Waiting float64 // how near they are to that, from 0 to 1
-	// Inexact means that Load does not show all work: the CPUs have had no time left, or a process has not been measured yet.
+	// Inexact means that Load does not show all work: the CPUs have had no time left, rooms stand still, or a process is new.
 	Inexact bool
+	// Outage is the share of the players whose rooms may stand still, because they have no host or no store.
+	Outage float64
 }
 
 // capacity estimates how many players fit. Its arrays have the latest sample first.
@@ -36,6 +38,9 @@ type capacity struct {
 
 // observe updates the estimate with a sample.
 func (c *capacity) observe(s Sample, playing int) {
+	outage := max(s.Outage, c.recentOutage())
+	interrupted := outage > loadNoise
+	s.Inexact = s.Inexact || interrupted
 	shift(c.counted[:], playing)
 	causing := float64(c.counted[0]+2*c.counted[1]+c.counted[2]) / 4
 	recently, earlier := max(0, float64(playing-c.counted[2])/2), max(0, float64(playing-c.counted[3])/3)
@@ -46,16 +51,25 @@ func (c *capacity) observe(s Sample, playing int) {
 	if s.Inexact {            // whatever joins seem to cost, there is no time for more
 		load = max(load, s.Load)
 	}
-	known, settled, step := min(causing, float64(playing)), float64(slices.Min(c.counted[:])), stepPerCore*s.Cores
-	// The step is large for a game of which few players fit, so it does not rely on the estimated cost of joins.
-	fit := known + growth(load, s.Waiting)*known + growth(max(load, s.Load), s.Waiting)*step
-	shift(c.estimates[:], int(min(fit, 2*settled+unsettledSteps*step))) // newcomers may cost little at first
+	settled, step := float64(slices.Min(c.counted[:])), stepPerCore*s.Cores
+	estimate := func(known float64) int {
+		// The step is large for a game of which few players fit, so it does not rely on the estimated cost of joins.
+		fit := known + growth(load, s.Waiting)*known + growth(max(load, s.Load), s.Waiting)*step
+		return int(min(fit, 2*settled+unsettledSteps*step)) // newcomers may cost little at first
+	}
+	// An outage makes players seem free. So only those whose rooms run can raise the capacity, and the others merely keep it.
+	known := min(causing, float64(playing))
+	raised, kept := estimate(known*(1-outage)), min(estimate(known), c.players())
+	shift(c.estimates[:], max(raised, kept))
 	if s.Starved {
 		for i, e := range c.estimates {
 			c.estimates[i] = min(e, playing)
 		}
 	}
-	if c.busy++; latest < nearLimit && !s.Starved {
+	switch {
+	case latest >= nearLimit || s.Starved:
+		c.busy++
+	case !interrupted || raised > playing: // otherwise those whom the outage disconnects would lose their places, and resume anyway
 		c.busy = 0
 	}
 }
@@ -80,6 +94,14 @@ func (c *capacity) lastingLoad() (latest, mean float64) {
 		mean += lasting(o) / float64(len(recent))
 	}
 	return lasting(recent[0]), mean
+}
+
+// recentOutage returns the largest outage among the samples of lastingLoad.
+func (c *capacity) recentOutage() (share float64) {
+	for _, o := range c.observed[:window/2] {
+		share = max(share, o.Outage)
+	}
+	return share
 }
 
 // playerLeft keeps a place that is freed near the limit empty until the load shows it, because every gateway then fills it.

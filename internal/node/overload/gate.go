@@ -13,11 +13,12 @@
 // # Capacity
 //
 // Twice a second, a gateway measures what the current players cost, and computes how many would fit. It uses the best
-// figure of the last 8 s, so that it keeps admitting players during a stall or a rollout.
+// figure of the last 8 s, so that it keeps admitting players during a stall or a rollout. CPUs that are idle
+// because rooms have no host or no store do not raise that figure.
 //
 // # A rush of players
 //
-// An idle cluster has no such measurement, so a gateway first admits 50 players per core, and then about doubles
+// An idle cluster has no such measurement, so a gateway first admits 60 players per usable core, and then about doubles
 // their number every second or two. From how the load follows, it tells what joining costs once from what playing costs.
 // Meanwhile a join waits for up to 5 s. The gateway admits fewer while its processes wait for the CPU, but always at least 32.
 //
@@ -49,6 +50,7 @@ type Gate struct {
 	mu          sync.Mutex
 	capacity    capacity
 	players     int              // the sum of connections
+	hostless    int              // the most that were reported since the last sample
 	connections map[Player]int32 // that play; no value is 0
 	away        memory[struct{}] // players whose last connection has closed, or who play at another gateway
 
@@ -66,11 +68,11 @@ type waiter struct {
 	admitted chan bool // receives one value, when the waiter leaves the line
 }
 
-// NewGate returns the gate of a gateway with so many cores.
-func NewGate(cores float64) *Gate {
+// NewGate returns a gate that admits only a few players until it knows the load, because the cluster may be full.
+func NewGate() *Gate {
 	g := &Gate{connections: map[Player]int32{}}
 	for range window {
-		g.Observe(Sample{Cores: cores, Inexact: true})
+		g.Observe(Sample{Inexact: true})
 	}
 	return g
 }
@@ -79,10 +81,26 @@ func NewGate(cores float64) *Gate {
 func (g *Gate) Observe(s Sample) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.players == 0 {
+		s.Outage = 0
+	} else {
+		s.Outage = max(s.Outage, min(1, float64(g.hostless)/float64(g.players)))
+	}
+	g.hostless = 0
 	g.capacity.observe(s, g.players)
 	g.away.expire()
 	g.tickets.expire()
 	g.admitLocked()
+}
+
+// ReportHostless reports that at least n players wait for a room to get a host. That counts for a few seconds. g may be nil.
+func (g *Gate) ReportHostless(n int) {
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.hostless = max(g.hostless, n)
 }
 
 func (g *Gate) admitLocked() {
@@ -208,6 +226,7 @@ func (g *Gate) enqueue(p Player) *waiter {
 type Status struct {
 	Sample
 	Players, Capacity int
+	InLine            int       // calls of Wait
 	Rejected          time.Time // when a newcomer last was; zero if none has been
 }
 
@@ -215,5 +234,5 @@ type Status struct {
 func (g *Gate) Status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return Status{g.capacity.observed[0].Sample, g.players, g.capacity.players(), g.rejected}
+	return Status{g.capacity.observed[0].Sample, g.players, g.capacity.players(), len(g.line), g.rejected}
 }

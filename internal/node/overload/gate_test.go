@@ -10,7 +10,7 @@ import (
 
 // fullGate returns a gate that the players from 0 to minCapacity-1 fill.
 func fullGate() *Gate {
-	g := NewGate(1)
+	g := NewGate()
 	for p := range Player(minCapacity) {
 		g.Enter(p)
 	}
@@ -84,7 +84,7 @@ func TestPlayerWhoComesBackNeedsNoPlace(t *testing.T) {
 }
 
 func TestNewGatewayDoesNotTakeTheClustersLoadForJoins(t *testing.T) {
-	g := NewGate(1)
+	g := NewGate()
 	for p := range Player(100) {
 		if g.Enter(p); p%20 == 0 {
 			g.Observe(Sample{Load: 0.9, Cores: 1})

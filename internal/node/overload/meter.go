@@ -10,14 +10,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 )
-
-// callCPU asks a host for its pressure.CPU, as JSON. The request is one byte: the load of that host's CPUs in percent.
-const callCPU uint8 = 0x66
 
 const (
 	interval = 500 * time.Millisecond
@@ -32,22 +28,6 @@ const (
 	starvedSamples = 9
 	recentSamples  = 3 // suffice to keep the capacity from growing
 )
-
-// Serve makes a host report its CPU time to the gateways, and tells p what they make of it. awaitTurn must wait as long as a room
-// would for the CPU: gateways tell from the response time whether the host is starved.
-func Serve(m *link.Mesh, read func() pressure.CPU, awaitTurn func(context.Context), p *Pacer) {
-	m.OnCall(callCPU, handleCPU(read, awaitTurn, p))
-}
-
-func handleCPU(read func() pressure.CPU, awaitTurn func(context.Context), p *Pacer) link.CallHandler {
-	return func(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
-		if len(body) > 0 {
-			p.report(time.Now(), float64(body[0])/100)
-		}
-		awaitTurn(ctx)
-		return json.Marshal(read())
-	}
-}
 
 // Meter measures the CPUs of a gateway and of the hosts.
 type Meter struct {
@@ -72,6 +52,8 @@ type process struct {
 	load    float64       // of the CPUs that it runs on
 	fastest time.Duration // response
 	lag     time.Duration // of its last response beyond that
+
+	storeDown bool
 }
 
 type reading struct {
@@ -135,9 +117,10 @@ func (m *Meter) ask(ctx context.Context, v *directory.View) {
 		wg.Go(func() {
 			began := time.Now()
 			body, err := m.Call(ctx, string(n.ID), n.Link, callCPU, []byte{byte(min(255, 100*p.load))})
-			var c pressure.CPU
-			if took := time.Since(began); err == nil && json.Unmarshal(body, &c) == nil {
-				p.read(time.Now(), c)
+			var r report
+			if took := time.Since(began); err == nil && json.Unmarshal(body, &r) == nil {
+				p.read(time.Now(), r.CPU)
+				p.storeDown = r.StoreDown
 				p.fastest = min(p.fastest, took)
 				p.lag = took - p.fastest
 			} else if errors.Is(err, context.DeadlineExceeded) {
@@ -175,6 +158,10 @@ func (m *Meter) sample() Sample {
 	if cores > 0 {
 		s.Load, s.Cores = max(s.Load, load/cores), min(s.Cores, cores)
 	}
+	if s.Cores *= m.Limit; m.own.isNew() {
+		s.Cores = 0
+	}
+	s.Outage = m.outage()
 	shift(m.lags[:], max(m.own.lag, median(lags)))
 	if wanted/m.Limit >= starvedLoad {
 		lasting, recent := median(m.lags[:]), median(m.lags[:recentSamples])
@@ -187,6 +174,19 @@ func (m *Meter) sample() Sample {
 		}
 	}
 	return s
+}
+
+// outage returns the share of the hosts that have no store, or 1 if there are no hosts.
+func (m *Meter) outage() (share float64) {
+	if len(m.View().Hosts) == 0 {
+		return 1
+	}
+	for _, p := range m.hosts {
+		if p.storeDown {
+			share += 1 / float64(len(m.hosts))
+		}
+	}
+	return share
 }
 
 // median returns the lower median, or 0 if there are no values.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,6 +35,8 @@ type machine struct {
 	used           time.Duration // by each process
 	extra          float64       // cores that the processes use for other things
 	lag            time.Duration // of the host
+
+	storeDown atomic.Bool
 }
 
 const jobCost = time.Millisecond
@@ -110,16 +113,23 @@ func (m *machine) run(d time.Duration, joins int, backlog bool) (o outcome) {
 }
 
 func onMachine(t *testing.T, players int, f func(*machine)) {
+	onNewMachine(t, players, 0.8, func(m *machine) {
+		m.run(10*time.Second, 0, false)
+		f(m)
+	})
+}
+
+func onNewMachine(t *testing.T, players int, limit float64, f func(*machine)) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &machine{gate: NewGate(1), share: 1, perPlayer: 0.001}
+		m := &machine{gate: NewGate(), share: 1, perPlayer: 0.001}
 		for range players {
 			m.gate.Enter(m.newPlayer())
 		}
 		meter := &Meter{
-			Gate: m.gate, Limit: 0.8, Own: m.read,
+			Gate: m.gate, Limit: limit, Own: m.read,
 			View: func() *directory.View { return &directory.View{Hosts: []*directory.Node{{ID: "host#1"}}} },
 			Call: func(ctx context.Context, _, _ string, _ uint8, body []byte) ([]byte, error) {
-				return handleCPU(m.read, m.awaitTurn, &m.pacer)(ctx, nil, body)
+				return Host{m.read, m.storeDown.Load, m.awaitTurn, &m.pacer}.handle(ctx, nil, body)
 			},
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -127,7 +137,6 @@ func onMachine(t *testing.T, players int, f func(*machine)) {
 		wg.Go(func() { _ = meter.Run(ctx) })
 		defer wg.Wait()
 		defer cancel()
-		m.run(10*time.Second, 0, false)
 		f(m)
 	})
 }
@@ -188,6 +197,54 @@ func TestRushDoesNotOverfillAMachine(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestOutageNeitherAddsNorRemovesPlaces(t *testing.T) {
+	for name, outage := range map[string]func(*machine){
+		"store": func(m *machine) { m.storeDown.Store(true) },
+		"hosts": func(m *machine) { m.gate.ReportHostless(m.gate.Status().Players) },
+	} {
+		for _, players := range []int{300, 800} {
+			onMachine(t, players, func(m *machine) {
+				before := m.gate.Status().Capacity
+				m.perPlayer = 0
+				for range 300 {
+					outage(m)
+					m.run(200*time.Millisecond, 100, false)
+				}
+				if n := m.gate.Status().Players; n != before {
+					t.Errorf("%s: %d players are in, and there were %d places", name, n, before)
+				}
+				m.storeDown.Store(false)
+				m.perPlayer = 0.001
+				m.run(20*time.Second, 100, false)
+				if n := m.gate.Status().Players; n < 750 || n > 830 {
+					t.Errorf("%s: %d players are in afterwards, want about 800", name, n)
+				}
+			})
+		}
+	}
+}
+
+func TestRestartedGatewayStaysFull(t *testing.T) {
+	for _, players := range []int{35, 100, 800} {
+		onNewMachine(t, players, 0.8, func(m *machine) {
+			m.perPlayer = 0.8 / float64(players)
+			if m.run(20*time.Second, 500, false); m.gate.Status().Players > players*11/10 {
+				t.Errorf("%d players fit: %+v", players, m.gate.Status())
+			}
+		})
+	}
+}
+
+func TestLowLimitIsApproachedInSmallSteps(t *testing.T) {
+	onNewMachine(t, 0, 0.15, func(m *machine) {
+		m.perPlayer = 0.15 / 40
+		m.run(10*time.Second, 0, false)
+		if m.run(20*time.Second, 500, false); m.gate.Status().Players > 44 {
+			t.Errorf("40 players fit: %+v", m.gate.Status())
+		}
+	})
 }
 
 func TestHostLoadIncludesWhatGatewaysReport(t *testing.T) {

@@ -95,7 +95,7 @@ func (m *reminders) run(ctx context.Context) error {
 		// After an outage or a rollback, hosts need time to renew or rewrite their reminders and rooms. A store that
 		// keeps failing briefly does not extend that pause.
 		switch stable := m.health.unchangedFor(remindAhead); {
-		case m.health.unavailableForAll():
+		case m.health.UnavailableForAll():
 		case !stable && paused <= remindAhead+remindInterval:
 			paused += wait
 		default:

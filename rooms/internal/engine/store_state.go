@@ -143,8 +143,8 @@ func (s *StoreHealth) downFor(id wire.RoomID) bool {
 // unavailableFor is like unavailable, but ignores the outage of shards that a room does not need.
 func (s *StoreHealth) unavailableFor(id wire.RoomID) bool { return !s.lease.Granted() || s.downFor(id) }
 
-// unavailableForAll is like unavailable, but false if some shards still serve this host.
-func (s *StoreHealth) unavailableForAll() bool {
+// UnavailableForAll reports whether the host has no lease, or no shard of the store serves it.
+func (s *StoreHealth) UnavailableForAll() bool {
 	return !s.lease.Granted() || (s.down.Load() && s.confined.Load() == nil)
 }
 
