@@ -23,6 +23,8 @@ func (g *Gateway) Drain(ctx context.Context, spread time.Duration) error {
 
 func (g *Gateway) drain(ctx context.Context, spread time.Duration, why string) error {
 	g.conns.setDraining(true)
+	g.cfg.Gate.SetDraining(true)
+	defer g.cfg.Gate.SetDraining(false)
 	all := g.conns.all()
 	g.cfg.Log.Info().Int("connections", len(all)).Dur("spread_ms", spread).Msg("draining gateway")
 	g.cfg.History.Add(history.Event{What: history.Drain, Text: fmt.Sprintf("draining: moving %d players to other gateways", len(all))})
@@ -66,6 +68,8 @@ const reconnectSpread = 2 * time.Second
 // closeAll stops accepting connections and closes all of them immediately.
 func (g *Gateway) closeAll(why string) {
 	g.conns.setDraining(true)
+	g.cfg.Gate.SetDraining(true)
+	defer g.cfg.Gate.SetDraining(false)
 	for _, c := range g.conns.all() {
 		if !c.out.closing() {
 			c.put(encode(wire.GoAway{SpreadMS: uint32(reconnectSpread.Milliseconds())}))

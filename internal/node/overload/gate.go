@@ -49,6 +49,7 @@ const (
 type Gate struct {
 	mu          sync.Mutex
 	capacity    capacity
+	shut        bool             // see SetDraining
 	players     int              // the sum of connections
 	hostless    int              // the most that were reported since the last sample
 	connections map[Player]int32 // that play; no value is 0
@@ -103,8 +104,22 @@ func (g *Gate) ReportHostless(n int) {
 	g.hostless = max(g.hostless, n)
 }
 
+// SetDraining sets whether the gateway is sending its players away. They play on elsewhere, so a full gateway then stays full.
+// g may be nil.
+func (g *Gate) SetDraining(on bool) {
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.shut = on && !g.hasPlaceLocked()
+	g.admitLocked()
+}
+
+func (g *Gate) hasPlaceLocked() bool { return !g.shut && g.players < g.capacity.players() }
+
 func (g *Gate) admitLocked() {
-	for len(g.line) > 0 && g.players < g.capacity.players() {
+	for len(g.line) > 0 && g.hasPlaceLocked() {
 		g.dismissLocked(0, true)
 	}
 }
@@ -159,7 +174,7 @@ func (g *Gate) comesBackLocked(p Player) bool {
 func (g *Gate) Try(p Player) (admitted, wait bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.players < g.capacity.players() || g.comesBackLocked(p) {
+	if g.hasPlaceLocked() || g.comesBackLocked(p) {
 		g.enterLocked(p)
 		return true, false
 	}

@@ -94,3 +94,17 @@ func TestNewGatewayDoesNotTakeTheClustersLoadForJoins(t *testing.T) {
 		t.Errorf("a join costs %v of the load, which has not changed", cost)
 	}
 }
+
+func TestDrainFreesNoPlaces(t *testing.T) {
+	g := fullGate()
+	g.SetDraining(true)
+	g.Leave(0)
+	if in, _ := g.Try(100); in {
+		t.Error("a newcomer has taken the place of a player who moves to another gateway")
+	}
+	g.SetDraining(false)
+	g.SetDraining(true)
+	if in, _ := g.Try(100); !in {
+		t.Error("a gateway with a free place is full because it drains")
+	}
+}
