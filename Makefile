@@ -303,7 +303,7 @@ sim-coins:
 
 scale: setup
 	status=0; go test -v -count=1 -timeout=2h ./test/sim -run '^TestScale$$' -scale 100 || status=1; \
-		go test -v -count=1 -timeout=30m -tags=e2e ./test/e2e/shards -hosts 24 -shards 20 -rollbacks 20 -lease 20s -machines && exit $$status
+		go test -v -count=1 -timeout=30m -tags=e2e ./test/e2e/shards -hosts 24 -shards 20 -rollbacks 20 -machines && exit $$status
 
 sim:
 	LIMPET_SIM_HOURS=$${LIMPET_SIM_HOURS:-100} $(SIM_SETTINGS) test/simulate -test.v
