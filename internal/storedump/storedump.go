@@ -106,9 +106,12 @@ type Totals struct {
 	Tombstones int `json:"tombstones"`
 	Entries    int `json:"journal_entries"`
 	Reminders  int `json:"reminders"`  // rooms with pending tasks, messages or alarms
-	Rows       int `json:"table_rows"` // bans, maintenance and changes
+	Rows       int `json:"table_rows"` // bans and maintenance
 	Other      int `json:"other_records"`
 }
+
+// accessTable holds bans and maintenance.
+const accessTable = "access"
 
 // Add counts a record.
 func (t *Totals) Add(r Record) {
@@ -123,7 +126,7 @@ func (t *Totals) Add(r Record) {
 	case Reminder:
 		count = &t.Reminders
 	case Row:
-		if r.Name != "" {
+		if r.Table == accessTable && r.Name != "" {
 			count = &t.Rows
 		}
 	}
