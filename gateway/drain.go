@@ -68,8 +68,6 @@ const reconnectSpread = 2 * time.Second
 // closeAll stops accepting connections and closes all of them immediately.
 func (g *Gateway) closeAll(why string) {
 	g.conns.setDraining(true)
-	g.cfg.Gate.SetDraining(true)
-	defer g.cfg.Gate.SetDraining(false)
 	for _, c := range g.conns.all() {
 		if !c.out.closing() {
 			c.put(encode(wire.GoAway{SpreadMS: uint32(reconnectSpread.Milliseconds())}))
