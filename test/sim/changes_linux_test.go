@@ -25,8 +25,8 @@ import (
 )
 
 // TestScriptedChanges checks G15 for every change, durability, channel and moment: data arrives whole, or is refused with an
-// error to its sender, or is kept where the operator is told of it. Each cell has rooms of its own, which send a
-// message only if that is the cell's channel.
+// error to its sender, or is kept where the operator is told of it. A field that the game has removed from what
+// outsiders send is ignored instead. Each cell has rooms of its own, which send a message only if that is the cell's channel.
 //
 // Without LIMPET_SIM_LARGE, it runs a sample.
 func TestScriptedChanges(t *testing.T) {
@@ -39,6 +39,8 @@ func TestScriptedChanges(t *testing.T) {
 					return ch.name == "state" || ch.name == "task"
 				case x.option:
 					return ch.name == "state" && n%len(moments) == i
+				case x.removes && m.byOld && ch.outside:
+					return true
 				}
 				return ch.stored || x.name == "field added" || n%len(moments) == i
 			}
@@ -186,6 +188,8 @@ func (c *cell) allows(m deployMoment, f fate) bool {
 		return false
 	case c.change.name == "field added" && c.channel.name == "route-call": // a purchase must not fail in the most ordinary deploy
 		return false
+	case c.change.removes && m.byOld && c.channel.outside: // G21: its sender must not be refused
+		return f == crateCut
 	case f == crateCut:
 		return c.channel.exception != ""
 	case f == crateMissing:

@@ -16,6 +16,7 @@ type change struct {
 	name     string
 	from, to dockBuild
 	harmless bool // all data must arrive whole
+	removes  bool // it removes a field, and adds none
 	option   bool // it changes no type
 }
 
@@ -31,6 +32,9 @@ func typeChanges(c *customs) []change {
 	plain := newDockBuild[Crate](c)
 	all := []change{{name: "nothing", from: plain, to: plain, harmless: true}}
 	add := func(name string, from, to dockBuild) { all = append(all, change{name: name, from: from, to: to}) }
+	remove := func(name string, from, to dockBuild) {
+		all = append(all, change{name: name, from: from, to: to, removes: true})
+	}
 	{
 		type Crate struct {
 			Docket     docket
@@ -39,7 +43,7 @@ func typeChanges(c *customs) []change {
 		}
 		gems := newDockBuild[Crate](c)
 		add("field added", plain, gems)
-		add("field removed", gems, plain)
+		remove("field removed", gems, plain)
 
 		converting, oneWay, forgetful := gems, gems, plain
 		converting.kind.StateVersion, oneWay.kind.StateVersion, forgetful.kind.StateVersion = 1, 1, 1
@@ -53,7 +57,7 @@ func typeChanges(c *customs) []change {
 		}
 		add("state version", plain, converting)
 		add("one-way state version", plain, oneWay)
-		add("Upgrade omits a field", gems, forgetful)
+		remove("Upgrade omits a field", gems, forgetful)
 	}
 	{
 		type Crate struct {
@@ -62,7 +66,7 @@ func typeChanges(c *customs) []change {
 			Bags   []struct{ Shells, Pearls int }
 		}
 		add("nested field added", plain, newDockBuild[Crate](c))
-		add("nested field removed", newDockBuild[Crate](c), plain)
+		remove("nested field removed", newDockBuild[Crate](c), plain)
 	}
 	{
 		type Crate struct {
@@ -158,7 +162,9 @@ func allChanges(c *customs, d rooms.Durability, emptyAfter time.Duration) []chan
 	for _, o := range kindOptions {
 		with := without
 		o.set(&with.kind)
-		all = append(all, change{o.name + " set", without, with, o.harmless, true}, change{o.name + " unset", with, without, o.harmless, true})
+		all = append(all,
+			change{name: o.name + " set", from: without, to: with, harmless: o.harmless, option: true},
+			change{name: o.name + " unset", from: with, to: without, harmless: o.harmless, option: true})
 	}
 	return all
 }
@@ -174,6 +180,7 @@ type channel struct {
 	// exception is the phrase with which the manual allows game code to get a part of the data, if it does.
 	exception string
 	stored    bool // the data is in home's state, which only a rollback may put into a copy
+	outside   bool // a client, a backend or an HTTP route sends the data
 }
 
 func errandAt(room func(*cell) string, verb string, to func(*cell) string) func(*cell) error {
@@ -218,33 +225,33 @@ var channels = []channel{
 	{name: "transfer-settings", routes: "OnConfigure", before: withMember(errandAt(atHome, "found", atNew))},
 	{name: "lead", routes: "OnJoin", before: withMember(errandAt(atHome, "lead", atAway)), exception: "`rooms.Lead`"},
 	{name: "task", before: errandAt(atHome, "task", atNew), exception: "the payloads of tasks"},
-	{name: "route-call", routes: "OnCommand", before: func(c *cell) error { return c.callRoute(c.author, "call", c.away()) }},
+	{name: "route-call", outside: true, routes: "OnCommand", before: func(c *cell) error { return c.callRoute(c.author, "call", c.away()) }},
 	{name: "route-lookup", routes: "OnMessage", before: func(c *cell) error { return c.callRoute(c.author, "look", c.away()) }},
 	{name: "route-response", exception: "HTTP route", before: func(c *cell) error { return c.callRoute(1-c.author, "fetch", c.home()) }},
 	{name: "route-reply", exception: "HTTP route", before: func(c *cell) error { return c.callRoute(1-c.author, "peek", c.home()) }},
 
 	// Backends and clients outlive the build that they were written for.
-	{name: "command", routes: "OnCommand", after: func(c *cell) error { return c.command(c.away(), c.crate()) }},
-	{name: "settings", routes: "OnConfigure", after: func(c *cell) error { return c.create(c.unborn(), c.crate()) }},
-	{name: "join", routes: "OnJoin", after: func(c *cell) error {
+	{name: "command", outside: true, routes: "OnCommand", after: func(c *cell) error { return c.command(c.away(), c.crate()) }},
+	{name: "settings", outside: true, routes: "OnConfigure", after: func(c *cell) error { return c.create(c.unborn(), c.crate()) }},
+	{name: "join", outside: true, routes: "OnJoin", after: func(c *cell) error {
 		_, err := c.join("", c.away(), mustJSON(c.crate()))
 		return err
 	}},
-	{name: "input", routes: "OnInput", after: func(c *cell) error {
+	{name: "input", outside: true, routes: "OnInput", after: func(c *cell) error {
 		r, err := c.join("", c.away(), nil)
 		if err == nil {
 			_, err = r.Send(typedJSON(c.crate()))
 		}
 		return err
 	}},
-	{name: "request", routes: "OnRequest", after: func(c *cell) error {
+	{name: "request", outside: true, routes: "OnRequest", after: func(c *cell) error {
 		r, err := c.join("", c.away(), nil)
 		if err == nil {
 			_, err = r.Request(context.Background(), typedJSON(c.crate()))
 		}
 		return err
 	}},
-	{name: "player-settings", routes: "OnCreate", after: (*cell).createAsPlayer},
+	{name: "player-settings", outside: true, routes: "OnCreate", after: (*cell).createAsPlayer},
 }
 
 // deployMoment is something that happens during a deploy. It begins with the old build on the first host, and the new build on

@@ -10,7 +10,7 @@ import (
 // This file is for the data of clients, backends and HTTP routes, which does not name its author. A client's data never
 // moves a room, because the room's other members may have other versions.
 
-// judgeOutsider rejects a payload with a value in a field that only other builds have declared.
+// judgeOutsider rejects a payload with a value in a later build's field, or in a renamed one.
 func (m *Mediator) judgeOutsider(p compat.Payload) compat.Verdict {
 	if why := m.cfg.Declared.Check(p); why != "" {
 		return compat.Verdict{Action: compat.Reject, Why: why}

@@ -2,7 +2,9 @@ package declared
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -59,12 +61,6 @@ func TestOnlyDeclaredFieldsAreRejected(t *testing.T) {
 		}
 		deploy[Sell](t, store)
 	}
-	{
-		type Sell struct{ Item string }
-		if deploy[Sell](t, store).Check(sent(compat.Input, `{"type":"Sell","Price":40}`)) == "" {
-			t.Error("a removed field is ignored")
-		}
-	}
 	type Sell struct {
 		Item  string
 		Ask   *struct{ Gold float64 } `json:"ask,omitempty"`
@@ -99,7 +95,7 @@ func TestOldestRecordsAreDeleted(t *testing.T) {
 	store := memstore.New()
 	many := New(Config{Store: store})
 	deploy[struct{ First int }](t, store)
-	for i := range maxRecords - 3 {
+	for i := range maxRecords/2 - 3 {
 		many.own[typeName{Name: fmt.Sprint(i)}] = []string{"X"}
 	}
 	if err := many.sync(t.Context(), time.Hour); err != nil {
@@ -111,5 +107,91 @@ func TestOldestRecordsAreDeleted(t *testing.T) {
 	revision := many.revision
 	if err != nil || revision != 3 || len(records) != maxRecords || records[0].Revision != 2 {
 		t.Errorf("%d records at revision %d, error %v", len(records), revision, err)
+	}
+}
+
+var aim = typeName{Kind: "town", Name: "Aim"}
+
+// start starts a build, given as NAME:FIELDS with a letter for each field. A build named "old" only records its fields, as
+// releases 0.11.0 and 0.12.0 do.
+func start(t *testing.T, store snapshot.Tables, build string) *Fields {
+	name, letters, _ := strings.Cut(build, ":")
+	f := New(Config{Build: name, Store: store})
+	f.own[aim] = strings.Split(letters, "")
+	stored, err := store.Table(t.Context(), table, 0)
+	r := record{typeName: aim, Fields: f.own[aim], Revision: stored.Revision + 1}
+	switch {
+	case err != nil:
+	case name != "old":
+		err = f.sync(t.Context(), time.Hour)
+	case stored.Rows[r.key()] == nil && letters != "":
+		row, _ := json.Marshal(r)
+		err = store.ChangeTable(t.Context(), table, stored.Revision, r.Revision, map[string][]byte{r.key(): row})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+// rejected returns the letters of the fields that a build does not ignore.
+func rejected(f *Fields) string {
+	var all []string
+	for _, x := range (*f.others.Load())[aim] {
+		all = append(all, x.gone...)
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), "")
+}
+
+func TestRemovedFieldsAreIgnored(t *testing.T) {
+	for _, c := range []struct{ what, builds, rejected string }{
+		{"removed", "1:AB 2:A", ""},
+		{"removed, and restarted", "1:AB 2:A 2:A", ""},
+		{"removed under the same name", "1:AB 1:A", ""},
+		{"the only field removed", "1:A 2:", ""},
+		{"added, then removed", "1:A 2:AB 3:A", ""},
+		{"removed, then another added", "1:AB 2:A 3:AC", ""},
+		{"another added, then removed", "1:AB 2:ABC 3:AC", ""},
+		{"added, removed, and another added", "1:A 2:AB 3:A 4:AC", ""},
+		{"removed, rolled back, and deployed again", "1:AB 2:A 1:AB 3:AB 2:A", ""},
+		{"renamed", "1:AB 2:AC 3:AC", "B"},
+		{"renamed twice", "1:AB 2:AC 3:AD", "BC"},
+		{"renamed, then removed", "1:AB 2:AC 3:A", ""},
+		{"renamed, and rolled back", "1:AB 2:AC 1:AB", "C"},
+		{"taken for renamed, and split into two deploys", "1:AB 2:AC 1:AB 3:A 2:AC", ""},
+		{"removed, restored, and renamed", "1:AB 2:A 3:AB 4:AC", "B"},
+		{"rolled back", "1:A 2:AB 1:A", "B"},
+		{"rolled back to no fields", "1: 2:A 1:", "A"},
+		{"rolled back, then fixed", "1:A 2:AB 1:A 3:A", "B"},
+		{"removed with an earlier release", "old:AB old:A 1:A", ""},
+		{"added and removed with an earlier release", "old:A old:AB old:A 1:A 2:AC", ""},
+		{"the only field removed with an earlier release", "old:A old: 1:", ""},
+		{"renamed with an earlier release", "old:AB old:AC 1:AC", "B"},
+		{"removed between two upgrades", "1:A old:AB old:A 2:A", ""},
+	} {
+		store := memstore.New()
+		var last *Fields
+		for build := range strings.FieldsSeq(c.builds) {
+			last = start(t, store, build)
+		}
+		if got := rejected(last); got != c.rejected {
+			t.Errorf("%s (%s): rejects %q, want %q", c.what, c.builds, got, c.rejected)
+		}
+	}
+}
+
+func TestBuildsKeepTheirOrderIfTheStoreLosesIt(t *testing.T) {
+	store, empty := memstore.New(), memstore.New()
+	start(t, store, "1:AB")
+	earlier, later := start(t, store, "2:A"), start(t, store, "3:AC")
+	for _, f := range []*Fields{later, earlier} {
+		f.cfg.Store = empty
+		if err := f.sync(t.Context(), time.Hour); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := rejected(earlier); got != "C" {
+		t.Errorf("the earlier build rejects %q, want C", got)
 	}
 }

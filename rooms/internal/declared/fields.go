@@ -1,7 +1,8 @@
 // Package declared finds the data of clients and backends that would lose a value, because it was written for another build.
 //
 // Routes ignore unknown fields, and the data alone does not tell a field that matters from an extra one. Hosts therefore
-// record the fields of each build in the store. A field matters if any build has declared it.
+// record the fields of each build in the store. A field that another build declares matters, unless a deploy has removed it
+// without adding another to its type. That leaves the fields of later builds, and those that look renamed.
 package declared
 
 import (
@@ -24,6 +25,7 @@ import (
 
 // Config configures Fields.
 type Config struct {
+	Build string // the program's version
 	Kinds map[string]*rooms.Kind
 	Store snapshot.Tables // may be nil
 	Mixed func() bool     // reports whether a host of another build runs
@@ -38,7 +40,8 @@ type Fields struct {
 
 	reading  chan struct{} // a lock for the rest, which is held during calls of the store
 	revision uint64
-	readAt   time.Time // when the last successful read began
+	readAt   time.Time            // when the last successful read began
+	lineages map[typeName]lineage // of the types in own, with this build as the last
 }
 
 // typeName identifies a type across builds.
@@ -55,12 +58,12 @@ func nameOf(kind string, r route.Route) typeName {
 	return typeName{kind, r.Role(), r.Name()}
 }
 
-// difference is how a type differs from that of another build. gone is not empty.
+// difference is how a type differs from that of another build.
 type difference struct{ gone, added []string }
 
 // New returns Fields that know no other build until During is called.
 func New(cfg Config) *Fields {
-	f := &Fields{cfg: cfg, own: map[typeName][]string{}, reading: make(chan struct{}, 1)}
+	f := &Fields{cfg: cfg, own: map[typeName][]string{}, lineages: map[typeName]lineage{}, reading: make(chan struct{}, 1)}
 	for _, k := range cfg.Kinds {
 		var structs schema.Structs
 		for _, r := range k.Routes {
@@ -77,13 +80,32 @@ func New(cfg Config) *Fields {
 	return f
 }
 
-// learn compares this build's types with those of all recorded builds.
+// learn compares this build's types with those of all recorded builds. The records are in the order of their revisions.
 func (f *Fields) learn(records []record) {
-	others := map[typeName][]difference{}
+	byType := map[typeName][]record{}
 	for _, r := range records {
-		own, routed := f.own[r.typeName]
-		if gone := schema.Lacks(own, r.Fields); routed && len(gone) > 0 {
-			others[r.typeName] = append(others[r.typeName], difference{gone, schema.Lacks(r.Fields, own)})
+		byType[r.typeName] = append(byType[r.typeName], r)
+	}
+	others := map[typeName][]difference{}
+	for name, own := range f.own {
+		l, written := f.lineages[name], uint64(0) // the store may have lost its copy
+		for _, r := range byType[name] {
+			if r.Lineage != nil {
+				l, written = *r.Lineage, r.Revision
+			}
+		}
+		var unseen [][]string
+		for _, r := range byType[name] {
+			if r.Revision > written {
+				unseen = append(unseen, r.Fields)
+			}
+		}
+		l = l.after(f.cfg.Build, own, unseen)
+		f.lineages[name] = l
+		for _, r := range byType[name] {
+			if x := l.compare(r.Fields); len(x.gone) > 0 {
+				others[name] = append(others[name], x)
+			}
 		}
 	}
 	f.others.Store(&others)
@@ -111,7 +133,7 @@ func (f *Fields) HasUnread(p compat.Payload) bool {
 	return typed && len(r.Unread(p.Data, "")) > 0
 }
 
-// Check returns the reason to reject p if it has a value in a field that only other builds declare, and otherwise "". It
+// Check returns the reason to reject p if it has a value in a later build's field or a renamed one, and otherwise "". It
 // accepts the data of a client that serves two builds, with a field's old name and its new one. It allocates only if the data
 // mentions such a field.
 func (f *Fields) Check(p compat.Payload) (why string) {

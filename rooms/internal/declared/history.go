@@ -26,11 +26,13 @@ const (
 	syncInterval = 10 * time.Minute // the store may have lost the table
 )
 
-// record is a row of the table: one version of a type.
+// record is a row of the table: one version of a type, or else its lineage. Releases before 0.13.0 take the latter for a
+// version without fields, which has no effect.
 type record struct {
 	typeName
 	Fields   []string `json:"fields"`
-	Revision uint64   `json:"revision"` // of the table, when the row was added
+	Revision uint64   `json:"revision"` // of the table, when the row was written
+	Lineage  *lineage `json:"lineage,omitempty"`
 }
 
 func (r record) key() string {
@@ -111,7 +113,7 @@ func (f *Fields) read(ctx context.Context, known uint64) (records []record, err 
 		return nil, err
 	}
 	f.revision, f.readAt = t.Revision, began
-	if t.Revision == known {
+	if known != 0 && t.Revision == known {
 		return nil, nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.Rows)) {
@@ -130,7 +132,7 @@ func (f *Fields) read(ctx context.Context, known uint64) (records []record, err 
 	return records, nil
 }
 
-// sync reads the table, and adds this build's records if it lacks any.
+// sync reads the table, and writes those of this build's records that it lacks.
 func (f *Fields) sync(ctx context.Context, timeout time.Duration) error {
 	return f.locked(ctx, timeout, func(ctx context.Context) error {
 		err := f.record(ctx)
@@ -147,25 +149,34 @@ func (f *Fields) record(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rows, revision := map[string][]byte{}, f.revision
+	own, revision := map[string]record{}, f.revision
 	for name, fields := range f.own {
-		if len(fields) == 0 {
-			continue
-		}
-		r := record{name, fields, revision + 1}
-		if rows[r.key()], err = json.Marshal(r); err != nil {
-			return err
+		r := record{typeName: name, Lineage: new(f.lineages[name]), Revision: revision + 1}
+		own[r.key()] = r
+		if len(fields) > 0 {
+			r.Fields, r.Lineage = fields, nil
+			own[r.key()] = r
 		}
 	}
-	spare := max(0, maxRecords-len(rows))
-	for _, r := range slices.Backward(records) {
-		switch key := r.key(); {
-		case rows[key] != nil: // it is stored already
-			delete(rows, key)
+	rows, spare := map[string][]byte{}, max(0, maxRecords-len(own))
+	for _, stored := range slices.Backward(records) {
+		key := stored.key()
+		r, isOwn := own[key]
+		switch {
+		case isOwn:
+			// A version never changes, and a lineage only when another build runs.
+			if r.Lineage == nil || (stored.Lineage != nil && slices.Equal(stored.Lineage.Builds, r.Lineage.Builds)) {
+				delete(own, key)
+			}
 		case spare > 0:
 			spare--
 		default:
 			rows[key] = nil
+		}
+	}
+	for key, r := range own {
+		if rows[key], err = json.Marshal(r); err != nil {
+			return err
 		}
 	}
 	if len(rows) == 0 {

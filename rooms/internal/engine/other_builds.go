@@ -20,7 +20,7 @@ import (
 
 func (h *Host) initBuilds() {
 	cfg := &h.cfg
-	h.Declared = declared.New(declared.Config{Kinds: h.kinds, Store: h.Tables(), Log: h.log, Mixed: func() bool {
+	h.Declared = declared.New(declared.Config{Build: h.Supervisor.quarantine.build, Kinds: h.kinds, Store: h.Tables(), Log: h.log, Mixed: func() bool {
 		return slices.ContainsFunc(cfg.Kinds, func(k rooms.Kind) bool { return h.builds.Mixed(k.Name) })
 	}})
 	h.builds = builds.New(builds.Config{
