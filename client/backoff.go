@@ -12,6 +12,7 @@ const (
 	backoffBase = 250 * time.Millisecond
 	backoffCap  = 10 * time.Second
 	stableAfter = 10 * time.Second // a connection that lasts this long resets the backoff
+	usefulAfter = time.Second      // one that lasts this long ends the long delays
 )
 
 // reconnect is the backoff between connection attempts. It uses full jitter, as the protocol recommends.

@@ -18,7 +18,7 @@
 // If the connection goes silent for a few round trips, the client opens a second one, and keeps the one that answers.
 // Config.OnStatus reports that.
 //
-// A Client runs two goroutines, and a third while it replaces a connection. Close stops them.
+// A Client runs two goroutines, and up to two more while it replaces a connection. Close stops them.
 package client
 
 import (

@@ -21,6 +21,7 @@ import (
 const (
 	dialTimeout    = 5 * time.Second  // for the TCP connection
 	welcomeTimeout = 15 * time.Second // from dial to Welcome; long, because gateways pace handshakes in a reconnect storm
+	promptWelcome  = 5 * time.Second  // from a first Hello; gateways allow 3 s for authentication
 	closeTimeout   = time.Second
 	minHeartbeat   = 100 * time.Millisecond
 	readLimit      = wire.MaxPayload + 1024 // the largest frame that a gateway sends
@@ -41,6 +42,7 @@ type conn struct {
 	ws     *websocket.Conn
 	net    *batchConn
 	reader *alertConn // below net
+	began  time.Time  // when its attempt dialed
 	opened time.Time  // when Hello was queued
 	beats  *time.Ticker
 	wake   chan struct{} // wakes the writer
@@ -143,19 +145,23 @@ func (n *conn) closeGracefully(why *ending) {
 	n.wakeWriter()
 }
 
-// connect gets a token, and then opens a WebSocket to a gateway within the timeout. It sends no frame.
-func (c *Client) connect(ctx context.Context, turn int, timeout time.Duration) (*conn, error) {
-	url, deadline := c.cfg.URLs[turn%len(c.cfg.URLs)], time.Now().Add(welcomeTimeout)
+// connect gets a token, and then opens a WebSocket to a gateway within a's timeout. It sends no frame.
+func (c *Client) connect(ctx context.Context, a *attempt) (*conn, error) {
+	url, deadline := c.cfg.URLs[a.turn%len(c.cfg.URLs)], time.Now().Add(welcomeTimeout)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	token, err := c.cfg.token(ctx)
 	if err != nil {
 		return nil, err
 	}
-	opening, cancel := context.WithTimeout(ctx, timeout)
+	opening, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
+	if a.lateAfter < a.timeout {
+		late := time.AfterFunc(a.lateAfter, func() { c.attemptLate(a, url) })
+		defer late.Stop()
+	}
 	n := &conn{
-		url: url, turn: turn, token: token, wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		url: url, turn: a.turn, token: token, began: time.Now(), wake: make(chan struct{}, 1), ended: make(chan struct{}),
 		deadline: deadline, handles: map[wire.Handle]*Room{}, retryAfter: -1, timerAt: never,
 	}
 	keep := func() bool { return true }
@@ -169,6 +175,7 @@ func (c *Client) connect(ctx context.Context, turn int, timeout time.Duration) (
 			dialing, cancel := context.WithTimeout(dialing, dialTimeout)
 			defer cancel()
 			nc, err := c.cfg.NetDial(dialing, network, addr)
+			a.markDialed()
 			if err != nil {
 				return nil, err
 			}
@@ -219,6 +226,13 @@ func handshakeError(url string, resp *http.Response, err error) error {
 		err = r
 	}
 	return fmt.Errorf("connect to %s: %w", url, err)
+}
+
+// expectWelcome shortens the wait for Welcome, except where the handshake has shown that the path or the gateway is slow.
+func (n *conn) expectWelcome() {
+	if by := n.opened.Add(max(promptWelcome, 2*n.opened.Sub(n.began))); by.Before(n.deadline) {
+		n.deadline = by
+	}
 }
 
 // readWelcome waits for Welcome, and returns it with its message.

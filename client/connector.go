@@ -3,7 +3,9 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -25,17 +27,20 @@ var (
 //
 //  1. There is at most one socket, and at most one of attempt and ready.
 //  2. Only socket carries frames. The run loop takes ready after socket has ended, so the two never compete for a membership.
-//  3. There is an attempt only while socket is missing, in doubt or moving.
+//  3. There is an attempt only while the state is not StateOpen, and a late one only beside an attempt.
 type connector struct {
 	socket  *conn    // the open connection, which may still wait for its Welcome
 	attempt *attempt // scheduled or running
+	late    *attempt // it counts as failed, but may still open on a slow path
 	ready   *conn    // the result of an attempt
 
 	schedule    schedule
-	turn        int           // selects the URL of the next attempt
-	lastRTT     time.Duration // the usual round trip of the previous socket
-	restartedAt time.Time     // when Wake last started an attempt
-	dialerDone  chan struct{} // closed when the goroutines of all attempts so far have returned
+	turn        int            // selects the URL of the next attempt
+	lastRTT     time.Duration  // the usual round trip of the previous socket
+	restartedAt time.Time      // when Wake last started an attempt
+	greeted     bool           // a Hello has been sent since the last Welcome
+	dialerDone  chan struct{}  // closed when all attempts so far have returned, or are late and have dialed
+	attempts    sync.WaitGroup // their goroutines
 }
 
 // attempt is an attempt to open a WebSocket. It has a goroutine.
@@ -43,6 +48,13 @@ type attempt struct {
 	cancel  context.CancelFunc
 	isRace  bool // the first one after a doubt
 	running bool // its delay has passed
+
+	dialed     chan struct{} // closed when it is done with NewToken and NetDial
+	markDialed func()
+
+	// Owned by its goroutine.
+	turn               int
+	lateAfter, timeout time.Duration
 }
 
 // Wake tells the client that the device has woken or has changed networks. The client checks its connection, or else
@@ -68,13 +80,14 @@ func (c *Client) Wake() {
 	c.schedule.searchBegan = time.Now()
 	if time.Since(c.restartedAt) >= wakeEvery {
 		c.restartedAt = time.Now()
+		c.cancelLate()
 		c.startAttempt(&attempt{}, 0)
 	}
 }
 
 func (c *Client) isAttempting() bool { return c.attempt != nil && c.attempt.running }
 
-// startAttempt schedules a, in place of any other attempt.
+// startAttempt schedules a, in place of any other attempt that is not late.
 func (c *Client) startAttempt(a *attempt, delay time.Duration) {
 	if c.ready != nil || c.life.Err() != nil {
 		return
@@ -83,8 +96,11 @@ func (c *Client) startAttempt(a *attempt, delay time.Duration) {
 	ctx, cancel := context.WithCancel(c.life)
 	previous, done := c.dialerDone, make(chan struct{})
 	a.cancel, c.attempt, c.dialerDone = cancel, a, done
-	go func() {
+	a.running, a.dialed = delay == 0, make(chan struct{})
+	a.markDialed = sync.OnceFunc(func() { close(a.dialed) })
+	c.attempts.Go(func() {
 		defer close(done)
+		defer a.markDialed()
 		defer cancel()
 		if previous != nil {
 			<-previous // so that calls of NewToken and NetDial do not overlap
@@ -92,13 +108,20 @@ func (c *Client) startAttempt(a *attempt, delay time.Duration) {
 		if delay == 0 || retry.Sleep(ctx, delay) {
 			c.runAttempt(ctx, a)
 		}
-	}()
+	})
 }
 
 func (c *Client) cancelAttempt() {
 	if c.attempt != nil {
 		c.attempt.cancel()
 		c.attempt = nil
+	}
+}
+
+func (c *Client) cancelLate() {
+	if c.late != nil {
+		c.late.cancel()
+		c.late = nil
 	}
 }
 
@@ -112,30 +135,50 @@ func (c *Client) runAttempt(ctx context.Context, a *attempt) {
 	if a.isRace {
 		c.schedule.raced()
 	}
-	rtt := c.lastRTT
-	if c.socket != nil {
-		rtt = c.socket.live.rtt
-	}
-	turn, timeout := c.turn, c.schedule.openTimeout(rtt)
+	a.turn = c.turn
+	a.lateAfter, a.timeout = c.schedule.limits()
 	c.turn++
 	c.tries++
 	c.mu.Unlock()
 
 	began := time.Now()
-	n, err := c.connect(ctx, turn, timeout)
+	n, err := c.connect(ctx, a)
 
 	c.mu.Lock()
 	canceled := ctx.Err() != nil
 	switch {
 	case canceled:
+	case err != nil && a == c.late:
+		c.lateFailed(err)
 	case err != nil:
-		c.attemptFailed(err, time.Since(began) >= min(timeout, dialTimeout))
+		c.attemptFailed(err, time.Since(began) >= dialTimeout)
 	default:
 		c.attemptOpened(n)
 	}
 	c.mu.Unlock()
 	if canceled && n != nil {
 		n.end(&ending{err: ErrClosed})
+	}
+}
+
+// attemptLate goes on to the next attempt. Of two late ones the older stays, because it is the first to open on a slow path.
+func (c *Client) attemptLate(a *attempt, url string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a != c.attempt {
+		return
+	}
+	if c.late == nil {
+		c.late, c.attempt, c.dialerDone = a, nil, a.dialed
+	}
+	c.attemptFailed(fmt.Errorf("connect to %s: %w", url, context.DeadlineExceeded), true)
+}
+
+// lateFailed forgets the late attempt. It has a successor already, unless the gateway asks for a delay.
+func (c *Client) lateFailed(err error) {
+	c.late, c.lastErr = nil, err
+	if _, retryAfter := failureOf(err); retryAfter >= 0 {
+		c.attemptFailed(err, false)
 	}
 }
 
@@ -157,9 +200,11 @@ func (c *Client) attemptFailed(err error, hasTimedOut bool) {
 	}
 }
 
-// attemptOpened hands n to the run loop, and ends the connection that it replaces.
+// attemptOpened hands n to the run loop, and ends the other attempt and the connection that n replaces.
 func (c *Client) attemptOpened(n *conn) {
-	c.attempt, c.ready = nil, n
+	c.cancelAttempt()
+	c.cancelLate()
+	c.ready, c.turn = n, n.turn+1
 	c.kickRunLoop()
 	if old := c.socket; old != nil {
 		why := &ending{err: errSilent}
@@ -173,12 +218,12 @@ func (c *Client) attemptOpened(n *conn) {
 
 // doubtChanged starts or cancels the attempts beside n.
 func (c *Client) doubtChanged(n *conn) {
-	switch {
-	case n.moving: // it is being replaced anyway
-	case n.doubted:
+	switch c.state() { // a connection that is moving is being replaced anyway
+	case StateInDoubt:
 		c.startAttempt(&attempt{isRace: true}, c.schedule.afterDoubt())
-	default:
+	case StateOpen:
 		c.cancelAttempt()
+		c.cancelLate()
 		c.schedule.reached()
 		c.turn = n.turn + 1 // the next attempt goes to another gateway too
 	}
@@ -212,8 +257,8 @@ func (c *Client) move(n *conn) {
 func (c *Client) replace(n *conn, end *ending) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n.isWelcomed() && n.age()-n.welcomedAt >= stableAfter {
-		c.schedule.failures = 0
+	if n.isWelcomed() {
+		c.schedule.ended(time.Since(n.began), n.live.heardAt-n.welcomedAt)
 	}
 	if n.hasMinor5 && end.code == wire.CloseShutdown {
 		c.schedule.restartBegan = time.Now()
@@ -221,6 +266,7 @@ func (c *Client) replace(n *conn, end *ending) {
 	switch {
 	case c.ready != nil:
 	case n.retryAfter >= 0 && !n.moving:
+		c.cancelLate()
 		c.startAttempt(&attempt{}, c.schedule.afterAdvice(n.retryAfter))
 	case c.isAttempting():
 	case n.moving:
@@ -235,10 +281,10 @@ func (c *Client) replace(n *conn, end *ending) {
 // awaitAttempts waits for the attempts of a client that has stopped, and closes what they have opened.
 func (c *Client) awaitAttempts() {
 	c.mu.Lock()
-	done, ready := c.dialerDone, c.ready
+	ready := c.ready
 	c.mu.Unlock()
 	if ready != nil {
 		ready.end(&ending{err: ErrClosed})
 	}
-	<-done
+	c.attempts.Wait()
 }

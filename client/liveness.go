@@ -2,6 +2,7 @@ package client
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -24,8 +25,9 @@ const (
 // liveness computes when a connection is asked for a sign of life, and when that is overdue. Its times are ages of the
 // connection, which are positive, so 0 stands for none.
 type liveness struct {
-	rtt         time.Duration // the usual round trip
-	measured    bool          // until then, rtt is that of the previous connection
+	rtt         time.Duration    // the usual round trip
+	samples     [3]time.Duration // the last round trips that did not overlap, newest first
+	sampledAt   time.Duration    // until the first, rtt is that of the previous connection
 	heardAt     time.Duration
 	askedAt     time.Duration // the first ping since the last message
 	wokeAt      time.Duration // set by Wake, until a ping from then on is answered or overdue
@@ -59,16 +61,26 @@ func (l *liveness) asked(now time.Duration) {
 	}
 }
 
-// answered records the answer to such a frame. An outage delays several of them, which must not pass for a slow path.
-func (l *liveness) answered(now, sentAt time.Duration) {
-	switch sample := max(now-sentAt, 1); {
-	case !l.measured:
-		l.rtt, l.measured = sample, true
-	case sample < l.rtt:
-		l.rtt = (l.rtt + sample) / 2
-	default:
-		l.rtt += min(sample-l.rtt, l.rtt+rttSlack) / 4
+// measure updates rtt, which rises only if all recent samples are longer.
+func (l *liveness) measure(now, sentAt time.Duration) {
+	sample := max(now-sentAt, 1)
+	if l.sampledAt == 0 {
+		l.rtt = sample
 	}
+	if sample < l.rtt {
+		l.rtt = (l.rtt + sample) / 2
+	}
+	if sentAt < l.sampledAt { // one outage delays all answers that are on their way
+		return
+	}
+	copy(l.samples[1:], l.samples[:])
+	l.samples[0], l.sampledAt = sample, now
+	l.rtt = max(l.rtt, slices.Min(l.samples[:]))
+}
+
+// answered records the answer to a ping or a hello.
+func (l *liveness) answered(now, sentAt time.Duration) {
+	l.measure(now, sentAt)
 	if sentAt >= l.wokeAt {
 		l.wokeAt = 0
 	}
@@ -93,7 +105,7 @@ func (l *liveness) overdueAt(expected int) time.Duration {
 	return max(l.askedAt, l.heardAt+quietAfter) + max(minPatience, basePatience+2*rtt) + inTransit
 }
 
-// isTooPatient reports whether another pong would advance overdueAt, given the round trip of the last one.
-func (l *liveness) isTooPatient(last time.Duration) bool {
-	return l.rtt > last+rttSlack || l.large > 0
+// isUncertain reports whether another pong may well move overdueAt. A long round trip is usually a queue, which drains.
+func (l *liveness) isUncertain() bool {
+	return (l.rtt-l.samples[0]).Abs() > rttSlack || l.rtt > unknownRTT || l.large > 0
 }

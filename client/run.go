@@ -63,9 +63,14 @@ func (c *Client) greet(n *conn) {
 	c.socket, c.ready = n, nil
 	n.opened = time.Now()
 	n.live = liveness{rtt: c.lastRTT, pingAt: never}
-	if c.schedule.isSearching() { // otherwise a late Welcome raises no doubt, because authentication takes time
-		n.live.asked(n.age())
+	// If a second Hello is slow too, the cause is the gateway, and a third would only start its work again.
+	if !c.greeted {
+		n.expectWelcome()
+		if c.schedule.isSearching() { // otherwise a late Welcome raises no doubt, because authentication takes time
+			n.live.asked(n.age())
+		}
 	}
+	c.greeted = true
 	hello := wire.Hello{Minor: c.cfg.minor(), Instance: c.cfg.Instance, Token: n.token, Agent: c.cfg.Agent, Guest: c.guest}
 	n.out, n.token = append(n.out, hello.Append(nil)), nil
 	c.requestRooms()
@@ -160,6 +165,7 @@ func (c *Client) welcomed(n *conn, f wire.Welcome, msg []byte) {
 	}
 	c.conn, c.hasMinor5, c.lastErr = n, n.hasMinor5, nil
 	c.user, c.guest = f.User, cmp.Or(f.Guest, c.guest)
+	c.greeted = false
 	c.schedule.reached()
 	if !isClosed(c.opens) {
 		close(c.opens)

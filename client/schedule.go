@@ -7,7 +7,11 @@ import (
 
 // The rules of "Searching for a path" and "Reconnect backoff" in docs/reference/protocol.md.
 const (
-	searchFor      = 30 * time.Second // the default grace period
+	firstLateAfter    = 5 * time.Second         // it grows with each attempt
+	searchLateAfter   = 3800 * time.Millisecond // TCP sends its third SYN after 3 s at the latest, and a handshake follows
+	searchOpenTimeout = 10 * time.Second
+
+	searchFor      = 50 * time.Second // by default, a seat is held for two heartbeats and the grace period
 	maxSearchDelay = 2 * time.Second
 	restartFor     = 3 * time.Second // for which the only gateway may refuse connections while it restarts
 	restartDelay   = 150 * time.Millisecond
@@ -21,11 +25,11 @@ const (
 // schedule says when a client makes its next attempt to connect, and how long that may take. It backs off, except for a
 // while after two events:
 //
-//   - The network has gone silent or has changed. The client then searches for a path with short attempts, because TCP
+//   - The network has gone silent or has changed. The client then searches for a path with frequent attempts, because TCP
 //     waits longer and longer between its own.
 //   - The gateway has announced a restart.
 type schedule struct {
-	failures     int       // attempts since the last stable connection
+	failures     int       // the step of the backoff
 	searchBegan  time.Time // zero if the path is not suspected
 	restartBegan time.Time
 	refusedUntil time.Time // by a gateway's advice
@@ -46,13 +50,27 @@ func (s *schedule) recentRaces() float64 {
 	return max(0, s.races-float64(time.Since(s.racedAt))/float64(forgetRaceAfter))
 }
 
-// openTimeout returns how long a WebSocket may take to open, given the usual round trip or 0.
-func (s *schedule) openTimeout(rtt time.Duration) time.Duration {
-	if !s.isSearching() || rtt == 0 {
-		return welcomeTimeout
+// ended records the end of a connection that was welcomed. Its age counts from the start of its attempt, and it has
+// delivered from its Welcome to its last message.
+func (s *schedule) ended(age, delivered time.Duration) {
+	switch {
+	case age >= stableAfter:
+		s.failures = 0
+	case age >= usefulAfter:
+		// One step remains, so that its jitter spreads the clients of a gateway that keeps closing them all.
+		s.failures = min(s.failures, 1)
 	}
-	// TCP sends its third SYN after 3 s at the latest, and three round trips follow.
-	return 3*time.Second + max(600*time.Millisecond, 4*rtt) + spread(200*time.Millisecond)
+	if delivered >= usefulAfter {
+		s.races = 0
+	}
+}
+
+// limits returns when an attempt that starts now is late, and when it times out.
+func (s *schedule) limits() (lateAfter, timeout time.Duration) {
+	if s.isSearching() {
+		return searchLateAfter + spread(200*time.Millisecond), searchOpenTimeout
+	}
+	return firstLateAfter * time.Duration(1+s.failures), welcomeTimeout
 }
 
 // afterDoubt starts a search, and returns the delay of its first attempt. That grows if doubts are frequent.

@@ -188,7 +188,7 @@ func (c *Client) beat(n *conn) {
 	if !n.isWelcomed() {
 		return
 	}
-	needsSample := c.isNeeded() && (!n.hasPonged || n.live.isTooPatient(n.rtt))
+	needsSample := c.isNeeded() && (!n.hasPonged || n.live.isUncertain())
 	if !n.spoke || !n.heard || needsSample {
 		n.ping()
 	}

@@ -20,10 +20,12 @@
 //   - "receive" delivers a frame, given by its fields and any "extra" bytes. "bytes" delivers one given in hexadecimal.
 //   - "close" closes the socket with a code.
 //   - "wait" lets milliseconds pass, in which the client must do nothing but ping.
-//   - "pongs" turns the automatic answers to pings off or on.
+//   - "stall" lets milliseconds pass in which the client does not run, as in a long frame. Its timers then fire late.
+//   - "play" lets milliseconds pass in which the game sends an input every 50 ms. The client may do anything meanwhile.
+//   - "pongs" turns the automatic answers to pings off or on. A number delays each by so many milliseconds.
 //   - "expect" matches the client's next frame, or "connect", "cancel" or "disconnect". After "connect" the socket opens,
 //     unless the step has "hangs".
-//   - "attempt" ends an attempt that hangs: it "opens" or "fails".
+//   - "attempt" ends the newest attempt that hangs: it "opens" or "fails". With "oldest", the oldest one opens.
 //   - "pings" is the most pings that the client may have sent since the previous such step.
 //   - "event" matches the next event, and "result" the result of a call.
 //

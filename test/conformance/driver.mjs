@@ -4,7 +4,7 @@ import { connect } from '../../web/client/limpet.js';
 
 const TYPES = { shared: { arena: { turn: 'number', hand: ['text'], seats: [{ cards: 'number' }, 'number'] } } };
 
-let outputs = [], client, attempt, socket, rooms, limits, unwatch, saved = new Map();
+let outputs = [], client, sockets, socket, rooms, limits, unwatch, saved = new Map();
 const report = (output) => outputs.push(output);
 
 let added, shown; // the rows that `each` has reported
@@ -38,11 +38,14 @@ class Socket {
   readyState = 0;
   constructor(url, protocol) {
     this.protocol = protocol;
-    attempt = this;
+    sockets.push(this);
     report({ socket: 'connect' });
   }
   send(frame) { report({ sent: Buffer.from(frame).toString('hex') }); }
-  close() { if (this.readyState !== 3) report({ socket: this.readyState === 0 ? 'cancel' : 'disconnect' }); }
+  close() {
+    if (this.readyState !== 3) report({ socket: this.readyState === 0 ? 'cancel' : 'disconnect' });
+    this.readyState = 3;
+  }
 }
 
 function exact(x) {
@@ -72,6 +75,7 @@ const commands = {
     client?.close();
     await advance(0);
     outputs = [];
+    sockets = [];
     rooms = new Map();
     if (!again) saved = new Map();
     const storage = { getItem: (key) => saved.get(key) ?? null, setItem: (key, value) => saved.set(key, value), removeItem: (key) => saved.delete(key) };
@@ -82,12 +86,13 @@ const commands = {
     limits = { maxCount: maxInputs };
   },
   fail() {
+    const attempt = sockets.at(-1);
     attempt.readyState = 3;
     attempt.onclose({ code: 1006, reason: '' });
   },
   wake: () => client.wake(),
-  open() {
-    socket = attempt;
+  open({ oldest }) {
+    socket = oldest ? sockets.find((s) => s.readyState === 0) : sockets.at(-1);
     socket.readyState = 1;
     socket.onopen({});
   },
@@ -97,6 +102,7 @@ const commands = {
     socket.onclose({ code, reason: '' });
   },
   wait: ({ ms }) => advance(ms),
+  stall({ ms }) { now += ms; },
   join({ id, room: label, kind, name, mode, data, filter, settings, reclaim }) {
     const joining = settings === undefined ? client.join(kind, name, { mode, data, filter, reclaim, limits }) : client.create(kind, settings, { name, data, limits });
     settle(id, joining, (room) => {
@@ -131,7 +137,7 @@ const commands = {
   rows: () => report({ returned: true, added: added.splice(0).join(''), shown: shown.sort().join('') }),
   unwatch: () => unwatch(),
   now: ({ room }) => report({ returned: true, seconds: Math.round(rooms.get(room).now() / 1000) }),
-  look: ({ room }) => report({ returned: true, user: client.user, id: rooms.get(room)?.id }),
+  look: ({ room }) => report({ returned: true, user: client.user, state: client.connectionState, id: rooms.get(room)?.id }),
 };
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -73,12 +73,12 @@ type goDriver struct {
 	reclaims bool // in Go, that is an option of the client
 	ws       *websocket.Conn
 
-	mu      sync.Mutex
-	client  *client.Client
-	pipe    net.Conn   // the gateway's end of the newest connection
-	near    *clientEnd // its other end
-	rooms   map[string]*client.Room
-	outputs []object
+	mu           sync.Mutex
+	client       *client.Client
+	ends         []*clientEnd // of all connections, oldest first
+	stalledUntil time.Time
+	rooms        map[string]*client.Room
+	outputs      []object
 }
 
 func (d *goDriver) report(o object) {
@@ -134,9 +134,9 @@ func (d *goDriver) do(c object, cl *client.Client, room *client.Room) error {
 	case "start":
 		d.start(c, cl)
 	case "open":
-		return d.open()
+		return d.open(c["oldest"] == true)
 	case "fail":
-		return d.settleAttempt("").Close()
+		return d.settleAttempt(false, "").Close()
 	case "wake":
 		cl.Wake()
 	case "receive":
@@ -149,6 +149,12 @@ func (d *goDriver) do(c object, cl *client.Client, room *client.Room) error {
 		return d.ws.Close()
 	case "wait":
 		time.Sleep(time.Duration(number(c["ms"])) * time.Millisecond)
+	case "stall":
+		length := time.Duration(number(c["ms"])) * time.Millisecond
+		d.mu.Lock()
+		d.stalledUntil = time.Now().Add(length)
+		d.mu.Unlock()
+		time.Sleep(length)
 	case "join":
 		go func() {
 			var err error
@@ -200,7 +206,7 @@ func (d *goDriver) do(c object, cl *client.Client, room *client.Room) error {
 	case "unwatch":
 		d.unwatch()
 	case "look":
-		o := object{"returned": true, "user": cl.User()}
+		o := object{"returned": true, "user": cl.User(), "state": cl.ConnectionState()}
 		if room != nil {
 			o["id"] = room.ID()
 		}
@@ -227,12 +233,11 @@ func (d *goDriver) start(c object, previous *client.Client) {
 		}
 	}
 	d.stop()
-	var pipes []net.Conn
 	cfg.NetDial = func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
-		end := &clientEnd{Conn: near, driver: d, onClose: "cancel"}
+		end := &clientEnd{Conn: near, far: far, driver: d, onClose: "cancel"}
 		d.mu.Lock()
-		d.near, d.pipe, pipes = end, far, append(pipes, far)
+		d.ends = append(d.ends, end)
 		d.mu.Unlock()
 		d.report(object{"socket": "connect"})
 		return end, nil
@@ -244,8 +249,8 @@ func (d *goDriver) start(c object, previous *client.Client) {
 		cancel()
 		<-done
 		d.mu.Lock()
-		for _, p := range pipes {
-			_ = p.Close() // it never fails
+		for _, end := range d.ends {
+			_ = end.far.Close() // it never fails
 		}
 		d.mu.Unlock()
 		synctest.Wait()
@@ -271,8 +276,19 @@ func (d *goDriver) start(c object, previous *client.Client) {
 // clientEnd reports when the client closes its end of a connection.
 type clientEnd struct {
 	net.Conn
+	far     net.Conn // the gateway's end
 	driver  *goDriver
 	onClose string // what to report, if anything; guarded by driver.mu
+}
+
+// Read does not return during a stall. A bubble's timers cannot be late, but the reader, which judges silence, can.
+func (c *clientEnd) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.driver.mu.Lock()
+	until := c.driver.stalledUntil
+	c.driver.mu.Unlock()
+	time.Sleep(time.Until(until))
+	return n, err
 }
 
 func (c *clientEnd) Close() error {
@@ -285,12 +301,17 @@ func (c *clientEnd) Close() error {
 	return c.Conn.Close()
 }
 
-// settleAttempt sets what closing the newest connection means from now on, and returns the gateway's end of it.
-func (d *goDriver) settleAttempt(onClose string) net.Conn {
+// settleAttempt sets what closing the newest or oldest attempt means from now on, and returns the gateway's end of it.
+func (d *goDriver) settleAttempt(oldest bool, onClose string) net.Conn {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.near.onClose = onClose
-	return d.pipe
+	end := d.ends[len(d.ends)-1]
+	first := slices.IndexFunc(d.ends, func(e *clientEnd) bool { return e.onClose == "cancel" })
+	if oldest && first >= 0 {
+		end = d.ends[first]
+	}
+	end.onClose = onClose
+	return end.far
 }
 
 func statusName(s client.Status) string {
@@ -318,8 +339,8 @@ func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 }
 
 // open accepts the client's handshake, and starts reporting its frames.
-func (d *goDriver) open() error {
-	pipe := d.settleAttempt("disconnect")
+func (d *goDriver) open(oldest bool) error {
+	pipe := d.settleAttempt(oldest, "disconnect")
 	request, err := http.ReadRequest(bufio.NewReader(pipe))
 	if err != nil {
 		return err

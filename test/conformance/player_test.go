@@ -30,11 +30,18 @@ type player struct {
 	pending map[string][]object // outputs that no step has matched yet, by the name of the step that matches them
 	live    bool                // the client has an open socket that the gateway has not closed
 	muted   bool                // pings are not answered
-	pings   []string            // unanswered echoes
+	pings   []ping              // unanswered
 	rate    float64             // frames per second that the gateway has announced
 	credit  float64             // frames that the client may send now
 
 	pingCount uint64 // since the last step "pings"
+	pongDelay uint64
+	now       uint64 // milliseconds outside of stalls
+}
+
+type ping struct {
+	echo   string
+	sentAt uint64
 }
 
 func (s *suite) play(x script, drive driver) error {
@@ -80,7 +87,7 @@ func (p *player) step(step object) error {
 				if err := p.expect(kind, step, within); err != nil || step["expect"] != "connect" || hangs {
 					return err
 				}
-				return p.open()
+				return p.open(false)
 			})
 		}
 	}
@@ -102,7 +109,7 @@ func (p *player) step(step object) error {
 		p.live, p.pings = false, nil
 		return p.command(object{"do": "close", "code": step["close"]})
 	case step["attempt"] == "opens":
-		return p.open()
+		return p.open(step["oldest"] == true)
 	case step["attempt"] == "fails":
 		return p.command(object{"do": "fail"})
 	case step["pings"] != nil:
@@ -113,8 +120,12 @@ func (p *player) step(step object) error {
 		}
 		return nil
 	case step["pongs"] != nil:
-		p.muted = step["pongs"] == false
+		p.muted, p.pongDelay = step["pongs"] == false, number(step["pongs"])
 		return p.pong()
+	case step["stall"] != nil:
+		return p.command(object{"do": "stall", "ms": step["stall"]})
+	case step["play"] != nil:
+		return repeat(number(step["play"])/tick, p.playTick)
 	case step["wait"] != nil:
 		for left := number(step["wait"]); left > 0; left -= min(left, tick) {
 			if err := errors.Join(p.advance(min(left, tick)), p.silent()); err != nil {
@@ -124,6 +135,13 @@ func (p *player) step(step object) error {
 		return nil
 	}
 	return errors.New("unknown step")
+}
+
+// playTick sends an input, which no step has to match, and lets a tick pass.
+func (p *player) playTick() error {
+	err := errors.Join(p.call(object{"call": "send", "data": "step"}), p.advance(tick))
+	p.pending["expect"] = slices.DeleteFunc(p.pending["expect"], func(o object) bool { return o["expect"] == "input" })
+	return err
 }
 
 func repeat(times uint64, do func() error) error {
@@ -145,9 +163,10 @@ func (p *player) silent() error {
 	return nil
 }
 
-// expect matches the next output of a kind. Results may come in any order.
+// expect matches the next output of a kind. Results and cancellations may come in any order.
 func (p *player) expect(kind string, want object, within uint64) error {
-	next := func(o object) bool { return kind != "result" || o[kind] == want[kind] }
+	isOrdered := kind != "result" && want[kind] != "cancel"
+	next := func(o object) bool { return isOrdered || o[kind] == want[kind] }
 	for ; !slices.ContainsFunc(p.pending[kind], next); within -= min(within, tick) {
 		if within == 0 {
 			return errors.Join(errors.New("it did not happen"), p.silent())
@@ -175,10 +194,10 @@ func (p *player) expect(kind string, want object, within uint64) error {
 	return nil
 }
 
-// open lets the client's attempt succeed.
-func (p *player) open() error {
+// open lets the client's newest or oldest attempt succeed.
+func (p *player) open(oldest bool) error {
 	p.pings, p.rate = nil, 0
-	err := p.command(object{"do": "open"})
+	err := p.command(object{"do": "open", "oldest": oldest})
 	p.live = true
 	return err
 }
@@ -265,6 +284,7 @@ func (p *player) receive(step object) error {
 }
 
 func (p *player) advance(ms uint64) error {
+	p.now += ms
 	p.credit = min(2*p.rate, p.credit+p.rate*float64(ms)/1000)
 	return p.command(object{"do": "wait", "ms": float64(ms)})
 }
@@ -316,7 +336,7 @@ func (p *player) sent(digits string) error {
 		return errors.New("the client exceeded the rate limit")
 	}
 	if frame["expect"] == "ping" {
-		p.pings = append(p.pings, digits[2:])
+		p.pings = append(p.pings, ping{digits[2:], p.now})
 		p.pingCount++
 	} else {
 		p.pending["expect"] = append(p.pending["expect"], frame)
@@ -326,10 +346,10 @@ func (p *player) sent(digits string) error {
 
 // pong answers pings, unless the script has turned that off.
 func (p *player) pong() error {
-	if p.muted || len(p.pings) == 0 {
+	if p.muted || len(p.pings) == 0 || p.now < p.pings[0].sentAt+p.pongDelay {
 		return nil
 	}
-	echo := p.pings[0]
+	echo := p.pings[0].echo
 	p.pings = p.pings[1:]
 	return p.command(object{"do": "receive", "hex": "8f" + echo})
 }

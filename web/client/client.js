@@ -77,7 +77,12 @@ export class Client extends Emitter {
   // Vue does not proxy an object with a custom tag.
   get [Symbol.toStringTag]() { return 'LimpetClient'; }
 
-  get state() { return this.#connector.state; }
+  get connectionState() { return this.#connector.state; }
+  get state() {
+    if (!this.#connection) return this.connectionState;
+    return this.#connector.isWelcomed ? 'open' : 'connecting';
+  }
+
   get url() { return this.#connector.url; }
   get attempts() { return this.#connector.attempts; }
   get #connection() { return this.#connector.connection; }

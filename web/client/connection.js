@@ -9,12 +9,17 @@ import { Outbox } from './outbox.js';
 const NEVER_OPENED = 'no gateway answers, or it does not allow this origin (--origins)';
 const NO_ANSWER = 'no gateway answers';
 const CLOSE_MS = 1_000; // from an error to the close that should follow
+const NO_WELCOME = 'timeout waiting for the welcome frame';
+const WELCOME_MS = 5_000; // gateways allow 3 s for authentication
 const PING_MS = 2_000;
 const GATEWAY_PINGS_SINCE = 3; // the minor version
 const MIN_IDLE_HEARTBEAT = 5_000; // gateways check for idle clients only once per second
 const CHECK_MS = 2_000;
 const TLS_RECORD = 16 << 10; // a proxy may join a state's fragments up to this size
 const OLD_FRAGMENT = 64 << 10; // before minor version 5
+
+/** Describes an attempt that has not opened. @param {number} ms */
+export const noAnswerWithin = (ms) => `${NO_ANSWER} within ${Math.round(ms / 100) / 10} s`;
 
 /**
  * One WebSocket connection. It performs the handshake, sends heartbeats, measures the round-trip time, and ends exactly
@@ -37,7 +42,7 @@ export class Connection {
   #pongedAt = 0;
   #deadlines = new Map(); // name -> function that cancels the deadline
 
-  constructor({ url, socket, env, openMs, helloMs, pingMs, rtt, isNeeded, awaitsState, onOpen, onWelcome, onFrame, onDoubt, onEnd }) {
+  constructor({ url, socket, env, lateMs, openMs, helloMs, pingMs, rtt, isNeeded, awaitsState, onLate, onOpen, onWelcome, onFrame, onDoubt, onEnd }) {
     Object.assign(this, { socket, env, pingMs, isNeeded, onOpen, onWelcome, onFrame, onEnd });
     this.url = url;
     this.#liveness = new Liveness(env, rtt, {
@@ -50,17 +55,22 @@ export class Connection {
     this.#out = new Outbox(socket, env);
     this.welcome = this.lastError = null;
     this.opened = this.ended = false;
-    this.receivedAt = env.now();
+    this.beganAt = this.receivedAt = env.now();
     socket.binaryType = 'arraybuffer';
     socket.onopen = () => this.#opened();
     socket.onmessage = (e) => this.#message(e.data);
     socket.onclose = (e) => this.end(this.opened ? 'closed' : NEVER_OPENED, e?.code ?? 1006, e?.reason ?? '');
     socket.onerror = (e) => this.#failed(e);
-    this.#setDeadline(openMs, 'open', () => {
-      this.timedOut = !this.opened;
-      if (this.timedOut) this.end(`${NO_ANSWER} within ${Math.round(openMs / 100) / 10} s`);
-    });
-    this.#setDeadline(helloMs, 'welcome', () => this.end('timeout waiting for the welcome frame'));
+    const timeOut = () => {
+      this.timedOut = true;
+      this.end(noAnswerWithin(openMs));
+    };
+    const late = () => {
+      this.#setDeadline(openMs - lateMs, 'open', timeOut);
+      onLate();
+    };
+    this.#setDeadline(Math.min(lateMs, openMs), 'open', lateMs < openMs ? late : timeOut);
+    this.#setDeadline(helloMs, 'welcome', () => this.end(NO_WELCOME));
   }
 
   /** The smoothed round-trip time. Reading it keeps it up to date. */
@@ -87,6 +97,12 @@ export class Connection {
     this.sentAfter = this.env.now();
     this.send(hello);
     if (suspected) this.#liveness.asked();
+  }
+
+  /** Shortens the wait for the welcome, except where the handshake has shown that the path or the gateway is slow. */
+  expectWelcome() {
+    const ms = Math.max(WELCOME_MS, 2 * (this.env.now() - this.beganAt));
+    this.#setDeadline(ms, 'prompt welcome', () => { if (!this.welcome) this.end(NO_WELCOME); });
   }
 
   /** Sends a control frame, ahead of all queued inputs. */
@@ -140,6 +156,7 @@ export class Connection {
 
   #opened() {
     this.opened = true;
+    this.#deadlines.get('open')();
     if (this.socket.protocol === SUBPROTOCOL) this.onOpen();
     else this.end('the server that answered is not a gateway');
   }

@@ -1,12 +1,13 @@
 import { Addresses } from './addresses.js';
 import { SUBPROTOCOL } from './codec.js';
 import { isFinalClose, LimpetError } from './codes.js';
-import { Connection } from './connection.js';
+import { Connection, noAnswerWithin } from './connection.js';
 import { Probes } from './probes.js';
 import { Rejections } from './rejections.js';
 import { Schedule } from './schedule.js';
 
 const HELLO_MS = 15_000;
+const SEARCH_OPEN_MS = 10_000; // browsers open one socket per address at a time, so a late attempt holds up the next
 const WAKE_MS = 1_000; // a page gets several events for one change
 const SHUTDOWN = 4000;
 const SHUTTING_DOWN = 'the gateway is shutting down';
@@ -33,13 +34,13 @@ const SHUTTING_DOWN = 'the gateway is shutting down';
 /**
  * Keeps a client connected, by "Connection states" in docs/reference/protocol.md. The invariants:
  *
- *  1. There is at most one connection, whose socket is open, and at most one attempt, whose socket is not.
- *  2. An attempt whose socket opens becomes the connection. The previous one ends first, so frames never use both.
- *  3. An attempt is running or scheduled exactly if the connection is missing, in doubt or has been told to go away.
+ *  1. There is at most one connection, whose socket is open, one attempt and one late attempt, whose sockets are not.
+ *  2. An attempt whose socket opens becomes the connection. All other sockets end first, so frames never use two.
+ *  3. An attempt is running or scheduled exactly if the state is neither open nor closed. Only then may there be a late one.
  */
 export class Connector {
-  /** @type {'connecting' | 'open' | 'waiting' | 'closed'} */
-  state = 'connecting';
+  /** Whether the client has accepted the connection's welcome. */
+  isWelcomed = false;
   /** @type {?Connection} */
   connection = null;
   /** Whether the last gateway was of minor version 5 or higher; null before the first welcome. @type {?boolean} */
@@ -50,12 +51,16 @@ export class Connector {
   rejections;
   /** @type {?{connection: ?Connection}} it has no connection while it waits for credentials */
   #attempt = null;
+  /** @type {?Connection} an attempt that counts as failed, but may still open on a slow path */
+  #late = null;
   #attemptURL = '';
   /** @type {any} the timer of the next attempt */
   #next = null;
   /** @type {any} */
   #goAwayTimer = null;
   #moving = false; // the time of a go away has come
+  #closed = false;
+  #greeted = false; // a hello has been sent since the last welcome
   #welcomedAt = 0;
   #refusedUntil = -Infinity; // by a gateway's retry delay
   #restartedAt = -Infinity; // by wake
@@ -83,16 +88,23 @@ export class Connector {
     this.#schedule = new Schedule(env, backoff, options.backoff !== undefined);
   }
 
+  /** @returns {import('./limpet.js').ConnectionState} */
+  get state() {
+    if (this.#closed) return 'closed';
+    if (!this.connection) return this.#attempt ? 'connecting' : 'waiting';
+    if (this.#moving) return 'moving';
+    return this.connection.doubted ? 'in doubt' : 'open';
+  }
+
   /** The gateway of the connection, or else of the last attempt. @returns {string} */
   get url() { return this.connection?.url ?? this.#attemptURL; }
 
-  /** Starts an attempt, in place of any other. */
+  /** Starts an attempt, in place of any other that is not late. */
   async dial() {
     this.#cancelAttempt();
     const attempt = this.#attempt = { connection: /** @type {?Connection} */ (null) };
     const url = this.#attemptURL = this.#addresses.next();
     this.attempts += 1;
-    if (!this.connection) this.state = 'connecting';
     try {
       if (this.#probes.due(url) && !await this.#probes.answered(url)) throw new Error(this.rejections.why(url) ?? `no gateway answers at ${url}`);
       if (attempt !== this.#attempt) return;
@@ -107,6 +119,7 @@ export class Connector {
 
   /** Ends the connection and any attempt, and connects again. @param {string} why */
   reconnect(why) {
+    this.#cancelLate();
     if (this.connection) this.#cancelAttempt();
     (this.connection ?? this.#attempt?.connection)?.end(why);
   }
@@ -123,6 +136,7 @@ export class Connector {
     this.#schedule.woke();
     if (isFresh) return;
     this.#restartedAt = now;
+    this.#cancelLate();
     this.dial();
   }
 
@@ -141,8 +155,10 @@ export class Connector {
   }
 
   close() {
-    this.state = 'closed';
+    this.#closed = true;
+    this.isWelcomed = false;
     this.#cancelAttempt();
+    this.#cancelLate();
     this.#env.clearTimeout(this.#goAwayTimer);
     const { connection } = this;
     this.connection = null;
@@ -156,9 +172,15 @@ export class Connector {
     attempt?.connection?.end('closed');
   }
 
+  #cancelLate() {
+    const late = this.#late;
+    this.#late = null;
+    late?.end('closed');
+  }
+
   /** @param {string} url @param {Uint8Array} hello */
   #open(url, hello) {
-    const { WebSocket, urls, options: { helloMs = HELLO_MS, pingMs } } = this.#config;
+    const { WebSocket, options: { helloMs, pingMs } } = this.#config;
     let socket;
     try {
       socket = new WebSocket(url, SUBPROTOCOL);
@@ -167,16 +189,18 @@ export class Connector {
       throw err;
     }
     const rtt = this.connection?.usualRtt ?? this.#rtt;
-    const mayFindBetter = urls.length > 1 || rtt !== null; // another gateway, or the path that has worked before
+    const lateMs = this.#schedule.lateMs();
     const connection = new Connection({
-      url, socket, env: this.#env, helloMs, pingMs, rtt,
-      openMs: mayFindBetter ? Math.min(this.#schedule.openMs(rtt), helloMs) : helloMs,
+      url, socket, env: this.#env, pingMs, rtt, lateMs,
+      openMs: helloMs ?? (this.#schedule.searching ? SEARCH_OPEN_MS : HELLO_MS),
+      helloMs: helloMs ?? HELLO_MS,
       isNeeded: this.#owner.isWaiting,
       awaitsState: this.#owner.awaitsState,
+      onLate: () => this.#attemptLate(connection, lateMs),
       onOpen: () => this.#opened(connection, hello),
       onWelcome: (/** @type {any} */ welcome) => this.#welcomed(connection, welcome),
       onFrame: this.#owner.frame,
-      onDoubt: () => this.#doubtChanged(connection),
+      onDoubt: () => this.#doubtChanged(),
       onEnd: (/** @type {End} */ end) => this.#ended(connection, end),
     });
     return connection;
@@ -184,19 +208,30 @@ export class Connector {
 
   /** @param {Connection} connection @param {Uint8Array} hello */
   #opened(connection, hello) {
-    if (this.#moving) this.connection?.end(SHUTTING_DOWN, SHUTDOWN);
+    if (connection === this.#late) {
+      this.#cancelAttempt();
+      this.#attempt = { connection };
+      this.#late = null;
+    }
+    this.#cancelLate();
+    if (this.state === 'moving') this.connection?.end(SHUTTING_DOWN, SHUTDOWN);
     else this.connection?.end('silent');
     if (connection.ended) return; // by one of the game's listeners
     this.#attempt = null;
     this.connection = connection;
-    connection.greet(hello, this.#schedule.searching);
+    // If a second hello is slow too, the cause is the gateway, and a third would only start its work again.
+    const isFirst = !this.#greeted;
+    this.#greeted = true;
+    if (isFirst && this.#config.options.helloMs === undefined) connection.expectWelcome();
+    connection.greet(hello, isFirst && this.#schedule.searching);
     this.#owner.opened();
   }
 
   /** @param {Connection} connection @param {any} welcome */
   #welcomed(connection, welcome) {
     if (!this.#owner.accepts(welcome)) return;
-    this.state = 'open';
+    this.isWelcomed = true;
+    this.#greeted = false;
     this.hasMinor5 = connection.hasMinor5;
     this.#welcomedAt = this.#env.now();
     this.#schedule.reached();
@@ -206,14 +241,14 @@ export class Connector {
     this.#owner.welcomed(welcome);
   }
 
-  /** @param {Connection} connection */
-  #doubtChanged(connection) {
-    if (this.#moving) { // it is being replaced anyway
+  #doubtChanged() {
+    if (this.state === 'moving') { // it is being replaced anyway
       this.#owner.doubted();
       return;
     }
     this.#cancelAttempt();
-    if (connection.doubted) {
+    this.#cancelLate();
+    if (this.state === 'in doubt') {
       this.#next = this.#env.setTimeout(() => {
         this.#schedule.raced();
         this.dial();
@@ -224,6 +259,7 @@ export class Connector {
 
   /** @param {Connection} connection @param {End} end */
   #ended(connection, end) {
+    if (connection === this.#late) this.#late = null;
     const isAttempt = connection === this.#attempt?.connection;
     if (!isAttempt && connection !== this.connection) return;
     if (isFinalClose(end.code)) {
@@ -233,7 +269,16 @@ export class Connector {
     else this.#lost(connection, end);
   }
 
-  /** @param {Connection} connection @param {End} end */
+  /** Of two late attempts the older one stays, because it is the first to open on a slow path. @param {Connection} connection @param {number} ms */
+  #attemptLate(connection, ms) {
+    if (!this.#late) {
+      this.#late = connection;
+      this.#attempt = null;
+    }
+    this.#attemptFailed({ url: connection.url, opened: false, timedOut: true }, { why: noAnswerWithin(ms), code: 1006, text: '' });
+  }
+
+  /** @param {{url: string, opened: boolean, timedOut: boolean}} attempt @param {End} end */
   #attemptFailed({ url, opened, timedOut }, end) {
     const ms = this.#schedule.delay(timedOut ? 'timeout' : 'failed');
     if (opened) { // by a server that is not a gateway
@@ -247,20 +292,22 @@ export class Connector {
 
   /** @param {Connection} connection @param {End} end */
   #lost(connection, end) {
-    const wasOpen = this.state === 'open', wasMoving = this.#moving;
+    const wasOpen = this.isWelcomed, wasMoving = this.state === 'moving';
     const /** @type {any} */ told = connection.lastError; // such as too many new guests
     if (told) end = { ...end, why: told.text };
     this.connection = null;
-    this.state = 'connecting';
+    this.isWelcomed = false;
     this.lastFailure = end.why;
     this.#moving = false;
     this.#rtt = connection.usualRtt;
     this.#env.clearTimeout(this.#goAwayTimer);
-    if (wasOpen) this.#schedule.lasted(this.#env.now() - this.#welcomedAt);
+    if (wasOpen) this.#schedule.ended(this.#env.now() - connection.beganAt, connection.receivedAt - this.#welcomedAt);
     if (connection.hasMinor5 && end.code === SHUTDOWN) this.#schedule.restarting();
     this.#refusedUntil = this.#env.now() + (told?.retryMs ?? 0);
-    if (told?.retryMs) this.#retry(end, this.#config.backoff.after(told.retryMs));
-    else if (!this.#attempt) this.#retry(end, wasMoving ? 0 : this.#schedule.delay(connection.hasMinor5 ? 'lost' : 'failed'));
+    if (told?.retryMs) {
+      this.#cancelLate();
+      this.#retry(end, this.#config.backoff.after(told.retryMs));
+    } else if (!this.#attempt) this.#retry(end, wasMoving ? 0 : this.#schedule.delay(connection.hasMinor5 ? 'lost' : 'failed'));
     this.#owner.lost(end, wasOpen);
   }
 
@@ -269,7 +316,6 @@ export class Connector {
     this.#cancelAttempt();
     this.#next = this.#env.setTimeout(() => this.dial(), ms);
     if (this.connection) return;
-    this.state = 'waiting';
     this.lastFailure = end.why;
     this.#owner.waiting({ ...end, ms });
   }

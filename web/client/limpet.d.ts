@@ -404,6 +404,9 @@ export interface ListOptions {
   filter?: Filter;
 }
 
+/** The protocol's states of a connection. It is 'open' from the hello on. */
+export type ConnectionState = 'connecting' | 'waiting' | 'open' | 'in doubt' | 'moving' | 'closed';
+
 export interface Stats {
   state: 'connecting' | 'open' | 'waiting' | 'closed';
   gateway: string;
@@ -439,7 +442,10 @@ export interface Account {
 }
 
 export interface Client {
+  /** It is 'open' from a connection's welcome to its end. */
   readonly state: Stats['state'];
+  /** A finer view than `state`, for logs and debug displays. */
+  readonly connectionState: ConnectionState;
   readonly gateway: string;
   /** The player's user name or guest ID. It is empty before the first connection, and for an anonymous player. */
   readonly user: string;

@@ -3,6 +3,7 @@ const REPEAT_MS = 1_000; // from a pong to the next ping
 const ACTIVE_MS = 10_000; // after the last traffic, until those pings stop
 const MIN_PATIENCE_MS = 500;
 const UNKNOWN_RTT_MS = 500;
+const SAMPLES = 3; // slow round trips in succession that show a slow path
 const LATE_MS = 100; // a timer that is this late shows that the page was busy
 const LARGE = 8 << 10; // a smaller message passes in the time that any answer is given
 const SLOWEST_RATE = 8; // bytes per millisecond: 64 kbit/s
@@ -25,7 +26,9 @@ export class Liveness {
   doubted = false;
   /** @type {?number} the usual round trip */
   rtt;
-  #measured = false; // until then, rtt is that of another path
+  /** @type {number[]} the last round trips that did not overlap; without any, rtt is that of another path */
+  #samples = [];
+  #sampledAt = -Infinity;
   #heardAt;
   /** @type {?number} when the first ping since then was sent */
   #askedAt = null;
@@ -36,7 +39,7 @@ export class Liveness {
   #large = { size: 0, at: -Infinity }; // the last large message, until a later ping is answered
   /** @type {any} */
   #timer = null;
-  #timerAt = Infinity;
+  #timerAt = Infinity; // -Infinity while nothing may move the timer
   #env;
   #watched;
 
@@ -73,14 +76,23 @@ export class Liveness {
     this.#arm();
   }
 
-  /** Records the answer to such a frame. An outage delays several of them, which must not pass for a slow path. @param {number} sentAt */
+  /** Records the answer to such a frame. @param {number} sentAt */
   answered(sentAt) {
-    const sample = this.#env.now() - sentAt, usual = (this.#measured ? this.rtt : null) ?? sample;
-    this.#measured = true;
-    this.rtt = sample < usual ? (usual + sample) / 2 : usual + Math.min(sample - usual, usual + 50) / 4;
+    this.#measure(sentAt);
     if (this.#wokeAt !== null && Math.ceil(sentAt) >= Math.floor(this.#wokeAt)) this.#wokeAt = null;
     if (sentAt > this.#large.at) this.#large.size = 0;
     this.#arm();
+  }
+
+  /** @param {number} sentAt */
+  #measure(sentAt) {
+    const now = this.#env.now(), sample = now - sentAt;
+    if (this.rtt === null || this.#samples.length === 0) this.rtt = sample;
+    if (sample < this.rtt) this.rtt = (this.rtt + sample) / 2;
+    if (sentAt < this.#sampledAt) return; // one outage delays all answers that are on their way
+    this.#samples = [...this.#samples, sample].slice(-SAMPLES);
+    this.#sampledAt = now;
+    this.rtt = Math.max(this.rtt, Math.min(...this.#samples));
   }
 
   /** Allows the next ping little more than one round trip. Only its pong counts, because other messages may be old. */
@@ -106,11 +118,12 @@ export class Liveness {
   }
 
   // Most messages only postpone what is due, and leave the timer alone.
-  #arm(at = this.#due, mayWait = true) {
+  #arm() {
+    const at = this.#due;
     if (at >= this.#timerAt || !this.#watched.matters()) return;
     this.#env.clearTimeout(this.#timer);
     this.#timerAt = at;
-    this.#timer = this.#env.setTimeout(() => this.#expired(mayWait), Math.max(0, Math.ceil(at - this.#env.now())));
+    this.#timer = this.#env.setTimeout(() => this.#expired(true), Math.max(0, Math.ceil(at - this.#env.now())));
   }
 
   /** @param {boolean} mayWait for messages that have arrived while the page was busy */
@@ -118,8 +131,14 @@ export class Liveness {
     const now = this.#env.now(), wasBusy = now - this.#timerAt > LATE_MS;
     this.#timerAt = Infinity;
     if (now < this.#due) this.#arm();
-    else if (wasBusy && mayWait) this.#arm(now + LATE_MS, false);
+    else if (wasBusy && mayWait) this.#awaitMessages();
     else this.#act();
+  }
+
+  // The wait happens once, however late its own timer is, and whatever the page sends meanwhile.
+  #awaitMessages() {
+    this.#timerAt = -Infinity;
+    this.#timer = this.#env.setTimeout(() => this.#expired(false), LATE_MS);
   }
 
   #act() {

@@ -1,6 +1,8 @@
 const STABLE_MS = 10_000; // a connection of this age resets the backoff
-const OPEN_MS = 5_000; // for a socket to open; grows with each attempt
-const SEARCH_MS = 30_000; // the default grace period
+const USEFUL_MS = 1_000; // one of this age ends the long delays
+const LATE_MS = 5_000; // until an attempt is late; grows with each one
+const SEARCH_LATE_MS = 3_800; // TCP sends its third SYN after 3 s at the latest, and a handshake follows
+const SEARCH_MS = 50_000; // by default, a seat is held for two heartbeats and the grace period
 const SEARCH_DELAY_MS = 2_000;
 const RESTART_MS = 3_000; // for which the only gateway may refuse connections while it restarts
 const RESTART_DELAY_MS = 150;
@@ -9,10 +11,10 @@ const RACE_DELAY_MS = 500, MAX_RACE_DELAY_MS = 8_000;
 const FORGET_RACE_MS = 10_000;
 
 /**
- * Says when a client makes its next attempt to connect, and how long it waits for the socket to open. It backs off,
+ * Says when a client makes its next attempt to connect, and when that is late. It backs off,
  * except for a while after two events:
  *
- *  - The network has gone silent or has changed. The client then searches for a path with short attempts, because TCP
+ *  - The network has gone silent or has changed. The client then searches for a path with frequent attempts, because TCP
  *    waits longer and longer between its own.
  *  - The gateway has announced a restart.
  */
@@ -62,15 +64,19 @@ export class Schedule {
   /** Records that the gateway is shutting down. */
   restarting() { this.#restartBegan = this.#env.now(); }
 
-  /** Records the end of a connection that has lasted so long since its welcome. @param {number} ms */
-  lasted(ms) { if (ms > STABLE_MS) this.#backoff.reset(); }
-
-  /** Returns how long a socket may take to open. @param {?number} rtt of the last connection */
-  openMs(rtt) {
-    if (!this.searching || rtt === null) return OPEN_MS * (1 + this.#backoff.attempt);
-    // TCP sends its third SYN after 3 s at the latest, and three round trips follow.
-    return Math.round(3_000 + Math.max(600, 4 * rtt) + 200 * this.#env.random());
+  /**
+   * Records the end of a connection that was welcomed.
+   * @param {number} ageMs since its attempt began @param {number} deliveredMs from its welcome to its last message
+   */
+  ended(ageMs, deliveredMs) {
+    if (ageMs >= STABLE_MS) this.#backoff.reset();
+    // One step remains, so that its jitter spreads the clients of a gateway that keeps closing them all.
+    if (ageMs >= USEFUL_MS) this.#backoff.attempt = Math.min(this.#backoff.attempt, 1);
+    if (deliveredMs >= USEFUL_MS) this.#races = 0;
   }
+
+  /** Returns the time after which an attempt that starts now is late. */
+  lateMs() { return this.searching ? SEARCH_LATE_MS + Math.round(200 * this.#env.random()) : LATE_MS * (1 + this.#backoff.attempt); }
 
   /**
    * Returns the delay of the next attempt.

@@ -91,7 +91,7 @@ test('a player who only waits learns of the silence within 2 s, or within a hear
 });
 
 test('the end of a tunnel is found by the next SYN, however long it was', async () => {
-  for (let ms = 2_000; ms < 29_000; ms += 1_700) {
+  for (let ms = 2_000; ms < 49_000; ms += 1_700) {
     const p = await player({ tickMs: 50 });
     Object.assign(p, { off: true, era: 1 });
     await p.clock.pass(ms);
@@ -110,13 +110,46 @@ test('a long outage gets fewer and fewer attempts', async () => {
 });
 
 test('a much slower network is found too, and then trusted', async () => {
-  for (const [rtt, foundMs] of [[1_000, 1_000], [2_500, 35_000]]) { // the second is too slow for the attempts of a search
+  for (const rtt of [1_000, 1_400, 2_900]) {
     const p = await player({ rtt: 20 });
     Object.assign(p, { rtt, era: 1 });
-    atMost(await p.responds(), foundMs + 5 * rtt, `at ${rtt} ms:`);
+    atMost(await p.responds(), 1_000 + 5 * rtt, `at ${rtt} ms:`);
     const { length } = p.sockets;
     for (let i = 0; i < 10; i++) await p.responds();
     assert.equal(p.sockets.length, length);
+  }
+});
+
+test('so is one at the end of a tunnel, or after a socket has closed', async () => {
+  for (let ms = 0; ms < 40_000; ms += 2_300) {
+    const p = await player({ rtt: 20, tickMs: 50 });
+    Object.assign(p, { off: true, era: 1, rtt: 2_000 });
+    await p.clock.pass(ms);
+    p.off = false;
+    atMost(await p.responds(), 5_000 + 5 * p.rtt, `after ${ms} ms:`);
+  }
+  const p = await player({ rtt: 20 });
+  p.rtt = 2_900;
+  p.client.drop();
+  atMost(await p.responds(), 5 * p.rtt);
+});
+
+test('a connection outlasts a queue that fills and drains', async () => {
+  for (const tickMs of [0, 50]) {
+    const p = await player({ rtt: 40, tickMs });
+    for (p.rtt of [2_100, 40, 2_900, 40]) for (let i = 0; i < 10; i++) await p.responds();
+    assert.equal(p.sockets[0].readyState, 1);
+  }
+});
+
+test('a page whose every timer is late still leaves a dead path', async () => {
+  const p = await player({ tickMs: 50 });
+  p.era++;
+  for (let frames = 0; p.sockets.length === 1; frames++) {
+    atMost(frames, 8);
+    p.clock.time += 400;
+    p.room.send('move');
+    await p.clock.pass(0);
   }
 });
 
