@@ -55,13 +55,13 @@ import "time"
 // timer, setting it again or closing the room drops the call.
 //
 // A panic in an input, a request, a join, a command or a message fails that action.
-// If it recurs, the room bars similar actions for up to ten minutes, at first only
-// for their sender. A room with the durability [None] cannot be restored: it keeps
-// what the action has changed, and plays on.
+// If a player has sent it, that route then fails for her for a second, or for up to
+// eight if she goes on. A room with the durability [None] cannot be restored: it
+// keeps what the action has changed, and plays on.
 //
-// Three failures of Start or Tick in ten minutes quarantine the room. Actions that
-// hang count too. If three rooms of a kind keep hanging whatever their inputs, the
-// whole kind is quarantined. Another build ends a quarantine, but a restart does not.
+// Three failures of Start or Tick in ten minutes quarantine the room. If three rooms
+// of a kind keep hanging whatever their inputs, the whole kind is quarantined. Another
+// build ends a quarantine, but a restart does not.
 type Handler interface {
 	// Join is the form of [OnJoin] for raw bytes. It is called when a player asks to
 	// join. It returns nil to admit the player, or an error to reject it; use [Refuse]

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/cooldown"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
@@ -146,11 +147,11 @@ func (r *Room) attachNew(p Port, a peer.Attach, d stay.Decision, v *admit.Verdic
 		return
 	}
 	a.Data = data
-	join := action{kind: joinAction, member: a.Member, player: newIdentity(a.User, a.Claims, ""), data: data}
+	join := action{kind: joinAction, client: cooldown.Client{Member: a.Member}, player: newIdentity(a.User, a.Claims, ""), data: data}
 	if d.Outcome != stay.Join { // it has its seat from before a rewind, or has no room to return to
 		r.beginAction(join)
 	} else if !r.tryAction(join) {
-		stream.Refuse(p, a, wire.Refuse(wire.CodeInputFailed, barredText))
+		stream.Refuse(p, a, wire.Refuse(wire.CodeInputFailed, cooldownText))
 		return
 	}
 	r.admit(p, a, d.Generation, from, admitted)

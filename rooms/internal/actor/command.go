@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
-	"github.com/limpet-games/limpet/rooms/internal/strike"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -61,12 +60,8 @@ func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	if err := r.checkFields(OnCommand, nil, c.Data); err != nil {
 		return Answer{Err: r.commandRefusal(err)}, commit.Promise{}
 	}
-	a := action{kind: commandAction, data: c.Data}
-	if !r.tryAction(a) {
-		if r.verdictOn(a) == strike.Suspected { // a backend retries
-			return refused(wire.CodeBusy, barredText), commit.Promise{}
-		}
-		return refused(wire.CodeInputFailed, barredText), commit.Promise{}
+	if !r.tryAction(action{kind: commandAction, data: c.Data}) {
+		return refused(wire.CodeBusy, cooldownText), commit.Promise{} // so that the backend retries
 	}
 	what := commandOnce
 	if c.Keyed {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/strike"
+	"github.com/limpet-games/limpet/rooms/internal/cooldown"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -27,8 +27,8 @@ type Config struct {
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
 	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
-	Strikes     *strike.List      // from Room.AddStrike of failed instances; may be nil
-	Survived    func(*Panic)      // if set, it gets the panics in actions, and the room continues; see survive.go
+	Cooldowns   *cooldown.Table   // from Room.AddCooldown of failed instances; may be nil
+	Survived    Survivor          // if set, the room continues after a panic in an action; see survive.go
 	Build       string            // of this program; without it, the journal gets no results and no records of effects
 
 	StateVersion uint32  // of Saved's state
@@ -91,6 +91,7 @@ type hostHooks struct {
 	Builds  compat.Checker
 	named   func(string) bool // see WatchNames; may be nil
 
-	Survived func(*Panic)
-	strikes  striking
+	Survived Survivor
+	actions  actions
+	evicted  map[Poison]bool // see evictPoison
 }

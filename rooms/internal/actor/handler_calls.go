@@ -270,7 +270,7 @@ func (r *Room) onLeave(m *member, why rooms.Reason, n wire.Input) {
 	if r.depth == 0 {
 		r.serving(m)
 	}
-	r.beginAction(m.action(leaveAction, nil))
+	r.beginAction(m.action(leaveAction, n, nil))
 	r.callLeave(m, r.leaveReason(m, why), n)
 	r.endAction()
 }

@@ -21,7 +21,7 @@ func (r *Room) Input(now time.Time, p Port, w peer.Who, n wire.Input, payload []
 	if m == nil {
 		return
 	}
-	if len(r.poison) > 0 && r.isPoison(Poison{m.id, m.instance, n}) {
+	if r.isPoison(Poison{m.id, m.instance, n}) {
 		r.skipInput(m, n)
 		r.tellFailed(m, n, failedText)
 		return
@@ -31,9 +31,9 @@ func (r *Room) Input(now time.Time, p Port, w peer.Who, n wire.Input, payload []
 		r.rejectInput(m, n, err)
 		return
 	}
-	if !r.tryAction(m.action(inputAction, payload)) {
+	if !r.tryAction(m.action(inputAction, n, payload)) {
 		r.skipInput(m, n)
-		r.tellFailed(m, n, barredText)
+		r.tellFailed(m, n, cooldownText)
 		return
 	}
 	r.recordInput(m, Entry{Kind: EntryInput, Input: n, Data: payload})

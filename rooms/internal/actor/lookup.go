@@ -46,7 +46,7 @@ func (r *Room) HandleLookup(now time.Time, l admit.Lookup) (admit.LookupReply, e
 	case r.isPoison(lookupPoison(l)):
 		return admit.LookupReply{Code: mail.Failed, Data: []byte("the room's handler failed on this message")}, nil
 	case !r.tryAction(action{kind: messageAction, from: l.From, data: l.Data}):
-		return admit.LookupReply{Code: mail.Failed, Data: []byte(barredText)}, nil
+		return admit.LookupReply{Code: mail.Failed, Data: []byte(cooldownText)}, nil
 	}
 	// The handler should only read. If it does more, a replay must not diverge.
 	r.record(Entry{Kind: EntryLookup, Instance: l.ID, From: l.From, Data: l.Data})

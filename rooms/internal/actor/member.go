@@ -91,7 +91,7 @@ func (r *Room) removeMember(m *member) {
 	r.unbind(m)
 	r.stopAwaiting(m)
 	r.forgetPoison(m.id)
-	delete(r.cfg.strikes.senders, m.id)
+	delete(r.cfg.actions.senders, m.id)
 	r.eachPart(usedParts, func(p part) { p.forget(m.id) })
 	if !r.transfers.out.Has(m.id) { // a transferred member may reconnect to fetch its responses
 		r.responses.forget(m.id, maxInput)

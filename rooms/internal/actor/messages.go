@@ -157,7 +157,7 @@ func poisonOf(e *mail.Event) Poison {
 // journal, so that the recorded event has the decision.
 func (m *messaging) Commit(e mail.Event) bool {
 	r := m.room
-	poisoned := len(r.poison) > 0 && e.Visible() && r.isPoison(poisonOf(&e))
+	poisoned := e.Visible() && r.isPoison(poisonOf(&e))
 	switch {
 	case e.Skipped: // see other_builds.go
 	case e.Kind != mail.Received:

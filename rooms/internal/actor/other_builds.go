@@ -31,7 +31,7 @@ func (r *Room) isForeign(author compat.ID) bool {
 // ScreenMessage implements mail.Gate. A message or an offer that this room will never read fails whole.
 func (m *messaging) ScreenMessage(p *mail.Packet, message *mail.Message, e mail.Event) (_ mail.Event, held string) {
 	if !m.room.isForeign(message.Author) {
-		return m.room.barMessage(e)
+		return m.room.screenSender(e)
 	}
 	switch v := compat.CheckAll(transfer.Payloads(p, message), m.room.cfg.Builds.Check); v.Action {
 	case compat.Hold:
@@ -39,7 +39,7 @@ func (m *messaging) ScreenMessage(p *mail.Packet, message *mail.Message, e mail.
 	case compat.Reject:
 		e.Code, e.Data, e.Skipped = mail.Failed, []byte(clip(v.Why)), true
 	default:
-		return m.room.barMessage(e)
+		return m.room.screenSender(e)
 	}
 	return e, ""
 }
@@ -57,7 +57,7 @@ func (m *messaging) ScreenOutcome(sent *mail.Message, e mail.Event, fresh bool) 
 	case v.Action != compat.Read: // the target keeps it meanwhile
 		return e, v.Why
 	default:
-		return r.barReply(sent, e)
+		return r.screenReplier(sent, e)
 	}
 	return e, ""
 }

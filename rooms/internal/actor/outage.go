@@ -189,7 +189,7 @@ func (r *Room) pause(now, since time.Time) bool {
 const resendProbe = 0
 
 func (r *Room) awaitInputs(m *member, sent peer.InputMark) {
-	if m.InTransit() || r.isSuspect(m) { // its inputs wait for the transfer, or may never come
+	if m.InTransit() { // its inputs wait for the transfer
 		sent = peer.MarkInput(m.applied)
 	}
 	if r.cfg.Kind.Seamless {

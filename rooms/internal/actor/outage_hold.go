@@ -134,6 +134,9 @@ func (r *Room) applyHold(h hold) {
 		if r.outage.saved {
 			r.commit.Changed()
 		}
+		if r.cfg.actions.cooldowns != nil && !r.cfg.Kind.Durability.Journaled() {
+			r.commit.Unjournaled() // or frequent panics would undo the resent inputs forever
+		}
 		r.outage = nil
 	case h.Phase == outage.Paused: // a recovery must not run the ticks that are held
 		r.journal.reserved, r.journal.reservations = r.ticks.run, nil

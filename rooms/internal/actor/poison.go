@@ -124,24 +124,40 @@ func (r *Room) FailedAtStart() (Poison, bool) {
 	return r.blame, r.blamed && r.blame.N == callInput && !r.journal.replaying
 }
 
-// maxPoison limits the failed inputs and calls that a room skips. The oldest is
-// evicted.
+// maxPoison limits the failed inputs and calls in a checkpoint; see evictPoison.
 const maxPoison = 64
 
 func (r *Room) addPoison(p Poison) {
 	if r.isPoison(p) || p.N == callInput && (r.isPoison(p.passed()) || !p.retried() && r.skipsCall(p)) {
 		return
 	}
-	if len(r.poison) == maxPoison { // evict the oldest, but keep calls that are skipped permanently
-		i := slices.IndexFunc(r.poison, func(q Poison) bool { return !q.Lasting() && q.N != buildInput })
-		r.poison = slices.Delete(r.poison, max(i, 0), max(i, 0)+1)
+	if len(r.poison) >= maxPoison {
+		r.evictPoison()
 	}
 	r.poison = append(r.poison, p)
 	r.commit.Changed()
 }
 
-// isPoison reports whether exactly p is in the list.
-func (r *Room) isPoison(p Poison) bool { return slices.Contains(r.poison, p) }
+// evictPoison removes the oldest entry that is not needed for good. Any number of actions may fail before the room gets past
+// the first of them, so this instance still skips those, and the Leave of a member stays until that member has left.
+func (r *Room) evictPoison() {
+	awaitsLeave := func(p Poison) bool { return r.members[p.Member] != nil && p == callOf(callLeave, p.Member, "", 0) }
+	i := slices.IndexFunc(r.poison, func(p Poison) bool { return !p.Lasting() && !p.namesBuild() && !awaitsLeave(p) })
+	if i < 0 && slices.ContainsFunc(r.poison, awaitsLeave) {
+		return
+	}
+	i = max(i, 0)
+	if p := r.poison[i]; p.N < callInput {
+		if r.cfg.evicted == nil {
+			r.cfg.evicted = map[Poison]bool{}
+		}
+		r.cfg.evicted[p] = true
+	}
+	r.poison = slices.Delete(r.poison, i, i+1)
+}
+
+// isPoison reports whether exactly p has failed.
+func (r *Room) isPoison(p Poison) bool { return slices.Contains(r.poison, p) || r.cfg.evicted[p] }
 
 // skipsCall reports whether a call is skipped, individually or by a wider
 // entry.

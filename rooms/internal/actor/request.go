@@ -47,9 +47,9 @@ func (r *Room) Request(now time.Time, p Port, w peer.Who, n, answered wire.Input
 	case r.mail.defersTooMany(m.id):
 		r.skipInput(m, n)
 		r.respond(m, n, wire.CodeBusy, []byte(manyDeferred))
-	case !r.tryAction(m.action(requestAction, payload)):
+	case !r.tryAction(m.action(requestAction, n, payload)):
 		r.skipInput(m, n)
-		r.respond(m, n, wire.CodeInputFailed, []byte(barredText))
+		r.respond(m, n, wire.CodeInputFailed, []byte(cooldownText))
 	default:
 		r.recordInput(m, Entry{Kind: EntryInput, Input: n, Data: payload, Flag: true})
 		r.applyRequest(m, n, payload)

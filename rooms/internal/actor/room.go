@@ -168,7 +168,7 @@ func (r *Room) prepare(cfg *Config, now time.Time) error {
 	if r.log == nil {
 		r.log = discard()
 	}
-	r.cfg.strikes.list, r.cfg.Survived = cfg.Strikes, cfg.Survived
+	r.cfg.actions.cooldowns, r.cfg.Survived = cfg.Cooldowns, cfg.Survived
 	r.setClock(now, cfg.Time)
 	if r.journal.trace = cfg.Trace; cfg.Trace != nil {
 		r.journal.digest = xxhash.New()

@@ -3,12 +3,15 @@ package actor
 import (
 	"errors"
 
+	"github.com/limpet-games/limpet/rooms/internal/cooldown"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
-	"github.com/limpet-games/limpet/rooms/internal/strike"
 )
 
 // A room without durability has no earlier state to return to, and its clients keep no inputs. A failure would end it. So
 // after a panic in a call for a member, a message or a command, it continues with whatever that call has changed.
+
+// Survivor is told of each such panic, with the result of Room.Sender.
+type Survivor func(p *Panic, sender string)
 
 // errPanicked takes the place of the result of such a call.
 var errPanicked = errors.New("the room's handler failed on this action")
@@ -23,15 +26,15 @@ func (r *Room) survive(err *error) {
 	if v == nil {
 		return
 	}
-	r.cfg.Survived(panics.New(v))
+	r.cfg.Survived(panics.New(v), r.Sender())
 	if err != nil {
 		*err = errPanicked
 	}
-	if s := &r.cfg.strikes; r.InAction() {
-		if s.list == nil {
-			s.list = new(strike.List)
+	if s := &r.cfg.actions; r.InAction() {
+		if s.cooldowns == nil {
+			s.cooldowns = cooldown.NewTable()
 		}
-		r.AddStrike(s.list, false)
+		r.AddCooldown(s.cooldowns, false)
 		s.current = action{}
 	}
 }

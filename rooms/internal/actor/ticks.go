@@ -93,6 +93,7 @@ func (r *Room) Tick(now time.Time) {
 	if r.holdsTicks() {
 		return
 	}
+	r.advanceCooldowns()
 	r.pulse()
 	if r.commit.Journaling() {
 		r.tickRecorded()

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/stack"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -32,6 +33,7 @@ type pendingActivation struct {
 	unusedUnder snapshot.Holder
 	lastUsed    wire.Incarnation // for room.lastUsed
 	unrequested bool             // the host started it, so no directory owner waits for the result
+	packet      *mail.Packet     // see room.failedPacket; may be nil
 
 	done chan struct{} // closed when loc and err are set
 	loc  directory.Location
@@ -221,6 +223,9 @@ func (h *Host) startActivationLocked(f *pendingActivation) {
 			h.claims.strays.failed(f.id, f.err)
 		}
 		h.table.endActivation(f)
+		if f.packet != nil {
+			deliverPacket(h.table, f.packet) // if that fails, its origin retransmits it
+		}
 	})
 }
 

@@ -35,6 +35,7 @@ func TestPanicRestartsOnlyItsRoom(t *testing.T) {
 			t.Fatalf("attach after the panic: %v %+v", a, a.at)
 		}
 		p.input(3, "panic")
+		time.Sleep(time.Second) // her cooldown
 		p.input(4, "move 4")
 		p.waitAck(t, 4, 4)
 		l.wait(t, "input failed", isTold(wire.TypeFailed))
@@ -80,6 +81,7 @@ func TestGoexitCountsAsAPanic(t *testing.T) {
 		h.back(t, "tally/one", first.at.Epoch)
 		p.attach(t, peer.WhyReattach, first.at)
 		p.input(1, "exit")
+		time.Sleep(time.Second) // her cooldown
 		p.input(2, "task")
 		l.wait(t, "input failed", isTold(wire.TypeFailed))
 		if time.Sleep(time.Minute); attempts.Load() != 2 {
@@ -102,6 +104,7 @@ func TestPanickingInputsDoNotQuarantineTheirRoom(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", tallyKind())
 		l, p, last := joined(t, h, "tally/one")
 		for n := wire.Input(1); n <= maxFailures; n++ {
+			time.Sleep(5 * time.Second)
 			input := "panic " + string(rune('a'+n))
 			p.input(n, input)
 			l.wait(t, "gone", isGone(7, wire.CodeNone))
@@ -116,7 +119,7 @@ func TestPanickingInputsDoNotQuarantineTheirRoom(t *testing.T) {
 		if got := h.Supervisor.Failures().Panics; got != maxFailures {
 			t.Errorf("%d panics, want %d", got, maxFailures)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(5 * time.Second)
 		p.input(maxFailures+2, "close")
 		l.wait(t, "an input reaches the handler again", isGone(7, wire.CodeRoomClosed))
 	})

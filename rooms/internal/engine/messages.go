@@ -109,6 +109,15 @@ func (r *room) handlePacket(now time.Time, p *mail.Packet) {
 	}
 }
 
+// failedPacket returns the packet on which the room has failed, or nil. The next instance gets it at once, because its origin
+// would back off further with each message that panics, while the other messages wait.
+func (r *room) failedPacket() *mail.Packet {
+	if n := r.in.handled; n > 0 && r.actor.InAction() && r.in.batch.events[n-1].kind == evPacket {
+		return r.in.batch.events[n-1].packet
+	}
+	return nil
+}
+
 // returnPacket tells the origin of a packet that this instance will not handle it.
 func (r *room) returnPacket(p *mail.Packet) {
 	if p.Returned == 0 {

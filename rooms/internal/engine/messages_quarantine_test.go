@@ -7,35 +7,25 @@ import (
 	"time"
 )
 
-func TestRepeatedMessageFailsWithoutARestart(t *testing.T) {
+// They arrive in one packet, and are more than a checkpoint lists as poison.
+func TestPanickingMessagesHoldUpNoOther(t *testing.T) {
 	forMessageClusters(t, func(t *testing.T, c *messageCluster) {
-		c.tell("tally/b", "log")
-		for _, text := range []string{"panic", "panic", "panic", "panic", "good"} {
-			c.tell("tally/a", "tally/b "+text)
-		}
-		time.Sleep(30 * time.Second)
-		c.wantLog("tally/b", "got good")
-		if log := c.tell("tally/a", "log"); strings.Count(log, "the room's handler") != 4 || !strings.HasSuffix(log, "reply good <nil>") {
-			t.Errorf("the sender's log is %q", log)
-		}
-		wantPanics(t, c.host.Host, 2)
-	})
-}
-
-func TestSuspectedMessagesWait(t *testing.T) {
-	forMessageClusters(t, func(t *testing.T, c *messageCluster) {
-		c.tell("tally/b", "log")
-		for i := range 7 {
+		const bad = 100
+		c.unreachable.Store(true)
+		c.tell("tally/a", "tally/b first")
+		for i := range bad {
 			c.tell("tally/a", fmt.Sprint("tally/b panic", i))
 		}
-		c.tell("tally/a", "tally/b good")
-		time.Sleep(45 * time.Second)
-		c.tell("tally/c", "tally/b other")
-		time.Sleep(5 * time.Second)
-		c.wantLog("tally/b", "got other")
-		wantPanics(t, c.host.Host, 6)
-		time.Sleep(2 * time.Minute)
-		c.wantLog("tally/b", "got other, got good")
+		c.tell("tally/a", "tally/b last")
+		c.tell("tally/b", "log")
+		c.unreachable.Store(false)
+		until(t, "the first panic", func() bool { return c.host.Supervisor.Failures().Panics > 0 })
+		time.Sleep(time.Second)
+		c.wantLog("tally/b", "got first, got last")
+		if log := c.tell("tally/a", "log"); strings.Count(log, "the room's handler") != bad || !strings.HasSuffix(log, "reply last <nil>") {
+			t.Errorf("the sender's log is %q", log)
+		}
+		wantPanics(t, c.host.Host, bad)
 	})
 }
 
@@ -50,8 +40,8 @@ func TestPanickingRepliesDoNotQuarantineTheirRoom(t *testing.T) {
 		c.unreachable.Store(false)
 		time.Sleep(time.Minute + time.Second/3)
 		c.wantLog("tally/a", "reply good <nil>")
-		if n := c.host.Supervisor.Failures().Panics; n >= replies/2 {
-			t.Errorf("%d panics", n)
+		if n := c.host.Supervisor.Failures().Panics; n < replies || n >= 2*replies {
+			t.Errorf("%d panics, want one for each reply, and a few retries", n)
 		}
 	})
 }

@@ -14,18 +14,19 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/strike"
+	"github.com/limpet-games/limpet/rooms/internal/cooldown"
 	"github.com/limpet-games/limpet/wire"
 )
 
 const (
-	maxFailures    = 3                // failures within failureWindow that quarantine a room
-	kindRooms      = 3                // rooms that keep hanging without a poison input, and so quarantine their kind
-	failureWindow  = 10 * time.Minute // also the maximum duration of a quarantine
-	maxFailedRooms = 1024             // remembered
-	failedBuilds   = 3                // builds whose failures are remembered per room
-	maxPoisoned    = 1024             // remembered
+	maxFailures    = 3                   // failures within failureWindow that quarantine a room
+	kindRooms      = 3                   // rooms that keep hanging without a poison input, and so quarantine their kind
+	failureWindow  = 10 * time.Minute    // also the maximum duration of a quarantine
+	maxFailedRooms = 1024                // remembered
+	failedBuilds   = 3                   // builds whose failures are remembered per room
+	maxPoisoned    = 2 * rooms.MaxOutbox // remembered; every message of an outbox may be one
 )
 
 // quarantine records the rooms whose code failed, and the poison inputs that caused it. The oldest entries are evicted
@@ -51,7 +52,7 @@ type failedRoom struct {
 	incarnation wire.Incarnation // 0 until it is known
 	failures    []failureTime    // the last maxFailures of each build, oldest first
 	number      uint64           // of the last note known
-	strikes     *strike.List     // in this build; may be nil
+	cooldowns   *cooldown.Table  // in this build; may be nil
 }
 
 // failureTime is one failure. Only failures of a host's own build quarantine a room there, because another build may
@@ -279,8 +280,8 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 	now, h := time.Now(), r.host
 	p, poisoned := r.actor.Poisoned()
 	hung := isHang(f.err)
-	// Strikes limit the panics in actions, unless skipping the action has not helped.
-	limited := r.recordStrike(hung) && !hung && !slices.Contains(h.Supervisor.quarantine.poisonOf(r.id), p)
+	// An action costs only its sender, unless skipping it has not helped.
+	limited := r.addCooldown(hung) && !slices.Contains(h.Supervisor.quarantine.poisonOf(r.id), p)
 	if !poisoned || (!limited && !r.actor.Settles(p)) {
 		h.Supervisor.quarantine.record(r.id, h.clock.At(now), !poisoned && hung)
 	}
@@ -299,8 +300,12 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 	default:
 		ev.Uint64("member", uint64(p.Member)).Uint64("input", uint64(p.N))
 	}
+	sender := r.actor.Sender()
+	if sender != "" {
+		ev.Str("sender", sender)
+	}
 	ev.Msg(reason.LogRoomFailed)
-	h.cfg.recordEvent(history.RoomFailed, r.id, "the code of "+string(r.id)+" failed: "+firstLine(f))
+	h.cfg.recordEvent(history.RoomFailed, r.id, describeFailure(r.id, f, sender))
 	if wait > 0 {
 		b := breakdown{text: keepsFailing, cause: firstLine(f), since: now, until: now.Add(wait)}
 		if r.durable() { // otherwise it is not stored
@@ -332,11 +337,12 @@ func (r *room) endFailed(f *failedError) {
 	countFailure(r.host.Calls, r.id, "failed", f.err)
 	r.host.Supervisor.failures.panics.Add(1)
 	a := r.recordFailure(f)
+	var next *pendingActivation
 	if a.again {
-		r.notifyAndRemove(a.code, a.text, r.reactivation())
-	} else {
-		r.notifyAndRemove(a.code, a.text, nil)
+		next = r.reactivation()
+		next.packet = r.failedPacket()
 	}
+	r.notifyAndRemove(a.code, a.text, next)
 }
 
 // storeFailure writes the failure to the store within Config.ClaimTimeout, and reports whether that succeeded.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/node/isolate"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/strike"
+	"github.com/limpet-games/limpet/rooms/internal/cooldown"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -20,7 +20,7 @@ type failureNote struct {
 	Poison []notedInput `cbor:"3,keyasint,omitempty"` // the last maxNoted
 	Builds []string     `cbor:"4,keyasint,omitempty"` // one for each entry of Failed
 
-	Hangs  []strike.Strike `cbor:"5,keyasint,omitempty"` // since 0.12.0
+	Hangs  []cooldown.Hang `cbor:"5,keyasint,omitempty"` // since 0.12.0
 	HungIn string          `cbor:"6,keyasint,omitempty"` // their build
 }
 
@@ -44,8 +44,8 @@ func (f *quarantine) noteFor(id wire.RoomID, now time.Time) *failureNote {
 		for _, one := range r.failures {
 			n.Failed, n.Builds = append(n.Failed, one.at.UnixMilli()), append(n.Builds, one.build)
 		}
-		if r.strikes != nil {
-			n.Hangs, n.HungIn = r.strikes.Hangs(), f.build
+		if r.cooldowns != nil {
+			n.Hangs, n.HungIn = r.cooldowns.Hangs(), f.build
 		}
 	}
 	for _, p := range f.poison {
@@ -90,8 +90,10 @@ func (f *quarantine) learnNote(id wire.RoomID, raw []byte) error {
 	for _, p := range poison {
 		f.addPoison(id, p)
 	}
-	if len(n.Hangs) > 0 && n.HungIn == f.build {
-		f.ownStrikes(id).AddHangs(n.Hangs)
+	if n.HungIn == f.build {
+		for _, h := range n.Hangs {
+			f.ownCooldowns(id).Hung(h)
+		}
 	}
 	failures := make([]failureTime, len(n.Failed))
 	for i, ms := range n.Failed {

@@ -141,7 +141,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
-		Strikes: h.Supervisor.quarantine.strikesOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
+		Cooldowns: h.Supervisor.quarantine.cooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
 		Edited: from.edited, WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)

@@ -47,6 +47,7 @@ func TestStuckRoomIsGivenUp(t *testing.T) {
 			t.Fatalf("attach: %v %+v", a, a.at)
 		}
 		p.input(3, "hold")
+		time.Sleep(time.Second) // her cooldown
 		p.moves(4, 4)
 		p.waitAck(t, 4, 4)
 		l.wait(t, "input failed", isTold(wire.TypeFailed))

@@ -52,18 +52,11 @@ func TestPanickingCommandsDoNotQuarantineTheirRoom(t *testing.T) {
 					t.Errorf("%s in %s: %v, want %v", data, id, err, code)
 				}
 			}
-			for range 5 {
+			for i := range 14 {
 				want("panic", wire.CodeInputFailed)
+				want(fmt.Sprint("harmless ", i), wire.CodeNone)
 			}
-			want("known", wire.CodeNone)
-			for i := range 4 {
-				want(fmt.Sprint("panic ", i), wire.CodeInputFailed)
-			}
-			want("known", wire.CodeNone)
-			want("new", wire.CodeBusy)
-			wantPanics(t, h.Host, 6)
-			time.Sleep(time.Minute)
-			want("new", wire.CodeNone)
+			wantPanics(t, h.Host, 14)
 		})
 	}
 }
@@ -87,23 +80,24 @@ func TestRoomWithoutDurabilitySurvivesItsPlayers(t *testing.T) {
 		q := newPlayer(other, other.ear, "fleeting/one", 9, 200)
 		q.attach(t, peer.WhyJoin, wire.Attach{})
 		q.input(1, "kick") // Leave panics
+		time.Sleep(time.Second)
 		p.moves(6, 6)
 		p.waitAck(t, 6, 6)
 		if got := l.messages(7); !slices.Equal(got, []string{"move 6"}) {
 			t.Errorf("messages: %q", got)
 		}
-		wantPanics(t, h.Host, 4)
+		wantPanics(t, h.Host, 3)
 	})
 }
 
-// Each hang may cost a host, and the third would quarantine the room.
-func TestHangsAreBarredOnTheNextHost(t *testing.T) {
+// Each hang may cost a host.
+func TestSenderOfTwoHangsWaitsOnTheNextHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hold, mem := make(chan struct{}), newMemStore()
 		h := start(t, mem, "a#1", holdingKind(hold))
 		l, p, last := joined(t, h, "tally/one")
-		for n := wire.Input(1); n < maxFailures; n++ {
-			time.Sleep(time.Second)
+		for n := wire.Input(1); n <= 2; n++ {
+			time.Sleep(2 * time.Second)
 			p.input(n, fmt.Sprint("hold ", n))
 			l.wait(t, "gone", isGone(7, wire.CodeNone))
 			h.back(t, "tally/one", last.at.Epoch)
@@ -113,7 +107,7 @@ func TestHangsAreBarredOnTheNextHost(t *testing.T) {
 			p.waitAck(t, n, n)
 		}
 		note := must(movesEncoding.Marshal(h.Supervisor.quarantine.noteFor("tally/one", time.Now())))
-		if f := newQuarantine("next"); f.learnNote("tally/one", note) != nil || f.strikesOf("tally/one") != nil {
+		if f := newQuarantine("next"); f.learnNote("tally/one", note) != nil || f.cooldownsOf("tally/one") != nil {
 			t.Error("another build gets no new chance")
 		}
 		close(hold)
@@ -125,7 +119,15 @@ func TestHangsAreBarredOnTheNextHost(t *testing.T) {
 		l = newPipe(b.Host)
 		guest := newPlayer(l, l.ear, "tally/one", 8, 200)
 		guest.attach(t, peer.WhyJoin, wire.Attach{})
-		guest.input(1, "hold again")
+		guest.moves(1, 1)
+		guest.waitAck(t, 1, 1)
+		if got := l.messages(8); !slices.Contains(got, "move 1") {
+			t.Errorf("a newcomer's input has no effect: %q", got)
+		}
+		l = newPipe(b.Host)
+		p = newPlayer(l, l.ear, "tally/one", 7, 100)
+		p.attach(t, peer.WhyReattach, last.at)
+		p.input(3, "hold again")
 		l.wait(t, "input failed", isTold(wire.TypeFailed))
 	})
 }
@@ -187,5 +189,17 @@ func TestDataThatIsTooLongTakesNoRoomDown(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			activate(t, start(t, mem, "b#1", k).Host, "tally/one", wire.ModeJoin, first.at.Epoch)
 		})
+	}
+}
+
+// A note of 0.12.0 also has the hash of each hang's data.
+func TestHangsOfAnEarlierNoteAreRead(t *testing.T) {
+	f := newQuarantine("same")
+	note := map[int]any{1: 1, 5: []map[int]int{{1: 10, 2: 20, 3: 30, 4: 40}}, 6: "same"}
+	if err := f.learnNote("tally/one", must(movesEncoding.Marshal(note))); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(f.cooldownsOf("tally/one").Hangs()); got != "[{{10 20} 40}]" {
+		t.Errorf("hangs: %s", got)
 	}
 }
