@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"sync"
+	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
@@ -83,6 +84,21 @@ func (s *session) noteSent(kind peer.Kind, head []byte) {
 	if !s.sent.After(n) {
 		s.sent = peer.MarkInput(n)
 	}
+}
+
+// lastMessage says when a route got its room's last message. Shared states do not count, because they carry their own time.
+type lastMessage struct {
+	epoch wire.Epoch
+	at    time.Duration // since Gateway.start
+}
+
+// silenceLocked returns the Silence of the session's peer.Attach.
+func (s *session) silenceLocked(why peer.Why) time.Duration {
+	last := s.route.lastMessage
+	if why != peer.WhyReattach || last.epoch != s.at.Epoch {
+		return 0
+	}
+	return time.Since(s.route.g.start) - last.at
 }
 
 // answerRollCall handles a call of rollcall.Kind.

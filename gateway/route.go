@@ -35,7 +35,7 @@ type route struct {
 
 	// Lock order: one route.mu, then the lock of one of the Gateway's parts, hostLink.mu, conn.mu, outbox.mu or a
 	// link's lock. While mu is held for reading, nothing changes except that the link's reader advances the positions
-	// of live sessions.
+	// of live sessions, and lastMessage.
 	mu            sync.RWMutex
 	retired       bool               // removed from the routeTable; guarded by mu, as is the rest
 	host          *hostLink          // nil while the host is being looked up
@@ -43,6 +43,7 @@ type route struct {
 	passed        wire.Epoch         // the highest epoch known to have ended
 	directAt      wire.Epoch         // the epoch at which joins need no lookup
 	deadline      peer.Deadline      // the last that a host has sent
+	lastMessage   lastMessage
 	members       map[wire.MemberID]*session
 	joins         map[wire.MemberID]*pendingJoin // nil if there are none
 	retries       map[*session]*retryTimes       // for members that needed a reattach; allocated on first use

@@ -3,6 +3,7 @@ package gateway
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 	"unsafe"
 
 	"github.com/limpet-games/limpet/directory"
@@ -107,6 +108,9 @@ func (r *route) fanOutLocked(out *peer.Output) {
 	seq, reliable := seqIn(out.Frame)
 	piece, isState := stateIn(out.Frame, out.Epoch)
 	f.common = isState
+	if !isState {
+		r.lastMessage = lastMessage{out.Epoch, time.Since(r.g.start)}
+	}
 	n, round := 0, uint16(r.g.lag.round.Load())
 	to := func(s *session) {
 		switch {

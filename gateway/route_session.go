@@ -134,7 +134,7 @@ func (s *session) attachLocked(why peer.Why) peer.Attach {
 		Handle: s.route.handle, Member: s.member, Generation: s.generation, Instance: s.conn.instance,
 		Why: why, Incarnation: s.incarnation, At: s.at, Room: s.route.room,
 		User: s.conn.id.User, Data: []byte(s.data), Claims: s.conn.id.Claims, State: s.syncedLocked(),
-		Conn: s.conn.number, Sent: s.sent,
+		Conn: s.conn.number, Sent: s.sent, Silence: s.silenceLocked(why),
 	}
 	if s.departed {
 		a.TokenEpoch = departedEpoch

@@ -41,8 +41,8 @@ type Kind struct {
 	// Seamless should be true in every new kind. The handler then does not take a
 	// failover for a disconnect: Start finds the members connected as they were, Back
 	// only ever follows Dropped, and no dt is longer because of the outage. Resent
-	// inputs keep their order and their ticks. In a journaled room, that takes a write
-	// for each tick.
+	// inputs keep their order, and up to half a second into the outage their ticks.
+	// In a journaled room, that takes a write for each tick.
 	//
 	// docs/guides/outages.md says what rules see of an outage, and
 	// docs/reference/older-kinds.md what differs without Seamless.

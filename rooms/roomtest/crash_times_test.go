@@ -63,10 +63,13 @@ func (*recoveringStopwatch) Recovered(rooms.Room, time.Duration) {}
 
 type tickingRecoverer struct {
 	tickingStopwatch
-	down time.Duration
+	down  time.Duration
+	ticks int // before Recovered
 }
 
-func (s *tickingRecoverer) Recovered(_ rooms.Room, down time.Duration) { s.down = down }
+func (s *tickingRecoverer) Recovered(_ rooms.Room, down time.Duration) {
+	s.down, s.ticks = down, s.state.Ticks
+}
 
 var durabilities = []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}
 
@@ -80,28 +83,28 @@ func timedRoom(t *testing.T, d rooms.Durability, h func() rooms.Handler) (rt *ro
 
 func newTickingStopwatch() rooms.Handler { return new(tickingStopwatch) }
 
-func TestCrashChangesNoInputsTickOrTime(t *testing.T) {
+func TestShortCrashChangesNoInputsTickOrTime(t *testing.T) {
 	play := func(seed uint64, d rooms.Durability, crashes bool) laps {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		rt, ann, bob := timedRoom(t, d, newTickingStopwatch)
-		act := func() {
+		act := func(gap int) {
 			for i := range rng.IntN(8) {
-				rt.Advance(time.Duration(2+rng.IntN(400)) * time.Millisecond)
+				rt.Advance(time.Duration(2+rng.IntN(gap)) * time.Millisecond)
 				[]*roomtest.Player{ann, bob}[rng.IntN(2)].Input(fmt.Sprint(i))
 			}
-			rt.Advance(time.Duration(2+rng.IntN(400)) * time.Millisecond)
+			rt.Advance(time.Duration(2+rng.IntN(gap)) * time.Millisecond)
 		}
 		for range 2 {
-			act()
+			act(400)
 			ann.Input("arm")
 			rt.Advance(400 * time.Millisecond)
 			if crashes {
-				rt.CrashFor(0, act)
+				rt.CrashFor(0, func() { act(60) })
 			} else {
-				act()
+				act(60)
 			}
 		}
-		act()
+		act(400)
 		return *roomtest.State[laps](rt)
 	}
 	for seed := range uint64(20) {
@@ -114,26 +117,58 @@ func TestCrashChangesNoInputsTickOrTime(t *testing.T) {
 	}
 }
 
-func TestLongOutageKeepsShortGapsAndTheClock(t *testing.T) {
+// holdKey plays for 300 ms, and then holds a key from 0.1 s to 4.1 s of an outage. It returns the ticks before that.
+func holdKey(t *testing.T, rt *roomtest.Room, p *roomtest.Player) (seen int) {
+	rt.Advance(300 * time.Millisecond)
+	seen, crashed := roomtest.State[laps](rt).Ticks, rt.Now().UnixMilli()
+	rt.CrashFor(10*time.Second, func() {
+		rt.Advance(100 * time.Millisecond)
+		p.Input("press")
+		rt.Advance(4 * time.Second)
+		p.Input("release")
+	})
+	var got []string
+	for _, l := range roomtest.State[laps](rt).All {
+		got = append(got, fmt.Sprint(l.What, ":", l.Sent-crashed))
+	}
+	if want := []string{"press:100", "release:4100"}; !slices.Equal(got, want) {
+		t.Fatalf("the inputs were sent at %v, want %v", got, want)
+	}
+	return seen
+}
+
+func TestHalfASecondOfALongOutageIsPlayed(t *testing.T) {
+	for _, d := range durabilities {
+		rt, ann, _ := timedRoom(t, d, newTickingStopwatch)
+		seen := holdKey(t, rt, ann)
+		got := roomtest.State[laps](rt)
+		if got.All[0].Tick != seen+2 || got.All[1].Tick != seen+10 || got.Ticks > seen+11 {
+			t.Errorf("journaled %v: after %d ticks, want the press 2 ticks later, and the release 10: %v", d.Journaled(), seen, got)
+		}
+	}
+}
+
+func TestNoUnseenTickPrecedesRecovered(t *testing.T) {
 	for _, d := range durabilities {
 		rt, ann, _ := timedRoom(t, d, func() rooms.Handler { return new(tickingRecoverer) })
-		before := roomtest.State[laps](rt).Ticks
+		seen := holdKey(t, rt, ann)
+		if h := rt.Handler().(*tickingRecoverer); h.ticks != seen || h.down.Round(time.Second) != 10*time.Second {
+			t.Errorf("journaled %v: down for %v after %d ticks, want 10s after %d", d.Journaled(), h.down, h.ticks, seen)
+		}
+	}
+}
+
+func TestLongOutageStopsTheClockOfARecoverer(t *testing.T) {
+	for _, d := range durabilities {
+		rt, ann, _ := timedRoom(t, d, func() rooms.Handler { return new(tickingRecoverer) })
 		ann.Input("arm")
 		rt.CrashFor(2*time.Minute, func() {
 			rt.Advance(20 * time.Second)
 			ann.Input("press")
-			rt.Advance(1500 * time.Millisecond)
-			ann.Input("release")
 		})
-		got := roomtest.State[laps](rt)
-		if held := got.All[2].Tick - got.All[1].Tick; held != 30 || got.All[2].What != "release" {
-			t.Errorf("journaled %v: the key was held for %d ticks, want 30 and no timer before: %v", d.Journaled(), held, got.All)
-		}
-		if ran := got.Ticks - before; ran > 101 {
-			t.Errorf("journaled %v: %d ticks have run unseen, want those of 5 s", d.Journaled(), ran)
-		}
-		if down := rt.Handler().(*tickingRecoverer).down; down != 2*time.Minute {
-			t.Errorf("journaled %v: down for %v", d.Journaled(), down)
+		got, down := roomtest.State[laps](rt).All, rt.Handler().(*tickingRecoverer).down
+		if got[1].What != "press" || down != 2*time.Minute {
+			t.Errorf("journaled %v: down for %v with %v, want no timer before the input", d.Journaled(), down, got)
 		}
 	}
 }

@@ -10,8 +10,10 @@ package peer
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
 	"github.com/limpet-games/limpet/wire"
 )
@@ -74,14 +76,14 @@ const (
 //	u32 handle | u64 member | u32 generation | 16B instance | u8 why | u64 incarnation
 //	| u64 epoch | u64 seq | str8 kind | str8 name | str8 user | bytes16 data
 //	[| bytes16 claims [| u64 state epoch | u64 version [| u64 conn [| u8 tentative [| u64 token epoch [| u16 sent
-//	[| u8 seat flags]]]]]]]
+//	[| u8 seat flags [| u32 silence in microseconds]]]]]]]]
 //
 // An Attach may be repeated. A host that knows the member reattaches it. A host that does not, because the room was
 // restored to a point before the join, admits the member with Data.
 //
 // At is the last reliable message written to the client. Incarnation is 0 for a new membership; a room with a different
 // incarnation replies wire.CodeEnded. Claims is a JSON object, omitted if the user's token had no claims. State is the
-// last shared state written or queued for the client, omitted if there is none and TokenEpoch, Sent and Seat are 0. Older gateways
+// last shared state written or queued for the client, omitted if there is none and TokenEpoch and the fields after it are 0. Older gateways
 // omit Conn and the fields after it, and older hosts ignore them.
 type Attach struct {
 	Handle      wire.Handle
@@ -102,6 +104,9 @@ type Attach struct {
 	TokenEpoch  wire.Epoch // the room's epoch when it issued Generation; if 0, the room takes that of At
 	Sent        InputMark  // the last input that the client has sent on this connection
 	Seat        SeatFlags  // with WhyJoin
+	// Silence is the time since the gateway got the room's last message of At's epoch, or 0 if that is unknown. A rewound
+	// room learns from it how far members had seen it run.
+	Silence time.Duration
 }
 
 // ConfirmResume is the text sent with CodeBusy if another connection has resumed since a tentative resume's token was
@@ -149,7 +154,9 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
 	// Except for State, an optional field is present if it or a later one is set.
-	hasSent := f.Sent.Known() || f.Seat != 0
+	hasSilence := f.Silence >= time.Microsecond
+	hasSeat := f.Seat != 0 || hasSilence
+	hasSent := f.Sent.Known() || hasSeat
 	hasTokenEpoch := f.TokenEpoch != 0 || hasSent
 	hasTentative := f.Tentative || hasTokenEpoch
 	hasConn := f.Conn != 0 || hasTentative
@@ -174,8 +181,11 @@ func (f Attach) Append(b []byte) []byte {
 	if hasSent {
 		b = be.AppendUint16(b, uint16(f.Sent))
 	}
-	if f.Seat != 0 {
+	if hasSeat {
 		b = append(b, byte(f.Seat))
+	}
+	if hasSilence {
+		b = be.AppendUint32(b, uint32(min(f.Silence.Microseconds(), math.MaxUint32)))
 	}
 	return b
 }
@@ -220,6 +230,9 @@ func DecodeAttach(p []byte) (Attach, error) {
 		}
 		if r.Err() == nil && r.Len() > 0 {
 			f.Seat |= SeatFlags(r.U8("seat flags"))
+		}
+		if r.Err() == nil && r.Len() > 0 {
+			f.Silence = time.Duration(r.U32("silence")) * time.Microsecond
 		}
 	}
 	return f, named(&r, "attach")

@@ -28,6 +28,7 @@ type Config struct {
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
 	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
 	Cooldowns   *cooldown.Table   // from Room.AddCooldown of failed instances; may be nil
+	Rewind      Rewind            // from Room.Rewind of the last failed instance
 	Survived    Survivor          // if set, the room continues after a panic in an action; see survive.go
 	Build       string            // of this program; without it, the journal gets no results and no records of effects
 

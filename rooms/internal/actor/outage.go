@@ -27,7 +27,7 @@ type outageState struct {
 	lostLatest map[wire.MemberID]bool // see outage_latest.go
 	announced  bool                   // see outage_notice.go
 	inputs     lateInputs
-	rewind     rewind
+	rewind     Rewind
 	burst      *burst // nil except during a playback
 }
 
@@ -230,7 +230,7 @@ func (r *Room) noteAttach(p Port, a *peer.Attach, decided bool) {
 		r.repeatPause(m)
 	default:
 		r.awaitInputs(m, a.Sent)
-		r.noteShown(a.State)
+		r.noteShown(a)
 		r.repeatPause(m)
 	}
 }
@@ -294,6 +294,7 @@ func (r *Room) advanceWait() {
 		return
 	}
 	if phase != outage.Paused && r.phase() == outage.Paused {
+		r.outage.rewind = Rewind{}
 		r.setHold(hold{Phase: outage.TimersHeld, omitsTicks: r.omitsTicks(w.Cause())})
 	}
 	if phase != outage.Running || !r.runs() {

@@ -116,24 +116,62 @@ func TestMigrationDoesNotShortenTheWaitForAGateway(t *testing.T) {
 	}
 }
 
-func TestOnlyTheCheckpointsInstanceShowsHowFarToRerun(t *testing.T) {
-	for epoch, want := range map[wire.Epoch]uint64{5: 60, 6: 20} { // without that, the room guesses a second
-		s := &script{}
-		seamless := func(c *Config) {
-			c.HidesOutages, c.Kind.Seamless, c.Kind.New = true, true, func() rooms.Handler { return ticking{s} }
-		}
-		st := open(t, s, seamless)
-		st.joins(st.a, 1)
-		st = st.again(st.saves(), s, func(c *Config) { seamless(c); c.Age, c.Time = 10*time.Second, start.Add(10*time.Second) })
+// rewoundStage returns a Seamless room of epoch 5 that starts again 10 s after its checkpoint.
+func rewoundStage(t *testing.T, s *script) (_ *stage, restarts func(Rewind) *stage) {
+	seamless := func(c *Config) {
+		c.HidesOutages, c.Kind.Seamless, c.Kind.New = true, true, func() rooms.Handler { return ticking{s} }
+	}
+	first := open(t, s, seamless)
+	first.joins(first.a, 1)
+	saved := first.saves()
+	restarts = func(w Rewind) *stage {
+		st := first.again(saved, s, func(c *Config) { seamless(c); c.Age, c.Time, c.Rewind = 10*time.Second, start.Add(10*time.Second), w })
 		st.RollCalled(nil)
-		st.Attach(st.now, st.a, peer.Attach{
-			Handle: 1, Member: 1, Generation: st.members[1].gen, Instance: wire.Instance{1}, Why: peer.WhyReattach,
-			Incarnation: 3, At: wire.Position{Epoch: epoch}, Sent: peer.MarkInput(0),
-			State: wire.StatePosition{StateEpoch: epoch, Version: wire.Version(start.Add(3 * time.Second).UnixMilli())},
-		})
-		st.Tick(st.now)
-		if got := st.TicksRun(); got != want && got != want+1 {
-			t.Errorf("state of epoch %d: %d ticks, want %d", epoch, got, want)
+		return st
+	}
+	return restarts(Rewind{}), restarts
+}
+
+// returnsHavingSeen attaches member 1, which has seen an instance's state or message of 3 s after the checkpoint.
+func (st *stage) returnsHavingSeen(epoch wire.Epoch, state bool) {
+	a := peer.Attach{
+		Handle: 1, Member: 1, Generation: st.members[1].gen, Instance: wire.Instance{1}, Why: peer.WhyReattach,
+		Incarnation: 3, At: wire.Position{Epoch: epoch}, Sent: peer.MarkInput(0),
+	}
+	if state {
+		a.State = wire.StatePosition{StateEpoch: epoch, Version: wire.Version(start.Add(3 * time.Second).UnixMilli())}
+	} else {
+		a.Silence = 7 * time.Second
+	}
+	st.Attach(st.now, st.a, a)
+}
+
+func TestOnlyTheCheckpointsInstanceShowsHowFarToRerun(t *testing.T) {
+	for epoch, want := range map[wire.Epoch]uint64{5: 60, 6: 0} {
+		for _, state := range []bool{true, false} {
+			st, _ := rewoundStage(t, &script{})
+			st.returnsHavingSeen(epoch, state)
+			st.Tick(st.now)
+			if got := st.TicksRun(); got != want && got != want+1 {
+				t.Errorf("epoch %d, by a state: %v: %d ticks, want %d", epoch, state, got, want)
+			}
 		}
+	}
+}
+
+func TestPanicInARerunLosesNoTickThatWasSeen(t *testing.T) {
+	s := &script{input: func(rooms.Room, rooms.Member, []byte) { panic("a bug") }}
+	st, restarts := rewoundStage(t, s)
+	st.returnsHavingSeen(5, true)
+	st.answers(1)
+	st.Tick(st.now)
+	if st.Failure() == nil {
+		t.Fatal("no panic")
+	}
+	st = restarts(st.Rewind())
+	st.returnsHavingSeen(6, true)
+	st.Tick(st.now)
+	if got := st.TicksRun(); got != 60 && got != 61 {
+		t.Errorf("%d ticks, want 60", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/outage"
 	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // In an action game, inputs set keys and ticks act on them. So a Seamless room ends a pause with a playback, which runs the
@@ -15,23 +16,35 @@ import (
 //
 //  1. The rerun repeats what members had seen and a rewind has undone, at its original times and with its timers. The room
 //     is then where a journal would have brought it.
-//  2. The catch-up covers the outage itself, as far as backlog.Schedule says. The room is still paused, so timers wait, and
-//     Now stops where it does in any pause.
+//  2. The catch-up runs the first ticks of the outage itself, as far as unseenTime says, and then handles the remaining
+//     inputs. The room is still paused, so timers wait, and Now stops where it does in any pause.
 //
 // Invariant: Now never decreases. Until the playback, it therefore stays at the last time that the handler has seen.
 
 const (
 	// maxRerun limits the first stage, because clients have a say in what they have seen.
 	maxRerun = 10 * time.Second
+	// maxUnseenTime limits the second stage. What a player does that early is still a reaction to what she has seen.
+	maxUnseenTime = 500 * time.Millisecond
 	// maxPlaybackLag is the longest outage after which Now waits for the playback. Newcomers see it meanwhile.
 	maxPlaybackLag = time.Minute
 )
 
-// rewind is what a room knows about the time that a crash has undone. It is zero unless the room was rewound.
-type rewind struct {
-	to    time.Time // the time of the checkpoint
-	shown time.Time // the previous instance has certainly run until then
-	from  time.Time // it has probably run until then
+// Rewind is what a room knows about the time that a crash has undone. It is zero unless the room has yet to rerun that.
+type Rewind struct {
+	epoch    wire.Epoch // of the instance that has made the checkpoint
+	nextTick instant    // of the checkpoint
+	to       time.Time  // the time of the checkpoint
+	shown    time.Time  // members have seen the room run until then
+}
+
+// Rewind returns what a room had yet to rerun when it panicked, for the Config of the next instance. Its members cannot
+// tell that instance, because they have seen the rewound state since.
+func (r *Room) Rewind() Rewind {
+	if r.outage == nil {
+		return Rewind{}
+	}
+	return r.outage.rewind
 }
 
 // playsBack reports whether the room ends its pauses with a playback.
@@ -45,28 +58,30 @@ func (r *Room) preparePlayback(at time.Time) {
 	}
 	r.ticks.due = deadline.Earlier(due, r.now.Add(r.ticks.every))
 	wasPaused := r.from.presence.Hold.Phase == outage.Paused // so an earlier outage continues
-	if r.origin != rewound || r.commit.Journaling() || wasPaused {
-		return
+	switch {
+	case r.origin != rewound, r.commit.Journaling():
+	case r.from.Rewind.nextTick == instantOf(due):
+		r.outage.rewind = r.from.Rewind
+	case !wasPaused:
+		r.outage.rewind = Rewind{r.base.Epoch, instantOf(due), at, deadline.NotBefore(r.from.DownSince, at)}
 	}
-	w := rewind{to: at, shown: deadline.NotBefore(r.from.DownSince, at)}
-	w.from = w.shown
-	if r.from.DownSince.IsZero() { // a guess, in case no member can tell what it has seen
-		w.from = deadline.Earlier(at.Add(min(r.cfg.Kind.Durability.Interval(), time.Second)), r.now)
-	}
-	r.outage.rewind = w
 }
 
-// noteShown records the last shared state that a returning member has seen. One of a later instance than the checkpoint's
-// follows an outage, which must not count as play.
-func (r *Room) noteShown(last wire.StatePosition) {
+// noteShown records when a returning member has got its last shared state or message. One from a later instance than the
+// checkpoint's follows an outage, which must not count as play.
+func (r *Room) noteShown(a *peer.Attach) {
 	w := &r.outage.rewind
-	if w.to.IsZero() || last.Version == 0 || last.StateEpoch != r.base.Epoch {
+	if w.to.IsZero() {
 		return
 	}
 	limit := deadline.Earlier(w.to.Add(maxRerun), r.wall)
-	ms := min(last.Version+1, wire.Version(limit.UnixMilli())) // a version is truncated
-	w.shown = deadline.NotBefore(w.shown, time.UnixMilli(int64(ms)))
-	w.from = w.shown
+	if a.State.Version != 0 && a.State.StateEpoch == w.epoch {
+		ms := min(a.State.Version+1, wire.Version(limit.UnixMilli())) // a version is truncated
+		w.shown = deadline.NotBefore(w.shown, time.UnixMilli(int64(ms)))
+	}
+	if a.Silence > 0 && a.At.Epoch == w.epoch {
+		w.shown = deadline.NotBefore(w.shown, deadline.Earlier(r.wall.Add(-a.Silence), limit))
+	}
 }
 
 // playBack handles the held inputs of a paused room between its missed ticks. allBack reports whether no member's inputs
@@ -74,7 +89,6 @@ func (r *Room) noteShown(last wire.StatePosition) {
 func (r *Room) playBack(held []backlog.Held, allBack bool) {
 	o := r.outage
 	undone, lastTick := o.rewind, r.ticks.due.Add(-r.ticks.every)
-	o.rewind = rewind{}
 	onlyOlderClients := !o.inputs.Reported() && slices.ContainsFunc(held, func(h backlog.Held) bool { return h.At.IsZero() })
 	nobodyIsBack := len(r.followers()) == r.Connected()
 	if onlyOlderClients || nobodyIsBack || r.slowTicks {
@@ -82,14 +96,27 @@ func (r *Room) playBack(held []backlog.Held, allBack bool) {
 		r.handleHeld(held)
 		return
 	}
-	since := deadline.NotBefore(deadline.NotBefore(undone.from, lastTick), deadline.Earlier(o.Since.time(), r.ticks.due))
-	end := backlog.Schedule(held, since, r.wall, backlog.MaxBlind)
+	since := deadline.NotBefore(deadline.NotBefore(undone.shown, lastTick), deadline.Earlier(o.Since.time(), r.ticks.due))
+	end := since.Add(r.unseenTime(held, since))
 	r.beginBurst()
 	if o.Limit != 0 && o.Limit < instantOf(undone.shown) {
 		held = r.rerun(held, undone.shown, allBack)
 	}
 	r.catchUp(held, end)
 	r.endBurst()
+}
+
+// unseenTime returns for how much of the outage since the given time ticks run, although nobody has seen them.
+func (r *Room) unseenTime(held []backlog.Held, since time.Time) time.Duration {
+	down := max(0, r.wall.Sub(since))
+	hasInputs := len(held) > 0 && held[len(held)-1].At.After(since)
+	switch {
+	case r.recovers(): // the game decides how to go on
+		return 0
+	case down > maxUnseenTime && !hasInputs: // the ticks would neither hide the pause, nor put an input in its place
+		return 0
+	}
+	return min(down, maxUnseenTime)
 }
 
 // inputIsNext reports whether the first of held precedes the next tick.
@@ -127,20 +154,21 @@ func (r *Room) rerun(held []backlog.Held, until time.Time, withTimers bool) []ba
 	return held
 }
 
-// catchUp runs the ticks up to end, with the held inputs between them. To the handler, end is the present.
+// catchUp runs the ticks up to end, with the held inputs between and after them. To the handler, end is the present.
 func (r *Room) catchUp(held []backlog.Held, end time.Time) {
 	clock, omitted := r.pausedClock(), r.wall.Sub(end)
 	for r.runs() {
+		ticksAreOver := r.ticks.due.After(end)
 		switch {
-		case r.inputIsNext(held):
+		case r.inputIsNext(held), ticksAreOver && len(held) > 0:
 			h := &held[0]
 			held = held[1:]
 			if h.View != 0 { // it lies as far before Now as it did before its sending
 				h.View += wire.Version(r.wall.Sub(h.Sent).Milliseconds())
 			}
-			clock.set(h.At.Add(omitted))
+			clock.set(deadline.Earlier(h.At.Add(omitted), r.wall))
 			r.handleLate(&h.Input, h.Sent)
-		case r.ticks.due.After(end):
+		case ticksAreOver:
 			clock.set(r.wall)
 			return
 		case r.commit.Journaling():

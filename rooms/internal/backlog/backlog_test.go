@@ -73,33 +73,6 @@ func TestOneMemberCannotFillTheBacklog(t *testing.T) {
 	}
 }
 
-func TestSchedule(t *testing.T) {
-	for _, tc := range []struct {
-		sent []float64
-		now  float64
-		want string // the inputs, and the end
-	}{
-		{nil, 0.25, "[250ms]"},
-		{nil, 1, "[0s]"},
-		{[]float64{-1, 1, 3}, 3.5, "[-1s 1s 3s 3.5s]"},
-		{[]float64{1, 3}, 40, "[1s 3s 3s]"},
-		{[]float64{10, 11, 30}, 40, "[2s 3s 5s 5s]"},
-	} {
-		var held []Held
-		for _, s := range tc.sent {
-			held = append(held, Held{At: at(s)})
-		}
-		end := Schedule(held, crash, at(tc.now), MaxBlind)
-		var got []time.Duration
-		for _, h := range append(held, Held{At: end}) {
-			got = append(got, h.At.Sub(crash))
-		}
-		if fmt.Sprint(got) != tc.want {
-			t.Errorf("%v until %v: %v, want %s", tc.sent, tc.now, got, tc.want)
-		}
-	}
-}
-
 func TestReplacedInputDoesNotDelayTheNext(t *testing.T) {
 	var b Backlog
 	b.Expect(1, crash, 0)

@@ -213,7 +213,11 @@ func (g *gatewayLink) attach(body []byte) error {
 		return err
 	}
 	a.Data, a.Claims = append([]byte(nil), a.Data...), bytes.Clone(a.Claims) // the link reuses body
-	switch g.put(p, event{kind: evAttach, port: p, eventData: &eventData{attach: &a}}, nil) {
+	data := &eventData{attach: &a}
+	if a.Silence > 0 {
+		data.arrived = new(time.Now())
+	}
+	switch g.put(p, event{kind: evAttach, port: p, eventData: data}, nil) {
 	case gone:
 		delete(g.ports, a.Handle)
 		if !g.owner.table.restarting.Load() {

@@ -222,6 +222,9 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 			refuse(ev.port.link, *ev.attach, e, r.host.metrics)
 			return nil
 		}
+		if ev.arrived != nil { // the silence has gone on while the attach was queued
+			ev.attach.Silence += now.Sub(*ev.arrived)
+		}
 		r.attachWith(ev.port, ev.attach, func() { r.actor.Attach(now, ev.port, *ev.attach) })
 	case evAdmitted:
 		r.finishAdmission(now, ev.result.(actor.AdmitResult))

@@ -40,7 +40,7 @@ type eventData struct {
 	result   actor.Result // of outside work
 	packet   *mail.Packet
 	reports  *[]rollcall.Member
-	arrived  *time.Time // ages
+	arrived  *time.Time // ages, and an attach with a Silence
 }
 
 // input returns the frame of an event that has an input number.

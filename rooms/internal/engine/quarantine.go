@@ -52,6 +52,7 @@ type failedRoom struct {
 	incarnation wire.Incarnation // 0 until it is known
 	failures    []failureTime    // the last maxFailures of each build, oldest first
 	number      uint64           // of the last note known
+	rewind      actor.Rewind     // of the last instance that has panicked
 	cooldowns   *cooldown.Table  // in this build; may be nil
 }
 
@@ -336,6 +337,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 func (r *room) endFailed(f *failedError) {
 	countFailure(r.host.Calls, r.id, "failed", f.err)
 	r.host.Supervisor.failures.panics.Add(1)
+	r.host.Supervisor.quarantine.keepRewind(r.id, r.actor.Rewind())
 	a := r.recordFailure(f)
 	var next *pendingActivation
 	if a.again {

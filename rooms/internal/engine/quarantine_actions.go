@@ -43,6 +43,23 @@ func (f *quarantine) cooldownsOf(id wire.RoomID) *cooldown.Table {
 	return nil
 }
 
+// keepRewind keeps a failed instance's rewind for the next one.
+func (f *quarantine) keepRewind(id wire.RoomID, w actor.Rewind) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.roomLocked(id).rewind = w
+}
+
+// rewindOf returns what keepRewind has kept. A room ignores it unless it fits the checkpoint.
+func (f *quarantine) rewindOf(id wire.RoomID) actor.Rewind {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if r, known := f.rooms.Get(id); known {
+		return r.rewind
+	}
+	return actor.Rewind{}
+}
+
 // addCooldown makes the sender wait if the instance has failed in an action, and reports whether it has.
 func (r *room) addCooldown(hung bool) bool {
 	if !r.durable() || !r.actor.InAction() {
