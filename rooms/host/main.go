@@ -221,9 +221,10 @@ func (s *settings) configure(cfg *engine.Config, p *daemon.Wiring, cluster *daem
 	if s.store.redis == "" { // backups of the file serve instead
 		cfg.CopyEvery = 0
 	}
-	if p.CPU() != nil {
+	cfg.CPU, cfg.Embedded = p.CPU(), !p.OwnsProcess()
+	if cfg.CPU != nil {
 		cfg.Background = new(overload.Pacer)
-		cfg.CPULoad = overload.HostLoad(p.CPU(), cfg.Background)
+		cfg.CPULoad = overload.HostLoad(cfg.CPU, cfg.Background)
 	}
 	cfg.Node, cfg.Addr, cfg.Mesh = cluster.ID, cluster.Addr, cluster.Mesh
 	cfg.Restarting = func(gateway directory.NodeID) bool { return !detector.Restarting(gateway).IsZero() }

@@ -350,8 +350,8 @@ func (p *progress) note() {
 // take reports whether there was progress since the last call.
 func (p *progress) take() bool { return p != nil && p.made.Swap(false) }
 
-// runWithTimeout runs f, and gives up after a startTimeout without progress. A goroutine cannot be killed, so a later
-// result is ignored.
+// runWithTimeout runs f, and gives up once the process could run for a startTimeout without progress. A goroutine cannot
+// be killed, so a later result is ignored.
 func (h *Host) runWithTimeout(p *progress, f func() (*room, error)) (*room, error) {
 	type result struct {
 		r   *room
@@ -363,18 +363,24 @@ func (h *Host) runWithTimeout(p *progress, f func() (*room, error)) (*room, erro
 		r, err := f()
 		done <- result{r, err}
 	})
-	late := time.NewTimer(startTimeout)
-	defer late.Stop()
-	for {
+	// The first reading waits for the first check, because nearly all rooms have started by then.
+	check := time.NewTicker(watchInterval)
+	defer check.Stop()
+	var first *cpuReading
+	for watched := watchInterval; ; watched += watchInterval {
 		select {
 		case got := <-done:
 			return got.r, got.err
-		case <-late.C:
+		case <-check.C:
 		}
-		if !p.take() {
+		switch now := h.cfg.readCPU(); {
+		case p.take():
+			first, watched = now, 0
+		case first == nil:
+			first = now
+		case now.couldRun(watched, first) >= startTimeout:
 			return nil, errSlowStart
 		}
-		late.Reset(startTimeout)
 	}
 }
 

@@ -99,6 +99,8 @@ type Config struct {
 	Pressure   func() pressure.Level // for load shedding; nil means no limit
 	Background *overload.Pacer       // paces scans, and the rooms that reminders start; nil means no limit
 	CPULoad    func() float64        // 1 at the limit; nil means idle
+	CPU        func() pressure.CPU   // of the process, for the watchdog; may be nil
+	Embedded   bool                  // the process has other hosts, whose rooms may have the same names
 	Isolated   *isolate.Child        // connects an isolated kind's process to its parent; nil in other processes
 	History    *history.Log          // may be nil
 	Log        zerolog.Logger

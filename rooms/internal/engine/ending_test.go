@@ -345,7 +345,7 @@ func TestWatchdogTakesARoomOnce(t *testing.T) {
 	var p callWatch
 	looks := func(n int) (told int) {
 		for range n {
-			if p.abandonIfStuck() {
+			if p.abandonIfStuck(new(Config).readCPU) {
 				told++
 			}
 		}
@@ -353,7 +353,7 @@ func TestWatchdogTakesARoomOnce(t *testing.T) {
 	}
 	for range 3 { // calls that end are never stuck
 		p.Begin()
-		if looks(stuckAfter) != 0 {
+		if looks(int(stuckAfter/watchInterval)) != 0 {
 			t.Fatal("taken too early")
 		}
 		if !p.End() {

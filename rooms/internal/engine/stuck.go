@@ -28,10 +28,10 @@ type stuckCall struct {
 }
 
 // abandon takes a room from its goroutine if a call has lasted too long, and reports whether it did.
-func (s *stuckRooms) abandon(r *room) bool {
+func (s *stuckRooms) abandon(r *room, readCPU func() *cpuReading) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.list) >= maxStuck || !r.calls.abandonIfStuck() {
+	if len(s.list) >= maxStuck || !r.calls.abandonIfStuck(readCPU) {
 		return false
 	}
 	if s.list == nil {

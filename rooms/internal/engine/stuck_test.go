@@ -19,8 +19,8 @@ func TestHangingCallsAreBounded(t *testing.T) {
 		for range maxStuck + 1 {
 			last = &room{actor: new(actor.Room), id: "tally/one", calls: &callWatch{}}
 			last.calls.Begin()
-			for range stuckAfter + 1 {
-				h.Supervisor.stuck.abandon(last)
+			for range stuckAfter/watchInterval + 1 {
+				h.Supervisor.stuck.abandon(last, new(Config).readCPU)
 			}
 		}
 		if n := h.Supervisor.stuck.count(); n != maxStuck || last.calls.isAbandoned() {
@@ -38,8 +38,8 @@ func TestHangingCallsAreBounded(t *testing.T) {
 		if err := h.Supervisor.WatchStuckRooms(ctx, time.Hour, func() bool { return false }); err != nil {
 			t.Errorf("Hopeless with one fewer: %v", err)
 		}
-		for range stuckAfter + 1 {
-			h.Supervisor.stuck.abandon(last)
+		for range stuckAfter/watchInterval + 1 {
+			h.Supervisor.stuck.abandon(last, new(Config).readCPU)
 		}
 		if !last.calls.isAbandoned() {
 			t.Error("the room that had to wait is not given up when there is a place")

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 
 const (
 	watchInterval = 250 * time.Millisecond
-	stuckAfter    = 4 // consecutive checks that see the same call: one second
+	stuckAfter    = time.Second // of the time in which the process could run
 )
 
 // callWatch times a room's calls, and lets the watchdog see which call the room is in. When a call lasts too
@@ -33,7 +34,8 @@ type callWatch struct {
 
 	// Owned by the watchdog.
 	seen  uint64
-	looks int
+	looks int         // the further checks that have seen that call
+	first *cpuReading // of the check that saw it first
 
 	cost   roomCost
 	counts handlerCounts
@@ -80,16 +82,20 @@ func (p *callWatch) releaseSlot() {
 	p.slot = nil
 }
 
-// abandonIfStuck takes the room from its goroutine if a call has lasted for stuckAfter checks. The watchdog may then
+// abandonIfStuck takes the room from its goroutine if a call has lasted for stuckAfter. The watchdog may then
 // read what the goroutine wrote before the call, and write what the call does not touch.
-func (p *callWatch) abandonIfStuck() bool {
+func (p *callWatch) abandonIfStuck(readCPU func() *cpuReading) bool {
 	call := p.call.Load()
-	if call == 0 || call != p.seen {
-		p.seen, p.looks = call, 0
+	if call == 0 || call == abandoned {
+		return false
+	}
+	if call != p.seen {
+		p.seen, p.looks, p.first = call, 0, readCPU()
 		return false
 	}
 	p.looks++
-	return p.looks >= stuckAfter && call != abandoned && p.call.CompareAndSwap(call, abandoned)
+	watched := time.Duration(p.looks) * watchInterval // without the time in which the whole process was stopped
+	return readCPU().couldRun(watched, p.first) >= stuckAfter && p.call.CompareAndSwap(call, abandoned)
 }
 
 // sample notes whether the room is in a call. The watchdog calls it.
@@ -123,12 +129,13 @@ func (s *Supervisor) watch(ctx context.Context) error {
 			wait = timer.Aligned(now, 2*watchInterval) // the period of the process's other chores
 		}
 		s.lag.check(now, wait, all)
+		readCPU := sync.OnceValue(s.cfg.readCPU)
 		for _, r := range all {
 			r.calls.sample()
-			if s.stuck.abandon(r) {
+			if s.stuck.abandon(r, readCPU) {
 				call := r.calls.counts.ended(r.calls.actor, false)
 				countFailure(s.calls, r.id, "hung", errors.New("no return from "+call))
-				s.lag.delayed(r, history.CauseRoom, now.Add(-stuckAfter*watchInterval), now, "its code did not return")
+				s.lag.delayed(r, history.CauseRoom, now.Add(-stuckAfter), now, "its code did not return")
 				s.failures.stuck.Add(1)
 				s.table.running.Go(r.abandon)
 			}
@@ -146,8 +153,11 @@ func (r *room) abandon() {
 	defer h.table.unsaved.Done()
 	action := r.onClaim(claim.End)
 	r.metrics.stuck.Inc()
-	r.log().Error().Int("left_behind", h.Supervisor.stuck.count()).
-		Msg("room code has not returned for a second: abandoning this instance and leaking its goroutine")
+	ev := r.log().Error().Int("left_behind", h.Supervisor.stuck.count())
+	if !h.cfg.Embedded {
+		ev.Str("stack", stackOf(r.id))
+	}
+	ev.Msg("room code has not returned for a second: abandoning this instance and leaking its goroutine")
 	if action == claim.CloseInputs { // otherwise the code got stuck while the instance was ending
 		r.closeInputs(errStuck)
 		r.answerLastCommands(errStuck)

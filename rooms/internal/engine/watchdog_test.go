@@ -2,11 +2,13 @@ package engine
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -53,6 +55,9 @@ func TestStuckRoomIsGivenUp(t *testing.T) {
 		l.wait(t, "input failed", isTold(wire.TypeFailed))
 		if h.Supervisor.stuck.count() != 1 {
 			t.Errorf("%d calls are known to hang, want 1", h.Supervisor.stuck.count())
+		}
+		if stack := stackOf("tally/one"); !strings.Contains(stack, "(*tally).Input") || stackOf("tally/two") != "" {
+			t.Errorf("the stack of the call is %q", stack)
 		}
 		close(hold)
 		until(t, "the call is back", func() bool { return h.Supervisor.stuck.count() == 0 })
@@ -146,4 +151,44 @@ func TestKindQuarantine(t *testing.T) {
 	if f.kindRemaining("other", now) != 0 || f.kindRemaining("k", now.Add(failureWindow)) != 0 {
 		t.Error("quarantine of another kind, or for too long")
 	}
+}
+
+// startStarved starts a host with two busy threads, each of which gets a tenth of a CPU.
+func startStarved(t *testing.T, k rooms.Kind) *node {
+	v, began := newView(newMemStore()), time.Now()
+	cfg := testConfig(v, "a#1", []rooms.Kind{k})
+	cfg.ClaimTimeout = time.Minute
+	cfg.CPU = func() pressure.CPU {
+		tenth := time.Since(began) / 10
+		return pressure.CPU{Used: 2 * tenth, Queued: 10 * tenth, Stolen: 8 * tenth}
+	}
+	return startWith(t, v, cfg)
+}
+
+func TestStarvedHostBlamesACallOnlyForItsOwnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hold := make(chan struct{})
+		defer close(hold)
+		h := startStarved(t, holdingKind(hold))
+		_, p, _ := joined(t, h, "tally/one")
+		p.input(1, "hold")
+		time.Sleep(9 * time.Second)
+		if h.Supervisor.Failures().Stuck > 0 {
+			t.Error("a call that could run for 0.9 s is taken for a hang")
+		}
+		time.Sleep(2 * time.Second)
+		if h.Supervisor.Failures().Stuck == 0 {
+			t.Error("a call that could run for 1.1 s is not")
+		}
+	})
+}
+
+func TestStarvedHostWaitsForAStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, hold := tallyKind(), make(chan struct{})
+		k.New = func() rooms.Handler { return &sleeper{until: hold} }
+		h := startStarved(t, k)
+		time.AfterFunc(startTimeout+3*time.Second, func() { close(hold) })
+		activate(t, h.Host, "tally/one", wire.ModeJoinOrCreate, 0)
+	})
 }
