@@ -16,9 +16,13 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// maxHeckledPanics is how often a heckler may restart a room on one host in a minute: once as a regular, and six times
-// as a stranger; see package strike.
-const maxHeckledPanics = 7
+// maxHeckledPanics returns how often one guest may restart a room in a time, by the rule of the manual.
+func maxHeckledPanics(d time.Duration) (n int) {
+	for wait := time.Second; d >= 0; wait = min(2*wait, maxCooldown) {
+		n, d = n+1, d-wait
+	}
+	return n
+}
 
 const auditoriumTickRate = 10
 
@@ -80,7 +84,7 @@ func (h *auditorium) request(r rooms.Room, m rooms.Member, in cheer) (bool, erro
 }
 
 // hecklers checks G20. It has one player repeat an action on which the room panics, while others behind the same address
-// use the same handler. They lose nothing, no half-made change stays, and the panics soon stop.
+// use the same handler. They lose nothing, no half-made change stays, and her cooldowns pace the panics.
 type hecklers struct {
 	s     *simulation
 	shows atomic.Int32
@@ -92,6 +96,7 @@ type hecklers struct {
 // showLog is what a room's instances have seen.
 type showLog struct {
 	panics    map[*process]int
+	guests    int // that hecklers have used
 	ticked    time.Time
 	paused    time.Duration   // the sum of the delays of ticks
 	vanishing *simnet.Process // loses power at the next panic; may be nil
@@ -137,7 +142,8 @@ type heckling struct {
 	varies   bool          // no two of her actions have the same data
 	vanishes bool          // her machine goes silent after each panic, so that the room would wait for her inputs
 
-	latecomer bool // one of the others arrives halfway through
+	accomplices int  // who do the same at the same time
+	latecomer   bool // one of the others arrives halfway through
 }
 
 func (w *hecklers) run(ctx context.Context, _ random) { <-ctx.Done() }
@@ -175,7 +181,11 @@ func (w *hecklers) show(r random, h heckling) (waited time.Duration, panics int)
 	}
 	seated.Wait()
 	time.Sleep(2 * time.Second)
-	w.heckle(router, room, h)
+	var mob sync.WaitGroup
+	for range 1 + h.accomplices {
+		mob.Go(func() { w.heckle(router, room, h) })
+	}
+	mob.Wait()
 	end()
 	done.Wait()
 
@@ -186,18 +196,18 @@ func (w *hecklers) show(r random, h heckling) (waited time.Duration, panics int)
 	if res := w.s.retry(r, http.MethodPost, commandPath(room), "", "count"); res.body != fmt.Sprint(cheers) {
 		w.s.failf(room, "has counted %s, want %d cheers (%+v)", res, cheers, h)
 	}
-	onOneHost := 0
+	onOneHost, guests := 0, 0
 	w.update(room, func(l *showLog) {
 		for _, ip := range l.machines {
 			w.s.net.Resume(ip)
 		}
-		waited += l.paused
+		waited, guests = waited+l.paused, l.guests
 		for _, n := range l.panics {
 			panics, onOneHost = panics+n, max(onOneHost, n)
 		}
 	})
-	if onOneHost > maxHeckledPanics && w.s.nodeFaults.noneSince(began) {
-		w.s.failf(room, "one player has made it panic %d times (%+v)", onOneHost, h)
+	if onOneHost > guests*maxHeckledPanics(h.lasts) && w.s.nodeFaults.noneSince(began) {
+		w.s.failf(room, "%d guests have made it panic %d times (%+v)", guests, onOneHost, h)
 	}
 	w.s.call(r, http.MethodDelete, roomPath(room), "", "") // only to save its ticks
 	w.s.count("panics of hecklers", panics)
@@ -212,6 +222,7 @@ func (w *hecklers) heckle(router *simnet.Process, room string, h heckling) {
 	defer pending.Wait()
 	for rude := 1; ctx.Err() == nil; {
 		p := &player{Process: router, s: w.s, name: "heckler", guest: guest.NewSecret()}
+		w.update(room, func(l *showLog) { l.guests++ })
 		if h.vanishes {
 			w.update(room, func(l *showLog) {
 				if l.vanishing == nil || l.vanishing.Dead() {

@@ -46,6 +46,7 @@ func TestScriptedOutageDecidesNoDuel(t *testing.T) {
 				defer cancel()
 				got, err := shootout.Play(ctx, duels, func() { tc.fault(s) })
 				s.must(err)
+				t.Log(got)
 				if got.Announced == 0 || got.Revoked+got.Changed > 0 {
 					s.failf("duel", "G18: %v", got)
 				}

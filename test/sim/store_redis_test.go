@@ -25,7 +25,7 @@ import (
 )
 
 // timedWorkloads check little but timing, so they run only in virtual time.
-var timedWorkloads = []string{"lag", "narrow", "overload"}
+var timedWorkloads = []string{"lag", "narrow", "overload", "honest"}
 
 // nodeFaultsWithRedis has the faults of the cluster for each round. Rollbacks are not among them: on a slow machine a host can
 // lose its lease at any moment, and the two together may lose data.

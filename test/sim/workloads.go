@@ -79,6 +79,7 @@ var workloadKinds = []workloadKind{
 	{"hecklers", newHecklers},
 	{"rollouts", newRollouts},
 	{"accounts", newSignIns},
+	{"honest", newHonestDay},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
@@ -131,5 +132,5 @@ var expectedCounts = []string{
 	"confirmed decisions", "shipments across builds",
 	"sign-ins", "sign-outs", "deleted accounts", "client versions", "paths replaced in time",
 	"lobbies", "followed rematches", "refused lobbies",
-	"repeated joins", "reclaimed seats", "panics of hecklers",
+	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits",
 }
