@@ -16,7 +16,7 @@ import (
 )
 
 // guard authenticates and authorizes requests before next sees them. It rejects cross-origin requests, unknown host
-// names, missing or insufficient tokens, and addresses that send too many invalid tokens.
+// names, missing or insufficient tokens, and short tokens from addresses that send too many invalid ones.
 //
 // Health and readiness probes need no token. They and /metrics accept any host name, except under limpet dev, which
 // shares its machine with a browser. No CORS headers are sent, so other origins cannot read responses.
@@ -64,17 +64,20 @@ func (o *Server) admit(w http.ResponseWriter, r *http.Request, need Role) (who T
 	if o.tokens == nil {
 		return Token{Role: RoleDestroy, Name: "loopback"}, true
 	}
-	from := remoteOf(r)
-	if wait := o.failures.wait(from, time.Now()); wait > 0 {
-		w.Header().Set("Retry-After", strconv.Itoa(1+int(wait.Seconds())))
-		o.reject(w, r, "rate", http.StatusTooManyRequests, "too many invalid tokens from this address")
-		return who, false
-	}
 	who, ok = o.tokens.find(r)
+	// The limit protects short tokens, so it must hide whether one is right. Anyone behind the same proxy can use it up.
+	from, hasToken := remoteOf(r), r.Header.Get("Authorization") != ""
+	unguessable := ok && !who.short
+	if wait := o.failures.wait(from, time.Now()); wait > 0 && hasToken && !unguessable {
+		w.Header().Set("Retry-After", strconv.Itoa(1+int(wait.Seconds())))
+		o.reject(w, r, "rate", http.StatusTooManyRequests,
+			"too many invalid tokens from this address: only a valid one of at least "+strconv.Itoa(longToken)+" characters works now")
+		return Token{}, false
+	}
 	_, pattern := o.mux.Handler(r)
 	switch {
 	case !ok:
-		if r.Header.Get("Authorization") != "" { // a guess
+		if hasToken { // a guess
 			o.failures.failed(from, time.Now())
 		}
 		w.Header().Set("WWW-Authenticate", `Bearer realm="limpet operations"`)

@@ -3,6 +3,7 @@ package opshttp
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -328,10 +329,30 @@ func TestWrongTokensAreSlowedDown(t *testing.T) {
 			t.Errorf("after %d wrong tokens: %d", maxFailures, last)
 		}
 		if status, _ := (request{path: "/metrics", token: testToken}).do(t, addr); status != http.StatusTooManyRequests {
-			t.Errorf("the right one, guessed among many: %d", status)
+			t.Errorf("a short one, guessed among many: %d", status)
 		}
 		if status, _ := (request{path: "/healthz"}).do(t, addr); status != http.StatusOK {
 			t.Errorf("a probe from there: %d", status)
+		}
+	})
+}
+
+func TestWrongTokensDoNotLockOutALongOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		owner, backend := rand.Text(), rand.Text() // as serve creates them
+		addr := serveOps(t, Flags{Addr: "0.0.0.0:0", TokenFile: tokenFile(t, owner+"\nbackend "+backend)}, nil)
+		for range maxFailures {
+			request{path: "/metrics", token: rand.Text()}.do(t, addr)
+		}
+		for token, want := range map[string]int{
+			owner:       http.StatusOK,
+			backend:     http.StatusForbidden,    // for its role alone
+			"":          http.StatusUnauthorized, // so that the console asks for one
+			rand.Text(): http.StatusTooManyRequests,
+		} {
+			if status, _ := (request{path: "/metrics", token: token}).do(t, addr); status != want {
+				t.Errorf("token %q: got %d, want %d", token, status, want)
+			}
 		}
 	})
 }

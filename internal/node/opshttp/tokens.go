@@ -52,8 +52,12 @@ type Token struct {
 	Role Role
 	Name string // for the audit log; defaults to the role's name
 
-	sum [sha256.Size]byte
+	sum   [sha256.Size]byte
+	short bool // shorter than longToken
 }
+
+// longToken is the length from which a random token cannot be guessed at any rate: even in hexadecimal, it has 96 bits.
+const longToken = 24
 
 // Limits of a token file.
 const (
@@ -138,7 +142,7 @@ func parseToken(fields []string) (t Token, text string, err error) {
 			return t, "", fmt.Errorf("name of %d bytes: want at most 64", len(t.Name))
 		}
 	}
-	t.sum = sha256.Sum256([]byte(text))
+	t.sum, t.short = sha256.Sum256([]byte(text)), len(text) < longToken
 	return t, text, nil
 }
 
