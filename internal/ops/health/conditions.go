@@ -232,10 +232,11 @@ const lagLasts = 15
 
 // Problems that players notice.
 var (
-	RoomsFailing = condition(byHosts, api.Hint, "rooms_failing", Condition{ // any player may be able to cause a panic
+	RoomsFailing = condition(byHosts, api.Warning, "rooms_failing", Condition{
 		Title: "The game's code has panicked or hung in the last two minutes", Runbook: "LimpetRoomsFail", Counts: "times",
 		Status: "rooms fail", diagnosed: true, byBuild: true,
-		Do: "limpet history names the rooms and the panics, and the hosts' logs have the stacks."})
+		Do: "limpet history names the rooms, the panics and their senders, and the hosts' logs have the stacks. If somebody " +
+			"causes them on purpose, run limpet ban USER."})
 	HandlersFail = condition(byHosts, api.Warning, "handlers_fail", Condition{
 		Title: "The game's handlers are failing", Runbook: "LimpetHandlersFail", Counts: "calls", Status: "handlers fail",
 		diagnosed: true, byBuild: true, lasts: 10,

@@ -119,6 +119,9 @@ func (m *meter) slowStore(l *Findings) (p api.Problem, found bool) {
 func (m *meter) failingRooms(node string) (p api.Problem, found bool) {
 	p = RoomsFailing.On(node, "")
 	first := m.past[0].values
+	if m.past[len(m.past)-1].at.Sub(m.past[0].at) < eventWindow { // the process is new, and rooms may have failed before its first sample
+		first = nil
+	}
 	var kinds []string
 	m.each("limpet_room_endings_total", func(labels string, n float64) {
 		kind, why, _ := strings.Cut(labels, labelEnd)
@@ -143,9 +146,6 @@ func markNewBuild(found []api.Problem, b *api.NewBuild) {
 			continue
 		}
 		p.After = new(*b)
-		if p.Code == RoomsFailing.Code {
-			p.Severity = api.Warning
-		}
 	}
 }
 

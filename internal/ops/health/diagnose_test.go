@@ -257,22 +257,21 @@ func TestNewBuildIsBlamed(t *testing.T) {
 	}
 }
 
-func TestPanicsAreAWarningOnlyInANewBuild(t *testing.T) {
-	for want, isNew := range map[string]bool{"rooms_failing hint": false, "rooms_failing warning": true} {
+// A host that has not started in a handover cannot know whether its build is new.
+func TestEveryPanicIsAWarning(t *testing.T) {
+	for _, after := range []time.Duration{0, time.Minute, 5 * time.Minute} {
 		h := newFakeHost("host-1")
-		if isNew {
-			h.build = &api.NewBuild{Build: "v2", Since: h.now}
-		}
-		h.run(time.Minute, nil)
-		h.endings.WithLabelValues("reef", "failed").Add(2)
+		h.run(after, nil)
+		h.endings.WithLabelValues("reef", "failed").Inc()
 		h.endings.WithLabelValues("chat", "idle").Inc()
-		h.run(sampleInterval, nil)
+		h.run(time.Minute, nil) // long enough for an alert
 		v := verdictOf(h.report())
-		if got := codesOf(v); got != want || !slices.Equal(slices.Concat(v.Problems, v.Hints)[0].Kinds, []string{"reef"}) {
-			t.Errorf("got %+v, want %s", v, want)
+		if codesOf(v) != "rooms_failing warning" || !slices.Equal(v.Problems[0].Kinds, []string{"reef"}) || h.Latest().Status != "rooms fail" {
+			t.Errorf("a panic after %s: got %+v", after, v)
 		}
-		if status := h.Latest().Status; (status == "rooms fail") != isNew {
-			t.Errorf("%s: the host's status is %q", want, status)
+		h.run(eventWindow, nil)
+		if got := codesOf(verdictOf(h.report())); got != "" {
+			t.Errorf("a panic after %s is still reported: %s", after, got)
 		}
 	}
 }
