@@ -68,7 +68,8 @@ type Kind struct {
 	// "join.Pet" or "settings.Mode".
 	//
 	// Hosts reject the data of a client or a backend if it has a value in a field
-	// that only another build declares. The field's name here, such as "Sell.Price",
+	// that only a later build declares, or that looks renamed, because one deploy has
+	// removed it and added another. The field's name here, such as "Sell.Price",
 	// makes them ignore that value instead.
 	Obsolete []string
 

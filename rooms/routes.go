@@ -16,8 +16,8 @@ import (
 // name of the Go type in the field "type", as [Encode] does. Unknown fields are
 // ignored, and missing ones are zero. Invalid JSON, an unknown type or a field
 // of the wrong type is rejected with an error that says so, and no function is
-// called. So is a value in a field that only another build of the game declares;
-// see [Kind.Obsolete].
+// called. So is a value in a field that looks renamed, or that only a later build
+// of the game declares; see [Kind.Obsolete].
 //
 // Between rooms, only a field that the sender's own build would ignore is
 // ignored. For any other, the room first moves to a build that reads it. If there

@@ -74,7 +74,8 @@ func TestRenamedFieldIsNotReadAsZero(t *testing.T) {
 		}
 	}
 	m.upload("mygame", variant{Version: "v2", Renames: true})
-	m.run(0, "request Sell.Price is removed; old clients send it instead of Ask", "reload", "--watch-for", "1ms")
+	m.run(1, `Obsolete: []string{"join.Price"}`, "reload", "--watch-for", "1ms")
+	m.run(0, "request Sell.Price is removed; old clients send it instead of Ask", "reload", "--watch-for", "1ms", "--accept", "undecodable:shop")
 	check(`{"type":"Sell","Ask":7}`, "[40,7]")
 	server.stop()
 	m.serve("--hosts", "1")

@@ -30,6 +30,7 @@ type variant struct {
 	OneWay       bool   `json:",omitempty"`
 	Renames      bool   `json:",omitempty"` // a sale has an Ask instead of a Price
 	Forgets      bool   `json:",omitempty"` // it has no place for the count
+	Plain        *int   `json:",omitempty"` // it serves plainGame instead, after that many edits
 
 	KeepFor time.Duration `json:",omitempty"`
 }
@@ -78,6 +79,9 @@ func (v variant) run() {
 	exits := v.Fault == "exit" || v.Fault == "later" && !absent("broken")
 	if exits && !slices.Contains(args, "describe") && !slices.Contains(args, "rehearse") {
 		panic("this build cannot be a host")
+	}
+	if v.Plain != nil {
+		os.Exit(host.Command(args, os.Stdout, os.Stderr, plainGame(*v.Plain)...))
 	}
 	kind := rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
 		c := &counter{variant: v, word: *word, rehearsal: slices.Contains(args, "rehearse")}

@@ -22,8 +22,9 @@ var (
 )
 
 // AdviseAccept adds to an error the command that accepts its findings, if it has any. command has the words of the one that failed.
+// It never advises to accept that the players' clients stop working.
 func AdviseAccept(err error, command ...string) error {
-	names := strings.Join(judge.Names(err), ",")
+	names := strings.Join(slices.DeleteFunc(judge.Names(err), judge.RejectsClients), ",")
 	if names == "" {
 		return err
 	}

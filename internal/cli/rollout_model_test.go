@@ -52,13 +52,14 @@ type modelCluster struct {
 	t   *testing.T
 	url string
 	// behave describes a second of a node, at an age of its program.
-	behave   func(n *modelNode, age time.Duration, s *second)
-	problems []api.Problem
-	diagnose func(*modelNode) []api.Problem
-	plan     api.RestartState // what else the plan of an undo says
-	gone     []string         // the kinds that only build v1 serves
-	players  int
-	loads    int64 // rooms that do not load after an undo
+	behave     func(n *modelNode, age time.Duration, s *second)
+	problems   []api.Problem
+	diagnose   func(*modelNode) []api.Problem
+	plan       api.RestartState // what else the plan of an undo says
+	gone       []string         // the kinds that only build v1 serves
+	rejections []api.Rejection  // of every plan
+	players    int
+	loads      int64 // rooms that do not load after an undo
 
 	mu         sync.Mutex
 	nodes      []*modelNode
@@ -223,7 +224,7 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 		n.change.AgoMS = time.Since(n.changed).Milliseconds()
 	}
 	if post {
-		s.Next = &api.Description{Build: next}
+		s.Next, s.Rejections = &api.Description{Build: next}, c.rejections
 	}
 	if post && n.build == "v1" {
 		s.Gone = c.gone

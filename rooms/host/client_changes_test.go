@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -122,4 +123,37 @@ func TestPlanNamesWhatBreaksBackends(t *testing.T) {
 			"kind bank: command Grant.Shorter changes from uint16 to uint8"+rejected,
 			"kind bank: response to command Grant changes from number to text; old clients may misread it")
 	}
+}
+
+func TestPlanSaysWhatHostsWouldReject(t *testing.T) {
+	type Grant struct{ Gold, At int }
+	shipped := bank[Grant, int](t)
+	check := func(what string, next *description, want ...api.Rejection) {
+		t.Helper()
+		got := rejections("bank", shipped, next)
+		for i := range got {
+			got[i].Text = ""
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %#v, want %#v", what, got, want)
+		}
+	}
+	grant := api.Handler{Kind: "bank", Name: "command", Type: "Grant"}
+	{
+		type Grant struct{ Gold int32 }
+		check("a field removed, and one narrowed", bank[Grant, string](t))
+	}
+	{
+		type Grant struct{ Gold string }
+		check("a number becomes text", bank[Grant, int](t), api.Rejection{Handler: grant})
+	}
+	{
+		type Grant struct{ Gold, Gems int }
+		next := bank[Grant, int](t)
+		check("a field looks renamed", next, api.Rejection{Handler: grant, Obsolete: "Grant.At"})
+		next.Data["bank"].Obsolete = []string{"Grant.At"}
+		check("it is obsolete", next)
+	}
+	type Give Grant
+	check("the type is removed", bank[Give, int](t), api.Rejection{Handler: grant, TypeRemoved: true})
 }

@@ -59,7 +59,7 @@ func describeKinds(kinds map[string]rooms.Kind) (d description, err error) {
 
 // describeData describes the data that a kind's rooms exchange with clients.
 func describeData(k rooms.Kind, structs *schema.Structs) (*schema.Kind, error) {
-	d := schema.Kind{PerUser: k.PerUser, NoInputs: mistake.RejectsInputs(k)}
+	d := schema.Kind{PerUser: k.PerUser, NoInputs: mistake.RejectsInputs(k), Obsolete: k.Obsolete}
 	plan, err := actor.SharedPlan(k)
 	if _, panics := errors.AsType[*actor.Panic](err); err != nil && !panics { // a panic in New is reported when a room starts
 		return nil, err

@@ -118,7 +118,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 			fmt.Fprintf(out, "this build %s\n", expiries[kind])
 		}
 		if lost.Rooms > 0 {
-			fmt.Fprintf(out, "%s\n%s\n", &lost, loss.Advice)
+			fmt.Fprintf(out, "%s\n%s\n", &lost, lost.Advice())
 		}
 	}
 	for _, records := range unreadable {

@@ -184,6 +184,9 @@ func (r *restarter) check(ctx context.Context, t daemon.Target) (RestartState, e
 	s.Spare = r.host.Handover.CountUnshared()
 	now, _ := describeKinds(r.served) // a kind that cannot be described did not start, and the next program may fix it
 	compareKinds(&s, &now, &next, func(kind string) uint32 { return r.host.Versions.Written(r.served[kind]) })
+	if b := r.cluster.Build(); b.New && !b.Inferred && b.Previous == next.Build { // the new build's clients must not bar the way back
+		s.Rejections = nil
+	}
 	return s, nil
 }
 
@@ -198,6 +201,7 @@ func compareKinds(s *RestartState, now, next *description, written func(kind str
 		}
 		compareKind(s, k, *n, written(k.Kind))
 		s.ClientChanges = append(s.ClientChanges, now.JSONBreaks(k.Kind, &next.Program)...)
+		s.Rejections = append(s.Rejections, rejections(k.Kind, now, next)...)
 		for _, c := range now.SharedChanges(k.Kind, &next.Program) {
 			s.SharedChanges = append(s.SharedChanges, api.SharedChange{Kind: k.Kind, Change: c})
 		}

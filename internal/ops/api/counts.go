@@ -16,6 +16,7 @@ const (
 	Sent           EventType = "sent"        // rooms and members, times seconds
 	Logged         EventType = "logged"      // likewise
 	RoomFailed     EventType = "failed"      // nothing; what the rooms did, such as "panicked"
+	Panicked       EventType = "panicked"    // nothing; the handler's name and type. These are the RoomFailed of players' actions
 )
 
 // The events that are not counted.

@@ -80,6 +80,16 @@ type RestartState struct {
 	// ClientChanges, set only in a plan, describes the other changes that break the current clients: those of join data, inputs,
 	// requests, responses and messages.
 	ClientChanges []string `json:"client_changes,omitempty"`
+	// Rejections has those of them for which the next program rejects data. Hosts before 0.13.0 report none.
+	Rejections []Rejection `json:"rejections,omitempty"`
+}
+
+// Rejection is a change by which a program rejects what clients or backends send to a handler.
+type Rejection struct {
+	Handler
+	Text        string `json:"text"`
+	TypeRemoved bool   `json:"type_removed,omitempty"`
+	Obsolete    string `json:"obsolete,omitempty"` // of a field that looks renamed, its name for Kind.Obsolete
 }
 
 // BuildChange describes a node's last handover to another build.

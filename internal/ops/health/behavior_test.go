@@ -45,7 +45,7 @@ func TestNewBuildIsComparedWithThePrevious(t *testing.T) {
 		"the first matches end":  {api.Closed, "", activity{}, activity{1, 0, 1}, ""},
 		"a misspelled target":    {api.TransferFailed, "", activity{}, activity{1, 0, 1}, "to an unknown kind failed"},
 		"a target stops working": {api.TransferFailed, "duel", activity{0, 1, 1}, activity{1, 0, 1}, "from kind reef to duel failed"},
-		"a renamed field":        {api.Misfit, "input Walk", activity{0, 1, 1}, activity{1, 0, 1}, "samples of input Walk of kind reef"},
+		"pages lack a new field": {api.Misfit, "input Walk", activity{0, 1, 1}, activity{1, 0, 1}, ""},
 		"some messages fail":     {api.MessageFailed, "duel", activity{0, 10, 1}, activity{2, 8, 1}, "messages from kind reef to duel failed"},
 		"as many fail as before": {api.MessageFailed, "duel", activity{2, 8, 1}, activity{3, 8, 1}, ""},
 		"a message storm":        {api.Sent, "", activity{2, 0, 1}, activity{200, 0, 1}, "messages a second (before: 2.0)"},

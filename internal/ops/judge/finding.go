@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -30,7 +29,7 @@ func Name(t api.Topic) string {
 	return strings.TrimSuffix(string(t.Event)+":"+path, ":")
 }
 
-// acceptable lists the events of findings.
+// acceptable lists the events of findings. Only releases before 0.13.0 find api.Misfit, but scripts may still accept it.
 var acceptable = []api.EventType{
 	api.Errors, api.Undecodable, api.TransferFailed, api.MessageFailed, api.Slow, api.Memory, api.Goroutines,
 	api.Refused, api.Kicked, api.Closed, api.Misfit, api.Sent, api.Logged, api.Retired, api.Expired,
@@ -89,8 +88,19 @@ func (h *Halt) Error() string { return h.Text }
 
 // Names returns the names of the findings that have caused err, if any have.
 func Names(err error) []string {
-	if h, ok := errors.AsType[*Halt](err); ok {
-		return slices.Compact(slices.Sorted(slices.Values(h.Names)))
+	var names []string
+	switch e := err.(type) { // errors.AsType would find only the first of joined errors
+	case *Halt:
+		names = e.Names
+	case interface{ Unwrap() error }:
+		names = Names(e.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, part := range e.Unwrap() {
+			names = append(names, Names(part)...)
+		}
 	}
-	return nil
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
+
+// RejectsClients reports whether the finding of that name means that a build rejects what clients send.
+func RejectsClients(name string) bool { return strings.HasPrefix(name, string(api.Undecodable)+":") }

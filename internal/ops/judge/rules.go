@@ -23,8 +23,8 @@ type rule struct {
 	only     func(api.Topic, Table) bool // if not nil, selects topics, given all counts since the start
 }
 
-// severalPlayers is the smallest count that one or two players cannot cause alone; see api.Count.Repeats.
-const severalPlayers = 3
+// SeveralPlayers is the smallest count that one or two players cannot cause alone; see api.Count.Repeats.
+const SeveralPlayers = 3
 
 var rules = []rule{
 	// Failures.
@@ -35,18 +35,19 @@ var rules = []rule{
 	{event: api.Errors, from: Fresh, least: 5, exceeds: rose},
 	{event: api.Errors, from: Fresh, least: 5, exceeds: jumped(0, 1), alone: true},
 	{event: api.TransferFailed, from: Fresh, least: 5, exceeds: becameRule},
-	{event: api.TransferFailed, from: Fresh, least: severalPlayers, exceeds: becameRule, absolute: true, only: toUnknownKind},
+	{event: api.TransferFailed, from: Fresh, least: SeveralPlayers, exceeds: becameRule, absolute: true, only: toUnknownKind},
 	{event: api.MessageFailed, from: Fresh, least: 5, exceeds: rose},
 	{event: api.MessageFailed, from: Fresh, least: 5, exceeds: jumped(0, 1), alone: true},
 	{event: api.MessageFailed, from: Fresh, least: 10, exceeds: jumped(0.01, 1), alone: true},
-	{event: api.MessageFailed, from: Fresh, least: severalPlayers, exceeds: becameRule, absolute: true, only: toUnknownKind},
+	{event: api.MessageFailed, from: Fresh, least: SeveralPlayers, exceeds: becameRule, absolute: true, only: toUnknownKind},
 
-	// Changes of behavior. Every game does these things, so no amount of them is wrong by itself.
-	{event: api.Refused, from: Settled, least: 10, exceeds: becameRule},
-	{event: api.Kicked, from: Settled, least: 10, exceeds: becameRule},
+	// Changes of behavior. Every game does these things, so no amount of them is wrong by itself. A kind that does them as a
+	// matter of course also does them in bursts: players hold a key against a wall, or a round of matches ends.
+	{event: api.Refused, from: Settled, least: 10, exceeds: newHabit},
+	{event: api.Refused, from: Settled, least: 10, exceeds: jumped(0.25, 1)},
+	{event: api.Kicked, from: Settled, least: 10, exceeds: newHabit},
 	// A room that closes leaves its host, so a canary cannot collect more closes than it has rooms, however long it runs.
-	{event: api.Closed, from: Settled, least: severalPlayers, exceeds: becameRule},
-	{event: api.Misfit, from: Settled, least: 10, exceeds: becameRule},
+	{event: api.Closed, from: Settled, least: SeveralPlayers, exceeds: newHabit},
 	{event: api.Sent, from: Settled, least: 10, exceeds: flood(5, 5, 1)}, // lower, because the store paces a loop between rooms
 	{event: api.Logged, from: Settled, least: 10, exceeds: flood(10, 20, 5)},
 }
@@ -56,7 +57,10 @@ func jumped(was, is float64) func(now, usual api.Count) bool {
 	return func(now, usual api.Count) bool { return usual.Share() <= was && now.Share() >= is }
 }
 
-var becameRule = jumped(0.25, 0.9)
+var (
+	becameRule = jumped(0.25, 0.9)
+	newHabit   = jumped(0.01, 0.9) // the kind hardly ever did it, and now nearly always does
+)
 
 // halved reports whether half as many calls work, unless few did before.
 func halved(now, usual api.Count) bool { return jumped(0.75, (1+usual.Share())/2)(now, usual) }

@@ -33,7 +33,7 @@ type game struct {
 func newGame(seed int) *game {
 	g := &game{Rand: rand.New(rand.NewPCG(uint64(seed), 0))}
 	g.players = int(g.between(1, 60))
-	for _, e := range []api.EventType{api.Errors, api.Undecodable, api.Refused, api.Kicked, api.Closed, api.TransferFailed, api.Misfit, api.Sent, api.Logged} {
+	for _, e := range []api.EventType{api.Errors, api.Undecodable, api.Refused, api.Kicked, api.Closed, api.TransferFailed, api.Sent, api.Logged} {
 		g.habits = append(g.habits, habit{e, g.between(0.01, 3), g.between(0.001, 1)})
 	}
 	g.habits[1].share /= 20 // a fifth of undecodable inputs is a finding with any build
@@ -129,6 +129,9 @@ func TestBadBuildsAreHalted(t *testing.T) {
 		g.players = 12 + seed/3
 		h := &g.habits[seed%len(g.habits)]
 		h.occasions, h.share = max(h.occasions, 0.5), min(h.share, 0.05)
+		if h.event == api.Kicked || h.event == api.Closed {
+			h.share = 0
+		}
 		found := g.rollout(func() {
 			h.share = 1
 			if h.event == api.Sent || h.event == api.Logged {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -203,9 +202,13 @@ func (c *canaries) try(ctx context.Context, name string, s api.RestartState) (at
 	} else if len(peers) > 0 {
 		with += " and with " + strings.Join(peers, ", ")
 	}
-	c.report.linef("%s is the canary: comparing it with %s for %s", name, with, c.trialFor)
+	trialFor := c.trialFor
+	if c.ShortWhenQuiet && len(c.passed) > 0 { // the first canary shows the faults that need time
+		trialFor = min(trialFor, judge.SettleTime)
+	}
+	c.report.linef("%s is the canary: comparing it with %s for %s", name, with, trialFor)
 	trial := canary.NewTrial(c.baseline(name))
-	period, end := canary.Period(c.trialFor), began.Add(c.trialFor)
+	period, end := canary.Period(trialFor), began.Add(trialFor)
 	for due, seen := began, began; !due.After(end); {
 		var err error
 		s, err = c.state(ctx, name)
@@ -270,21 +273,5 @@ func (c *canaries) checkFailures(w *watched, s api.RestartState) error {
 	if s.Node != w.node {
 		return errCrashed(w.name)
 	}
-	// Rare events vary by the square root of their number.
-	usual := w.failures * time.Since(w.since).Seconds()
-	return cmp.Or(failing(s, c.Tolerate+int(2*usual+3*math.Sqrt(usual))), c.losing(w.before, s))
-}
-
-// usualFailures returns the failures per second with the previous build: on a host, or on the average one if that is more.
-func (c *canaries) usualFailures(name string) float64 {
-	var own, failures, seconds float64
-	for _, n := range c.cluster.Hosts {
-		if plan := c.plans[n.Name]; changes(plan) && haltOf(plan) == nil {
-			count, up := float64(plan.Failures.Total()), max(1, float64(n.UpMS)/1000)
-			if failures, seconds = failures+count, seconds+up; n.Name == name {
-				own = count / up
-			}
-		}
-	}
-	return max(own, failures/max(1, seconds))
+	return cmp.Or(c.failing(w.name, s), c.losing(w.before, s))
 }

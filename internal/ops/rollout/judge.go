@@ -15,7 +15,6 @@ type watched struct {
 	name, node string
 	since      time.Time
 	before     api.RestartState // its plan
-	failures   float64          // per second, with the previous build
 	memory     int64            // what it used with the previous build
 	watch      *judge.Watch
 	references []judge.Table
@@ -25,7 +24,7 @@ type watched struct {
 func (c *canaries) watchHost(name string, s api.RestartState) {
 	b := c.baseline(name)
 	own := judge.NewTable(b.Later.AllCounts())
-	w := &watched{name: name, node: s.Node, since: time.Now(), before: c.plans[name], failures: c.usualFailures(name),
+	w := &watched{name: name, node: s.Node, since: time.Now(), before: c.plans[name],
 		references: []judge.Table{own, own.Since(judge.NewTable(b.Earlier.AllCounts()))}}
 	usual := [][]api.Count{b.Later.AllCounts()}
 	if b.Later != nil {
@@ -93,5 +92,5 @@ func (c *canaries) check(found []judge.Finding) error {
 			c.report.linef("accepted: %s", f)
 		}
 	}
-	return c.Accept.Check(found...)
+	return c.checkFindings(found)
 }

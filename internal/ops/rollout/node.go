@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
 // upgrade restarts a node in place with the new build.
@@ -38,7 +36,7 @@ func (r *run) watch(ctx context.Context, name string, s api.RestartState, reason
 	lost, why := Losses(s)
 	late, end := time.Now().Add(r.Within), time.Now().Add(d)
 	for {
-		err := cmp.Or(failing(s, r.Tolerate), r.losing(r.plans[name], s))
+		err := cmp.Or(r.failing(name, s), r.losing(r.plans[name], s))
 		if err != nil {
 			return s, err
 		}
@@ -80,25 +78,6 @@ func (r *run) nextState(ctx context.Context, name string, last api.RestartState)
 
 func errCrashed(name string) error {
 	return fmt.Errorf("%s has crashed and restarted with the new build (see its log)", name)
-}
-
-// failing returns an error if a host has had more than the tolerated number of failures.
-func failing(s api.RestartState, tolerated int) error {
-	f := s.Failures
-	if f.Total() <= int64(tolerated) {
-		return nil
-	}
-	var causes []string
-	for _, c := range judge.NewTable(s.Vitals.AllCounts()).Sorted() {
-		if c.Event == api.RoomFailed {
-			causes = append(causes, fmt.Sprintf("%s of kind %s %s: %q", counted(int(c.Events), "room"), c.Kind, c.Of, c.Text))
-		}
-	}
-	if causes != nil { // release 0.10.0 reports none
-		return fmt.Errorf("build %s is failing: %s", s.Build, strings.Join(causes, "; "))
-	}
-	return fmt.Errorf("build %s is failing: %d rooms did not load or start, %d failed in room code, %d callbacks "+
-		"hung, %d rooms could not be saved", s.Build, f.Loads, f.Panics, f.Stuck, f.Refused)
 }
 
 // losing returns an error if a host's new build has no place for the stored data of more than the tolerated number of

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
-// plan reports what each host would run, and rejects an unsafe upgrade.
+// plan reports what each host would run, and rejects an unsafe upgrade with all the reasons that the rehearsal has not given.
 func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 	var refused, oneWay []string
 	var retired []judge.Finding
@@ -40,7 +41,8 @@ func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 			}
 		}
 		for _, f := range r.retired(s) {
-			if !slices.Contains(retired, f) {
+			rehearsed := slices.Contains(judge.Names(r.refusal), judge.Name(f.Topic))
+			if !rehearsed && !slices.Contains(retired, f) {
 				retired = append(retired, f)
 			}
 		}
@@ -53,20 +55,23 @@ func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 			}
 		}
 	}
-	switch {
-	case r.Force:
+	if r.Force {
 		return nil
-	case len(refused) > 0 && r.undo:
-		return fmt.Errorf("the previous build cannot take over all rooms of %s: roll out a build with a fix, or use --force to "+
-			"leave those rooms out of service", strings.Join(refused, ", "))
-	case len(refused) > 0:
-		return fmt.Errorf("the new build cannot take over all rooms of %s (use --force to proceed anyway)",
-			strings.Join(refused, ", "))
-	case len(oneWay) > 0:
-		return fmt.Errorf("rollback would be impossible for kind %s, which neither writes its previous state version nor is "+
-			"marked as one-way (use --force to proceed anyway)", strings.Join(oneWay, ", "))
 	}
-	return r.Accept.Check(retired...)
+	var reasons []error
+	switch {
+	case len(refused) > 0 && r.undo:
+		reasons = append(reasons, fmt.Errorf("the previous build cannot take over all rooms of %s: roll out a build with a fix, or use --force to "+
+			"leave those rooms out of service", strings.Join(refused, ", ")))
+	case len(refused) > 0:
+		reasons = append(reasons, fmt.Errorf("the new build cannot take over all rooms of %s (use --force to leave them out of service)",
+			strings.Join(refused, ", ")))
+	}
+	if len(oneWay) > 0 {
+		reasons = append(reasons, fmt.Errorf("rollback would be impossible for kind %s, which neither writes its previous state version nor is "+
+			"marked as one-way: implement Downgrade, or add OneWay: true to the kind", strings.Join(oneWay, ", ")))
+	}
+	return errors.Join(append(reasons, r.checkFindings(slices.Concat(retired, r.rejections(ctx, hosts))))...)
 }
 
 // retired returns a finding for each kind that a plan drops. A rollback may drop those without live rooms if its rehearsal has

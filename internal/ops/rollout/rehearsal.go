@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,7 +30,7 @@ type LossError struct {
 }
 
 func (e *LossError) Error() string {
-	return fmt.Sprintf("build %s would lose stored data. %s", e.Build, loss.Advice)
+	return fmt.Sprintf("build %s would lose stored data. %s", e.Build, e.Lost.Advice())
 }
 
 // Loaded is the result of loading the stored rooms into a build.
@@ -72,24 +73,25 @@ func (r Rehearsal) Run(ctx context.Context, p Policy, report Report) error {
 	if lost.Rooms > 0 {
 		report.linef("%s", &lost)
 	}
-	switch {
-	case len(broken) > p.Tolerate:
+	var reasons []error
+	if len(broken) > p.Tolerate {
 		first := slices.Min(slices.Collect(maps.Keys(broken)))
 		why, _, _ := strings.Cut(broken[first], "\n")
 		advice := "fix the build: until then, such rooms would be out of service"
 		if r.RollsBack {
 			advice = "a rollback would leave such rooms out of service: deploy a fix of the newer build instead"
 		}
-		return fmt.Errorf("build %s cannot load %s: %s\n%s", r.To.Name, first, why, advice)
-	case len(broken)+lost.Rooms > p.Tolerate && !r.RollsBack:
-		return &LossError{r.To.Name, &lost}
+		reasons = append(reasons, fmt.Errorf("build %s cannot load %s: %s\n%s", r.To.Name, first, why, advice))
+	}
+	if lost.Rooms > 0 && len(broken)+lost.Rooms > p.Tolerate && !r.RollsBack {
+		reasons = append(reasons, &LossError{r.To.Name, &lost})
 	}
 	for _, f := range findings {
 		if p.Accept.Has(f.Topic) {
 			report.linef("accepted: %s", f)
 		}
 	}
-	return p.Accept.Check(findings...)
+	return errors.Join(append(reasons, p.Accept.Check(findings...))...)
 }
 
 // takeRetired removes from broken the rooms of the kinds that a build does not serve, and returns a finding for each such kind.

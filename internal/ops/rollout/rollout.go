@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,8 @@ type Policy struct {
 	Within   time.Duration // for a node to restart, and again to get ready
 	WatchFor time.Duration // for which each node is monitored
 	Canary   time.Duration // of a trial; 0 means no canary
-	// ShortWhenQuiet shortens the trials if few players are connected. The whole rollout still lasts for Canary.
+	// ShortWhenQuiet shortens the trials after the first, and that one too if few players are connected.
+	// The whole rollout still lasts for Canary.
 	ShortWhenQuiet bool
 }
 
@@ -61,6 +63,7 @@ type run struct {
 	id             string
 	began          time.Time
 	rehearsed      bool                        // the stored rooms have been checked
+	refusal        error                       // by that check; the plan may add to it
 	restartGateway RestartFunc                 // nil if gateways restart in place
 	cluster        api.Overview                // before it
 	plans          map[string]api.RestartState // by node
@@ -91,10 +94,10 @@ func Undo(ctx context.Context, f Fleet, p Policy, report Report) error {
 // roll reports the plan, then restarts the nodes one at a time.
 func (r *run) roll(ctx context.Context) (restarted []api.NodeReport, err error) {
 	hosts, gateways, err := r.fleet.prepare(ctx, r)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = r.plan(ctx, hosts)
 	}
-	if err := r.plan(ctx, hosts); err != nil {
+	if err := errors.Join(r.refusal, err); err != nil {
 		return nil, err
 	}
 	gateways = r.planGateways(ctx, gateways)

@@ -97,13 +97,17 @@ func reversible(before, after api.Description) bool {
 // prepare starts the hosts that are down with the new build. It may be their fix, and the others restart only when the
 // cluster is whole.
 func (s *Server) prepare(ctx context.Context, r *run) (hosts, gateways []api.NodeReport, err error) {
-	if err := s.rehearse(ctx, r); err != nil || len(s.hosts) == 0 {
-		return nil, nil, err
+	// A build that fails the rehearsal is still planned, so that one refusal has all reasons. A host that is down could
+	// start with it meanwhile.
+	r.refusal = s.rehearse(ctx, r)
+	isDown := func(h *serverHost) bool { return isSilent(ctx, h) }
+	if len(s.hosts) == 0 || (r.refusal != nil && slices.ContainsFunc(s.hosts, isDown)) {
+		return nil, nil, nil
 	}
 	var names []string
 	for _, h := range s.hosts {
 		names = append(names, h.Name())
-		if !r.DryRun && isSilent(ctx, h) && ctx.Err() == nil {
+		if !r.DryRun && r.refusal == nil && isDown(h) && ctx.Err() == nil {
 			if err := s.revive(ctx, r, h); err != nil {
 				return nil, nil, &haltError{node: h.Name(), cause: err}
 			}

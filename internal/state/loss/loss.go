@@ -10,10 +10,6 @@ import (
 	"strings"
 )
 
-// Advice tells a game's developer what to do about a loss.
-const Advice = "Keep the old name (a field's in a tag such as `cbor:\"Old\"`), or increase Kind.StateVersion and implement " +
-	"Upgrade. If the loss is intended, add the name to Kind.Obsolete."
-
 // maxNames limits the names in a Tally. The keys of a map that has become a
 // struct are names too, so their number is unlimited.
 const maxNames = 100
@@ -68,6 +64,21 @@ func (t *Tally) String() string {
 	}
 	if t.omitted {
 		lines = append(lines, "  and more")
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Advice tells a game's developer what to do about the losses. It ends with a line of code for each kind.
+func (t *Tally) Advice() string {
+	byKind := map[string][]string{}
+	for n := range t.names {
+		byKind[n.kind] = append(byKind[n.kind], n.data)
+	}
+	lines := []string{"Keep the old name (a field's in a tag such as `cbor:\"Old\"`), or increase Kind.StateVersion and implement " +
+		"Upgrade. If the loss is intended, add the name to Kind.Obsolete:"}
+	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
+		slices.Sort(byKind[kind])
+		lines = append(lines, fmt.Sprintf("  Obsolete: %#v, // in kind %s", byKind[kind], kind))
 	}
 	return strings.Join(lines, "\n")
 }

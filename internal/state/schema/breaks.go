@@ -43,60 +43,107 @@ func (p *Program) JSONBreaks(kind string, next *Program) (lines []string) {
 	if next.Data[kind].NoInputs && !p.Data[kind].NoInputs {
 		lines = append(lines, "kind "+kind+": rooms no longer take inputs; those of old clients are rejected")
 	}
-	for _, f := range []flow{sent, received} {
-		c := newComparison(p.Structs, next.Structs, f)
-		now, then := p.jsonTypes(kind, f), next.jsonTypes(kind, f)
-		for _, name := range slices.Sorted(maps.Keys(now)) {
-			for _, text := range c.breaks(name, now[name], then[name]) {
-				lines = append(lines, "kind "+kind+": "+text)
-			}
-		}
-	}
-	commands := p.Data[kind].Commands
-	for _, name := range slices.Sorted(maps.Keys(commands)) {
-		for _, text := range commands[name].breaks("command "+name, next.Data[kind].Commands[name]) {
-			lines = append(lines, "kind "+kind+": "+text)
-		}
+	for _, b := range slices.Concat(p.SentBreaks(kind, next), p.breaks(kind, next, received)) {
+		lines = append(lines, "kind "+kind+": "+b.Text)
 	}
 	return lines
 }
 
-// breaks describes the changes of a command and its response. next is zero if the command is removed.
-func (c Command) breaks(name string, next Command) []string {
-	lines := newComparison(c.Structs, next.Structs, sent).breaks(name, c.Data, next.Data)
-	if next.Data.Form == "" {
-		return lines
-	}
-	return append(lines, newComparison(c.Structs, next.Structs, received).breaks("response to "+name, c.Response, next.Response)...)
+// A Break is a change of a type that old clients or backends may notice.
+type Break struct {
+	Type string // such as "request Sell", or JoinData or Settings
+	Text string
+
+	// The rest is for the types that they send.
+	Rejected    bool // hosts reject whatever has a value there
+	TypeRemoved bool
+	Obsolete    string // of a field that looks renamed, its name for Kind.Obsolete
 }
 
-const joinData = "join data"
+// The names of the types of which a kind has at most one.
+const (
+	JoinData = "join data"
+	Settings = "settings type"
+)
 
-// breaks describes the changes of one type. b is zero if the type is removed.
-func (c *comparison) breaks(name string, a, b Type) (lines []string) {
+// SentBreaks returns the changes of the types that a kind's clients and backends send.
+func (p *Program) SentBreaks(kind string, next *Program) []Break { return p.breaks(kind, next, sent) }
+
+func (p *Program) breaks(kind string, next *Program, f flow) (all []Break) {
+	was, is := p.Data[kind], next.Data[kind]
+	if was == nil || is == nil {
+		return nil
+	}
+	c := newComparison(p.Structs, next.Structs, f)
+	now, then := p.jsonTypes(kind, f), next.jsonTypes(kind, f)
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		all = append(all, c.breaks(name, now[name], then[name], is.Obsolete)...)
+	}
+	for _, name := range slices.Sorted(maps.Keys(was.Commands)) {
+		a, b := was.Commands[name], is.Commands[name]
+		c := newComparison(a.Structs, b.Structs, f)
+		if f == sent {
+			all = append(all, c.breaks("command "+name, a.Data, b.Data, is.Obsolete)...)
+		} else if b.Data.Form != "" {
+			all = append(all, c.breaks("response to command "+name, a.Response, b.Response, nil)...)
+		}
+	}
+	return all
+}
+
+// breaks returns the changes of one type. b is zero if the type is removed.
+func (c *comparison) breaks(name string, a, b Type, obsolete []string) (all []Break) {
 	changes := []Change{{}}
 	if b.Form != "" {
 		changes = c.compare(a, b)
 	}
-	ifRemoved, ifChanged := "old clients that set it get an error, unless it is in Kind.Obsolete", "what old clients send may be rejected or misread"
-	var added []string
-	switch {
-	case c.flow == received:
-		ifRemoved, ifChanged = "old clients lose it", "old clients may misread it"
-	case b.Form == "" && name != joinData:
-		ifRemoved = "old clients that send it get an error"
-	case b.Form == "":
-		ifRemoved = "what old clients send in it is ignored"
-	default:
-		added = Lacks(Paths(a, c.now), Paths(b, c.next))
-	}
+	added := Lacks(Paths(a, c.now), Paths(b, c.next))
 	for _, change := range changes {
-		if len(added) > 0 {
-			ifRemoved = "old clients send it instead of " + Replacements(change.Field, added)
+		x, names := Break{Type: name}, c.obsoleteNames(name, b, change.Field)
+		isObsolete := slices.ContainsFunc(obsolete, func(outer string) bool {
+			return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name+".", outer+".") })
+		})
+		ifRemoved, ifChanged := "what old clients send in it is ignored", "what old clients send may be rejected or misread"
+		switch {
+		case c.flow == received:
+			ifRemoved, ifChanged = "old clients lose it", "old clients may misread it"
+		case b.Form == "" && name != JoinData:
+			ifRemoved, x.Rejected, x.TypeRemoved = "old clients that send it get an error", true, true
+		case b.Form == "":
+		case change.Is != "":
+			x.Rejected = change.neverDecodes()
+		case isObsolete:
+		case len(added) > 0:
+			ifRemoved, x.Rejected, x.Obsolete = "old clients send it instead of "+Replacements(change.Field, added), true, names[0]
+		default:
+			ifRemoved += ", unless this is a rollback"
 		}
-		lines = append(lines, change.describe(strings.TrimSuffix(name+"."+change.Field, "."), ifRemoved, ifChanged))
+		x.Text = change.describe(strings.TrimSuffix(name+"."+change.Field, "."), ifRemoved, ifChanged)
+		all = append(all, x)
 	}
-	return lines
+	return all
+}
+
+// obsoleteNames returns the names that a field of a sent type has in Kind.Obsolete, the usual one first.
+func (c *comparison) obsoleteNames(name string, t Type, field string) []string {
+	role, typ, _ := strings.Cut(name, " ")
+	if name == Settings {
+		role = "create"
+	}
+	if name == Settings || name == JoinData {
+		typ = role
+		if s := c.next[t.Struct]; s != nil {
+			typ = s.Name
+		}
+		return []string{role + "." + field, typ + "." + field}
+	}
+	return []string{typ + "." + field, role + "." + field}
+}
+
+// neverDecodes reports whether the old type and the new one are different types of JSON.
+func (c Change) neverDecodes() bool {
+	distinct := []Form{Boolean, Number, Text, List, Object}
+	return c.Was != c.Is && slices.Contains(distinct, Form(c.Was)) && slices.Contains(distinct, Form(c.Is))
 }
 
 // jsonTypes returns the types that a kind's clients send or receive, by names such as "request Sell".
@@ -117,10 +164,10 @@ func (p *Program) jsonTypes(kind string, f flow) map[string]Type {
 		add("input", k.Inputs)
 		add("request", k.Requests)
 		if k.Join != nil {
-			all[joinData] = *k.Join
+			all[JoinData] = *k.Join
 		}
 		if k.Create != nil {
-			all["settings type"] = *k.Create
+			all[Settings] = *k.Create
 		}
 		return all
 	}

@@ -42,6 +42,7 @@ type Kind struct {
 	PerUser   bool            `json:"per_user,omitempty"`
 
 	Commands map[string]Command `json:"commands,omitempty"` // typed ones, by name
+	Obsolete []string           `json:"obsolete,omitempty"` // as in rooms.Kind
 
 	Exposed []string  `json:"exposed,omitempty"` // warnings about shared fields that look private
 	Defined []Defined `json:"defined,omitempty"`

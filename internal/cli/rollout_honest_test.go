@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/api"
+)
+
+// These tests have the harmless deploys that look most like bad ones.
+
+func (s *second) count(e api.EventType, of string, events, repeats, others int64) {
+	s.counts = append(s.counts, api.Count{Topic: api.Topic{Kind: "reef", Event: e, Of: of}, Events: events, Repeats: repeats, Others: others})
+}
+
+func TestPanicsOfFewPlayersHaltNoRollout(t *testing.T) {
+	for name, c := range map[string]struct {
+		players       time.Duration // one more in each second
+		worked, works int64         // calls of that handler every 20 s, with each build
+		halts         bool
+	}{
+		"a heckler":                     {players: 1, worked: 1, works: 1},
+		"two players meet an old bug":   {players: 2, worked: 1, works: 1},
+		"a handler that nobody needs":   {players: 1},
+		"three players":                 {players: 3, worked: 1, works: 1, halts: true},
+		"the only player can never buy": {players: 1, worked: 1, halts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModelCluster(t)
+				m.install("v2", "g1")
+				m.behave = func(n *modelNode, age time.Duration, s *second) {
+					calls := c.worked
+					if n.build == "v2" {
+						calls, s.panics = c.works, 1
+						s.count(api.Panicked, "request Buy", 1, min(1, int64(age/time.Second/c.players)), 0)
+					}
+					if age%(20*time.Second) == 19*time.Second {
+						s.count(api.Errors, "request Buy", 0, 0, calls)
+					}
+				}
+				if c.halts {
+					m.rollout("", 1, "v2 v1 v1 g1", "is failing")
+				} else {
+					m.rollout("", 0, "v2 v2 v2 g1")
+				}
+			})
+		})
+	}
+}
+
+func TestHonestGamesPassTheCanary(t *testing.T) {
+	// burst is an event that the game has in a tenth of the occasions, and in nearly all while the new build is on trial.
+	burst := func(e api.EventType, others int64) func(bool, time.Duration, *second) {
+		return func(isNew bool, _ time.Duration, s *second) {
+			if isNew {
+				s.count(e, "", 60, 0, others)
+			} else {
+				s.count(e, "", 1, 0, 9)
+			}
+		}
+	}
+	for name, behave := range map[string]func(isNew bool, age time.Duration, s *second){
+		"players hold a key for an illegal move": burst(api.Refused, 3),
+		"a round of matches ends":                burst(api.Closed, 0),
+		"its losers are kicked":                  burst(api.Kicked, 0),
+		"an hourly panic in a timer comes at once": func(_ bool, age time.Duration, s *second) {
+			if age == time.Second {
+				s.panics = 1
+			}
+		},
+		"pages send a removed field, and lack a new one": func(isNew bool, _ time.Duration, s *second) {
+			if isNew {
+				s.count(api.Misfit, "input Step", 4, 0, 0)
+			} else {
+				s.count(api.Misfit, "input Step", 0, 0, 4)
+			}
+		},
+		"at a higher tick rate, the machine's stalls cost ticks": func(isNew bool, _ time.Duration, s *second) {
+			if s.stalled = 0.1; isNew {
+				s.skipped, s.cpu = 0.08, 6*s.cpu
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModelCluster(t)
+				m.install("v2", "g1")
+				m.behave = func(n *modelNode, age time.Duration, s *second) {
+					if !n.isGateway() {
+						behave(n.build == "v2", age, s)
+					}
+				}
+				m.rollout("", 0, "v2 v2 v2 g1")
+			})
+		})
+	}
+}
+
+func TestASmallKindHardlyProlongsARollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModelCluster(t)
+		m.nodes = slices.Delete(m.nodes, 2, 3)
+		m.install("v2", "g1")
+		usual := m.rollout("", 0, "v2 v2 g1")
+		m.nodes[1].kind, m.nodes[1].rooms = "mailbox", 1
+		m.install("v3", "g1")
+		if took := m.rollout("", 0, "v3 v3 g1", "host-2 shows no regression"); took > usual+15*time.Second {
+			t.Errorf("the rollout took %s, and %s without that kind", took, usual)
+		}
+	})
+}
+
+func TestOnlyTypesInUseAreProtected(t *testing.T) {
+	sell := api.Handler{Kind: "reef", Name: "request", Type: "Sell"}
+	renamed, removed := api.Rejection{Handler: sell, Obsolete: "Sell.Price"}, api.Rejection{Handler: sell, TypeRemoved: true}
+	for i, c := range []struct {
+		change  api.Rejection
+		sentFor time.Duration // from the start of the hosts, an hour ago
+		refusal string
+	}{
+		{renamed, 0, ""},
+		{renamed, time.Minute, `Obsolete: []string{"Sell.Price"}`},
+		{removed, time.Minute, ""},
+		{removed, 2 * time.Hour, "keep its route"},
+	} {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModelCluster(t)
+				m.install("v2", "g1")
+				m.rejections = []api.Rejection{c.change}
+				m.behave = func(_ *modelNode, age time.Duration, s *second) {
+					if age < c.sentFor {
+						s.count(api.Errors, "request Sell", 0, 0, 1)
+					}
+				}
+				if c.refusal == "" {
+					m.rollout("", 0, "v2 v2 v2 g1")
+					return
+				}
+				m.rollout("", 1, "v1 v1 v1 g1")
+				if _, _, text := say("rollout", "--ops", m.url); strings.Count(text, c.refusal) != 1 || strings.Contains(text, "--accept") {
+					t.Errorf("want %q once, and no advice to accept it:\n%s", c.refusal, text)
+				}
+				m.rollout("--accept undecodable:reef/request", 0, "v2 v2 v2 g1")
+				m.rollout("--undo", 0, "v1 v1 v1 g1")
+			})
+		})
+	}
+}
+
+func TestOldPanicsDoNotExcuseARoomThatStopsLoading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModelCluster(t)
+		m.install("v2", "g1")
+		m.behave = func(n *modelNode, _ time.Duration, s *second) {
+			if s.panics = 1; n.build == "v2" {
+				n.failures.Loads = 1
+			}
+		}
+		m.rollout("", 1, "v2 v1 v1 g1", "1 rooms did not load")
+	})
+}
