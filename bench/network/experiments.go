@@ -13,9 +13,10 @@ type experiment struct {
 	name     string // selects it, with its variants
 	run      procedure
 	figures  []Figure
-	crowd    int  // if set, it has so many times the usual number of players
-	suspends bool // it suspends its players, so each needs a process of its own
-	restarts bool // it restarts a gateway, which Colyseus does not have; so do all others of its stage
+	rtt      time.Duration // if set, its paths begin with this round trip
+	crowd    int           // if set, it has so many times the usual number of players
+	suspends bool          // it suspends its players, so each needs a process of its own
+	restarts bool          // it restarts a gateway, which Colyseus does not have; so do all others of its stage
 }
 
 // A procedure runs a trial, and returns a sample for each figure of its experiment.
@@ -23,10 +24,15 @@ type procedure func(context.Context, *trial) ([]float64, error)
 
 const (
 	patience     = 30 * time.Second // of a player whose game stands still
-	joinPatience = 60 * time.Second // of one who loads a large state
+	joinPatience = 60 * time.Second // of one who loads a large state, or is on a very slow network
+
+	tick = 50 * time.Millisecond // of the game
 
 	// tripsToJoin are the round trips of TCP, TLS 1.3, the WebSocket upgrade, and a join or resume.
 	tripsToJoin = 4
+
+	homeRTT = 40 * time.Millisecond   // of a good connection
+	slowRTT = 1400 * time.Millisecond // of a congested mobile network
 )
 
 // stages returns all experiments. Those of a stage mostly wait, and do not disturb each other.
@@ -44,7 +50,7 @@ func stages(rtt time.Duration) [][]experiment {
 		}
 	}
 	var tunnels []experiment
-	for _, seconds := range []int{2, 5, 8, 15, 20} {
+	for _, seconds := range []int{2, 5, 8, 15, 20, 40} {
 		tunnels = append(tunnels, experiment{
 			name: "tunnel", run: tunnel(time.Duration(seconds) * time.Second), figures: frozen(fmt.Sprintf("after a tunnel of %d s", seconds)),
 		})
@@ -57,6 +63,19 @@ func stages(rtt time.Duration) [][]experiment {
 			{name: "online", run: onlineWhileConnecting, figures: frozen("- during a reconnect")},
 		},
 		tunnels,
+		{
+			{name: "slower", run: switchToSlower, rtt: homeRTT, figures: []Figure{
+				{Name: "after a switch from 40 ms to 1.4 s, s", Floor: (tripsToJoin + 1) * slowRTT.Seconds(), Limit: joinPatience.Seconds()},
+			}},
+			{name: "flapping", run: flapping, figures: []Figure{
+				{Name: "sockets close every 3 s: longest freeze, s", Floor: tripsToJoin * trip, Limit: patience.Seconds()},
+			}},
+		},
+		{
+			{name: "uplink", run: busyUplink("field"), rtt: homeRTT, figures: uplinkFigures("busy uplink")},
+			{name: "uplink", run: busyUplink("herd"), rtt: homeRTT, figures: uplinkFigures("the same, 100 animals")},
+			{name: "uplink", run: joinOnBusyUplink, rtt: homeRTT, figures: uplinkFigures("busy before the join")},
+		},
 		{
 			{name: "wake", run: sleepAndWake, figures: frozen("after waking"), suspends: true},
 			{name: "narrow", run: narrowLink, figures: []Figure{

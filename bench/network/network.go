@@ -5,6 +5,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,7 +127,7 @@ func (b *Benchmark) prepareTrials(ctx context.Context, s *server, stage []experi
 		players := b.cfg.Players * max(1, e.crowd)
 		for i := range players {
 			t := &trial{
-				Config: &b.cfg, server: s, players: s.players, restart: restart,
+				Config: &b.cfg, server: s, players: s.players, restart: restart, rtt: cmp.Or(e.rtt, b.cfg.RTT),
 				experiment: number, index: i, phase: (float64(i) + rand.Float64()) / float64(players),
 			}
 			if e.suspends {

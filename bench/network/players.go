@@ -104,6 +104,14 @@ type Status struct {
 	Reconnects int
 	Age        float64 // seconds since the last tick that the player knows of
 	MaxAge     float64 // the greatest Age since resetMaxAge
+	Recorded   Recording
+}
+
+// Recording sums up the time since startRecording.
+type Recording struct {
+	States   int
+	AgeP99   float64 // of Status.Age, sampled evenly over time
+	DelayP99 float64 // of the seconds until a state shows a move
 }
 
 // call calls a method of the class Player in players.mjs.
@@ -152,6 +160,9 @@ func (p Player) awaitDoubt(ctx context.Context) error  { return p.do(ctx, "await
 func (p Player) resume(ctx context.Context) error      { return p.do(ctx, "resume") }
 func (p Player) drop(ctx context.Context) error        { return p.do(ctx, "drop") }
 func (p Player) resetMaxAge(ctx context.Context) error { return p.do(ctx, "resetMaxAge") }
+
+func (p Player) breakSockets(ctx context.Context) error   { return p.do(ctx, "breakSockets") }
+func (p Player) startRecording(ctx context.Context) error { return p.do(ctx, "startRecording") }
 
 func (p Player) wakeAndMove(ctx context.Context) error {
 	if err := p.do(ctx, "wake"); err != nil {

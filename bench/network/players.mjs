@@ -9,12 +9,21 @@ import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { joinColyseus, joinLimpet } from './clients.mjs';
+import { Recording } from './recording.mjs';
 
 const [client, packages] = process.argv.slice(2);
 const require = createRequire(`${packages}/`);
 
 console.log = console.info = () => {}; // standard output is for results, and Colyseus narrates its reconnects
-globalThis.WebSocket = require('ws');
+/** @type {Set<{url: string, terminate: () => void}>} */
+const openSockets = new Set();
+globalThis.WebSocket = class extends require('ws') {
+  /** @param {unknown[]} args */
+  constructor(...args) {
+    super(...args);
+    this.on('open', () => openSockets.add(this)).on('close', () => openSockets.delete(this));
+  }
+};
 const [join, library] = client === 'colyseus' ? [joinColyseus, require('@colyseus/sdk')] : [joinLimpet, await import(pathToFileURL(client))];
 
 class Player {
@@ -27,15 +36,20 @@ class Player {
   #tickedAt = 0; // of the last state
   #maxAge = 0;
   #reconnects = 0;
+  #url = '';
+  /** @type {Recording | undefined} */
+  #recording;
 
   /** Returns with the first state, or when the client has given up. @param {{url: string, kind: string, name: string}} to */
   async join(to) {
+    this.#url = to.url;
     const ended = Promise.race([once(this.#events, 'state'), once(this.#events, 'left')]);
     const left = (why) => { this.#left = why; this.#events.emit('left'); };
     this.#seat = await join(library, to, {
       state: (tickedAt, move) => {
         this.#maxAge = Math.max(this.#maxAge, this.#age);
         [this.#tickedAt, this.#shown] = [tickedAt, move];
+        this.#recording?.shown(move);
         this.#events.emit('state');
       },
       doubted: () => this.#events.emit('doubted'),
@@ -49,6 +63,7 @@ class Player {
 
   #send() {
     this.#sent++;
+    this.#recording?.sent(this.#sent);
     if (!this.#left) this.#seat.move(this.#sent);
   }
 
@@ -74,12 +89,21 @@ class Player {
     });
   }
 
+  /** Ends the open sockets on this player's path, without the client's doing. */
+  breakSockets() {
+    for (const socket of openSockets) if (socket.url.startsWith(this.#url)) socket.terminate();
+  }
+
+  startRecording() { this.#recording = new Recording(() => this.#age); }
   drop() { this.#seat.drop(); }
   wake() { this.#seat.wake(); }
   resetMaxAge() { this.#maxAge = 0; }
 
   status() {
-    return { left: this.#left, reconnects: this.#reconnects, age: this.#age / 1000, maxAge: Math.max(this.#maxAge, this.#age) / 1000 };
+    return {
+      left: this.#left, reconnects: this.#reconnects, age: this.#age / 1000, maxAge: Math.max(this.#maxAge, this.#age) / 1000,
+      recorded: this.#recording?.summary(),
+    };
   }
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/harness/relay"
 )
 
 // The procedures in this file time new connections, mostly after a path has died.
@@ -64,6 +65,38 @@ func switchAndMove(ctx context.Context, p remotePlayer) ([]float64, error) {
 	shown, err := secondsOf(ctx, patience, p.Move)
 	watching.Wait()
 	return []float64{shown, told}, errors.Join(err, errTold)
+}
+
+// switchToSlower switches to a network on which connecting takes far longer than the client has ever seen.
+func switchToSlower(ctx context.Context, t *trial) ([]float64, error) {
+	p, err := t.play(ctx, "field")
+	if err != nil {
+		return nil, err
+	}
+	p.path.Switch()
+	p.path.Change(func(c *relay.Conditions) { c.RTT = slowRTT })
+	return single(secondsOf(ctx, joinPatience, p.Move))
+}
+
+// flapping breaks the player's socket again and again, on a network that works.
+func flapping(ctx context.Context, t *trial) ([]float64, error) {
+	const breaks, interval = 15, 3 * time.Second
+	p, err := t.play(ctx, "field")
+	if err == nil {
+		err = p.resetMaxAge(ctx)
+	}
+	for i := 0; i < breaks && err == nil; i++ {
+		err = errors.Join(p.breakSockets(ctx), cluster.Sleep(ctx, interval))
+	}
+	if err != nil {
+		return nil, err
+	}
+	// The last freeze may not be over yet.
+	if _, err := secondsOf(ctx, patience, p.Move); err != nil {
+		return nil, err
+	}
+	status, err := p.Status(ctx)
+	return single(status.MaxAge-t.rtt.Seconds()/2, err)
 }
 
 // tunnel varies the length by up to half a second, because retransmissions and retries are timed from the tunnel's start.

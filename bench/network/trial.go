@@ -25,6 +25,7 @@ type trial struct {
 	server  *server
 	players *Players
 	restart *restart
+	rtt     time.Duration // with which the path begins
 
 	experiment, index int     // within the stage, and within the experiment
 	phase             float64 // from 0 to 1; those of an experiment's trials cover that range evenly
@@ -51,7 +52,7 @@ func (t *trial) arrive(ctx context.Context) (remotePlayer, error) {
 	if err := cluster.Sleep(ctx, t.between(0, arriveWithin)); err != nil {
 		return remotePlayer{}, err
 	}
-	path, err := t.Relay.Path(t.server.addr, relay.Conditions{RTT: t.RTT})
+	path, err := t.Relay.Path(t.server.addr, relay.Conditions{RTT: t.rtt})
 	return remotePlayer{t.players.New(), path}, err
 }
 

@@ -42,6 +42,7 @@ type Path struct {
 	flows       map[uint16]flow // by the client's port
 	connections int
 	up, down    *line
+	sink        netip.AddrPort // receives the Upload
 }
 
 // flow is one TCP connection.
@@ -114,7 +115,11 @@ func (p *Path) fromClient(pkt packet) {
 	if f.dead {
 		return
 	}
-	pkt.readdress(netip.AddrPortFrom(publicAddr(p.public, p.port, p.network), port), p.server)
+	to := p.server
+	if port == p.port && p.sink.IsValid() {
+		to = p.sink
+	}
+	pkt.readdress(netip.AddrPortFrom(publicAddr(p.public, p.port, p.network), port), to)
 	p.up.send(pkt, p.conditions, p.conditions.Up)
 }
 
