@@ -7,7 +7,7 @@ import (
 )
 
 // An outbox holds its frames back while the window of the client's path is full; package flow has the rules. Waiting
-// frames are replaced and dropped as they are for a full socket. No goroutine waits: pongs and the heartbeat's scan
+// frames are replaced and dropped as they are for a full socket. No goroutine waits: pongs and timers
 // continue the output.
 
 // pace is a summary of the flow.Path, so that most writes need not load it.
@@ -17,7 +17,7 @@ const (
 	unwatched  pace = iota // the path learns of the output once per flow.Fragment bytes
 	watched                // it learns of each write
 	windowed               // it also has a window, which has space
-	windowFull             // the window is full at the start of a download
+	windowFull             // the window is full at the start of a download, or a probe pauses the output
 	pathFull               // the window is full, and the path is narrow
 )
 
@@ -49,6 +49,26 @@ func (o *outbox) reportLocked(now time.Duration) *flow.Path {
 
 // clock returns the time for a flow.Path.
 func (o *outbox) clock() time.Duration { return max(1, time.Since(o.c.g.start)) }
+
+// followLocked adapts the outbox to a path that may have changed.
+func (o *outbox) followLocked(path *flow.Path) {
+	if path.Paused() && !o.pace.isFull() {
+		o.tickSoon()
+	}
+	o.pace = paceOf(path)
+}
+
+// tickSoon keeps the time of a pause, which is much shorter than the interval of the heartbeat's scan.
+func (o *outbox) tickSoon() {
+	time.AfterFunc(flow.PauseTick, func() {
+		o.updatePath(func(path *flow.Path, now time.Duration) {
+			path.Tick(now)
+			if path.Paused() {
+				o.tickSoon()
+			}
+		})
+	})
+}
 
 func paceOf(path *flow.Path) pace {
 	switch {
@@ -88,9 +108,9 @@ func (o *outbox) updatePath(update func(path *flow.Path, now time.Duration)) {
 		o.mu.Unlock()
 		return
 	}
-	now, hadWindow := o.clock(), path.Windowed()
+	now, hadWindow := o.clock(), o.pace.hasWindow()
 	update(path, now)
-	o.pace = paceOf(path)
+	o.followLocked(path)
 	asks := false
 	if hadWindow {
 		o.stageMarkLocked(path, now)
@@ -129,6 +149,9 @@ func (o *outbox) tendPath(now time.Duration) (isThrottled bool) {
 		o.c.extra.Load().path, o.pace = nil, unwatched
 	default:
 		isThrottled = path.Throttled(now)
+		if o.writing {
+			path.SocketFull()
+		}
 	}
 	hasWindow := o.pace.hasWindow()
 	o.mu.Unlock()

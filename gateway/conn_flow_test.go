@@ -305,6 +305,85 @@ func TestPathThatBecomesLongerIsNotNarrow(t *testing.T) {
 	}
 }
 
+// upload plays while the uplink's delay follows somebody's TCP: it rises to peak, and then keeps falling back and rising.
+func (p *rider) upload(peak, rise, d time.Duration) experience {
+	var uploader sync.WaitGroup
+	defer uploader.Wait()
+	uploader.Go(func() {
+		const cycle = 12 * time.Second
+		for at := time.Duration(0); at < d; at += riderTick {
+			part := 0.7 + 0.3*((at-rise)%cycle).Seconds()/cycle.Seconds()
+			if at < rise {
+				part = at.Seconds() / rise.Seconds()
+			}
+			p.net.SetDelayFrom(riderIP, time.Duration(part*float64(peak)))
+			time.Sleep(riderTick)
+		}
+		p.net.SetDelayFrom(riderIP, 0)
+	})
+	return p.play(d)
+}
+
+func TestBusyUplinkLeavesTheDownlinkAlone(t *testing.T) {
+	for _, peak := range []time.Duration{700 * time.Millisecond, 2 * time.Second} {
+		for _, rise := range []time.Duration{0, 2 * time.Second, 20 * time.Second} {
+			t.Run(fmt.Sprint(peak, "/", rise), func(t *testing.T) {
+				simulate(t, func(t testing.TB) {
+					p := newRider(t, 40*time.Millisecond, herd)
+					for range 2 {
+						p.play(7 * time.Second)
+						if e := p.upload(peak, rise, time.Minute); e.throttled || e.wholes > 0 || e.worst() > 300*time.Millisecond {
+							t.Error(e)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// The probe's pongs take too long, so the path counts as narrow until they arrive.
+func TestVeryBusyUplinkFreezesTheDownlinkOnlyOnce(t *testing.T) {
+	simulate(t, func(t testing.TB) {
+		p := newRider(t, 40*time.Millisecond, herd)
+		p.play(5 * time.Second)
+		if e := p.upload(6*time.Second, 0, 24*time.Second); e.worst() > 4*time.Second {
+			t.Error(e)
+		}
+		if e := p.upload(6*time.Second, 0, time.Minute); e.throttled || e.worst() > 300*time.Millisecond {
+			t.Error(e)
+		}
+	})
+}
+
+// A retransmission on the uplink delivers both of the probe's pongs at once.
+func TestMisledProbeIsCorrected(t *testing.T) {
+	simulate(t, func(t testing.TB) {
+		p := newRider(t, 40*time.Millisecond, herd)
+		p.play(5 * time.Second)
+		p.net.Partition(func(from, _ string) bool { return from == riderIP })
+		time.AfterFunc(7*time.Second, func() { p.net.Partition(nil) })
+		p.upload(2*time.Second, 0, 12*time.Second)
+		if e := p.upload(2*time.Second, 0, time.Minute); e.throttled || e.worst() > 300*time.Millisecond {
+			t.Error(e)
+		}
+	})
+}
+
+func TestNarrowDownlinkIsNoticedBehindABusyUplink(t *testing.T) {
+	simulate(t, func(t testing.TB) {
+		p := newRider(t, 40*time.Millisecond, herd)
+		p.play(5 * time.Second)
+		p.net.SetDelayFrom(riderIP, time.Second)
+		p.play(10 * time.Second)
+		p.net.SetRateTo(riderIP, herdRate/2)
+		p.play(90 * time.Second) // the path buffers so much that the socket never fills
+		if e := p.play(time.Minute); !e.throttled || e.median() > time.Second {
+			t.Error(e)
+		}
+	})
+}
+
 // The slowest download has more deltas behind it than an outbox has frames.
 func TestLargeStateLoadsOnceOnASlowPath(t *testing.T) {
 	for _, rate := range []int{250_000, 16_000, 8000, 4000} {

@@ -49,7 +49,7 @@ func (o *outbox) releaseLocked() (p []byte, s *scratch) {
 	} else {
 		path.Sent(now, len(p))
 	}
-	o.pace = paceOf(path)
+	o.followLocked(path)
 	return p, s
 }
 

@@ -5,8 +5,12 @@
 // pings. A pong acknowledges all output before its mark, through any proxy that passes pings on. If round trips stay
 // above that of the empty path, a window limits the unacknowledged output, and the rest waits in the gateway.
 //
+// Pongs are also late if the path has become longer, or if somebody else's upload fills the uplink. Sending less would not
+// help then. So the gateway first probes: it pauses for a moment between two marks. If its own output is the queue, the
+// second mark catches up with the first. If their pongs are still apart, the delay is foreign, and the path stays open.
+//
 //	open -> watching -> draining <-> limited -> open
-//	        watching -> open
+//	        watching or draining -> open
 //	open -> starting -> open or limited
 //	starting, draining or limited -> unanswered -> open
 //
@@ -16,6 +20,7 @@
 //  2. Loss and jitter delay some pongs, but a queue delays all. So only the fastest pong of a period counts.
 //  3. The output that fills the window is followed by a mark, whose pong opens it.
 //  4. Missing pongs lift the window in the end. They never close a connection.
+//  5. While there is a foreign delay, pongs are ignored up to maxForeignDelay. A prompt pong or a full socket ends that.
 package flow
 
 import (
@@ -27,7 +32,7 @@ type phase uint8
 
 const (
 	open       phase = iota // the path carries all output
-	watching                // a pong is late; more marks show whether all are
+	watching                // a pong is late; more marks show whether all are, and a probe shows why
 	unanswered              // pongs are missing or say nothing about the path
 	starting                // a download has begun; the window grows faster than TCP's
 	draining                // nothing is sent until the path is empty, so that its round trip can be measured
@@ -39,10 +44,14 @@ const (
 	closeInterval = 200 * time.Millisecond // between marks on a path that is watched or has a window
 
 	// A pong is late if it takes lateAfter longer than on the empty path. A path is narrow if all pongs were late for
-	// watchTime and a round trip, with at least watchMarks marks.
+	// watchTime and for watchTrips round trips, with at least watchMarks marks. That leaves time for the probe's pongs.
 	lateAfter  = 400 * time.Millisecond
-	watchTime  = time.Second
+	watchTime  = 2500 * time.Millisecond
+	watchTrips = 4
 	watchMarks = 5
+
+	// maxForeignDelay is generous, because a full uplink loses packets, and a pong then passes its queue several times.
+	maxForeignDelay = 10 * time.Second
 
 	// How long a full window waits for the first pong of a connection, and for a later one.
 	firstPatience = 2 * time.Second
@@ -79,11 +88,17 @@ type Path struct {
 	fullAt   time.Duration // when the window last became full
 	base     time.Duration // the round trip of the empty path; 0 before the first pong
 
+	hasForeignDelay bool // pongs are late, but not because of the output
+
+	probe  probe // lasts until the path is open again, or has been measured while empty
 	window window
 }
 
 func (p *Path) enter(next phase, now time.Duration) {
 	p.phase, p.since, p.watched, p.carried = next, now, 0, 0
+	if !p.Narrow() {
+		p.probe = probe{}
+	}
 }
 
 func (p *Path) inFlight() int64 { return int64(p.sent - p.acked) }
@@ -99,7 +114,7 @@ func (p *Path) Narrow() bool { return p.phase == draining || p.phase == limited 
 
 // Full reports whether output should wait.
 func (p *Path) Full() bool {
-	return p.phase == draining || (p.Windowed() && p.inFlight() >= int64(p.window.size))
+	return p.phase == draining || p.Paused() || (p.Windowed() && p.inFlight() >= int64(p.window.size))
 }
 
 // Throttled reports whether output is waiting for a narrow path, or was a moment ago.
@@ -147,7 +162,12 @@ func (p *Path) Sent(now time.Duration, n int) {
 	case p.base == 0: // the client may not answer pings at all
 	case p.phase == open && p.marked != p.acked && p.isLate(now-p.markedAt):
 		p.enter(watching, now)
-	case p.phase == watching && p.watched >= watchMarks && now-p.since >= watchTime+p.base:
+	case p.phase != watching || p.Paused():
+	case p.probe.step == unprobed:
+		if p.watched > 0 && n > 0 {
+			p.probe = probe{step: pausing, began: now, position: p.sent}
+		}
+	case p.watched >= watchMarks && now-p.since >= max(watchTime, watchTrips*p.base):
 		p.window.beginRound(now)
 		p.enter(draining, now)
 	}
@@ -161,8 +181,18 @@ func (p *Path) noteFull(now time.Duration, wasFull bool) {
 	}
 }
 
-// isLate allows for a retransmission, which takes longer on a longer path.
-func (p *Path) isLate(roundTrip time.Duration) bool { return roundTrip-p.base > max(lateAfter, p.base) }
+// isPrompt allows for a retransmission, which takes longer on a longer path.
+func (p *Path) isPrompt(roundTrip time.Duration) bool {
+	return roundTrip-p.base <= max(lateAfter, p.base)
+}
+
+func (p *Path) isLate(roundTrip time.Duration) bool {
+	isExcused := p.hasForeignDelay && roundTrip <= maxForeignDelay
+	return !p.isPrompt(roundTrip) && !isExcused
+}
+
+// SocketFull reports that output waits for the socket. The downlink may then be narrow, whatever else delays the pongs.
+func (p *Path) SocketFull() { p.hasForeignDelay = false }
 
 // MarkDue reports whether a mark should follow the output so far.
 func (p *Path) MarkDue(now time.Duration) bool {
@@ -209,10 +239,7 @@ func (p *Path) Acknowledge(now time.Duration, payload []byte) {
 	if s.acked > 0 {
 		p.acked, p.ackedAt = m.position, now
 	}
-	// Only a mark on the empty path can show that the path has become longer.
-	if p.base == 0 || s.roundTrip < p.base || (p.phase == limited && s.inFlight == 0) {
-		p.base = s.roundTrip
-	}
+	p.explainDelay(now, m, s, interval)
 	wasFull := p.Full()
 	switch late := p.isLate(s.roundTrip); {
 	case p.Windowed():
@@ -225,6 +252,30 @@ func (p *Path) Acknowledge(now time.Duration, payload []byte) {
 		p.carried = perSecond(s.acked, max(interval, openInterval))
 	}
 	p.noteFull(now, wasFull)
+}
+
+// explainDelay learns from a pong how long the path is, and whether it has a foreign delay. It opens a path that has been
+// suspected wrongly.
+func (p *Path) explainDelay(now time.Duration, m mark, s sample, interval time.Duration) {
+	isForeign, isPrompt := p.probe.findsForeign(now, m, s, interval), p.isPrompt(s.roundTrip)
+	if isPrompt {
+		p.hasForeignDelay = false
+	} else if isForeign && s.roundTrip <= maxForeignDelay {
+		p.hasForeignDelay = true
+		p.enter(open, now)
+	}
+	// Only a mark on the empty path can show that the path has become longer.
+	wasEmpty := p.phase == limited && s.inFlight == 0
+	if p.base == 0 || s.roundTrip < p.base || wasEmpty {
+		p.base = s.roundTrip
+	}
+	// A retransmission also brings a probe's pongs together. If draining has not helped, the path gets another chance.
+	if wasEmpty && p.probe.step != unprobed {
+		p.probe = probe{}
+		if !isPrompt {
+			p.enter(open, now)
+		}
+	}
 }
 
 // adapt handles a pong on a path with a window.
@@ -267,10 +318,12 @@ func (p *Path) limit(now time.Duration) {
 	p.window.restart(now, p.base)
 }
 
-// Tick handles missing pongs. It should be called about once per second.
+// Tick handles missing pongs. It should be called about once per second, and every PauseTick while the path is Paused.
 func (p *Path) Tick(now time.Duration) {
 	waited := now - max(p.fullAt, p.ackedAt)
 	switch {
+	case p.Paused():
+		p.continueProbe(now)
 	case !p.Full():
 		if p.Windowed() && p.inFlight() < int64(p.window.step()) && now-max(p.since, p.fullAt) >= forgetAfter {
 			p.enter(open, now) // there is too little output to measure the path

@@ -52,9 +52,25 @@ func TestForgedPongsCannotKeepOutputWaiting(t *testing.T) {
 				}
 			},
 		})
-		p.Tick(now + patience)
+		now += patience
+		p.Tick(now)
+		p.Tick(now + PauseTick) // a probe ends in two steps
 		if p.Full() {
 			t.Fatalf("still full: %+v", p)
 		}
 	})
+}
+
+func TestForeignDelayEnds(t *testing.T) {
+	const base, now = 50 * time.Millisecond, time.Minute
+	for name, end := range map[string]func(*Path){
+		"a full socket": (*Path).SocketFull,
+		"a prompt pong": func(p *Path) { p.Acknowledge(now+base, p.AppendMark(nil, now)) },
+	} {
+		p := Path{base: base, hasForeignDelay: true}
+		end(&p)
+		if !p.isLate(time.Second) {
+			t.Errorf("after %s, late pongs are still excused", name)
+		}
+	}
 }
