@@ -33,11 +33,10 @@ const (
 	alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ" // Crockford's base 32
 	codeLen  = 12                                 // all but the first character are random: 55 bits
 
-	lifetime    = 10 * time.Minute
-	maxCodes    = 1 << 14 // and addresses whose attempts are counted
-	maxAttempts = 30      // wrong codes per address and minute
-	maxRequests = 1000    // likewise; in a lifetime, they create fewer than maxCodes
-	askTimeout  = 5 * time.Second
+	lifetime   = 10 * time.Minute
+	maxCodes   = 1 << 14 // and addresses whose codes are counted
+	maxCreated = 1000    // per address and minute; in a lifetime, that is fewer than maxCodes
+	askTimeout = 5 * time.Second
 )
 
 // Config configures Codes. All fields are required.
@@ -54,10 +53,10 @@ type Codes struct {
 	cfg     Config
 	results *prometheus.CounterVec
 
-	mu       sync.Mutex
-	byCode   recent.Map[string, entry]
-	byGuest  recent.Map[string, string] // the latest code
-	attempts recent.Map[netip.Prefix, window]
+	mu      sync.Mutex
+	byCode  recent.Map[string, entry]
+	byGuest recent.Map[string, string] // the latest code
+	created recent.Map[netip.Prefix, window]
 }
 
 type entry struct {
@@ -66,16 +65,15 @@ type entry struct {
 }
 
 type window struct {
-	ends  time.Time
-	used  int
-	wrong int // of used
+	ends time.Time
+	used int
 }
 
 // New returns an empty table, and registers its call with the mesh.
 func New(cfg Config) *Codes {
 	c := &Codes{
 		cfg: cfg, byCode: recent.NewMap[string, entry](maxCodes), byGuest: recent.NewMap[string, string](maxCodes),
-		attempts: recent.NewMap[netip.Prefix, window](maxCodes),
+		created: recent.NewMap[netip.Prefix, window](maxCodes),
 		results: metric.Counters(prometheus.CounterOpts{Name: "limpet_gateway_guest_codes_total",
 			Help: "Requests to create or redeem a code that moves a guest to another device, by result."},
 			metric.By("result", "created", "redeemed", "wrong", "rejected", "unavailable")),
@@ -98,6 +96,11 @@ func (c *Codes) Create(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, "rejected", http.StatusUnauthorized, "only a guest can create a code")
 		return
 	}
+	if !c.allowCode(id, r.RemoteAddr) {
+		w.Header().Set("Retry-After", "60")
+		c.fail(w, "rejected", http.StatusTooManyRequests, "too many codes from this address: wait a minute")
+		return
+	}
 	var random [codeLen]byte
 	rand.Read(random[:])
 	for i, b := range random {
@@ -116,7 +119,8 @@ func (c *Codes) Create(w http.ResponseWriter, r *http.Request) {
 	c.respond(w, "created", map[string]any{"code": code[:4] + "-" + code[4:8] + "-" + code[8:], "seconds": lifetime.Seconds()})
 }
 
-// Redeem responds with the guest token for the code in the request's body.
+// Redeem responds with the guest token for the code in the request's body. Wrong codes are not limited, because that
+// would lock out the others at an address. Even with a full table, a hit takes 2^41 guesses: seven years at 10,000 a second.
 func (c *Codes) Redeem(w http.ResponseWriter, r *http.Request) {
 	if _, ok := c.admit(w, r); !ok {
 		return
@@ -132,7 +136,6 @@ func (c *Codes) Redeem(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		c.fail(w, "unavailable", http.StatusServiceUnavailable, "the gateway that has the code does not respond: try again")
 	default:
-		c.count(r.RemoteAddr, func(w *window) { w.wrong++ })
 		c.fail(w, "wrong", http.StatusGone, "the code is wrong, used or expired")
 	}
 }
@@ -183,13 +186,8 @@ func (c *Codes) take(code string) string {
 	return e.token
 }
 
-// admit applies the rate limit and the bans, and returns the request's guest ID. If ok is false, it has responded.
+// admit applies the bans, and returns the request's guest ID. If ok is false, it has responded.
 func (c *Codes) admit(w http.ResponseWriter, r *http.Request) (id string, ok bool) {
-	if !c.count(r.RemoteAddr, func(w *window) { w.used++ }) {
-		w.Header().Set("Retry-After", "60")
-		c.fail(w, "rejected", http.StatusTooManyRequests, "too many attempts from this address: wait a minute")
-		return "", false
-	}
 	id, e := c.cfg.Identify(r)
 	switch {
 	case e == nil:
@@ -201,21 +199,26 @@ func (c *Codes) admit(w http.ResponseWriter, r *http.Request) (id string, ok boo
 	return id, e == nil
 }
 
-// count reports whether an IPv4 address or an IPv6 /64 is within its limits, and if so, calls add with its window.
-func (c *Codes) count(remote string, add func(*window)) bool {
+// allowCode reports whether a guest may create a code. Replacing her own takes no space in the table, so only other codes
+// count against the limit of her IPv4 address or IPv6 /64.
+func (c *Codes) allowCode(guest, remote string) bool {
 	at, _ := netip.ParseAddrPort(remote) // all invalid addresses count as one
 	block, _ := at.Addr().Prefix(min(64, at.Addr().BitLen()))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w, _ := c.attempts.Get(block)
+	previous, _ := c.byGuest.Get(guest)
+	if e, _ := c.byCode.Get(previous); time.Now().Before(e.expires) {
+		return true
+	}
+	w, _ := c.created.Get(block)
 	if now := time.Now(); !now.Before(w.ends) {
 		w = window{ends: now.Add(time.Minute)}
 	}
-	if w.used >= maxRequests || w.wrong >= maxAttempts {
+	if w.used >= maxCreated {
 		return at.Addr().IsLoopback()
 	}
-	add(&w)
-	c.attempts.Put(block, w)
+	w.used++
+	c.created.Put(block, w)
 	return true
 }
 

@@ -79,15 +79,22 @@ func TestGuestsMoveWithACode(t *testing.T) {
 			redeem(player, code, wrong)
 		}
 
-		code := create("")
-		for range 30 {
-			redeem("192.0.2.2", "", wrong)
+		// What somebody else does at the player's address does not keep her from moving.
+		for range 1001 {
+			redeem(player, "", wrong)
+			create("")
 		}
-		redeem("192.0.2.2", code, "429")
-		time.Sleep(time.Minute)
-		redeem("192.0.2.2", code, moved)
+		redeem(player, create(""), moved)
 
-		code = create("http://10.0.0.2:8080")
+		time.Sleep(time.Minute)
+		for range 1000 {
+			redeem(player, create(""), moved)
+		}
+		if got := text(c.send(player, "POST /limpet/guest/code", nil, "Limpet-Guest: "+token)); !strings.HasPrefix(got, "429") {
+			c.Errorf("beyond the address's limit on new codes: %q", got)
+		}
+
+		code := create("http://10.0.0.2:8080")
 		second.Kill()
 		redeem(player, code, "503")
 	})
