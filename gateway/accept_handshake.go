@@ -27,7 +27,6 @@ var upgrader = websocket.Upgrader{
 }
 
 func (g *Gateway) serveHTTP(w http.ResponseWriter, r *http.Request) {
-	g.addresses.Requested(requestPeer(r))
 	origin, asks := parseOriginQuery(r)
 	if !websocket.IsWebSocketUpgrade(r) && g.http.crowded() {
 		w.Header().Set("Connection", "close") // idle connections must leave room for handshakes

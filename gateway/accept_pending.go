@@ -268,7 +268,6 @@ func (c *conn) upgrade(now time.Time, from netip.Addr, token, response []byte) b
 	}
 	c.g.metrics.handshakes.WithLabelValues("ok").Inc()
 	setSendBuffer(int(c.out.fd), c.g.limits.SendBuffer)
-	c.g.addresses.Requested(c.from.addr())
 	c.g.http.remove(c.from.addr())
 	c.from, c.pending.token = addressOf(from), token
 	c.touch(now)

@@ -131,9 +131,6 @@ func (c *conn) leaveAddress() {
 		e.probation.Stop()
 	}
 	stage, triedToJoin := c.stage(), c.joins != 0
-	if !triedToJoin && stage != ratelimit.Leaving {
-		c.g.addresses.Unused(c.from.addr(), time.Now())
-	}
 	closedByClient := c.ensureExtra().code.Load() == uint32(ws.StatusNormal)
 	if triedToJoin && stage == ratelimit.Placed && !closedByClient {
 		c.g.addresses.Hold(c.from.addr(), time.Now())

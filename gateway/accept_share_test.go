@@ -14,7 +14,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
@@ -104,11 +103,13 @@ func (v *venue) open(p *phone) bool {
 	return true
 }
 
-func (v *venue) greet(p *phone) bool {
+func (v *venue) greet(p *phone) bool { return v.greetAfter(p, hallRoundTrip) }
+
+func (v *venue) greetAfter(p *phone, roundTrip time.Duration) bool {
 	if !v.open(p) {
 		return false
 	}
-	time.Sleep(hallRoundTrip)
+	time.Sleep(roundTrip)
 	p.send(wire.Hello{Instance: p.instance})
 	msg, err := p.read()
 	return err == nil && wire.TypeOf(msg) == wire.TypeWelcome
@@ -234,21 +235,6 @@ func TestOthersPlayBesideAnAddressThatUsesAllCPU(t *testing.T) {
 func TestConnectionsThatNeverJoin(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		v := startVenue(t, 0)
-		if n := succeeding(phones(300, "192.0.2.1"), v.open); n != ratelimit.FewConnections {
-			t.Errorf("%d connections without a hello", n)
-		}
-
-		opened := 0
-		for _, p := range phones(500, "192.0.2.2") {
-			if v.open(p) && p.ws.Close() == nil {
-				opened++
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		if opened > 75 {
-			t.Errorf("%d unused handshakes in 5 s", opened)
-		}
-
 		playing, idle := phones(5, hallAddress), phones(1600, hallAddress)
 		v.mustAll("play", playing, v.play)
 		v.mustAll("are welcomed", idle[:100], v.greet)

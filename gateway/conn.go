@@ -66,7 +66,6 @@ type connExtra struct {
 	writers sync.WaitGroup // the goroutine that waits for a full socket; started under out.mu
 	refused atomic.Uint32  // a lastRefusal; 0 if the last join or resume succeeded
 	cutOff  atomic.Bool    // it was closed because this gateway cannot reach a room's host
-	synced  atomic.Int64   // when a large Sync last started or was written, since Gateway.start; 0 if never
 
 	// See accept_share.go.
 	stage     ratelimit.Stage // after the hello; guarded by conn.mu

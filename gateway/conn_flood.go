@@ -9,7 +9,7 @@ import (
 )
 
 // Admit enforces the connection's rate limits. A client that sends too fast receives an error and is throttled, and is
-// disconnected if it continues. Control frames and fragments have a low limit of their own, except for pongs that the
+// disconnected if it continues. Control frames and fragments have a limit of their own, except for pongs that the
 // gateway asked for. A loop cannot block, so it handles the message first and the delay follows.
 func (c *conn) Admit(op ws.Opcode, n int) error {
 	now := c.now()

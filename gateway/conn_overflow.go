@@ -1,10 +1,6 @@
 package gateway
 
-import (
-	"time"
-
-	"github.com/limpet-games/limpet/wire/peer"
-)
+import "github.com/limpet-games/limpet/wire/peer"
 
 // A room's Sync can be far larger than an outbox. Treating the client as slow would trigger another Sync, endlessly. So
 // a Sync, and everything queued behind it, may exceed the outbox's limits until the queue is empty. So may the deltas
@@ -20,8 +16,6 @@ const (
 	frameOverhead = 96
 	// overflowScan is how many of an overflowing outbox's newest frames are searched for one to replace.
 	overflowScan = 2048
-	// syncReadTime is how long a client may take to read the part of a Sync that is in its own buffers.
-	syncReadTime = time.Minute
 )
 
 // beginOverflowLocked lifts the limits before the Sync itself exceeds them. A Sync that only just fits would leave no
@@ -70,22 +64,7 @@ func (o *outbox) endOverflowLocked() {
 	if o.overflow > 0 {
 		o.c.g.conns.overflows.Add(-int64(o.overflow))
 		o.overflow = 0
-		o.c.noteSync()
 	}
-}
-
-func (c *conn) noteSync() { c.ensureExtra().synced.Store(max(1, int64(time.Since(c.g.start)))) }
-
-// stallLimit returns how long the socket may accept no data. A receiver with a full buffer opens its TCP window in
-// large steps, so a client that steadily reads a Sync can appear stalled.
-func (o *outbox) stallLimit() time.Duration {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	l, synced := o.limits(), time.Duration(o.c.ensureExtra().synced.Load())
-	if o.backlog != nil && o.overflow > 0 || synced > 0 && time.Since(o.c.g.start)-synced < syncReadTime {
-		return max(l.WriteStall, 2*l.Heartbeat)
-	}
-	return l.WriteStall
 }
 
 // onSyncLocked records the session for which the room's next output is a Sync.
@@ -93,9 +72,6 @@ func (r *route) onSyncLocked(body []byte) error {
 	w, begins, err := peer.DecodeSync(body)
 	if r.syncing = nil; err == nil && begins {
 		r.syncing = r.sessionOfLocked(w)
-	}
-	if r.syncing != nil {
-		r.syncing.conn.noteSync()
 	}
 	return err
 }

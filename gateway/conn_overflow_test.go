@@ -10,8 +10,7 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// A Sync, and what follows it, waits for a client that takes longer than Limits.Behind to read it, and pauses for
-// longer than Limits.WriteStall.
+// A Sync, and what follows it, waits for a client that takes long to read it.
 func TestLargeSyncArrivesAtTheClientsPace(t *testing.T) {
 	for name, c := range map[string]struct{ count, size, after int }{
 		"long": {64, 32 << 10, 1100},
@@ -19,11 +18,7 @@ func TestLargeSyncArrivesAtTheClientsPace(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			protocolTest(t, func(t testing.TB) {
-				n, h := start(t, limits(func(l *Limits) {
-					if virtual(t) {
-						l.WriteStall = 100 * time.Millisecond
-					}
-				})), startHost(t, "h#1")
+				n, h := start(t), startHost(t, "h#1")
 				n.dir.put(h.at(room, 10))
 				p := n.connect()
 				j, a := p.join(h, 10)

@@ -207,7 +207,7 @@ func TestFloods(t *testing.T) {
 	})
 	t.Run("pings", func(t *testing.T) {
 		protocolTest(t, func(t testing.TB) {
-			p := start(t).connect()
+			p := start(t, limits(func(l *Limits) { l.Controls = 10 })).connect()
 			if _, err := p.ws.NetConn().Write(bytes.Repeat(clientFrame(finPing, []byte("x")), 2*10+5)); err != nil {
 				t.Fatal(err)
 			}

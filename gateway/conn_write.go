@@ -238,7 +238,7 @@ func (o *outbox) writeWhenReady(nc net.Conn) error {
 // slow path, a socket can stay full for many seconds although data flows all the time.
 func (o *outbox) untilStalled(nc net.Conn, write func() (int, error)) error {
 	for {
-		before, deadline := o.delivered(), time.Now().Add(o.stallLimit())
+		before, deadline := o.delivered(), time.Now().Add(o.limits().WriteStall)
 		if err := nc.SetWriteDeadline(deadline); err != nil {
 			return err
 		}

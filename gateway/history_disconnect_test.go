@@ -62,7 +62,7 @@ func TestEveryDisconnectHasItsReason(t *testing.T) {
 		"too big": {func(s scene) { _ = s.p.ws.WriteMessage(websocket.BinaryMessage, make([]byte, maxMessage+1)) },
 			closed + "message is longer than 16384 bytes (message_too_big)"},
 		"flood": {func(s scene) {
-			for range 30 {
+			for range 3 * defaultFrames {
 				_ = s.p.ws.WriteControl(websocket.PongMessage, nil, deadline(s)) // until it is closed
 			}
 		}, closed + "frame rate limit exceeded (flood)"},

@@ -18,7 +18,7 @@ type Limits struct {
 	// AddressConnections limits the WebSockets per IPv4 address or IPv6 /64, and separately its connections that are
 	// not WebSockets yet; others get 503 or are closed. AddressHandshakes limits its handshake rate; others get 429.
 	// Loopback is not limited. By default there are no fixed limits: an address is held to its share when the gateway is
-	// nearly full, and only its connections that do not join are limited before that.
+	// nearly full, and only its connections that are in no room are limited before that.
 	AddressConnections int
 	AddressHandshakes  int
 	// AddressGuests limits the new guests per hour of an IPv4 address or IPv6 /64, all of which may arrive together. An
@@ -40,7 +40,7 @@ type Limits struct {
 	Frames     int
 	Bytes      int
 	FloodAfter time.Duration
-	// Controls limits a connection's rate of pings, pongs and fragments; above it the connection is closed. Default 10.
+	// Controls limits a connection's rate of pings, pongs and fragments; above it the connection is closed. Default 600.
 	Controls int
 	// Reads limits the rate of read calls that a connection causes; above it the connection is read 50 times per
 	// second. Default 500, or four times Frames if that is above its default.
@@ -54,12 +54,11 @@ type Limits struct {
 	OutboxBytes  int
 	OutboxFrames int
 	SendBuffer   int // size of a socket's kernel send buffer; default 64 KiB
-	// Behind is how long a lagging client has to catch up. It is disconnected after that, or if it falls behind again
-	// within that time. Default 10 s.
-	Behind     time.Duration
-	WriteStall time.Duration // a socket that accepts no data for this long is closed; default 2 s
+	// WriteStall is how long a full socket may deliver no data before it is closed. The default is twice Heartbeat, so
+	// that a player in a tunnel has the same time however much her room sends.
+	WriteStall time.Duration
 
-	HelloWithin time.Duration // timeout from the handshake to the hello; default 3 s
+	HelloWithin time.Duration // timeout from the handshake to the hello; default 10 s
 	Heartbeat   time.Duration // heartbeat interval; a connection idle for twice as long is closed; default 10 s
 	JoinWithin  time.Duration // timeout for a join or resume; default 10 s
 	// KindsWithin is the grace period after the gateway starts in which a kind without hosts is "kind_unavailable"
@@ -76,6 +75,8 @@ type Limits struct {
 
 	// Deprecated: Reattach has no effect.
 	Reattach time.Duration
+	// Deprecated: Behind has no effect. A lagging client stays connected while it reads; see WriteStall.
+	Behind time.Duration
 }
 
 // maxMessage is the maximum size of a client's message: an input with its frame header.
@@ -96,7 +97,7 @@ func (l *Limits) setDefaults() {
 		def int
 	}{
 		{&l.Connections, 20_000}, {&l.HTTP, 2048}, {&l.Static, 4096}, {&l.Rooms, 16}, {&l.Routes, 100_000}, {&l.Joins, 4096},
-		{&l.Frames, defaultFrames}, {&l.Bytes, 64 << 10}, {&l.Controls, 10}, {&l.Reads, 500}, {&l.Lists, 4},
+		{&l.Frames, defaultFrames}, {&l.Bytes, 64 << 10}, {&l.Controls, defaultFrames}, {&l.Reads, 500}, {&l.Lists, 4},
 		{&l.Accepts, 1500}, {&l.Admits, 2000}, {&l.JoinRate, 20},
 		{&l.OutboxBytes, 256 << 10}, {&l.OutboxFrames, 1024}, {&l.SendBuffer, 64 << 10}, {&l.Finds, 64},
 		{&l.AddressGuests, 3000}, {&l.AddressConnections, 0}, {&l.AddressHandshakes, 0}, // 0: by its share
@@ -108,12 +109,12 @@ func (l *Limits) setDefaults() {
 		v   *time.Duration
 		def time.Duration
 	}{
-		{&l.FloodAfter, 10 * time.Second}, {&l.WriteStall, 2 * time.Second}, {&l.Behind, 10 * time.Second},
-		{&l.HelloWithin, 3 * time.Second}, {&l.Heartbeat, 10 * time.Second},
+		{&l.FloodAfter, 10 * time.Second}, {&l.HelloWithin, 10 * time.Second}, {&l.Heartbeat, 10 * time.Second},
 		{&l.JoinWithin, 10 * time.Second}, {&l.KindsWithin, 10 * time.Second},
 		{&l.Linger, time.Second}, {&l.TokenFor, 7 * 24 * time.Hour},
 		{&l.CutOff, 3 * time.Second}, {&l.FindFor, 30 * time.Second},
 	} {
 		*f.v = cmp.Or(*f.v, f.def)
 	}
+	l.WriteStall = cmp.Or(l.WriteStall, 2*l.Heartbeat)
 }

@@ -134,7 +134,7 @@ func (loopback) settle() {}
 
 func (l loopback) configure(c *Config) {
 	c.Limits = Limits{
-		FloodAfter: never, Behind: never, WriteStall: never, HelloWithin: never, Heartbeat: never, JoinWithin: never,
+		FloodAfter: never, WriteStall: never, HelloWithin: never, Heartbeat: never, JoinWithin: never,
 		KindsWithin: never, Linger: never, CutOff: never, FindFor: never,
 	}
 	c.timeouts = timeouts{

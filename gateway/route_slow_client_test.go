@@ -14,13 +14,12 @@ import (
 // A client that does not read costs its bound, is cut to come back later, and
 // nobody else waits for it. Its room hears that it is gone.
 func TestSlowClientIsCutAlone(t *testing.T) {
-	socketTest(t, func(t testing.TB) {
+	simulate(t, func(t testing.TB) {
 		n, h := start(t, limits(func(l *Limits) {
-			l.OutboxBytes, l.SendBuffer, l.Behind = 128<<10, 8<<10, 100*time.Millisecond
+			l.OutboxBytes, l.SendBuffer, l.WriteStall = 128<<10, 8<<10, time.Second
 		})), startHost(t, "h#1")
 		n.dir.put(h.at(room, 10))
 		slow, quick := n.connect(), n.connect()
-		setReadBuffer(t, slow.ws.NetConn(), 8<<10)
 		j, _ := slow.join(h, 10)
 		_, a := quick.join(h, 10)
 		text := make([]byte, 8<<10)
@@ -29,16 +28,13 @@ func TestSlowClientIsCutAlone(t *testing.T) {
 			a.output(10, peer.ToAll, nil, wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: text})
 			sent := time.Now()
 			quick.nextMessage(seq)
-			if d := time.Since(sent); virtual(t) && d > 0 {
+			if d := time.Since(sent); d > 0 {
 				t.Fatalf("message %d took %s", seq, d)
 			}
 			if time.Now().After(end) {
 				t.Fatal("a client that does not read was not cut")
 			}
 			time.Sleep(time.Millisecond)
-		}
-		if code := slow.closed(); code != int(wire.CloseSlow) {
-			t.Errorf("closed with %d, want %d", code, wire.CloseSlow)
 		}
 		if w, err := peer.DecodeDetach(h.next(peer.KindDetach).body); err != nil || w.Member != j.Member || w.Generation != 1 {
 			t.Errorf("the room was told that %+v is gone, %v", w, err)
@@ -139,14 +135,6 @@ func TestSlowClientCatchesUp(t *testing.T) {
 			t.Errorf("%v rooms are being found", n)
 		}
 		l.mustTend(0)
-		for !l.cut() {
-			if l.say(8 << 10); l.seq > 2000 {
-				t.Fatal("it was not cut, although it fell behind again soon")
-			}
-		}
-		if w, err := peer.DecodeDetach(l.h.next(peer.KindDetach).body); err != nil || w.Member != l.joined.Member {
-			t.Errorf("the room was told that %+v is gone, %v", w, err)
-		}
 	})
 }
 

@@ -57,7 +57,6 @@ func (g *Gateway) sweepRoutes(now time.Time, tell bool) {
 		if r.host != nil {
 			r.reattachLocked(now)
 		}
-		r.closeBehindLocked(now)
 		r.checkOutageLocked(now)
 		if !r.broken { // that may last for days, while its members play in other rooms
 			hostless += r.hostLost
@@ -89,7 +88,10 @@ func (r *route) queueWaitingLocked(now time.Time, b *batch) {
 			code, since = wire.CodeBusy, s.retryTimesLocked().behindAt
 		}
 		if waited := now.Sub(since); waited >= slowSweepInterval/2 {
-			s.conn.put(encode(wire.Waiting{Handle: r.handle, Code: code, ForMS: uint32(waited.Milliseconds())}))
+			f := encode(wire.Waiting{Handle: r.handle, Code: code, ForMS: uint32(waited.Milliseconds())})
+			// Each replaces the last, or they would fill what is left of a lagging client's outbox.
+			f.class, f.id.typ = latest, wire.TypeWaiting
+			s.conn.put(f)
 			b.add(s.conn)
 		}
 	}

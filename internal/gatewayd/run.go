@@ -89,7 +89,7 @@ func (s *settings) registerLimits(f *flags.Set) {
 		"maximum WebSocket connections, and maximum pending handshakes, per address (IPv6: /64); loopback is exempt; "+
 			"0 limits an address to its share when the gateway is nearly full")
 	f.Int(&l.AddressHandshakes, "address-handshakes", 0, 0, 100_000,
-		"handshakes per second per address (burst 2x); others get 429; loopback is exempt; 0 limits only those that lead to no join")
+		"handshakes per second per address (burst 2x); others get 429; loopback is exempt; 0 sets no limit")
 	f.Int(&l.AddressGuests, "address-guests", 3000, 1, 1_000_000,
 		"new guests per hour per address (IPv6: /64, and 8x per /48); others get a retry delay; loopback is exempt")
 	f.Int(&l.Accepts, "accepts", 1500, 1, 1_000_000,

@@ -10,7 +10,7 @@ import (
 type AddressConfig struct {
 	// Connections is the maximum of an address's WebSockets, and of its HTTP connections. 0 limits it by its share.
 	Connections int
-	// Handshakes is the maximum rate of an address's handshakes. 0 limits only those that lead to no join.
+	// Handshakes is the maximum rate of an address's handshakes. 0 sets no limit.
 	Handshakes int
 
 	HTTP   int // the gateway's limit on HTTP connections
@@ -49,13 +49,10 @@ type addressUse struct {
 	placed     int             // of webSockets
 	recent     peak            // of placed
 	held       []time.Duration // when each call of Hold expires, in order; at most recent
-	arrived    time.Duration   // when a WebSocket was last added
 	waiting    int             // calls of AwaitWebSocket
 	turn       chan struct{}   // capacity 1: held by the first of them; nil until one has waited
 
 	http int // connections that are not WebSockets (yet)
-	// The HTTP connections that have ended lately, and the requests that have arrived. Both fade with each Sweep.
-	ended, requests float32
 
 	rooms       int           // see SetRooms
 	roomsEarned time.Duration // when it may open maxRooms at once again
@@ -129,18 +126,18 @@ func (t *Addresses) update(a netip.Addr, f func(n *addressUse)) {
 func (t *Addresses) AddWebSocket(a netip.Addr, l Load) Verdict { return t.addWebSocket(a, l, false) }
 
 func (t *Addresses) addWebSocket(a netip.Addr, l Load, firstInLine bool) Verdict {
-	v, now := Admitted, time.Now()
+	v := Admitted
 	ok := t.admit(a, "connections", func(n *addressUse) bool {
 		switch {
 		case n.waiting > 0 && !firstInLine:
 			v = Wait
 		case t.sharing():
-			v = t.arrivalLocked(n, l, now)
+			v = t.arrivalLocked(n, l)
 		case n.webSockets >= t.cfg.Connections:
 			v = Refused
 		}
 		if v == Admitted {
-			t.countArrivalLocked(n, now)
+			t.countArrivalLocked(n)
 		}
 		return v != Refused
 	})
@@ -150,15 +147,14 @@ func (t *Addresses) addWebSocket(a netip.Addr, l Load, firstInLine bool) Verdict
 	return v
 }
 
-func (t *Addresses) countArrivalLocked(n *addressUse, now time.Time) {
+func (t *Addresses) countArrivalLocked(n *addressUse) {
 	n.webSockets++
 	t.unplaced++
-	n.arrived = now.Sub(t.start)
 }
 
 // KeepWebSocket counts a WebSocket that is already open as Arriving, even if its address is at the limit.
 func (t *Addresses) KeepWebSocket(a netip.Addr) {
-	t.admit(a, "connections", func(n *addressUse) bool { t.countArrivalLocked(n, time.Now()); return true })
+	t.admit(a, "connections", func(n *addressUse) bool { t.countArrivalLocked(n); return true })
 }
 
 // RemoveWebSocket stops counting a WebSocket that has ended in the given stage.
@@ -178,19 +174,12 @@ func (t *Addresses) RemoveWebSocket(a netip.Addr, s Stage) {
 // crowdPart returns how much of a limit on HTTP connections may be in use when a crowd gets another.
 func crowdPart(limit int) int { return limit - limit/4 }
 
-const (
-	// sparePerRequest is how many HTTP connections an address may use for each request. Browsers open some in advance.
-	sparePerRequest = 8
-	fadePerSweep    = 0.9
-)
-
 // mayAddHTTP reports whether an address may open another HTTP connection, beside the gateway's open ones.
 func (t *Addresses) mayAddHTTP(n *addressUse, open int) bool {
 	if !t.sharing() {
 		return n.http < t.cfg.Connections
 	}
-	sendsRequests := n.ended < FewConnections+sparePerRequest*(n.requests+float32(n.recent.most()))
-	return n.http < FewConnections || (sendsRequests && open < crowdPart(t.cfg.HTTP))
+	return n.http < FewConnections || open < crowdPart(t.cfg.HTTP)
 }
 
 // MayAddHTTP reports whether an address may open another HTTP connection, without counting one. open is the number that
@@ -211,40 +200,13 @@ func (t *Addresses) AddHTTP(a netip.Addr, open int) bool {
 
 // RemoveHTTP undoes AddHTTP when the connection ends or becomes a WebSocket.
 func (t *Addresses) RemoveHTTP(a netip.Addr) {
-	t.update(a, func(n *addressUse) {
-		n.http = max(0, n.http-1)
-		n.ended++
-	})
+	t.update(a, func(n *addressUse) { n.http = max(0, n.http-1) })
 }
 
-// Requested notes that an address has sent a whole HTTP request.
-func (t *Addresses) Requested(a netip.Addr) {
-	t.update(a, func(n *addressUse) { n.requests++ })
-}
-
-// AllowHandshake counts a handshake. It returns false if the address exceeds its rate.
+// AllowHandshake counts a handshake. It returns false if the address exceeds a configured rate.
 func (t *Addresses) AllowHandshake(a netip.Addr, now time.Time) bool {
-	return t.admit(a, "handshakes", func(n *addressUse) bool {
-		if t.cfg.Handshakes == 0 {
-			return n.handshakes.left(now.Sub(t.start)) > 0 // Unused pays
-		}
+	return t.cfg.Handshakes == 0 || t.admit(a, "handshakes", func(n *addressUse) bool {
 		return n.handshakes.Allow(now.Sub(t.start), t.cfg.Handshakes)
-	})
-}
-
-const (
-	// unusedRate is how many WebSockets of an address may end per second without a join. Each of its recent places adds one,
-	// because a client in doubt opens a second connection that it may not need.
-	unusedRate    = 10
-	maxUnusedDebt = 5 * time.Second
-)
-
-// Unused notes that a WebSocket has ended without trying to join.
-func (t *Addresses) Unused(a netip.Addr, now time.Time) {
-	t.update(a, func(n *addressUse) {
-		if at := now.Sub(t.start); t.cfg.Handshakes == 0 && n.handshakes.left(at) > -maxUnusedDebt {
-			n.handshakes.Spend(at, unusedRate+n.recent.most(), 1)
-		}
 	})
 }
 
@@ -304,7 +266,6 @@ func (t *Addresses) Sweep(now time.Time) int {
 		t.period = at
 	}
 	for a, n := range t.uses {
-		n.ended, n.requests = fade(n.ended), fade(n.requests)
 		for len(n.held) > 0 && n.held[0] <= at {
 			n.held = n.held[1:]
 		}
@@ -314,17 +275,10 @@ func (t *Addresses) Sweep(now time.Time) int {
 		if n.placed > t.largest.placed {
 			t.largest = n
 		}
-		wasBusy := n.recent.most() >= FewConnections || n.ended >= FewConnections || n.roomsEarned > at
+		wasBusy := n.recent.most() >= FewConnections || n.roomsEarned > at
 		if !n.inUse() && !wasBusy && n.handshakes.full(at) {
 			delete(t.uses, a)
 		}
 	}
 	return len(t.uses)
-}
-
-func fade(count float32) float32 {
-	if count < 1 {
-		return 0
-	}
-	return count * fadePerSweep
 }

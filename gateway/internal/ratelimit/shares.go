@@ -8,13 +8,13 @@ import (
 // Without a fixed limit, an address may use whatever places the gateway has to spare, because a school or a mobile network
 // puts many players behind one. Three rules protect the others:
 //
-//   - Few connections of an address may be without a place, until its other connections have shown that they are clients.
+//   - In the last tenth, few connections of an address may be without a place, unless its others have proved to be clients.
 //   - A crowd, which is an address with many places, does not get the last tenth for its newcomers.
 //   - A full gateway takes places back from crowds: those that are in no room, and any beyond half of all places.
 const (
 	// FewConnections is what any address may have, of each kind of connection.
 	FewConnections = 64
-	// maxRoomless limits the connections of an address that have a place, but are in no room.
+	// maxRoomless limits the connections of an address that have a place, but are in no room, and also those without a place.
 	maxRoomless = 1500
 	// arrivalsPerPlace is how many more connections of an address may be without a place, for each that recently had one.
 	arrivalsPerPlace = 4
@@ -22,9 +22,6 @@ const (
 	reserveShare = 10 // 1/reserveShare of the places is not for the newcomers of crowds
 	// ReliefShare is such that a full gateway counts as full until 1/ReliefShare of its places are free.
 	ReliefShare = 20
-
-	// stalledAfter is the time without any hello after which the handshakes of an address no longer wait for one.
-	stalledAfter = time.Second
 )
 
 // Stage is how far a WebSocket has come.
@@ -73,7 +70,7 @@ const (
 )
 
 // arrivalLocked decides about a handshake of an address without a fixed limit. The caller checks the gateway's own limit.
-func (t *Addresses) arrivalLocked(n *addressUse, l Load, now time.Time) Verdict {
+func (t *Addresses) arrivalLocked(n *addressUse, l Load) Verdict {
 	unplaced, free := n.webSockets-n.placed, l.Limit-l.Open
 	if free <= 0 {
 		if t.entitledLocked(n, l) || (n.isCrowd(l) && unplaced > 0) {
@@ -81,15 +78,15 @@ func (t *Addresses) arrivalLocked(n *addressUse, l Load, now time.Time) Verdict 
 		}
 		return Admitted
 	}
-	allowed := min(FewConnections+arrivalsPerPlace*n.recent.most(), maxRoomless)
+	allowed := maxRoomless
+	if isScarce := l.Short || free <= l.Limit/reserveShare; isScarce {
+		allowed = min(allowed, FewConnections+arrivalsPerPlace*n.recent.most())
+	}
 	if n.webSockets >= l.crowdSize() {
 		allowed = min(allowed, free) // so it takes at most half of the free slots
 	}
-	switch {
-	case unplaced < allowed:
+	if unplaced < allowed {
 		return Admitted
-	case n.placed == 0 && now.Sub(t.start)-n.arrived > stalledAfter:
-		return Refused
 	}
 	return Wait
 }

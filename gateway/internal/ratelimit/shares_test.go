@@ -14,28 +14,32 @@ func sharedTable() *Addresses {
 	return NewAddresses(cfg)
 }
 
+// Connections that have ended without a request, as browsers' spare ones do, are not held against their address.
 func TestHTTPConnectionsOfACrowd(t *testing.T) {
-	for sendsRequests, want := range map[bool]int{true: 1536, false: FewConnections} {
-		table := sharedTable()
-		fill := func() (open int) {
-			for ; table.MayAddHTTP(hall, open); open++ {
-				table.AddHTTP(hall, open)
-			}
-			return open
+	table := sharedTable()
+	for range 2 {
+		open := 0
+		for ; table.MayAddHTTP(hall, open); open++ {
+			table.AddHTTP(hall, open)
 		}
-		open := fill()
 		if open != 1536 || !table.MayAddHTTP(home, open) {
 			t.Fatalf("one address has %d connections, or another gets none", open)
 		}
-		for i := range open {
-			if sendsRequests && i%6 == 0 {
-				table.Requested(hall)
-			}
+		for range open {
 			table.RemoveHTTP(hall)
 		}
 		table.Sweep(time.Now())
-		if got := fill(); got != want {
-			t.Errorf("with requests %t: %d connections, want %d", sendsRequests, got, want)
+	}
+}
+
+func TestConnectionsWithoutAHelloLeaveTheReserve(t *testing.T) {
+	for open, want := range map[int]int{0: maxRoomless, 17_500: 500, 18_000: FewConnections} {
+		table, n := sharedTable(), 0
+		for table.AddWebSocket(hall, Load{Open: open + n, Limit: 20_000}) == Admitted {
+			n++
+		}
+		if n != want {
+			t.Errorf("beside %d connections, an address has %d without a hello, want %d", open, n, want)
 		}
 	}
 }

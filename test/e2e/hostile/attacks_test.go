@@ -41,7 +41,7 @@ var attacks = []struct {
 	{"others' handles", 4, othersHandles},
 	{"others' rooms", 4, othersRooms},
 	{"origins", 1, origins},
-	{"connection flood", 65, connectionFlood},
+	{"connection flood", silentSockets + 1, connectionFlood},
 	{"clients that don't read", 46, nonReaders},
 }
 
@@ -128,7 +128,8 @@ func oneByteASecond(t *testing.T, x *target) {
 			}
 		}()
 		if i%2 == 0 {
-			a.mustCut(t, began, wire.CloseHelloLate)
+			const helloWithin = 10 * time.Second
+			a.mustCut(t, began.Add(helloWithin), wire.CloseHelloLate)
 		} else {
 			a.mustHangUp(t, began)
 		}
@@ -271,41 +272,28 @@ func origins(t *testing.T, x *target) {
 	}
 }
 
+const silentSockets = 320
+
 // connectionFlood comes from one address, then from one IPv6 subnet.
 func connectionFlood(t *testing.T, x *target) {
 	for _, from := range []func(i int) string{
 		func(int) string { return "198.51.100.7" },
 		func(i int) string { return fmt.Sprintf("2001:db8:7::%x", i+1) },
 	} {
-		var mu sync.Mutex
-		var taken []*attacker
-		statuses := map[int]int{}
-		each(8, func(w int) {
-			for i := range 40 {
-				a := x.dial(t)
-				status, err := a.handshake(from(w*40 + i))
-				if err != nil || status != http.StatusSwitchingProtocols && a.advice == "" {
-					t.Errorf("refused with %d without Retry-After, %v", status, err)
-				}
-				mu.Lock()
-				statuses[status]++
-				if status == http.StatusSwitchingProtocols {
-					taken = append(taken, a)
-				} else {
-					a.nc.Close()
-				}
-				mu.Unlock()
+		var silent []*attacker
+		for i := range silentSockets {
+			a := x.dial(t)
+			if status, err := a.handshake(from(i)); status != http.StatusSwitchingProtocols {
+				t.Errorf("handshake %d: %d, %v", i, status, err)
 			}
-		})
-		turned := statuses[http.StatusTooManyRequests] + statuses[http.StatusServiceUnavailable]
-		if len(taken) > 64 || turned < 200 || len(taken)+turned != 320 {
-			t.Errorf("of 320 connections: %v", statuses)
+			silent = append(silent, a)
 		}
-		other := x.dial(t)
-		if status, err := other.handshake("203.0.113." + fmt.Sprint(1+rand.IntN(250))); status != http.StatusSwitchingProtocols {
-			t.Errorf("another address meanwhile: %d, %v", status, err)
+		if neighbor := x.enter(t, from(silentSockets), ""); neighbor == nil {
+			t.Error("a player at that address is turned away")
+		} else {
+			silent = append(silent, neighbor)
 		}
-		for _, a := range append(taken, other) {
+		for _, a := range silent {
 			a.nc.Close()
 		}
 	}
@@ -331,6 +319,7 @@ func nonReaders(t *testing.T, x *target) {
 	for i := range talkers {
 		a := x.in(t)
 		h := a.join(t, "loud").Handle
+		_ = a.nc.SetReadDeadline(time.Time{}) // a talker must outlast them
 		go io.Copy(io.Discard, a.nc)
 		wg.Go(func() {
 			defer a.nc.Close()
@@ -345,6 +334,18 @@ func nonReaders(t *testing.T, x *target) {
 			}
 		})
 	}
+	wg.Go(func() { // otherwise the heartbeat would end them
+		for {
+			for _, a := range deaf {
+				_ = a.send([]byte{0x7f}) // until it is cut
+			}
+			select {
+			case <-stop:
+				return
+			case <-time.After(time.Second):
+			}
+		}
+	})
 	wait.Until(t, "those who don't read cut", func() bool { return x.slow()-before >= n })
 	close(stop)
 	wg.Wait()
