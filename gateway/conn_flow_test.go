@@ -370,6 +370,23 @@ func TestMisledProbeIsCorrected(t *testing.T) {
 	})
 }
 
+func TestWindowEndsBehindABusyUplink(t *testing.T) {
+	for _, rise := range []time.Duration{0, 5 * time.Second, 20 * time.Second} {
+		t.Run(fmt.Sprint(rise), func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				p := newRider(t, 40*time.Millisecond, herd)
+				p.net.SetRateTo(riderIP, herdRate/2)
+				p.play(20 * time.Second)
+				time.AfterFunc(rise, func() { p.net.SetRateTo(riderIP, 0) })
+				p.upload(2*time.Second, rise, rise+time.Minute)
+				if e := p.upload(2*time.Second, 0, time.Minute); e.throttled || e.wholes > 0 {
+					t.Error(e)
+				}
+			})
+		})
+	}
+}
+
 func TestNarrowDownlinkIsNoticedBehindABusyUplink(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		p := newRider(t, 40*time.Millisecond, herd)

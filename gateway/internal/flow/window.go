@@ -80,7 +80,7 @@ func (w *window) observe(s sample) {
 // follow adapts the size to a sample that has been observed. base is the round trip of the empty path, and fullAt is
 // when the window last became full.
 func (w *window) follow(now, base, fullAt time.Duration, s sample) verdict {
-	prompt := base + targetQueue/2
+	prompt := base + max(targetQueue/2, base/3) // a long round trip is mostly the queue of others, which varies
 	if inUse := s.inFlight >= int64(w.step()); inUse && s.roundTrip < prompt {
 		w.grow(s.acked)
 	}
