@@ -34,6 +34,7 @@ func TestScriptedHangingInputIsSkipped(t *testing.T) {
 			want := s.hostAfter(s.hostOf("jammed/a"))
 			_, err := c.room.Send([]byte("10s"))
 			s.must(err)
+			time.Sleep(3 * time.Second) // for the watchdog, and then her cooldown
 			c.pass()
 			if s.hostOf("jammed/a") != want {
 				s.t.Errorf("the room does not run on %s", want.name)

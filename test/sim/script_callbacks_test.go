@@ -65,6 +65,7 @@ func TestScriptedRequestAndCommandThatPanicFailOnce(t *testing.T) {
 		ann.do("before")
 		_, err := ann.ask([]byte("panic"))
 		s.wantCode("the request", err, wire.CodeInputFailed)
+		time.Sleep(2 * time.Second) // her cooldown
 		for range 2 {
 			if res := s.retry(s.r, http.MethodPost, commandPath(room), "key", "panic"); res.status != http.StatusInternalServerError {
 				s.t.Errorf("the command was answered %s", res)
