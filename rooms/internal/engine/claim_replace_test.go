@@ -34,8 +34,12 @@ func (w *moving) moveIntoOutage(t *testing.T, executed bool) (endOutage func()) 
 
 // The host's new lease and the return of the claim race when the outage ends. Its length decides which is first.
 func TestOutageInAMigrationLosesNothing(t *testing.T) {
+	step := 1
+	if testing.Short() {
+		step = 5
+	}
 	for _, k := range []rooms.Kind{tallyKind(), fleetingKind()} {
-		for i := range 24 {
+		for i := 0; i < 24; i += step {
 			outage, executed := time.Duration(i)*337*time.Millisecond, i%4 != 0
 			t.Run(fmt.Sprint(k.Name, outage, executed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

@@ -106,7 +106,9 @@ type Config struct {
 	Log        zerolog.Logger
 	Metrics    prometheus.Registerer // nil registers no metrics
 
-	build string // overrides the program's build in tests
+	// Set only by tests.
+	build       string // overrides the program's build
+	maxReminded int
 }
 
 const defaultMaxRooms = 20_000
@@ -119,6 +121,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.ClaimTimeout, 5*time.Second)
 	setDefault(&c.SaveTimeout, 10*time.Second)
 	setDefault(&c.LeaseTTL, 2*time.Second)
+	setDefault(&c.maxReminded, maxReminded)
 	setDefault(&c.MaxArrivals, 64)
 	setDefault(&c.ArrivalBytes, 256<<20)
 }

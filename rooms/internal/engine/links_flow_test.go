@@ -93,7 +93,11 @@ func (*syncedChests) Sync(_ rooms.Room, m rooms.Member) { m.Send(make([]byte, fu
 
 // TestFullStatesDoNotOverflowTheLink: 48 MB for a gateway that reads 10 MB a second all arrive over one link.
 func TestFullStatesDoNotOverflowTheLink(t *testing.T) {
-	const roomCount, members = 16, 50
+	roomCount := 16
+	if testing.Short() {
+		roomCount = 6 // their states still exceed what a link holds
+	}
+	const members = 50
 	for name, handler := range map[string]func() rooms.Handler{
 		"shared": func() rooms.Handler { return &chests{} }, "sync": func() rooms.Handler { return &syncedChests{} },
 	} {
@@ -107,7 +111,7 @@ func TestFullStatesDoNotOverflowTheLink(t *testing.T) {
 							Member: who.Member, Generation: 1, Instance: wire.Instance{1}}
 						h.gateways.onMessage(gateway, peer.KindAttach, a.Append(nil))
 					}
-					for handle := wire.Handle(1); handle <= roomCount; handle++ {
+					for handle := wire.Handle(1); int(handle) <= roomCount; handle++ {
 						activate(t, h.Host, wire.Room("chests", fmt.Sprint(handle)), wire.ModeCreate, 0)
 						for m := range wire.MemberID(members) {
 							attach(peer.Who{Handle: handle, Member: m + 1})

@@ -169,8 +169,11 @@ func (h *bankHost) wantRecalled(key int, data, want string) {
 
 // TestBusyRoomKeepsItsKeys: at 500 commands a second the checkpoint stays small, and every key outlives a crash.
 func TestBusyRoomKeepsItsKeys(t *testing.T) {
+	n := 5000
+	if testing.Short() {
+		n = 1000
+	}
 	inBankCluster(t, durableKinds, func(t *testing.T, c *bankCluster) {
-		const n = 5000
 		c.store.SetMaxBytes(24 << 10)
 		a := c.start().open()
 		answers := a.tellAll(n, "add")

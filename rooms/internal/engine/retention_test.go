@@ -72,7 +72,7 @@ func TestCrashedRoomsEnd(t *testing.T) {
 		joined(t, h, "tally/played")
 		activate(t, h.Host, "fleeting/one", wire.ModeCreate, 0)
 		joined(t, h, "fleeting/played")
-		time.Sleep(5 * time.Hour)
+		time.Sleep(time.Hour + sweepInterval)
 		h.store.fail(errDown)
 		h.stop()
 		next := start(t, mem, "b#1", keptKind(), fleetingKind())
@@ -93,6 +93,10 @@ func TestCrashedRoomsEnd(t *testing.T) {
 
 // TestFormerRoomsStay: a build that takes a kind's durability away does not sweep away what the one before has saved.
 func TestFormerRoomsStay(t *testing.T) {
+	idle := 3 * time.Hour
+	if testing.Short() {
+		idle = 4 * sweepInterval
+	}
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
 		h := start(t, mem, "a#1", tallyKind())
@@ -103,7 +107,7 @@ func TestFormerRoomsStay(t *testing.T) {
 		fleeting := tallyKind()
 		fleeting.Durability = rooms.None()
 		start(t, mem, "b#1", fleeting)
-		time.Sleep(3 * time.Hour)
+		time.Sleep(idle)
 		if !mem.has("tally/one") {
 			t.Error("the room is gone")
 		}
@@ -144,13 +148,13 @@ func TestRoomsWithTasksStay(t *testing.T) {
 		p.input(1, "report 1")
 		p.waitAck(t, 1, 1)
 		l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 2))
-		time.Sleep(3 * time.Hour)
+		time.Sleep(20 * kind.KeepFor)
 		if !mem.has("tally/one") {
 			t.Fatal("a room ended whose task waits")
 		}
 		b.leave(false)
 		until(t, "the task is done", func() bool { time.Sleep(time.Second); return len(b.took()) == 1 })
-		time.Sleep(time.Hour)
+		time.Sleep(5 * kind.KeepFor)
 		if mem.has("tally/one") {
 			t.Error("the room stays although its task is done")
 		}

@@ -129,11 +129,15 @@ func TestLatestWriteWinsAfterARollback(t *testing.T) {
 
 // A host is asked for the room right after the rollback, when no host has noticed it.
 func TestNoRoomStartsFromARolledBackStore(t *testing.T) {
+	step := 50 * time.Millisecond
+	if testing.Short() {
+		step = 250 * time.Millisecond
+	}
 	for name, lose := range rollbacks {
 		for _, age := range []time.Duration{0, 3 * time.Second} { // whether heartbeats and leases are lost too
-			for phase := range time.Duration(10) { // of the heartbeats
+			for phase := time.Duration(0); phase < 500*time.Millisecond; phase += step { // of the heartbeats
 				inRollbackWorld(t, fmt.Sprint(name, ", ", age), func(w *rollbackWorld) {
-					time.Sleep(phase * 50 * time.Millisecond)
+					time.Sleep(phase)
 					w.visit(w.hosts[2], "first")
 					before := w.mem.Snapshot()
 					time.Sleep(age)

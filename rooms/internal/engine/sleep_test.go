@@ -90,11 +90,15 @@ func TestRoomWithInputsStaysAwake(t *testing.T) {
 
 // The fake clock has inputs come at the very moments at which the room looks whether to sleep.
 func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
+	inputs := 200
+	if testing.Short() {
+		inputs = 20
+	}
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", fleetingKind())
 		l, p, _ := joined(t, h, "fleeting/one")
 		r := h.table.find("fleeting/one")
-		for n := 1; n <= 200; n++ {
+		for n := 1; n <= inputs; n++ {
 			fallAsleep(t, h)
 			r.box.wake()
 			time.Sleep(sleepAfter)

@@ -17,15 +17,19 @@ import (
 
 // One function calls two services, of which one hangs. A task for the other fails once, and is retried on time.
 func TestHangingServiceDelaysNoOther(t *testing.T) {
+	slots := maxReminded
+	if testing.Short() {
+		slots = 8
+	}
 	for name, tt := range map[string]struct {
 		rooms   int    // others that wait for the service that hangs
 		own     int    // tasks of the room itself that do
 		last    string // input of each room
 		unloads bool
 	}{
-		"live rooms":       {rooms: 2 * maxReminded, last: "report"},
-		"unloaded rooms":   {rooms: 2 * maxReminded, last: "report", unloads: true},
-		"closed rooms":     {rooms: 2 * maxReminded, last: "end"},
+		"live rooms":       {rooms: 2 * slots, last: "report"},
+		"unloaded rooms":   {rooms: 2 * slots, last: "report", unloads: true},
+		"closed rooms":     {rooms: 2 * slots, last: "end"},
 		"one live room":    {own: rooms.MaxTasks - 1, last: "report"},
 		"one room, closed": {own: rooms.MaxTasks - 1, last: "end"},
 	} {
@@ -42,7 +46,7 @@ func TestHangingServiceDelaysNoOther(t *testing.T) {
 					}
 					return nil, errors.New("not now")
 				}
-				h := c.start("a#1")
+				h := c.start("a#1", func(cfg *Config) { cfg.maxReminded = slots })
 				play := func(name string, inputs ...string) {
 					l, p, _ := joined(t, h.node, wire.Room("tally", name))
 					for n, input := range inputs {
