@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestWorkflowRunsEverySuite fails when a suite is added to the Makefile but not to the CI jobs.
+// TestWorkflowRunsEverySuite fails when a suite is added to test/suites.txt but not to the CI jobs.
 func TestWorkflowRunsEverySuite(t *testing.T) {
 	list := func(file, pattern string) []string {
 		text, err := os.ReadFile(filepath.Join(root(t), file))
@@ -22,9 +22,16 @@ func TestWorkflowRunsEverySuite(t *testing.T) {
 		}
 		return strings.Fields(strings.ReplaceAll(string(m[1]), ",", " "))
 	}
-	suites, jobs := list("Makefile", `(?m)^REST = (.+)$`), list(".github/workflows/test.yaml", `suite: \[(.+)\]`)
+	var suites []string
+	rows := list("test/suites.txt", `(?s)\n([^#].+)`)
+	for i, phase := range rows[1:] {
+		if slices.Contains([]string{"compute", "clock", "alone"}, phase) && !strings.HasPrefix(rows[i], "prepare") {
+			suites = append(suites, rows[i])
+		}
+	}
+	jobs := list(".github/workflows/test.yaml", `suite: \[(.+)\]`)
 	if !slices.Equal(suites, jobs) {
-		t.Errorf("make test-rest runs %v, the workflow %v", suites, jobs)
+		t.Errorf("make test-all adds %v, the workflow %v", suites, jobs)
 	}
 	if jobs := list(".github/workflows/test.yaml", `(?s)\njobs:(.+)`); !slices.Contains(jobs, "test-pages") {
 		t.Error("no job runs make test-pages, which is not part of make test-all")

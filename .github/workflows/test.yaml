@@ -57,10 +57,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [long, lint, mutations, releases, replay, race, realtime, sim, sim-redis, e2e, browser, fuzz, bench, hostile, network, systems, valkey, csharp, godot, docs]
+        suite: [long, lint, replay, releases, race, e2e, realtime, browser, network, sim-redis, godot, csharp, valkey, bench, hostile, mutations, sim, docs, systems, fuzz]
     uses: ./.github/workflows/make.yaml
     with:
-      command: KILLS=20 test/summarize test-${{ matrix.suite }} # only the engines' suites read KILLS
+      command: KILLS=20 test/summarize ${{ matrix.suite }} # only the engines' suites read KILLS
       minutes: 45
       debian: ${{ matrix.suite == 'valkey' && 'trixie' || 'bookworm' }} # Debian 12 has no Valkey
       micromamba: ${{ matrix.suite == 'e2e' || matrix.suite == 'csharp' }} # its rclone is no S3 server, and it has no .NET

@@ -9,25 +9,28 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
 
-// stubSuites is a make command that passes on all targets but the suites and their preparation. The suite that is
-// named in FAILING fails.
-const stubSuites = `#!/bin/sh
-for target; do :; done
-case $target in
-  test-all | test-rest) ;;
-  "$FAILING") echo "DONE 2 tests, 1 failure in 0.1s"; exit 1 ;;
-  test-*) echo "DONE 2 tests in 0.1s"; exit ;;
-  prepare | setup) exit ;;
-esac
-exec "$(PATH=${PATH#*:} command -v make)" "$@"
+// stubSuite takes the place of test/suite. It records its start and its end, and fails if it is named in FAILING. The suites
+// in MEETING wait for each other.
+const stubSuite = `#!/bin/bash
+echo "+$1" >>events
+if [[ " $MEETING " == *" $1 "* ]]; then
+  for other in $MEETING; do until grep -qx "+$other" events; do sleep 0.05; done; done
+fi
+echo "-$1" >>events
+[[ $1 != "$FAILING" ]] || { echo "DONE 2 tests, 1 failure in 0.1s"; exit 1; }
+echo "DONE 2 tests in 0.1s"
 `
 
-// ciRepo is a repository with the real Makefile and scripts of CI, whose suites are stubs.
+// stubSetup takes the place of .ci/setup.sh.
+const stubSetup = `#!/bin/sh
+[ "$1" != "$UNAVAILABLE" ]
+`
+
+// ciRepo is a folder with the real Makefile and scripts of CI, whose suites are stubs.
 type ciRepo struct {
 	t   *testing.T
 	dir string
@@ -35,22 +38,22 @@ type ciRepo struct {
 
 func newCIRepo(t *testing.T) ciRepo {
 	r := ciRepo{t, t.TempDir()}
-	copyFiles := exec.Command("cp", "--parents", "Makefile", ".ci/run", "test/summarize", r.dir)
+	copyFiles := exec.Command("cp", "--parents", "Makefile", ".ci/run", "test/summarize", "test/suites.txt", r.dir)
 	copyFiles.Dir = "../.."
 	if out, err := copyFiles.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if err := os.WriteFile(filepath.Join(r.dir, "make"), []byte(stubSuites), 0o755); err != nil {
-		t.Fatal(err)
+	for name, script := range map[string]string{"test/suite": stubSuite, ".ci/setup.sh": stubSetup} {
+		if err := os.WriteFile(filepath.Join(r.dir, name), []byte(script), 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
-	r.must("git init -q")
-	r.commit()
 	return r
 }
 
 func (r ciRepo) shell(command string) (string, error) {
 	cmd := exec.Command("bash", "-c", command)
-	cmd.Dir, cmd.Env = r.dir, []string{"HOME=" + r.dir, "PATH=" + r.dir + ":" + os.Getenv("PATH")}
+	cmd.Dir, cmd.Env = r.dir, []string{"HOME=" + r.dir, "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -64,70 +67,62 @@ func (r ciRepo) must(command string) string {
 	return out
 }
 
-func (r ciRepo) commit() {
-	r.must("git -c user.name=Ann -c user.email=ann@example.com commit -q --allow-empty -m Change")
+// listed returns the suites of test/suites.txt whose phase matches a pattern.
+func (r ciRepo) listed(phase string) []string {
+	return strings.Fields(r.must("awk '!/^#/ && $2 ~ /" + phase + "/ { print $1 }' test/suites.txt"))
 }
 
-var suiteRow = regexp.MustCompile(`(?m)^(test-\S+) +\d+ s wall +\d+ s CPU`)
-
-// suitesOf returns the suites in a run's summary, sorted.
-func suitesOf(out string) (suites []string) {
-	for _, m := range suiteRow.FindAllStringSubmatch(out, -1) {
-		suites = append(suites, m[1])
-	}
-	slices.Sort(suites)
-	return slices.Compact(suites)
-}
-
-func TestCIRotatesThroughAllSuites(t *testing.T) {
+func TestCIRunsEverySuiteOnce(t *testing.T) {
 	t.Parallel()
-	r := newCIRepo(t)
-	all := suitesOf(r.must("make test-all"))
-	var outputs string
-	for range strings.Count(r.must("make -s turns"), "\n") {
-		out := r.must(".ci/run")
-		suites := suitesOf(out)
-		if len(suites) >= len(all) {
-			t.Errorf("one run has all suites: %v", suites)
+	for _, command := range []string{".ci/run", "make -s test-all"} {
+		r := newCIRepo(t)
+		all, clock := r.listed("."), r.listed("clock")
+		out := r.must("MEETING='" + strings.Join(clock[:3], " ") + "' " + command)
+		if totals := fmt.Sprintf("\n%d passed, 0 failed\n", 2*len(all)); !strings.HasSuffix(out, totals) {
+			t.Errorf("the output of %s does not end with %q:\n%s", command, totals, out)
 		}
-		for _, always := range []string{"test-go", "test-js", "test-long", "test-lint", "test-mutations"} {
-			if !slices.Contains(suites, always) {
-				t.Errorf("%s is not among %v", always, suites)
+		var started, running []string
+		needsQuiet := func(suite string) bool { return !slices.Contains(clock, suite) }
+		for event := range strings.FieldsSeq(r.must("cat events")) {
+			if suite := event[1:]; event[0] == '+' {
+				started, running = append(started, suite), append(running, suite)
+			} else {
+				running = slices.DeleteFunc(running, func(s string) bool { return s == suite })
+			}
+			if len(running) > 3 || (len(running) > 1 && slices.ContainsFunc(running, needsQuiet)) {
+				t.Errorf("%s runs %v side by side", command, running)
 			}
 		}
-		if totals := fmt.Sprintf("\n%d passed, 0 failed\n", 2*len(suites)); !strings.HasSuffix(out, totals) {
-			t.Errorf("the output does not end with %q:\n%s", totals, out)
+		slices.Sort(started)
+		slices.Sort(all)
+		if !slices.Equal(started, all) {
+			t.Errorf("%s has run %v, want %v", command, started, all)
 		}
-		outputs += out
-		r.commit()
-	}
-	if got := suitesOf(outputs); !slices.Equal(got, all) {
-		t.Errorf("the turns ran %v, want %v", got, all)
 	}
 }
 
-func TestCIRepeatsATurn(t *testing.T) {
+func TestCIFailsWithAnySuite(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
-	first := r.must(".ci/run")
-	same := func(when, out string) {
-		t.Helper()
-		if got, want := suitesOf(out), suitesOf(first); !slices.Equal(got, want) {
-			t.Errorf("%s, it ran %v, want %v", when, got, want)
+	totals := fmt.Sprintf("\n%d passed, 1 failed\n", 2*len(r.listed("."))-1)
+	for _, phase := range []string{"quick", "compute", "clock"} {
+		suite := r.listed(phase)[1]
+		out, err := r.shell("FAILING=" + suite + " .ci/run")
+		if err == nil || !strings.HasSuffix(out, totals) || !strings.Contains(out, "\n"+suite+": failed\n") {
+			t.Errorf("a failure of %s returned %v, want an error, its name, and the last line %q:\n%s", suite, err, totals, out)
 		}
 	}
-	same("without a record", r.must("rm -r .cache/limpet-tests && .ci/run"))
+}
 
-	out, err := r.shell("FAILING=test-go .ci/run")
-	same("for the same commit", out)
-	if totals := "\n" + strconv.Itoa(2*len(suitesOf(first))-1) + " passed, 1 failed\n"; err == nil || !strings.HasSuffix(out, totals) {
-		t.Errorf("a run with a failure returned %v, want an error and the last line %q:\n%s", err, totals, out)
+// The first suite has taken ten times as long as listed, so the second would not end within the hour that is left.
+func TestCINamesWhatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	r := newCIRepo(t)
+	r.must(`printf '%s\n' 'go quick 100' 'race compute 400' 'godot clock 1 optional' 'docs compute 10' >test/suites.txt`)
+	r.must("mkdir results && echo 'go 1000 1000 2 0 100 ok' >results/table")
+	out := r.must("UNAVAILABLE=godot TEST_RESULTS=results TEST_DEADLINE=$(($(date +%s) + 3600)) test/summarize")
+	named := regexp.MustCompile(`Left out: godot, .*installed.*\nLeft out: race, .*in time`)
+	if events := r.must("cat events"); events != "+docs\n-docs\n" || !named.MatchString(out) {
+		t.Errorf("the events are %q, and the output:\n%s", events, out)
 	}
-	r.commit()
-	same("after a failure", r.must(".ci/run"))
-
-	r.commit()
-	_, repeat, _ := strings.Cut(first, "To repeat this run: ")
-	repeat, _, _ = strings.Cut(repeat, "\n")
-	same("with "+repeat, r.must(repeat))
 }
