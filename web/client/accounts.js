@@ -40,7 +40,7 @@ export class Accounts {
   #client;
   #guest;
 
-  /** @param {{url?: string, urls: string[], options: any}} client @param {import('./guest.js').Guest} guest */
+  /** @param {import('./http.js').Gateways & {options: any}} client @param {import('./guest.js').Guest} guest */
   constructor(client, guest) {
     const { guest: storage, token } = client.options;
     if (token) throw new TypeError('connect: the options accounts and token exclude each other');
@@ -87,7 +87,10 @@ export class Accounts {
   /** @param {RequestInit} init @returns {Promise<Response>} */
   async #callCookie(init) {
     const signal = inTime(), base = await baseOf(this.#client, signal);
-    return getGlobal('fetch')(`${base}auth/cookie?base=${encodeURIComponent(base)}`, { method: 'POST', credentials: 'include', redirect: 'error', signal, ...init });
+    const url = `${base}auth/cookie?base=${encodeURIComponent(base)}`;
+    const /** @type {RequestInit} */ request = { method: 'POST', credentials: 'include', redirect: 'error', signal, ...init };
+    // Nobody waits for a write, and repeating one could overwrite the cookie of a later sign-in.
+    return init.keepalive ? getGlobal('fetch')(url, request) : this.#client._calls.fetch(url, request);
   }
 
   /** Copies the token of a welcome to the cookie, once per page and in the background. @param {string} token */
@@ -102,7 +105,7 @@ export class Accounts {
   }
 
   /** @param {string} path @param {RequestInit} [init] */
-  async #post(path, init) { return read(await fetchAs(this.#client, this.#guest, path, { method: 'POST', signal: inTime(), ...init })); }
+  async #post(path, init) { return read(await fetchAs(this.#client, this.#guest, path, { method: 'POST', signal: inTime(), ...init }, true)); }
 
   /**
    * Calls a route that signs in or out, and stores the new token.

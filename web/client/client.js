@@ -1,6 +1,7 @@
 import { Accounts } from './accounts.js';
 import { socketURL } from './addresses.js';
 import { Backoff } from './backoff.js';
+import { Calls } from './calls.js';
 import { encode, MINOR, Mode, toBytes } from './codec.js';
 import * as Type from './frame-types.js';
 import { isFinalClose, isRetryable, LimpetError, OUTDATED } from './codes.js';
@@ -66,6 +67,10 @@ export class Client extends Emitter {
     this.#token = new TokenSource(options.token, this.env);
     this.#names = clusterNames(this.urls, options.cluster);
     this.#guest = options.guest || options.accounts ? new Guest(options.guest || true, this.#names, this.env) : null;
+    this._calls = new Calls(this.env, {
+      watch: () => this.#connection?.watchPath(),
+      isSuspect: () => ['connecting', 'waiting', 'in doubt'].includes(this.connectionState),
+    });
     this.#accounts = options.accounts ? new Accounts(this, this.#guest) : null;
     this.#connector = new Connector(this, this.#owner());
     this.gateway = this.user = '';
@@ -305,13 +310,13 @@ export class Client extends Emitter {
   #owner() {
     return {
       hello: () => this.#hello(),
-      isWaiting: () => this.#rooms.size + this.#lists.size + this.#watches.size > 0,
+      isWaiting: () => this.#rooms.size + this.#lists.size + this.#watches.size + this._calls.size > 0,
       awaitsState: () => this.#lists.size > 0 || [...this.#rooms].some((room) => room._awaitsState),
       opened: () => this.#requestAll(),
       accepts: (welcome) => this.#accepts(welcome),
       welcomed: (welcome) => this.#welcomed(welcome),
       frame: (f) => this.#frame(f),
-      doubted: () => { for (const room of [...this.#rooms]) room._updateStatus(); },
+      doubted: () => this.#doubtChanged(),
       lost: (end, wasOpen) => this.#lost(end, wasOpen),
       waiting: (event) => this.emit('waiting', event),
       diagnosed: () => this.#failIfRejected(),
@@ -401,7 +406,15 @@ export class Client extends Emitter {
 
   #sendQueuedJoins() { for (const room of this.#rooms) if (room._queued) this.#request(room); }
 
+  #doubtChanged() {
+    // A sign-in holds up the next hello, so it cannot wait for a new connection.
+    if (this.connectionState === 'in doubt') this._calls.pathFailed();
+    for (const room of [...this.#rooms]) room._updateStatus();
+  }
+
   #lost(end, wasOpen) {
+    const isBroken = end.code === 1006 && (end.why === 'closed' || !wasOpen);
+    if (isBroken) this._calls.pathFailed();
     if (wasOpen) this.emit('dropped', end);
     for (const w of this.#watches) w.dropped();
     for (const room of [...this.#rooms]) room._dropped(end);

@@ -105,6 +105,9 @@ export class Connection {
     this.#setDeadline(ms, 'prompt welcome', () => { if (!this.welcome) this.end(NO_WELCOME); });
   }
 
+  /** Starts the pings that follow traffic, because an HTTP request takes the same path. */
+  watchPath() { this.#liveness.traffic(0); }
+
   /** Sends a control frame, ahead of all queued inputs. */
   send(frame) {
     this.#used = true;

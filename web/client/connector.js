@@ -18,7 +18,7 @@ const SHUTTING_DOWN = 'the gateway is shutting down';
  * The client for which a Connector works.
  * @typedef {object} Owner
  * @property {() => Promise<Uint8Array>} hello returns that frame, with fresh credentials
- * @property {() => boolean} isWaiting whether a room, a list or a watch depends on the connection
+ * @property {() => boolean} isWaiting whether a room, a list, a watch or an HTTP call depends on the connection
  * @property {() => boolean} awaitsState whether a state of any size may be on its way
  * @property {() => void} opened the hello has been sent
  * @property {(welcome: any) => boolean} accepts a welcome, or else has ended the connection

@@ -8,7 +8,7 @@ const parse = (url, base) => new (getGlobal('URL'))(url, base);
 /** @param {string} url */
 const httpURL = (url) => parse(socketURL(url).replace(/^ws/, 'http'));
 
-/** @typedef {{url?: string, urls: string[]}} Gateways */
+/** @typedef {{url?: string, urls: string[], _calls: import('./calls.js').Calls}} Gateways */
 
 /** The results of baseOf, by client and gateway. @type {WeakMap<Gateways, Map<string, string>>} */
 const bases = new WeakMap();
@@ -23,7 +23,7 @@ export async function baseOf(client, signal, gateway = client.url ?? client.urls
   if (segments.length === 0 || pathname === '/ws') return `${origin}/`; // by convention, /ws names only the WebSocket
   const known = bases.get(client) ?? new Map();
   if (known.has(gateway)) return known.get(gateway);
-  const response = await getGlobal('fetch')(`${origin}/${segments.join('/')}/?limpet-origin=`, { cache: 'no-store', signal });
+  const response = await client._calls.fetch(`${origin}/${segments.join('/')}/?limpet-origin=`, { cache: 'no-store', signal });
   const answer = await response.json().catch(() => null);
   if (response.status >= 429) throw new LimpetError(203, `${gateway} responds with status ${response.status}`);
   if (!Number.isInteger(answer?.depth)) return `${origin}/`; // an older gateway, or a proxy that passes only the WebSocket here
@@ -50,12 +50,13 @@ async function locate(client, path, signal) {
 
 /**
  * Sends an HTTP request with the player's credentials to a gateway. It rejects other servers, which must not see them.
- * @param {{url?: string, urls: string[], options: {token?: any}}} client
+ * @param {Gateways & {options: {token?: any}}} client
  * @param {?import('./guest.js').Guest} guest
  * @param {string | URL} path
  * @param {RequestInit} [init]
+ * @param {boolean} [isRepeatable] whether it is safe to send twice
  */
-export async function fetchAs(client, guest, path, init) {
+export async function fetchAs(client, guest, path, init, isRepeatable = /^(GET|HEAD)$/i.test(init?.method ?? 'GET')) {
   const { url, base } = await locate(client, String(path), init?.signal);
   const given = typeof client.options.token === 'function' ? await client.options.token() : client.options.token;
   const token = given instanceof Uint8Array ? String.fromCharCode(...given) : given;
@@ -63,7 +64,8 @@ export async function fetchAs(client, guest, path, init) {
   if (token && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${token}`);
   const guestToken = await guest?.token(Boolean(token));
   if (guestToken) headers.set('Limpet-Guest', guestToken);
-  return getGlobal('fetch')(url, { ...init, ...(guestToken ? stayAt(base, init) : {}), headers });
+  const request = { ...init, ...(guestToken ? stayAt(base, init) : {}), headers };
+  return isRepeatable ? client._calls.fetch(url, request) : getGlobal('fetch')(url, request);
 }
 
 /**
@@ -84,7 +86,7 @@ const CODES = { 400: 101, 401: 108, 403: 108, 404: 101, 405: 101, 410: 109, 429:
  * @param {Gateways} client @param {string} path @param {RequestInit} init
  */
 export async function callGateway(client, path, init) {
-  const response = await getGlobal('fetch')(await baseOf(client) + path.slice(1), { method: 'POST', redirect: 'error', ...init });
+  const response = await client._calls.fetch(await baseOf(client) + path.slice(1), { method: 'POST', redirect: 'error', ...init });
   if (!response.ok) throw new LimpetError(CODES[response.status] ?? 203, (await response.text()).trim().slice(0, 200));
   return response.json();
 }

@@ -451,7 +451,10 @@ export interface Client {
   readonly user: string;
   /** The game's version that this client reports, or ''. */
   readonly version: string;
-  /** Like fetch, for the game's HTTP routes: it resolves the URL against the gateway, and adds the player's credentials. */
+  /**
+   * Like fetch, for the game's HTTP routes: it resolves the URL against the gateway, and adds the player's credentials.
+   * If the network changes before the response, GET and HEAD are sent again.
+   */
   fetch(url: string | URL, init?: RequestInit): Promise<Response>;
   /** Returns the server's providers and this player's logins. It needs the option `accounts`, as do the next three methods. */
   account(): Promise<Account>;

@@ -33,7 +33,8 @@ async function listen(server, connected, host = '127.0.0.1') {
 }
 
 const INPUTS = 52, MESSAGES = 100, SIZE = 65_536;
-let ended, lastFrame; // of the last connection
+let ended, lastFrame, silencePath; // of the last connection
+let hung = null; // the response to the request that has silenced it
 
 /** Sends a state of 2 MiB in small fragments, with pings between them. Returns the pings' payloads. @param {import('ws').WebSocket} socket */
 function sendLargeState(socket) {
@@ -54,10 +55,11 @@ function scripted(socket, request) {
   let pings = [], lastPong = '';
   socket.on('pong', (payload) => { lastPong = payload.toString() || lastPong; }); // .NET sends empty ones as its keep-alive
   ended = new Promise((resolve) => { socket.on('close', resolve); });
+  silencePath = () => socket.removeAllListeners('message');
   socket.on('error', () => {}).on('message', (bytes) => {
     const f = heard(bytes);
     lastFrame = f.is;
-    if (f.is === 'hello') socket.send(say.welcome({ minor: 3, frameRate: 1000, byteRate: 1 << 24 }));
+    if (f.is === 'hello') socket.send(Uint8Array.of(...say.welcome({ minor: 3, frameRate: 1000, byteRate: 1 << 24, user: 'ann' }), 5));
     if (f.is === 'join') {
       socket.send(say.joined({ ref: f.ref, shares: true }));
       pings = sendLargeState(socket);
@@ -78,6 +80,30 @@ function scripted(socket, request) {
   });
 }
 
+/**
+ * The path goes silent during a first request. Its repetition succeeds, or else is rejected while the first succeeds late.
+ * @param {http.ServerResponse} response @param {boolean} isSpent
+ */
+function serveAcrossSwitch(response, isSpent) {
+  const first = hung, signedIn = '{"guest":""}';
+  hung = first ? null : response;
+  if (!first) silencePath();
+  else if (isSpent) response.writeHead(422).end('spent', () => setTimeout(() => first.end(signedIn), 200));
+  else response.end(signedIn);
+}
+
+let purchases = 0;
+
+/** Responds once the client has replaced its connection, with the number of requests. @param {http.ServerResponse} response */
+async function servePurchase(response) {
+  if (++purchases > 1) return;
+  silencePath();
+  await ended;
+  await sleep(1_000);
+  response.end(String(purchases));
+  purchases = 0;
+}
+
 /** Serves the requests of fetch and of guest codes, also below the prefix /game. @type {http.RequestListener} */
 async function routes(request, response) {
   const url = request.url.replace(/^\/game/, '');
@@ -85,6 +111,8 @@ async function routes(request, response) {
   const json = (value) => response.end(JSON.stringify(value));
   if (url === '/redirect') response.writeHead(302, { location: '/echo' }).end();
   else if (url === '/fetch/?limpet-origin=') json(guest ? {} : { depth: 1 });
+  else if (url === '/switch') serveAcrossSwitch(response, body === 'once');
+  else if (url === '/purchase') await servePurchase(response);
   else if (url === '/large') response.write(Buffer.alloc(1 << 20), () => response.end()); // in chunks
   else if (url === '/cut') response.writeHead(200, { 'content-length': 9 }).write('half', () => response.destroy());
   else if (url === '/limpet/guest/code') json({ code: `for ${guest}`, seconds: 600 });
@@ -141,6 +169,7 @@ async function sockets(client, command, ...args) {
     assert.deepEqual(await play(`wss://play.test:${port}${prefix}/fetch`, trust), {
       redirect: 302, large: 1 << 20, cut: 1006, wrong: 109, left: 300, stored: 'moved', closed: '300 the client was closed',
       echo: ['PUT', `play.test:${port}${prefix}/echo?a=1`, 'Bearer jwt', 'moved', 'application/json', '["é"]'],
+      switches: [200, true, '1'],
     });
     const untrusted = await play(`wss://other.test:${port}`, client === 'dotnet' ? '-' : trust);
     assert.deepEqual(Object.keys(untrusted), ['disconnected'], 'the certificate is checked at every address');

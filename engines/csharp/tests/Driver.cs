@@ -13,6 +13,7 @@ sealed class Driver
     readonly Dictionary<string, Room> rooms = new Dictionary<string, Room>();
     readonly Dictionary<string, string> saved = new Dictionary<string, string>();
     readonly List<object> added = new List<object>(), shown = new List<object>();
+    readonly List<FakeSocket> attempts = new List<FakeSocket>();
     LimpetClient client;
     FakeSocket newest, socket; // the second is the one that was opened last
     IDisposable watch;
@@ -65,13 +66,16 @@ sealed class Driver
         switch (Text("do"))
         {
             case "start": Start(c); break;
-            case "open": (socket, newest.Opened) = (newest, true); break;
+            case "open":
+                socket = Json.Field(c, "oldest") is true ? attempts.Find(s => !s.Opened) : newest;
+                socket.Opened = true;
+                break;
             case "fail": newest.Ended = new LimpetException(Code.ConnectionLost, ""); break;
             case "wake": client.Wake(); break;
             case "now": Report(("returned", true), ("seconds", Math.Round(room.Now / 1_000))); break;
             case "receive": socket.Inbox.Enqueue(FakeSocket.Unhex(Text("hex"))); break;
             case "close": socket.Ended = new LimpetException((Code)Number("code"), ""); break;
-            case "wait": now += Number("ms"); break;
+            case "wait" or "stall": now += Number("ms"); break;
             case "join":
                 Settle(c["id"], async () =>
                 {
@@ -116,7 +120,7 @@ sealed class Driver
                 added.Clear();
                 break;
             case "unwatch": watch.Dispose(); break;
-            case "look": Report(("returned", true), ("user", client.User), ("id", room?.Id)); break;
+            case "look": Report(("returned", true), ("user", client.User), ("state", StateName), ("id", room?.Id)); break;
         }
     }
 
@@ -136,9 +140,11 @@ sealed class Driver
             var created = new FakeSocket { OnSend = b => Report(("sent", FakeSocket.Hex(b))) };
             created.OnDispose = () =>
             {
+                attempts.Remove(created);
                 if (created.Opened) Report(("socket", "disconnect"));
                 else if (created.Ended == null) Report(("socket", "cancel"));
             };
+            attempts.Add(created);
             return newest = created;
         };
         client = new LimpetClient("ws://gateway", options);
@@ -170,6 +176,8 @@ sealed class Driver
         room.InputFailed += (n, e) => Tell("failed", ("n", n), ("code", (int)e.Code), ("text", e.Text));
         room.Left += e => Tell("left", ("code", (int)e.Code), ("text", e.Text));
     }
+
+    string StateName => client.ConnectionState.ToString().Replace("InDoubt", "in doubt").ToLowerInvariant();
 
     static object TextOf(object row) => row is StateObject o ? o["text"] : row;
 

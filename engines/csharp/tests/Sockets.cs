@@ -18,7 +18,8 @@ static class Sockets
         bool fetches = url.EndsWith("/fetch");
         if (fetches) (options.Token, options.LoadGuest, options.SaveGuest) = ("jwt", _ => "mine", (_, token) => seen["stored"] = token);
         using var client = new LimpetClient(url, options);
-        client.Disconnected += e => { if (e.Text != "no gateway answers" && !e.Text.Contains("another guest")) seen["disconnected"] = e.Message; }; // a slow machine gets another try
+        bool IsSwitch(LimpetException e) => fetches && e.Text == "nothing received from the gateway";
+        client.Disconnected += e => { if (!IsSwitch(e) && e.Text != "no gateway answers" && !e.Text.Contains("another guest")) seen["disconnected"] = e.Message; }; // a slow machine gets another try
         client.Closed += e => seen["closed"] = $"{(int)e.Code} {e.Text}";
         async void Play()
         {
@@ -64,5 +65,6 @@ static class Sockets
         catch (LimpetException e) { seen["wrong"] = (int)e.Code; }
         await client.RedeemGuestCode((await client.CreateGuestCode()).Code);
         seen["echo"] = (await client.Fetch("/echo?a=1", "PUT", new[] { "é" })).Json;
+        seen["switches"] = new object[] { (await client.Fetch("/switch")).Status, await client.SignInWith("/switch", "once"), (await client.Fetch("/purchase", "POST")).Text };
     }
 }

@@ -7,6 +7,7 @@ const MODES := ["join", "create", "joinOrCreate", "any", "spectate"]
 var outputs := []
 var now := 0.0
 var client: LimpetClient
+var sockets: Array[FakeSocket] = []
 var newest: FakeSocket
 var socket: FakeSocket # the one that was opened last
 var rooms := {}
@@ -76,7 +77,8 @@ func execute(c: Dictionary) -> void:
 		"start":
 			start(c)
 		"open":
-			socket = newest
+			var attempts := sockets.filter(func(s: FakeSocket) -> bool: return not s.opened and not s.closed)
+			socket = attempts[0] if c.oldest else newest
 			socket.opened = true
 		"fail":
 			newest.ended = LimpetError.new(LimpetError.Code.CONNECTION_LOST)
@@ -88,7 +90,7 @@ func execute(c: Dictionary) -> void:
 			socket.inbox.append(c.hex.hex_decode())
 		"close":
 			socket.ended = LimpetError.new(c.code)
-		"wait":
+		"wait", "stall":
 			now += c.ms
 		"join":
 			if c.has("settings"):
@@ -128,7 +130,8 @@ func execute(c: Dictionary) -> void:
 		"unwatch":
 			watched.stop()
 		"look":
-			report({returned = true, user = client.user, id = room.id if room else ""})
+			var state: String = LimpetClient.LimpetConnectionState.find_key(client.connection_state)
+			report({returned = true, user = client.user, state = state.to_lower().replace("_", " "), id = room.id if room else ""})
 
 
 func start(c: Dictionary) -> void:
@@ -136,6 +139,7 @@ func start(c: Dictionary) -> void:
 		client.free()
 	outputs.clear()
 	rooms.clear()
+	sockets.clear()
 	starts += 0 if c.has("again") else 1
 	client = LimpetClient.new()
 	client.token = c.get("token", "")
@@ -148,6 +152,7 @@ func start(c: Dictionary) -> void:
 	client._clock = func() -> float: return now
 	client._open_socket = func(_url: String) -> RefCounted:
 		newest = FakeSocket.new(report)
+		sockets.append(newest)
 		return newest
 	client.closed.connect(func(why: LimpetError) -> void: report({result = "start", code = why.code}))
 	client.full.connect(func(_text: String) -> void: report({event = "full"}))

@@ -2,6 +2,7 @@ extends RefCounted
 ## A socket whose other end is a test.
 
 var opened := false
+var closed := false
 var ended: LimpetError
 var inbox: Array[PackedByteArray] = []
 var report: Callable
@@ -27,6 +28,7 @@ func buffered() -> int:
 
 
 func close() -> void:
+	closed = true
 	if opened:
 		report.call({socket = "disconnect"})
 	elif not ended:

@@ -28,6 +28,8 @@ func _initialize() -> void:
 	var finish := func(why: LimpetError, how: String) -> void:
 		if why.text == "no gateway answers" or "another guest" in why.text: # a slow machine gets another try
 			return
+		if client.guest and why.text == "nothing received from the gateway": # a request has silenced the path
+			return
 		seen[how] = "%d %s" % [why.code, why.text]
 		print(JSON.stringify(seen))
 		quit()
@@ -61,3 +63,6 @@ func fetch(client: LimpetClient, seen: Dictionary) -> void:
 	seen.wrong = (await client.redeem_guest_code("wrong")).error.code
 	await client.redeem_guest_code((await client.create_guest_code()).value.code)
 	seen.echo = (await client.fetch("/echo?a=1", HTTPClient.METHOD_PUT, ["é"])).value
+	seen.switches = [(await client.fetch("/switch")).status]
+	seen.switches.append((await client.sign_in_with("/switch", "once")).error == null)
+	seen.switches.append((await client.fetch("/purchase", HTTPClient.METHOD_POST)).text)

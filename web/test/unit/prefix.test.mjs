@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { callGateway, fetchAs } from '../../client/http.js';
 
 const ORIGIN = 'https://game.example', guest = { token: async () => 'secret' };
-const clientOf = (path) => ({ urls: [`wss://game.example${path}`], options: {} });
+const clientOf = (path) => ({ urls: [`wss://game.example${path}`], options: {}, _calls: globalThis });
 
 /** Replaces fetch with a proxy that removes a prefix. Routes respond with the path that the proxy got. */
 function proxy(t, prefix) {

@@ -6,7 +6,9 @@ namespace Limpet
     sealed class Connection
     {
         public const string Silent = "nothing received from the gateway";
+        public const string NoAnswer = "no gateway answers";
         const double WelcomeMs = 15_000, PingMs = 2_000;
+        const double PromptWelcomeMs = 5_000; // gateways allow 3 s for authentication
         const double WakeMs = 3_000; // for a sign of life after the game was paused
         const double CooldownMs = 1_000; // after the gateway has read what exceeded its rate limit
         const double Share = 0.9; // of the rate limit that is used
@@ -21,23 +23,28 @@ namespace Limpet
         readonly Func<double> clock;
         readonly byte[] hello;
         readonly double? previousRtt;
-        readonly double openBy; // by GameLoop.Listened
+        readonly double lateAt, openBy; // by GameLoop.Listened
+        readonly double beganAt;
+        double welcomeBy = WelcomeMs; // an age
+        double welcomedAt, receivedAt;
         Internal.Liveness liveness; // from Greet on
         bool ponged;
         double age, quiet, heartbeat, pingedAt = double.NegativeInfinity;
         double frameRate = 120, byteRate = 64 << 10, framesPaid, bytesPaid; // when what was sent is within the rate
         long restEcho; // the ping whose pong ends a rest, or 0
 
-        /// <param name="openMs">How long the socket may take to open, if that is less than the time for the whole handshake.</param>
-        public Connection(LimpetClient client, Internal.GameLoop loop, string url, byte[] hello, double? previousRtt, double openMs)
+        public Connection(LimpetClient client, Internal.GameLoop loop, string url, byte[] hello, double? previousRtt, Internal.Schedule schedule)
         {
             (this.client, this.loop, clock, Url) = (client, loop, loop.Clock, url);
-            (this.hello, this.previousRtt, openBy) = (hello, previousRtt, loop.Listened + openMs);
+            (this.hello, this.previousRtt, beganAt) = (hello, previousRtt, clock());
+            (lateAt, openBy) = (loop.Listened + schedule.LateMs(), loop.Listened + schedule.OpenMs());
             Socket = client.Options.OpenSocket(url);
         }
 
         public bool Welcomed { get; private set; }
-        public double WelcomedAt { get; private set; }
+        public bool IsLate => loop.Listened >= lateAt;
+        public double LastedMs => clock() - beganAt;
+        public double DeliveredMs => receivedAt - welcomedAt;
         public double Rtt { get; private set; }
         public double? UsualRtt => liveness.Rtt;
         public bool Doubted => liveness.Doubted;
@@ -68,6 +75,12 @@ namespace Limpet
             if (suspected) liveness.Asked();
         }
 
+        /// <summary>Shortens the wait for the welcome, except where the handshake has shown that the path or the gateway is slow.</summary>
+        public void ExpectWelcome() => welcomeBy = Math.Min(WelcomeMs, age + Math.Max(PromptWelcomeMs, 2 * age));
+
+        /// <summary>Starts the pings that follow traffic, because an HTTP request takes the same path.</summary>
+        public void WatchPath() => liveness.Traffic(0);
+
         public void Send(byte[] frame)
         {
             liveness.Traffic(frame.Length);
@@ -77,12 +90,12 @@ namespace Limpet
         /// <summary>Records that a frame has arrived.</summary>
         public void Received(in Frame f, int size)
         {
-            quiet = 0;
+            (quiet, receivedAt) = (0, clock());
             liveness.Heard();
             if (f.Type == FrameType.Pong) Ponged(f.Echo);
             else if (f.IsKnown) liveness.Traffic(size);
             if (f.Type != FrameType.Welcome) return;
-            (Welcomed, WelcomedAt, heartbeat, HasMinor5) = (true, clock(), Math.Max(f.Heartbeat, 200), f.Supported >= 5);
+            (Welcomed, welcomedAt, heartbeat, HasMinor5) = (true, clock(), Math.Max(f.Heartbeat, 200), f.Supported >= 5);
             if (f.FrameRate > 0) frameRate = f.FrameRate;
             if (f.ByteRate > 0) byteRate = f.ByteRate;
             if (HasMinor5) liveness.Answered(SentAfter);
@@ -112,7 +125,7 @@ namespace Limpet
             bool greeted = liveness != null;
             int fragment = IsOlderGateway ? OldFragment : TlsRecord;
             if (greeted && IsWatched) liveness.Judge(client.AwaitsState ? fragment : 0);
-            if (!Welcomed) return age > WelcomeMs || (!greeted && loop.Listened > openBy) ? "no gateway answers" : null;
+            if (!Welcomed) return age > welcomeBy || (!greeted && loop.Listened > openBy) ? NoAnswer : null;
             double interval = liveness.IsActive ? Math.Min(PingMs, heartbeat / 2) : heartbeat / 2;
             bool probes = liveness.WantsPing && IsWatched && !client.InBackground;
             if (probes || clock() - pingedAt >= interval) Ping();

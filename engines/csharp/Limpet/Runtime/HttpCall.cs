@@ -1,15 +1,16 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using System.Threading.Tasks;
 
 namespace Limpet
 {
     /// <summary>An HTTP request to the client's gateway. It waits for a connection, which tells the guest and an address that works.</summary>
+    /// <remarks>If that connection breaks, a request that is safe to repeat is sent again beside the first, which may still succeed.</remarks>
     sealed class HttpCall
     {
         public const int MaxResponse = 16 << 20;
-        const double TimeoutMs = 30_000;
+        const double TimeoutMs = 30_000, MinGraceMs = 5_000;
+        const int MaxAttempts = 5;
 
         readonly LimpetClient client;
         readonly string method, path;
@@ -17,14 +18,17 @@ namespace Limpet
         readonly Dictionary<string, string> headers = new Dictionary<string, string>();
         readonly Task<string> token;
         readonly Action<Message, LimpetException> settle;
-        HttpExchange exchange;
-        Uri asked; // the gateway whose prefix the exchange asks for, or null
-        double waited;
+        readonly bool isRepeatable;
+        readonly List<Internal.HttpAttempt> attempts = new List<Internal.HttpAttempt>(); // those in flight
+        Message rejection; // the first response with an error's status
+        int started, breaks; // the number of attempts, and Connector.Breaks at the last one
+        double waited, endAt = TimeoutMs;
 
-        public HttpCall(LimpetClient client, string method, string path, object body, Task<string> token, Action<Message, LimpetException> settle)
+        public HttpCall(LimpetClient client, string method, string path, object body, bool isRepeatable, Task<string> token, Action<Message, LimpetException> settle)
         {
             if (!path.StartsWith('/')) throw new ArgumentException($"{path}: want a path on the gateway, such as /api/scores");
             (this.client, this.method, this.path, this.body, this.token, this.settle) = (client, method, path, Json.Payload(body), token, settle);
+            this.isRepeatable = isRepeatable;
             if (this.body.Length > 0) headers["Content-Type"] = body is byte[] ? "application/octet-stream" : body is string ? "text/plain; charset=utf-8" : "application/json";
         }
 
@@ -41,69 +45,74 @@ namespace Limpet
             _ => Code.Unavailable,
         }, response.Text.Trim());
 
-        public void Tick(double running, string gateway, string guest)
+        public void Tick(double running, string guest)
         {
             if (Ended) return;
             waited += running;
-            try
-            {
-                if (exchange == null && client.IsConnected && token.IsCompleted) Start(new Uri(gateway), guest);
-                Message response = exchange?.Poll();
-                if (response != null && asked != null) Send(asked, LearnPrefix(response), guest);
-                else if (response != null) End(response, null);
-                else if (waited > TimeoutMs) End(null, client.Timeout);
-            }
-            catch (Exception e) // from GetToken, or from a runtime's HTTP client
-            {
-                End(null, new LimpetException(Code.ConnectionLost, $"{path}: {e.GetBaseException().Message}"));
-            }
+            if (IsAttemptDue) StartAttempt(guest);
+            for (int i = attempts.Count - 1; i >= 0 && !Ended; i--) Poll(attempts[i]);
+            if (waited > endAt) Fail(client.Timeout);
         }
 
         public void End(Message response, LimpetException error)
         {
             if (Ended) return;
             Ended = true;
-            exchange?.Dispose();
+            foreach (Internal.HttpAttempt attempt in attempts) attempt.Dispose();
             client.Events.Post(() => settle(response, error));
         }
 
-        static string OriginOf(Uri gateway) => gateway.Scheme.Replace("ws", "http") + "://" + gateway.Authority;
-
-        // A gateway accepts WebSockets on any path, so only the gateway can tell how much of its URL is a proxy's prefix.
-        void Start(Uri gateway, string guest)
+        bool IsAttemptDue
         {
-            if (gateway.AbsolutePath is "/" or "/ws") Send(gateway, "", guest); // by convention, /ws names only the WebSocket
-            else if (client.Prefixes.TryGetValue(gateway, out string prefix)) Send(gateway, prefix, guest);
-            else AskForPrefix(gateway);
+            get
+            {
+                if (!client.IsConnected || !token.IsCompleted || rejection != null) return false;
+                return started == 0 || (isRepeatable && started < MaxAttempts && breaks != client.Connector.Breaks);
+            }
         }
 
-        void AskForPrefix(Uri gateway)
+        void StartAttempt(string guest)
         {
-            asked = gateway;
-            var url = new Uri(OriginOf(gateway) + gateway.AbsolutePath.TrimEnd('/') + "/?limpet-origin=");
-            exchange = new HttpExchange("GET", url, new Dictionary<string, string>(), Array.Empty<byte>(), client.Link.Socket);
+            try
+            {
+                // Every attempt speaks for the same player, whoever the client has become meanwhile.
+                if (started == 0 && !string.IsNullOrEmpty(guest)) headers["Limpet-Guest"] = guest;
+                if (!string.IsNullOrEmpty(token.Result)) headers["Authorization"] = "Bearer " + token.Result;
+            }
+            catch (Exception e) // from GetToken
+            {
+                Fail(Lost(e));
+                return;
+            }
+            (started, breaks) = (started + 1, client.Connector.Breaks);
+            attempts.Add(new Internal.HttpAttempt(client, method, path, headers, body));
+            client.Link.WatchPath();
         }
 
-        string LearnPrefix(Message response)
+        void Poll(Internal.HttpAttempt attempt)
         {
-            if (response.Status >= 429) throw new LimpetException(Code.Unavailable, $"{asked} responds with status {response.Status}");
-            object answer = response.Text.StartsWith('{') ? response.Json : null;
-            if (Json.Field(answer, "depth") is not long depth) return ""; // an older gateway, or a proxy that passes only the WebSocket here
-            var segments = asked.AbsolutePath.Split('/', StringSplitOptions.RemoveEmptyEntries).SkipLast((int)depth);
-            return client.Prefixes[asked] = string.Concat(segments.Select(segment => "/" + segment));
+            LimpetException error = null;
+            try
+            {
+                Message response = attempt.Poll();
+                if (response == null) return;
+                if (response.Status < 400)
+                {
+                    End(response, null);
+                    return;
+                }
+                // Another attempt may have spent the code or the proof, so its response gets time to arrive.
+                rejection ??= response;
+                endAt = Math.Min(endAt, waited + Math.Max(MinGraceMs, waited));
+            }
+            catch (Exception e) { error = Lost(e); } // from a runtime's HTTP client
+            attempt.Dispose();
+            attempts.Remove(attempt);
+            if (attempts.Count == 0) Fail(error);
         }
 
-        void Send(Uri gateway, string prefix, string guest)
-        {
-            asked = null;
-            exchange?.Dispose();
-            exchange = null;
-            bool IsBelowPrefix(string s) => s.StartsWith(prefix + "/", StringComparison.Ordinal);
-            if (!string.IsNullOrEmpty(token.Result)) headers["Authorization"] = "Bearer " + token.Result;
-            if (!string.IsNullOrEmpty(guest)) headers["Limpet-Guest"] = guest;
-            var url = new Uri(OriginOf(gateway) + (IsBelowPrefix(path) ? path : prefix + path));
-            if (!IsBelowPrefix(url.AbsolutePath)) throw new ArgumentException("the path leaves the gateway's prefix");
-            exchange = new HttpExchange(method, url, headers, body, client.Link.Socket);
-        }
+        void Fail(LimpetException error) => End(rejection, rejection == null ? error : null);
+
+        LimpetException Lost(Exception e) => new LimpetException(Code.ConnectionLost, $"{path}: {e.GetBaseException().Message}");
     }
 }

@@ -74,6 +74,9 @@ namespace Limpet
 
         public bool IsConnected => Link != null;
 
+        /// <summary>The state of the connection, for logs and debug displays. <see cref="Room.Status"/> has what to tell a player.</summary>
+        public LimpetConnectionState ConnectionState => Connector.State;
+
         /// <summary>The game's version that this client reports, or "".</summary>
         public string Version => identity.Version;
 
@@ -100,7 +103,7 @@ namespace Limpet
         /// <summary>The connection, once it has been welcomed.</summary>
         internal Connection Link => Connector.Current?.Welcomed == true ? Connector.Current : null;
 
-        internal bool NeedsConnection => Memberships.Count + Watches.Count > 0;
+        internal bool NeedsConnection => Memberships.Count + Watches.Count + calls.Count > 0;
 
         /// <summary>Whether a message of any size may be on its way.</summary>
         internal bool AwaitsState => Memberships.Exists(m => m.AwaitsState) || Watches.Exists(w => w.AwaitsPage);
@@ -149,10 +152,11 @@ namespace Limpet
         /// <summary>
         /// Requests one of the game's HTTP routes as this player, once the client is connected. The task fails only if no
         /// response arrives within 30 seconds: check <see cref="Message.Status"/>. Redirects are not followed.
+        /// If the network changes meanwhile, GET and HEAD are sent again.
         /// </summary>
         /// <param name="body">It is encoded like an input.</param>
         public Task<Message> Fetch(string path, string method = "GET", object body = null) =>
-            Call(method, path, body, identity.FreshToken(), response => response);
+            Call(method, path, body, isRepeatable: method is "GET" or "HEAD", identity.FreshToken(), response => response);
 
         /// <summary>Returns a short-lived code with which another device becomes this guest.</summary>
         public Task<(string Code, double ExpiresInMs)> CreateGuestCode() =>
@@ -211,7 +215,7 @@ namespace Limpet
                 for (int i = 0; i < Memberships.Count; i++) Memberships[i].Tick(running);
                 SendRequests();
                 for (int i = 0; i < Watches.Count; i++) Watches[i].Tick(running);
-                foreach (HttpCall call in calls) call.Tick(running, Connector.Url, identity.Guest);
+                foreach (HttpCall call in calls) call.Tick(running, identity.Guest);
                 calls.RemoveAll(call => call.Ended);
                 Memberships.RemoveAll(m => m.Ended != null);
                 Watches.RemoveAll(w => w.Ended);
@@ -273,14 +277,14 @@ namespace Limpet
         Task<T> CallAsGuest<T>(string path, string body, Func<object, T> read)
         {
             if (Options.LoadGuest == null) throw new InvalidOperationException("guest codes and accounts need the options LoadGuest and SaveGuest");
-            return Call("POST", path, body, Task.FromResult(""), response => read(HttpCall.JsonOf(response)));
+            return Call("POST", path, body, isRepeatable: true, Task.FromResult(""), response => read(HttpCall.JsonOf(response)));
         }
 
-        Task<T> Call<T>(string method, string path, object body, Task<string> token, Func<Message, T> read)
+        Task<T> Call<T>(string method, string path, object body, bool isRepeatable, Task<string> token, Func<Message, T> read)
         {
             if (closed != null) return Task.FromException<T>(closed);
             var result = new TaskCompletionSource<T>();
-            calls.Add(new HttpCall(this, method, path, body, token, (response, error) =>
+            calls.Add(new HttpCall(this, method, path, body, isRepeatable, token, (response, error) =>
             {
                 try { result.SetResult(error == null ? read(response) : throw error); }
                 catch (Exception e) when (!result.Task.IsCompleted) { result.SetException(e); }

@@ -26,6 +26,16 @@ enum Mode {
 	SPECTATE, ## Watch a room without being a member.
 }
 
+## The protocol's states of a connection. The prefix keeps it apart from a game's global classes.
+enum LimpetConnectionState {
+	CONNECTING, ## There is no connection, and an attempt is running.
+	WAITING, ## There is no connection, and the next attempt is not due yet.
+	OPEN, ## There is a connection, whose welcome may still be on its way.
+	IN_DOUBT, ## The connection is silent, so the client tries another beside it.
+	MOVING, ## The gateway is shutting down, so the client tries another beside it.
+	CLOSED, ## The client has stopped for good.
+}
+
 const Frames := preload("frames.gd")
 const Guest := preload("guest.gd")
 const HttpCall := preload("http_call.gd")
@@ -69,6 +79,10 @@ var guest_token: String:
 		return _guest.token if _guest else ""
 ## Why the client has stopped for good, or null.
 var error: LimpetError
+## The state of the connection, for logs and debug displays. [member LimpetRoom.status] has what to tell a player.
+var connection_state: LimpetConnectionState:
+	get:
+		return _connector.state()
 ## The round-trip time to the gateway in milliseconds, including up to one frame of the game.
 var rtt: float:
 	get:
@@ -168,7 +182,7 @@ func watch(kind: String, options: Dictionary = {}) -> LimpetRoomList:
 
 ## Requests one of the game's HTTP routes as this player, once the client is connected. The body is encoded like an input.
 ## The result has a [member LimpetMessage.status], or an error if no response arrives within 30 seconds. Only web exports
-## follow redirects.
+## follow redirects. If the network changes meanwhile, GET and HEAD are sent again.
 func fetch(path: String, method: HTTPClient.Method = HTTPClient.METHOD_GET, body: Variant = null) -> LimpetMessage:
 	open()
 	var request := HttpCall.new(self, method, path, body)
@@ -304,6 +318,7 @@ func _guest_call(path: String, body: Variant) -> HttpCall:
 	open()
 	var request := HttpCall.new(self, HTTPClient.METHOD_POST, path, body)
 	request.token = [""]
+	request.is_repeatable = true
 	if not _guest and not error:
 		request.response.error = LimpetError.new(LimpetError.Code.BAD_REQUEST, "guest codes and accounts need the property guest")
 	return request

@@ -4,9 +4,12 @@ extends RefCounted
 const Frames := preload("frames.gd")
 const _GameLoop := preload("game_loop.gd")
 const _Liveness := preload("liveness.gd")
+const _Schedule := preload("schedule.gd")
 
 const SILENT := "nothing received from the gateway"
+const NO_ANSWER := "no gateway answers"
 const _WELCOME_MS := 15_000.0
+const _PROMPT_WELCOME_MS := 5_000.0 # gateways allow 3 s for authentication
 const _PING_MS := 2_000.0
 const _WAKE_MS := 3_000.0 # for a sign of life after the game was paused
 const _COOLDOWN_MS := 1_000.0 # after the gateway has read what exceeded its rate limit
@@ -23,7 +26,9 @@ var liveness: _Liveness
 ## The gateway's minor version, which is exact from 5 on; 0 before the welcome.
 var minor: int
 var welcomed := false
+var began_at: float
 var welcomed_at: float
+var received_at: float
 var rtt: float
 ## The error frame that explains the close which follows it.
 var last_error: LimpetError
@@ -33,6 +38,8 @@ var sent_after: float
 var _loop: _GameLoop
 var _hello: PackedByteArray
 var _open_by: float # by the loop's clock "listened"
+var _late_at: float # by the same clock
+var _welcome_by := _WELCOME_MS # an age
 var _quiet: float
 var _heartbeat: float
 var _pinged_at := -INF
@@ -44,13 +51,18 @@ var _bytes_paid: float
 var _rest_echo: int # the ping whose pong ends a rest, or 0
 
 
-## [param open_ms] is how long the socket may take to open, if that is less than the time for the whole handshake.
-func _init(p_socket: RefCounted, p_url: String, hello: PackedByteArray, loop: _GameLoop, open_ms: float) -> void:
+func _init(p_socket: RefCounted, p_url: String, hello: PackedByteArray, loop: _GameLoop, schedule: _Schedule) -> void:
 	socket = p_socket
 	url = p_url
 	_hello = hello
 	_loop = loop
-	_open_by = loop.listened + open_ms
+	_open_by = loop.listened + schedule.open_ms()
+	_late_at = loop.listened + schedule.late_ms()
+	began_at = loop.now()
+
+
+func is_late() -> bool:
+	return _loop.listened >= _late_at
 
 
 ## Returns whether an input may be sent now. Up to a second's worth is sent at once.
@@ -72,6 +84,16 @@ func greet(previous_rtt: float, suspected: bool) -> void:
 		liveness.asked()
 
 
+## Shortens the wait for the welcome, except where the handshake has shown that the path or the gateway is slow.
+func expect_welcome() -> void:
+	_welcome_by = minf(_WELCOME_MS, age + maxf(_PROMPT_WELCOME_MS, 2 * age))
+
+
+## Starts the pings that follow traffic, because an HTTP request takes the same path.
+func watch_path() -> void:
+	liveness.traffic(0)
+
+
 func send(frame: PackedByteArray) -> void:
 	liveness.traffic(frame.size())
 	_write(frame)
@@ -80,6 +102,7 @@ func send(frame: PackedByteArray) -> void:
 ## Records that a frame has arrived.
 func received(frame: Dictionary, size: int) -> void:
 	_quiet = 0
+	received_at = _loop.now()
 	liveness.heard()
 	if frame.type == Frames.Type.PONG:
 		_ponged(frame.echo)
@@ -127,8 +150,8 @@ func watch(awaits_state: bool, in_background: bool) -> void:
 func tick() -> String:
 	age += _loop.running
 	if not welcomed:
-		var is_late := age > _WELCOME_MS or (not liveness and _loop.listened > _open_by)
-		return "no gateway answers" if is_late else ""
+		var has_timed_out := age > _welcome_by or (not liveness and _loop.listened > _open_by)
+		return NO_ANSWER if has_timed_out else ""
 	var interval := minf(_PING_MS, _heartbeat / 2) if liveness.is_active() else _heartbeat / 2
 	if _loop.now() - _pinged_at >= interval:
 		_ping()

@@ -1,9 +1,9 @@
 extends RefCounted
 ## Keeps a client connected, by "Connection states" in docs/reference/protocol.md. The invariants:
 ##
-## 1. There is at most one connection, whose socket is open, and at most one attempt, which has sent nothing.[br]
-## 2. An attempt whose socket opens becomes the connection. The previous one ends first, so frames never use both.[br]
-## 3. Until close, an attempt is running or scheduled exactly if the connection is missing, in doubt or moving.
+## 1. There is at most one connection, whose socket is open, one attempt and one late attempt, which have sent nothing.[br]
+## 2. An attempt whose socket opens becomes the connection. All other sockets end first, so frames never use two.[br]
+## 3. An attempt is running or scheduled exactly if the state is neither OPEN nor CLOSED. Only then may there be a late one.
 
 # Without the underscore, a game's global class of the same name would take their place in types.
 const _Connection := preload("connection.gd")
@@ -25,6 +25,8 @@ var doubted := false
 var gateway_minor: int
 ## The number of attempts that have timed out. It selects the timeout for an address, so one that has worked is kept.
 var timeouts: int
+## The number of connections that the network has ended, rather than the gateway or the game.
+var breaks: int
 ## Whether the player is not looking at the game, so that fewer pings will do.
 var in_background := false
 ## The gateway of the connection, or else of the last attempt.
@@ -36,6 +38,8 @@ var _client: LimpetClient
 var _random := RandomNumberGenerator.new() # a game may seed the global one
 var _untried := PackedStringArray()
 var _attempt: _Connection
+var _late: _Connection # an attempt that counts as failed, but may still open on a slow path
+var _late_timeouts: int # the value of timeouts with which it has started
 var _attempt_url := ""
 var _token_result: Variant # null, or an array that receives the result of get_token
 var _token_wait: float
@@ -45,6 +49,7 @@ var _woke_at := -INF
 var _move_at := INF
 var _last_rtt := NAN
 var _moving := false
+var _greeted := false # a hello has been sent since the last welcome
 var _starts_race := false # the scheduled attempt is the first of a doubt
 var _wake_requested := false
 
@@ -60,11 +65,24 @@ func start(clock: Callable) -> void:
 	_wake_requested = false
 
 
+func state() -> LimpetClient.LimpetConnectionState:
+	if _client.error:
+		return LimpetClient.LimpetConnectionState.CLOSED
+	if not current:
+		var is_attempting := _attempt != null or (loop != null and loop.now() >= _dial_at)
+		return LimpetClient.LimpetConnectionState.CONNECTING if is_attempting else LimpetClient.LimpetConnectionState.WAITING
+	if _moving:
+		return LimpetClient.LimpetConnectionState.MOVING
+	return LimpetClient.LimpetConnectionState.IN_DOUBT if doubted else LimpetClient.LimpetConnectionState.OPEN
+
+
 ## Reads what has arrived, and only then judges the silence.
 func poll() -> void:
 	loop.advance()
 	if current:
 		_receive(current, current.socket.receive())
+	if _late:
+		_poll_late()
 	if _attempt:
 		_poll_attempt()
 	if _wake_requested or loop.was_suspended():
@@ -85,6 +103,7 @@ func wake() -> void:
 
 ## Ends the connection and any attempt, and connects again.
 func reconnect(text: String) -> void:
+	_cancel_late()
 	if current:
 		_cancel_attempt()
 		_lose(_lost(text))
@@ -94,6 +113,7 @@ func reconnect(text: String) -> void:
 
 func welcomed() -> void:
 	gateway_minor = current.minor
+	_greeted = false
 	schedule.reached()
 	_untried.clear()
 
@@ -103,6 +123,7 @@ func go_away(after_ms: int, spread_ms: int) -> void:
 
 
 func close() -> void:
+	_cancel_late()
 	_cancel_attempt()
 	_close_connection()
 
@@ -142,7 +163,7 @@ func _poll_connection() -> void:
 
 
 func _is_needed() -> bool:
-	return not (_client._memberships.is_empty() and _client._lists.is_empty())
+	return not (_client._memberships.is_empty() and _client._lists.is_empty() and _client._calls.is_empty())
 
 
 ## Returns whether a message of any size may be on its way.
@@ -162,8 +183,9 @@ func _follow_doubt() -> void:
 	doubted = current.liveness.doubted
 	for membership in _client._memberships:
 		membership.update_status()
-	if _moving: # it is being replaced anyway
+	if state() == LimpetClient.LimpetConnectionState.MOVING: # it is being replaced anyway
 		return
+	_cancel_late()
 	_cancel_attempt()
 	if doubted:
 		_dial_at = loop.now() + schedule.doubted()
@@ -180,6 +202,7 @@ func _woke(was_told: bool) -> void:
 	schedule.woke()
 	if now < _refused_until or now - _woke_at < _WAKE_MS:
 		return
+	_cancel_late()
 	if _attempt:
 		_cancel_attempt()
 	_woke_at = now
@@ -215,11 +238,8 @@ func _dial() -> void:
 	if hello is String:
 		_fail_attempt(_lost(hello), _Schedule.BROKEN)
 		return
-	var rtt := current.liveness.rtt if current else _last_rtt
-	var may_find_better := _client._gateways.size() > 1 or not is_nan(rtt) # another gateway, or the path that has worked before
-	var open_ms := schedule.open_ms(rtt) if may_find_better else INF
 	_attempt_url = _next_url()
-	_attempt = _Connection.new(_client._open_socket.call(_attempt_url), _attempt_url, hello, loop, open_ms)
+	_attempt = _Connection.new(_client._open_socket.call(_attempt_url), _attempt_url, hello, loop, schedule)
 	_dial_at = INF
 
 
@@ -234,8 +254,7 @@ func _next_url() -> String:
 func _poll_attempt() -> void:
 	var messages: Array = _attempt.socket.receive()
 	var ended: LimpetError = _attempt.socket.ended
-	# A socket that has ended already replaces nothing, but its messages may tell why.
-	if _attempt.socket.opened and (not ended or not current):
+	if _may_promote(_attempt):
 		_promote(messages)
 		return
 	var why := _attempt.tick()
@@ -243,16 +262,44 @@ func _poll_attempt() -> void:
 		_fail_attempt(ended, _Schedule.TIMED_OUT if _Fallback.may_have_expired(timeouts, _attempt.age) else _Schedule.BROKEN)
 	elif why:
 		_fail_attempt(_lost(why), _Schedule.TIMED_OUT)
+	elif _attempt.is_late():
+		if not _late: # of two late attempts the older one stays, because it is the first to open on a slow path
+			_late = _attempt
+			_late_timeouts = timeouts
+			_attempt = null
+		_fail_attempt(_lost(_Connection.NO_ANSWER), _Schedule.TIMED_OUT)
+
+
+func _poll_late() -> void:
+	var messages: Array = _late.socket.receive()
+	if _may_promote(_late):
+		_cancel_attempt()
+		_attempt = _late
+		_late = null
+		timeouts = _late_timeouts
+		_promote(messages)
+	elif _late.socket.ended or _late.tick():
+		_cancel_late()
+
+
+# A socket that has ended already replaces nothing, but its messages may tell why.
+func _may_promote(candidate: _Connection) -> bool:
+	return candidate.socket.opened and (not candidate.socket.ended or not current)
 
 
 func _promote(messages: Array) -> void:
+	_cancel_late()
 	if current:
 		_lose(LimpetError.new(LimpetError.Code.SHUTDOWN, _SHUTTING_DOWN) if _moving else _lost(_Connection.SILENT))
 	if not _attempt: # the previous gateway has asked for a delay
 		return
 	current = _attempt
 	_attempt = null
-	current.greet(_last_rtt, schedule.is_searching())
+	# If a second hello is slow too, the cause is the gateway, and a third would only start its work again.
+	if not _greeted:
+		current.expect_welcome()
+	current.greet(_last_rtt, not _greeted and schedule.is_searching())
+	_greeted = true
 	_receive(current, messages)
 
 
@@ -275,16 +322,19 @@ func _lose(why: LimpetError) -> void:
 	if _is_final(why):
 		_client._close(why)
 		return
+	if doubted or (lost.socket.ended and why.code == LimpetError.Code.CONNECTION_LOST):
+		breaks += 1
+	if why.retry_ms > 0:
+		_cancel_late()
 	_close_connection()
 	_last_rtt = lost.liveness.rtt
 	if lost.welcomed:
-		schedule.lasted(loop.now() - lost.welcomed_at)
+		schedule.ended(loop.now() - lost.began_at, lost.received_at - lost.welcomed_at)
 	if lost.minor >= 5 and why.code == LimpetError.Code.SHUTDOWN:
 		schedule.restarting()
 	if was_moving and not _attempt:
 		_dial_at = loop.now()
-	var has_successor := _attempt != null or loop.now() >= _dial_at
-	if why.retry_ms > 0 or not has_successor:
+	if why.retry_ms > 0 or state() == LimpetClient.LimpetConnectionState.WAITING:
 		_retry(why, _Schedule.LOST if lost.minor >= 5 else _Schedule.BROKEN)
 	_client._disconnect(why)
 
@@ -305,6 +355,12 @@ func _cancel_attempt() -> void:
 	_token_result = null # it may have expired by the next attempt
 	_dial_at = INF
 	_starts_race = false
+
+
+func _cancel_late() -> void:
+	if _late:
+		_late.socket.close()
+	_late = null
 
 
 func _close_connection() -> void:

@@ -1,13 +1,15 @@
 extends RefCounted
 ## An HTTP request to the client's gateway. It waits for a connection, which tells the guest and a gateway that works.
+## If that connection breaks, a request that is safe to repeat is sent again beside the first, which may still succeed.
 
 signal settled
 
-const Fallback := preload("fallback.gd")
+const _HttpAttempt := preload("http_attempt.gd")
 const Payload := preload("payload.gd")
 
 const _TIMEOUT_MS := 30_000.0
-const _MAX_RESPONSE := 16 << 20
+const _MIN_GRACE_MS := 5_000.0
+const _MAX_ATTEMPTS := 5
 const _CODES := { # of the statuses of the gateway's own routes
 	400: LimpetError.Code.BAD_REQUEST, 401: LimpetError.Code.UNAUTHORIZED, 403: LimpetError.Code.UNAUTHORIZED,
 	404: LimpetError.Code.BAD_REQUEST, 405: LimpetError.Code.BAD_REQUEST, 410: LimpetError.Code.BAD_TOKEN,
@@ -15,30 +17,29 @@ const _CODES := { # of the statuses of the gateway's own routes
 }
 
 static var _valid_path := RegEx.create_from_string(r"^/[!-~]*\z")
-static var _url_parts := RegEx.create_from_string(r"://(?|\[(.*?)\]|([^:/?]*))(?::(\d+))?([^?#]*)")
-static var _parent := RegEx.create_from_string(r"(?i)^[^?]*[/\\](\.|%2e){2}([/\\?#]|\z)")
 
 var response := LimpetMessage.new()
 ## It receives the authentication token.
 var token := []
+var is_repeatable: bool
 
 var _client: LimpetClient
 var _method: HTTPClient.Method
 var _path: String
 var _headers := PackedStringArray()
 var _body: PackedByteArray
-var _http: HTTPClient # null until it starts
-var _gateway: RegExMatch # its host, port and path
-var _asking := false # whether the request is the one for the prefix
-var _requested := false
-var _length := -1 # of the response's body, if it is known
+var _attempts: Array[_HttpAttempt] = [] # those in flight
+var _started: int
+var _breaks: int # the connector's, at the last attempt
 var _waited: float
+var _end_at := _TIMEOUT_MS
 
 
 func _init(client: LimpetClient, method: HTTPClient.Method, path: String, body: Variant) -> void:
 	var payload := Payload.new(body)
 	_client = client
 	_method = method
+	is_repeatable = method in [HTTPClient.METHOD_GET, HTTPClient.METHOD_HEAD]
 	_path = path
 	_body = payload.bytes
 	if body is PackedByteArray:
@@ -61,114 +62,60 @@ func checked(field: String) -> LimpetMessage:
 
 func tick(running: float) -> void:
 	_waited += running
-	if _waited > _TIMEOUT_MS:
-		end(_client._timeout())
-	elif _requested:
-		_receive()
-	elif _http:
-		_request()
-	elif token and _client.is_open():
-		_start()
+	if _waited > _end_at:
+		_fail(_client._timeout())
+		return
+	if token and (token[0] is not String or "\n" in token[0]):
+		_fail(LimpetError.new(LimpetError.Code.CONNECTION_LOST, "%s: the token is no line of text" % _path))
+		return
+	if _is_attempt_due():
+		_start_attempt()
+	for attempt in _attempts:
+		attempt.poll()
+		if attempt.has_ended:
+			_attempts.erase(attempt)
+			_judge(attempt.response)
+			return
 
 
 func end(why: LimpetError) -> void:
 	response.error = why
-	_http = null
+	_attempts.clear()
 	_client._calls.erase(self)
 	_client._events.append(func() -> void: settled.emit())
 
 
-func _fail(why: String) -> void:
-	end(LimpetError.new(LimpetError.Code.CONNECTION_LOST, "%s: %s" % [_path, why]))
+func _is_attempt_due() -> bool:
+	if token.is_empty() or not _client.is_open() or response.status != 0:
+		return false
+	return _started == 0 or (is_repeatable and _started < _MAX_ATTEMPTS and _breaks != _client._connector.breaks)
 
 
-func _start() -> void:
-	if token[0] is not String or "\n" in token[0]:
-		_fail("the token is no line of text")
-		return
-	if token[0]:
-		_headers.append("Authorization: Bearer " + token[0])
-	if _client.guest_token:
-		_headers.append("Limpet-Guest: " + _client.guest_token)
-	_gateway = _url_parts.search(_client._connector.url)
-	if _gateway.get_string(3) in ["", "/", "/ws"]: # by convention, /ws names only the WebSocket
-		_send_below("")
-	elif _gateway.subject in _client._prefixes:
-		_send_below(_client._prefixes[_gateway.subject])
-	else: # a gateway accepts WebSockets on any path, so only the gateway can tell how much of its URL is a proxy's prefix
-		_asking = true
-		_dial()
+func _start_attempt() -> void:
+	if _started == 0: # every attempt speaks for the same player, whoever the client has become meanwhile
+		if token[0]:
+			_headers.append("Authorization: Bearer " + token[0])
+		if _client.guest_token:
+			_headers.append("Limpet-Guest: " + _client.guest_token)
+	_started += 1
+	_breaks = _client._connector.breaks
+	_attempts.append(_HttpAttempt.new(_client, _method, _path, _headers, _body))
+	_client._connector.current.watch_path()
 
 
-func _learn_prefix() -> void:
-	var answer := response
-	response = LimpetMessage.new()
-	_asking = false
-	_requested = false
-	if answer.status >= HTTPClient.RESPONSE_TOO_MANY_REQUESTS:
-		_fail("%s responds with status %d" % [_gateway.subject, answer.status])
-		return
-	var depth: Variant = LimpetTypes.field(answer.value, "depth") if answer.text.begins_with("{") else null
-	var prefix := "" # for an older gateway, or a proxy that passes only the WebSocket here
-	if depth is int or depth is float:
-		var segments := _gateway.get_string(3).split("/", false)
-		for i: int in segments.size() - int(depth):
-			prefix += "/" + segments[i]
-		_client._prefixes[_gateway.subject] = prefix
-	_send_below(prefix)
-
-
-func _send_below(prefix: String) -> void:
-	if prefix and _parent.search(_path):
-		_fail("the path leaves the gateway's prefix")
-		return
-	if not _path.begins_with(prefix + "/"):
-		_path = prefix + _path
-	_dial()
-
-
-func _dial() -> void:
-	var tls: TLSOptions
-	if _gateway.subject.begins_with("wss"):
-		tls = _client.tls_options if _client.tls_options else TLSOptions.client()
-	var port := _gateway.get_string(2).to_int() if _gateway.get_string(2) else -1
-	_http = HTTPClient.new()
-	Fallback.during(_client._connector.timeouts, _http.connect_to_host.bind(_gateway.get_string(1), port, tls)) # its status tells a failure
-
-
-func _request() -> void:
-	Fallback.during(_client._connector.timeouts, _http.poll)
-	if _http.get_status() in [HTTPClient.STATUS_RESOLVING, HTTPClient.STATUS_CONNECTING]:
-		return
-	_requested = _http.get_status() == HTTPClient.STATUS_CONNECTED and _write() == OK
-	if not _requested:
-		_fail("no gateway answers")
-
-
-func _write() -> Error:
-	if _asking:
-		return _http.request(HTTPClient.METHOD_GET, _gateway.get_string(3).rstrip("/") + "/?limpet-origin=", [])
-	return _http.request_raw(_method, _path, _headers, _body)
-
-
-func _receive() -> void:
-	_http.poll()
-	if _http.get_status() == HTTPClient.STATUS_REQUESTING:
-		return
-	if response.status == 0:
-		response.status = _http.get_response_code()
-		_length = _http.get_response_body_length()
-	while _http.get_status() == HTTPClient.STATUS_BODY and response.bytes.size() <= _MAX_RESPONSE:
-		var chunk := _http.read_response_body_chunk()
-		response.bytes.append_array(chunk)
-		if chunk.is_empty() and _http.get_status() == HTTPClient.STATUS_BODY:
-			return
-	var intact := _http.get_status() in [HTTPClient.STATUS_CONNECTED, HTTPClient.STATUS_DISCONNECTED]
-	if response.bytes.size() > _MAX_RESPONSE:
-		_fail("the response is too large")
-	elif not intact or response.status == 0 or response.bytes.size() < _length:
-		_fail("the connection was lost before the response arrived")
-	elif _asking:
-		_learn_prefix()
-	else:
+func _judge(result: LimpetMessage) -> void:
+	if not result.error and result.status < HTTPClient.RESPONSE_BAD_REQUEST:
+		response = result
 		end(null)
+		return
+	if not result.error and response.status == 0:
+		# Another attempt may have spent the code or the proof, so its response gets time to arrive.
+		response = result
+		_end_at = minf(_end_at, _waited + maxf(_MIN_GRACE_MS, _waited))
+	if _attempts.is_empty():
+		_fail(result.error)
+
+
+## Ends with an error, unless an attempt has got a response.
+func _fail(why: LimpetError) -> void:
+	end(why if response.status == 0 else null)

@@ -20,7 +20,7 @@ var rtt: float
 var _loop: _GameLoop
 var _large_size: int # of the last large message, until a later ping is answered
 var _is_urgent := false # the current check
-var _has_sample := false # until then, rtt may be that of another path
+var _samples: Array[float] = [0.0, 0.0, 0.0] # the last round trips that did not overlap
 
 # By the loop's clock "listened".
 var _heard_at: float
@@ -32,6 +32,7 @@ var _checked_at := INF # until a ping from then on is answered or overdue
 var _active_until := -INF
 var _large_at: float
 var _check_sent_at: float
+var _sampled_at := -INF # until the first, rtt may be that of another path
 
 
 func _init(loop: _GameLoop, previous_rtt: float) -> void:
@@ -71,7 +72,7 @@ func asked() -> void:
 	_asked_at = minf(_asked_at, _loop.listened)
 
 
-## Records the answer to such a frame. An outage delays several of them, which must not pass for a slow path.
+## Records the answer to such a frame.
 func answered(sent_at: float) -> void:
 	if sent_at >= _check_sent_at:
 		_checked_at = INF
@@ -80,9 +81,16 @@ func answered(sent_at: float) -> void:
 	if sent_at < _loop.long_frame_at: # the answer has waited for the game
 		return
 	var sample := maxf(0, _loop.now() - sent_at)
-	var usual := rtt if _has_sample else sample
-	_has_sample = true
-	rtt = (usual + sample) / 2 if sample < usual else usual + minf(sample - usual, usual + 50) / 4
+	if _sampled_at == -INF:
+		rtt = sample
+	if sample < rtt:
+		rtt = (rtt + sample) / 2
+	if sent_at < _sampled_at: # one outage delays all answers that are on their way
+		return
+	_samples.remove_at(0)
+	_samples.append(sample)
+	_sampled_at = _loop.now()
+	rtt = maxf(rtt, _samples.min())
 
 
 ## Demands a pong for the next ping, because other messages may be old. An urgent one gets little more than a round trip.

@@ -10,8 +10,11 @@ const _GameLoop := preload("game_loop.gd")
 const _BACKOFF_MS := 250.0
 const _MAX_BACKOFF_MS := 10_000.0
 const _STABLE_MS := 10_000.0 # a connection of this age resets the backoff
-const _FIRST_OPEN_MS := 5_000.0 # it grows with each attempt
-const _SEARCH_MS := 30_000.0
+const _USEFUL_MS := 1_000.0 # one of this age ends the long delays
+const _FIRST_LATE_MS := 5_000.0 # it grows with each attempt
+const _SEARCH_LATE_MS := 3_800.0 # TCP sends its third SYN after 3 s at the latest, and a handshake follows
+const _SEARCH_OPEN_MS := 10_000.0
+const _SEARCH_MS := 50_000.0 # by default, a seat is held for two heartbeats and the grace period
 const _SEARCH_DELAY_MS := 2_000.0
 const _RESTART_MS := 3_000.0 # for which the only gateway may refuse connections while it restarts
 const _RESTART_DELAY_MS := 150.0
@@ -67,18 +70,26 @@ func restarting() -> void:
 	_restart_began = _loop.now()
 
 
-## Records the end of a connection that has lasted so long since its welcome.
-func lasted(ms: float) -> void:
-	if ms > _STABLE_MS:
+## Records the end of a connection that was welcomed. Its age counts from the start of its attempt, and it has delivered
+## from its welcome to its last message.
+func ended(age_ms: float, delivered_ms: float) -> void:
+	if age_ms >= _STABLE_MS:
 		_failures = 0
+	# One step remains, so that its jitter spreads the clients of a gateway that keeps closing them all.
+	if age_ms >= _USEFUL_MS:
+		_failures = mini(_failures, 1)
+	if delivered_ms >= _USEFUL_MS:
+		_races = 0
 
 
-## Returns how long a socket may take to open. [param rtt] is NAN if it is unknown.
-func open_ms(rtt: float) -> float:
-	if not is_searching() or is_nan(rtt):
-		return _FIRST_OPEN_MS * (1 + _failures)
-	# TCP sends its third SYN after 3 s at the latest, and three round trips follow.
-	return 3_000 + maxf(600, 4 * rtt) + 200 * _random.randf()
+## Returns the time after which an attempt that starts now is late.
+func late_ms() -> float:
+	return _SEARCH_LATE_MS + 200 * _random.randf() if is_searching() else _FIRST_LATE_MS * (1 + _failures)
+
+
+## Returns how long its socket may take to open, if that is less than the time for the whole handshake.
+func open_ms() -> float:
+	return _SEARCH_OPEN_MS if is_searching() else INF
 
 
 ## Returns the delay of the next attempt.

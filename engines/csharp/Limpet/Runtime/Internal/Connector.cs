@@ -9,9 +9,9 @@ namespace Limpet.Internal
     /// <summary>Keeps a client connected, by "Connection states" in docs/reference/protocol.md.</summary>
     /// <remarks>
     /// The invariants:
-    /// 1. There is at most one connection, whose socket is open, and at most one attempt, which has sent nothing.
-    /// 2. An attempt whose socket opens becomes the connection. The previous one ends first, so frames never use both.
-    /// 3. Until Close, an attempt is running or scheduled exactly if the connection is missing, in doubt or moving.
+    /// 1. There is at most one connection, whose socket is open, one attempt and one late attempt, which have sent nothing.
+    /// 2. An attempt whose socket opens becomes the connection. All other sockets end first, so frames never use two.
+    /// 3. An attempt is running or scheduled exactly if the state is neither Open nor Closed. Only then may there be a late one.
     /// </remarks>
     sealed class Connector
     {
@@ -27,12 +27,14 @@ namespace Limpet.Internal
         readonly List<string> untried = new List<string>();
         readonly Random random = new Random(Guid.NewGuid().GetHashCode());
         Connection attempt;
+        Connection late; // an attempt that counts as failed, but may still open on a slow path
         string attemptUrl;
         double dialAt = LongAgo; // it stays in the past while the token is pending
         double refusedUntil = LongAgo; // by a gateway's retry_ms
         double wokeAt = LongAgo, moveAt = Never, tokenWait;
         double? lastRtt;
         bool moving, closed;
+        bool greeted; // a hello has been sent since the last welcome
         bool startsRace; // the scheduled attempt is the first of a doubt
         int wakeRequested;
 
@@ -47,6 +49,20 @@ namespace Limpet.Internal
 
         public bool Doubted { get; private set; }
 
+        public LimpetConnectionState State
+        {
+            get
+            {
+                if (closed) return LimpetConnectionState.Closed;
+                if (Current == null) return attempt != null || loop.Clock() >= dialAt ? LimpetConnectionState.Connecting : LimpetConnectionState.Waiting;
+                if (moving) return LimpetConnectionState.Moving;
+                return Doubted ? LimpetConnectionState.InDoubt : LimpetConnectionState.Open;
+            }
+        }
+
+        /// <summary>The number of connections that the network has ended, rather than the gateway or the game.</summary>
+        public int Breaks { get; private set; }
+
         /// <summary>Whether the last gateway was of minor version 5 or higher; null before the first welcome.</summary>
         public bool? HasMinor5 { get; private set; }
 
@@ -59,6 +75,7 @@ namespace Limpet.Internal
         public void Poll()
         {
             if (Current != null) Receive(Current);
+            if (late != null) PollLate();
             if (attempt != null) PollAttempt();
             bool wasTold = Interlocked.Exchange(ref wakeRequested, 0) != 0;
             if (wasTold || loop.WasSuspended) Woke(wasTold);
@@ -75,6 +92,7 @@ namespace Limpet.Internal
         public void Reconnect(string text)
         {
             var why = new LimpetException(Code.ConnectionLost, text);
+            CancelLate();
             if (Current != null)
             {
                 CancelAttempt();
@@ -85,7 +103,7 @@ namespace Limpet.Internal
 
         public void Welcomed()
         {
-            HasMinor5 = Current.HasMinor5;
+            (HasMinor5, greeted) = (Current.HasMinor5, false);
             Schedule.Reached();
             untried.Clear();
         }
@@ -95,6 +113,7 @@ namespace Limpet.Internal
         public void Close()
         {
             closed = true;
+            CancelLate();
             CancelAttempt();
             CloseConnection();
         }
@@ -122,9 +141,10 @@ namespace Limpet.Internal
             if (Doubted == Current.Doubted) return;
             Doubted = Current.Doubted;
             client.OnDoubtChanged();
-            if (moving) return; // it is being replaced anyway
+            if (State == LimpetConnectionState.Moving) return; // it is being replaced anyway
+            CancelLate();
             CancelAttempt();
-            if (Doubted) (dialAt, startsRace) = (loop.Clock() + Schedule.Doubted(), true);
+            if (State == LimpetConnectionState.InDoubt) (dialAt, startsRace) = (loop.Clock() + Schedule.Doubted(), true);
             else Schedule.Reached();
         }
 
@@ -138,6 +158,7 @@ namespace Limpet.Internal
             double now = loop.Clock();
             Schedule.Woke();
             if (now < refusedUntil || now - wokeAt < WakeMs) return;
+            CancelLate();
             if (attempt != null) CancelAttempt();
             wokeAt = dialAt = now;
         }
@@ -165,8 +186,7 @@ namespace Limpet.Internal
                 if (hello == null || closed) return;
                 attemptUrl = NextUrl();
                 double? rtt = Current?.UsualRtt ?? lastRtt;
-                bool mayFindBetter = urls.Length > 1 || rtt != null; // another gateway, or the path that has worked before
-                attempt = new Connection(client, loop, attemptUrl, hello, rtt, mayFindBetter ? Schedule.OpenMs(rtt) : Never);
+                attempt = new Connection(client, loop, attemptUrl, hello, rtt, Schedule);
                 (dialAt, tokenWait) = (Never, 0);
             }
             catch (Exception e) // from the game's functions
@@ -186,18 +206,42 @@ namespace Limpet.Internal
         void PollAttempt()
         {
             LimpetException ended = attempt.Socket.Ended;
-            // A socket that has ended already replaces nothing, but its messages may tell why.
-            if (attempt.Socket.Opened && (ended == null || Current == null)) Promote();
+            if (MayPromote(attempt, ended)) Promote();
             else if (ended != null) FailAttempt(ended, Outcome.Failed);
             else if (attempt.Tick() is string why) FailAttempt(new LimpetException(Code.ConnectionLost, why), Outcome.TimedOut);
+            else if (attempt.IsLate)
+            {
+                // Of two late attempts the older one stays, because it is the first to open on a slow path.
+                if (late == null) (late, attempt) = (attempt, null);
+                FailAttempt(new LimpetException(Code.ConnectionLost, Connection.NoAnswer), Outcome.TimedOut);
+            }
         }
+
+        void PollLate()
+        {
+            LimpetException ended = late.Socket.Ended;
+            if (MayPromote(late, ended))
+            {
+                CancelAttempt();
+                (attempt, late) = (late, null);
+                Promote();
+            }
+            else if (ended != null || late.Tick() != null) CancelLate();
+        }
+
+        // A socket that has ended already replaces nothing, but its messages may tell why.
+        bool MayPromote(Connection candidate, LimpetException ended) => candidate.Socket.Opened && (ended == null || Current == null);
 
         void Promote()
         {
+            CancelLate();
             if (Current != null) Lose(moving ? ShuttingDown : new LimpetException(Code.ConnectionLost, Connection.Silent));
             if (attempt == null) return; // the previous gateway has asked for a delay
             (Current, attempt) = (attempt, null);
-            Current.Greet(suspected: Schedule.IsSearching);
+            // If a second hello is slow too, the cause is the gateway, and a third would only start its work again.
+            if (!greeted) Current.ExpectWelcome();
+            Current.Greet(suspected: !greeted && Schedule.IsSearching);
+            greeted = true;
             Receive(Current);
         }
 
@@ -221,13 +265,14 @@ namespace Limpet.Internal
                 client.Close(why);
                 return;
             }
+            if (Doubted || lost.Socket.Ended?.Code == Code.ConnectionLost) Breaks++;
+            if (why.RetryMs > 0) CancelLate();
             CloseConnection();
             lastRtt = lost.UsualRtt;
-            if (lost.Welcomed) Schedule.Lasted(loop.Clock() - lost.WelcomedAt);
+            if (lost.Welcomed) Schedule.Ended(lost.LastedMs, lost.DeliveredMs);
             if (lost.HasMinor5 && why.Code == Code.Shutdown) Schedule.Restarting();
             if (wasMoving && attempt == null) dialAt = loop.Clock();
-            bool hasSuccessor = attempt != null || loop.Clock() >= dialAt;
-            if (why.RetryMs > 0 || !hasSuccessor) Retry(why, lost.HasMinor5 ? Outcome.Lost : Outcome.Failed);
+            if (why.RetryMs > 0 || State == LimpetConnectionState.Waiting) Retry(why, lost.HasMinor5 ? Outcome.Lost : Outcome.Failed);
             client.OnDisconnected(why);
         }
 
@@ -243,6 +288,12 @@ namespace Limpet.Internal
             attempt?.Socket.Dispose();
             identity.ForgetPendingToken();
             (attempt, dialAt, tokenWait, startsRace) = (null, Never, 0, false);
+        }
+
+        void CancelLate()
+        {
+            late?.Socket.Dispose();
+            late = null;
         }
 
         void CloseConnection()

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 
 namespace Limpet.Internal
 {
@@ -19,7 +20,7 @@ namespace Limpet.Internal
         readonly GameLoop loop;
         int largeSize; // of the last large message, until a later ping is answered
         bool isUrgent; // the current check
-        bool hasSample; // until then, Rtt may be that of another path
+        readonly double[] samples = new double[3]; // the last round trips that did not overlap, newest first
 
         // By GameLoop.Listened.
         double heardAt, pingAt = Never;
@@ -28,6 +29,7 @@ namespace Limpet.Internal
 
         // By GameLoop.Clock, like the echoes of pings.
         double activeUntil = double.NegativeInfinity, largeAt, checkSentAt;
+        double? sampledAt; // until the first, Rtt may be that of another path
 
         /// <param name="rtt">That of the previous connection.</param>
         public Liveness(GameLoop loop, double? rtt) => (this.loop, Rtt, heardAt) = (loop, rtt, loop.Listened);
@@ -60,15 +62,19 @@ namespace Limpet.Internal
         /// <summary>Records a frame that the gateway answers immediately: a ping or a hello.</summary>
         public void Asked() => askedAt = Math.Min(askedAt, loop.Listened);
 
-        /// <summary>Records the answer to such a frame. An outage delays several of them, which must not pass for a slow path.</summary>
+        /// <summary>Records the answer to such a frame.</summary>
         public void Answered(double sentAt)
         {
             if (sentAt >= checkSentAt) checkedAt = Never;
             if (sentAt > largeAt) largeSize = 0;
             if (sentAt < loop.LongFrameAt) return; // the answer has waited for the game
-            double sample = Math.Max(0, loop.Clock() - sentAt), usual = hasSample ? Rtt.Value : sample;
-            hasSample = true;
-            Rtt = sample < usual ? (usual + sample) / 2 : usual + Math.Min(sample - usual, usual + 50) / 4;
+            double sample = Math.Max(0, loop.Clock() - sentAt);
+            if (sampledAt == null) Rtt = sample;
+            if (sample < Rtt) Rtt = (Rtt + sample) / 2;
+            if (sentAt < sampledAt) return; // one outage delays all answers that are on their way
+            Array.Copy(samples, 0, samples, 1, samples.Length - 1);
+            (samples[0], sampledAt) = (sample, loop.Clock());
+            Rtt = Math.Max(Rtt.Value, samples.Min());
         }
 
         /// <summary>Demands a pong for the next ping, because other messages may be old.</summary>

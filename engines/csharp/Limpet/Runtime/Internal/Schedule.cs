@@ -13,8 +13,11 @@ namespace Limpet.Internal
     {
         const double BackoffMs = 250, MaxBackoffMs = 10_000;
         const double StableMs = 10_000; // a connection of this age resets the backoff
-        const double FirstOpenMs = 5_000; // it grows with each attempt
-        const double SearchMs = 30_000, SearchDelayMs = 2_000;
+        const double UsefulMs = 1_000; // one of this age ends the long delays
+        const double FirstLateMs = 5_000; // it grows with each attempt
+        const double SearchLateMs = 3_800; // TCP sends its third SYN after 3 s at the latest, and a handshake follows
+        const double SearchMs = 50_000; // by default, a seat is held for two heartbeats and the grace period
+        const double SearchOpenMs = 10_000, SearchDelayMs = 2_000;
         const double RestartMs = 3_000, RestartDelayMs = 150; // the only gateway may refuse connections while it restarts
         const int FreeRaces = 2;
         const double RaceDelayMs = 500, MaxRaceDelayMs = 8_000, ForgetRaceMs = 10_000;
@@ -51,19 +54,22 @@ namespace Limpet.Internal
         /// <summary>Records that the gateway is shutting down.</summary>
         public void Restarting() => restartBegan = clock();
 
-        /// <summary>Records the end of a connection that has lasted so long since its welcome.</summary>
-        public void Lasted(double ms)
+        /// <summary>Records the end of a connection that was welcomed.</summary>
+        /// <param name="ageMs">The time since its attempt began.</param>
+        /// <param name="deliveredMs">The time from its welcome to its last message.</param>
+        public void Ended(double ageMs, double deliveredMs)
         {
-            if (ms > StableMs) failures = 0;
+            if (ageMs >= StableMs) failures = 0;
+            // One step remains, so that its jitter spreads the clients of a gateway that keeps closing them all.
+            if (ageMs >= UsefulMs) failures = Math.Min(failures, 1);
+            if (deliveredMs >= UsefulMs) races = 0;
         }
 
-        /// <summary>Returns how long a socket may take to open.</summary>
-        public double OpenMs(double? rtt)
-        {
-            if (!IsSearching || rtt == null) return FirstOpenMs * (1 + failures);
-            // TCP sends its third SYN after 3 s at the latest, and three round trips follow.
-            return 3_000 + Math.Max(600, 4 * rtt.Value) + 200 * random.NextDouble();
-        }
+        /// <summary>Returns the time after which an attempt that starts now is late.</summary>
+        public double LateMs() => IsSearching ? SearchLateMs + 200 * random.NextDouble() : FirstLateMs * (1 + failures);
+
+        /// <summary>Returns how long its socket may take to open, if that is less than the time for the whole handshake.</summary>
+        public double OpenMs() => IsSearching ? SearchOpenMs : double.PositiveInfinity;
 
         /// <summary>Returns the delay of the next attempt.</summary>
         public double Delay(Outcome last)
