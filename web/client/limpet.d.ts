@@ -89,7 +89,7 @@ export interface ClientOptions {
   installed?: boolean;
   /** Exponential backoff with full jitter between reconnects, in milliseconds; default base 250, cap 10000. If you set it, it also delays the first attempt. */
   backoff?: { base?: number; cap?: number };
-  /** Timeout for connecting and receiving the gateway's welcome, in milliseconds; default 15000. */
+  /** Timeout for connecting and receiving the gateway's welcome, in milliseconds. By default it is 15000, and a first hello gets less. */
   helloMs?: number;
   /** Timeout for the token function, in milliseconds, after which it is retried; default 10000. */
   tokenMs?: number;
