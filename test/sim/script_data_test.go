@@ -111,12 +111,12 @@ func TestScriptedImportKeepsOneQuietOriginal(t *testing.T) {
 	})
 }
 
-func TestScriptedImportLiftsBars(t *testing.T) {
+func TestScriptedImportHealsAPanickingCommand(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		s.serve(crateKind(s.simulation, "crate", rooms.Journal()))
 		s.createRoom("crate/a")
 		s.createRoom("crate/b")
-		for _, step := range []struct{ label, want string }{{"cursed", "keeps failing"}, {"healed", "200"}} {
+		for _, step := range []struct{ label, want string }{{"cursed", "failed on this command"}, {"healed", "200"}} {
 			s.request(http.MethodPost, "/v1/data/import", `{"room":"crate/a","field":"Label","force":true,"state":"`+step.label+`"}`)
 			var res response
 			for range 4 {

@@ -138,6 +138,7 @@ func TestScriptedJoinsThatEndAtOnceLeaveNoMember(t *testing.T) {
 		s.wantCode("a join that kicks", bob.join(wire.ModeJoinOrCreate, room, "kick"), wire.CodeKicked)
 		s.wantCode("a join that panics", bob.join(wire.ModeJoinOrCreate, room, "panic"), wire.CodeInputFailed)
 		s.wantCode("a spectator", bob.join(wire.ModeSpectate, room, ""), wire.CodeRefused)
+		time.Sleep(2 * time.Second) // his cooldown
 		s.must(bob.join(wire.ModeJoinOrCreate, room, "lead"))
 		s.crashHostOf(room)
 		ann.do("members")
