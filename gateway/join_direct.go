@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/join"
 	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -21,7 +22,7 @@ type cachingDirectory interface {
 var _ cachingDirectory = (*directory.Resolver)(nil)
 
 // allowDirectJoinsLocked notes that a request has found the room through the directory. A user's own room stays
-// closed to direct joins, which skip restrictToOwner.
+// closed to direct joins, which skip join.CheckKind.
 func (r *route) allowDirectJoinsLocked(q *request) {
 	if q.why == peer.WhyJoin && !userroom.Owns(r.room, q.c.id.User) {
 		r.directAt = r.at.Epoch
@@ -48,11 +49,11 @@ func (q *request) joinDirectly() bool {
 	if !ok || r.host == nil || at.Epoch != r.at.Epoch || at.Epoch != r.directAt {
 		return false
 	}
-	j := q.newJoin(false)
+	j := q.newJoin(&join.Step{Do: join.Attach, Lookup: q.lookup, Member: q.member, Seat: q.seat})
 	if r.addJoinLocked(j) != nil {
 		return false
 	}
-	j.direct, q.sent, q.sentAt, q.found = q, j, at.Epoch, at.Incarnation
+	j.direct, q.sent, q.room = q, j, at
 	g.routes.direct.add(q)
 	return true
 }

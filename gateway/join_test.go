@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/join"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -211,7 +212,7 @@ func TestJoinRefusals(t *testing.T) {
 			}
 			p := n.connect()
 			p.send(wire.Join{Ref: 3, Mode: wire.ModeJoin, Kind: "chat", Name: "r1"})
-			for range maxAttempts {
+			for range join.MaxAttempts {
 				h.nextAttach().refuse(wire.Refuse(wire.CodeNone, ""))
 			}
 			p.nextError(wire.CodeUnavailable)

@@ -1,10 +1,10 @@
 package gateway
 
 import (
-	"context"
 	"math/rand/v2"
 	"time"
 
+	"github.com/limpet-games/limpet/gateway/internal/join"
 	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
@@ -51,7 +51,9 @@ func (c *conn) playLocked() {
 }
 
 // awaitPlace waits until the connection is admitted. The join's timeout starts afterwards.
-func (q *request) awaitPlace(ctx context.Context) *wire.Error {
+func (q *request) awaitPlace() join.Outcome {
+	q.began = time.Now() // it may have searched for its seat
+	ctx := q.startTimeout()
 	c, gate := q.c, q.c.g.cfg.Gate
 	admitted := gate.Wait(ctx, c.player(), c.party())
 	q.began = time.Now()
@@ -67,9 +69,9 @@ func (q *request) awaitPlace(ctx context.Context) *wire.Error {
 		if ctx.Err() == nil { // the wait has paced the retry, and no place is kept for the client until then
 			e.RetryMS = 250
 		}
-		return e
+		return join.Outcome{Result: join.Rejected, Err: e}
 	}
-	return nil
+	return join.Outcome{Result: join.Succeeded}
 }
 
 // player identifies the connection's player. It does not change after the hello.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/gateway/internal/join"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -89,7 +90,7 @@ func TestTicketIsForOneRoom(t *testing.T) {
 func TestJoinOutlastsDeletedRooms(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, hosts := start(t), []*fakeHost{startHost(t, "h#1"), startHost(t, "h2#1")}
-		const last = 2 * maxAttempts
+		const last = 2 * join.MaxAttempts
 		for i := range last + 1 {
 			at := hosts[i%2].at(room, wire.Epoch(10+i))
 			at.Incarnation = wire.Incarnation(at.Epoch)

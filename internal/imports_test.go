@@ -133,6 +133,7 @@ var only = map[string][]string{
 	"snapshot/...":           {"snapshot/...", "wire", "internal/storedump", "internal/shard", "internal/sys/...", "internal/testkit/...", otherModules},
 	"internal/botproto":      {"wire"},
 	"gateway/internal/...":   {"gateway/internal/...", "wire/...", "internal/sys/...", otherModules},
+	"gateway/internal/join":  {"directory", "wire/...", "internal/reason", "internal/sys/retry", "internal/userroom"},
 	"gateway/internal/lobby": {"directory", "wire", otherModules},
 	"internal/state/...":     {"internal/state/...", "internal/clientversion", "internal/sys/prefetch", "rooms"},
 	"internal/ops/api": {

@@ -1,7 +1,6 @@
-package gateway
+package join
 
 import (
-	"crypto/rand"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -27,38 +26,30 @@ type refusals struct {
 	last     *wire.Error
 }
 
-// movesOn reports whether e, which may be nil, is a refusal after which another room is tried, and prepares that lookup.
-func (q *request) movesOn(e *wire.Error, r *refusals) bool {
-	byHandler := e != nil && (e.Code == wire.CodeRefused || e.Code == wire.CodeKicked)
-	if !byHandler || q.lookup.Mode != wire.ModeAny || q.transfer != nil {
-		return false
-	}
-	if q.lookup.Scope == directory.ScopeNew || q.tried == q.lookup.Room {
+// moveOn reports whether a rejection by the room that matchmaking has found is a refusal after which another room is tried,
+// and prepares that lookup.
+func (r *refusals) moveOn(now time.Time, lookup *directory.Request, found wire.RoomID, o Outcome) bool {
+	byHandler := o.Err.Code == wire.CodeRefused || o.Err.Code == wire.CodeKicked
+	madeForPlayer := lookup.Scope == directory.ScopeNew || found == lookup.Room
+	if !byHandler || o.Transferred || madeForPlayer {
 		return false
 	}
 	if r.count == 0 {
-		r.since = time.Now()
+		r.since = now
 	}
-	r.count, r.last = r.count+1, e
-	if q.lookup.Scope == directory.ScopeMatchmade {
+	r.count, r.last = r.count+1, o.Err
+	if lookup.Scope == directory.ScopeMatchmade {
 		r.narrowed++
 	}
 	switch {
 	case r.narrowed >= lastRefusals:
-		q.lookup.Scope = directory.ScopeNew
-	case r.count >= maxRefusals || time.Since(r.since) >= searchFor:
-		q.lookup.Scope = directory.ScopeMatchmade
+		lookup.Scope = directory.ScopeNew
+	case r.count >= maxRefusals || now.Sub(r.since) >= searchFor:
+		lookup.Scope = directory.ScopeMatchmade
 	default:
-		q.lookup.Scope = directory.ScopeMatchmadeFirst
+		lookup.Scope = directory.ScopeMatchmadeFirst
 	}
 	return true
-}
-
-// nameNewRoom chooses the name of the room that the next lookup may create, by which movesOn recognizes it.
-func (q *request) nameNewRoom() {
-	var random [8]byte
-	rand.Read(random[:])
-	q.lookup.Room, q.lookup.Make = wire.Room(q.lookup.Room.Kind(), roomName(random[:])), new(directory.Made)
 }
 
 // explain returns the error for a request that has ended with e. If there was no other room, that is the last refusal.
