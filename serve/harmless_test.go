@@ -163,3 +163,27 @@ func TestOneRefusalHasAllReasons(t *testing.T) {
 	m.run(0, "build v12 is running", "reload", "next", "--accept", "retired:inn", "--watch-for", "1s")
 	w.wantAllSteps()
 }
+
+const crash = `{"type":"Look","Crash":true}`
+
+func TestAlertOfAPanicLeadsToItsSender(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, plainVariant(0))
+	m.serve("--hosts", "1").stop()
+	m.upload("mygame", plainVariant(1)) // without a handover, the host does not know that its build is new
+	hook, alerts := listenForAlerts(t)
+	m.serve("--hosts", "1", "--alert-url", hook)
+	heckler := newWalkers(m).join("m0")
+	if _, err := heckler.Request(wait.Context(t), []byte(crash)); err == nil {
+		t.Fatal("the request has not panicked")
+	}
+	wait.Until(t, "an alert comes", func() bool { return strings.Contains(alerts(), health.RoomsFailing.Title) })
+	m.run(3, health.RoomsFailing.Title, "ps")
+	_, sender, _ := strings.Cut(m.run(0, `sent by "`, "history"), `sent by "`)
+	sender, _, _ = strings.Cut(sender, `"`)
+	m.run(0, "", "ban", sender)
+	wait.Until(t, "the sender is removed", func() bool {
+		_, err := heckler.Request(wait.Context(t), []byte(`{"type":"Look"}`))
+		return err != nil
+	})
+}
