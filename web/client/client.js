@@ -213,6 +213,7 @@ export class Client extends Emitter {
   /** Returns a short-lived code with which another device becomes this guest. */
   async createGuestCode() {
     if (!this.#guest) throw new TypeError('createGuestCode needs the option guest');
+    // It is not repeated, because a second request would end the code of the first.
     const { code, seconds } = await callGateway(this, '/limpet/guest/code', { headers: { 'Limpet-Guest': await this.#guest.token(true) } });
     return { code, expiresInMs: seconds * 1000 };
   }
@@ -221,7 +222,7 @@ export class Client extends Emitter {
   async redeemGuestCode(code) {
     if (!this.#guest) throw new TypeError('redeemGuestCode needs the option guest');
     if (this.state === 'closed') throw this.#closeError;
-    const { guest } = await callGateway(this, '/limpet/guest/redeem', { body: String(code) });
+    const { guest } = await callGateway(this, '/limpet/guest/redeem', { body: String(code) }, true);
     const saving = this.#guest.replace(guest);
     this.#changeGuest();
     await saving;

@@ -2,12 +2,14 @@ import { Addresses } from './addresses.js';
 import { SUBPROTOCOL } from './codec.js';
 import { isFinalClose, LimpetError } from './codes.js';
 import { Connection, noAnswerWithin } from './connection.js';
+import { getGlobal } from './globals.js';
 import { Probes } from './probes.js';
 import { Rejections } from './rejections.js';
 import { Schedule } from './schedule.js';
 
 const HELLO_MS = 15_000;
 const SEARCH_OPEN_MS = 10_000; // browsers open one socket per address at a time, so a late attempt holds up the next
+const FAST_PATH_MS = 1_200; // three round trips of this length fit into an attempt that is not late
 const WAKE_MS = 1_000; // a page gets several events for one change
 const SHUTDOWN = 4000;
 const SHUTTING_DOWN = 'the gateway is shutting down';
@@ -275,7 +277,18 @@ export class Connector {
       this.#late = connection;
       this.#attempt = null;
     }
+    if (this.#schedule.searching && getGlobal('origin')) this.#checkLate(this.#late);
     this.#attemptFailed({ url: connection.url, opened: false, timedOut: true }, { why: noAnswerWithin(ms), code: 1006, text: '' });
+  }
+
+  /**
+   * Cancels a late attempt, which holds up the next in a browser, if an HTTP request shows that the path is not slow.
+   * @param {Connection} late
+   */
+  async #checkLate(late) {
+    const askedAt = this.#env.now();
+    const isFast = await this.#probes.answered(late.url) && this.#env.now() - askedAt < FAST_PATH_MS;
+    if (isFast && late === this.#late) this.#cancelLate();
   }
 
   /** @param {{url: string, opened: boolean, timedOut: boolean}} attempt @param {End} end */

@@ -10,6 +10,9 @@ const httpURL = (url) => parse(socketURL(url).replace(/^ws/, 'http'));
 
 /** @typedef {{url?: string, urls: string[], _calls: import('./calls.js').Calls}} Gateways */
 
+/** @param {Gateways} client @param {string} url @param {RequestInit} init @param {boolean} isRepeatable @returns {Promise<Response>} */
+const send = (client, url, init, isRepeatable) => (isRepeatable ? client._calls.fetch(url, init) : getGlobal('fetch')(url, init));
+
 /** The results of baseOf, by client and gateway. @type {WeakMap<Gateways, Map<string, string>>} */
 const bases = new WeakMap();
 
@@ -64,8 +67,7 @@ export async function fetchAs(client, guest, path, init, isRepeatable = /^(GET|H
   if (token && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${token}`);
   const guestToken = await guest?.token(Boolean(token));
   if (guestToken) headers.set('Limpet-Guest', guestToken);
-  const request = { ...init, ...(guestToken ? stayAt(base, init) : {}), headers };
-  return isRepeatable ? client._calls.fetch(url, request) : getGlobal('fetch')(url, request);
+  return send(client, url, { ...init, ...(guestToken ? stayAt(base, init) : {}), headers }, isRepeatable);
 }
 
 /**
@@ -83,10 +85,10 @@ const CODES = { 400: 101, 401: 108, 403: 108, 404: 101, 405: 101, 410: 109, 429:
 
 /**
  * Posts to one of the gateway's own routes, and returns its JSON response.
- * @param {Gateways} client @param {string} path @param {RequestInit} init
+ * @param {Gateways} client @param {string} path @param {RequestInit} init @param {boolean} [isRepeatable]
  */
-export async function callGateway(client, path, init) {
-  const response = await client._calls.fetch(await baseOf(client) + path.slice(1), { method: 'POST', redirect: 'error', ...init });
+export async function callGateway(client, path, init, isRepeatable = false) {
+  const response = await send(client, await baseOf(client) + path.slice(1), { method: 'POST', redirect: 'error', ...init }, isRepeatable);
   if (!response.ok) throw new LimpetError(CODES[response.status] ?? 203, (await response.text()).trim().slice(0, 200));
   return response.json();
 }

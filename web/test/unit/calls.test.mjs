@@ -55,16 +55,17 @@ test('otherwise the rejection is the result', async (t) => {
   await Promise.all([assert.rejects(result, { code: 109 }), h.clock.pass(5_000)]);
 });
 
-test("neither a slow route nor a game's POST is repeated", async (t) => {
+test("neither a slow route nor a call with an effect is repeated", async (t) => {
   const h = await idle(t);
   h.client.fetch('/slow');
   await h.clock.pass(25_000);
   h.requests[0].respond('');
   h.client.fetch('/buy', { method: 'POST' });
+  h.client.createGuestCode();
   await settle();
   h.socket.die();
   await h.clock.pass(25_000);
-  assert.equal(h.requests.length, 2);
+  assert.equal(h.requests.length, 3);
 });
 
 test("without a connection a call is repeated a few times, and the caller's signal ends all of them", async (t) => {

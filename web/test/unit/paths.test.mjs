@@ -134,6 +134,17 @@ test('so is one at the end of a tunnel, or after a socket has closed', async () 
   atMost(await p.responds(), 5 * p.rtt);
 });
 
+test('a page cancels a late attempt, which holds up the next, only if the path proves fast', async (t) => {
+  setGlobal(t, 'origin', 'https://play.example');
+  for (const [answerMs, readyState] of [[600, 3], [2_000, 0]]) {
+    const p = await player({ tickMs: 50 }), answer = { json: async () => ({ protocol: 'limpet.v1', allowed: true }) };
+    t.mock.method(globalThis, 'fetch', () => new Promise((resolve) => { p.clock.env.setTimeout(() => resolve(answer), answerMs); }));
+    Object.assign(p, { off: true, era: 1 });
+    await p.clock.pass(8_000);
+    assert.equal(p.sockets[1].readyState, readyState);
+  }
+});
+
 test('a connection outlasts a queue that fills and drains', async () => {
   for (const tickMs of [0, 50]) {
     const p = await player({ rtt: 40, tickMs });

@@ -159,14 +159,14 @@ namespace Limpet
             Call(method, path, body, isRepeatable: method is "GET" or "HEAD", identity.FreshToken(), response => response);
 
         /// <summary>Returns a short-lived code with which another device becomes this guest.</summary>
-        public Task<(string Code, double ExpiresInMs)> CreateGuestCode() =>
-            CallAsGuest("/limpet/guest/code", null, json => (Json.ToText(Json.Field(json, "code")), 1_000 * Json.ToDouble(Json.Field(json, "seconds"))));
+        public Task<(string Code, double ExpiresInMs)> CreateGuestCode() => // a second request would end the code of the first
+            CallAsGuest("/limpet/guest/code", null, isRepeatable: false, json => (Json.ToText(Json.Field(json, "code")), 1_000 * Json.ToDouble(Json.Field(json, "seconds"))));
 
         /// <summary>
         /// Becomes the guest who has created a code. That ends all memberships, and <see cref="User"/> is empty until the
         /// client has reconnected. If SaveGuest throws, so does the task, and the new guest lasts only as long as this client.
         /// </summary>
-        public Task RedeemGuestCode(string code) => CallAsGuest("/limpet/guest/redeem", code, json =>
+        public Task RedeemGuestCode(string code) => CallAsGuest("/limpet/guest/redeem", code, isRepeatable: true, json =>
         {
             Become(GuestIn(json));
             return true;
@@ -180,7 +180,7 @@ namespace Limpet
         public Task<bool> SignInWith(string path, string proof, bool switchUser = false)
         {
             if (switchUser) path += path.Contains("?") ? "&switch" : "?switch";
-            return CallAsGuest(path, proof, json =>
+            return CallAsGuest(path, proof, isRepeatable: true, json =>
             {
                 if (GuestIn(json) != "") Become(GuestIn(json));
                 return Json.Field(json, "switch") == null;
@@ -274,10 +274,10 @@ namespace Limpet
             return room.Joining.Task;
         }
 
-        Task<T> CallAsGuest<T>(string path, string body, Func<object, T> read)
+        Task<T> CallAsGuest<T>(string path, string body, bool isRepeatable, Func<object, T> read)
         {
             if (Options.LoadGuest == null) throw new InvalidOperationException("guest codes and accounts need the options LoadGuest and SaveGuest");
-            return Call("POST", path, body, isRepeatable: true, Task.FromResult(""), response => read(HttpCall.JsonOf(response)));
+            return Call("POST", path, body, isRepeatable, Task.FromResult(""), response => read(HttpCall.JsonOf(response)));
         }
 
         Task<T> Call<T>(string method, string path, object body, bool isRepeatable, Task<string> token, Func<Message, T> read)

@@ -196,6 +196,7 @@ func fetch(path: String, method: HTTPClient.Method = HTTPClient.METHOD_GET, body
 ## [code]code[/code] and its lifetime in [code]seconds[/code].
 func create_guest_code() -> LimpetMessage:
 	var request := _guest_call("/limpet/guest/code", null)
+	request.is_repeatable = false # a second request would end the code of the first
 	if _start(request):
 		await request.settled
 	return request.checked("code")
