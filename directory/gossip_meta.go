@@ -11,7 +11,7 @@ import (
 
 // A node's metadata is part of every gossip alive message, which allows 512 bytes. The layout is:
 //
-//	u8 version | u8 role | u8 flags (1: draining, 2: HTTP routes, 4: client versions) | u16 rooms | u32 members |
+//	u8 version | u8 role | u8 flags (1: draining, 2: HTTP routes, 4: client versions; the rest: release) | u16 rooms | u32 members |
 //	u8 cpu % | u64 started ms | str8 link | str8 ops | str8 build |
 //	u8 kinds | that many str8 |
 //	u8 memory % | u8 1: full | u8 placements | each: u8 which kind, str8 how |
@@ -32,10 +32,16 @@ const (
 	flagDraining = 1
 	flagRoutes   = 2
 	flagClients  = 4
+
+	// The upper five bits of the flags count the releases after the last that announced none. A field of its own would not
+	// fit beside the kinds of every host.
+	releaseShift      = 3
+	lastSilentRelease = 12
+	maxRelease        = lastSilentRelease + 0xff>>releaseShift
 )
 
 func appendMeta(b []byte, n *Node) []byte {
-	var flags byte
+	flags := byte(max(0, n.Release-lastSilentRelease)) << releaseShift
 	if n.Draining {
 		flags |= flagDraining
 	}
@@ -71,6 +77,8 @@ func checkMeta(n *Node) error {
 		return fmt.Errorf("operations address of %d bytes: want at most %d", len(n.Ops), maxAddr)
 	case len(n.Build) > maxBuild:
 		return fmt.Errorf("build %q: want at most %d bytes", n.Build, maxBuild)
+	case n.Release > maxRelease:
+		return fmt.Errorf("release %d: gossip has room for at most %d", n.Release, maxRelease)
 	case len(n.Kinds) > maxKinds:
 		return fmt.Errorf("%d kinds: a host serves at most %d", len(n.Kinds), maxKinds)
 	}
@@ -96,6 +104,9 @@ func decodeMeta(p []byte, n *Node) error {
 	n.Role = Role(r.U8("role"))
 	flags := r.U8("flags")
 	n.Draining, n.Routes = flags&flagDraining != 0, flags&flagRoutes != 0
+	if count := int(flags >> releaseShift); count > 0 {
+		n.Release = lastSilentRelease + count
+	}
 	n.Load = Load{Rooms: r.U16("rooms"), Members: r.U32("members"), CPU: r.U8("cpu")}
 	n.started = r.U64("started")
 	n.Link = r.Str8("link", maxAddr)

@@ -43,6 +43,7 @@ type MembersConfig struct {
 	OpsAddr  string   // its operations address
 	Kinds    []string // the kinds that it serves; at most 64, and all metadata must fit in 480 bytes
 	Build    string   // its version, at most 48 bytes
+	Release  int      // as in Node
 	// Placements maps each kind that is not placed by load to its Placement.String. Labels are the host's labels, for
 	// PlaceByLabels.
 	Placements map[string]string

@@ -83,6 +83,7 @@ type Node struct {
 	Link     string   // its link address
 	Ops      string   // its operations address
 	Build    string   // its program's version
+	Release  int      // of Limpet: N for version 0.N.x, or 0 up to 0.12.0
 	Kinds    []string // kinds that it serves, sorted; hosts only
 
 	Placements map[string]string // placement strategy of each kind that is not placed by load

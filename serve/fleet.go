@@ -22,6 +22,9 @@ type fleet struct {
 
 // fleetFor returns the hosts, for one change to the build next.
 func (srv *server) fleetFor(next build) (*rollout.Server, error) {
+	if err := srv.checkRelease(next); err != nil {
+		return nil, err
+	}
 	f := &fleet{programs: programs{srv.settings, srv.builds.dir}, server: srv, builds: map[rollout.Build]build{}}
 	for _, b := range append(srv.inUse(), srv.current, next) {
 		f.builds[b.ref()] = b

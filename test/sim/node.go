@@ -21,6 +21,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/roomd"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/rooms"
 	_ "github.com/limpet-games/limpet/rooms/host" // sets roomd.Embed
@@ -41,7 +42,8 @@ const slowCall = 0xff
 type node struct {
 	name, ip string
 	host     bool
-	beside   *node // if not nil, the host whose shared memory this one uses too
+	ahead    version.Release // by which its next process pretends to be later than these sources
+	beside   *node           // if not nil, the host whose shared memory this one uses too
 
 	// supervised is set during a restart in place. That fault has claimed the node, but lets faults at points strike, and
 	// starts the node again if they kill it.
@@ -68,6 +70,7 @@ type process struct {
 	stop      context.CancelFunc
 	hurry     func()
 	ended     chan struct{} // closed when its goroutines have returned
+	exit      error         // set before that
 	gone      chan struct{} // closed when it is killed or exits
 	cutOff    func()        // from the network, the store and shared memory; closes gone
 
@@ -89,7 +92,10 @@ type network struct {
 	rejected *atomic.Pointer[route]
 	build    string
 	cpu      func() pressure.CPU // may be nil
+	ahead    version.Release
 }
+
+func (n network) LimpetRelease() version.Release { return version.Current + n.ahead }
 
 func (n network) CPU() func() pressure.CPU { return n.cpu }
 
@@ -194,7 +200,7 @@ func (s *simulation) launch(n *node, l launch) *process {
 			kinds = s.kindsOf(p)
 		}
 		p.buildName = buildName(p.build, kinds) + string(p.release)
-		net := network{p.Process, &s.rejected, p.buildName, nil}
+		net := network{p.Process, &s.rejected, p.buildName, nil, n.ahead}
 		if s.measuresCPU {
 			net.cpu = func() pressure.CPU {
 				return pressure.CPU{Used: time.Duration(p.cpu.Load()), Procs: 1, Pool: n.name, Cores: 1}
@@ -224,8 +230,9 @@ func (s *simulation) launch(n *node, l launch) *process {
 		go s.watchView(p)
 		go func() {
 			defer close(p.ended)
-			if err := p.daemon.Run(ctx); ctx.Err() == nil && !n.stopping.Load() {
-				s.failf(n.name, "exited: %v", err)
+			p.exit = p.daemon.Run(ctx)
+			if ctx.Err() == nil && !n.stopping.Load() {
+				s.failf(n.name, "exited: %v", p.exit)
 			}
 			p.cutOff()
 		}()

@@ -20,6 +20,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/keyring"
+	"github.com/limpet-games/limpet/internal/node/skew"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
@@ -137,15 +138,16 @@ type Self struct {
 
 // Cluster is a node's connection to its cluster: its identity, its links and its view of the members.
 type Cluster struct {
-	ID      directory.NodeID
-	Label   string           // the value of --cluster
-	Keys    *keyring.Keyring // nil if the cluster has no secret
-	Members *directory.Members
-	Mesh    *link.Mesh
-	Addr    string // advertised link address
-	Began   time.Time
-	Log     zerolog.Logger
-	History *history.Log // events recorded by this process
+	ID       directory.NodeID
+	Label    string           // the value of --cluster
+	Keys     *keyring.Keyring // nil if the cluster has no secret
+	Members  *directory.Members
+	Mesh     *link.Mesh
+	Releases *skew.Watcher
+	Addr     string // advertised link address
+	Began    time.Time
+	Log      zerolog.Logger
+	History  *history.Log // events recorded by this process
 
 	boot   uint64
 	links  net.Listener
@@ -220,6 +222,7 @@ func OpenCluster(settings ClusterFlags, self Self) (*Cluster, error) {
 		Self: string(c.ID), Cluster: settings.Cluster, Identity: identity, Dial: self.Network.Dial,
 		Local: settings.LocalLinks == "auto", Log: self.Log, Metrics: self.Metrics, Alarms: self.Alarms,
 	})
+	c.Releases = &skew.Watcher{Members: c.Members, Mesh: c.Mesh, Own: releaseOf(self.Network), Began: c.Began, Restarted: c.restarted}
 	return c, nil
 }
 
@@ -253,7 +256,7 @@ func (c *Cluster) members(settings ClusterFlags, boot uint64, self Self) (*direc
 		BindAddr: bind, BindPort: bound.Port, AdvertiseAddr: advertise,
 		LinkAddr: linkAddr, OpsAddr: self.Ops, Kinds: self.Kinds, Placements: self.Placements, Labels: self.Labels,
 		PerUser: self.PerUser,
-		Build:   c.Build().Name, Routes: self.Routes,
+		Build:   c.Build().Name, Release: int(releaseOf(self.Network)), Routes: self.Routes,
 		Cluster: settings.Cluster, Seeds: settings.Join, Transport: self.Network.Gossip(settings.Gossip),
 		Log: self.Log, Metrics: self.Metrics,
 	}
@@ -291,6 +294,12 @@ func (c *Cluster) AddTo(parts *Parts) {
 		}
 		return err
 	})
+	parts.Add("releases", func(ctx context.Context) error {
+		if err := c.Releases.Run(ctx); err != nil {
+			return BadSetting(err)
+		}
+		return nil
+	})
 	parts.Add("cluster history", c.watchNodes)
 	if c.Keys != nil {
 		parts.Add("keyring", c.Keys.Run)
@@ -322,7 +331,8 @@ var (
 	errNoHosts  = errors.New("no room host is known")
 )
 
-// Joined is a readiness check: gossip is running, and has found another node if seeds are configured.
+// Joined is a readiness check: gossip is running, and has found another node if seeds are configured, and the
+// releases of the nodes fit.
 func (c *Cluster) Joined() error {
 	select {
 	case <-c.Members.Ready():
@@ -332,7 +342,7 @@ func (c *Cluster) Joined() error {
 	if c.seeded && len(c.Members.View().Nodes) < 2 && time.Since(c.Began) < joinTimeout {
 		return errors.New("no other node found yet")
 	}
-	return nil
+	return c.Releases.Checked()
 }
 
 // SomeHost is a readiness check: the cluster has a room host.

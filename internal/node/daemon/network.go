@@ -30,6 +30,14 @@ func buildOf(n Network) string {
 	return version.Build()
 }
 
+// releaseOf is like buildOf, for Limpet's release.
+func releaseOf(n Network) version.Release {
+	if simulated, ok := n.(interface{ LimpetRelease() version.Release }); ok {
+		return simulated.LimpetRelease()
+	}
+	return version.Current
+}
+
 // Version returns the version of the node's program, which a simulated network may name too.
 func (c *Cluster) Version() string {
 	if simulated, ok := c.network.(interface{ Version() string }); ok {

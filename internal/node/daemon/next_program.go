@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/node/skew"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
@@ -50,6 +51,11 @@ func (w *Wiring) DescribeNext(ctx context.Context, t Target, args ...string) ([]
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
+	if release, known := skew.OfProgram(ctx, path, Words(os.Args[1:])); known && w.cluster != nil {
+		if err := w.cluster.Releases.CheckNext(release); err != nil {
+			return nil, err
+		}
+	}
 	return raw, nil
 }
 
@@ -75,6 +81,16 @@ func describe(ctx context.Context, path string, args ...string) ([]byte, error) 
 		return nil, fmt.Errorf("failed to describe itself: %w", err)
 	}
 	return textfile.FindJSON(raw, `{"build":`), nil
+}
+
+// CheckPredecessor is for the describe command. It returns an error if the node that has run that command must not restart in
+// place with this program, and is too old to know that.
+func CheckPredecessor() error {
+	n := slices.Index(os.Args, "describe")
+	if n < 1 {
+		return nil
+	}
+	return skew.CheckParent(context.Background(), "the node", os.Args[1:n])
 }
 
 // Words returns the arguments that precede the flags, such as roomd in "limpet roomd". A program that re-executes

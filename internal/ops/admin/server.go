@@ -93,7 +93,8 @@ func newServer(n Node) *server {
 	}
 	watcher = health.NewWatcher(health.Config{
 		Self: n.Cluster.ID, Role: role, Members: n.Cluster.Members, Clock: n.Cluster.Mesh.Clock(), Metrics: n.Metrics,
-		Check: s.check, NotReady: n.Ops.Reasons, Known: n.maintenanceProblems,
+		Releases: n.Cluster.Releases.Problem,
+		Check:    s.check, NotReady: n.Ops.Reasons, Known: n.maintenanceProblems,
 		Usage: n.Pressure.Usage, Rooms: n.Costs, NewBuild: n.newBuild, History: n.Cluster.History,
 		Calls: n.Calls,
 	})

@@ -403,6 +403,10 @@ var (
 	ViewsDiffer = condition(byComparison, api.Warning, "views_differ", Condition{
 		Title: "Nodes see different hosts: gossip is blocked between some of them", Runbook: "LimpetViewsDisagree",
 		Do: "Allow gossip between all nodes, UDP and TCP, in both directions."})
+	ReleasesApart = condition(byAll, api.Warning, "releases_apart", Condition{
+		Title: "Nodes run releases of Limpet that are not meant to work together", Runbook: "LimpetBuildsDiffer",
+		Do:       "Stop the nodes of one of those releases, or give them the release in between. Upgrade one release at a time.",
+		doServed: "Restart the server with the build that it should run."})
 	BuildsDiffer = condition(byComparison, api.Warning, "builds_differ", Condition{
 		Title: "Nodes have run different builds for more than an hour", Runbook: "LimpetBuildsDiffer",
 		Do: "Finish the rolling upgrade (limpet rollout), or roll back."})

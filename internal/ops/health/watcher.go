@@ -85,11 +85,12 @@ type Clock interface {
 
 // Config configures a Watcher. The fields from Check on are optional, except NotReady and Known. The functions must not block.
 type Config struct {
-	Self    directory.NodeID
-	Role    directory.Role
-	Members Members
-	Clock   Clock
-	Metrics *metric.Registry // the Watcher reads the node's metrics here, and registers its own
+	Self     directory.NodeID
+	Role     directory.Role
+	Members  Members
+	Clock    Clock
+	Releases func() error     // reports a node whose release does not fit; may be nil
+	Metrics  *metric.Registry // the Watcher reads the node's metrics here, and registers its own
 
 	// Check adds the problems that are specific to the node's role.
 	Check func(*Findings)
@@ -238,6 +239,9 @@ func addGone(h *api.NodeHealth, gone []directory.Lost, died bool) {
 // check runs the checks that all nodes share, and those of the node's role.
 func (w *Watcher) check(l *Findings, now time.Time) {
 	l.Wrong(ClockOff, w.cfg.Clock.Wrong())
+	if w.cfg.Releases != nil {
+		l.Wrong(ReleasesApart, w.cfg.Releases())
+	}
 	if w.cfg.Check != nil {
 		w.cfg.Check(l)
 	}

@@ -7,7 +7,7 @@
 //  3. Tag the commit with "v" and the number.
 //  4. Run make release in a clone, and publish the files in dist.
 //
-// The first commit after a release raises the number, here and in the places that this package's test checks, and
+// The first commit after a release raises the number, here, in Current and in the places that this package's test checks, and
 // adds the release to test/released/releases.txt.
 package version
 

@@ -46,3 +46,9 @@ func TestEveryEarlierReleaseIsListed(t *testing.T) {
 		t.Errorf("releases.txt lists %q, want %q", got, want)
 	}
 }
+
+func TestCurrentIsTheReleaseOfTheseSources(t *testing.T) {
+	if r, ok := ReleaseOf(Limpet); !ok || r != Current {
+		t.Errorf("Limpet is %s, and Current %s", Limpet, Current)
+	}
+}

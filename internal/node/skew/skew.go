@@ -1,0 +1,69 @@
+// Package skew keeps nodes out of one cluster whose releases of Limpet are two or more apart.
+//
+// Nodes announce their release in gossip. A node refuses to restart in place with a program that does not fit the cluster,
+// and exits if it finds at its start that it does not fit itself. A node that is running only reports a gap, because its
+// players should not pay for another node's mistake.
+//
+// Nothing is checked under limpet dev, which runs its own gateway beside a game of any release.
+package skew
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/sys/version"
+)
+
+// Side is a node or a program, with its release.
+type Side struct {
+	Name      string
+	Release   version.Release
+	OrEarlier bool // it may have an earlier release
+}
+
+func (s Side) String() string {
+	if s.OrEarlier {
+		return fmt.Sprintf("%s has Limpet %s or earlier", s.Name, s.Release)
+	}
+	return fmt.Sprintf("%s has Limpet %s", s.Name, s.Release)
+}
+
+// Check returns an error with advice if next must not run beside, or take over from, what is running.
+func Check(running, next Side) error {
+	gap := next.Release - running.Release
+	if (-1 <= gap && gap <= 1) || underDev() {
+		return nil
+	}
+	between := running.Release + min(max(gap, -1), 1)
+	advice := fmt.Sprintf("bring all nodes to %s first", between)
+	if gap > 0 { // stored data opens in every later release
+		advice += ", or stop them all and then start the new build"
+	}
+	return fmt.Errorf("%s, and %s: take one release at a time; %s", running, next, advice)
+}
+
+func underDev() bool { return os.Getenv(flags.DevNodeVariable) != "" }
+
+// askTimeout limits OfProgram. Its caller may be a describe command, whose own time is limited.
+const askTimeout = 1500 * time.Millisecond
+
+var versionLine = regexp.MustCompile(`(?m)^limpet (\S+) go`)
+
+// OfProgram asks a program for its release. words precede its flags, as in "limpet roomd". Programs before 0.9.0 and those that
+// are slow to start do not tell; a Watcher then finds any gap.
+func OfProgram(ctx context.Context, path string, words []string) (r version.Release, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, path, words...)
+	cmd.Args, cmd.WaitDelay = append(cmd.Args, "--version"), askTimeout/10
+	out, err := cmd.Output()
+	if line := versionLine.FindSubmatch(out); err == nil && line != nil {
+		return version.ReleaseOf(string(line[1]))
+	}
+	return 0, false
+}
