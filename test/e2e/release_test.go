@@ -61,12 +61,12 @@ var upgradedHosts = []string{"roomd", "caravan", "coins", "quay", "tower"}
 
 func (r release) program(name string) string { return filepath.Join(r.dir, "bin", name) }
 
-// built returns the release with its programs.
-func (r release) built(t *testing.T) release {
+// built returns the release with its commands, and the named ones of test/programs.
+func (r release) built(t *testing.T, programs ...string) release {
 	t.Helper()
 	r.roomd, r.gatewayd = r.program("roomd"), r.program("gatewayd")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", "bin/", "./cmd/gatewayd", "./cmd/limpet")
-	for _, name := range upgradedHosts {
+	for _, name := range programs {
 		build.Args = append(build.Args, "./test/programs/"+name)
 	}
 	build.Dir = r.dir
@@ -184,13 +184,17 @@ func TestRelease(t *testing.T) {
 		all = append(all, sourcesOf(t, commit))
 		t.Run("frames of "+commit[:8], all[len(all)-1].keepsFrames)
 	}
-	first, last := all[0], all[len(all)-1].built(t)
+	first, last := all[0], all[len(all)-1].built(t, upgradedHosts...)
+	skipped := all[len(all)-2].built(t, "roomd", "served")
 	t.Run("games", first.playGames)
 
 	// The rest run side by side, once everything is compiled.
 	for _, name := range upgradedHosts {
 		program(t, "test/programs/"+name)
 	}
+	program(t, "test/programs/served")
+	t.Run("skipped by a rollout", func(t *testing.T) { t.Parallel(); skipped.refuseRollout(t) })
+	t.Run("skipped by a reload", func(t *testing.T) { t.Parallel(); skipped.refuseReload(t) })
 	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t) })
 	t.Run("roll", func(t *testing.T) { t.Parallel(); last.roll(t, first) })
 	t.Run("SQLite", func(t *testing.T) { t.Parallel(); last.shareSQLite(t) })

@@ -48,7 +48,9 @@ func CheckParent(ctx context.Context, name string, words []string) error {
 		return nil
 	}
 	program, _, _ := strings.Cut(string(commandLine), "\x00")
-	if filepath.Base(program) != filepath.Base(os.Args[0]) || isSelf(parent+"exe") {
+	file, _ := os.Readlink(parent + "exe") // serve runs a copy with the game's name, whatever it was started as
+	own := filepath.Base(os.Args[0])
+	if sameName := filepath.Base(program) == own || filepath.Base(file) == own; !sameName || isSelf(parent+"exe") {
 		return nil
 	}
 	if r, known := OfProgram(ctx, parent+"exe", words); known && r <= lastSilent {

@@ -42,9 +42,9 @@ func Check(running, next Side) error {
 	between := running.Release + min(max(gap, -1), 1)
 	advice := fmt.Sprintf("bring all nodes to %s first", between)
 	if gap > 0 { // stored data opens in every later release
-		advice += ", or stop them all and then start the new build"
+		advice += ", or stop them all to skip it"
 	}
-	return fmt.Errorf("%s, and %s: take one release at a time; %s", running, next, advice)
+	return fmt.Errorf("%s, and %s: %s", running, next, advice)
 }
 
 func underDev() bool { return os.Getenv(flags.DevNodeVariable) != "" }
