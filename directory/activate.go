@@ -27,7 +27,6 @@ type activation struct {
 	s     *Service
 	req   Request
 	tried map[NodeID]bool // hosts that rejected the room
-	older int             // how many of them are too old to create a room with settings
 	fails error           // returned if no host accepts the room because the kind keeps failing, or does not allow it
 }
 
@@ -97,9 +96,6 @@ func (a *activation) roundOrEntry(ctx context.Context) (Location, error) {
 func (a *activation) round(ctx context.Context) (Location, error) {
 	for {
 		n, err := a.pick()
-		if err != nil && a.older > 0 {
-			err = errHostsTooOld
-		}
 		if err != nil {
 			return Location{}, cmp.Or(a.fails, err)
 		}
@@ -121,11 +117,7 @@ func (a *activation) round(ctx context.Context) (Location, error) {
 		if e := wire.CodeOf(err); e.Code == wire.CodeKindUnavailable { // from a host that serves the kind
 			a.fails = &wire.Error{Code: wire.CodeRoomBroken, RetryMS: e.RetryMS, Text: e.Text}
 		}
-		if link.NoSuchCall(err) {
-			a.older++
-			err = errHostsTooOld
-		}
-		if a.tried[n.ID] = true; len(a.tried)-a.older >= maxTries {
+		if a.tried[n.ID] = true; len(a.tried) >= maxTries {
 			return Location{}, cmp.Or(a.fails, withRetryDelay(err))
 		}
 	}

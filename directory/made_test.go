@@ -14,8 +14,6 @@ import (
 func TestRoomIsMadeWithSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, 1)
-		older := wire.Refuse(wire.CodeBadRequest, "no call of kind 0x1a here")
-		c.hosts()[0].host.refuse.Store(older)
 		for i, n := range append(c.nodes, c.nodes...) {
 			room := c.roomOn(c.hosts()[i%3], "arena")
 			room += wire.RoomID(strings.Repeat("x", i))
@@ -28,13 +26,6 @@ func TestRoomIsMadeWithSettings(t *testing.T) {
 			if !reflect.DeepEqual(got, made) {
 				t.Errorf("%s asked for %s: made with %+v", n.Self(), room, got)
 			}
-		}
-		for _, h := range c.hosts() {
-			h.host.refuse.Store(older)
-		}
-		_, err := resolve(c.gateways()[0], Request{Room: "arena/none", Mode: wire.ModeCreate, Make: &Made{Settings: []byte("{}")}})
-		if err == nil || !strings.Contains(err.Error(), "finish the rolling upgrade") {
-			t.Errorf("with older hosts alone: %v", err)
 		}
 	})
 }

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -22,13 +20,6 @@ import (
 type commands struct{ *restarter }
 
 var _ api.Host = commands{}
-
-// moveOrders returns the function for engine.Config.OrderMove.
-func moveOrders(c *daemon.Cluster) func(context.Context, wire.RoomID, *directory.Node, *directory.Node) error {
-	return func(ctx context.Context, room wire.RoomID, from, to *directory.Node) error {
-		return admin.OrderMove(ctx, c, room, from, to)
-	}
-}
 
 func (o commands) Move(ctx context.Context, q api.MoveOrder) (a api.MoveResult, err error) {
 	if directory.NodeID(q.Node) != o.cluster.ID { // which Move refuses

@@ -230,7 +230,7 @@ func (s *settings) configure(cfg *engine.Config, p *daemon.Wiring, cluster *daem
 	cfg.Restarting = func(gateway directory.NodeID) bool { return !detector.Restarting(gateway).IsZero() }
 	cfg.Peers = func() []*directory.Node { return cluster.Members.View().Hosts }
 	cfg.Nodes = func() []*directory.Node { return cluster.Members.View().Nodes }
-	cfg.Program, cfg.OrderMove = s.served, moveOrders(cluster)
+	cfg.Program = s.served
 	if cfg.Isolated == nil {
 		cfg.Served = s.served
 	}

@@ -28,8 +28,8 @@ type Outside interface {
 
 // Prober is an Outside that can look for a transfer's target without creating a room.
 type Prober interface {
-	// CanProbe reports whether FindTarget honors [transfer.TargetRequest.Probe] now.
-	CanProbe() bool
+	// Probe is like FindTarget, for a request with [transfer.TargetRequest.Probe].
+	Probe(transfer.TargetRequest)
 }
 
 // Dispatch asks o for all work that is due. Call it after each batch of events:

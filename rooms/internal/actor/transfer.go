@@ -109,7 +109,7 @@ func (p transferPart) tick() { p.r.transfers.in.Expire(p.r.wall) }
 
 func (p transferPart) dispatch(o Outside) {
 	if prober, ok := o.(Prober); ok {
-		p.r.transfers.out.Probes(prober.CanProbe, o.FindTarget)
+		p.r.transfers.out.Probes(prober.Probe)
 	}
 	p.r.transfers.out.TargetRequests(o.FindTarget)
 	p.r.transfers.out.SeatRequests(o.RequestSeats)

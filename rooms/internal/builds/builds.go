@@ -7,27 +7,6 @@
 // After a renaming, neither build reads the other, and a room could move back and forth. So a sender that calls a room back
 // to the earlier build is itself moved to the later one. While builds differ, rooms with messages are not rebalanced, and a
 // room whose state does not fit a build is passed to one that it fits.
-//
-// # Hosts of 0.10.0
-//
-// A host of 0.10.0 checks nothing, and does not describe its routes. So before a newer host sends it data, it infers what
-// that build reads from what it has seen the build send:
-//
-//   - The data is known if the build has sent all of its fields and ranges of numbers. It is sent.
-//   - The data is new if the build has sent its type, but always without a field that is now set and has no omitempty or
-//     omitzero. The room first moves to the sender's build. If it cannot, the data waits and is rejected, except that a
-//     reply waits until the room moves, and a Lead goes ahead after 10 s.
-//   - Other data is uncertain, and the room moves too. If it cannot, the data is sent after 1 s with a warning, because the
-//     game may be unchanged.
-//
-// A room never moves to 0.10.0 to read something. If it goes there for another reason, its waiting messages with new data
-// fail first, which may take up to 3 s. Even so, 0.10.0 can drop a new field of:
-//
-//   - uncertain data, settings, and the data of a Lead, if the room cannot run on the new build;
-//   - a waiting message whose sender reaches 0.10.0 through the store, as after a crash, or whose target does not respond
-//     in those 3 s;
-//   - a message or reply that is otherwise on its way when its author's room gets to 0.10.0, and the message that OnReply
-//     gets back there.
 package builds
 
 import (
@@ -65,8 +44,6 @@ type Host interface {
 	StoreDown() bool
 	// Move migrates a room of this host.
 	Move(ctx context.Context, room wire.RoomID, to *directory.Node, t Terms) error
-	// Order has another host migrate a room, with the command that operators use.
-	Order(ctx context.Context, room wire.RoomID, from, to *directory.Node) error
 }
 
 // Terms accompany a migration that must lose nothing. Its target refuses it unless it has a place for all of the room's state.
@@ -106,15 +83,12 @@ type Mediator struct {
 	moves   chan struct{} // a semaphore
 	running sync.WaitGroup
 
-	withheld withheld
-
 	mu       sync.Mutex
 	ctx      context.Context // nil unless Run is running; guarded by mu, like the rest
 	waits    map[waitKey]*wait
 	invited  map[wire.RoomID]bool
 	arrivals recent.Map[wire.RoomID, arrival]
 	silences recent.Map[wire.RoomID, silence]
-	traits   recent.Map[uint64, struct{}] // see Learn
 }
 
 // The labels of limpet_host_unreadable_total.
@@ -129,14 +103,13 @@ func New(cfg Config) *Mediator {
 	m := &Mediator{
 		cfg: cfg, log: quiet.Log(cfg.Log, 4, 10*time.Second), catalog: newCatalog(cfg.Build, cfg.Store, cfg.Log),
 		moves: make(chan struct{}, maxMoves), waits: map[waitKey]*wait{}, invited: map[wire.RoomID]bool{},
-		arrivals: recent.NewMap[wire.RoomID, arrival](maxArrivals), traits: recent.NewMap[uint64, struct{}](maxTraits),
+		arrivals: recent.NewMap[wire.RoomID, arrival](maxArrivals),
 		silences: recent.NewMap[wire.RoomID, silence](maxArrivals),
 		counts: metric.Counters(prometheus.CounterOpts{
 			Name: "limpet_host_unreadable_total",
 			Help: "Attempts to deliver data between rooms that the target's build does not read in full, by result.",
 		}, metric.By("result", held, rejected, unsure)),
 	}
-	m.withheld.lanes = recent.NewMap[lane, withholding](maxWaits)
 	if cfg.Metrics != nil {
 		cfg.Metrics.MustRegister(m.counts)
 	}

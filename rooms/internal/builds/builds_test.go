@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,11 +12,9 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -40,7 +39,7 @@ func TestCatalogKeepsTheLatestBuilds(t *testing.T) {
 	}
 }
 
-// fullHost is a host that takes no rooms, beside one of 0.10.0.
+// fullHost is a host that takes no rooms.
 type fullHost struct {
 	Host
 	outage atomic.Bool
@@ -48,46 +47,65 @@ type fullHost struct {
 
 func (h *fullHost) StoreDown() bool { return h.outage.Load() }
 
-func (*fullHost) Peers() []*directory.Node {
-	return []*directory.Node{{ID: "new#1", Role: directory.RoleHost, Build: "new", Kinds: []string{"k"}}, {ID: "old#1", Build: "old"}}
-}
-
-func (*fullHost) Place(directory.Want, func(directory.NodeID) bool) (*directory.Node, error) {
-	return nil, errors.New("all are full")
-}
-
 func TestWaitForARoomThatCannotMoveIsBounded(t *testing.T) {
-	type Give struct{ Shells, Pearls int }
-	kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return rooms.Base{} }, Routes: []rooms.Route{
-		rooms.OnMessage(func(rooms.Handler, rooms.Room, string, Give) (any, error) { return nil, nil }),
-	}}
 	synctest.Test(t, func(t *testing.T) {
-		h := new(fullHost)
-		m := New(Config{Node: "new#1", Build: compat.Describe("new", time.Now(), []rooms.Kind{kind}), Host: h, Log: zerolog.Nop()})
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go func() { _ = m.Run(ctx) }()
+		m := scoreMediator()
+		go func() { _ = m.Run(t.Context()) }()
 		synctest.Wait()
-		known := mail.Message{Data: []byte(`{"type":"Give","Shells":1}`), Author: m.ID()}
-		unknown := mail.Message{Data: []byte(`{"type":"Give","Pearls":1}`), Author: m.ID()}
-		batch := func(all ...mail.Message) *mail.Packet {
-			return &mail.Packet{From: mail.Address{Room: "k/a"}, To: mail.Address{Room: "k/b"}, Messages: all}
-		}
-		m.LearnPacket("old#1", batch(known))
+		p := compat.Payload{Role: compat.Message, Room: "k/b", Author: m.ID() + 1}
+		cannotMove := func(context.Context, compat.Payload) error { return errors.New("all are full") }
 
 		const outage = time.Minute // which does not count
-		for began := time.Now(); time.Since(began) < 2*longWait; time.Sleep(time.Second) {
-			h.outage.Store(time.Since(began) < outage)
-			sent, held := m.Screen("old#1", batch(known, unknown, known))
-			if held != "" && len(sent.Messages) == 1 {
-				continue
-			}
-			waited := time.Since(began).Round(time.Minute)
-			if waited != outage+longWait || len(sent.Messages) != 3 || sent.Messages[1].Service != mail.NoService {
-				t.Errorf("sent %+v after %v", sent.Messages, waited)
-			}
-			return
+		began := time.Now()
+		for m.await(waitKey{p.Room, p.Author}, p, "", cannotMove).Action == compat.Hold && time.Since(began) < 2*longWait {
+			m.cfg.Host.(*fullHost).outage.Store(time.Since(began) < outage)
+			time.Sleep(time.Second)
 		}
-		t.Error("the message still waits")
+		if waited := time.Since(began).Round(time.Minute); waited != outage+longWait {
+			t.Errorf("the message has waited for %v", waited)
+		}
 	})
+}
+
+type Score struct {
+	Points map[string]int
+	Level  int
+	Bonus  int `json:",omitempty"`
+}
+
+// scoreMediator returns the mediator of a fullHost whose rooms exchange scores.
+func scoreMediator() *Mediator {
+	kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return rooms.Base{} }, Routes: []rooms.Route{
+		rooms.OnMessage(func(_ rooms.Handler, _ rooms.Room, _ string, s Score) (Score, error) { return s, nil }),
+		rooms.OnReply(func(rooms.Handler, rooms.Room, string, Score, Score, error) {}),
+		rooms.OnJoin(func(rooms.Handler, rooms.Room, rooms.Member, Score) error { return nil }),
+	}}
+	return New(Config{Node: "new#1", Build: compat.Describe("new", time.Now(), []rooms.Kind{kind}), Host: new(fullHost), Log: zerolog.Nop()})
+}
+
+func TestLookupIgnoresARemovedField(t *testing.T) {
+	m := scoreMediator()
+	earlier, later := compat.Describe("earlier", time.Time{}, nil), compat.Describe("later", time.Now().Add(time.Hour), nil)
+	m.catalog.builds[earlier.ID], m.catalog.builds[later.ID] = earlier, later
+	part, whole := reflect.TypeFor[struct{ Level int }](), reflect.TypeFor[Score]()
+	const withMotto = `{"Points":null,"Level":1,"Bonus":1,"Motto":"ahoy"}`
+	for i, c := range []struct {
+		author compat.ID
+		into   reflect.Type
+		data   string
+		read   bool
+	}{
+		{compat.Unknown, part, withMotto, true},
+		{compat.Unknown, whole, withMotto, true},
+		{earlier.ID, part, withMotto, true},
+		{earlier.ID, whole, withMotto, false},
+		{later.ID, part, withMotto, false},
+		{compat.Unknown, part, `{"Rank":1}`, false},
+		{earlier.ID, part, `{"Level":"1"}`, false},
+	} {
+		p := compat.Payload{Role: compat.LookupReply, Room: "k/a", Peer: "k/b", Type: "Score", Data: []byte(c.data), Author: c.author, Into: c.into}
+		if v := m.CheckLookupReply(p); (v.Action == compat.Read) != c.read {
+			t.Errorf("case %d has the verdict %+v", i, v)
+		}
+	}
 }

@@ -85,18 +85,18 @@ func (m *Mediator) move(ctx context.Context, room wire.RoomID, to build, t Terms
 		return wire.Refuse(wire.CodeNoRoom, "no such room here")
 	}
 	want.Build, t.To = to.Name, to.ID
-	return m.place(ctx, want, m.cfg.Node, func(n *directory.Node) error { return m.cfg.Host.Move(ctx, room, n, t) })
+	return m.place(ctx, want, func(n *directory.Node) error { return m.cfg.Host.Move(ctx, room, n, t) })
 }
 
-// place picks another host than from, and calls migrate with it.
-func (m *Mediator) place(ctx context.Context, w directory.Want, from directory.NodeID, migrate func(*directory.Node) error) error {
+// place picks another host, and calls migrate with it.
+func (m *Mediator) place(ctx context.Context, w directory.Want, migrate func(*directory.Node) error) error {
 	select {
 	case m.moves <- struct{}{}:
 		defer func() { <-m.moves }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	skip := map[directory.NodeID]bool{from: true}
+	skip := map[directory.NodeID]bool{m.cfg.Node: true}
 	for _, n := range m.cfg.Host.Peers() {
 		if n.Load.CPU >= maxCPU {
 			skip[n.ID] = true

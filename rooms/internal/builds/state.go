@@ -44,8 +44,6 @@ func (m *Mediator) FindReader(ctx context.Context, room wire.RoomID, writer stri
 		switch {
 		case err != nil && n.Build == writer:
 			return Reader{Build: writer}, true
-		case link.NoSuchCall(err): // of a release before 0.12.0, only the writer is known to read it
-			ruledOut = append(ruledOut, n.Build)
 		case err != nil:
 			silent = append(silent, n.Build)
 		case a.Reads:

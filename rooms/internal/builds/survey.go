@@ -49,16 +49,13 @@ func (m *Mediator) handleReads(_ context.Context, _ *link.Link, body []byte) ([]
 	return json.Marshal(a)
 }
 
-// ask asks a host about p. One of a release before 0.11.0 does not count as a reader.
+// ask asks a host about p.
 func (m *Mediator) ask(ctx context.Context, n *directory.Node, p compat.Payload) (a answer, err error) {
 	if n.ID == m.cfg.Node {
 		return m.answer(p)
 	}
 	body, err := m.call(ctx, n.ID, n.Link, callReads, p)
-	switch {
-	case link.NoSuchCall(err):
-		return answer{build: build{Name: n.Build}}, nil
-	case err == nil:
+	if err == nil {
 		err = json.Unmarshal(body, &a)
 	}
 	return a, err
@@ -74,12 +71,12 @@ func (m *Mediator) call(ctx context.Context, node directory.NodeID, addr string,
 	return m.cfg.Mesh.Call(ctx, string(node), addr, kind, body)
 }
 
-// survey returns the running builds that serve p's room and read p, its author first, and the worst evidence on any
-// that serves it. If there are none, the error is errNoReader, or says which host has not responded.
-func (m *Mediator) survey(ctx context.Context, p compat.Payload) (readers []build, worst evidence, err error) {
+// survey returns the running builds that serve p's room and read p, its author first, and whether those are all
+// that serve it. If there are none, the error is errNoReader, or says which host has not responded.
+func (m *Mediator) survey(ctx context.Context, p compat.Payload) (readers []build, all bool, err error) {
 	author, _ := m.catalog.get(p.Author)
 	answered := map[string]bool{}
-	err = errNoReader
+	all, err = true, errNoReader
 	for _, n := range m.cfg.Host.Peers() {
 		if answered[n.Build] || !n.Serves(p.Room.Kind()) {
 			continue
@@ -95,18 +92,14 @@ func (m *Mediator) survey(ctx context.Context, p compat.Payload) (readers []buil
 		case a.Reads:
 			readers = append(readers, a.build)
 		}
-		if failure == nil && a.ID == compat.Unknown {
-			worst = max(worst, doubtful)
-		} else if !a.Reads {
-			worst = lacking
-		}
+		all = all && a.Reads
 		// One host speaks for its build, unless gossip is out of date, or the author shares its name with another.
 		answered[n.Build] = a.Name == n.Build && (a.Reads || !mayBeAuthor)
 	}
 	if len(readers) == 0 {
-		return nil, worst, err
+		return nil, all, err
 	}
-	return readers, worst, nil
+	return readers, all, nil
 }
 
 // Mixed reports whether a host of another build serves a kind.
@@ -118,7 +111,7 @@ func (m *Mediator) Mixed(kind string) bool {
 var ErrNoCreator = wire.Refuse(wire.CodeBadRequest, "no host runs a build that has a place for all of the new room's settings")
 
 // Creator returns the name of the build that must create a room with the settings p, or "" if any may.
-func (m *Mediator) Creator(ctx context.Context, p compat.Payload, labels map[string]string) (string, error) {
+func (m *Mediator) Creator(ctx context.Context, p compat.Payload) (string, error) {
 	kind := p.Room.Kind()
 	switch {
 	case len(p.Data) == 0, p.Author == compat.Unknown:
@@ -127,18 +120,12 @@ func (m *Mediator) Creator(ctx context.Context, p compat.Payload, labels map[str
 	case !m.cfg.Build.Decodes(&p), !m.Mixed(kind), !m.serves(kind):
 		return "", nil
 	}
-	readers, worst, err := m.survey(ctx, p)
+	readers, all, err := m.survey(ctx, p)
 	switch {
 	case errors.Is(err, errNoReader):
 		return "", ErrNoCreator
-	case err != nil, worst == readable:
+	case err != nil, all:
 		return "", err
-	case worst == doubtful:
-		want := directory.Want{Room: p.Room, Labels: labels, Build: readers[0].Name}
-		if _, err := m.cfg.Host.Place(want, func(directory.NodeID) bool { return false }); err != nil {
-			m.noteUnchecked(p.Room, err.Error())
-			return "", nil
-		}
 	}
 	return readers[0].Name, nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/wire"
@@ -20,8 +19,6 @@ const (
 	longWait = 15 * time.Minute
 	// shortWait applies instead if players are in transit, or if that build is the one being replaced.
 	shortWait = 10 * time.Second
-	// doubtWait applies if nothing shows whether 0.10.0 reads it, and the room cannot move. It is then sent.
-	doubtWait = time.Second
 )
 
 // forgetAfter ends a wait that nobody asks about. Senders repeat their packets more often.
@@ -35,7 +32,6 @@ var errNoReader = errors.New("no host runs a build that has")
 type waitKey struct {
 	room   wire.RoomID
 	author compat.ID
-	host   directory.NodeID // of the room; "" for this one
 }
 
 // wait is the attempt to move a room. It is guarded by Mediator.mu.
@@ -44,7 +40,6 @@ type wait struct {
 	asked   time.Time      // about that
 	began   time.Time      // or when the store or a reader returned
 	seen    time.Time      // when a build that reads the payload was last known to run
-	failed  time.Time      // when the first attempt failed
 	err     error          // of the last attempt; nil during the first
 }
 
@@ -80,18 +75,6 @@ func (m *Mediator) await(key waitKey, p compat.Payload, why string, move mover) 
 	m.counts.WithLabelValues(rejected).Inc()
 	m.log.Warn().Str("room", string(p.Room)).Str("peer", string(p.Peer)).Str("why", v.Why).Msg("room cannot read what another build has sent")
 	return v
-}
-
-// cannotMove reports whether the attempts to move a room have failed for doubtWait, or too many others are in progress.
-func (m *Mediator) cannotMove(key waitKey) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	w := m.waits[key]
-	if w == nil {
-		return len(m.waits) >= maxWaits
-	}
-	w.asked = time.Now()
-	return w.err != nil && time.Since(w.failed) >= doubtWait
 }
 
 func (w *wait) ask(now time.Time, p compat.Payload) {
@@ -147,9 +130,6 @@ func (m *Mediator) keepTrying(ctx context.Context, key waitKey, w *wait, move mo
 		}
 		if outage {
 			w.began = now
-		}
-		if w.err == nil {
-			w.failed = now
 		}
 		w.err = err
 		m.mu.Unlock()

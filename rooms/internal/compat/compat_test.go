@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -157,26 +156,6 @@ func TestRoles(t *testing.T) {
 			if got := strings.Join(c.reader.Loses(&c.p, described).Lost, " "); got != c.want {
 				t.Errorf("case %d loses %q, want %q", i, got, c.want)
 			}
-		}
-	}
-}
-
-func TestTraits(t *testing.T) {
-	b := buildWith("a", nil, onJoin[struct {
-		two
-		X []two
-		M map[string]two
-		R [3]int
-	}]())
-	seen := b.Traits(&Payload{Role: Join, Room: "k/1", Data: []byte(`{"A":200,"X":[{"A":1}],"M":{"ann":{"A":1}},"R":[1,2]}`)}).Needs
-	for data, want := range map[string]bool{
-		`{"A":3,"X":[{"A":9},{"A":1}]}`: true, `{"X":null}`: true, `{"M":{"bob":{"A":2}}}`: true, `{"Ignored":1}`: true,
-		`{"B":1}`: false, `{"X":[{"B":1}]}`: false, `{"A":"1"}`: false, `{"A":256}`: false, `{"A":-1}`: false, `{"A":0.5}`: false,
-		`{"M":{"ann":{"B":1}}}`: false, `{"R":[1,2,3]}`: false,
-	} {
-		traits := b.Traits(&Payload{Role: Join, Room: "k/2", Data: []byte(data)}).Needs
-		if known := !slices.ContainsFunc(traits, func(s string) bool { return !slices.Contains(seen, s) }); known != want {
-			t.Errorf("%s is known: %t", data, known)
 		}
 	}
 }

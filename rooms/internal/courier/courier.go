@@ -5,7 +5,6 @@ package courier
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +23,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// kindPacket is the link message with one packet. As a call, it asks whether the host knows that message.
+// kindPacket is the link message with one packet.
 const kindPacket uint8 = 0x35
 
 // maxLinkBacklog is the link backlog above which packets are dropped, so that they leave room for other traffic.
@@ -54,7 +53,6 @@ const (
 type Config struct {
 	Node    directory.NodeID
 	Host    Host
-	Older   OlderHosts // may be nil
 	Mesh    *link.Mesh // must not be running yet; nil on a host without links
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer // may be nil
@@ -70,7 +68,6 @@ type Courier struct {
 	mu      sync.Mutex
 	ctx     context.Context // nil unless Run is running; guarded by mu, like the rest
 	routes  routeCache
-	older   map[*link.Link]bool // see IsOlder
 	lookups map[wire.RoomID]*lookup
 	waiting int                        // bytes of packets in lookups
 	unknown recent.Map[string, period] // kinds that no host has served
@@ -89,7 +86,7 @@ const (
 func New(cfg Config) *Courier {
 	c := &Courier{
 		cfg: cfg, log: quiet.Log(cfg.Log, 4, 10*time.Second), packets: map[string]prometheus.Counter{},
-		older: map[*link.Link]bool{}, lookups: map[wire.RoomID]*lookup{}, unknown: recent.NewMap[string, period](maxUnknownKinds),
+		lookups: map[wire.RoomID]*lookup{}, unknown: recent.NewMap[string, period](maxUnknownKinds),
 	}
 	results := []string{sent, retried, dropped, unreachable, invalid}
 	packets := metric.Counters(prometheus.CounterOpts{
@@ -104,7 +101,7 @@ func New(cfg Config) *Courier {
 	if m := cfg.Mesh; m != nil {
 		m.Only(directory.RoleHost.String(), kindPacket)
 		m.OnMessage(kindPacket, c.receive)
-		m.OnCall(kindPacket, func(context.Context, *link.Link, []byte) ([]byte, error) { return checksAuthors, nil })
+		m.OnCall(kindPacket, answerProbe)
 	}
 	return c
 }
@@ -117,7 +114,6 @@ func (c *Courier) Run(ctx context.Context) error {
 	for retry.Sleep(ctx, routeAge) {
 		c.mu.Lock()
 		c.routes.age()
-		maps.DeleteFunc(c.older, func(l *link.Link, _ bool) bool { return !route{link: l}.isUp() })
 		c.mu.Unlock()
 	}
 	c.mu.Lock()
@@ -155,7 +151,7 @@ func (c *Courier) send(p *mail.Packet) {
 	case c.deliver(p):
 		w.sentTo = c.cfg.Node
 	case at.isUp():
-		c.forward(at, p)
+		c.transmit(at.link, p)
 		w.sentTo, w.epoch = at.node, at.epoch
 	}
 	if p.Returned == 0 && (w.sentTo == "" || p.Is(mail.Retry)) { // a retry also checks the route
@@ -195,15 +191,11 @@ func (c *Courier) receive(from *link.Link, body []byte) {
 		return
 	}
 	node := directory.NodeID(from.Peer())
-	older := p.Build == 0 && p.Returned == 0 && c.cfg.Older != nil
-	if older {
-		c.cfg.Older.LearnPacket(node, p)
-	}
 	c.mu.Lock()
 	switch p.Returned {
 	case 0:
 		if known := c.routes.get(p.From.Room); !known.isUp() || p.Epoch > known.epoch {
-			c.routes.put(p.From.Room, route{link: from, node: node, epoch: p.Epoch, older: older})
+			c.routes.put(p.From.Room, route{link: from, node: node, epoch: p.Epoch})
 		}
 	case mail.Moved:
 		if known := c.routes.get(p.To.Room); known.node == node {

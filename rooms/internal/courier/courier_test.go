@@ -78,7 +78,7 @@ func (h *host) want(t *testing.T, want ...string) {
 	h.got = nil
 }
 
-// startHost runs host n. Without a room, it runs only the links, like a host of an older release.
+// startHost runs host n.
 func startHost(t *testing.T, network *simnet.Network, n int, room wire.RoomID) *host {
 	at, h := locationOf(n), &host{room: room}
 	process := network.Process(fmt.Sprint("10.0.0.", n))
@@ -87,10 +87,8 @@ func startHost(t *testing.T, network *simnet.Network, n int, room wire.RoomID) *
 	}})
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
-	if room != "" {
-		h.Courier = New(Config{Node: at.Node, Host: h, Mesh: mesh, Log: zerolog.Nop()})
-		running.Go(func() { _ = h.Run(t.Context()) })
-	}
+	h.Courier = New(Config{Node: at.Node, Host: h, Mesh: mesh, Log: zerolog.Nop()})
+	running.Go(func() { _ = h.Run(t.Context()) })
 	listener := process.Listen(1)
 	running.Go(func() { _ = mesh.Run(t.Context(), listener) })
 	synctest.Wait()
@@ -182,18 +180,5 @@ func TestFailedLookupSaysNothingAboutLaterPackets(t *testing.T) {
 		a.post("k/b", 1, 0)
 		a.want(t, "gone 1 why")
 		b.want(t, "got 2")
-	})
-}
-
-func TestRetryFindsThatTheHostIsTooOld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := simnet.New(1)
-		a := startHost(t, network, 1, "k/a")
-		startHost(t, network, 2, "")
-		a.set(false, func(directory.Request) (directory.Location, error) { return locationOf(2), nil })
-		a.post("k/b", 1, 0)
-		a.want(t)
-		a.post("k/b", 1, mail.Retry)
-		a.want(t, "unreachable 1 its host host-2 runs a release without messages: finish the rolling upgrade")
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -77,7 +76,6 @@ func (c *Courier) lookUp(ctx context.Context, to wire.RoomID, l *lookup) (again 
 	}
 	onlyOffers := !slices.ContainsFunc(l.waiters, func(w waiter) bool { return w.Creates() || w.Prev != 0 }) &&
 		slices.ContainsFunc(l.waiters, func(w waiter) bool { return len(w.Messages) > 0 })
-	doubts := slices.ContainsFunc(l.waiters, func(w waiter) bool { return w.Is(mail.Retry) })
 	if left := c.routes.get(to); left.link == nil {
 		q.Not, q.After = left.node, left.epoch
 		c.routes.remove(to)
@@ -86,7 +84,7 @@ func (c *Courier) lookUp(ctx context.Context, to wire.RoomID, l *lookup) (again 
 
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	at, err := c.find(ctx, q, doubts)
+	at, err := c.find(ctx, q)
 	cause := mail.Unreachable
 	if err != nil && c.isGone(ctx, to, err, onlyOffers) {
 		cause = mail.Gone
@@ -123,16 +121,15 @@ func (c *Courier) finishLocked(w waiter, at route, cause mail.Cause, err error) 
 		c.deliver(w.Return(cause, reasonOf(err)))
 	case w.sentTo == at.node && (at.link == nil || w.epoch >= at.epoch): // otherwise the lookup may have started the room
 	case at.link != nil:
-		c.forward(at, w.Packet)
+		c.transmit(at.link, w.Packet)
 	case !c.deliver(w.Packet):
 		c.routes.put(w.Destination(), at)
 		c.deliver(w.Return(mail.Moved, ""))
 	}
 }
 
-// find returns the route to a room, which has no link if the room is on this host. If verify is set, it also checks
-// that the room's host supports packets.
-func (c *Courier) find(ctx context.Context, q directory.Request, verify bool) (route, error) {
+// find returns the route to a room, which has no link if the room is on this host.
+func (c *Courier) find(ctx context.Context, q directory.Request) (route, error) {
 	at, err := c.cfg.Host.Locate(ctx, q)
 	if err != nil {
 		return route{}, err
@@ -141,16 +138,7 @@ func (c *Courier) find(ctx context.Context, q directory.Request, verify bool) (r
 	if at.Node == c.cfg.Node {
 		return r, nil
 	}
-	if r.link, err = c.cfg.Mesh.Link(ctx, string(at.Node), at.Addr); err == nil && verify {
-		_, err = r.link.Call(ctx, kindPacket, nil)
-	}
-	if err == nil {
-		r.older, err = c.IsOlder(ctx, r.link)
-	}
-	switch {
-	case link.NoSuchCall(err):
-		return route{}, fmt.Errorf("its host %s runs a release without messages: finish the rolling upgrade", at.Node.Name())
-	case err != nil:
+	if r.link, err = c.cfg.Mesh.Link(ctx, string(at.Node), at.Addr); err != nil {
 		return route{}, fmt.Errorf("its host %s is unreachable", at.Node.Name())
 	}
 	return r, nil

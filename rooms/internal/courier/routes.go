@@ -19,7 +19,6 @@ type route struct {
 	link  *link.Link // nil if the room has left that node
 	node  directory.NodeID
 	epoch wire.Epoch
-	older bool // see OlderHosts
 }
 
 // isUp reports whether packets can be sent on r.

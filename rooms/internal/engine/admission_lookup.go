@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -35,11 +34,10 @@ type roomLookups struct {
 	absent func(context.Context, wire.RoomID) bool // the directory alone may be out of date
 	slots  *slots
 	builds *builds.Mediator
-	dial   func(context.Context, directory.Location, ...compat.Payload) (*link.Link, compat.Verdict, error)
 }
 
 func (h *Host) newRoomLookups(absent func(context.Context, wire.RoomID) bool) *roomLookups {
-	ls := &roomLookups{&h.cfg, h.table, absent, newSlots(maxRoomLookups, "too many concurrent lookups"), h.builds, h.linkFor}
+	ls := &roomLookups{&h.cfg, h.table, absent, newSlots(maxRoomLookups, "too many concurrent lookups"), h.builds}
 	if m := h.cfg.Mesh; m != nil {
 		m.Only(directory.RoleHost.String(), callLookup)
 		m.OnCall(callLookup, ls.handleCall)
@@ -97,8 +95,6 @@ func (ls *roomLookups) try(ctx context.Context, q *directory.Request, l admit.Lo
 	reply, err = ls.call(ctx, at, l)
 	switch e, responded := errors.AsType[*wire.Error](err); {
 	case err == nil:
-	case link.NoSuchCall(err):
-		err = fmt.Errorf("its host %s runs a release without lookups: finish the rolling upgrade", at.Node.Name())
 	case !responded:
 		q.Not = at.Node
 	case e.Code == wire.CodeNoRoom: // it has just left that host
@@ -111,21 +107,14 @@ func (ls *roomLookups) call(ctx context.Context, at directory.Location, l admit.
 	if at.Node == ls.cfg.Node {
 		return ls.deliver(ctx, l)
 	}
-	to, v, err := ls.dial(ctx, at, l.Payload())
-	if err != nil || v.Action != compat.Read {
-		return reply, cmp.Or(err, refusalOf(v))
-	}
-	body, err := to.Call(ctx, callLookup, encodeCall(l))
+	body, err := ls.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callLookup, encodeCall(l))
 	if err == nil {
 		err = decodeCall(body, &reply)
-	}
-	if err == nil && reply.Author == compat.Unknown {
-		ls.builds.Learn(at.Node, l.PayloadOf(reply))
 	}
 	return reply, err
 }
 
-func (ls *roomLookups) handleCall(ctx context.Context, from *link.Link, body []byte) ([]byte, error) {
+func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 	var l admit.Lookup
 	if err := decodeCall(body, &l); err != nil {
 		return nil, err
@@ -134,11 +123,6 @@ func (ls *roomLookups) handleCall(ctx context.Context, from *link.Link, body []b
 		return nil, wire.Refuse(wire.CodeBadRequest, "the lookup's sender or size is invalid")
 	}
 	reply, err := ls.deliver(ctx, l)
-	if err == nil && l.Author == compat.Unknown {
-		node := directory.NodeID(from.Peer())
-		ls.builds.Learn(node, l.Payload())
-		err = refusalOf(ls.builds.CheckFor(node, l.PayloadOf(reply)))
-	}
 	if err != nil {
 		return nil, err
 	}

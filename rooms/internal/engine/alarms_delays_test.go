@@ -10,27 +10,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// A host of 0.8.0 polls every second, and postpones the reminders of rooms that it cannot load.
-func TestAlarmFiresBesideAnOlderHost(t *testing.T) {
-	forAlarms(t, func(t *testing.T, c *alarmCluster) {
-		h := c.start("a#1", func(cfg *Config) {
-			cfg.Peers = func() []*directory.Node {
-				return []*directory.Node{{ID: "old#1", Build: "0.8.0", Kinds: []string{"tally"}}}
-			}
-		})
-		due := time.Now().Add(20*time.Second + 100*time.Millisecond)
-		c.visit(h, "alarm "+time.Until(due).String())
-		old := c.store.Connect(func(_ context.Context, _ string, do func()) error { do(); return nil })
-		for at := startFor(due); at.Before(due.Add(time.Minute)); at = at.Add(remindInterval) {
-			time.Sleep(time.Until(at))
-			if _, err := old.TakeDue(t.Context(), "tally", time.Now(), time.Now().Add(remindAhead), 1); err != nil {
-				t.Fatal(err)
-			}
-		}
-		c.wantFired(due, onTime)
-	})
-}
-
 func TestAlarmIsPassedToABuildThatLoadsItsRoom(t *testing.T) {
 	forAlarms(t, func(t *testing.T, c *alarmCluster) {
 		older := c.kind

@@ -63,8 +63,6 @@ type Config struct {
 	Place func(w directory.Want, not func(directory.NodeID) bool) (*directory.Node, error)
 	// Locate finds the destination of a transfer. If it is nil, transfers fail.
 	Locate func(ctx context.Context, q directory.Request) (directory.Location, error)
-	// OrderMove has another host migrate one of its rooms. It may be nil.
-	OrderMove func(ctx context.Context, room wire.RoomID, from, to *directory.Node) error
 	// Placed is called when a room has migrated here or was adopted. It must not block.
 	Placed func(directory.Location)
 	// Released is called when an instance has ended. It must not block.

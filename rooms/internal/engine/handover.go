@@ -11,7 +11,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
@@ -65,7 +64,6 @@ type Handover struct {
 	claims     *claimer
 	supervisor *Supervisor
 	copies     *copies.Keeper
-	builds     *builds.Mediator
 	starter    roomStarter
 	storeID    func() uint32 // a hash; 0 until it is known
 	draining   func() bool
@@ -85,9 +83,6 @@ type HandOverOptions struct {
 // Start leaves all rooms to the next process, and returns the state that it needs to adopt them. After an error the
 // host continues as before, unless over is true: then the rooms have left this process.
 func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverState, over bool, err error) {
-	if !o.Away {
-		ho.builds.Settle(ctx, builds.AllRooms) // the next program may be of 0.10.0
-	}
 	l = &HandoverState{Began: time.Now(), Marks: 1}
 	if in := ho.cfg.Inherited; in != nil {
 		l.Marks = in.Marks + 1

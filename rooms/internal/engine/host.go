@@ -114,7 +114,7 @@ func New(cfg Config) (*Host, error) {
 	h.initCommands()
 	h.initStored()
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health, h.gone}
-	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Older: h.builds, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
+	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
 	h.LookUp = h.newRoomLookups(targets.Absent).lookUp
 	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, h.LookUp)
 	factory{cfg.Metrics}.add(&liveCollector{kinds: kinds, table: h.table, stuck: &h.Supervisor.stuck, draining: h.Drainer.Draining})

@@ -21,7 +21,6 @@ type migrator struct {
 	table   *roomTable
 	health  *StoreHealth
 	builds  *builds.Mediator
-	settle  func(context.Context, wire.RoomID, *link.Link) error // see Host.settleWithheld
 }
 
 func (m *migrator) StoreDown() bool         { return m.health.unavailable() }
@@ -85,9 +84,6 @@ func (m *migrator) move(ctx context.Context, id wire.RoomID, to target, patience
 	}
 	defer r.moving.Store(false)
 	l, err := m.dial(ctx, to.node, to.addr)
-	if err == nil {
-		err = m.settle(ctx, id, l)
-	}
 	if err != nil {
 		return Moved{}, fmt.Errorf("connect to %s: %w", to.node, err)
 	}

@@ -2,12 +2,10 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
@@ -27,22 +25,7 @@ func (h *Host) initBuilds() {
 		Node: cfg.Node, Build: compat.Describe(h.Supervisor.quarantine.build, time.Now(), slices.Concat(cfg.Kinds, cfg.Program)),
 		Declared: h.Declared, Host: buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
 	})
-	h.incoming.builds, h.Handover.builds, h.migrator.settle = h.builds, h.builds, h.settleWithheld
-	h.migrator.builds, h.claims.spare = h.builds, h.spareStored
-}
-
-// settleWithheld fails the messages that a room would send unscreened from the host at the end of a link.
-func (h *Host) settleWithheld(ctx context.Context, id wire.RoomID, to *link.Link) error {
-	if !h.builds.Withholds(id) {
-		return nil
-	}
-	ask, cancel := context.WithTimeout(ctx, moveTimeout)
-	defer cancel()
-	older, err := h.courier.IsOlder(ask, to)
-	if older {
-		h.builds.Settle(ctx, id)
-	}
-	return err
+	h.incoming.builds, h.migrator.builds, h.claims.spare = h.builds, h.builds, h.spareStored
 }
 
 // buildsHost implements builds.Host.
@@ -78,15 +61,6 @@ func (h buildsHost) Move(ctx context.Context, id wire.RoomID, to *directory.Node
 	return err
 }
 
-func (h buildsHost) Order(ctx context.Context, id wire.RoomID, from, to *directory.Node) error {
-	if h.cfg.OrderMove == nil {
-		return errors.New("host cannot give commands")
-	}
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout+beginTimeout)
-	defer cancel()
-	return h.cfg.OrderMove(ctx, id, from, to)
-}
-
 // acceptTerms returns an error if a prepared room must not migrate here. t may be nil.
 func (in *incomingMigrations) acceptTerms(id wire.RoomID, p prepared, t *builds.Terms) error {
 	switch {
@@ -116,7 +90,7 @@ func (h *Host) withSettings(ctx context.Context, q *directory.Request, author co
 	if q.Make == nil || len(q.Make.Settings) == 0 {
 		return nil
 	}
-	q.Filter.Build, err = h.builds.Creator(ctx, settingsOf(q.Room, q.Make.Settings, author), q.Make.Labels)
+	q.Filter.Build, err = h.builds.Creator(ctx, settingsOf(q.Room, q.Make.Settings, author))
 	if err == nil {
 		q.Make.Author = author
 	}
@@ -144,18 +118,4 @@ func refusalOf(v compat.Verdict) error {
 		return nil
 	}
 	return &wire.Error{Code: wire.CodeBusy, RetryMS: 250, Text: v.Why}
-}
-
-// linkFor returns the link to a room's host, and the verdict on sending payloads over it. A host of this release checks
-// them itself.
-func (h *Host) linkFor(ctx context.Context, at directory.Location, all ...compat.Payload) (l *link.Link, v compat.Verdict, err error) {
-	l, err = h.cfg.Mesh.Link(ctx, string(at.Node), at.Addr)
-	if err != nil || len(all) == 0 {
-		return l, v, err
-	}
-	older, err := h.courier.IsOlder(ctx, l)
-	if older {
-		v = compat.CheckAll(all, func(p compat.Payload) compat.Verdict { return h.builds.CheckFor(at.Node, p) })
-	}
-	return l, v, err
 }

@@ -62,8 +62,7 @@ func (o *outside) FindTarget(q transfer.TargetRequest) {
 	})
 }
 
-// CanProbe is false beside other builds, because hosts before 0.11.0 would create a room.
-func (o *outside) CanProbe() bool { return !o.host.reminders.hasOtherBuilds() }
+func (o *outside) Probe(q transfer.TargetRequest) { o.FindTarget(q) }
 
 // Send drops the packet if the room may also run elsewhere.
 func (o *outside) Send(p *mail.Packet) {

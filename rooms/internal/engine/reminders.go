@@ -29,9 +29,6 @@ const (
 	backlogInterval = 20 * time.Millisecond // the same while more are due than may start
 	remindAhead     = reminder.Ahead        // a reminder is due this long after its last renewal
 	maxReminded     = 256                   // rooms looked up or started concurrently; running their tasks does not count
-	// mixedInterval replaces remindInterval beside other builds, and reminders are then taken two intervals early. A host
-	// of an earlier release that takes one for a room that it cannot load only postpones it, and would take it every time.
-	mixedInterval = 200 * time.Millisecond
 )
 
 // reminders ensures that tasks run, messages leave and alarms fire even if their room is unloaded or its host crashes, and
@@ -89,10 +86,7 @@ func (m *reminders) run(ctx context.Context) error {
 	}
 	var paused time.Duration // while the store was available, since it was last stable
 	for round := 0; len(kinds) > 0 && ctx.Err() == nil; round++ {
-		wait, early := remindInterval, time.Duration(0)
-		if m.hasOtherBuilds() {
-			wait, early = mixedInterval, 2*mixedInterval
-		}
+		wait := remindInterval
 		// After an outage or a rollback, hosts need time to renew or rewrite their reminders and rooms. A store that
 		// keeps failing briefly does not extend that pause.
 		switch stable := m.health.unchangedFor(remindAhead); {
@@ -104,7 +98,7 @@ func (m *reminders) run(ctx context.Context) error {
 				paused = 0
 			}
 			for i := range kinds { // rotate, so that one kind's backlog cannot hold all slots
-				if m.takeDue(ctx, kinds[(round+i)%len(kinds)], early) { // there may be more
+				if m.takeDue(ctx, kinds[(round+i)%len(kinds)]) { // there may be more
 					wait = backlogInterval
 					break
 				}
@@ -143,8 +137,8 @@ func (h retentionHost) StartInTurn(ctx context.Context, id wire.RoomID) bool {
 	return true
 }
 
-// takeDue resumes the rooms of a kind whose reminders are due within early. It returns true if they fill all free slots.
-func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind, early time.Duration) (full bool) {
+// takeDue resumes the rooms of a kind whose reminders are due. It returns true if they fill all free slots.
+func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind) (full bool) {
 	if m.starter.Ready() != nil {
 		return false
 	}
@@ -154,7 +148,7 @@ func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind, early time.Durat
 	}
 	call, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	due, err := m.store.TakeDue(call, k.Name, m.now().Add(early), m.now().Add(remindAhead), free)
+	due, err := m.store.TakeDue(call, k.Name, m.now(), m.now().Add(remindAhead), free)
 	m.polls.note(err)
 	m.cfg.Background.Started(len(due))
 	for _, r := range due {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +51,6 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.Se
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	// Hosts of older releases cannot reserve these seats. They also reject any request with a Make, even an empty one.
 	q := directory.Request{Room: o.Room, Mode: wire.ModeJoinOrCreate,
 		Make: &directory.Made{Labels: o.Labels, Settings: o.Settings, ID: o.ID}}
 	if o.Incarnation != 0 {
@@ -95,29 +93,17 @@ func (h *Host) expectAt(ctx context.Context, at directory.Location, g *seatCall)
 	if at.Node == h.cfg.Node {
 		return h.expectMembers(ctx, g)
 	}
-	l, v, err := h.linkFor(ctx, at, g.payloads()...)
-	if err != nil || v.Action == compat.Hold {
-		return a, cmp.Or(err, refusalOf(v))
-	}
-	if v.Action == compat.Reject { // the members have no room to return to
-		h.log.Error().Str("room", string(g.Room)).Str("why", v.Why).Msg("members of a Lead arrive without a part of their data")
-	}
-	reply, err := l.Call(ctx, callExpect, encodeCall(g))
+	reply, err := h.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, encodeCall(g))
 	if err != nil {
 		return a, err
 	}
 	return a, decodeCall(reply, &a)
 }
 
-func (h *Host) handleExpect(ctx context.Context, from *link.Link, body []byte) ([]byte, error) {
+func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 	var g seatCall
 	if err := decodeCall(body, &g); err != nil {
 		return nil, err
-	}
-	if g.Author == compat.Unknown {
-		for _, p := range g.payloads() {
-			h.builds.Learn(directory.NodeID(from.Peer()), p)
-		}
 	}
 	a, err := h.expectMembers(ctx, &g)
 	if err != nil {

@@ -3,10 +3,8 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -14,9 +12,7 @@ import (
 
 // This file finds or creates the target of a rooms.Transfer; see package transfer. The members follow in a message.
 
-const callAcceptsOffers uint8 = 0x39 // nothing -> nothing; older hosts do not know it
-
-// findTarget returns a running room for q, on a host that accepts offers.
+// findTarget returns a running room for q.
 func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at directory.Location, err error) {
 	cfg := &h.cfg
 	if cfg.Locate == nil {
@@ -41,17 +37,7 @@ func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at dir
 	if err := h.withSettings(ctx, &req, q.Author); err != nil {
 		return at, err
 	}
-	at, err = cfg.Locate(ctx, req)
-	if err != nil || at.Node == cfg.Node {
-		return at, err
-	}
-	// An offer cannot be withdrawn, so its members would wait until the rollout has replaced an older host.
-	_, err = cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callAcceptsOffers, nil)
-	if link.NoSuchCall(err) {
-		return at, wire.Refuse(wire.CodeBadRequest, fmt.Sprintf("the host %s of %s runs a release without rooms.Transfer: finish the rolling upgrade",
-			at.Node.Name(), at.Room))
-	}
-	return at, err
+	return cfg.Locate(ctx, req)
 }
 
 // releaseTransferred releases the seats that matchmaking has reserved for groups that have now joined.

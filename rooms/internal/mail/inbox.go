@@ -382,7 +382,7 @@ func (b *Box) ackReturned(p *Packet) {
 		b.room.Commit(Event{Kind: Released, Peer: p.To, Stamp: b.room.Now().UnixMilli()})
 	case p.Returned == Archived:
 		b.in.setArchived(s, p.Reason)
-	case (p.Returned == Moved || p.Returned == Withheld) && !s.due.IsZero():
+	case p.Returned == Moved && !s.due.IsZero():
 		s.due = earlier(s.due, b.after(b.backoff(s.since, minResend, maxRemind)))
 	}
 }

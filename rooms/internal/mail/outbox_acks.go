@@ -119,9 +119,6 @@ func (b *Box) batchReturned(p *Packet) {
 	case l == nil:
 	case p.Returned == Moved:
 		b.resendSoon(l, "the room is moving or closing")
-	case p.Returned == Withheld:
-		l.held = true
-		b.resendSoon(l, p.Reason)
 	case p.Returned != Gone:
 		l.held, l.why = false, p.Reason
 	case p.Attempt.Bound == l.view.bound && b.abandon(l) && b.isRecent(p.Attempt):

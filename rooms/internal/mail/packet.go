@@ -24,7 +24,6 @@ const (
 	Game     Service = iota // the room's handler
 	Transfer                // rooms.Transfer, which creates its target beforehand
 
-	NoService Service = 255 // no room accepts such a message
 )
 
 // Message is a message in an outbox. It is part of the checkpoint format.
@@ -87,7 +86,6 @@ const (
 	Unreachable                  // the room may exist; Reason says why it cannot be reached
 	Gone                         // the store had no such room at some time after the packet was submitted
 	Archived                     // the room has a part in the exchange, and may return; only the origin's host says so
-	Withheld                     // like an ack with Held, from the origin's host
 )
 
 // Attempt identifies one transmission of messages.

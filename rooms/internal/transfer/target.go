@@ -62,16 +62,16 @@ func (d *Outgoing) needsTarget(g *Group) bool {
 	return g.lacksTarget() && d.commit.Durable(g.search.promise)
 }
 
-// Probes calls send with a probe for each new group whose target may exist, if allowed returns true. Call it before
+// Probes calls send with a probe for each new group whose target may exist. Call it before
 // TargetRequests. If a probe finds a room, one checkpoint stores both the group and its offer.
-func (d *Outgoing) Probes(allowed func() bool, send func(TargetRequest)) {
+func (d *Outgoing) Probes(send func(TargetRequest)) {
 	if d.commit.Journaling() { // the group is being written already
 		return
 	}
 	for _, g := range d.groups {
 		isNew := !g.search.begun && g.lacksTarget() && !d.commit.Durable(g.search.promise)
 		mayExist := g.Find || len(g.Settings) == 0
-		if isNew && mayExist && allowed() {
+		if isNew && mayExist {
 			q := d.ask(g)
 			q.Probe = true
 			send(q)
