@@ -72,6 +72,7 @@ type connExtra struct {
 	probation *time.Timer     // nil if the hello got a place; owned by the reader
 
 	pathChecked atomic.Int64 // see pathCheckedAt
+	stall       stallWatch
 
 	code atomic.Uint32 // the close code, once it is decided
 	path *flow.Path    // nil while there is little output; guarded by out.mu

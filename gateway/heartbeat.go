@@ -83,7 +83,9 @@ func (h *heartbeats) scan(ctx context.Context) {
 		if c.waitsForRoom(now) {
 			hostless++
 		}
-		if idle := c.idleAt(now); idle > 2*h.limits.Heartbeat && idle-since > quiet && !h.stalled {
+		idle := c.idleAt(now)
+		c.checkStall(idle)
+		if idle > 2*h.limits.Heartbeat && idle-since > quiet && !h.stalled {
 			c.close(wire.CloseIdle, "heartbeat timeout")
 		} else if idle > quiet {
 			h.batch.add(c)

@@ -63,6 +63,37 @@ func TestHonestPlayerInATunnel(t *testing.T) {
 	}
 }
 
+// After a tunnel, TCP may bring the downlink back long before the uplink.
+func TestOnlyAStalledClientIsAskedToMove(t *testing.T) {
+	for isSilent, want := range map[bool]int{true: 1, false: 0} {
+		t.Run(fmt.Sprint("silent=", isSilent), func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				n, h := start(t, defaultStall), startHost(t, "h#1")
+				n.dir.put(h.at(room, 10))
+				p := n.connect()
+				_, a := p.join(h, 10)
+				for range 10 * time.Second / riderTick {
+					a.output(10, peer.ToAll, nil, wire.Message{Type: wire.TypeEphemeral, Payload: make([]byte, 3200)})
+					if !isSilent {
+						p.sendBytes(unknown(1))
+					}
+					time.Sleep(riderTick)
+				}
+				a.say(10, 1, "the end")
+				got := map[wire.Type]int{}
+				for got[wire.TypeMessage] == 0 {
+					msg, err := p.read()
+					must(t, err)
+					got[wire.TypeOf(msg)]++
+				}
+				if got[wire.TypeGoAway] != want {
+					t.Errorf("%d go aways, want %d", got[wire.TypeGoAway], want)
+				}
+			})
+		})
+	}
+}
+
 // A device with a throttled CPU reads a tenth of what its room says, and falls behind again and again.
 func TestHonestSlowDevice(t *testing.T) {
 	simulate(t, func(t testing.TB) {

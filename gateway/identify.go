@@ -77,7 +77,7 @@ func (g *Gateway) checkToken(ctx context.Context, token []byte) (Identity, error
 	case g.cfg.Authenticate == nil:
 		return Identity{}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.limits.HelloWithin)
+	ctx, cancel := context.WithTimeout(ctx, g.limits.authWithin)
 	defer cancel()
 	id, err := g.cfg.Authenticate(ctx, token)
 	switch {

@@ -77,6 +77,9 @@ type Limits struct {
 	Reattach time.Duration
 	// Deprecated: Behind has no effect. A lagging client stays connected while it reads; see WriteStall.
 	Behind time.Duration
+
+	// authWithin is HelloWithin with a shorter default, because clients wait only 5 s for a welcome.
+	authWithin time.Duration
 }
 
 // maxMessage is the maximum size of a client's message: an input with its frame header.
@@ -89,6 +92,7 @@ const inputLimit = maxMessage - 1 - 4 - 8
 const defaultFrames = 600
 
 func (l *Limits) setDefaults() {
+	l.authWithin = cmp.Or(l.HelloWithin, 3*time.Second)
 	if l.Reads == 0 && l.Frames > defaultFrames {
 		l.Reads = 4 * l.Frames
 	}

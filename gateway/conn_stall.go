@@ -1,0 +1,46 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// In a tunnel, TCP doubles its pauses between retransmissions, at each end separately. If the gateway's end resumes first,
+// the client takes the connection for healthy, although its inputs may wait for many more seconds. So the gateway queues a
+// go away for a stalled connection. Closing it would start the grace period while the player is still in the tunnel.
+
+// stalledAfter is the silence from which a client whose full socket delivers nothing counts as stalled.
+const stalledAfter = 2 * time.Second
+
+// stallWatch is owned by the heartbeat's scan.
+type stallWatch struct {
+	suspected bool   // the previous scan found the client silent and its socket full
+	reported  bool   // a go away has been queued for this stall
+	delivered uint64 // as of the previous scan
+}
+
+// checkStall asks a client to move to a new connection if nothing has passed in either direction since the previous scan.
+func (c *conn) checkStall(idle time.Duration) {
+	e := c.extra.Load()
+	if e == nil { // the socket has never been full
+		return
+	}
+	w := &e.stall
+	if idle < stalledAfter || !c.out.waitsForSocket() {
+		*w = stallWatch{}
+		return
+	}
+	delivered := c.out.delivered()
+	if w.suspected && !w.reported && delivered == w.delivered && !c.out.advances() {
+		w.reported = true
+		c.sendNow(encode(wire.GoAway{}))
+	}
+	w.suspected, w.delivered = true, delivered
+}
+
+func (o *outbox) waitsForSocket() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.writing
+}
