@@ -92,7 +92,7 @@ const inputLimit = maxMessage - 1 - 4 - 8
 const defaultFrames = 600
 
 func (l *Limits) setDefaults() {
-	l.authWithin = cmp.Or(l.HelloWithin, 3*time.Second)
+	l.authWithin = l.HelloWithin
 	if l.Reads == 0 && l.Frames > defaultFrames {
 		l.Reads = 4 * l.Frames
 	}
@@ -114,6 +114,7 @@ func (l *Limits) setDefaults() {
 		def time.Duration
 	}{
 		{&l.FloodAfter, 10 * time.Second}, {&l.HelloWithin, 10 * time.Second}, {&l.Heartbeat, 10 * time.Second},
+		{&l.authWithin, 3 * time.Second},
 		{&l.JoinWithin, 10 * time.Second}, {&l.KindsWithin, 10 * time.Second},
 		{&l.Linger, time.Second}, {&l.TokenFor, 7 * 24 * time.Hour},
 		{&l.CutOff, 3 * time.Second}, {&l.FindFor, 30 * time.Second},

@@ -144,6 +144,9 @@ func (s *source) find(t *testing.T, dir, owner, name string) (found constant.Val
 		return ok && sel.Sel.Name == name
 	}
 	take := func(e ast.Expr) {
+		if id, ok := e.(*ast.Ident); ok && id.Name == name { // a field that is named like its constant
+			return
+		}
 		if v := s.eval(t, dir, e); found.Kind() == constant.Unknown {
 			found = v
 		}
