@@ -335,7 +335,7 @@ func TestList(t *testing.T) {
 		p := n.connect()
 		p.send(wire.List{Ref: 4, Kind: "chat", Most: 1})
 		f, err := wire.DecodeRooms(p.next(wire.TypeRooms))
-		want := `[{"room":"chat/r1","members":2,"max":50,"labels":{"map":"sea"},"open":true}]`
+		want := `[{"room":"chat/r1","members":2,"max":50,"labels":{"map":"sea"},"name":"r1","open":true}]`
 		if err != nil || f.Ref != 4 || f.Asked != 3 || f.Answered != 2 || string(f.JSON) != want {
 			t.Errorf("rooms: %+v %s, %v", f, f.JSON, err)
 		}

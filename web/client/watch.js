@@ -9,8 +9,9 @@ export function filterBytes(filter) {
   return filter && Object.keys(filter).length > 0 ? toBytes(filter) : new Uint8Array(0);
 }
 
-/** Adds the name that `join` takes. It is not enumerable, so that the entry still equals what the gateway has sent. */
+/** Adds the name that gateways before 0.13.0 omit. It is not enumerable, so that an entry always equals what the gateway has sent. */
 function withName(entry) {
+  if ('name' in entry) return entry;
   return Object.defineProperty(entry, 'name', {
     configurable: true,
     get: () => entry.room.slice(entry.room.indexOf('/') + 1),

@@ -32,9 +32,12 @@ func PageSize(n uint16) int {
 // Room is an element of a page's JSON array.
 type Room struct {
 	directory.OpenRoom
-	Open bool `json:"open"`
-	Gone bool `json:"gone,omitempty"` // in an update: the room is no longer on the page
+	Name string `json:"name,omitempty"` // as a join takes it
+	Open bool   `json:"open"`
+	Gone bool   `json:"gone,omitempty"` // in an update: the room is no longer on the page
 }
+
+func listed(r directory.OpenRoom) Room { return Room{OpenRoom: r, Name: r.Room.Name(), Open: true} }
 
 // page is the result of one query.
 type page struct {
@@ -68,7 +71,7 @@ func fetch(ctx context.Context, d Directory, q directory.Query) (page, error) {
 func encodeRooms(rooms []directory.OpenRoom) (out []byte, n int) {
 	out = []byte{'['}
 	for _, r := range rooms {
-		one, err := json.Marshal(Room{OpenRoom: r, Open: true})
+		one, err := json.Marshal(listed(r))
 		if err != nil || len(out)+len(one)+2 > maxPageBytes {
 			break
 		}
@@ -111,7 +114,7 @@ func (p *page) changesSince(old *page) []Room {
 	for i := range p.rooms {
 		o := &p.rooms[i]
 		if was := before[o.Room]; was == nil || !unchanged(was, o) {
-			changes = append(changes, Room{OpenRoom: *o, Open: true})
+			changes = append(changes, listed(*o))
 		}
 	}
 	for _, o := range old.rooms {

@@ -46,6 +46,18 @@ test('a list is a page', async () => {
   h.client.close();
 });
 
+test('entries of lists are plain data', async () => {
+  const h = await harness(), sent = { room: 'arena/reef', name: 'reef' };
+  h.socket.up(minor);
+  for (const ask of [() => h.client.rooms('arena'), () => new Promise((show) => { h.client.watch('arena', {}, show); })]) {
+    const listing = ask();
+    h.socket.deliver(say.page(h.socket.last('browse').ref, [sent]));
+    const [entry] = (await listing).rooms;
+    assert.deepEqual(Object.getOwnPropertyDescriptors(entry), Object.getOwnPropertyDescriptors(sent));
+  }
+  h.client.close();
+});
+
 test('entries of lists have the name that join takes', async () => {
   const h = await harness();
   h.socket.up(minor);
