@@ -1,6 +1,7 @@
 import { unwrap } from './containers.js';
 import { attempt } from './emitter.js';
 import { fieldsOf, isUnkeyed, rowsOf, sourceOf } from './shared-state.js';
+import { snapshot } from './snapshot.js';
 import { print, printText, Reads, Scrolling } from './unkeyed.js';
 
 /** @typedef {() => void} Stop */
@@ -36,6 +37,26 @@ export class Followers {
     this.#begun?.push(stop);
     if (now) follower();
     return stop;
+  }
+
+  /**
+   * Calls fn with the first result of pick, and with each that differs from the one before. It passes copies, because
+   * the state changes in place.
+   * @param {() => any} pick @param {(value: any, previous: any) => void} fn @param {boolean} now
+   * @returns {Stop}
+   */
+  listen(pick, fn, now) {
+    checkFunction('listen', fn);
+    /** @type {any} */
+    let value;
+    let called = false;
+    return this.add(() => {
+      const previous = value;
+      value = snapshot(pick(), previous);
+      if (called && Object.is(value, previous)) return;
+      called = true;
+      fn(value, previous);
+    }, now);
   }
 
   /**

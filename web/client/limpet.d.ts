@@ -302,6 +302,12 @@ export interface Room<K extends string = string> {
   /** Calls fn with the shared state, immediately and after each change. Returns a function that unsubscribes. */
   readonly follow: (fn: (shared: Shared<K>) => void) => Stop;
   /**
+   * Calls fn with the value that pick selects, immediately and whenever it has changed. `previous` is undefined in the
+   * first call. Objects, lists and maps are compared by their contents, and passed as copies that you must not change.
+   * Returns a function that unsubscribes.
+   */
+  listen<Value>(pick: (shared: Shared<K>) => Value, fn: (value: Value, previous: Value | undefined) => void): Stop;
+  /**
    * Calls fn for each row of a shared map or list, and for each row added later. If fn returns a function, it is
    * called when the row is removed; subscriptions made inside fn end then too. Returns a function that ends all of
    * them. In a list without keys, rows are identified by their index, and a primitive value that changes counts as a

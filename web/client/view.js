@@ -39,6 +39,15 @@ export class View extends Emitter {
   };
 
   /**
+   * Calls fn with the value that pick selects and with its previous value, now and whenever it has changed.
+   * @param {(shared: any) => any} pick @param {(value: any, previous: any) => void} fn
+   */
+  listen(pick, fn) {
+    checkFunction('listen', pick, 'a function that selects a value, such as (shared) => shared.turn');
+    return this.#followers.listen(() => pick(this.shared), fn, this.#shows);
+  }
+
+  /**
    * Calls fn for each existing and future row of a shared map or list, and its cleanup when the row is removed.
    * @param {any} rows @param {(row: any, key: any) => any} fn
    */

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Followers } from '../../client/follow.js';
 import { SharedState } from '../../client/shared-state.js';
 import { snapshot } from '../../client/snapshot.js';
+import { View } from '../../client/view.js';
 import { harness, say } from './gateway.mjs';
 import { keyed, list, map, number, optional, Shown, struct, text } from './states.mjs';
 
@@ -32,6 +33,33 @@ test('each tells who is there, who comes and who goes', () => {
   assert.deepEqual(log.splice(0).sort(), ['-2 at 2', '-3 at 3']);
   r.show({ players: players(4), queue: [] });
   assert.deepEqual(log, []);
+});
+
+test('listen reports only changes of its value, with the previous one', () => {
+  const view = new View([], { env: { now: () => 0 } }), log = [];
+  const show = (state) => { Object.assign(view.shared, state); view._notify(); };
+  view.shared = {};
+  const stop = view.listen((shared) => shared.turn, (...values) => log.push(values));
+  for (const state of [{}, { turn: 1 }, { other: 1 }, { turn: NaN }, { turn: NaN }, { turn: null }]) show(state);
+  stop();
+  show({ turn: 5 });
+  assert.deepEqual(log, [[undefined, undefined], [1, undefined], [NaN, 1], [null, NaN]]);
+  assert.throws(() => view.listen('turn', () => {}), /listen: want a function that selects a value/);
+});
+
+test('listen notices a row that changes in place, and ends with it', () => {
+  const at = (x, ...others) => ({ players: new Map([[1, { x, items: new Map() }], ...players(...others)]), queue: [] });
+  const r = room(at(1)), log = [];
+  r.followers.each(r.shared.players, (p, id) => {
+    if (id === 1) r.followers.listen(() => p, (is, was) => log.push(`${was?.x}>${is.x}`), true);
+  }, true);
+  r.show(at(2));
+  r.show(at(2, 7));
+  r.anew(at(2));
+  r.anew(at(3));
+  r.show({ players: players(), queue: [] });
+  r.show(at(4));
+  assert.deepEqual(log, ['undefined>1', '1>2', '2>3', 'undefined>4']);
 });
 
 test('each follows a keyed list, whatever its order', () => {

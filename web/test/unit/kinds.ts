@@ -17,6 +17,9 @@ const room = await client.join('arena', 'reef');
 const plain: Room = room;
 const named: Room<'arena'> = room;
 const x: number | undefined = room.shared.players.get(room.member)?.x;
+room.listen(({ queue }) => queue.length, (length, previous = 0) => console.log(length - previous));
+// @ts-expect-error the first call has no previous value
+room.listen(({ queue }) => queue.length, (length, previous) => console.log(length - previous));
 const stop: () => void = room.follow(({ queue, hand }) => console.log(queue.length, hand?.join(), x));
 room.each(room.shared.players, (p, id) => { console.log(p.name, id.toFixed()); return () => {}; });
 room.each(room.shared.queue, (p) => console.log(p.name));
