@@ -62,6 +62,7 @@ type fuzzer struct {
 	paths   map[string]path // by kind
 	probed  map[probeID]int // work so far
 	credit  int             // the work that probes may still do
+	endings endings
 }
 
 const (
@@ -91,6 +92,8 @@ const (
 // Some scripts fill a room to its last seat, if it has at most 1,000, and let players leave
 // right after they have acted. In a game with slow steps, as on a large map, a route that
 // Fuzz had no time to reach is only a warning.
+//
+// Other scripts wait for timers that have not fired yet, such as the end of a match. A warning names those that never did.
 //
 // It shrinks a failing script, prints it, and saves it in testdata/limpet-fuzz. Every
 // run plays the saved scripts first, so commit them.
@@ -150,7 +153,7 @@ func newFuzzer(t T, g Game) *fuzzer {
 	return &fuzzer{
 		Game: g, t: t, strict: slices.ContainsFunc(g.Kinds, func(k rooms.Kind) bool { return k.Seamless }),
 		warned: map[finding]bool{}, reached: map[routeID]reach{}, entered: map[string]bool{}, probed: map[probeID]int{},
-		large: map[string]int{}, paths: map[string]path{},
+		large: map[string]int{}, paths: map[string]path{}, endings: newEndings(),
 	}
 }
 
@@ -196,6 +199,14 @@ func (g *fuzzer) fuzz(search time.Duration) {
 			work, rushAt = work+rushWork, work+fixedWork
 		}
 	}
+	limit := endingsWork
+	if search > 0 {
+		limit = max(limit, work/2)
+	}
+	if !g.playEndings(limit) {
+		return
+	}
+	g.warnOfTimers()
 	t.Logf("played %d saved and %d random scripts", len(scripts), played)
 	switch text := g.unreached(); {
 	case text == "":

@@ -21,6 +21,7 @@ type mode struct {
 	seeks         bool // see step.limit
 	floodsBriefly bool // growth counts as endless after shortFlood inputs
 	probes        bool // it has a stream or a comparison, whose timing the game's invariants do not expect
+	maxWork       int  // if not 0, waits end when the run has done this much work
 }
 
 // run is one execution of a script. It is also the T of its world: a failure ends the run, not the test.
@@ -173,6 +174,7 @@ func (r *run) step(s step) {
 	r.checkRules()
 	r.noteStep()
 	r.notePaths()
+	r.noteEndings()
 	if r.trial.rt != nil && !r.awaitsOutage() {
 		r.look(s)
 	}
@@ -234,7 +236,7 @@ func (r *run) wait(s *step) {
 	defer func() { s.wait = r.w.now.Sub(began) }() // also after a failure
 	switch {
 	case s.limit == 0 || !r.seeks:
-		r.advance(s.wait, nil)
+		r.advance(s.wait, func() bool { return r.maxWork > 0 && r.work >= r.maxWork })
 	case r.advance(s.limit, func() bool { return r.phase() != before }):
 		r.advance(0, nil) // the rest of this moment, as in a replay
 	default:

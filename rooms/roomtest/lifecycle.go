@@ -136,6 +136,7 @@ func (rt *Room) next() time.Time {
 func (rt *Room) wake() {
 	rt.t.Helper()
 	rt.load()
+	rt.w.observer.waking(rt)
 	rt.actor.Tick(rt.w.now)
 	rt.endEvent()
 	rt.shareIfOverdue()

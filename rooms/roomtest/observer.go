@@ -15,6 +15,8 @@ type observer interface {
 	// log returns the log of a new instance.
 	log(*Room) slog.Handler
 	event(*Room)
+	// waking precedes a room's ticks and timers that are due.
+	waking(*Room)
 	// updated follows a state update.
 	updated(*Room)
 	// stopped follows the checkpoint of a room that has stopped.
@@ -39,6 +41,7 @@ func (logOnly) log(rt *Room) slog.Handler {
 }
 
 func (logOnly) event(*Room)                   {}
+func (logOnly) waking(*Room)                  {}
 func (logOnly) updated(*Room)                 {}
 func (logOnly) stopped(*Room)                 {}
 func (logOnly) restored(*Room, rooms.Handler) {}

@@ -1,0 +1,173 @@
+package roomtest
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Ticks use up the work of a random script within seconds, long before a match ends. An ending is a script that repeats
+// the beginning of a random one, hurries (fuzz_sampling.go), and only waits. Fuzz plays one for each timer that has never
+// fired, and one for each other kind that ticks, because its Tick may end the match.
+
+const (
+	// endingsWork is the limit for all endings. It pays for about 20 minutes of a small room with 60 ticks a second.
+	endingsWork = 6 * fixedWork
+	// The ending of a kind without such a timer has these limits.
+	untimedWork = fixedWork
+	untimedWait = 10 * time.Minute
+
+	maxNamedTimers = 10
+)
+
+// timerID identifies the timers of a kind whose names differ only in numbers and users.
+type timerID struct{ kind, name string }
+
+func (id timerID) finding() finding { return checkUnreached.in(id.kind, "timer", id.name) }
+
+var variableWord = regexp.MustCompile(`\b(` + strings.Join(users, "|") + `)\b|[0-9].*`)
+
+func timerOf(rt *Room, name string) timerID {
+	return timerID{rt.kind.Name, variableWord.ReplaceAllString(name, "*")}
+}
+
+// ending is the plan for such a script.
+type ending struct {
+	steps   script
+	wait    time.Duration
+	members int // of the room
+	work    int // estimated
+}
+
+// endings is what Fuzz knows about a game's timers.
+type endings struct {
+	fired   map[timerID]bool
+	timed   map[timerID]ending // the cheapest for each timer
+	untimed map[string]ending  // by kind
+}
+
+func newEndings() endings {
+	return endings{fired: map[timerID]bool{}, timed: map[timerID]ending{}, untimed: map[string]ending{}}
+}
+
+func (c *checks) waking(rt *Room) {
+	for name, due := range rt.actor.Timers {
+		if due.After(rt.w.now) {
+			return
+		}
+		c.run.endings.fired[timerOf(rt, name)] = true
+	}
+}
+
+// noteEndings records the endings that could follow the last step. Those with players in the room are preferred, up to two.
+func (r *run) noteEndings() {
+	if r.probes || r.adapts {
+		return
+	}
+	perSecond := r.secondCost()
+	for _, rt := range r.w.rooms {
+		if !rt.running() {
+			continue
+		}
+		e := ending{steps: slices.Clip(r.script), members: min(rt.Len(), 2)}
+		for name, due := range rt.actor.Timers {
+			id := timerOf(rt, name)
+			e.wait = max(0, due.Sub(r.w.now))
+			e.work = r.work + int(e.wait.Seconds()*float64(perSecond))
+			if known, ok := r.endings.timed[id]; !ok || cmp.Or(known.members-e.members, e.work-known.work) < 0 {
+				r.endings.timed[id] = e
+			}
+		}
+		// After more steps, a match is more likely to have begun.
+		known := r.endings.untimed[rt.kind.Name]
+		if rt.actor.Ticks() && !r.hurries && cmp.Or(known.members-e.members, len(known.steps)-len(e.steps)) < 0 {
+			r.endings.untimed[rt.kind.Name] = ending{steps: e.steps, members: e.members, wait: untimedWait}
+		}
+	}
+}
+
+// secondCost returns the least work of a second in a script that hurries.
+func (r *run) secondCost() (work int) {
+	for _, rt := range r.w.rooms {
+		if rt.running() && rt.actor.Ticks() {
+			work += rt.kind.TickRate + int(time.Second/sampleEvery)*r.checks.updateCost(rt)
+		}
+	}
+	return work
+}
+
+// unfired returns the timers that were set but have never fired, the cheapest first.
+func (g *fuzzer) unfired() []timerID {
+	timed := g.endings.timed
+	all := slices.SortedFunc(maps.Keys(timed), func(a, b timerID) int {
+		return cmp.Or(timed[a].work-timed[b].work, cmp.Compare(a.finding(), b.finding()))
+	})
+	return slices.DeleteFunc(all, func(id timerID) bool { return g.endings.fired[id] || g.ignores(id.finding()) })
+}
+
+// playEndings plays endings within a limit of work. An ending may set further timers. It returns false if Fuzz must end.
+func (g *fuzzer) playEndings(limit int) bool {
+	g.t.Helper()
+	play := func(e ending, most int) bool {
+		g.t.Helper()
+		r := g.playAs(mode{maxWork: most}, e.script())
+		if limit -= r.work; r.failure != nil {
+			g.failWith(r.script, r.failure)
+			return false
+		}
+		g.warnOf(r.script, r.warnings...)
+		return true
+	}
+	tried := map[timerID]bool{}
+	for {
+		left := slices.DeleteFunc(g.unfired(), func(id timerID) bool { return tried[id] || g.endings.timed[id].work >= limit })
+		if len(left) == 0 {
+			break
+		}
+		if tried[left[0]] = true; !play(g.endings.timed[left[0]], limit) {
+			return false
+		}
+	}
+	for id := range tried {
+		delete(g.endings.untimed, id.kind)
+	}
+	share := min(limit, untimedWork) / max(1, len(g.endings.untimed))
+	untimed := maps.Clone(g.endings.untimed)
+	for _, kind := range slices.Sorted(maps.Keys(untimed)) {
+		if share > 0 && !play(untimed[kind], share) {
+			return false
+		}
+	}
+	return true
+}
+
+// script returns the ending's steps. It waits a second longer, for the messages that the timer sends.
+func (e ending) script() script {
+	s := slices.Clone(e.steps)
+	if !slices.ContainsFunc(s, step.hurries) {
+		s = append(s, step{action: "hurry"})
+	}
+	return append(s, step{action: "wait", wait: e.wait.Round(time.Millisecond) + time.Second})
+}
+
+// warnOfTimers names the timers that have never fired. It fails no test, because a game may always stop a timer in time.
+func (g *fuzzer) warnOfTimers() {
+	g.t.Helper()
+	unfired := g.unfired()
+	if len(unfired) == 0 {
+		return
+	}
+	var lines strings.Builder
+	for _, id := range unfired[:min(len(unfired), maxNamedTimers)] {
+		fmt.Fprintf(&lines, "\t%q: it was %v away\n", id.finding(), g.endings.timed[id].wait.Round(time.Second))
+	}
+	if more := len(unfired) - maxNamedTimers; more > 0 {
+		fmt.Fprintf(&lines, "\tand %d more\n", more)
+	}
+	warn(g.t, fmt.Sprintf("these timers never fired, so what they do is untested:\n\n%s\nGive Fuzz more time with %s=1m, wait for them in a script in %s, "+
+		"or add them to Game.Ignore, with the reason.", &lines, fuzzVariable, scriptDir(g.t)))
+}

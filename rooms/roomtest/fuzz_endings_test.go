@@ -1,0 +1,83 @@
+package roomtest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/roomtest"
+)
+
+// derby is a match of two halves, at whose end it panics.
+type derby struct {
+	rooms.Base
+	half   time.Duration
+	byTick bool // it sets no timer
+	state  struct{ Ends time.Time }
+}
+
+func (d *derby) State() any { return &d.state }
+
+func (d *derby) Join(r rooms.Room, _ rooms.Member, _ []byte) error {
+	if r.Len() == 2 && d.state.Ends.IsZero() {
+		d.state.Ends = r.Now().Add(2 * d.half)
+		if !d.byTick {
+			r.SetTimer("half-time", d.half)
+		}
+	}
+	return nil
+}
+
+func (d *derby) Tick(r rooms.Room, _ time.Duration) {
+	if d.byTick && !d.state.Ends.IsZero() && r.Now().After(d.state.Ends) {
+		d.Timer(r, "end")
+	}
+}
+
+func (d *derby) Timer(r rooms.Room, name string) {
+	if name == "half-time" {
+		r.SetTimer("end", d.half)
+	} else if r.Len() > 0 {
+		panic("no reward")
+	}
+}
+
+func derbyGame(rate int, rules derby) roomtest.Game {
+	return roomtest.Game{Kinds: []rooms.Kind{{
+		Name: "derby", TickRate: rate, MaxMembers: 8, Durability: everySecond, New: func() rooms.Handler { return new(rules) },
+	}}}
+}
+
+func TestFuzzReachesTheEndOfAMatch(t *testing.T) {
+	for _, g := range []roomtest.Game{
+		derbyGame(60, derby{half: 5 * time.Minute}),
+		derbyGame(120, derby{half: 3 * time.Minute}),
+		derbyGame(60, derby{half: 2 * time.Minute, byTick: true}),
+	} {
+		wantFinding(t, fuzzAfter(t, "", g), "no reward")
+		wantFinding(t, record(t, func(t roomtest.T) { roomtest.Fuzz(t, g) }), ".txt fails")
+	}
+}
+
+// logged is a test that keeps its log.
+type logged struct {
+	*testing.T
+	strings.Builder
+}
+
+func (l *logged) Logf(format string, args ...any) { fmt.Fprintf(l, format, args...) }
+
+func TestFuzzNamesTimersThatNeverFired(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const finding = "unreached derby timer half-time"
+	g := derbyGame(60, derby{half: 24 * time.Hour})
+	for _, ignore := range []map[string]string{nil, {finding: "another test has it"}} {
+		log := &logged{T: t}
+		g.Ignore = ignore
+		if roomtest.Fuzz(log, g); strings.Contains(log.String(), finding) != (ignore == nil) {
+			t.Errorf("with Ignore %v, the log is: %s", ignore, log.String())
+		}
+	}
+}
