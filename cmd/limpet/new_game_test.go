@@ -37,6 +37,7 @@ func TestNewWritesAGame(t *testing.T) {
 			"main.go":               `"example.com/` + dir + `/game"`,
 			".gitignore":            "/web/node_modules/\n",
 			"README.md":             readme,
+			"AGENTS.md":             "limpet vet",
 			page:                    "('" + kind + "'",
 			"web/limpet-kinds.d.ts": key + ": {",
 			"web/client/limpet.js":  "export function connect",
