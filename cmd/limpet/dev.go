@@ -48,7 +48,7 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 	f.String(&cfg.Auth.JWKS, "auth-jwks", "", "URL", "see gatewayd --auth-jwks")
 	f.String(&cfg.Auth.Issuer, "auth-issuer", "", "TEXT", "see gatewayd --auth-issuer")
 	f.String(&cfg.Auth.Audience, "auth-audience", "", "TEXT", "see gatewayd --auth-audience")
-	f.String(&cfg.Types, "types", "", "FILE", "write TypeScript, C# or GDScript types here; by default, existing generated files are updated", declarationFile)
+	f.String(&cfg.Types, "types", "", "FILE", "write TypeScript, C# or GDScript types here; by default, to existing generated files, or else into web", declarationFile)
 	f.Bool(&cfg.Watch, "watch", "hot reload: rebuild on changes, keeping players and rooms")
 	f.Verbatim("latency", "", "TIME[-TIME]", "add this much to players' round trips, such as 200ms; a range such as 150-250ms adds jitter",
 		func(s string) (err error) {
@@ -69,6 +69,9 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 	}
 	if cfg.Roomd == "" && cfg.Pages == "" {
 		cfg.Roomd, cfg.Pages = ownGame()
+	}
+	if cfg.Roomd != "" && filepath.Clean(cfg.Pages) == "web" { // other directories may be a bundler's output
+		cfg.FirstTypes = filepath.Join("web", typesFile)
 	}
 	cfg.Terminal, cfg.Typed = dev.NewTerminal(s.Out), typedLines(s.In)
 	if err := startDev(ctx, cfg); err != nil {

@@ -39,6 +39,8 @@ type Config struct {
 	Command  string   // how the user invokes this program, for hints
 	Terminal *Terminal
 	Typed    <-chan string // lines typed at the terminal; nil without a terminal
+	// FirstTypes, if set, is the file for the types of a project that has no generated files yet.
+	FirstTypes string
 	// Bundler builds Pages. It is one of bundle.Bundlers.
 	Bundler string
 	// Isolation serves pages with the headers for cross-origin isolation.

@@ -7,13 +7,13 @@ import (
 )
 
 // writeTypes writes the game's types to the configured file, or updates the existing generated files.
-// Without either, it does not run the program.
+// If there are none, it creates Config.FirstTypes. Without any of these, it does not run the program.
 func (c *Cluster) writeTypes(ctx context.Context, program []string) {
 	var there typescript.Files
 	if c.cfg.Types == "" && c.cfg.Roomd != "" {
 		there, _ = typescript.Find(".")
 	}
-	if c.cfg.Types == "" && len(there) == 0 {
+	if c.cfg.Types == "" && c.cfg.FirstTypes == "" && len(there) == 0 {
 		return
 	}
 	d, err := typescript.Describe(ctx, program...)
@@ -25,6 +25,9 @@ func (c *Cluster) writeTypes(ctx context.Context, program []string) {
 	files := []string{c.cfg.Types}
 	if c.cfg.Types == "" {
 		files = there.Of(d.Path)
+	}
+	if len(files) == 0 && len(there) == 0 {
+		files = []string{c.cfg.FirstTypes}
 	}
 	for _, file := range files {
 		for _, o := range typescript.Outputs(d, file) {

@@ -44,3 +44,24 @@ func TestTypesOfTheGame(t *testing.T) {
 		t.Errorf("a file that is up to date: %s", said)
 	}
 }
+
+func TestFirstTypesHaveTheConstants(t *testing.T) {
+	t.Chdir(t.TempDir())
+	game := filepath.Join(t.TempDir(), "game")
+	description := `{"program":"example.com/tug","data":{"tug":{"constants":{"goal":20}}}}`
+	if err := os.WriteFile(game, []byte("#!/bin/sh\necho '"+description+"'\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	c := &Cluster{cfg: Config{Roomd: game, FirstTypes: "kinds.d.ts"}, out: NewTerminal(&text{})}
+	c.writeTypes(t.Context(), []string{game})
+	if module, err := os.ReadFile("kinds.js"); !strings.Contains(string(module), "goal: 20") {
+		t.Fatalf("the module has %q: %v", module, err)
+	}
+	if err := os.Rename("kinds.d.ts", "moved.d.ts"); err != nil {
+		t.Fatal(err)
+	}
+	c.writeTypes(t.Context(), []string{game})
+	if _, err := os.Stat("kinds.d.ts"); err == nil {
+		t.Error("a project that has types got a second file")
+	}
+}
