@@ -1,3 +1,4 @@
+import { keepCompany } from './bots.js';
 import { connect } from './client/limpet.js';
 import { Controls } from './controls.js';
 import { Dev, nameOf } from './dev.js';
@@ -12,8 +13,10 @@ const KIND = 'arena';
 const AHEAD = 90; // steps that may be unanswered before the own limpet waits
 const TRIES = 4; // joins that are refused for now
 
-const given = new URLSearchParams(location.search).getAll('gateway'); // ?gateway=ws://... may repeat
-const client = connect(given.length > 0 ? given : undefined);
+const query = new URLSearchParams(location.search);
+const given = query.getAll('gateway'); // ?gateway=ws://... may repeat
+const newClient = () => connect(given.length > 0 ? given : undefined);
+const client = newClient();
 const view = new View($('pool'));
 const hud = new Hud();
 const panel = new Panel(client);
@@ -54,6 +57,7 @@ function play(joinedRoom) {
   listen(room);
   panel.log('joined', `joined the pool on ${nameOf(room.host)}`, 'good');
   panel.watch(room, tell);
+  if (query.get('bots') !== 'off') keepCompany(room, newClient, (err) => panel.log('bot', `a bot could not join: ${err.message}`));
 }
 
 function listen(r) {

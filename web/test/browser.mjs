@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CHROMIUM, drawSlowly, launch } from './chromium.mjs';
+import { hasCompany } from './company.mjs';
 import { gather, isSeenMoving, look, PATIENCE, settle, until, walkWhile } from './getabout.mjs';
 import { playsInPlayground } from './playground.mjs';
 import { playsTables } from './tables.mjs';
@@ -28,7 +29,7 @@ async function player(name, pool, viewport) {
   await page.addInitScript(silencer);
   page.on('pageerror', (err) => errors.push(`${name}: ${err.stack ?? err}`));
   page.on('console', (m) => { if (m.type() === 'error' && /Content Security|Uncaught|SyntaxError/.test(m.text())) errors.push(`${name}: ${m.text()}`); });
-  await visit(page, new URL(`#${pool}`, base).href);
+  await visit(page, new URL(`?bots=off#${pool}`, base).href);
   await page.fill('#name', name);
   await plays(name, page);
   return page;
@@ -204,6 +205,8 @@ try {
   console.log('ok: a tab in the background stays connected');
   await playsInPlayground(browser, base, shot);
   console.log('ok: the playground shows two players what each sees, over a drain and a kill');
+  await hasCompany(browser, base, shot);
+  console.log('ok: a lone visitor gets bots, which play on through a crash, and leave when a person comes');
   assert.deepEqual(errors, []);
 } catch (err) {
   failed = true;

@@ -44,7 +44,7 @@ async function answered(path, isSo) {
 }
 
 try {
-  const player = await open(new URL(`#${ROOM.split('/')[1]}`, demo).href);
+  const player = await open(new URL(`?bots=off#${ROOM.split('/')[1]}`, demo).href);
   await player.fill('#name', 'ann');
   await until(player, () => { // again if a busy cluster says "later"
     if (window.limpetDemo.state === 'lobby') document.querySelector('#play:enabled')?.click();

@@ -112,7 +112,7 @@ let browser;
 try {
   browser = drawSlowly(await launch(), WIDTH / FIELD.width);
   const page = await (await browser.newContext({ viewport: FIELD })).newPage();
-  await visit(page, `${await demoAddress(data)}#${POOL}`);
+  await visit(page, `${await demoAddress(data)}?bots=off#${POOL}`);
   await page.fill('#name', 'Ann');
   await page.click('#play');
   await until('Ann plays', page, () => window.limpetDemo.me && window.limpetDemo.dev);
