@@ -116,6 +116,8 @@ func (s *source) eval(t *testing.T, dir string, e ast.Expr) constant.Value {
 			return constant.MakeInt64(int64(units[e.Sel.Name]))
 		case x.Name == "wire" || x.Name == "snapshot":
 			return s.find(t, x.Name, "", e.Sel.Name)
+		case dir == "gateway" && x.Name == "l" && e.Sel.Name == "Heartbeat": // other defaults depend on it
+			return s.find(t, dir, "Limits", e.Sel.Name)
 		}
 	case *ast.BinaryExpr:
 		a, b := s.eval(t, dir, e.X), s.eval(t, dir, e.Y)
