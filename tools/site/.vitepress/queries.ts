@@ -31,17 +31,20 @@ for (const name of readdirSync(join(root, FOLDER), { recursive: true, encoding: 
   const path = name.replaceAll('\\', '/');
   const file = `${FOLDER}/${path}`;
   const page = path.replace(/txt$/, 'md');
-  if (!isPage(page) || !existsSync(join(root, page))) throw new Error(`${file}: ${page} is not a page`);
-  pages.set(page, { file, sections: parse(file) });
+  if (isPage(page) && existsSync(join(root, page))) pages.set(page, { file, sections: parse(file) });
+  else console.warn(`warning: ${file}: dropped the queries for ${page}, which is not a page`);
 }
 
-/** Puts each section's queries and a form feed before its text. Throws if there are queries for a section that the page lacks. */
+/** Puts each section's queries and a form feed before its text. Warns of queries for a section that the page lacks. */
 export function addQueries(page: string, html: string): string {
   const { file, sections = [] } = pages.get(page) ?? {};
   const headings = new Map([...html.matchAll(/<h\d id="([^"]+)".*?<\/h\d>/g)].map(([heading, anchor]) => [anchor, heading]));
   for (const [anchor, queries] of sections) {
     const heading = headings.get(anchor);
-    if (!heading) throw new Error(`${file}: ${page} has no section #${anchor}; rename or remove that line`);
+    if (!heading) {
+      console.warn(`warning: ${file}: dropped the queries for #${anchor}, which is not a section of ${page}`);
+      continue;
+    }
     const words = queries.join(' ').replace(/[<>]/g, ' '); // the indexer would take List<T> for a tag
     html = html.replace(heading, () => `${heading}${words}\f`);
   }
