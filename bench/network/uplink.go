@@ -38,7 +38,12 @@ func joinOnBusyUplink(ctx context.Context, t *trial) (samples []float64, err err
 	if err := cluster.Sleep(ctx, t.between(settle, 3*settle)); err != nil {
 		return nil, err
 	}
-	if err := p.Join(ctx, p.path.Addr(), "field", t.sharedRoom()); err != nil {
+	// Some clients give up on a slow handshake, and the player then reloads the page.
+	for err = errGaveUp; errors.Is(err, errGaveUp); {
+		p.Player = t.players.New()
+		err = p.Join(ctx, p.path.Addr(), "field", t.sharedRoom())
+	}
+	if err != nil {
 		return nil, err
 	}
 	if err := errors.Join(p.keepMoving(ctx, steerEvery), cluster.Sleep(ctx, settle)); err != nil {
