@@ -234,6 +234,9 @@ func (r *Room) restore(body []byte) error {
 	if s.Seating != (savedSeating{}) {
 		r.ownSeating().savedSeating = s.Seating
 	}
+	if t := r.cfg.actions.cooldowns; t != nil {
+		t.Restored(s.Epoch)
+	}
 	r.restorePresence(s)
 	err = r.restoreLive(s)
 	r.eachPart(allParts, func(p part) {

@@ -129,7 +129,7 @@ func (r *Room) hashAction(a action, hashMember func(wire.MemberID, *identity) ui
 	default:
 		key.Sender = xxhash.Sum64String(string(a.from))
 	}
-	return cooldown.Action{Key: key, Client: a.client, N: a.n}
+	return cooldown.Action{Key: key, Client: a.client, N: a.n, Epoch: r.cfg.Epoch}
 }
 
 // allows reports whether an action's sender has no cooldown for it.

@@ -46,6 +46,7 @@ type Action struct {
 	Key
 	Client Client
 	N      wire.Input // 0 unless it is an input or a request
+	Epoch  wire.Epoch // of the room
 }
 
 // Table holds the waits of one room. A host passes it from one instance of the room to the next. Times are room times.
@@ -53,9 +54,11 @@ type Action struct {
 type Table struct {
 	mu      sync.Mutex // guards all fields
 	waits   recent.Map[Key, *wait]
-	pending bool      // some wait has not begun
-	lastEnd time.Time // no wait that has begun ends later
-	hangs   []Hang    // oldest first
+	pending bool       // some wait has not begun
+	failed  time.Time  // of the last failure
+	epoch   wire.Epoch // likewise
+	lastEnd time.Time  // no wait that has begun ends later
+	hangs   []Hang     // oldest first
 }
 
 type wait struct {
@@ -87,7 +90,29 @@ func (t *Table) Failed(now time.Time, a Action) {
 		w.refused = recent.Append(w.refused, span{a.Client, a.N, a.N}, maxSpans)
 	}
 	t.waits.Put(a.Key, w)
-	t.pending = true
+	t.pending, t.failed, t.epoch = true, now, a.Epoch
+}
+
+// Restored tells the table the epoch of the room's checkpoint. If that is later than the last failure's, the room has run
+// on another host meanwhile, so the waits count from that failure.
+func (t *Table) Restored(saved wire.Epoch) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if saved > t.epoch {
+		t.beginWaits(t.failed)
+	}
+}
+
+func (t *Table) beginWaits(at time.Time) {
+	if !t.pending {
+		return
+	}
+	t.pending, t.lastEnd = false, at.Add(maxWait)
+	for _, w := range t.waits.All() {
+		if w.end.IsZero() {
+			w.end = at.Add(w.length)
+		}
+	}
 }
 
 // Playing tells the table that the room is not paused, which begins the waits for the latest failures. It returns false if
@@ -95,14 +120,7 @@ func (t *Table) Failed(now time.Time, a Action) {
 func (t *Table) Playing(now time.Time) (inUse bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.pending {
-		t.pending, t.lastEnd = false, now.Add(maxWait)
-		for _, w := range t.waits.All() {
-			if w.end.IsZero() {
-				w.end = now.Add(w.length)
-			}
-		}
-	}
+	t.beginWaits(now)
 	t.hangs = slices.DeleteFunc(t.hangs, func(h Hang) bool { return !h.counts(now) })
 	if len(t.hangs) > 0 || now.Sub(t.lastEnd) < forgetAfter {
 		return true

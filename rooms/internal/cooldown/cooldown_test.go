@@ -105,3 +105,14 @@ func TestSecondHangMakesAnySenderWait(t *testing.T) {
 		t.Error("it waits for too long")
 	}
 }
+
+func TestWaitPassesWhileTheRoomIsElsewhere(t *testing.T) {
+	for saved, want := range map[wire.Epoch]bool{0: false, 1: true} {
+		table := NewTable()
+		table.Failed(start, input(1, 1))
+		table.Restored(saved)
+		if got := table.Allows(start.Add(time.Minute), input(1, 2)); got != want {
+			t.Errorf("with a checkpoint of epoch %d, her next input is allowed: %v", saved, got)
+		}
+	}
+}
