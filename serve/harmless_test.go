@@ -187,3 +187,30 @@ func TestAlertOfAPanicLeadsToItsSender(t *testing.T) {
 		return err != nil
 	})
 }
+
+func TestOnlySeveralPlayersPanicsHaltAReload(t *testing.T) {
+	t.Parallel()
+	for hecklers, want := range map[int]string{1: "build v1 is running", 3: "an old bug"} {
+		t.Run(fmt.Sprint(hecklers), func(t *testing.T) {
+			m := newMachine(t, plainVariant(0))
+			m.serve("--hosts", "1")
+			w := newWalkers(m)
+			var all []*client.Room
+			for range hecklers {
+				all = append(all, w.join("m0"))
+			}
+			m.upload("next", plainVariant(1))
+			reload := m.start("reload", "next", "--canary", "10s")
+			reload.logs("host-1 restarted")
+			for _, heckler := range all {
+				if _, err := heckler.Request(wait.Context(t), []byte(crash)); err == nil {
+					t.Fatal("the request has not panicked")
+				}
+			}
+			wait.Receive(t, "the reload ends", reload.exited)
+			if !strings.Contains(reload.log(), want) {
+				t.Errorf("the reload's output lacks %q", want)
+			}
+		})
+	}
+}

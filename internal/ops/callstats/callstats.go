@@ -31,7 +31,7 @@ type Counter struct {
 	invalid atomic.Int64
 	time    atomic.Int64 // nanoseconds
 
-	errors *Tally
+	errors, panics *Tally
 	// These are shared by the handler's types, and nil unless the handler can return an error.
 	refusals, undecodable *Tally
 }
@@ -52,7 +52,7 @@ func (s *Stats) counter(h api.Handler, returns bool) *Counter {
 		if s.byName == nil {
 			s.byName = map[api.Handler]*Counter{}
 		}
-		c = &Counter{handler: h, errors: s.Tally(h.Topic(api.Errors))}
+		c = &Counter{handler: h, errors: s.Tally(h.Topic(api.Errors)), panics: s.Tally(h.Topic(api.Panicked))}
 		if returns {
 			untyped := api.Handler{Kind: h.Kind, Name: h.Name}
 			c.refusals, c.undecodable = s.Tally(untyped.Topic(api.Refused)), s.Tally(untyped.Topic(api.Undecodable))
@@ -81,6 +81,9 @@ func (c *Counter) Failed(player, text string) {
 	c.undecodable.AddOthers(1)
 	c.errors.Add(player, text)
 }
+
+// Panicked counts a player's call that panicked.
+func (c *Counter) Panicked(player string) { c.panics.AddEvents(player, 1) }
 
 // Invalid counts a player's data that the handler could not be called with.
 func (c *Counter) Invalid(player, text string) {

@@ -38,6 +38,8 @@ type Observer interface {
 	Receiving(from string)
 	// Took reports the data of an input or a request that has a route.
 	Took(h Handler, typ string, data []byte)
+	// Panicked reports a panic in a player's input, request or join.
+	Panicked(h Handler, typ, player string)
 	// Kicked and Closed report calls by the handler.
 	Kicked(who Player, reason string)
 	Closed(reason string)
@@ -86,6 +88,15 @@ func (r *Room) observer() Observer {
 func (r *Room) took(h Handler, typ string, data []byte) {
 	if o := r.observer(); o != nil && typ != "" {
 		o.Took(h, typ, data)
+	}
+}
+
+// notePanic tells the Observer of a panic, if a player's action has caused it.
+func (r *Room) notePanic() {
+	a, o := r.cfg.actions.current, r.observer()
+	if o != nil && a.player != nil && a.kind != leaveAction {
+		player := cmp.Or(a.player.userOrGuest(), strconv.FormatUint(uint64(a.client.Member), 36))
+		o.Panicked(actionKinds[a.kind].counter, r.typeOf(a), player)
 	}
 }
 
@@ -171,6 +182,7 @@ func (r *Room) guard() {
 		r.failure = ErrCallTimeout
 	case v != nil:
 		r.failure = panics.New(v)
+		r.notePanic()
 	case r.mail.hasUnsent() && !r.answering: // a request's handler may return the error as its response
 		r.reportUnsent()
 	}

@@ -26,6 +26,7 @@ func (r *Room) survive(err *error) {
 	if v == nil {
 		return
 	}
+	r.notePanic()
 	r.cfg.Survived(panics.New(v), r.Sender())
 	if err != nil {
 		*err = errPanicked

@@ -81,6 +81,11 @@ func (p *callWatch) Took(h actor.Handler, typ string, data []byte) {
 	}
 }
 
+// Panicked counts a panic by its handler and its player, so that a rollout can tell a heckler from a bad build.
+func (p *callWatch) Panicked(h actor.Handler, typ, player string) {
+	p.counts.kind.counter(h, typ).Panicked(player)
+}
+
 // Kicked counts a kick.
 func (p *callWatch) Kicked(who actor.Player, reason string) {
 	p.counts.kind.tallies.kicked.Add(who.PlayerKey(), reason)
