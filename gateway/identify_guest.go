@@ -15,8 +15,8 @@ import (
 // errWouldBlock means that credentials with onLoop must be checked on a goroutine of their own.
 var errWouldBlock = errors.New("the guest's account must be looked up")
 
-// admitGuest identifies a client without an authentication token by its guest token. A hello whose token has ended makes
-// a new guest, so that clients of all releases recover from a sign-out.
+// admitGuest identifies a client without an authentication token by its guest token. A hello whose token has ended gets
+// the player that it has set aside, or a new guest, so that clients of all releases recover from a sign-out.
 func (g *Gateway) admitGuest(ctx context.Context, c credentials) (who identified, err error) {
 	if c.guest == "" {
 		id := guest.TemporaryID(*c.instance)
@@ -34,10 +34,11 @@ func (g *Gateway) admitGuest(ctx context.Context, c credentials) (who identified
 	}
 	switch t, err = g.checkGuest(ctx, c, t); {
 	case errors.Is(err, signin.ErrEnded) && c.instance != nil:
-		c.guest = guest.NewSecret()
+		c.guest = t.Next()
 		return g.admitGuest(ctx, c)
 	case err != nil:
 		return who, err
+	case t.NoLogin: // neither signed in, nor the holder of the guest's own secret
 	case t.IsSession():
 		who.Claims = []byte(signin.Claims)
 	default:

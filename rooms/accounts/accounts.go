@@ -50,6 +50,7 @@ func New(cfg Config) http.Handler {
 	mux.HandleFunc("GET /auth/callback/{provider}", h.callback)
 	mux.Handle("POST /auth/finish", endpoint(finish))
 	mux.Handle("POST /auth/sign-out", endpoint(signOut))
+	mux.Handle("POST /auth/remove-login", endpoint(removeLogin))
 	mux.HandleFunc("POST /auth/cookie", serveCookie)
 	h.addPretend(mux)
 	return mux

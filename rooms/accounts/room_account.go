@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
@@ -16,14 +17,15 @@ const (
 	maxProofs   = 32
 )
 
-// accountRoom has a user's logins and sessions. Every login room that names the user is among its Logins or is Linking,
-// so a deletion finds them all.
+// accountRoom has a user's logins and sessions. Every login room that names the user is among its Logins, is Linking,
+// or has been sent a release, so a deletion finds them all.
 type accountRoom struct {
 	closedRoom
 	state struct {
 		Account signin.Account
 		Proofs  []string // the latest that have opened a session
-		Marked  bool     // gateways have been told that the guest's secret has ended
+		Marked  bool     // a host of 0.12.0 has told gateways that the guest's secret has ended
+		Removed []string // the rooms of the latest logins that were removed, and not added again
 	}
 }
 
@@ -39,11 +41,22 @@ type (
 	openSession struct {
 		Key, Proof string
 		Login      signin.Login
+		Pending *signin.Pending // nil from a host of 0.12.0
 	}
 	// openedSession is its response.
-	openedSession struct{ OthersEnded bool }
-	// noteMark follows the mark that OthersEnded has asked for.
+	openedSession struct {
+		OthersEnded bool // the sender must mark the user
+		Salt string `json:",omitempty"` // the command's, or that of the earlier one which it repeats
+	}
+	// noteMark follows that mark, from a host of 0.12.0.
 	noteMark struct{}
+	// unlinkLogin removes the login at a provider, if there is one, for the holder of the token with a key.
+	unlinkLogin struct{ Key, Provider string }
+	// unlinkedLogin is its response.
+	unlinkedLogin struct {
+		Room string // of the login that was removed last, if any
+		HasLogin bool
+	}
 )
 
 func accountKind() rooms.Kind {
@@ -52,7 +65,7 @@ func accountKind() rooms.Kind {
 		Routes: []rooms.Route{
 			rooms.OnCommand((*accountRoom).read), rooms.OnCommand((*accountRoom).link), rooms.OnReply((*accountRoom).claimed),
 			rooms.OnCommand((*accountRoom).open), rooms.OnCommand((*accountRoom).end), rooms.OnCommand((*accountRoom).deleted),
-			rooms.OnCommand((*accountRoom).marked),
+			rooms.OnCommand((*accountRoom).marked), rooms.OnCommand((*accountRoom).confirm), rooms.OnCommand((*accountRoom).unlink),
 		},
 	}
 }
@@ -96,6 +109,9 @@ func (a *accountRoom) link(r rooms.Room, in linkLogin) (any, error) {
 		return nil, err
 	}
 	account.Linking = &in.Login
+	if len(account.Logins) == 0 { // her token must outlast the claim, because she has no other yet
+		account.Sessions = []signin.Session{{Key: in.Key, Since: r.Now().UTC()}}
+	}
 	return nil, nil
 }
 
@@ -103,9 +119,42 @@ func (a *accountRoom) link(r rooms.Room, in linkLogin) (any, error) {
 func (a *accountRoom) claimed(r rooms.Room, _ string, _ claimLogin, owner string, err error) {
 	login := a.state.Account.Linking
 	a.state.Account.Linking = nil
-	if login != nil && err == nil && owner == r.Name() {
+	isAnothers := err == nil && owner != r.Name()
+	if login == nil || isAnothers {
+		return
+	}
+	// Even after an error, the login's room may name this user.
+	a.state.Removed = slices.DeleteFunc(a.state.Removed, func(room string) bool { return room == roomOf(*login) })
+	if err == nil {
 		a.keep(r, *login)
 	}
+}
+
+func roomOf(l signin.Login) string { return signin.LoginRoom(l.Provider, l.Subject) }
+
+// unlink ends no session, so the user stays on the device that has asked, even without a login.
+func (a *accountRoom) unlink(r rooms.Room, in unlinkLogin) (out unlinkedLogin, err error) {
+	account := &a.state.Account
+	switch login := a.loginAt(in.Provider); {
+	case !account.Admits(in.Key):
+		return out, rooms.Refuse(signedOutText)
+	case account.Linking != nil: // the claim's reply could bring the login back
+		return out, rooms.Refuse("A login is being added to this account. Try again in a moment.")
+	case login != nil:
+		if err := rooms.Send(r, roomOf(*login), releaseLogin{}); err != nil {
+			return out, err
+		}
+		a.state.Removed = recent.Append(a.state.Removed, roomOf(*login), maxLogins)
+		*login = signin.Login{}
+		if account.HasLogin() { // otherwise the blank entry stays
+			account.Logins = account.Linked()
+		}
+	}
+	if n := len(a.state.Removed); n > 0 {
+		out.Room = a.state.Removed[n-1]
+	}
+	out.HasLogin = account.HasLogin()
+	return out, nil
 }
 
 // keep records a login whose room names this user.
@@ -115,21 +164,30 @@ func (a *accountRoom) keep(r rooms.Room, login signin.Login) {
 		return
 	}
 	login.Since = r.Now().UTC()
-	a.state.Account.Logins = append(a.state.Account.Logins, login)
+	a.state.Account.Logins = append(a.state.Account.Linked(), login)
 }
 
 func (a *accountRoom) open(r rooms.Room, in openSession) (out openedSession, err error) {
 	account := &a.state.Account
-	switch {
+	switch earlier := a.repeatedBy(in); {
 	case account.Deleted:
 		return out, rooms.Refuse("This account is being deleted. Try again later.")
+	case slices.Contains(a.state.Removed, roomOf(in.Login)): // since the request has looked up its user
+		return out, rooms.Refuse("This login has just been removed from its player. Sign in again.")
+	case earlier != nil:
+		return openedSession{Salt: earlier.Salt}, nil
 	case slices.Contains(a.state.Proofs, in.Proof):
 		return out, rooms.Refuse(expiredText)
 	case in.Proof != "":
 		a.state.Proofs = recent.Append(a.state.Proofs, in.Proof, maxProofs)
 	}
 	a.keep(r, in.Login) // the claim's reply may still be on its way
-	out.OthersEnded = !a.state.Marked
+	if in.Pending != nil {
+		out.Salt = in.Pending.Salt
+	} else { // nobody will confirm this session, so the guest's secret ends now
+		out.OthersEnded = !a.state.Marked
+		account.Sessions = slices.DeleteFunc(account.Sessions, func(s signin.Session) bool { return s.Key == guest.KeyOf(r.Name()) })
+	}
 	var same []int
 	for i, s := range account.Sessions {
 		if s.Provider == in.Login.Provider {
@@ -139,8 +197,33 @@ func (a *accountRoom) open(r rooms.Room, in openSession) (out openedSession, err
 	if len(same) >= maxSessions {
 		account.Sessions, out.OthersEnded = slices.Delete(account.Sessions, same[0], same[0]+1), true
 	}
-	account.Sessions = append(account.Sessions, signin.Session{Key: in.Key, Provider: in.Login.Provider, Since: r.Now().UTC()})
+	account.Sessions = append(account.Sessions, signin.Session{Key: in.Key, Provider: in.Login.Provider, Since: r.Now().UTC(), Pending: in.Pending})
 	return out, nil
+}
+
+// repeatedBy returns the request that a command repeats, if its session is still unused. Otherwise it returns nil.
+func (a *accountRoom) repeatedBy(in openSession) *signin.Pending {
+	if in.Pending == nil {
+		return nil
+	}
+	same := *in.Pending
+	for _, s := range a.state.Account.Sessions {
+		if s.Pending == nil || s.Provider != in.Login.Provider {
+			continue
+		}
+		same.Salt = s.Pending.Salt // each attempt draws its own
+		if same == *s.Pending {
+			return s.Pending
+		}
+	}
+	return nil
+}
+
+func (a *accountRoom) confirm(_ rooms.Room, in signin.ConfirmSession) (signin.Account, error) {
+	if s := a.state.Account.Session(in.Key); s != nil {
+		s.Pending = nil
+	}
+	return a.state.Account, nil
 }
 
 func (a *accountRoom) marked(rooms.Room, noteMark) (any, error) {
@@ -150,21 +233,24 @@ func (a *accountRoom) marked(rooms.Room, noteMark) (any, error) {
 
 func (a *accountRoom) end(_ rooms.Room, in signin.EndSessions) (signin.Account, error) {
 	account := &a.state.Account
+	if !account.HasLogin() {
+		return *account, nil
+	}
 	account.Sessions = slices.DeleteFunc(account.Sessions, func(s signin.Session) bool { return in.Key == "" || s.Key == in.Key })
 	return *account, nil
 }
 
 // deleted frees the logins. A release follows any claim that is on its way, because messages keep their order.
 func (a *accountRoom) deleted(r rooms.Room, _ rooms.UserDeleted) (any, error) {
-	logins := a.state.Account.Logins
+	logins := a.state.Account.Linked()
 	if l := a.state.Account.Linking; l != nil {
-		logins = append(slices.Clone(logins), *l)
+		logins = append(logins, *l)
 	}
 	for _, l := range logins {
 		if err := rooms.Send(r, signin.LoginRoom(l.Provider, l.Subject), releaseLogin{}); err != nil {
 			return nil, err
 		}
 	}
-	a.state.Account = signin.Account{Deleted: true}
+	a.state.Account, a.state.Removed = signin.Account{Deleted: true}, nil
 	return nil, nil
 }

@@ -13,7 +13,7 @@ func (closedRoom) Join(rooms.Room, rooms.Member, []byte) error {
 	return rooms.Refuse("players cannot join this room")
 }
 
-// loginRoom decides whose a login is: the first account that claims it keeps it until its user is deleted.
+// loginRoom decides whose a login is: the first account that claims it keeps it until its user removes it or is deleted.
 type loginRoom struct {
 	closedRoom
 	state struct{ User string }
@@ -47,7 +47,7 @@ func (l *loginRoom) claim(_ rooms.Room, from string, _ claimLogin) (string, erro
 func (l *loginRoom) release(r rooms.Room, from string, _ releaseLogin) (any, error) {
 	if l.state.User == "" || l.state.User == wire.RoomID(from).Name() {
 		l.state.User = ""
-		r.Close("its user has been deleted")
+		r.Close("the login is free again")
 	}
 	return nil, nil
 }

@@ -3,6 +3,9 @@ package accounts
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -46,7 +49,7 @@ func (q *request) signIn(given Login, proof string) (outcome, error) {
 		return outcome{}, err
 	}
 	login := signin.Login{Provider: given.Provider, Subject: given.Subject, Name: wire.Clip(given.Name, maxName)}
-	user, err := q.ownerOf(login)
+	user, isNew, err := q.ownerOf(login)
 	if err == nil && user != q.caller.User { // nobody should give up her guest for a session that cannot connect
 		err = q.checkBan(user)
 	}
@@ -56,25 +59,41 @@ func (q *request) signIn(given Login, proof string) (outcome, error) {
 	case user != q.caller.User && !q.URL.Query().Has("switch"):
 		return outcome{Switch: cmp.Or(login.Name, login.Provider)}, nil
 	case user == q.caller.User && q.caller.IsSession():
-		if a, err := q.linkedAccount(); err != nil || a.Admits(q.caller.Key()) {
+		a, err := q.linkedAccount()
+		if err != nil {
+			return outcome{}, err
+		}
+		if a.Admits(q.caller.Key()) {
+			hadNoLogin := q.caller.NoLogin || (isNew && len(a.Logins) == 1)
+			if hadNoLogin { // her devices get the claims of a player who is signed in
+				err = q.host.Mark(q.Context(), user)
+			}
 			return outcome{}, err
 		}
 	}
 	return q.open(user, login, proof)
 }
 
-// ownerOf returns the user of a login. If there is none, it first claims the login for the caller.
-func (q *request) ownerOf(login signin.Login) (user string, err error) {
+// ownerOf returns the user of a login. If there is none, the login is new, and it first claims it for the caller.
+func (q *request) ownerOf(login signin.Login) (user string, isNew bool, err error) {
 	for range claimBackoff.Attempts(q.Context()) {
-		err = host.Lookup(q.Request, signin.LoginRoom(login.Provider, login.Subject), readOwner{}, &user)
-		if user != "" || (err != nil && !errors.Is(err, rooms.ErrNoRoom)) {
-			return user, err
+		if user, err = q.userIn(roomOf(login)); user != "" || err != nil {
+			return user, isNew, err
 		}
 		if err := q.claim(login); err != nil {
-			return "", err
+			return "", false, err
 		}
+		isNew = true
 	}
-	return "", fmt.Errorf("claim a login: %w", q.Context().Err())
+	return "", false, fmt.Errorf("claim a login: %w", q.Context().Err())
+}
+
+// userIn returns the user that a login's room names, or "".
+func (q *request) userIn(room string) (user string, err error) {
+	if err = host.Lookup(q.Request, room, readOwner{}, &user); errors.Is(err, rooms.ErrNoRoom) {
+		return "", nil
+	}
+	return user, err
 }
 
 // claim has the caller's account claim a login, and waits for the outcome. A deletion bans its user before it looks for
@@ -134,54 +153,59 @@ func (q *request) createAccount() error {
 	return errors.Join(err, resp.Body.Close())
 }
 
-// open replaces the caller's token with a new session. A guest who switches to another user is left as she is.
+// open returns a new session. The caller's token stays valid until a gateway sees that session, so she can repeat the
+// request, and then gets the same one.
 func (q *request) open(user string, login signin.Login, proof string) (outcome, error) {
-	t := guest.Token{Secret: guest.NewSecret(), User: user}
-	var opened openedSession
-	err := host.Call(q.Request, signin.Room(user), openSession{t.Key(), proof, login}, &opened)
-	if err == nil && opened.OthersEnded {
-		if err = q.host.Mark(q.Context(), user); err == nil {
-			_ = host.Call(q.Request, signin.Room(user), noteMark{}, nil) // otherwise the next sign-in marks her again
+	keeps, err := q.mustSetAside(user)
+	if err != nil {
+		return outcome{}, err
+	}
+	pending := &signin.Pending{User: q.caller.User, Key: q.caller.Key(), Ends: !keeps, Proof: proof, Salt: rand.Text()}
+	t := guest.Token{Secret: q.sessionSecret(pending.Salt), User: user, Aside: q.caller.Aside.Without(user)}
+	if keeps {
+		var fits bool
+		if t.Aside, fits = t.Aside.With(q.caller); !fits {
+			return outcome{}, rooms.Refuse("This device has too many players without a login. Add a new login to this one first.")
 		}
 	}
-	if err == nil && user != q.caller.User && q.caller.IsSession() {
-		err = q.end(q.caller.Key())
+	var opened openedSession
+	if err := host.Call(q.Request, signin.Room(user), openSession{t.Key(), proof, login, pending}, &opened); err != nil {
+		return outcome{}, err
+	}
+	t.Secret = q.sessionSecret(cmp.Or(opened.Salt, pending.Salt))
+	if opened.OthersEnded {
+		err = q.host.Mark(q.Context(), user)
+	}
+	if err == nil && !q.host.GatewaysConfirm() {
+		err = q.host.Confirm(q.Context(), user, signin.Session{Key: t.Key(), Pending: pending})
 	}
 	return outcome{Guest: q.keys().Format(t)}, err
 }
 
-// end ends the caller's session with a key, or all for "". If the mark fails, gateways still accept her token, so she can
-// repeat the request.
-func (q *request) end(key string) error {
-	err := host.Call(q.Request, signin.Room(q.caller.User), signin.EndSessions{Key: key}, nil)
-	if err != nil && !errors.Is(err, rooms.ErrNoRoom) {
-		return err
-	}
-	return q.host.Mark(q.Context(), q.caller.User)
-}
-
-// signOut makes the caller a new guest. A guest stays who she is, because nothing would lead back to her progress.
-func signOut(q *request) (any, error) {
-	fresh, everywhere := outcome{Guest: guest.NewSecret()}, q.URL.Query().Has("everywhere")
+// mustSetAside reports whether no login would lead back to the caller if her device became a user.
+func (q *request) mustSetAside(user string) (bool, error) {
 	switch {
-	case hasBearer(q.Request), q.caller.User == "" && everywhere:
-		return nil, errSignedOut
-	case q.caller.User == "":
-		return fresh, nil
+	case user == q.caller.User:
+		return false, nil
 	case !q.caller.IsSession():
-		return outcome{}, nil
-	case everywhere:
-		return fresh, q.end("")
+		return true, nil
 	}
-	return fresh, q.end(q.caller.Key())
+	a, err := q.host.Account(q.Context(), q.caller.User)
+	return !a.HasLogin(), err
 }
 
-// describe returns the providers, and the caller's logins.
+// sessionSecret derives a secret that neither the store nor another holder of the caller's token knows.
+func (q *request) sessionSecret(salt string) string {
+	sum := sha256.Sum256([]byte("limpet session\x00" + q.caller.Secret + salt))
+	return hex.EncodeToString(sum[:])[:len(q.caller.Secret)]
+}
+
+// describe returns the providers, the caller's logins, and the number of players that her device has set aside.
 func (h *handler) describe(q *request) (any, error) {
 	var a signin.Account
 	var err error
 	if q.caller.User != "" && q.caller.IsSession() {
 		a, err = q.host.Account(q.Context(), q.caller.User)
 	}
-	return map[string]any{"providers": h.names, "logins": append([]signin.Login{}, a.Logins...)}, err
+	return map[string]any{"providers": h.names, "logins": a.Linked(), "setAside": q.caller.Aside.Len()}, err
 }

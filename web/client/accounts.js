@@ -1,4 +1,5 @@
 import { LimpetError } from './codes.js';
+import { deadline } from './deadline.js';
 import { getGlobal } from './globals.js';
 import { secretOf } from './guest-store.js';
 import { baseOf, fetchAs } from './http.js';
@@ -6,6 +7,8 @@ import { warner } from './storage.js';
 
 const RETURNED = /^#limpet-sign-in=([\w-]+)&?(.*)$/; // a proof, and the page's own fragment
 const REQUEST_MS = 30_000;
+const PAUSES_MS = [250, 1_000, 3_000]; // before each repetition of a request whose response is lost
+const HOST_FAILED = 502;
 /** The protocol's codes for the statuses of the routes. @type {Record<number, number>} */
 const CODES = { 400: 101, 401: 108, 403: 108, 404: 101, 405: 101, 410: 110, 422: 111, 429: 206 };
 
@@ -18,7 +21,10 @@ async function read(response) {
 }
 
 /** @param {string} name */
-const askPlayer = (name) => getGlobal('confirm')?.(`${name} already has a player in this game. Switch to it? Your current progress is not carried over.`);
+const askPlayer = (name) => getGlobal('confirm')?.(`${name} already has a player in this game. Switch to it? Nothing is merged, and you can come back to your current player.`);
+
+/** Providers refuse to show their pages in a frame. */
+const isFramed = () => Boolean(getGlobal('top')) && getGlobal('top') !== getGlobal('self');
 
 /** Returns the proof with which the page has come back from a provider, or '', and removes it from the address. */
 function takeProof() {
@@ -40,7 +46,7 @@ export class Accounts {
   #client;
   #guest;
 
-  /** @param {import('./http.js').Gateways & {options: any}} client @param {import('./guest.js').Guest} guest */
+  /** @param {import('./http.js').Gateways & {options: any, env: import('./deadline.js').Env}} client @param {import('./guest.js').Guest} guest */
   constructor(client, guest) {
     const { guest: storage, token } = client.options;
     if (token) throw new TypeError('connect: the options accounts and token exclude each other');
@@ -104,8 +110,22 @@ export class Accounts {
     });
   }
 
-  /** @param {string} path @param {RequestInit} [init] */
-  async #post(path, init) { return read(await fetchAs(this.#client, this.#guest, path, { method: 'POST', signal: inTime(), ...init }, true)); }
+  /** Posts to a route, and again if the response is lost. @param {string} path @param {RequestInit} [init] */
+  async #post(path, init) {
+    const request = { method: 'POST', signal: inTime(), ...init }, token = await this.#guest.token(false);
+    const caller = { token: async () => token }; // every attempt speaks for the same player, whatever other tabs do
+    const send = () => fetchAs(this.#client, caller, path, request, true);
+    for (const ms of PAUSES_MS) {
+      try {
+        const response = await send();
+        if (response.status !== HOST_FAILED) return await read(response);
+      } catch (err) {
+        if (err instanceof LimpetError || request.signal?.aborted) throw err;
+      }
+      await new Promise((resolve) => { deadline(this.#client.env, ms, () => resolve(null)); });
+    }
+    return read(await send());
+  }
 
   /**
    * Calls a route that signs in or out, and stores the new token.
@@ -122,7 +142,7 @@ export class Accounts {
     return 'replaced';
   }
 
-  /** Like #exchange. Hellos wait for it, because the server ends the old token before it responds. @param {string} path @param {RequestInit} [init] */
+  /** Like #exchange. Hellos wait for it, because a sign-out ends the old token before its response. @param {string} path @param {RequestInit} [init] */
   change(path, init) { return this.#inTurn(() => this.#exchange(path, init)); }
 
   /** @param {string} provider */
@@ -130,12 +150,14 @@ export class Accounts {
     await this.ready();
     const location = getGlobal('location');
     if (!location) throw new TypeError('signIn needs a web page: use signInWith');
+    if (isFramed()) throw new LimpetError(111, "Signing in is not possible in a frame. Open the game's own site.");
     const { url } = await this.#post('/auth/start', { body: JSON.stringify({ provider, base: await baseOf(this.#client), page: location.href }) });
     location.assign(url);
   }
 
   async describe() {
     await this.ready();
-    return { ...await this.#post('/auth/account'), failure: this.#failure };
+    const signInAt = isFramed() ? await baseOf(this.#client) : '';
+    return { setAside: 0, ...await this.#post('/auth/account'), failure: this.#failure, signInAt };
   }
 }

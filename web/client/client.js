@@ -194,11 +194,14 @@ export class Client extends Emitter {
     return outcome !== 'declined';
   }
 
-  /** Ends this browser's session, or all of the player's, and continues as a new guest. A closed client stays closed. */
+  /** Ends this browser's session, or all of the player's, and continues as the player who was set aside, or as a new guest. A closed client stays closed. */
   async signOut({ everywhere = false } = {}) {
     const outcome = await this.#needAccounts().change(`/auth/sign-out${everywhere ? '?everywhere' : ''}`);
     if (outcome === 'replaced' && this.state !== 'closed') await this.#presentNewToken();
   }
+
+  /** Removes this player's login at a provider. She stays on her devices. */
+  async removeLogin(provider) { await this.#needAccounts().change(`/auth/remove-login?provider=${encodeURIComponent(provider)}`); }
 
   #presentNewToken() {
     this.#connector.reconnect(ACCOUNT_CHANGED);

@@ -54,7 +54,7 @@ async function locate(client, path, signal) {
 /**
  * Sends an HTTP request with the player's credentials to a gateway. It rejects other servers, which must not see them.
  * @param {Gateways & {options: {token?: any}}} client
- * @param {?import('./guest.js').Guest} guest
+ * @param {?Pick<import('./guest.js').Guest, 'token'>} guest
  * @param {string | URL} path
  * @param {RequestInit} [init]
  * @param {boolean} [isRepeatable] whether it is safe to send twice

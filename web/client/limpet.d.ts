@@ -445,6 +445,10 @@ export interface Account {
   logins: { provider: string; subject: string; name: string; since: string }[];
   /** For the player: why the sign-in from which this page has just returned has failed, or ''. */
   failure: string;
+  /** The number of players without a login that this browser has left for another. signOut returns to the latest. */
+  setAside?: number;
+  /** In a frame, where signIn rejects: the server's own address, to which the page can link. Otherwise ''. */
+  signInAt?: string;
 }
 
 export interface Client {
@@ -462,17 +466,22 @@ export interface Client {
    * If the network changes before the response, GET and HEAD are sent again.
    */
   fetch(url: string | URL, init?: RequestInit): Promise<Response>;
-  /** Returns the server's providers and this player's logins. It needs the option `accounts`, as do the next three methods. */
+  /** Returns the server's providers and this player's logins. It needs the option `accounts`, as do the next four methods. */
   account(): Promise<Account>;
-  /** Sends the browser to a provider, from which it returns to this page. A player who is signed in adds that login. */
+  /** Sends the browser to a provider, from which it returns to this page. A player who is signed in adds that login. In a frame it rejects with refused. */
   signIn(provider: string): Promise<void>;
   /**
    * Posts to a route of the game that calls accounts.SignIn, and posts again if the player agrees to switch. It resolves
    * to true when the player is signed in, and to false if she declines.
    */
   signInWith(path: string, init?: RequestInit): Promise<boolean>;
-  /** Ends this browser's session, or all of the player's, and reconnects as a new guest. For a guest it does nothing. */
+  /**
+   * Ends this browser's session, or all of the player's, and reconnects as the player who was set aside, or as a new guest.
+   * A player without a login is set aside in turn, or stays if there is no other.
+   */
   signOut(options?: { everywhere?: boolean }): Promise<void>;
+  /** Removes this player's login at a provider, so that another player can take it. She stays on her devices, even without a login. */
+  removeLogin(provider: string): Promise<void>;
   /** Returns a code, such as K7QM-2X9D-4TWB, with which one other device or browser becomes this guest. */
   createGuestCode(): Promise<{ code: string; expiresInMs: number }>;
   /**

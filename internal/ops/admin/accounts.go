@@ -46,7 +46,7 @@ type Logins struct {
 }
 
 func loginsOf(a signin.Account) Logins {
-	return Logins{append([]signin.Login{}, a.Logins...), len(a.Sessions)}
+	return Logins{a.Linked(), len(a.Sessions)}
 }
 
 // mayHaveAccount reports whether the game uses package accounts, and a user's ID is one that it gives out.
@@ -68,7 +68,7 @@ func (s *server) signOut(ctx context.Context, o api.UserOrder) (Logins, error) {
 		return Logins{}, noAccount
 	}
 	a, err := s.tellAccount(ctx, o.User, signin.EndSessions{})
-	if dispatch.IsNoRoom(err) || (err == nil && len(a.Logins) == 0) {
+	if dispatch.IsNoRoom(err) || (err == nil && !a.HasLogin()) {
 		return Logins{}, noAccount
 	} else if err != nil {
 		return Logins{}, err
@@ -123,6 +123,25 @@ func (c accounts) Mark(ctx context.Context, user string) error {
 			return err
 		}
 	}
+}
+
+func (c accounts) Confirm(ctx context.Context, user string, s signin.Session) error {
+	if old := s.Pending; old.Ends {
+		if _, err := c.s.tellAccount(ctx, old.User, signin.EndSessions{Key: old.Key}); err != nil && !dispatch.IsNoRoom(err) {
+			return err
+		}
+		if err := c.Mark(ctx, old.User); err != nil {
+			return err
+		}
+	}
+	// This comes last, so that the session's next use repeats whatever has failed.
+	_, err := c.s.tellAccount(ctx, user, signin.ConfirmSession{Key: s.Key})
+	return err
+}
+
+// GatewaysConfirm is false beside a gateway of 0.12.0, which announces no release.
+func (c accounts) GatewaysConfirm() bool {
+	return !slices.ContainsFunc(c.s.nodes(), func(n *directory.Node) bool { return n.Role == directory.RoleGateway && n.Release == 0 })
 }
 
 func (c accounts) Ban(ctx context.Context, user string) (*access.Ban, error) {

@@ -13,6 +13,8 @@ type Token struct {
 	User    string // ID(Secret), unless this is the session of a player who has signed in
 	Checked uint64 // a revision of the access rules at which the token was valid; 0 unless it is signed
 	Signed  bool   // by this cluster; otherwise User is only a claim
+	NoLogin bool // the session's user had removed her last login at Checked
+	Aside Aside
 }
 
 // NewToken returns the token of a new guest.
@@ -25,7 +27,10 @@ func NewToken() Token {
 func (t Token) IsSession() bool { return t.User != ID(t.Secret) }
 
 // Key identifies the token's secret, and does not reveal it.
-func (t Token) Key() string { return strings.TrimPrefix(ID(t.Secret), idPrefix) }
+func (t Token) Key() string { return KeyOf(ID(t.Secret)) }
+
+// KeyOf returns the key of a guest's own secret.
+func KeyOf(id string) string { return strings.TrimPrefix(id, idPrefix) }
 
 // Parse returns the content of a token.
 func (k *Keys) Parse(token string) Token {
@@ -36,8 +41,11 @@ func (k *Keys) Parse(token string) Token {
 	t := Token{Secret: secret, User: ID(secret), Signed: k.Signed(token)}
 	if parts := strings.Split(token, "."); len(parts) == 4 && IsID(parts[1]) {
 		t.User = parts[1]
+		checked, aside, _ := strings.Cut(parts[2], asideSeparator)
+		t.Aside = parseAside(aside)
 		if t.Signed {
-			t.Checked, _ = strconv.ParseUint(parts[2], 10, 64) // Format has written it
+			checked, t.NoLogin = strings.CutSuffix(checked, noLoginSuffix)
+			t.Checked, _ = strconv.ParseUint(checked, 10, 64) // Format has written it
 		}
 	}
 	return t
@@ -45,10 +53,25 @@ func (k *Keys) Parse(token string) Token {
 
 // Format returns the signed text of a token.
 func (k *Keys) Format(t Token) string {
-	if t.Checked == 0 && !t.IsSession() {
+	if t.Checked == 0 && !t.IsSession() && t.Aside.Len() == 0 {
 		return k.Sign(t.Secret)
 	}
-	return k.all[0].token(t.Secret + "." + t.User + "." + strconv.FormatUint(t.Checked, 10))
+	return k.all[0].token(t.text())
+}
+
+const noLoginSuffix = "g"
+
+// text returns the token up to its signature. The optional fields extend CHECKED, because nodes of 0.12.0 recognize a
+// session by its four parts. They read such a token as checked at revision 0.
+func (t Token) text() string {
+	text := t.Secret + "." + t.User + "." + strconv.FormatUint(t.Checked, 10)
+	if t.NoLogin {
+		text += noLoginSuffix
+	}
+	for _, player := range t.Aside[:t.Aside.Len()] {
+		text += asideSeparator + player
+	}
+	return text
 }
 
 // Signed reports whether one of the keys has signed a token.

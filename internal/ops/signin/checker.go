@@ -64,7 +64,7 @@ func NewChecker(rules Rules, view func() *directory.View, metrics prometheus.Reg
 
 // Trust reports, without blocking, whether a token is valid for certain, and returns it renewed. Otherwise call Ask.
 func (c *Checker) Trust(t guest.Token) (guest.Token, bool) {
-	if !t.Signed && t.IsSession() {
+	if t.IsSession() && (!t.Signed || t.Checked == 0) { // only a claim, or perhaps in use for the first time
 		return t, false
 	}
 	if c.rules.Unknown() != nil {
@@ -111,12 +111,20 @@ func (c *Checker) admitEarly(t guest.Token) bool {
 	return true
 }
 
-// Ask checks a token against its account, and returns it renewed. Errors other than ErrEnded are temporary.
+// Ask checks a token against its account, and returns it renewed. The first use of a session ends the token that it
+// replaces. Errors other than ErrEnded are temporary.
 func (c *Checker) Ask(ctx context.Context, t guest.Token) (guest.Token, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	before := c.rules.Marks(t.User).Current // a session ends before its mark is written, so any later end has a later mark
 	a, err := c.Cluster.Account(ctx, t.User)
+	if s := a.Session(t.Key()); err == nil && s != nil && s.Pending != nil {
+		if err = c.Cluster.Confirm(ctx, t.User, *s); err == nil {
+			// That may have marked the user, which would overtake this check.
+			before = c.rules.Marks(t.User).Current
+			a, err = c.Cluster.Account(ctx, t.User)
+		}
+	}
 	switch {
 	case err != nil:
 		c.lookups.WithLabelValues("failed").Inc()
@@ -127,6 +135,10 @@ func (c *Checker) Ask(ctx context.Context, t guest.Token) (guest.Token, error) {
 	}
 	c.lookups.WithLabelValues("valid").Inc()
 	t.Checked = max(t.Checked, before)
+	if t.IsSession() {
+		t.Checked = max(t.Checked, 1) // also while nobody has ever been marked
+		t.NoLogin = len(a.Logins) > 0 && !a.HasLogin()
+	}
 	return t, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -32,17 +33,22 @@ func LoginRoom(provider, subject string) string {
 // Claims are the claims of a player who has signed in.
 const Claims = `{"limpet":{"signed_in":true}}`
 
-// The commands of an account room that nodes send. Both respond with an Account.
+// The commands of an account room that nodes send. All respond with an Account.
 type (
 	// ReadAccount changes nothing.
 	ReadAccount struct{}
 	// EndSessions ends the session with a key, or all sessions if Key is empty. The sender then marks the user.
+	// It does nothing to an account without a login, because only its sessions lead to its user.
 	EndSessions struct{ Key string }
+	// ConfirmSession records that the session with a key is in use, and that the token which it replaces has ended.
+	ConfirmSession struct{ Key string }
 )
 
 // Account describes a user's account. Without logins, the user is still a guest.
 type Account struct {
 	Created  time.Time // tells the room from an earlier one that a deletion has erased
+	// Logins has one blank entry once the last login is removed. Nodes of all releases then go on admitting only the
+	// Sessions. See Linked.
 	Logins   []Login
 	Sessions []Session // oldest first
 	Linking  *Login    // the login whose room has been asked to take this user
@@ -60,19 +66,41 @@ type Login struct {
 // Session is a device on which a user is signed in.
 type Session struct {
 	Key      string // see guest.Token.Key
-	Provider string
+	Provider string // "" for the token that has asked for the first login
 	Since    time.Time
+	Pending *Pending // nil once the session is in use
 }
 
-// Admits reports whether the account accepts a token that is known to have been the user's. The first login ends the
-// guest's own secret.
-func (a *Account) Admits(key string) bool {
-	for _, s := range a.Sessions {
-		if s.Key == key {
-			return true
+// Pending describes the request that has opened a session, whose response may have been lost.
+type Pending struct {
+	User, Key string // of the request's token
+	Ends bool // that token ends when the session is first used; otherwise it is set aside
+	Proof string // the ID of the request's proof, if it had one
+	Salt string // with the secret of the request's token, it yields that of the session
+}
+
+// Linked returns the logins that lead to the account. The result is not nil.
+func (a *Account) Linked() []Login {
+	return slices.DeleteFunc(append([]Login{}, a.Logins...), func(l Login) bool { return l.Provider == "" })
+}
+
+// HasLogin reports whether a login leads to the account.
+func (a *Account) HasLogin() bool { return len(a.Linked()) > 0 }
+
+// Session returns the session with a key, or nil.
+func (a *Account) Session(key string) *Session {
+	for i := range a.Sessions {
+		if a.Sessions[i].Key == key {
+			return &a.Sessions[i]
 		}
 	}
-	return len(a.Logins) == 0 && !a.Deleted
+	return nil
+}
+
+// Admits reports whether the account accepts a token that is known to have been the user's. From the first login on, it
+// accepts only its sessions.
+func (a *Account) Admits(key string) bool {
+	return a.Session(key) != nil || (len(a.Logins) == 0 && !a.Deleted)
 }
 
 // Cluster is what sign-in needs of the other nodes.
@@ -81,6 +109,10 @@ type Cluster interface {
 	Account(ctx context.Context, user string) (Account, error)
 	// Mark makes all gateways check a user's tokens again, also those of open connections.
 	Mark(ctx context.Context, user string) error
+	// Confirm ends the token that a user's pending session replaces. It can be repeated after an error.
+	Confirm(ctx context.Context, user string, s Session) error
+	// GatewaysConfirm reports whether all gateways call Confirm when a session is first used.
+	GatewaysConfirm() bool
 	// Ban returns a user's ban as the store has it, or nil. Only hosts support it.
 	Ban(ctx context.Context, user string) (*access.Ban, error)
 	// CheckGateways returns an error if a gateway is of a release that would accept an ended token.

@@ -187,8 +187,14 @@ namespace Limpet
             });
         }
 
-        /// <summary>Ends this device's session, or all of the player's, and continues as a new guest. For a guest it does nothing.</summary>
+        /// <summary>
+        /// Ends this device's session, or all of the player's, and continues as the player whom a switch has set aside, or
+        /// as a new guest. A player without a login is set aside in turn, or stays if there is no other.
+        /// </summary>
         public Task SignOut(bool everywhere = false) => SignInWith(everywhere ? "/auth/sign-out?everywhere" : "/auth/sign-out", null);
+
+        /// <summary>Removes the player's login at a provider, so that another player can take it. She stays on her devices.</summary>
+        public Task RemoveLogin(string provider) => SignInWith("/auth/remove-login?provider=" + Uri.EscapeDataString(provider), null);
 
         static string GuestIn(object json) =>
             Json.Field(json, "guest") as string ?? throw new LimpetException(Code.Unavailable, "the response has no guest token");

@@ -56,6 +56,8 @@ sealed class Player
         bool first = await client.SignInWith("/platform", guest);
         await client.SignOut();
         bool unasked = await client.SignInWith("/platform", guest), asked = await client.SignInWith("/platform", guest, switchUser: true);
+        await client.RemoveLogin("platform");
+        await client.SignInWith("/platform", guest + "-other"); // it would throw if she still had a login there
         profile = await client.Join(Kinds.Profile, options: patient);
         zone = await client.Join(Kinds.Harbor, options: patient);
         if ((first, unasked, asked, client.User) != (true, false, true, guest)) faults.Add($"sign-ins: {first}, {unasked}, {asked}, as {client.User}");

@@ -232,10 +232,16 @@ func sign_in_with(path: String, proof: String, switch_user: bool = false) -> Lim
 	return response
 
 
-## Ends this device's session, or all of the player's, and continues as a new guest. For a guest it does nothing. The
-## result may have an error.
+## Ends this device's session, or all of the player's, and continues as the player whom a switch has set aside, or as a new
+## guest. A player without a login is set aside in turn, or stays if there is no other. The result may have an error.
 func sign_out(everywhere: bool = false) -> LimpetMessage:
 	return await sign_in_with("/auth/sign-out?everywhere" if everywhere else "/auth/sign-out", "")
+
+
+## Removes the player's login at a provider, so that another player can take it. She stays on her devices. The result may
+## have an error.
+func remove_login(provider: String) -> LimpetMessage:
+	return await sign_in_with("/auth/remove-login?provider=" + provider.uri_encode(), "")
 
 
 func is_open() -> bool:

@@ -21,9 +21,11 @@ class Player:
 		await client.sign_out()
 		for switch_user: bool in [false, true]:
 			done.append((await client.sign_in_with("/platform", guest, switch_user)).value.done)
+		await client.remove_login("platform")
+		done.append((await client.sign_in_with("/platform", guest + "-other")).error == null) # only without a login there
 		profile = await client.join("profile", "", {timeout = 120})
 		zone = await client.join("harbor", "", {timeout = 120})
-		if done != [true, false, true] or client.user != guest:
+		if done != [true, false, true, true] or client.user != guest:
 			counts.faults.append("sign-ins: %s, as %s" % [done, client.user])
 		client.disconnected.connect(func(_why: LimpetError) -> void: counts.drops += 1)
 		for room: LimpetRoom in [profile, zone]:

@@ -4,9 +4,31 @@ import { $, flash } from './hud.js';
 
 const title = (provider: string) => provider[0].toUpperCase() + provider.slice(1);
 
+const report = (err: LimpetError) => flash(err.text || 'The server does not respond.', 6);
+
 const button = (textContent: string, act: () => Promise<unknown>) => Object.assign(document.createElement('button'), {
-  textContent, onclick: () => act().catch((err: LimpetError) => flash(err.text || 'The server does not respond.', 6)),
+  textContent, onclick: () => act().catch(report),
 });
+
+const MOVING = 'moving-login'; // in sessionStorage, because the page reloads when the player changes
+
+export const confirmSwitch = (name: string) => confirm(`${name} already has a player in this game. Switch to it?
+
+Your current player is kept. Under Account, you can then go back to it, or move your login to it.`);
+
+/** Gives a login to the player who is set aside. That helps somebody who has signed in on her new device first. */
+async function moveLogin(client: Client, provider: string) {
+  if (!confirm(`Take your ${title(provider)} login from this player, and sign in with it as your other player? Both players are kept.`)) return;
+  await client.removeLogin(provider);
+  client.once('user', () => sessionStorage.setItem(MOVING, provider));
+  await client.signOut();
+}
+
+async function removeLogin(client: Client, provider: string) {
+  if (!confirm(`Remove your ${title(provider)} login? Without any login, this player stays only on the devices that have it now.`)) return;
+  await client.removeLogin(provider);
+  await showAccount(client);
+}
 
 /** Shows the player's logins, and a button for each other provider. */
 export async function showAccount(client: Client) {
@@ -15,15 +37,30 @@ export async function showAccount(client: Client) {
     if (client.state !== 'closed') setTimeout(() => showAccount(client), 5000);
     return;
   }
-  const { providers, logins, failure } = account, signedIn = logins.length > 0;
+  const { providers, logins, failure, setAside, signInAt } = account, signedIn = logins.length > 0;
   if (failure) flash(failure, 10);
-  const others = providers.filter((provider) => !logins.some((login) => login.provider === provider));
-  $('account').hidden = !signedIn && others.length === 0;
+  const moving = sessionStorage.getItem(MOVING);
+  sessionStorage.removeItem(MOVING);
+  if (moving) client.signIn(moving).catch(report);
+
+  const linked = logins.map(({ provider }) => provider), others = providers.filter((provider) => !linked.includes(provider));
+  $('account').hidden = !signedIn && !setAside && others.length === 0;
+  const invitation = signInAt ? 'You cannot sign in on this site, and its guest stays here.' : 'Keep your progress on any device. Sign in first where you have played.';
   $('logins').textContent = signedIn
     ? `Signed in with ${logins.map(({ provider, name }) => title(provider) + (name && ` (${name})`)).join(' and ')}.`
-    : 'Keep your progress on any device.';
+    : invitation;
   $('providers').replaceChildren(
-    ...others.map((provider) => button(`${signedIn ? 'Add' : 'Sign in with'} ${title(provider)}`, () => client.signIn(provider))),
+    ...(signInAt // the page is in a frame
+      ? [Object.assign(document.createElement('a'), { href: signInAt, target: '_blank', textContent: "Open the game's own site" })]
+      : others.map((provider) => button(`${signedIn ? 'Add' : 'Sign in with'} ${title(provider)}`, () => client.signIn(provider)))),
+    ...linked.map((provider) => button(`Remove ${title(provider)}`, () => removeLogin(client, provider))),
     ...(signedIn ? [button('Sign out', () => client.signOut()), button('Sign out everywhere', () => client.signOut({ everywhere: true }))] : []),
+  );
+
+  const movable = signInAt ? [] : linked.filter((provider) => providers.includes(provider));
+  $('other').hidden = !setAside;
+  $('ways').replaceChildren(
+    button('Go back to it', () => client.signOut()),
+    ...movable.map((provider) => button(`Move my ${title(provider)} login to it`, () => moveLogin(client, provider))),
   );
 }

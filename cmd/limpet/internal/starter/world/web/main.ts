@@ -1,4 +1,4 @@
-import { showAccount } from './account.js';
+import { confirmSwitch, showAccount } from './account.js';
 import { connect, type AnyRoom, type LimpetError } from './client/limpet.js';
 import { showField } from './field.js';
 import { $, flash, showConnection, showStatus } from './hud.js';
@@ -8,7 +8,7 @@ import { showProfile } from './profile.js';
 import { offerNames, showRanks } from './ranks.js';
 
 // A guest has a lasting identity without signing in. With ?new, this tab is a guest of its own.
-const client = connect({ guest: location.search === '?new' ? sessionStorage : true, accounts: true, types });
+const client = connect({ guest: location.search === '?new' ? sessionStorage : true, accounts: true, confirmSwitch, types });
 client.on('user', () => location.reload()); // after a sign-out, perhaps in another tab
 
 // The player is in two rooms: its own profile, and a place.
