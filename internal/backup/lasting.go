@@ -85,6 +85,18 @@ func (l Lasting) AddTo(ctx context.Context, store snapshot.Tables, notes *Notes)
 	if changes > 0 {
 		notes.Addf("Bans and maintenance keep %s made since the backup.", english.Plural(changes, "change", ""))
 	}
+	return noteAccounts(ctx, store, notes)
+}
+
+func noteAccounts(ctx context.Context, store snapshot.Tables, notes *Notes) error {
+	hasAccounts, err := access.HasMarks(ctx, store)
+	if err != nil {
+		return fmt.Errorf("look for accounts in the restored store: %w", err)
+	}
+	if hasAccounts {
+		notes.Addf("Sign-ins, sign-outs and changes of logins since the backup are forgotten. Those players must sign in again. " +
+			"Repeat any limpet sign-out that matters.")
+	}
 	return nil
 }
 
@@ -95,6 +107,10 @@ func RestoreStore(ctx context.Context, file, dir string) (kept string, notes Not
 		return "", nil, err
 	}
 	if lasting.Deletions == nil && lasting.Bans == nil {
+		// Only a note depends on this. Reading leaves the schema of an earlier release as it is.
+		if store, err := sqlitestore.OpenReadOnly(ctx, dir, sqlitestore.Config{}); err == nil {
+			_, _ = noteAccounts(ctx, store, &notes), store.Shut()
+		}
 		return kept, notes, nil
 	}
 	if err := WithTables(ctx, dir, func(store snapshot.Tables) error { return lasting.AddTo(ctx, store, &notes) }); err != nil {

@@ -22,7 +22,7 @@ func runPlayer(ctx context.Context, args []string, std Streams) int {
 	var o opsFlags
 	var times rangeFlags
 	f := flags.New("limpet player", "Shows a user's connections, rooms and events, with round-trip times, lag and its cause, and "+
-		"the reason for each disconnect; or who is at an address hash. If no player has the ID, it searches IDs and display names."+aboutIncomplete)
+		"the reason for each disconnect; or who is at an address hash. If no player has the ID, it searches IDs, display names and the names of logins."+aboutIncomplete)
 	f.Operands("USER", 1, 1)
 	o.register(f)
 	times.register(f)

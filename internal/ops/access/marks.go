@@ -3,6 +3,8 @@ package access
 import (
 	"bytes"
 	"context"
+
+	"github.com/limpet-games/limpet/snapshot"
 )
 
 // MaxMarks is the number of users whose marks are kept. Their rows do not count towards MaxBytes.
@@ -15,9 +17,22 @@ type mark struct {
 	At   uint64 `json:"at"`
 }
 
+func isMark(raw []byte) bool { return bytes.HasPrefix(raw, []byte(`{"mark":`)) }
+
+// HasMarks reports whether the rules in a store have any mark, which means that its game has accounts.
+func HasMarks(ctx context.Context, store snapshot.Tables) (bool, error) {
+	t, err := store.Table(ctx, table, 0)
+	for _, raw := range t.Rows {
+		if isMark(raw) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
 // sizeOf returns what a row counts towards MaxBytes.
 func sizeOf(row string, raw []byte) int {
-	if bytes.HasPrefix(raw, []byte(`{"mark":`)) {
+	if isMark(raw) {
 		return 0
 	}
 	return len(row) + len(raw)

@@ -1,4 +1,4 @@
-// Package profiles finds the stored rooms of users by ID or display name, without starting them.
+// Package profiles finds the stored rooms of users by ID, display name or the name of a login, without starting them.
 //
 // The store has no index of names, so a search lists it, page by page. A cache of the names that earlier searches have read
 // makes that fast in two ways: the first page has the best matches in the cache, and the others read only the rooms that
@@ -65,7 +65,7 @@ func (f *Finder) Find(ctx context.Context, reader *copies.Reader, o api.Profiles
 	}
 	defer s.pace.Timer.Stop()
 	switch {
-	case len(s.roomsOf(o.User)) == 0: // users have no rooms in this game
+	case len(s.roomsOf(o.User)) == 0 && !s.reader.Kinds[userroom.AccountKind].PerUser: // users have no rooms in this game
 	case o.User != "":
 		err = s.addRoomsOf(ctx, o.User)
 	case o.After == "":
@@ -145,7 +145,7 @@ func (s *search) check(ctx context.Context, listed []snapshot.Entry) error {
 	var changed []wire.RoomID
 	for _, l := range listed {
 		room := l.Claim.Room
-		if l.Closed || !s.hasProfiles(room.Kind()) || snapshot.IsAside(room) {
+		if l.Closed || !s.reader.Kinds[room.Kind()].PerUser || snapshot.IsAside(room) {
 			continue
 		}
 		live, err := s.isAlive(ctx, l.Holder)

@@ -63,10 +63,28 @@ func identify(room wire.RoomID, state any, kindOf func(document.Path) document.K
 	if userroom.Owns(room, room.Name()) {
 		id.user = room.Name()
 	}
-	id.visit(nil, state, kindOf)
+	if room.Kind() == userroom.AccountKind {
+		id.addLogins(state)
+	} else {
+		id.visit(nil, state, kindOf)
+	}
 	slices.SortFunc(id.fields, nameField.compare)
 	id.fields = id.fields[:min(len(id.fields), maxNames)]
 	return id
+}
+
+// addLogins reads the names of the logins in the state of an account's room.
+func (id *identity) addLogins(state any) {
+	field := func(value any, name string) any {
+		object, _ := value.(map[string]any)
+		return object[name]
+	}
+	logins, _ := field(field(state, "Account"), "Logins").([]any)
+	for _, login := range logins {
+		if name, _ := field(login, "name").(string); name != "" {
+			id.fields = append(id.fields, nameField{value: name})
+		}
+	}
 }
 
 // visit reads a struct and the structs in it. It skips maps and lists, whose names are those of friends or items.
@@ -146,13 +164,17 @@ func fold(text string) string {
 
 // match compares folded text with a room. All rooms match the empty text equally.
 func match(e entry, text []byte) api.Match {
+	kind, name, _ := bytes.Cut(e.room, []byte("/"))
+	isAccount := string(kind) == userroom.AccountKind // only its logins match, or a user would be listed twice
+	if len(text) == 0 && isAccount {
+		return api.MatchNone
+	}
 	if len(text) == 0 {
 		return api.MatchPart
 	}
-	_, name, _ := bytes.Cut(e.room, []byte("/"))
 	best := matchTerm(name, text)
 	isRandom := bytes.IndexByte(name, '~') >= 0
-	if isRandom && len(text) < minRandomPart {
+	if isAccount || (isRandom && len(text) < minRandomPart) {
 		best = api.MatchNone
 	}
 	for term := range bytes.SplitSeq(e.terms, []byte("\n")) {
