@@ -241,6 +241,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "a handler of the game on {{ $labels.instance }} returns an error for nearly every call"
+      - alert: LimpetRoutesFail
+        expr: limpet_problems{problem="routes_fail"} == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "an HTTP route of the game on {{ $labels.instance }}, such as a sign-in, fails for most requests"
       - alert: LimpetBehaviorChanged
         expr: limpet_problems{problem="behavior_changed",severity="critical"} == 1
         for: 30s

@@ -52,6 +52,9 @@ func New(cfg Config) http.Handler {
 	mux.Handle("POST /auth/sign-out", endpoint(signOut))
 	mux.Handle("POST /auth/remove-login", endpoint(removeLogin))
 	mux.HandleFunc("POST /auth/cookie", serveCookie)
+	for _, name := range h.names { // so that a provider that fails is reported although the others work
+		mux.HandleFunc("GET /auth/callback/"+name, h.callback)
+	}
 	h.addPretend(mux)
 	return mux
 }

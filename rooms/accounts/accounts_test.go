@@ -105,6 +105,35 @@ func TestIDTokensAreVerified(t *testing.T) {
 	}
 }
 
+func TestAnIssuerOfManyTenants(t *testing.T) {
+	public, key, _ := ed25519.GenerateKey(nil)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		base := "http://" + r.Host
+		writeJSON(w, map[string]any{
+			"issuer": base + "/{tenantid}/v2.0", "token_endpoint": base, "jwks_uri": base, "id_token_signing_alg_values_supported": []string{"EdDSA"},
+			"keys":         []any{map[string]string{"kty": "OKP", "crv": "Ed25519", "x": base64.RawURLEncoding.EncodeToString(public)}},
+			"access_token": "a", "id_token": r.FormValue("code"),
+		})
+	}))
+	defer server.Close()
+	for _, c := range []struct{ path, issuer, want string }{
+		{"/common/v2.0", server.URL + "/school/v2.0", "school/7"},
+		{"/common/v2.0", server.URL + "/office/v2.0", ""},
+		{"/common/v2.0", "https://other.example/school/v2.0", ""},
+		{"/common/v1.0", server.URL + "/school/v2.0", ""},
+	} {
+		claims := jwt.MapClaims{"iss": c.issuer, "tid": "school", "aud": "game", "sub": "7", "exp": time.Now().Add(time.Hour).Unix()}
+		token, err := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := Provider{Name: "own", URL: server.URL + c.path, ClientID: "game", ClientSecret: "s"}.open()
+		if got, err := p.identify(t.Context(), &flow{}, url.Values{"code": {token}}); got.Subject != c.want {
+			t.Errorf("%v: got %v, %v", c, got, err)
+		}
+	}
+}
+
 func TestPlayersChooseALoginWhereThatIsOffered(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		prompt := strings.Split(r.URL.Path, "/")[1]

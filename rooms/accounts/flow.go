@@ -3,9 +3,11 @@ package accounts
 import (
 	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -121,7 +123,7 @@ func (h *handler) callback(w http.ResponseWriter, r *http.Request) {
 			return errExpired
 		}
 		back = strings.TrimSuffix(f.Page+"#"+f.Hash, "#")
-		if stale != nil || (own && !q.takeCookie(f.cookie())) {
+		if _, missing := r.Cookie(f.cookie().Name); stale != nil || (own && missing != nil) {
 			return errExpired
 		}
 		return h.returnWithProof(q, &f)
@@ -131,34 +133,37 @@ func (h *handler) callback(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// takeCookie reports whether the browser has a cookie, and deletes it.
-func (q *request) takeCookie(c *http.Cookie) bool {
-	if _, err := q.Cookie(c.Name); err != nil {
-		return false
-	}
+// deleteCookie ends a flow in its browser. After a failure the cookie stays until it expires, so that a reload tries again.
+func (q *request) deleteCookie(f *flow) {
+	c := f.cookie()
 	c.MaxAge = -1
 	http.SetCookie(q.w, c)
-	return true
 }
 
 func (h *handler) returnWithProof(q *request, f *flow) error {
 	p, response := h.providers[f.Provider], q.URL.Query()
 	switch refusal := response.Get("error"); {
-	case p == nil || f.Provider != q.PathValue("provider"):
+	case p == nil || f.Provider != path.Base(q.URL.Path):
 		return errExpired
 	case refusal == "access_denied":
+		q.deleteCookie(f)
 		return &failure{http.StatusOK, "It was canceled."}
 	case refusal != "":
-		q.host.Log.Warn().Str("provider", f.Provider).Str("code", wire.Clip(refusal, 40)).Msg("provider has refused a sign-in")
+		q.report(fmt.Errorf("provider %s: refused with %.40q", f.Provider, refusal))
 		return &failure{http.StatusBadRequest, "The provider has refused it."}
 	}
 	login, err := p.identify(q.Context(), f, response)
+	if errors.Is(err, errInvalidGrant) { // any player can cause this, so it gets no status that would halt a deploy
+		q.report(fmt.Errorf("provider %s: %w", f.Provider, err))
+		return errExpired
+	}
 	if err != nil {
 		return fmt.Errorf("provider %s: %w", f.Provider, err)
 	}
 	login.Name = wire.Clip(login.Name, maxName)
 	text, err := q.seal("proof", proof{f.Nonce, f.Key, login})
 	if err == nil { // in the fragment, which reaches no server's log
+		q.deleteCookie(f)
 		http.Redirect(q.w, q.Request, f.Page+"#limpet-sign-in="+text+"&"+f.Hash, http.StatusSeeOther)
 	}
 	return err

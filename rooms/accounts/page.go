@@ -34,6 +34,9 @@ func writePage(w http.ResponseWriter, status int, p page) {
 	if p.Form == "" {
 		p.Form = `<a href="` + html.EscapeString(p.Back) + `">Back to the game</a>`
 	}
+	if status == http.StatusServiceUnavailable {
+		p.Form = `<a href="">Try again</a> ` + p.Form
+	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
 	w.WriteHeader(status)

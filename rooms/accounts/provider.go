@@ -18,7 +18,8 @@ type Provider struct {
 	// Name has 1 to 32 characters from a-z, 0-9 and '-'. Logins are stored under it, so never change it, and never give
 	// it to another service.
 	Name string
-	// URL is the issuer, exactly as its tokens name it. It must use HTTPS, except on loopback.
+	// URL is the issuer, exactly as its tokens name it, or one that stands for many tenants, such as Microsoft's "common".
+	// It must use HTTPS, except on loopback.
 	URL                    string
 	ClientID, ClientSecret string
 
@@ -73,6 +74,9 @@ func (p Provider) client(f *flow, at oauth2.Endpoint, scopes ...string) *oauth2.
 	return &oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: at, RedirectURL: f.redirectURL(), Scopes: scopes}
 }
 
+// errInvalidGrant means that a code is spent or too old. If that happens to every code, the registration is wrong.
+var errInvalidGrant = errors.New("redeem the code: invalid_grant")
+
 // exchange redeems a callback's code. Of a refusal it keeps only the codes, because the text may repeat the request.
 func exchange(ctx context.Context, c *oauth2.Config, f *flow, response url.Values) (*oauth2.Token, error) {
 	if response.Get("code") == "" {
@@ -80,7 +84,7 @@ func exchange(ctx context.Context, c *oauth2.Config, f *flow, response url.Value
 	}
 	token, err := c.Exchange(ctx, response.Get("code"), oauth2.VerifierOption(f.Verifier))
 	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok && e.ErrorCode == "invalid_grant" {
-		return nil, errExpired
+		return nil, errInvalidGrant
 	} else if ok {
 		return nil, fmt.Errorf("redeem the code: status %d, %.40q", e.Response.StatusCode, e.ErrorCode)
 	}

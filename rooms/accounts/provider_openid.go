@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -27,9 +28,13 @@ func (o *openID) discover(ctx context.Context, f *flow) (*oidc.Provider, *oauth2
 	p := o.discovered.Load()
 	if p == nil {
 		var err error
+		ctx = oidc.InsecureIssuerURLContext(ctx, o.URL) // the library's check knows no tenants, so matchIssuer replaces it
 		// The library keeps this client to fetch keys, without a deadline of its own.
 		if p, err = oidc.NewProvider(oidc.ClientContext(ctx, &http.Client{Timeout: requestTimeout}), o.URL); err != nil {
 			return nil, nil, fmt.Errorf("discover %s: %.300s", o.URL, err.Error())
+		}
+		if _, ok := matchIssuer(issuerOf(p), o.URL); !ok {
+			return nil, nil, fmt.Errorf("discover %s: the provider's issuer is %.200q, so use that as its URL", o.URL, issuerOf(p))
 		}
 		o.discovered.Store(p)
 	}
@@ -69,21 +74,29 @@ func (o *openID) authorize(ctx context.Context, f *flow, state string) (string, 
 }
 
 func (o *openID) identify(ctx context.Context, f *flow, response url.Values) (Login, error) {
-	if response.Has("iss") && response.Get("iss") != o.URL { // RFC 9207
-		return Login{}, errExpired
-	}
 	p, c, err := o.discover(ctx, f)
 	if err != nil {
 		return Login{}, err
+	}
+	issuer := issuerOf(p)
+	if _, ok := matchIssuer(issuer, response.Get("iss")); response.Has("iss") && !ok { // RFC 9207
+		return Login{}, errExpired
 	}
 	token, err := exchange(ctx, c, f, response)
 	if err != nil {
 		return Login{}, err
 	}
 	text, _ := token.Extra("id_token").(string) // Verify rejects an empty one
-	id, err := p.Verifier(&oidc.Config{ClientID: o.ClientID}).Verify(ctx, text)
+	hasTenants := strings.Contains(issuer, tenantPlaceholder)
+	id, err := p.Verifier(&oidc.Config{ClientID: o.ClientID, SkipIssuerCheck: hasTenants}).Verify(ctx, text)
 	if err != nil {
 		return Login{}, err
+	}
+	subject := id.Subject
+	if hasTenants {
+		if subject, err = tenantSubject(issuer, id); err != nil {
+			return Login{}, err
+		}
 	}
 	if id.Nonce != f.Nonce {
 		return Login{}, errors.New("the ID token has the nonce of another sign-in")
@@ -97,7 +110,7 @@ func (o *openID) identify(ctx context.Context, f *flow, response url.Values) (Lo
 			signin.HostOf(ctx).Log.Warn().Err(err).Str("provider", o.Name).Msg("cannot read the name of a login")
 		}
 	}
-	return Login{o.Name, id.Subject, name}, nil
+	return Login{o.Name, subject, name}, nil
 }
 
 // fetchName asks the UserInfo endpoint, because a provider need not put the name into the ID token.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
+	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )
@@ -68,8 +69,14 @@ func serve(w http.ResponseWriter, r *http.Request, do func(*request) error) *fai
 	if refusal, ok := errors.AsType[*rooms.Refusal](err); ok {
 		return &failure{http.StatusUnprocessableEntity, refusal.Error()}
 	}
-	q.host.Log.Warn().Err(err).Str("route", r.Pattern).Msg("cannot sign a player in or out")
+	q.report(err)
 	return &failure{http.StatusServiceUnavailable, unavailableText}
+}
+
+// report tells operators why a request has failed.
+func (q *request) report(err error) {
+	q.host.Log.Warn().Err(err).Str("route", q.Pattern).Msg("cannot sign a player in or out")
+	routes.Explain(q.Context(), err)
 }
 
 func hasBearer(r *http.Request) bool {

@@ -41,12 +41,12 @@ type (
 	openSession struct {
 		Key, Proof string
 		Login      signin.Login
-		Pending *signin.Pending // nil from a host of 0.12.0
+		Pending    *signin.Pending // nil from a host of 0.12.0
 	}
 	// openedSession is its response.
 	openedSession struct {
-		OthersEnded bool // the sender must mark the user
-		Salt string `json:",omitempty"` // the command's, or that of the earlier one which it repeats
+		OthersEnded bool   // the sender must mark the user
+		Salt        string `json:",omitempty"` // the command's, or that of the earlier one which it repeats
 	}
 	// noteMark follows that mark, from a host of 0.12.0.
 	noteMark struct{}
@@ -54,7 +54,7 @@ type (
 	unlinkLogin struct{ Key, Provider string }
 	// unlinkedLogin is its response.
 	unlinkedLogin struct {
-		Room string // of the login that was removed last, if any
+		Room     string // of the login that was removed last, if any
 		HasLogin bool
 	}
 )

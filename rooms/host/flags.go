@@ -31,6 +31,7 @@ type settings struct {
 
 	opsListener func() (net.Listener, error) // replaces --ops if not nil
 	routes      []routes.Route               // of Handle
+	failures    *routes.Failures             // of those routes
 	served      []rooms.Kind                 // including isolated kinds
 
 	drainTimeout time.Duration

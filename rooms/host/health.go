@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
@@ -49,6 +50,17 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	l.Forbid("restart", h.Handover.Check())
 	l.Forbid("move", h.Health.CheckMoves())
 	l.Status = statusOf(h, l)
+}
+
+// checkRoutes reports the HTTP routes that mostly fail. An outage of the store has its own alert, and should leave no
+// other behind.
+func checkRoutes(l *health.Findings, h *engine.Host, failures *routes.Failures) {
+	if h.Health.Err() != nil {
+		failures.Forget()
+	}
+	if failing := failures.Failing(); failing != "" {
+		l.Found(health.RoutesFail, failing)
+	}
 }
 
 const storeFillWarning = 85 // percent of the store's capacity

@@ -143,11 +143,12 @@ func (noBackend) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // serveRoutes adds the part that runs the game's handlers. It returns nil if there are none.
-func serveRoutes(all []routes.Route, p *daemon.Wiring, cluster *daemon.Cluster, h *engine.Host, accounts signin.Cluster) (*routes.Server, error) {
+func serveRoutes(all []routes.Route, failures *routes.Failures, p *daemon.Wiring, cluster *daemon.Cluster, h *engine.Host,
+	accounts signin.Cluster) (*routes.Server, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
-	server, err := routes.NewServer(routes.ServerConfig{Routes: all, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics, Calls: h.Calls})
+	server, err := routes.NewServer(routes.ServerConfig{Routes: all, Mesh: cluster.Mesh, Log: p.Log, Metrics: p.Metrics, Calls: h.Calls, Failures: failures})
 	if err != nil {
 		return nil, err
 	}

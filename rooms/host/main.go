@@ -205,8 +205,9 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	}
 	p.Parts.Add("rooms' places", resolver.Run)
 	p.Parts.Add("global rooms", func(ctx context.Context) error { return createGlobalRooms(ctx, cfg.Kinds, resolver, p.Log) })
+	s.failures = new(routes.Failures)
 	accounts := s.serveOperations(p, h, store, cluster, service, resolver, memory, isolated, all.restart)
-	all.restart.routes, err = serveRoutes(s.routes, p, cluster, h, accounts) // last, so that it stops first
+	all.restart.routes, err = serveRoutes(s.routes, s.failures, p, cluster, h, accounts) // last, so that it stops first
 	return err
 }
 

@@ -58,6 +58,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			}
 			l.Wrong(health.RecordsUnreadable, seals.Problem())
 			checkHealth(l, h, isolated)
+			checkRoutes(l, h, s.failures)
 		},
 		Report: func(r *api.NodeReport) {
 			r.SetRooms(roomReports(h))

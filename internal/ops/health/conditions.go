@@ -242,6 +242,9 @@ var (
 		diagnosed: true, byBuild: true, lasts: 10,
 		Do: "Fix the cause that the error names, such as a service that is down or a setting that is missing. If it is an " +
 			"ordinary rejection, return rooms.Refuse instead."})
+	RoutesFail = condition(byHosts, api.Warning, "routes_fail", Condition{
+		Title: "HTTP routes of the game fail for most requests", Runbook: "LimpetRoutesFail", symptomOf: []*Condition{HandlersFail},
+		Do: "Fix the cause in the details. If sign-ins fail, check the client ID, the secret and the redirect URL at the provider."})
 	BehaviorChanged = condition(byHosts, api.Warning, "behavior_changed", Condition{
 		Title: "The new build behaves very differently from the previous one", Status: "regressed", Runbook: "LimpetBehaviorChanged",
 		diagnosed: true, byBuild: true,

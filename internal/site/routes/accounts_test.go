@@ -176,18 +176,22 @@ func TestReconnectsNeedNeitherTheStoreNorAccounts(t *testing.T) {
 }
 
 // fakeDiscord takes any code. It is a transport, because a socket would stop virtual time.
-type fakeDiscord struct{}
+type fakeDiscord struct{ down *atomic.Bool }
 
-func (fakeDiscord) RoundTrip(*http.Request) (*http.Response, error) {
+func (d fakeDiscord) RoundTrip(*http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	w.Header().Set("Content-Type", "application/json")
+	if d.down.Load() {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
 	say(w, `{"access_token": "a", "id": "7", "username": "ann"}`)
 	return w.Result(), nil
 }
 
 func TestASignInStaysInItsBrowser(t *testing.T) {
 	defer func(was http.RoundTripper) { http.DefaultTransport = was }(http.DefaultTransport)
-	http.DefaultTransport = fakeDiscord{}
+	var down atomic.Bool
+	http.DefaultTransport = fakeDiscord{&down}
 	t.Setenv(flags.DevNodeVariable, "1")
 	simulate(t, func(c *cluster) {
 		c.startAccounts(new(atomic.Bool))
@@ -217,6 +221,12 @@ func TestASignInStaysInItsBrowser(t *testing.T) {
 		query, cookie := "?code=c&state="+to.Query().Get("state"), "Cookie: "+set.Name+"=1"
 		c.expect("GET /auth/callback/discord"+query, "410")
 		c.expect("GET /auth/callback/other"+query, "410", cookie)
+		down.Store(true)
+		resp, err = c.send(player, "GET /auth/callback/discord"+query, nil, cookie)
+		if got := text(resp, err); !strings.HasPrefix(got, "503") || len(resp.Cookies()) > 0 {
+			t.Errorf("a reload cannot try again: %s, %v", got, resp.Cookies())
+		}
+		down.Store(false)
 		resp, err = c.send(player, "GET /auth/callback/discord"+query, nil, cookie)
 		if got := text(resp, err); !strings.HasPrefix(got, "303") {
 			t.Fatal(got)
@@ -229,7 +239,11 @@ func TestASignInStaysInItsBrowser(t *testing.T) {
 		}
 		refused(guest.NewSecret())
 		c.exchange(guest.NewSecret(), "/as/discord/7", "")
-		c.exchange(secret, "/auth/finish?switch", proof)
+		session := c.exchange(secret, "/auth/finish?switch", proof)
+		if again := c.exchange(secret, "/auth/finish?switch", proof); again != session {
+			t.Errorf("one proof has opened the sessions %s and %s", session, again)
+		}
+		c.play(session)
 		refused(secret)
 		time.Sleep(16 * time.Minute)
 		c.expect("GET /auth/callback/discord"+query, "410", cookie)

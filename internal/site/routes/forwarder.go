@@ -188,11 +188,11 @@ func (f *Forwarder) fail(w http.ResponseWriter, r *http.Request, err error) {
 		f.respond(w, "canceled", http.StatusBadRequest, "the request is incomplete")
 		return
 	case errors.Is(err, errNoHost):
-		f.Unavailable(w)
+		f.hostFailed(w, r, "no_host", http.StatusServiceUnavailable, errNoHost.Error())
 	case errors.Is(err, errNoResponse):
-		f.respond(w, "timeout", http.StatusGatewayTimeout, errNoResponse.Error())
+		f.hostFailed(w, r, "timeout", http.StatusGatewayTimeout, errNoResponse.Error())
 	default:
-		f.respond(w, "broken", http.StatusBadGateway, "the room host failed; it may have handled the request")
+		f.hostFailed(w, r, "broken", http.StatusBadGateway, "the room host failed; it may have handled the request")
 	}
 	f.log.Warn().Err(err).Str("path", wire.Clip(r.URL.Path, 100)).Msg("cannot forward HTTP request")
 }

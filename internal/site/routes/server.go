@@ -2,6 +2,7 @@ package routes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,20 +30,22 @@ const finishTimeout = 5 * time.Second
 
 // ServerConfig configures a Server. All fields are required.
 type ServerConfig struct {
-	Routes  []Route
-	Mesh    *link.Mesh
-	Log     zerolog.Logger
-	Metrics prometheus.Registerer
-	Calls   *callstats.Stats
+	Routes   []Route
+	Mesh     *link.Mesh
+	Log      zerolog.Logger
+	Metrics  prometheus.Registerer
+	Calls    *callstats.Stats
+	Failures *Failures
 }
 
 // Server runs a game's handlers on a room host.
 type Server struct {
-	mux     *http.ServeMux
-	tunnels *tunnels
-	log     zerolog.Logger
-	panics  prometheus.Counter
-	calls   map[string]*callstats.Counter // by pattern
+	mux      *http.ServeMux
+	tunnels  *tunnels
+	log      zerolog.Logger
+	panics   prometheus.Counter
+	calls    map[string]*callstats.Counter // by pattern
+	failures *Failures
 }
 
 // NewServer registers a server with the mesh. Call it before Mesh.Run.
@@ -56,7 +60,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 		patterns = append(patterns, r.Pattern)
 		calls[r.Pattern] = cfg.Calls.Counter(api.Handler{Name: "http", Type: r.Pattern})
 	}
-	s := &Server{mux: mux, calls: calls, tunnels: newTunnels(cfg.Mesh), log: quiet.Log(cfg.Log, 5, time.Second),
+	s := &Server{mux: mux, calls: calls, failures: cfg.Failures, tunnels: newTunnels(cfg.Mesh), log: quiet.Log(cfg.Log, 5, time.Second),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{Name: "limpet_http_panics_total",
 			Help: "Panics in the game's HTTP handlers."})}
 	cfg.Metrics.MustRegister(s.panics)
@@ -116,10 +120,12 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	r.Header.Set("X-Forwarded-Proto", r.URL.Scheme)
 	_, pattern := s.mux.Handler(r) // not r.Pattern, which a handler with a mux of its own overwrites
 	out, counter := &response{ResponseWriter: w}, s.calls[pattern]
+	r = r.WithContext(context.WithValue(r.Context(), responseKey{}, out))
 	defer func() {
 		v := recover()
 		if counter != nil {
 			out.count(counter, v)
+			out.judge(s.failures, cmp.Or(r.Pattern, pattern)) // the innermost, so that its siblings do not hide it
 		}
 		if v == nil {
 			return
@@ -142,20 +148,32 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 // response records whether a handler has begun its response, and whether that reports an error.
 type response struct {
 	http.ResponseWriter
-	begun   bool
-	failure string // the status if it is 500 or more, and then the start of a plain text body
-	quoted  bool   // failure has the body
+	begun    bool
+	failure  string                 // the status if it is 500 or more, and then the start of a plain text body
+	quoted   bool                   // failure has the body
+	rejected bool                   // the status is from 400 to 499
+	cause    atomic.Pointer[string] // from Explain
 }
 
 // count counts the response of a handler that has returned, or has panicked with v.
 func (w *response) count(c *callstats.Counter, v any) {
 	switch {
 	case v != nil && v != http.ErrAbortHandler:
-		c.Failed(callstats.Nobody, fmt.Sprint("panic: ", v))
+		w.failure = fmt.Sprint("panic: ", v)
+		c.Failed(callstats.Nobody, w.failure)
 	case w.failure != "":
 		c.Failed(callstats.Nobody, w.failure)
 	default:
 		c.Worked(1)
+	}
+}
+
+// judge records a response that has been counted. A rejected request does not tell whether its route works.
+func (w *response) judge(f *Failures, pattern string) {
+	if cause := w.cause.Load(); cause != nil {
+		f.add(pattern, *cause)
+	} else if w.failure != "" || !w.rejected {
+		f.add(pattern, w.failure)
 	}
 }
 
@@ -164,6 +182,8 @@ func (w *response) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 	if !w.begun && status >= http.StatusInternalServerError {
 		w.failure = fmt.Sprint("status ", status)
+	} else if !w.begun {
+		w.rejected = status >= http.StatusBadRequest
 	}
 	w.begun = w.begun || status >= http.StatusOK
 }

@@ -57,6 +57,7 @@ var made = []struct {
 	{"LimpetRoomsFail ticket", []string{`limpet_room_endings_total{kind="chat",reason="failed"} 0x40 1x260`}},
 	{"LimpetRoomsFail ticket", []string{`limpet_room_endings_total{kind="chat",reason="failed"} _x40 1x260`}},
 	{"", []string{`limpet_room_endings_total{kind="chat",reason="moved"} 0+1x300`}},
+	{"LimpetRoutesFail ticket", []string{`limpet_problems{problem="routes_fail",severity="warning"} 1x300`}},
 	{"LimpetHandlersFail page", []string{`limpet_problems{problem="handlers_fail",severity="critical"} 1x300`}},
 	{"LimpetBehaviorChanged page", []string{`limpet_problems{problem="behavior_changed",severity="critical"} 1x300`}},
 	{"LimpetRoomsBroken page", []string{`limpet_rooms_broken 1x300`}},
