@@ -30,6 +30,14 @@ func parseAside(text string) (a Aside) {
 	return a
 }
 
+// WithoutAside returns a guest's token in a form for another device, which must not get the players of this one.
+func WithoutAside(token string) string {
+	if new(Keys).Parse(token).Aside.Len() > 0 {
+		return Secret(token)
+	}
+	return token
+}
+
 // Len returns the number of players.
 func (a Aside) Len() int {
 	if n := slices.Index(a[:], ""); n >= 0 {

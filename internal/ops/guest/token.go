@@ -13,8 +13,8 @@ type Token struct {
 	User    string // ID(Secret), unless this is the session of a player who has signed in
 	Checked uint64 // a revision of the access rules at which the token was valid; 0 unless it is signed
 	Signed  bool   // by this cluster; otherwise User is only a claim
-	NoLogin bool // the session's user had removed her last login at Checked
-	Aside Aside
+	NoLogin bool   // the session's user had removed her last login at Checked
+	Aside   Aside
 }
 
 // NewToken returns the token of a new guest.

@@ -74,7 +74,7 @@ func TestAWaveOfSignInsCostsOtherPlayersNoLookup(t *testing.T) {
 		}
 		for w.revision < 3*historySize {
 			w.mark(access.MaxMarks)
-			if since := w.revision - min(w.revision, historySize); !trusts("bystander", since) || !trusts(since, since) {
+			if since := max(1, w.revision-min(w.revision, historySize)); !trusts("bystander", since) || !trusts(since, since) {
 				t.Fatalf("at revision %d, a valid token of revision %d needs a lookup", w.revision, since)
 			}
 			checkEnded()

@@ -46,7 +46,7 @@ type (
 
 // Account describes a user's account. Without logins, the user is still a guest.
 type Account struct {
-	Created  time.Time // tells the room from an earlier one that a deletion has erased
+	Created time.Time // tells the room from an earlier one that a deletion has erased
 	// Logins has one blank entry once the last login is removed. Nodes of all releases then go on admitting only the
 	// Sessions. See Linked.
 	Logins   []Login
@@ -68,15 +68,15 @@ type Session struct {
 	Key      string // see guest.Token.Key
 	Provider string // "" for the token that has asked for the first login
 	Since    time.Time
-	Pending *Pending // nil once the session is in use
+	Pending  *Pending // nil once the session is in use
 }
 
 // Pending describes the request that has opened a session, whose response may have been lost.
 type Pending struct {
 	User, Key string // of the request's token
-	Ends bool // that token ends when the session is first used; otherwise it is set aside
-	Proof string // the ID of the request's proof, if it had one
-	Salt string // with the secret of the request's token, it yields that of the session
+	Ends      bool   // that token ends when the session is first used; otherwise it is set aside
+	Proof     string // the ID of the request's proof, if it had one
+	Salt      string // with the secret of the request's token, it yields that of the session
 }
 
 // Linked returns the logins that lead to the account. The result is not nil.

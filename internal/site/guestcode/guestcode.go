@@ -22,6 +22,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/wire"
@@ -114,7 +115,7 @@ func (c *Codes) Create(w http.ResponseWriter, r *http.Request) {
 		c.byCode.Remove(previous)
 	}
 	c.byGuest.Put(id, code)
-	c.byCode.Put(code, entry{r.Header.Get("Limpet-Guest"), time.Now().Add(lifetime)})
+	c.byCode.Put(code, entry{guest.WithoutAside(r.Header.Get("Limpet-Guest")), time.Now().Add(lifetime)})
 	c.mu.Unlock()
 	c.respond(w, "created", map[string]any{"code": code[:4] + "-" + code[4:8] + "-" + code[8:], "seconds": lifetime.Seconds()})
 }
