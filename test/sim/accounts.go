@@ -22,7 +22,7 @@ import (
 )
 
 // signIns lets guests race for the same logins, while one of them may be deleted. Requests that fail are not repeated,
-// so that faults leave sign-ins half done.
+// so that faults leave sign-ins half done. Beside them, players move their logins; see loginMove.
 type signIns struct {
 	s      *simulation
 	device *player // not from newPlayer: a request cannot survive a fault of its own connection
@@ -35,6 +35,7 @@ type signInRace struct {
 	sessions [3][2]string // the tokens that the guests have received, by provider
 	deleted  string       // a user
 	ended    string       // a session whose sign-out was confirmed
+	leaving  string       // a session that has tried to sign out, and so may have been used
 	isJudged bool
 }
 
@@ -63,6 +64,10 @@ func (w *signIns) run(ctx context.Context, r random) {
 	for r.pause(ctx, 4*time.Second, 14*time.Second) {
 		race, r, deletes := &signInRace{subject: fmt.Sprint("racer", len(races))}, r.fork(), len(races)%3 == 1
 		races = append(races, race)
+		if len(races)%3 == 1 {
+			move := &loginMove{w: w, r: r.fork(), subject: fmt.Sprint("mover", len(races))}
+			wg.Go(move.run)
+		}
 		wg.Go(func() { w.race(r, race, deletes) })
 	}
 	wg.Wait()
@@ -103,7 +108,7 @@ func (w *signIns) race(r random, race *signInRace, deletes bool) {
 		w.s.failf(race.subject, "nobody has signed in, without a fault")
 	}
 	if token := race.sessions[1][0]; token != "" {
-		race.sessions[1][0] = ""
+		race.sessions[1][0], race.leaving = "", token
 		if token = w.renew(token); w.post(r, token, "/auth/sign-out").ok() {
 			race.ended = token
 		}
@@ -128,11 +133,9 @@ func (w *signIns) renew(token string) string {
 }
 
 func (w *signIns) judge(r random, race *signInRace) {
-	var owners []string
 	for p, provider := range raceProviders {
 		res := w.insist(r, guest.NewSecret(), race.path(provider))
 		owner := userIn(tokenIn(res))
-		owners = append(owners, owner)
 		if owner == "" || owner == race.deleted {
 			w.s.failf(race.subject, "a sign-in at %s was answered %s; %q is deleted", provider, res, race.deleted)
 		}
@@ -145,13 +148,15 @@ func (w *signIns) judge(r random, race *signInRace) {
 			}
 		}
 	}
-	for _, g := range race.guests {
+	for i, g := range race.guests {
+		isHers := func(token string) bool { return userIn(token) == g.User }
 		switch {
 		case g.User == race.deleted:
 			w.s.count("deleted accounts", 1)
-		case slices.Contains(owners, g.User):
+		case slices.ContainsFunc(race.sessions[i][:], isHers): // it has just been used
 			w.expectUser(r, g.Secret, "")
-		default: // no login leads to her progress, so her secret must
+		case i == 1 && isHers(race.leaving): // whether it has reached a gateway is unknown
+		default: // her device has no other token for her
 			w.expectUser(r, g.Secret, g.User)
 		}
 	}

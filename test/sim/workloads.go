@@ -130,7 +130,8 @@ var expectedCounts = []string{
 	"lists", "watched lists", "incomplete lists", "states upgraded", "addressed messages", "petitions", "rejected inputs",
 	"undone edits", "rooms brought back", "bazaars",
 	"confirmed decisions", "shipments across builds",
-	"sign-ins", "sign-outs", "deleted accounts", "client versions", "paths replaced in time",
+	"sign-ins", "sign-outs", "deleted accounts", "moved logins", "lost responses of sign-ins",
+	"client versions", "paths replaced in time",
 	"lobbies", "followed rematches", "refused lobbies",
 	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits",
 }

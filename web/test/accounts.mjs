@@ -124,9 +124,68 @@ async function switchesAndSignsOut(id, ann) {
   const session = await tokenOf(phone);
   await press(phone, 'Sign out');
   await shows(phone, 'Sign in with Discord');
-  await hasShells(phone, 5);
+  assert.equal(await userOf(phone), guest);
   assert.deepEqual([await isValid(session), await isValid(await tokenOf(ann))], [false, true]);
   await phone.close();
+}
+
+/** Bea has 400 shells on her computer, but signs in on her phone first. The first response to each of her steps is lost. */
+async function phoneFirst() {
+  const computer = await open(), phone = await open(), old = await userOf(computer), young = await userOf(phone), lost = new Set();
+  await ask(computer, { type: 'SetName', name: 'Bea' });
+  await operate('data', 'set', `profile/${old}`, 'Items.shells', '400', '--yes', '--force');
+  for (const page of [computer, phone]) {
+    await page.route(/auth\/(start|finish|sign-out|remove-login)/, async (route) => {
+      const step = route.request().url() + route.request().headers()['limpet-guest'];
+      if (lost.has(step)) return route.continue();
+      lost.add(step);
+      await route.fetch();
+      return route.abort();
+    });
+  }
+  assert.equal(await signIn(phone, 'Sign in with Discord', 'honeybee'), young);
+  assert.equal(await signIn(computer, 'Sign in with Discord', 'honeybee', 'accept'), young);
+  await survivesSafari(computer);
+  await shows(computer, 'Missing your progress?');
+  await shoot(computer, 'switched');
+  computer.once('dialog', (dialog) => dialog.accept());
+  assert.equal(await signIn(computer, 'Move my Discord login to it', 'honeybee'), old);
+  await shows(computer, 'Signed in with Discord (honeybee)');
+  await hasShells(computer, 400);
+  await shoot(computer, 'moved');
+  await phone.reload();
+  assert.equal(await signIn(phone, 'Sign in with Discord', 'honeybee', 'accept'), old);
+  await hasShells(phone, 400);
+  assert.ok((await operate('player', 'honeybee')).includes(old), 'support finds her by her login');
+  await Promise.all([computer.close(), phone.close()]);
+}
+
+async function aFrameLinksToTheSite() {
+  const page = await open(sites.cdn.url);
+  await page.setContent(`<body style="margin: 0"><iframe src="${url}" width="386" height="1150"></iframe>`);
+  const frame = page.frames().at(-1);
+  assert.equal(await frame.getByText("Open the game's own site").getAttribute('href'), url);
+  await assert.rejects(frame.evaluate(() => globalThis.client.signIn('discord')), /in a frame/);
+  await shoot(page, 'frame');
+  await page.close();
+}
+
+/** The provider no longer accepts the game's secret. */
+async function failingSignInsAreReported() {
+  const page = await open(), working = sites.discord.handle;
+  sites.discord.handle = (request, response) => (request.url.endsWith('/token')
+    ? response.writeHead(401, { 'content-type': 'application/json' }).end('{"error": "invalid_client"}') : working(request, response));
+  await press(page, 'Sign in with Discord');
+  await enter(page, 'fay');
+  await shows(page, 'not possible right now');
+  await shoot(page, 'unavailable');
+  await until('ps reports it', async () => {
+    await page.reload();
+    return /callback\/discord has failed.*invalid_client/.test(await operate('ps', '--json'));
+  });
+  sites.discord.handle = working;
+  await page.getByRole('link', { name: 'Try again' }).click();
+  await shows(page, 'Signed in with Discord (fay)');
 }
 
 async function badCallbacksChangeNothing(bob) {
@@ -230,6 +289,9 @@ try {
   await operatorsSeeLogins(id, ann, bob);
   await Promise.all([ann.close(), bob.close()]);
   await portalSignsIn(await tabsFollow());
+  await phoneFirst();
+  await aFrameLinksToTheSite();
+  await failingSignInsAreReported();
   const logged = logs();
   for (const secret of [...secrets, ...new URL(callbacks[0]).searchParams.values()]) assert.ok(!logged.includes(secret), 'a log has a secret');
   console.log('--- PASS: accounts');

@@ -16,12 +16,20 @@ export const confirmSwitch = (name: string) => confirm(`${name} already has a pl
 
 Your current player is kept. Under Account, you can then go back to it, or move your login to it.`);
 
+async function signOut(client: Client, everywhere = false) {
+  await client.signOut({ everywhere });
+  if (client.state === 'closed') location.reload(); // another device has taken over, so no event will do that
+}
+
 /** Gives a login to the player who is set aside. That helps somebody who has signed in on her new device first. */
 async function moveLogin(client: Client, provider: string) {
   if (!confirm(`Take your ${title(provider)} login from this player, and sign in with it as your other player? Both players are kept.`)) return;
   await client.removeLogin(provider);
-  client.once('user', () => sessionStorage.setItem(MOVING, provider));
-  await client.signOut();
+  sessionStorage.setItem(MOVING, provider);
+  await signOut(client).catch((err) => {
+    sessionStorage.removeItem(MOVING);
+    throw err;
+  });
 }
 
 async function removeLogin(client: Client, provider: string) {
@@ -54,13 +62,13 @@ export async function showAccount(client: Client) {
       ? [Object.assign(document.createElement('a'), { href: signInAt, target: '_blank', textContent: "Open the game's own site" })]
       : others.map((provider) => button(`${signedIn ? 'Add' : 'Sign in with'} ${title(provider)}`, () => client.signIn(provider)))),
     ...linked.map((provider) => button(`Remove ${title(provider)}`, () => removeLogin(client, provider))),
-    ...(signedIn ? [button('Sign out', () => client.signOut()), button('Sign out everywhere', () => client.signOut({ everywhere: true }))] : []),
+    ...(signedIn ? [button('Sign out', () => signOut(client)), button('Sign out everywhere', () => signOut(client, true))] : []),
   );
 
   const movable = signInAt ? [] : linked.filter((provider) => providers.includes(provider));
   $('other').hidden = !setAside;
   $('ways').replaceChildren(
-    button('Go back to it', () => client.signOut()),
+    button('Go back to it', () => signOut(client)),
     ...movable.map((provider) => button(`Move my ${title(provider)} login to it`, () => moveLogin(client, provider))),
   );
 }
