@@ -53,7 +53,7 @@ export async function showAccount(client: Client) {
 
   const linked = logins.map(({ provider }) => provider), others = providers.filter((provider) => !linked.includes(provider));
   $('account').hidden = !signedIn && !setAside && others.length === 0;
-  const invitation = signInAt ? 'You cannot sign in on this site, and its guest stays here.' : 'Keep your progress on any device. Sign in first where you have played.';
+  const invitation = signInAt ? 'You cannot sign in here. Your progress stays on this site.' : 'Keep your progress on any device. Sign in first where you have played.';
   $('logins').textContent = signedIn
     ? `Signed in with ${logins.map(({ provider, name }) => title(provider) + (name && ` (${name})`)).join(' and ')}.`
     : invitation;
