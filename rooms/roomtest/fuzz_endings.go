@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,13 +12,15 @@ import (
 )
 
 // Ticks use up the work of a random script within seconds, long before a match ends. An ending is a script that repeats
-// the beginning of a random one, hurries (fuzz_sampling.go), and only waits. Fuzz plays one for each timer that has never
-// fired, and one for each other kind that ticks, because its Tick may end the match.
+// the beginning of a random one, hurries (fuzz_sampling.go), waits, and lets the players act once more. Fuzz plays one for each
+// timer that has never fired, and then a long one for each kind that ticks, whose match may have rounds or end in Tick.
 
 const (
 	// endingsWork is the limit for all endings. It pays for about 20 minutes of a small room with 60 ticks a second.
 	endingsWork = 6 * fixedWork
-	// The ending of a kind without such a timer has these limits.
+	// A kind's long ending lasts this many times as long as its longest other one.
+	maxRounds = 10
+	// Without another one, it has these limits.
 	untimedWork = fixedWork
 	untimedWait = 10 * time.Minute
 
@@ -114,7 +117,7 @@ func (g *fuzzer) playEndings(limit int) bool {
 	g.t.Helper()
 	play := func(e ending, most int) bool {
 		g.t.Helper()
-		r := g.playAs(mode{maxWork: most}, e.script())
+		r := g.playEnding(e, most)
 		if limit -= r.work; r.failure != nil {
 			g.failWith(r.script, r.failure)
 			return false
@@ -122,36 +125,55 @@ func (g *fuzzer) playEndings(limit int) bool {
 		g.warnOf(r.script, r.warnings...)
 		return true
 	}
-	tried := map[timerID]bool{}
+	tried, longest := map[timerID]bool{}, map[string]ending{}
 	for {
 		left := slices.DeleteFunc(g.unfired(), func(id timerID) bool { return tried[id] || g.endings.timed[id].work >= limit })
 		if len(left) == 0 {
 			break
 		}
-		if tried[left[0]] = true; !play(g.endings.timed[left[0]], limit) {
+		id, e := left[0], g.endings.timed[left[0]]
+		if tried[id] = true; !play(e, limit) {
 			return false
 		}
+		if e.wait > longest[id.kind].wait {
+			longest[id.kind] = e
+		}
 	}
-	for id := range tried {
-		delete(g.endings.untimed, id.kind)
-	}
-	share := min(limit, untimedWork) / max(1, len(g.endings.untimed))
-	untimed := maps.Clone(g.endings.untimed)
-	for _, kind := range slices.Sorted(maps.Keys(untimed)) {
-		if share > 0 && !play(untimed[kind], share) {
+	ticking := maps.Clone(g.endings.untimed)
+	share := limit / max(1, len(ticking))
+	for _, kind := range slices.Sorted(maps.Keys(ticking)) {
+		e, most := ticking[kind], min(share, untimedWork/len(ticking))
+		if round, ok := longest[kind]; ok {
+			e, most = round, share
+			e.wait *= maxRounds
+		}
+		if most > 0 && !play(e, most) {
 			return false
 		}
 	}
 	return true
 }
 
-// script returns the ending's steps. It waits a second longer, for the messages that the timer sends.
-func (e ending) script() script {
+// aftermath is what players do at the end of an ending.
+var aftermath = append(slices.Repeat([]string{"send"}, 16), "leave", "send", "leave", "send")
+
+// playEnding waits a second longer than planned, for the messages that a timer sends.
+func (g *fuzzer) playEnding(e ending, maxWork int) *run {
 	s := slices.Clone(e.steps)
 	if !slices.ContainsFunc(s, step.hurries) {
 		s = append(s, step{action: "hurry"})
 	}
-	return append(s, step{action: "wait", wait: e.wait.Round(time.Millisecond) + time.Second})
+	s = append(s, step{action: "wait", wait: e.wait.Round(time.Millisecond) + time.Second})
+	x := &explorer{run: &run{mode: mode{maxWork: maxWork}}, rng: rand.New(rand.NewPCG(uint64(e.wait), 4)), users: users, oddEvery: 30}
+	return g.play(x.run, func() (step, bool) {
+		switch n := len(x.script); {
+		case n < len(s):
+			return s[n], true
+		case n < len(s)+len(aftermath):
+			return x.ofMember(step{action: aftermath[n-len(s)], user: pick(x.rng, users)}), true
+		}
+		return step{}, false
+	})
 }
 
 // warnOfTimers names the timers that have never fired. It fails no test, because a game may always stop a timer in time.

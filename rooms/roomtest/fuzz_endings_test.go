@@ -15,7 +15,11 @@ type derby struct {
 	rooms.Base
 	half   time.Duration
 	byTick bool // it sets no timer
-	state  struct{ Ends time.Time }
+	rounds int  // if not 0, it has these instead of halves, and panics on an input after them
+	state  struct {
+		Ends   time.Time
+		Played int
+	}
 }
 
 func (d *derby) State() any { return &d.state }
@@ -37,9 +41,18 @@ func (d *derby) Tick(r rooms.Room, _ time.Duration) {
 }
 
 func (d *derby) Timer(r rooms.Room, name string) {
-	if name == "half-time" {
+	switch d.state.Played++; {
+	case d.rounds > 0:
+		r.SetTimer(name, d.half)
+	case name == "half-time":
 		r.SetTimer("end", d.half)
-	} else if r.Len() > 0 {
+	case r.Len() > 0:
+		panic("no reward")
+	}
+}
+
+func (d *derby) Input(rooms.Room, rooms.Member, []byte) {
+	if d.rounds > 0 && d.state.Played >= d.rounds {
 		panic("no reward")
 	}
 }
@@ -53,7 +66,7 @@ func derbyGame(rate int, rules derby) roomtest.Game {
 func TestFuzzReachesTheEndOfAMatch(t *testing.T) {
 	for _, g := range []roomtest.Game{
 		derbyGame(60, derby{half: 5 * time.Minute}),
-		derbyGame(120, derby{half: 3 * time.Minute}),
+		derbyGame(120, derby{half: 90 * time.Second, rounds: 5}),
 		derbyGame(60, derby{half: 2 * time.Minute, byTick: true}),
 	} {
 		wantFinding(t, fuzzAfter(t, "", g), "no reward")
