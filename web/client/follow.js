@@ -41,7 +41,7 @@ export class Followers {
 
   /**
    * Calls fn with the first result of pick, and with each that differs from the one before. It passes copies, because
-   * the state changes in place.
+   * the state changes in place, and compares with a copy of its own, because fn may sort a list.
    * @param {() => any} pick @param {(value: any, previous: any) => void} fn @param {boolean} now
    * @returns {Stop}
    */
@@ -55,7 +55,7 @@ export class Followers {
       value = snapshot(pick(), previous);
       if (called && Object.is(value, previous)) return;
       called = true;
-      fn(value, previous);
+      fn(snapshot(value), snapshot(previous));
     }, now);
   }
 

@@ -303,7 +303,7 @@ export interface Room<K extends string = string> {
   readonly follow: (fn: (shared: Shared<K>) => void) => Stop;
   /**
    * Calls fn with the value that pick selects, immediately and whenever it has changed. `previous` is undefined in the
-   * first call. Objects, lists and maps are compared by their contents, and passed as copies that you must not change.
+   * first call. Objects, lists and maps are compared by their contents, and passed as copies.
    * Returns a function that unsubscribes.
    */
   listen<Value>(pick: (shared: Shared<K>) => Value, fn: (value: Value, previous: Value | undefined) => void): Stop;

@@ -47,6 +47,13 @@ test('listen reports only changes of its value, with the previous one', () => {
   assert.throws(() => view.listen('turn', () => {}), /listen: want a function that selects a value/);
 });
 
+test('a listener may sort its value', () => {
+  const r = room({ players: players(1, 2), queue: [] }), log = [];
+  r.followers.listen(() => [...r.shared.players.keys()], (ids) => log.push(ids.reverse()), true);
+  r.anew({ players: players(1, 2), queue: [] });
+  assert.deepEqual(log, [[2, 1]]);
+});
+
 test('listen notices a row that changes in place, and ends with it', () => {
   const at = (x, ...others) => ({ players: new Map([[1, { x, items: new Map() }], ...players(...others)]), queue: [] });
   const r = room(at(1)), log = [];
