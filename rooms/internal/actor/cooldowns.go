@@ -16,9 +16,9 @@ import (
 // This file connects package cooldown to the Room. Poison keeps one action from restarting the room twice, and a cooldown
 // paces its sender's next ones. A verdict precedes its event, which records it, so a replay needs no cooldowns.
 
-const cooldownText = "the room's handler has just failed on a similar action of this sender; try again later"
+const cooldownText = "cooldown: this route has just failed for this sender; try again later"
 
-var errCooldown = errors.New("rejected, because a similar action of its sender has made the handler fail")
+var errCooldown = errors.New("rejected during its sender's cooldown, after a panic or a hang in this route")
 
 type actionKind uint8
 
