@@ -122,11 +122,19 @@ func breakKind(ctx context.Context, t *testing.T, c *cluster.Cluster, beside *li
 	t.Helper()
 	before := isolated(ctx, t, c.Hosts[0])
 	victim := newListener(ctx, t, c.URLs(), "faulty/"+room)
+	sender := newListener(ctx, t, c.URLs(), "faulty/"+room) // will have a cooldown
 	victim.play(ctx, t, 3)
 	began := time.Now()
-	victim.breaks(ctx, t, fault)
+	sender.breaks(ctx, t, fault)
 	failed := time.Since(began)
-	victim.play(ctx, t, 6)
+	for range 3 { // its last count may be that of the rewound room
+		if _, err := victim.room.Send([]byte("play")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, l := range []*listener{victim, sender} {
+		l.until(ctx, t, "count 6", func() bool { return l.count == 6 })
+	}
 	beside.play(ctx, t, beside.last()+1)
 	// What hangs is ended a little after its room was given up.
 	after := nextChild(ctx, t, c.Hosts[0], before)
