@@ -126,3 +126,13 @@ func TestCINamesWhatItLeavesOut(t *testing.T) {
 		t.Errorf("the events are %q, and the output:\n%s", events, out)
 	}
 }
+
+func TestCIRunsSuitesAloneOnASlowMachine(t *testing.T) {
+	t.Parallel()
+	r := newCIRepo(t)
+	r.must(`printf '%s\n' 'e2e clock 1' 'browser clock 1' >test/suites.txt && sed -i '2a sleep 0.5' test/suite`)
+	r.must("mkdir results && echo 'go 300 300 2 0 100 ok' >results/table && TEST_RESULTS=results test/summarize")
+	if events := r.must("cat events"); events != "+e2e\n-e2e\n+browser\n-browser\n" {
+		t.Errorf("the events are %q", events)
+	}
+}
