@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -59,7 +60,8 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 	for i := range noise {
 		noise[i] = byte(rand.Uint32())
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	// In virtual time, the timer of a pause runs only while the test waits.
+	property := func(t *rapid.T) {
 		o := still(Limits{OutboxBytes: 64 << 20})
 		o.c.g.start = time.Now()
 		var got, want receiver
@@ -86,7 +88,7 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 			"message": func(t *rapid.T) { put(numbered(1, wire.TypeMessage, 1, sizes.Draw(t, "size"))) },
 			"pong":    func(*rapid.T) { put(frameOf(wire.AppendPing(nil, wire.TypePong, 1))) },
 			"write":   func(t *rapid.T) { write(sizes.Draw(t, "size") - 20) },
-			"wait":    func(*rapid.T) { o.c.g.start = o.c.g.start.Add(-time.Second) },
+			"wait":    func(*rapid.T) { time.Sleep(time.Second); synctest.Wait() },
 			"acknowledge": func(*rapid.T) {
 				if len(got.marks) > 0 {
 					o.updatePath(func(p *flow.Path, now time.Duration) { p.Acknowledge(now, got.marks[0]) })
@@ -110,6 +112,8 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 			},
 		})
 		put(numbered(1, wire.TypeMessage, 2, 20))
+		o.mu.Lock()
+		defer o.mu.Unlock()
 		o.sealed = true
 		for o.unsentLocked() {
 			write(maxGather)
@@ -117,7 +121,8 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 		if !bytes.Equal(got.content, want.content) || got.pongs != want.pongs || o.backlog != nil {
 			t.Fatalf("read %d bytes and %d pongs, want %d and %d", len(got.content), got.pongs, len(want.content), want.pongs)
 		}
-	})
+	}
+	rapid.Check(t, func(t *rapid.T) { rapid.SyncTest(t, property) })
 }
 
 func TestPongsThatOvertakeAreBounded(t *testing.T) {
