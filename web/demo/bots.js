@@ -36,8 +36,9 @@ export function keepCompany(room, connect, failed) {
  * @param {Client} client @param {Room} pool @param {{name: string, hue: number}} data @param {(err: Error) => void} failed
  */
 function startBot(client, pool, data, failed) {
+  let timer = 0;
   const joining = client.join(pool.kind, pool.name, { mode: 'join', data }).then((room) => {
-    const timer = setInterval(() => act(room), STEP_MS);
+    timer = setInterval(() => act(room), STEP_MS);
     room.on('left', () => {
       clearInterval(timer);
       client.close();
@@ -47,7 +48,12 @@ function startBot(client, pool, data, failed) {
     client.close();
     failed(err);
   });
-  return () => { joining.then((room) => room?.leave()); };
+  return () => {
+    joining.then((room) => {
+      clearInterval(timer); // a member cannot send while it leaves
+      return room?.leave();
+    });
+  };
 }
 
 /** Takes a step toward the nearest shell or, when the tide comes in, the nearest rock. @param {Room} room */
