@@ -244,6 +244,8 @@ namespace Limpet
         /// <summary>Closes the client, and raises its last events. Members keep their seats for the grace period unless they have left.</summary>
         public void Dispose()
         {
+            // A game that quits may exit right after this call, while its leave still waits behind an earlier write.
+            if (Memberships.Exists(m => m.IsLeaving)) (Link?.Socket as NetSocket)?.AwaitWrites();
             Close(new LimpetException(Code.Left, "the client was closed"));
             Poll();
         }

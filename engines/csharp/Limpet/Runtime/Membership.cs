@@ -102,6 +102,8 @@ namespace Limpet
             return n;
         }
 
+        public bool IsLeaving => leaving && Ended == null;
+
         public void Leave()
         {
             if (leaving || Ended != null) return;

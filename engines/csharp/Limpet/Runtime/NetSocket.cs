@@ -73,6 +73,9 @@ namespace Limpet
             abort.CancelAfter(opened ? CloseMs : 0);
         }
 
+        /// <summary>Waits for at most a second until the operating system has all messages, which it sends even if the process exits.</summary>
+        internal void AwaitWrites() => written.Wait(CloseMs);
+
         async Task Run(Uri url)
         {
             using var stopFirst = CancellationTokenSource.CreateLinkedTokenSource(abort.Token);
@@ -140,8 +143,7 @@ namespace Limpet
             throw new IOException("the gateway sent an oversized message");
         }
 
-        // Sends a message, or closes the socket if it is null. It usually finishes before it returns, so a game's last
-        // message is sent even if the process exits right away.
+        // Sends a message, or closes the socket if it is null.
         async Task Write(Task previous, byte[] message)
         {
             await previous.ConfigureAwait(false);
