@@ -25,6 +25,7 @@ type settings struct {
 	memory  daemon.MemoryFlags
 	log     daemon.LogFlags
 	store   storeFlags
+	backups backupFlags
 	host    engine.Config
 	isolate isolateFlags
 	flags   *flags.Set
@@ -47,6 +48,7 @@ func newFlags(program string, s *settings) *flags.Set {
 		"Runs a room host, which keeps rooms in memory, saves them, and recovers the rooms of crashed hosts.")
 	s.cluster.Register(f, flags.HostName(), "127.0.0.1:7400", "127.0.0.1:7401")
 	s.store.register(f)
+	s.backups.register(f)
 	f.Int(&s.host.MaxRooms, "max-rooms", 20_000, 1, 1_000_000,
 		"maximum live rooms; more are placed elsewhere or rejected as unavailable")
 	f.Int(&s.host.MaxActivations, "max-activations", 256, 1, 65_536,

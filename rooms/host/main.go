@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -70,6 +71,9 @@ func command(program string, args []string, out, errOut io.Writer, kinds []rooms
 		return status
 	}
 	if err := s.store.check(); err != nil {
+		return f.Bad(err)
+	}
+	if err := s.backups.check(s.store); err != nil {
 		return f.Bad(err)
 	}
 	if err := daemon.CanRestartInPlace(); s.shared != "" && err != nil {
@@ -198,6 +202,9 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 		host: h, wiring: p, cluster: cluster, detector: detector, child: cfg.Isolated, isolated: isolated,
 		served: served, shared: cfg.Shared, timeout: s.restartTimeout, requests: make(chan restartRequest, 1),
 		vitals: canary.NewMeter(p.Metrics, h.Calls, p.OwnsProcess()),
+	}
+	if err := s.startBackups(p, cluster.ID, cmp.Or(s.store.unsealed, store)); err != nil {
+		return err
 	}
 	all.add()
 	if cfg.Background != nil {

@@ -59,11 +59,13 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			l.Wrong(health.RecordsUnreadable, seals.Problem())
 			checkHealth(l, h, isolated)
 			checkRoutes(l, h, s.failures)
+			health.CheckBackups(l, s.backups.status())
 		},
 		Report: func(r *api.NodeReport) {
 			r.SetRooms(roomReports(h))
 			r.Isolated = isolatedReports(isolated.states())
 			r.Broken = brokenReports(h, cluster.ID.Name())
+			r.Backups = s.backups.status()
 		},
 		Believe: func(ctx context.Context, room wire.RoomID, b *explain.Belief) {
 			if loc, ok := service.Entry(room); ok {

@@ -29,7 +29,8 @@ type storeFlags struct {
 	lostKeys      []string
 	seal          snapshot.SealOptions
 
-	local *sqlitestore.Store // set by open; nil with Redis
+	local    *sqlitestore.Store // set by open; nil with Redis
+	unsealed snapshot.Store     // set by open
 }
 
 const syncAlways = "always"
@@ -124,6 +125,7 @@ func (s *storeFlags) open(p *daemon.Wiring) (snapshot.Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.unsealed = store
 	for _, line := range s.dangers() {
 		p.Log.Warn().Msg(line)
 	}

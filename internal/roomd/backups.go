@@ -1,0 +1,36 @@
+package roomd
+
+import (
+	"context"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// NewBackups returns a host's part in the remote backups of its cluster. Package serve sets it, so that only the executables
+// of limpet build contain the libraries for buckets and encryption. It is nil in others.
+var NewBackups func(BackupConfig) (Backups, error)
+
+// BackupConfig has the flags of a host's remote backups, and what those need of the host.
+type BackupConfig struct {
+	To, Key, Dir string
+	Every, Keep  time.Duration
+
+	Node  directory.NodeID
+	Store snapshot.Store // without checkpoint keys, because data is backed up as it is stored
+	Flags *flags.Set     // all of the host's
+	Log   zerolog.Logger
+}
+
+// Backups makes the backups of a cluster while its host is the elected one.
+type Backups interface {
+	// Run returns when ctx is done. Failures go to the log and to Status.
+	Run(ctx context.Context)
+	// Status describes the backups, whichever host makes them. It is safe for concurrent use.
+	Status() api.RemoteBackups
+}

@@ -1,0 +1,79 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/roomd"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// backupFlags configure the remote backups of a cluster on Redis.
+type backupFlags struct {
+	roomd.BackupConfig
+	running roomd.Backups // set by start; nil without backups
+}
+
+func (b *backupFlags) register(f *flags.Set) {
+	const day = 24 * time.Hour
+	f.String(&b.To, "backup-to", "", "URL", "with Redis, bucket or shared directory that gets an encrypted backup every minute, "+
+		"as for serve; one of the hosts that have this flag makes them")
+	f.String(&b.Key, "backup-key", "", "FILE", "key for --backup-to, or a file with it; the same on all hosts; from limpet backup "+
+		"--new-key or --print-key")
+	f.Duration(&b.Every, "backup-every", time.Minute, 0, 365*day, "time between those backups, if it is less than a minute")
+	f.Duration(&b.Keep, "backup-keep", 7*day, time.Second, 3650*day, "how far back those backups reach")
+	f.String(&b.Dir, "backup-dir", "", "DIR", "where the host that makes them keeps a copy of the store; if empty, in the "+
+		"temporary directory")
+}
+
+func (b *backupFlags) isOn() bool { return b.To != "" && b.To != "off" }
+
+// check rejects settings with which the host would make no backups, although it was asked to.
+func (b *backupFlags) check(store storeFlags) error {
+	switch {
+	case !b.isOn():
+		return nil
+	case store.redis == "":
+		return errors.New("--backup-to requires --redis: on one machine, give it to serve")
+	case roomd.NewBackups == nil:
+		return errors.New("--backup-to requires an executable from limpet build")
+	case b.Key == "":
+		return errors.New("--backup-to requires --backup-key: use the key of the bucket's backups, or make one with limpet backup --new-key")
+	}
+	return nil
+}
+
+// startBackups adds the backups to the process. Call it before the rooms are added, so that the last backup has their last saves.
+func (s *settings) startBackups(p *daemon.Wiring, node directory.NodeID, store snapshot.Store) (err error) {
+	b := &s.backups
+	if !b.isOn() || s.host.Isolated != nil { // the host of an isolated kind leaves them to its parent
+		return nil
+	}
+	b.Node, b.Store, b.Flags, b.Log = node, store, s.flags, p.Log
+	if b.running, err = roomd.NewBackups(b.BackupConfig); err != nil {
+		return daemon.BadSetting(err)
+	}
+	p.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "limpet_backup_remote_last_seconds", Help: "Instant of the last remote backup, as Unix time in seconds, or 0.",
+	}, func() float64 { return float64(max(0, b.running.Status().Last.Unix())) }))
+	p.Parts.Add("remote backups", func(ctx context.Context) error {
+		b.running.Run(ctx)
+		return nil
+	})
+	return nil
+}
+
+// status describes the backups, or is nil if this host has no part in any.
+func (b *backupFlags) status() *api.Backups {
+	if b.running == nil {
+		return nil
+	}
+	return &api.Backups{Remote: new(b.running.Status())}
+}
