@@ -1,11 +1,10 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/state/loss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -62,28 +62,22 @@ func (p programs) Load(ctx context.Context, b rollout.Build) (rollout.Loaded, er
 			args = append(args, selectFlags(p.settings.hostArgs, known)...)
 		}
 	}
-	raw, err := p.offline(ctx, b, args...)
 	found := rollout.Loaded{Broken: map[string]string{}, Lost: map[string][]string{}, Expiries: loss.Expiries{}}
-	for line := range bytes.Lines(raw) {
-		var r struct {
-			Room, Error string
-			OK          *bool
-			Lost        []string
-			Expiry      *loss.Expiry
-		}
-		if json.Unmarshal(textfile.FindJSON(line, `{"room":`), &r) != nil || r.OK == nil {
-			continue // the game's own output
-		}
-		found.Expiries.Add(r.Room, r.Expiry)
-		if found.Rooms++; len(r.Lost) > 0 {
-			found.Lost[r.Room] = r.Lost
-		} else if !*r.OK {
-			found.Broken[r.Room] = r.Error
-		}
+	run := func(out io.Writer) error {
+		raw, err := p.offline(ctx, b, args...)
+		_, _ = out.Write(raw) // its reader does not fail
+		return err
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && len(found.Broken)+len(found.Lost) > 0 {
-		err = nil
-	}
+	err := rehearsal.ReadOutput(run, func(r rehearsal.Room) error {
+		found.Rooms++
+		found.Expiries.Add(string(r.Room), r.Expiry)
+		if r.Broken() {
+			found.Broken[string(r.Room)] = r.Error
+		} else if !r.OK {
+			found.Lost[string(r.Room)] = r.Lost
+		}
+		return nil
+	})
 	return found, err
 }
 

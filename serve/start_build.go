@@ -6,19 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // A start with another build is a deploy, because that is how a container is updated. No host runs then, so there is a
@@ -108,10 +107,10 @@ func (st starter) deploy(ctx context.Context, own build) (current build, notDepl
 	outdated := installed == own.id
 	rollsBack := bs.leadsBack(own.id) && installed != "" && !outdated
 	accepted := st.settings.acceptBuild == own.id || bs.linked(acceptedLink) == own.id
-	rehearsal := rollout.Rehearsal{Programs: programs{st.settings, bs.dir}, To: own.ref(), RollsBack: rollsBack}
+	check := rollout.Rehearsal{Programs: programs{st.settings, bs.dir}, To: own.ref(), RollsBack: rollsBack}
 	last, kept := st.lastBuild(ctx, own)
 	if kept {
-		rehearsal.From = last.ref()
+		check.From = last.ref()
 	}
 	switch {
 	case accepted:
@@ -119,9 +118,9 @@ func (st starter) deploy(ctx context.Context, own build) (current build, notDepl
 		err = nil
 	case kept || lastID != "":
 		st.awaitRedis(ctx)
-		err = st.rehearse(ctx, rehearsal)
+		err = st.rehearse(ctx, check)
 	default:
-		err = st.rehearseUnknown(ctx, rehearsal)
+		err = st.rehearseUnknown(ctx, check)
 	}
 	switch {
 	case err == nil && rollsBack:
@@ -138,7 +137,7 @@ func (st starter) deploy(ctx context.Context, own build) (current build, notDepl
 		return own, "", fmt.Errorf("%w\nthe previous build is not here to take its place; %s", err, acceptAdvice(own.id))
 	}
 	st.log.Error().Err(err).Msg("the rehearsal has failed")
-	notDeployed = fmt.Sprintf("build %s keeps running, because %s; %s", last.Version, summarize(err), acceptAdvice(own.id))
+	notDeployed = fmt.Sprintf("build %s keeps running, because %s; %s", last.Version, rehearsal.Summarize(err), acceptAdvice(own.id))
 	return last, notDeployed, st.publish(last, own)
 }
 
@@ -158,17 +157,6 @@ func (st starter) whyReplaced(own build) string {
 	return fmt.Sprintf("build %s keeps running, because %s was rolled back; to deploy it again, run that file's reload command", own.Version, program)
 }
 
-// summarize returns the error of a rehearsal as one line of an alert.
-func summarize(err error) string {
-	const maxBytes = 240
-	text := err.Error()
-	if e, ok := errors.AsType[*rollout.LossError](err); ok {
-		text = fmt.Sprintf("build %s would lose stored data: %s", e.Build, strings.TrimSpace(e.Lost.String()))
-	}
-	text, _, _ = strings.Cut(text, "\n")
-	return wire.Clip(text, maxBytes)
-}
-
 func (st starter) rehearse(ctx context.Context, r rollout.Rehearsal) error {
 	if st.settings.redis == "" && absent(databaseIn(st.builds.dir)) {
 		return nil
@@ -185,7 +173,7 @@ func (st starter) rehearseUnknown(ctx context.Context, r rollout.Rehearsal) erro
 	if err == nil {
 		err = st.rehearse(ctx, r)
 	}
-	if _, loses := errors.AsType[*rollout.LossError](err); err == nil || loses || judge.Names(err) != nil {
+	if _, loses := errors.AsType[*rehearsal.LossError](err); err == nil || loses || judge.Names(err) != nil {
 		return err
 	}
 	st.log.Warn().Err(err).Msg("starting without a rehearsal")

@@ -105,6 +105,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has started with an earlier build than the latest"
+      - alert: LimpetBuildRefused
+        expr: limpet_problems{problem="build_refused"} > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} refuses a new build, because stored rooms would break or lose data"
       - alert: LimpetDataTemporary
         expr: limpet_problems{problem="data_temporary"} > 0
         for: 1m

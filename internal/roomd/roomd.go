@@ -3,6 +3,9 @@
 package roomd
 
 import (
+	"context"
+	"io"
+
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -18,3 +21,6 @@ var Embed func(args []string, network daemon.Network, store snapshot.Store, log 
 
 // Describe returns what the describe command of a program with these kinds prints. Package rooms/host sets it too.
 var Describe func(kinds ...rooms.Kind) ([]byte, error)
+
+// Rehearse writes what the command "rehearse --json" of a program with these kinds prints. Package rooms/host sets it too.
+var Rehearse func(ctx context.Context, store snapshot.Store, out io.Writer, kinds ...rooms.Kind) error

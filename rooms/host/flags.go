@@ -38,6 +38,7 @@ type settings struct {
 	drainTimeout time.Duration
 	stuckTimeout time.Duration
 	labels       []string
+	acceptBuilds []string
 
 	shared         string
 	restartTimeout time.Duration
@@ -74,6 +75,8 @@ func newFlags(program string, s *settings) *flags.Set {
 		"in-memory directory for handover (restart in place); empty disables handover")
 	f.Duration(&s.restartTimeout, "restart-within", 15*time.Second, time.Second, directory.MaxRestart,
 		"how long other nodes delay failover during a handover")
+	f.List(&s.acceptBuilds, "accept-build", "ID", "run this build even if stored rooms do not load or lose data; a host that "+
+		"refuses a build names its ID")
 	s.memory.Register(f)
 	f.Duration(&s.stuckTimeout, "stuck-deadline", 15*time.Second, 0, time.Hour,
 		"drain and exit with status 1 if an abandoned room's code hangs this long and other hosts accept rooms; 0"+

@@ -15,7 +15,7 @@ import (
 )
 
 // checkHealth reports the problems that a room host's metrics do not show, and the operations that it rejects.
-func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
+func checkHealth(l *health.Findings, h *engine.Host) {
 	if !h.Health.Starved() {
 		checkStore(l, h.Health.Err())
 	}
@@ -26,7 +26,6 @@ func checkHealth(l *health.Findings, h *engine.Host, isolated *isolation) {
 	l.Wrong(health.RemindersRejected, h.CheckReminders())
 	l.Wrong(health.StoresDiffer, h.Health.CheckSplit())
 	l.Wrong(health.ReplicationAsync, h.CheckReplication())
-	l.Wrong(health.KindsDown, isolated.ready())
 	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
 		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))
 	}

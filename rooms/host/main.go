@@ -96,7 +96,7 @@ func command(program string, args []string, out, errOut io.Writer, kinds []rooms
 	}))
 }
 
-func init() { roomd.Embed, roomd.Describe = embed, describeEmbedded }
+func init() { roomd.Embed, roomd.Describe, roomd.Rehearse = embed, describeEmbedded, rehearseEmbedded }
 
 // describeEmbedded implements roomd.Describe.
 func describeEmbedded(kinds ...rooms.Kind) ([]byte, error) {
@@ -177,6 +177,14 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	if err := s.configure(&cfg, p, cluster, detector); err != nil {
 		return err
 	}
+	served, err := kindsByName(slices.Concat(cfg.Kinds, cfg.Served))
+	if err != nil {
+		return daemon.BadSetting(err)
+	}
+	rehearsals := s.newRehearser(p, cluster, store, served)
+	if rehearsals.Gate != nil {
+		cfg.Gate = rehearsals.Gate
+	}
 	h, err := engine.New(cfg)
 	if err != nil {
 		return daemon.BadSetting(err)
@@ -193,15 +201,11 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 	if err != nil {
 		return err
 	}
-	served, err := kindsByName(slices.Concat(cfg.Kinds, cfg.Served))
-	if err != nil {
-		return daemon.BadSetting(err)
-	}
 	all.cluster, all.detector, all.service, all.host, all.isolated = cluster, detector, service, h, isolated
 	all.restart = &restarter{
 		host: h, wiring: p, cluster: cluster, detector: detector, child: cfg.Isolated, isolated: isolated,
 		served: served, shared: cfg.Shared, timeout: s.restartTimeout, requests: make(chan restartRequest, 1),
-		vitals: canary.NewMeter(p.Metrics, h.Calls, p.OwnsProcess()),
+		vitals: canary.NewMeter(p.Metrics, h.Calls, p.OwnsProcess()), rehearser: rehearsals, offlineEnv: s.offlineEnv,
 	}
 	if err := s.startBackups(p, cluster.ID, cmp.Or(s.store.unsealed, store)); err != nil {
 		return err
@@ -211,7 +215,9 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 		overload.Host{CPU: p.CPU(), StoreDown: h.Health.UnavailableForAll, AwaitTurn: h.AwaitTurn, Pacer: cfg.Background}.Serve(cluster.Mesh)
 	}
 	p.Parts.Add("rooms' places", resolver.Run)
-	p.Parts.Add("global rooms", func(ctx context.Context) error { return createGlobalRooms(ctx, cfg.Kinds, resolver, p.Log) })
+	p.Parts.Add("global rooms", afterGate(rehearsals.Gate, func(ctx context.Context) error {
+		return createGlobalRooms(ctx, cfg.Kinds, resolver, p.Log)
+	}))
 	s.failures = new(routes.Failures)
 	accounts := s.serveOperations(p, h, store, cluster, service, resolver, memory, isolated, all.restart)
 	all.restart.routes, err = serveRoutes(s.routes, s.failures, p, cluster, h, accounts) // last, so that it stops first

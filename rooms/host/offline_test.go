@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -87,16 +88,6 @@ type forgetter struct{ keeper[int] }
 
 func (*forgetter) Upgrade(_ uint32, decode func(any) error) error { return decode(new(struct{})) }
 
-func TestConversionThatIsInUseOnlyWarns(t *testing.T) {
-	k := rooms.Kind{Name: "k", StateVersion: 2, New: func() rooms.Handler { return new(forgetter) }}
-	for highest, ok := range map[uint32]bool{1: false, 2: true} {
-		c, r := conversions{highest: map[string]uint32{"k": highest}}, rehearsal{Lost: []string{"State.Got"}, Version: 1, Bytes: 1}
-		if err := c.excuse(k, &r); err != nil || r.OK != ok || strings.Contains(r.Warning, "State.Got") != ok {
-			t.Errorf("with rooms up to version %d: %+v, %v", highest, r, err)
-		}
-	}
-}
-
 func TestRehearseNamesLostData(t *testing.T) {
 	kind := tallyKind(rooms.Checkpoint(100 * time.Millisecond))
 	dir, _ := played(t, kind, 5)
@@ -164,7 +155,7 @@ func TestRehearseFindsNewerState(t *testing.T) {
 	if status := Command([]string{"rehearse", "--json", "--data", dir}, &out, &out, kind); status != 1 {
 		t.Errorf("status %d", status)
 	}
-	var r rehearsal
+	var r rehearsal.Room
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil || r.OK || r.Version != 2 || !strings.Contains(r.Error, "newer than this build's 1") {
 		t.Errorf("%s (%v)", &out, err)
 	}

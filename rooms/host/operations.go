@@ -57,7 +57,11 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 				l.Wrong(health.SyncFails, local.SyncFailure())
 			}
 			l.Wrong(health.RecordsUnreadable, seals.Problem())
-			checkHealth(l, h, isolated)
+			if restart.rehearser.Gate.Check() == nil {
+				l.Wrong(health.KindsDown, isolated.ready())
+			}
+			checkHealth(l, h)
+			restart.checkBuild(l)
 			checkRoutes(l, h, s.failures)
 			health.CheckBackups(l, s.backups.status())
 		},

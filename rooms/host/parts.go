@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -41,7 +42,16 @@ func (a *parts) add() {
 		}
 		return a.service.Run(ctx)
 	})
-	run.Add("rooms", func(ctx context.Context) error { return a.host.Declared.During(ctx, a.host.Run) })
+	gate := a.restart.rehearser.Gate
+	if gate == nil {
+		run.Add("rooms", func(ctx context.Context) error { return a.host.Declared.During(ctx, a.host.Run) })
+	} else { // a build that is not accepted must not record its fields
+		run.Add("build", func(ctx context.Context) error { return gate.Run(ctx, a.host.Declared.During) })
+		run.Add("rooms", a.host.Run)
+	}
+	if a.wiring.RehearsesBuilds() {
+		run.Add("rehearsals", a.runRehearser)
+	}
 	if a.stuckTimeout > 0 {
 		run.Add("stuck rooms", func(ctx context.Context) error {
 			return a.host.Supervisor.WatchStuckRooms(ctx, a.stuckTimeout, func() bool { return child != nil || a.othersTakeRooms() })
@@ -52,7 +62,7 @@ func (a *parts) add() {
 	run.Add("restart", a.restart.run)
 	run.Add("drain", func(ctx context.Context) error {
 		var both errgroup.Group
-		both.Go(func() error { return a.isolated.run(ctx) })
+		both.Go(func() error { return afterGate(gate, a.isolated.run)(ctx) })
 		both.Go(func() error {
 			<-ctx.Done()
 			return a.host.Drainer.Evacuate(context.WithoutCancel(ctx), drain.EvacuateOptions{
@@ -61,6 +71,16 @@ func (a *parts) add() {
 		})
 		return both.Wait()
 	})
+}
+
+// runRehearser runs the rehearsals of a host that takes rooms.
+func (a *parts) runRehearser(ctx context.Context) error {
+	var late sync.WaitGroup
+	defer late.Wait()
+	if a.wiring.Inherited != nil {
+		late.Go(func() { a.host.Supervisor.CountLost(a.restart.rehearser.AfterRelease012(ctx)) })
+	}
+	return a.restart.rehearser.Run(ctx)
 }
 
 // reportLoad gossips this process's load.

@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/rehearser"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -99,7 +100,7 @@ type replayer struct {
 }
 
 func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room wire.RoomID) error {
-	ctx, cancel := context.WithTimeout(context.Background(), offlineTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), rehearser.StoreTimeout)
 	defer cancel()
 	loaded, err := copies.New(copies.Config{Store: store}).LoadNamed(ctx, room)
 	if err == nil {

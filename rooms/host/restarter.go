@@ -24,6 +24,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/rehearser"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -42,11 +43,16 @@ type restarter struct {
 	shared   string                // the shared-memory file, or ""
 	requests chan restartRequest   // capacity 1
 	failed   atomic.Value          // RestartState.Failed
-	begun    atomic.Bool           // a restart is in progress, though it may still wait for tasks
+	begun    atomic.Bool           // a restart is in progress, though it may still wait for a rehearsal or for tasks
+
+	rehearser  *rehearser.Rehearser
+	offlineEnv func() []string
+	refused    atomic.Pointer[refusedProgram] // by the last restart
 }
 
 // restartRequest is a restart that has passed its checks.
 type restartRequest struct {
+	order  api.RestartOrder
 	target daemon.Target
 	gone   []string // kinds that the next program does not serve
 	urgent bool     // it takes a build back, so it does not wait for tasks
@@ -55,7 +61,7 @@ type restartRequest struct {
 func requestOf(q api.RestartOrder, plan *RestartState) restartRequest {
 	target := admin.TargetOf(q)
 	target.Build = plan.Next.Build
-	return restartRequest{target: target, gone: plan.Gone, urgent: q.Undo || q.RollsBack}
+	return restartRequest{order: q, target: target, gone: plan.Gone, urgent: q.Undo || q.RollsBack}
 }
 
 // responseDelay lets the response to a command leave before this program is replaced.
@@ -120,6 +126,9 @@ func (r *restarter) recordFailure(why error) {
 func (r *restarter) restart(ctx context.Context, q restartRequest) error {
 	r.begun.Store(true)
 	defer r.begun.Store(false)
+	if err := r.awaitRehearsal(ctx, q); err != nil {
+		return err
+	}
 	if err := r.awaitTasks(ctx, q); err != nil {
 		return err
 	}
@@ -234,7 +243,7 @@ func compareKind(s *RestartState, now, next KindDescription, written uint32) {
 
 func (r *restarter) state() RestartState {
 	s := RestartState{Node: string(r.cluster.ID), PID: r.wiring.PID(), Build: r.cluster.Version(),
-		State: r.host.Handover.Phase(), Change: admin.ChangeOf(r.wiring)}
+		State: r.host.Handover.Phase(), Change: admin.ChangeOf(r.wiring), Rehearsal: r.rehearser.Progress()}
 	if r.begun.Load() {
 		s.State = "restarting"
 	}
@@ -254,7 +263,11 @@ func (r *restarter) state() RestartState {
 // be sent.
 func (r *restarter) request(ctx context.Context, q api.RestartOrder) (RestartState, error) {
 	s, err := r.check(ctx, admin.TargetOf(q))
-	if err != nil || q.DryRun {
+	if err != nil {
+		return s, err
+	}
+	if q.DryRun {
+		err := r.planRehearsal(ctx, q, &s)
 		return s, err
 	}
 	if err := refusal(&s); err != nil && !q.Force {

@@ -193,6 +193,8 @@ func TestRelease(t *testing.T) {
 		program(t, "test/programs/"+name)
 	}
 	program(t, "test/programs/served")
+	releasedGems, lossyGems := last.gems(t), gemless(t)
+	t.Run("lossy build", func(t *testing.T) { t.Parallel(); refuseLossyUpgrade(t, releasedGems, lossyGems) })
 	t.Run("skipped by a rollout", func(t *testing.T) { t.Parallel(); skipped.refuseRollout(t) })
 	t.Run("skipped by a reload", func(t *testing.T) { t.Parallel(); skipped.refuseReload(t) })
 	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t) })

@@ -209,7 +209,7 @@ func (s *simulation) launch(n *node, l launch) *process {
 			net.cpu = func() pressure.CPU { return pressure.CPU{Used: s.now(), Procs: 1, Pool: n.name, Cores: 1} }
 		}
 		if n.host {
-			p.daemon, err = roomd.Embed(s.flags(p), machine{net, s, p, l.inheritance}, s.store.connect(p, s.reached), log,
+			p.daemon, err = roomd.Embed(s.flags(p), s.machineOf(machine{net, s, p, l.inheritance}), s.store.connect(p, s.reached), log,
 				s.routesOf(p), kinds...)
 		} else {
 			p.daemon, err = gatewayd.Embed(s.flags(p), net, log)
@@ -252,6 +252,7 @@ func (s *simulation) flags(p *process) []string {
 	}
 	flags = append(flags, s.alertFlags()...)
 	if n.host {
+		flags = append(flags, s.hostFlags...)
 		return append(flags, "--shared-memory", p.memory.link)
 	}
 	flags = append(flags, s.gatewayFlags...)

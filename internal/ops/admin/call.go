@@ -92,7 +92,7 @@ func (c Call[O, A]) atAll(ctx context.Context, s *server, nodes []*directory.Nod
 	})
 }
 
-// atAny executes the command on one host. It prefers this node, then hosts with the same build. It tries the next host
+// atAny executes the command on one host. It prefers this node, then hosts with the same build, unless they drain. It tries the next host
 // if one is unreachable, or runs a release that does not support the command.
 func (c Call[O, A]) atAny(ctx context.Context, s *server, cmd O) (a api.Relayed[A], err error) {
 	return c.atOneOf(ctx, s, s.hosts(), cmd)
@@ -104,6 +104,8 @@ func (c Call[O, A]) atOneOf(ctx context.Context, s *server, hosts []*directory.N
 	mine := version.Build()
 	rank := func(n *directory.Node) int {
 		switch {
+		case n.Draining: // it may be leaving, or wait for its build to be accepted
+			return 3
 		case n.ID == s.Cluster.ID:
 			return 0
 		case n.Build == mine:

@@ -3,10 +3,12 @@ package admin
 import (
 	"context"
 	"math"
+	"os"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -66,7 +68,8 @@ func newBuild(b daemon.Build, change undo.Change) *api.NewBuild {
 	if !b.New || change.Undone { // an undo may go back more than one build
 		return nil
 	}
-	return &api.NewBuild{Build: version.Program(), Previous: b.Previous, Since: b.Since}
+	underServe := os.Getenv(flags.ServeDataVariable) != "" // which keeps the previous build for its hosts
+	return &api.NewBuild{Build: version.Program(), Previous: b.Previous, Since: b.Since, Restarted: b.Inferred && !underServe}
 }
 
 // reportUsage adds to a report what the node and its rooms use, and since when it has run its build.

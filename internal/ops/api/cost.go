@@ -72,4 +72,6 @@ type NewBuild struct {
 	Build    string    `json:"build"`
 	Previous string    `json:"previous,omitempty"` // empty if unknown
 	Since    time.Time `json:"since"`              // when the node started to run Build
+	// Restarted is set if the node did not get Build in a restart in place, and so has not kept the previous one.
+	Restarted bool `json:"restarted,omitempty"`
 }

@@ -25,6 +25,33 @@ type RestartOrder struct {
 	Accept []string `json:"accept,omitempty"`
 	// RollsBack says that the installed program is an earlier build, so problems are not blamed on it as on a new one.
 	RollsBack bool `json:"rolls_back,omitempty"`
+
+	// Rehearse makes a dry run start the rehearsal of the installed program, or report on it if it has the same value as before.
+	Rehearse string `json:"rehearse,omitempty"`
+	// Tolerate is the number of stored rooms that may break or lose data in a rehearsal.
+	Tolerate int `json:"tolerate,omitempty"`
+	// AcceptBuild is the ID of a build that has passed such a rehearsal. The host rehearses any other new build before it restarts.
+	AcceptBuild string `json:"accept_build,omitempty"`
+}
+
+// The states of a Rehearsal.
+const (
+	RehearsalNeedless = "needless" // the build is accepted
+	RehearsalDue      = "due"
+	RehearsalRunning  = "running"
+	RehearsalDone     = "done"
+)
+
+// Rehearsal describes the check of a host's installed program against the stored rooms.
+type Rehearsal struct {
+	Build string `json:"build"` // its ID
+	State string `json:"state"`
+	Rooms int    `json:"rooms,omitempty"` // loaded so far
+
+	// The other fields are set when it is done.
+	Report   []string `json:"report,omitempty"`   // lines for the operator
+	Refusal  string   `json:"refusal,omitempty"`  // empty if the build has passed
+	Findings []string `json:"findings,omitempty"` // the names of those in the refusal
 }
 
 // Confirmed lists the kinds whose rooms are saved in their new state version from now on.
@@ -82,6 +109,8 @@ type RestartState struct {
 	ClientChanges []string `json:"client_changes,omitempty"`
 	// Rejections has those of them for which the next program rejects data. Hosts before 0.13.0 report none.
 	Rejections []Rejection `json:"rejections,omitempty"`
+	// Rehearsal is set in the plan of a host that checks builds, and while it rehearses its next program.
+	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 }
 
 // Rejection is a change by which a program rejects what clients or backends send to a handler.

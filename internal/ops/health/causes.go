@@ -53,7 +53,10 @@ func (j *verdict) linkCauses() {
 	}
 }
 
-const undo = "If the new build is the cause, return to the previous one with limpet rollout --undo. "
+const (
+	undo     = "If the new build is the cause, return to the previous one with limpet rollout --undo. "
+	redeploy = "If the new build is the cause, deploy the previous one again (on Kubernetes: helm rollback). "
+)
 
 // blameBuild says in words that a problem began after a new build, unless the whole cluster shows otherwise: the
 // problem is older than the build, or the build has long been running elsewhere.
@@ -69,6 +72,10 @@ func (j *verdict) blameBuild(p *api.Problem) {
 		return
 	}
 	if len(p.Causes) == 0 { // otherwise its cause says so
-		p.Detail, p.Do = strings.TrimPrefix(p.Detail+"; "+afterBuild(p), "; "), undo+p.Do
+		wayBack := undo
+		if p.After.Restarted {
+			wayBack = redeploy
+		}
+		p.Detail, p.Do = strings.TrimPrefix(p.Detail+"; "+afterBuild(p), "; "), wayBack+p.Do
 	}
 }

@@ -79,13 +79,23 @@ func (j *verdict) compareSecrets() {
 	}
 }
 
+// awaitsBuild reports whether the node is a host that takes no rooms because its build is not accepted.
+func (n reportingNode) awaitsBuild() bool {
+	isHeld := hasCode(n.health.Problems, BuildRefused.Code) || hasCode(n.health.Hints, BuildRehearsing.Code)
+	return isHeld && n.report.Draining
+}
+
 // checkCapacity checks that there is a gateway, and a host that accepts new rooms of each kind. It forbids draining a
 // host whose rooms no other host accepts.
 func (j *verdict) checkCapacity() {
 	there := map[directory.Role]bool{}
 	takers := map[string][]directory.NodeID{} // by kind
+	othersRun := slices.ContainsFunc(j.reporting, func(n reportingNode) bool { return n.Role == directory.RoleHost && !n.awaitsBuild() })
 	for _, n := range j.reporting {
 		there[n.Role] = true
+		if othersRun && n.awaitsBuild() { // nobody uses the kinds that only its build has
+			continue
+		}
 		for _, kind := range n.Kinds {
 			some := takers[kind]
 			if !n.report.Draining && !n.Load.Full {

@@ -424,6 +424,17 @@ var (
 		Do:    "Check the details, and the nodes' logs."})
 )
 
+// Problems of a build that has never run on the store.
+var (
+	BuildRefused = condition(byHosts, api.Warning, "build_refused", Condition{
+		Title: "A new build takes no rooms, because stored rooms would break or lose data", Runbook: "LimpetBuildRefused",
+		Do: "Deploy a fix, or the previous build again (on Kubernetes: helm rollback). If the loss is intended, add the name to " +
+			"Kind.Obsolete, or do as the details say."})
+	BuildRehearsing = condition(byHosts, api.Hint, "build_rehearsing", Condition{
+		Title: "A new build takes no rooms until it has been tried on the stored ones", Runbook: "LimpetBuildRefused",
+		Do: "Wait. Its hosts get ready by themselves if no room would break or lose data."})
+)
+
 // NotDeployed is reported by the gateway of serve.
 var NotDeployed = condition(byGateways, api.Warning, "not_deployed", Condition{
 	Title: "The server has started with an earlier build", Runbook: "LimpetNotDeployed",

@@ -6,7 +6,7 @@
 //
 //	                     Cluster                   Server
 //	builds are kept by   each node                 a Supervisor
-//	stored rooms         are not rehearsed         are rehearsed
+//	rooms are rehearsed  by a host                 by the Supervisor
 //	a host that is down  rejects the rollout       starts with the new build
 //	after a halt         nodes stay as they are    hosts roll back
 //	gateways             restart after the hosts   keep running

@@ -14,7 +14,7 @@ func (r *run) upgrade(ctx context.Context, name string) (api.RestartState, error
 	if s, err := r.awaitServing(ctx, name); err != nil { // it may have crashed since the plan, with the previous build
 		return s, err
 	}
-	s, err := r.fleet.upgrade(ctx, r, name, api.RestartOrder{Force: r.forces(name), Accept: r.Accept})
+	s, err := r.fleet.upgrade(ctx, r, name, api.RestartOrder{Force: r.forces(name), Accept: r.Accept, AcceptBuild: r.acceptedBuild(name)})
 	if err == nil {
 		r.report.Restart(name, s)
 	}
@@ -87,6 +87,6 @@ func (r *run) losing(plan, s api.RestartState) error {
 	if s.Failures.Lost <= int64(r.Tolerate) || r.Force || goodBuildLostToo {
 		return nil
 	}
-	return fmt.Errorf("build %s has no place for stored data of %d rooms: limpet data changes names it, and limpet data restore "+
-		"--before brings it back after a rollback", s.Build, s.Failures.Lost)
+	return fmt.Errorf("build %s has no place for stored data of %d rooms: limpet data changes or the host's log names it, and "+
+		"limpet data restore --before brings it back after a rollback", s.Build, s.Failures.Lost)
 }

@@ -40,6 +40,9 @@ func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 				r.report.linef("  %s", line)
 			}
 		}
+		if err := r.rehearseAt(ctx, n.Name, s); err != nil {
+			return err
+		}
 		for _, f := range r.retired(s) {
 			rehearsed := slices.Contains(judge.Names(r.refusal), judge.Name(f.Topic))
 			if !rehearsed && !slices.Contains(retired, f) {

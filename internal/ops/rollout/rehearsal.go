@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,10 +9,12 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/state/loss"
+	"github.com/limpet-games/limpet/wire"
 )
 
-// Rehearsal checks a change of build against the stored rooms.
+// Rehearsal checks a change of build against the stored rooms, for a supervisor that has both programs.
 type Rehearsal struct {
 	Programs  Programs
 	From      Build // the current build; zero if it is not at hand
@@ -21,16 +22,6 @@ type Rehearsal struct {
 	RollsBack bool // To is the build from before From
 	// OnlyLosses lets rooms pass that do not load. It is for a build that may as well be the current one.
 	OnlyLosses bool
-}
-
-// LossError means that a build has no place for stored data.
-type LossError struct {
-	Build string
-	Lost  *loss.Tally
-}
-
-func (e *LossError) Error() string {
-	return fmt.Sprintf("build %s would lose stored data. %s", e.Build, e.Lost.Advice())
 }
 
 // Loaded is the result of loading the stored rooms into a build.
@@ -41,9 +32,7 @@ type Loaded struct {
 	Expiries loss.Expiries
 }
 
-// Run returns an error if a build cannot load the stored rooms, or would lose some of their data. What the current
-// build cannot load or loses too does not count, or it would block every fix. Nor does a loss block a rollback, which
-// drops the fields that the current build has added. Whole rooms are never deleted without consent.
+// Run returns an error if a build cannot load the stored rooms, or would lose some of their data.
 func (r Rehearsal) Run(ctx context.Context, p Policy, report Report) error {
 	found, err := r.Programs.Load(ctx, r.To)
 	if err != nil {
@@ -55,43 +44,20 @@ func (r Rehearsal) Run(ctx context.Context, p Policy, report Report) error {
 	}
 	broken := found.Broken
 	maps.DeleteFunc(broken, func(room, _ string) bool { return r.OnlyLosses || before.Broken[room] != "" })
-	var findings []judge.Finding
+	findings := rehearsal.Findings{Expiries: found.Expiries}
 	if len(broken) > p.Tolerate {
-		if findings, err = r.takeRetired(ctx, broken); err != nil {
+		if findings.Others, err = r.takeRetired(ctx, broken); err != nil {
 			return err
 		}
 	}
-	for _, kind := range slices.Sorted(maps.Keys(found.Expiries)) {
-		text := fmt.Sprintf("build %s %s", r.To.Name, found.Expiries[kind])
-		findings = append(findings, judge.New(api.Expired, kind, text))
+	for room, why := range broken {
+		findings.Add(rehearsal.Room{Room: wire.RoomID(room), Error: why}, rehearsal.Room{OK: true})
 	}
-	var lost loss.Tally
 	for room, names := range found.Lost {
-		lost.Add(room, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(before.Lost[room], name) }))
+		findings.Add(rehearsal.Room{Room: wire.RoomID(room), Lost: names}, rehearsal.Room{Lost: before.Lost[room]})
 	}
-	report.linef("rehearsed %d stored rooms: %d would stop loading, %d would lose data", found.Rooms, len(broken), lost.Rooms)
-	if lost.Rooms > 0 {
-		report.linef("%s", &lost)
-	}
-	var reasons []error
-	if len(broken) > p.Tolerate {
-		first := slices.Min(slices.Collect(maps.Keys(broken)))
-		why, _, _ := strings.Cut(broken[first], "\n")
-		advice := "fix the build: until then, such rooms would be out of service"
-		if r.RollsBack {
-			advice = "a rollback would leave such rooms out of service: deploy a fix of the newer build instead"
-		}
-		reasons = append(reasons, fmt.Errorf("build %s cannot load %s: %s\n%s", r.To.Name, first, why, advice))
-	}
-	if lost.Rooms > 0 && len(broken)+lost.Rooms > p.Tolerate && !r.RollsBack {
-		reasons = append(reasons, &LossError{r.To.Name, &lost})
-	}
-	for _, f := range findings {
-		if p.Accept.Has(f.Topic) {
-			report.linef("accepted: %s", f)
-		}
-	}
-	return errors.Join(append(reasons, p.Accept.Check(findings...))...)
+	findings.Rooms = found.Rooms
+	return findings.Check(r.To.Name, rehearsal.Policy{Tolerate: p.Tolerate, Accept: p.Accept, RollsBack: r.RollsBack}, report)
 }
 
 // takeRetired removes from broken the rooms of the kinds that a build does not serve, and returns a finding for each such kind.

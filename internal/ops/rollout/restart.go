@@ -37,6 +37,9 @@ func (r *run) order(ctx context.Context, name string, order api.RestartOrder) (a
 	s, err := admin.Restart.Call(ctx, r.client, api.RestartRequest{Host: name, RestartOrder: order})
 	switch plain := (api.RestartOrder{DryRun: order.DryRun, Force: order.Force}); {
 	case reason.Of(err) != reason.UnknownField || reflect.DeepEqual(order, plain):
+	case order.AcceptBuild != "": // a node of release 0.12.0 relays the order, so the host rehearses again
+		order.AcceptBuild = ""
+		return r.order(ctx, name, order)
 	case order.Accept != nil || order.RollsBack: // a node of release 0.10.0 knows the other fields
 		order.Accept, order.RollsBack = nil, false
 		return r.order(ctx, name, order)
@@ -68,10 +71,15 @@ var restartRetry = retry.Backoff{Initial: restartPoll, Max: restartPoll}
 
 // await polls until the node has restarted.
 func (r *run) await(ctx context.Context, name string, before api.RestartState) (s api.RestartState, err error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Within)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	late := time.AfterFunc(r.Within, func() { cancel(context.DeadlineExceeded) })
+	defer late.Stop()
 	for range restartRetry.Attempts(ctx) {
 		s, err = r.state(ctx, name)
+		if err == nil && s.Rehearsal != nil { // the restart has not begun, and a rehearsal has a timeout of its own
+			late.Reset(r.Within)
+		}
 		if err == nil && s.State == serving && again(before, s) {
 			return s, nil
 		}
@@ -79,7 +87,7 @@ func (r *run) await(ctx context.Context, name string, before api.RestartState) (
 			return s, fmt.Errorf("%s did not restart and is still running: %s", name, s.Failed)
 		}
 	}
-	return s, fmt.Errorf("%s did not return within %s: %w", name, r.Within, errors.Join(err, ctx.Err()))
+	return s, fmt.Errorf("%s did not return within %s: %w", name, r.Within, errors.Join(err, context.Cause(ctx)))
 }
 
 // serving is the state of a node that can restart.

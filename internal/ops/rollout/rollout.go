@@ -64,6 +64,7 @@ type run struct {
 	began          time.Time
 	rehearsed      bool                        // the stored rooms have been checked
 	refusal        error                       // by that check; the plan may add to it
+	passed         []string                    // the IDs of the builds that hosts have rehearsed without a refusal
 	restartGateway RestartFunc                 // nil if gateways restart in place
 	cluster        api.Overview                // before it
 	plans          map[string]api.RestartState // by node

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 )
 
 // Server is a Fleet of the hosts of a Supervisor, such as serve. Cancel the context only if the supervisor is stopping: the
@@ -73,7 +74,7 @@ func (s *Server) rehearseAgain(ctx context.Context, r *run) error {
 	}
 	defer s.paceRehearsals(time.Now())
 	err := Rehearsal{Programs: s.Supervisor, From: s.From, To: s.To, OnlyLosses: true}.Run(ctx, r.Policy, func(string) {})
-	if e, loses := errors.AsType[*LossError](err); loses {
+	if e, loses := errors.AsType[*rehearsal.LossError](err); loses {
 		return fmt.Errorf("%w\n%s", err, e.Lost)
 	}
 	if err == nil || ctx.Err() != nil {

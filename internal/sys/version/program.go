@@ -76,8 +76,10 @@ func About() string {
 func Build() string { return gossiped(Program()) }
 
 // Executable returns the platform of this program, a dot and a hash of its executable, or "" if that is unreadable.
-func Executable() string {
-	if hash := digest(executable()); hash != "" {
+func Executable() string { return executableIn(executable()) }
+
+func executableIn(file string) string {
+	if hash := digest(file); hash != "" {
 		return runtime.GOOS + "-" + runtime.GOARCH + hash
 	}
 	return ""

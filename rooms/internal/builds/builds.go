@@ -63,6 +63,8 @@ type Config struct {
 	Mesh     *link.Mesh      // must not be running yet; nil on a host without links
 	Log      zerolog.Logger
 	Metrics  prometheus.Registerer // may be nil
+	// Unavailable returns an error while this host must not be chosen as a reader. It may be nil.
+	Unavailable func() error
 }
 
 // Limits of a Mediator.

@@ -30,6 +30,11 @@ type answer struct {
 func (m *Mediator) own() build { return build{m.ID(), m.cfg.Build.Name} }
 
 func (m *Mediator) answer(p compat.Payload) (answer, error) {
+	if m.cfg.Unavailable != nil {
+		if err := m.cfg.Unavailable(); err != nil {
+			return answer{}, err
+		}
+	}
 	v := m.Judge(p)
 	if v.Action == compat.Hold {
 		return answer{}, wire.Refuse(wire.CodeBusy, v.Why)

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // Only the store knows what ran before, however a process was started. So each host compares itself with the latest
@@ -39,10 +40,17 @@ func sameProgram(a, b api.Change) bool {
 			return false
 		}
 	}
-	platformA, hashA, _ := strings.Cut(a.Executable, ".")
-	platformB, hashB, _ := strings.Cut(b.Executable, ".")
-	rebuilt := platformA == platformB && hashA != hashB
-	return !rebuilt && a.Build == b.Build && a.CopySeconds == b.CopySeconds
+	return identityOf(a).SameSources(identityOf(b)) && a.CopySeconds == b.CopySeconds
+}
+
+func identityOf(c api.Change) version.Identity {
+	return version.Identity{Name: c.Build, Executable: c.Executable}
+}
+
+// HasRun reports whether a build is among a store's recorded deploys. It does not write to the store.
+func HasRun(ctx context.Context, s snapshot.Store, build version.Identity) (bool, error) {
+	all, err := newChangeTable(snapshot.TablesOf(s), zerolog.Nop()).read(ctx)
+	return slices.ContainsFunc(all, func(c api.Change) bool { return c.IsDeploy() && identityOf(c).SameSources(build) }), err
 }
 
 // deploysBeside returns the deploys that share a kind with c. The hosts of other kinds are deployed independently.
@@ -104,8 +112,26 @@ func (k *Keeper) ownDeploy(all []api.Change) (c api.Change, isNew bool) {
 	return known.Change, true // the store has lost it
 }
 
+var errNotAccepted = wire.Refuse(wire.CodeUnavailable, "this host's build is not accepted")
+
+// awaitAccepted reports whether the host's build was accepted before ctx was done.
+func (k *Keeper) awaitAccepted(ctx context.Context) bool {
+	if k.cfg.Accepted == nil {
+		return true
+	}
+	select {
+	case <-k.cfg.Accepted:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // amendDeploy records or refreshes this host's deploy. amend may modify the record, and reports whether it has.
 func (k *Keeper) amendDeploy(ctx context.Context, amend func(*api.Change) bool) (*deploy, error) {
+	if !k.awaitAccepted(ctx) { // the record would make it so
+		return nil, errNotAccepted
+	}
 	d := &deploy{shortened: map[string]bool{}}
 	all, err := k.changes.update(ctx, func(all []api.Change) *api.Change {
 		var isNew bool
@@ -156,6 +182,9 @@ func (k *Keeper) AwaitDeploy(ctx context.Context) {
 
 // followDeploys keeps the deploy and its record up to date. Its first pause gives gossip time to find the other hosts.
 func (k *Keeper) followDeploys(ctx context.Context) error {
+	if !k.awaitAccepted(ctx) {
+		return nil
+	}
 	k.AwaitDeploy(ctx)
 	for wasMixed := k.cfg.Host.OtherBuilds(); retry.Sleep(ctx, followInterval); {
 		mixed := k.cfg.Host.OtherBuilds()

@@ -87,6 +87,9 @@ type Config struct {
 	KeepFor    map[string]time.Duration // the retention of each kind that the program serves; 0 is forever
 	Every      time.Duration            // the interval of scheduled copies; 0 makes none
 
+	// Accepted is closed once the host may run its build, and so record its deploy. If it is nil, the host may.
+	Accepted <-chan struct{}
+
 	Alone   bool // the host is not part of a cluster
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer // may be nil

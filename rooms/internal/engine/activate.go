@@ -186,7 +186,7 @@ func (h *Host) canClaimLocked(id wire.RoomID, mode wire.Mode) (rooms.Kind, error
 	case len(h.table.pending) >= h.cfg.MaxActivations:
 		return k, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: reason.TextRoomsStarting}
 	}
-	return k, nil
+	return k, h.cfg.refusalAtGate()
 }
 
 // rejectionLocked returns an error if a room cannot start here although another host might accept it.

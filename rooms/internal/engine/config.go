@@ -78,6 +78,8 @@ type Config struct {
 	Restarting func(directory.NodeID) bool
 	// Admit returns an error if a member must not attach, for example because of a ban. It must not block, and may be nil.
 	Admit func(*peer.Attach) *wire.Error
+	// Gate may be nil.
+	Gate Gate
 
 	// Inherited is the state from the handover that started this process, or nil.
 	Inherited *HandoverState

@@ -29,7 +29,7 @@ func (h *Host) newKeeper() *copies.Keeper {
 		Host: keeperHost{cfg: cfg, build: build, clock: h.clock, table: h.table, health: h.Health,
 			author: func() uint64 { return h.builds.ID() }},
 		Store: cfg.Store, Build: build, Executable: version.Executable(), KeepFor: keepFor, Every: cfg.CopyEvery,
-		Alone: cfg.Peers == nil, Log: h.log, Metrics: cfg.Metrics,
+		Accepted: cfg.gateOpened(), Alone: cfg.Peers == nil, Log: h.log, Metrics: cfg.Metrics,
 	})
 }
 

@@ -161,6 +161,9 @@ func (ho *Handover) takeFile(ctx context.Context) (*handover.Reader, error) {
 			}
 		}
 	}
+	if !ho.cfg.awaitGate(ctx) { // meanwhile other hosts may take the rooms over
+		return nil, context.Cause(ctx)
+	}
 	if err := ho.checkStore(ctx, head.Store); err != nil {
 		return nil, err
 	}

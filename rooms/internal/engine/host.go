@@ -224,12 +224,12 @@ func (h *Host) Run(ctx context.Context) error {
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
 		h.Supervisor.sweepTroubles, h.gateways.rollCalls.Run,
-		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.builds.Run)
+		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()
 	h.table.open(roomsCtx)
 	eg.Go(func() error { h.Handover.adopt(roomsCtx); return nil })
-	goAll(roomsCtx, &eg, h.Balancer.Run, h.reminders.run, h.retention.Run, h.Health.fill.run)
+	goAll(roomsCtx, &eg, h.Balancer.Run, h.reminders.run, h.cfg.afterGate(h.retention.Run), h.Health.fill.run)
 	<-ctx.Done()
 	err := h.shutdown(stopRooms, stopLease)
 	stopServices()
@@ -256,6 +256,8 @@ func (h *Host) Ready() error {
 		return errors.New("host is draining")
 	case h.table.restarting.Load():
 		return errors.New("host is restarting")
+	case h.cfg.gateHolds():
+		return h.cfg.checkGate()
 	case !isDone(h.Handover.adoption.done):
 		return errors.New("host is adopting the rooms of its previous process")
 	case !h.lease.Granted():
@@ -265,5 +267,5 @@ func (h *Host) Ready() error {
 	case h.pressed():
 		return errors.New("host is short of memory or file descriptors")
 	}
-	return nil
+	return h.cfg.checkGate()
 }

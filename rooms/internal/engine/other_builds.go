@@ -24,6 +24,7 @@ func (h *Host) initBuilds() {
 	h.builds = builds.New(builds.Config{
 		Node: cfg.Node, Build: compat.Describe(h.Supervisor.quarantine.build, time.Now(), slices.Concat(cfg.Kinds, cfg.Program)),
 		Declared: h.Declared, Host: buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
+		Unavailable: cfg.refusalAtGate,
 	})
 	h.incoming.builds, h.migrator.builds, h.claims.spare = h.builds, h.builds, h.spareStored
 }

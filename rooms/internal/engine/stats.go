@@ -170,8 +170,10 @@ func (h *Host) ReportLoad(ctx context.Context, tell func(draining bool, l direct
 		l := h.Load()
 		load := directory.Load{Rooms: clipRooms(l.Rooms), Members: clipMembers(l.Members), Store: h.Health.split.Report()}
 		load.Full = full.now(l.Rooms, h.pressed()) || h.Health.split.InMinority()
-		tell(h.Drainer.Draining(), load)
+		opened := h.cfg.gateOpened()
+		tell(h.Drainer.Draining() || h.cfg.gateHolds(), load)
 		select {
+		case <-opened:
 		case <-h.Drainer.Changed():
 		case <-ctx.Done():
 			tell(true, load)

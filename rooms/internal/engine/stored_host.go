@@ -105,7 +105,12 @@ type storedHost struct {
 
 func (h storedHost) Now() time.Time { return h.reminders.now() }
 
-func (h storedHost) Admit() (release func(), err error) { return h.operators.acquire() }
+func (h storedHost) Admit() (release func(), err error) {
+	if err := h.cfg.refusalAtGate(); err != nil {
+		return nil, err
+	}
+	return h.operators.acquire()
+}
 
 func (h storedHost) Forget(id wire.RoomID) { h.supervisor.Forget(id) }
 

@@ -117,6 +117,9 @@ func (v *Versions) confirmed(k rooms.Kind) {
 // Confirm records in the store, for all hosts, that the kinds served here will not be rolled back to an older build. It
 // returns the newly confirmed kinds.
 func (v *Versions) Confirm(ctx context.Context) (names []string, err error) {
+	if err := v.cfg.refusalAtGate(); err != nil {
+		return nil, err
+	}
 	for _, name := range v.Unconfirmed() {
 		k := *v.kinds[name]
 		err := v.cfg.Store.TakeLease(ctx, confirmation(k), confirmedFor)

@@ -21,7 +21,7 @@ var sealedTables = []struct {
 }{
 	{"bans and maintenance", []string{"access"}},
 	{"deletions of users", deletion.SealedTables()},
-	{"deploys and changes", []string{"changes", "builds", "client-fields"}},
+	{"deploys and changes", []string{"changes", "builds", "client-fields", "rehearsals"}},
 }
 
 // table is one revision of a table, as the keys see it.

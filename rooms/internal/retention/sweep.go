@@ -178,6 +178,9 @@ func (s *Service) responsibleFor(kind string) bool {
 	}
 	var oldest, serving *directory.Node
 	for _, n := range s.cfg.Peers() {
+		if n.Draining && n.ID != s.cfg.Node { // such as a host whose build is refused, which never sweeps
+			continue
+		}
 		if oldest == nil || n.Before(oldest) {
 			oldest = n
 		}

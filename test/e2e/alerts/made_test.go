@@ -25,6 +25,7 @@ var made = []struct {
 	{"LimpetBackupsFail ticket", []string{`limpet_problems{problem="backups_fail",severity="warning"} 1x300`}},
 	{"LimpetDataTemporary ticket", []string{`limpet_problems{problem="data_temporary",severity="warning"} 1x300`}},
 	{"LimpetSecondServer ticket", []string{`limpet_problems{problem="second_server",severity="warning"} 1x300`}},
+	{"LimpetBuildRefused ticket", []string{`limpet_problems{problem="build_refused",severity="warning"} 1x300`}},
 	{"LimpetNotDeployed ticket", []string{`limpet_problems{problem="not_deployed",severity="warning"} 1x300`}},
 	{"LimpetReplicationAsync ticket", []string{`limpet_problems{problem="replication_async",severity="warning"} 1x300`}},
 	{"LimpetHostWithoutLease page", []string{`limpet_host_lease -1x300`}},

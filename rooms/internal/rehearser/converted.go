@@ -1,10 +1,11 @@
-package host
+package rehearser
 
 import (
 	"context"
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/gamedata"
 	"github.com/limpet-games/limpet/snapshot"
@@ -16,12 +17,11 @@ import (
 
 // conversions knows which state versions are in use.
 type conversions struct {
-	store   snapshot.Store
 	highest map[string]uint32 // by kind; nil until needed
 }
 
 // excuse turns a room's losses into a warning if they are those of a conversion that is already in use.
-func (c *conversions) excuse(k rooms.Kind, r *rehearsal) error {
+func (c *conversions) excuse(ctx context.Context, store snapshot.Store, k rooms.Kind, r *rehearsal.Room) error {
 	outsideState := func(name string) bool { return !gamedata.Covers([]string{"State"}, name) }
 	converted := r.Bytes > 0 && r.Version < k.StateVersion
 	losesOnlyState := len(r.Lost) > 0 && !slices.ContainsFunc(r.Lost, outsideState)
@@ -31,7 +31,7 @@ func (c *conversions) excuse(k rooms.Kind, r *rehearsal) error {
 	if _, upgrades := k.New().(rooms.Upgrader); !upgrades { // New has just succeeded
 		return nil
 	}
-	if err := c.scan(); err != nil || c.highest[k.Name] < k.StateVersion {
+	if err := c.scan(ctx, store); err != nil || c.highest[k.Name] < k.StateVersion {
 		return err
 	}
 	r.Warning = "Upgrade does not read " + strings.Join(r.Lost, ", ")
@@ -39,12 +39,12 @@ func (c *conversions) excuse(k rooms.Kind, r *rehearsal) error {
 	return nil
 }
 
-func (c *conversions) scan() error {
+func (c *conversions) scan(ctx context.Context, store snapshot.Store) error {
 	if c.highest != nil {
 		return nil
 	}
 	c.highest = map[string]uint32{}
-	return eachStored(context.Background(), c.store, func(room wire.RoomID, l snapshot.LoadResult) error {
+	return eachStored(ctx, store, func(room wire.RoomID, l snapshot.LoadResult) error {
 		if h, err := snapshot.ReadHeader(l.Data); err == nil { // the rehearsal reports the others
 			c.highest[room.Kind()] = max(c.highest[room.Kind()], h.StateVersion)
 		}
