@@ -25,6 +25,7 @@ import (
 type recoveryRun struct {
 	storedGame
 	checkFor time.Duration // see -check
+	redis    bool          // see -redis
 	storage  *cluster.S3
 	key      remote.Key
 }
@@ -35,6 +36,7 @@ func recoveryCommand(r *runner, f *flags) action {
 	f.intVar(&g.from, "players", 1500, 10, "players")
 	f.intVar(&g.rooms, "rooms", 100_000, 100, "stored profiles; one server has ten times as many")
 	f.DurationVar(&g.checkFor, "check", 0, "measure only the daily check of the backup, with this much play")
+	f.BoolVar(&g.redis, "redis", false, "measure only the backups of a cluster on Redis")
 	f.require("players", "at most 4000", func() bool { return g.from <= 4000 }) // they must join within a backup's interval
 	return func(ctx context.Context) (err error) {
 		if g.key, err = remote.NewKey(); err != nil {
@@ -49,6 +51,9 @@ func recoveryCommand(r *runner, f *flags) action {
 		}
 		if err := inOrder(ctx, g.build, g.fill); err != nil {
 			return err
+		}
+		if g.redis {
+			return r.eachRound(func(int) error { return g.compareOnRedis(ctx) })
 		}
 		if g.checkFor > 0 {
 			return r.eachRound(func(int) error { return g.compareCheck(ctx) })

@@ -204,3 +204,23 @@ func TestDownloadsAndUploadsPassTheProxy(t *testing.T) {
 		}
 	}
 }
+
+func TestHostsGetTheBucketAndItsKey(t *testing.T) {
+	const secret = `{clusterKey: a, opsTokens: b, redisURL: c, playersPEM: d`
+	values := valuesOf(t, "image: game:1\nbackup: {to: \"s3://games/one\"}\nsecret: "+secret+"}")
+	if _, err := render(load(t), values); err == nil || !strings.Contains(err.Error(), "secret.backupKey") {
+		t.Errorf("without a key: %v", err)
+	}
+	maps.Copy(values, valuesOf(t, "secret: "+secret+", backupKey: the-key}"))
+	files, err := render(load(t), values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string][]string{"hosts.yaml": {"s3://games/one", "/etc/limpet/backup.key"}, "secret.yaml": {`backup.key: "the-key"`}} {
+		for _, text := range want {
+			if !strings.Contains(files[file], text) {
+				t.Errorf("%s lacks %s", file, text)
+			}
+		}
+	}
+}

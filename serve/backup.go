@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -25,21 +26,37 @@ func (a *app) runBackup(ctx context.Context, args []string, std cli.Streams) int
 	f.Operands("FILE", 0, 1)
 	var data string
 	f.String(&data, "data", "", "DIR", dataHelp)
-	var checks, showKey, takesOver bool
+	var checks, showKey, makesKey, takesOver bool
 	f.Bool(&checks, "check", "in place of FILE: prove that the newest remote backup can be restored, as the server does daily")
 	f.Bool(&showKey, "print-key", "in place of FILE: print the key of the remote backups, which a restore on another machine needs")
+	f.Bool(&makesKey, "new-key", "in place of FILE: print a new key, for the --backup-key of a cluster's hosts")
 	f.Bool(&takesOver, "take-over", "in place of FILE: take the remote backups, the alerts and the heartbeat over from another server")
+	var cluster clusterBackups
+	cluster.register(f)
 	if status, ok := std.Parse(f, args); !ok {
 		return status
 	}
-	actions := slices.DeleteFunc([]bool{len(f.Args()) > 0, checks, showKey, takesOver}, func(given bool) bool { return !given })
+	actions := slices.DeleteFunc([]bool{len(f.Args()) > 0, checks, showKey, makesKey, takesOver}, func(given bool) bool { return !given })
 	if len(actions) != 1 {
-		return f.Bad(errors.New("want one of FILE, --check, --print-key and --take-over"))
+		return f.Bad(errors.New("want one of FILE, --check, --print-key, --new-key and --take-over"))
+	}
+	if makesKey {
+		return std.Status("backup", printNewKey(std))
 	}
 	found, err := a.find(data)
-	switch {
+	isServe := err == nil && !found.State.Joined
+	isOfServe := isServe && f.FromEnv("redis") // it has the same variable
+	switch asksHosts := cluster.redis != "" && !isOfServe; {
+	case checks && asksHosts:
+		return std.Status("backup", cluster.check(ctx, std.Out))
+	case takesOver && asksHosts:
+		return std.Status("backup", cluster.takeOver(ctx, std.Out))
+	case err != nil && (checks || takesOver):
+		return std.Status("backup", fmt.Errorf("%w; for a cluster, set --redis", err))
 	case err != nil:
 		return std.Status("backup", err)
+	case takesOver && !isServe:
+		return f.Bad(errors.New("the hosts of a cluster make these backups: set --redis"))
 	case checks:
 		return std.Status("backup", checkBackup(ctx, found, std.Out))
 	case showKey:
@@ -48,7 +65,7 @@ func (a *app) runBackup(ctx context.Context, args []string, std cli.Streams) int
 		return std.Status("backup", takeOver(found.Dir, std))
 	}
 	if found.State.Redis {
-		_, _ = fmt.Fprintln(std.Err, "The rooms are in Redis, and not in this backup: back up Redis too.")
+		_, _ = fmt.Fprintln(std.Err, "The rooms are in Redis, and not in this backup: back up Redis too, as with --backup-to.")
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to remove the temporary files
 	defer stop()
@@ -95,6 +112,22 @@ func printKey(ctx context.Context, dir datadir.Dir, std cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := writeKey(key, std); err != nil {
+		return err
+	}
+	return offsite.MarkKeySaved(dir)
+}
+
+// printNewKey implements backup --new-key.
+func printNewKey(std cli.Streams) error {
+	key, err := remote.NewKey()
+	if err != nil {
+		return err
+	}
+	return writeKey(key, std)
+}
+
+func writeKey(key remote.Key, std cli.Streams) error {
 	if err := makePrivate(std.Out); err != nil {
 		_, _ = fmt.Fprintf(std.Err, "Other users may be able to read this key: %v\n", err)
 	}
@@ -102,7 +135,7 @@ func printKey(ctx context.Context, dir datadir.Dir, std cli.Streams) error {
 		return err
 	}
 	_, _ = fmt.Fprintln(std.Err, "Keep this key off this machine, as in a password manager. No remote backup can be restored without it.")
-	return offsite.MarkKeySaved(dir)
+	return nil
 }
 
 func saveKeyAdvice(game string) string {

@@ -60,21 +60,26 @@ func (srv *server) runChecks(ctx context.Context) error {
 	return nil
 }
 
-// checkInBackground runs checkCommand at low priority. It uses this process's build, which has written the backup.
 func (srv *server) checkInBackground(ctx context.Context) (result check.Result, err error) {
 	err = srv.backups.WithSpace(ctx, func(ctx context.Context, scratch string) error {
-		var stderr strings.Builder
-		cmd := exec.CommandContext(ctx, self, checkCommand, string(srv.builds.dir), scratch)
-		cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), "GOMAXPROCS=1"), &stderr, time.Second
-		if err := runAtLowPriority(cmd); err != nil {
-			return fmt.Errorf("%w: %.300s", err, stderr.String())
-		}
-		text, err := os.ReadFile(filepath.Join(scratch, checkResult))
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(text, &result)
+		result, err = checkAtLowPriority(ctx, srv.builds.dir, scratch)
+		return err
 	})
+	return result, err
+}
+
+// checkAtLowPriority runs checkCommand. It uses this process's build, which has written the backup.
+func checkAtLowPriority(ctx context.Context, dir datadir.Dir, scratch string) (result check.Result, err error) {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, self, checkCommand, string(dir), scratch)
+	cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), "GOMAXPROCS=1"), &stderr, time.Second
+	if err := runAtLowPriority(cmd); err != nil {
+		return result, fmt.Errorf("%w: %.300s", err, stderr.String())
+	}
+	text, err := os.ReadFile(filepath.Join(scratch, checkResult))
+	if err == nil {
+		err = json.Unmarshal(text, &result)
+	}
 	return result, err
 }
 
@@ -105,10 +110,14 @@ func checkBackup(ctx context.Context, found datadir.Found, out io.Writer) (err e
 	if err != nil {
 		return err
 	}
+	return reportCheck(*result, out)
+}
+
+func reportCheck(result check.Result, out io.Writer) error {
 	if result.Error != "" {
 		return errors.New("the backup has failed its check: " + display.Printable(result.Error))
 	}
-	_, err = fmt.Fprintf(out, "it can be restored with this server's key; rooms read: %d\n", result.Rooms)
+	_, err := fmt.Fprintf(out, "it can be restored with this server's key; rooms read: %d\n", result.Rooms)
 	return err
 }
 

@@ -9,11 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/schedule"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
 // newBackups returns the scheduler of the server's backups.
@@ -54,7 +57,12 @@ func (srv *server) newOffsite() (*offsite.Service, error) {
 		},
 	}
 	if s.redis != "" {
-		cfg.OpenRedis = s.openRedis
+		redisstore.LogClient(zerolog.Nop()) // its errors are returned too
+		store, err := s.openRedis()         // its connections end with the process
+		if err != nil {
+			return nil, err
+		}
+		cfg.Redis = store
 	}
 	made, err := offsite.New(cfg)
 	if err != nil {

@@ -69,6 +69,7 @@ func newApp(game Game, typed string) *app {
 		Command: command,
 		Daily:   []string{"serve", "install", "reload", "ps", "player", "data", "ban", "notice", "backup", "restore"},
 		Remote:  offsite.List,
+		Bucket:  offsite.ListAt,
 		Local:   func(data string) (cli.Local, error) { return cli.Served(a.name, data) },
 	}
 	return a

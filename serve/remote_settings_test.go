@@ -22,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 func TestInstallTakesRestoredSettings(t *testing.T) {
@@ -114,13 +115,16 @@ func TestListNamesTheServerOfEachBackup(t *testing.T) {
 	key, err := remote.NewKey()
 	must(t, err)
 	for _, name := range []string{"ash", "elm"} {
-		dir := t.TempDir()
+		dir, store := t.TempDir(), t.TempDir()
+		empty, err := sqlitestore.OpenMirror(t.Context(), store)
+		must(t, err)
+		must(t, empty.Close())
 		must(t, remote.TakeOver(dir))
 		u := remote.NewUploader(remote.Config{
 			Repository: remote.Repository{Bucket: bucket.Dir(to), Key: key}, Server: name, Dir: dir, Every: time.Minute, Keep: time.Hour,
-			Files: func(context.Context) ([]remote.File, error) { return nil, nil }, Lost: func() []string { return nil },
+			Files: func(context.Context) ([]remote.File, error) { return nil, nil }, Store: store,
 		})
-		_, err := u.BackUp(t.Context())
+		_, err = u.BackUp(t.Context())
 		u.Close()
 		must(t, err)
 	}

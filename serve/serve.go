@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/roomd"
 	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
@@ -33,6 +34,7 @@ func Main(game Game) {
 	version.StampCommit(game.Commit)
 	installation.Stamp(game.Name)
 	a := newApp(game, os.Args[0])
+	roomd.NewBackups = a.newHostBackups
 	args := os.Args[1:]
 	if filepath.Base(os.Args[0]) == "gatewayd" && !a.program.Handles(args) { // a link, as in images
 		args = append([]string{"gatewayd"}, args...)

@@ -8,8 +8,8 @@ imagePullSecrets: [] # such as [{ name: registry }]
 # The cluster name.
 cluster: game
 
-# Credentials. "existing" names a Secret with the keys cluster.key, ops-tokens, redis-url and,
-# if gateways.authKeys names it, players.pem. If it is empty, the chart creates one.
+# Credentials. "existing" names a Secret with the keys cluster.key, ops-tokens, redis-url, backup.key
+# if backup.to is set, and players.pem if gateways.authKeys names it. If it is empty, the chart creates one.
 secret:
   existing: ""
   clusterKey: "" # openssl rand -hex 32
@@ -18,6 +18,12 @@ secret:
   # hosts do not start if Redis can evict keys.
   redisURL: "" # redis://default:PASSWORD@redis:6379/0
   playersPEM: "" # public key that verifies player tokens; optional with guests, JWKS or tickets
+  backupKey: "" # from "mygame backup --new-key", or --print-key of the server that used the bucket
+
+# One host sends an encrypted backup to this bucket every minute. It needs your game's image. Give the hosts
+# AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with hosts.envFrom. See docs/operations/backup.md.
+backup:
+  to: "" # s3://my-bucket/mygame?endpoint=https://s3.example
 
 hosts:
   image: "" # if different

@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: "the store ({{ $labels.store }}) is {{ $value | humanizePercentage }} full; a full store saves no rooms"
       - alert: LimpetBackupsFail
-        expr: limpet_problems{problem=~"backups_fail|backups_overdue|backups_too_large|remote_backups_fail|backup_check_fails|bucket_taken|backup_key_unsaved"} > 0
+        expr: limpet_problems{problem=~"backups_fail|backups_overdue|backups_too_large|remote_backups_fail|backup_check_fails|bucket_taken|bucket_of_other_store|backup_key_unsaved"} > 0
         for: 10m
         labels: { severity: ticket }
         annotations:

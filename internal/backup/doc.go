@@ -4,6 +4,7 @@
 //   - schedule makes backup files at an interval.
 //   - remote owns the format of the backups in a bucket, and bucket reaches the storage.
 //   - offsite connects a data directory with its remote backups.
+//   - mirror keeps a SQLite copy of Redis for those, and hosted has one host of a cluster make them.
 //   - recovery restores a whole server from either kind of backup.
 //
 // None of them prints or asks anything. Only serve imports the libraries of remote backups.

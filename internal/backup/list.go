@@ -34,6 +34,12 @@ func inFile(name string, taken time.Time) Backup {
 // Remote lists the remote backups of a data directory, in the order in which they were made.
 type Remote func(context.Context, datadir.Dir) ([]Backup, error)
 
+// Bucket lists the remote backups for the values of --backup-to and --backup-key, in the order in which they were made.
+type Bucket func(ctx context.Context, to, key string) ([]Backup, error)
+
+// ListingOf returns a listing of remote backups alone.
+func ListingOf(remote []Backup) *Listing { return &Listing{remote: remote} }
+
 // Listing has a server's backups, in the order in which they were made.
 type Listing struct {
 	files, remote []Backup

@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
 // Program is a command-line program.
@@ -31,14 +32,16 @@ type Program struct {
 	Local func(data string) (Local, error)
 
 	Remote backup.Remote // nil if the program cannot read buckets
+	Bucket backup.Bucket // nil together with Remote
 }
 
 // Local tells commands how to reach a cluster on this machine without flags.
 type Local struct {
-	Ops       []string // URLs of operations listeners
-	TokenFile string   // their tokens, as for --ops-token-file; never sent to any other address
-	Gateways  []string // WebSocket URLs
-	Store     string   // directory of the embedded store; may be set while the cluster is stopped
+	Ops       []string    // URLs of operations listeners
+	TokenFile string      // their tokens, as for --ops-token-file; never sent to any other address
+	Gateways  []string    // WebSocket URLs
+	Store     string      // directory of the embedded store; may be set while the cluster is stopped
+	Dir       datadir.Dir // the data directory, if there is one
 }
 
 // Group is a section of the overview that help prints.

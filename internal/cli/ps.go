@@ -75,6 +75,7 @@ func runPs(ctx context.Context, args []string, std Streams) int {
 func printPs(out io.Writer, v verdict, o api.Overview) error {
 	v.print(out)
 	printBackups(out, o.Gateways)
+	printClusterBackups(out, o.Hosts)
 	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 	reports := map[string]api.NodeReport{}
 	for _, r := range slices.Concat(o.Gateways, o.Hosts) {

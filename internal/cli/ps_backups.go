@@ -20,11 +20,33 @@ func printBackups(out io.Writer, gateways []api.NodeReport) {
 				put(out, widthOf(out), "", "This is a test copy: it writes to no bucket, and sends no alert or heartbeat.")
 				continue
 			}
-			put(out, widthOf(out), "", describeRemoteBackups(g.Backups.Remote))
-			if remote := g.Backups.Remote; remote != nil && remote.Check != nil {
-				put(out, widthOf(out), "", describeCheck(remote.Check))
-			}
+			printRemoteBackups(out, g.Backups.Remote)
 		}
+	}
+}
+
+// printClusterBackups describes the backups that hosts make. Each passes on the report of the one that makes them, and that
+// host's own is the newest.
+func printClusterBackups(out io.Writer, hosts []api.NodeReport) {
+	var known *api.RemoteBackups
+	for _, h := range hosts {
+		if h.Backups != nil && h.Backups.Remote != nil && (known == nil || h.Backups.Remote.Host == h.Name) {
+			known = h.Backups.Remote
+		}
+	}
+	if known != nil {
+		_, _ = fmt.Fprintln(out)
+		printRemoteBackups(out, known)
+	}
+}
+
+func printRemoteBackups(out io.Writer, b *api.RemoteBackups) {
+	put(out, widthOf(out), "", describeRemoteBackups(b))
+	if b != nil && b.NoInstant != "" {
+		put(out, widthOf(out), "", "It is not of one instant: "+display.Printable(b.NoInstant)+".")
+	}
+	if b != nil && b.Check != nil {
+		put(out, widthOf(out), "", describeCheck(b.Check))
 	}
 }
 
@@ -40,7 +62,10 @@ func describeBackups(b *api.Backups) string {
 		text = fmt.Sprintf("Last backup: %s ago (%s); %d kept, back to %s ago, in %s of %s", backupAge(age), schedule, b.Count,
 			backupAge(age+b.Last.Sub(b.Oldest)), display.Bytes(b.Bytes), display.Bytes(b.LimitBytes))
 	}
-	if b.WithoutRooms {
+	switch {
+	case b.WithoutRooms && b.Remote != nil:
+		text += ". The rooms are in Redis, and only in the remote backups."
+	case b.WithoutRooms:
 		text += ". The rooms are in Redis, and NOT in these backups: back up Redis too."
 	}
 	return text
@@ -50,6 +75,8 @@ func describeRemoteBackups(b *api.RemoteBackups) string {
 	switch {
 	case b == nil:
 		return "No backup leaves this machine: see --backup-to."
+	case b.Waiting && b.Host != "":
+		return "Remote backups to " + b.To + " go on once the previous server has stayed silent, which takes about two minutes."
 	case b.Waiting:
 		return "Remote backups, alerts and the heartbeat begin once the original server has stayed silent, which takes about two minutes."
 	case b.Unlisted:
@@ -62,10 +89,13 @@ func describeRemoteBackups(b *api.RemoteBackups) string {
 	age := time.Duration(*b.AgeMS) * time.Millisecond
 	text := fmt.Sprintf("Last remote backup: %s ago, to %s; %d kept, back to %s ago, in %s", backupAge(age), b.To, b.Count,
 		backupAge(age+b.Last.Sub(b.Oldest)), display.Bytes(b.Bytes))
+	if b.Host != "" {
+		text += "; made by " + display.Printable(b.Host)
+	}
 	if len(b.Pending) > 0 {
 		text += "; still to upload: " + strings.Join(b.Pending, ", ")
 	}
-	if !b.RoomsCopied.IsZero() {
+	if !b.RoomsCopied.IsZero() && b.RoomsCopied.Before(b.Last) { // up to release 0.12.0
 		text += ". Its copy of the rooms in Redis is " + backupAge(max(0, age+b.Last.Sub(b.RoomsCopied))) + " old."
 	}
 	return text

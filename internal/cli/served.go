@@ -18,6 +18,7 @@ func Served(game, data string) (local Local, err error) {
 	if found.Dir == "" {
 		return local, err
 	}
+	local.Dir = found.Dir
 	if !found.State.Redis {
 		local.Store = found.Dir.Path(datadir.Store)
 	}

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -42,10 +43,10 @@ func (b *backupFlags) check(store storeFlags) error {
 		return nil
 	case store.redis == "":
 		return errors.New("--backup-to requires --redis: on one machine, give it to serve")
-	case roomd.NewBackups == nil:
-		return errors.New("--backup-to requires an executable from limpet build")
 	case b.Key == "":
 		return errors.New("--backup-to requires --backup-key: use the key of the bucket's backups, or make one with limpet backup --new-key")
+	case roomd.NewBackups == nil:
+		return errors.New("--backup-to requires an executable from limpet build")
 	}
 	return nil
 }
@@ -70,10 +71,15 @@ func (s *settings) startBackups(p *daemon.Wiring, node directory.NodeID, store s
 	return nil
 }
 
-// status describes the backups, or is nil if this host has no part in any.
-func (b *backupFlags) status() *api.Backups {
-	if b.running == nil {
+// backupStatus describes the backups. It is nil if hosts are not the ones to make any.
+func (s *settings) backupStatus() *api.Backups {
+	b := &s.backups
+	isSupervised := os.Getenv(flags.ServeDataVariable) != "" || os.Getenv(flags.DevNodeVariable) != ""
+	switch {
+	case b.running == nil && (s.store.redis == "" || isSupervised):
 		return nil
+	case b.running == nil:
+		return &api.Backups{}
 	}
 	return &api.Backups{Remote: new(b.running.Status())}
 }

@@ -63,13 +63,13 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			checkHealth(l, h)
 			restart.checkBuild(l)
 			checkRoutes(l, h, s.failures)
-			health.CheckBackups(l, s.backups.status())
+			health.CheckBackups(l, s.backupStatus())
 		},
 		Report: func(r *api.NodeReport) {
 			r.SetRooms(roomReports(h))
 			r.Isolated = isolatedReports(isolated.states())
 			r.Broken = brokenReports(h, cluster.ID.Name())
-			r.Backups = s.backups.status()
+			r.Backups = s.backupStatus()
 		},
 		Believe: func(ctx context.Context, room wire.RoomID, b *explain.Belief) {
 			if loc, ok := service.Entry(room); ok {

@@ -252,7 +252,7 @@ func (s *simulation) flags(p *process) []string {
 	}
 	flags = append(flags, s.alertFlags()...)
 	if n.host {
-		flags = append(flags, s.hostFlags...)
+		flags = append(append(flags, s.hostFlags...), s.backupFlags(p)...)
 		return append(flags, "--shared-memory", p.memory.link)
 	}
 	flags = append(flags, s.gatewayFlags...)

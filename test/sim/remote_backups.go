@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/membucket"
 	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 // remoteBackups backs the SQLite store up as serve does, to a bucket that is slow and fails, while the other workloads
@@ -145,8 +145,10 @@ func (w *remoteBackups) tryCopy(head remote.ID) {
 		expect(remote.ErrOtherServer)
 	}
 	cfg := w.cfg
-	cfg.Dir, cfg.Store, cfg.Lost = w.s.sqlite.newDir(), "", func() []string { return nil }
-	cfg.WithRedis = func(func(snapshot.Tables) error) error { return nil }
+	cfg.Dir, cfg.Store = w.s.sqlite.newDir(), w.s.sqlite.newDir()
+	empty, err := sqlitestore.OpenMirror(context.Background(), cfg.Store)
+	mustWork(err)
+	mustWork(empty.Close())
 	mustWork(remote.Standing{}.Inherit(cfg.Dir, head, ""))
 	w.trial = remote.NewUploader(cfg)
 	expect(remote.ErrWaiting)

@@ -80,6 +80,7 @@ var workloadKinds = []workloadKind{
 	{"rollouts", newRollouts},
 	{"accounts", newSignIns},
 	{"honest", newHonestDay},
+	{clusterBackupsName, newClusterBackups},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.

@@ -1,5 +1,5 @@
-// The backups of serve.
-import { post } from './api.js';
+// The backups of serve, or of a cluster.
+import { get, post } from './api.js';
 import { act, ask } from './asking.js';
 import { $, h, renew } from './dom.js';
 import { edit } from './editor.js';
@@ -11,7 +11,8 @@ import { bytes, clock, inThisZone, some, time, visible } from './text.js';
 /**
  * @typedef {{path: string, time: string, bytes: number}} BackupFile
  * @typedef {{running?: boolean, passed?: string, rooms: number, error?: string}} Check
- * @typedef {{to: string, every_ms: number, count: number, last?: string, oldest?: string, error?: string, check?: Check}} Remote
+ * @typedef {{to: string, every_ms: number, count: number, last?: string, oldest?: string, error?: string, check?: Check,
+ *   host?: string, no_instant?: string}} Remote
  * @typedef {{build: string, build_id: string, data: string, reloading?: boolean, previous?: string, rollback?: {running: boolean, text?: string, error?: string}, files: BackupFile[],
  *   backing_up?: boolean, backups: {every_ms: number, without_rooms?: boolean, error?: string, remote?: Remote}}} Server
  */
@@ -24,10 +25,21 @@ const word = (text) => (/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll('\'
 
 const copies = () => h('p', {}, 'With Redis, hosts keep scheduled copies of the rooms. To return one to yesterday, run ', typed('data restore KIND/ROOM --from 1d'));
 
+/** Shows the backups that the hosts of a cluster make. */
+async function showClusterBackups() {
+  /** @type {{hosts: {name: string, backups?: {remote?: Remote}}[]}} */
+  const { hosts } = await get('/v1/cluster?rooms=1');
+  const reporting = hosts.filter((host) => host.backups?.remote);
+  const remote = (reporting.find((host) => host.backups?.remote?.host === host.name) ?? reporting[0])?.backups?.remote;
+  const none = warning('Limpet makes no backups here. Unless you back up the store yourself, start the hosts on Redis with --backup-to.');
+  renew($('backup-state'), h('div', { class: 'stack' }, ...(remote ? describeRemote(remote) : [none]), copies()));
+}
+
 /** @param {Server | null} server null unless this node is the gateway of serve */
-export function showBackups(server) {
+export async function showBackups(server) {
   if (!server) {
-    renew($('backup-state'), h('p', {}, installation.served ? 'The console of the gateway lists the backups.' : 'Only serve makes backups by itself. Here, back up the store yourself.'), copies());
+    if (installation.served) renew($('backup-state'), h('p', {}, 'The console of the gateway lists the backups.'), copies());
+    else await showClusterBackups();
     return;
   }
   const { every_ms: every, without_rooms: withoutRooms, error, remote } = server.backups;
@@ -43,18 +55,27 @@ export function showBackups(server) {
 /** @param {Remote | undefined} remote */
 function describeRemote(remote) {
   if (!remote) return [warning('No backup leaves this machine. Set --backup-to, so that the game survives its loss.')];
-  const { to, every_ms: every, count, last, oldest, check, error } = remote;
-  const schedule = h('p', {}, visible(`The server sends a backup to ${to} every ${time(every / 1000)}.`));
+  const { to, every_ms: every, count, last, oldest, check, error, host, no_instant: noInstant } = remote;
+  const schedule = h('p', {}, visible(`${host ? `The host ${host}` : 'The server'} sends a backup to ${to} every ${time(every / 1000)}.`));
   if (!last) return [schedule, warning(error), h('p', {}, 'No backup is known there yet.')];
-  const kept = item(last, [`${some(count, 'remote backup')}, back to ${clock(oldest ?? last)}`], order('Restore', 'data/import', '', restoreRemote));
-  return [schedule, warning(error), check ? describeCheck(check) : '', h('ol', { class: 'records' }, kept)];
+  const restoring = order('Restore', 'data/import', '', host ? restoreInCluster : restoreRemote);
+  const kept = item(last, [`${some(count, 'remote backup')}, back to ${clock(oldest ?? last)}`], restoring);
+  return [schedule, warning(error), warning(noInstant && `The last backup is not of one instant: ${noInstant}.`),
+    check ? describeCheck(check, Boolean(host)) : '', h('ol', { class: 'records' }, kept)];
 }
 
-/** @param {Check} check */
-function describeCheck({ running, passed, rooms, error }) {
+/** @param {Check} check @param {boolean} inCluster */
+function describeCheck({ running, passed, rooms, error }, inCluster) {
   const last = passed ? `The check that it can be restored last passed at ${clock(passed)}, with ${some(rooms, 'room')}.` : 'No backup has passed the check yet.';
-  const next = running ? [' A check is running.'] : [' To check now, run ', typed('backup --check')];
+  const next = running ? [' A check is running.'] : [' To check now, run ', typed(inCluster ? 'backup --check --redis URL' : 'backup --check')];
   return h('div', {}, warning(error && `The newest backup has failed its check: ${error}`), h('p', {}, last, ...next));
+}
+
+async function restoreInCluster() {
+  const detail = h('div', { class: 'stack' },
+    h('p', {}, 'For one room, or all of a kind, run ', typed('data restore KIND/ROOM --from TIME --backup-to URL --backup-key FILE')),
+    h('p', {}, 'If Redis is lost, stop the hosts and run ', typed('restore URL --backup-key FILE --data restored')));
+  await ask({ title: 'Restore from a remote backup', detail });
 }
 
 async function restoreRemote() {

@@ -33,7 +33,12 @@ async function showServer() {
     if (err instanceof Refused && err.status === 404) return null;
     throw err;
   });
-  showBackups(server);
+  showRunning(server);
+  await showBackups(server);
+}
+
+/** @param {Server | null} server */
+function showRunning(server) {
   const { running = false, text = '', error = '' } = server?.rollback ?? {};
   sayOrHide($('rollback-note'), visible(running ? `Rolling back… ${text}` : error && `The last rollback has failed: ${error}`));
   if (!server) {

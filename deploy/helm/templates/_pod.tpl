@@ -133,6 +133,12 @@ envFrom:
   valueFrom: { secretKeyRef: { name: {{ include "limpet.secret" . | quote }}, key: redis-url } }
 - name: LIMPET_DRAIN_DEADLINE
   value: {{ .Values.hosts.drainDeadline }}s
+{{- with (.Values.backup | default dict).to }}
+- name: LIMPET_BACKUP_TO
+  value: {{ quote . }}
+- name: LIMPET_BACKUP_KEY
+  value: /etc/limpet/backup.key
+{{- end }}
 {{- end }}
 
 {{- define "limpet.gatewayEnv" -}}

@@ -76,11 +76,15 @@ func restore(ctx context.Context, r remote.Repository, to datadir.Dir) (rooms in
 	if err != nil {
 		return 0, err
 	}
-	names := []string{datadir.ClusterKey} // without which no guest would be recognized
+	var names []string
 	for name := range m.Files {
-		if name != datadir.ClusterKey && name != sqlitestore.FileName {
+		if name != sqlitestore.FileName {
 			names = append(names, name)
 		}
+	}
+	// Without the secret no guest would be recognized. Only hosts on loopback can run without one.
+	if !slices.Contains(names, datadir.ClusterKey) && m.OfRedis == nil {
+		return 0, fmt.Errorf("the backup has no file %q", datadir.ClusterKey)
 	}
 	if err := r.RestoreFiles(ctx, m, string(to), names); err != nil {
 		return 0, err

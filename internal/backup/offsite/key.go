@@ -3,6 +3,7 @@ package offsite
 import (
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -26,6 +27,14 @@ func ReadKey(path string) (remote.Key, error) {
 		return key, fmt.Errorf("%s: %w", path, err)
 	}
 	return key, nil
+}
+
+// LoadKey returns the key of --backup-key, which has either its text or the name of its file.
+func LoadKey(textOrPath string) (remote.Key, error) {
+	if strings.Contains(textOrPath, remote.KeyPrefix) {
+		return remote.ParseKey(textOrPath)
+	}
+	return ReadKey(textOrPath)
 }
 
 // RepositoryOf returns the remote backups of a data directory. Its Bucket is nil if there are none.

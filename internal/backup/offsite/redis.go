@@ -1,129 +1,73 @@
 package offsite
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
-	"sync"
-	"time"
 
-	"github.com/limpet-games/limpet/internal/backup/rediscopy"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/access"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/snapshot/redisstore"
-	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
-// RoomsFile is a remote backup's copy of the rooms in Redis. Its version is the time at which the copy began.
-const RoomsFile = sqlitestore.FileName
-
-// redisRooms provides what remote backups include of Redis: the bans and the records of deleted users each time, and the rooms at the
-// interval of the scheduled backups.
-type redisRooms struct {
-	open    func() (*redisstore.Store, error)
-	every   time.Duration // of the scheduled backups
-	scratch string        // a directory that it may replace
-
-	deletions []byte   // the last records
-	lost      []string // in the last copy
-
-	mu      sync.Mutex // guards the rest
-	copied  time.Time  // when the last complete copy began
-	copying time.Time  // when the running one began, or zero
+// Redis is what backups need of a store that is not the embedded one.
+type Redis interface {
+	storedump.Live
+	snapshot.Tables
 }
 
-func (r *redisRooms) interval() time.Duration { return cmp.Or(r.every, time.Hour) }
+const (
+	// StateTable is the table in Redis that says who makes its backups. No backup includes it, so a restored store is a new one.
+	StateTable = "backups"
+	// IdentityRow has the [datadir.ServerID] with which that Redis is backed up, so that a cluster can continue the bucket of serve.
+	IdentityRow = "identity"
 
-// describe adds the time of the rooms to a status. A copy holds the backups up, and may take an interval. It is safe for
-// concurrent use.
-func (r *redisRooms) describe(status *api.RemoteBackups) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	status.RoomsCopied = r.copied
-	status.Overdue = status.Overdue && time.Since(r.copying) > r.interval()
+	// mirrorDir has the SQLite copy of Redis.
+	mirrorDir = datadir.Remote + "/mirror"
+)
+
+// redisLasting provides the bans and the records of deleted users in Redis.
+type redisLasting struct {
+	store     Redis
+	deletions []byte // the last records
 }
 
-func (r *redisRooms) setTimes(copied, copying time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.copied, r.copying = copied, copying
-}
-
-func (r *redisRooms) use(f func(*redisstore.Store) error) error {
-	store, err := r.open()
-	if err != nil {
-		return err
+// files reads them. First it gives Redis those records back that it has lost, as by a restore.
+func (r *redisLasting) files(ctx context.Context) ([]remote.File, error) {
+	if _, err := deletion.Merge(ctx, r.store, r.deletions); err != nil {
+		return nil, err
 	}
-	defer func() { _ = store.Shut() }() // its calls have returned
-	if err := f(store); err != nil {
-		return fmt.Errorf("copy from Redis: %w", err)
+	records, err := deletion.Export(ctx, r.store)
+	if err == nil { // Redis may have lost records since the merge
+		records, err = deletion.Join(r.deletions, records)
 	}
-	return nil
-}
-
-// readLasting reads the bans and the records of deleted users. First it gives Redis those records back that it has lost, as
-// by a restore.
-func (r *redisRooms) readLasting(ctx context.Context) (bans []byte, err error) {
-	err = r.use(func(store *redisstore.Store) error {
-		if _, err := deletion.Merge(ctx, store, r.deletions); err != nil {
-			return err
-		}
-		records, err := deletion.Export(ctx, store)
-		if err == nil { // Redis may have lost records since the merge
-			records, err = deletion.Join(r.deletions, records)
-		}
-		if err != nil {
-			return err
-		}
-		r.deletions = records
-		bans, err = access.Export(ctx, store)
-		return err
-	})
-	return bans, err
-}
-
-func (r *redisRooms) withTables(f func(snapshot.Tables) error) error {
-	return r.use(func(store *redisstore.Store) error { return f(store) })
-}
-
-func (r *redisRooms) files(ctx context.Context) ([]remote.File, error) {
-	bans, err := r.readLasting(ctx)
 	if err != nil {
 		return nil, err
 	}
-	last, began := r.copied, r.copied // only this goroutine changes it
-	if time.Since(last) >= r.interval() {
-		began = time.Now()
-	}
-	rooms := remote.File{Name: RoomsFile, Version: began.UTC().Format(time.RFC3339Nano), Write: func(w io.Writer) error {
-		r.setTimes(last, time.Now())
-		err := r.writeRooms(ctx, w)
-		if err == nil {
-			last = began
-		}
-		r.setTimes(last, time.Time{})
-		return err
-	}}
-	return []remote.File{remote.FileOf(remote.DeletionsFile, r.deletions), remote.FileOf(remote.BansFile, bans), rooms}, nil
+	r.deletions = records
+	bans, err := access.Export(ctx, r.store)
+	return []remote.File{remote.FileOf(remote.DeletionsFile, records), remote.FileOf(remote.BansFile, bans)}, err
 }
 
-func (r *redisRooms) writeRooms(ctx context.Context, w io.Writer) error {
-	if err := os.RemoveAll(r.scratch); err != nil {
-		return err
+// recordIdentity writes the IdentityRow of a server, which has just found the bucket to be its own.
+func recordIdentity(ctx context.Context, store snapshot.Tables, dir datadir.Dir) error {
+	identity, err := os.ReadFile(dir.Path(datadir.ServerID))
+	if errors.Is(err, os.ErrNotExist) { // serve has reported that
+		return nil
 	}
-	defer func() { _ = os.RemoveAll(r.scratch) }() // or the next call does
-	err := r.use(func(store *redisstore.Store) (err error) {
-		r.lost, err = rediscopy.Copy(ctx, store, r.scratch)
-		return err
-	})
 	if err != nil {
 		return err
 	}
-	return sendFile(w, filepath.Join(r.scratch, sqlitestore.FileName))
+	table, err := store.Table(ctx, StateTable, 0)
+	if err == nil && string(table.Rows[IdentityRow]) != string(identity) {
+		err = store.ChangeTable(ctx, StateTable, table.Revision, table.Revision+1, map[string][]byte{IdentityRow: identity})
+	}
+	if err != nil && !errors.Is(err, snapshot.ErrFull) { // a full Redis is still worth a backup
+		return fmt.Errorf("record the backups in Redis: %w", err)
+	}
+	return nil
 }

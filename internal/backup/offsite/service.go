@@ -1,8 +1,10 @@
 package offsite
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -11,10 +13,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/backup/bucket"
+	"github.com/limpet-games/limpet/internal/backup/mirror"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -31,15 +35,21 @@ type Config struct {
 	Settings func() ([]remote.File, error)
 	// Build returns the ID and the executable of the current build.
 	Build func() (id, path string)
-	// OpenRedis is nil if the rooms are in the embedded store.
-	OpenRedis func() (*redisstore.Store, error)
+	// Redis is nil if the rooms are in the embedded store.
+	Redis Redis
+
+	// These are optional, and for the hosts of a cluster. See [remote.Config].
+	Server   string
+	Announce func(context.Context, remote.Standing) error
+	Bucket   bucket.Bucket // To, if it is open already
 }
 
 // Service makes the remote backups of a server.
 type Service struct {
 	cfg      Config
 	uploader *remote.Uploader
-	redis    *redisRooms // nil with the embedded store
+	mirror   *mirror.Mirror // nil with the embedded store
+	lasting  redisLasting
 }
 
 // New records the destination in the data directory, and generates the key if there is none.
@@ -52,24 +62,31 @@ func New(cfg Config) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{cfg: cfg}
+	repository.Bucket = cmp.Or(cfg.Bucket, repository.Bucket)
+	s := &Service{cfg: cfg, lasting: redisLasting{store: cfg.Redis}}
 	uploads := remote.Config{
-		Repository: repository, Dir: dir.Path(datadir.Remote), Every: remote.Interval, Keep: cfg.Keep, Log: cfg.Log,
-		Server: ServerName(dir), Files: s.files,
+		Repository: repository, Dir: dir.Path(datadir.Remote), Store: dir.Path(datadir.Store), Every: Interval(cfg.Every), Keep: cfg.Keep,
+		Log: cfg.Log, Server: cmp.Or(cfg.Server, ServerName(dir)), Files: s.files, Announce: cfg.Announce,
 	}
-	if cfg.Every > 0 {
-		uploads.Every = min(uploads.Every, max(cfg.Every, time.Second))
-	}
-	if cfg.OpenRedis == nil {
-		uploads.Store = dir.Path(datadir.Store)
-	} else {
-		redisstore.LogClient(zerolog.Nop()) // its errors are returned too
-		s.redis = &redisRooms{open: cfg.OpenRedis, every: cfg.Every, scratch: dir.Path(datadir.Remote, "rooms.partial")}
-		uploads.WithRedis = s.redis.withTables
-		uploads.Lost = func() []string { return s.redis.lost }
+	if cfg.Redis != nil {
+		s.mirror = mirror.New(mirror.Config{
+			From: cfg.Redis, Dir: dir.Path(mirrorDir), Omit: storedump.Part{Kind: storedump.TablePart, Name: StateTable}, Log: cfg.Log,
+		})
+		uploads.Store, uploads.Redis, uploads.Refresh = dir.Path(mirrorDir), cfg.Redis, s.mirror.Refresh
+		if cfg.Announce == nil {
+			uploads.Announce = func(ctx context.Context, _ remote.Standing) error { return recordIdentity(ctx, cfg.Redis, dir) }
+		}
 	}
 	s.uploader = remote.NewUploader(uploads)
 	return s, nil
+}
+
+// Interval returns the time between remote backups for a value of --backup-every.
+func Interval(every time.Duration) time.Duration {
+	if every == 0 {
+		return remote.Interval
+	}
+	return min(remote.Interval, max(every, time.Second))
 }
 
 // Run makes backups until ctx is done, and then a last one.
@@ -78,6 +95,9 @@ func (s *Service) Run(ctx context.Context) {
 	go func() {
 		defer close(done)
 		s.uploader.Run(ctx)
+		if s.mirror != nil {
+			s.mirror.Close()
+		}
 	}()
 	<-ctx.Done()
 	select {
@@ -91,9 +111,6 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) Status() api.RemoteBackups {
 	status := s.uploader.Status()
 	status.KeyUnsaved = KeyUnsaved(s.cfg.Dir)
-	if s.redis != nil {
-		s.redis.describe(&status)
-	}
 	return status
 }
 
@@ -121,11 +138,14 @@ func (s *Service) files(ctx context.Context) ([]remote.File, error) {
 	id, executable := s.cfg.Build()
 	write := func(w io.Writer) error { return sendFile(w, executable) }
 	files = append(files, remote.File{Name: BuildFile, Version: id, Write: write, Background: true})
-	if s.redis == nil {
+	if s.cfg.Redis == nil {
 		return files, nil
 	}
-	more, err := s.redis.files(ctx)
-	return append(files, more...), err
+	lasting, err := s.lasting.files(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("copy from Redis: %w", err)
+	}
+	return append(files, lasting...), nil
 }
 
 func sendFile(w io.Writer, path string) error {
@@ -142,5 +162,5 @@ func End(ctx context.Context, dir datadir.Dir) error {
 	if err := sqlitestore.RemoveChangeLog(ctx, dir.Path(datadir.Store)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return os.Remove(dir.Path(datadir.BackupURL))
+	return errors.Join(os.RemoveAll(dir.Path(mirrorDir)), os.Remove(dir.Path(datadir.BackupURL)))
 }

@@ -24,6 +24,8 @@ type Settings struct {
 	Game      string   `json:"game"`
 	Variables []string `json:"variables"` // NAME=VALUE
 	HostArgs  []string `json:"host_args,omitempty"`
+	// OfCluster is set if hosts have made the backup. It then has only those of their settings that suit serve too.
+	OfCluster bool `json:"of_cluster,omitempty"`
 }
 
 // ReadSettings reads the settings that a restore has left.

@@ -7,17 +7,41 @@ import (
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
+
+// RoomsFile is the copy of Redis in the backups of releases up to 0.12.0. Its version is the time at which the copy began.
+const RoomsFile = sqlitestore.FileName
 
 // LookupTimeout limits how long a command that can do without the bucket waits for it.
 const LookupTimeout = 30 * time.Second
 
 // List implements [backup.Remote].
-func List(ctx context.Context, dir datadir.Dir) (all []backup.Backup, err error) {
+func List(ctx context.Context, dir datadir.Dir) ([]backup.Backup, error) {
 	r, err := RepositoryOf(dir)
 	if err != nil || r.Bucket == nil {
 		return nil, err
 	}
+	return listIn(ctx, r)
+}
+
+// ListAt implements [backup.Bucket].
+func ListAt(ctx context.Context, to, key string) ([]backup.Backup, error) {
+	destination, err := ParseDestination(to)
+	if err != nil {
+		return nil, err
+	}
+	var r remote.Repository
+	if r.Key, err = LoadKey(key); err != nil {
+		return nil, err
+	}
+	if r.Bucket, err = destination.Open(); err != nil {
+		return nil, err
+	}
+	return listIn(ctx, r)
+}
+
+func listIn(ctx context.Context, r remote.Repository) (all []backup.Backup, err error) {
 	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
 	defer cancel()
 	ids, err := remote.List(ctx, r.Bucket)
@@ -40,6 +64,15 @@ func fetchRooms(ctx context.Context, r remote.Repository, id remote.ID, dir stri
 		return id.Time, err
 	}
 	return time.Parse(time.RFC3339, m.Files[RoomsFile].Version)
+}
+
+// CutOf says of which time a backup's copy of Redis is. It is nil for a backup of the embedded store.
+func CutOf(m remote.Manifest) *backup.Cut {
+	if len(m.Layers) > 0 {
+		return m.OfRedis
+	}
+	began, _ := time.Parse(time.RFC3339, m.Files[RoomsFile].Version) // it is only shown
+	return &backup.Cut{At: began, Why: "it is of release 0.12.0 or earlier, and lacks the schedule of alarms and tasks"}
 }
 
 // FetchStore creates a store with a backup's rooms in dir.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
@@ -29,6 +30,8 @@ func (p *Plan) download(ctx context.Context) error {
 	if err := p.downloadSecrets(ctx, m, p.staging); err != nil {
 		return err
 	}
+	settings, _ := offsite.ReadSettings(p.staging) // adaptSettings reports the error
+	p.forHosts = settings.OfCluster && !p.req.TestCopy
 	if err := p.unpackRooms(ctx, m); err != nil {
 		return err
 	}
@@ -39,7 +42,7 @@ func (p *Plan) download(ctx context.Context) error {
 		return err
 	}
 	if p.req.Dir != datadir.System(p.req.Game) {
-		p.notes.Addf("Pass --data %s to install or serve, so that it uses the restored data.", p.req.Dir)
+		p.adviseOnServe("Pass --data %s to install or serve, so that it uses the restored data.", p.req.Dir)
 	}
 	if err := supervisor.WriteFile(p.staging.Path(datadir.BackupURL), []byte(p.source.from+"\n")); err != nil {
 		return err
@@ -65,7 +68,7 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	version := cmp.Or(m.Files[offsite.BuildFile].Version, m.Pending[offsite.BuildFile])
 	if p.req.Build == version {
 		if !p.hasRun() {
-			p.notes.Addf("Start the server with %s install, or with serve.", p.req.Command)
+			p.adviseOnServe("Start the server with %s install, or with serve.", p.req.Command)
 		}
 		return nil
 	}
@@ -89,7 +92,10 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	if p.hasRun() {
 		install += " --force"
 	}
-	p.notes.Addf("The server ran another build than this one. Start that with %s %s, or with serve.", p.req.Dir.Path(datadir.RestoredBuild, p.req.Game), install)
+	if p.forHosts {
+		p.notes.Addf("The hosts ran another build than this one. It is now %s.", p.req.Dir.Path(datadir.RestoredBuild, p.req.Game))
+	}
+	p.adviseOnServe("The server ran another build than this one. Start that with %s %s, or with serve.", p.req.Dir.Path(datadir.RestoredBuild, p.req.Game), install)
 	downloaded := p.staging.Path(datadir.RestoredBuild, offsite.BuildFile)
 	return errors.Join(os.Chmod(downloaded, 0o700), os.Rename(downloaded, p.staging.Path(datadir.RestoredBuild, p.req.Game)))
 }
@@ -97,10 +103,18 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 // unpackRooms restores the store. A copy of Redis goes beside it, because Redis may have survived. A test copy must
 // not use that Redis, and so runs on the copy.
 func (p *Plan) unpackRooms(ctx context.Context, m remote.Manifest) error {
-	if len(m.Layers) > 0 || p.req.TestCopy {
+	cut := offsite.CutOf(m)
+	if cut != nil && cut.Caveat() != "" {
+		p.notes.Addf("%s", display.Printable(cut.Caveat()))
+	}
+	if cut == nil || p.req.TestCopy {
 		return offsite.FetchStore(ctx, p.source.Repository, m, p.staging.Path(datadir.Store))
 	}
-	p.notes.Addf("If Redis is lost too, and has no backup of its own, fill an empty one with its rooms of %s: %s copy-store --data %s --redis URL",
-		m.Files[offsite.RoomsFile].Version, p.req.Command, p.req.Dir.Path(datadir.RestoredRooms))
+	p.notes.Addf("If Redis is lost, stop the hosts, and fill an empty one with the store of %s: %s copy-store --data %s --redis URL",
+		cut.At.UTC().Format(time.RFC3339), p.req.Command, p.req.Dir.Path(datadir.RestoredRooms))
+	if p.forHosts {
+		p.notes.Addf("Then start the hosts with their usual settings. Their secrets are in %s. They go on backing up about two minutes later.",
+			p.req.Dir.Path(datadir.Secrets))
+	}
 	return offsite.FetchStore(ctx, p.source.Repository, m, p.staging.Path(datadir.RestoredRooms))
 }

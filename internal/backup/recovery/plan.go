@@ -50,6 +50,8 @@ type Plan struct {
 	notes   backup.Notes
 	made    origin          // known once the backup is unpacked
 	before  remote.Standing // of the server whose data is replaced
+	// forHosts is set if the hosts of a cluster will run on the result. They need only its copy of Redis.
+	forHosts bool
 }
 
 // origin says who has made a backup, and when.
@@ -99,6 +101,13 @@ func (p *Plan) Apply(ctx context.Context) (Report, error) {
 	}
 	replaced, err := p.install()
 	return Report{replaced, p.notes}, err
+}
+
+// adviseOnServe adds a note about starting serve on the restored directory, if that is the next step.
+func (p *Plan) adviseOnServe(format string, args ...any) {
+	if !p.forHosts {
+		p.notes.Addf(format, args...)
+	}
 }
 
 func (p *Plan) unpack(ctx context.Context) error {

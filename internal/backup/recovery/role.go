@@ -49,7 +49,7 @@ func (p *Plan) assignRole(own bool) error {
 	case !p.staging.Has(datadir.BackupURL):
 		return os.Mkdir(dir, 0o700) // which ends an earlier role
 	case !standing.Holds(p.source.head()):
-		p.notes.Addf("This server takes over the backups, the alerts and the heartbeat about two minutes after its start, unless " +
+		p.adviseOnServe("This server takes over the backups, the alerts and the heartbeat about two minutes after its start, unless " +
 			"the original makes another backup. To practice a restore, use --test-copy.")
 	}
 	return standing.Inherit(dir, p.source.head(), p.made.identity)
@@ -83,7 +83,7 @@ func (p *Plan) adaptSettings() error {
 		return os.RemoveAll(p.staging.Path(datadir.RestoredSettings))
 	default:
 		s.Set("backup-to", string(p.source.from))
-		p.notes.Addf("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)
+		p.adviseOnServe("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)
 	}
 	return s.Write(p.staging)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/backup/bucket"
@@ -66,10 +65,8 @@ func (s source) choose(at time.Time) (remote.ID, error) {
 
 func (r Request) readKey() (remote.Key, error) {
 	switch {
-	case strings.Contains(r.Key, remote.KeyPrefix):
-		return remote.ParseKey(r.Key)
 	case r.Key != "":
-		return offsite.ReadKey(r.Key)
+		return offsite.LoadKey(r.Key)
 	case !r.Dir.Has(datadir.BackupKey):
 		return remote.Key{}, errors.New("remote backups are encrypted: set --backup-key to the key that limpet backup --print-key " +
 			"has shown, which is also " + datadir.BackupKey + " in the server's data directory and in its backup files")

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/backup"
 )
 
 // objectsPerBackup is how many objects are listed for each backup, on average. Listings are billed.
@@ -27,6 +29,7 @@ type attempt struct {
 	chain    chain
 	pending  map[string]string // see Manifest
 	cutAt    time.Time         // the moment whose state the backup has
+	ofRedis  *backup.Cut       // see Manifest
 	uploaded int64             // bytes, without a base
 	surveyed int64             // how many of those the last survey has counted
 }
@@ -55,6 +58,9 @@ func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
 		if len(s.Pending) == 0 {
 			u.sendErr = nil
 		}
+		if a.ofRedis != nil {
+			s.RoomsCopied, s.NoInstant = s.Last, a.ofRedis.Why
+		}
 		if s.Oldest.IsZero() {
 			s.Oldest = s.Last
 		}
@@ -63,20 +69,15 @@ func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
 }
 
 func (a *attempt) run(ctx context.Context) error {
-	if a.cfg.Store != "" {
-		return a.runWithStore(ctx)
-	}
-	if err := a.readBucket(ctx); err != nil {
-		return err
-	}
-	if !a.recalled || a.beginsGeneration() {
-		if err := a.recallDeletions(ctx); err != nil {
+	// This does not wait for the bucket, so that a server which is still watching that has its copy ready.
+	if a.cfg.Redis != nil {
+		cut, err := a.cfg.Refresh(ctx)
+		if err != nil {
 			return err
 		}
+		a.ofRedis = &cut
 	}
-	a.chain.Damaged = a.Status().Damaged
-	a.startPruning()
-	return a.commit(ctx)
+	return a.runWithStore(ctx)
 }
 
 func (a *attempt) readBucket(ctx context.Context) error {
@@ -220,9 +221,8 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 	if err := a.findPosition(ctx); err != nil { // the uploads may have taken long
 		return err
 	}
-	if a.cfg.Store == "" {
-		a.cutAt, a.chain = time.Now(), chain{}
-		a.chain.addDamaged(a.cfg.Lost())
+	if a.ofRedis != nil {
+		a.cutAt = a.ofRedis.At
 	}
 	id := a.next.at(a.cutAt)
 	if a.claim.knows(a.head) { // so that failed attempts do not displace it
@@ -232,9 +232,14 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 	if err := a.claim.write(a.cfg.Dir); err != nil {
 		return err
 	}
+	if a.cfg.Announce != nil {
+		if err := a.cfg.Announce(ctx, Standing{a.claim}); err != nil {
+			return err
+		}
+	}
 	m := Manifest{
 		Files: a.files, Layers: a.chain.Layers, Damaged: a.chain.Damaged, Server: a.cfg.Server, Pending: a.pending, Remembered: a.remembered,
-		NextMS: a.nextWithin().Milliseconds(),
+		NextMS: a.nextWithin().Milliseconds(), OfRedis: a.ofRedis,
 	}
 	if err := a.cfg.putManifest(ctx, id, m); err != nil {
 		return err

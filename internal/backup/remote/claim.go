@@ -133,6 +133,20 @@ func (s Standing) Inherit(dir string, head ID, source string) error {
 	return c.write(dir)
 }
 
+// MarshalJSON returns the standing for another process of the same server, such as another host of a cluster.
+func (s Standing) MarshalJSON() ([]byte, error) { return json.Marshal(s.claim) }
+
+// UnmarshalJSON reads the result of MarshalJSON.
+func (s *Standing) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &s.claim) }
+
+// Resume gives the standing to the process with the existing directory dir.
+func (s Standing) Resume(dir string) error {
+	if err := os.RemoveAll(filepath.Join(dir, takeOverFile)); err != nil {
+		return err
+	}
+	return s.claim.write(dir)
+}
+
 // TakeOver tells the server with the directory dir, which may be running, to write its next backup whoever wrote the last.
 func TakeOver(dir string) error {
 	file, err := os.OpenFile(filepath.Join(dir, takeOverFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

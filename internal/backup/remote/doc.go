@@ -19,6 +19,8 @@
 //   - The other layers have a minute's changes, with the spool applied. Each is read in one transaction, which makes the
 //     backup consistent.
 //
+// With Redis, the layers are those of a SQLite copy, which package mirror brings up to date before each backup.
+//
 // A power cut may take writes from the store that the bucket already has. The store therefore holds the list of its own
 // layers. That list goes back too, and the next backup builds on the one before.
 package remote

@@ -21,6 +21,9 @@ const (
 
 // lastingFiles returns those files for the store. If a part is unreadable, its last file stays.
 func (a *attempt) lastingFiles(ctx context.Context) (files []File) {
+	if a.cfg.Redis != nil { // see Config.Files
+		return nil
+	}
 	l, err := backup.ReadLasting(ctx, a.cfg.Store)
 	if err != nil {
 		a.cfg.Log.Error().Err(err).Msg("remote backups keep the last readable bans and records of deleted users")
@@ -67,8 +70,8 @@ func (a *attempt) recallDeletions(ctx context.Context) error {
 	switch {
 	case len(last.Deletions) == 0:
 		err = nil
-	case a.cfg.Store == "":
-		err = a.cfg.WithRedis(use)
+	case a.cfg.Redis != nil:
+		err = use(a.cfg.Redis)
 	default:
 		err = backup.WithTables(ctx, a.cfg.Store, use)
 	}

@@ -58,7 +58,8 @@ func (a *attempt) recallChain(ctx context.Context, log *sqlitestore.ChangeLog) e
 		a.chain = chain{}
 	}
 	mayLackDeletions := a.chain.isEmpty() || a.beginsGeneration() // the head is of another store
-	if mayLackDeletions {
+	mayHaveGoneBack := a.cfg.Redis != nil && !a.recalled          // while no uploader was running
+	if mayLackDeletions || mayHaveGoneBack {
 		if err := a.recallDeletions(ctx); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/bucket"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -29,7 +30,9 @@ type Manifest struct {
 	Format int                   `json:"format"`
 	ID     string                `json:"id"`
 	Files  map[string]storedFile `json:"files"`
-	Layers []blob                `json:"layers,omitempty"` // of the store, oldest first; none if the rooms are in Redis
+	Layers []blob                `json:"layers,omitempty"` // of the store, oldest first; up to release 0.12.0, none with Redis
+	// OfRedis is set if the layers are a copy of Redis.
+	OfRedis *backup.Cut `json:"of_redis,omitempty"`
 	// Damaged names some of what was unreadable in the store. The backup has an earlier state of it, or none.
 	Damaged []string `json:"damaged,omitempty"`
 	Server  string   `json:"server,omitempty"` // see Config

@@ -143,7 +143,7 @@ func (a *attempt) yield() error {
 
 // nextWithin returns the time in which this server's next backup is due. A copy of the rooms in Redis delays it.
 func (a *attempt) nextWithin() time.Duration {
-	if a.cfg.Store == "" {
+	if a.cfg.Redis != nil {
 		a.slowest = max(a.slowest, min(time.Since(a.began), maxDelay))
 	}
 	return a.cfg.Every + a.slowest

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/pace"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -23,7 +24,7 @@ const (
 	Interval = time.Minute
 	// StopTimeout limits the last backup before a stop, during which players may be waiting for a restart.
 	StopTimeout = 25 * time.Second
-	// briefStop is the limit if the bucket has been failing, and for the wait for a background file.
+	// briefStop is the limit with Redis, if the bucket has been failing, and for the wait for a background file.
 	briefStop = 5 * time.Second
 	// minOverdue is the least age at which the last backup is too old.
 	minOverdue = 15 * time.Second
@@ -34,13 +35,14 @@ type Config struct {
 	Repository
 	Server string // tells an operator who has made a backup
 	Dir    string // an existing directory for the uploader's own files
-	Store  string // the directory of the SQLite store, or "" if there is none
-	// Files returns what each backup includes beside the store.
+	Store  string // the directory of the SQLite store, or of the copy of Redis
+	// Files returns what each backup includes beside the store. With Redis, that includes DeletionsFile and BansFile.
 	Files func(context.Context) ([]File, error)
-	// Lost is required without Store. It names the rooms that were unreadable when Files last copied them.
-	Lost func() []string
-	// WithRedis is required without Store. It opens the hosts' store for the time of a call.
-	WithRedis   func(use func(snapshot.Tables) error) error
+	// Redis is nil unless the hosts use that. Refresh then brings Store up to date.
+	Redis   snapshot.Tables
+	Refresh func(context.Context) (backup.Cut, error)
+	// Announce, if set, is called before each manifest is written, with a standing that knows it. An error prevents the backup.
+	Announce    func(context.Context, Standing) error
 	Every, Keep time.Duration
 	Log         zerolog.Logger
 	// Pause, if set, replaces the pauses with which the uploader leaves the CPU to the game. It is called between rows.
@@ -108,18 +110,35 @@ func (u *Uploader) Status() api.RemoteBackups {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	s := u.status
-	s.Overdue = time.Since(u.fresh) > max(2*u.cfg.Every, minOverdue)
+	s.Overdue = time.Since(u.fresh) > OverdueAfter(u.cfg.Every, u.cfg.Redis != nil)
 	s.OtherServer = errors.Is(u.backupErr, ErrOtherServer)
 	s.Waiting = u.role == Copy && (u.backupErr == nil || errors.Is(u.backupErr, ErrWaiting))
 	s.NoHeartbeat = u.role != Original
 	s.NoAlerts = u.role == Copy && time.Now().Before(u.quietUntil)
-	for _, err := range []error{u.pruneErr, u.sendErr, u.baseErr, u.backupErr} { // the last is the most urgent
+	backupErr := u.backupErr
+	// A short outage of Redis has its own alert, and should leave no other behind.
+	if isRecent := !s.RoomsCopied.IsZero() && time.Since(u.fresh) < 2*u.cfg.Every; isRecent && !s.OtherServer {
+		backupErr = nil
+	}
+	for _, err := range []error{u.pruneErr, u.sendErr, u.baseErr, backupErr} { // the last is the most urgent
 		if err != nil && !errors.Is(err, ErrWaiting) {
 			s.Error = fmt.Sprintf("%.500s", err)
 		}
 	}
 	return s
 }
+
+// OverdueAfter returns the age at which the last backup is too old. With Redis, a backup may have to read the whole store first.
+func OverdueAfter(every time.Duration, redis bool) time.Duration {
+	limit := max(2*every, minOverdue)
+	if redis {
+		return 2 * limit
+	}
+	return limit
+}
+
+// ErrSuperseded, as the cause of a context's end, tells [Uploader.Run] that another process makes the backups now.
+var ErrSuperseded = errors.New("another host makes the backups now")
 
 // Key returns the key of the backups.
 func (u *Uploader) Key() Key { return u.cfg.Key }
@@ -161,8 +180,12 @@ func (u *Uploader) Run(ctx context.Context) {
 			u.rest(ctx, began.Add(u.cfg.Every))
 		}
 	}
+	if errors.Is(context.Cause(ctx), ErrSuperseded) {
+		return
+	}
 	limit := StopTimeout
-	if failures > 0 && u.Status().Overdue {
+	isFailing := failures > 0 && u.Status().Overdue
+	if isFailing || u.cfg.Redis != nil { // Redis outlives this process, and has what the bucket lacks
 		limit = briefStop
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)

@@ -429,6 +429,9 @@ func (f *Set) Given() map[string]string {
 			if s.kind == "URL" {
 				given[s.name] = MaskURL(given[s.name])
 			}
+			if strings.Contains(given[s.name], "AGE-SECRET-KEY-") { // --backup-key takes a key in place of its file
+				given[s.name] = hidden
+			}
 		}
 	}
 	return given

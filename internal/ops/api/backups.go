@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Backups describes the scheduled backups of serve.
+// Backups describes the backups of serve. From a host, it has only Remote.
 type Backups struct {
 	EveryMS int64 `json:"every_ms"` // 0 if they are off
 
@@ -28,10 +28,11 @@ type Backups struct {
 	Remote *RemoteBackups `json:"remote,omitempty"` // nil without --backup-to
 }
 
-// RemoteBackups describes the backups that serve sends to a bucket or a directory.
+// RemoteBackups describes the backups that serve or a host sends to a bucket or a directory.
 type RemoteBackups struct {
 	To      string `json:"to"` // without credentials
 	EveryMS int64  `json:"every_ms"`
+	Host    string `json:"host,omitempty"` // of a cluster, that makes them or has last done so
 
 	Last       time.Time `json:"last,omitzero"` // the instant of the newest backup; zero if there is none
 	AgeMS      *int64    `json:"age_ms,omitempty"`
@@ -40,6 +41,8 @@ type RemoteBackups struct {
 	Oldest     time.Time `json:"oldest,omitzero"`
 	// RoomsCopied is the time of the last copy of the rooms, if they are in Redis.
 	RoomsCopied time.Time `json:"rooms_copied,omitzero"`
+	// NoInstant says why that copy is not of one instant, or is "" if it is.
+	NoInstant string `json:"no_instant,omitempty"`
 
 	Count int   `json:"count"`
 	Bytes int64 `json:"bytes"`
@@ -58,7 +61,7 @@ type RemoteBackups struct {
 	Error       string   `json:"error,omitempty"`
 }
 
-// BackupCheck describes the checks in which serve restores its newest remote backup.
+// BackupCheck describes the checks in which the newest remote backup is restored.
 type BackupCheck struct {
 	Running bool `json:"running,omitempty"` // or requested
 

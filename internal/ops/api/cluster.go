@@ -79,7 +79,7 @@ type NodeReport struct {
 
 	Health *NodeHealth `json:"health,omitempty"` // nil from a node of the first release
 
-	Backups *Backups `json:"backups,omitempty"` // only from the gateway of serve
+	Backups *Backups `json:"backups,omitempty"` // from the gateway of serve, or else from hosts on Redis
 
 	Clients *Clients `json:"clients,omitempty"` // only from gateways, since 0.11.0
 

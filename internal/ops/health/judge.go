@@ -30,6 +30,7 @@ func Judge(reports []dispatch.Result[api.NodeReport], known []api.Problem) api.H
 	j.compareBuilds()
 	j.compareSecrets()
 	j.checkCapacity()
+	j.checkBackupsAreMade()
 	j.conclude()
 	return j.Health
 }

@@ -1,6 +1,6 @@
 //go:build e2e && linux
 
-// Package disaster loses a server's machine, and restores it from a real S3 server.
+// Package disaster loses a server's machine or a cluster's Redis, and restores it from a real S3 server.
 package disaster
 
 import (

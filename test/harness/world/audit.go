@@ -59,7 +59,11 @@ func Count(ctx context.Context, game string, s *cluster.Server) (Books, error) {
 
 func export[State any](ctx context.Context, game string, s *cluster.Server, kind string, visit func(State)) error {
 	var complaints bytes.Buffer
-	cmd := exec.CommandContext(ctx, game, "data", "export", kind, "--data", string(s.Data))
+	target := "--data=" + string(s.Data)
+	if s.Data == "" { // a cluster
+		target = "--ops=" + s.OpsURL
+	}
+	cmd := exec.CommandContext(ctx, game, "data", "export", kind, target)
 	cmd.Stderr = &complaints
 	out, err := cmd.Output()
 	if err != nil {

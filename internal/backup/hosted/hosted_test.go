@@ -1,0 +1,261 @@
+package hosted
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/backup/check"
+	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/testkit/membucket"
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// world is a bucket, and the Redis of a cluster.
+type world struct {
+	t        *testing.T
+	dir      string
+	bucket   *membucket.Bucket
+	key      remote.Key
+	store    *memstore.Store
+	imported bool
+	checks   atomic.Int32
+}
+
+func inWorld(t *testing.T, f func(*testing.T, *world)) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		key, err := remote.NewKey()
+		must(t, err)
+		f(t, &world{t: t, dir: dir, bucket: new(membucket.Bucket), key: key, store: memstore.New()})
+	})
+}
+
+// withRedis returns another cluster with the same bucket.
+func (w *world) withRedis(imported bool) *world {
+	return &world{t: w.t, dir: w.dir, bucket: w.bucket, key: w.key, store: memstore.New(), imported: imported}
+}
+
+type testStore struct {
+	*memstore.Client
+	imported bool
+}
+
+func (s testStore) Imported(context.Context) (bool, error) { return s.imported, nil }
+
+type host struct {
+	*Agent
+	cutOff atomic.Bool // from the store
+	stop   func()
+}
+
+func (w *world) start(node directory.NodeID) *host {
+	h := new(host)
+	client := w.store.Connect(func(_ context.Context, _ string, do func()) error {
+		if h.cutOff.Load() {
+			return errors.New("connection refused")
+		}
+		do()
+		return nil
+	})
+	h.Agent = New(Config{
+		Node: node, Store: testStore{client, w.imported}, To: offsite.Destination(filepath.Join(w.dir, "bucket")), Bucket: w.bucket, Key: w.key,
+		Keep: 24 * time.Hour, Dir: datadir.Dir(filepath.Join(w.dir, string(node))), Log: zerolog.Nop(),
+		Settings: func() ([]remote.File, error) { return nil, nil },
+		Build:    func() (id, path string) { return "build", os.DevNull },
+		Check:    func(context.Context, string) check.Result { return check.Result{Rooms: int(w.checks.Add(1))} },
+	})
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		h.Run(ctx)
+	}()
+	h.stop = func() { cancel(); <-done }
+	w.t.Cleanup(h.stop)
+	synctest.Wait()
+	return h
+}
+
+// head returns the newest backup, and its maker.
+func (w *world) head() (remote.ID, string) {
+	w.t.Helper()
+	all, err := remote.List(context.Background(), w.bucket)
+	must(w.t, err)
+	if len(all) == 0 {
+		w.t.Fatal("there is no backup")
+	}
+	m, err := remote.Repository{Bucket: w.bucket, Key: w.key}.Manifest(context.Background(), all[len(all)-1])
+	must(w.t, err)
+	return all[len(all)-1], strings.TrimPrefix(m.Server, "the host ")
+}
+
+func (w *world) wantHead(by string, generation int) {
+	w.t.Helper()
+	if id, maker := w.head(); maker != by || id.Generation != generation || time.Since(id.Time) > remote.Interval {
+		w.t.Fatalf("at %v, the newest backup is %s by %s; want a recent one of generation %d by %s", time.Now(), id, maker, generation, by)
+	}
+}
+
+func TestAnotherHostTakesOver(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a, b := w.start("a#1"), w.start("b#1")
+		time.Sleep(90 * time.Second)
+		w.wantHead("a", 1)
+		if s := b.Status(); s.Host != "a" || s.Last.IsZero() || s.Check.Passed.IsZero() || s.Error != "" || s.Overdue {
+			t.Errorf("the other host reports %+v", s)
+		}
+
+		a.cutOff.Store(true)
+		time.Sleep(Patience + 3*poll)
+		w.wantHead("b", 1)
+		a.cutOff.Store(false)
+		time.Sleep(2 * remote.Interval)
+		w.wantHead("b", 1)
+		if s := a.Status(); s.Host != "b" || s.Error != "" || a.cfg.Dir.Has(datadir.Remote) {
+			t.Errorf("the replaced host reports %+v, or has kept its copy", s)
+		}
+
+		b.stop()
+		time.Sleep(2 * poll) // it has resigned
+		w.wantHead("a", 1)
+	})
+}
+
+func TestRestartedLeaderDoesNotWait(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		before := w.start("a#1")
+		w.start("b#1")
+		time.Sleep(10 * time.Second)
+		before.cutOff.Store(true)
+		restarted := time.Now()
+		w.start("a#2")
+		time.Sleep(poll)
+		if id, maker := w.head(); maker != "a" || id.Time.Before(restarted) {
+			t.Errorf("the newest backup is %s by %s", id, maker)
+		}
+	})
+}
+
+func TestEmptiedRedisIsNotBackedUp(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a, b := w.start("a#1"), w.start("b#1")
+		time.Sleep(remote.Interval - time.Millisecond) // the next backup comes before the leader's next report
+		good, _ := w.head()
+		w.store.Flush()
+		time.Sleep(10 * time.Minute)
+		if id, _ := w.head(); id != good || !a.Status().OtherServer || !b.Status().OtherServer {
+			t.Fatalf("the newest backup is %s, not %s; the hosts report %+v", id, good, a.Status())
+		}
+		must(t, Send(t.Context(), w.store, TakeOver))
+		time.Sleep(remote.Interval + 2*poll)
+		w.wantHead(a.Status().Host, 2)
+	})
+}
+
+func TestImportedRedisContinuesOnceTheOriginalIsSilent(t *testing.T) {
+	for _, originalRuns := range []bool{false, true} {
+		inWorld(t, func(t *testing.T, w *world) {
+			original := w.start("old#1")
+			time.Sleep(10 * time.Second)
+			if !originalRuns {
+				original.stop()
+			}
+			restored := w.withRedis(true).start("new#1")
+			time.Sleep(30 * time.Second)
+			if s := restored.Status(); !s.Waiting || s.Error != "" || s.NoAlerts || s.NoHeartbeat {
+				t.Errorf("while it watches, the cluster reports %+v", s)
+			}
+			time.Sleep(2 * time.Minute)
+			if originalRuns {
+				w.wantHead("old", 1)
+			} else {
+				w.wantHead("new", 2)
+			}
+			if s := restored.Status(); s.OtherServer != originalRuns {
+				t.Errorf("with the original running: %v, the cluster reports %+v", originalRuns, s)
+			}
+		})
+	}
+}
+
+func TestLostClaimCostsOnlyAWatch(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := w.start("a#1")
+		time.Sleep(30 * time.Second)
+		earlier := w.store.Snapshot()
+		time.Sleep(remote.Interval)
+		a.stop()
+		w.store.Rollback(earlier)
+		w.start("b#1")
+		time.Sleep(Patience + remote.Interval + remote.Grace + 30*time.Second)
+		w.wantHead("b", 2)
+	})
+}
+
+func TestOtherKeyIsReported(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := w.start("a#1")
+		time.Sleep(10 * time.Second)
+		a.stop()
+		other, err := remote.NewKey()
+		must(t, err)
+		w.key, other = other, w.key
+		b := w.start("b#1")
+		time.Sleep(2 * remote.Interval)
+		w.key = other
+		if _, maker := w.head(); maker != "a" || !strings.Contains(b.Status().Error, "key") {
+			t.Errorf("%s has made the newest backup, and the host reports %+v", maker, b.Status())
+		}
+	})
+}
+
+func TestBackupsAreOverdueWithoutALeader(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := w.start("a#1")
+		time.Sleep(10 * time.Second)
+		a.cutOff.Store(true)
+		time.Sleep(80 * time.Second)
+		if s := a.Status(); s.Error != "" || s.Overdue {
+			t.Errorf("after one missed backup: %+v", s)
+		}
+		time.Sleep(3 * time.Minute)
+		if s := a.Status(); s.Error == "" || !s.Overdue {
+			t.Errorf("before five minutes have passed: %+v", s)
+		}
+	})
+}
+
+func TestCheckOnRequest(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		if err := Send(t.Context(), w.store, Check); !errors.Is(err, ErrNoBackups) {
+			t.Errorf("without hosts: %v", err)
+		}
+		w.start("a#1")
+		time.Sleep(90 * time.Second)
+		before := int(w.checks.Load())
+		must(t, Send(t.Context(), w.store, Check))
+		time.Sleep(3 * poll)
+		if s, waits, err := Progress(t.Context(), w.store, Check); err != nil || waits || s.Check.Running || s.Check.Rooms != before+1 {
+			t.Errorf("after %d checks and an order: %+v, %v, %v", before, s.Check, waits, err)
+		}
+	})
+}

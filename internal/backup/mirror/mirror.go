@@ -1,0 +1,293 @@
+// Package mirror keeps a SQLite copy of a store that is in use, such as Redis, so that both have the same remote backups.
+//
+// A refresh asks the store which parts have changed up to some instant, reads those, and asks again. If none of them has
+// changed meanwhile, the copy is the store as it was at that instant. Otherwise it reads the new changes, which are fewer
+// because less time has passed. Writers are never held up, and need not take part.
+//
+// If the store cannot track changes, each refresh reads all of it, and the parts are of different times.
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/sys/pace"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+)
+
+const (
+	// partsPerStep keeps a step of paced work to a few milliseconds, during which it may keep players from the CPU.
+	partsPerStep = 32
+	// partsPerRead is for the search for an instant, in which each round trip is a chance for another change.
+	partsPerRead = 128
+	// maxHeld limits the bytes that wait in memory during that search.
+	maxHeld = 32 << 20
+	// searchTimeout is how long the search goes on.
+	searchTimeout = 10 * time.Second
+	// rescanEvery limits how long a change that the store has not reported stays out of the backups.
+	rescanEvery = 24 * time.Hour
+)
+
+// Config configures a Mirror.
+type Config struct {
+	From storedump.Live
+	Dir  string         // of the SQLite store; the mirror may remove it
+	Omit storedump.Part // is not copied
+	Log  zerolog.Logger
+}
+
+// Mirror is a copy of a store. It is not safe for concurrent use.
+type Mirror struct {
+	cfg     Config
+	to      *sqlitestore.Mirror // nil until it is opened
+	tracker storedump.Tracker   // nil if the next refresh must read everything
+	scanned time.Time           // when everything was last read
+	behind  []storedump.Part    // changed since the instant of the last refresh
+	job     *pace.Job
+}
+
+// New returns a mirror that has read nothing yet. It goes on with the store in cfg.Dir, if there is one.
+func New(cfg Config) *Mirror { return &Mirror{cfg: cfg} }
+
+// Refresh brings the copy up to date. After an error the copy is of no use, until another call succeeds.
+func (m *Mirror) Refresh(ctx context.Context) (cut backup.Cut, err error) {
+	m.job = pace.Start(time.Millisecond, pace.Times(3, 50*time.Millisecond))
+	m.job.CatchUp = true
+	if m.to == nil {
+		if m.to, err = sqlitestore.OpenMirror(ctx, m.cfg.Dir); err != nil {
+			return cut, m.discard(ctx, err)
+		}
+	}
+	if cut, err = m.refresh(ctx); err != nil {
+		m.endTracking()
+		return cut, fmt.Errorf("copy from Redis: %w", err)
+	}
+	return cut, nil
+}
+
+func (m *Mirror) refresh(ctx context.Context) (backup.Cut, error) {
+	if m.tracker != nil && time.Since(m.scanned) < rescanEvery {
+		changed, err := m.tracker.Changes(ctx)
+		if err == nil {
+			return m.catchUp(ctx, append(m.behind, changed...))
+		}
+		m.cfg.Log.Warn().Err(err).Msg("the next remote backup reads the whole store")
+	}
+	m.endTracking()
+	began := time.Now()
+	tracker, err := m.cfg.From.Track(ctx) // before the scan, so that it has what the scan misses
+	if errors.Is(err, storedump.ErrNoTracking) {
+		why := err.Error()
+		err = m.scan(ctx)
+		return backup.Cut{At: began, Spread: time.Since(began), Why: why}, err
+	}
+	if err != nil {
+		return backup.Cut{}, err
+	}
+	m.tracker, m.scanned = tracker, began
+	if err := m.scan(ctx); err != nil {
+		return backup.Cut{}, err
+	}
+	changed, err := m.tracker.Changes(ctx)
+	if err != nil {
+		return backup.Cut{}, err
+	}
+	return m.catchUp(ctx, changed)
+}
+
+// scan copies all parts. It also reads those that only the copy has, because a listing does not prove that one is gone.
+func (m *Mirror) scan(ctx context.Context) error {
+	parts, err := m.to.Parts(ctx)
+	if err != nil {
+		return m.discard(ctx, err)
+	}
+	err = m.cfg.From.ListParts(ctx, func(listed []storedump.Part) {
+		parts = append(parts, listed...)
+		m.job.Rest(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	return m.copy(ctx, m.inOrder(parts))
+}
+
+// inOrder sorts parts, and removes those that repeat or are omitted.
+func (m *Mirror) inOrder(parts []storedump.Part) []storedump.Part {
+	slices.SortFunc(parts, func(a, b storedump.Part) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	return slices.DeleteFunc(slices.Compact(parts), func(p storedump.Part) bool { return p == m.cfg.Omit })
+}
+
+// copy reads and writes parts, with pauses.
+func (m *Mirror) copy(ctx context.Context, parts []storedump.Part) error {
+	for step := range slices.Chunk(parts, partsPerStep) {
+		records, err := m.cfg.From.ReadParts(ctx, step)
+		if err != nil {
+			return err
+		}
+		changed, err := m.to.Put(ctx, step, records)
+		if err != nil {
+			return m.discard(ctx, err)
+		}
+		// Without an instant, a room still needs the reminder that it had when it was read, or nothing would start it for its alarms.
+		if m.tracker == nil {
+			if err := m.copy(ctx, remindersOf(records, changed)); err != nil {
+				return err
+			}
+		}
+		if !m.job.Rest(ctx) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func remindersOf(records [][]storedump.Record, indexes []int) (parts []storedump.Part) {
+	for _, i := range indexes {
+		for _, record := range records[i] {
+			if room, ok := record.(storedump.Room); ok {
+				parts = append(parts, storedump.ReminderOf(room.Claim.Room, room.Claim.Incarnation))
+			}
+		}
+	}
+	return parts
+}
+
+// catchUp copies the parts that have changed, and then searches for an instant.
+func (m *Mirror) catchUp(ctx context.Context, changed []storedump.Part) (backup.Cut, error) {
+	cut := backup.Cut{At: time.Now()}
+	changed = m.inOrder(changed)
+	if err := m.copy(ctx, changed); err != nil {
+		return cut, err
+	}
+	var read held
+	for deadline := time.Now().Add(searchTimeout); ; {
+		next, err := m.tracker.Changes(ctx)
+		if err != nil {
+			return cut, err
+		}
+		m.behind = m.inOrder(next)
+		if !overlap(changed, m.behind) {
+			return cut, m.write(ctx, &read)
+		}
+		if time.Now().After(deadline) {
+			cut.Spread, cut.Why = time.Since(cut.At), "some rooms change faster than they can be read"
+			return cut, m.write(ctx, &read)
+		}
+		cut.At, changed = time.Now(), m.behind
+		if err := m.read(ctx, changed, &read); err != nil {
+			return cut, err
+		}
+	}
+}
+
+// overlap reports whether one of the parts that were read may have changed during the read.
+func overlap(read, changed []storedump.Part) bool {
+	scopes := make(map[storedump.Part]bool, len(changed))
+	for _, part := range changed {
+		scopes[part.Scope()] = true
+	}
+	return slices.ContainsFunc(read, func(part storedump.Part) bool { return scopes[part.Scope()] })
+}
+
+// held has the parts that were read during the search for an instant. Writing them would prolong each round.
+type held struct {
+	records map[storedump.Part][]storedump.Record
+	bytes   int
+}
+
+func (m *Mirror) read(ctx context.Context, parts []storedump.Part, into *held) error {
+	for some := range slices.Chunk(parts, partsPerRead) {
+		records, err := m.cfg.From.ReadParts(ctx, some)
+		if err != nil {
+			return err
+		}
+		if into.records == nil {
+			into.records = map[storedump.Part][]storedump.Record{}
+		}
+		for i, part := range some {
+			into.bytes += sizeOf(records[i]) - sizeOf(into.records[part])
+			into.records[part] = records[i]
+		}
+		if into.bytes > maxHeld {
+			if err := m.write(ctx, into); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sizeOf estimates the memory of records.
+func sizeOf(records []storedump.Record) (bytes int) {
+	const overhead = 200
+	for _, record := range records {
+		bytes += overhead
+		switch r := record.(type) {
+		case storedump.Room:
+			bytes += len(r.Data)
+		case storedump.Entry:
+			bytes += len(r.Data)
+		case storedump.Reminder:
+			bytes += len(r.Data)
+		case storedump.Receipts:
+			bytes += len(r.Data)
+		case storedump.Copy:
+			bytes += len(r.Data)
+		case storedump.Row:
+			bytes += len(r.Data)
+		}
+	}
+	return bytes
+}
+
+// write writes and forgets the held parts, with pauses.
+func (m *Mirror) write(ctx context.Context, h *held) error {
+	for step := range slices.Chunk(m.inOrder(slices.Collect(maps.Keys(h.records))), partsPerStep) {
+		records := make([][]storedump.Record, len(step))
+		for i, part := range step {
+			records[i] = h.records[part]
+		}
+		if _, err := m.to.Put(ctx, step, records); err != nil {
+			return m.discard(ctx, err)
+		}
+		m.job.Rest(ctx)
+	}
+	*h = held{}
+	return nil
+}
+
+// discard removes a copy that has failed, and returns the failure. It may be damaged or have filled the disk, and it can be
+// made again.
+func (m *Mirror) discard(ctx context.Context, failure error) error {
+	if ctx.Err() != nil || errors.Is(failure, context.DeadlineExceeded) { // it was only busy
+		return failure
+	}
+	m.Close()
+	return fmt.Errorf("the copy in %s: %w", m.cfg.Dir, errors.Join(failure, os.RemoveAll(m.cfg.Dir)))
+}
+
+func (m *Mirror) endTracking() {
+	if m.tracker != nil {
+		m.tracker.Close()
+	}
+	m.tracker, m.behind = nil, nil
+}
+
+// Close releases the connections. The copy stays on the disk, and Refresh may be called again.
+func (m *Mirror) Close() {
+	m.endTracking()
+	if m.to != nil {
+		_ = m.to.Close() // its writes are committed
+	}
+	m.to = nil
+}

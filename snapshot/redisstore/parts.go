@@ -1,0 +1,236 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// This file translates the layout that layout.go describes into records, for backups. It is the inverse of import_steps.go.
+
+var _ storedump.Live = (*Store)(nil)
+
+// fieldsPerRead is the number of fields in a reply, so that a large hash does not block the server.
+const fieldsPerRead = 64
+
+// partsOfRoom has the kinds of a room's keys, by their suffixes. Every change of its journal or of a large checkpoint also
+// changes its hash.
+var partsOfRoom = map[string]storedump.PartKind{"": storedump.RoomPart, ":receipts": storedump.ReceiptsPart, ":copies": storedump.CopiesPart}
+
+// partOf returns the part that a key belongs to. The keys of reminders have many parts, so for those it returns the
+// [storedump.Part.Scope].
+func (s *Store) partOf(key string) (storedump.Part, bool) {
+	tag, rest, _ := strings.Cut(key, "}")
+	name, ok := strings.CutPrefix(tag, "{"+s.cfg.Prefix)
+	if !ok {
+		return storedump.Part{}, false
+	}
+	isShared := name == "" || strings.HasPrefix(name, slotTagInfix)
+	if kind, ok := strings.CutPrefix(rest, dueInfix); ok && isShared {
+		kind, _, _ = strings.Cut(kind, ":")
+		return storedump.Part{Kind: storedump.ReminderPart, Name: kind}, true
+	}
+	if table, ok := strings.CutPrefix(rest, ":table:"); ok && isShared {
+		return storedump.Part{Kind: storedump.TablePart, Name: table}, true
+	}
+	if holder, ok := strings.CutPrefix(name, ":lease:"); ok {
+		return storedump.Part{Kind: storedump.LeasePart, Name: holder}, rest == ""
+	}
+	kind, known := partsOfRoom[rest]
+	room, isRoom := s.roomOf(tag + "}")
+	return storedump.Part{Kind: kind, Name: string(room)}, known && isRoom
+}
+
+// ListParts implements [storedump.Live], for backups.
+func (s *Store) ListParts(ctx context.Context, f func([]storedump.Part)) error {
+	err := s.eachKeys(ctx, func(keys []string) error {
+		var parts []storedump.Part
+		for _, key := range keys {
+			switch part, ok := s.partOf(key); {
+			case !ok:
+			case part.Kind != storedump.ReminderPart:
+				parts = append(parts, part)
+			case strings.HasSuffix(key, "}"+dueInfix+part.Name):
+				if err := s.listReminders(ctx, key, f); err != nil {
+					return err
+				}
+			}
+		}
+		f(parts)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("list the keys: %w", explained(err))
+	}
+	return nil
+}
+
+func (s *Store) listReminders(ctx context.Context, key string, f func([]storedump.Part)) error {
+	for cursor, more := uint64(0), true; more; more = cursor != 0 {
+		pairs, next, err := s.client.ZScan(ctx, key, cursor, "", importSteps).Result()
+		if err != nil {
+			return err
+		}
+		var parts []storedump.Part
+		for pair := range slices.Chunk(pairs, 2) {
+			parts = append(parts, storedump.Part{Kind: storedump.ReminderPart, Name: pair[0]})
+		}
+		f(parts)
+		cursor = next
+	}
+	return nil
+}
+
+// partReader returns the records of a part, once the pipeline with its commands has run.
+type partReader func() ([]storedump.Record, error)
+
+// ReadParts implements [storedump.Live], for backups. It usually takes one round trip for the rooms, and one for the rest.
+func (s *Store) ReadParts(ctx context.Context, parts []storedump.Part) ([][]storedump.Record, error) {
+	var rooms []wire.RoomID
+	p, readers := s.client.Pipeline(), make([]partReader, len(parts))
+	for i, part := range parts {
+		if part.Kind == storedump.RoomPart {
+			rooms = append(rooms, wire.RoomID(part.Name))
+		} else {
+			readers[i] = s.queueRead(ctx, p, part)
+		}
+	}
+	_, _ = p.Exec(ctx) // each command has its own error
+	loaded, err := storedump.LoadRooms(ctx, s, rooms)
+	if err != nil {
+		return nil, err
+	}
+	all := make([][]storedump.Record, len(parts))
+	for i, read := range readers {
+		if read == nil {
+			all[i], loaded = loaded[0], loaded[1:]
+		} else if all[i], err = read(); err != nil {
+			return nil, fmt.Errorf("read the data of %s: %w", parts[i].Name, explained(err))
+		}
+	}
+	return all, nil
+}
+
+func (s *Store) queueRead(ctx context.Context, p redis.Pipeliner, part storedump.Part) partReader {
+	room := wire.RoomID(part.Name)
+	switch part.Kind {
+	case storedump.TablePart:
+		return s.queueHash(ctx, p, s.tableKeys(part.Name)[0], func(field string, data []byte) (storedump.Record, error) {
+			return storedump.Row{Table: part.Name, Name: field, Data: data}, nil
+		})
+	case storedump.ReceiptsPart:
+		return s.queueHash(ctx, p, s.receiptsKey(room), func(field string, data []byte) (storedump.Record, error) {
+			expires, name, badTime := splitExpiring(field)
+			id, badID := parse(name)
+			return storedump.Receipts{Room: room, ReceiptBatch: snapshot.ReceiptBatch{ID: id, Expires: expires, Data: data}}, errors.Join(badTime, badID)
+		})
+	case storedump.CopiesPart:
+		return s.queueHash(ctx, p, s.copiesKey(room), func(field string, data []byte) (storedump.Record, error) {
+			expires, key, err := splitExpiring(field)
+			return storedump.Copy{Room: room, Key: key, Expires: expires, Data: data}, err
+		})
+	case storedump.LeasePart:
+		return s.queueLease(ctx, p, snapshot.Holder(part.Name))
+	default:
+		return s.queueReminder(ctx, p, part)
+	}
+}
+
+// splitExpiring splits a field of the form EXPIRES:NAME.
+func splitExpiring(field string) (expires time.Time, name string, err error) {
+	first, name, _ := strings.Cut(field, ":")
+	ms, err := parse(first)
+	return time.UnixMilli(int64(ms)), name, err
+}
+
+// queueHash reads a hash with a record in each field. Only its first page is in the pipeline.
+func (s *Store) queueHash(ctx context.Context, p redis.Pipeliner, key string,
+	recordOf func(field string, data []byte) (storedump.Record, error)) partReader {
+	page := p.HScan(ctx, key, 0, "", fieldsPerRead)
+	return func() (records []storedump.Record, err error) {
+		for {
+			pairs, cursor, err := page.Result()
+			if err != nil {
+				return nil, err
+			}
+			for pair := range slices.Chunk(pairs, 2) {
+				record, err := recordOf(pair[0], []byte(pair[1]))
+				if err != nil {
+					return nil, err
+				}
+				records = append(records, record)
+			}
+			if cursor == 0 {
+				return records, nil
+			}
+			page = s.client.HScan(ctx, key, cursor, "", fieldsPerRead)
+		}
+	}
+}
+
+func (s *Store) queueLease(ctx context.Context, p redis.Pipeliner, holder snapshot.Holder) partReader {
+	ttl := p.PTTL(ctx, s.leaseKeys(holder)[0])
+	return func() ([]storedump.Record, error) {
+		if ttl.Val() <= storedump.MaxProcessLease {
+			return nil, ttl.Err()
+		}
+		// The rounding keeps the record the same from one read to the next.
+		return []storedump.Record{storedump.Lease{Holder: holder, Expires: time.Now().Add(ttl.Val()).Round(time.Hour)}}, nil
+	}
+}
+
+// queueReminder reads a reminder. On a Cluster it may be in either layout, or in both: then the earlier time counts.
+func (s *Store) queueReminder(ctx context.Context, p redis.Pipeliner, part storedump.Part) partReader {
+	room, incarnation, err := part.Reminder()
+	if err != nil {
+		return func() ([]storedump.Record, error) { return nil, err }
+	}
+	layouts := []reminderLayout{s.reminders}
+	if s.cluster {
+		layouts = append(layouts, s.otherReminders)
+	}
+	var times []*redis.FloatCmd
+	var data []*redis.StringCmd
+	for _, layout := range layouts { // the time first, so that a reminder which is being added has its data
+		keys := layout.keysOf(room)
+		times, data = append(times, p.ZScore(ctx, keys[0], part.Name)), append(data, p.HGet(ctx, keys[1], part.Name))
+	}
+	return func() ([]storedump.Record, error) {
+		found := storedump.Reminder{Room: room, Incarnation: incarnation}
+		for i := range layouts {
+			for _, err := range []error{times[i].Err(), data[i].Err()} {
+				if err != nil && !errors.Is(err, redis.Nil) {
+					return nil, err
+				}
+			}
+			if times[i].Err() != nil {
+				continue
+			}
+			if at := time.UnixMilli(int64(times[i].Val())); found.At.IsZero() || at.Before(found.At) {
+				found.At = at
+			}
+			if found.Data == nil && data[i].Val() != "" {
+				found.Data = []byte(data[i].Val())
+			}
+		}
+		if found.At.IsZero() {
+			return nil, nil
+		}
+		return []storedump.Record{found}, nil
+	}
+}
+
+// Imported reports whether limpet copy-store has filled the store.
+func (s *Store) Imported(ctx context.Context) (bool, error) {
+	source, _, err := s.importState(ctx)
+	return source != "", explained(err)
+}
