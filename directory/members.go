@@ -37,6 +37,7 @@ type Members struct {
 	ready    chan struct{}
 	onRemove []func(NodeID)
 	rare     zerolog.Logger      // rate-limited, for events that outsiders can cause
+	seedLog  zerolog.Logger      // rate-limited, for seeds that do not resolve
 	keys     *memberlist.Keyring // nil if gossip is not encrypted
 
 	view    atomic.Pointer[View]
@@ -85,7 +86,7 @@ func NewMembers(cfg MembersConfig) (*Members, error) {
 		doubted: recent.NewMap[NodeID, time.Time](maxGone),
 		changed: make(chan struct{}),
 	}
-	m.rare = sampled(cfg.Log)
+	m.rare, m.seedLog = sampled(cfg.Log), quiet.Log(cfg.Log, 1, 30*time.Second)
 	if len(cfg.Keys) > 0 {
 		var err error
 		if m.keys, err = memberlist.NewKeyring(cfg.Keys, cfg.Keys[0]); err != nil {

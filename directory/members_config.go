@@ -2,6 +2,7 @@ package directory
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -63,11 +64,16 @@ type MembersConfig struct {
 
 	clock      func() time.Time // the machine's clock, which may be wrong
 	partitions int              // fewer in simulations, for speed
+
+	lookupHost func(ctx context.Context, host string) ([]string, error) // tests replace it
 }
 
 func (c *MembersConfig) setDefaults() {
 	if c.clock == nil {
 		c.clock = time.Now
+	}
+	if c.lookupHost == nil {
+		c.lookupHost = net.DefaultResolver.LookupHost
 	}
 	c.partitions = cmp.Or(c.partitions, Partitions)
 	c.BindAddr = cmp.Or(c.BindAddr, "127.0.0.1")

@@ -1,7 +1,9 @@
 package directory
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -89,11 +91,13 @@ func (m *Members) missing(ctx context.Context) []string {
 	return all
 }
 
-// seedAddrs returns the seeds' resolved addresses.
+// seedAddrs returns the seeds' resolved addresses. A seed that does not resolve is normal while its node is down, so that is
+// a warning only if this process has found no other node.
 func (m *Members) seedAddrs(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	var all []string
+	var unresolved error
 	for _, seed := range m.cfg.Seeds {
 		host, port, err := net.SplitHostPort(seed)
 		if err != nil {
@@ -103,13 +107,18 @@ func (m *Members) seedAddrs(ctx context.Context) []string {
 			all = append(all, net.JoinHostPort(ip.String(), port))
 			continue
 		}
-		ips, err := net.DefaultResolver.LookupHost(ctx, host)
+		ips, err := m.cfg.lookupHost(ctx, host)
 		if err != nil {
 			m.cfg.Log.Debug().Err(err).Str("seed", seed).Msg("cannot resolve seed")
+			unresolved = cmp.Or(unresolved, err)
 		}
 		for _, ip := range ips {
 			all = append(all, net.JoinHostPort(ip, port))
 		}
+	}
+	isStopping := errors.Is(ctx.Err(), context.Canceled)
+	if unresolved != nil && len(m.View().Nodes) <= 1 && !isStopping {
+		m.seedLog.Warn().Err(unresolved).Msg("a seed does not resolve, and no other node is known: check --join and DNS")
 	}
 	return all
 }
