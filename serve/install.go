@@ -25,7 +25,8 @@ import (
 const aboutInstall = "Installs this executable as a systemd service that runs limpet serve with these settings, " +
 	"as an unprivileged user, and starts it. Run it again to change a setting: it keeps the others, prints what changes, and " +
 	"restarts the service. It rejects a build other than the one that the server runs: use limpet reload for that. " +
-	"With --join it installs a room host or a gateway of a cluster, or both, in place of serve."
+	"With --redis it moves the rooms of the embedded store there. With --join it installs a room host or a gateway of a " +
+	"cluster, or both, in place of serve."
 
 func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) int {
 	s, err := newSettings("install", aboutInstall)
@@ -33,10 +34,18 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 		return std.Status("install", err)
 	}
 	k, err := newKeeper(a.name, std.Err)
-	if err := errors.Join(err, k.setDefaults(s, args), s.inherit(a, args)); err != nil {
+	if err != nil {
 		return std.Status("install", err)
 	}
-	var dryRun bool
+	cleanUp, err := k.importFile(a.name, args)
+	defer func() { std.Status("install", cleanUp()) }() // only a warning
+	if err != nil {
+		return s.flags.Bad(err)
+	}
+	if err := errors.Join(k.setDefaults(s, args), s.inherit(a, args)); err != nil {
+		return std.Status("install", err)
+	}
+	var dryRun, printSettings bool
 	var r reloadRequest
 	var m membership
 	k.register(s.flags)
@@ -44,8 +53,14 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 	s.flags.Bool(&r.Force, "force", "proceed even if this is not the server's build, stored rooms do not load or lose data, or the bucket fails")
 	cli.AcceptFlag(s.flags, &r.Accept)
 	s.flags.Bool(&dryRun, "dry-run", "print what would change, the unit and the other files, and change nothing")
+	s.flags.Bool(&printSettings, "print-settings", "print the settings and secrets that the machines of this cluster share, "+
+		"for --settings-file, and change nothing")
+	s.flags.String(new(string), "settings-file", "", "FILE", "join the cluster whose --print-settings has written FILE, or update its settings here")
 	if status, ok := s.parse(args, std); !ok {
 		return status
+	}
+	if printSettings {
+		return std.Status("install", k.printSettings(a.name, std.Out, std.Err))
 	}
 	v, err := planService(a.name, s, &m, k)
 	if err == nil {
@@ -89,61 +104,40 @@ func planService(game string, s *settings, m *membership, k *keeper) (service, e
 		v.nodes = m.plan(v, s)
 	}
 	k.keepOthers(&v)
-	return v, nil
+	v.lastData = datadir.Dir(k.installed.get("data"))
+	if k.imported != nil {
+		err = errors.Join(k.imported.checkRedis(s), k.imported.adopt(&v))
+	} else if m.keyFile != "" && k.installed.variables == nil {
+		v.notes = append(v.notes, "warning: this machine gets only the cluster's secret: for the game's variables, the alerts and "+
+			"the backups, use --settings-file in place of --cluster-key-file")
+	}
+	return v, err
 }
 
 // certificateWait is how long install waits for the first certificate.
 const certificateWait = time.Minute
 
-func (v service) install(ctx context.Context, s *settings, m *membership, r reloadRequest, out io.Writer) (err error) {
-	var secret []byte
-	if err = v.check(s); err == nil && m.joins() {
-		secret, err = m.secret(v.data, r.Force)
-	}
-	if hasStore := !m.joins() || s.redis != ""; err == nil && hasStore {
-		err = errors.Join(s.checkStore(v.data), s.checkDestination(ctx, v.data))
-	}
-	if err == nil && !r.Force && !m.joins() {
-		err = tryBucket(ctx, s.backupTo, v.data)
-	}
-	if err == nil && !r.Force {
-		err = v.checkBuild(ctx, s, r, out)
-	}
+func (v service) install(ctx context.Context, s *settings, m *membership, r reloadRequest, out io.Writer) error {
+	secret, mv, err := v.prepare(ctx, s, m, r, out)
 	if err != nil {
 		return err
 	}
-	fresh := absent(v.data.Path(datadir.ClusterKey))
-	for _, unit := range v.installed() {
-		if !slices.Contains(v.units(), unit) {
-			err = errors.Join(err, v.remove(ctx, unit))
-		} else if m.joins() {
-			err = errors.Join(err, systemctl(ctx, "stop", unit))
-		}
-	}
-	if err != nil {
+	isNewMachine := absent(v.data.Path(datadir.ClusterKey))
+	isNewHost := m.joins() && s.redis != "" && !slices.Contains(v.installed(), v.nodeUnit(hostRole))
+	if err := mv.run(ctx, v, out); err != nil {
 		return err
 	}
-	if err := errors.Join(v.write(ctx, secret), systemctl(ctx, "daemon-reload")); err != nil {
+	say := lines(func(text string) { _, _ = fmt.Fprintln(out, text) })
+	if err := v.replaceUnits(ctx, s, secret, say); err != nil {
 		return err
-	}
-	log := "sudo journalctl -u " + strings.ReplaceAll(strings.Join(v.units(), " -u "), ".service", "")
-	for _, unit := range v.units() {
-		if err := errors.Join(systemctl(ctx, "enable", unit), systemctl(ctx, "restart", unit)); err != nil {
-			return fmt.Errorf("%w\nthe log has the reason: %s", err, log)
-		}
 	}
 	state, err := v.data.ReadState()
 	if err != nil {
 		return err
 	}
-	say := lines(func(text string) { _, _ = fmt.Fprintln(out, text) })
-	say.printf("installed %s and started %s; log: %s", v.program(), strings.Join(v.units(), " and "), log)
 	if m.joins() {
-		if err := m.awaitCluster(ctx, v, out); err != nil && fresh { // it would be a second cluster on the same store
-			for _, unit := range v.installed() {
-				err = errors.Join(err, v.remove(ctx, unit))
-			}
-			return errors.Join(err, os.Remove(v.data.Path(datadir.ClusterKey)), errors.New("the units are removed again"))
+		if err := m.awaitCluster(ctx, v, out); err != nil && isNewMachine {
+			return errors.Join(err, v.leave(ctx), errors.New("the units are removed again"))
 		} else if err != nil {
 			return fmt.Errorf("the service keeps trying: %w", err)
 		}
@@ -154,12 +148,60 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 			return fmt.Errorf("the service is not ready, and keeps trying: %w", err)
 		}
 	}
+	if isNewHost {
+		v.takeShare(ctx, say)
+	}
 	if !m.joins() || s.hasGateway() {
 		say(serving(state, s))
 	}
 	if s.backupTo != "" && offsite.KeyUnsaved(v.data) {
 		say(saveKeyAdvice("sudo " + v.name))
 	}
+	return nil
+}
+
+// prepare makes all the checks that need no stop. secret is as from membership.secret.
+func (v service) prepare(ctx context.Context, s *settings, m *membership, r reloadRequest, out io.Writer) (secret []byte, mv move, err error) {
+	if err = v.check(s); err == nil && m.joins() {
+		secret, err = m.secret(v.data, r.Force)
+	}
+	if err == nil {
+		mv, err = v.planMove(ctx, s, m)
+	}
+	if err == nil {
+		err = m.checkBackups(ctx, v, s)
+	}
+	if err == nil && !r.Force {
+		err = tryBucket(ctx, s.backupTo, v.data)
+	}
+	if err == nil && !r.Force {
+		err = v.checkBuild(ctx, s, r, out)
+	}
+	return secret, mv, err
+}
+
+// replaceUnits writes and starts the units of v, and removes the game's others.
+func (v service) replaceUnits(ctx context.Context, s *settings, secret []byte, say lines) (err error) {
+	for _, unit := range v.installed() {
+		if !slices.Contains(v.units(), unit) {
+			err = errors.Join(err, v.remove(ctx, unit))
+		} else if v.nodes != nil {
+			err = errors.Join(err, systemctl(ctx, "stop", unit))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(v.write(ctx, s, secret), systemctl(ctx, "daemon-reload")); err != nil {
+		return err
+	}
+	log := "sudo journalctl -u " + strings.ReplaceAll(strings.Join(v.units(), " -u "), ".service", "")
+	for _, unit := range v.units() {
+		if err := errors.Join(systemctl(ctx, "enable", unit), systemctl(ctx, "restart", unit)); err != nil {
+			return fmt.Errorf("%w\nthe log has the reason: %s", err, log)
+		}
+	}
+	say.printf("installed %s and started %s; log: %s", v.program(), strings.Join(v.units(), " and "), log)
 	return nil
 }
 
@@ -231,7 +273,7 @@ func (v service) check(s *settings) error {
 }
 
 // write installs the executable and the files, and creates the user and the data directory.
-func (v service) write(ctx context.Context, secret []byte) error {
+func (v service) write(ctx context.Context, s *settings, secret []byte) error {
 	if err := os.MkdirAll(string(v.data), 0o700); err != nil {
 		return err
 	}
@@ -239,7 +281,7 @@ func (v service) write(ctx context.Context, secret []byte) error {
 		return err
 	}
 	if v.nodes != nil {
-		if err := v.writeNodeData(secret); err != nil {
+		if err := v.writeNodeData(s, secret); err != nil {
 			return err
 		}
 	} else if err := v.acceptBuild(); err != nil {
@@ -251,7 +293,7 @@ func (v service) write(ctx context.Context, secret []byte) error {
 		}
 	}
 	if v.inherited { // the unit has these settings now
-		if err := os.Remove(v.data.Path(offsite.SettingsFile)); err != nil {
+		if err := errors.Join(os.Remove(v.data.Path(offsite.SettingsFile)), os.RemoveAll(filepath.Join(v.config(), datadir.RestoredSettings))); err != nil {
 			return err
 		}
 	}
@@ -267,6 +309,9 @@ func (v service) write(ctx context.Context, secret []byte) error {
 	}
 	if _, err := output(exec.CommandContext(ctx, "systemd-sysusers", v.userFile())); err != nil {
 		return fmt.Errorf("create user %s: %w", v.user(), err)
+	}
+	if err := v.shareImported(ctx); err != nil {
+		return fmt.Errorf("let user %s read the imported files: %w", v.user(), err)
 	}
 	system := datadir.System(v.name)
 	if v.data != system || v.nodes != nil { // otherwise systemd does it

@@ -21,7 +21,8 @@ import (
 // keeper makes install keep the settings that it is not given.
 type keeper struct {
 	installed installedSettings // zero before the first install
-	unset     []string          // the variables that --unset names
+	imported  *imported         // replaces those that the machines of a cluster share; nil without --settings-file
+	kept      variables         // what remains of both after --unset
 }
 
 func newKeeper(game string, warnings io.Writer) (*keeper, error) {
@@ -56,16 +57,21 @@ func variableOf(name string) string {
 // setDefaults makes the installed settings the defaults, by setting the variables that are empty. It must precede
 // settings.inherit, whose settings are older.
 func (k *keeper) setDefaults(s *settings, args []string) (err error) {
-	kept := maps.Clone(k.installed.variables)
+	kept, hostArgs := variables{}, k.installed.hostArgs
+	maps.Copy(kept, k.installed.variables)
+	if k.imported != nil {
+		maps.DeleteFunc(kept, func(name, _ string) bool { return isShared(name) })
+		maps.Copy(kept, k.imported.variables)
+		hostArgs = k.imported.hostArgs
+	}
 	for _, name := range strings.FieldsFunc(strings.Join(valuesOf(args, "unset"), ","), func(r rune) bool { return r == ',' || r == ' ' }) {
-		k.unset = append(k.unset, variableOf(name))
 		delete(kept, variableOf(name))
 		err = errors.Join(err, os.Setenv(variableOf(name), ""))
 	}
 	if valueOf(args, "join", kept.get("join")) == "" {
 		kept.remove("name", "advertise")
 	} else {
-		kept.remove("hosts", "confirm-after", "backup-to", "backup-every", "backup-keep", "backup-limit")
+		kept.remove(onlyOfServe...)
 	}
 	if ip := kept.get("advertise"); ip != "" && !isOwnAddress(ip) {
 		kept.remove("advertise")
@@ -75,7 +81,7 @@ func (k *keeper) setDefaults(s *settings, args []string) (err error) {
 			err = errors.Join(err, os.Setenv(name, value))
 		}
 	}
-	s.hostArgs = k.installed.hostArgs
+	k.kept, s.hostArgs = kept, hostArgs
 	return err
 }
 
@@ -105,11 +111,11 @@ func isOwnAddress(ip string) bool {
 
 // keepOthers adds the variables that an operator has written into the files, and that are not Limpet's.
 func (k *keeper) keepOthers(v *service) {
-	for _, name := range slices.Sorted(maps.Keys(k.installed.variables)) {
-		if strings.HasPrefix(name, "LIMPET_") || slices.Contains(k.unset, name) {
+	for _, name := range slices.Sorted(maps.Keys(k.kept)) {
+		if strings.HasPrefix(name, "LIMPET_") {
 			continue
 		}
-		entry := name + "=" + k.installed.variables[name]
+		entry := name + "=" + k.kept[name]
 		v.settings = append(v.settings, entry)
 		for i := range v.nodes {
 			v.nodes[i].settings = append(v.nodes[i].settings, entry)
@@ -117,9 +123,13 @@ func (k *keeper) keepOthers(v *service) {
 	}
 }
 
-// has reports whether a setting is installed with this value.
+// has reports whether a setting is installed with this value, here or on the machine whose settings are imported.
 func (k *keeper) has(flag, value string) bool {
-	return k.installed.get(flag) == value || slices.Contains(valuesOf(k.installed.hostArgs, flag), value)
+	return k.installed.has(flag, value) || (k.imported != nil && k.imported.has(flag, value))
+}
+
+func (s installedSettings) has(flag, value string) bool {
+	return s.get(flag) == value || slices.Contains(valuesOf(s.hostArgs, flag), value)
 }
 
 // describe prints what an operator should know before v is installed.
@@ -127,6 +137,9 @@ func (k *keeper) describe(v service, s *settings, say lines) error {
 	err := k.showChanges(v, say)
 	if k.has("backup-to", s.given("backup-to")) && ignoresCredentials(s.backupTo) {
 		say("backup-to keeps its saved credentials: to use those in the AWS_ variables, give --backup-to again")
+	}
+	for _, text := range v.notes {
+		say(text)
 	}
 	for _, text := range s.doubts {
 		say("warning: " + text)
@@ -148,7 +161,7 @@ func ignoresCredentials(to offsite.Destination) bool {
 // showChanges prints how the settings of v differ from the installed ones.
 func (k *keeper) showChanges(v service, say lines) error {
 	planned, err := v.plannedSettings()
-	if err != nil || k.installed.variables == nil {
+	if err != nil || (k.installed.variables == nil && k.imported == nil) {
 		return err
 	}
 	before, after := k.installed.labeled(), planned.labeled()

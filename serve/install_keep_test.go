@@ -18,6 +18,12 @@ import (
 // planInstall returns the service that install would write over old, and what it says about that.
 func planInstall(t *testing.T, old *service, args string) (v service, said string) {
 	t.Helper()
+	return planImport(t, old, nil, args)
+}
+
+// planImport is planInstall with --settings-file.
+func planImport(t *testing.T, old *service, im *imported, args string) (v service, said string) {
+	t.Helper()
 	env := os.Environ()
 	defer func() {
 		os.Clearenv()
@@ -28,7 +34,7 @@ func planInstall(t *testing.T, old *service, args string) (v service, said strin
 	}()
 	s, err := newSettings("install", "")
 	must(t, err)
-	var k keeper
+	k := keeper{imported: im}
 	var m membership
 	if old != nil {
 		k.installed, err = old.plannedSettings()
@@ -52,7 +58,7 @@ func TestInstallWithoutFlagsChangesNothing(t *testing.T) {
 	t.Setenv("LIMPET_TLS_CERT", certificate)
 	both, _ := planInstall(t, nil, "--join 127.0.0.1 --redis redis://db --name one -- --word")
 	must(t, os.Unsetenv("LIMPET_TLS_CERT"))
-	host, _ := planInstall(t, nil, "--join 127.0.0.1 --redis redis://db --data /srv/game --ops 127.0.0.1:9")
+	host, _ := planInstall(t, nil, "--join 127.0.0.1 --redis redis://db --data /srv/game --ops 127.0.0.1:9 --backup-to /mnt/safe --backup-every 5s")
 	gateway, _ := planInstall(t, nil, "--join 127.0.0.1 --domain play.example --name two --no-guests")
 	must(t, os.Unsetenv("LIMPET_MAX_ROOMS"))
 	for _, old := range []service{awkward, both, host, gateway} {
@@ -78,8 +84,8 @@ func TestInstallShowsWhatChanges(t *testing.T) {
 		{"--heartbeat-url http://127.0.0.1/hush", "adds heartbeat-url: http://127.0.0.1/***\nkeeps alert-url, backup-to, data, domain, hosts, the arg"},
 		{"--alert-url off", "changes alert-url: http://127.0.0.1/*** -> off\n"},
 		{"--unset hosts --unset=LIMPET_ALERT_URL --", "removes alert-url: off\nremoves hosts: 3\nremoves the arguments"},
-		{"--join 127.0.0.1 --redis redis://:hush@db", "removes backup-to: s3://id:***@games/a"},
-		{"--unset join", "keeps data, domain, heartbeat-url, redis ("},
+		{"--join 127.0.0.1 --redis redis://:hush@db", "keeps backup-to, data, domain, heartbeat-url ("},
+		{"--unset join", "keeps backup-to, data, domain, heartbeat-url, redis ("},
 	} {
 		var said string
 		if v, said = planInstall(t, &v, step[0]); !strings.Contains(said, step[1]) || strings.Contains(said, "hush") {

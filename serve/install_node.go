@@ -35,6 +35,12 @@ const (
 
 const defaultHostOps = "127.0.0.1:7402"
 
+// onlyOfServe lists the settings that mean nothing to the nodes of a cluster.
+var onlyOfServe = []string{"hosts", "confirm-after", "backup-limit"}
+
+// backupMirror is the entry of a data directory in which a host keeps its copy of Redis for the backups.
+const backupMirror = "backup-mirror"
+
 // membership holds the flags with which install sets up nodes of a cluster in place of serve.
 type membership struct {
 	seeds                    []string
@@ -64,9 +70,11 @@ func seedAddr(s string) string {
 // resolve checks the flags, and finds this machine's address.
 func (m *membership) resolve(s *settings) error {
 	for name := range s.flags.Given() {
-		switch forServe := name == "hosts" || name == "confirm-after" || strings.HasPrefix(name, "backup"); {
+		switch {
 		case s.flags.FromEnv(name):
-		case m.joins() && forServe:
+		case m.joins() && s.redis == "" && strings.HasPrefix(name, "backup"):
+			return fmt.Errorf("--%s needs --redis: the room hosts of a cluster make its backups", name)
+		case m.joins() && slices.Contains(onlyOfServe, name):
 			return fmt.Errorf("--%s is a setting of serve, which --join replaces", name)
 		case !m.joins() && (name == "cluster-key-file" || name == "advertise" || name == "name"):
 			return fmt.Errorf("--%s needs --join", name)
@@ -77,6 +85,9 @@ func (m *membership) resolve(s *settings) error {
 	}
 	if s.redis == "" && !s.hasGateway() {
 		return errors.New("--join needs --redis for a room host, or --domain, --tls-cert or --listen for a gateway")
+	}
+	if s.redis == "" {
+		s.backupTo = ""
 	}
 	var unreachable error
 	for i, seed := range m.seeds {
@@ -131,13 +142,21 @@ func (m *membership) plan(v service, s *settings) (all []clusterNode) {
 		hostOps = cmp.Or(s.ops, hostOps)
 	}
 	if s.hosts = 1; s.redis != "" {
-		add(hostRole, m.name, 7400, hostOps, unlessSet(s.hostEnv(v.data), drop...))
+		s.backups.Every = time.Hour // which hostEnv passes on as the interval of the rooms' copies; nodes make no local backups
+		env := unlessSet(s.hostEnv(v.data), drop...)
+		if s.backupTo != "" {
+			env = append(env, setting("backup-to", string(s.backupTo)), setting("backup-dir", cmp.Or(variable("backup-dir"), v.data.Path(backupMirror))))
+		}
+		add(hostRole, m.name, 7400, hostOps, env)
 	}
 	if s.hasGateway() {
 		add(gatewayRole, daemon.GatewayName(m.name), 7410, gatewayOps, unlessSet(slices.Concat(s.gatewayEnv(v.data), v.copied), drop...))
 	}
 	for i := range all {
 		all[i].settings = saved(all[i].settings)
+	}
+	if s.backupTo != "" { // saved drops this variable, which may hold the key of a restore
+		all[0].settings = append(all[0].settings, setting("backup-key", v.data.Path(datadir.BackupKey)))
 	}
 	return all
 }
@@ -147,7 +166,8 @@ func (m *membership) secret(dir datadir.Dir, force bool) ([]byte, error) {
 	path := dir.Path(datadir.ClusterKey)
 	if m.keyFile == "" {
 		if absent(path) && !m.first {
-			return nil, fmt.Errorf("--join needs --cluster-key-file: copy %s from a machine of the cluster", path)
+			return nil, fmt.Errorf("--join needs the cluster's secret: run install --print-settings on one of its machines, "+
+				"and pass the output to --settings-file (or copy %s from there, for --cluster-key-file)", path)
 		}
 		return nil, nil
 	}
@@ -167,8 +187,8 @@ func (m *membership) secret(dir datadir.Dir, force bool) ([]byte, error) {
 
 // writeNodeData prepares the data directory as serve would. No node may be running, because their user can plant links
 // in it.
-func (v service) writeNodeData(secret []byte) error {
-	state := datadir.State{Game: v.name, Program: v.program(), Redis: true, Joined: true}
+func (v service) writeNodeData(s *settings, secret []byte) error {
+	state := datadir.State{Game: v.name, Program: v.program(), Redis: true, RedisAt: redisLocation(s.redis), Joined: true}
 	for _, n := range v.nodes {
 		state.Nodes = append(state.Nodes, n.Node)
 	}
@@ -179,10 +199,78 @@ func (v service) writeNodeData(secret []byte) error {
 	if err == nil {
 		err = atomicfile.Copy(v.data.Path(datadir.StateFile), atomicfile.Options{Mode: 0o600}, bytes.NewReader(raw))
 	}
+	if err == nil && v.backupKey != nil {
+		err = atomicfile.Copy(v.data.Path(datadir.BackupKey), atomicfile.Options{Mode: 0o600}, bytes.NewReader(v.backupKey))
+	}
+	if err == nil && s.backupTo != "" {
+		err = s.backupTo.Prepare(v.data)
+	}
 	if err != nil {
 		return err
 	}
 	return ensureSecrets(v.data)
+}
+
+// checkBackups returns an error if this machine could not write the backups that the settings ask for.
+func (m *membership) checkBackups(ctx context.Context, v service, s *settings) error {
+	if s.backupTo == "" {
+		return nil
+	}
+	if startsTheCluster := m.first && m.keyFile == ""; !m.joins() || startsTheCluster {
+		return s.checkDestination(ctx, v.data)
+	}
+	if v.backupKey == nil && !v.data.Has(datadir.BackupKey) && !m.first {
+		return errors.New("--backup-to needs the same key on all machines: set it on the first one, and bring that one's " +
+			"settings here with --print-settings and --settings-file")
+	}
+	return s.backupTo.Check(ctx, v.data, false)
+}
+
+// leave removes nodes that have never joined. They would be a second cluster on the same store.
+func (v service) leave(ctx context.Context) (err error) {
+	for _, unit := range v.installed() {
+		err = errors.Join(err, v.remove(ctx, unit))
+	}
+	// The next attempt may choose another store.
+	return errors.Join(err, os.Remove(v.data.Path(datadir.ClusterKey)), v.data.WriteState(datadir.State{Game: v.name, Joined: true, Unused: true}))
+}
+
+// adminClient returns a client with the tokens of a data directory.
+func adminClient(dir datadir.Dir, urls []string) (*admin.Client, error) {
+	_, token, err := opshttp.ReadTokens(dir.Path(datadir.OpsTokens))
+	return &admin.Client{URLs: urls, Token: token}, err
+}
+
+// rebalanceWait is how long install waits for the other hosts to see that a new one takes rooms.
+const rebalanceWait = 5 * time.Second
+
+// takeShare has the other hosts migrate rooms to a new one. It would otherwise get only new rooms, while those of the machine
+// that was full stay there.
+func (v service) takeShare(ctx context.Context, say lines) {
+	client, err := adminClient(v.data, []string{"http://" + v.nodes[0].Ops})
+	planned := 0
+	for late := time.Now().Add(rebalanceWait); err == nil; {
+		var plan api.BalanceAnswer
+		plan, err = admin.Rebalance.Call(ctx, client, api.BalanceOrder{DryRun: true})
+		seenByAll := true
+		planned = 0
+		for _, host := range plan.Hosts {
+			planned += host.V.MovesAll
+			seenByAll = seenByAll && host.V.Hosts >= len(plan.Hosts)
+		}
+		if seenByAll || time.Now().After(late) || !retry.Sleep(ctx, readyPoll) {
+			break
+		}
+	}
+	if err == nil && planned > 0 {
+		_, err = admin.Rebalance.Call(ctx, client, api.BalanceOrder{})
+	}
+	switch {
+	case err != nil:
+		say.printf("warning: this host gets only new rooms until you run %s rebalance: %v", v.name, err)
+	case planned > 0:
+		say.printf("rebalancing: about %d rooms migrate in the background", planned)
+	}
 }
 
 // joinTimeout is how long install waits for its nodes to find those of another machine.
@@ -191,14 +279,13 @@ const joinTimeout = 20 * time.Second
 // awaitCluster describes the cluster once the nodes have joined it. A node that finds nobody is ready all the same,
 // because it may be the first.
 func (m *membership) awaitCluster(ctx context.Context, v service, out io.Writer) error {
-	_, token, err := opshttp.ReadTokens(v.data.Path(datadir.OpsTokens))
+	client, err := adminClient(v.data, []string{"http://" + v.nodes[0].Ops})
 	if err != nil {
 		return err
 	}
-	client := admin.Client{URLs: []string{"http://" + v.nodes[0].Ops}, Token: token}
 	elsewhere := func(n api.NodeReport) bool { return flags.HostOnly(n.Link) != m.advertise }
 	for late := time.Now().Add(joinTimeout); ; {
-		all, err := admin.GetCluster.Call(ctx, &client, api.ClusterRequest{Rooms: 1})
+		all, err := admin.GetCluster.Call(ctx, client, api.ClusterRequest{Rooms: 1})
 		nodes := slices.Concat(all.Hosts, all.Gateways)
 		known, otherStore := checkSameStore(all.Hosts, m.name)
 		if otherStore != nil {

@@ -126,13 +126,13 @@ func settingsOfNodes(host, gateway variables) variables {
 	all.set("data", string(data))
 	all.set("advertise", flags.HostOnly(all.get("gossip")))
 	all.set("name", cmp.Or(host.get("name"), strings.TrimSuffix(gateway.get("name"), daemon.GatewayName(""))))
-	all.remove("gossip", "link", "ops-token-file", "undo-dir", "cluster-key-file")
+	all.remove("gossip", "link", "ops-token-file", "undo-dir", "cluster-key-file", "backup-key")
 	if host != nil && gateway != nil && host.get("memory") != gateway.get("memory") { // each has its share
 		all.remove("memory")
 	}
 	defaults := map[string]string{
 		"guests": "true", "history-dir": data.Path(datadir.History), "acme-data": data.Path(datadir.Certificates),
-		"copy-every": time.Hour.String(), "ops": defaultOps,
+		"copy-every": time.Hour.String(), "ops": defaultOps, "backup-dir": data.Path(backupMirror),
 	}
 	if gateway == nil {
 		defaults["ops"] = defaultHostOps

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -116,10 +115,17 @@ func (s *settings) inherit(a *app, args []string) error {
 	}
 	dir, err := a.dataDir(data)
 	s.testCopy = err == nil && dir.Has(datadir.TestCopy)
-	if err != nil || !isOwn(dir.Path(offsite.SettingsFile)) { // root does not take settings from the server's user
+	if err != nil || !dir.Has(offsite.SettingsFile) {
 		return nil // the command reports a directory that it cannot use
 	}
-	restored, err := offsite.ReadSettings(dir)
+	// Root does not take settings from the server's user, but from the copy that its restore has kept.
+	sources := []datadir.Dir{dir, datadir.Dir(service{name: a.name}.config())}
+	trusted := slices.IndexFunc(sources, func(d datadir.Dir) bool { return isOwn(d.Path(offsite.SettingsFile)) })
+	if trusted < 0 {
+		return nil
+	}
+	s.restoredIn = sources[trusted]
+	restored, err := offsite.ReadSettings(s.restoredIn)
 	if err != nil {
 		return err
 	}
@@ -163,7 +169,8 @@ func (v service) gameEnv() string { return v.config() + "/game.env" }
 func (v service) gameEnvCopy() string { return v.gameEnv() + ".copy" }
 
 // adoptRestored moves restored files that root will read out of the data directory, where the service could replace them.
-func (v *service) adoptRestored() error {
+// It reads them in the directory from.
+func (v *service) adoptRestored(from datadir.Dir) error {
 	adopt := func(from, to string) error {
 		text, err := os.ReadFile(from)
 		if err == nil {
@@ -174,16 +181,42 @@ func (v *service) adoptRestored() error {
 	for i, c := range v.copies {
 		if filepath.Dir(c[0]) == v.data.Path(datadir.RestoredSettings) {
 			v.copies[i][0] = c[1] + ".restored"
-			if err := adopt(c[0], v.copies[i][0]); err != nil {
+			if err := adopt(from.Path(datadir.RestoredSettings, filepath.Base(c[0])), v.copies[i][0]); err != nil {
 				return err
 			}
 		}
 	}
-	if !absent(v.gameEnv()) {
+	if !from.Has(offsite.GameEnvFile) {
 		return nil
 	}
-	if err := adopt(v.data.Path(offsite.GameEnvFile), v.gameEnv()); !errors.Is(err, fs.ErrNotExist) {
+	if absent(v.gameEnv()) {
+		return adopt(from.Path(offsite.GameEnvFile), v.gameEnv())
+	}
+	held, _ := os.ReadFile(v.gameEnv()) // a dry run may lack the right
+	restored, err := os.ReadFile(from.Path(offsite.GameEnvFile))
+	if err == nil && string(held) != string(restored) { // it may have the credentials of a test copy
+		v.notes = append(v.notes, fmt.Sprintf("warning: keeps %s, which differs from the backup's %s", v.gameEnv(), v.data.Path(offsite.GameEnvFile)))
+	}
+	return err
+}
+
+// keepRestored runs a restore. If root thereby gives settings to the service's user, it keeps a copy for install.
+func (v service) keepRestored(restore func() error) error {
+	dir := v.data.Path(datadir.RestoredSettings)
+	before, _ := os.Lstat(dir) // there may be none
+	if err := restore(); err != nil {
 		return err
+	}
+	after, err := os.Lstat(dir)
+	if isNew := err == nil && !os.SameFile(before, after); !isNew || isOwn(dir) || v.installed() == nil {
+		return nil
+	}
+	kept := filepath.Join(v.config(), datadir.RestoredSettings)
+	if v.data.Has(datadir.TestCopy) { // it must not get the original's credentials unasked
+		return os.RemoveAll(kept)
+	}
+	if err := errors.Join(os.RemoveAll(kept), os.Mkdir(kept, 0o700), os.CopyFS(kept, os.DirFS(dir))); err != nil {
+		return fmt.Errorf("the data is restored, but install will not find the backup's settings: %w", err)
 	}
 	return nil
 }

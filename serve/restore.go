@@ -106,7 +106,8 @@ func restore(ctx context.Context, r recovery.Request, std cli.Streams) error {
 	default:
 		r.File = func() (io.ReadCloser, error) { return os.Open(r.From) }
 	}
-	return applyRestore(ctx, r, func(text string) { _, _ = fmt.Fprintln(std.Out, text) })
+	say := func(text string) { _, _ = fmt.Fprintln(std.Out, text) }
+	return service{name: r.Game, data: r.Dir}.keepRestored(func() error { return applyRestore(ctx, r, say) })
 }
 
 func applyRestore(ctx context.Context, r recovery.Request, say lines) error {

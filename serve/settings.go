@@ -35,7 +35,8 @@ type settings struct {
 	acceptBuild  string // only serve has the flag
 	backups      schedule.Settings
 	backupTo     offsite.Destination
-	inherited    bool // from a restored backup
+	inherited    bool        // from a restored backup
+	restoredIn   datadir.Dir // has the datadir.RestoredSettings that this user can trust
 	log          daemon.LogFlags
 	hostArgs     []string // those after "--"
 

@@ -61,6 +61,48 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 	return s.checkCopy(dir, ran)
 }
 
+// checkOtherDirectory keeps install from replacing the world in the last data directory with an empty one.
+func (s *settings) checkOtherDirectory(last datadir.Found, next datadir.Dir) error {
+	isSame := last.Dir == "" || isSameFile(string(last.Dir), string(next))
+	if isSame || last.State.Unused || last.Dir.Has(datadir.TestCopy) {
+		return nil
+	}
+	if !last.State.Redis && !hasEmbeddedRooms(last.Dir) {
+		return nil
+	}
+	// With Redis, a directory still has the secret by which the server recognizes its guests.
+	roomsAreElsewhere := s.redis != "" || s.given("join") != ""
+	hasWorld := hasEmbeddedRooms(next) || (roomsAreElsewhere && next.Has(datadir.ClusterKey))
+	isOutdatedCopy := last.Running && !last.State.Redis && next.Has(datadir.StateFile) // a restore brings no such file
+	howToMove := fmt.Sprintf("to move the data, stop the service, run cp -a %s/. %s while that is empty, and repeat this command", last.Dir, next)
+	switch {
+	case !hasWorld:
+		return fmt.Errorf("the game's data is in %s, and %s lacks it: players would start anew\n%s; to start without it, stop the service and remove %s",
+			last.Dir, next, howToMove, last.Dir.Path(datadir.StateFile))
+	case isOutdatedCopy:
+		return fmt.Errorf("the server still runs on %s, so %s lacks its latest saves\n%s", last.Dir, next, howToMove)
+	}
+	return nil
+}
+
+// checkNoRoomsLeft keeps a server with rooms from becoming a mere gateway, of a cluster that does not have them.
+func checkNoRoomsLeft(dir datadir.Dir) error {
+	if last, err := dir.ReadState(); (err == nil && last.Redis) || !hasEmbeddedRooms(dir) {
+		return nil
+	}
+	return fmt.Errorf("without --redis this machine runs no room host, and its rooms would stay behind: add --redis to take "+
+		"them along, or move %s away to start without them", dir.Path(datadir.Store))
+}
+
+// hasEmbeddedRooms reports whether a directory has an embedded store with rooms. One that cannot be read may have some.
+func hasEmbeddedRooms(dir datadir.Dir) bool {
+	if absent(databaseIn(dir)) {
+		return false
+	}
+	latest, err := latestClaim(dir.Path(datadir.Store))
+	return err != nil || latest.Epoch > 0
+}
+
 func databaseIn(dir datadir.Dir) string { return dir.Path(datadir.Store, sqlitestore.FileName) }
 
 // checkDatabase rejects a database that SQLite would take for a new one.
@@ -186,14 +228,19 @@ func eachOpenRoom(ctx context.Context, store snapshot.Store, f func(snapshot.Cla
 	}
 }
 
-// openRedis returns the hosts' store.
-func (s *settings) openRedis() (*redisstore.Store, error) {
+func (s *settings) redisConfig() (redisstore.Config, error) {
 	files := daemon.RedisTLS{CA: s.hostSetting("redis-ca"), Cert: s.hostSetting("redis-cert"), Key: s.hostSetting("redis-key")}
 	tls, err := files.Open(certs.Watch{Log: zerolog.Nop(), What: "redis"})
+	return redisstore.Config{TLS: tls}, err
+}
+
+// openRedis returns the hosts' store.
+func (s *settings) openRedis() (*redisstore.Store, error) {
+	cfg, err := s.redisConfig()
 	if err != nil {
 		return nil, err
 	}
-	return redisstore.New(s.redis, redisstore.Config{TLS: tls})
+	return redisstore.New(s.redis, cfg)
 }
 
 // withRedis calls f with the Redis of the settings, and names that in errors. Each call of the store has its default timeout.

@@ -3,6 +3,7 @@
 package serve
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strings"
@@ -72,6 +73,28 @@ func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
 	redis.Kill()
 	expect("the same Redis, which is down", url+"/0", "")
 	expect("another Redis, which is down", url+"/1", "cannot move")
+}
+
+func TestInstallCopiesOnlyToARedisThatHostsHaveNotFilled(t *testing.T) {
+	ctx, dir := wait.Context(t), usedDirectory(t, datadir.State{}, "profile/ann")
+	url, _ := storetest.StartRedis(t)
+	args := "--redis " + url + " --data " + string(dir)
+	for range 2 { // the second time, Redis has a trial copy
+		mv := expectMove(t, dir, args, "")
+		if !mv.toRedis {
+			t.Fatal("the rooms are not copied")
+		}
+		must(t, mv.copyStore(ctx, dir, t.Output()))
+	}
+	must(t, parsed(t, strings.Fields(args)...).withRedis(func(ctx context.Context, store *redisstore.Store) error {
+		_, err := store.Inspect(ctx) // as a host does
+		return err
+	}))
+	if expectMove(t, dir, args, "").toRedis {
+		t.Error("a copy that hosts have used is replaced")
+	}
+	other := usedDirectory(t, datadir.State{}, "profile/bob")
+	expectMove(t, other, "--redis "+url+" --data "+string(other), "no current copy")
 }
 
 func TestGivenPortsAreNotReusedForChildren(t *testing.T) {

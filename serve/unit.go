@@ -26,9 +26,12 @@ type service struct {
 	copied   []string    // the settings that name the copies
 	certbot  bool        // certbot renews its certificate
 
-	backupDir string // of the remote backups, unless they go to a bucket
-	inherited bool   // its settings default to those of a restored backup
-	adopted   []file // from that backup
+	backupDir string      // of the remote backups, unless they go to a bucket
+	backupKey []byte      // from another machine
+	inherited bool        // its settings default to those of a restored backup
+	adopted   []file      // from that backup, or from another machine
+	lastData  datadir.Dir // of the installed service, if there is one
+	notes     []string    // for the operator
 
 	nodes []clusterNode // if there are any, they run in place of serve
 }
@@ -65,6 +68,8 @@ func saved(env []string) (all []string) {
 	delete(values, flags.EnvName("force"))
 	delete(values, flags.EnvName("backup-key")) // of a restore
 	delete(values, flags.EnvName("unset"))
+	delete(values, flags.EnvName("print-settings"))
+	delete(values, flags.EnvName("settings-file"))
 	delete(values, flags.EnvName("accept"))
 	delete(values, flags.EnvName("accept-build"))
 	for variable, value := range values {
@@ -101,7 +106,7 @@ func newService(name string, s *settings) (service, error) {
 		v.copied = append(v.copied, setting("auth-keys", strings.Join(copied, ",")))
 	}
 	if v.inherited {
-		err = errors.Join(err, v.adoptRestored())
+		err = errors.Join(err, v.adoptRestored(s.restoredIn))
 	}
 	resolved := []string{setting("data", string(v.data))}
 	if s.backupTo != "" {

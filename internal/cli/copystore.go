@@ -63,26 +63,42 @@ func (o *copyFlags) config() (cfg redisstore.Config, err error) {
 }
 
 func (o *copyFlags) copy(ctx context.Context, dir string, cfg redisstore.Config, std Streams) error {
+	copied, err := copyStore(ctx, dir, o.redis, cfg, std.Err)
+	if err != nil {
+		return err
+	}
+	if o.json {
+		return PrintJSON(std.Out, copied)
+	}
+	next := "Start the hosts with --redis in place of --data, and with the same keys."
+	if _, ok := std.program.find("serve"); ok {
+		next = "Add this --redis to the flags of serve or install. Other hosts need it in place of --data, with the same keys."
+	}
+	_, err = fmt.Fprintf(std.Out, "copied and verified: %s\n%s\nThe store in %s is unchanged: do not use both.\n",
+		totalsText(copied), next, dir)
+	return err
+}
+
+// CopyStore copies the SQLite store in dir to a Redis, as limpet copy-store does. It prints its progress and the totals.
+func CopyStore(ctx context.Context, dir, url string, cfg redisstore.Config, out io.Writer) error {
+	copied, err := copyStore(ctx, dir, url, cfg, out)
+	if err == nil {
+		_, err = fmt.Fprintf(out, "copied and verified: %s\n", totalsText(copied))
+	}
+	return err
+}
+
+func copyStore(ctx context.Context, dir, url string, cfg redisstore.Config, notes io.Writer) (copied storedump.Totals, err error) {
 	redisstore.LogClient(zerolog.Nop())
-	return sqlitestore.Export(ctx, dir, func(from storedump.Source) error {
-		copied, warnings, err := redisstore.Import(ctx, o.redis, cfg, from, copyProgress(std.Err))
-		if err != nil {
-			return err
-		}
-		for _, line := range warnings {
-			fmt.Fprintf(std.Err, "warning: %s\n", line)
-		}
-		if o.json {
-			return PrintJSON(std.Out, copied)
-		}
-		next := "Start the hosts with --redis in place of --data, and with the same keys."
-		if _, ok := std.program.find("serve"); ok {
-			next = "Add this --redis to the flags of serve or install. Other hosts need it in place of --data, with the same keys."
-		}
-		_, err = fmt.Fprintf(std.Out, "copied and verified: %s\n%s\nThe store in %s is unchanged: do not use both.\n",
-			totalsText(copied), next, dir)
+	var warnings []string
+	err = sqlitestore.Export(ctx, dir, func(from storedump.Source) (err error) {
+		copied, warnings, err = redisstore.Import(ctx, url, cfg, from, copyProgress(notes))
 		return err
 	})
+	for _, line := range warnings {
+		fmt.Fprintf(notes, "warning: %s\n", line)
+	}
+	return copied, err
 }
 
 const copyProgressEvery = 2 * time.Second

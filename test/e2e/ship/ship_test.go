@@ -99,11 +99,11 @@ func TestTutorial(t *testing.T) {
 	must(t, err)
 	t.Cleanup(func() { redis.Signal(syscall.SIGKILL) })
 	last = b.do("play")
-	r.sh(r.server, r.drill("redis"))
+	r.sh(r.server, strings.NewReplacer("10.0.0.11", "127.0.0.1", ":PASSWORD@", "").Replace(r.drill("cluster")))
 	r.sh(r.server, "sudo rm -r /var/lib/limpet-mygame/store")
-	returns("the move to Redis")
+	returns("the move to a cluster")
 	b.do("play")
-	for _, name := range []string{"cluster", "join", "rollout"} { // test/install-check runs these, on two machines
+	for _, name := range []string{"send", "join", "rollout"} { // test/install-check runs these, on two machines
 		r.drill(name)
 	}
 	if blocks := strings.Count(r.tutorial, "```sh"); blocks != len(r.used) {
@@ -165,7 +165,9 @@ PATH=$PATH:/usr/local/bin exec "$@"`
 
 // eraseMachine removes what install has written, all of which is in this program's own mounts.
 func eraseMachine(t *testing.T) {
-	for _, path := range []string{"/var/lib/limpet-mygame", "/etc/limpet-mygame", "/etc/systemd/system/mygame.service", "/usr/local/bin/mygame"} {
+	units, err := filepath.Glob("/etc/systemd/system/mygame*.service")
+	must(t, err)
+	for _, path := range append(units, "/var/lib/limpet-mygame", "/etc/limpet-mygame", "/usr/local/bin/mygame") {
 		must(t, os.RemoveAll(path))
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,12 +20,12 @@ import (
 	"time"
 )
 
-// systemd runs the commands of the game's unit with its environment, as systemd would for Type=notify. A user namespace
+// systemd runs the commands of the game's units with their environment, as systemd would for Type=notify. A user namespace
 // has no other users and no control groups, so it ignores the other directives. Package serve has systemd verify them.
 type systemd struct {
 	log    io.Writer
 	notify *net.UnixConn
-	main   *exec.Cmd // nil while the unit is stopped
+	main   map[string]*exec.Cmd // by the units that are running
 }
 
 // startSystemd returns the script for systemctl.
@@ -32,7 +34,7 @@ func startSystemd(t *testing.T, log io.Writer) string {
 	must(t, err)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	s := &systemd{log: log, notify: notify}
+	s := &systemd{log: log, notify: notify, main: map[string]*exec.Cmd{}}
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for {
@@ -41,41 +43,48 @@ func startSystemd(t *testing.T, log io.Writer) string {
 				return
 			}
 			line, err := bufio.NewReader(conn).ReadString('\n')
-			verb, _, _ := strings.Cut(strings.TrimSpace(line), " ")
-			_, _ = fmt.Fprintln(conn, errors.Join(err, s.do(verb)))
+			words := strings.Split(strings.TrimSpace(line), " ")
+			_, _ = fmt.Fprintln(conn, errors.Join(err, s.do(words[0], strings.TrimSuffix(words[len(words)-1], ".service"))))
 			_ = conn.Close()
 		}
 	})
 	t.Cleanup(func() {
 		_, _, _ = ln.Close(), notify.Close(), os.Remove(notify.LocalAddr().String())
 		serving.Wait()
-		if err := s.stop(); err != nil {
-			t.Errorf("stop the service: %v", err)
+		for _, unit := range slices.Sorted(maps.Keys(s.main)) { // a gateway before its host
+			if err := s.stop(unit); err != nil {
+				t.Errorf("stop %s: %v", unit, err)
+			}
 		}
 	})
 	return fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/%d; echo "$*" >&3; read -r result <&3
 [[ $result == "<nil>" ]] || { echo "$result" >&2; exit 1; }`, ln.Addr().(*net.TCPAddr).Port)
 }
 
-func (s *systemd) do(verb string) error {
+func (s *systemd) do(verb, unit string) error {
 	switch verb {
 	case "daemon-reload", "enable":
 		return nil
-	case "stop":
-		return s.stop()
+	case "is-active":
+		if s.main[unit] == nil {
+			return errors.New("inactive")
+		}
+		return nil
+	case "stop", "disable":
+		return s.stop(unit)
 	case "start", "restart":
-		return errors.Join(s.stop(), s.start())
+		return errors.Join(s.stop(unit), s.start(unit))
 	case "reload":
-		return s.run("ExecReload")
+		return s.run(unit, "ExecReload")
 	}
 	return fmt.Errorf("unknown command %q", verb)
 }
 
 // commands returns the commands of a directive. The unit quotes plain words and values as a shell does.
-func (s *systemd) commands(directive string) (all []*exec.Cmd, err error) {
-	unit, err := os.ReadFile("/etc/systemd/system/mygame.service")
+func (s *systemd) commands(unit, directive string) (all []*exec.Cmd, err error) {
+	text, err := os.ReadFile("/etc/systemd/system/" + unit + ".service")
 	setup := "set -a; "
-	for line := range strings.Lines(string(unit)) {
+	for line := range strings.Lines(string(text)) {
 		switch name, value, _ := strings.Cut(strings.TrimSpace(line), "="); {
 		case name == "EnvironmentFile" && filepath.IsAbs(value):
 			setup += ". " + value + "; "
@@ -95,23 +104,23 @@ func (s *systemd) commands(directive string) (all []*exec.Cmd, err error) {
 	return all, err
 }
 
-func (s *systemd) run(directive string) error {
-	all, err := s.commands(directive)
+func (s *systemd) run(unit, directive string) error {
+	all, err := s.commands(unit, directive)
 	for _, cmd := range all {
 		err = errors.Join(err, cmd.Run())
 	}
 	return err
 }
 
-func (s *systemd) start() error {
-	main, err := s.commands("ExecStart")
-	if err := errors.Join(err, s.run("ExecStartPre")); err != nil {
+func (s *systemd) start(unit string) error {
+	main, err := s.commands(unit, "ExecStart")
+	if err := errors.Join(err, s.run(unit, "ExecStartPre")); err != nil {
 		return err
 	}
 	if err := errors.Join(main[0].Start(), s.notify.SetReadDeadline(time.Now().Add(2*time.Minute))); err != nil {
 		return err
 	}
-	s.main = main[0]
+	s.main[unit] = main[0]
 	for message := make([]byte, 4096); ; {
 		if n, err := s.notify.Read(message); err != nil || string(message[:n]) == "READY=1" {
 			return err
@@ -119,11 +128,11 @@ func (s *systemd) start() error {
 	}
 }
 
-func (s *systemd) stop() error {
-	main := s.main
+func (s *systemd) stop(unit string) error {
+	main := s.main[unit]
 	if main == nil {
 		return nil
 	}
-	s.main = nil
+	delete(s.main, unit)
 	return errors.Join(main.Process.Signal(syscall.SIGTERM), main.Wait())
 }
