@@ -51,7 +51,7 @@ help:
 	@echo "make release-check  build a release, install it on a fresh machine by the manual, and play there"
 	@echo "make install-check  follow the deployment tutorial on two machines with a real systemd"
 	@echo "make manifests      generate deploy/kubernetes from the chart in deploy/helm"
-	@echo "make test-kubernetes install and upgrade the chart on a real API server; not part of test-all"
+	@echo "make test-kubernetes run the chart on a real cluster while bots trade; needs root, and is not part of test-all"
 	@echo "make fmt            format the code"
 	@echo "make setup          provide the programs that make test-all needs"
 
@@ -161,7 +161,7 @@ install-check: setup
 	test/install-check
 
 test-kubernetes:
-	test/kubernetes
+	test/kubernetes/run
 
 manifests:
 	cd release && go run . -manifests

@@ -3,7 +3,7 @@
 // To release:
 //
 //  1. Replace "unreleased" with the date in CHANGELOG.md, and commit.
-//  2. Run make test-all and make release-check.
+//  2. Run make test-all and, as root, make release-check, make install-check and make test-kubernetes.
 //  3. Tag the commit with "v" and the number.
 //  4. Run make release in a clone, and publish the files in dist.
 //

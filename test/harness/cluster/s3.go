@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor"
 )
 
-// S3 is an S3 server on loopback, which checks signatures, and has no conditional writes.
+// S3 is an S3 server, which checks signatures, and has no conditional writes.
 type S3 struct {
 	*Process
 	Addr  string
@@ -24,8 +23,18 @@ type S3 struct {
 // S3KeyID and S3Secret are the credentials of the bucket.
 const S3KeyID, S3Secret = "limpet", "a/secret+key"
 
-// LaunchS3 starts rclone as an S3 server with one bucket. prefix comes before its command.
+// LaunchS3 starts rclone as an S3 server with one bucket, on loopback. prefix comes before its command.
 func LaunchS3(ctx context.Context, dir string, prefix ...string) (*S3, error) {
+	var ports supervisor.Ports
+	addr, err := ports.Free()
+	if err != nil {
+		return nil, err
+	}
+	return LaunchS3At(ctx, dir, addr, prefix...)
+}
+
+// LaunchS3At is like LaunchS3, for an address in a network namespace.
+func LaunchS3At(ctx context.Context, dir, addr string, prefix ...string) (*S3, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, err
@@ -37,10 +46,8 @@ func LaunchS3(ctx context.Context, dir string, prefix ...string) (*S3, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: run .ci/setup.sh s3", err)
 	}
-	var ports supervisor.Ports
-	s := &S3{Files: filepath.Join(dir, "s3", "games")}
-	s.Addr, err = ports.Free()
-	if err := errors.Join(err, os.MkdirAll(s.Files, 0o700)); err != nil {
+	s := &S3{Addr: addr, Files: filepath.Join(dir, "s3", "games")}
+	if err := os.MkdirAll(s.Files, 0o700); err != nil {
 		return nil, err
 	}
 	s.Process, err = Launch(Command{Name: "s3", Dir: dir, Argv: slices.Concat(prefix, []string{

@@ -3,6 +3,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,9 @@ type Players struct {
 type player struct {
 	client        *client.Client
 	profile, zone *client.Room
-	err           error // why it has stopped playing
+	err           error        // why it has stopped playing
+	rounds        atomic.Int64 // in each, its profile has responded
+	ended         atomic.Bool
 }
 
 // Play returns when n new guests have joined the game at a gateway's URL. They play until Stop is called.
@@ -49,10 +52,12 @@ func Play(ctx context.Context, url string, n int) (*Players, error) {
 	}
 	for _, p := range ps.all {
 		ps.playing.Go(func() {
+			defer p.ended.Store(true)
 			for p.err == nil && cluster.Sleep(ctx, rand.N(time.Second)) == nil {
 				if err := errors.Join(p.walk(ctx), ps.trade(ctx, p)); err != nil && ctx.Err() == nil {
 					p.err = fmt.Errorf("%s: %w", p.client.User(), err)
 				}
+				p.rounds.Add(1)
 			}
 		})
 	}
@@ -86,6 +91,26 @@ func (p *player) join(ctx context.Context, kind string) (*client.Room, error) {
 			return room, err
 		}
 	}
+}
+
+// AwaitTrades returns once every player has played a whole round from now on, and there have been as many trades as players.
+func (ps *Players) AwaitTrades(ctx context.Context) error {
+	trades := ps.Trades.Load() + int64(len(ps.all))
+	var rounds []int64
+	for _, p := range ps.all {
+		rounds = append(rounds, p.rounds.Load()+2) // the current one may have had its responses
+	}
+	for i, p := range ps.all {
+		for p.rounds.Load() < rounds[i] || ps.Trades.Load() < trades {
+			if p.ended.Load() {
+				return cmp.Or(p.err, errors.New("the players have stopped"))
+			}
+			if err := cluster.Sleep(ctx, 100*time.Millisecond); err != nil {
+				return fmt.Errorf("%s does not trade: %w", p.client.User(), err)
+			}
+		}
+	}
+	return nil
 }
 
 // Stop disconnects the players. It fails if one had lost a room or a response.
