@@ -25,6 +25,12 @@ jobs:
       command: make test-unit
       go: stable
 
+  oldest-node:
+    uses: ./.github/workflows/make.yaml
+    with:
+      command: make test-js
+      node: "20"
+
   apidiff:
     uses: ./.github/workflows/make.yaml
     with:
