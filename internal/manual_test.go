@@ -95,10 +95,9 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 // figureSources locates each row of the README's performance table in the benchmark results. The two groups of a
 // pattern capture p50 and p99.
 var figureSources = map[string]struct{ pattern, unit string }{
-	"failover after a room host is killed": {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
-	"reconnect after a gateway is killed":  {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
-	"pause during a live migration":        {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
-	"round trip from client to room†":      {`\| p50 \| ([\d.]+) ms .*\n\| p99 \| ([\d.]+) ms`, "ms"},
+	"after her room's host has crashed":    {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"after her gateway has crashed":        {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"while her room moves to another host": {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
 }
 
 var figureRow = regexp.MustCompile(`(?m)^\| ([^|]+) \| (\d[^|]*) \| (\d[^|]*) \|$`)

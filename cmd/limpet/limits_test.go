@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -372,6 +373,24 @@ func TestLimitsDocIsWhatTheCodeSays(t *testing.T) {
 	for _, field := range limitsFields(t, src) {
 		if !seen["gateway."+field] {
 			t.Errorf("gateway.Limits.%s has no row", field)
+		}
+	}
+}
+
+// The table at the top repeats rows of the others, which are checked against the code.
+func TestLimitsThatGamesMeetAreInTheFullList(t *testing.T) {
+	raw, err := os.ReadFile(root + "/docs/reference/limits.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	top, _, _ := strings.Cut(string(raw), "\n## Room host\n")
+	all, rows := bounds(t), regexp.MustCompile(`(?m)^\| ([^|]+?)(?: on a host| to a gateway)? \| (\d[^|]*) \|`).FindAllStringSubmatch(top, -1)
+	if len(rows) < 20 {
+		t.Fatalf("the table has %d rows", len(rows))
+	}
+	for _, row := range rows {
+		if !slices.ContainsFunc(all, func(b bound) bool { return strings.HasPrefix(b.what, row[1]) && b.def == row[2] }) {
+			t.Errorf("no other row says that %s is limited to %s", row[1], row[2])
 		}
 	}
 }

@@ -73,7 +73,7 @@ func TestChangesAreComplete(t *testing.T) {
 		}
 		return string(text)
 	}
-	_, exceptions, _ := strings.Cut(read("../../docs/guides/live-changes.md"), "## Exceptions")
+	_, exceptions, _ := strings.Cut(read("../../docs/reference/failures.md"), "## Exceptions in a deploy")
 	for _, ch := range channels {
 		if !strings.Contains(exceptions, ch.exception) {
 			t.Errorf("the manual's exceptions lack %q", ch.exception)

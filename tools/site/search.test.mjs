@@ -25,9 +25,9 @@ for (const [query, answer] of [
   ['leaderbord', /leaderboards\.html/],
   ['matchmakng', /matchmaking\.html/],
   ['testing', /guides\/testing\.html/], // also a heading on several other pages
-  ['gameloop', /#write-a-game-loop/], // two words in the manual
+  ['gameloop', /#how-do-i-write-a-game-loop/], // two words in the manual
   ['rooms.Own', /#private-state/], // its parts are everywhere
-  ['nodemon', /#set-up-a-local/], // only in the example queries
+  ['nodemon', /#how-do-i-reload-my-code/], // only in the example queries
   ['aarch64', /#what-hardware/], // the manual says arm64
 ]) {
   test(`the first three results answer "${query}"`, () => {
