@@ -84,10 +84,8 @@ func (a *app) runInstall(ctx context.Context, args []string, std cli.Streams) in
 	if !dryRun {
 		return std.Status("install", cli.AdviseAccept(v.install(ctx, s, &m, r, std.Out), asTyped("install", args)...))
 	}
-	if !r.Force {
-		err := v.checkBuild(ctx, s, r, std.Err)
-		std.Status("install", cli.AdviseAccept(err, asTyped("install", args)...)) // only a warning: the files are the same
-	}
+	err = v.checkBuild(ctx, s, r, std.Err)
+	std.Status("install", cli.AdviseAccept(err, asTyped("install", args)...)) // only a warning
 	for _, f := range v.files() {
 		_, _ = fmt.Fprintf(std.Out, "==> %s <==\n%s\n", f.path, maskBucket(f.text))
 	}
@@ -174,7 +172,7 @@ func (v service) prepare(ctx context.Context, s *settings, m *membership, r relo
 	if err == nil && !r.Force {
 		err = tryBucket(ctx, s.backupTo, v.data)
 	}
-	if err == nil && !r.Force {
+	if err == nil {
 		err = v.checkBuild(ctx, s, r, out)
 	}
 	return secret, mv, err

@@ -12,8 +12,8 @@ import (
 )
 
 // The service runs the installed executable without a canary. So install accepts only the build that the
-// server already runs or that a restore has brought. If there is neither, it accepts one that passes a rehearsal, and was
-// not rolled back.
+// server already runs or that a restore has brought. If there is neither, it accepts one that was not rolled back, and
+// passes a rehearsal. In a cluster, that rehearsal is the host's.
 
 // checkSameBuild returns an error if this executable is not the build with the given ID.
 func (v service) checkSameBuild(bs builds, id string) error {
@@ -54,25 +54,47 @@ func (v service) acceptBuild() error {
 	return builds{dir: v.data}.link(acceptedLink, idOf(self))
 }
 
-// checkBuild returns an error if this executable has not proved that it can run the service's rooms.
-func (v service) checkBuild(ctx context.Context, s *settings, r reloadRequest, out io.Writer) error {
-	bs := builds{dir: v.data, name: v.name}
-	if state, _ := v.data.ReadState(); state.Joined && !absent(v.program()) && v.installed() != nil {
-		if sameContents(v.program(), self) {
-			return nil
+// acceptBuildInHost does the same for the host of a cluster.
+func (v service) acceptBuildInHost() {
+	id := version.Identity{Name: version.Build(), Executable: version.Executable()}.ID()
+	for i, n := range v.nodes {
+		if n.role == hostRole {
+			v.nodes[i].settings = append(n.settings, setting("accept-build", id))
 		}
-		return fmt.Errorf("this would replace %s without a canary\nto change only the settings, run install with that file; to "+
-			"change the build, copy it there on every machine, and run limpet rollout", v.program())
-	} else if id := bs.linked(currentLink); id != "" {
-		return v.checkSameBuild(bs, id)
 	}
-	if err := checkRestoredBuild(bs); err != nil {
-		return err
-	}
-	if stored, _ := os.ReadDir(v.data.Path(datadir.Store)); len(stored) == 0 && s.redis == "" {
+}
+
+// checkBuild returns an error if this executable must not run the service's rooms.
+func (v service) checkBuild(ctx context.Context, s *settings, r reloadRequest, out io.Writer) error {
+	if r.Force {
+		v.acceptBuildInHost()
 		return nil
 	}
-	// The rooms are from a backup, or from another server.
-	own := rollout.Build{Name: version.Program(), Program: self}
-	return rollout.Rehearsal{Programs: programs{s, v.data}, To: own}.Run(ctx, r.policy(), func(text string) { _, _ = fmt.Fprintln(out, text) })
+	bs := builds{dir: v.data, name: v.name}
+	state, _ := v.data.ReadState() // there is none at first
+	isMember := state.Joined && !absent(v.program()) && v.installed() != nil
+	switch {
+	case isMember && !sameContents(v.program(), self):
+		return fmt.Errorf("this would replace %s without a canary\nto change only the settings, run install with that file; to "+
+			"change the build, copy it there on every machine, and run limpet rollout", v.program())
+	case isMember: // the file may be a build that its host has refused
+	case bs.linked(currentLink) != "":
+		return v.checkSameBuild(bs, bs.linked(currentLink))
+	default:
+		if err := checkRestoredBuild(bs); err != nil {
+			return err
+		}
+	}
+	stored, _ := os.ReadDir(v.data.Path(datadir.Store))
+	hasRooms := len(stored) > 0 || s.redis != ""
+	hostRehearses := v.nodes != nil && len(r.Accept) == 0 // a host accepts no single findings
+	if !hasRooms || hostRehearses {
+		return nil
+	}
+	rehearsal := rollout.Rehearsal{Programs: programs{s, v.data}, To: rollout.Build{Name: version.Program(), Program: self}, OnlyLosses: isMember}
+	err := rehearsal.Run(ctx, r.policy(), func(text string) { _, _ = fmt.Fprintln(out, text) })
+	if err == nil {
+		v.acceptBuildInHost()
+	}
+	return err
 }
