@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
@@ -83,16 +84,19 @@ func (m *mishaps) visit(players ...string) {
 // inPlace stands for a restart in place, where the others are the signal that ends a host.
 const inPlace syscall.Signal = 0
 
-// deploy replaces one host after the other.
+// deploy replaces one host after the other, for an operator who accepts any build.
 func (m *mishaps) deploy(build string, how syscall.Signal) {
 	m.Helper()
 	m.write("build", build)
 	for _, h := range m.cluster.Hosts {
 		if how == inPlace {
-			_, err := cluster.RestartInPlace(m.ctx, h, h.Name, func() error { h.Signal(syscall.SIGUSR2); return nil })
+			_, err := cluster.RestartInPlace(m.ctx, h, h.Name, func() error {
+				return h.Admin(m.ctx, "/v1/restart", map[string]any{"host": h.Name, "force": true}, new(any))
+			})
 			m.must(err)
 		} else {
 			h.Signal(how)
+			h.Change("", "--accept-build", version.Identify(program(m.T, "test/programs/mishaps"), build).ID())
 			m.must(h.Start())
 		}
 		m.must(h.Ready(m.ctx))
