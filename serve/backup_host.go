@@ -29,7 +29,7 @@ func (a *app) newHostBackups(host roomd.BackupConfig) (_ roomd.Backups, err erro
 	if !ok {
 		return nil, errors.New("--backup-to requires --redis")
 	}
-	cfg := hosted.Config{Node: host.Node, Store: store, Every: host.Every, Keep: host.Keep, Log: host.Log}
+	cfg := hosted.Config{Node: host.Node, Store: store, Every: host.Every, Keep: host.Keep, Log: host.Log, IsHeld: host.IsHeld}
 	if cfg.To, err = offsite.ParseDestination(host.To); err == nil {
 		cfg.Bucket, err = cfg.To.Open()
 	}

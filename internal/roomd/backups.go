@@ -25,6 +25,8 @@ type BackupConfig struct {
 	Store snapshot.Store // without checkpoint keys, because data is backed up as it is stored
 	Flags *flags.Set     // all of the host's
 	Log   zerolog.Logger
+	// IsHeld reports whether the host may not run rooms yet, because its build is not accepted.
+	IsHeld func() bool
 }
 
 // Backups makes the backups of a cluster while its host is the elected one.

@@ -52,12 +52,12 @@ func (b *backupFlags) check(store storeFlags) error {
 }
 
 // startBackups adds the backups to the process. Call it before the rooms are added, so that the last backup has their last saves.
-func (s *settings) startBackups(p *daemon.Wiring, node directory.NodeID, store snapshot.Store) (err error) {
+func (s *settings) startBackups(p *daemon.Wiring, node directory.NodeID, store snapshot.Store, isHeld func() bool) (err error) {
 	b := &s.backups
 	if !b.isOn() || s.host.Isolated != nil { // the host of an isolated kind leaves them to its parent
 		return nil
 	}
-	b.Node, b.Store, b.Flags, b.Log = node, store, s.flags, p.Log
+	b.Node, b.Store, b.Flags, b.Log, b.IsHeld = node, store, s.flags, p.Log, isHeld
 	if b.running, err = roomd.NewBackups(b.BackupConfig); err != nil {
 		return daemon.BadSetting(err)
 	}

@@ -207,7 +207,8 @@ func (s *settings) wire(p *daemon.Wiring, open storeOpener) (err error) {
 		served: served, shared: cfg.Shared, timeout: s.restartTimeout, requests: make(chan restartRequest, 1),
 		vitals: canary.NewMeter(p.Metrics, h.Calls, p.OwnsProcess()), rehearser: rehearsals, offlineEnv: s.offlineEnv,
 	}
-	if err := s.startBackups(p, cluster.ID, cmp.Or(s.store.unsealed, store)); err != nil {
+	isHeld := func() bool { return rehearsals.Gate.Check() != nil }
+	if err := s.startBackups(p, cluster.ID, cmp.Or(s.store.unsealed, store), isHeld); err != nil {
 		return err
 	}
 	all.add()

@@ -84,7 +84,7 @@ func (w *clusterBackups) newAgent(p *process, cfg roomd.BackupConfig) *hosted.Ag
 	}
 	w.agents[p] = hosted.New(hosted.Config{
 		Node: cfg.Node, Store: watchedStore{cfg.Store.(*memstore.Client), w}, To: offsite.Destination(cfg.To), Bucket: hostBucket{w, p}, Key: w.key,
-		Every: cfg.Every, Keep: time.Minute, Dir: datadir.Dir(cfg.Dir), Log: cfg.Log,
+		Every: cfg.Every, Keep: time.Minute, Dir: datadir.Dir(cfg.Dir), Log: cfg.Log, IsHeld: cfg.IsHeld,
 		Settings: func() ([]remote.File, error) { return nil, nil },
 		Build:    func() (id, path string) { return "build", os.DevNull },
 		Check:    func(context.Context, string) check.Result { return check.Result{} }, // verify restores the backups

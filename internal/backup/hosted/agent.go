@@ -58,6 +58,9 @@ type Config struct {
 	Dir datadir.Dir
 	Log zerolog.Logger
 
+	// IsHeld reports whether the host may not run rooms yet, because its build is not accepted.
+	IsHeld func() bool
+
 	// Settings and Build are as in [offsite.Config]. The settings include the cluster's secrets.
 	Settings func() ([]remote.File, error)
 	Build    func() (id, path string)
@@ -165,6 +168,9 @@ func (a *Agent) awaitElection(ctx context.Context) (_ state, ok bool) {
 
 // waitFor returns how long the table must have been unchanged before this host replaces a leader.
 func (a *Agent) waitFor(leader directory.NodeID) (wait time.Duration) {
+	if a.cfg.IsHeld() { // backups should have the build that runs the rooms, so every other host goes first
+		return 2 * Patience
+	}
 	if leader != "" && leader.Name() == a.cfg.Node.Name() { // this process, or the one before it, whose copy may still be there
 		return 0
 	}

@@ -79,6 +79,7 @@ func (w *world) start(node directory.NodeID) *host {
 	h.Agent = New(Config{
 		Node: node, Store: testStore{client, w.imported}, To: offsite.Destination(filepath.Join(w.dir, "bucket")), Bucket: w.bucket, Key: w.key,
 		Keep: 24 * time.Hour, Dir: datadir.Dir(filepath.Join(w.dir, string(node))), Log: zerolog.Nop(),
+		IsHeld:   func() bool { return node.Name() == "held" },
 		Settings: func() ([]remote.File, error) { return nil, nil },
 		Build:    func() (id, path string) { return "build", os.DevNull },
 		Check:    func(context.Context, string) check.Result { return check.Result{Rooms: int(w.checks.Add(1))} },
@@ -152,6 +153,19 @@ func TestRestartedLeaderDoesNotWait(t *testing.T) {
 		if id, maker := w.head(); maker != "a" || id.Time.Before(restarted) {
 			t.Errorf("the newest backup is %s by %s", id, maker)
 		}
+	})
+}
+
+func TestHeldHostGoesLast(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start("held#1")
+		time.Sleep(5 * time.Second)
+		a := w.start("a#1")
+		time.Sleep(remote.Interval)
+		w.wantHead("a", 1)
+		a.stop()
+		time.Sleep(remote.Interval)
+		w.wantHead("held", 1)
 	})
 }
 

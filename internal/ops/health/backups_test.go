@@ -1,10 +1,13 @@
 package health
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/dispatch"
 )
 
 func TestCheckBackups(t *testing.T) {
@@ -30,6 +33,27 @@ func TestCheckBackups(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
+		}
+	}
+}
+
+func TestClusterWithoutBackupsHasAHint(t *testing.T) {
+	none, made := &api.Backups{}, &api.Backups{Remote: &api.RemoteBackups{Host: "host-1"}}
+	for name, c := range map[string]struct {
+		hosts []*api.Backups
+		want  bool
+	}{
+		"no host has the flag":          {[]*api.Backups{none, nil}, true},
+		"one host has it":               {[]*api.Backups{none, made}, false},
+		"under serve, or without Redis": {[]*api.Backups{nil}, false},
+	} {
+		var reports []dispatch.Result[api.NodeReport]
+		for i, backups := range c.hosts {
+			node := &directory.Node{ID: directory.NodeID(fmt.Sprint("host-", i, "#1")), Role: directory.RoleHost}
+			reports = append(reports, dispatch.Result[api.NodeReport]{Node: node, Value: api.NodeReport{Backups: backups}})
+		}
+		if got := hasCode(Judge(reports, nil).Hints, NoBackups.Code); got != c.want {
+			t.Errorf("%s: the hint is shown: %v", name, got)
 		}
 	}
 }
