@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -50,51 +51,97 @@ func (s *Store) partOf(key string) (storedump.Part, bool) {
 	return storedump.Part{Kind: kind, Name: string(room)}, known && isRoom
 }
 
-// ListParts implements [storedump.Live], for backups.
-func (s *Store) ListParts(ctx context.Context, f func([]storedump.Part)) error {
-	err := s.eachKeys(ctx, func(keys []string) error {
-		var parts []storedump.Part
-		for _, key := range keys {
-			switch part, ok := s.partOf(key); {
-			case !ok:
-			case part.Kind != storedump.ReminderPart:
-				parts = append(parts, part)
-			case strings.HasSuffix(key, "}"+dueInfix+part.Name):
-				if err := s.listReminders(ctx, key, f); err != nil {
-					return err
-				}
-			}
+// maxRereads is how often a read for a backup is repeated. One slow reply must not make a copy of the whole store start over.
+const maxRereads = 8
+
+// reread calls read until it succeeds, or has failed too often.
+func reread(ctx context.Context, read func() error) error {
+	backoff := retry.Backoff{Initial: 50 * time.Millisecond, Max: time.Second}
+	for attempt := 0; ; attempt++ {
+		err := read()
+		if err == nil || attempt == maxRereads || !retry.Sleep(ctx, backoff.Delay(attempt)) {
+			return err
 		}
-		f(parts)
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("list the keys: %w", explained(err))
+	}
+}
+
+// eachPage calls f with each page of a scan.
+func eachPage(ctx context.Context, scan func(cursor uint64) *redis.ScanCmd, f func([]string) error) error {
+	for cursor, more := uint64(0), true; more; more = cursor != 0 {
+		var page *redis.ScanCmd
+		err := reread(ctx, func() error {
+			page = scan(cursor)
+			return page.Err()
+		})
+		if err != nil {
+			return err
+		}
+		var items []string
+		items, cursor = page.Val()
+		if err := f(items); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (s *Store) listReminders(ctx context.Context, key string, f func([]storedump.Part)) error {
-	for cursor, more := uint64(0), true; more; more = cursor != 0 {
-		pairs, next, err := s.client.ZScan(ctx, key, cursor, "", importSteps).Result()
-		if err != nil {
-			return err
+// ListParts implements [storedump.Live], for backups.
+func (s *Store) ListParts(ctx context.Context, f func([]storedump.Part)) error {
+	nodes, err := s.masters(ctx)
+	if err != nil {
+		return err
+	}
+	for _, node := range nodes {
+		scan := func(cursor uint64) *redis.ScanCmd { return node.Scan(ctx, cursor, "{"+s.cfg.Prefix+"*", importSteps) }
+		if err := eachPage(ctx, scan, func(keys []string) error { return s.listPartsOf(ctx, keys, f) }); err != nil {
+			return fmt.Errorf("list the keys: %w", explained(err))
 		}
+	}
+	return nil
+}
+
+func (s *Store) listPartsOf(ctx context.Context, keys []string, f func([]storedump.Part)) error {
+	var parts []storedump.Part
+	for _, key := range keys {
+		switch part, ok := s.partOf(key); {
+		case !ok:
+		case part.Kind != storedump.ReminderPart:
+			parts = append(parts, part)
+		case strings.HasSuffix(key, "}"+dueInfix+part.Name):
+			if err := s.listReminders(ctx, key, f); err != nil {
+				return err
+			}
+		}
+	}
+	f(parts)
+	return nil
+}
+
+func (s *Store) listReminders(ctx context.Context, key string, f func([]storedump.Part)) error {
+	scan := func(cursor uint64) *redis.ScanCmd { return s.client.ZScan(ctx, key, cursor, "", importSteps) }
+	return eachPage(ctx, scan, func(pairs []string) error {
 		var parts []storedump.Part
 		for pair := range slices.Chunk(pairs, 2) {
 			parts = append(parts, storedump.Part{Kind: storedump.ReminderPart, Name: pair[0]})
 		}
 		f(parts)
-		cursor = next
-	}
-	return nil
+		return nil
+	})
 }
 
 // partReader returns the records of a part, once the pipeline with its commands has run.
 type partReader func() ([]storedump.Record, error)
 
 // ReadParts implements [storedump.Live], for backups. It usually takes one round trip for the rooms, and one for the rest.
-func (s *Store) ReadParts(ctx context.Context, parts []storedump.Part) ([][]storedump.Record, error) {
+func (s *Store) ReadParts(ctx context.Context, parts []storedump.Part) (all [][]storedump.Record, err error) {
+	err = reread(ctx, func() (err error) {
+		all, err = s.readParts(ctx, parts)
+		return err
+	})
+	return all, err
+}
+
+func (s *Store) readParts(ctx context.Context, parts []storedump.Part) ([][]storedump.Record, error) {
 	var rooms []wire.RoomID
 	p, readers := s.client.Pipeline(), make([]partReader, len(parts))
 	for i, part := range parts {

@@ -15,8 +15,12 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// maxTracked limits the parts that may change between two calls of Changes.
-const maxTracked = 1 << 20
+const (
+	// maxTracked limits the parts that may change between two calls of Changes.
+	maxTracked = 1 << 20
+	// changesTimeout is generous, because after a failure the whole store must be read again.
+	changesTimeout = 20 * time.Second
+)
 
 // tracker implements [storedump.Tracker] with CLIENT TRACKING in broadcast mode, so it sees the writes of any release.
 //
@@ -170,7 +174,7 @@ func (t *tracker) Changes(ctx context.Context) ([]storedump.Part, error) {
 }
 
 func (t *tracker) changes(ctx context.Context) (parts []storedump.Part, err error) {
-	ctx, cancel := snapshot.WithDeadline(ctx)
+	ctx, cancel := context.WithTimeout(ctx, changesTimeout)
 	defer cancel()
 	since := t.synced
 	if t.synced, err = t.sync(ctx); err != nil {
@@ -186,32 +190,46 @@ func (t *tracker) changes(ctx context.Context) (parts []storedump.Part, err erro
 	if lost != nil {
 		return nil, lost
 	}
-
-	// A kind's reminders share their keys, but the expiry of their versions says which have been written lately. It counts
-	// whole seconds, and a write may have read the clock just before the last call did.
-	p := t.store.client.Pipeline()
-	lately := &redis.ZRangeBy{Min: fmt.Sprint(since.Add(versionTTL - time.Second).UnixMilli()), Max: "+inf"}
-	var written []*redis.StringSliceCmd
+	var kinds []string
 	for part := range changed {
 		if part.Kind == storedump.ReminderPart {
-			written = append(written, p.ZRangeByScore(ctx, bucketKeys(t.store.reminders.tags[0], part.Name)[3], lately))
+			kinds = append(kinds, part.Name)
 		} else {
 			parts = append(parts, part)
 		}
 	}
+	var reminders []storedump.Part
+	var server string
+	err = reread(ctx, func() (err error) {
+		reminders, server, err = t.remindersWritten(ctx, kinds, since)
+		return err
+	})
+	if err == nil && server != t.server { // a replaced primary may keep the connection open
+		err = errors.New("another server has become the primary")
+	}
+	return append(parts, reminders...), err
+}
+
+// remindersWritten returns at least the reminders of some kinds that were written since a time, and the primary's run_id. A
+// kind's reminders share their keys, but the expiry of their versions says when each was last written.
+func (t *tracker) remindersWritten(ctx context.Context, kinds []string, since time.Time) (parts []storedump.Part, server string, err error) {
+	// The expiry counts whole seconds, and a write may have read the clock just before that time.
+	lately := &redis.ZRangeBy{Min: fmt.Sprint(since.Add(versionTTL - time.Second).UnixMilli()), Max: "+inf"}
+	p := t.store.client.Pipeline()
+	var written []*redis.StringSliceCmd
+	for _, kind := range kinds {
+		written = append(written, p.ZRangeByScore(ctx, bucketKeys(t.store.reminders.tags[0], kind)[3], lately))
+	}
 	info := p.Info(ctx, "server")
 	if _, err := p.Exec(ctx); err != nil {
-		return nil, err
-	}
-	if runIDIn(info.Val()) != t.server { // a replaced primary may keep the connection open
-		return nil, errors.New("another server has become the primary")
+		return nil, "", err
 	}
 	for _, cmd := range written {
 		for _, who := range cmd.Val() {
 			parts = append(parts, storedump.Part{Kind: storedump.ReminderPart, Name: who})
 		}
 	}
-	return parts, nil
+	return parts, runIDIn(info.Val()), nil
 }
 
 // Close implements [storedump.Tracker].

@@ -28,6 +28,8 @@ import (
 const (
 	// partsPerStep keeps a step of paced work to a few milliseconds, during which it may keep players from the CPU.
 	partsPerStep = 32
+	// maxRest limits the pause after a step. A step that has taken long has mostly waited, for Redis or for the CPU.
+	maxRest = 12 * time.Millisecond
 	// partsPerRead is for the search for an instant, in which each round trip is a chance for another change.
 	partsPerRead = 128
 	// maxHeld limits the bytes that wait in memory during that search.
@@ -61,7 +63,7 @@ func New(cfg Config) *Mirror { return &Mirror{cfg: cfg} }
 
 // Refresh brings the copy up to date. After an error the copy is of no use, until another call succeeds.
 func (m *Mirror) Refresh(ctx context.Context) (cut backup.Cut, err error) {
-	m.job = pace.Start(time.Millisecond, pace.Times(3, 50*time.Millisecond))
+	m.job = pace.Start(time.Millisecond, pace.Times(3, maxRest))
 	m.job.CatchUp = true
 	if m.to == nil {
 		if m.to, err = sqlitestore.OpenMirror(ctx, m.cfg.Dir); err != nil {

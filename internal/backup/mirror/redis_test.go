@@ -174,6 +174,25 @@ func TestCopyOutlivesTheLossOfTracking(t *testing.T) {
 	wantKinds(t, contents(t, m), map[string]int{})
 }
 
+func TestCopyOutlivesASlowReply(t *testing.T) {
+	store, admin := startRedis(t, "")
+	fill(t, store)
+	m := newMirror(t, store, t.TempDir())
+	m.cfg.From = afterListing{store, func() { must(t, admin.ClientPause(t.Context(), 1500*time.Millisecond).Err()) }} // the store waits for 1 s
+	refresh(t, m)
+	wantSame(t, contents(t, m), store)
+}
+
+type afterListing struct {
+	storedump.Live
+	do func()
+}
+
+func (a afterListing) ListParts(ctx context.Context, f func([]storedump.Part)) error {
+	defer a.do()
+	return a.Live.ListParts(ctx, f)
+}
+
 // A writer passes a counter from room to room. So at any instant the rooms have consecutive numbers.
 func TestRedisIsCopiedAtOneInstant(t *testing.T) {
 	const rooms = 300
