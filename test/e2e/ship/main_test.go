@@ -24,6 +24,13 @@ const (
 	stage = "E2E_SHIP_STAGE"
 )
 
+// downloadModules fills the module cache. The go mod tidy of a new module also wants the modules of the dependencies' tests, in
+// other versions than this module does.
+const downloadModules = `go mod download && top=$(cd ` + checkout + ` && pwd) && cd "$(mktemp -d)" && trap 'rm -r "$PWD"' EXIT &&
+	go mod init example.com/mygame &&
+	go mod edit -require github.com/limpet-games/limpet@v0.0.0 -replace "github.com/limpet-games/limpet=$top" -tool github.com/limpet-games/limpet/cmd/limpet &&
+	go mod tidy`
+
 func TestMain(m *testing.M) {
 	status, err := enter(m)
 	if err != nil {
@@ -37,8 +44,8 @@ func enter(m *testing.M) (status int, err error) {
 	switch os.Getenv(stage) {
 	case "":
 		// There is no network later, when limpet new and limpet build ask for modules.
-		if out, err := exec.Command("go", "mod", "download").CombinedOutput(); err != nil {
-			return 1, fmt.Errorf("go mod download: %w: %s", err, out)
+		if out, err := exec.Command("sh", "-c", downloadModules).CombinedOutput(); err != nil {
+			return 1, fmt.Errorf("download the modules: %w: %s", err, out)
 		}
 		if err := os.Setenv(stage, "1"); err != nil {
 			return 1, err
@@ -55,11 +62,12 @@ func enter(m *testing.M) (status int, err error) {
 		return 0, cmd.Run()
 	}
 	err = errors.Join(
-		shadow("/etc", "hosts", "group", "systemd", "sysusers.d"), shadow("/run", "systemd"), shadow("/var/lib"), shadow("/usr/local/bin"))
+		shadow("/etc", "hosts", "passwd", "group", "systemd", "sysusers.d"), shadow("/run", "systemd"), shadow("/var/lib"), shadow("/usr/local/bin"))
 	if err != nil {
 		return 1, err
 	}
-	err = errors.Join(os.MkdirAll("/run/systemd/system", 0o755), os.WriteFile("/etc/hosts", []byte("127.0.0.1 localhost "+domain+"\n"), 0o644))
+	err = errors.Join(os.MkdirAll("/run/systemd/system", 0o755), os.WriteFile("/etc/hosts", []byte("127.0.0.1 localhost "+domain+"\n"), 0o644),
+		os.WriteFile("/etc/passwd", []byte("root:x:0:0::"+os.Getenv("HOME")+":/bin/sh\nlimpet-mygame:x:0:0::/:/bin/false\n"), 0o644))
 	if err != nil {
 		return 1, err
 	}
