@@ -11,6 +11,8 @@ type Cut struct {
 	// Why is set if the copy is not of one instant. Its parts are then of different times, up to Spread after At.
 	Why    string        `json:"why,omitempty"`
 	Spread time.Duration `json:"spread_ns,omitempty"`
+	// Lost names some of the rooms whose state Redis has lost. They are lost in the copy too, not absent.
+	Lost []string `json:"-"`
 }
 
 // Caveat says what a restore of the copy can lose or repeat, or is "" if the copy is of one instant.

@@ -36,6 +36,8 @@ const (
 	maxHeld = 32 << 20
 	// searchTimeout is how long the search goes on.
 	searchTimeout = 10 * time.Second
+	// maxLost is the number of lost rooms that are named.
+	maxLost = 100
 	// rescanEvery limits how long a change that the store has not reported stays out of the backups.
 	rescanEvery = 24 * time.Hour
 )
@@ -55,11 +57,12 @@ type Mirror struct {
 	tracker storedump.Tracker   // nil if the next refresh must read everything
 	scanned time.Time           // when everything was last read
 	behind  []storedump.Part    // changed since the instant of the last refresh
+	lost    map[string]bool     // see [backup.Cut]
 	job     *pace.Job
 }
 
 // New returns a mirror that has read nothing yet. It goes on with the store in cfg.Dir, if there is one.
-func New(cfg Config) *Mirror { return &Mirror{cfg: cfg} }
+func New(cfg Config) *Mirror { return &Mirror{cfg: cfg, lost: map[string]bool{}} }
 
 // Refresh brings the copy up to date. After an error the copy is of no use, until another call succeeds.
 func (m *Mirror) Refresh(ctx context.Context) (cut backup.Cut, err error) {
@@ -74,6 +77,7 @@ func (m *Mirror) Refresh(ctx context.Context) (cut backup.Cut, err error) {
 		m.endTracking()
 		return cut, fmt.Errorf("copy from Redis: %w", err)
 	}
+	cut.Lost = slices.Sorted(maps.Keys(m.lost))
 	return cut, nil
 }
 
@@ -136,9 +140,9 @@ func (m *Mirror) copy(ctx context.Context, parts []storedump.Part) error {
 		if err != nil {
 			return err
 		}
-		changed, err := m.to.Put(ctx, step, records)
+		changed, err := m.put(ctx, step, records)
 		if err != nil {
-			return m.discard(ctx, err)
+			return err
 		}
 		// Without an instant, a room still needs the reminder that it had when it was read, or nothing would start it for its alarms.
 		if m.tracker == nil {
@@ -151,6 +155,29 @@ func (m *Mirror) copy(ctx context.Context, parts []storedump.Part) error {
 		}
 	}
 	return nil
+}
+
+// put writes parts, and returns the indexes of those that have differed.
+func (m *Mirror) put(ctx context.Context, parts []storedump.Part, records [][]storedump.Record) ([]int, error) {
+	changed, err := m.to.Put(ctx, parts, records)
+	if err != nil {
+		return nil, m.discard(ctx, err)
+	}
+	for i, part := range parts {
+		if part.Kind != storedump.RoomPart {
+			continue
+		}
+		delete(m.lost, part.Name)
+		if slices.ContainsFunc(records[i], isLostRoom) && len(m.lost) < maxLost {
+			m.lost[part.Name] = true
+		}
+	}
+	return changed, nil
+}
+
+func isLostRoom(record storedump.Record) bool {
+	room, ok := record.(storedump.Room)
+	return ok && room.Owed
 }
 
 func remindersOf(records [][]storedump.Record, indexes []int) (parts []storedump.Part) {
@@ -259,8 +286,8 @@ func (m *Mirror) write(ctx context.Context, h *held) error {
 		for i, part := range step {
 			records[i] = h.records[part]
 		}
-		if _, err := m.to.Put(ctx, step, records); err != nil {
-			return m.discard(ctx, err)
+		if _, err := m.put(ctx, step, records); err != nil {
+			return err
 		}
 		m.job.Rest(ctx)
 	}

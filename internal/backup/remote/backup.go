@@ -53,7 +53,7 @@ func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
 	u.update(func() {
 		s := &u.status
 		u.fresh, s.Last, s.LastBytes, s.LastTookMS = a.cutAt, u.head.Time, a.uploaded, time.Since(a.began).Milliseconds()
-		s.Count, s.Bytes, s.Damaged = s.Count+1, s.Bytes+a.uploaded-a.surveyed, slices.Clone(a.chain.Damaged)
+		s.Count, s.Bytes, s.Damaged = s.Count+1, s.Bytes+a.uploaded-a.surveyed, a.damagedNames()
 		s.Pending = slices.Sorted(maps.Keys(a.pending))
 		if len(s.Pending) == 0 {
 			u.sendErr = nil
@@ -78,6 +78,14 @@ func (a *attempt) run(ctx context.Context) error {
 		a.ofRedis = &cut
 	}
 	return a.runWithStore(ctx)
+}
+
+// damagedNames names what the backup lacks. A room that Redis has lost is no part of the chain, because no new base would help.
+func (a *attempt) damagedNames() []string {
+	if a.ofRedis == nil {
+		return slices.Clone(a.chain.Damaged)
+	}
+	return slices.Concat(a.chain.Damaged, a.ofRedis.Lost)
 }
 
 func (a *attempt) readBucket(ctx context.Context) error {
@@ -170,7 +178,7 @@ func (a *attempt) startPruning() {
 	}
 	u, objects, generation := a.Uploader, a.objects, a.next.Generation
 	inUse := Manifest{Files: a.files, Layers: a.chain.Layers}.blobs()
-	u.prunedAt, u.pruner.keepsOldest = time.Now(), len(a.chain.Damaged) > 0
+	u.prunedAt, u.pruner.keepsOldest = time.Now(), len(a.damagedNames()) > 0
 	u.pruning = startJob(func(ctx context.Context) (struct{}, error) {
 		err := u.pruner.prune(ctx, objects, inUse, generation)
 		if ctx.Err() != nil {
@@ -238,7 +246,7 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 		}
 	}
 	m := Manifest{
-		Files: a.files, Layers: a.chain.Layers, Damaged: a.chain.Damaged, Server: a.cfg.Server, Pending: a.pending, Remembered: a.remembered,
+		Files: a.files, Layers: a.chain.Layers, Damaged: a.damagedNames(), Server: a.cfg.Server, Pending: a.pending, Remembered: a.remembered,
 		NextMS: a.nextWithin().Milliseconds(), OfRedis: a.ofRedis,
 	}
 	if err := a.cfg.putManifest(ctx, id, m); err != nil {
