@@ -18,15 +18,20 @@ import (
 // openTime opens the latest states that are not newer than at. With Redis they are in the bucket, which has a backup for every
 // minute, or else in the scheduled copies. Otherwise they are in a backup of the server.
 func (d *dataCommand) openTime(ctx context.Context, at time.Time, kind string) (source, error) {
-	switch store, err := d.openBackupOfRedis(ctx, at); {
+	store, err := d.openBackupOfRedis(ctx, at)
+	tooOld, isTooOld := errors.AsType[*backup.TooOldError](err)
+	switch {
 	case err == nil:
 		d.notef("using the remote backup of %s", localTime(store.Of.Time))
 		return d.storeSource(store, kind), nil
-	case !errors.Is(err, backup.ErrNone):
+	case !isTooOld && !errors.Is(err, backup.ErrNone):
 		d.notef("the remote backups are left out: %v", err)
 	}
 	if s, found, err := restore.FromSchedule(ctx, d.reader(), at, kind); found || err != nil {
 		return s, err
+	}
+	if isTooOld {
+		return source{}, describeTooOld(tooOld)
 	}
 	return d.openBackupAt(ctx, at, kind)
 }
@@ -75,7 +80,7 @@ func (d *dataCommand) openBackupAt(ctx context.Context, at time.Time, kind strin
 	}
 	switch e, tooOld := errors.AsType[*backup.TooOldError](err); {
 	case tooOld:
-		return source{}, fmt.Errorf("%w; the oldest, of %s, is %s", err, localTime(e.Oldest.Time), cmp.Or(e.Oldest.Path, "a remote one"))
+		return source{}, describeTooOld(e)
 	case errors.Is(err, backup.ErrNone):
 		return source{}, none
 	case err != nil:
@@ -86,4 +91,8 @@ func (d *dataCommand) openBackupAt(ctx context.Context, at time.Time, kind strin
 		d.notef("using the backup of %s", localTime(store.Of.Time))
 	}
 	return d.storeSource(store, kind), nil
+}
+
+func describeTooOld(e *backup.TooOldError) error {
+	return fmt.Errorf("%w; the oldest, of %s, is %s", e, localTime(e.Oldest.Time), cmp.Or(e.Oldest.Path, "a remote one"))
 }

@@ -26,8 +26,8 @@ func (b *backupFlags) register(f *flags.Set) {
 	const day = 24 * time.Hour
 	f.String(&b.To, "backup-to", "", "URL", "with Redis, bucket or shared directory that gets an encrypted backup every minute, "+
 		"as for serve; one of the hosts that have this flag makes them")
-	f.String(&b.Key, "backup-key", "", "FILE", "key for --backup-to, or a file with it; the same on all hosts; from limpet backup "+
-		"--new-key or --print-key")
+	f.String(&b.Key, "backup-key", "", "FILE", "key for --backup-to, or a file with it; the same on all hosts; the game's "+
+		"command backup --new-key makes one")
 	f.Duration(&b.Every, "backup-every", time.Minute, 0, 365*day, "time between those backups, if it is less than a minute")
 	f.Duration(&b.Keep, "backup-keep", 7*day, time.Second, 3650*day, "how far back those backups reach")
 	f.String(&b.Dir, "backup-dir", "", "DIR", "where the host that makes them keeps a copy of the store; if empty, in the "+
@@ -44,7 +44,8 @@ func (b *backupFlags) check(store storeFlags) error {
 	case store.redis == "":
 		return errors.New("--backup-to requires --redis: on one machine, give it to serve")
 	case b.Key == "":
-		return errors.New("--backup-to requires --backup-key: use the key of the bucket's backups, or make one with limpet backup --new-key")
+		return errors.New("--backup-to requires --backup-key: use the key of the bucket's backups, or make one with " +
+			"the game's command backup --new-key")
 	case roomd.NewBackups == nil:
 		return errors.New("--backup-to requires an executable from limpet build")
 	}

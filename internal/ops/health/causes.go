@@ -34,7 +34,7 @@ func (j *verdict) linkCauses() {
 		for k := len(j.Problems) - 1; k > i; k-- {
 			switch p := &j.Problems[k]; {
 			case p.Severity == api.Hint || !slices.Contains(c.symptomOf, conditionOf(p.Code)):
-			case c.by != byGateways && !slices.ContainsFunc(p.Nodes, func(n string) bool { return slices.Contains(symptom.Nodes, n) }):
+			case c.by != byGateways && c.by != byView && !slices.ContainsFunc(p.Nodes, func(n string) bool { return slices.Contains(symptom.Nodes, n) }):
 			case urgency(p.Severity) <= urgency(symptom.Severity):
 				equal = append(equal, p)
 			default:

@@ -87,6 +87,17 @@ const keepHosts = " Do not restart any host until then: unsaved changes exist on
 const serveRestarts = "The server restarts processes that crash or hang, and its log shows why. If it shows nothing, check whether the " +
 	"machine is out of CPU or memory."
 
+// Problems of a build that has never run on the store.
+var (
+	BuildRefused = condition(byHosts, api.Warning, "build_refused", Condition{
+		Title: "A new build takes no rooms, because stored rooms would break or lose data", Runbook: "LimpetBuildRefused",
+		Do: "Deploy a fix, or the previous build again (on Kubernetes: helm rollback). If the loss is intended, add the name to " +
+			"Kind.Obsolete, or do as the details say."})
+	BuildRehearsing = condition(byHosts, api.Hint, "build_rehearsing", Condition{
+		Title: "A new build takes no rooms until it has been tried on the stored ones", Runbook: "LimpetBuildRefused",
+		Do: "Wait. Its hosts get ready by themselves if no room would break or lose data."})
+)
+
 // Problems of the whole cluster or its store.
 var (
 	NoHost = condition(byView, api.Critical, "no_host", Condition{
@@ -148,7 +159,7 @@ var (
 			"in its last snapshot.",
 		doLocal: "Find out what has replaced limpet.db. Rooms that were not live are as in the new file."})
 	KindWithoutHost = condition(byView, api.Critical, "kind_without_host", Condition{
-		Title: "No host accepts new rooms of some kinds", Runbook: "LimpetNoHost",
+		Title: "No host accepts new rooms of some kinds", Runbook: "LimpetNoHost", symptomOf: []*Condition{BuildRefused},
 		Do:       "Start another host that serves them, or cancel a drain (limpet drain HOST --cancel).",
 		doServed: "Cancel any drain (limpet drain HOST --cancel). If a new build lacks those kinds, go back with limpet reload --undo."})
 )
@@ -422,17 +433,6 @@ var (
 	Other = condition(byAll, api.Warning, "other", Condition{
 		Title: "Nodes report other warnings",
 		Do:    "Check the details, and the nodes' logs."})
-)
-
-// Problems of a build that has never run on the store.
-var (
-	BuildRefused = condition(byHosts, api.Warning, "build_refused", Condition{
-		Title: "A new build takes no rooms, because stored rooms would break or lose data", Runbook: "LimpetBuildRefused",
-		Do: "Deploy a fix, or the previous build again (on Kubernetes: helm rollback). If the loss is intended, add the name to " +
-			"Kind.Obsolete, or do as the details say."})
-	BuildRehearsing = condition(byHosts, api.Hint, "build_rehearsing", Condition{
-		Title: "A new build takes no rooms until it has been tried on the stored ones", Runbook: "LimpetBuildRefused",
-		Do: "Wait. Its hosts get ready by themselves if no room would break or lose data."})
 )
 
 // NotDeployed is reported by the gateway of serve.

@@ -280,6 +280,7 @@ func TestCausesComeBeforeSymptoms(t *testing.T) {
 	for want, problems := range map[string][]api.Problem{
 		"rooms_broken critical, players_without_room critical, node_died warning": {
 			PlayersWithoutRoom.On("gateway-1", ""), NodeDied.On("host-2", ""), RoomsBroken.On("host-1", "")},
+		"build_refused critical, kind_without_host critical":   {KindWithoutHost.On("", ""), BuildRefused.On("host-1", "")},
 		"kind_quarantined critical, rooms_broken critical":     {RoomsBroken.On("host-1", ""), KindQuarantined.On("host-1", "")},
 		"node_lost critical, players_without_room critical":    {PlayersWithoutRoom.On("gateway-1", ""), NodeLost.On("host-2", "")},
 		"memory_growing critical, short_of_resources critical": {ShortOfResources.On("host-1", ""), MemoryGrowing.On("host-1", "")},

@@ -23,7 +23,7 @@ var (
 	BucketOfOtherStore = condition(byHosts, api.Warning, "bucket_of_other_store", Condition{
 		Title: "The newest backup in the bucket is not of this Redis, so the hosts make none", Runbook: "LimpetBackupsFail",
 		Do: "If Redis has lost its data, restore that backup. If this Redis is right, stop any other server that uses the bucket and run " +
-			"limpet backup --take-over --redis URL, or give --backup-to another path."})
+			"the game's executable with backup --take-over --redis URL, or give --backup-to another path."})
 	NoBackups = condition(byComparison, api.Hint, "no_backups", Condition{
 		Title: "Limpet makes no backups of this cluster",
 		Do:    "Unless you back up Redis yourself, start the hosts with --backup-to and --backup-key."})

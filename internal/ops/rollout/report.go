@@ -23,6 +23,9 @@ func (report Report) Restart(name string, s api.RestartState) {
 		if len(s.Gone) > 0 {
 			report.linef("the new build no longer serves: %s", strings.Join(s.Gone, ", "))
 		}
+		if s.Rehearsal != nil && s.Rehearsal.State == api.RehearsalDue {
+			report.linef("the new build would first be rehearsed on the stored rooms, which limpet rollout --dry-run does now")
+		}
 		return
 	}
 	report.linef("%s restarted, build %s", name, s.Build)
