@@ -15,10 +15,13 @@ import (
 //   - A store with the same ID is the same, wherever it is.
 //   - One with another ID at the same address has lost its data, or was replaced. The file restores the rooms that it lacks,
 //     and never replaces one that it has. The same goes for a file from before 0.12.0, which names no store.
-//   - Any other store gets nothing, and the file stays.
+//   - Any other store gets nothing, and the file stays. So does one with another ID that copy-store has filled: it holds a backup,
+//     and rooms from the file would be ahead of the others.
 
 var errOtherStore = errors.New("the rooms in shared memory belong to another store: to keep their latest changes, " +
 	"stop this host and start it on that store")
+
+var errRestoredStore = errors.New("the rooms in shared memory are from before the store was restored")
 
 const storeIDPoll = 20 * time.Millisecond
 
@@ -39,13 +42,38 @@ func (ho *Handover) hasStoreID(ctx context.Context, s handover.Store) (bool, err
 
 // checkStore returns an error if a file that was written for s must be left alone.
 func (ho *Handover) checkStore(ctx context.Context, s handover.Store) error {
-	if s.ID == 0 || s.Address == ho.store().Address {
+	sameAddress := s.Address == ho.store().Address
+	if s.ID == 0 || sameAddress && ho.cfg.Inherited != nil { // a restart in place has written the file just now
 		return nil
 	}
 	if same, err := ho.hasStoreID(ctx, s); same || err != nil {
 		return err
 	}
-	return errOtherStore
+	if !sameAddress {
+		return errOtherStore
+	}
+	if imported, err := ho.isStoreImported(ctx); !imported {
+		return err
+	}
+	return errRestoredStore
+}
+
+// isStoreImported reports whether copy-store has filled the host's store. It retries until the store responds.
+func (ho *Handover) isStoreImported(ctx context.Context) (bool, error) {
+	store, ok := snapshot.Unsealed(ho.cfg.Store).(interface {
+		Imported(context.Context) (bool, error)
+	})
+	if !ok {
+		return false, nil
+	}
+	for range storeBackoff.Attempts(ctx) {
+		imported, err := store.Imported(ctx)
+		if err == nil {
+			return imported, nil
+		}
+		ho.log.Warn().Err(err).Msg("rooms of the previous process remain in shared memory: cannot tell whether the store was restored")
+	}
+	return false, context.Cause(ctx)
 }
 
 // checkRestore returns an error if a claim from the store s, which the host's store lacks, would replace an unrelated room.

@@ -1,19 +1,26 @@
 package engine
 
 import (
+	"context"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
 )
+
+type importedStore struct{ snapshot.Store }
+
+func (importedStore) Imported(context.Context) (bool, error) { return true, nil }
 
 func TestHandoverFileBelongsToOneStore(t *testing.T) {
 	for name, tt := range map[string]struct {
 		address          string
 		sameID, namesake bool
+		imported         bool
 		adopted          int
 		stays            bool
 	}{
@@ -22,6 +29,8 @@ func TestHandoverFileBelongsToOneStore(t *testing.T) {
 		"its store has moved":    {address: "elsewhere", sameID: true, adopted: 1},
 		"its store has lost all": {adopted: 1},
 		"its store was replaced": {namesake: true},
+		"its store was restored": {imported: true, stays: true},
+		"its store is a copy":    {imported: true, sameID: true, adopted: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -41,7 +50,12 @@ func TestHandoverFileBelongsToOneStore(t *testing.T) {
 				if tt.sameID {
 					store = w.mem
 				}
-				n := startLinkedWith(t, store, "a#0000000000000009", func(c *Config) { c.Shared, c.StoreAddress = w.path, tt.address }, tallyKind())
+				n := startLinkedWith(t, store, "a#0000000000000009", func(c *Config) {
+					c.Shared, c.StoreAddress = w.path, tt.address
+					if tt.imported {
+						c.Store = importedStore{c.Store}
+					}
+				}, tallyKind())
 				until(t, "the adoption ends", func() bool { return isDone(n.Handover.adoption.done) })
 				report, _ := n.Handover.Adoption()
 				_, err := handover.Peek(w.path)
