@@ -72,7 +72,8 @@ func (o *copyFlags) copy(ctx context.Context, dir string, cfg redisstore.Config,
 	}
 	next := "Start the hosts with --redis in place of --data, and with the same keys."
 	if _, ok := std.program.find("serve"); ok {
-		next = "Add this --redis to the flags of serve or install. Other hosts need it in place of --data, with the same keys."
+		next = "Start the hosts of a cluster with this --redis in place of --data, and with the same keys. On a single server, " +
+			"add it to the flags of serve or install."
 	}
 	_, err = fmt.Fprintf(std.Out, "copied and verified: %s\n%s\nThe store in %s is unchanged: do not use both.\n",
 		totalsText(copied), next, dir)

@@ -17,7 +17,11 @@ func (p *Plan) install() (replaced string, err error) {
 		if err := os.WriteFile(p.staging.Path(datadir.RoomsInRedis), nil, 0o600); err != nil {
 			return "", err
 		}
-		p.adviseOnServe("This backup has no rooms, because they were in Redis: pass --redis to serve or install.")
+		if p.staging.Has(datadir.RestoredRooms) {
+			p.adviseOnServe("The rooms were in Redis: pass --redis to serve or install.")
+		} else {
+			p.adviseOnServe("This backup has no rooms, because they were in Redis: pass --redis to serve or install.")
+		}
 	}
 	err = filepath.WalkDir(string(p.staging), func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || p.req.UID == os.Geteuid() {
