@@ -95,9 +95,9 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 // figureSources locates each row of the README's performance table in the benchmark results. The two groups of a
 // pattern capture p50 and p99.
 var figureSources = map[string]struct{ pattern, unit string }{
-	"after her room's host has crashed":    {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
-	"after her gateway has crashed":        {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
-	"while her room moves to another host": {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
+	"after her room's host has crashed":            {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"after her gateway has crashed":                {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"while a drain moves her room to another host": {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
 }
 
 var figureRow = regexp.MustCompile(`(?m)^\| ([^|]+) \| (\d[^|]*) \| (\d[^|]*) \|$`)
