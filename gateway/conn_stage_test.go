@@ -70,7 +70,7 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 			o.put(f)
 			f.release()
 		}
-		write := func(most int) {
+		writeLocked := func(most int) {
 			if o.unsentLocked() {
 				p, s := o.releaseLocked()
 				n := min(len(p), most)
@@ -87,8 +87,13 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 			},
 			"message": func(t *rapid.T) { put(numbered(1, wire.TypeMessage, 1, sizes.Draw(t, "size"))) },
 			"pong":    func(*rapid.T) { put(frameOf(wire.AppendPing(nil, wire.TypePong, 1))) },
-			"write":   func(t *rapid.T) { write(sizes.Draw(t, "size") - 20) },
-			"wait":    func(*rapid.T) { time.Sleep(time.Second); synctest.Wait() },
+			"write": func(t *rapid.T) {
+				most := sizes.Draw(t, "size") - 20
+				o.mu.Lock()
+				defer o.mu.Unlock()
+				writeLocked(most)
+			},
+			"wait": func(*rapid.T) { time.Sleep(time.Second); synctest.Wait() },
 			"acknowledge": func(*rapid.T) {
 				if len(got.marks) > 0 {
 					o.updatePath(func(p *flow.Path, now time.Duration) { p.Acknowledge(now, got.marks[0]) })
@@ -96,6 +101,8 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
+				o.mu.Lock()
+				defer o.mu.Unlock()
 				if o.backlog == nil {
 					return
 				}
@@ -116,7 +123,7 @@ func TestStagingKeepsTheStreamIntact(t *testing.T) {
 		defer o.mu.Unlock()
 		o.sealed = true
 		for o.unsentLocked() {
-			write(maxGather)
+			writeLocked(maxGather)
 		}
 		if !bytes.Equal(got.content, want.content) || got.pongs != want.pongs || o.backlog != nil {
 			t.Fatalf("read %d bytes and %d pongs, want %d and %d", len(got.content), got.pongs, len(want.content), want.pongs)
