@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -203,10 +204,15 @@ type player struct {
 func (m *machine) join(guest string, count int) *player {
 	m.t.Helper()
 	p := &player{t: m.t, count: count}
+	var joined atomic.Pointer[client.Client]
 	var err error
 	p.Client, err = client.Dial(wait.Context(m.t), client.Config{
 		URLs: []string{"ws://" + m.listen}, Guest: guest,
 		NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			// On a slow machine, a handover is long enough for the client to doubt a connection that still works.
+			if c := joined.Load(); c != nil && slices.Contains([]client.ConnectionState{client.StateOpen, client.StateInDoubt}, c.ConnectionState()) {
+				return nil, errors.New("the player still has a connection")
+			}
 			p.dials.Add(1)
 			return new(net.Dialer).DialContext(ctx, network, addr)
 		},
@@ -223,6 +229,7 @@ func (m *machine) join(guest string, count int) *player {
 		p.room, err = p.Join(wait.Context(m.t), wire.ModeJoinOrCreate, "count", "one", nil)
 		return err
 	})
+	joined.Store(p.Client)
 	p.dials.Store(1)
 	return p
 }

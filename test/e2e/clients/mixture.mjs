@@ -15,11 +15,23 @@ async function enter (name, path, url) {
   class Socket extends WebSocket {
     constructor (...args) {
       super(...args)
-      this.on('message', (data) => { p.bytes += data.byteLength })
+      this.on('message', (data) => {
+        p.bytes += data.byteLength
+        p.frozen &&= this.isPaused
+      })
       p.sockets.push(this)
     }
   }
-  p.client = connect(url, { WebSocket: Socket })
+  // A frozen page runs no timers until it reads again. Otherwise the client would rightly replace its silent connection.
+  const env = {
+    setTimeout (fn, ms) {
+      const fire = () => { if (p.frozen) timer.id = setTimeout(fire, 10); else fn() }
+      const timer = { id: setTimeout(fire, ms) }
+      return timer
+    },
+    clearTimeout: (timer) => clearTimeout(timer?.id)
+  }
+  p.client = connect(url, { WebSocket: Socket, ...(path === newClient && { env }) })
   p.room = await p.client.join('tally', 'mixture')
   p.room.on('message', ({ text }) => {
     const { shared } = p.room
@@ -64,6 +76,7 @@ assert.match(before[1].errors[0], /client is too old/)
 const slow = sees[0]
 const others = all.filter((p) => p !== slow)
 for (const socket of slow.sockets) socket.pause()
+slow.frozen = true
 for (let i = 0; i < 30; i += 1) {
   others[0].room.send('bulk')
   count += 1
