@@ -220,7 +220,8 @@ func TestSuccessorThatDies(t *testing.T) {
 	before := c.roomsOf(ctx, t)
 
 	script := filepath.Join(dir, "dies")
-	if err := os.WriteFile(script, []byte(fmt.Sprintf("#!/bin/sh\n[ \"$1\" = describe ] && exec %s describe\nexit 1\n", good)), 0o755); err != nil {
+	passesChecks := fmt.Sprintf("#!/bin/sh\ncase $1 in describe | rehearse) exec %s \"$@\" ;; esac\nexit 1\n", good)
+	if err := os.WriteFile(script, []byte(passesChecks), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	install(t, script, roomd)
