@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/limpet-games/limpet/internal/backup/check"
 	"github.com/limpet-games/limpet/internal/backup/hosted"
@@ -47,8 +46,7 @@ func (a *app) newHostBackups(host roomd.BackupConfig) (_ roomd.Backups, err erro
 		return nil, fmt.Errorf("--backup-dir: %w", err)
 	}
 	cfg.Dir, cfg.Settings = datadir.Dir(dir), newHostSettings(given).files
-	buildID := sync.OnceValue(func() string { return idOf(self) }) // only the leader reads its executable
-	cfg.Build = func() (id, path string) { return buildID(), self }
+	cfg.Build = func() (id, path string) { return selfID(), self }
 	cfg.Check = func(ctx context.Context, scratch string) check.Result {
 		result, err := checkAtLowPriority(ctx, cfg.Dir, scratch)
 		if err != nil {

@@ -3,13 +3,10 @@ package serve
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"debug/elf"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -103,32 +100,23 @@ func (bs builds) running() (build, bool) {
 	return b, err == nil && b.runsIn("self")
 }
 
-// buildID returns the ID of an executable with a SHA-256 hash.
-func buildID(sum hash.Hash) string { return hex.EncodeToString(sum.Sum(nil)[:8]) }
-
-// idOf returns the ID of an executable, or "" if it cannot be read.
-func idOf(executable string) string {
-	if sum := hashFile(executable); sum != nil {
-		return buildID(sum)
-	}
-	return ""
-}
-
 // at returns the build that a link points to, if its executable is intact.
 func (bs builds) at(link string) (build, bool) {
 	b, err := bs.open(bs.linked(link))
 	return b, err == nil && idOf(b.program) == b.id
 }
 
-// stored returns the build of an executable if the data directory has an intact copy. It writes nothing, so it works
-// on a full disk.
-func (bs builds) stored(executable string) (build, bool) {
-	sum := hashFile(executable)
-	if sum == nil {
-		return build{}, false
+// stored returns the build of this process's executable if the data directory has an intact copy. It writes nothing, so it
+// works on a full disk. It hashes only once it has found a copy, because add hashes an executable that has none.
+func (bs builds) stored() (build, bool) {
+	entries, _ := os.ReadDir(bs.dir.Path(buildsDir)) // add reports what is wrong with the directory
+	for _, e := range entries {
+		b, err := bs.open(e.Name())
+		if err == nil && sameContents(b.program, self) && b.id == selfID() {
+			return b, true
+		}
 	}
-	b, err := bs.open(buildID(sum))
-	return b, err == nil && sameContents(b.program, executable)
+	return build{}, false
 }
 
 // hasPages reports whether the pages of a build are the given ones, which may be nil.
@@ -160,7 +148,7 @@ func (bs builds) add(ctx context.Context, executable io.Reader, inUse ...build) 
 		return build{}, err
 	}
 	defer func() { _ = os.RemoveAll(staging) }() // or the next call does
-	program, sum := filepath.Join(staging, binDir, bs.name), sha256.New()
+	program, sum := filepath.Join(staging, binDir, bs.name), newBuildHash()
 	if err := writeFrom(program, io.TeeReader(executable, sum), 0o700); err != nil {
 		return build{}, fmt.Errorf("copy the executable: %w", err)
 	}

@@ -78,7 +78,7 @@ func (bs builds) writeRecord() error {
 // deployed is false if the attempt was rejected, so that the next one is judged alike.
 func (srv *server) recordBuilds(deployed bool) {
 	err := srv.builds.writeRecord()
-	if id := idOf(srv.state.Program); id != "" && deployed {
+	if id := srv.current.identify(srv.state.Program); id != "" && deployed {
 		err = errors.Join(err, srv.builds.link(installedLink, id))
 	}
 	if err != nil {

@@ -36,7 +36,7 @@ func (v service) checkSameBuild(bs builds, id string) error {
 // checkRestoredBuild returns an error if a restored backup speaks against this executable.
 func checkRestoredBuild(bs builds) error {
 	const anyway = " (or use --force to proceed anyway)"
-	id := idOf(self)
+	id := selfID()
 	if restored := idOf(bs.restored()); restored != "" && restored != id {
 		return fmt.Errorf("the restored server did not run build %s\nrun install with its build, %s, and deploy any other with limpet reload"+anyway,
 			version.Program(), bs.restored())
@@ -51,7 +51,7 @@ func checkRestoredBuild(bs builds) error {
 
 // acceptBuild keeps the service's start from rejecting what install has let pass.
 func (v service) acceptBuild() error {
-	return builds{dir: v.data}.link(acceptedLink, idOf(self))
+	return builds{dir: v.data}.link(acceptedLink, selfID())
 }
 
 // acceptBuildInHost does the same for the host of a cluster.

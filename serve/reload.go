@@ -1,12 +1,9 @@
 package serve
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"os"
 	"os/signal"
@@ -142,23 +139,4 @@ func (a *app) keepForRestart(found datadir.Found, accepted *os.File, out io.Writ
 		return errors.Join(errors.New("the build is running, but a restart of the server would bring back the previous one"), err)
 	}
 	return nil
-}
-
-func sameContents(a, b string) bool {
-	first, second := hashFile(a), hashFile(b)
-	return first != nil && second != nil && bytes.Equal(first.Sum(nil), second.Sum(nil))
-}
-
-// hashFile returns the SHA-256 hash of an executable, or nil if it cannot be read.
-func hashFile(path string) hash.Hash {
-	file, _, err := openExecutable(path)
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = file.Close() }()
-	h := sha256.New()
-	if _, err := io.Copy(h, file); err != nil {
-		return nil
-	}
-	return h
 }

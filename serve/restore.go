@@ -100,7 +100,7 @@ func restore(ctx context.Context, r recovery.Request, std cli.Streams) error {
 	r.UID, r.GID = owner(info)
 	switch {
 	case isRemote(r.From):
-		r.Build = idOf(self)
+		r.Build = selfID()
 	case r.From == "-":
 		r.File = func() (io.ReadCloser, error) { return io.NopCloser(std.In), nil }
 	default:

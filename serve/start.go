@@ -212,7 +212,7 @@ func checkPorts(addrs []string) error {
 
 // executeCopy returns only on failure.
 func executeCopy(ctx context.Context, bs builds, pages fs.FS) error {
-	b, ok := bs.stored(self)
+	b, ok := bs.stored()
 	if !ok || !bs.hasPages(b, pages) {
 		executable, err := os.Open(self)
 		if err != nil {

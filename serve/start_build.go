@@ -73,7 +73,10 @@ func (bs builds) isBarred(id string) bool {
 // avoidRejected executes the last build if this executable was rolled back, and then returns only on failure. That needs
 // no space on the disk. --accept-build does not prevent it, because the flag may date from before the rollback.
 func (st starter) avoidRejected(ctx context.Context) error {
-	id := idOf(self)
+	if len(st.builds.rejected()) == 0 { // then the executable need not be hashed
+		return nil
+	}
+	id := selfID()
 	if !st.builds.isBarred(id) {
 		return nil
 	}
@@ -151,7 +154,7 @@ func (st starter) publish(b, own build) error {
 // whyReplaced says why own runs if avoidRejected has executed it, and otherwise returns "".
 func (st starter) whyReplaced(own build) string {
 	program, err := daemon.Program()
-	if err != nil || !st.builds.isBarred(idOf(program)) {
+	if err != nil || !st.builds.isBarred(own.identify(program)) {
 		return ""
 	}
 	return fmt.Sprintf("build %s keeps running, because %s was rolled back; to deploy it again, run that file's reload command", own.Version, program)
