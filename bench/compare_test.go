@@ -61,8 +61,8 @@ func TestOthersAreNoticed(t *testing.T) {
 		t.Errorf("%v, %v", d, err)
 	}
 	// What the kernel counts as interrupts is part of processes' times.
-	server := parseProcess("7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 100 150 20 30 20 0 1 0 500")
-	if d := (usedCPU{total: 2 * time.Second, processes: server}).since(usedCPU{}); d != 3*time.Second {
+	own, children := parseTimes("7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 100 150 20 30 20 0 1 0 500")
+	if d := (usedCPU{total: 2 * time.Second, processes: own + children}).since(usedCPU{}); d != 3*time.Second {
 		t.Errorf("used %v, want 3 s", d)
 	}
 	if before, err := used(); err != nil || before.total == 0 || before.processes == 0 || work() <= 0 {

@@ -69,6 +69,7 @@ type contender struct {
 	game   string
 	server *gameServer
 	report atomic.Pointer[botproto.Report] // the bots' latest since they have settled
+	cost   worldCost
 }
 
 // playing returns the number of bots in rooms, or 0 until they have settled.
@@ -82,18 +83,46 @@ func (c *contender) playing() int {
 // writtenKiB returns how much the server has written to the disk so far.
 func (c *contender) writtenKiB() float64 { return c.server.sum("io", "write_bytes:") / 1024 }
 
-// compareCPU runs a round on new servers. They take turns to start first.
-func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (err error) {
+// worldCost is what a server needs for a player of the template.
+type worldCost struct {
+	cpu        float64 // µs per second
+	writtenKiB float64 // per second
+	memoryKiB  float64
+	bots       botproto.Figures
+}
+
+func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) error {
+	a, b, err := g.playWorlds(ctx, round)
+	if err != nil {
+		return err
+	}
+	g.add(cpuFigure, a.cpu).by(baseline, b.cpu)
+	g.add("disk writes per player, KiB/s", a.writtenKiB).by(baseline, b.writtenKiB)
+	g.add("memory per player, KiB", a.memoryKiB).by(baseline, b.memoryKiB)
+	g.add("p50 of requests, ms", a.bots.Requests.P50).by(baseline, b.bots.Requests.P50)
+	g.add("states per player and second", float64(a.bots.States)/a.bots.Played).by(baseline, float64(b.bots.States)/b.bots.Played)
+	g.add("p99 of input to state, ms", a.bots.Latency.P99).by(baseline, b.bots.Latency.P99)
+	g.add("p50 of transfers, ms", a.bots.Transfers.P50).by(baseline, b.bots.Transfers.P50)
+	g.add("both servers' share of their CPU, %", (a.cpu+b.cpu)*float64(g.from)/1e4)
+	return nil
+}
+
+// sideBySide returns the settings of a server that is compared with another. They are the defaults, except that a new server's
+// first backup is a process of its own, which would end during the measurement.
+func (g *gameRun) sideBySide() playSettings {
+	return playSettings{sheds: g.without == "" && !g.admitsAll, args: []string{"--backup-every", "0"}}
+}
+
+// playWorlds runs a round on new servers. They take turns to start first.
+func (g *gameRun) playWorlds(ctx context.Context, round int) (ourCost, theirCost worldCost, err error) {
 	ours, theirs := &contender{game: g.game}, &contender{game: g.baseline}
 	both := []*contender{ours, theirs}
 	if round%2 == 1 {
 		slices.Reverse(both)
 	}
-	// A new server's first backup is a process of its own, which would end during the measurement.
-	settings := playSettings{sheds: g.without == "", args: []string{"--backup-every", "0"}}
 	for _, c := range both {
-		if c.server, err = g.newServer(ctx, c.game, settings); err != nil {
-			return err
+		if c.server, err = g.newServer(ctx, c.game, g.sideBySide()); err != nil {
+			return ourCost, theirCost, err
 		}
 		defer func() { err = cmp.Or(err, c.server.discard()) }()
 	}
@@ -111,14 +140,14 @@ func (g *gameRun) compareCPU(ctx context.Context, baseline string, round int) (e
 			}))
 		})
 	}
-	if err := g.measureBoth(ctx, ours, theirs, baseline); err != nil {
-		return errors.Join(err, context.Cause(ctx))
+	if err := g.measureBoth(ctx, ours, theirs); err != nil {
+		return ourCost, theirCost, errors.Join(err, context.Cause(ctx))
 	}
-	return nil
+	return ours.cost, theirs.cost, nil
 }
 
-// measureBoth measures both servers over the same period, once all their bots play.
-func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, baseline string) error {
+// measureBoth sets the costs of both servers, over the same period, once all their bots play.
+func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender) error {
 	allPlay := func() (bool, error) { return min(ours.playing(), theirs.playing()) >= g.from, nil }
 	if err := poll(ctx, 100*time.Millisecond, allPlay); err != nil {
 		return fmt.Errorf("only %d and %d bots have a place (use fewer -players, or a quieter machine): %w", ours.playing(), theirs.playing(), err)
@@ -131,23 +160,19 @@ func (g *gameRun) measureBoth(ctx context.Context, ours, theirs *contender, base
 		return err
 	}
 	seconds := time.Since(began).Seconds()
-	a, b := ours.report.Load().Total, theirs.report.Load().Total
 	playersA, playersB := float64(ours.playing()), float64(theirs.playing())
 	if min(playersA, playersB) < 0.99*float64(g.from) {
 		return fmt.Errorf("only %.0f and %.0f of %d bots have played to the end", playersA, playersB, g.from)
 	}
-	costA, costB := 1e6*cpu[0].Seconds()/seconds/playersA, 1e6*cpu[1].Seconds()/seconds/playersB
-	g.progress.line("%.0f µs/s per player, against %.0f: ratio %.3f", costA, costB, costA/costB)
-	g.add(cpuFigure, costA).by(baseline, costB)
-	g.add("disk writes per player, KiB/s", (ours.writtenKiB()-wroteA)/seconds/playersA).
-		by(baseline, (theirs.writtenKiB()-wroteB)/seconds/playersB)
-	g.add("memory per player, KiB", ours.server.sum("status", "RssAnon:")/playersA).
-		by(baseline, theirs.server.sum("status", "RssAnon:")/playersB)
-	g.add("p50 of requests, ms", a.Requests.P50).by(baseline, b.Requests.P50)
-	g.add("states per player and second", float64(a.States)/a.Played).by(baseline, float64(b.States)/b.Played)
-	g.add("p99 of input to state, ms", a.Latency.P99).by(baseline, b.Latency.P99)
-	g.add("p50 of transfers, ms", a.Transfers.P50).by(baseline, b.Transfers.P50)
-	g.add("both servers' share of their CPU, %", 100*(cpu[0]+cpu[1]).Seconds()/seconds)
+	set := func(c *contender, cpu time.Duration, wrote, players float64) {
+		c.cost = worldCost{
+			cpu: 1e6 * cpu.Seconds() / seconds / players, writtenKiB: (c.writtenKiB() - wrote) / seconds / players,
+			memoryKiB: c.server.sum("status", "RssAnon:") / players, bots: c.report.Load().Total,
+		}
+	}
+	set(ours, cpu[0], wroteA, playersA)
+	set(theirs, cpu[1], wroteB, playersB)
+	g.progress.line("%.0f µs/s per player, against %.0f: ratio %.3f", ours.cost.cpu, theirs.cost.cpu, ours.cost.cpu/theirs.cost.cpu)
 	return nil
 }
 

@@ -23,6 +23,7 @@ type gameRun struct {
 	release, without     string // what the baseline is built from
 	from                 int
 	duration             time.Duration
+	admitsAll            bool // servers that run side by side shed no load
 }
 
 // templateFlags defines the flags that select two builds of the template.

@@ -56,7 +56,8 @@ func used() (usedCPU, error) {
 	files, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // the time of a process that has ended is its parent's
-		u.processes += parseProcess(string(text))
+		own, children := parseTimes(string(text))
+		u.processes += own + children
 	}
 	return u, err
 }
@@ -72,17 +73,17 @@ func parseUsed(line string) (usedCPU, error) {
 	return usedCPU{total: (user + nice + system) * tick, stolen: steal * tick}, nil
 }
 
-// parseProcess returns the time of a process and of its ended children: fields 14 to 17 of proc_pid_stat(5).
-func parseProcess(stat string) (all time.Duration) {
+// parseTimes returns the time of a process, and that of its ended children: fields 14 to 17 of proc_pid_stat(5).
+func parseTimes(stat string) (own, children time.Duration) {
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // from the third on
 	if len(fields) < 15 {
-		return 0
+		return 0, 0
 	}
-	for _, f := range fields[11:15] {
-		n, _ := strconv.Atoi(f)
-		all += time.Duration(n) * tick
+	field := func(number int) time.Duration {
+		n, _ := strconv.Atoi(fields[number-3])
+		return time.Duration(n) * tick
 	}
-	return all
+	return field(14) + field(15), field(16) + field(17)
 }
 
 // work returns what a fixed piece of work takes, in us, at best of a few times.

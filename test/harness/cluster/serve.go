@@ -30,6 +30,7 @@ type Server struct {
 	Processes []*Process // Redis if there is one, and serve
 	Data      datadir.Dir
 	URL       string // for players
+	RedisURL  string // empty on SQLite
 	OpsURL    string
 	OpsToken  string
 }
@@ -53,12 +54,10 @@ func (s *Server) start(ctx context.Context, cfg ServeConfig) error {
 	s.URL, s.OpsURL = "ws://"+listen, "http://"+ops
 	argv := []string{cfg.Game, "serve", "--data", string(s.Data), "--listen", listen, "--ops", ops}
 	if cfg.Redis {
-		ip := NewLoopback().Addr(NodeRedis)
-		redis, err := LaunchRedis(ctx, cfg.Dir, ip, cfg.Prefix...)
-		if err != nil {
+		if err := s.StartRedis(ctx, cfg.Dir, cfg.Prefix...); err != nil {
 			return err
 		}
-		s.Processes, argv = append(s.Processes, redis), append(argv, "--redis", redisURL(ip))
+		argv = append(argv, "--redis", s.RedisURL)
 	}
 	serve, err := Launch(Command{
 		Name: "serve", Dir: cfg.Dir, Argv: slices.Concat(cfg.Prefix, argv, cfg.Flags), Ops: ops, Output: cfg.Output,
@@ -72,6 +71,16 @@ func (s *Server) start(ctx context.Context, cfg ServeConfig) error {
 		return err
 	}
 	_, s.OpsToken, err = opshttp.ReadTokens(s.Data.Path(datadir.OpsTokens))
+	return err
+}
+
+// StartRedis adds a Redis to the server's processes, with its files in dir.
+func (s *Server) StartRedis(ctx context.Context, dir string, prefix ...string) error {
+	ip := NewLoopback().Addr(NodeRedis)
+	redis, err := LaunchRedis(ctx, dir, ip, prefix...)
+	if err == nil {
+		s.Processes, s.RedisURL = append(s.Processes, redis), redisURL(ip)
+	}
 	return err
 }
 
