@@ -63,6 +63,9 @@ type fuzzer struct {
 	probed  map[probeID]int // work so far
 	credit  int             // the work that probes may still do
 	endings endings
+
+	spreads   map[probeID]script // see noteSpreads
+	nearLimit map[string]string  // the warning of a large state, by kind
 }
 
 const (
@@ -94,6 +97,9 @@ const (
 // Fuzz had no time to reach is only a warning.
 //
 // Other scripts wait for timers that have not fired yet, such as the end of a match. A warning names those that never did.
+//
+// Another warning names a state that is on its way to the size limit; see [New]. To find one, Fuzz repeats an input
+// of each route with other numbers and strings, for as long as the state keeps growing.
 //
 // It shrinks a failing script, prints it, and saves it in testdata/limpet-fuzz. Every
 // run plays the saved scripts first, so commit them.
@@ -154,6 +160,7 @@ func newFuzzer(t T, g Game) *fuzzer {
 		Game: g, t: t, strict: slices.ContainsFunc(g.Kinds, func(k rooms.Kind) bool { return k.Seamless }),
 		warned: map[finding]bool{}, reached: map[routeID]reach{}, entered: map[string]bool{}, probed: map[probeID]int{},
 		large: map[string]int{}, paths: map[string]path{}, endings: newEndings(),
+		spreads: map[probeID]script{}, nearLimit: map[string]string{},
 	}
 }
 
@@ -187,6 +194,7 @@ func (g *fuzzer) fuzz(search time.Duration) {
 			return
 		}
 		g.warnOf(r.script, r.warnings...)
+		g.noteSpreads(r)
 		if hasTime() && !g.probe(r, seed+uint64(played)) {
 			return
 		}
@@ -207,6 +215,7 @@ func (g *fuzzer) fuzz(search time.Duration) {
 		return
 	}
 	g.warnOfTimers()
+	g.warnOfSizes()
 	t.Logf("played %d saved and %d random scripts", len(scripts), played)
 	switch text := g.unreached(); {
 	case text == "":

@@ -49,6 +49,8 @@ func (c *checks) exceeded(rt *Room, text string) {
 	c.run.found(checkLimit.in(rt.kind.Name), "%s", text)
 }
 
+func (c *checks) nearsLimit(rt *Room, text string) { c.run.nearLimit[rt.kind.Name] = text }
+
 func (c *checks) botJoined(p *Player, room string) {
 	c.run.players[membership{p.user, room}], c.run.controls[p] = p, c.run.w.running
 }

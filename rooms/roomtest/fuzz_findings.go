@@ -52,12 +52,13 @@ const (
 	checkUnreached check = "unreached"
 	checkLimit     check = "limit"
 	checkUnsent    check = "unsent"
+	checkSize      check = "size" // only warns, even in a strict game
 )
 
 // failsEveryGame has all checks. The others only warn, unless the game is strict.
 var failsEveryGame = map[check]bool{
 	checkGrowth: true, checkRestart: true, checkValue: true, checkOutcome: true, checkResponse: true,
-	checkCrash: false, checkRefusal: false, checkUnreached: false, checkLimit: false, checkUnsent: false,
+	checkCrash: false, checkRefusal: false, checkUnreached: false, checkLimit: false, checkUnsent: false, checkSize: false,
 }
 
 func (c check) in(kind string, details ...string) finding {

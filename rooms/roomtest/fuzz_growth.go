@@ -12,7 +12,7 @@ import (
 // far better than real ones.
 func maxGrowth() int { return max(checkpointLimit(), snapshot.DefaultMaxBytes) }
 
-const growsForEver = "the state grows without a limit, or with one above the size at which a host stops saving a room (1 MiB by default)"
+const growsForEver = "the state grows without a limit, or with one above the size at which a host stops saving a room (8 MiB by default)"
 
 const (
 	// A flood's inputs arrive floodBatch at a time, or fewer if they are large.
@@ -101,8 +101,15 @@ func (r *run) canRepeat(s step, p *Player) func() bool {
 
 // repeat sends the input of a step n times, as one event.
 func (r *run) repeat(s step, p *Player, n int) {
-	data, request := []byte(s.data), strings.HasSuffix(s.action, "request")
+	data := []byte(s.data)
+	r.sendBatch(s, p, n, func(int) []byte { return data })
+}
+
+// sendBatch is like repeat, with other data for each input.
+func (r *run) sendBatch(s step, p *Player, n int, input func(i int) []byte) {
+	request := strings.HasSuffix(s.action, "request")
 	for i := 0; i < n && p.Connected(); i++ {
+		data := input(i)
 		p.sent++
 		p.requests[p.sent], p.kept[p.sent] = request, data
 		p.transmit(p.sent, data)

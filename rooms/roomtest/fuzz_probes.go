@@ -100,10 +100,7 @@ func (g *fuzzer) playProbe(r *run, rng *rand.Rand) *run {
 
 func (r *run) newProbe(sort probeID, rng *rand.Rand) script {
 	o := pick(rng, r.openings[sort])
-	s := r.script[:o.steps].calm()
-	if o.waited > 2*stepTime {
-		s = append(s, step{action: "wait", wait: o.waited - 2*stepTime})
-	}
+	s := r.scriptBefore(o)
 	crash := script{{action: sort.action, room: o.room}}
 	switch sort.action {
 	case "stream":
@@ -117,6 +114,15 @@ func (r *run) newProbe(sort probeID, rng *rand.Rand) script {
 		return slices.Concat(s, crash, o.input)
 	}
 	return slices.Concat(s, crash, o.input, r.script[o.next:].calm())
+}
+
+// scriptBefore returns a calm script that leads to an opening.
+func (r *run) scriptBefore(o opening) script {
+	s := r.script[:o.steps].calm()
+	if o.waited > 2*stepTime {
+		s = append(s, step{action: "wait", wait: o.waited - 2*stepTime})
+	}
+	return s
 }
 
 // calm returns a script without crashes, restarts and floods, whose waits have fixed lengths.

@@ -18,9 +18,11 @@ const measureEvery = 64
 
 // stateSize tracks the size of a room's encoded state.
 type stateSize struct {
-	bytes    int // at the last measurement
-	events   int // since then
-	reported bool
+	bytes    int  // at the last measurement
+	events   int  // since then
+	weighed  int  // its bytes when checkFullSize last read it
+	warned   bool // of its full size
+	reported bool // as too large
 }
 
 // watchSize measures the state now and then: a host saves it periodically, even if the test never does.
@@ -58,6 +60,7 @@ func (rt *Room) measure() {
 	if state, ok := encodeState(rt.Handler()); ok {
 		rt.size.bytes = len(state.cbor)
 		rt.checkStorable(state.cbor, 0)
+		rt.checkFullSize(len(state.cbor))
 	}
 }
 
@@ -97,8 +100,7 @@ func (rt *Room) checkStorable(data []byte, extra int) {
 	if err != nil {
 		rt.size.reported = true
 		rt.w.observer.exceeded(rt, fmt.Sprintf("a host would not save %s: %v\n"+
-			"Limit the state's lists, move them to other rooms, or raise %s for your hosts and this test, to at most 8 MiB.",
-			rt.ID(), err, checkpointVariable))
+			"Limit the state's lists, or move them to other rooms.", rt.ID(), err))
 	}
 }
 

@@ -87,11 +87,12 @@ func muralKind(d rooms.Durability) rooms.Kind {
 
 func TestLimitsOfAHost(t *testing.T) {
 	const large = 1100 << 10
+	t.Setenv("LIMPET_CHECKPOINT_BYTES", "1048576")
 	for name, c := range map[string]struct {
 		play func(*roomtest.Room)
 		want string
 	}{
-		"compressible": {func(rt *roomtest.Room) { rt.Join("ann", nil).Input(Spray{large, 1}) }, ""},
+		"compressible": {func(rt *roomtest.Room) { rt.Join("ann", nil).Input(Spray{large, 1}) }, nearLimit},
 		"never saved":  {func(rt *roomtest.Room) { rt.Join("ann", nil).Input(Spray{large, 256}) }, "would not save mural/test"},
 		"saved": {func(rt *roomtest.Room) {
 			rt.Join("ann", nil).Input(Spray{large, 256})
@@ -108,7 +109,7 @@ func TestLimitsOfAHost(t *testing.T) {
 	}
 	kind := muralKind(rooms.Checkpoint(time.Second))
 	kind.Seamless = true
-	for limit, want := range map[string]string{"": "would not save", "2000000": ""} {
+	for limit, want := range map[string]string{"1048576": "would not save", "2000000": ""} {
 		t.Setenv("LIMPET_CHECKPOINT_BYTES", limit)
 		wantFinding(t, record(t, func(t roomtest.T) { roomtest.New(t, kind).Join("ann", nil).Input(Spray{large, 256}) }), want)
 	}

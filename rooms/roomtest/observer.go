@@ -31,6 +31,8 @@ type observer interface {
 	sent(p *Player, data []byte)
 	// exceeded reports what a cluster would reject as too large.
 	exceeded(rt *Room, text string)
+	// nearsLimit reports a state that real play could make too large. It never fails a test.
+	nearsLimit(rt *Room, text string)
 }
 
 // logOnly is the observer of an ordinary test.
@@ -57,6 +59,11 @@ func (logOnly) exceeded(rt *Room, text string) {
 	} else {
 		warn(rt.t, text)
 	}
+}
+
+func (logOnly) nearsLimit(rt *Room, text string) {
+	rt.t.Helper()
+	warn(rt.t, text)
 }
 
 // warn reports a problem without failing the test. Without -v, the log of a test that passes is discarded, so the

@@ -93,8 +93,9 @@ type Room struct {
 // [NewWith] or a [World] for others.
 //
 // If the state or a join is too large for a host, the test of a Seamless kind fails, and
-// other kinds get a warning. If your hosts raise --checkpoint-bytes, set
-// LIMPET_CHECKPOINT_BYTES for the tests too.
+// other kinds get a warning. Any kind gets a warning if its state takes more than half of the limit
+// without compression, or with each number at the full width of its type. If your hosts
+// have another --checkpoint-bytes, set LIMPET_CHECKPOINT_BYTES for the tests too.
 func New(t T, kind rooms.Kind) *Room {
 	t.Helper()
 	return NewWith(t, kind, "test", nil)
