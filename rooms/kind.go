@@ -209,11 +209,13 @@ func None() Durability { return Durability{none: true} }
 
 // Checkpoint saves a changed room at most once per interval, which must be
 // between 100 ms and 1 h. After a crash the room is rewound by at most that
-// interval, and clients resend the lost inputs.
+// interval, and clients resend the lost inputs. A large room saves only what has
+// changed.
 func Checkpoint(interval time.Duration) Durability { return Durability{interval: interval} }
 
-// JournalCheckpoints is the checkpoint interval of a journaled room. A busy
-// host lengthens it for rooms without ticks, whose journals hold the changes.
+// JournalCheckpoints is the interval at which a journaled room replaces its
+// journal with a checkpoint, if the journal has outgrown the last one. A busy
+// host lengthens it for rooms without ticks.
 const JournalCheckpoints = 5 * time.Second
 
 // Journal writes every event to the store before its effects are sent to

@@ -263,7 +263,7 @@ var (
 // Limits that apply to every store.
 const (
 	// DefaultMaxBytes is the default maximum size of an encoded checkpoint.
-	DefaultMaxBytes = 1 << 20
+	DefaultMaxBytes = 8 << 20
 	// MaxJournalEntries is the maximum length of a room's journal. Appending more fails with ErrTooBig until a
 	// checkpoint truncates the journal.
 	MaxJournalEntries = 1 << 16

@@ -174,7 +174,7 @@ func (w *Writer) settleOne(e *entry, err error, call bool, now time.Time) (answe
 
 // final reports whether err is a definitive result, which a retry cannot change.
 func final(err error) bool {
-	return err == nil || errors.Is(err, ErrFenced) || errors.Is(err, ErrMissing) ||
+	return err == nil || errors.Is(err, ErrFenced) || errors.Is(err, ErrMissing) || errors.Is(err, ErrGap) ||
 		errors.Is(err, ErrTooBig) || errors.Is(err, ErrBadRequest)
 }
 

@@ -129,8 +129,8 @@ func (c Config) check() error {
 		return fmt.Errorf("Config.Top is %d, want 1 to %d", c.Top, maxEntries)
 	case c.Shards < 1 || c.Shards > maxShards:
 		return fmt.Errorf("Config.Shards is %d, want 1 to %d", c.Shards, maxShards)
-	case c.CheckpointBytes < 1<<10 || c.CheckpointBytes > 16<<20: // released programs may exceed the hosts' maximum
-		return fmt.Errorf("Config.CheckpointBytes is %d, want from 1 KiB to the hosts' --checkpoint-bytes, which is at most 8 MiB", c.CheckpointBytes)
+	case c.CheckpointBytes < 1<<10 || c.CheckpointBytes > 16<<20:
+		return fmt.Errorf("Config.CheckpointBytes is %d, want from 1 KiB to the hosts' --checkpoint-bytes, which is at most 16 MiB", c.CheckpointBytes)
 	}
 	return nil
 }

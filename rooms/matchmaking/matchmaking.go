@@ -113,8 +113,8 @@ const (
 // room; the caller may change fields such as Grace and CreatedBy. Kind panics if
 // c is invalid.
 //
-// For 10,000 players, set MaxMembers, and raise the hosts' --checkpoint-bytes to 2
-// MiB, or further if players have large claims or ticket data. "limpet query"
+// For 10,000 players, set MaxMembers. Their checkpoint takes less than 2 MiB,
+// unless they have large claims or ticket data. "limpet query"
 // shows a queue's num.longest_wait_seconds and num.vacancies.
 //
 // Each place in the queue leads to at most one match. If a user joins from a

@@ -81,6 +81,7 @@ var workloadKinds = []workloadKind{
 	{"accounts", newSignIns},
 	{"honest", newHonestDay},
 	{clusterBackupsName, newClusterBackups},
+	{"canvas", newCanvas},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.

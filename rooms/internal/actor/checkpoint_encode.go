@@ -3,6 +3,7 @@ package actor
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -31,17 +32,18 @@ func (r *Room) EncodeFor(use func(body []byte, c CheckpointMark) error) (c Check
 	effectPart{r}.endEvent(false) // a record after the checkpoint would repeat what that has
 	b := bodies.Get().(*bytes.Buffer)
 	defer release(b)
-	version := r.writtenVersion()
+	version, stateBytes := r.writtenVersion(), 0
+	r.deltas = nil
 	if s := r.recorder(); s != nil && !r.commit.Stopping() {
 		version, err = r.appendRecordedBody(b, s)
 	} else {
-		err = r.appendBody(b, version)
+		stateBytes, err = r.appendBody(b, version)
 	}
 	if err != nil {
 		return CheckpointMark{}, err
 	}
 	c = r.Mark()
-	c.version = version
+	c.version, c.stateBytes = version, int32(min(stateBytes, math.MaxInt32))
 	if err := use(b.Bytes(), c); err != nil {
 		return CheckpointMark{}, err
 	}
@@ -60,7 +62,7 @@ func (r *Room) EncodeCopy() (body []byte, version uint32, err error) {
 	r.readOnly = true
 	var b bytes.Buffer
 	version = r.writtenVersion()
-	err = r.appendBody(&b, version)
+	_, err = r.appendBody(&b, version)
 	return b.Bytes(), version, err
 }
 
@@ -133,25 +135,27 @@ func countMore(b *bytes.Buffer, n byte) {
 
 // appendBody encodes a checkpoint. The state, which is most of it, is appended
 // in place after the other fields.
-func (r *Room) appendBody(b *bytes.Buffer, version uint32) error {
+func (r *Room) appendBody(b *bytes.Buffer, version uint32) (stateBytes int, err error) {
 	if err := r.appendRuntime(b, version, withQueues); err != nil {
-		return err
+		return 0, err
 	}
 	if r.game.state == nil {
 		countMore(b, 1)
-		return nil
+		return 0, nil
 	}
 	b.WriteByte(stateKey)
+	stateAt := b.Len()
 	marks, err := r.appendGame(b, version)
 	if err != nil {
-		return err
+		return 0, err
 	}
+	stateBytes = b.Len() - stateAt
 	b.WriteByte(marksKey)
 	if err := encMode.MarshalToBuffer(marks, b); err != nil {
-		return fmt.Errorf("encode marks of room %s: %w", r.cfg.Room, err)
+		return 0, fmt.Errorf("encode marks of room %s: %w", r.cfg.Room, err)
 	}
 	countMore(b, 3)
-	return nil
+	return stateBytes, nil
 }
 
 // The last argument of appendRuntime; see result.Queue.

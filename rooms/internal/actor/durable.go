@@ -27,9 +27,10 @@ type heldRemoval struct {
 
 // CheckpointMark is the point up to which a checkpoint covers a room's events.
 type CheckpointMark struct {
-	point   commit.Point
-	inputs  []inputMark
-	version uint32
+	point      commit.Point
+	inputs     []inputMark
+	version    uint32
+	stateBytes int32 // size of the handler's state in the body; 0 if unknown
 }
 
 // StateVersion returns the version in which the state was encoded.

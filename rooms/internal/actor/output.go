@@ -141,7 +141,7 @@ func (r *Room) send(typ wire.Type, key uint32, to target, payload []byte) {
 		f.Seq = r.seq
 		r.countReliable(to)
 		r.out.log.Add(to.aud, r.out.ids, payload)
-		r.effects.added(result.Log)
+		r.added(result.Log)
 		r.noteOutput(payload)
 	} else if r.out.sync.to != nil {
 		r.syncs = syncsLossy

@@ -142,7 +142,7 @@ func (r *Room) remember(a Receipt) {
 	t.index[wire.Instance(a.ID)] = t.dropped + len(t.list)
 	t.list = append(t.list, a)
 	t.bytes += a.size()
-	r.effects.added(result.Receipts)
+	r.added(result.Receipts)
 }
 
 // HasReceipt reports whether the room has the receipt of a command, or of the

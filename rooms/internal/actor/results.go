@@ -36,15 +36,18 @@ func (r *Room) openResults(follows bool) (err error) {
 	s := &recording{covered: r.commit.LastEntry()}
 	r.effects.results = s
 	if follows {
-		s.Recorder, err = result.Resume(r.from.Saved, r.from.StateVersion)
+		s.Recorder, err = result.Resume(r.from.Saved, r.from.StateVersion, 0)
 	}
 	return err
 }
 
-// added notes a new item in one of the room's queues. s may be nil.
-func (s *effects) added(q result.Queue) {
-	if s != nil && s.results != nil {
-		s.results.Added(q)
+// added notes a new item in one of the room's queues.
+func (r *Room) added(q result.Queue) {
+	if r.effects != nil && r.effects.results != nil {
+		r.effects.results.Added(q)
+	}
+	if r.deltas != nil {
+		r.deltas.Added(q)
 	}
 }
 
@@ -130,6 +133,9 @@ func (r *Room) describe(b *bytes.Buffer, s *recording) (room result.Room, err er
 	}
 	end := b.Len()
 	messages, receipts := r.out.log.Len(), len(r.receipts.all())
+	if !r.cfg.Kind.Durability.Journaled() { // its checkpoints have no resume log
+		messages = 0
+	}
 	room.Lengths[result.Log], room.Lengths[result.Receipts] = messages, receipts
 	room.Tails[result.Log], room.Tails[result.Receipts], err =
 		r.appendQueues(b, s.Lacks(result.Log, messages), s.Lacks(result.Receipts, receipts))

@@ -108,6 +108,7 @@ type Room struct {
 	journal    journal
 	failed     *failed.List // nil until a call has failed
 	effects    *effects     // nil unless the room has a journal, or replays one
+	deltas     *recording   // nil unless a delta can follow the last checkpoint
 }
 
 // ending records that the room was closed, and why.

@@ -22,6 +22,9 @@ func (l *Log) Append() uint64 {
 	return l.entry
 }
 
+// Number gives the checkpoint of p an entry number of its own, which no entry has, and returns its new point.
+func (l *Log) Number(p Point) Point { return Point{p.checkpoint, l.Append()} }
+
 // LastEntry returns the number of the last journal entry.
 func (l *Log) LastEntry() uint64 { return l.entry }
 

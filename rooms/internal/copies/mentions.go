@@ -12,17 +12,11 @@ import (
 
 // mentions reports whether a stored room has a user's ID, or the name of the user's rooms, in its own name or its data.
 func (d *Reader) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (bool, error) {
-	var body []byte
-	if l.Data != nil {
-		_, state, err := snapshot.Decode(l.Data, id.Kind(), 0)
-		if err == nil {
-			_, body, err = OpenState(state)
-		}
-		if err != nil {
-			return false, err
-		}
+	c, err := Open(id.Kind(), l.Data, l.Journal)
+	if err != nil {
+		return false, err
 	}
-	words, entries := slices.Compact([]string{user, userroom.Name(user)}), l.Journal.Entries
+	words, body, entries := slices.Compact([]string{user, userroom.Name(user)}), c.Body, c.Journal.Entries
 	has := func(b []byte) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return bytes.Contains(b, []byte(w)) })
 	}

@@ -65,7 +65,11 @@ var errNeverSaved = errors.New("room has not been saved yet")
 // Read returns the state of a stored room, and sets the time and the losses of s.
 func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (any, error) {
 	lost := (*actor.Losses)(&s.Lost)
-	if len(l.Journal.Entries) > 0 {
+	c, err := Open(k.Name, l.Data, l.Journal)
+	if err != nil {
+		return nil, err
+	}
+	if len(c.Journal.Entries) > 0 {
 		a, err := d.Replay(wire.RoomID(s.Room), l, lost)
 		if err != nil {
 			return nil, err
@@ -76,16 +80,8 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (an
 	if l.Data == nil {
 		return nil, errNeverSaved
 	}
-	head, state, err := snapshot.Decode(l.Data, k.Name, 0)
-	if err != nil {
-		return nil, err
-	}
-	at, body, err := OpenState(state)
-	if err != nil {
-		return nil, err
-	}
-	s.Saved = at.UTC()
-	draft, err := actor.ReadDraft(k, body, head.StateVersion, lost)
+	s.Saved = c.At.UTC()
+	draft, err := actor.ReadDraft(k, c.Body, c.StateVersion, lost)
 	if err != nil {
 		return nil, err
 	}

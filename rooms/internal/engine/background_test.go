@@ -125,7 +125,7 @@ func TestEarlyCheckpointsArePaced(t *testing.T) {
 			_, p, _ := joined(t, h.node, "tally/one")
 			var saves atomic.Int32
 			h.intercept(func(op string, do func()) error {
-				if do(); op == "Save" {
+				if do(); op == "Save" || op == "Append" {
 					saves.Add(1)
 				}
 				return nil

@@ -24,7 +24,8 @@ type checkpointState struct {
 	safeAt  time.Duration        // the store's uptime from which no rollback loses the last one that it has accepted
 	changed time.Time            // time of the oldest unsaved change; zero if there is none
 
-	encoder       *snapshot.Encoder // nil unless the latest was large
+	base          saving.Base
+	form          saveForm // of the latest
 	compression   compression
 	afterFailover bool // constant: postponeFirstSave has postponed the first
 }
@@ -33,6 +34,7 @@ func (r *room) durable() bool { return r.kind.Durability != rooms.None() }
 
 // checkpoint starts a checkpoint if one is due.
 func (r *room) checkpoint(now time.Time) {
+	r.expireBase(now)
 	repeats := r.takeRepeat(now)
 	if r.save.changed.IsZero() && r.actor.Dirty() && !r.asStored() {
 		r.save.changed = now
@@ -52,12 +54,21 @@ func (r *room) submitCheckpoint(now time.Time, f saving.Facts, why saving.Reason
 	r.checkSubmission()
 	fault.Point("save.before-encode")
 	r.rejournal()
+	if r.saveChanges(now, f, why) {
+		return
+	}
 	sub := takeSubmission(r)
 	sub.later = f.MayGather(why)
 	aside := false
-	_, err := r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) error {
+	_, err := r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) (err error) {
+		if !r.journaled() && r.save.base.TryDeltas(len(body)) {
+			if cut, err = r.actor.StartDeltas(body, cut); err != nil {
+				return err
+			}
+		}
 		r.noteEncoded(now, body, cut)
 		sub.rest = r.newCheckpoint(now, r.claim, body, cut)
+		r.save.form = asBase
 		aside = len(body) >= sealAside && len(*sub.rest.state) <= snapshot.MaxState
 		if aside {
 			return nil
@@ -69,9 +80,7 @@ func (r *room) submitCheckpoint(now time.Time, f saving.Facts, why saving.Reason
 		r.checkpointRefused(now, err)
 		return
 	}
-	fault.Point("save.encoded")
-	r.save.Submitted(why, f.Waiter)
-	r.metrics.checkpoints[why].Inc()
+	r.noteSubmitted(f, why)
 	if aside {
 		r.host.table.running.Go(sub.sealAndSubmit)
 	} else {
@@ -81,7 +90,7 @@ func (r *room) submitCheckpoint(now time.Time, f saving.Facts, why saving.Reason
 
 // noteEncoded records that the next result from the store is for this encoding of the room.
 func (r *room) noteEncoded(now time.Time, body []byte, cut actor.CheckpointMark) {
-	r.save.cut = cut
+	r.save.cut, r.save.form = cut, asCheckpoint
 	r.save.Encoded(now, len(body), r.saveInterval())
 	r.journal.entries, r.journal.bytes = 0, 0
 	r.journal.partial = r.actor.Journaled() && r.actor.Waiting() > 0
@@ -112,35 +121,48 @@ func (r *room) saved(now time.Time, err error) error {
 	}
 	switch {
 	case err == nil:
-		if !s.changed.IsZero() {
-			r.metrics.checkpointAge.Observe(now.Sub(s.changed).Seconds())
-		}
-		if why != saving.Repeat && !r.actor.Dirty() {
-			r.host.checkpoints.Add(s.EncodedAt(), r.id, r.id)
-		}
-		s.Stored()
-		s.changed = time.Time{}
-		if r.actor.Dirty() {
-			s.changed = s.EncodedAt()
-		}
-		s.safeAt = r.host.rewrites.Uptime() + rewrite.Window
-		fault.Point("save.before-ack")
-		r.checkpointStored(s.cut.Journal())
-		r.actor.Saved(now, s.cut)
-		fault.Point("save.acked")
-		r.updateStoreState(now)
+		r.confirmSave(now, why)
 	case errors.Is(err, snapshot.ErrFenced):
 		s.Missing()
 		return r.fenced()
 	case errors.Is(err, snapshot.ErrMissing):
 		s.Missing()
 		r.reclaim(0)
+	case s.form == asDelta && isRejection(err): // only a checkpoint shows whether the room itself is the reason
+		r.retryWhole(now)
 	case errors.Is(err, snapshot.ErrTooBig), errors.Is(err, snapshot.ErrBadRequest):
 		r.checkpointRefused(now, err)
 	default: // the writer is full or stopping
 		s.Failed(now, r.kind.Durability.Interval())
 	}
 	return nil
+}
+
+// confirmSave confirms what the last save covers, which the store has.
+func (r *room) confirmSave(now time.Time, why saving.Reason) {
+	s := &r.save
+	if !s.changed.IsZero() {
+		r.metrics.checkpointAge.Observe(now.Sub(s.changed).Seconds())
+	}
+	if why != saving.Repeat && !r.actor.Dirty() {
+		r.host.checkpoints.Add(s.EncodedAt(), r.id, r.id)
+	}
+	s.Stored()
+	s.changed = time.Time{}
+	if r.actor.Dirty() {
+		s.changed = s.EncodedAt()
+	}
+	s.safeAt = r.host.rewrites.Uptime() + rewrite.Window
+	fault.Point("save.before-ack")
+	if s.form == asBase {
+		s.base.Stored(now.Sub(r.began), int(r.calls.cost.stored.Load()), s.cut.StateVersion())
+	}
+	if s.form != asResult {
+		r.checkpointStored(s.cut.Journal())
+	}
+	r.actor.Saved(now, s.cut)
+	fault.Point("save.acked")
+	r.updateStoreState(now)
 }
 
 // storeNow stores a checkpoint synchronously.

@@ -13,7 +13,7 @@ import (
 func (r *room) saveAt(now time.Time) time.Time {
 	f, wanted := r.saveFacts()
 	if !wanted {
-		return time.Time{}
+		return r.baseExpires()
 	}
 	at, _ := r.save.Next(now, f, r.host.budget.get())
 	return at

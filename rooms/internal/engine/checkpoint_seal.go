@@ -15,7 +15,7 @@ import (
 // of 10,000 members, would block the loop for milliseconds.
 const sealAside = 64 << 10
 
-// largeBody is the body size from which a room keeps its last checkpoint, to compress only what has changed.
+// largeBody is the body size from which a checkpoint takes its buffer from largeStates.
 const largeBody = 256 << 10
 
 // unsealed is an encoded checkpoint that no longer refers to its room.
@@ -24,8 +24,7 @@ type unsealed struct {
 	version uint32
 	state   *[]byte // from pool
 	pool    *sync.Pool
-	encoder *snapshot.Encoder // nil unless the body is large
-	plain   bool              // skip compression
+	plain   bool // skip compression
 	metrics *kindMetrics
 	req     snapshot.SaveRequest // without its data
 }
@@ -35,18 +34,22 @@ func (r *room) newCheckpoint(now time.Time, c snapshot.Claim, body []byte, cut a
 	s := &r.save
 	s.seq++
 	s.compression.skipped = false
+	s.dropBase()
 	pool := &largeStates
 	if len(body) < largeBody {
-		pool, s.encoder = &states, nil
-	} else if s.encoder == nil {
-		s.encoder = &snapshot.Encoder{MaxBytes: r.host.cfg.CheckpointBytes}
+		pool = &states
 	}
 	state := pool.Get().(*[]byte)
-	*state = copies.SealState((*state)[:0], later(r.host.clock.At(now), r.actor.Clock(now)), body)
+	*state = copies.SealState((*state)[:0], r.savedAt(now), body)
 	return unsealed{
-		version: cut.StateVersion(), state: state, pool: pool, encoder: s.encoder, metrics: r.metrics, kind: r.kind.Name,
+		version: cut.StateVersion(), state: state, pool: pool, metrics: r.metrics, kind: r.kind.Name,
 		req: snapshot.SaveRequest{Claim: c, Seq: s.seq, Journal: cut.Journal(), Extra: pendingBytes(r.actor)},
 	}
+}
+
+// savedAt returns the time that is stored with a save.
+func (r *room) savedAt(now time.Time) time.Time {
+	return later(r.host.clock.At(now), r.actor.Clock(now))
 }
 
 // taskOverhead is an upper bound for the size of a task in a checkpoint, apart from its payload.
@@ -67,9 +70,7 @@ func (u *unsealed) seal(b []byte) (snapshot.SaveRequest, error) {
 	c := &u.req.Claim
 	head := snapshot.Header{Kind: u.kind, StateVersion: u.version, Incarnation: c.Incarnation, Epoch: c.Epoch, Seq: u.req.Seq}
 	encode := snapshot.AppendEncoded
-	if u.encoder != nil {
-		encode = u.encoder.Append
-	} else if u.plain {
+	if u.plain {
 		encode = snapshot.AppendUncompressed
 	}
 	data, err := encode(b, head, *u.state)

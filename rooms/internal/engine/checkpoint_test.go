@@ -39,7 +39,7 @@ func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
 				mem := newMemStore()
 				v := newView(mem)
 				cfg := testConfig(v, "a#1", []rooms.Kind{k})
-				cfg.CheckpointBytes = c.limit
+				cfg.CheckpointBytes, cfg.Peers = c.limit, peerOf012 // so that all checkpoints are whole
 				h := startWith(t, v, cfg)
 				isCompressed := func() bool {
 					data := mem.saved("tally/one").Data

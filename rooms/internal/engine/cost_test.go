@@ -83,7 +83,7 @@ func startWatched(t *testing.T, d rooms.Durability) *watched {
 		}
 	})
 	cfg := testConfig(store, "a#1", []rooms.Kind{{Name: "reef", TickRate: 20, Durability: d, New: func() rooms.Handler { return &dawdler{} }}})
-	cfg.Metrics, cfg.History = w.metrics, w.events
+	cfg.Metrics, cfg.History, cfg.CheckpointBytes = w.metrics, w.events, 1<<20
 	w.node = startWith(t, v, cfg)
 	for i := range 3 {
 		_, p, _ := joined(t, w.node, wire.RoomID(fmt.Sprint("reef/r", i)))

@@ -270,7 +270,7 @@ func (r *room) stopAndSave() error {
 		r.leaveTasks()
 	case r.durable() && r.needsLastSave():
 		err = r.lastSave(r.claim)
-	case r.save.compression.worthRepeating() && !r.host.Health.unavailableFor(r.id):
+	case r.worthCompacting() && !r.host.Health.unavailableFor(r.id):
 		_ = r.lastSave(r.claim) // the store already has this state
 	}
 	fault.Point("park.saved")
@@ -294,6 +294,11 @@ func (r *room) needsLastSave() bool {
 	behind := r.actor.Dirty() || !r.save.Settled()
 	mayRollBack := r.host.rewrites.Uptime() < r.save.safeAt
 	return behind || mayRollBack || r.journaled()
+}
+
+// worthCompacting reports whether a room that is unloaded would take less space in the store with another checkpoint.
+func (r *room) worthCompacting() bool {
+	return r.journal.entries > 0 || r.save.compression.worthRepeating()
 }
 
 // lastSave stores the room synchronously. If the store has lost the room or does not respond, the host repeats the

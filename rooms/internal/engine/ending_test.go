@@ -375,7 +375,9 @@ func TestWatchdogTakesARoomOnce(t *testing.T) {
 func TestRefusedCheckpoint(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := start(t, newMemStore(), "a#1", tallyKind())
+		mem := newMemStore()
+		mem.SetMaxBytes(1 << 20)
+		h := start(t, mem, "a#1", tallyKind())
 		l, p, _ := joined(t, h, "tally/one")
 		p.moves(1, 1)
 		p.waitAck(t, 1, 1)
@@ -388,7 +390,6 @@ func TestRefusedCheckpoint(t *testing.T) {
 				t.Errorf("durable ack %v for a refused checkpoint", m)
 			}
 		}
-		mem := h.memStore()
 		mem.SetMaxBytes(16 << 20)
 		p.waitAck(t, 3, 3)
 		l.wait(t, "store runs", func(m heard) bool {

@@ -381,6 +381,9 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 	err := file.Read(on.room, func(body, migrationState []byte) (err error) {
 		from := startState{body: body, migrationState: migrationState, seq: on.room.Saves, version: on.room.StateVersion,
 			journal: snapshot.Journal{Base: on.room.Journal}}
+		if !f.kind.Durability.Journaled() { // skip a superseded instance's deltas
+			from.journal.Base = max(from.journal.Base, on.grant.Journal.Last())
+		}
 		ready, err := ho.starter.prepare(f.kind, on.Claim, from, now)
 		if err != nil {
 			countFailure(ho.supervisor.calls, f.id, "did not load or start", err)

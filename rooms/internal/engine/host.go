@@ -157,7 +157,7 @@ func (h *Host) initStore() {
 	health.lease, health.split = h.lease, lease.NewSplitDetector(h.lease, cfg.Peers, h.heartbeat.sum.Load)
 
 	w := cfg.Writer
-	w.Store, w.Log, w.Metrics, w.Gather = cfg.Store, cfg.Log, cfg.Metrics, saving.Gather
+	w.Store, w.Log, w.Metrics, w.Gather = batch.DeltaStore{Store: cfg.Store}, cfg.Log, cfg.Metrics, saving.Gather
 	w.OnState = func(up bool) { health.setDown(&health.writerDown, !up) }
 	h.writer = snapshot.NewWriter(w)
 	h.appender = batch.NewAppender(cfg.Store, h.metrics.appended)

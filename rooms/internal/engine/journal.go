@@ -20,7 +20,7 @@ const (
 	maxLagEntries = 16 << 10
 	maxLagBytes   = 1 << 20
 	maxGated      = 2 << 20 // bytes of output
-	// A longer journal is truncated by an early checkpoint.
+	// A longer journal is truncated by an early checkpoint, unless the last checkpoint has more bytes.
 	cutEntries = 8 << 10
 	cutBytes   = 1 << 20
 )
@@ -33,7 +33,7 @@ type journalState struct {
 	partial         bool   // the last checkpoint omits pending Durable callbacks
 	frozen          bool
 	owing           int32 // consecutive stored checkpoints that were partial
-	entries         int   // recorded since the last checkpoint
+	entries         int   // recorded since the last whole checkpoint, also as deltas
 	bytes           int
 	wakeAt          time.Time // when to freeze, degrade or write
 	writes          saving.Writes
@@ -69,6 +69,7 @@ func (r *room) readJournalAnswers(now time.Time) error {
 		}
 	}
 	r.checkJournalLag(now)
+	r.settleResult(now)
 	return nil
 }
 
@@ -165,7 +166,7 @@ func (r *room) storedEntry() uint64 {
 // wantsCut reports whether the journal needs a checkpoint.
 func (r *room) wantsCut() bool {
 	j := &r.journal
-	return j.tail != nil && (j.needsCheckpoint || j.entries > cutEntries || j.bytes > cutBytes)
+	return j.tail != nil && (j.needsCheckpoint || j.entries > cutEntries || j.bytes > max(cutBytes, r.save.base.Bytes()))
 }
 
 // holdsCut reports whether a checkpoint must wait for pending Durable callbacks, which it cannot contain and which run
@@ -180,6 +181,7 @@ func (r *room) rejournal() {
 		return
 	}
 	if r.actor.Rejournal() {
+		r.save.dropBase()
 		r.log().Info().Msg("journal resumes with the next checkpoint")
 	}
 }

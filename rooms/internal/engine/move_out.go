@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/fault"
@@ -96,7 +98,7 @@ func (r *room) moveOut(now time.Time, d *departure) error {
 	d.endStep(r, stepPack)
 	fault.Point("move.packed")
 	holder, err := r.sendTo(d, out)
-	if err != nil {
+	if err := errors.Join(err, out.sealing.Wait()); err != nil {
 		r.cancelAtTarget(d, out)
 		return r.continueHere(now, d, fmt.Errorf("send room: %w", err))
 	}
@@ -133,6 +135,8 @@ type encodedRoom struct {
 	body  int
 	cut   actor.CheckpointMark // what the body covers
 	save  snapshot.SaveRequest // for the store; Seq is 0 for a kind without durability
+
+	sealing errgroup.Group // adds the data to save, while the room is sent
 }
 
 func (r *room) pack(now time.Time) (*encodedRoom, error) {
@@ -150,10 +154,16 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 		return nil, fmt.Errorf("room is too large to migrate: %d bytes, maximum %d", len(out.data), maxRoomBytes)
 	}
 	if r.durable() {
-		out.save, err = r.seal(now, r.claim, body, cut)
+		u := r.newCheckpoint(now, r.claim, body, cut)
+		out.save = u.req
+		out.sealing.Go(func() error {
+			req, err := u.seal(nil)
+			out.save.Data = req.Data
+			return err
+		})
 	}
 	r.metrics.moveBytes.Observe(float64(len(out.data)))
-	return out, err
+	return out, nil
 }
 
 // handOffTo passes the claim to the lease of a target that has prepared the room. An error ends the instance.

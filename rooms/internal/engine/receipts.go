@@ -97,18 +97,11 @@ func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
 	if l.Err != nil {
 		return nil, l.Err
 	}
-	if l.Data == nil {
-		return actor.StoredReceipts(nil, l.Journal.Entries)
-	}
-	_, state, err := snapshot.Decode(l.Data, l.Claim.Room.Kind(), 0)
+	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	if err != nil {
 		return nil, err
 	}
-	_, body, err := copies.OpenState(state)
-	if err != nil {
-		return nil, err
-	}
-	return actor.StoredReceipts(body, l.Journal.Entries)
+	return actor.StoredReceipts(c.Body, c.Journal.Entries)
 }
 
 // Recall looks up the response to a command in the stored archive, whether or not the room exists. It works on any

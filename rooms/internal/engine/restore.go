@@ -39,20 +39,16 @@ func (h *Host) storedState(k rooms.Kind, g grant) (startState, error) {
 	if g.Data == nil {
 		return startState{journal: g.Journal, progress: g.progress, made: g.made}, nil
 	}
-	head, state, err := snapshot.Decode(g.Data, k.Name, 0)
+	c, err := copies.Open(k.Name, g.Data, g.Journal)
 	if err != nil {
 		return startState{}, err
 	}
-	if head.Incarnation != g.Claim.Incarnation {
-		return startState{}, fmt.Errorf("checkpoint is of incarnation %d, want %d", head.Incarnation, g.Claim.Incarnation)
-	}
-	at, body, err := copies.OpenState(state)
-	if err != nil {
-		return startState{}, err
+	if c.Incarnation != g.Claim.Incarnation {
+		return startState{}, fmt.Errorf("checkpoint is of incarnation %d, want %d", c.Incarnation, g.Claim.Incarnation)
 	}
 	return startState{
-		body: body, at: at.Add(time.Millisecond), age: max(0, h.clock.At(time.Now()).Sub(at)), // at is truncated to milliseconds
-		seq: head.Seq, version: head.StateVersion, journal: g.Journal, progress: g.progress,
+		body: c.Body, at: c.At.Add(time.Millisecond), age: max(0, h.clock.At(time.Now()).Sub(c.At)), // At is truncated to milliseconds
+		seq: c.Seq, version: c.StateVersion, journal: c.Journal, progress: g.progress,
 	}, nil
 }
 
@@ -232,24 +228,20 @@ func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadRe
 	if o, archived := snapshot.ReadOrigin(l.Note); archived {
 		l.Claim.Incarnation = o.Incarnation
 	}
+	c, err := copies.Open(k.Name, l.Data, l.Journal)
+	if err != nil {
+		return nil, err
+	}
 	cfg := actor.Config{
 		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
-		Journal: l.Journal.Entries, JournalBase: l.Journal.Base, Offline: true, Trace: trace, Lost: lost,
+		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost,
 		PerUser: func(kind string) bool { return kinds[kind].PerUser },
 	}
 	if _, cfg.Poisoned, err = decodeNote(l.Note); err != nil {
 		return nil, err
 	}
 	if l.Data != nil {
-		head, state, err := snapshot.Decode(l.Data, k.Name, 0)
-		if err != nil {
-			return nil, err
-		}
-		at, body, err := copies.OpenState(state)
-		if err != nil {
-			return nil, err
-		}
-		cfg.Saved, cfg.Age, cfg.StateVersion = body, max(0, time.Since(at)), head.StateVersion
+		cfg.Saved, cfg.Age, cfg.StateVersion = c.Body, max(0, time.Since(c.At)), c.StateVersion
 	}
 	return actor.New(cfg, time.Now())
 }

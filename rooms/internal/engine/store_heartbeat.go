@@ -204,6 +204,7 @@ const saveAgainSpread = 300 * time.Millisecond
 func (r *room) saveAgain(now time.Time) {
 	if r.durable() {
 		r.actor.Touch()
+		r.save.dropBase()
 		r.save.SetDue(now.Add(r.host.spread(r.id, saveAgainSpread)))
 		return
 	}

@@ -174,17 +174,9 @@ func (retentionHost) Inspect(l snapshot.LoadResult) (look actor.CheckpointSummar
 	if l.Err != nil {
 		return look, saved, l.Err
 	}
-	if l.Data == nil {
-		look, err = actor.InspectCheckpoint(nil, l.Journal.Entries...)
-		return look, saved, err
-	}
-	_, state, err := snapshot.Decode(l.Data, l.Claim.Room.Kind(), 0)
-	if err != nil {
-		return look, saved, err
-	}
-	saved, body, err := copies.OpenState(state)
+	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	if err == nil {
-		look, err = actor.InspectCheckpoint(body, l.Journal.Entries...)
+		look, err = actor.InspectCheckpoint(c.Body, c.Journal.Entries...)
 	}
-	return look, saved, err
+	return look, c.At, err
 }

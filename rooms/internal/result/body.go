@@ -50,8 +50,9 @@ type image struct {
 	queues   [queues][]byte
 }
 
-// split takes a body apart. The image owns its sections, and its queues alias body.
-func split(body []byte) (m image, err error) {
+// split takes a body apart. The image owns its sections, and its queues alias body. stateBytes is the size of the
+// state, which saves scanning it, or 0 if that is unknown.
+func split(body []byte, stateBytes int) (m image, err error) {
 	n, rest, err := openMap(body)
 	if err != nil {
 		return m, err
@@ -62,7 +63,9 @@ func split(body []byte) (m image, err error) {
 		var key int
 		field := rest
 		value, err := codec.Decoding.UnmarshalFirst(field, &key)
-		if err == nil {
+		if err == nil && key == sectionKeys[State] && stateBytes > 0 {
+			rest = value[stateBytes:]
+		} else if err == nil {
 			rest, err = codec.Decoding.UnmarshalFirst(value, new(item))
 		}
 		if err != nil {

@@ -16,18 +16,22 @@ type Chain struct {
 	Version uint32 // of the state
 	Flags   Flags  // of the last result
 
-	sections, spare [sections][]byte
-	queues          [queues][]item
-	checksum        uint32 // that the sections should have
+	sections [sections][]byte
+	pending  [sections][]patch // not yet applied to the sections
+	queues   [queues][]item
+	checksum uint32 // that the sections should have
 }
 
 // NewChain returns a chain that starts at the body of a checkpoint, which may be nil.
-func NewChain(body []byte, version uint32) (*Chain, error) {
+func NewChain(body []byte, version uint32) (*Chain, error) { return newChain(body, version, 0) }
+
+// newChain is NewChain with the argument of split.
+func newChain(body []byte, version uint32, stateBytes int) (*Chain, error) {
 	c := &Chain{Version: version}
 	if body == nil {
 		return c, nil
 	}
-	m, err := split(body)
+	m, err := split(body, stateBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -62,16 +66,16 @@ func (c *Chain) Apply(result []byte) error {
 	}
 	r := reader{b: result[headBytes:]}
 	c.Flags, c.checksum, c.Version = FlagsOf(result), binary.BigEndian.Uint32(result[1:]), uint32(r.number(math.MaxUint32))
-	for s, old := range c.sections {
+	for s := range sections {
 		delta := r.bytes()
 		if len(delta) == 0 {
 			continue
 		}
-		next, err := applyDelta(c.spare[s], old, delta)
+		p, err := parseDelta(delta, c.size(s))
 		if err != nil {
 			return err
 		}
-		c.sections[s], c.spare[s] = next, old
+		c.pending[s] = append(c.pending[s], p)
 	}
 	for q := range queues {
 		length := int(r.number(math.MaxInt32))
@@ -87,10 +91,23 @@ func (c *Chain) Apply(result []byte) error {
 }
 
 // StateBytes returns the size of the state.
-func (c *Chain) StateBytes() int { return len(c.sections[State]) }
+func (c *Chain) StateBytes() int { return c.size(State) }
+
+// size returns the size of a section at the last result.
+func (c *Chain) size(s Section) int {
+	if n := len(c.pending[s]); n > 0 {
+		return c.pending[s][n-1].size()
+	}
+	return len(c.sections[s])
+}
 
 // Body returns the checkpoint at the last result, of which there must be one.
 func (c *Chain) Body() ([]byte, error) {
+	for s, patches := range c.pending {
+		if len(patches) > 0 {
+			c.sections[s], c.pending[s] = combine(patches).apply(c.sections[s]), nil
+		}
+	}
 	if hashAll(c.sections).checksum() != c.checksum {
 		return nil, errors.New("results follow another checkpoint")
 	}

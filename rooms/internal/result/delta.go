@@ -178,21 +178,3 @@ func commonSuffix(a, b []byte) int {
 	}
 	return len(a) - i
 }
-
-// applyDelta returns the new section, in the memory of buf, which must not overlap old.
-func applyDelta(buf, old, delta []byte) ([]byte, error) {
-	r := reader{b: delta}
-	size := int(r.number(maxSection))
-	b := slices.Grow(buf[:0], min(size, len(old)+len(delta)))
-	for len(r.b) > 0 && len(b) < size {
-		b = append(b, r.bytes()...)
-		if n := r.number(uint64(len(old))); n > 0 {
-			at := r.number(uint64(len(old)) - n)
-			b = append(b, old[at:at+n]...)
-		}
-	}
-	if len(b) != size || len(r.b) > 0 {
-		r.fail()
-	}
-	return b, r.err
-}

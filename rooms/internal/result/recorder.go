@@ -16,9 +16,10 @@ type Recorder struct {
 	added    [queues]int32 // since the last result
 }
 
-// Resume returns a Recorder whose results follow the body of a checkpoint.
-func Resume(body []byte, version uint32) (Recorder, error) {
-	c, err := NewChain(body, version)
+// Resume returns a Recorder whose results follow the body of a checkpoint. stateBytes is the size of its
+// state, or 0 if that is unknown.
+func Resume(body []byte, version uint32, stateBytes int) (Recorder, error) {
+	c, err := newChain(body, version, stateBytes)
 	if err != nil {
 		return Recorder{}, err
 	}
@@ -42,6 +43,14 @@ func (r *Recorder) Lacks(q Queue, length int) int {
 
 // Section returns a section of the last result.
 func (r *Recorder) Section(s Section) []byte { return r.sections[s] }
+
+// Bytes returns the size of the sections of the last result.
+func (r *Recorder) Bytes() (n int) {
+	for _, section := range r.sections {
+		n += len(section)
+	}
+	return n
+}
 
 // Version returns the state version of the last result.
 func (r *Recorder) Version() uint32 { return r.version }
@@ -99,7 +108,7 @@ func (r *Recorder) AppendBody(b, log, receipts []byte) ([]byte, error) {
 
 // Of returns a Whole result that leads to the body of a checkpoint.
 func Of(body []byte, version uint32, flags Flags) ([]byte, error) {
-	m, err := split(body)
+	m, err := split(body, 0)
 	if err != nil {
 		return nil, err
 	}

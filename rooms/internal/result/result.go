@@ -1,5 +1,6 @@
 // Package result records what a journaled room's events have led to, so that no
-// build has to handle them again.
+// build has to handle them again. A large room without a journal records its
+// changes in the same way, in place of most checkpoints.
 //
 // A result is the difference between two checkpoints of a room that were never
 // written: the one at the end of a journal write, and the one at the previous
@@ -46,6 +47,8 @@ const (
 	Callbacks
 	// Closing means that the room had closed, and its Stop had not been called.
 	Closing
+	// Delta marks the result of a room without a journal, which stands for a checkpoint. Release 0.12.0 ignores the flag.
+	Delta
 )
 
 // FlagsOf returns the flags of a result, which must not be empty.

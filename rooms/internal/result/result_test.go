@@ -12,7 +12,11 @@ import (
 func deltaBytes(t testing.TB, old, new []byte) int {
 	t.Helper()
 	delta := appendDelta(nil, old, new)
-	if got, err := applyDelta(nil, old, delta); err != nil || !bytes.Equal(got, new) {
+	p, err := parseDelta(delta, len(old))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.apply(old); !bytes.Equal(got, new) {
 		t.Fatalf("%.99q to %.99q gives %.99q, %v", old, new, got, err)
 	}
 	return len(delta)
@@ -90,7 +94,7 @@ func TestDeltaOfRandomEdits(t *testing.T) {
 var body = []byte("\xa3\x00\x01\x10\x82\x01\x02\x0d\x70the room's state")
 
 func TestResultsFitOnlyTheirCheckpoint(t *testing.T) {
-	r, err := Resume(body, 0)
+	r, err := Resume(body, 0, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,4 +127,35 @@ func FuzzChain(f *testing.F) {
 			_, _ = c.Body() // it must not panic
 		}
 	})
+}
+
+func TestCombinedPatchesEqualOneAfterAnother(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	random := func(n int) []byte {
+		b := make([]byte, n)
+		for i := range b {
+			b[i] = byte(r.Uint32())
+		}
+		return b
+	}
+	for range 200 {
+		first := random(r.IntN(3000))
+		last := first
+		var patches []patch
+		for range 1 + r.IntN(40) {
+			next := slices.Clone(last)
+			for range r.IntN(4) {
+				at := r.IntN(len(next) + 1)
+				next = slices.Replace(next, at, min(at+r.IntN(200), len(next)), random(r.IntN(200))...)
+			}
+			p, err := parseDelta(appendDelta(nil, last, next), len(last))
+			if err != nil {
+				t.Fatal(err)
+			}
+			patches, last = append(patches, p), next
+		}
+		if !bytes.Equal(combine(patches).apply(first), last) {
+			t.Fatalf("%d patches lead to another section", len(patches))
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -55,7 +56,10 @@ func (s *Rooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID, error
 	var id wire.RoomID
 	err = s.retryFenced(ctx, func() (err error) {
 		id, err = snapshot.Unarchive(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), s.cfg.Claims.NewNonce(),
-			func(o snapshot.Origin, c snapshot.Claim, state []byte, j *snapshot.Journal) ([]byte, error) {
+			func(o snapshot.Origin, c snapshot.Claim, state []byte, j *snapshot.Journal) (_ []byte, err error) {
+				if state, *j, err = copies.ApplyDeltas(state, *j); err != nil {
+					return nil, err
+				}
 				if snapshot.IsOriginal(as) {
 					state, *j = settleOriginal(o.Incarnation, state, *j)
 				}

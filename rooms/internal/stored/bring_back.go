@@ -86,6 +86,9 @@ func (s *Rooms) bringBack(ctx context.Context, c copies.Copy) (err error) {
 	}
 	needsReplay := len(c.Journal.Entries) > 0
 	prepare := func(from snapshot.Origin, next snapshot.Claim, state []byte, j *snapshot.Journal) (_ []byte, err error) {
+		if state, *j, err = copies.ApplyDeltas(state, *j); err != nil {
+			return nil, err
+		}
 		if !needsReplay {
 			if state, err = s.reopened(ctx, from, state); err != nil {
 				return nil, err
@@ -127,11 +130,11 @@ func (s *Rooms) reopened(ctx context.Context, from snapshot.Origin, state []byte
 
 // folded returns a copy whose checkpoint includes its journal. One that needs a replay stays as it is.
 func folded(c copies.Copy) (api.StoredCopy, error) {
-	version, body, err := bodyOf(c.Loaded())
+	last, err := copies.Open(c.Claim.Room.Kind(), c.Data, c.Journal)
 	if err != nil {
 		return c.StoredCopy, err
 	}
-	body, version, rest := actor.Fold(body, version, c.Journal.Entries)
+	body, version, rest := actor.Fold(last.Body, last.StateVersion, last.Journal.Entries)
 	if len(rest) > 0 {
 		return c.StoredCopy, nil
 	}
@@ -139,16 +142,4 @@ func folded(c copies.Copy) (api.StoredCopy, error) {
 		return c.StoredCopy, err
 	}
 	return copies.Encode(c.Claim, version, c.AsOf(), body)
-}
-
-// bodyOf returns the state version and the body of a stored room's checkpoint, which is nil if it has none.
-func bodyOf(l snapshot.LoadResult) (version uint32, body []byte, err error) {
-	if l.Data == nil {
-		return 0, nil, nil
-	}
-	head, state, err := snapshot.Decode(l.Data, l.Claim.Room.Kind(), 0)
-	if err == nil {
-		_, body, err = copies.OpenState(state)
-	}
-	return head.StateVersion, body, err
 }

@@ -81,10 +81,10 @@ var errStartedToClose = reason.With(&wire.Error{Code: wire.CodeBusy, RetryMS: 20
 // startToClose starts a room that has messages in flight, and then returns errStartedToClose. Only a live room settles
 // them as it closes. It returns nil if the room has none, or cannot start.
 func (s *Rooms) startToClose(ctx context.Context, l snapshot.LoadResult) error {
-	_, body, err := bodyOf(l)
+	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	var content actor.CheckpointSummary
 	if err == nil {
-		content, err = actor.InspectCheckpoint(body, l.Journal.Entries...)
+		content, err = actor.InspectCheckpoint(c.Body, c.Journal.Entries...)
 	}
 	inFlight := err == nil && content.Unfinished && content.Exchanges
 	if !inFlight {

@@ -117,10 +117,9 @@ func (g *GoneCheck) load(ctx context.Context, id wire.RoomID) (l snapshot.LoadRe
 // hasAccepted reports whether an archived room has accepted a message that the sender of a returned batch still waits
 // for. An archive that this build cannot read holds up nobody.
 func hasAccepted(archive snapshot.LoadResult, p *mail.Packet) bool {
-	if _, state, err := snapshot.Decode(archive.Data, p.To.Room.Kind(), 0); err == nil {
-		if _, body, err := copies.OpenState(state); err == nil && actor.LastAccepted(body, p.From) >= max(p.Last, 1) {
-			return true
-		}
+	c, err := copies.Open(p.To.Room.Kind(), archive.Data, archive.Journal)
+	if err == nil && c.Body != nil && actor.LastAccepted(c.Body, p.From) >= max(p.Last, 1) {
+		return true
 	}
 	return slices.ContainsFunc(archive.Journal.Entries, func(entry []byte) bool {
 		e, err := actor.DecodeEntry(0, entry)

@@ -3,7 +3,6 @@ package stored
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
@@ -55,16 +54,10 @@ func (s *Rooms) repaired(k *rooms.Kind, l snapshot.LoadResult, c *Import) (req s
 	if s.cfg.Host.WrittenVersion(*k) != k.StateVersion {
 		return req, errors.New("the last rollout is not confirmed: confirm it, or roll back")
 	}
-	var body []byte
-	var at time.Time
-	head := snapshot.Header{Kind: k.Name}
-	if l.Data != nil {
-		var state []byte
-		if head, state, err = snapshot.Decode(l.Data, k.Name, 0); err == nil {
-			at, body, err = copies.OpenState(state)
-		}
-	}
-	if err == nil && len(l.Journal.Entries) > 0 { // members cannot resume from this checkpoint, and are rewound
+	last, err := copies.Open(k.Name, l.Data, l.Journal)
+	head, at, body := last.Header, last.At, last.Body
+	head.Kind = k.Name
+	if err == nil && len(last.Journal.Entries) > 0 { // members cannot resume from this checkpoint, and are rewound
 		a, failed := s.cfg.Reader.Replay(l.Claim.Room, l, nil)
 		if failed != nil {
 			return req, failed

@@ -1,0 +1,58 @@
+package copies
+
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// Checkpoint is the latest checkpoint of a stored room, which includes the deltas in its journal.
+type Checkpoint struct {
+	snapshot.Header
+	Body    []byte           // nil if the room has no checkpoint
+	Journal snapshot.Journal // what follows the body
+	At      time.Time        // of the room's last write; zero if it has no checkpoint
+}
+
+// Open decodes a stored room. Whatever reads the state of a stored room must use it, or ApplyDeltas.
+func Open(kind string, data []byte, j snapshot.Journal) (c Checkpoint, err error) {
+	if data == nil {
+		return Checkpoint{Journal: j}, nil
+	}
+	head, state, err := snapshot.Decode(data, kind, 0)
+	if err != nil {
+		return Checkpoint{}, err
+	}
+	c, err = openState(state, j)
+	c.Header = head
+	return c, err
+}
+
+// ApplyDeltas is like Open, for a checkpoint that is already decoded. It returns the new state and the rest of the journal.
+func ApplyDeltas(state []byte, j snapshot.Journal) ([]byte, snapshot.Journal, error) {
+	if state == nil || len(j.Entries) == 0 {
+		return state, j, nil
+	}
+	c, err := openState(state, j)
+	if err != nil || c.Journal.Base == j.Base {
+		return state, j, err
+	}
+	return SealState(nil, c.At, c.Body), c.Journal, nil
+}
+
+func openState(state []byte, j snapshot.Journal) (c Checkpoint, err error) {
+	if c.At, c.Body, err = OpenState(state); err != nil {
+		return Checkpoint{}, err
+	}
+	if c.Body, c.Journal, err = actor.ApplyDeltas(c.Body, j); err != nil {
+		return Checkpoint{}, err
+	}
+	if n := len(j.Entries); n > 0 {
+		// A replay reports an entry that cannot be decoded.
+		if last, err := actor.DecodeEntry(0, j.Entries[n-1]); err == nil && last.Now.After(c.At) {
+			c.At = last.Now.Truncate(time.Millisecond)
+		}
+	}
+	return c, nil
+}
