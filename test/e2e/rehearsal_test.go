@@ -131,16 +131,16 @@ func TestRolloutRehearses(t *testing.T) {
 	y.wantGems(0)
 }
 
-// gems builds test/programs/gems with the release.
-func (r release) gems(t *testing.T) string {
+// buildOwn builds a program of this tree's test/programs with the release.
+func (r release) buildOwn(t *testing.T, name string) string {
 	t.Helper()
-	if err := os.CopyFS(filepath.Join(r.dir, "gems"), os.DirFS("../programs/gems")); err != nil {
+	if err := os.CopyFS(filepath.Join(r.dir, name), os.DirFS("../programs/"+name)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cluster.Output(t.Context(), r.dir, "go", "build", "-o", "bin/", "./gems"); err != nil {
+	if _, err := cluster.Output(t.Context(), r.dir, "go", "build", "-o", "bin/", "./"+name); err != nil {
 		t.Fatal(err)
 	}
-	return r.program("gems")
+	return r.program(name)
 }
 
 // refuseLossyUpgrade brings a lossy build of this tree to hosts of the last release, which rehearse nothing.

@@ -187,13 +187,16 @@ func TestRelease(t *testing.T) {
 	first, last := all[0], all[len(all)-1].built(t, upgradedHosts...)
 	skipped := all[len(all)-2].built(t, "roomd", "served")
 	t.Run("games", first.playGames)
+	canvas := last.buildOwn(t, "canvas")
+	t.Run("canvas on Redis", func(t *testing.T) { keepCanvas(t, canvas, "") })
+	t.Run("canvas on SQLite", func(t *testing.T) { keepCanvas(t, canvas, t.TempDir()) })
 
 	// The rest run side by side, once everything is compiled.
 	for _, name := range upgradedHosts {
 		program(t, "test/programs/"+name)
 	}
 	program(t, "test/programs/served")
-	releasedGems, lossyGems := last.gems(t), gemless(t)
+	releasedGems, lossyGems := last.buildOwn(t, "gems"), gemless(t)
 	t.Run("lossy build", func(t *testing.T) { t.Parallel(); refuseLossyUpgrade(t, releasedGems, lossyGems) })
 	t.Run("skipped by a rollout", func(t *testing.T) { t.Parallel(); skipped.refuseRollout(t) })
 	t.Run("skipped by a reload", func(t *testing.T) { t.Parallel(); skipped.refuseReload(t) })
