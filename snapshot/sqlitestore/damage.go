@@ -58,6 +58,10 @@ func isDamage(err error) bool {
 	if err == nil {
 		return false
 	}
+	e, isSQLite := errors.AsType[sqliteError](err)
+	if isTruncated := isSQLite && e.Code() == sqlite3.SQLITE_IOERR_SHORT_READ; isTruncated {
+		return true
+	}
 	return errors.Is(err, errDamaged) || errors.Is(err, prepared.ErrMismatch) || hasCode(err, sqlite3.SQLITE_CORRUPT)
 }
 

@@ -60,18 +60,19 @@ func newSpecimen(t *testing.T) *specimen {
 			must(t, errors.Join(err, res[0].Err, s.Remind(ctx, []snapshot.Reminder{{Room: room, Incarnation: 1, At: time.Now()}})))
 			claims, sp.rooms = append(claims, res[0].Claim), append(sp.rooms, room)
 		}
-		s.write.spool.busy = func(int, int) bool { return false }
+		s.write.spool.busy = func(int) bool { return false }
 		for i := range claims {
 			write(i)
 		}
-		s.write.spool.busy = func(int, int) bool { return true }
+		s.write.spool.busy = func(int) bool { return true }
 		for i := 1; i < len(claims); i += 5 {
 			write(i)
 		}
 		if round == 1 {
 			check(s.Close(ctx, []snapshot.CloseRequest{{Claim: claims[0]}, {Claim: claims[12]}}))
 		}
-		time.Sleep(2 * time.Second)
+		time.Sleep(witnessAfter)
+		must(t, s.EndLease(ctx, "x#1/1")) // any transaction
 		_, err := s.write.Exec("PRAGMA wal_checkpoint(TRUNCATE)")
 		must(t, err)
 		*image, err = os.ReadFile(s.path)
@@ -270,11 +271,12 @@ func TestEveryBitOfASpoolRowStaysWithItsRoom(t *testing.T) {
 	must(t, errors.Join(err, saveAll(wait.Context(t), s, claims[:3], 1), saveAll(wait.Context(t), s, claims[:3], 2)))
 	must(t, s.change(wait.Context(t), func(tx *conn) error {
 		var contents, data []byte
-		must(t, tx.QueryRow("SELECT contents, data FROM spool").Scan(&contents, &data))
-		for allowed, column := range [][]byte{contents, data} {
+		must(t, tx.QueryRow("SELECT contents, data FROM spool WHERE id = 1").Scan(&contents, &data))
+		const padding = 4 // bytes of it that are tried
+		for allowed, column := range [][]byte{contents, data[:len(bytes.TrimRight(data, "\x00"))+padding]} {
 			for bit := range 8 * len(column) {
 				column[bit/8] ^= 1 << (bit % 8)
-				must(t, tx.Exec("UPDATE spool SET contents = ?, data = ?", string(contents), data))
+				must(t, tx.Exec("UPDATE spool SET contents = ?, data = ? WHERE id = 1", string(contents), data))
 				column[bit/8] ^= 1 << (bit % 8)
 				found := new(damageLog)
 				drafts, err := selectDrafts(tx, found, "TRUE")
@@ -391,8 +393,8 @@ func TestFileOfTheLastRelease(t *testing.T) {
 func TestReadingTheSpoolDuringAWriteFindsNoDamage(t *testing.T) {
 	s, claims := spooledTo(t, t.TempDir(), 4)
 	must(t, s.change(wait.Context(t), func(tx *conn) error {
-		for _, c := range claims[:3] { // more than a row holds
-			verdict, err := s.write.spool.save(tx, snapshot.SaveRequest{Claim: c, Seq: 5, Data: make([]byte, maxSpoolWrite)}, 3)
+		for _, c := range claims[:3] {
+			verdict, err := s.write.spool.save(tx, snapshot.SaveRequest{Claim: c, Seq: 5, Data: make([]byte, maxSpoolWrite)})
 			if verdict != nil || err != nil {
 				return errors.Join(verdict, err)
 			}
@@ -423,7 +425,7 @@ func TestCheckAndRepairAgreeOnACorruptCheckpoint(t *testing.T) {
 	for _, saves := range [][][]byte{{corrupt}, {corrupt, corrupt}, {sound, corrupt}} {
 		ctx, dir := wait.Context(t), t.TempDir()
 		s := mustOpen(t, dir)
-		s.write.spool.busy = func(int, int) bool { return false }
+		s.write.spool.busy = func(int) bool { return false }
 		res, err := s.Claim(ctx, []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
 		must(t, err)
 		for i, data := range saves {

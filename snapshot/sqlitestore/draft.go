@@ -19,9 +19,9 @@ type draft struct {
 	data     []byte           // nil unless it has a new checkpoint
 	previous []byte           // nil unless it has two
 
-	saved    bool  // its row has a checkpoint
-	key      int64 // in the spool, or 0
-	firstRow int   // while it has changed: no row of the spool with a lower number has its changes
+	saved bool  // its row has a checkpoint
+	key   int64 // in the spool, or 0
+	half  *half // of the ring, with the records of all its changes; only in the process that spools it
 
 	rewound  bool     // the spool has later records, which are damaged or follow a gap
 	unusable []record // those records
@@ -79,6 +79,7 @@ func (d *draft) write(tx *conn) error {
 		if err != nil {
 			return err
 		}
+		d.saved = true
 	}
 	for i, e := range d.journal.Entries {
 		n := d.journal.Base + 1 + uint64(i)

@@ -15,7 +15,7 @@ func (s *Store) Append(ctx context.Context, reqs []snapshot.AppendRequest) ([]er
 		if err := r.Check(); err != nil {
 			return err, nil
 		}
-		return s.write.spool.append(tx, r, len(reqs))
+		return s.write.spool.append(tx, r)
 	})
 }
 

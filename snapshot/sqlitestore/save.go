@@ -18,7 +18,7 @@ func (s *Store) Save(ctx context.Context, reqs []snapshot.SaveRequest) ([]error,
 		if err := r.Check(s.cfg.MaxBytes); err != nil {
 			return err, nil
 		}
-		return s.write.spool.save(tx, r, len(reqs))
+		return s.write.spool.save(tx, r)
 	})
 }
 

@@ -86,6 +86,10 @@ func createTables(tx *conn, used bool) error {
 	if err != nil {
 		return err
 	}
+	var hasOlderTrigger bool
+	if err := tx.QueryRow(selectHasOlderTrigger).Scan(&hasOlderTrigger); err != nil {
+		return err
+	}
 	script, isNew := reminders+tables+receipts+roomCopies, have == 0
 	switch {
 	case isNew && used:
@@ -98,8 +102,11 @@ func createTables(tx *conn, used bool) error {
 	if l < withSpool {
 		script += spoolSchema
 	}
+	if l < withWitnesses || hasOlderTrigger {
+		script += spoolTrigger
+	}
 	if l < withWitnesses {
-		script += spoolTrigger + witnessSchema
+		script += witnessSchema
 	}
 	if isNew {
 		script += insertAllWitnessed

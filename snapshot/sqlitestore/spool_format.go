@@ -13,18 +13,79 @@ import (
 // A row of the table spool lists its records twice, so that damage to either list loses nothing.
 //
 // Its contents are a JSON object, in which a key may repeat. The keys are those of spooled, and the values are
-// [seq, n, position, length]. The last member is a seal: a checksum of the others, in letters, with the value null.
+// [seq, n, position, length]. The last two members are in letters, and have the value null: a [stamp], and a seal, which is a
+// checksum of the others.
 //
-// Its data is the byte framedData, followed by a frame for each record:
+// Its data is the byte framedData, a frame for each record, and zeros that pad the row:
 //
 //	uvarint key | uvarint seq | uvarint n | uvarint length | u32 checksum | data
 //
-// 0.10.0 reads only the numbers of the contents. Its own rows have neither a seal nor frames, and their data begins with 0.
+// Earlier releases take only the numbers from the contents, and ignore other members. Rows up to 0.12.0 have neither a stamp
+// nor padding. Those of 0.10.0 have no seal or frames either, and their data begins with 0.
 const (
 	framedData = 0xff
 	sumSize    = 4
 	sealSize   = len(`,"12345678":null}`)
+	stampSize  = len(`,"":null`) + 2*stampLetters
+	// stampLetters is the length of each number in a stamp.
+	stampLetters = 16
+	// stampsPerMS is the resolution of a stamp's time.
+	stampsPerMS = 1000
 )
+
+// rowBytes returns the size of a row with these records once it is stamped and sealed, without its padding.
+func rowBytes(contents, data []byte) int {
+	return len(contents) + stampSize + sealSize + max(len(data), 1)
+}
+
+// stamp reveals rows that are valid but outdated, as after a write that the disk has lost. A row that has never been filled has
+// the zero value.
+type stamp struct {
+	written uint64 // when the row was written; it grows with each write of its writer
+	sum     uint64 // of written over all rows of that writer, at that time
+}
+
+// time returns when the row was written, in Unix milliseconds.
+func (s stamp) time() int64 { return int64(s.written / stampsPerMS) }
+
+// appendTo adds the stamp to contents that have all their records.
+func (s stamp) appendTo(contents []byte) []byte {
+	b := appendLetters(beginMember(contents), s.written, stampLetters)
+	return append(appendLetters(b, s.sum, stampLetters), `":null`...)
+}
+
+// stampOf returns the stamp of sealed contents, if they have one.
+func stampOf(contents []byte) (s stamp, found bool) {
+	rest, found := bytes.CutSuffix(contents[:len(contents)-sealSize], []byte(`":null`))
+	if !found || len(rest) < 2*stampLetters {
+		return s, false
+	}
+	letters := rest[len(rest)-2*stampLetters:]
+	return stamp{parseLetters(letters[:stampLetters]), parseLetters(letters[stampLetters:])}, true
+}
+
+// beginMember appends what precedes the key of the next member.
+func beginMember(contents []byte) []byte {
+	if len(contents) == 0 {
+		return append(contents, '{', '"')
+	}
+	return append(contents, ',', '"')
+}
+
+// appendLetters appends the lowest hexadecimal digits of n as letters, the lowest first.
+func appendLetters(b []byte, n uint64, digits int) []byte {
+	for i := range digits {
+		b = append(b, 'a'+byte(n>>(4*i))%16)
+	}
+	return b
+}
+
+func parseLetters(letters []byte) (n uint64) {
+	for i, letter := range letters {
+		n |= uint64(letter-'a') << (4 * i)
+	}
+	return n
+}
 
 // record is a checkpoint that covers the entries up to n or, if seq is 0, entry n.
 type record struct {
@@ -42,9 +103,9 @@ func (r record) sumFor(c snapshot.Claim) uint32 {
 
 // appendTo adds the record to the contents and the data of a row that is not sealed yet.
 func (r record) appendTo(contents, data []byte) (_, _ []byte) {
-	b := append(contents, ',', '"')
+	b := beginMember(contents)
 	if len(contents) == 0 {
-		b[0], data = '{', append(data[:0], framedData)
+		data = append(data[:0], framedData)
 	}
 	for _, number := range [...]uint64{uint64(r.key), r.seq, r.n, uint64(len(r.data))} {
 		data = binary.AppendUvarint(data, number)
@@ -60,11 +121,7 @@ func (r record) appendTo(contents, data []byte) (_, _ []byte) {
 
 // appendSeal appends the seal of contents to b.
 func appendSeal(b, contents []byte) []byte {
-	sum := xxhash.Sum64(contents)
-	b = append(b, `,"`...)
-	for i := range 8 {
-		b = append(b, 'a'+byte(sum>>(4*i))%16)
-	}
+	b = appendLetters(append(b, `,"`...), xxhash.Sum64(contents), 8)
 	return append(b, `":null}`...)
 }
 
@@ -79,14 +136,7 @@ func isSealed(contents []byte) bool {
 func listedRecords(contents, data []byte, hasSums bool, f func(record)) (complete bool) {
 	complete = true
 	for member := range bytes.SplitSeq(contents, []byte("]")) {
-		var numbers [5]uint64
-		count := 0
-		for field := range bytes.FieldsFuncSeq(member, func(r rune) bool { return r < '0' || r > '9' }) {
-			if n, err := strconv.ParseUint(string(field), 10, 62); err == nil {
-				numbers[count%len(numbers)] = n
-				count++
-			}
-		}
+		numbers, count := numbersIn(member)
 		r := record{key: int64(numbers[0]), seq: numbers[1], n: numbers[2], hasSum: hasSums}
 		from, to := int64(numbers[3])-1, int64(numbers[3]+numbers[4])-1
 		present := from >= 0 && to <= int64(len(data))
@@ -106,12 +156,38 @@ func listedRecords(contents, data []byte, hasSums bool, f func(record)) (complet
 	return complete
 }
 
+// numbersIn returns the first numbers in a member of a row's contents, and counts all. It skips those that are too long.
+func numbersIn(member []byte) (numbers [5]uint64, count int) {
+	const limit = 1 << 62 // the sum of two still fits an int64
+	isDigit := func(at int) bool { return at < len(member) && '0' <= member[at] && member[at] <= '9' }
+	for at := 0; at < len(member); at++ {
+		if !isDigit(at) {
+			continue
+		}
+		var n uint64
+		for ; isDigit(at); at++ {
+			n = min(n, limit/8)*10 + uint64(member[at]-'0') // it stays above the limit, and cannot overflow
+		}
+		if n >= limit {
+			continue
+		}
+		if count < len(numbers) {
+			numbers[count] = n
+		}
+		count++
+	}
+	return numbers, count
+}
+
 // framedRecords calls f with the records in the frames of a row's data, and reports whether it could read all frames.
 func framedRecords(data []byte, f func(record)) (complete bool) {
 	if len(data) == 0 {
 		return false
 	}
 	for data = data[1:]; len(data) > 0; {
+		if data[0] == 0 { // no key begins so
+			return len(bytes.TrimLeft(data, "\x00")) == 0
+		}
 		var numbers [4]uint64
 		for i := range numbers {
 			n, size := binary.Uvarint(data)

@@ -38,7 +38,7 @@ func (r record) clone() record {
 
 // replay adds the records of all spools to the drafts with their keys, and reports damage to found. It reads the spool once.
 func (l layout) replay(tx *conn, drafts map[int64]*draft, found *damageLog) error {
-	tallies, err := l.readTallies(tx)
+	audits, err := l.beginAudits(tx)
 	if err != nil {
 		return err
 	}
@@ -60,11 +60,11 @@ func (l layout) replay(tx *conn, drafts map[int64]*draft, found *damageLog) erro
 		if err := rows.Scan(&id, &writer, &contents); err != nil {
 			return err
 		}
-		_, seals := tallies[writer]
-		if seals {
-			tallies[writer] -= id
-		}
+		a, seals := audits[writer]
 		sealed := isSealed(contents)
+		if seals {
+			a.count(id, contents, sealed)
+		}
 		if trusted := sealed || !seals; trusted && !bytes.Contains(contents, filter) {
 			continue
 		}
@@ -83,8 +83,8 @@ func (l layout) replay(tx *conn, drafts map[int64]*draft, found *damageLog) erro
 	if err := rows.Err(); err != nil {
 		return err
 	}
-	for _, missing := range tallies {
-		complete = complete && missing == 0
+	for _, a := range audits {
+		complete = complete && a.balances()
 	}
 	if !complete {
 		found.incomplete("spool")
@@ -97,22 +97,52 @@ func (l layout) replay(tx *conn, drafts map[int64]*draft, found *damageLog) erro
 	return nil
 }
 
-// readTallies returns the sum of the IDs of each writer's rows. Writers of 0.10.0 keep none.
-func (l layout) readTallies(tx *conn) (map[int64]int64, error) {
+// audit checks that none of a writer's rows is missing or outdated.
+type audit struct {
+	tally int64 // less the IDs of the rows so far
+	seen  int64
+
+	stamped bool
+	latest  stamp
+	sum     uint64 // of the times in the stamps so far
+}
+
+// beginAudits returns an audit for each writer, except those of 0.10.0, which keep no tally.
+func (l layout) beginAudits(tx *conn) (map[int64]*audit, error) {
 	if l < withWitnesses {
 		return nil, nil
 	}
-	tallies := map[int64]int64{}
-	rows := tx.Query("SELECT id, tally FROM spool_writer WHERE tally IS NOT NULL")
+	audits := map[int64]*audit{}
+	rows := tx.Query("SELECT id, tally, seen FROM spool_writer WHERE tally IS NOT NULL")
 	defer rows.Close()
 	for rows.Next() {
-		var id, tally int64
-		if err := rows.Scan(&id, &tally); err != nil {
+		var id int64
+		a := new(audit)
+		if err := rows.Scan(&id, &a.tally, &a.seen); err != nil {
 			return nil, err
 		}
-		tallies[id] = tally
+		audits[id] = a
 	}
-	return tallies, rows.Err()
+	return audits, rows.Err()
+}
+
+// count adds a row.
+func (a *audit) count(id int64, contents []byte, sealed bool) {
+	a.tally -= id
+	if !sealed {
+		return
+	}
+	s, found := stampOf(contents)
+	a.stamped, a.sum = a.stamped || found, a.sum+s.written
+	if s.written > a.latest.written {
+		a.latest = s
+	}
+}
+
+// balances reports whether the rows are complete. The latest row vouches for the others, and spool_writer for that one.
+func (a *audit) balances() bool {
+	upToDate := a.latest.sum == a.sum && a.latest.time() >= a.seen
+	return a.tally == 0 && (upToDate || !a.stamped)
 }
 
 // ofWriter selects the spooled rooms of a writer, and those that damage has left without one.

@@ -10,7 +10,7 @@ import (
 // spoolSchema, like reminders, is not covered by the schema version.
 //
 // A row of spool holds several records: see framedData. A record counts while its room is in spooled, unless the room's rows
-// already have it.
+// already have it. In spool_writer, seen is the time of a write that the writer's rows must have.
 //
 // Deleting a row of spool_writer applies that writer's records. This is SQL because it must also run in the processes of
 // releases that know no spool. Their leases reveal them: only builds with a spool keep lease.spools equal to lease.seen. A
@@ -34,7 +34,11 @@ CREATE TRIGGER spool_older_claim BEFORE UPDATE OF epoch, closed ON room WHEN EXI
 END;
 `, olderLease("new"))
 
-// spoolTrigger replaces that of 0.10.0, whose syntax made tools before SQLite 3.38 reject the file. It verifies no checksums.
+// selectHasOlderTrigger finds the trigger of releases up to 0.12.0. It takes the last rows for the latest, which they are not in a ring.
+const selectHasOlderTrigger = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool_apply' AND sql LIKE '%ORDER BY s.id DESC%')"
+
+// spoolTrigger replaces that of earlier releases. It avoids syntax that makes tools before SQLite 3.38 reject the file, and
+// verifies no checksums.
 const spoolTrigger = `
 DROP TRIGGER IF EXISTS spool_apply;
 CREATE TRIGGER spool_apply BEFORE DELETE ON spool_writer BEGIN
@@ -42,7 +46,7 @@ CREATE TRIGGER spool_apply BEFORE DELETE ON spool_writer BEGIN
 	SELECT CAST(key AS INTEGER), json_extract(value, '$[0]'), json_extract(value, '$[1]'),
 		(SELECT substr(data, json_extract(value, '$[2]'), json_extract(value, '$[3]')) FROM spool WHERE id = saves.id)
 	FROM (
-		SELECT r.key, s.id, r.value, row_number() OVER (PARTITION BY r.key ORDER BY s.id DESC, r.id DESC) AS age
+		SELECT r.key, s.id, r.value, row_number() OVER (PARTITION BY r.key ORDER BY json_extract(r.value, '$[0]') DESC) AS age
 		FROM spool s, json_each(s.contents) r WHERE s.writer = old.id AND r.value NOT LIKE '[0,%'
 	) saves WHERE age <= 2 ORDER BY age DESC, id;
 

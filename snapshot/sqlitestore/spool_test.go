@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,7 +24,7 @@ import (
 // openSpooling opens a store that spools every room that it can.
 func openSpooling(t testing.TB, dir string) *Store {
 	s := mustOpen(t, dir)
-	s.write.spool.busy = func(int, int) bool { return true }
+	s.write.spool.busy = func(int) bool { return true }
 	return s
 }
 
@@ -76,8 +77,11 @@ func both[Q, R any](w *twins, op func(*Store, context.Context, []Q) ([]R, error)
 
 func (w *twins) data() []byte {
 	size := w.random.IntN(10)
-	if w.random.IntN(100) == 0 {
+	switch n := w.random.IntN(100); {
+	case n == 0:
 		size = maxSpoolWrite - 1 + w.random.IntN(3)
+	case n < 10:
+		size = w.random.IntN(rowSize)
 	}
 	return bytes.Repeat([]byte{byte(w.random.Uint32())}, size)
 }
@@ -124,7 +128,7 @@ func (w *twins) step() {
 	default: // a transaction fails after a write
 		s, failure := w.stores[0][0], errors.New("failure")
 		err := s.change(w.Context(), func(tx *conn) error {
-			verdict, err := s.write.spool.save(tx, snapshot.SaveRequest{Claim: r.claim, Seq: r.seq + 100, Data: []byte("lost")}, 1)
+			verdict, err := s.write.spool.save(tx, snapshot.SaveRequest{Claim: r.claim, Seq: r.seq + 100, Data: []byte("lost")})
 			return errors.Join(verdict, err, failure)
 		})
 		if err.Error() != failure.Error() {
@@ -154,7 +158,7 @@ func TestSpoolChangesNoResult(t *testing.T) {
 		for file, dir := range dirs {
 			for process := range 2 {
 				s := mustOpen(t, dir)
-				s.write.spool.busy = func(int, int) bool { return file == 0 }
+				s.write.spool.busy = func(int) bool { return file == 0 }
 				w.stores[file][process] = s
 				defer func() { must(t, errors.Join(s.Damage(), s.Shut())) }()
 			}
@@ -168,12 +172,12 @@ func TestSpoolChangesNoResult(t *testing.T) {
 			if w.step(); i%15 != 0 {
 				continue
 			}
-			records += count(t, w.stores[0][0], "spool")
+			records += count(t, w.stores[0][0], "spool WHERE contents LIKE '%[%'")
 			if got, want := w.dump(0, "DELETE FROM spool_writer"), w.dump(1, "SELECT 1"); got != want {
 				t.Fatalf("applying the spool after step %d:\n got %.3000s\nwant %.3000s", i, got, want)
 			}
 		}
-		if records < 300 {
+		if records < 200 {
 			t.Errorf("only %d rows were applied", records)
 		}
 	})
@@ -184,7 +188,7 @@ func TestSpoolWritesFewPages(t *testing.T) {
 		written := func(spools bool) int64 {
 			s := mustOpen(t, t.TempDir())
 			defer func() { must(t, s.Shut()) }()
-			s.write.spool.busy = func(int, int) bool { return spools }
+			s.write.spool.busy = func(int) bool { return spools }
 			claims, err := claimAll(t.Context(), s, "h#1/1")
 			must(t, err)
 			save := func(seq uint64) int64 {
@@ -211,16 +215,16 @@ func TestSpoolWritesFewPages(t *testing.T) {
 func TestJournalsOfMatchesPassThroughTheSpool(t *testing.T) {
 	for matches := 1; matches <= 2; matches++ {
 		synctest.Test(t, func(t *testing.T) {
-			const interval = 10 // ticks between checkpoints
+			const interval, perTick = 10, 16 // ticks between checkpoints, and entries
 			dir := t.TempDir()
 			s, claims := hosted(t, dir)
 			other := mustOpen(t, dir)
 			defer func() { must(t, errors.Join(other.Damage(), other.Shut())) }()
-			entries := bytes.Split(make([]byte, manyEntries), nil)
+			entries := bytes.Split(make([]byte, perTick), nil)
 			for tick := range uint64(4 * interval) {
-				last := (tick + 1) * manyEntries
+				last := (tick + 1) * perTick
 				for i, c := range claims[:matches] {
-					errs, err := s.Append(t.Context(), []snapshot.AppendRequest{{Claim: c, First: tick*manyEntries + 1, Entries: entries}})
+					errs, err := s.Append(t.Context(), []snapshot.AppendRequest{{Claim: c, First: tick*perTick + 1, Entries: entries}})
 					must(t, errors.Join(append(errs, err)...))
 					if int(tick)%interval == 3*i {
 						errs, err := s.Save(t.Context(), []snapshot.SaveRequest{{Claim: c, Seq: tick + 2, Journal: last, Data: make([]byte, maxSpoolWrite+1)}})
@@ -232,8 +236,8 @@ func TestJournalsOfMatchesPassThroughTheSpool(t *testing.T) {
 						t.Fatalf("tick %d: the journal ends at %d, want %d", tick, got, last)
 					}
 				}
-				if direct, rows := count(t, s, "journal"), count(t, s, "spool"); tick > interval && (direct > 0 || rows > matches*interval) {
-					t.Fatalf("tick %d: %d entries have rows of their own, and the spool has %d", tick, direct, rows)
+				if direct := count(t, s, "journal"); tick > interval && direct > 0 {
+					t.Fatalf("tick %d: %d entries have rows of their own", tick, direct)
 				}
 			}
 		})
@@ -279,7 +283,7 @@ func TestFlushIsSpreadOut(t *testing.T) {
 		for _, want := range [][2]int{{120, 240}, {len(claims), len(claims)}} {
 			for range 100 {
 				must(t, s.EndLease(t.Context(), "x#1/1")) // any transaction
-				time.Sleep(flushAfter / 360)
+				time.Sleep(time.Duration(flushSpread*float64(flushAfter)) / 180)
 			}
 			if n := count(t, s, "room WHERE seq = 2"); n < want[0] || n > want[1] {
 				t.Errorf("%d rooms are flushed, want %v", n, want)
@@ -397,31 +401,44 @@ func TestFileWithoutASpool(t *testing.T) {
 	}
 }
 
-// BenchmarkApplySpool measures what a crash adds to the first claim: applying a full spool of 2,000 rooms.
+// BenchmarkApplySpool measures what a crash adds to the first claim: applying a spool whose halves are both full.
 func BenchmarkApplySpool(b *testing.B) {
-	for b.Loop() {
-		b.StopTimer()
-		s, claims := openSpooling(b, b.TempDir()), make([]snapshot.Claim, 2000)
-		data, entries := make([]byte, 1500), [][]byte{make([]byte, 80), make([]byte, 20)}
-		err := s.change(b.Context(), func(tx *conn) (err error) {
-			for i := 0; s.write.spool.records < 2*flushRecords && err == nil; i++ {
-				c, round := &claims[i%len(claims)], uint64(i/len(claims))
+	for _, rooms := range []int{2000, maxSpooled} {
+		b.Run(fmt.Sprint(rooms, "-rooms"), func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				s := openSpooling(b, b.TempDir())
+				fillSpool(b, s, rooms)
+				b.StartTimer()
+				s.write.spool.forget()
+				_, err := s.Claim(b.Context(), []snapshot.ClaimRequest{{Room: roomName(0), Holder: "h#1/1", Nonce: 2, Mode: wire.ModeJoin}})
+				b.StopTimer()
+				must(b, errors.Join(err, s.Damage(), s.Shut()))
+				b.StartTimer()
+			}
+		})
+	}
+}
+
+// fillSpool writes checkpoints and entries until a second flush is near.
+func fillSpool(b *testing.B, s *Store, rooms int) {
+	claims, spool := make([]snapshot.Claim, rooms), s.write.spool
+	data, entries := make([]byte, 1500), [][]byte{make([]byte, 80), make([]byte, 20)}
+	for i := 0; spool.flushSize == 0 || spool.fullness() < 0.95; {
+		s.write.next = time.Time{}
+		must(b, s.change(b.Context(), func(tx *conn) (err error) {
+			for end := i + 50; i < end && err == nil; i++ {
+				c, round := &claims[i%rooms], uint64(i/rooms)
 				if round == 0 {
 					res, _ := s.claim(tx, snapshot.ClaimRequest{Room: roomName(i), Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate})
 					*c = res.Claim
 				}
-				_, errSave := s.write.spool.save(tx, snapshot.SaveRequest{Claim: *c, Seq: round + 1, Data: data, Journal: 2 * round}, 1)
-				_, errAppend := s.write.spool.append(tx, snapshot.AppendRequest{Claim: *c, First: 2*round + 1, Entries: entries}, 1)
+				_, errSave := spool.save(tx, snapshot.SaveRequest{Claim: *c, Seq: round + 1, Data: data, Journal: 2 * round})
+				_, errAppend := spool.append(tx, snapshot.AppendRequest{Claim: *c, First: 2*round + 1, Entries: entries})
 				err = errors.Join(errSave, errAppend)
 			}
 			return err
-		})
-		b.StartTimer()
-		s.write.spool.forget()
-		_, errClaim := s.Claim(b.Context(), []snapshot.ClaimRequest{{Room: roomName(0), Holder: "h#1/1", Nonce: 2, Mode: wire.ModeJoin}})
-		if err := errors.Join(err, errClaim, s.Shut()); err != nil {
-			b.Fatal(err)
-		}
+		}))
 	}
 }
 
@@ -431,12 +448,18 @@ func FuzzRecords(f *testing.F) {
 	f.Add([]byte(`{"1":[2,3,0,9]}`), data)
 	f.Fuzz(func(t *testing.T, contents, data []byte) {
 		framedRecords(data, func(record) {})
+		stampOf(appendSeal(slices.Clone(contents), contents))
 		listedRecords(contents, data, true, func(r record) {
 			r.key = max(r.key, 1)
 			var again []record
 			add := func(r record) { again = append(again, r) }
+			row, stamped := new(ring), stamp{r.seq, r.n}
 			contents, data := r.appendTo(nil, nil)
-			contents = appendSeal(contents, contents)
+			row.encode(contents, data, stamped)
+			contents, data = row.contents, row.data
+			if got, _ := stampOf(contents); got != stamped {
+				t.Errorf("%v becomes %v", stamped, got)
+			}
 			complete := isSealed(contents) && listedRecords(contents, data, true, add) && framedRecords(data, add)
 			if !complete || fmt.Sprint(again) != fmt.Sprint([]record{r, r}) {
 				t.Errorf("%v becomes %v", r, again)

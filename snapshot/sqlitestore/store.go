@@ -20,6 +20,8 @@
 //   - Journal entries and spooled records have checksums, which include their room and position.
 //   - A row of the spool lists its records twice, which tells whose records are damaged. Its writer keeps the sum of its
 //     rows' IDs, which reveals a missing row.
+//   - Each such row notes when it was written, and the sum of these times over all rows. The latest row thus reveals an
+//     outdated one. Its own time is copied to another page within two seconds.
 //   - The file limpet.db-synced notes how far the store was at a recent sync. It reveals a missing database, and a log that
 //     is damaged or removed.
 //
@@ -28,6 +30,8 @@
 // (snapshot/sqlitestore/internal/btree).
 //
 // # The spool and older hosts
+//
+// Releases from 0.10.0 to 0.12.0 read and apply the spool of this one, because its ring has their format.
 //
 // Hosts before 0.10.0 know no spool. When one of them takes a lease, a trigger applies the spool, and nothing is spooled
 // while that lease lasts. Without a lease, they see spooled rooms as of the last flush, and cannot change them.

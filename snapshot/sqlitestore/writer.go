@@ -92,7 +92,7 @@ func (w *writer) do(ctx context.Context, c *change) error {
 // applySpool applies the writer's spool, if it has one.
 func (w *writer) applySpool() error {
 	w.turn <- struct{}{}
-	id := w.spool.id
+	id := w.spool.id()
 	<-w.turn
 	if id == 0 {
 		return nil

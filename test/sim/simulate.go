@@ -37,6 +37,9 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 		s.logLevel, s.keepsDebug = zerolog.DebugLevel, os.Getenv(debugVariable) != ""
 		rec.attach(s)
 		defer fault.Hook(s.reached)()
+		if s.Seed%5 != 0 { // or the ring of a SQLite store would hardly be filled twice
+			defer fault.Hasten(20)()
+		}
 		defer invariant.Observe(invariant.Observer{
 			Violated: func(subject, text string) { s.failf(subject, "invariant violated: %s", text) },
 			Reached:  func(name string) { s.count(name, 1) },
