@@ -48,7 +48,9 @@ type ring struct {
 	current, other *half
 
 	stamp stamp // of the last write
-	seen  int64 // as in spool_writer
+	last  *half // whose head that was; nil if the witness knows of it
+
+	witnessed time.Time // when witness was last called
 
 	contents, data []byte // buffers for writing a row
 }
@@ -70,9 +72,9 @@ type ringRow struct {
 
 // newRing registers a writer.
 func newRing(tx *conn, clock func() int64) (*ring, error) {
-	r := &ring{clock: clock, current: new(half), other: new(half), seen: clock()}
-	r.stamp.written = uint64(r.seen) * stampsPerMS
-	return r, tx.QueryRow("INSERT INTO spool_writer (seen, tally) VALUES (?, 0) RETURNING id", r.seen).Scan(&r.writer)
+	now := clock()
+	r := &ring{clock: clock, current: new(half), other: new(half), stamp: stamp{written: uint64(now) * stampsPerMS}, witnessed: time.Now()}
+	return r, tx.QueryRow("INSERT INTO spool_writer (seen, tally) VALUES (?, 0) RETURNING id", now).Scan(&r.writer)
 }
 
 // writePending writes the records of the transaction.
@@ -161,6 +163,7 @@ func (r *ring) writeHead(tx *conn, h *half) error {
 	row := &h.rows[h.head]
 	now := max(uint64(r.clock())*stampsPerMS, r.stamp.written+1)
 	r.stamp, row.written = stamp{written: now, sum: r.stamp.sum - row.written + now}, now
+	r.last = h
 	r.encode(h.contents, h.data, r.stamp)
 	err := tx.Exec("UPDATE spool SET contents = CAST(? AS TEXT), data = ? WHERE id = ? AND writer = ?", r.contents, r.data, row.id, r.writer)
 	if err == nil && tx.Changes() != 1 {
@@ -235,11 +238,16 @@ func (r *ring) isSmall() bool { return len(r.current.rows)+len(r.other.rows) <= 
 
 // needsWitness reports whether it is time to call witness.
 func (r *ring) needsWitness() bool {
-	return r.stamp.time() > r.seen && r.clock()-r.seen >= witnessAfter.Milliseconds()
+	return r.last != nil && time.Since(r.witnessed) >= witnessAfter
 }
 
 // witness notes the time of the last write on a page outside the ring, which reveals if the page of that write is outdated.
 func (r *ring) witness(tx *conn) error {
-	r.seen = r.stamp.time()
-	return tx.Exec("UPDATE spool_writer SET seen = ? WHERE id = ?", r.seen, r.writer)
+	// The note is in milliseconds, so the last write is repeated in one that no other has.
+	r.stamp.written = uint64(r.stamp.time()+1) * stampsPerMS
+	if err := r.writeHead(tx, r.last); err != nil {
+		return err
+	}
+	r.last, r.witnessed = nil, time.Now()
+	return tx.Exec("UPDATE spool_writer SET seen = ? WHERE id = ?", r.stamp.time(), r.writer)
 }

@@ -250,7 +250,6 @@ func TestEveryOutdatedRowIsNoticed(t *testing.T) {
 			time.Sleep(flushAfter / 10)
 		}
 		g.move(10, 0)
-		time.Sleep(time.Millisecond)
 		g.move(10, 1) // too soon for the witness, which a later transaction must bring up to date
 		time.Sleep(witnessAfter)
 		must(t, g.store.EndLease(t.Context(), "x#1/1"))
