@@ -83,7 +83,7 @@ func checkpointLimit() int {
 	if err != nil { // a finding names the limit that was used
 		return snapshot.DefaultMaxBytes
 	}
-	return min(n, 8<<20)
+	return min(n, 16<<20)
 }
 
 // checkStorable reports if a store would reject data, which may exceed the limit by extra bytes.
