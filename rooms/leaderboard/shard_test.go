@@ -39,6 +39,7 @@ func TestShardsAndLayoutNeverChange(t *testing.T) {
 
 // A full shard must fit in a checkpoint, and the default number of them must hold a million users.
 func TestCapacity(t *testing.T) {
+	limit := New(Config{Name: "wins"}).config.CheckpointBytes
 	rng, start := rand.New(rand.NewPCG(1, 2)), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	text := func(n int) string {
 		b := make([]byte, n)
@@ -52,7 +53,7 @@ func TestCapacity(t *testing.T) {
 		scores                              int64
 	}{{1, 36, 12, 1_050_000, 1e6}, {4, 36, 12, 1_050_000, 1e6}, {1, 128, 64, 0, 1e6}, {4, 6, 0, 0, maxScore}, {1, 12, 0, 0, 1e5}} {
 		const scale = 4 // a smaller shard fills sooner
-		config := Config{Name: "wins", CheckpointBytes: snapshot.DefaultMaxBytes / scale}
+		config := Config{Name: "wins", CheckpointBytes: limit / scale}
 		if c.seasons > 1 {
 			config.Seasons = Seasons{Start: start, Months: 3}
 		}
@@ -76,7 +77,7 @@ func TestCapacity(t *testing.T) {
 		stored, err := snapshot.AppendEncoded(nil, snapshot.Header{Kind: "wins.shard", Incarnation: 1, Epoch: 1, Seq: 1}, state)
 		users, size := scale*len(s.state.Scores.Users), scale*len(stored)
 		t.Logf("%+v: %d users in %d bytes", c, users, size)
-		if err != nil || size > snapshot.DefaultMaxBytes*15/16 || users*len(s.board.shards) < c.want {
+		if err != nil || size > limit*15/16 || users*len(s.board.shards) < c.want {
 			t.Errorf("%+v: %d shards of %d users, in %d bytes each: %v", c, len(s.board.shards), users, size, err)
 		}
 		if rebuilt := newIndex(&s.state.Scores, 0, -1); rebuilt.bytes != s.index.bytes {

@@ -75,7 +75,7 @@ func fullCheckpoint(t *testing.T, maxMembers int) int {
 
 // The guide promises both sizes.
 func TestFullQueueFitsInACheckpoint(t *testing.T) {
-	if n := fullCheckpoint(t, 0); n > snapshot.DefaultMaxBytes*3/4 {
+	if n := fullCheckpoint(t, 0); n > 1<<20*3/4 {
 		t.Errorf("a full queue takes %d bytes, too close to the default limit", n)
 	}
 	if n := fullCheckpoint(t, 10_000); n > 2<<20*3/4 {
