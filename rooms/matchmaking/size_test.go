@@ -73,10 +73,10 @@ func fullCheckpoint(t *testing.T, maxMembers int) int {
 	return len(data)
 }
 
-// The guide promises both sizes.
+// A host of 0.12.0 saves at most 1 MiB by default.
 func TestFullQueueFitsInACheckpoint(t *testing.T) {
 	if n := fullCheckpoint(t, 0); n > 1<<20*3/4 {
-		t.Errorf("a full queue takes %d bytes, too close to the default limit", n)
+		t.Errorf("a full queue takes %d bytes, too close to 1 MiB", n)
 	}
 	if n := fullCheckpoint(t, 10_000); n > 2<<20*3/4 {
 		t.Errorf("10,000 players take %d bytes, too close to 2 MiB", n)

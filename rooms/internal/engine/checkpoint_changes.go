@@ -39,7 +39,8 @@ func (r *room) saveChanges(now time.Time, f saving.Facts, why saving.Reason) boo
 
 // mayBuildOnBase reports whether the store has all earlier saves, and has room for more changes after them.
 func (r *room) mayBuildOnBase(now time.Time) bool {
-	if _, _, ended := r.actor.Ended(); ended || r.save.base.Bytes() == 0 || !r.save.Settled() {
+	_, _, ended := r.actor.Ended()
+	if ended || r.save.base.Bytes() == 0 || !r.save.Settled() {
 		return false
 	}
 	takes := r.save.base.Takes(now.Sub(r.began), r.host.Versions.Written(*r.kind), r.journal.bytes, r.checkpointLimit())
@@ -116,7 +117,9 @@ func (r *room) journalKeepsUp() bool { return r.journalIsStored() && !r.journal.
 // baseExpires returns when the changes that follow the room's checkpoint must become a new one, or zero if there are none.
 func (r *room) baseExpires() time.Time {
 	s := &r.save
-	if hasChanges := s.form == asDelta || s.form == asResult; !hasChanges || s.base.Bytes() == 0 {
+	hasChanges := s.base.Bytes() > 0 && (s.form == asDelta || s.form == asResult)
+	_, _, ended := r.actor.Ended()
+	if !hasChanges || ended || !r.holdsClaim() { // such a room may not reach expireBase, and would be woken without pause
 		return time.Time{}
 	}
 	return r.began.Add(s.base.Expires())
