@@ -145,6 +145,37 @@ func TestSmallCommitsWriteFewPages(t *testing.T) {
 	}
 }
 
+func TestOnlyACrowdWaitsForOthers(t *testing.T) {
+	for _, c := range []struct {
+		rooms int
+		pause time.Duration // between two moves
+		waits bool
+	}{
+		{500, 5 * time.Millisecond, true},
+		{500, 100 * time.Millisecond, false},
+		{50, 5 * time.Millisecond, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newBoardGames(t, t.TempDir(), c.rooms)
+			for range busyWrites {
+				g.move(10, rand.Perm(c.rooms)...)
+			}
+			time.Sleep(flushAfter) // the next flush forgets that burst
+			for i := range 100 {
+				g.store.write.next = time.Time{} // as if each move had its own caller
+				g.move(10, i%c.rooms)
+				time.Sleep(c.pause)
+			}
+			g.move(10, 0)
+			began := time.Now()
+			g.move(10, 1)
+			if waited := time.Since(began); (waited > 0) != c.waits {
+				t.Errorf("%d rooms with a move every %v: one waits for %v", c.rooms, c.pause, waited)
+			}
+		})
+	}
+}
+
 func TestRingIsReadableAtEveryMoment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rooms = 3 * flushStep // so that a flush takes several transactions

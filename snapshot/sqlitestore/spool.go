@@ -260,6 +260,14 @@ func (s *spool) fullness() float64 {
 	return full
 }
 
+// crowd returns for how many rooms the writer should gather, however few its last transaction had. Hundreds of rooms that each
+// write now and then would otherwise get a commit, and so a page, for each write. Few rooms, or few writes, are not delayed.
+func (s *spool) crowd() int {
+	const roomsEach, period = 64, 50 * time.Millisecond
+	recordsPerPeriod := s.records / int(1+time.Since(s.began)/period)
+	return min(len(s.drafts)/roomsEach, recordsPerPeriod)
+}
+
 // end follows a transaction.
 func (s *spool) end(committed bool) {
 	if s.used && !committed {

@@ -164,7 +164,7 @@ func (w *writer) commit(tx *conn) error {
 	began, rooms := time.Now(), 0
 	defer func() {
 		held := time.Since(began)
-		w.next = began.Add(held + max(min(held, maxPause), gatherAfter(rooms)))
+		w.next = began.Add(held + max(min(held, maxPause), gatherAfter(max(rooms, w.spool.crowd()))))
 	}()
 	var applied []*change
 	for c := w.pop(); c != nil; c = w.pop() {
