@@ -20,7 +20,7 @@ type savingRun struct {
 	baselineName             string // of the template
 	ours, released, colyseus network.System
 	tables, markets, farms   int
-	rows                     int
+	rows, changed            int
 	durability               string // empty for each game's own
 }
 
@@ -48,6 +48,8 @@ func savingCommand(r *runner, f *flags) action {
 	f.intVar(&s.markets, "markets", 150, 1, "number of markets")
 	f.intVar(&s.farms, "farms", 1, 1, "number of farms")
 	f.intVar(&s.rows, "rows", 20_000, 1, "rows of a farm")
+	f.intVar(&s.changed, "changed", 0, 0, "random bytes that each move in a farm also changes")
+	f.require("changed", "0 with the part farm-colyseus", func() bool { return s.changed == 0 || !slices.Contains(only(), "farm-colyseus") })
 	f.StringVar(&s.durability, "durability", "", "none, checkpoint or journal (default: checkpoint for farms, and otherwise journal)")
 	f.require("durability", "none, checkpoint or journal", func() bool {
 		return slices.Contains([]string{"", "none", "checkpoint", "journal"}, s.durability)

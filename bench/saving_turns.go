@@ -30,11 +30,12 @@ const turnsWarmUp = 8 * time.Second
 type turns struct {
 	game, durability string
 	rooms, rows      int
+	changed          int // bytes of each move in a farm, besides its number
 	redis            bool
 }
 
 func (s *savingRun) turnsOf(game string, redis bool) turns {
-	load := turns{game: game, durability: cmp.Or(s.durability, "journal"), rooms: s.tables, rows: s.rows, redis: redis}
+	load := turns{game: game, durability: cmp.Or(s.durability, "journal"), rooms: s.tables, rows: s.rows, changed: s.changed, redis: redis}
 	switch game {
 	case "market":
 		load.rooms = s.markets
@@ -163,7 +164,7 @@ func (t *turnsServer) stop() (err error) {
 // fill returns when all players have joined, and begin to move.
 func (t *turnsServer) fill(ctx context.Context, load turns) (err error) {
 	t.players, err = system.RunPlayers(ctx, "taskset", "-c", "1", "node", filepath.Join(t.system.Packages, "turns-players.mjs"),
-		t.system.Client, t.server.URL, load.game, load.durability, strconv.Itoa(load.rooms), strconv.Itoa(load.rows))
+		t.system.Client, t.server.URL, load.game, load.durability, strconv.Itoa(load.rooms), strconv.Itoa(load.rows), strconv.Itoa(load.changed))
 	return err
 }
 

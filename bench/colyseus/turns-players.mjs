@@ -1,6 +1,6 @@
 // The players of the games of bench/turns, with each system's own client:
 //
-//   node turns-players.mjs CLIENT URL GAME DURABILITY ROOMS ROWS
+//   node turns-players.mjs CLIENT URL GAME DURABILITY ROOMS ROWS CHANGED-BYTES
 //
 // CLIENT and the output are as in players.mjs. A latency is the time from a move until its player sees the result.
 import { randomBytes } from 'node:crypto';
@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import WebSocket from 'ws';
 
-const [client, url, game, durability, rooms, rows] = process.argv.slice(2);
+const [client, url, game, durability, rooms, rows, changed] = process.argv.slice(2);
 const JOINING_AT_ONCE = 25;
 
 // Players come from many addresses, as real ones do.
@@ -107,7 +107,7 @@ const games = {
     async fill(number) {
       const seat = await join(`room-${number}`);
       await seat.request('Fill', { rows: Number(rows) });
-      return () => seat.request('Tend', {});
+      return () => seat.request('Tend', { bytes: Number(changed) });
     },
   },
 };

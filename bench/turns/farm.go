@@ -9,7 +9,10 @@ import (
 // farm is a large state, in which a move changes one number. It shares nothing, so that only saving depends on its size.
 type farm struct {
 	rooms.Base
-	land struct{ Plots map[int]*Plot }
+	land struct {
+		Plots map[int]*Plot
+		Note  []byte
+	}
 }
 
 // Plot is a row of a farm.
@@ -21,8 +24,8 @@ type Plot struct {
 // Fill plants a farm. The response is the number of plots.
 type Fill struct{ Rows int }
 
-// Tend lets a random plot grow. The response is its growth.
-type Tend struct{}
+// Tend lets a random plot grow, and replaces the note with so many random bytes. The response is the growth.
+type Tend struct{ Bytes int }
 
 func farmKind() rooms.Kind {
 	return rooms.Kind{
@@ -42,9 +45,13 @@ func (f *farm) fill(r rooms.Room, _ rooms.Member, in Fill) (int, error) {
 	return len(f.land.Plots), nil
 }
 
-func (f *farm) tend(r rooms.Room, _ rooms.Member, _ Tend) (int, error) {
+func (f *farm) tend(r rooms.Room, _ rooms.Member, in Tend) (int, error) {
 	if len(f.land.Plots) == 0 {
 		return 0, rooms.Refuse("the farm has no plots")
+	}
+	f.land.Note = f.land.Note[:0]
+	for range in.Bytes {
+		f.land.Note = append(f.land.Note, byte(r.Rand().Uint32()))
 	}
 	p := f.land.Plots[r.Rand().IntN(len(f.land.Plots))]
 	p.Growth++
