@@ -236,16 +236,17 @@ func TestOldRecordsLeaveTheRing(t *testing.T) {
 }
 
 func TestThousandsOfRoomsAreSpooled(t *testing.T) {
+	rooms := maxSpooled + 10
 	if testing.Short() {
-		t.Skip("it takes seconds")
+		rooms = 1000
 	}
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		g := newBoardGames(t, dir, maxSpooled+10)
+		g := newBoardGames(t, dir, rooms)
 		for range busyWrites {
 			g.move(10, rand.Perm(len(g.names))...)
 		}
-		if n := count(t, g.store, "spooled"); n != maxSpooled {
+		if n := count(t, g.store, "spooled"); n != min(rooms, maxSpooled) {
 			t.Errorf("%d rooms are spooled", n)
 		}
 		g.verify(g.store)

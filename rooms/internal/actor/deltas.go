@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/result"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 // This file saves a room's changes in place of a whole checkpoint. Both kinds of durability store them as results in the
@@ -94,36 +93,36 @@ func (r *Room) markChanges(version uint32) CheckpointMark {
 	return c
 }
 
-// ApplyDeltas applies the deltas at the start of a journal to the body of its checkpoint. It returns the new body and the
-// rest of the journal. If a delta does not fit, the error is a *snapshot.Damage.
-func ApplyDeltas(body []byte, j snapshot.Journal) ([]byte, snapshot.Journal, error) {
-	if !startsWithDelta(j.Entries) {
-		return body, j, nil
+// ApplyDeltas applies the deltas at the start of a journal, which follows entry number base, to the body of its checkpoint.
+// It returns the new body and the number of the last entry that this covers. If a delta does not fit, it returns an error
+// and the number of the last entry before that delta.
+func ApplyDeltas(body []byte, base uint64, journal [][]byte) (_ []byte, covered uint64, _ error) {
+	if !startsWithDelta(journal) {
+		return body, base, nil
 	}
-	deltas := resultsIn(j.Entries)
+	deltas := resultsIn(journal)
 	n := 0
 	for n < len(deltas) && deltas[n].has(result.Delta) {
 		n++
 	}
 	apply := func(n int) (Config, error) {
-		c := Config{Saved: body, Journal: j.Entries, JournalBase: j.Base}
+		c := Config{Saved: body, Journal: journal, JournalBase: base}
 		err := c.fold(deltas[:n])
 		return c, err
 	}
 	c, err := apply(n)
 	if err == nil {
-		return c.Saved, j.After(c.JournalBase), nil
+		return c.Saved, c.JournalBase, nil
 	}
 	// Only the end of a chain is checked against its checksum, so the first bad delta takes a search.
 	good := sort.Search(n, func(i int) bool {
 		_, err := apply(i + 1)
 		return err != nil
 	})
-	first := j.Base + 1
-	if good > 0 {
-		first += uint64(deltas[good-1].end)
+	if good == 0 {
+		return nil, base, err
 	}
-	return nil, j, &snapshot.Damage{Entry: first, Err: fmt.Errorf("%w: %w", snapshot.ErrDamaged, err)}
+	return nil, base + uint64(deltas[good-1].end), err
 }
 
 func startsWithDelta(journal [][]byte) bool {

@@ -7,8 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -59,13 +58,12 @@ func (s DeltaStore) Save(ctx context.Context, reqs []snapshot.SaveRequest) ([]er
 		return s.Append(ctx, deltas)
 	}
 	var saved []error
-	var saving errgroup.Group
-	saving.Go(func() (err error) {
-		saved, err = s.Store.Save(ctx, slices.DeleteFunc(slices.Clone(reqs), isDelta))
-		return err
-	})
-	appended, err := s.Append(ctx, deltas)
-	if err := errors.Join(err, saving.Wait()); err != nil {
+	var errSave error
+	var saving sync.WaitGroup
+	saving.Go(func() { saved, errSave = s.Store.Save(ctx, slices.DeleteFunc(slices.Clone(reqs), isDelta)) })
+	appended, errAppend := s.Append(ctx, deltas)
+	saving.Wait()
+	if err := errors.Join(errAppend, errSave); err != nil {
 		return nil, err
 	}
 	if len(appended) != len(deltas) || len(saved) != len(reqs)-len(deltas) {

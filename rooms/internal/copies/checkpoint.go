@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -16,6 +17,7 @@ type Checkpoint struct {
 }
 
 // Open decodes a stored room. Whatever reads the state of a stored room must use it, or ApplyDeltas.
+// If a delta does not fit, the error is a *snapshot.Damage.
 func Open(kind string, data []byte, j snapshot.Journal) (c Checkpoint, err error) {
 	if data == nil {
 		return Checkpoint{Journal: j}, nil
@@ -45,9 +47,11 @@ func openState(state []byte, j snapshot.Journal) (c Checkpoint, err error) {
 	if c.At, c.Body, err = OpenState(state); err != nil {
 		return Checkpoint{}, err
 	}
-	if c.Body, c.Journal, err = actor.ApplyDeltas(c.Body, j); err != nil {
-		return Checkpoint{}, err
+	body, covered, err := actor.ApplyDeltas(c.Body, j.Base, j.Entries)
+	if err != nil {
+		return Checkpoint{}, &snapshot.Damage{Entry: covered + 1, Err: fmt.Errorf("%w: %w", snapshot.ErrDamaged, err)}
 	}
+	c.Body, c.Journal = body, j.After(covered)
 	if n := len(j.Entries); n > 0 {
 		// A replay reports an entry that cannot be decoded.
 		if last, err := actor.DecodeEntry(0, j.Entries[n-1]); err == nil && last.Now.After(c.At) {

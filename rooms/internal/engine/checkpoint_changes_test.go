@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -309,7 +310,7 @@ func TestJournalIsCutByItsSize(t *testing.T) {
 	})
 }
 
-// canvas has an owner and a time for each pixel. An input paints all of them, or else 50.
+// canvas has an owner and a time for each pixel. The input "fill N" paints N new pixels, and any other repaints 50.
 type canvas struct {
 	rooms.Base
 	state canvasState
@@ -326,27 +327,28 @@ func (c *canvas) State() any { return &c.state }
 func (c *canvas) Input(_ rooms.Room, _ rooms.Member, data []byte) { c.state.paint(string(data)) }
 
 func (s *canvasState) paint(input string) {
-	const pixels = 1000 * 1000
 	var seed [32]byte
 	copy(seed[:], input)
 	r := rand.New(rand.NewChaCha8(seed))
 	set := func(i int) {
 		s.Colors[i], s.Owners[i], s.Times[i] = byte(r.IntN(32)), uint16(r.IntN(5000)), uint32(r.IntN(86400))
 	}
-	if input == "all" {
+	if size, ok := strings.CutPrefix(input, "fill "); ok {
+		pixels, _ := strconv.Atoi(size)
 		*s = canvasState{make([]byte, pixels), make([]uint16, pixels), make([]uint32, pixels)}
 		for i := range pixels {
 			set(i)
 		}
 	}
 	for range 50 {
-		set(r.IntN(pixels))
+		set(r.IntN(len(s.Colors)))
 	}
 }
 
 func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
+	pixels := 1000 * 1000
 	if testing.Short() {
-		t.Skip("encodes 8 MB many times")
+		pixels = 250 * 250
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var last *canvas
@@ -365,12 +367,12 @@ func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
 				p.waitAck(t, wire.Input(i+1), wire.Input(i+1))
 			}
 			stored := mem.saved(room)
-			if n := len(slices.Concat(stored.Journal.Entries...)); len(stored.Data) < 5<<20 || n == 0 || n > len(inputs)<<12 {
+			if n := len(slices.Concat(stored.Journal.Entries...)); len(stored.Data) < 5*pixels || n == 0 || n > len(inputs)<<12 {
 				t.Errorf("%d bytes of changes follow a checkpoint of %d, want at most 4 KiB a second", n, len(stored.Data))
 			}
 		}
 		a, b, c := startLinked(t, mem, "a#1", k), startLinked(t, mem, "b#1", k), startLinked(t, mem, "c#1", k)
-		paint(a, 100, "all", "1", "2", "3")
+		paint(a, 100, "fill "+strconv.Itoa(pixels), "1", "2", "3")
 		a.crash()
 		a.endLease()
 		paint(b, 101, "4", "5", "6")
