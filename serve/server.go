@@ -158,6 +158,13 @@ func pickAddresses(s *settings, dir datadir.Dir) ([]datadir.Node, error) {
 	for _, given := range append(s.publicAddrs(), s.ops) {
 		ports.Avoid(given)
 	}
+	// A port that another server has reserved may be unused only for now. But operators rely on the gateway's staying the same.
+	keep := func(addr *string) bool {
+		if addr == &nodes[0].Ops {
+			return ports.Take(*addr) == nil
+		}
+		return ports.Reserve(*addr)
+	}
 	for i := range nodes {
 		n := &nodes[i]
 		n.Name = fmt.Sprint("host-", i)
@@ -172,7 +179,7 @@ func pickAddresses(s *settings, dir datadir.Dir) ([]datadir.Node, error) {
 			n.Ops, addrs = s.ops, addrs[:2]
 		}
 		for _, addr := range addrs {
-			if *addr != "" && ports.Take(*addr) == nil {
+			if *addr != "" && keep(addr) {
 				continue
 			}
 			var err error

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"sync"
 	"syscall"
 )
 
@@ -21,11 +22,23 @@ type Ports struct{ taken map[string]bool }
 func (p *Ports) Free() (string, error) {
 	for range 1000 {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(lowPort+rand.IntN(highPort-lowPort)))
-		if reserve(addr) && p.Take(addr) == nil {
+		if _, isOwn := reserved.Load(addr); !isOwn && p.Reserve(addr) {
 			return addr, nil
 		}
 	}
 	return "", fmt.Errorf("no free port between %d and %d", lowPort, highPort)
+}
+
+// reserved has the addresses that this process has reserved.
+var reserved sync.Map
+
+// Reserve is like Free, for a given address. It reports whether that is free.
+func (p *Ports) Reserve(addr string) bool {
+	if _, isOwn := reserved.Load(addr); !isOwn && !reserve(addr) {
+		return false
+	}
+	reserved.Store(addr, true)
+	return p.Take(addr) == nil
 }
 
 // Avoid keeps Free and Take from using the port of an address on which something else is going to listen.

@@ -9,3 +9,14 @@ func TestFreePortsStayReserved(t *testing.T) {
 		t.Errorf("%s can be chosen again (%v)", addr, err)
 	}
 }
+
+func TestPortOfAnEarlierRunIsKeptUnlessAnotherProcessHasReservedIt(t *testing.T) {
+	addr, err := new(Ports).Free()
+	if err != nil || !new(Ports).Reserve(addr) {
+		t.Fatalf("%s is not kept (%v)", addr, err)
+	}
+	reserved.Delete(addr) // its socket now stands for that of another process
+	if new(Ports).Reserve(addr) {
+		t.Errorf("%s is kept", addr)
+	}
+}
