@@ -262,8 +262,10 @@ var (
 
 // Limits that apply to every store.
 const (
-	// DefaultMaxBytes is the default maximum size of an encoded checkpoint.
-	DefaultMaxBytes = 8 << 20
+	// DefaultMaxBytes is the maximum size of an encoded checkpoint in a store that is opened without a limit.
+	DefaultMaxBytes = 1 << 20
+	// HostMaxBytes is the limit with which a room host opens its store, unless it has --checkpoint-bytes.
+	HostMaxBytes = 8 << 20
 	// MaxJournalEntries is the maximum length of a room's journal. Appending more fails with ErrTooBig until a
 	// checkpoint truncates the journal.
 	MaxJournalEntries = 1 << 16

@@ -49,7 +49,7 @@ func (s *storeFlags) register(f *flags.Set) {
 	f.Choice(&s.sync, "sync", "second", "WHEN",
 		"when SQLite syncs to disk: every second, so that a power cut loses at most 2 s, or always, before it confirms a write",
 		"second", syncAlways)
-	f.Int(&s.maxBytes, "checkpoint-bytes", snapshot.DefaultMaxBytes, 4<<10, 16<<20,
+	f.Int(&s.maxBytes, "checkpoint-bytes", snapshot.HostMaxBytes, 4<<10, 16<<20,
 		"maximum checkpoint size after compression, up to 16 MiB; larger ones are rejected and reported")
 	s.registerKeys(f)
 	f.Bool(&s.allowEviction, "insecure-allow-eviction",

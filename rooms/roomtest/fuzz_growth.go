@@ -10,7 +10,7 @@ import (
 
 // maxGrowth returns how much a script may grow a state. It counts bytes before compression, because repeated inputs compress
 // far better than real ones.
-func maxGrowth() int { return max(checkpointLimit(), snapshot.DefaultMaxBytes) }
+func maxGrowth() int { return max(checkpointLimit(), snapshot.HostMaxBytes) }
 
 const growsForEver = "the state grows without a limit, or with one above the size at which a host stops saving a room (8 MiB by default)"
 

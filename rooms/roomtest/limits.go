@@ -81,7 +81,7 @@ const checkpointVariable = "LIMPET_CHECKPOINT_BYTES"
 func checkpointLimit() int {
 	n, err := strconv.Atoi(os.Getenv(checkpointVariable))
 	if err != nil { // a finding names the limit that was used
-		return snapshot.DefaultMaxBytes
+		return snapshot.HostMaxBytes
 	}
 	return min(n, 16<<20)
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -27,7 +26,7 @@ type script struct {
 func runScript(t *testing.T, hosts int, f func(*script)) {
 	simulateTest(t, scenario{Seed: 1, Hosts: hosts}, func(t *testing.T, sim *simulation) {
 		s := &script{simulation: sim, t: t, r: newRandom(1, "script")}
-		s.joinRate, s.store.Store = 100, memstore.New()
+		s.joinRate, s.store.Store = 100, newMemoryStore()
 		s.programs = nil // of a workload that the seed may have picked
 		defer s.background.Wait()
 		f(s)

@@ -165,7 +165,7 @@ type redisBackend struct {
 }
 
 func (b redisBackend) open() *redisstore.Store {
-	s, err := redisstore.New(b.url, redisstore.Config{})
+	s, err := redisstore.New(b.url, redisstore.Config{MaxBytes: snapshot.HostMaxBytes})
 	mustWork(err)
 	return s
 }

@@ -175,7 +175,7 @@ func (c *sqliteConnection) open(ctx context.Context) (*sqlitestore.Store, error)
 	if c.store != nil {
 		return c.store, nil
 	}
-	s, err := sqlitestore.Open(ctx, c.boot.disk.Dir(), sqlitestore.Config{SyncAlways: c.boot.strict})
+	s, err := sqlitestore.Open(ctx, c.boot.disk.Dir(), sqlitestore.Config{MaxBytes: snapshot.HostMaxBytes, SyncAlways: c.boot.strict})
 	if err != nil {
 		return nil, errors.Unwrap(err) // without the directory's name, which differs between runs
 	}

@@ -172,7 +172,8 @@ func TestIdleRoomReplacesItsChangesWithACheckpointOnce(t *testing.T) {
 }
 
 func TestLargeChangeIsSavedWhole(t *testing.T) {
-	inSaver(t, largeKind(), nil, func(s *saver) {
+	inSaver(t, largeKind(), func(c *Config) { c.CheckpointBytes = snapshot.HostMaxBytes }, func(s *saver) {
+		s.mem.SetMaxBytes(snapshot.HostMaxBytes)
 		s.play(2, 0)
 		if s.send("grow"); s.journalBytes() > 0 {
 			s.Errorf("a change of 2 MiB is a delta of %d bytes", s.journalBytes())
@@ -371,7 +372,11 @@ func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
 				t.Errorf("%d bytes of changes follow a checkpoint of %d, want at most 4 KiB a second", n, len(stored.Data))
 			}
 		}
-		a, b, c := startLinked(t, mem, "a#1", k), startLinked(t, mem, "b#1", k), startLinked(t, mem, "c#1", k)
+		mem.SetMaxBytes(snapshot.HostMaxBytes)
+		start := func(name directory.NodeID) *linked {
+			return startLinkedWith(t, mem, name, func(c *Config) { c.CheckpointBytes = snapshot.HostMaxBytes }, k)
+		}
+		a, b, c := start("a#1"), start("b#1"), start("c#1")
 		paint(a, 100, "fill "+strconv.Itoa(pixels), "1", "2", "3")
 		a.crash()
 		a.endLease()
