@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -15,15 +16,14 @@ import (
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// keepCanvas takes a full canvas, whose latest changes are deltas, through a crash and a deploy. After another crash, a host of
-// the release gets all of it too.
+// keepCanvas takes a full canvas, whose latest changes are deltas, through a crash, a deploy and a rollback. After another
+// crash, a host of the release gets all of it too.
 func keepCanvas(t *testing.T, released, data string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	roomd, own := filepath.Join(t.TempDir(), "roomd"), program(t, "test/programs/canvas")
 	install(t, own, roomd)
-	limit := []string{"--checkpoint-bytes", fmt.Sprint(snapshot.DefaultMaxBytes)} // the release has a lower default
-	cl := met(ctx, t, startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data, Host: limit}))
+	cl := met(ctx, t, startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data}))
 	backend, host := &caravan{t: t, ctx: ctx}, cl.Hosts[0]
 	backend.cl.Store(cl)
 	backend.post("/rooms", "create", `{"kind":"canvas","name":"c"}`)
@@ -40,15 +40,26 @@ func keepCanvas(t *testing.T, released, data string) {
 		host.Signal(syscall.SIGKILL)
 		startAgain(ctx, t, host)
 	}
+	deploy := func(build string) {
+		install(t, build, roomd)
+		restartInPlace(ctx, t, host)
+	}
 	command("fill")
 	for _, step := range []struct {
 		name string
 		do   func()
 	}{
 		{"a crash", crash},
-		{"a deploy", func() { restartInPlace(ctx, t, host) }},
-		{"a rollback", func() {
-			install(t, released, roomd)
+		{"a deploy", func() { deploy(own) }},
+		{"a rollback", func() { deploy(released) }},
+		{"an upgrade", func() { deploy(own) }},
+		{"a crash and a rollback", func() {
+			script := filepath.Join(t.TempDir(), "released") // a new process of the release has a lower default
+			text := fmt.Sprintf("#!/bin/sh\nexec '%s' --checkpoint-bytes %d \"$@\"\n", released, snapshot.HostMaxBytes)
+			if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			install(t, script, roomd)
 			crash()
 		}},
 	} {
