@@ -8,7 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -37,51 +37,97 @@ func Parse(text []byte) (any, error) {
 		}
 		return nil, err
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	v, err := parseValue(d)
+	p := parser{text: string(text)}
+	v, err := p.value()
 	if err != nil {
-		return nil, placed(text, int(d.InputOffset())-1, err)
+		return nil, placed(text, p.at-1, err)
 	}
 	return v, nil
 }
 
-func parseValue(d *json.Decoder) (any, error) {
-	t, err := d.Token()
-	if err != nil {
-		return nil, err
+// parser reads valid JSON. It is many times faster than the tokens of a json.Decoder, and a state may have millions of values.
+type parser struct {
+	text string
+	at   int
+}
+
+// next skips space and separators, and returns the byte that follows them.
+func (p *parser) next() byte {
+	for strings.IndexByte(",: \n\r\t", p.text[p.at]) >= 0 {
+		p.at++
 	}
-	switch t {
-	case json.Delim('['):
-		list := []any{}
-		for d.More() {
-			v, err := parseValue(d)
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, v)
-		}
-		_, err := d.Token()
-		return list, err
-	case json.Delim('{'):
-		object := map[string]any{}
-		for d.More() {
-			t, err := d.Token()
-			key, ok := t.(string)
-			if !ok {
-				return nil, errors.Join(err, io.ErrUnexpectedEOF)
-			}
-			if _, repeated := object[key]; repeated {
-				return nil, fmt.Errorf("key %.80q is repeated", key)
-			}
-			if object[key], err = parseValue(d); err != nil {
-				return nil, err
-			}
-		}
-		_, err := d.Token()
-		return object, err
+	return p.text[p.at]
+}
+
+// literals are the values that have a name.
+var literals = map[string]any{"true": true, "false": false, "null": nil}
+
+func (p *parser) value() (any, error) {
+	switch p.next() {
+	case '[':
+		return p.list()
+	case '{':
+		return p.object()
+	case '"':
+		return p.string()
 	}
-	return t, nil
+	word := p.text[p.at:]
+	if end := strings.IndexAny(word, ",]} \n\r\t"); end >= 0 {
+		word = word[:end]
+	}
+	p.at += len(word)
+	if v, isLiteral := literals[word]; isLiteral {
+		return v, nil
+	}
+	return json.Number(word), nil
+}
+
+func (p *parser) list() (any, error) {
+	list := []any{}
+	for p.at++; p.next() != ']'; {
+		v, err := p.value()
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	p.at++
+	return list, nil
+}
+
+func (p *parser) object() (any, error) {
+	object := map[string]any{}
+	for p.at++; p.next() != '}'; {
+		key, err := p.string()
+		if err != nil {
+			return nil, err
+		}
+		if _, repeated := object[key]; repeated {
+			return nil, fmt.Errorf("key %.80q is repeated", key)
+		}
+		if object[key], err = p.value(); err != nil {
+			return nil, err
+		}
+	}
+	p.at++
+	return object, nil
+}
+
+func (p *parser) string() (string, error) {
+	start, escapes := p.at, false
+	for p.at++; p.text[p.at] != '"'; p.at++ {
+		if p.text[p.at] == '\\' {
+			p.at, escapes = p.at+1, true
+		}
+	}
+	p.at++
+	quoted := p.text[start:p.at]
+	if !escapes {
+		return quoted[1 : len(quoted)-1], nil
+	}
+	var s string
+	err := json.Unmarshal([]byte(quoted), &s)
+	return s, err
 }
 
 func placed(text []byte, at int, err error) error {

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 func parse(t *testing.T, text string) any {
@@ -96,4 +98,28 @@ func TestEncodeAgreesWithPackageJSON(t *testing.T) {
 	if err := e.Encode(doc); err != nil || string(Encode(doc))+"\n" != want.String() {
 		t.Errorf("got  %s\nwant %s, %v", Encode(doc), &want, err)
 	}
+}
+
+// Parse must agree with encoding/json on all that it accepts.
+func FuzzParse(f *testing.F) {
+	for _, text := range []string{
+		`0`, ` -1.5e+3 `, `true`, `null`, `"a\\\"\u00e9\ud83d\n"`, `[[],{},[false,"]"] , 1]`, "{ \"\" :\t{\"a\\\"\":null}\r\n,\"b,:\":[1,2]}",
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		got, err := Parse(text)
+		if err != nil {
+			if json.Valid(text) && utf8.Valid(text) && !strings.Contains(err.Error(), "is repeated") {
+				t.Errorf("%q: %v", text, err)
+			}
+			return
+		}
+		var want any
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.UseNumber()
+		if err := d.Decode(&want); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: got %#v, want %#v, %v", text, got, want, err)
+		}
+	})
 }
