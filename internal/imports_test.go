@@ -110,7 +110,7 @@ var only = map[string][]string{
 		"internal/cluster/link", "internal/sys/...", otherModules,
 	},
 	"rooms/internal/retention": {
-		"rooms/internal/copies", "internal/state/loss",
+		"rooms/internal/copies", "internal/state/loss", "internal/reason",
 		"rooms", "rooms/internal/actor", "rooms/internal/lease", "directory", "snapshot", "wire", "internal/ops/api",
 		"internal/sys/...", otherModules,
 	},

@@ -52,7 +52,7 @@ func (s *fileState) base() (doc any, ok bool) {
 }
 
 // maxBaseBytes allows for a state that a node has indented.
-const maxBaseBytes = 16 * api.MaxStateBytes
+const maxBaseBytes = 4 * api.MaxStateBytes
 
 // edited reports whether the state differs from the one that was exported, or may.
 func (s *fileState) edited() bool {

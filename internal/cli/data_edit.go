@@ -186,7 +186,7 @@ func (d *dataCommand) editOf(ctx context.Context, s fileState, alone bool) (api.
 	o.Edit = &edit
 	would, err := d.try(ctx, o)
 	tooOld := reason.Of(err) == reason.UnknownField || reason.Of(err) == reason.NoSuchCommand // a node of 0.10.0
-	tooLarge := len(edit.Before)+len(edit.After) > api.MaxStateBytes
+	tooLarge := max(len(edit.Before), len(edit.After)) > api.MaxStateBytes
 	// If the only room of a file has nothing to apply, the operator should learn whether it has changed.
 	stale := alone && !d.force && err == nil && would.Count == 0
 	if stale && !bytes.Equal(edit.Before, edit.After) && would.Revision != s.Revision {

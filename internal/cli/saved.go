@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -202,8 +203,16 @@ func (s *savedFlags) lookOrList(ctx context.Context, out io.Writer) error {
 		d.State = nil
 	}
 	return s.say(out, d, func() error {
+		tooLarge := d.Error == reason.TextTooLargeToShow
+		if tooLarge { // which does not make the room unreadable
+			d.Error = ""
+		}
 		d.Kept, d.Error = s.program.reword(d.Kept), s.program.reword(d.Error)
-		return printSavedRoom(out, &d)
+		err := printSavedRoom(out, &d)
+		if err == nil && tooLarge && s.state {
+			_, err = fmt.Fprintf(out, "\n%s\n", s.program.reword(reason.TextTooLargeToShow))
+		}
+		return err
 	})
 }
 

@@ -52,3 +52,6 @@ const (
 	LogResponseNotSent = "deferred response cannot be sent"
 	LogTransferFailed  = "transfer failed"
 )
+
+// TextTooLargeToShow stands for a room's state in what an operator looks at.
+const TextTooLargeToShow = "the state is too large to show: use limpet data export"

@@ -83,7 +83,7 @@ async function attempt(work) {
 /** @param {string} room */
 async function read(room) {
   /** @type {Exported} */
-  const now = await post('/v1/data/export', { room });
+  const now = await post('/v1/data/export', { room, with_order: true }); // which limits the size
   if ($('editor-name').textContent !== visible(room)) return; // another room has been opened
   base = now;
   origin = {};

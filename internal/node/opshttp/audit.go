@@ -19,16 +19,17 @@ const (
 	maxLogged  = 512 // bytes of a request shown in the audit log
 	maxRoutine = 600 // backend commands and reads logged per minute
 
-	// DataRoutes starts the paths whose requests may hold a room's state. They may have up to maxDataRequest bytes, and
+	// DataRoutes starts the paths whose requests may hold a room's state. They may have up to MaxDataRequest bytes, and
 	// the audit log has what AuditAbout records in place of the body.
-	DataRoutes     = "/v1/data/"
-	maxDataRequest = 3<<20 + 512<<10 // api.MaxStateBytes, and the rest
+	DataRoutes = "/v1/data/"
+	// MaxDataRequest allows for an edit with twice api.MaxStateBytes, and the rest.
+	MaxDataRequest = 129 << 20
 )
 
 // RequestLimit returns the maximum size of an admin request's body.
 func RequestLimit(r *http.Request) int {
 	if strings.HasPrefix(r.URL.Path, DataRoutes) {
-		return maxDataRequest
+		return MaxDataRequest
 	}
 	return MaxRequest
 }

@@ -18,7 +18,7 @@ import (
 // BringBack brings back a room that is gone. It fails with wire.CodeRoomExists if the room is not.
 var BringBack = dataRoute(opshttp.RoleDestroy, "bring-back", (*server).bringBack)
 
-var hostBringBack = dataCall("bring_back", api.Data.BringBack)
+var hostBringBack = dataCall("bring_back", api.Data.BringBack).withState()
 
 func (s *server) bringBack(ctx context.Context, o api.BringBackOrder) (a api.Imported, err error) {
 	came, summary := time.Now(), o

@@ -25,6 +25,8 @@ import (
 type Call[O, A any] struct {
 	name string
 	do   func(*server, context.Context, O) (A, error)
+
+	large bool // it or its response may not fit a frame; see call_parts.go
 }
 
 // calls holds the handlers of commands from other nodes, by name.
@@ -42,7 +44,7 @@ func nodeCall[O, A any](name string, do func(*server, context.Context, O) (A, er
 		}
 		return do(s, ctx, o)
 	}
-	return Call[O, A]{name, do}
+	return Call[O, A]{name: name, do: do}
 }
 
 // reads holds the names of read-only calls that clients poll. The audit log omits them.
@@ -52,6 +54,12 @@ var reads = map[string]bool{}
 func readCall[O, A any](name string, do func(*server, context.Context, O) (A, error)) Call[O, A] {
 	reads[name] = true
 	return nodeCall(name, do)
+}
+
+// withState marks a call whose command or response may have a room's state.
+func (c Call[O, A]) withState() Call[O, A] {
+	c.large = true
+	return c
 }
 
 // hostCall declares a command that only room hosts execute.
@@ -82,7 +90,10 @@ func (c Call[O, A]) at(ctx context.Context, s *server, n *directory.Node, cmd O)
 		a.V, err = c.do(s, ctx, cmd)
 		return a, err
 	}
-	return c.over(ctx, s.Cluster, n, cmd)
+	if c.large {
+		return c.over(ctx, s.Cluster, n, cmd, s.parts.call)
+	}
+	return c.over(ctx, s.Cluster, n, cmd, callWhole)
 }
 
 // atAll executes the command on all the given nodes concurrently.
@@ -130,7 +141,7 @@ func (c Call[O, A]) atOneOf(ctx context.Context, s *server, hosts []*directory.N
 
 // Ask executes the command on another node.
 func (c Call[O, A]) Ask(ctx context.Context, from *daemon.Cluster, n *directory.Node, cmd O) (A, error) {
-	a, err := c.over(ctx, from, n, cmd)
+	a, err := c.over(ctx, from, n, cmd, callWhole)
 	return a.V, err
 }
 
@@ -138,17 +149,34 @@ func (c Call[O, A]) Ask(ctx context.Context, from *daemon.Cluster, n *directory.
 const callCommand = 0x3e
 
 type forwardedCall struct {
-	Op   string          `json:"op"`
-	Body json.RawMessage `json:"body,omitempty"`
+	Op    string          `json:"op"`
+	Body  json.RawMessage `json:"body,omitempty"`
+	Parts uint64          `json:"parts,omitempty"` // the ID under which the sender exchanges parts, if it does
 }
 
-func (c Call[O, A]) over(ctx context.Context, from *daemon.Cluster, n *directory.Node, cmd O) (api.Relayed[A], error) {
+func (c forwardedCall) encode() ([]byte, error) {
+	call, err := json.Marshal(c)
+	if err != nil {
+		return nil, fmt.Errorf("encode command: %w", err)
+	}
+	return call, nil
+}
+
+// sender sends a command over a link, and returns the response.
+type sender func(context.Context, *link.Link, forwardedCall) ([]byte, error)
+
+// callWhole is the sender of commands that fit a frame, as do their responses.
+func callWhole(ctx context.Context, l *link.Link, cmd forwardedCall) ([]byte, error) {
+	call, err := cmd.encode()
+	if err != nil {
+		return nil, err
+	}
+	return l.Call(ctx, callCommand, call)
+}
+
+func (c Call[O, A]) over(ctx context.Context, from *daemon.Cluster, n *directory.Node, cmd O, send sender) (api.Relayed[A], error) {
 	var a api.Relayed[A]
 	body, err := json.Marshal(cmd)
-	if err != nil {
-		return a, fmt.Errorf("encode command: %w", err)
-	}
-	call, err := json.Marshal(forwardedCall{c.name, body})
 	if err != nil {
 		return a, fmt.Errorf("encode command: %w", err)
 	}
@@ -156,7 +184,7 @@ func (c Call[O, A]) over(ctx context.Context, from *daemon.Cluster, n *directory
 	if err != nil {
 		return a, &dispatch.NotSentError{Err: err}
 	}
-	reply, err := l.Call(ctx, callCommand, call)
+	reply, err := send(ctx, l, forwardedCall{Op: c.name, Body: body})
 	if err != nil {
 		return a, fmt.Errorf("call %s: %w", n.ID.Name(), err)
 	}
@@ -197,10 +225,11 @@ func (c forwardedCall) audited() bool {
 
 // handleCommands registers the handler for commands that other nodes forward.
 func (s *server) handleCommands() {
+	s.parts.serve(s.Cluster.Mesh)
 	s.Cluster.Mesh.OnCall(callCommand, func(ctx context.Context, from *link.Link, body []byte) ([]byte, error) {
-		var call forwardedCall
-		if err := json.Unmarshal(body, &call); err != nil {
-			return nil, wire.Refuse(wire.CodeBadRequest, "admin call: "+err.Error())
+		call, err := receiveCall(ctx, from, body)
+		if err != nil {
+			return nil, err
 		}
 		if call.audited() {
 			s.Cluster.Log.Info().Str("audit", call.Op).Str("by_node", from.Peer()).Str("body", opshttp.Logged(call.Body)).
@@ -214,6 +243,24 @@ func (s *server) handleCommands() {
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(v)
+		response, err := json.Marshal(v)
+		if err != nil || call.Parts == 0 {
+			return response, err
+		}
+		return deliverParts(ctx, from, call.Parts, response)
 	})
+}
+
+// receiveCall decodes a forwarded command, and fetches it if it comes in parts.
+func receiveCall(ctx context.Context, from *link.Link, body []byte) (call forwardedCall, err error) {
+	if err = json.Unmarshal(body, &call); err == nil && call.Op == opInParts {
+		if body, err = fetchParts(ctx, from, call.Parts); err != nil {
+			return call, fmt.Errorf("fetch the command: %w", err)
+		}
+		err = json.Unmarshal(body, &call)
+	}
+	if err != nil {
+		return call, wire.Refuse(wire.CodeBadRequest, "admin call: "+err.Error())
+	}
+	return call, nil
 }

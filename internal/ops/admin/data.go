@@ -32,11 +32,11 @@ var (
 )
 
 var (
-	hostExport = dataCall("export_state", api.Data.Export)
-	hostImport = dataCall("import_state", api.Data.Import)
-	hostEdit   = dataCall("edit_state", api.Data.Import) // with an Edit, which 0.10.0 does not know
-	hostRepair = dataCall("repair_state", api.Data.Repair)
-	hostScan   = dataCall("scan_states", api.Data.Scan)
+	hostExport = dataCall("export_state", api.Data.Export).withState()
+	hostImport = dataCall("import_state", api.Data.Import).withState()
+	hostEdit   = dataCall("edit_state", api.Data.Import).withState() // with an Edit, which 0.10.0 does not know
+	hostRepair = dataCall("repair_state", api.Data.Repair).withState()
+	hostScan   = dataCall("scan_states", api.Data.Scan).withState()
 )
 
 // dataRoute declares an endpoint whose requests may be large and hold players' data. answer audits them.
@@ -193,7 +193,7 @@ func (s *server) importLive(ctx context.Context, call Call[api.ImportOrder, api.
 func checkImport(o api.ImportOrder) error {
 	size := len(o.State)
 	if o.Edit != nil {
-		size = len(o.Edit.Before) + len(o.Edit.After)
+		size = max(len(o.Edit.Before), len(o.Edit.After))
 	}
 	switch err := checkRoom(o.Room); {
 	case err != nil:

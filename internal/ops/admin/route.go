@@ -19,9 +19,18 @@ import (
 
 const requestTimeout = 15 * time.Second // time limit of a request
 
+// conversionTime lets a host convert the largest state to JSON and back. Package deletion relies on an import taking less
+// than a minute in all.
+const conversionTime = 40 * time.Second
+
 // extraTime extends the time limits of the server and the client for some paths.
 var extraTime = map[string]time.Duration{
 	"/v1/move": 30 * time.Second, // for the room's running tasks
+
+	opshttp.DataRoutes + "export":     conversionTime,
+	opshttp.DataRoutes + "import":     conversionTime,
+	opshttp.DataRoutes + "scan":       conversionTime,
+	opshttp.DataRoutes + "bring-back": conversionTime,
 }
 
 // Route is an endpoint of the API, with the request type Q and the response type A. A POST carries the request in its

@@ -75,6 +75,7 @@ type server struct {
 	queries *queries
 	watcher *health.Watcher
 	notices *noticeKeys
+	parts   partedCalls
 
 	recorder  *trend.Recorder
 	deletions *deletion.Queue // nil on gateways

@@ -36,7 +36,7 @@ func returnCall(name string, step func(*deletion.Queue, context.Context, deletio
 			return false, nil
 		}
 		return true, step(s.deletions, ctx, ret)
-	})
+	}).withState()
 }
 
 // withoutDeleted calls change, which puts earlier data into a room, and keeps deleted users out. It refuses the room of

@@ -37,8 +37,11 @@ type Data interface {
 	DeleteOriginals(context.Context, OriginalsOrder) error
 }
 
-// MaxStateBytes is the maximum size of a state's JSON, or of a room in a backup. It must fit a link.
-const MaxStateBytes = 3 << 20
+// The maximum sizes of a state's JSON.
+const (
+	MaxStateBytes = 64 << 20 // eight times the default limit of a checkpoint
+	MaxShownBytes = 3 << 20  // with ExportOrder.WithOrder
+)
 
 // The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a scheduled backup.
 const (
@@ -55,7 +58,7 @@ type ExportOrder struct {
 	Copy     string      `json:"copy,omitempty"`      // the key of one of the room's copies
 	Backup   *StoredCopy `json:"backup,omitempty"`    // convert this in place of the cluster's data
 	WithEdit bool        `json:"with_edit,omitempty"` // with Copy: return its edit, if it has one, in place of the state
-	// WithOrder asks for Exported.Order.
+	// WithOrder asks for Exported.Order, to show the state. That is refused above MaxShownBytes.
 	WithOrder bool `json:"with_order,omitempty"`
 }
 

@@ -363,11 +363,11 @@ var (
 	StateGrowing = condition(byHosts, api.Warning, "state_growing", Condition{
 		Title: "Rooms' state keeps growing toward the size limit, at which saving stops", Runbook: "LimpetCheckpointsRefused",
 		Counts: "rooms", diagnosed: true, byBuild: true,
-		Do: "limpet saved KIND/ROOM --state shows what grows. Limit that in the game. " + raiseLimit})
+		Do: "limpet data export KIND/ROOM shows what grows. Limit that in the game. " + raiseLimit})
 	StateNearLimit = condition(byHosts, api.Warning, "state_near_limit", Condition{
 		Title: "Rooms' state is near the size limit, at which saving stops", Runbook: "LimpetCheckpointsRefused",
 		Counts: "rooms", diagnosed: true,
-		Do: "limpet saved KIND/ROOM --state shows what is large. Save less, or split the room. " + raiseLimit})
+		Do: "limpet data export KIND/ROOM shows what is large. Save less, or split the room. " + raiseLimit})
 	CheckpointsRefused = condition(byHosts, api.Warning, "checkpoints_refused", Condition{
 		Title: "Rooms cannot be checkpointed", Runbook: "LimpetCheckpointsRefused", Counts: "checkpoints",
 		byBuild: true, symptomOf: []*Condition{StateGrowing, StateNearLimit},

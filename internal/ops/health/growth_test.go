@@ -31,7 +31,7 @@ func TestGrowthIsNamedWithItsBuild(t *testing.T) {
 		}, "", ""},
 		"idle rooms wake up": {quick, func(h *fakeHost, s int) { h.rooms, h.usage.Goroutines = reefs("a", 1200, Room{}), 50+10*s }, "", ""},
 		"a growing state": {quick, state(func(s int) int { return s * 170 << 10 / 60 }), "state_growing warning",
-			"room reef/a1 has 325.8 KiB, which is 6% of the limit, and grows by 1"},
+			"room reef/a1 has 325.8 KiB, which after compression is 6% of the limit, and grows by 1"},
 		"a state that grows slowly": {10 * time.Minute, state(func(s int) int { return mib + 100*s }), "", ""},
 		"a state that is trimmed":   {10 * time.Minute, state(func(s int) int { return mib + s%60*5000 }), "", ""},
 		"a large state":             {quick, state(func(int) int { return 9 * mib / 2 }), "state_near_limit warning", "90% of the limit"},

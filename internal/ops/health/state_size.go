@@ -62,7 +62,7 @@ func (w *stateWatch) problems(node string, now time.Time, large []Room) (found [
 	for _, r := range large[:min(len(large), maxWatched)] {
 		g := (*w)[r.Room].after(statePoint{now, r.StateBytes, r.Members})
 		watched[r.Room] = g
-		p, text := &near, fmt.Sprintf("room %s has %s, which is %.0f%% of the limit", r.Room, display.Bytes(r.StateBytes), 100*r.Fill)
+		p, text := &near, fmt.Sprintf("room %s has %s, which after compression is %.0f%% of the limit", r.Room, display.Bytes(r.StateBytes), 100*r.Fill)
 		left := float64(r.StateBytes) * (1/r.Fill - 1) / g.rate // seconds
 		if g.steps >= minSteps && left <= growthHorizon.Seconds() {
 			p, text = &growing, text+fmt.Sprintf(", and grows by %s a minute", display.Bytes(int64(60*g.rate)))

@@ -72,12 +72,14 @@ func draftOf(k *rooms.Kind, s savedState, version uint32) (*Draft, gamedata.Loss
 }
 
 // Document returns the state in the form of package document.
-func (d *Draft) Document() (doc any, err error) {
-	if d.game.state == nil {
+func (d *Draft) Document() (any, error) { return d.game.document(nil) }
+
+func (g *game) document(progress func()) (doc any, err error) {
+	if g.state == nil {
 		return nil, ErrNoState
 	}
 	defer catch(&err)
-	return d.game.form.Export(d.game.state)
+	return g.form.Export(g.state, progress)
 }
 
 // Encode is like r.Encode, with the draft in place of r's state.
@@ -110,9 +112,14 @@ func (d *Draft) Into(body []byte) (_ []byte, err error) {
 	return encMode.Marshal(fields)
 }
 
-// Document returns the room's state in the form of package document. It counts as a call of the handler.
+// Document returns the room's state in the form of package document. It counts as a call of the handler, which
+// has hung only if it makes no progress.
 func (r *Room) Document() (any, error) {
 	r.enter(nil, 0)
 	defer r.guard()
-	return (&Draft{r.game}).Document()
+	return r.game.document(func() {
+		if r.cfg.Calls != nil && r.cfg.Calls.End() {
+			r.cfg.Calls.Begin()
+		}
+	})
 }

@@ -22,11 +22,14 @@ const (
 	maxExact = 1<<53 - 1
 	// maxExported limits the depth of a document, which must stay below that of encoding/json.
 	maxExported = 9000
+	// progressEvery is a number of values that takes milliseconds to export.
+	progressEvery = 1 << 14
 )
 
 // Export returns the state that v points to as a document, from which Import restores all that a checkpoint has.
-func (f Form) Export(v any) (any, error) {
-	x := exporter{names: f.types}
+// That can take seconds, so it calls progress now and then, unless that is nil.
+func (f Form) Export(v any, progress func()) (any, error) {
+	x := exporter{names: f.types, progress: progress}
 	return x.value(reflect.ValueOf(v).Elem(), f.node)
 }
 
@@ -37,6 +40,9 @@ type exporter struct {
 	seen  map[place]*step // where each pointer occurs first
 	open  map[place]bool  // the pointers whose targets are being exported
 	inKey bool            // keys have no path, so their pointers are never the same as others
+
+	progress func()
+	values   int // so far
 }
 
 // step is the end of a path. nil is the root.
@@ -65,6 +71,9 @@ func (x *exporter) fail(err error) error {
 }
 
 func (x *exporter) value(v reflect.Value, n *node) (any, error) {
+	if x.values++; x.values%progressEvery == 0 && x.progress != nil {
+		x.progress()
+	}
 	defer func() { x.depth-- }()
 	if x.depth++; x.depth > maxExported/2 { // a map's pairs take two levels
 		return nil, x.fail(fmt.Errorf("values are nested more than %d deep", maxExported/2))

@@ -31,7 +31,7 @@ func viaBrowser(t rapid.TB, doc any) any {
 // checkExport verifies that state, exported and imported into made, is the same.
 func checkExport(t rapid.TB, state, made any) string {
 	form := FormOf(made)
-	doc, err := form.Export(state)
+	doc, err := form.Export(state, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func checkExport(t rapid.TB, state, made any) string {
 	if d := differ(reflect.ValueOf(state).Elem(), reflect.ValueOf(made).Elem()); d != "" {
 		t.Fatalf("State%s\n%s\n%T", d, text, state)
 	}
-	if again, err := form.Export(made); err != nil || !bytes.Equal(document.Encode(again), text) {
+	if again, err := form.Export(made, nil); err != nil || !bytes.Equal(document.Encode(again), text) {
 		t.Fatalf("%s became %s, %v", text, document.Encode(again), err)
 	}
 	return string(text)

@@ -23,13 +23,16 @@ func (k *Keeper) BeforeEdit(ctx context.Context, change string, room api.StoredC
 	if err := checkID(change); err != nil {
 		return nil, err
 	}
+	c := Copy{StoredCopy: room, Cause: api.CauseEdit, Change: change, Why: BeforeImport}
+	if err := c.setEdit(edit); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
 	defer cancel()
 	have, err := k.awaitEntries(ctx, room.Claim.Room)
 	if err != nil {
 		return nil, err
 	}
-	c := Copy{StoredCopy: room, Cause: api.CauseEdit, Change: change, Why: BeforeImport, Edit: edit}
 	e := nextEntry(c, have, k.now(), KeptFor)
 	if err := k.write(ctx, e.mark([]byte{1})); err != nil { // first, because a batch is not atomic
 		return nil, err

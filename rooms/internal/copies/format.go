@@ -38,6 +38,8 @@ type Copy struct {
 	Why    string          // for operators
 	Edit   json.RawMessage // with api.CauseEdit, what the operator has changed
 	Time   time.Time       // set by Load
+
+	packedEdit []byte // see setEdit
 }
 
 // Stored returns the part of a loaded room that a copy has.
@@ -68,10 +70,12 @@ type storedCopy struct {
 	Note    []byte     `cbor:"5,keyasint,omitempty"`
 	Why     []byte     `cbor:"6,keyasint,omitempty"`
 	Edit    []byte     `cbor:"7,keyasint,omitempty"`
+
+	PackedEdit []byte `cbor:"8,keyasint,omitempty"` // in place of a large Edit, compressed with zstd
 }
 
 func (c Copy) encode() ([]byte, error) {
-	return cbor.Marshal(storedCopy{c.Claim.Epoch, c.Data, c.Journal.Base, c.Journal.Entries, c.Note, []byte(wire.Clip(c.Why, maxText)), c.Edit})
+	return cbor.Marshal(storedCopy{c.Claim.Epoch, c.Data, c.Journal.Base, c.Journal.Entries, c.Note, []byte(wire.Clip(c.Why, maxText)), c.Edit, c.packedEdit})
 }
 
 // entry is a copy without its data.
@@ -137,7 +141,11 @@ func (e entry) decode(data []byte) (Copy, error) {
 	if checksum(room) != e.checksum {
 		return Copy{}, fmt.Errorf("the copy of %s is damaged: its checksum differs", e.room)
 	}
-	return Copy{StoredCopy: room, Cause: e.Cause, Change: e.Change, Why: string(s.Why), Edit: s.Edit, Time: e.Time}, nil
+	edit, err := s.edit()
+	if err != nil {
+		return Copy{}, fmt.Errorf("the edit in the copy of %s is damaged: %w", e.room, err)
+	}
+	return Copy{StoredCopy: room, Cause: e.Cause, Change: e.Change, Why: string(s.Why), Edit: edit, Time: e.Time}, nil
 }
 
 // OpenState splits the state in a checkpoint's envelope into the room's clock and the room's own encoding.

@@ -19,7 +19,7 @@ import (
 // Limits of one page of a scan.
 const (
 	scanTime   = time.Second
-	scanBytes  = 128 << 10 // plus one state of up to api.MaxStateBytes, which must fit a link together
+	scanBytes  = 128 << 10 // plus one state of up to api.MaxStateBytes
 	scanListed = 100       // rooms per call of List
 	scanLoaded = 25        // rooms per call of Load
 )

@@ -25,7 +25,28 @@ var _ api.Data = (*Data)(nil)
 
 // Export implements api.Data.
 func (d *Data) Export(ctx context.Context, o api.ExportOrder) (api.Exported, error) {
+	if r := d.commands.table.find(wire.RoomID(o.Room)); r != nil && o.From == "" {
+		if err := stored.CheckShown(o, r.checkpointBytes()); err != nil {
+			return api.Exported{}, err
+		}
+	}
 	return d.ExportWith(ctx, o, d.readLive)
+}
+
+// checkpointBytes returns the uncompressed size of the room's last checkpoint. Any goroutine may call it.
+func (r *room) checkpointBytes() int {
+	r.status.mu.Lock()
+	defer r.status.mu.Unlock()
+	return r.status.bytes
+}
+
+// timeFor returns how long to wait for a command. The room converts its state for an export or an import, so those get
+// further time for each MiB of it.
+func (r *room) timeFor(do commandKind) time.Duration {
+	if r == nil || (do != commandExport && do != commandImport) {
+		return commandTimeout
+	}
+	return commandTimeout * time.Duration(1+r.checkpointBytes()>>20)
 }
 
 // readLive is a stored.ReadLive.

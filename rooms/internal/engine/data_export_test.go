@@ -1,7 +1,10 @@
 package engine
 
 import (
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/reason"
@@ -19,4 +22,51 @@ func TestExportWithoutStateHasItsReason(t *testing.T) {
 			t.Errorf("got %v with the reason %q, want %q", err, reason.Of(err), reason.NoState)
 		}
 	})
+}
+
+// slowToExport has a text form that takes time, which only exports use.
+type slowToExport struct{ delay time.Duration }
+
+func (s slowToExport) MarshalBinary() ([]byte, error)  { return []byte(s.delay.String()), nil }
+func (s *slowToExport) UnmarshalBinary(b []byte) error { return s.UnmarshalText(b) }
+
+func (s slowToExport) MarshalText() ([]byte, error) {
+	time.Sleep(s.delay)
+	return s.MarshalBinary()
+}
+
+func (s *slowToExport) UnmarshalText(b []byte) (err error) {
+	s.delay, err = time.ParseDuration(string(b))
+	return err
+}
+
+type slowRows struct {
+	rooms.Base
+	rows []slowToExport
+}
+
+func (s *slowRows) State() any { return &s.rows }
+
+func TestExportHangsOnlyWithoutProgress(t *testing.T) {
+	for name, c := range map[string]struct {
+		rows  int
+		each  time.Duration
+		hangs bool
+	}{
+		"a large state": {rows: 100_000, each: 3 * stuckAfter / 100_000},
+		"a hung value":  {rows: 1, each: 3 * stuckAfter, hangs: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := startLinked(t, newMemStore(), "a#1", rooms.Kind{Name: "rows", New: func() rooms.Handler {
+					return &slowRows{rows: slices.Repeat([]slowToExport{{c.each}}, c.rows)}
+				}})
+				activate(t, h.Host, "rows/one", wire.ModeCreate, 0)
+				if _, err := h.Data.Export(t.Context(), api.ExportOrder{Room: "rows/one"}); (err != nil) != c.hangs {
+					t.Errorf("got the error %v, want one: %v", err, c.hangs)
+				}
+				time.Sleep(3 * stuckAfter) // until a hung call has returned
+			})
+		})
+	}
 }

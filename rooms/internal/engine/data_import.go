@@ -41,9 +41,9 @@ func (d *Data) Import(ctx context.Context, o api.ImportOrder) (api.Imported, err
 		return c.Result, err
 	}
 	defer free()
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-	defer cancel()
 	r := d.commands.table.find(wire.RoomID(o.Room))
+	ctx, cancel := context.WithTimeout(ctx, r.timeFor(commandImport))
+	defer cancel()
 	if _, err = r.give(ctx, &roomCommand{do: commandImport, imported: c}); err == nil {
 		err = c.await(ctx, r)
 	}

@@ -129,7 +129,7 @@ func (r *room) give(ctx context.Context, o *roomCommand) ([]actor.MemberInfo, er
 	if r == nil || r.hasEnded() {
 		return nil, wire.Refuse(wire.CodeNoRoom, "no such room here")
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.timeFor(o.do))
 	defer cancel()
 	o.answer = make(chan commandAnswer, 1)
 	r.post(event{kind: evCommand, eventData: &eventData{command: o}})

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -176,16 +176,20 @@ func (s *Service) Get(ctx context.Context, id wire.RoomID) (d api.SavedDetail, e
 	for _, m := range content.Members[:min(len(content.Members), maxMembers)] {
 		d.Members = append(d.Members, api.SavedMember{ID: m.ID, User: m.User})
 	}
+	d.Kept = s.explain(&d, content.Unfinished)
+	if len(l.Data) > maxStateBytes { // converting it would take seconds
+		d.Error = cmp.Or(d.Error, reason.TextTooLargeToShow)
+		return d, nil
+	}
 	state, err := json.Marshal(content.State())
 	switch {
 	case err != nil:
 		d.Error = firstLine(err)
 	case len(state) > maxStateBytes:
-		d.Error = fmt.Sprintf("state is too large to show (%d bytes of JSON): use limpet replay --state", len(state))
+		d.Error = reason.TextTooLargeToShow
 	default:
 		d.State = state
 	}
-	d.Kept = s.explain(&d, content.Unfinished)
 	return d, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
@@ -52,6 +53,9 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 		if err != nil {
 			return e, err
 		}
+		if err := CheckShown(o, len(l.Data)); err != nil {
+			return e, err
+		}
 		if doc, err = s.cfg.Reader.Read(k, l, &e); err != nil {
 			return e, badRequest("read %s: %s", id, copies.Brief(err))
 		}
@@ -59,7 +63,16 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 	if err := copies.FillState(&e, field, doc); err != nil {
 		return e, badRequest("%v", err)
 	}
-	return e, nil
+	return e, CheckShown(o, len(e.State))
+}
+
+// CheckShown refuses to show a room whose checkpoint or JSON has the given size, if that is too large. The console asks
+// every few seconds, so callers check the checkpoint before they convert it.
+func CheckShown(o api.ExportOrder, bytes int) error {
+	if o.WithOrder && bytes > api.MaxShownBytes {
+		return badRequest("%s", reason.TextTooLargeToShow)
+	}
+	return nil
 }
 
 // differenceOf lists the changes in a stored edit. It returns nil if that is invalid, which an undo reports.

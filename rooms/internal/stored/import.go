@@ -95,12 +95,10 @@ func (c *Import) replacement(current any) (any, error) {
 
 // Keep keeps a copy of the data that the import replaces. It records the import as a change, unless it is part of one.
 func (c *Import) Keep(ctx context.Context, keeper *copies.Keeper, replaced api.StoredCopy) error {
-	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
-	defer cancel()
 	change := api.Change{ID: c.Order.Change}
 	edit, err := json.Marshal(c.edit)
 	if err == nil && change.ID == "" {
-		change, err = keeper.Record(ctx, c.asChange())
+		change, err = record(ctx, keeper, c.asChange())
 	}
 	if err == nil {
 		c.Kept, err = keeper.BeforeEdit(ctx, change.ID, replaced, edit)
@@ -109,6 +107,12 @@ func (c *Import) Keep(ctx context.Context, keeper *copies.Keeper, replaced api.S
 		return wire.Refuse(wire.CodeUnavailable, "failed to keep the previous state, so nothing has changed: "+copies.Brief(err))
 	}
 	return nil
+}
+
+func record(ctx context.Context, keeper *copies.Keeper, change api.Change) (api.Change, error) {
+	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
+	defer cancel()
+	return keeper.Record(ctx, change)
 }
 
 // asChange returns the record of an import that is a change of its own.
