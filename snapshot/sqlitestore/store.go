@@ -217,6 +217,7 @@ func connect(path string, busyTimeout time.Duration, conns int) (*pool, error) {
 	q := url.Values{
 		"_txlock": {"immediate"},
 		"_pragma": {fmt.Sprintf("busy_timeout(%d)", busyTimeout.Milliseconds()), "journal_mode(WAL)", "synchronous(NORMAL)",
+			"wal_autocheckpoint(4000)",      // a page that changes often is copied to the file only once in that many
 			"journal_size_limit(16777216)"}, // a long read lets the log grow
 	}
 	return newPool(path, q, conns)

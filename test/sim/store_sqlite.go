@@ -120,7 +120,7 @@ func (b *sqliteBackend) close() {
 	}
 }
 
-// checkpoint has SQLite sync its log and copy it to the database, which it does by itself only every 1,000 pages. The next
+// checkpoint has SQLite sync its log and copy it to the database, which it does by itself only every 4,000 pages. The next
 // commit begins the log anew, and syncs while it holds the write lock.
 func (b *boot) checkpoint() error {
 	db, err := sql.Open("sqlite", filepath.Join(b.disk.Dir(), sqlitestore.FileName))
