@@ -26,7 +26,7 @@ const (
 // changes, but a lone caller is not delayed.
 func gatherAfter(rooms int) time.Duration {
 	further := time.Duration(rooms-1) * time.Millisecond
-	return min(2*further, maxGather/2+further/2, maxGather)
+	return min(2*further, maxGather/4+further/2, maxGather)
 }
 
 // writer commits the changes of concurrent callers together. It is safe for concurrent use.
