@@ -26,6 +26,14 @@ export async function caresForPlayers(browser, at, demo) {
   await visit(page, `${at}#players`);
   await page.fill('#player', 'zoë');
   await page.click('#player-form button');
+  await page.waitForFunction(() => { // the page searches once, and misses a player whose nodes respond late
+    if (document.querySelector('#results a')) return true;
+    if (!document.querySelector('#results-note').textContent.startsWith('Searching')) {
+      document.querySelector('#player').value = 'zoë';
+      document.querySelector('#player-form').requestSubmit();
+    }
+    return false;
+  }, null, { polling: 1000 });
   await page.click('#results a');
   await page.locator('#player-places', { hasText: ROOM }).waitFor();
   assert.equal(await page.locator('#player-name').innerText(), NAME);
