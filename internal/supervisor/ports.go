@@ -22,7 +22,7 @@ type Ports struct{ taken map[string]bool }
 func (p *Ports) Free() (string, error) {
 	for range 1000 {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(lowPort+rand.IntN(highPort-lowPort)))
-		if _, isOwn := reserved.Load(addr); !isOwn && p.Reserve(addr) {
+		if reserve(addr) && p.takeReserved(addr) {
 			return addr, nil
 		}
 	}
@@ -34,9 +34,11 @@ var reserved sync.Map
 
 // Reserve is like Free, for a given address. It reports whether that is free.
 func (p *Ports) Reserve(addr string) bool {
-	if _, isOwn := reserved.Load(addr); !isOwn && !reserve(addr) {
-		return false
-	}
+	_, isOwn := reserved.Load(addr)
+	return (isOwn || reserve(addr)) && p.takeReserved(addr)
+}
+
+func (p *Ports) takeReserved(addr string) bool {
 	reserved.Store(addr, true)
 	return p.Take(addr) == nil
 }

@@ -47,6 +47,9 @@ func TestScriptedLargeStateIsImportedAndExported(t *testing.T) {
 				t.Errorf("the console's export from %q was answered %.200s", from, res)
 			}
 		}
+		if res := data("export", api.ExportOrder{Room: room, Field: "Strokes", WithOrder: true}, new(api.Exported)); !res.ok() {
+			t.Errorf("the export of a small field was answered %.200s", res)
+		}
 		var kept api.Exported
 		var edit document.Edit
 		res := data("export", api.ExportOrder{Room: room, From: api.FromImport, WithEdit: true}, &kept)

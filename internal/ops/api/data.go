@@ -58,7 +58,7 @@ type ExportOrder struct {
 	Copy     string      `json:"copy,omitempty"`      // the key of one of the room's copies
 	Backup   *StoredCopy `json:"backup,omitempty"`    // convert this in place of the cluster's data
 	WithEdit bool        `json:"with_edit,omitempty"` // with Copy: return its edit, if it has one, in place of the state
-	// WithOrder asks for Exported.Order, to show the state. That is refused above MaxShownBytes.
+	// WithOrder asks for Exported.Order, to show the state. Without Field, that is refused above MaxShownBytes.
 	WithOrder bool `json:"with_order,omitempty"`
 }
 

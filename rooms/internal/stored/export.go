@@ -66,10 +66,10 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 	return e, CheckShown(o, len(e.State))
 }
 
-// CheckShown refuses to show a room whose checkpoint or JSON has the given size, if that is too large. The console asks
+// CheckShown refuses to show a whole room whose checkpoint or JSON has the given size, if that is too large. The console asks
 // every few seconds, so callers check the checkpoint before they convert it.
 func CheckShown(o api.ExportOrder, bytes int) error {
-	if o.WithOrder && bytes > api.MaxShownBytes {
+	if o.WithOrder && o.Field == "" && bytes > api.MaxShownBytes {
 		return badRequest("%s", reason.TextTooLargeToShow)
 	}
 	return nil
