@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/limpet-games/limpet/bench/sharing"
@@ -37,8 +38,8 @@ type played struct {
 		Curve []struct{ Percentile, US float64 }
 	} `json:"input_to_state_us"`
 	Processes []struct {
-		Name   string  `json:"name"`
-		Allocs float64 `json:"allocs_per_delivery"`
+		Name      string  `json:"name"`
+		AllocRate float64 `json:"allocs_per_second"`
 	} `json:"processes"`
 	Joins []struct {
 		Name   string  `json:"name"`
@@ -130,14 +131,25 @@ func (r *played) check(t *testing.T, outputs, calls float64) {
 	if c := r.Gates.Calls; c > calls || c < 1 {
 		t.Errorf("%.3f socket calls a delivery, want at most %v", c, calls)
 	}
+}
+
+// A node also allocates by the clock, above all when it records the trends of its metrics every ten seconds. So the
+// run lasts that long, and the bound is a rate, which a machine that leaves out ticks does not raise.
+func TestDeliveriesAllocateNothing(t *testing.T) {
+	const members, ticksPerSecond = 1000, 20
+	r := bench(t, "arena", "-clients", strconv.Itoa(members), "-duration", "10s").Runs[0]
+	r.check(t, 1, 2.4)
+	if len(r.Processes) != 2 {
+		t.Fatalf("measured %d processes, want a host and a gateway", len(r.Processes))
+	}
 	for _, p := range r.Processes {
-		if p.Allocs > mostAllocs {
-			t.Errorf("%s: %.4f allocations a delivery, want at most %v", p.Name, p.Allocs, mostAllocs)
+		if n := p.AllocRate / (members * ticksPerSecond); n > mostAllocs || n <= 0 {
+			t.Errorf("%s: %.4f allocations for each delivery that was due, want at most %v", p.Name, n, mostAllocs)
 		}
 	}
 }
 
-// mostAllocs is a loose bound, which checkpoints and gossip make: one for each
+// mostAllocs is a loose bound, which checkpoints, gossip and trends make: one for each
 // delivery, or for each input, is far above it.
 const mostAllocs = 0.5
 
