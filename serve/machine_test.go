@@ -157,6 +157,27 @@ func (p *process) stop() {
 	}
 }
 
+// children returns the IDs of the children whose names have a prefix.
+func (p *process) children(prefix string) (pids []string) {
+	for _, pid := range childrenOf(p.t, p.Process.Pid) {
+		if name, _ := os.ReadFile("/proc/" + pid + "/comm"); bytes.HasPrefix(name, []byte(prefix)) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+func childrenOf(t *testing.T, parent int) (pids []string) {
+	all, err := filepath.Glob("/proc/[0-9]*/status")
+	must(t, err)
+	for _, name := range all {
+		if status, _ := os.ReadFile(name); bytes.Contains(status, fmt.Appendf(nil, "\nPPid:\t%d\n", parent)) {
+			pids = append(pids, filepath.Base(filepath.Dir(name)))
+		}
+	}
+	return pids
+}
+
 // get checks the response for a path. An empty want stands for 404.
 func (m *machine) get(path, want string) {
 	m.t.Helper()

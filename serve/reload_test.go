@@ -5,7 +5,6 @@ package serve
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -186,23 +185,10 @@ func (p *process) signalHosts(signal syscall.Signal) { p.signal("host-", signal)
 
 // signal signals the children whose names have a prefix.
 func (p *process) signal(prefix string, signal syscall.Signal) {
-	for _, pid := range childrenOf(p.t, p.Process.Pid) {
-		if name, _ := os.ReadFile("/proc/" + pid + "/comm"); bytes.HasPrefix(name, []byte(prefix)) {
-			n, err := strconv.Atoi(pid)
-			must(p.t, errors.Join(err, syscall.Kill(n, signal)))
-		}
+	for _, pid := range p.children(prefix) {
+		n, err := strconv.Atoi(pid)
+		must(p.t, errors.Join(err, syscall.Kill(n, signal)))
 	}
-}
-
-func childrenOf(t *testing.T, parent int) (pids []string) {
-	all, err := filepath.Glob("/proc/[0-9]*/status")
-	must(t, err)
-	for _, name := range all {
-		if status, _ := os.ReadFile(name); bytes.Contains(status, fmt.Appendf(nil, "\nPPid:\t%d\n", parent)) {
-			pids = append(pids, filepath.Base(filepath.Dir(name)))
-		}
-	}
-	return pids
 }
 
 func TestStateVersions(t *testing.T) {
