@@ -9,14 +9,14 @@ import (
 
 // This file describes a room to package saving, which decides when it is saved.
 
-// saveAt returns when the next checkpoint is due, or zero if none is wanted.
-func (r *room) saveAt(now time.Time) time.Time {
+// saveAt returns when the next checkpoint is due. The time is zero if none is wanted, or if it is blocked.
+func (r *room) saveAt(now time.Time) (at time.Time, blocked bool) {
 	f, wanted := r.saveFacts()
 	if !wanted {
-		return r.baseExpires()
+		return r.baseExpires(), false
 	}
-	at, _ := r.save.Next(now, f, r.host.budget.get())
-	return at
+	at, _ = r.save.Next(now, f, r.host.budget.get())
+	return at, f.Blocked
 }
 
 // saveFacts returns the room's facts, or false if it wants no checkpoint. Most steps then need not gather them.

@@ -40,8 +40,9 @@ func (r *room) observeTransition(s claim.State, e claim.Event, err error) {
 	}
 }
 
-// checkInvariants is called after each step.
-func (r *room) checkInvariants() {
+// checkInvariants is called after each step. saveBlocked is what the timer was set by. It cannot be read again, because another
+// goroutine may have stored the room's reminder since, and will then wake the room.
+func (r *room) checkInvariants(saveBlocked bool) {
 	state := r.claimState()
 	if !invariant.Observed() || state.HasEnded() {
 		return
@@ -57,7 +58,7 @@ func (r *room) checkInvariants() {
 	check((r.close != nil) == state.Closes(), "the claim's state disagrees with the room's close")
 
 	scheduled := r.save.InFlight() != saving.None || !r.timer.due.IsZero()
-	check(!r.unsaved() || scheduled || r.saveIsBlocked(), "the room has unsaved changes, and nothing will save them")
+	check(!r.unsaved() || scheduled || saveBlocked, "the room has unsaved changes, and nothing will save them")
 }
 
 // checkSubmission is called before a scheduled checkpoint is submitted.

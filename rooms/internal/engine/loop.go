@@ -122,8 +122,9 @@ func (r *room) step(ctx context.Context) error {
 	r.publish()
 	r.account(now)
 	r.answerCommands() // after publish, so that a listing reflects what was acknowledged
-	r.arm(now)
-	r.checkInvariants()
+	saveAt, saveBlocked := r.saveAt(now)
+	r.arm(now, saveAt)
+	r.checkInvariants(saveBlocked)
 	return nil
 }
 
@@ -385,9 +386,9 @@ func (r *room) idleAt() time.Time {
 	return at
 }
 
-// arm sets the timer to the next deadline.
-func (r *room) arm(now time.Time) {
-	due := earliest(r.saveAt(now), r.journal.wakeAt)
+// arm sets the timer to the next deadline, which may be that of the next checkpoint.
+func (r *room) arm(now, saveAt time.Time) {
+	due := earliest(saveAt, r.journal.wakeAt)
 	if !r.journal.frozen {
 		due = earliest(due, r.reserved.next, r.actor.Next(), r.idleAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
 			r.announceAt(), r.remindAt(now))
