@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/wire"
@@ -13,11 +14,15 @@ import (
 // stalledAfter is the silence from which a client whose full socket delivers nothing counts as stalled.
 const stalledAfter = 2 * time.Second
 
-// stallWatch is owned by the heartbeat's scan.
+// stallWatch is owned by the heartbeat's scan, except for writes.
 type stallWatch struct {
 	suspected bool   // the previous scan found the client silent and its socket full
 	reported  bool   // a go away has been queued for this stall
-	delivered uint64 // as of the previous scan
+	progress  uint64 // as of the previous scan
+
+	// writes counts those that the writer goroutine has finished. Where the kernel does not tell what it has delivered, nothing
+	// else distinguishes a busy writer from a blocked one.
+	writes atomic.Uint64
 }
 
 // checkStall asks a client to move to a new connection if nothing has passed in either direction since the previous scan.
@@ -28,15 +33,15 @@ func (c *conn) checkStall(idle time.Duration) {
 	}
 	w := &e.stall
 	if idle < stalledAfter || !c.out.waitsForSocket() {
-		*w = stallWatch{}
+		w.suspected, w.reported = false, false
 		return
 	}
-	delivered := c.out.delivered()
-	if w.suspected && !w.reported && delivered == w.delivered && !c.out.advances() {
+	progress := c.out.delivered() + w.writes.Load()
+	if w.suspected && !w.reported && progress == w.progress && !c.out.advances() {
 		w.reported = true
 		c.sendNow(encode(wire.GoAway{}))
 	}
-	w.suspected, w.delivered = true, delivered
+	w.suspected, w.progress = true, progress
 }
 
 func (o *outbox) waitsForSocket() bool {

@@ -187,6 +187,7 @@ func (o *outbox) writeAll() (stalled bool) {
 			o.close()
 			return errors.Is(err, os.ErrDeadlineExceeded)
 		}
+		o.c.ensureExtra().stall.writes.Add(1)
 		o.mu.Lock()
 		if o.frozen {
 			o.writing = false

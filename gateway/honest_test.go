@@ -94,6 +94,28 @@ func TestOnlyAStalledClientIsAskedToMove(t *testing.T) {
 	}
 }
 
+// A spectator sends nothing, and her socket is always full, because she reads only half of what the room says.
+func TestSilentClientThatReadsIsNotAskedToMove(t *testing.T) {
+	simulate(t, func(t testing.TB) {
+		n, h := start(t, defaultStall), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		p := n.connect()
+		p.ws.SetPingHandler(func(string) error { return nil }) // as behind a proxy that keeps pings to itself
+		_, a := p.join(h, 10)
+		for range 15 * time.Second / riderTick {
+			for range 2 {
+				a.output(10, peer.ToAll, nil, wire.Message{Type: wire.TypeEphemeral, Payload: make([]byte, 16_000)})
+			}
+			msg, err := p.read()
+			must(t, err)
+			if wire.TypeOf(msg) == wire.TypeGoAway {
+				t.Fatal("the gateway has asked her to move")
+			}
+			time.Sleep(riderTick)
+		}
+	})
+}
+
 // A device with a throttled CPU reads a tenth of what its room says, and falls behind again and again.
 func TestHonestSlowDevice(t *testing.T) {
 	simulate(t, func(t testing.TB) {
