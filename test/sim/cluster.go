@@ -23,7 +23,7 @@ func (s *simulation) verifyCluster() {
 	var subject, disagreement string
 	agree := func() bool {
 		if subject, disagreement = s.compareViews(); disagreement == "" {
-			subject, disagreement = s.compareRooms()
+			subject, disagreement = s.compareRooms(0)
 		}
 		if disagreement != "" {
 			time.Sleep(2 * time.Second)
@@ -41,11 +41,7 @@ func (s *simulation) verifyDirectory() {
 	if !s.nodeFaults.noneSince(s.history.start) || !s.rollbacks.noneSince(s.history.start) || !s.delayFaults.noneSince(time.Now()) {
 		return
 	}
-	var subject, disagreement string
-	if !eventually(2*time.Second, func() bool {
-		subject, disagreement = s.compareRooms()
-		return disagreement == ""
-	}) {
+	if subject, disagreement := s.compareRooms(2 * time.Second); disagreement != "" {
 		s.failf(subject, "without a fault, %s", disagreement)
 	}
 }
@@ -153,8 +149,13 @@ type liveRoom struct {
 	Members int
 }
 
-// compareRooms checks that hosts, directory and store agree on each live room.
-func (s *simulation) compareRooms() (subject, disagreement string) {
+// compareRooms checks that hosts, directory and store agree on each live room. The nodes answer at different moments,
+// so a room that unloads or moves just then looks like a disagreement. Each room therefore gets its own patience: with many busy
+// rooms, one of them would be changing in every pass.
+func (s *simulation) compareRooms(patience time.Duration) (subject, disagreement string) {
+	if s.realTime { // a slow machine may never get through all rooms without a timeout
+		patience = retryFor
+	}
 	for _, n := range s.hosts {
 		live, err := s.liveRooms(n)
 		if err != nil {
@@ -162,8 +163,8 @@ func (s *simulation) compareRooms() (subject, disagreement string) {
 		}
 		for _, r := range live {
 			disagreement := s.compareRoom(n, r.Room)
-			if disagreement != "" && s.realTime { // a slow machine may never get through all rooms without a timeout
-				eventually(retryFor, func() bool {
+			if disagreement != "" && patience > 0 {
+				eventually(patience, func() bool {
 					disagreement = s.compareRoom(n, r.Room)
 					return disagreement == ""
 				})

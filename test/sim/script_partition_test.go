@@ -25,7 +25,7 @@ func TestScriptedRoomsStartInAShortPartition(t *testing.T) {
 		}
 		s.background.Wait()
 		time.Sleep(propagationTime)
-		if room, disagreement := s.compareRooms(); disagreement != "" {
+		if room, disagreement := s.compareRooms(0); disagreement != "" {
 			s.failf(room, "%s", disagreement)
 		}
 	})
