@@ -217,7 +217,7 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	worn := until(ctx, t, c, metrics, func(s scrape) bool {
 		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1 &&
-			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0 && s.sum("limpet_host_lease") == 2
+			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0 && s.sum("limpet_host_lease") == 2 && s.viewsAgree()
 	})
 	other := c.Hosts[1]
 	must(t, other.Pause(ctx))
@@ -228,7 +228,7 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	askRedis(ctx, t, c, "flushall")
 	lost := until(ctx, t, c, metrics, func(s scrape) bool { // the leases went with the store, for a moment
-		return s.sum("limpet_host_store_losses_total") > 0 && s.sum("limpet_host_lease") == 2
+		return s.sum("limpet_host_store_losses_total") > 0 && s.sum("limpet_host_lease") == 2 && s.viewsAgree()
 	})
 	return []trial{{
 		name: "a forgotten drain, a full host, a broken room", step: step, series: stretch(t, false, before, worn),

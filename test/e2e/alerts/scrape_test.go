@@ -73,6 +73,18 @@ func (s scrape) sum(metric string, parts ...string) (sum float64) {
 	return sum
 }
 
+// viewsAgree reports whether all nodes see the same number of hosts. After a pause they differ for a moment, which stretch
+// would make last for good.
+func (s scrape) viewsAgree() bool {
+	counts := map[float64]bool{}
+	for series, v := range s.values {
+		if strings.HasPrefix(series, "limpet_members_hosts{") {
+			counts[v] = true
+		}
+	}
+	return len(counts) == 1
+}
+
 const step = 15 * time.Second
 
 // stretch has the first scrape last for ten minutes, the others for half a minute each, and the last one for good. If the
