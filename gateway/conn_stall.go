@@ -37,7 +37,9 @@ func (c *conn) checkStall(idle time.Duration) {
 		return
 	}
 	progress := c.out.delivered() + w.writes.Load()
-	if w.suspected && !w.reported && progress == w.progress && !c.out.advances() {
+	hasProgressed := progress != w.progress || c.out.advances()
+	isStalled := w.suspected && !hasProgressed
+	if isStalled && !w.reported {
 		w.reported = true
 		c.sendNow(encode(wire.GoAway{}))
 	}
