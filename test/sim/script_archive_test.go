@@ -63,6 +63,10 @@ func TestScriptedMessagesToAnArchivedRoom(t *testing.T) {
 			w.crash(s.r, in.payer)
 			archive := s.archive(w, payee)
 			time.Sleep(10 * time.Second)
+			var payer shopState
+			if s.query(s.r, in.payer, "{}", &payer) && (len(payer.Paid) > 0 || payer.Failed > 0) {
+				t.Errorf("%s has %+v, but its crash has lost the outcome, so it must wait for %s", in.payer, payer, payee)
+			}
 			s.must(w.unarchive(s.r, payee, archive))
 			time.Sleep(10 * time.Second)
 			w.verify(s.r, in)

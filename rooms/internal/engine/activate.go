@@ -33,7 +33,7 @@ type pendingActivation struct {
 	unusedUnder snapshot.Holder
 	lastUsed    wire.Incarnation // for room.lastUsed
 	unrequested bool             // the host started it, so no directory owner waits for the result
-	packet      *mail.Packet     // see room.failedPacket; may be nil
+	packet      *mail.Packet     // see failedError.packet; may be nil
 
 	done chan struct{} // closed when loc and err are set
 	loc  directory.Location

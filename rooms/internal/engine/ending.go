@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -44,7 +45,13 @@ func (e *reclaimedError) Error() string {
 }
 
 // failedError ends an instance whose code panicked or got stuck.
-type failedError struct{ err error }
+type failedError struct {
+	err error
+
+	// packet has the message on which the room has failed, or is nil. The next instance gets it at once, because its
+	// origin would back off further with each message that panics, while the other messages wait.
+	packet *mail.Packet
+}
 
 // Error returns the panic's text.
 func (e *failedError) Error() string { return e.err.Error() }

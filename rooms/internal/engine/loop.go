@@ -26,7 +26,7 @@ func (r *room) Run() {
 // errGoexit is treated like a panic.
 var errGoexit = errors.New("code has called runtime.Goexit")
 
-var failedByGoexit = &failedError{errGoexit}
+var failedByGoexit = &failedError{err: errGoexit}
 
 // restOrEnd handles the result of run.
 func (r *room) restOrEnd(why error) {
@@ -49,7 +49,7 @@ func (r *room) restOrEnd(why error) {
 func (r *room) run(ctx context.Context) (why error) {
 	defer func() {
 		if v := recover(); v != nil {
-			why = &failedError{fmt.Errorf("runtime panic: %v\n%s", v, debug.Stack())}
+			why = &failedError{err: fmt.Errorf("runtime panic: %v\n%s", v, debug.Stack())}
 		}
 	}()
 	for {
@@ -289,7 +289,7 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 	case evTransferred, evTargetFound:
 		r.actor.Finish(now, ev.result)
 	case evPacket:
-		r.handlePacket(now, ev.packet)
+		return r.handlePacket(now, ev.packet)
 	}
 	return nil
 }

@@ -100,20 +100,15 @@ func (r *room) noteMessages() {
 
 // handlePacket passes a packet to the room, unless its tombstone is in flight. The next room of its name may then exist
 // already, and a response from this one would tell that room's peers that it has ended.
-func (r *room) handlePacket(now time.Time, p *mail.Packet) {
+func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 	if r.claimState().Closes() {
 		r.returnPacket(p)
 	} else if !r.keepsOutcomes(p) {
 		r.copyForAuthors(p)
 		r.actor.Finish(now, actor.Received{Packet: p})
 	}
-}
-
-// failedPacket returns the packet on which the room has failed, or nil. The next instance gets it at once, because its origin
-// would back off further with each message that panics, while the other messages wait.
-func (r *room) failedPacket() *mail.Packet {
-	if n := r.in.handled; n > 0 && r.actor.InAction() && r.in.batch.events[n-1].kind == evPacket {
-		return r.in.batch.events[n-1].packet
+	if err := r.actor.Failure(); err != nil && r.actor.InAction() {
+		return &failedError{err: err, packet: p}
 	}
 	return nil
 }

@@ -263,7 +263,7 @@ func (f *quarantine) poisonOf(id wire.RoomID) []actor.Poison {
 // failed returns the failure of the room's code, or nil.
 func (r *room) failed() error {
 	if err := r.actor.Failure(); err != nil {
-		return &failedError{err}
+		return &failedError{err: err}
 	}
 	return nil
 }
@@ -342,7 +342,7 @@ func (r *room) endFailed(f *failedError) {
 	var next *pendingActivation
 	if a.again {
 		next = r.reactivation()
-		next.packet = r.failedPacket()
+		next.packet = f.packet
 	}
 	r.notifyAndRemove(a.code, a.text, next)
 }

@@ -77,7 +77,7 @@ func (h *Host) survivalReporter(k *rooms.Kind, id wire.RoomID) actor.Survivor {
 	return func(p *actor.Panic, sender string) {
 		countFailure(h.Calls, id, "failed", p)
 		h.Supervisor.failures.panics.Add(1)
-		h.metrics.kinds[k.Name].ended(&failedError{p})
+		h.metrics.kinds[k.Name].ended(&failedError{err: p})
 		h.log.Error().Err(p).Str("room", string(id)).Str("sender", sender).Bool("continues", true).
 			Str("at", p.At()).Bytes("stack", p.Stack).Msg(reason.LogRoomFailed)
 		h.cfg.recordEvent(history.RoomFailed, id, describeFailure(id, p, sender))

@@ -162,7 +162,7 @@ func (r *room) abandon() {
 		r.closeInputs(errStuck)
 		r.answerLastCommands(errStuck)
 	}
-	a := r.recordFailure(&failedError{errStuck})
+	a := r.recordFailure(&failedError{err: errStuck})
 	var next *pendingActivation
 	if a.again && !h.Supervisor.leaveToOthers(r) {
 		next = r.reactivation()
