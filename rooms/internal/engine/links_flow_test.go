@@ -21,6 +21,7 @@ func (discard) Queued() int     { return 0 }
 type slowLink struct {
 	mu       sync.Mutex
 	queued   int
+	peak     int // of queued
 	large    int // messages that hold a member's full state
 	refused  []peer.Who
 	overflow bool
@@ -50,6 +51,7 @@ func (l *slowLink) Send(kind uint8, head, tail []byte) error {
 		l.overflow = true
 		return link.ErrFull
 	}
+	l.peak = max(l.peak, l.queued)
 	if n >= fullState {
 		l.large++
 	}
@@ -127,6 +129,9 @@ func TestFullStatesDoNotOverflowTheLink(t *testing.T) {
 					synctest.Wait()
 					if gateway.overflow || gateway.large != roomCount*members {
 						t.Errorf("%d of %d full states were sent, overflow %t", gateway.large, roomCount*members, gateway.overflow)
+					}
+					if name == "shared" && gateway.peak >= maxAttachBacklog {
+						t.Errorf("%d bytes were queued, but shared states must wait before attaches are refused", gateway.peak)
 					}
 				})
 			})
