@@ -303,6 +303,7 @@ func TestJournalIsCutByItsSize(t *testing.T) {
 			s.Errorf("%d checkpoints for 90 moves, and a journal of %d bytes; want 2 to 5, and about 8 KiB", len(seqs), longest)
 		}
 		time.Sleep(10 * time.Second)
+		synctest.Wait()
 		if r := s.table.find(one); !r.status.changed.IsZero() {
 			s.Error("the idle room is reported as unsaved")
 		}
