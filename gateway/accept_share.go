@@ -133,9 +133,10 @@ func (c *conn) leaveAddress() {
 	stage, triedToJoin := c.stage(), c.joins != 0
 	closedByClient := c.ensureExtra().code.Load() == uint32(ws.StatusNormal)
 	if triedToJoin && stage == ratelimit.Placed && !closedByClient {
-		c.g.addresses.Hold(c.from.addr(), time.Now())
+		c.g.addresses.RemoveAndHold(c.from.addr(), time.Now())
+	} else {
+		c.g.addresses.RemoveWebSocket(c.from.addr(), stage)
 	}
-	c.g.addresses.RemoveWebSocket(c.from.addr(), stage)
 }
 
 // crowd holds the connections of an address that have places, each list in the order in which they lose them.

@@ -159,16 +159,18 @@ func (t *Addresses) KeepWebSocket(a netip.Addr) {
 
 // RemoveWebSocket stops counting a WebSocket that has ended in the given stage.
 func (t *Addresses) RemoveWebSocket(a netip.Addr, s Stage) {
-	t.update(a, func(n *addressUse) {
-		switch { // neither case applies to one that found the table full
-		case s == Placed && n.placed > 0:
-			n.webSockets--
-			n.placed--
-		case s != Placed && n.webSockets > n.placed:
-			n.webSockets--
-			t.unplaced--
-		}
-	})
+	t.update(a, func(n *addressUse) { t.removeLocked(n, s) })
+}
+
+func (t *Addresses) removeLocked(n *addressUse, s Stage) {
+	switch { // neither case applies to one that found the table full
+	case s == Placed && n.placed > 0:
+		n.webSockets--
+		n.placed--
+	case s != Placed && n.webSockets > n.placed:
+		n.webSockets--
+		t.unplaced--
+	}
 }
 
 // crowdPart returns how much of a limit on HTTP connections may be in use when a crowd gets another.

@@ -135,11 +135,12 @@ func (t *Addresses) mayPlaceLocked(n *addressUse, claim Claim, l Load) bool {
 // holdFor is the time that rooms keep a seat by default.
 const holdFor = 30 * time.Second
 
-// Hold keeps the place of a player whose connection has broken from the newcomers of her address, until she resumes. Call it
-// before RemoveWebSocket.
-func (t *Addresses) Hold(a netip.Addr, now time.Time) {
+// RemoveAndHold is like RemoveWebSocket for a Placed WebSocket that has broken, but keeps its place from the newcomers of its
+// address until the player resumes. It does both under one lock, so that no place is counted as both taken and held.
+func (t *Addresses) RemoveAndHold(a netip.Addr, now time.Time) {
 	t.update(a, func(n *addressUse) {
-		if n.placed+len(n.held) <= n.recent.most() {
+		t.removeLocked(n, Placed)
+		if n.placed+len(n.held) < n.recent.most() {
 			n.held = append(n.held, now.Sub(t.start)+holdFor)
 		}
 	})

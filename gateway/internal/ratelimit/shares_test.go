@@ -2,6 +2,7 @@ package ratelimit
 
 import (
 	"net/netip"
+	"sync"
 	"testing"
 	"time"
 )
@@ -59,6 +60,27 @@ func TestCrowdLeavesJoinsForOthersAndForItsResumes(t *testing.T) {
 		if _, ok := gateway.Allow(gateway.start, false); n == 0 || !ok || !table.AllowJoin(home, now, false) {
 			t.Errorf("after %d requests (resumes: %t), the gateway allows a join: %t", n, resume, ok)
 		}
+	}
+}
+
+func TestConnectionsThatBreakAtOnceAllKeepTheirPlaces(t *testing.T) {
+	const workers, each = 4, 5000
+	table, now := sharedTable(), time.Now()
+	for range workers * each {
+		table.KeepWebSocket(hall)
+		table.Place(hall, Holder, Load{})
+	}
+	var wg sync.WaitGroup
+	for range workers {
+		wg.Go(func() {
+			for range each {
+				table.RemoveAndHold(hall, now)
+			}
+		})
+	}
+	wg.Wait()
+	if n := table.uses[hall]; n.placed != 0 || len(n.held) != workers*each {
+		t.Errorf("%d places are taken and %d held, want 0 and %d", n.placed, len(n.held), workers*each)
 	}
 }
 
