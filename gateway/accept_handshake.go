@@ -117,29 +117,35 @@ func (g *Gateway) admitHandshake(r *http.Request, from netip.Addr) (token []byte
 	if g.conns.isDraining() {
 		return nil, notAccepting()
 	}
-	verdict := g.addresses.AddWebSocket(from, g.load())
+	verdict := g.addresses.AddWebSocket(from, slots{g})
 	if verdict == ratelimit.Wait {
 		return nil, &rejection{mayWait: true, token: token}
 	}
-	return token, g.reserveSlot(from, verdict)
+	return token, rejectionFor(verdict)
 }
 
 // awaitSlot completes admitHandshake for a handshake that has to wait. It blocks, so a loop leaves it to the HTTP server.
 func (g *Gateway) awaitSlot(ctx context.Context, from netip.Addr) *rejection {
-	return g.reserveSlot(from, g.addresses.AwaitWebSocket(ctx, from, g.load))
+	return rejectionFor(g.addresses.AwaitWebSocket(ctx, from, slots{g}))
 }
 
-// reserveSlot reserves a slot if the limits on the address have admitted the handshake.
-func (g *Gateway) reserveSlot(from netip.Addr, verdict ratelimit.Verdict) *rejection {
-	if verdict != ratelimit.Admitted {
+// slots implements ratelimit.Slots.
+type slots struct{ g *Gateway }
+
+func (s slots) Load() ratelimit.Load { return s.g.load() }
+func (s slots) Reserve() bool        { return s.g.conns.reserve() }
+
+// rejectionFor returns nil if the verdict admits the handshake.
+func rejectionFor(verdict ratelimit.Verdict) *rejection {
+	switch verdict {
+	case ratelimit.Admitted:
+		return nil
+	case ratelimit.Full:
+		return notAccepting()
+	default:
 		return &rejection{status: http.StatusServiceUnavailable, text: reason.TextAddressConnections,
 			retryAfter: 2 + rand.IntN(4), byAddress: true}
 	}
-	if !g.conns.reserve() {
-		g.addresses.RemoveWebSocket(from, ratelimit.Arriving)
-		return notAccepting()
-	}
-	return nil
 }
 
 func notAccepting() *rejection {

@@ -30,6 +30,10 @@ type Addresses struct {
 	cfg   AddressConfig
 	start time.Time // origin of the buckets' times
 
+	// arrival is held from reading the load until the slot is reserved, so that no verdict counts on a slot that another
+	// handshake takes. It is locked before mu.
+	arrival sync.Mutex
+
 	mu       sync.Mutex
 	uses     map[netip.Addr]*addressUse // guarded by mu, as is the rest
 	largest  *addressUse                // the one with the most places, as of the last Place or Sweep; never nil
@@ -48,7 +52,7 @@ type addressUse struct {
 	webSockets int             // in any stage
 	placed     int             // of webSockets
 	recent     peak            // of placed
-	held       []time.Duration // when each call of Hold expires, in order; at most recent
+	held       []time.Duration // when each call of RemoveAndHold expires, in order; at most recent
 	waiting    int             // calls of AwaitWebSocket
 	turn       chan struct{}   // capacity 1: held by the first of them; nil until one has waited
 
@@ -122,10 +126,29 @@ func (t *Addresses) update(a netip.Addr, f func(n *addressUse)) {
 	}
 }
 
-// AddWebSocket counts a WebSocket as Arriving, if it returns Admitted.
-func (t *Addresses) AddWebSocket(a netip.Addr, l Load) Verdict { return t.addWebSocket(a, l, false) }
+// Slots are a gateway's slots for WebSockets.
+type Slots interface {
+	Load() Load
+	// Reserve takes a slot. It returns false if the gateway is full or draining.
+	Reserve() bool
+}
 
-func (t *Addresses) addWebSocket(a netip.Addr, l Load, firstInLine bool) Verdict {
+// AddWebSocket reserves a slot and counts a WebSocket as Arriving, if it returns Admitted.
+func (t *Addresses) AddWebSocket(a netip.Addr, s Slots) Verdict { return t.addWebSocket(a, s, false) }
+
+func (t *Addresses) addWebSocket(a netip.Addr, s Slots, firstInLine bool) Verdict {
+	t.arrival.Lock()
+	defer t.arrival.Unlock()
+	v := t.countWebSocket(a, s.Load(), firstInLine)
+	if v == Admitted && !s.Reserve() {
+		t.RemoveWebSocket(a, Arriving)
+		return Full
+	}
+	return v
+}
+
+// countWebSocket applies the limits on the address.
+func (t *Addresses) countWebSocket(a netip.Addr, l Load, firstInLine bool) Verdict {
 	v := Admitted
 	ok := t.admit(a, "connections", func(n *addressUse) bool {
 		switch {

@@ -14,7 +14,9 @@ func addressConfig(proxy netip.Addr) AddressConfig {
 	}
 }
 
-func (t *Addresses) admits(a netip.Addr) bool { return t.AddWebSocket(a, Load{}) == Admitted }
+func (t *Addresses) admits(a netip.Addr) bool {
+	return t.AddWebSocket(a, &slots{Limit: 1 << 30}) == Admitted
+}
 
 func TestAddressesCountBySubscriber(t *testing.T) {
 	a := func(s string) netip.Addr { return netip.MustParseAddr(s) }

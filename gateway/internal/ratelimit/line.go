@@ -16,8 +16,8 @@ const (
 
 // AwaitWebSocket is like AddWebSocket, but waits for up to three seconds, behind the earlier handshakes of the address. A
 // crowd that arrives at once so gets in as fast as it sends its hellos. The result is never Wait.
-func (t *Addresses) AwaitWebSocket(ctx context.Context, a netip.Addr, load func() Load) Verdict {
-	if v := t.AddWebSocket(a, load()); v != Wait {
+func (t *Addresses) AwaitWebSocket(ctx context.Context, a netip.Addr, s Slots) Verdict {
+	if v := t.AddWebSocket(a, s); v != Wait {
 		return v
 	}
 	var turn chan struct{}
@@ -49,7 +49,7 @@ func (t *Addresses) AwaitWebSocket(ctx context.Context, a netip.Addr, load func(
 	case <-ctx.Done():
 	}
 	for ; ctx.Err() == nil; retry.Sleep(ctx, recheckInterval) {
-		if v := t.addWebSocket(a, load(), true); v != Wait {
+		if v := t.addWebSocket(a, s, true); v != Wait {
 			return v
 		}
 	}

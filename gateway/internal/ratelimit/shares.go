@@ -67,6 +67,7 @@ const (
 	Admitted Verdict = iota // counted as Arriving
 	Wait                    // it may be admitted shortly
 	Refused                 // because of its address
+	Full                    // the gateway has no slot
 )
 
 // arrivalLocked decides about a handshake of an address without a fixed limit. The caller checks the gateway's own limit.

@@ -2,6 +2,8 @@ package ratelimit
 
 import (
 	"net/netip"
+	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +15,38 @@ func sharedTable() *Addresses {
 	cfg := addressConfig(netip.Addr{})
 	cfg.Connections, cfg.Handshakes, cfg.HTTP, cfg.Admits = 0, 0, 2048, 300
 	return NewAddresses(cfg)
+}
+
+// slots lets other goroutines run before it reserves one.
+type slots Load
+
+func (s *slots) Load() Load { return Load(*s) }
+
+func (s *slots) Reserve() bool {
+	if runtime.Gosched(); s.Open >= s.Limit {
+		return false
+	}
+	s.Open++
+	return true
+}
+
+func TestThoseWhoMissTheLastSlotWaitForACrowdToYield(t *testing.T) {
+	for range 100 {
+		table, s := sharedTable(), &slots{Open: 199, Limit: 200}
+		for range s.Open {
+			table.KeepWebSocket(hall)
+			table.Place(hall, Holder, Load{})
+		}
+		verdicts := make([]Verdict, 4)
+		var wg sync.WaitGroup
+		for i := range verdicts {
+			wg.Go(func() { verdicts[i] = table.AddWebSocket(home, s) })
+		}
+		wg.Wait()
+		if slices.Sort(verdicts); !slices.Equal(verdicts, []Verdict{Admitted, Wait, Wait, Wait}) {
+			t.Fatalf("the verdicts are %v, want one Admitted and three Wait", verdicts)
+		}
+	}
 }
 
 // Connections that have ended without a request, as browsers' spare ones do, are not held against their address.
@@ -36,7 +70,7 @@ func TestHTTPConnectionsOfACrowd(t *testing.T) {
 func TestConnectionsWithoutAHelloLeaveTheReserve(t *testing.T) {
 	for open, want := range map[int]int{0: maxRoomless, 17_500: 500, 18_000: FewConnections} {
 		table, n := sharedTable(), 0
-		for table.AddWebSocket(hall, Load{Open: open + n, Limit: 20_000}) == Admitted {
+		for s := (&slots{Open: open, Limit: 20_000}); table.AddWebSocket(hall, s) == Admitted; {
 			n++
 		}
 		if n != want {
