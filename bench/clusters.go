@@ -39,7 +39,7 @@ func (r *runner) startClusterOf(ctx context.Context, name, kinds string, cfg clu
 		return nil, err
 	}
 	r.started = append(r.started, func() { _ = c.Stop() }) // SIGKILL does not fail
-	return c, c.Met(ctx)
+	return c, nil
 }
 
 // join connects players to a cluster. They stay until it stops.

@@ -39,8 +39,8 @@ func TestStoreMovesToRedis(t *testing.T) {
 	}))
 	defer service.Close()
 	data := t.TempDir()
-	c := met(ctx, t, startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 2, Gateways: 1, Data: data,
-		Env: []string{match.ServiceVariable + "=" + service.URL}}))
+	c := startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 2, Gateways: 1, Data: data,
+		Env: []string{match.ServiceVariable + "=" + service.URL}})
 	limpet := func(want string, args ...string) error {
 		out, _ := exec.CommandContext(ctx, cli, args...).CombinedOutput()
 		if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), want) {

@@ -73,7 +73,7 @@ func TestPlayersData(t *testing.T) {
 			if store == "SQLite" {
 				cfg.Data = t.TempDir()
 			}
-			d.cluster = met(ctx, t, startClusterOf(t, cfg))
+			d.cluster = startClusterOf(t, cfg)
 			for room, s := range map[string]profile.State{
 				"profile/ann": {Name: "Ann \x1b[2J", Gold: 1 << 60, Items: map[string]int{"sword": 1}},
 				"profile/bob": {Name: "Bob", Gold: 5, Friends: []string{"ann"}},

@@ -31,7 +31,7 @@ func startCrowd(ctx context.Context, t *testing.T, hosts, gateways, rooms, membe
 
 func startCrowdOf(ctx context.Context, t *testing.T, kind string, hosts, gateways, rooms, members int, rate float64) *crowd {
 	t.Helper()
-	return crowdOn(ctx, t, met(ctx, t, startCluster(t, hosts, gateways)), kind, rooms, members, rate)
+	return crowdOn(ctx, t, startCluster(t, hosts, gateways), kind, rooms, members, rate)
 }
 
 // met returns the cluster once all its nodes see each other.
@@ -212,7 +212,7 @@ func TestHostsDieInDrains(t *testing.T) {
 	service := startScorer(t)
 	cl := startClusterOf(t, cluster.Config{Roomd: program(t, "test/programs/roomd"), Hosts: 3, Gateways: 2,
 		Env: []string{match.ServiceVariable + "=" + service.URL}})
-	c := crowdOn(ctx, t, met(ctx, t, cl), "ledger", 90, 4, 3)
+	c := crowdOn(ctx, t, cl, "ledger", 90, 4, 3)
 	playing, stop := context.WithCancel(ctx)
 	defer stop()
 	played := make(chan []string, 2)

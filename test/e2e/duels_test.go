@@ -27,7 +27,6 @@ func TestKilledHostDecidesNoDuel(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			must(c.Met(ctx))
 			victim, spare := c.Hosts[0], c.Hosts[1]
 			must(spare.Stop()) // so that all rooms start on the victim
 			var duels []shootout.Duel

@@ -36,7 +36,7 @@ func startHandover(ctx context.Context, t *testing.T) *handover {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Stop() })
-	h.crowd, h.gateway = crowdOn(ctx, t, met(ctx, t, c), "ledger", 20, 4, 5), c.Gateways[0]
+	h.crowd, h.gateway = crowdOn(ctx, t, c, "ledger", 20, 4, 5), c.Gateways[0]
 	return h
 }
 

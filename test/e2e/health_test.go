@@ -50,7 +50,7 @@ func TestPsTellsWhatIsWrong(t *testing.T) {
 	limpet := program(t, "cmd/limpet")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	c := met(ctx, t, startCluster(t, 2, 1))
+	c := startCluster(t, 2, 1)
 	gate := c.Gateways[0]
 	ps := func(status int, want ...string) {
 		t.Helper()
@@ -128,7 +128,7 @@ func TestPsNamesKinds(t *testing.T) {
 	limpet := program(t, "cmd/limpet")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	c := met(ctx, t, startCluster(t, 1, 1))
+	c := startCluster(t, 1, 1)
 	player, err := client.Dial(ctx, client.Config{URLs: c.URLs()})
 	if err != nil {
 		t.Fatal(err)

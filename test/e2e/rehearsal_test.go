@@ -38,7 +38,6 @@ func startTreasury(t *testing.T, first string) *treasury {
 	var cancel context.CancelFunc
 	y.ctx, cancel = context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
-	met(y.ctx, t, y.Cluster)
 	y.must(y.Create(y.ctx, "hero/ann"))
 	y.must(y.Command(y.ctx, "hero/ann", map[string]int{"Gold": 100, "Gems": 5}, nil))
 	y.awaitPS(`(?s)^All is well.*`, func(out string) bool { return !strings.Contains(out, "hero/ann") })

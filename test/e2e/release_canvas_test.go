@@ -23,7 +23,7 @@ func keepCanvas(t *testing.T, released, data string) {
 	defer cancel()
 	roomd, own := filepath.Join(t.TempDir(), "roomd"), program(t, "test/programs/canvas")
 	install(t, own, roomd)
-	cl := met(ctx, t, startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data}))
+	cl := startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data})
 	backend, host := &caravan{t: t, ctx: ctx}, cl.Hosts[0]
 	backend.cl.Store(cl)
 	backend.post("/rooms", "create", `{"kind":"canvas","name":"c"}`)

@@ -51,7 +51,7 @@ func TestReleaseGetsNothingThatItWouldCutShort(t *testing.T) {
 	t.Cleanup(func() { _ = cl.Stop() })
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	next, old := cl.Hosts[0], met(ctx, t, cl).Hosts[1]
+	next, old := cl.Hosts[0], cl.Hosts[1]
 	old.Signal(syscall.SIGTERM)
 	old.Change(earlier)
 	startAgain(ctx, t, old)

@@ -245,7 +245,7 @@ func (r release) rollInFlight(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cl.Stop() })
-	c.cl.Store(met(ctx, t, cl))
+	c.cl.Store(cl)
 
 	workloads := []*workload{c.traveler("ann"), c.traveler("bob"), c.traveler("cyd"), c.traveler("dee"),
 		c.teller("shop"), c.teller("mail"), c.closer("match")}

@@ -30,7 +30,7 @@ func (r release) rollMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cl.Stop() })
-	game := payments.New(ctx, t, met(ctx, t, cl))
+	game := payments.New(ctx, t, cl)
 	replace := []func(){
 		func() { restartInPlace(ctx, t, cl.Hosts[0]) },
 		func() { cl.Hosts[1].Signal(syscall.SIGKILL); startAgain(ctx, t, cl.Hosts[1]) },

@@ -38,7 +38,6 @@ func (r release) refuseRollout(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cl.Stop() })
-	met(ctx, t, cl)
 	players := crowdOn(ctx, t, cl, "ledger", 4, 2, 3)
 	install(t, next, roomd)
 	out, err := players.rollout(ctx, limpet, "--force")

@@ -23,7 +23,7 @@ func (r release) shareSQLite(t *testing.T) {
 	dir := t.TempDir()
 	roomd, data := filepath.Join(dir, "roomd"), filepath.Join(dir, "store")
 	install(t, r.roomd, roomd)
-	cl := met(ctx, t, startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data}))
+	cl := startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data})
 	c, host := crowdOn(ctx, t, cl, "ledger-journal", 40, 1, 10), cl.Hosts[0]
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(data, sqlitestore.FileName)+"?mode=ro&_pragma=busy_timeout(5000)")
 	if err != nil {

@@ -231,7 +231,6 @@ func (r release) roll(t *testing.T, first release) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cl.Stop() })
-	met(ctx, t, cl)
 	saved := crowdOn(ctx, t, cl, "ledger", 20, 2, 3)
 	journaled := crowdOn(ctx, t, cl, "ledger-journal", 10, 2, 3)
 	beside, err := load.Join(ctx, load.Config{URLs: cl.URLs(), Kind: "ledger", Prefix: "js-", Rooms: 3, PerRoom: 1})

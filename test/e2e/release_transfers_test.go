@@ -27,7 +27,7 @@ func (r release) transfersBeside(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cl.Stop() })
-	old := met(ctx, t, cl).Hosts[1]
+	old := cl.Hosts[1]
 	old.Signal(syscall.SIGTERM)
 	old.Change(r.program("quay"))
 	startAgain(ctx, t, old)

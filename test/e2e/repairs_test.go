@@ -49,7 +49,7 @@ func forMishapsOn(t *testing.T, stores []string, test func(*mishaps)) {
 			started := startClusterOf(t, cfg)
 			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 			defer cancel()
-			m.ctx, m.cluster, m.store = ctx, met(ctx, t, started), []string{"--redis", started.RedisURL()}
+			m.ctx, m.cluster, m.store = ctx, started, []string{"--redis", started.RedisURL()}
 			if cfg.Data != "" {
 				m.store = []string{"--data", cfg.Data}
 			}

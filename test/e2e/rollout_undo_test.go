@@ -36,7 +36,7 @@ func TestCanaryAndUndo(t *testing.T) {
 	deploy := func(f regress.Fault) { must(regress.Install(builds, roomd, f)) }
 	deploy(regress.Good)
 	const rooms = 6
-	c := crowdOn(ctx, t, met(ctx, t, startClusterOf(t, cluster.Config{Dir: dir, Roomd: roomd, Hosts: 2, Gateways: 1})), "ledger", rooms, 4, 1)
+	c := crowdOn(ctx, t, startClusterOf(t, cluster.Config{Dir: dir, Roomd: roomd, Hosts: 2, Gateways: 1}), "ledger", rooms, 4, 1)
 	roll := func(fails bool, says string, args ...string) {
 		t.Helper()
 		out, err := c.rollout(ctx, limpet, args...)

@@ -166,7 +166,6 @@ func (s *scoreSite) ownCertificate(t *testing.T) {
 func (s *scoreSite) behindNginx(t *testing.T) {
 	c := startClusterOf(t, cluster.Config{Roomd: s.program, Hosts: 1, Gateways: 2, Host: []string{"--isolate", "board"},
 		Edge: []string{"--pages", s.file("web"), "--guests", "--trusted-proxies", "127.0.0.0/8"}})
-	noError(t, c.Met(wait.Context(t)))
 	manual, err := os.ReadFile("../../docs/operations/proxies.md")
 	noError(t, err)
 	front := fmt.Sprint("127.0.0.1:", pebble.FreePort(t))

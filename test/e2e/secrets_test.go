@@ -42,7 +42,7 @@ func TestLogsHoldNoSecrets(t *testing.T) {
 		}
 		return path
 	}
-	common := []string{"--log-level", "debug", "--ops-token-file", write("ops", "read "+ops+" ann\n")}
+	common := []string{"--log-level", "debug", "--ops-token-file", write("ops", "read "+ops+" ann\nread "+cluster.Secret+" harness\n")}
 	c := startClusterOf(t, cluster.Config{
 		Dir: dir, Roomd: program(t, "test/programs/roomd"), Hosts: 2, Gateways: 1,
 		Host: append(common, "--checkpoint-keys-file", write("checkpoints", strings.Repeat("5ea1", 16)+"\n")),

@@ -23,7 +23,7 @@ func TestRestartWithLittleSharedMemory(t *testing.T) {
 	limpet := program(t, "cmd/limpet")
 	cl := startClusterOf(t, cluster.Config{Roomd: program(t, "test/programs/roomd"), Hosts: 2, Gateways: 2,
 		Host: []string{"--shared-memory", tmpfs.New(t, 40<<10)}})
-	c := crowdOn(ctx, t, met(ctx, t, cl), "ledger", 60, 2, 3)
+	c := crowdOn(ctx, t, cl, "ledger", 60, 2, 3)
 	before := c.roomsOf(ctx, t)
 
 	ops := strings.TrimSuffix(c.Gateways[0].Ops(""), "/")

@@ -52,7 +52,6 @@ func start(ctx context.Context, t *testing.T, hosts int, set func(*cluster.Confi
 		t.Fatal(err)
 	}
 	t.Cleanup(end)
-	must(t, c.Met(ctx))
 	return c
 }
 

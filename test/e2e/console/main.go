@@ -118,9 +118,6 @@ func (s *state) show(ctx context.Context, folder string, verbose bool) error {
 	}
 	defer end()
 	st.Cluster = c
-	if err := c.Met(ctx); err != nil {
-		return err
-	}
 	if st.fleet, err = load.Join(ctx, load.Config{URLs: c.URLs(), Kind: "ledger", Rooms: 12, PerRoom: 3}); err != nil {
 		return err
 	}

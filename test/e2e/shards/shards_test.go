@@ -108,7 +108,6 @@ func start(t *testing.T) *stage {
 	s.cluster, err = cluster.Start(ctx, cfg)
 	s.must(err)
 	t.Cleanup(func() { _ = s.cluster.Stop() })
-	s.must(s.cluster.Met(ctx))
 	var joins errgroup.Group
 	joins.SetLimit(20)
 	for i := range roomsPerShard * len(s.shards) {

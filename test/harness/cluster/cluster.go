@@ -91,7 +91,8 @@ type Cluster struct {
 	Gateways []*Process
 }
 
-// Start starts everything and waits until all are ready.
+// Start starts everything, and waits until all nodes are ready and see each other.
+// If their flags set operators' tokens, [Secret] must be one of them.
 func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	c := &Cluster{cfg: cfg, net: NewLoopback()}
 	c.key = filepath.Join(cfg.Dir, "cluster.key")
@@ -129,6 +130,11 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		if err := p.Await(ctx, p.ask); err != nil {
 			return nil, errors.Join(err, c.Stop())
 		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := c.Met(ctx); err != nil {
+		return nil, errors.Join(err, c.Stop())
 	}
 	return c, nil
 }

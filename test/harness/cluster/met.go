@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Met waits until every process sees all hosts and gateways. Each is ready before
-// that: it needs some of them, and news of the others is a round of gossip away.
+// Met waits until every process sees all hosts and gateways. Call it after you have started one again. Each is ready
+// before that: it needs some of them, and news of the others is a round of gossip away.
 func (c *Cluster) Met(ctx context.Context) error {
 	for _, p := range c.nodes() {
 		for {
