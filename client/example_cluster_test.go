@@ -53,7 +53,6 @@ var chatKind = rooms.Kind{
 	New:        func() rooms.Handler { return &chat{} },
 	Routes:     []rooms.Route{rooms.OnInput((*chat).say), rooms.OnRequest((*chat).count)},
 	Tells:      []any{Said{}},
-	Seamless:   true,
 	CreatedBy:  rooms.Clients,
 	Durability: rooms.Checkpoint(100 * time.Millisecond),
 }

@@ -31,10 +31,9 @@ func (s *shop) buy(_ rooms.Room, _ rooms.Member, in Buy) (Receipt, error) {
 // A request returns a response or an error to its sender.
 func ExampleOnRequest() {
 	rt := roomtest.New(t, rooms.Kind{
-		Name:     "shop",
-		New:      func() rooms.Handler { return &shop{stock: map[string]int{"sword": 1}} },
-		Routes:   []rooms.Route{rooms.OnRequest((*shop).buy)},
-		Seamless: true,
+		Name:   "shop",
+		New:    func() rooms.Handler { return &shop{stock: map[string]int{"sword": 1}} },
+		Routes: []rooms.Route{rooms.OnRequest((*shop).buy)},
 	})
 	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 

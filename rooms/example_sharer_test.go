@@ -33,10 +33,9 @@ func (a *auction) bid(_ rooms.Room, m rooms.Member, in Bid) error {
 // it may see, and restores the state after a crash.
 func ExampleSharer() {
 	rt := roomtest.New(t, rooms.Kind{
-		Name:     "auction",
-		New:      func() rooms.Handler { return &auction{state: Auction{Bids: rooms.Own[int]{}}} },
-		Routes:   []rooms.Route{rooms.OnInput((*auction).bid)},
-		Seamless: true,
+		Name:   "auction",
+		New:    func() rooms.Handler { return &auction{state: Auction{Bids: rooms.Own[int]{}}} },
+		Routes: []rooms.Route{rooms.OnInput((*auction).bid)},
 	})
 	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 	ann.Input(Bid{30})

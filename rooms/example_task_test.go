@@ -39,12 +39,11 @@ func ExampleRunTask() {
 		return []byte("7"), nil
 	}
 	kind := rooms.Kind{
-		Name:     "race",
-		New:      func() rooms.Handler { return &race{} },
-		Routes:   []rooms.Route{rooms.OnInput((*race).finish)},
-		Tells:    []any{Ranked{}},
-		Tasks:    map[string]rooms.TaskFunc{"report": report},
-		Seamless: true,
+		Name:   "race",
+		New:    func() rooms.Handler { return &race{} },
+		Routes: []rooms.Route{rooms.OnInput((*race).finish)},
+		Tells:  []any{Ranked{}},
+		Tasks:  map[string]rooms.TaskFunc{"report": report},
 	}
 
 	rt := roomtest.New(t, kind)

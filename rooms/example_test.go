@@ -31,11 +31,10 @@ func (*relay) say(r rooms.Room, m rooms.Member, in Say) error {
 // roomtest runs it; t is the *testing.T of a test.
 func Example() {
 	rt := roomtest.New(t, rooms.Kind{
-		Name:     "relay",
-		New:      func() rooms.Handler { return &relay{} },
-		Routes:   []rooms.Route{rooms.OnJoin((*relay).join), rooms.OnInput((*relay).say)},
-		Tells:    []any{Said{}},
-		Seamless: true,
+		Name:   "relay",
+		New:    func() rooms.Handler { return &relay{} },
+		Routes: []rooms.Route{rooms.OnJoin((*relay).join), rooms.OnInput((*relay).say)},
+		Tells:  []any{Said{}},
 	})
 	ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 	bob.Input(Say{"hello"})

@@ -33,10 +33,9 @@ func (*quiz) Timer(r rooms.Room, name string) {
 // Timers have names, and are saved with the room.
 func ExampleTimed() {
 	rt := roomtest.New(t, rooms.Kind{
-		Name:     "quiz",
-		New:      func() rooms.Handler { return &quiz{} },
-		Routes:   []rooms.Route{rooms.OnInput((*quiz).guess)},
-		Seamless: true,
+		Name:   "quiz",
+		New:    func() rooms.Handler { return &quiz{} },
+		Routes: []rooms.Route{rooms.OnInput((*quiz).guess)},
 	})
 	ann := rt.Join("ann", nil)
 	rt.Advance(45 * time.Second)

@@ -40,8 +40,8 @@ func (*match) join(_ rooms.Room, m rooms.Member, side Side) error {
 // A lobby transfers its players to a match, each with its own data.
 func ExampleTransfer() {
 	w := roomtest.NewWorld(t,
-		rooms.Kind{Name: "lobby", Seamless: true, New: func() rooms.Handler { return &lobby{} }, Routes: []rooms.Route{rooms.OnInput((*lobby).begin)}},
-		rooms.Kind{Name: "match", Seamless: true, New: func() rooms.Handler { return &match{} }, Routes: []rooms.Route{rooms.OnJoin((*match).join)}},
+		rooms.Kind{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Routes: []rooms.Route{rooms.OnInput((*lobby).begin)}},
+		rooms.Kind{Name: "match", New: func() rooms.Handler { return &match{} }, Routes: []rooms.Route{rooms.OnJoin((*match).join)}},
 	)
 	ann, bob := w.Join("lobby/main", "ann", nil), w.Join("lobby/main", "bob", nil)
 	ann.Input(Begin{})

@@ -15,10 +15,9 @@ import (
 // kinds need only these fields, because a zero field selects the default:
 //
 //	rooms.Kind{
-//		Name:     "duel",
-//		New:      func() rooms.Handler { return &duel{} },
-//		Routes:   []rooms.Route{rooms.OnInput((*duel).move)},
-//		Seamless: true,
+//		Name:   "duel",
+//		New:    func() rooms.Handler { return &duel{} },
+//		Routes: []rooms.Route{rooms.OnInput((*duel).move)},
 //	}
 type Kind struct {
 	// --- The name and the code ---
@@ -38,15 +37,6 @@ type Kind struct {
 	TickRate   int        // calls of Ticker.Tick per second: 1 to 128; default 20
 	MaxMembers int        // 1 to 100,000; default 50
 	Durability Durability // default Checkpoint(time.Second)
-	// Seamless should be true in every new kind. The handler then does not take a
-	// failover for a disconnect: Start finds the members connected as they were, Back
-	// only ever follows Dropped, and no dt is longer because of the outage. Resent
-	// inputs keep their order, and up to half a second into the outage their ticks.
-	// In a journaled room, that takes a write for each tick.
-	//
-	// docs/guides/outages.md says what rules see of an outage, and
-	// docs/reference/older-kinds.md what differs without Seamless.
-	Seamless bool
 
 	// --- Changing a live game ---
 

@@ -28,7 +28,7 @@ type mode struct {
 
 func kind(name string, m mode) rooms.Kind {
 	return rooms.Kind{
-		Name: name, TickRate: 40, ShareRate: 40, MaxMembers: 80, Seamless: true,
+		Name: name, TickRate: 40, ShareRate: 40, MaxMembers: 80,
 		New:    func() rooms.Handler { return &match{s: newState(), mode: m, size: 1632 * math.Sqrt(float64(m.scale))} },
 		Routes: []rooms.Route{rooms.OnJoin((*match).join), rooms.OnInput((*match).steer)},
 		Tells:  []any{Killed{}},

@@ -29,7 +29,7 @@ type Tend struct{ Bytes int }
 
 func farmKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "farm", New: func() rooms.Handler { return new(farm) }, Seamless: true,
+		Name: "farm", New: func() rooms.Handler { return new(farm) },
 		Routes: []rooms.Route{rooms.OnRequest((*farm).fill), rooms.OnRequest((*farm).tend)},
 	}
 }

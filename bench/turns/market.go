@@ -36,7 +36,7 @@ type Offer struct {
 
 func marketKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "market", New: func() rooms.Handler { return new(market) }, Seamless: true,
+		Name: "market", New: func() rooms.Handler { return new(market) },
 		Routes: []rooms.Route{rooms.OnInput((*market).offer)},
 	}
 }

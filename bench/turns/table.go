@@ -34,7 +34,7 @@ type Move struct {
 
 func tableKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "table", New: func() rooms.Handler { return new(table) }, MaxMembers: 4, Seamless: true,
+		Name: "table", New: func() rooms.Handler { return new(table) }, MaxMembers: 4,
 		Routes: []rooms.Route{rooms.OnJoin((*table).join), rooms.OnInput((*table).move)},
 	}
 }

@@ -44,10 +44,9 @@ func play(me bot.Player) {
 //	func main() { bot.Main(bot.Bot{Kind: "well", Typed: true, Play: play}) }
 func Example() {
 	rt := roomtest.New(t, rooms.Kind{
-		Name:     "well",
-		New:      func() rooms.Handler { return &well{} },
-		Routes:   []rooms.Route{rooms.OnInput((*well).dig)},
-		Seamless: true,
+		Name:   "well",
+		New:    func() rooms.Handler { return &well{} },
+		Routes: []rooms.Route{rooms.OnInput((*well).dig)},
 	})
 	rt.Go(func() { play(rt.Join("bot", nil)) })
 	rt.Advance(10 * time.Second)

@@ -41,7 +41,6 @@ func Kind() rooms.Kind {
 		MaxMembers: 200,
 		CreatedBy:  rooms.Clients,
 		Durability: rooms.Checkpoint(time.Second),
-		Seamless:   true,
 		Routes: []rooms.Route{
 			rooms.OnInput((*chat).talk), rooms.OnConfigure((*chat).configure), rooms.OnCommand((*chat).post),
 			rooms.OnInput((*chat).talkText), rooms.OnCommand((*chat).postText),

@@ -27,10 +27,9 @@ func (c *counter) press(rooms.Room, rooms.Member, Press) error {
 }
 
 var counterKind = rooms.Kind{
-	Name:     "counter",
-	New:      func() rooms.Handler { return &counter{} },
-	Routes:   []rooms.Route{rooms.OnInput((*counter).press)},
-	Seamless: true,
+	Name:   "counter",
+	New:    func() rooms.Handler { return &counter{} },
+	Routes: []rooms.Route{rooms.OnInput((*counter).press)},
 }
 
 // This is a game's complete program. Run it with "limpet dev", which adds a gateway, a store and a playground.

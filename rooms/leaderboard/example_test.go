@@ -24,10 +24,9 @@ func (*pond) catch(r rooms.Room, m rooms.Member, _ Catch) error {
 // package roomtest runs the kinds, which a game would pass to host.Main.
 func Example() {
 	kinds := append(catches.Kinds(), rooms.Kind{
-		Name:     "pond",
-		New:      func() rooms.Handler { return &pond{} },
-		Routes:   []rooms.Route{rooms.OnInput((*pond).catch)},
-		Seamless: true,
+		Name:   "pond",
+		New:    func() rooms.Handler { return &pond{} },
+		Routes: []rooms.Route{rooms.OnInput((*pond).catch)},
 	})
 	w := roomtest.NewWorld(t, kinds...)
 	ann, bob := w.Join("pond/north", "ann", nil), w.Join("pond/south", "bob", nil)

@@ -46,7 +46,6 @@ func Example() {
 		New:       func() rooms.Handler { return &duel{} },
 		Routes:    []rooms.Route{rooms.OnConfigure((*duel).configure), rooms.OnJoin((*duel).join)},
 		CreatedBy: rooms.Backend, // the queue can create one, but a client cannot
-		Seamless:  true,
 	})
 	ann := w.Join("ranked/eu", "ann", nil)
 	bob := w.Join("ranked/eu", "bob", nil)

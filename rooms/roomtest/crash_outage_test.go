@@ -76,12 +76,12 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 		want string
 	}{
 		{rooms.Kind{New: plain}, "start:0 +ann:3 +bob:3 move:3 +cyd:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: plain, Seamless: true}, "start:3 move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: ticking, Seamless: true}, "start:3 move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: pausing, Seamless: true}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: plain}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: ticking}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: pausing}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: plain, Durability: journal}, "move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: ticking, Durability: journal}, "move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: ticking, Durability: journal, Seamless: true}, "move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: ticking, Durability: journal}, "move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: pausing, Durability: journal}, "move:3 40s:3 -cyd:2 timer:2"},
 	} {
 		tc.kind.Name = "witness"

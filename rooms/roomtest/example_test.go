@@ -36,10 +36,9 @@ func (g *raffle) stake(r rooms.Room, m rooms.Member, in Stake) error {
 }
 
 var raffleKind = rooms.Kind{
-	Name:     "raffle",
-	New:      func() rooms.Handler { return &raffle{state: raffleState{Paid: rooms.Own[int]{}}} },
-	Routes:   []rooms.Route{rooms.OnInput((*raffle).stake)},
-	Seamless: true,
+	Name:   "raffle",
+	New:    func() rooms.Handler { return &raffle{state: raffleState{Paid: rooms.Own[int]{}}} },
+	Routes: []rooms.Route{rooms.OnInput((*raffle).stake)},
 }
 
 // Players join and send inputs, and the test checks what they see.

@@ -157,7 +157,7 @@ func Fuzz(t T, g Game) {
 
 func newFuzzer(t T, g Game) *fuzzer {
 	return &fuzzer{
-		Game: g, t: t, strict: slices.ContainsFunc(g.Kinds, func(k rooms.Kind) bool { return k.Seamless }),
+		Game: g, t: t, strict: true,
 		warned: map[finding]bool{}, reached: map[routeID]reach{}, entered: map[string]bool{}, probed: map[probeID]int{},
 		large: map[string]int{}, paths: map[string]path{}, endings: newEndings(),
 		spreads: map[probeID]script{}, nearLimit: map[string]string{},

@@ -113,7 +113,7 @@ func (g *pausingBlitz) Recovered(r rooms.Room, down time.Duration) {
 }
 
 func blitzWith(trait string, d rooms.Durability) roomtest.Game {
-	k := rooms.Kind{Name: "blitz", MaxMembers: 2, Durability: d, Seamless: true,
+	k := rooms.Kind{Name: "blitz", MaxMembers: 2, Durability: d,
 		New: func() rooms.Handler { return &blitz{trait: trait} }, Routes: []rooms.Route{rooms.OnInput((*blitz).punch)}}
 	if trait == "pauses" {
 		k.New, k.Routes = func() rooms.Handler { return new(pausingBlitz) }, []rooms.Route{rooms.OnInput((*pausingBlitz).punch)}
@@ -216,7 +216,7 @@ func (g *ledgerRoom) Input(r rooms.Room, _ rooms.Member, _ []byte) {
 
 func TestFuzzTellsCapsFromGrowth(t *testing.T) {
 	game := func(lineBytes, limit int, pause time.Duration) roomtest.Game {
-		return roomtest.Game{Kinds: []rooms.Kind{{Name: "log", Seamless: true, New: func() rooms.Handler {
+		return roomtest.Game{Kinds: []rooms.Kind{{Name: "log", New: func() rooms.Handler {
 			return &ledgerRoom{line: strings.Repeat("x", lineBytes), limit: limit, pause: pause}
 		}}}}
 	}

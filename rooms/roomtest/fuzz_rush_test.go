@@ -111,7 +111,7 @@ func (g *archery) Tick(r rooms.Room, _ time.Duration) {
 func TestFuzzOnALargeMap(t *testing.T) {
 	game := func(careless bool) roomtest.Game {
 		return roomtest.Game{Kinds: []rooms.Kind{{
-			Name: "archery", MaxMembers: 30, TickRate: 20, Seamless: true,
+			Name: "archery", MaxMembers: 30, TickRate: 20,
 			Routes: []rooms.Route{rooms.OnInput((*archery).volley), rooms.OnInput((*archery).unbar)},
 			New: func() rooms.Handler {
 				g := &archery{careless: careless}

@@ -42,7 +42,7 @@ func TestEmptyStateThatCanOutgrowTheLimitIsAWarning(t *testing.T) {
 		"only colors":       {canvas{Colors: make([]byte, pixels), cache: make([]int64, pixels)}, everySecond, 0},
 		"never saved":       {canvas{Colors: make([]byte, pixels), Owners: make([]uint32, pixels)}, rooms.None(), 0},
 	} {
-		kind := rooms.Kind{Name: "canvas", Seamless: true, Durability: c.durability, New: func() rooms.Handler { return &holder{state: new(c.state)} }}
+		kind := rooms.Kind{Name: "canvas", Durability: c.durability, New: func() rooms.Handler { return &holder{state: new(c.state)} }}
 		wantSizeWarnings(t, name, record(t, func(t roomtest.T) { roomtest.New(t, kind).Join("ann", nil) }), c.want)
 	}
 }
@@ -91,7 +91,7 @@ func TestFuzzWarnsOfAMapThatDifferentInputsFill(t *testing.T) {
 		"ignored": {1000, 1 << 30, map[string]string{"size canvas": "it is wiped every hour"}, 0},
 	} {
 		kind := rooms.Kind{
-			Name: "canvas", Seamless: true, Routes: []rooms.Route{rooms.OnInput((*sparseCanvas).dab)},
+			Name: "canvas", Routes: []rooms.Route{rooms.OnInput((*sparseCanvas).dab)},
 			New: func() rooms.Handler { return &sparseCanvas{side: c.side, most: c.most} },
 		}
 		wantSizeWarnings(t, name, fuzzAfter(t, "", roomtest.Game{Kinds: []rooms.Kind{kind}, Ignore: c.ignore}), c.want)

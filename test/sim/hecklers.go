@@ -112,7 +112,7 @@ var auditoriumKinds = []string{"auditorium", "journaled-auditorium"}
 func (w *hecklers) kinds(p *process) (kinds []rooms.Kind) {
 	for i, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		kinds = append(kinds, rooms.Kind{
-			Name: auditoriumKinds[i], Durability: d, MaxMembers: 1000, Seamless: true, Grace: 10 * time.Minute,
+			Name: auditoriumKinds[i], Durability: d, MaxMembers: 1000, Grace: 10 * time.Minute,
 			TickRate: auditoriumTickRate,
 			New:      func() rooms.Handler { return &auditorium{w: w, process: p} },
 			Routes:   []rooms.Route{rooms.OnInput((*auditorium).input), rooms.OnRequest((*auditorium).request)},

@@ -92,10 +92,10 @@ func (w *honestDay) kinds(p *process) []rooms.Kind {
 		return v
 	}
 	return []rooms.Kind{{
-		Name: "village", New: newVillage, Seamless: true, Durability: w.durability, Grace: grace, TickRate: 10 + 5*build, MaxMembers: 1000,
+		Name: "village", New: newVillage, Durability: w.durability, Grace: grace, TickRate: 10 + 5*build, MaxMembers: 1000,
 		Routes: []rooms.Route{walkRoute(build), rooms.OnRequest((*village).count), rooms.OnRequest((*village).order), rooms.OnReply((*village).deliver)},
 	}, {
-		Name: "bakery", Names: []string{"main"}, New: newVillage, Seamless: true, TickRate: 1,
+		Name: "bakery", Names: []string{"main"}, New: newVillage, TickRate: 1,
 		Routes: []rooms.Route{rooms.OnMessage((*village).bake)},
 	}}
 }

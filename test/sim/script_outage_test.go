@@ -92,7 +92,7 @@ func beginShowdowns(s *script, before time.Duration) *showdowns {
 	kinds := []rooms.Kind{
 		{Name: "plain", New: func() rooms.Handler { return plain() }},
 		{Name: "ticking", New: func() rooms.Handler { return tickingShowdown{plain()} }},
-		{Name: "pausing", New: func() rooms.Handler { return pausingShowdown{plain()} }, Seamless: true},
+		{Name: "pausing", New: func() rooms.Handler { return pausingShowdown{plain()} }},
 	}
 	for _, k := range kinds {
 		k.Name, k.Durability = k.Name+"-journal", rooms.Journal()

@@ -91,7 +91,7 @@ func withStopwatch(t *testing.T, drainSpread string, f func(s *script, open func
 			s.gatewayFlags = []string{"--drain-spread", drainSpread}
 			s.serve(rooms.Kind{
 				Name: "stopwatch", New: func() rooms.Handler { return &stopwatch{} },
-				Durability: d, Seamless: true, TickRate: 10, Grace: longGrace, MaxSpectators: 1,
+				Durability: d, TickRate: 10, Grace: longGrace, MaxSpectators: 1,
 			})
 			s.createRoom(stopwatchRoom)
 			var tabs []*tab

@@ -38,7 +38,7 @@ func TestScriptedRecoveredFollowsTheLastTickThatWasSeen(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const room = "treadmill/a"
 		s.serve(rooms.Kind{
-			Name: "treadmill", Seamless: true, Durability: rooms.Checkpoint(5 * time.Second), New: func() rooms.Handler { return new(treadmill) },
+			Name: "treadmill", Durability: rooms.Checkpoint(5 * time.Second), New: func() rooms.Handler { return new(treadmill) },
 		})
 		var last atomic.Value
 		tab, err := s.newPlayer("runner").open(room, nil, nil, func(_ *client.Room, e client.Event) {

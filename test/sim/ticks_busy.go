@@ -45,7 +45,7 @@ type meleeBlow struct {
 
 func (w *ticks) meleeKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "melee", Seamless: true, Durability: rooms.Journal(), TickRate: int(time.Second / meleeTick), Grace: longGrace,
+		Name: "melee", Durability: rooms.Journal(), TickRate: int(time.Second / meleeTick), Grace: longGrace,
 		New: func() rooms.Handler {
 			m := &melee{s: w.s}
 			m.state.Blows = map[string]int{}

@@ -10,11 +10,11 @@ import (
 // Kinds returns a profile that keeps the tables up to date, and a global room that removes deleted users from them.
 func Kinds(db DB) []rooms.Kind {
 	return []rooms.Kind{{
-		Name: "profile", New: func() rooms.Handler { return new(profile) }, PerUser: true, Durability: rooms.Journal(), Seamless: true,
+		Name: "profile", New: func() rooms.Handler { return new(profile) }, PerUser: true, Durability: rooms.Journal(),
 		Routes: []rooms.Route{rooms.OnRequest((*profile).win)},
 		Tasks:  map[string]rooms.TaskFunc{"save": db.save, "record": db.record},
 	}, {
-		Name: "eraser", New: func() rooms.Handler { return new(eraser) }, Names: []string{"main"}, Seamless: true,
+		Name: "eraser", New: func() rooms.Handler { return new(eraser) }, Names: []string{"main"},
 		Routes: []rooms.Route{rooms.OnCommand((*eraser).deleted)},
 		Tasks:  map[string]rooms.TaskFunc{"erase": db.erase},
 	}}

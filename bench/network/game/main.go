@@ -30,7 +30,7 @@ type game interface {
 }
 
 func kind[G game](name string, create func() G) rooms.Kind {
-	return rooms.Kind{Name: name, Seamless: true, New: func() rooms.Handler { return create() }, Routes: []rooms.Route{rooms.OnInput(G.move)}}
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return create() }, Routes: []rooms.Route{rooms.OnInput(G.move)}}
 }
 
 // Move is the only input.

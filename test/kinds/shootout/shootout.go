@@ -31,7 +31,7 @@ const (
 
 // Kinds returns the game with checkpoints, and with a journal.
 func Kinds() []rooms.Kind {
-	k := rooms.Kind{Name: "duel", TickRate: tickRate, Seamless: true, New: func() rooms.Handler {
+	k := rooms.Kind{Name: "duel", TickRate: tickRate, New: func() rooms.Handler {
 		return &game{state: state{Firing: map[string]bool{}, Hits: map[string]int{}}}
 	}}
 	journaled := k

@@ -11,7 +11,7 @@ const chunkSide, worldSide = 100, 1000 // in tiles and in chunks
 // ChunkKind is a square of the world. The room "3_7" has the tiles from (300, 700) to (399, 799).
 func ChunkKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "chunk", MaxMembers: 1000, Seamless: true,
+		Name: "chunk", MaxMembers: 1000,
 		New:    func() rooms.Handler { return &chunk{Tiles: map[int]uint8{}} },
 		Routes: []rooms.Route{rooms.OnJoin((*chunk).join), rooms.OnInput((*chunk).paint)},
 	}

@@ -13,7 +13,7 @@ const maxPupils, maxQuestions, maxAnswerBytes = 300, 50, 40
 // is the presenter.
 func ExamKind(webhook rooms.TaskFunc) rooms.Kind {
 	return rooms.Kind{
-		Name: "exam", MaxMembers: maxPupils + 1, Seamless: true, KeepFor: 7 * 24 * time.Hour,
+		Name: "exam", MaxMembers: maxPupils + 1, KeepFor: 7 * 24 * time.Hour,
 		New:    func() rooms.Handler { return &exam{} },
 		Routes: []rooms.Route{rooms.OnInput((*exam).answer), rooms.OnInput((*exam).end), rooms.OnRequest((*exam).results)},
 		Tasks:  map[string]rooms.TaskFunc{"results": webhook},

@@ -9,7 +9,7 @@ import (
 
 func BattleKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "battle", MaxMembers: 8, TickRate: 10, Seamless: true,
+		Name: "battle", MaxMembers: 8, TickRate: 10,
 		Durability: rooms.Journal(), // a crash must not take back a turn that pages have simulated
 		New:        func() rooms.Handler { return &battle{} },
 		Routes:     []rooms.Route{rooms.OnInput((*battle).order)},

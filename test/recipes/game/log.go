@@ -63,7 +63,7 @@ func (l *Log) store(r rooms.Room, last bool) error {
 
 func LogKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "log", CreatedBy: rooms.Rooms, KeepFor: 30 * 24 * time.Hour, Seamless: true,
+		Name: "log", CreatedBy: rooms.Rooms, KeepFor: 30 * 24 * time.Hour,
 		New:    func() rooms.Handler { return &logRoom{} },
 		Routes: []rooms.Route{rooms.OnJoin((*logRoom).join), rooms.OnMessage((*logRoom).put), rooms.OnMessage((*logRoom).get)},
 	}

@@ -9,7 +9,7 @@ var currentRules = Rules{WinningScore: 10}
 
 func RallyKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "rally", Seamless: true,
+		Name:   "rally",
 		New:    func() rooms.Handler { return &rally{Rules: currentRules} },
 		Routes: []rooms.Route{rooms.OnInput((*rally).score)},
 	}

@@ -14,7 +14,7 @@ var filter = goaway.NewProfanityDetector() // rooms only read it
 
 func ChatKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "chat", Seamless: true, New: func() rooms.Handler { return &chat{} },
+		Name: "chat", New: func() rooms.Handler { return &chat{} },
 		Routes: []rooms.Route{
 			rooms.OnInput((*chat).say), rooms.OnReply((*chat).checked),
 			rooms.OnInput((*chat).report), rooms.OnReply((*chat).filed),

@@ -8,7 +8,7 @@ import (
 
 func ProfileKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "profile", PerUser: true, Seamless: true, New: func() rooms.Handler { return &profile{} },
+		Name: "profile", PerUser: true, New: func() rooms.Handler { return &profile{} },
 		Routes: []rooms.Route{rooms.OnMessage((*profile).maySay), rooms.OnMessage((*profile).mute)},
 	}
 }

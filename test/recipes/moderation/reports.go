@@ -12,7 +12,7 @@ const maxReports, maxReportsByUser = 100, 3
 // ReportsKind returns the kind of the room reports/main, which only the given users may join.
 func ReportsKind(moderators ...string) rooms.Kind {
 	return rooms.Kind{
-		Name: "reports", Names: []string{"main"}, Seamless: true,
+		Name: "reports", Names: []string{"main"},
 		New: func() rooms.Handler { return &reports{moderators: moderators} },
 		Routes: []rooms.Route{
 			rooms.OnMessage((*reports).file), rooms.OnInput((*reports).dismiss),

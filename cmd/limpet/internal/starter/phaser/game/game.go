@@ -27,7 +27,6 @@ func Kind() rooms.Kind {
 		Routes:    []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).step)}, // add one for each type of input
 		Constants: map[string]any{"size": size, "radius": radius, "stride": stride},       // for the page
 
-		Seamless: true, // the rules do not notice a failover
 	}
 }
 

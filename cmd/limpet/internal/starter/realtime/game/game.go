@@ -28,7 +28,6 @@ func Kind() rooms.Kind {
 
 		MaxSpectators: 100, // they take no seat; try it in the playground
 
-		Seamless: true, // the rules do not notice a failover
 	}
 }
 

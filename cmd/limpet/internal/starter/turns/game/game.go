@@ -17,7 +17,6 @@ func Kind() rooms.Kind {
 		Durability: rooms.Journal(),                                                        // a crash never rolls back a move that a player has seen
 		Routes:     []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).move)}, // add one for each type of input
 
-		Seamless: true, // the rules do not notice a failover
 	}
 }
 

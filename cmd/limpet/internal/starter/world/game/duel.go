@@ -29,8 +29,6 @@ func duelKind() rooms.Kind {
 			rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict), rooms.OnMessage((*duel).rename),
 		},
 		Constants: map[string]any{"goal": goal},
-
-		Seamless: true,
 	}
 }
 

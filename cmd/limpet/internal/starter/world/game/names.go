@@ -28,8 +28,6 @@ func nameKind() rooms.Kind {
 		EmptyAfter: time.Second,
 		Routes:     []rooms.Route{rooms.OnJoin((*nameRoom).join), rooms.OnMessage((*nameRoom).claim), rooms.OnMessage((*nameRoom).release)},
 		Constants:  map[string]any{"minName": minName, "maxName": maxName},
-
-		Seamless: true,
 	}
 }
 

@@ -40,8 +40,6 @@ func profileKind() rooms.Kind {
 			rooms.OnCommand((*profile).deleted),
 		},
 		Constants: map[string]any{"maxWhisper": maxWhisper, "botsAfter": botsAfter},
-
-		Seamless: true,
 	}
 }
 

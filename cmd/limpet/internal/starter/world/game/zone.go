@@ -23,8 +23,6 @@ func zoneKind(name, neighbor string, find Items) rooms.Kind {
 		},
 		Tells:     []any{Stranded{}},
 		Constants: map[string]any{"size": size, "radius": radius},
-
-		Seamless: true, // the rules do not notice a failover
 	}
 }
 
