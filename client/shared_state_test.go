@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
@@ -387,38 +386,6 @@ func TestUnreadableStateIsAskedForAgain(t *testing.T) {
 		conn.send(d.show(8, anew)...)
 		next[*Resumed](t, m.log)
 		next[*Shared](t, m.log)
-	})
-}
-
-// Gateways of the release before pass state on, but never say that a room shares.
-func TestOlderGatewaysDontSayWhatIsShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		old := func(f *fake) { f.welcome.Minor = 1 }
-		d := newDealer(t)
-		m := joinShowing(t, old, atStart, d.show(7, anew)...)
-		next[*Shared](t, m.log)
-		again := wire.Attach{How: wire.HowResumed, Host: "host-2", Epoch: 2000, Incarnation: 1000}
-		m.conn.send(wire.Attached{Handle: 7, Attach: again}, writeFrame(7, 1, "a"))
-		next[*Attached](t, m.log)
-		m.conn.send(d.show(7, anew)...)
-		next[*Shared](t, m.log)
-		next[*Message](t, m.log)
-
-		again.Epoch, again.Seq, again.Count = 3000, 1, 1 // now by a build that shares nothing
-		m.conn.send(wire.Attached{Handle: 7, Attach: again}, writeFrame(7, 2, "b"))
-		next[*Attached](t, m.log)
-		if e := next[*Shared](t, m.log); e.Version != 0 {
-			t.Errorf("shared %+v, want the end of it", e)
-		}
-		next[*Message](t, m.log)
-
-		before := time.Now()
-		m = joinShowing(t, old, atStart)
-		if d := time.Since(before); d < firstStateTimeout {
-			t.Errorf("joined after %s, without having waited for a first state", d)
-		}
-		m.conn.send(writeFrame(7, 1, "a")) // it need not wait any more
-		next[*Message](t, m.log)
 	})
 }
 

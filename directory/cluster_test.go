@@ -13,7 +13,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
@@ -118,7 +117,7 @@ func (h *fakeHost) Activate(ctx context.Context, room wire.RoomID, mode wire.Mod
 	}
 	if e := h.refuse.Load(); e != nil {
 		h.refused.Add(1)
-		return Location{}, reason.With(e, reason.Infer(e.Error())) // as a link does for an older host
+		return Location{}, e
 	}
 	return h.claims.claim(room, mode, floor, h.id, h.addr)
 }

@@ -129,30 +129,6 @@ func TestStateFollowsItsMember(t *testing.T) {
 	})
 }
 
-func TestOlderClientIsToldOnceWhatItLacks(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
-		n, h := start(t), startHost(t, "h#1")
-		n.dir.put(h.at(room, 10))
-		p := n.speak(stateSince - 1)
-		_, a := p.joinShared(h)
-		if e := p.nextError(wire.CodeBadRequest); e.Handle != a.Handle || e.Ref != 0 {
-			t.Errorf("error %+v, want one about the room", e)
-		}
-		state := wire.State{Flags: wire.StateCatchesUp, Version: 50}
-		a.show(10, state)
-		a.showAlone(state)
-		a.say(10, 1, "hello")
-		p.nextMessage(1)
-		a.link.Close(nil)
-		b := h.nextAttach()
-		b.share(1, 10, wire.HowResumed)
-		p.nextAttached()
-		b.show(10, state)
-		b.say(10, 2, "again")
-		p.nextMessage(2)
-	})
-}
-
 // A client that reads nothing is owed state, and no more than that waits for it, while messages go on. When it has
 // read them it gets what catches up.
 func TestSlowClientIsOwedState(t *testing.T) {

@@ -32,13 +32,13 @@ func ViewTime(m Member) time.Time {
 }
 
 // SentTime returns when m sent the input or request that is being handled. Use it instead of [Room.Now] to score by
-// speed, so that an outage of the server changes no score. The kind must set [Kind.Seamless].
+// speed, so that an outage of the server changes no score.
 //
 // It is the time at which the input would have arrived without an outage, and so includes the player's latency. Unlike
 // Now, it never stands still. Compare it with a time that [Recoverer.Recovered] does not move.
 //
 // Only after an outage does the client have a say, and the room accepts no time from before that outage. For clients
-// older than 0.12.0, in kinds without Seamless, and in all other calls, SentTime returns the present time.
+// older than 0.12.0, and in all other calls, SentTime returns the present time.
 func SentTime(m Member) time.Time {
 	if l, ok := m.(interface{ SentTime() time.Time }); ok {
 		return l.SentTime()

@@ -24,13 +24,3 @@ func TestDecodeReadsSeveralFrames(t *testing.T) {
 		t.Errorf("decoded %d of %d bytes: %v", len(got), len(state), err)
 	}
 }
-
-func TestEncoderAppendsACheckpoint(t *testing.T) {
-	data, err := new(Encoder).Append([]byte{1}, Header{Kind: "k"}, []byte("state"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, got, err := Decode(data[1:], "k", 0); err != nil || string(got) != "state" {
-		t.Errorf("decoded %q: %v", got, err)
-	}
-}

@@ -104,7 +104,7 @@ func inBubble(t *testing.T, cfg WriterConfig, f func(b *bench)) {
 		if b.store.clash {
 			t.Error("two saves of one room were in flight at once")
 		}
-		if rooms, bytes := b.w.Queued(); rooms != 0 || bytes != 0 {
+		if rooms, bytes := queued(b.w); rooms != 0 || bytes != 0 {
 			t.Errorf("%d rooms and %d bytes are left after the end", rooms, bytes)
 		}
 	})
@@ -286,7 +286,7 @@ func TestWriterIsBounded(t *testing.T) {
 		b.submit("b", 3, 30) // shrinks
 		b.want("b.1", ErrSuperseded)
 		b.submit("a", 2, 10) // beside the one in flight
-		if rooms, bytes := b.w.Queued(); rooms != 3 || bytes != 100 {
+		if rooms, bytes := queued(b.w); rooms != 3 || bytes != 100 {
 			b.t.Errorf("%d rooms, %d bytes queued", rooms, bytes)
 		}
 		if n := testutil.ToFloat64(b.w.m.bytes); n != 100 {
@@ -578,4 +578,10 @@ func TestSavesInNoHurryGather(t *testing.T) {
 			t.Errorf("all took %v, want the 50 ms of the first two", took)
 		}
 	})
+}
+
+func queued(w *Writer) (rooms, bytes int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.rooms), w.bytes
 }

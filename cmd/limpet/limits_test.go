@@ -7,6 +7,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -33,9 +34,6 @@ import (
 	"github.com/limpet-games/limpet/internal/site/guestcode"
 	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/host"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 const root = "../.."
@@ -266,13 +264,8 @@ func metricNames(t *testing.T) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := host.New(host.Config{Node: "a#1", Addr: "127.0.0.1:1", Mesh: mesh, Metrics: r, Log: log,
-		Store: struct{ snapshot.Store }{}, Kinds: []rooms.Kind{{Name: "k", New: func() rooms.Handler { return nil }}}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	detector := directory.NewFailureDetector(directory.FailureDetectorConfig{Members: members, Mesh: mesh, Log: log, Metrics: r})
-	directory.NewService(directory.ServiceConfig{Members: members, Mesh: mesh, Host: h, FailureDetector: detector, Log: log, Metrics: r})
+	directory.NewService(directory.ServiceConfig{Members: members, Mesh: mesh, Host: struct{ directory.Host }{}, FailureDetector: detector, Log: log, Metrics: r})
 	// A gateway is another process: it has a mesh of its own.
 	gwMesh := link.New(link.Config{Self: "g#1", Cluster: "c"})
 	directory.NewResolver(directory.ResolverConfig{Members: members, Mesh: gwMesh, Log: log, Metrics: r})
@@ -299,6 +292,13 @@ func metricNames(t *testing.T) map[string]bool {
 	}
 	admin.Serve(admin.Node{Cluster: &daemon.Cluster{Mesh: gwMesh, Members: members}, Ops: ops, Metrics: r, Parts: new(daemon.Parts)})
 	names := map[string]bool{}
+	ofEngine, err := exec.Command("go", "run", root+"/rooms/internal/engine/testdata/metrics").Output() // no import may reach it
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.FieldsSeq(string(ofEngine)) {
+		names[name] = true
+	}
 	descs := make(chan *prometheus.Desc)
 	go func() { r.Describe(descs); close(descs) }()
 	for d := range descs {

@@ -295,10 +295,14 @@ func FuzzInput(f *testing.F) {
 	g, r := fullPool(f)
 	m := r.Member(1)
 	f.Fuzz(func(t *testing.T, in []byte) {
+		var s Step
+		if json.Unmarshal(in, &s) != nil {
+			return
+		}
 		p := g.state.Pool.Players[1]
 		p.Budget = 3
 		for range 3 {
-			_ = g.untyped(r, m, in)
+			_ = g.step(r, m, s)
 			g.Tick(r, tick)
 		}
 		if !(p.X >= 0 && p.X <= Width && p.Y >= 0 && p.Y <= Height) || math.IsNaN(p.VX+p.VY) {

@@ -16,7 +16,7 @@ func sees(p *roomtest.Player) (s State) {
 }
 
 func drop(p *roomtest.Player, column int) {
-	p.Input(map[string]any{"do": "drop", "column": column})
+	p.Input(Drop{column})
 }
 
 // pair seats ann and bob; the one who begins comes first.
@@ -78,25 +78,21 @@ func TestRequestsOutOfOrder(t *testing.T) {
 		drop([]*roomtest.Player{first, second}[i%2], 0)
 	}
 	for _, tc := range []struct {
-		p          *roomtest.Player
-		in, answer string
+		p      *roomtest.Player
+		in     any
+		answer string
 	}{
-		{second, `{"do":"drop","column":1}`, "it is not your turn"},
-		{first, `{"do":"drop","column":0}`, "that column is full"},
-		{first, `{"do":"drop","column":7}`, "no such column"},
-		{first, `{"do":"drop","column":-1}`, "no such column"},
-		{first, `{"do":"dance"}`, "do must be drop, resign, rematch or sit"},
-		{first, `drop`, "send a JSON object with do"},
-		{first, `{"do":"rematch"}`, "no round to play again"},
-		{eve, `{"do":"drop","column":1}`, "you are watching"},
-		{eve, `{"do":"sit"}`, "no seat to take"},
+		{second, Drop{1}, "it is not your turn"},
+		{first, Drop{0}, "that column is full"},
+		{first, Drop{7}, "no such column"},
+		{first, Drop{-1}, "no such column"},
+		{first, Rematch{}, "no round to play again"},
+		{eve, Drop{1}, "you are watching"},
+		{eve, Sit{}, "no seat to take"},
 	} {
-		tc.p.Messages()
 		tc.p.Input(tc.in)
-		var got Problem
-		tc.p.Next().JSON(&got)
-		if got.Error != tc.answer {
-			t.Errorf("%s: %+v, want %q", tc.in, got, tc.answer)
+		if err := tc.p.Failed(); err == nil || err.Error() != "refused: "+tc.answer {
+			t.Errorf("%#v: %v, want %q", tc.in, err, tc.answer)
 		}
 	}
 }
@@ -132,12 +128,12 @@ func TestTurnRunsOut(t *testing.T) {
 func TestRematchSwapsWhoBegins(t *testing.T) {
 	rt, first, second := pair(t)
 	begins := sees(first).Turn
-	first.Input(`{"do":"resign"}`)
-	first.Input(`{"do":"rematch"}`)
+	first.Input(Resign{})
+	first.Input(Rematch{})
 	if v := sees(second); v.Phase != "over" || v.Winner == begins || !v.Rematch[begins] {
 		t.Fatalf("table %+v", v)
 	}
-	second.Input(`{"do":"rematch"}`)
+	second.Input(Rematch{})
 	if v := sees(second); v.Phase != "playing" || v.Turn == begins || v.Cells != [Rows][Columns]uint8{} {
 		t.Errorf("table %+v", v)
 	}
@@ -157,7 +153,7 @@ func TestSpectatorTakesOver(t *testing.T) {
 	if v := sees(eve); v.Phase != "over" || v.Why != "left" {
 		t.Fatalf("table %+v", v)
 	}
-	eve.Input(`{"do":"sit"}`)
+	eve.Input(Sit{})
 	if v := sees(eve); v.Phase != "playing" || v.Seats[0] != eve.ID() && v.Seats[1] != eve.ID() {
 		t.Errorf("table %+v", v)
 	}

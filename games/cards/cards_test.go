@@ -27,18 +27,18 @@ func seated(t *testing.T, names ...string) (rt *roomtest.Room, players []*roomte
 }
 
 // best is the move that a player would make by what it sees.
-func best(p *roomtest.Player) Move {
+func best(p *roomtest.Player) any {
 	table := sees(p)
 	top := table.Pile[len(table.Pile)-1]
 	for _, c := range table.Hand[p.ID()] {
 		if c.rank() == "8" {
-			return Move{"play", c, "♥"}
+			return Play{c, "♥"}
 		}
 		if c.suit() == table.Suit || c.rank() == top.rank() {
-			return Move{"play", c, ""}
+			return Play{c, ""}
 		}
 	}
-	return Move{Do: "draw"}
+	return Draw{}
 }
 
 func TestRoundIsPlayed(t *testing.T) {
@@ -46,8 +46,8 @@ func TestRoundIsPlayed(t *testing.T) {
 	for n := 0; sees(players[0]).Turn != 0; n++ {
 		p := players[n%3]
 		p.Input(best(p))
-		if got := p.Messages(); len(got) > 0 {
-			t.Fatalf("move %d: %s", n, got[0])
+		if err := p.Failed(); err != nil {
+			t.Fatalf("move %d: %v", n, err)
 		}
 		if n == 5 {
 			rt.Crash()
@@ -81,24 +81,22 @@ func TestMovesOutOfOrder(t *testing.T) {
 	table := &rt.Handler().(*game).state.Table
 	table.Hand[ann.ID()], table.Pile, table.Suit = []Card{"8♣", "Q♦", "10♠"}, []Card{"Q♥"}, "♥"
 	for _, tt := range []struct {
-		p          *roomtest.Player
-		in, answer string
+		p      *roomtest.Player
+		in     any
+		answer string
 	}{
-		{bob, `{"do":"draw"}`, "it is not your turn"},
-		{ann, `draw`, `send a move, like {"do":"draw"}`},
-		{ann, `{"do":"pass"}`, `do must be "play" or "draw"`},
-		{ann, `{"do":"play","card":"K♥"}`, "you don't have that card"},
-		{ann, `{"do":"play","card":"10♠"}`, "that card does not fit"},
-		{ann, `{"do":"play","card":"8♣"}`, "name the suit that follows the eight"},
-		{ann, `{"do":"play","card":"8♣","suit":"♥♥"}`, "name the suit that follows the eight"},
+		{bob, Draw{}, "it is not your turn"},
+		{ann, Play{Card: "K♥"}, "you don't have that card"},
+		{ann, Play{Card: "10♠"}, "that card does not fit"},
+		{ann, Play{Card: "8♣"}, "name the suit that follows the eight"},
+		{ann, Play{"8♣", "♥♥"}, "name the suit that follows the eight"},
 	} {
 		tt.p.Input(tt.in)
-		var got Problem
-		if tt.p.Next().JSON(&got); got.Error != tt.answer {
-			t.Errorf("%s: %q, want %q", tt.in, got.Error, tt.answer)
+		if err := tt.p.Failed(); err == nil || err.Error() != "refused: "+tt.answer {
+			t.Errorf("%#v: %v, want %q", tt.in, err, tt.answer)
 		}
 	}
-	ann.Input(Move{"play", "8♣", "♦"})
+	ann.Input(Play{"8♣", "♦"})
 	if v := sees(bob); v.Suit != "♦" || v.Turn != bob.ID() || v.Pile[1] != "8♣" {
 		t.Errorf("after the eight: %+v", v)
 	}
@@ -147,8 +145,8 @@ func TestPileIsShuffled(t *testing.T) {
 	state := &rt.Handler().(*game).state
 	state.Deck, state.Table.Pile = nil, []Card{"A♣", "2♣", "3♣"}
 	for range 3 {
-		players[0].Input(Move{Do: "draw"})
-		players[1].Input(Move{Do: "draw"})
+		players[0].Input(Draw{})
+		players[1].Input(Draw{})
 	}
 	if v := sees(players[0]); !slices.Equal(v.Pile, []Card{"3♣"}) || v.Seats[0].Cards+v.Seats[1].Cards != 2*dealt+2 {
 		t.Errorf("pile %s, seats %+v %+v", v.Pile, v.Seats[0], v.Seats[1])

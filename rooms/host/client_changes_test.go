@@ -40,7 +40,7 @@ func TestPlanNamesWhatBreaksClients(t *testing.T) {
 	shipped := shop[struct{ Team int }, Step, Sell, int, Sold](t)
 	check := func(next *description, want ...string) {
 		t.Helper()
-		var s RestartState
+		var s api.RestartState
 		compareKinds(&s, shipped, next, func(string) uint32 { return 0 })
 		says := func(line, want string) bool { return strings.HasPrefix(line, "kind shop: "+want) }
 		if !slices.EqualFunc(s.ClientChanges, want, says) || !slices.Equal(s.ClientChanges, shipped.Breaks(&next.Program)) {

@@ -42,7 +42,7 @@ func ExampleCommand() {
 	var out bytes.Buffer
 	status := host.Command([]string{"describe"}, &out, os.Stderr, counterKind)
 
-	var program host.Description
+	var program struct{ Kinds []struct{ Kind string } }
 	if err := json.Unmarshal(out.Bytes(), &program); err != nil {
 		fmt.Println(err)
 		return

@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/wire"
@@ -60,7 +61,7 @@ func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.
 	t.Helper()
 	ln := localnet.Listen(t)
 	mesh := link.New(link.Config{Self: string(node), Cluster: "test", Dial: localnet.Dialer(t)})
-	h, err := New(Config{Node: node, Addr: ln.Addr().String(), Kinds: []rooms.Kind{kind}, Store: store, Mesh: mesh, Log: zerolog.Nop()})
+	h, err := engine.New(engine.Config{Node: node, Addr: ln.Addr().String(), Kinds: []rooms.Kind{kind}, Store: store, Mesh: mesh, Log: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.
 	who := wait.Receive(t, "the member is in the room", attached)
 	for n := 1; n <= moves; n++ {
 		wait.Until(t, "the room has ticked, if it does", func() bool {
-			d, err := h.Detail(t.Context(), room)
+			d, err := h.Commands.Detail(t.Context(), room)
 			return kind.TickRate == 0 || err == nil && d.Ticks > 0
 		})
 		if err := l.Send(peer.KindInput, peer.AppendInput(nil, who, wire.Input(n), fmt.Append(nil, "move ", n)), nil); err != nil {

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 )
 
 func TestWhatTheNextProgramChanges(t *testing.T) {
 	for name, c := range map[string]struct {
-		now, next     KindDescription
+		now, next     api.KindDescription
 		written       uint32
 		older, oneWay bool
 		says          string
@@ -18,14 +19,14 @@ func TestWhatTheNextProgramChanges(t *testing.T) {
 		"the same":          {now: kindAt(2, 2), next: kindAt(2, 2), written: 2},
 		"can go back":       {now: kindAt(1, 1), next: kindAt(2, 1), written: 1, says: "written in 1 until"},
 		"one way":           {now: kindAt(1, 1), next: kindAt(2, 2), written: 1, oneWay: true, says: "one way"},
-		"marked as such":    {now: kindAt(1, 1), next: KindDescription{Kind: "k", StateVersion: 2, Writes: 2, OneWay: true}, written: 1, says: "one way"},
+		"marked as such":    {now: kindAt(1, 1), next: api.KindDescription{Kind: "k", StateVersion: 2, Writes: 2, OneWay: true}, written: 1, says: "one way"},
 		"two at once":       {now: kindAt(1, 1), next: kindAt(3, 2), written: 1, oneWay: true, says: "one way"},
 		"goes back":         {now: kindAt(2, 1), next: kindAt(1, 1), written: 1, says: "rolls back from state version 2 to 1, in which"},
 		"behind confirmed":  {now: kindAt(2, 1), next: kindAt(1, 1), written: 2, older: true, says: "will not load"},
 		"on, not confirmed": {now: kindAt(2, 1), next: kindAt(3, 2), written: 1, says: "written in 2 until"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var s RestartState
+			var s api.RestartState
 			compareKind(&s, c.now, c.next, c.written)
 			if s.Older != c.older || (len(s.OneWay) > 0) != c.oneWay || !strings.Contains(strings.Join(s.Changes, ";"), c.says) || c.says == "" && s.Changes != nil {
 				t.Errorf("%+v", s)
@@ -34,8 +35,8 @@ func TestWhatTheNextProgramChanges(t *testing.T) {
 	}
 }
 
-func kindAt(version, writes uint32) KindDescription {
-	return KindDescription{Kind: "k", StateVersion: version, Writes: writes}
+func kindAt(version, writes uint32) api.KindDescription {
+	return api.KindDescription{Kind: "k", StateVersion: version, Writes: writes}
 }
 
 // TestWhatOpenPagesLose: the next program shows less than this one, and pages that are open were written for this one.
@@ -58,7 +59,7 @@ func TestWhatOpenPagesLose(t *testing.T) {
 	}
 	now := describe(sharing("arena", &struct{ Players map[int]*player }{}), sharing("chat", &struct{ Lines []string }{}), sharing("plain", nil))
 	then := describe(sharing("arena", &struct{ Players map[int]*next }{}), sharing("chat", nil), sharing("plain", &next{}))
-	var s RestartState
+	var s api.RestartState
 	compareKinds(&s, now, then, func(string) uint32 { return 0 })
 	var says []string
 	for _, c := range s.SharedChanges {

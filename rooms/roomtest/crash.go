@@ -15,9 +15,8 @@ import (
 //   - With Checkpoint, the room is restored from its last checkpoint, or
 //     created again if there is none. Connected players stay connected and
 //     resend the inputs that were not durable, before overdue timers run. Their
-//     unread messages are discarded, as in a real client after a rewind. If the kind is
-//     Seamless and there is a checkpoint, the ticks since then run again, with each
-//     input in its place.
+//     unread messages are discarded, as in a real client after a rewind. The ticks since
+//     the checkpoint run again, with each input in its place.
 //   - With Journal, the room continues where it was and players notice nothing.
 //     If the replay diverges, the test fails and names the first event with a
 //     different outcome.

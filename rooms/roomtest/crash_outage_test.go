@@ -75,12 +75,10 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 		kind rooms.Kind
 		want string
 	}{
-		{rooms.Kind{New: plain}, "start:0 +ann:3 +bob:3 move:3 +cyd:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: plain}, "start:3 move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: ticking}, "start:3 move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: pausing}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: plain, Durability: journal}, "move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: ticking, Durability: journal}, "move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: ticking, Durability: journal}, "move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: pausing, Durability: journal}, "move:3 40s:3 -cyd:2 timer:2"},
 	} {
@@ -99,7 +97,7 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 		if calls := strings.Join(got.Calls[1:], " "); calls != tc.want {
 			t.Errorf("kind %d: %s, want %s", i, calls, tc.want)
 		}
-		if tc.kind.Seamless && got.Ticked > 9100*time.Millisecond {
+		if got.Ticked > 9100*time.Millisecond {
 			t.Errorf("kind %d: its ticks cover %v", i, got.Ticked)
 		}
 		rt.Crash() // a journal must replay all that, and a start after a stop

@@ -53,9 +53,6 @@ type Game struct {
 type fuzzer struct {
 	Game
 	t       T
-	strict  bool             // all findings fail the test
-	warned  map[finding]bool // so far
-	shrinks finding          // a warning that counts as a failure, while its script is shrunk
 	reached map[routeID]reach
 	entered map[string]bool // the kinds that have had members
 	large   map[string]int  // the size of the first state, for the kinds in which it is large
@@ -89,8 +86,7 @@ const (
 //	func TestFuzz(t *testing.T) { roomtest.Fuzz(t, roomtest.Game{Kinds: game.Kinds()}) }
 //
 // Fuzz also reports a crash that alone changes the outcome, a refused input that has
-// changed the state, and routes that never accept anything. These findings fail the test
-// if one of the kinds is [rooms.Kind.Seamless], and are warnings otherwise.
+// changed the state, and routes that never accept anything.
 //
 // Some scripts fill a room to its last seat, if it has at most 1,000, and let players leave
 // right after they have acted. In a game with slow steps, as on a large map, a route that
@@ -157,8 +153,8 @@ func Fuzz(t T, g Game) {
 
 func newFuzzer(t T, g Game) *fuzzer {
 	return &fuzzer{
-		Game: g, t: t, strict: true,
-		warned: map[finding]bool{}, reached: map[routeID]reach{}, entered: map[string]bool{}, probed: map[probeID]int{},
+		Game: g, t: t,
+		reached: map[routeID]reach{}, entered: map[string]bool{}, probed: map[probeID]int{},
 		large: map[string]int{}, paths: map[string]path{}, endings: newEndings(),
 		spreads: map[probeID]script{}, nearLimit: map[string]string{},
 	}
@@ -177,7 +173,6 @@ func (g *fuzzer) fuzz(search time.Duration) {
 		if r.failure != nil {
 			t.Fatalf("the script %s fails:\n\n%v\n%s", file, scripts[file], r.failure.details())
 		}
-		g.warnOf(r.script, r.warnings...)
 	}
 	seed, end := uint64(0), time.Now().Add(search)
 	if search > 0 {
@@ -185,7 +180,7 @@ func (g *fuzzer) fuzz(search time.Duration) {
 	}
 	played, steps, work, rushAt := 0, 0, 0, fixedWork-rushWork
 	hasTime := func() bool { return work < fixedWork || time.Now().Before(end) }
-	needsRoutes := func() bool { return g.strict && !g.lacksTime(steps, work) }
+	needsRoutes := func() bool { return !g.lacksTime(steps, work) }
 	seeksRoutes := func() bool { return needsRoutes() && work < reachWork+rushWork && g.unreached() != "" }
 	for ; hasTime() || seeksRoutes(); played++ {
 		r := g.explore(seed + uint64(played))
@@ -193,7 +188,6 @@ func (g *fuzzer) fuzz(search time.Duration) {
 			g.failWith(r.script, r.failure)
 			return
 		}
-		g.warnOf(r.script, r.warnings...)
 		g.noteSpreads(r)
 		if hasTime() && !g.probe(r, seed+uint64(played)) {
 			return
@@ -221,10 +215,8 @@ func (g *fuzzer) fuzz(search time.Duration) {
 	case text == "":
 	case needsRoutes():
 		t.Fatalf("%s", text)
-	case g.strict:
-		warn(t, fmt.Sprintf("%s\nThis game's steps are slow, so Fuzz may only have lacked the time. Give it more with %s=1m.", text, fuzzVariable))
 	default:
-		warn(t, text)
+		warn(t, fmt.Sprintf("%s\nThis game's steps are slow, so Fuzz may only have lacked the time. Give it more with %s=1m.", text, fuzzVariable))
 	}
 }
 
@@ -239,15 +231,9 @@ func (g *fuzzer) probe(of *run, seed uint64) bool {
 	for g.credit += earned; g.credit > 0 && len(of.openings) > 0; {
 		r := g.playProbe(of, rng)
 		g.credit -= min(r.work, scriptWork) // or one long stream would displace all other probes
-		switch {
-		case r.failure == nil:
-			g.warnOf(r.script, r.warnings...)
-		case g.strict:
+		if r.failure != nil {
 			g.failWith(r.script, r.failure)
 			return false
-		default:
-			g.warnOf(r.script, r.failure)
-			return !r.failure.hung
 		}
 	}
 	return true

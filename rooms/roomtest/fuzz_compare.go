@@ -61,7 +61,7 @@ func (g *fuzzer) compareOnce(m mode, s script) (_ *run, difference *failure) {
 		}
 	}
 	for _, c := range changes {
-		if name := checkCrash.in(rt.kind.Name, c.field); !r.omits(name) {
+		if name := checkCrash.in(rt.kind.Name, c.field); !r.ignores(name) {
 			return r, &failure{name: name, text: fmt.Sprintf("a crash alone changes the outcome in %s: %s is %s with the crash, and %s without it\n%s",
 				rt.ID(), c.path, show(c.to), show(c.from), advice)}
 		}

@@ -122,7 +122,6 @@ func (g *fuzzer) playEndings(limit int) bool {
 			g.failWith(r.script, r.failure)
 			return false
 		}
-		g.warnOf(r.script, r.warnings...)
 		return true
 	}
 	tried, longest := map[timerID]bool{}, map[string]ending{}

@@ -82,7 +82,7 @@ func (x *explorer) choose() step {
 	case "latency":
 		return step{action: action, wait: pick(x.rng, []time.Duration{0, 5, 60}) * time.Millisecond}
 	case "checkpoint", "crash", "restart":
-		if action == "crash" && x.strict && x.rng.IntN(3) == 0 {
+		if action == "crash" && x.rng.IntN(3) == 0 {
 			return step{action: "down", wait: pick(x.rng, []time.Duration{1, 10, 100}) * time.Second}
 		}
 		return step{action: action, room: x.anyRoom()}
@@ -221,7 +221,7 @@ func (x *explorer) sendStep(s step) step {
 	if len(choices) == 0 || x.rng.IntN(50) == 0 {
 		choices = []choice{{route.Input, nil}, {route.Input, nil}, {route.Request, nil}}
 	}
-	if x.strict && len(unreached) > 0 && x.rng.IntN(3) == 0 {
+	if len(unreached) > 0 && x.rng.IntN(3) == 0 {
 		choices = unreached
 	}
 	c, floods := pick(x.rng, choices), s.action == "flood"

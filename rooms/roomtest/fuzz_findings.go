@@ -52,13 +52,12 @@ const (
 	checkUnreached check = "unreached"
 	checkLimit     check = "limit"
 	checkUnsent    check = "unsent"
-	checkSize      check = "size" // only warns, even in a strict game
+	checkSize      check = "size" // only warns
 )
 
-// failsEveryGame has all checks. The others only warn, unless the game is strict.
-var failsEveryGame = map[check]bool{
-	checkGrowth: true, checkRestart: true, checkValue: true, checkOutcome: true, checkResponse: true,
-	checkCrash: false, checkRefusal: false, checkUnreached: false, checkLimit: false, checkUnsent: false, checkSize: false,
+var allChecks = []check{
+	checkCrash, checkGrowth, checkLimit, checkOutcome, checkRefusal, checkResponse, checkRestart, checkSize, checkUnreached,
+	checkUnsent, checkValue,
 }
 
 func (c check) in(kind string, details ...string) finding {
@@ -84,8 +83,8 @@ func within(name, outer string) bool {
 // checkIgnore returns an error for an entry of Game.Ignore that has no reason, or names no check.
 func (g *Game) checkIgnore() error {
 	for _, name := range slices.Sorted(maps.Keys(g.Ignore)) {
-		if _, known := failsEveryGame[finding(name).check()]; !known {
-			return fmt.Errorf("the key %q of Game.Ignore must begin with one of %v", name, slices.Sorted(maps.Keys(failsEveryGame)))
+		if !slices.Contains(allChecks, finding(name).check()) {
+			return fmt.Errorf("the key %q of Game.Ignore must begin with one of %v", name, allChecks)
 		}
 		if strings.TrimSpace(g.Ignore[name]) == "" {
 			return fmt.Errorf("the key %q of Game.Ignore needs a reason as its value", name)
@@ -104,24 +103,10 @@ func (g *fuzzer) ignores(name finding) bool {
 	return false
 }
 
-// omits reports whether a finding is intended, or would only repeat a warning. What a probe has warned of may still
-// fail a random script.
-func (r *run) omits(name finding) bool {
-	onlyWarns := r.probes || !failsEveryGame[name.check()]
-	return r.ignores(name) || (onlyWarns && r.warned[name])
-}
-
-// found records a finding as the run's failure or as a warning. It may be called within a handler.
+// found records a finding as the run's failure, unless it is intended. It may be called within a handler.
 func (r *run) found(name finding, format string, args ...any) {
-	known := slices.ContainsFunc(r.warnings, func(f *failure) bool { return f.name == name })
-	if known || r.failure != nil || r.omits(name) {
-		return
-	}
-	f := &failure{text: fmt.Sprintf(format, args...), name: name, late: r.resting}
-	if r.strict || failsEveryGame[name.check()] || name == r.shrinks {
-		r.failure = f
-	} else {
-		r.warnings = append(r.warnings, f)
+	if r.failure == nil && !r.ignores(name) {
+		r.failure = &failure{text: fmt.Sprintf(format, args...), name: name, late: r.resting}
 	}
 }
 
@@ -138,20 +123,5 @@ func (g *fuzzer) failWith(s script, f *failure) {
 		g.t.Fatalf("%sIt cannot be saved: %v", text, err)
 	} else {
 		g.t.Fatalf("%sIt is saved as %s, and is now part of this test.", text, file)
-	}
-}
-
-// warnOf prints each finding once, with a short script. It saves nothing, and shrinks briefly, because every run of the
-// test repeats that.
-func (g *fuzzer) warnOf(s script, all ...*failure) {
-	g.t.Helper()
-	for _, f := range all {
-		if g.warned[f.name] {
-			continue
-		}
-		g.shrinks = f.name
-		short, same, _ := g.shrink(s, f, fixedWork)
-		g.shrinks, g.warned[f.name], g.warned[same.name] = "", true, true
-		warn(g.t, fmt.Sprintf("%s\n\n%v", same.details(), short))
 	}
 }

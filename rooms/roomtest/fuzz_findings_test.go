@@ -168,22 +168,14 @@ func TestFuzzComparesCrashes(t *testing.T) {
 	}
 }
 
-func TestFuzzFindingsFailOrWarn(t *testing.T) {
+func TestFuzzFindingsFailUnlessIgnored(t *testing.T) {
 	const refusal, unreached = `"refusal blitz Punch State.Tries"`, `"unreached blitz EnPrise": refused`
 	g := blitzWith("counts tries", everySecond)
 	k := &g.Kinds[0]
 	k.Routes = append(k.Routes, rooms.OnRequest((*blitz).take))
 	wantFinding(t, fuzzAfter(t, "", g), refusal)
 
-	k.Seamless = false
-	got := fuzzAfter(t, "", g)
-	wantFinding(t, got, "")
-	files, _ := filepath.Glob("testdata/limpet-fuzz/*/*")
-	if strings.Count(got.log, refusal) != 1 || !strings.Contains(got.log, unreached) || len(files) != 1 {
-		t.Errorf("the scripts are %v, and the log is:\n%s", files, got.log)
-	}
-
-	k.Seamless, g.Ignore = true, map[string]string{"refusal blitz Punch": "it counts tries"}
+	g.Ignore = map[string]string{"refusal blitz Punch": "it counts tries"}
 	wantFinding(t, fuzzAfter(t, "ann join blitz\nann request blitz {\"type\":\"EnPrise\",\"Squares\":\"e4d5\"}", g), "")
 	if !testing.Short() {
 		wantFinding(t, fuzzAfter(t, "", g), unreached)
@@ -225,9 +217,6 @@ func TestFuzzTellsCapsFromGrowth(t *testing.T) {
 	wantFinding(t, fuzzAfter(t, flood, endless), `"growth log"`)
 	wantFinding(t, fuzzAfter(t, "", game(8000, 1<<30, 100*time.Millisecond)), " stream-input log")
 	if !testing.Short() {
-		lenient := game(100, 1<<30, 0)
-		lenient.Kinds[0].Seamless = false
-		wantFinding(t, fuzzAfter(t, "", lenient), " flood-input log") // even after a stream's warning
 		wantFinding(t, fuzzAfter(t, flood, game(4, 40_000, 0)), "")
 		endless.Ignore = map[string]string{"growth log": "only the staff can write"}
 		wantFinding(t, fuzzAfter(t, flood, endless), "")

@@ -47,7 +47,7 @@ func (r *run) flood(s step, p *Player) {
 		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
 			break
 		}
-		if sent >= shortFlood && (r.floodsBriefly || r.omits(name)) {
+		if sent >= shortFlood && (r.floodsBriefly || r.ignores(name)) {
 			r.found(name, growsForEver)
 			break
 		}
@@ -61,7 +61,7 @@ func (r *run) flood(s step, p *Player) {
 func (r *run) stream(s step, p *Player) {
 	rt, began, lasts := p.rt, r.w.now, r.canRepeat(s, p)
 	name := checkGrowth.in(rt.kind.Name)
-	if r.omits(name) {
+	if r.ignores(name) {
 		return
 	}
 	resume := r.pauseTraces()

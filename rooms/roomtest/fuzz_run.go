@@ -46,11 +46,10 @@ type run struct {
 		since time.Time
 	}
 
-	script   script // the steps so far
-	failure  *failure
-	warnings []*failure
-	work     int // roughly, in tens of microseconds
-	events   atomic.Int64
+	script  script // the steps so far
+	failure *failure
+	work    int // roughly, in tens of microseconds
+	events  atomic.Int64
 }
 
 // membership identifies a player in a script.

@@ -99,7 +99,6 @@ func (g *fuzzer) rushAll(seed uint64) bool {
 				g.failWith(r.script, r.failure)
 				return false
 			}
-			g.warnOf(r.script, r.warnings...)
 			work, last = work+r.work, r.work
 		}
 	}

@@ -42,7 +42,7 @@ func (g *fuzzer) warnOfSizes() {
 		switch {
 		case g.nearLimit[kind] != "":
 			g.nearLimit[kind] += how
-		case r.failure != nil && !g.warned[r.failure.name]:
+		case r.failure != nil:
 			warn(g.t, r.failure.details()+how)
 		}
 		if r.failure != nil && r.failure.hung { // it may still use the fuzzer

@@ -210,7 +210,6 @@ func TestFuzzFindsBugs(t *testing.T) {
 
 func TestFuzzPassesACorrectGame(t *testing.T) {
 	g := marketWith(t, "")
-	g.Kinds[0].Seamless = true
 	const defers = "ann join market\nfailover market#1\nann request market {\"type\":\"Watch\"}"
 	wantFinding(t, fuzzAfter(t, defers, g), "")
 }

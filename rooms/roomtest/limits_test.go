@@ -108,7 +108,6 @@ func TestLimitsOfAHost(t *testing.T) {
 		}
 	}
 	kind := muralKind(rooms.Checkpoint(time.Second))
-	kind.Seamless = true
 	for limit, want := range map[string]string{"1048576": "would not save", "2000000": ""} {
 		t.Setenv("LIMPET_CHECKPOINT_BYTES", limit)
 		wantFinding(t, record(t, func(t roomtest.T) { roomtest.New(t, kind).Join("ann", nil).Input(Spray{large, 256}) }), want)

@@ -16,8 +16,7 @@
 // like real clients: they number their inputs, keep them until they are
 // durable, and resend them to a restored room. The test fails if a guarantee of
 // package rooms is violated, if the handler panics, or if its Shared, Eye or At
-// methods are not read-only. A state or a join that is too large for a host
-// fails the test if the kind is Seamless, and is a warning otherwise.
+// methods are not read-only. So does a state or a join that is too large for a host.
 //
 // Tasks run on the test's goroutine, right after the event that scheduled them.
 // Replace the task functions that call external services with fakes. Failed
@@ -92,8 +91,8 @@ type Room struct {
 // that are not saved. A room of a PerUser kind admits only the user "test"; use
 // [NewWith] or a [World] for others.
 //
-// If the state or a join is too large for a host, the test of a Seamless kind fails, and
-// other kinds get a warning. Any kind gets a warning if its state takes more than half of the limit
+// If the state or a join is too large for a host, the test fails.
+// It gets a warning if its state takes more than half of the limit
 // without compression, or with each number at the full width of its type. If your hosts
 // have another --checkpoint-bytes, set LIMPET_CHECKPOINT_BYTES for the tests too.
 func New(t T, kind rooms.Kind) *Room {

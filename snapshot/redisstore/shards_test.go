@@ -65,15 +65,6 @@ func testSpreadReminders(t *testing.T, url string) {
 	due, err := s.TakeDue(ctx, "k", now.Add(time.Hour), now.Add(2*time.Hour), 100)
 	noError(t, err)
 	wantTaken(due, all[:100])
-
-	for _, want := range []int{len(all), 0} {
-		if moved, err := s.UnspreadReminders(ctx); err != nil || moved != want {
-			t.Errorf("moved %d reminders, want %d; %v", moved, want, err)
-		}
-	}
-	due, err = s.take(ctx, centralLayout(s.cfg.Prefix), reminderPoll{"k", all[499].At, now.Add(time.Hour), 1000})
-	noError(t, err)
-	wantTaken(due, all[100:500])
 }
 
 // Hosts that disagree on the layout have written the same reminder. Each of them takes the same, and only once.

@@ -63,7 +63,7 @@ func (w *presence) kinds(p *process) (all []rooms.Kind) {
 			k.Durability = rooms.Journal()
 		}
 		if i >= 2 {
-			k.TickRate, k.Seamless, k.New = 5, true, func() rooms.Handler { return tickingSentry{newSentry()} }
+			k.TickRate, k.New = 5, func() rooms.Handler { return tickingSentry{newSentry()} }
 		}
 		all = append(all, k)
 	}

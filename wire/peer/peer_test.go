@@ -326,22 +326,14 @@ func TestAttachWithState(t *testing.T) {
 	}
 }
 
-// Hosts of older builds end sooner, and their gateways read only the beginning.
+// Gateways of 0.13.0 read two flags after the facts, for requests and for view times.
 func TestWhatHostsCanDo(t *testing.T) {
-	old := facts.Append(appendWho(nil, who))
-	if _, got, err := DecodeAttached(old); err != nil || got != facts || AnswersRequests(old) {
-		t.Errorf("from an older host: %+v, %v, answers %t", got, err, AnswersRequests(old))
-	}
 	with := facts
 	with.Shares = true
 	for _, want := range []wire.Attach{facts, with} {
-		body := AppendAttached(nil, who, want)
-		r := wire.NewReader(body[len(old):])
-		if shares := wire.ReadShares(&r); shares != want.Shares {
-			t.Errorf("a gateway that knows no requests reads: shares %t, want %t", shares, want.Shares)
-		}
-		if _, got, err := DecodeAttached(body); err != nil || got != want || !bytes.HasPrefix(body, old) || !AnswersRequests(body) {
-			t.Errorf("%+v, %v, answers %t, want %+v", got, err, AnswersRequests(body), want)
+		_, got, features, err := decodeAttached(AppendAttached(nil, who, want))
+		if err != nil || got != want || !bytes.HasPrefix(features, []byte{1, 1}) {
+			t.Errorf("%+v with the flags %v, %v; want %+v", got, features, err, want)
 		}
 	}
 }

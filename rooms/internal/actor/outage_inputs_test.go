@@ -12,11 +12,11 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// openQuiz returns a Seamless room with two members, which notes when each input was sent.
+// openQuiz returns a room with two members, which notes when each input was sent.
 func openQuiz(t *testing.T) *stage {
 	s := &script{}
 	s.input = func(_ rooms.Room, m rooms.Member, _ []byte) { s.note("at:%v", rooms.SentTime(m).Sub(start)) }
-	st := open(t, s, func(c *Config) { c.HidesOutages, c.Kind.Seamless = true, true })
+	st := open(t, s, func(c *Config) { c.HidesOutages = true })
 	st.joins(st.a, 1, 2)
 	st.SetTimer("question", time.Hour)
 	st.sleep(10 * time.Second)
@@ -86,7 +86,7 @@ func TestHeldInputPrecedesItsSendersDisconnect(t *testing.T) {
 func TestSecondCrashDoesNotRunTheTicksOfTheFirstOutage(t *testing.T) {
 	s := &script{}
 	seamless := func(c *Config) {
-		c.HidesOutages, c.Kind.Seamless, c.Kind.New = true, true, func() rooms.Handler { return ticking{s} }
+		c.HidesOutages, c.Kind.New = true, func() rooms.Handler { return ticking{s} }
 	}
 	st := open(t, s, seamless)
 	st.joins(st.a, 1)
@@ -116,10 +116,10 @@ func TestMigrationDoesNotShortenTheWaitForAGateway(t *testing.T) {
 	}
 }
 
-// rewoundStage returns a Seamless room of epoch 5 that starts again 10 s after its checkpoint.
+// rewoundStage returns a room of epoch 5 that starts again 10 s after its checkpoint.
 func rewoundStage(t *testing.T, s *script) (_ *stage, restarts func(Rewind) *stage) {
 	seamless := func(c *Config) {
-		c.HidesOutages, c.Kind.Seamless, c.Kind.New = true, true, func() rooms.Handler { return ticking{s} }
+		c.HidesOutages, c.Kind.New = true, func() rooms.Handler { return ticking{s} }
 	}
 	first := open(t, s, seamless)
 	first.joins(first.a, 1)

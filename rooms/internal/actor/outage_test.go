@@ -91,26 +91,6 @@ func TestCrashDuringAWaitAddsToTheOutage(t *testing.T) {
 	st.wantAfterEchoes("recovered:20s timer:turn")
 }
 
-func TestOlderKindCanResendLatestInBack(t *testing.T) {
-	for _, c := range []struct {
-		usesLatest, seamless bool
-		want                 string
-	}{{true, false, "dropped:1 back:1"}, {true, true, ""}, {false, false, ""}} {
-		s := &script{}
-		st := open(t, s, func(cfg *Config) { hidingOutages(s)(cfg); cfg.Kind.Seamless = c.seamless })
-		st.joins(st.a, 1)
-		if c.usesLatest {
-			st.All().Latest(1, []byte("score"))
-		}
-		s.took()
-		st.PortLost(st.now, st.a)
-		st.attach(st.b, 1, st.members[1].gen, peer.WhyResume, wire.Position{Epoch: 5, Seq: st.seq})
-		if calls := s.took(); calls != c.want {
-			t.Errorf("%+v: calls %q", c, calls)
-		}
-	}
-}
-
 // wantPauses checks the paused frames that a port has got since the last check.
 func (st *stage) wantPauses(p *fakePort, want string) {
 	st.t.Helper()

@@ -288,7 +288,7 @@ func TestOriginalsAreCopies(t *testing.T) {
 	inWorld(t, func(w *world) {
 		k, c, ctx := w.host("v1"), w.claim("k/a"), w.t.Context()
 		origin := snapshot.Origin{Room: c.Room, Incarnation: c.Incarnation, At: time.Now(), Expires: time.Now().Add(KeptFor)}
-		_, err := snapshot.KeepOriginals(ctx, w, lease.Idle, []snapshot.OriginalRequest{{Origin: origin, Data: []byte("original"), Nonce: 1}})
+		_, err := memstore.KeepOriginal(ctx, w, lease.Idle, origin, []byte("original"))
 		w.must(err)
 		key, err := k.KeyOf(ctx, c.Room, api.FromKept)
 		w.must(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
@@ -18,11 +19,11 @@ func TestOriginalsExpire(t *testing.T) {
 		w := newWorld(t)
 		keep := func(room wire.RoomID) wire.RoomID {
 			o := snapshot.Origin{Room: room, Expires: time.Now().Add(copies.KeptFor)}
-			kept, err := snapshot.KeepOriginals(t.Context(), w.store, lease.Idle, []snapshot.OriginalRequest{{Origin: o, Data: []byte("empty"), Nonce: 1}})
-			if err != nil || kept[0].Err != nil {
-				t.Fatal(kept, err)
+			kept, err := memstore.KeepOriginal(t.Context(), w.store, lease.Idle, o, []byte("empty"))
+			if err != nil {
+				t.Fatal(err)
 			}
-			return kept[0].As
+			return kept
 		}
 		old, unserved := keep("forever/old"), keep("unknown/old")
 		w.save("hour/my~original", lease.Idle, "empty")
