@@ -153,10 +153,17 @@ type Timed interface {
 // A field that the saved state lacks keeps its value from [Kind.New]. A saved map
 // or slice replaces the one from New.
 //
-// If the state has a Member, or a struct without exported fields, the room does
-// not start. If it has a cycle of pointers, or a year outside 0 to 9999, the room
-// runs but is not saved. Its members are notified, and the host logs the value's
-// path.
+// A host refuses a kind whose state has a field that would not be saved: one that
+// is unexported, is a function or a channel, or holds a Member. Tag a field
+// `cbor:"-"` if it may be lost. The same goes for the fields of a handler without
+// State, unless its durability is [None].
+//
+// Pointers of one type that have the same target keep it. Any other value with two
+// names, such as a row of a slice and a pointer to it, becomes two copies when the
+// room is loaded. Package roomtest fails on that, and a host logs it.
+//
+// A state with a cycle of pointers, or a year outside 0 to 9999, cannot be saved.
+// The room's members are notified, and the host logs the value's path.
 //
 // An interface can hold numbers, strings, times, slices and maps of those, and the
 // types that occur elsewhere in the state or that New puts there.

@@ -86,7 +86,9 @@ func (v variant) run() {
 	kind := rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
 		c := &counter{variant: v, word: *word, rehearsal: slices.Contains(args, "rehearse")}
 		if v.Forgets {
-			return struct{ rooms.Handler }{c}
+			return struct {
+				rooms.Handler `cbor:"-"`
+			}{c}
 		}
 		if v.StateVersion > 1 && !v.OneWay {
 			return downgrader{c}

@@ -70,8 +70,8 @@ const window = 200
 // driver sends each clock its time.
 type driver struct {
 	api.Base
-	run           AlarmRun
-	sent, visited int
+	run           AlarmRun `cbor:"-"`
+	sent, visited int      `cbor:"-"`
 }
 
 func (d *driver) Command(r api.Room, data []byte) ([]byte, error) {

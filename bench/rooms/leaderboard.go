@@ -79,10 +79,10 @@ type BoardStatus struct {
 // scorer makes the calls of a BoardRun. It reads the system clock, and does not survive a restart.
 type scorer struct {
 	api.Base
-	run    BoardRun
-	until  time.Time
-	sent   map[string][]time.Time // by player
-	status BoardStatus
+	run    BoardRun               `cbor:"-"`
+	until  time.Time              `cbor:"-"`
+	sent   map[string][]time.Time `cbor:"-"` // by player
+	status BoardStatus            `cbor:"-"`
 }
 
 func (g *scorer) start(r api.Room, run BoardRun) (BoardStatus, error) {

@@ -32,9 +32,9 @@ func (p point) hits(target point) bool { return math.Hypot(p.X-target.X, p.Y-tar
 
 type shootingRange struct {
 	rooms.Base
-	view  struct{ Target point }
-	angle float64
-	past  rooms.History[point]
+	view  struct{ Target point } `cbor:"-"`
+	angle float64                `cbor:"-"`
+	past  rooms.History[point]   `cbor:"-"`
 }
 
 // Shot is the room's judgment of one shot.

@@ -14,18 +14,21 @@ import (
 	"github.com/limpet-games/limpet/rooms/host"
 )
 
+type bank struct {
+	rooms.Base
+	Gold int
+}
+
+func (b *bank) State() any { return b }
+
 func TestVetPrintsTheWarningsOfAHost(t *testing.T) {
-	type bank struct {
-		rooms.Base
-		Gold int
-	}
-	handler := func() rooms.Handler { return &bank{} }
+	handler, only := func() rooms.Handler { return &bank{} }, &bank{}
 	configure := rooms.OnConfigure(func(*bank, rooms.Room, int) error { return nil })
 	var out, said bytes.Buffer
 	host.OfflineCommand("game", []string{"describe"}, &out, &said,
 		rooms.Kind{Name: "plain", New: handler},
 		rooms.Kind{Name: "match", New: handler, Routes: []rooms.Route{configure}},
-		rooms.Kind{Name: "bank", New: handler, Durability: rooms.Journal()})
+		rooms.Kind{Name: "bank", New: func() rooms.Handler { return only }})
 	var d schema.Program
 	if err := json.Unmarshal(out.Bytes(), &d); err != nil {
 		t.Fatal(err, &said)

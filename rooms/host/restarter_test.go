@@ -72,13 +72,17 @@ func TestWhatOpenPagesLose(t *testing.T) {
 }
 
 // sharer is a game that shows its members what it holds.
-type sharer struct{ shows any }
+type sharer struct {
+	shows any `cbor:"-"`
+}
 
 func (sharer) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (sharer) Input(rooms.Room, rooms.Member, []byte)       {}
 func (sharer) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
-type plain struct{ rooms.Handler }
+type plain struct {
+	rooms.Handler `cbor:"-"`
+}
 
 func (s sharer) Shared() rooms.View { return s.shows }
 

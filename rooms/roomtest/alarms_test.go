@@ -15,7 +15,7 @@ import (
 type calendar struct {
 	rooms.Base
 	Resets []string
-	do     func(rooms.Room)
+	do     func(rooms.Room) `cbor:"-"`
 }
 
 func (c *calendar) State() any                                   { return c }

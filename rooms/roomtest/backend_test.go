@@ -86,7 +86,7 @@ func TestBackend(t *testing.T) {
 
 // TestNoBackend: a room says so if it takes neither settings nor commands.
 func TestNoBackend(t *testing.T) {
-	kind := rooms.Kind{Name: "plain", New: func() rooms.Handler { return struct{ rooms.Handler }{&match{}} }}
+	kind := rooms.Kind{Name: "plain", New: func() rooms.Handler { return rooms.Base{} }}
 	if _, err := roomtest.Create(t, kind, "{}"); err == nil || err.Error() != "refused: rooms of kind plain do not accept settings" {
 		t.Errorf("settings: %v", err)
 	}

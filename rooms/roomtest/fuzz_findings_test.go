@@ -191,9 +191,9 @@ func TestFuzzFindingsFailUnlessIgnored(t *testing.T) {
 // ledgerRoom appends each input to a list, within its limits.
 type ledgerRoom struct {
 	rooms.Base
-	line  string
-	limit int
-	pause time.Duration
+	line  string        `cbor:"-"`
+	limit int           `cbor:"-"`
+	pause time.Duration `cbor:"-"`
 	Lines []string
 	Next  time.Time
 }

@@ -38,7 +38,7 @@ type auction struct {
 		Notes   []string
 		Sold    int
 		Average float64
-		hidden  int
+		Hidden  int `json:"-"`
 		Watcher rooms.ResponseID
 		Paused  bool
 	}
@@ -85,7 +85,7 @@ func (g *auction) sell(r rooms.Room, _ rooms.Member, _ Sell) error {
 	s := &g.state
 	switch s.Sold++; g.bug {
 	case "lost":
-		s.hidden++
+		s.Hidden++
 	case "clock":
 		s.Sold = time.Now().Nanosecond()
 	case "outcome":
@@ -177,7 +177,7 @@ func fuzz(t *testing.T, g roomtest.Game) (failure string) {
 
 func TestFuzzFindsBugs(t *testing.T) {
 	bugs := map[string]string{
-		"panic": "divide by zero", "nan": "State.Average of market/1 is NaN", "lost": "loses State.hidden", "clock": "not deterministic",
+		"panic": "divide by zero", "nan": "State.Average of market/1 is NaN", "lost": "loses State.Hidden", "clock": "not deterministic",
 		"negative": "Always: a bid has made", "growth": "grows without a limit", "outcome": "does not handle an outcome",
 		"told": "unsupported value", "cut": "is cut inside a character", "forgets": "never responds to a request",
 		"reset": "resets State.Sold", "stuck": "Eventually, after 10s: the market is paused",
@@ -218,7 +218,7 @@ func TestFuzzReadsScriptsAsEditorsSaveThem(t *testing.T) {
 	t.Chdir(t.TempDir())
 	dir := filepath.Join("testdata", "limpet-fuzz", t.Name())
 	for script, want := range map[string]string{
-		"\ufeff# mine\r\nann join market\r\n\r\n  ann input market {\"type\":\"Sell\"}\r\nrestart market#1": "loses State.hidden",
+		"\ufeff# mine\r\nann join market\r\n\r\n  ann input market {\"type\":\"Sell\"}\r\nrestart market#1": "loses State.Hidden",
 		"ann join market\nwait 3": "a.txt:2: time: missing unit",
 		"ann joins market":        "a.txt:1: want a step",
 	} {

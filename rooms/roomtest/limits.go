@@ -29,6 +29,9 @@ type stateSize struct {
 func (rt *Room) watchSize() {
 	rt.t.Helper()
 	rt.size.events++
+	if rt.size.events%rt.stride() == 0 {
+		rt.checkRestorable(rt.actor.CheckAliases)
+	}
 	if rt.size.events >= max(measureEvery, rt.stride()) {
 		rt.measure()
 	}
@@ -57,6 +60,8 @@ func (rt *Room) measure() {
 		return
 	}
 	rt.size.events = 0
+	rt.checkRestorable(rt.actor.CheckEncoding)
+	rt.checkRestorable(rt.actor.CheckAliases)
 	if state, ok := encodeState(rt.Handler()); ok {
 		rt.size.bytes = len(state.cbor)
 		rt.checkStorable(state.cbor, 0)

@@ -31,7 +31,7 @@ func TestEmptyStateThatCanOutgrowTheLimitIsAWarning(t *testing.T) {
 	type canvas struct {
 		Colors []byte
 		Owners []uint32
-		cache  []int64
+		cache  []int64 `cbor:"-"`
 	}
 	for name, c := range map[string]struct {
 		state      canvas

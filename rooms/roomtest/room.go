@@ -83,12 +83,13 @@ type Room struct {
 	peers        map[wire.RoomID]*peerRoom // of a lone room
 	sentMessages []sentMessage             // to peers
 	stall        stall
+	unrestorable bool           // checkRestorable has failed the test
 	poisoned     []actor.Poison // calls that timed out
 }
 
 // New starts a room named "test" with its clock at 2030-01-01 00:00 UTC. The
-// test fails if a host would reject the kind. New logs any fields of the state
-// that are not saved. A room of a PerUser kind admits only the user "test"; use
+// test fails if a host would reject the kind, or once the state holds something
+// that a load would not restore. A room of a PerUser kind admits only the user "test"; use
 // [NewWith] or a [World] for others.
 //
 // If the state or a join is too large for a host, the test fails.
@@ -122,12 +123,6 @@ func checkKind(t T, kind rooms.Kind, all ...rooms.Kind) rooms.Kind {
 	}
 	if err := actor.Check(kind); err != nil {
 		t.Fatalf("%v", err)
-	}
-	for _, field := range actor.Unsaved(checked) {
-		t.Logf("state field %s is not saved", field)
-	}
-	for _, field := range actor.Lost(checked) {
-		t.Logf("a state field cannot be saved: %s", field)
 	}
 	for _, field := range actor.Exposed(checked) {
 		t.Logf("a shared field looks private: %s", field)
@@ -305,6 +300,7 @@ func (rt *Room) save() {
 		rt.check()
 		rt.storeEntries()
 	}
+	rt.checkRestorable(rt.actor.CheckAliases)
 	body, cut, err := rt.actor.Encode()
 	if err != nil {
 		rt.t.Fatalf("%v", err)

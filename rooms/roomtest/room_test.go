@@ -217,13 +217,16 @@ func TestKitReportsFaultyKinds(t *testing.T) {
 			rt.Join("ann", nil).Input("")
 			rt.Checkpoint()
 		}},
-		{"state without exported fields", "no exported fields", func(t roomtest.T) {
+		{"state with two names for one value", "copies: State.Current and State.Party", func(t roomtest.T) {
+			roomtest.New(t, kind(func() rooms.Handler { return &raid{} })).Join("ann", nil).Input("")
+		}},
+		{"state without exported fields", "State.sum is unexported", func(t roomtest.T) {
 			roomtest.New(t, kind(func() rooms.Handler { return &hidden{} }))
 		}},
-		{"state with a part without exported fields", "a roomtest_test.pawn in Sides, which has no exported fields", func(t roomtest.T) {
+		{"state with a part without exported fields", "State.Sides.at is unexported", func(t roomtest.T) {
 			roomtest.New(t, kind(func() rooms.Handler { return &pawns{} }))
 		}},
-		{"state with a member", "a rooms.Member in Turn.Of, which is valid only during a call", func(t roomtest.T) {
+		{"state with a member", "State.Turn.Of holds a rooms.Member, which is valid only during a call", func(t roomtest.T) {
 			roomtest.New(t, kind(func() rooms.Handler { return &keeper{} }))
 		}},
 		{"timer that would call nothing", `timer "turn": handler roomtest_test.timeless has no method Timer`, func(t roomtest.T) {
@@ -248,33 +251,16 @@ func TestKitReportsFaultyKinds(t *testing.T) {
 	}
 }
 
-// partly has a state of which some fields are not saved.
-type partly struct {
-	tally
-	state struct {
-		Sum   int
-		Cards []card
-		Shown int `json:"-"`
-	}
+// raid points into a slice of its state.
+type raid struct {
+	rooms.Base
+	Party   []int
+	Current *int
 }
 
-type card struct {
-	Rank  int
-	marks int
-}
+func (r *raid) State() any { return r }
 
-func (p *partly) State() any { return &p.state }
-
-func (p *partly) Input(rooms.Room, rooms.Member, []byte) {
-	p.state.Cards = append(p.state.Cards, card{Rank: 1, marks: 2})
-}
-
-func TestFieldsThatAreNotSavedAreLogged(t *testing.T) {
-	f := &fakeT{}
-	roomtest.New(f, rooms.Kind{Name: "partly", New: func() rooms.Handler { return &partly{} }})
-	for _, field := range []string{"roomtest_test.card.marks is not saved", ".Shown is not saved"} {
-		if !strings.Contains(f.logged, field) {
-			t.Errorf("logged %q, want %s in it", f.logged, field)
-		}
-	}
+func (r *raid) Input(rooms.Room, rooms.Member, []byte) {
+	r.Party = []int{9, 9}
+	r.Current = &r.Party[1]
 }

@@ -27,3 +27,15 @@ func encodeState(h rooms.Handler) (_ encodedState, ok bool) {
 	cbor, marks, err := form.Append(nil, state)
 	return encodedState{cbor, marks, form, reflect.TypeOf(state).Elem()}, err == nil
 }
+
+// checkRestorable fails the test, once, if a check finds that a load would not restore the state.
+func (rt *Room) checkRestorable(check func() error) {
+	rt.t.Helper()
+	if rt.unrestorable || rt.actor.Failure() != nil { // a call that fails may leave anything behind
+		return
+	}
+	if err := check(); err != nil {
+		rt.unrestorable = true
+		rt.t.Fatalf("room %s: %v", rt.id(), err)
+	}
+}

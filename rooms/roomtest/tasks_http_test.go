@@ -14,7 +14,9 @@ import (
 )
 
 // poster posts each input, and notes what comes of it.
-type poster struct{ got []string }
+type poster struct {
+	got []string `cbor:"-"`
+}
 
 func (p *poster) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 

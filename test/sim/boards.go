@@ -42,7 +42,7 @@ func newBoards(s *simulation, _ random) workload {
 // scorer submits the scores that it gets as commands.
 type scorer struct {
 	rooms.Base
-	w *boards
+	w *boards `cbor:"-"`
 }
 
 func (h *scorer) submit(r rooms.Room, s leaderboard.Score) (any, error) {

@@ -15,8 +15,8 @@ import (
 // burner is a room whose members take CPU time.
 type burner struct {
 	rooms.Base
-	p    *process
-	cost float64 // cores per member
+	p    *process `cbor:"-"`
+	cost float64  `cbor:"-"` // cores per member
 }
 
 func (b *burner) Tick(r rooms.Room, dt time.Duration) {

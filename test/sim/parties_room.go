@@ -44,7 +44,7 @@ func admitHiker(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 
 // camp is a room that parties pass through.
 type camp struct {
-	w     *parties
+	w     *parties `cbor:"-"`
 	Packs map[rooms.MemberID]pack
 	Sent  map[rooms.MemberID]departure // of members in transit
 }

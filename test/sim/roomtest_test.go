@@ -22,7 +22,7 @@ type Act struct{ Do, To string }
 // mirror notes every call that it gets.
 type mirror struct {
 	rooms.Base
-	note func(room, text string)
+	note func(room, text string) `cbor:"-"`
 	Seen int
 }
 

@@ -19,7 +19,7 @@ type noise struct{ rooms.Base }
 
 const noiseBytes = 60 << 10
 
-func (*noise) State() any { return new(int) }
+func (*noise) State() any { return new(struct{}) }
 
 func (*noise) Command(rooms.Room, []byte) ([]byte, error) {
 	b := make([]byte, noiseBytes)
@@ -79,7 +79,7 @@ type chests struct {
 
 var chest = make([]byte, 120<<10)
 
-func (*chests) State() any           { return new(int) }
+func (*chests) State() any           { return new(struct{}) }
 func (c *chests) Shared() rooms.View { return &c.view }
 
 func (c *chests) Start(r rooms.Room, _ rooms.Start) {

@@ -111,7 +111,7 @@ func TestScriptedRestoredRoomFiresItsAlarmAgain(t *testing.T) {
 // daily is a room with an alarm five seconds after its creation, and then one every day.
 type daily struct {
 	rooms.Base
-	rung *atomic.Int32
+	rung *atomic.Int32 `cbor:"-"`
 }
 
 func (d *daily) Start(r rooms.Room, s rooms.Start) {

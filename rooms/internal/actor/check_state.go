@@ -2,86 +2,80 @@ package actor
 
 import (
 	"fmt"
-	"iter"
 	"reflect"
+	"strings"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 )
 
-// checkState returns an error if part of a state would be saved as nothing, or
-// would be unusable after a restore.
-func checkState(state any) error {
-	v := reflect.ValueOf(state)
-	if v.Kind() != reflect.Pointer || v.IsNil() {
-		return fmt.Errorf("handler's State returned %T, want a non-nil pointer", state)
-	}
-	return checkOnce(&checkedStates, state, checkStateType)
-}
+// maxNamedFields limits the fields that one error names.
+const maxNamedFields = 12
 
-func checkStateType(state any) error {
-	for p := range codec.FormOf(state).Parts() {
-		why := fault(p)
-		switch {
-		case why == "":
-		case p.Path == "":
-			return fmt.Errorf("handler's State returned %T, %s", state, why)
-		default:
-			return fmt.Errorf("handler's State returned %T, with a %s in %s, %s", state, p.Type, p.Path, why)
+// checkSaved returns an error if the handler has data that looks saved, and is not.
+func (g *game) checkSaved(k rooms.Kind) error {
+	durable := k.Durability != rooms.None()
+	if g.state == nil {
+		if fields := dataFields(reflect.TypeOf(g.handler), "", map[reflect.Type]bool{}); durable && len(fields) > 0 {
+			return fmt.Errorf("handler %T has no method State, so a restart would lose %s. Keep its data in a struct, and add "+
+				"State() any to return its address. If a field holds only settings or may be lost, tag it `cbor:\"-\"`. "+
+				"If the rooms need not be saved, set Durability to rooms.None()", g.handler, joinSome(fields, ", "))
 		}
+		return nil
+	}
+	if durable && reflect.TypeOf(g.state).Elem().Size() > 0 && g.handler.(rooms.Stateful).State() != g.state {
+		return fmt.Errorf("the method State of handler %T returns a new pointer in each call, so nothing would be saved: "+
+			"give it a pointer receiver, and return the address of a field", g.handler)
+	}
+	var texts []string
+	for _, o := range g.form.Omissions(validOnlyInCalls) {
+		texts = append(texts, o.String())
+	}
+	if len(texts) > 0 {
+		return fmt.Errorf("a restart would lose a part of the state: %s. If a field may be lost, tag it or the field that "+
+			"holds it `cbor:\"-\"`", joinSome(texts, "; "))
 	}
 	return nil
 }
 
-// fault describes what is wrong with a type in a state, or returns "".
-func fault(p codec.Part) string {
-	switch {
-	case p.Err != nil:
-		return p.Err.Error()
-	case p.Type == reflect.TypeFor[rooms.Member]() || p.Type == reflect.TypeFor[rooms.Room]():
-		return "which is valid only during a call: store a rooms.MemberID instead"
-	case p.Type.Kind() == reflect.Struct && hidden(p.Type):
-		return "which has no exported fields, so nothing would be saved"
+func validOnlyInCalls(t reflect.Type) string {
+	if t == reflect.TypeFor[rooms.Member]() || t == reflect.TypeFor[rooms.Room]() {
+		return fmt.Sprintf("holds a %s, which is valid only during a call: store a rooms.MemberID instead", t)
 	}
 	return ""
 }
 
-// hidden reports whether a struct has fields but no exported ones.
-func hidden(t reflect.Type) bool {
-	for i := range t.NumField() {
-		if f := t.Field(i); f.IsExported() || f.Anonymous {
-			return false
+// dataFields returns the fields of a handler's type that could hold a game's data. Functions and channels could not.
+func dataFields(t reflect.Type, path string, open map[reflect.Type]bool) (paths []string) {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch {
+	case t.Kind() == reflect.Func, t.Kind() == reflect.Chan, t.Size() == 0, open[t]:
+		return nil
+	case t.Kind() != reflect.Struct && path == "":
+		return []string{"its value"}
+	case t.Kind() != reflect.Struct:
+		return []string{path}
+	}
+	open[t] = true
+	defer delete(open, t)
+	for f := range t.Fields() {
+		name := strings.TrimPrefix(path+"."+f.Name, ".")
+		switch {
+		case codec.MayBeLost(t, f):
+		case f.Anonymous || f.Type.Kind() == reflect.Func || f.Type.Kind() == reflect.Chan:
+			paths = append(paths, dataFields(f.Type, name, open)...)
+		default:
+			paths = append(paths, name)
 		}
 	}
-	return t.NumField() > 0
+	return paths
 }
 
-// Unsaved lists the fields of a kind's state that are not saved because they
-// are unexported or tagged "-".
-func Unsaved(kind rooms.Kind) (fields []string) {
-	for p := range parts(kind) {
-		for _, f := range p.Left {
-			fields = append(fields, p.Type.String()+"."+f)
-		}
+func joinSome(texts []string, separator string) string {
+	if more := len(texts) - maxNamedFields; more > 0 {
+		texts = append(texts[:maxNamedFields:maxNamedFields], fmt.Sprintf("and %d more", more))
 	}
-	return fields
-}
-
-// Lost lists the fields of a kind's state that appear to be saved but cannot
-// be, with the reason for each.
-func Lost(kind rooms.Kind) (fields []string) {
-	for p := range parts(kind) {
-		for _, f := range p.Lost {
-			fields = append(fields, p.Type.String()+"."+f)
-		}
-	}
-	return fields
-}
-
-func parts(kind rooms.Kind) iter.Seq[codec.Part] {
-	var g game
-	if g.make(kind) != nil || g.state == nil {
-		return func(func(codec.Part) bool) {}
-	}
-	return g.form.Parts()
+	return strings.Join(texts, separator)
 }

@@ -85,7 +85,8 @@ type saved struct {
 
 	Presence savedPresence `cbor:"120,keyasint,omitzero"`
 
-	Newer *newerState `cbor:"140,keyasint,omitempty"`
+	Newer   *newerState `cbor:"140,keyasint,omitempty"`
+	Aliases string      `cbor:"141,keyasint,omitempty"` // see state_aliases.go
 
 	transfer.Saved
 

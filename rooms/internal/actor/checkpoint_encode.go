@@ -171,7 +171,7 @@ func (r *Room) appendRuntime(b *bytes.Buffer, version uint32, queues bool) error
 	s := contents.Get().(*saved)
 	defer s.release()
 	r.fill(s)
-	s.Newer = newer
+	s.Newer, s.Aliases = newer, r.watchAliases()
 	if !queues {
 		s.Commands = nil
 	} else if r.cfg.Kind.Durability.Journaled() {

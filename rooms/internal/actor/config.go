@@ -57,6 +57,7 @@ type Config struct {
 	// be nil. A replay must get the same results, so gossip cannot be the source.
 	PerUser func(kind string) bool
 	Builds  compat.Checker // nil if the game has no other build
+	Aliases *AliasWatch    // shared by the kind's rooms; if nil, the room does not search its state by itself
 
 	// HidesOutages makes the room wait for the members that a fault has cut off. The host must serve TakeRollCall.
 	HidesOutages bool
@@ -91,6 +92,9 @@ type hostHooks struct {
 	PerUser func(kind string) bool
 	Builds  compat.Checker
 	named   func(string) bool // see WatchNames; may be nil
+
+	Aliases      *AliasWatch
+	foundAliases string // see watchAliases
 
 	Survived Survivor
 	actions  actions

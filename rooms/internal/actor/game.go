@@ -49,8 +49,8 @@ func (g *game) make(kind rooms.Kind) (err error) {
 	}
 	if s, ok := h.(rooms.Stateful); ok {
 		g.state = s.State()
-		if err := checkState(g.state); err != nil {
-			return fmt.Errorf("kind %s: %w", kind.Name, err)
+		if v := reflect.ValueOf(g.state); v.Kind() != reflect.Pointer || v.IsNil() {
+			return fmt.Errorf("kind %s: handler's State returned %T, want a non-nil pointer", kind.Name, g.state)
 		}
 		g.form = &codec.Cache{Form: codec.FormOf(g.state), Often: kind.Durability.Journaled()}
 	}
@@ -69,8 +69,8 @@ func (g *game) makeShared(kind rooms.Kind) (*share.Sync, error) {
 	return s, nil
 }
 
-// The types that have passed a check, as keys. A program has a fixed number of types.
-var checkedHandlers, checkedStates sync.Map
+// checkedHandlers has the types that have passed their check, as keys. A program has a fixed number of types.
+var checkedHandlers sync.Map
 
 // checkOnce calls check, which must depend only on the type of v, unless that
 // type has passed it before. A failover starts thousands of rooms of one kind.
@@ -100,15 +100,21 @@ func Check(k rooms.Kind) error {
 	if p := (*Panic)(nil); errors.As(err, &p) {
 		return nil
 	}
-	if _, has := reflect.TypeOf(g.handler).MethodByName("Done"); err == nil && has && len(k.Tasks) > 0 && !is[rooms.Tasked](g.handler) {
+	if err != nil {
+		return err
+	}
+	if _, has := reflect.TypeOf(g.handler).MethodByName("Done"); has && len(k.Tasks) > 0 && !is[rooms.Tasked](g.handler) {
 		return fmt.Errorf("kind %s has Tasks, but the method Done of handler %T would never be called: it does not implement "+
 			"rooms.Tasked, which requires Done(rooms.Room, rooms.Task, []byte, *rooms.TaskError)", k.Name, g.handler)
 	}
-	if err == nil && k.TickRate != 0 && g.ticker == nil {
+	if k.TickRate != 0 && g.ticker == nil {
 		return fmt.Errorf("kind %s: TickRate is %d, but handler %T has no method Tick(rooms.Room, time.Duration)",
 			k.Name, k.TickRate, g.handler)
 	}
-	return err
+	if err := g.checkSaved(k); err != nil {
+		return fmt.Errorf("kind %s: %w", k.Name, err)
+	}
+	return nil
 }
 
 // Handler returns the room's handler, for tests.

@@ -50,6 +50,9 @@ func (r *Room) restoreGame(s *saved) error {
 			lost(strings.TrimSpace("message " + clip(route.Name(data))))
 		}
 	}
+	if r.from.Offline {
+		r.cfg.foundAliases = s.Aliases
+	}
 	state, version, missed := s.stateFor(k.StateVersion, r.from.StateVersion)
 	unread, err := r.game.upgradeState(k, state, version)
 	r.from.Lost.add(k, append(missed, unread...)...)

@@ -71,13 +71,15 @@ type fault struct {
 const maxSteps = 8
 
 // Error returns the value's path and the cause.
-func (f *fault) Error() string {
+func (f *fault) Error() string { return fmt.Sprintf("%s: %v", f.path(), f.err) }
+
+func (f *fault) path() string {
 	steps := slices.Clone(f.steps)
 	slices.Reverse(steps)
 	if len(steps) > 2*maxSteps {
 		steps = slices.Replace(steps, maxSteps, len(steps)-maxSteps, "...")
 	}
-	return fmt.Sprintf("State%s: %v", strings.Join(steps, ""), f.err)
+	return "State" + strings.Join(steps, "")
 }
 
 // Unwrap returns the error without the path.

@@ -98,39 +98,6 @@ func TestLongListsComeBack(t *testing.T) {
 	}
 }
 
-func TestPartsOfStates(t *testing.T) {
-	var lost, left []string
-	for p := range FormOf(&struct {
-		A  int `cbor:"x"`
-		B  int `cbor:"x"`
-		C  map[string]func()
-		D  chan int
-		E  int `json:"-"`
-		f  int
-		OK struct{ g, H int }
-	}{}).Parts() {
-		lost, left = append(lost, p.Lost...), append(left, p.Left...)
-		if p.Err != nil {
-			t.Error(p.Err)
-		}
-	}
-	want := `A, which has the same name as another field, "x"; B, which has the same name as another field, "x"; ` +
-		`C, which is a map[string]func(); D, which is a chan int`
-	if got := strings.Join(lost, "; "); got != want {
-		t.Errorf("lost %s", got)
-	}
-	if got := strings.Join(left, " "); got != "E f g" {
-		t.Errorf("left %s", got)
-	}
-	for p := range FormOf(&struct {
-		A int `cbor:"a,keyasint"`
-	}{}).Parts() {
-		if p.Path == "" && p.Err == nil {
-			t.Error("a field's number that is none was taken")
-		}
-	}
-}
-
 // aPlayer decodes itself as many do, with the library's defaults.
 type aPlayer struct{ Name string }
 
@@ -217,21 +184,6 @@ func TestTypesAreFoundByName(t *testing.T) {
 		if typ := ns.find(name); typ != nil {
 			t.Errorf("%q is the name of %v", name, typ)
 		}
-	}
-}
-
-func TestPartsHoldWhatIsEmbedded(t *testing.T) {
-	parts := map[string]string{}
-	for p := range FormOf(&struct {
-		Base
-		*hidden
-		key
-		c int
-	}{}).Parts() {
-		parts[p.Path] = strings.Join(p.Left, " ")
-	}
-	if _, ok := parts["Base"]; !ok || parts[""] != "c" || parts["key"] != "b" {
-		t.Errorf("parts leave out %q", parts)
 	}
 }
 

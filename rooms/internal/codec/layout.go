@@ -17,13 +17,11 @@ type layout struct {
 	fields   []field // in encoding order
 	array    bool
 	embedded []field // embedded pointers whose fields are promoted
-	inner    []field // directly embedded structs
 	byName   map[string]int
 	byNumber map[int64]int
-	partial  bool     // some fields may be omitted
-	flat     bool     // see planFlat
-	left     []string // fields excluded on purpose
-	lost     []string // fields that cannot be saved, with the reason
+	partial  bool       // some fields may be omitted
+	flat     bool       // see planFlat
+	omitted  []Omission // with paths from this struct
 	fault    error
 }
 
@@ -66,13 +64,12 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 		for n < len(all) && all[n].name == all[0].name && all[n].numbered == all[0].numbered {
 			n++
 		}
+		hidden := all[:n]
 		if n == 1 || len(all[0].index) < len(all[1].index) || all[0].tagged && !all[1].tagged {
-			l.fields = append(l.fields, all[0])
-		} else {
-			for _, f := range all[:n] {
-				l.lost = append(l.lost, fmt.Sprintf("%s, which has the same name as another field, %q",
-					t.FieldByIndex(f.index).Name, f.name))
-			}
+			l.fields, hidden = append(l.fields, all[0]), hidden[1:]
+		}
+		for _, f := range hidden {
+			l.omit(t, f.index, fmt.Sprintf("has the same saved name as another field, %q: give it another in a cbor tag", f.name))
 		}
 		all = all[n:]
 	}
@@ -86,7 +83,7 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 	}
 	l.fields = slices.DeleteFunc(l.fields, func(f field) bool {
 		if f.node.class == nothing {
-			l.lost = append(l.lost, fmt.Sprintf("%s, which is a %s", t.FieldByIndex(f.index).Name, f.node.t))
+			l.omit(t, f.index, fmt.Sprintf("is a %s, which cannot be saved", f.node.t))
 		}
 		return f.node.class == nothing
 	})
@@ -104,6 +101,7 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 			l.byName[f.name] = i
 		}
 	}
+	slices.SortFunc(l.omitted, func(a, b Omission) int { return strings.Compare(a.Path, b.Path) })
 	l.planFlat(t)
 	return l
 }
@@ -127,30 +125,33 @@ func first(a, b bool) int {
 }
 
 // gather lists the fields of a struct and its embedded structs, breadth first.
-func (l *layout) gather(t reflect.Type) (all []field) {
+func (l *layout) gather(outer reflect.Type) (all []field) {
 	type level map[reflect.Type][][]int
 	seen := map[reflect.Type]bool{}
-	for now := (level{t: {nil}}); len(now) > 0; {
+	for now := (level{outer: {nil}}); len(now) > 0; {
 		next := level{}
 		for t, at := range now {
 			if len(at) > 1 || seen[t] { // duplicates at one level hide each other
+				for _, index := range at {
+					if t.Size() > 0 && !isLock(t) {
+						l.omit(outer, index, "is embedded twice: give it a field name")
+					}
+				}
 				continue
 			}
 			seen[t] = true
 			for i := range t.NumField() {
-				f, inner, ok := fieldOf(t.Field(i), append(slices.Clip(at[0]), i))
+				index := append(slices.Clip(at[0]), i)
+				f, inner, ok := fieldOf(t.Field(i), index)
 				switch {
 				case !ok:
-					if at[0] == nil && t.Field(i).Name != "_" {
-						l.left = append(l.left, t.Field(i).Name)
+					if !MayBeLost(t, t.Field(i)) {
+						l.omit(outer, index, `is unexported: export it, and tag it share:"-" if players must not see it`)
 					}
 				case inner == nil:
 					all = append(all, f)
 				default:
 					next[inner] = append(next[inner], f.index)
-					if at[0] == nil {
-						l.inner = append(l.inner, f)
-					}
 					if t.Field(i).Type.Kind() == reflect.Pointer {
 						l.embedded = append(l.embedded, f)
 					}

@@ -31,12 +31,13 @@ const (
 
 // node describes how values of one type are encoded.
 type node struct {
-	t     reflect.Type
-	id    uintptr // identifies t, and is cheaper to hash
-	class class
-	reads reads
-	key   *node // of a map
-	elem  *node // of a map, list or pointer
+	t      reflect.Type
+	id     uintptr // identifies t, and is cheaper to hash
+	class  class
+	reads  reads
+	refers bool  // its values may refer to other memory
+	key    *node // of a map
+	elem   *node // of a map, list or pointer
 	layout
 
 	known sync.Once
@@ -75,7 +76,7 @@ func makeNode(t reflect.Type, made map[reflect.Type]*node) *node {
 	if n := made[t]; n != nil {
 		return n
 	}
-	n := &node{t: t, id: reflect.ValueOf(t).Pointer(), class: classOf(t)}
+	n := &node{t: t, id: reflect.ValueOf(t).Pointer(), class: classOf(t), refers: refers(t)}
 	made[t] = n
 	if n.class != moment && n.class != pointer {
 		_, n.reads = codesItself(t)

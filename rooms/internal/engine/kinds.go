@@ -32,9 +32,6 @@ func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, 
 // KindWarnings returns what a host logs about a kind when it starts, and what "limpet vet" prints. k is given with its
 // defaults filled in, and all holds the program's kinds.
 func KindWarnings(given, k rooms.Kind, all []rooms.Kind) (texts []string) {
-	for _, field := range actor.Lost(k) {
-		texts = append(texts, "a state field cannot be saved, and is reset to its value from New on restore: "+field)
-	}
 	for _, field := range actor.Exposed(k) {
 		texts = append(texts, "a shared field looks private: "+field)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/migration"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/wire"
@@ -77,6 +78,7 @@ type kindMetrics struct {
 	messages          messageCounters
 	cost              kindCost
 	handlers          *kindHandlers
+	aliases           actor.AliasWatch
 }
 
 // newMetrics creates the host's metrics and registers them, unless reg is nil.

@@ -138,8 +138,8 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
 		Cooldowns: h.Supervisor.quarantine.cooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
-		Rewind: h.Supervisor.quarantine.rewindOf(c.Room),
-		Calls:  p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
+		Rewind: h.Supervisor.quarantine.rewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
+		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
 		Edited: from.edited, WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
 	if err == nil {

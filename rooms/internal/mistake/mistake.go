@@ -17,7 +17,9 @@ func Find(k rooms.Kind, all []rooms.Kind) (texts []string) {
 	defer func() { _ = recover() }() // the room reports a panic in New or State when it starts
 	h := k.New()
 	texts = append(misnamed(h), replaced(k, h)...)
-	texts = append(texts, unsaved(k, h)...)
+	if sharesHandler(k, h) {
+		texts = append(texts, "New returns the same handler for every room, so all rooms share its data")
+	}
 	for _, r := range k.Routes {
 		if text := misfit(route.Route(r), all); text != "" {
 			texts = append(texts, text)
@@ -135,27 +137,12 @@ func declares(t reflect.Type, method func(reflect.Type) (reflect.Method, bool)) 
 	return false
 }
 
-// unsaved finds the handlers that lose their data, or share it.
-func unsaved(k rooms.Kind, h rooms.Handler) (texts []string) {
+// sharesHandler reports whether all rooms of a kind get the same handler, although it has data.
+func sharesHandler(k rooms.Kind, h rooms.Handler) bool {
 	t := reflect.TypeOf(h)
-	if indirect(t).Size() == 0 {
-		return nil
-	}
-	s, saves := h.(rooms.Stateful)
-	if t.Kind() == reflect.Pointer && k.New() == h && (saves || is[rooms.Sharer](h)) {
-		texts = append(texts, "New returns the same handler for every room, so all rooms share its data")
-	}
-	switch {
-	case k.Durability == rooms.None():
-	case saves && reflect.TypeOf(s.State()).Elem().Size() > 0 && !samePointer(s.State(), s.State()):
-		texts = append(texts, "State returns a new pointer in each call, so nothing is saved: give it a pointer receiver, and return the address of a field")
-	case !saves && (k.Durability != rooms.Durability{} || k.PerUser || is[rooms.Sharer](h)):
-		texts = append(texts, "the handler has no method State() any, so its data is not saved: add one, or set Durability to rooms.None()")
-	}
-	return texts
+	hasData := indirect(t).Size() > 0 && (is[rooms.Stateful](h) || is[rooms.Sharer](h))
+	return hasData && t.Kind() == reflect.Pointer && k.New() == h
 }
-
-func samePointer(a, b any) bool { return a == b }
 
 // misfit describes a route for replies that fits no route for their message, or returns "".
 func misfit(reply route.Route, all []rooms.Kind) (text string) {

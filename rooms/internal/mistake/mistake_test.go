@@ -28,21 +28,12 @@ type (
 	update    struct{ good }
 	twoInputs struct{ good }
 	wrapped   struct{ twoInputs }
-	noState   struct {
-		rooms.Base
-		N int
-	}
-	byValue struct {
-		rooms.Base
-		N int
-	}
 )
 
 func (*onJoin) OnJoin(rooms.Room, rooms.Member, []byte) error         { return nil }
 func (f *forwards) Join(r rooms.Room, m rooms.Member, b []byte) error { return f.OnJoin(r, m, b) }
 func (*update) Update(rooms.Room, time.Duration)                      {}
 func (*twoInputs) Input(rooms.Room, rooms.Member, []byte)             {}
-func (h byValue) State() any                                          { return &h.N }
 
 func kind[H any, P interface {
 	*H
@@ -52,21 +43,17 @@ func kind[H any, P interface {
 }
 
 func TestFind(t *testing.T) {
-	one, journaled := new(good), kind[noState]()
-	journaled.Durability = rooms.Journal()
+	one := new(good)
 	for _, c := range []struct {
 		kind rooms.Kind
 		want string
 	}{
 		{kind[good](rooms.OnInput((*good).press), rooms.OnMessage((*good).credit), rooms.OnReply((*good).credited)), ""},
 		{kind[forwards](), ""},
-		{kind[noState](), ""}, // its field may be a setting
 		{rooms.Kind{New: func() rooms.Handler { panic("later") }}, ""},
 		{kind[onJoin](), "OnJoin: name it Join"},
 		{kind[update](), "Update: name it Tick"},
 		{kind[wrapped](rooms.OnInput((*wrapped).press)), "never call the method Input"},
-		{journaled, "no method State"},
-		{kind[byValue](), "a new pointer"},
 		{rooms.Kind{New: func() rooms.Handler { return one }}, "the same handler"},
 		{kind[good](rooms.OnMessage((*good).credit), rooms.OnReply((*good).misread)), "does not fit the string"},
 	} {

@@ -154,6 +154,8 @@ func loadRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResu
 			lost.AddUndeliverable(a, kinds)
 			if why := a.Diverged(); why != "" {
 				r.Warning = "its replay diverges " + why
+			} else if aliased := a.CheckAliases(); aliased != nil {
+				r.Warning = aliased.Error()
 			}
 		}
 	}

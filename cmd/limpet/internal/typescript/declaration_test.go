@@ -74,7 +74,7 @@ type (
 
 func (*Crab) At() (x, y float64) { return 0, 0 }
 
-type game struct{ rooms.Handler }
+type game struct{ rooms.Base }
 
 func (game) Shared() rooms.View                     { return &Table{} }
 func (game) Eye(rooms.Member) (x, y, reach float64) { return 0, 0, 0 }
@@ -114,6 +114,7 @@ type sketch struct {
 	Fade  Fade
 }
 
+func (s *sketch) State() any         { return s }
 func (s *sketch) Shared() rooms.View { return s }
 
 var sketchKind = rooms.Kind{
@@ -177,7 +178,7 @@ func TestDeclaration(t *testing.T) {
 			Requests: []any{Pass{Op: "peek"}}, Answers: []any{[]Card{}}},
 		sketchKind,
 		shopKind,
-		{Name: "by-hand", New: func() rooms.Handler { return struct{ rooms.Handler }{} }},
+		{Name: "by-hand", New: func() rooms.Handler { return rooms.Base{} }},
 	}
 	got := Declaration(describe(t, kinds...))
 	golden := filepath.Join("testdata", "everything.d.ts")

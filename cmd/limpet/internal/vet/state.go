@@ -20,9 +20,9 @@ func (g *game) checkState(h *handler) {
 		return
 	}
 	if !g.has(h, "State") {
-		if g.changesItself(h) {
-			g.report(h.Obj().Pos(), "%s has no State method, so its rooms lose their data when they are unloaded, moved or restarted: "+
-				"add State() any, or set the kind's Durability to rooms.None()", h.Obj().Name())
+		if f := dataField(h.Named); f != nil {
+			g.report(h.Obj().Pos(), "%s has no State method, so its rooms lose %s when they are unloaded, moved or restarted: "+
+				"add State() any, tag the field cbor:\"-\" if it may be lost, or set the kind's Durability to rooms.None()", h.Obj().Name(), f.Name())
 		}
 		return
 	}
@@ -90,9 +90,48 @@ func asObject(v *types.Var) types.Object {
 	return v
 }
 
-// changesItself reports whether a handler changes a field that Start does not rebuild.
-func (g *game) changesItself(h *handler) bool {
-	return slices.ContainsFunc(fieldsOf(h.Named), func(f *types.Var) bool { return g.lostWrite(h, f, false) })
+// dataField returns a field of a handler that could hold a game's data, or nil. A host applies the same rule.
+func dataField(t types.Type) *types.Var {
+	s, _ := t.Underlying().(*types.Struct)
+	for i := 0; s != nil && i < s.NumFields(); i++ {
+		f := s.Field(i)
+		_, isValue := f.Type().Underlying().(*types.Struct)
+		switch {
+		case mayBeLost(s, i) || isCode(f.Type()):
+		case f.Embedded() && !isValue && isStruct(f.Type()): // a pointer, which may form a cycle: left to the host
+		case !f.Embedded() || !isValue:
+			return f
+		case dataField(f.Type()) != nil:
+			return dataField(f.Type())
+		}
+	}
+	return nil
+}
+
+// mayBeLost reports whether field i of a struct is tagged "-", or holds none of a game's data.
+func mayBeLost(s *types.Struct, i int) bool {
+	f, tag := s.Field(i), reflect.StructTag(s.Tag(i))
+	isLock := f.Type().String() == "sync.Mutex" || f.Type().String() == "sync.RWMutex"
+	isProtobufInternal := !f.Exported() && strings.HasPrefix(s.Field(0).Type().String(), "google.golang.org/protobuf/")
+	return cmp.Or(tag.Get("cbor"), tag.Get("json")) == "-" || f.Name() == "_" || !hasData(f.Type()) || isLock || isProtobufInternal
+}
+
+// isStruct reports whether t is a struct, or a pointer to one.
+func isStruct(t types.Type) bool {
+	if p, is := t.(*types.Pointer); is {
+		t = p.Elem()
+	}
+	_, is := t.Underlying().(*types.Struct)
+	return is
+}
+
+// isCode reports whether t is a function or a channel.
+func isCode(t types.Type) bool {
+	switch t.Underlying().(type) {
+	case *types.Signature, *types.Chan:
+		return true
+	}
+	return false
 }
 
 // fieldsOf lists the fields of a struct, with those of embedded structs in their place.
@@ -143,13 +182,18 @@ func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 			}
 			switch {
 			case tag.Get("cbor") == "-":
+			case !f.Exported() && !(f.Embedded() && isStruct(f.Type())) && !mayBeLost(s, i):
+				g.report(f.Pos(), "%s is not saved, because it is unexported: export it and hide it with share:\"-\", "+
+					"or tag it cbor:\"-\" if it may be lost", f.Name())
+			case isCode(f.Type()) && !mayBeLost(s, i):
+				g.report(f.Pos(), "%s cannot be saved, because it is a function or a channel: tag it cbor:\"-\", and set it in Start", f.Name())
 			case (f.Exported() || f.Embedded()) && (tag.Get("json") != "-" || tag.Get("cbor") != ""):
 				if holdsMember(f.Type(), 0) {
 					g.report(f.Pos(), "%s cannot be saved, because a Member or Room is valid only during a call: keep a rooms.MemberID", f.Name())
 				}
 				visit(f.Type())
-			case g.lostWrite(h, f.Origin(), false):
-				g.report(f.Pos(), "%s is not saved, because it is unexported or tagged json:\"-\": export it and hide it with share:\"-\", "+
+			case tag.Get("json") == "-" && g.lostWrite(h, f.Origin(), false):
+				g.report(f.Pos(), "%s is not saved, because it is tagged json:\"-\": hide it with share:\"-\" instead, "+
 					"or tag it cbor:\"-\" if it may be lost", f.Name())
 			}
 		}
@@ -183,7 +227,7 @@ func holdsMember(t types.Type, depth int) bool {
 }
 
 func encodesItself(t types.Type) bool {
-	return slices.ContainsFunc([]string{"MarshalBinary", "MarshalCBOR", "MarshalText", "MarshalJSON"}, func(name string) bool {
+	return slices.ContainsFunc([]string{"MarshalBinary", "MarshalCBOR"}, func(name string) bool {
 		m, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
 		return m != nil
 	})

@@ -10,7 +10,9 @@ import (
 )
 
 // faulty is a ledger that does not start.
-type faulty struct{ rooms.Handler }
+type faulty struct {
+	rooms.Handler `cbor:"-"`
+}
 
 // Start fails.
 func (faulty) Start(rooms.Room, rooms.Start) { panic("a bad build") }

@@ -65,8 +65,8 @@ type table struct {
 		Scores map[rooms.MemberID]int
 		Order  []rooms.MemberID
 		Winner rooms.MemberID
-		Effect int `cbor:"-"`
-		index  map[string]int
+		Effect int            `cbor:"-"`
+		index  map[string]int `cbor:"-"`
 	}
 	buffer []byte
 	nearby []rooms.Member

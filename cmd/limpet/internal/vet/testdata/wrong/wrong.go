@@ -94,6 +94,8 @@ type row struct {
 	Name string `json:"name"`
 	Nick string `json:"name"` // want saved as "name" too
 	gold int    // want is not saved
+	idle int    // want is unexported
+	Done func() // want cannot be saved
 }
 
 func (p *partly) State() any { return &p.state }

@@ -1,0 +1,230 @@
+package codec
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Marks restore pointers of one type that have the same target. All other memory that a state reaches twice is encoded twice,
+// and decoded into copies. The encoder does not look for that, which would slow every save.
+
+const (
+	// maxAliases limits the findings of one search.
+	maxAliases = 4
+	// A sample visits at most sampleRows rows of each collection, and sampleValues values in all.
+	sampleRows   = 64
+	sampleValues = 4096
+)
+
+// Aliases describes the memory that the state v points to has under two names, and that decoding would turn into copies.
+// A description has the form "State.Current and State.Party".
+func (f Form) Aliases(v any) []string {
+	s := search{rows: math.MaxInt, left: math.MaxInt}
+	return s.run(reflect.ValueOf(v), f.node)
+}
+
+// SampleAliases is like Aliases, but takes at most about a millisecond, because it visits only some rows of a large state.
+// visited is the number of values that it has looked at.
+func (f Form) SampleAliases(v any) (found []string, visited int) {
+	s := search{rows: sampleRows, left: sampleValues}
+	found = s.run(reflect.ValueOf(v), f.node)
+	return found, sampleValues - s.left
+}
+
+// refers reports whether the saved part of a value may refer to other memory.
+func refers(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
+		return true
+	case reflect.Array:
+		return refers(t.Elem())
+	case reflect.Struct:
+		if classOf(t) != record || isHistory(t) {
+			return false
+		}
+		for f := range t.Fields() {
+			if _, _, saved := fieldOf(f, nil); saved && refers(f.Type) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isHistory reports whether t is a rooms.History. Its values are never changed, so copies are as good.
+func isHistory(t reflect.Type) bool {
+	return t.PkgPath() == "github.com/limpet-games/limpet/rooms" && strings.HasPrefix(t.Name(), "History[")
+}
+
+// search collects the memory that a state refers to.
+type search struct {
+	rows, left int // limits of a collection, and of all further values
+	regions    []region
+	entered    map[place]bool
+	routes     map[route]*route
+}
+
+// region is the target of a pointer, the elements of a slice, or the first byte of a map.
+type region struct {
+	from, to uintptr
+	holds    reflect.Type // once or repeatedly
+	route    *route
+}
+
+// route leads from the state to a field, through any rows. nil is the state itself.
+type route struct {
+	parent *route
+	owner  *node
+	field  *field
+}
+
+func (r *route) String() string {
+	var steps []string
+	for ; r != nil; r = r.parent {
+		steps = append(steps, pathOf(r.owner.t, r.field.index))
+	}
+	return (&fault{steps: steps}).path()
+}
+
+func (s *search) run(state reflect.Value, n *node) (found []string) {
+	if !n.refers {
+		return nil
+	}
+	s.entered, s.routes = map[place]bool{}, map[route]*route{}
+	s.add(state.Pointer(), 1, n.t, nil)
+	s.value(state.Elem(), n, nil)
+	slices.SortFunc(s.regions, func(a, b region) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
+	var outer region
+	described := map[[2]*route]bool{}
+	for _, r := range s.regions {
+		if pair := [2]*route{outer.route, r.route}; r.from < outer.to && !described[pair] {
+			described[pair] = true
+			if text := outer.describe(r); !slices.Contains(found, text) {
+				found = append(found, text)
+			}
+		}
+		if r.to > outer.to {
+			outer = r
+		}
+	}
+	slices.Sort(found)
+	return found[:min(len(found), maxAliases)]
+}
+
+// describe names r and a region that begins within it.
+func (r region) describe(inner region) string {
+	a, b := r.route.String(), inner.route.String()
+	for t, at := r.holds, inner.from-r.from; t != inner.holds && t.Kind() == reflect.Struct; {
+		at %= t.Size()
+		fields := slices.Collect(t.Fields())
+		i := slices.IndexFunc(fields, func(f reflect.StructField) bool { return f.Offset <= at && at < f.Offset+f.Type.Size() })
+		if i < 0 {
+			break
+		}
+		a, t, at = a+"."+fields[i].Name, fields[i].Type, at-fields[i].Offset
+	}
+	if a == b {
+		return "two rows of " + a
+	}
+	return min(a, b) + " and " + max(a, b)
+}
+
+func (s *search) add(at uintptr, count int, t reflect.Type, to *route) {
+	if size := uintptr(count) * t.Size(); size > 0 {
+		s.regions = append(s.regions, region{at, at + size, t, to})
+	}
+}
+
+// enter reports whether this is the first visit of a place. A state may have cycles.
+func (s *search) enter(p place) bool {
+	first := !s.entered[p]
+	s.entered[p] = true
+	return first
+}
+
+func (s *search) value(v reflect.Value, n *node, at *route) {
+	if !n.refers || s.left == 0 {
+		return
+	}
+	s.left--
+	switch v.Kind() {
+	case reflect.Interface:
+		if !v.IsNil() {
+			s.value(v.Elem(), nodeOf(v.Elem().Type()), at)
+		}
+	case reflect.Pointer:
+		if n.class == pointer && !v.IsNil() && s.enter(place{v.Pointer(), 0, n.id}) {
+			s.add(v.Pointer(), 1, n.elem.t, at)
+			s.value(v.Elem(), n.elem, at)
+		}
+	case reflect.Slice:
+		s.add(v.Pointer(), v.Len(), n.t.Elem(), at)
+		if n.class == list && n.elem.refers && v.Len() > 0 && s.enter(place{v.Pointer(), v.Len(), n.id}) {
+			s.list(v, n, at)
+		}
+	case reflect.Array:
+		if n.class == list {
+			s.list(v, n, at)
+		}
+	case reflect.Map:
+		if !v.IsNil() {
+			s.add(v.Pointer(), 1, reflect.TypeFor[byte](), at)
+		}
+		if n.class == table && (n.key.refers || n.elem.refers) && v.Len() > 0 && s.enter(place{v.Pointer(), 0, n.id}) {
+			s.table(v, n, at)
+		}
+	case reflect.Struct:
+		s.record(v, n, at)
+	}
+}
+
+func (s *search) list(v reflect.Value, n *node, at *route) {
+	first := 0
+	if v.Len() > s.rows {
+		first = rand.IntN(v.Len())
+	}
+	for i := range min(v.Len(), s.rows) {
+		s.value(v.Index((first+i)%v.Len()), n.elem, at)
+	}
+}
+
+func (s *search) table(v reflect.Value, n *node, at *route) {
+	here := n.entries.Get().(*entry)
+	for it, rows := v.MapRange(), 0; rows < s.rows && it.Next(); rows++ {
+		here.key.SetIterKey(it)
+		here.elem.SetIterValue(it)
+		s.value(here.key, n.key, at)
+		s.value(here.elem, n.elem, at)
+	}
+	here.key.SetZero()
+	here.elem.SetZero()
+	n.entries.Put(here)
+}
+
+func (s *search) record(v reflect.Value, n *node, at *route) {
+	for i := range n.embedded { // these pointers have no marks
+		f := &n.embedded[i]
+		if p, ok := valueAt(v, f.index); ok && !p.IsNil() {
+			s.add(p.Pointer(), 1, p.Type().Elem(), s.follow(at, n, f))
+		}
+	}
+	for i := range n.fields {
+		f := &n.fields[i]
+		if fv, ok := valueAt(v, f.index); ok && f.node.refers {
+			s.value(fv, f.node, s.follow(at, n, f))
+		}
+	}
+}
+
+// follow extends a route by a field. All rows of a collection share the result.
+func (s *search) follow(parent *route, owner *node, f *field) *route {
+	r := route{parent, owner, f}
+	if s.routes[r] == nil {
+		s.routes[r] = new(r)
+	}
+	return s.routes[r]
+}
