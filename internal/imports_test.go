@@ -97,10 +97,10 @@ var only = map[string][]string{
 	},
 	"rooms/internal/copies": {
 		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "rooms/internal/mail", "snapshot", "wire",
-		"internal/ops/api", "internal/ops/query", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,
+		"internal/ops/api", "internal/ops/query", "internal/reason", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,
 	},
 	"rooms/internal/stored": {
-		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/copies", "rooms/internal/courier", "rooms/internal/lease",
+		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/copies", "rooms/internal/courier", "rooms/internal/lease",
 		"rooms/internal/mail", "rooms/internal/profiles", "rooms/internal/retention", "rooms/internal/route", "directory", "snapshot", "wire",
 		"internal/ops/api", "internal/reason", "internal/state/document", "internal/sys/...", otherModules,
 	},

@@ -120,6 +120,12 @@ func ReadHeader(data []byte) (Header, error) {
 	return e.Header, nil
 }
 
+// StateBytes returns the uncompressed size of a checkpoint's state, or 0 if data is not a valid checkpoint.
+func StateBytes(data []byte) int {
+	e, _ := open(data) // Decode reports the error
+	return e.size
+}
+
 type envelope struct {
 	Header
 	flags uint8

@@ -313,7 +313,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps growing and is about to run out of memory"
       - alert: LimpetDegrading
-        expr: limpet_problems{problem=~"code_slow|state_large|room_hot|host_busy|store_slow|memory_growing|goroutines_leak|handlers_fail|inputs_undecodable|behavior_changed|state_growing|state_near_limit",severity="warning"} == 1
+        expr: limpet_problems{problem=~"code_slow|state_large|room_hot|host_busy|store_slow|memory_growing|goroutines_leak|handlers_fail|inputs_undecodable|behavior_changed|state_growing|state_near_limit|state_over_limit",severity="warning"} == 1
         for: 2m
         labels: { severity: ticket }
         annotations:

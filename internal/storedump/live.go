@@ -18,7 +18,8 @@ import (
 type Live interface {
 	// ListParts calls f with the parts that exist. It may name one twice, and may miss one that changes during the call.
 	ListParts(ctx context.Context, f func([]Part)) error
-	// ReadParts returns the records of each part. One that does not exist has none.
+	// ReadParts returns the records of the first parts: at least one, and as many as fit into [snapshot.MaxBatchBytes]. A part
+	// that does not exist has none.
 	ReadParts(ctx context.Context, parts []Part) ([][]Record, error)
 	// Track begins to note which parts change. The error wraps [ErrNoTracking] if the store cannot do that.
 	Track(ctx context.Context) (Tracker, error)

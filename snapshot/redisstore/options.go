@@ -23,6 +23,7 @@ func tune(o *redis.UniversalOptions, poolSize int, timeout time.Duration) *redis
 	o.ReadTimeout = timeout
 	o.WriteTimeout = timeout
 	o.PoolTimeout = timeout
+	o.Dialer = dialPatiently(o.Dialer, timeout)
 	o.PoolSize = poolSize
 	o.MaxActiveConns = poolSize
 	o.PipelinePoolSize = -1     // all calls share one pool and its limit

@@ -132,7 +132,8 @@ func (s *Store) listReminders(ctx context.Context, key string, f func([]storedum
 // partReader returns the records of a part, once the pipeline with its commands has run.
 type partReader func() ([]storedump.Record, error)
 
-// ReadParts implements [storedump.Live], for backups. It usually takes one round trip for the rooms, and one for the rest.
+// ReadParts implements [storedump.Live], for backups. It usually takes one round trip for the sizes, one for the rooms, and
+// one for the rest.
 func (s *Store) ReadParts(ctx context.Context, parts []storedump.Part) (all [][]storedump.Record, err error) {
 	err = reread(ctx, func() (err error) {
 		all, err = s.readParts(ctx, parts)
@@ -141,14 +142,48 @@ func (s *Store) ReadParts(ctx context.Context, parts []storedump.Part) (all [][]
 	return all, err
 }
 
+// hashBytesSource returns the size of a hash's values.
+const hashBytesSource = `local n = 0
+for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do n = n + redis.call('HSTRLEN', KEYS[1], field) end
+return n`
+
+// sizesOf returns the bytes of the parts that can be large, and 0 for the others.
+func (s *Store) sizesOf(ctx context.Context, parts []storedump.Part) ([]int64, error) {
+	p, replies := s.client.Pipeline(), map[int]interface{ Int64() (int64, error) }{}
+	for i, part := range parts {
+		switch room := wire.RoomID(part.Name); part.Kind {
+		case storedump.RoomPart:
+			replies[i] = p.HGet(ctx, s.roomKeys(room)[0], "len")
+		case storedump.ReceiptsPart:
+			replies[i] = p.Eval(ctx, hashBytesSource, []string{s.receiptsKey(room)})
+		case storedump.CopiesPart:
+			replies[i] = p.Eval(ctx, hashBytesSource, []string{s.copiesKey(room)})
+		}
+	}
+	_, _ = p.Exec(ctx) // each command has its own error
+	sizes := make([]int64, len(parts))
+	for i, reply := range replies {
+		var err error
+		if sizes[i], err = reply.Int64(); err != nil && !errors.Is(err, redis.Nil) {
+			return nil, fmt.Errorf("read the size of %s: %w", parts[i].Name, explained(err))
+		}
+	}
+	return sizes, nil
+}
+
 func (s *Store) readParts(ctx context.Context, parts []storedump.Part) ([][]storedump.Record, error) {
+	sizes, err := s.sizesOf(ctx, parts)
+	if err != nil {
+		return nil, err
+	}
+	parts = parts[:snapshot.FirstBatch(sizes, func(bytes int64) int64 { return bytes })]
 	var rooms []wire.RoomID
 	p, readers := s.client.Pipeline(), make([]partReader, len(parts))
 	for i, part := range parts {
 		if part.Kind == storedump.RoomPart {
 			rooms = append(rooms, wire.RoomID(part.Name))
 		} else {
-			readers[i] = s.queueRead(ctx, p, part)
+			readers[i] = s.queueRead(ctx, p, part, sizes[i])
 		}
 	}
 	_, _ = p.Exec(ctx) // each command has its own error
@@ -167,21 +202,24 @@ func (s *Store) readParts(ctx context.Context, parts []storedump.Part) ([][]stor
 	return all, nil
 }
 
-func (s *Store) queueRead(ctx context.Context, p redis.Pipeliner, part storedump.Part) partReader {
-	room := wire.RoomID(part.Name)
+func (s *Store) queueRead(ctx context.Context, p redis.Pipeliner, part storedump.Part, bytes int64) partReader {
+	room, fields := wire.RoomID(part.Name), int64(fieldsPerRead)
+	if bytes > snapshot.MaxBatchBytes {
+		fields = 1
+	}
 	switch part.Kind {
 	case storedump.TablePart:
-		return s.queueHash(ctx, p, s.tableKeys(part.Name)[0], func(field string, data []byte) (storedump.Record, error) {
+		return s.queueHash(ctx, p, s.tableKeys(part.Name)[0], fields, func(field string, data []byte) (storedump.Record, error) {
 			return storedump.Row{Table: part.Name, Name: field, Data: data}, nil
 		})
 	case storedump.ReceiptsPart:
-		return s.queueHash(ctx, p, s.receiptsKey(room), func(field string, data []byte) (storedump.Record, error) {
+		return s.queueHash(ctx, p, s.receiptsKey(room), fields, func(field string, data []byte) (storedump.Record, error) {
 			expires, name, badTime := splitExpiring(field)
 			id, badID := parse(name)
 			return storedump.Receipts{Room: room, ReceiptBatch: snapshot.ReceiptBatch{ID: id, Expires: expires, Data: data}}, errors.Join(badTime, badID)
 		})
 	case storedump.CopiesPart:
-		return s.queueHash(ctx, p, s.copiesKey(room), func(field string, data []byte) (storedump.Record, error) {
+		return s.queueHash(ctx, p, s.copiesKey(room), fields, func(field string, data []byte) (storedump.Record, error) {
 			expires, key, err := splitExpiring(field)
 			return storedump.Copy{Room: room, Key: key, Expires: expires, Data: data}, err
 		})
@@ -200,9 +238,9 @@ func splitExpiring(field string) (expires time.Time, name string, err error) {
 }
 
 // queueHash reads a hash with a record in each field. Only its first page is in the pipeline.
-func (s *Store) queueHash(ctx context.Context, p redis.Pipeliner, key string,
+func (s *Store) queueHash(ctx context.Context, p redis.Pipeliner, key string, perPage int64,
 	recordOf func(field string, data []byte) (storedump.Record, error)) partReader {
-	page := p.HScan(ctx, key, 0, "", fieldsPerRead)
+	page := p.HScan(ctx, key, 0, "", perPage)
 	return func() (records []storedump.Record, err error) {
 		for {
 			pairs, cursor, err := page.Result()
@@ -219,7 +257,7 @@ func (s *Store) queueHash(ctx context.Context, p redis.Pipeliner, key string,
 			if cursor == 0 {
 				return records, nil
 			}
-			page = s.client.HScan(ctx, key, cursor, "", fieldsPerRead)
+			page = s.client.HScan(ctx, key, cursor, "", perPage)
 		}
 	}
 }

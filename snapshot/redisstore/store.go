@@ -50,7 +50,7 @@ type Config struct {
 }
 
 // Store implements [snapshot.Store] on Redis. It checks for cancellation only before a call, but honors the deadline
-// during it. A call fails if the server is unresponsive for 1 s.
+// during it, unless a large reply keeps arriving. A call fails if the server is unresponsive for 1 s.
 type Store struct {
 	cfg    Config
 	client redis.UniversalClient

@@ -4,24 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
-	"github.com/limpet-games/limpet/wire"
 )
 
 const (
-	roomsPerPage = 32 // their checkpoints are in memory at once
+	roomsPerPage = 128
 	maxKeyFile   = 1 << 20
-	// pageTimeout replaces the store's own, which is too short for a process that gets only spare CPU time.
-	pageTimeout = 10 * time.Minute
+	// callTimeout replaces the store's own, which is too short for a process that gets only spare CPU time.
+	callTimeout = 10 * time.Minute
 )
 
 // readRooms verifies the checkpoints in a store, and counts its rooms. keyFile has the checkpoint keys, if there are any.
 func readRooms(ctx context.Context, dir, keyFile string) (rooms int, err error) {
-	opening, cancel := context.WithTimeout(ctx, pageTimeout)
+	opening, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	plain, err := sqlitestore.OpenReadOnly(opening, dir, sqlitestore.Config{})
 	if err != nil {
@@ -58,29 +58,35 @@ func withKeys(store snapshot.Store, keyFile string) (snapshot.Store, error) {
 
 // readPage skips archived rooms, which may have been set aside because they are unreadable.
 func readPage(ctx context.Context, store snapshot.Store, cursor string) (rooms int, next string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
+	listing, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	page, next, err := store.List(ctx, cursor, roomsPerPage)
+	page, next, err := store.List(listing, cursor, roomsPerPage)
 	if err != nil {
 		return 0, "", err
 	}
-	var ids []wire.RoomID
-	for _, entry := range page {
-		if !entry.Closed && !snapshot.IsAside(entry.Claim.Room) {
-			ids = append(ids, entry.Claim.Room)
+	page = slices.DeleteFunc(page, func(e snapshot.Entry) bool { return e.Closed || snapshot.IsAside(e.Claim.Room) })
+	for batch := range snapshot.Batches(page) {
+		if err := readBatch(ctx, store, batch); err != nil {
+			return 0, "", err
 		}
 	}
-	loaded, err := store.Load(ctx, ids)
+	return len(page), next, nil
+}
+
+func readBatch(ctx context.Context, store snapshot.Store, batch []snapshot.Entry) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	loaded, err := snapshot.LoadBatch(ctx, store, batch)
 	if err != nil {
-		return 0, "", err
+		return err
 	}
 	for i, l := range loaded {
 		if l.Err == nil && len(l.Data) > 0 {
 			_, l.Err = snapshot.ReadHeader(l.Data)
 		}
 		if l.Err != nil {
-			return 0, "", fmt.Errorf("its room %s is unreadable: %w", ids[i], l.Err)
+			return fmt.Errorf("its room %s is unreadable: %w", batch[i].Claim.Room, l.Err)
 		}
 	}
-	return len(ids), next, nil
+	return nil
 }

@@ -135,15 +135,16 @@ func (m *Mirror) inOrder(parts []storedump.Part) []storedump.Part {
 
 // copy reads and writes parts, with pauses.
 func (m *Mirror) copy(ctx context.Context, parts []storedump.Part) error {
-	for step := range slices.Chunk(parts, partsPerStep) {
-		records, err := m.cfg.From.ReadParts(ctx, step)
+	for len(parts) > 0 {
+		records, err := m.cfg.From.ReadParts(ctx, parts[:min(len(parts), partsPerStep)])
 		if err != nil {
 			return err
 		}
-		changed, err := m.put(ctx, step, records)
+		changed, err := m.put(ctx, parts[:len(records)], records)
 		if err != nil {
 			return err
 		}
+		parts = parts[len(records):]
 		// Without an instant, a room still needs the reminder that it had when it was read, or nothing would start it for its alarms.
 		if m.tracker == nil {
 			if err := m.copy(ctx, remindersOf(records, changed)); err != nil {
@@ -235,18 +236,19 @@ type held struct {
 }
 
 func (m *Mirror) read(ctx context.Context, parts []storedump.Part, into *held) error {
-	for some := range slices.Chunk(parts, partsPerRead) {
-		records, err := m.cfg.From.ReadParts(ctx, some)
+	for len(parts) > 0 {
+		records, err := m.cfg.From.ReadParts(ctx, parts[:min(len(parts), partsPerRead)])
 		if err != nil {
 			return err
 		}
 		if into.records == nil {
 			into.records = map[storedump.Part][]storedump.Record{}
 		}
-		for i, part := range some {
+		for i, part := range parts[:len(records)] {
 			into.bytes += sizeOf(records[i]) - sizeOf(into.records[part])
 			into.records[part] = records[i]
 		}
+		parts = parts[len(records):]
 		if into.bytes > maxHeld {
 			if err := m.write(ctx, into); err != nil {
 				return err

@@ -183,6 +183,32 @@ func TestCopyOutlivesASlowReply(t *testing.T) {
 	wantSame(t, contents(t, m), store)
 }
 
+func TestReadsAreLimitedInBytes(t *testing.T) {
+	const rooms = 3
+	store, _ := startRedis(t, "")
+	p, large := newPurses(t, store, 4*rooms), strings.Repeat("x", snapshot.DefaultMaxBytes)
+	var checkpoints, copies []storedump.Part
+	for i, c := range p.claims {
+		must(t, p.save(i, large))
+		checkpoints = append(checkpoints, storedump.Part{Kind: storedump.RoomPart, Name: string(c.Room)})
+	}
+	for _, c := range p.claims[:rooms] {
+		for i := range 5 {
+			kept := snapshot.Copy{Room: c.Room, Key: fmt.Sprint("before:", i), Expires: time.Now().Add(time.Hour), Data: []byte(large)}
+			must(t, store.PutCopies(t.Context(), []snapshot.Copy{kept}))
+		}
+		copies = append(copies, storedump.Part{Kind: storedump.CopiesPart, Name: string(c.Room)})
+	}
+	for want, parts := range map[int][]storedump.Part{snapshot.MaxBatchBytes / len(large): checkpoints, 1: copies} {
+		if records, err := store.ReadParts(t.Context(), parts); err != nil || len(records) != want {
+			t.Errorf("has read %d of %d parts, want %d; %v", len(records), len(parts), want, err)
+		}
+	}
+	m := newMirror(t, store, t.TempDir())
+	refresh(t, m)
+	wantSame(t, contents(t, m), store)
+}
+
 type afterListing struct {
 	storedump.Live
 	do func()

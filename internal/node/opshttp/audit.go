@@ -37,6 +37,11 @@ func RequestLimit(r *http.Request) int {
 // audited serves an operator's request, and logs the token's name, the request and the status. It rejects bodies larger
 // than RequestLimit.
 func (o *Server) audited(w http.ResponseWriter, r *http.Request, who Token, next http.Handler) {
+	if strings.HasPrefix(r.URL.Path, DataRoutes) && r.ContentLength <= MaxDataRequest { // the route reads the body, if it can take it
+		a := serveAudited(w, r, who, next)
+		a.describe(o.log.Info(), r).Str("about", a.about).Msg("operator")
+		return
+	}
 	body, err := ReadBody(r, RequestLimit(r))
 	if err != nil {
 		o.reject(w, r, "body", http.StatusRequestEntityTooLarge, "request body is too large or truncated")
@@ -44,10 +49,6 @@ func (o *Server) audited(w http.ResponseWriter, r *http.Request, who Token, next
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	a := serveAudited(w, r, who, next)
-	if strings.HasPrefix(r.URL.Path, DataRoutes) {
-		a.describe(o.log.Info(), r).Str("about", a.about).Msg("operator")
-		return
-	}
 	a.describe(o.log.Info(), r).Str("body", Logged(body)).Msg("operator")
 }
 

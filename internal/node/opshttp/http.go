@@ -1,6 +1,7 @@
 package opshttp
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -69,11 +70,12 @@ func ReadBody(r *http.Request, limit int) ([]byte, error) {
 	if r.ContentLength > int64(limit) {
 		return nil, ErrBodyTooBig
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
-	if len(body) > limit {
+	body := bytes.NewBuffer(make([]byte, 0, max(r.ContentLength, 0)+bytes.MinRead)) // growing would take thrice the size
+	_, err := body.ReadFrom(io.LimitReader(r.Body, int64(limit)+1))
+	if body.Len() > limit {
 		return nil, ErrBodyTooBig
 	}
-	return body, err
+	return body.Bytes(), err
 }
 
 // Serve serves until ctx is done, then shuts down gracefully. It closes the connections that are still active after

@@ -368,9 +368,13 @@ var (
 		Title: "Rooms' state is near the size limit, at which saving stops", Runbook: "LimpetCheckpointsRefused",
 		Counts: "rooms", diagnosed: true,
 		Do: "limpet data export KIND/ROOM shows what is large. Save less, or split the room. " + raiseLimit})
+	StateOverLimit = condition(byHosts, api.Warning, "state_over_limit", Condition{
+		Title: "Rooms' state is over the size limit, so they cannot be saved", Runbook: "LimpetCheckpointsRefused",
+		Counts: "rooms", diagnosed: true, byBuild: true,
+		Do: "limpet data export KIND/ROOM shows what is large. Save less, or split the room. " + raiseLimit})
 	CheckpointsRefused = condition(byHosts, api.Warning, "checkpoints_refused", Condition{
 		Title: "Rooms cannot be checkpointed", Runbook: "LimpetCheckpointsRefused", Counts: "checkpoints",
-		byBuild: true, symptomOf: []*Condition{StateGrowing, StateNearLimit},
+		byBuild: true, symptomOf: []*Condition{StateGrowing, StateNearLimit, StateOverLimit},
 		Do: "The host's log names the rooms and the cause, usually their size. " + raiseLimit})
 	DataLost = condition(byHosts, api.Warning, "data_lost", Condition{
 		Title: "Rooms have lost stored data: their copies are kept for 7 days", Runbook: "LimpetDataLost",

@@ -35,6 +35,7 @@ func TestGrowthIsNamedWithItsBuild(t *testing.T) {
 		"a state that grows slowly": {10 * time.Minute, state(func(s int) int { return mib + 100*s }), "", ""},
 		"a state that is trimmed":   {10 * time.Minute, state(func(s int) int { return mib + s%60*5000 }), "", ""},
 		"a large state":             {quick, state(func(int) int { return 9 * mib / 2 }), "state_near_limit warning", "90% of the limit"},
+		"a state that is too large": {quick, state(func(int) int { return 12 * mib }), "state_over_limit warning", "240% of the limit"},
 		"a room fills with players": {quick, func(h *fakeHost, s int) {
 			h.rooms[1].Members = s
 			state(func(s int) int { return 5000 * s })(h, s)

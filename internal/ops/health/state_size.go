@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
-// This file finds the rooms whose checkpoints are about to exceed their limit.
+// This file finds the rooms whose checkpoints exceed their limit, or are about to.
 
 const (
 	nearLimit   = 0.8  // of the limit
@@ -54,17 +54,19 @@ func (g growth) after(p statePoint) growth {
 // stateWatch holds the growth of a host's largest rooms, by name.
 type stateWatch map[string]growth
 
-// problems adds a sample of the large rooms, and reports those that grow toward their limit or are near it.
+// problems adds a sample of the large rooms, and reports those that grow toward their limit, are near it or over it.
 func (w *stateWatch) problems(node string, now time.Time, large []Room) (found []api.Problem) {
 	slices.SortFunc(large, func(a, b Room) int { return cmp.Or(cmp.Compare(b.Fill, a.Fill), cmp.Compare(a.Room, b.Room)) })
-	growing, near := StateGrowing.On(node, ""), StateNearLimit.On(node, "")
+	growing, near, over := StateGrowing.On(node, ""), StateNearLimit.On(node, ""), StateOverLimit.On(node, "")
 	details, watched := map[*api.Problem][]string{}, stateWatch{}
 	for _, r := range large[:min(len(large), maxWatched)] {
 		g := (*w)[r.Room].after(statePoint{now, r.StateBytes, r.Members})
 		watched[r.Room] = g
 		p, text := &near, fmt.Sprintf("room %s has %s, which after compression is %.0f%% of the limit", r.Room, display.Bytes(r.StateBytes), 100*r.Fill)
 		left := float64(r.StateBytes) * (1/r.Fill - 1) / g.rate // seconds
-		if g.steps >= minSteps && left <= growthHorizon.Seconds() {
+		if r.Fill > 1 {
+			p = &over
+		} else if g.steps >= minSteps && left <= growthHorizon.Seconds() {
 			p, text = &growing, text+fmt.Sprintf(", and grows by %s a minute", display.Bytes(int64(60*g.rate)))
 			if left > 0 {
 				text += ", so saving stops in about " + roughly(time.Duration(left)*time.Second)
@@ -79,7 +81,7 @@ func (w *stateWatch) problems(node string, now time.Time, large []Room) (found [
 		details[p] = append(details[p], text)
 	}
 	*w = watched
-	for _, p := range []*api.Problem{&growing, &near} {
+	for _, p := range []*api.Problem{&over, &growing, &near} {
 		if p.Detail = firstOf(details[p]); p.Count > 0 {
 			found = append(found, *p)
 		}

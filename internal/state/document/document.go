@@ -45,6 +45,25 @@ func Parse(text []byte) (any, error) {
 	return v, nil
 }
 
+// ValueBytes is about the memory that a document takes for each of its values, apart from the text of strings.
+const ValueBytes = 100
+
+// ParsedBytes estimates the memory that the result of Parse would take.
+func ParsedBytes(text []byte) int {
+	values, quoted := 1, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case !quoted && (c == ',' || c == '[' || c == '{'):
+			values++
+		}
+	}
+	return len(text) + values*ValueBytes
+}
+
 // parser reads valid JSON. It is many times faster than the tokens of a json.Decoder, and a state may have millions of values.
 type parser struct {
 	text string

@@ -9,13 +9,21 @@ import (
 	"slices"
 )
 
+// Encoded stands for a part of a document that is already compact JSON. Only Encode looks into it.
+type Encoded string
+
 // Encode returns a document as compact JSON, with sorted keys.
 func Encode(doc any) json.RawMessage { return appendValue(make([]byte, 0, 256), doc) }
+
+// Append is like Encode, but appends to b.
+func Append(b []byte, doc any) []byte { return appendValue(b, doc) }
 
 // appendValue writes what encoding/json would, and needs no reflection for the common cases.
 func appendValue(b []byte, doc any) []byte {
 	switch v := doc.(type) {
 	case json.Number:
+		return append(b, v...)
+	case Encoded:
 		return append(b, v...)
 	case string:
 		return appendString(b, v)

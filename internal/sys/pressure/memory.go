@@ -3,6 +3,7 @@ package pressure
 import (
 	"bytes"
 	"os"
+	"runtime/debug"
 	"runtime/metrics"
 	"strconv"
 	"sync"
@@ -40,6 +41,15 @@ func readMemory() memory {
 		needed: live + total - objects - unused - free - released + max(0, resident()-total),
 		live:   live, unsure: max(0, objects-live), cycles: uint64(v[6]),
 	}
+}
+
+// Spare returns the bytes that the process can still take before it reaches the runtime's limit or the machine's memory.
+func Spare() int64 {
+	limit := debug.SetMemoryLimit(-1)
+	if machine := MachineMemory(); machine > 0 {
+		limit = min(limit, machine)
+	}
+	return max(limit-readMemory().needed, 0)
 }
 
 // resident returns the process's resident memory, excluding mapped files, or 0 if unknown.

@@ -20,12 +20,18 @@ func OfLive(ctx context.Context, store storedump.Live, omitTables ...string) (li
 	parts = slices.DeleteFunc(parts, func(p storedump.Part) bool {
 		return p.Kind == storedump.TablePart && slices.Contains(omitTables, p.Name)
 	})
-	records, err := store.ReadParts(ctx, parts)
-	for _, record := range slices.Concat(records...) {
-		lines = append(lines, describe(record))
+	for len(parts) > 0 {
+		records, err := store.ReadParts(ctx, parts)
+		if err != nil {
+			return nil, err
+		}
+		for _, record := range slices.Concat(records...) {
+			lines = append(lines, describe(record))
+		}
+		parts = parts[len(records):]
 	}
 	slices.Sort(lines)
-	return slices.Compact(lines), err
+	return slices.Compact(lines), nil
 }
 
 // OfSQLite is like OfLive for the SQLite store in a directory.

@@ -62,6 +62,9 @@ func hasEntry(journal [][]byte, kind EntryKind) bool {
 	})
 }
 
+// MinStateBytes returns the least size of the JSON for State, and takes no memory.
+func (l *CheckpointSummary) MinStateBytes() int { return codec.MinJSONBytes(l.state) }
+
 // State returns the handler's state in a form that can be encoded as JSON, or
 // nil if it has none.
 func (l *CheckpointSummary) State() any {

@@ -53,6 +53,7 @@ func (r *Room) EncodeDelta(at time.Time, limit int) (d Delta, err error) {
 		return d, err
 	}
 	room.Flags = result.Delta // a checkpoint lacks pending callbacks too
+	room.Worth = max(limit, 1)
 	encoded, _ := s.Append(b.AvailableBuffer(), &room)
 	if len(encoded) > limit {
 		return d, nil

@@ -72,14 +72,14 @@ func draftOf(k *rooms.Kind, s savedState, version uint32) (*Draft, gamedata.Loss
 }
 
 // Document returns the state in the form of package document.
-func (d *Draft) Document() (any, error) { return d.game.document(nil) }
+func (d *Draft) Document(o codec.ExportOptions) (any, error) { return d.game.document(o) }
 
-func (g *game) document(progress func()) (doc any, err error) {
+func (g *game) document(o codec.ExportOptions) (doc any, err error) {
 	if g.state == nil {
 		return nil, ErrNoState
 	}
 	defer catch(&err)
-	return g.form.Export(g.state, progress)
+	return g.form.Export(g.state, o)
 }
 
 // Encode is like r.Encode, with the draft in place of r's state.
@@ -114,12 +114,13 @@ func (d *Draft) Into(body []byte) (_ []byte, err error) {
 
 // Document returns the room's state in the form of package document. It counts as a call of the handler, which
 // has hung only if it makes no progress.
-func (r *Room) Document() (any, error) {
+func (r *Room) Document(o codec.ExportOptions) (any, error) {
 	r.enter(nil, 0)
 	defer r.guard()
-	return r.game.document(func() {
+	o.Progress = func() {
 		if r.cfg.Calls != nil && r.cfg.Calls.End() {
 			r.cfg.Calls.Begin()
 		}
-	})
+	}
+	return r.game.document(o)
 }

@@ -26,14 +26,27 @@ const (
 	progressEvery = 1 << 14
 )
 
+// ExportOptions select the form of an export, and limit it. The zero value asks for a whole document of any size.
+type ExportOptions struct {
+	// Encode asks for a document that has only Field, and has that as document.Encoded. It takes little more memory than
+	// the field's JSON, whereas a whole document takes twenty times as much.
+	Encode bool
+	Field  document.Path
+	// Check, unless it is nil, ends the export with its error. It is called as the result grows, and before a long list
+	// with the least that this adds. It gets bytes of JSON if Encode is set, and bytes of memory otherwise.
+	Check func(bytes int) error
+	// Progress, unless it is nil, is called now and then, because an export can take seconds.
+	Progress func()
+}
+
 // Export returns the state that v points to as a document, from which Import restores all that a checkpoint has.
-// That can take seconds, so it calls progress now and then, unless that is nil.
-func (f Form) Export(v any, progress func()) (any, error) {
-	x := exporter{names: f.types, progress: progress}
-	return x.value(reflect.ValueOf(v).Elem(), f.node)
+func (f Form) Export(v any, o ExportOptions) (any, error) {
+	x := exporter{ExportOptions: o, names: f.types}
+	return x.part(reflect.ValueOf(v).Elem(), f.node)
 }
 
 type exporter struct {
+	ExportOptions
 	names names
 	at    *step
 	depth int
@@ -41,14 +54,70 @@ type exporter struct {
 	open  map[place]bool  // the pointers whose targets are being exported
 	inKey bool            // keys have no path, so their pointers are never the same as others
 
-	progress func()
-	values   int // so far
+	scratch []byte
+	values  int // so far
+	bytes   int // so far; see ExportOptions.Check
 }
 
 // step is the end of a path. nil is the root.
 type step struct {
-	parent *step
-	name   string
+	parent  *step
+	name    string
+	matched int // steps of ExportOptions.Field that the path has followed; -1 once it has left that
+}
+
+// treatment is what an export does with a value.
+type treatment uint8
+
+const (
+	asDocument treatment = iota
+	asJSON
+	leftOut
+)
+
+// treatment returns that of the current value.
+func (x *exporter) treatment() treatment {
+	switch matched := x.at.progress(); {
+	case !x.Encode || x.inKey:
+		return asDocument
+	case matched < 0:
+		return leftOut
+	case matched == len(x.Field):
+		return asJSON
+	}
+	return asDocument
+}
+
+func (s *step) progress() int {
+	if s == nil {
+		return 0
+	}
+	return s.matched
+}
+
+// enter extends the current path.
+func (x *exporter) enter(name string) {
+	matched := x.at.progress()
+	switch {
+	case matched < 0 || matched == len(x.Field):
+	case isSameStep(name, x.Field[matched]):
+		matched++
+	default:
+		matched = -1
+	}
+	x.at = &step{x.at, name, matched}
+}
+
+// isSameStep allows for an index that an operator has written as 01.
+func isSameStep(name, wanted string) bool {
+	if name == wanted {
+		return true
+	}
+	if wanted == "" || wanted[0] != '0' && wanted[0] != '+' {
+		return false
+	}
+	index, err := strconv.Atoi(wanted)
+	return err == nil && name == strconv.Itoa(index)
 }
 
 func (s *step) path() (p document.Path) {
@@ -61,9 +130,78 @@ func (s *step) path() (p document.Path) {
 
 // below exports a value under a key or an index.
 func (x *exporter) below(name string, v reflect.Value, n *node) (any, error) {
-	x.at = &step{x.at, name}
+	x.enter(name)
 	defer func() { x.at = x.at.parent }()
-	return x.value(v, n)
+	return x.part(v, n)
+}
+
+// part exports the value at the current path, in the form that the options ask for.
+func (x *exporter) part(v reflect.Value, n *node) (any, error) {
+	treatment, before := x.treatment(), x.bytes
+	if treatment == leftOut {
+		if n.allNames(); !n.points {
+			return nil, nil
+		}
+		_, err := x.value(v, n) // the field may refer to a pointer in it
+		return nil, err
+	}
+	doc, err := x.value(v, n)
+	switch {
+	case err != nil:
+		return nil, err
+	case treatment == asJSON:
+		encoded, is := doc.(document.Encoded)
+		if !is {
+			x.scratch = document.Append(x.scratch[:0], doc)
+			encoded = document.Encoded(x.scratch)
+		}
+		doc, x.bytes = encoded, before+len(encoded)
+	case !x.Encode:
+		text, _ := doc.(string)
+		x.bytes += document.ValueBytes + len(text)
+	}
+	return doc, x.check(0)
+}
+
+// check returns an error if the result is too large with some further bytes.
+func (x *exporter) check(more int) error {
+	if x.Check == nil {
+		return nil
+	}
+	return x.Check(x.bytes + more)
+}
+
+// longList is the number of rows from which their least size is checked first.
+const longList = 1024
+
+// checkRows returns an error if the result cannot take the rows of a list or map.
+func (x *exporter) checkRows(rows int, elem *node) error {
+	if rows < longList {
+		return nil
+	}
+	switch values, jsonBytes := elem.least(); {
+	case !x.Encode:
+		return x.check(rows * values * document.ValueBytes)
+	case x.treatment() == asJSON:
+		return x.check(rows * (jsonBytes + len(",")))
+	}
+	return nil
+}
+
+// least returns the size of a type's smallest document.
+func (n *node) least() (values, jsonBytes int) {
+	values, jsonBytes = 1, 1
+	switch {
+	case n.class == record && len(n.embedded) == 0:
+		for _, f := range n.fields {
+			v, b := f.node.least()
+			values, jsonBytes = values+v, jsonBytes+len(f.name)+len(`"":,`)+b
+		}
+	case n.class == list && n.t.Kind() == reflect.Array:
+		v, b := n.elem.least()
+		values, jsonBytes = values+n.t.Len()*v, jsonBytes+n.t.Len()*(b+len(","))
+	}
+	return values, jsonBytes
 }
 
 func (x *exporter) fail(err error) error {
@@ -71,8 +209,8 @@ func (x *exporter) fail(err error) error {
 }
 
 func (x *exporter) value(v reflect.Value, n *node) (any, error) {
-	if x.values++; x.values%progressEvery == 0 && x.progress != nil {
-		x.progress()
+	if x.values++; x.values%progressEvery == 0 && x.Progress != nil {
+		x.Progress()
 	}
 	defer func() { x.depth-- }()
 	if x.depth++; x.depth > maxExported/2 { // a map's pairs take two levels
@@ -237,14 +375,35 @@ func (x *exporter) pointer(v reflect.Value, n *node) (any, error) {
 	return doc, err
 }
 
-func (x *exporter) list(v reflect.Value, n *node) (_ any, err error) {
-	list := make([]any, v.Len())
-	for i := range list {
-		if list[i], err = x.below(strconv.Itoa(i), v.Index(i), n.elem); err != nil {
+func (x *exporter) list(v reflect.Value, n *node) (any, error) {
+	if err := x.checkRows(v.Len(), n.elem); err != nil {
+		return nil, err
+	}
+	treatment, list := x.treatment(), []any{}
+	if treatment == asDocument {
+		list = make([]any, v.Len())
+	}
+	var text strings.Builder
+	for i := range v.Len() {
+		doc, err := x.below(strconv.Itoa(i), v.Index(i), n.elem)
+		switch {
+		case err != nil:
 			return nil, err
+		case treatment == asDocument:
+			list[i] = doc
+		case treatment == asJSON && i == 0:
+			text.WriteString("[" + string(doc.(document.Encoded)))
+		case treatment == asJSON:
+			text.WriteByte(',')
+			text.WriteString(string(doc.(document.Encoded)))
+			x.bytes++
 		}
 	}
-	return list, nil
+	if text.Len() == 0 {
+		return list, nil
+	}
+	text.WriteByte(']')
+	return document.Encoded(text.String()), nil
 }
 
 // fitsObject reports whether a map's keys can be those of an object.
@@ -273,6 +432,9 @@ func (x *exporter) table(v reflect.Value, n *node) (_ any, err error) {
 		key  any
 		elem reflect.Value
 	}
+	if err := x.checkRows(v.Len(), n.elem); err != nil {
+		return nil, err
+	}
 	rows, isObject, inKey := make([]row, 0, v.Len()), fitsObject(v, n), x.inKey
 	x.inKey = true
 	for it := v.MapRange(); it.Next(); {
@@ -300,7 +462,7 @@ func (x *exporter) table(v reflect.Value, n *node) (_ any, err error) {
 	}
 	pairs := make([]any, len(rows))
 	for i, r := range rows {
-		x.at = &step{x.at, strconv.Itoa(i)}
+		x.enter(strconv.Itoa(i))
 		elem, err := x.below("1", r.elem, n.elem)
 		if err != nil {
 			return nil, err

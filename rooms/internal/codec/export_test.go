@@ -3,9 +3,12 @@ package codec
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"math"
 	"net/netip"
 	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -31,21 +34,78 @@ func viaBrowser(t rapid.TB, doc any) any {
 // checkExport verifies that state, exported and imported into made, is the same.
 func checkExport(t rapid.TB, state, made any) string {
 	form := FormOf(made)
-	doc, err := form.Export(state, nil)
+	doc, err := form.Export(state, ExportOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := document.Encode(doc)
+	checkFields(t, form, state, nil, doc)
 	if err := form.Import(viaBrowser(t, doc), made); err != nil {
 		t.Fatalf("%v\n%s\n%T", err, text, state)
 	}
 	if d := differ(reflect.ValueOf(state).Elem(), reflect.ValueOf(made).Elem()); d != "" {
 		t.Fatalf("State%s\n%s\n%T", d, text, state)
 	}
-	if again, err := form.Export(made, nil); err != nil || !bytes.Equal(document.Encode(again), text) {
+	if again, err := form.Export(made, ExportOptions{}); err != nil || !bytes.Equal(document.Encode(again), text) {
 		t.Fatalf("%s became %s, %v", text, document.Encode(again), err)
 	}
 	return string(text)
+}
+
+// checkFields verifies that the value at a path, and some below it, are the same if they are encoded at once.
+func checkFields(t rapid.TB, form Form, state any, field document.Path, want any) {
+	counted := 0
+	doc, err := form.Export(state, ExportOptions{Encode: true, Field: field, Check: func(bytes int) error {
+		counted = max(counted, bytes)
+		return nil
+	}})
+	if err == nil {
+		doc, err = field.Get(doc)
+	}
+	if got := document.Encode(doc); err != nil || !bytes.Equal(got, document.Encode(want)) || counted > len(got) {
+		t.Fatalf("field %s is %s, counted as %d bytes, %v; want %s", field, got, counted, err, document.Encode(want))
+	}
+	switch want := want.(type) {
+	case map[string]any:
+		for key, next := range want {
+			checkFields(t, form, state, append(slices.Clip(field), key), next)
+		}
+	case []any:
+		if last := len(want) - 1; last >= 0 {
+			checkFields(t, form, state, append(slices.Clip(field), strconv.Itoa(last)), want[last])
+		}
+	}
+}
+
+func TestExportThatIsTooLargeEndsEarly(t *testing.T) {
+	const limit = 1 << 20
+	errTooLarge := errors.New("too large")
+	state := &struct {
+		Cells   []struct{ R, G, B uint8 }
+		Names   []string
+		Strokes int
+	}{make([]struct{ R, G, B uint8 }, 1_000_000), slices.Repeat([]string{strings.Repeat("x", 1000)}, 5000), 7}
+	for _, tt := range []struct {
+		o         ExportOptions
+		want      error
+		maxAllocs float64
+	}{
+		{ExportOptions{}, errTooLarge, 10_000},
+		{ExportOptions{Encode: true, Field: document.Path{"Cells"}}, errTooLarge, 100},
+		{ExportOptions{Encode: true, Field: document.Path{"Names"}}, errTooLarge, 10_000},
+		{ExportOptions{Encode: true, Field: document.Path{"Strokes"}}, nil, 100},
+	} {
+		tt.o.Check = func(bytes int) error {
+			if bytes > limit {
+				return errTooLarge
+			}
+			return nil
+		}
+		var err error
+		if allocs := testing.AllocsPerRun(1, func() { _, err = FormOf(state).Export(state, tt.o) }); err != tt.want || allocs > tt.maxAllocs {
+			t.Errorf("field %q: %v after %.0f allocations", tt.o.Field, err, allocs)
+		}
+	}
 }
 
 func TestExportsComeBackEqual(t *testing.T) {

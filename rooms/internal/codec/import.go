@@ -206,7 +206,7 @@ func (m *importer) dynamic(at *step, doc any, v reflect.Value, n *node) error {
 		if t = m.names.find(fmt.Sprint(name)); t == nil {
 			return failAt(at, "this build has no type %.200q", name)
 		}
-		at, doc = &step{at, document.Value}, object[document.Value]
+		at, doc = &step{parent: at, name: document.Value}, object[document.Value]
 	} else if t == reflect.TypeFor[json.Number]() {
 		t = reflect.TypeFor[float64]()
 	}
@@ -227,7 +227,7 @@ func (m *importer) pointer(at *step, doc any, v reflect.Value, n *node) error {
 		}
 		at, doc = nil, first
 		for _, name := range p {
-			at = &step{at, name}
+			at = &step{parent: at, name: name}
 		}
 	}
 	v.Set(reflect.New(n.elem.t))
@@ -241,7 +241,7 @@ func (m *importer) pointer(at *step, doc any, v reflect.Value, n *node) error {
 	}
 	if object, _ := doc.(map[string]any); len(object) == 1 {
 		if inner, wrapped := object[document.Value]; wrapped {
-			at, doc = &step{at, document.Value}, inner
+			at, doc = &step{parent: at, name: document.Value}, inner
 		}
 	}
 	return m.value(at, doc, v.Elem(), n.elem)
@@ -258,7 +258,7 @@ func (m *importer) list(at *step, doc any, v reflect.Value, n *node) error {
 		return failAt(at, "has %d elements: want %d", len(list), v.Len())
 	}
 	for i, elem := range list {
-		if err := m.value(&step{at, strconv.Itoa(i)}, elem, v.Index(i), n.elem); err != nil {
+		if err := m.value(&step{parent: at, name: strconv.Itoa(i)}, elem, v.Index(i), n.elem); err != nil {
 			return err
 		}
 	}
@@ -284,19 +284,19 @@ func (m *importer) table(at *step, doc any, v reflect.Value, n *node) error {
 	switch doc := doc.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(doc)) {
-			here := &step{at, key}
+			here := &step{parent: at, name: key}
 			if err := add(here, here, key, doc[key]); err != nil {
 				return err
 			}
 		}
 	case []any:
 		for i, row := range doc {
-			here := &step{at, strconv.Itoa(i)}
+			here := &step{parent: at, name: strconv.Itoa(i)}
 			pair, _ := row.([]any)
 			if len(pair) != 2 {
 				return failAt(here, "want a key and a value in a list, or an object in place of the whole list")
 			}
-			if err := add(&step{here, "0"}, &step{here, "1"}, pair[0], pair[1]); err != nil {
+			if err := add(&step{parent: here, name: "0"}, &step{parent: here, name: "1"}, pair[0], pair[1]); err != nil {
 				return err
 			}
 		}
@@ -321,14 +321,14 @@ func (m *importer) record(at *step, doc any, v reflect.Value, n *node) error {
 		f := &n.fields[i]
 		known = append(known, f.name)
 		if field, has := object[f.name]; has {
-			if err := m.value(&step{at, f.name}, field, target(v, f.index), f.node); err != nil {
+			if err := m.value(&step{parent: at, name: f.name}, field, target(v, f.index), f.node); err != nil {
 				return err
 			}
 		}
 	}
 	for name := range object {
 		if !slices.Contains(known, name) {
-			return failAt(&step{at, name}, "no such field; there are %.300s", strings.Join(known, ", "))
+			return failAt(&step{parent: at, name: name}, "no such field; there are %.300s", strings.Join(known, ", "))
 		}
 	}
 	return nil

@@ -54,6 +54,7 @@ func (n *node) allNames() names {
 			}
 			seen[m] = true
 			n.open = n.open || m.class == dynamic
+			n.points = n.points || m.class == dynamic || m.class == pointer
 			if m.t.Name() != "" {
 				n.names[fullName(m.t)] = m.t
 			}

@@ -40,9 +40,10 @@ type node struct {
 	elem   *node // of a map, list or pointer
 	layout
 
-	known sync.Once
-	names names
-	open  bool // the type contains interfaces
+	known  sync.Once
+	names  names
+	open   bool // the type contains interfaces
+	points bool // the type contains pointers or interfaces
 
 	entries sync.Pool // *entry, of a map
 

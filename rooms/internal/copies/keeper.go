@@ -69,7 +69,7 @@ type Host interface {
 	// StoreFill returns the used share of the store's capacity, or 0 if that is unknown.
 	StoreFill() float64
 	// DurableRooms returns the claims of the durable rooms that the host runs.
-	DurableRooms() []snapshot.Claim
+	DurableRooms() []snapshot.Entry
 	// Current returns a room as it is after the events that it has begun to handle, if it runs on the host.
 	Current(context.Context, wire.RoomID) (_ api.StoredCopy, runs bool)
 	// Author returns the number that the messages of the host's build carry.

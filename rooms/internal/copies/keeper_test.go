@@ -32,7 +32,7 @@ func inWorld(t *testing.T, test func(*world)) {
 
 func (w *world) Now() time.Time                 { return time.Now() }
 func (w *world) OtherBuilds() bool              { return w.mixed.Load() }
-func (w *world) DurableRooms() []snapshot.Claim { return nil }
+func (w *world) DurableRooms() []snapshot.Entry { return nil }
 
 func (w *world) Author() uint64 { return 0 }
 

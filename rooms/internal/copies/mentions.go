@@ -28,24 +28,17 @@ func (d *Reader) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (b
 		}
 	}
 	return slices.ContainsFunc(entries, has) || slices.ContainsFunc(words, func(w string) bool {
-		return userroom.HasWord(id.Name(), w) || has(body) && holdsWord(codec.Plain(body), w)
+		return userroom.HasWord(id.Name(), w) || has(body) && holdsWord(body, w)
 	}), nil
 }
 
-// holdsWord reports whether decoded CBOR has a word in any of its strings.
-func holdsWord(v any, word string) bool {
-	switch v := v.(type) {
-	case string:
-		return userroom.HasWord(v, word)
-	case []byte: // may be encoded data, in which a length can look like a letter
-		return bytes.Contains(v, []byte(word))
-	case []any:
-		return slices.ContainsFunc(v, func(x any) bool { return holdsWord(x, word) })
-	case map[any]any:
-		for key, x := range v {
-			if holdsWord(key, word) || holdsWord(x, word) {
-				return true
-			}
+// holdsWord reports whether CBOR has a word in any of its strings.
+func holdsWord(body []byte, word string) bool {
+	wanted := []byte(word)
+	for s, isText := range codec.Strings(body) {
+		// Other bytes may be encoded data, in which a length can look like a letter.
+		if bytes.Contains(s, wanted) && (!isText || userroom.HasWord(string(s), word)) {
+			return true
 		}
 	}
 	return false

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -48,7 +49,7 @@ func FillState(s *api.Exported, field document.Path, doc any) error {
 		return err
 	}
 	if s.Field, s.State = field.String(), document.Encode(part); sentSize(s.State) > api.MaxStateBytes {
-		return fmt.Errorf("state has %d bytes of JSON, and the limit is %d: select one field at a time", sentSize(s.State), api.MaxStateBytes)
+		return errTooMuchJSON
 	}
 	s.Revision = document.Revision(s.State)
 	return nil
@@ -63,7 +64,7 @@ func sentSize(text []byte) int {
 var errNeverSaved = errors.New("room has not been saved yet")
 
 // Read returns the state of a stored room, and sets the time and the losses of s.
-func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (any, error) {
+func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o codec.ExportOptions) (any, error) {
 	lost := (*actor.Losses)(&s.Lost)
 	c, err := Open(k.Name, l.Data, l.Journal)
 	if err != nil {
@@ -75,7 +76,7 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (an
 			return nil, err
 		}
 		s.Saved = a.Now()
-		return a.Document()
+		return a.Document(o)
 	}
 	if l.Data == nil {
 		return nil, errNeverSaved
@@ -85,7 +86,7 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported) (an
 	if err != nil {
 		return nil, err
 	}
-	return draft.Document()
+	return draft.Document(o)
 }
 
 // Replay restores a stored room for inspection.

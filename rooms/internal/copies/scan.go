@@ -27,6 +27,7 @@ const (
 // scanCursor is the position of a scan.
 type scanCursor struct {
 	Listed []wire.RoomID // but not read yet
+	Bytes  []int64       // of the listed rooms
 	Next   []byte        // the store's cursor
 	Last   bool          // the listing is complete
 }
@@ -102,14 +103,18 @@ func (s *dataScan) list(ctx context.Context) error {
 	s.at.Next, s.at.Last = []byte(next), next == ""
 	for _, e := range page {
 		if id := e.Claim.Room; !e.Closed && (s.kind == nil || id.Kind() == s.kind.Name && !snapshot.IsAside(id)) {
-			s.at.Listed = append(s.at.Listed, id)
+			s.at.Listed, s.at.Bytes = append(s.at.Listed, id), append(s.at.Bytes, e.Bytes)
 		}
 	}
 	return err
 }
 
 func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
-	loaded, err := s.Store.Load(ctx, s.at.Listed[:min(len(s.at.Listed), scanLoaded)])
+	if len(s.at.Bytes) != len(s.at.Listed) { // the cursor comes from a client
+		s.at.Bytes = make([]int64, len(s.at.Listed))
+	}
+	n := snapshot.FirstBatch(s.at.Bytes, func(bytes int64) int64 { return bytes })
+	loaded, err := s.Store.Load(ctx, s.at.Listed[:min(n, scanLoaded)])
 	for i, l := range loaded {
 		if s.bytes >= scanBytes || i > 0 && time.Now().After(until) {
 			break
@@ -118,7 +123,7 @@ func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
 			return l.Err
 		}
 		id := s.at.Listed[0]
-		if s.at.Listed = s.at.Listed[1:]; l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) {
+		if s.at.Listed, s.at.Bytes = s.at.Listed[1:], s.at.Bytes[1:]; l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) {
 			continue
 		}
 		s.pace.Rest(ctx)
@@ -148,7 +153,11 @@ func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exp
 		return found, ok, err
 	}
 	found.Version = s.kind.StateVersion
-	doc, err := s.Read(s.kind, l, &found)
+	form := AsDocument()
+	if s.order.Where == "" && s.order.States {
+		form = AsJSON(s.field)
+	}
+	doc, err := s.Read(s.kind, l, &found, form)
 	if err != nil {
 		return found, false, err
 	}

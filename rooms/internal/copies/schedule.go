@@ -2,7 +2,6 @@ package copies
 
 import (
 	"context"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -38,11 +37,13 @@ func (k *Keeper) runSchedule(ctx context.Context) error {
 // copyRunning copies what the store has of the host's rooms, without disturbing them. It returns the last error.
 func (k *Keeper) copyRunning(ctx context.Context) (failed error) {
 	job := pace.Start(0, pace.Times(restFactor, restFactor*keepTimeout))
-	for claims := range slices.Chunk(k.cfg.Host.DurableRooms(), scheduledAtOnce) {
+	for rest := k.cfg.Host.DurableRooms(); len(rest) > 0; {
+		n := min(snapshot.FirstBatch(rest, func(e snapshot.Entry) int64 { return e.Bytes }), scheduledAtOnce)
 		var copies errgroup.Group
-		for _, c := range claims {
-			copies.Go(func() error { return k.copyStored(ctx, c) })
+		for _, e := range rest[:n] {
+			copies.Go(func() error { return k.copyStored(ctx, e.Claim, e.Bytes) })
 		}
+		rest = rest[n:]
 		if err := copies.Wait(); err != nil {
 			failed = err
 		}
@@ -53,8 +54,8 @@ func (k *Keeper) copyRunning(ctx context.Context) (failed error) {
 	return failed
 }
 
-func (k *Keeper) copyStored(ctx context.Context, c snapshot.Claim) error {
-	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
+func (k *Keeper) copyStored(ctx context.Context, c snapshot.Claim, bytes int64) error {
+	ctx, cancel := context.WithTimeout(ctx, keepTimeout+snapshot.TransferTime(2*bytes)) // it is read, and written
 	defer cancel()
 	err := k.keepScheduled(ctx, c, func() (api.StoredCopy, error) {
 		all, err := k.cfg.Store.Load(ctx, []wire.RoomID{c.Room})

@@ -216,7 +216,7 @@ func TestExportOfAStoredRoomHasItsChanges(t *testing.T) {
 	inSaver(t, k, nil, func(s *saver) {
 		s.play(3, time.Minute)
 		var exported api.Exported
-		doc, err := (&copies.Reader{}).Read(&k, s.load(), &exported)
+		doc, err := (&copies.Reader{}).Read(&k, s.load(), &exported, copies.AsDocument())
 		if err != nil || !bytes.Contains(fmt.Append(nil, doc), []byte("move 4")) {
 			s.Errorf("the export lacks the last move: %v", err)
 		}

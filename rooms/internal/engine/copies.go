@@ -68,10 +68,10 @@ func (h keeperHost) StoreFill() float64 {
 	return 0
 }
 
-func (h keeperHost) DurableRooms() (all []snapshot.Claim) {
+func (h keeperHost) DurableRooms() (all []snapshot.Entry) {
 	for _, r := range h.table.all() {
 		if r.durable() {
-			all = append(all, r.claim)
+			all = append(all, snapshot.Entry{Claim: r.claim, Bytes: int64(r.checkpointBytes())})
 		}
 	}
 	return all

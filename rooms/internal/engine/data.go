@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/stored"
 	"github.com/limpet-games/limpet/wire"
@@ -50,8 +51,8 @@ func (r *room) timeFor(do commandKind) time.Duration {
 }
 
 // readLive is a stored.ReadLive.
-func (d *Data) readLive(ctx context.Context, id wire.RoomID) (any, time.Time, error) {
-	c, notBefore := &roomCommand{do: commandExport}, d.notBefore(id)
+func (d *Data) readLive(ctx context.Context, id wire.RoomID, form codec.ExportOptions) (any, time.Time, error) {
+	c, notBefore := &roomCommand{do: commandExport, form: form}, d.notBefore(id)
 	if _, err := d.commands.command(ctx, id, c); err != nil {
 		return nil, time.Time{}, err // the room may still write to c
 	}

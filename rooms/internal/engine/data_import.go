@@ -123,7 +123,7 @@ func (c *stateImport) compare(r *room) error {
 	if _, _, ended := r.actor.Ended(); ended {
 		return reason.Refuse(reason.RoomClosed)
 	}
-	old, err := r.actor.Document()
+	old, err := r.actor.Document(c.Form)
 	if err = cmp.Or(err, r.failed()); err != nil {
 		return badRequest("%s", brief(err))
 	}

@@ -169,18 +169,19 @@ func (s *Supervisor) sweepTroubles(ctx context.Context) error {
 		t.mu.Unlock()
 		maps.DeleteFunc(all, func(id wire.RoomID, _ trouble) bool { return s.table.find(id) != nil })
 		ids := slices.Collect(maps.Keys(all))
-		if ids = ids[:min(len(ids), maxSwept)]; len(ids) == 0 {
-			continue
-		}
-		stored, _ := s.cfg.Store.Load(ctx, ids) // the next sweep tries again
-		t.mu.Lock()
-		for i, l := range stored {
-			elsewhere := l.Holder != "" && !lease.IsReleased(l.Holder) && lease.NodeOf(l.Holder) != s.cfg.Node
-			if now, _ := t.rooms.Get(ids[i]); now == all[ids[i]] && (l.Closed || elsewhere || l.Claim.Incarnation > now.incarnation) {
-				t.rooms.Remove(ids[i])
+		for _, id := range ids[:min(len(ids), maxSwept)] { // one at a time, because such rooms may be large
+			stored, err := s.cfg.Store.Load(ctx, []wire.RoomID{id})
+			if err != nil {
+				break // the next sweep tries again
 			}
+			l := stored[0]
+			elsewhere := l.Holder != "" && !lease.IsReleased(l.Holder) && lease.NodeOf(l.Holder) != s.cfg.Node
+			t.mu.Lock()
+			if now, _ := t.rooms.Get(id); now == all[id] && (l.Closed || elsewhere || l.Claim.Incarnation > now.incarnation) {
+				t.rooms.Remove(id)
+			}
+			t.mu.Unlock()
 		}
-		t.mu.Unlock()
 	}
 	return nil
 }

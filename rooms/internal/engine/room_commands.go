@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/builds"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -80,7 +81,8 @@ type roomCommand struct {
 	lookup *lookupCommand
 	calls  *callsCommand
 
-	exported any // result of commandExport
+	exported any                 // result of commandExport
+	form     codec.ExportOptions // of exported
 	imported *stateImport
 	copied   *api.StoredCopy // receives the result of commandCopy
 
@@ -208,7 +210,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 		}
 	case commandExport:
 		var err error
-		if o.exported, err = r.actor.Document(); err != nil || r.failed() != nil {
+		if o.exported, err = r.actor.Document(o.form); err != nil || r.failed() != nil {
 			o.answer <- commandAnswer{err: exportError(errors.Join(err, r.failed()))}
 			return
 		}

@@ -32,7 +32,6 @@ import (
 const (
 	pageTime     = time.Second
 	listedAtOnce = 200
-	loadedAtOnce = 25
 )
 
 // Finder searches one store. The zero value is ready, and safe for concurrent use.
@@ -94,7 +93,7 @@ func (s *search) roomsOf(user string) (all []wire.RoomID) {
 }
 
 func (s *search) addRoomsOf(ctx context.Context, user string) error {
-	return s.read(ctx, s.roomsOf(user), func(p api.Profile, _ entry) {
+	return s.read(ctx, unlisted(s.roomsOf(user)), func(p api.Profile, _ entry) {
 		p.User, p.Match = user, api.MatchWhole
 		s.add(p)
 	})
@@ -142,7 +141,7 @@ func (s *search) continueAt(ctx context.Context, after string) error {
 
 // check considers the users' rooms in a listing. It reads those that may differ from the cache.
 func (s *search) check(ctx context.Context, listed []snapshot.Entry) error {
-	var changed []wire.RoomID
+	var changed []snapshot.Entry
 	for _, l := range listed {
 		room := l.Claim.Room
 		if l.Closed || !s.reader.Kinds[room.Kind()].PerUser || snapshot.IsAside(room) {
@@ -156,7 +155,7 @@ func (s *search) check(ctx context.Context, listed []snapshot.Entry) error {
 		if e, _ := s.cache.get(room); e.settled && e.epoch == l.Claim.Epoch && !live {
 			s.consider(e)
 		} else {
-			changed = append(changed, room)
+			changed = append(changed, l)
 		}
 	}
 	return s.read(ctx, changed, func(p api.Profile, e entry) {
@@ -186,7 +185,7 @@ func (s *search) addBest(ctx context.Context) error {
 	for _, p := range s.best {
 		candidates = append(candidates, wire.RoomID(p.Room))
 	}
-	return s.read(ctx, candidates, func(p api.Profile, e entry) {
+	return s.read(ctx, unlisted(candidates), func(p api.Profile, e entry) {
 		if p.Match = match(e, s.text); p.Match != api.MatchNone {
 			s.add(p)
 		}
@@ -204,15 +203,24 @@ func (s *search) add(p api.Profile) {
 // timeOf returns when an epoch began. Epochs follow the store's clock.
 func timeOf(e wire.Epoch) time.Time { return time.UnixMilli(int64(e)).UTC() }
 
+// unlisted returns entries for rooms of unknown size, with which only a few of them make a batch.
+func unlisted(rooms []wire.RoomID) (all []snapshot.Entry) {
+	const perBatch = 4
+	for _, room := range rooms {
+		all = append(all, snapshot.Entry{Claim: snapshot.Claim{Room: room}, Bytes: snapshot.MaxBatchBytes / perBatch})
+	}
+	return all
+}
+
 // read loads rooms, and visits those that exist.
-func (s *search) read(ctx context.Context, all []wire.RoomID, visit func(api.Profile, entry)) error {
-	for some := range slices.Chunk(all, loadedAtOnce) {
-		loaded, err := s.reader.Store.Load(ctx, some)
+func (s *search) read(ctx context.Context, all []snapshot.Entry, visit func(api.Profile, entry)) error {
+	for some := range snapshot.Batches(all) {
+		loaded, err := snapshot.LoadBatch(ctx, s.reader.Store, some)
 		if err != nil {
 			return err
 		}
 		for i, l := range loaded {
-			room := some[i]
+			room := some[i].Claim.Room
 			if errors.Is(l.Err, snapshot.ErrUnknown) {
 				return l.Err
 			}
@@ -258,7 +266,7 @@ func (s *search) stateOf(room wire.RoomID, l snapshot.LoadResult) (state any, er
 	} else if err != nil {
 		return nil, err
 	}
-	return s.reader.Read(&kind, l, &api.Exported{Room: string(room)})
+	return s.reader.Read(&kind, l, &api.Exported{Room: string(room)}, copies.AsDocument())
 }
 
 func (s *search) isAlive(ctx context.Context, h snapshot.Holder) (alive bool, err error) {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	pageSize = 128 // rooms loaded per call
-	// StoreTimeout limits each call of the store.
+	pageSize = 128 // rooms listed per call
+	// StoreTimeout limits a call of the store, other than the load of a batch.
 	StoreTimeout = 30 * time.Second
 	// startTimeout limits the game's code for one room. It is generous, because the machine may be busy.
 	startTimeout = 30 * time.Second
@@ -99,21 +99,32 @@ func eachStored(ctx context.Context, store snapshot.Store, f func(wire.RoomID, s
 	// A listing may repeat rooms. Hashes take a third of the memory of names.
 	seen, seed := map[uint64]struct{}{}, maphash.MakeSeed()
 	for cursor := ""; ; {
-		ctx, cancel := context.WithTimeout(ctx, StoreTimeout)
-		page, next, err := store.List(ctx, cursor, pageSize)
-		var ids []wire.RoomID
+		listing, cancel := context.WithTimeout(ctx, StoreTimeout)
+		page, next, err := store.List(listing, cursor, pageSize)
+		cancel()
+		if err != nil {
+			return err
+		}
+		var open []snapshot.Entry
 		for _, e := range page {
 			hash := maphash.String(seed, string(e.Claim.Room))
 			if _, repeated := seen[hash]; !e.Closed && !repeated && !snapshot.IsAside(e.Claim.Room) {
 				seen[hash] = struct{}{}
-				ids = append(ids, e.Claim.Room)
+				open = append(open, e)
 			}
 		}
-		var loaded []snapshot.LoadResult
-		if err == nil {
-			loaded, err = store.Load(ctx, ids)
+		if err := eachListed(ctx, store, open, f); err != nil {
+			return err
 		}
-		cancel()
+		if cursor = next; cursor == "" {
+			return nil
+		}
+	}
+}
+
+func eachListed(ctx context.Context, store snapshot.Store, listed []snapshot.Entry, f func(wire.RoomID, snapshot.LoadResult) error) error {
+	for batch := range snapshot.Batches(listed) {
+		loaded, err := snapshot.LoadBatch(ctx, store, batch)
 		if err != nil {
 			return err
 		}
@@ -121,14 +132,12 @@ func eachStored(ctx context.Context, store snapshot.Store, f func(wire.RoomID, s
 			if l.Closed || errors.Is(l.Err, snapshot.ErrNoRoom) {
 				continue // it ended meanwhile
 			}
-			if err := f(ids[i], l); err != nil {
+			if err := f(batch[i].Claim.Room, l); err != nil {
 				return err
 			}
 		}
-		if cursor = next; cursor == "" {
-			return nil
-		}
 	}
+	return nil
 }
 
 func loadRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult) rehearsal.Room {

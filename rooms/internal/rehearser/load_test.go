@@ -1,6 +1,8 @@
 package rehearser
 
 import (
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // forgetter has an Upgrade that reads no field.
@@ -47,6 +50,41 @@ func TestRoomsThatHangDoNotHoldUpARehearsal(t *testing.T) {
 		}
 		if took := time.Since(began); took != maxHangs*startTimeout {
 			t.Errorf("took %v", took)
+		}
+	})
+}
+
+// distantStore has rooms of one size behind a slow link.
+type distantStore struct {
+	snapshot.Store
+	rooms, bytes int
+	mostAtOnce   int
+}
+
+func (s *distantStore) List(context.Context, string, int) (page []snapshot.Entry, _ string, _ error) {
+	for i := range s.rooms {
+		page = append(page, snapshot.Entry{Claim: snapshot.Claim{Room: wire.RoomID(fmt.Sprint("k/", i))}, Bytes: int64(s.bytes)})
+	}
+	return page, "", nil
+}
+
+func (s *distantStore) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadResult, error) {
+	s.mostAtOnce = max(s.mostAtOnce, len(rooms))
+	time.Sleep(time.Duration(len(rooms)*s.bytes) * time.Second / 1_250_000) // 10 Mbit/s
+	return make([]snapshot.LoadResult, len(rooms)), ctx.Err()
+}
+
+func TestBatchesAndTheirDeadlinesFollowTheBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for bytes, want := range map[int]int{1000: 24, 1_000_000: 4, 7_000_000: 1, 60_000_000: 1} {
+			store, visited := &distantStore{rooms: 24, bytes: bytes}, map[wire.RoomID]bool{}
+			err := eachStored(t.Context(), store, func(room wire.RoomID, _ snapshot.LoadResult) error {
+				visited[room] = true
+				return nil
+			})
+			if err != nil || len(visited) != store.rooms || store.mostAtOnce != want {
+				t.Errorf("rooms of %d bytes: %d visited, up to %d at once, %v", bytes, len(visited), store.mostAtOnce, err)
+			}
 		}
 	})
 }

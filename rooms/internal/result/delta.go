@@ -27,6 +27,15 @@ const (
 	lostAfter = 24
 	// word is the number of equal bytes from which a walk copies.
 	word = 8
+	// stepGrowth is the number of changed bytes in a row for which a walk's step grows by one.
+	stepGrowth = 64
+
+	// A rewrite finds nothing, so without the following limits it would search each byte hundreds of times.
+
+	// Each search in a row that fails to divide a gap makes the next narrower by a factor of narrowing, up to maxNarrowing.
+	narrowing, maxNarrowing = 4, 16
+	// Walks may search minWalkSearch bytes, and walkSearchFactor times the bytes that they have reached.
+	minWalkSearch, walkSearchFactor = 64 << 10, 2
 )
 
 // differ makes a delta. A shift is the offset of some bytes in old, minus their offset in new.
@@ -36,25 +45,39 @@ type differ struct {
 	written  int // bytes of new that out describes
 	from, to int // the last range of new that was found in old; not yet in out
 	shift    int // of that range
+	worth    int // the size from which a shorter delta is of no use
+
+	searched int // bytes of old, in total
+	byWalks  int // their part of that
 }
 
-// appendDelta appends the delta from old to new. Its size follows the changes, and equal
-// bytes cost only a comparison.
-func appendDelta(b, old, new []byte) []byte {
-	d := differ{old: old, new: new, out: binary.AppendUvarint(b, uint64(len(new)))}
-	if len(old) > 0 {
-		d.match(0, len(new), 0, len(old)-len(new))
+// appendDelta appends the delta from old to new. Its size follows the changes, equal bytes cost only a comparison, and a
+// rewrite costs a few passes over new. Once it has more than worth bytes, the rest of new is added as it is.
+func appendDelta(b, old, new []byte, worth int) []byte {
+	d := differ{old: old, new: new, out: b}
+	return d.run(worth)
+}
+
+func (d *differ) run(worth int) []byte {
+	d.worth = len(d.out) + min(worth, maxSection)
+	d.out = binary.AppendUvarint(d.out, uint64(len(d.new)))
+	if len(d.old) > 0 {
+		d.match(0, len(d.new), 0, len(d.old)-len(d.new), 1)
 		d.flush()
 	}
-	if d.written < len(new) {
-		d.out = append(appendBytes(d.out, new[d.written:]), 0)
+	if d.written < len(d.new) {
+		d.out = append(appendBytes(d.out, d.new[d.written:]), 0)
 	}
 	return d.out
 }
 
 // match finds the parts of new[lo:hi] in old, given the likely shifts at both ends. Between
-// the first and the last change, it locates the middle and matches both halves.
-func (d *differ) match(lo, hi, left, right int) {
+// the first and the last change, it locates the middle and matches both halves. It searches the narrow-th
+// part of that gap.
+func (d *differ) match(lo, hi, left, right, narrow int) {
+	if changed := lo - d.to; len(d.out)+max(d.from-d.written, 0)+changed > d.worth {
+		return
+	}
 	n := commonPrefix(d.new[lo:hi], d.oldFrom(lo+left))
 	d.found(lo, lo+n, left)
 	lo += n
@@ -62,14 +85,16 @@ func (d *differ) match(lo, hi, left, right int) {
 	hi -= commonSuffix(d.new[lo:hi], d.oldUpTo(hi+right))
 	if gap := hi - lo; gap >= minGap {
 		mid := lo + gap/2
-		if shift, ok := d.locate(mid, min(max(gap/8, minCopy), maxAnchor), gap, left, right); ok {
-			d.match(lo, mid, left, shift)
-			d.match(mid, hi, shift, right)
+		anchor := min(max(gap/8, minCopy), maxAnchor)
+		if shift, ok := d.locate(mid, anchor, gap/narrow, left, right); ok {
+			d.match(lo, mid, left, shift, 1)
+			d.match(mid, hi, shift, right, 1)
 		} else if gap <= maxWalk {
 			d.walk(lo, hi, left, right)
 		} else {
-			d.match(lo, mid, left, right)
-			d.match(mid, hi, d.shift, right)
+			narrow = min(narrow*narrowing, maxNarrowing)
+			d.match(lo, mid, left, right, narrow)
+			d.match(mid, hi, d.shift, right, narrow)
 		}
 	}
 	d.found(hi, end, right)
@@ -86,13 +111,21 @@ func (d *differ) walk(lo, hi, shift, right int) {
 			lo, lostAt, patience = at, at+lostAfter, word
 			continue
 		}
-		if at++; at >= lostAt && at+word <= hi {
-			if other, ok := d.locate(at, word, 4*(at-lo), shift, right); ok {
-				shift = other
-			}
+		if at += 1 + (at-lo)/stepGrowth; at >= lostAt && at+word <= hi {
+			shift = d.relocate(at, 4*(at-lo), shift, right)
 			lostAt, patience = at+patience, patience+1
 		}
 	}
+}
+
+// relocate returns the shift for a walk that is lost: another within radius, or else the one that it has.
+func (d *differ) relocate(at, radius, shift, right int) int {
+	allowed, before := minWalkSearch+walkSearchFactor*at-d.byWalks, d.searched
+	if other, ok := d.locate(at, word, min(radius, max(allowed, 0)/10), shift, right); ok { // takes about half of that
+		shift = other
+	}
+	d.byWalks += d.searched - before
+	return shift
 }
 
 // locate returns the shift of n bytes at mid. It prefers shifts near the given ones, and looks no further than gap.
@@ -105,8 +138,10 @@ func (d *differ) locate(mid, n, gap, left, right int) (shift int, ok bool) {
 				continue
 			}
 			if i := bytes.Index(d.old[from:to], anchor); i >= 0 {
+				d.searched += i
 				return from + i - mid, true
 			}
+			d.searched += max(to-from-n, 0)
 		}
 		if radius == gap {
 			return 0, false

@@ -2,6 +2,7 @@ package result
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 )
@@ -62,6 +63,8 @@ type Room struct {
 	Sections [sections][]byte
 	Lengths  [queues]int
 	Tails    [queues][]byte // a CBOR array of the items that Lacks asks for; empty if there are none
+	// Worth, unless it is 0, is the size above which the caller discards the result. No time is spent on such a one.
+	Worth int
 }
 
 // Append appends the result that leads to room, and reports whether the checkpoint has
@@ -76,7 +79,7 @@ func (r *Recorder) Append(b []byte, room *Room) (_ []byte, changed bool) {
 	for s, section := range room.Sections {
 		at := len(b)
 		if !bytes.Equal(section, r.sections[s]) {
-			b, changed = appendDelta(b, r.sections[s], section), true
+			b, changed = appendDelta(b, r.sections[s], section, cmp.Or(room.Worth, maxSection)), true
 			r.keep(Section(s), section)
 		}
 		var length [binary.MaxVarintLen64]byte

@@ -11,7 +11,7 @@ import (
 
 func deltaBytes(t testing.TB, old, new []byte) int {
 	t.Helper()
-	delta := appendDelta(nil, old, new)
+	delta := appendDelta(nil, old, new, maxSection)
 	p, err := parseDelta(delta, len(old))
 	if err != nil {
 		t.Fatal(err)
@@ -67,6 +67,56 @@ func TestDeltaOfMovingRows(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	if size := deltaBytes(t, moving(rng, rows), moving(rng, rows)); size > rows*(changed+overhead) {
 		t.Errorf("%d bytes per row", size/rows)
+	}
+}
+
+// tiles returns a map with few kinds of tiles, in which every search has many near misses.
+func tiles(rng *rand.Rand, n int) []byte {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = byte(rng.IntN(16))
+	}
+	return b
+}
+
+func TestRewriteIsSearchedOnlyAFewTimes(t *testing.T) {
+	const size = 4_000_000
+	rng := rand.New(rand.NewPCG(1, 2))
+	old, new := tiles(rng, size), tiles(rng, size)
+	d := differ{old: old, new: new}
+	if d.run(maxSection); d.searched > 10*size {
+		t.Errorf("searched %d bytes", d.searched)
+	}
+	d = differ{old: old, new: new}
+	if d.run(size / 100); d.byWalks > size/10 {
+		t.Errorf("searched %d bytes for a delta that is discarded", d.byWalks)
+	}
+}
+
+func TestDeltaFindsTheRowsAfterARewrite(t *testing.T) {
+	const size = 1_000_000
+	rng := rand.New(rand.NewPCG(1, 2))
+	rows := moving(rng, 20_000)
+	old := slices.Concat(tiles(rng, size), rows, []byte("1"))
+	new := slices.Concat(tiles(rng, size+5000), rows, tiles(rng, 3000))
+	if got := deltaBytes(t, old, new); got > size+20_000 {
+		t.Errorf("delta of %d bytes", got)
+	}
+}
+
+func BenchmarkDelta(b *testing.B) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for name, pair := range map[string][2][]byte{
+		"rewrite": {tiles(rng, 4_000_000), tiles(rng, 4_000_000)},
+		"moving":  {moving(rng, 20_000), moving(rng, 20_000)},
+	} {
+		b.Run(name, func(b *testing.B) {
+			var delta []byte
+			for b.Loop() {
+				delta = appendDelta(delta[:0], pair[0], pair[1], maxSection)
+			}
+			b.ReportMetric(float64(len(delta)), "bytes")
+		})
 	}
 }
 
@@ -148,7 +198,7 @@ func TestCombinedPatchesEqualOneAfterAnother(t *testing.T) {
 				at := r.IntN(len(next) + 1)
 				next = slices.Replace(next, at, min(at+r.IntN(200), len(next)), random(r.IntN(200))...)
 			}
-			p, err := parseDelta(appendDelta(nil, last, next), len(last))
+			p, err := parseDelta(appendDelta(nil, last, next, maxSection), len(last))
 			if err != nil {
 				t.Fatal(err)
 			}

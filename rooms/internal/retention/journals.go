@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // A sweep starts the rooms that a crashed host has left with a journal, and that nobody has asked for since. They then
@@ -70,7 +69,7 @@ type folding struct {
 
 // page starts the rooms with journals in one page of a listing.
 func (f *folding) page(ctx context.Context, page []snapshot.Entry) error {
-	var ids []wire.RoomID
+	var unknown []snapshot.Entry
 	for _, e := range page {
 		id := e.Claim.Room
 		held := !e.Closed && !lease.IsReleased(e.Holder) && !snapshot.IsAside(id)
@@ -89,11 +88,11 @@ func (f *folding) page(ctx context.Context, page []snapshot.Entry) error {
 			f.seen[of] = true
 		}
 		if !f.service.folded[of] {
-			ids = append(ids, id)
+			unknown = append(unknown, e)
 		}
 	}
-	for some := range slices.Chunk(ids, maxLoaded) {
-		loaded, err := f.cfg.Store.Load(ctx, some)
+	for some := range snapshot.Batches(unknown) {
+		loaded, err := snapshot.LoadBatch(ctx, f.cfg.Store, some)
 		if err != nil {
 			return fmt.Errorf("load the rooms of a crashed host: %w", err)
 		}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // expireOriginals deletes the expired originals of 0.10.0 in a page of a listing. In left, it counts the originals and
@@ -23,14 +21,14 @@ func (r *removal) expireOriginals(ctx context.Context, page []snapshot.Entry, mi
 			left.add(kind, n, 0)
 		}
 	}
-	var originals []wire.RoomID
+	var originals []snapshot.Entry
 	for _, e := range page {
 		if id := e.Claim.Room; !e.Closed && snapshot.IsOriginal(id) && mine(id.Kind()) {
-			originals = append(originals, id)
+			originals = append(originals, e)
 		}
 	}
-	for ids := range slices.Chunk(originals, maxLoaded) {
-		loaded, err := r.cfg.Unsealed.Load(ctx, ids)
+	for batch := range snapshot.Batches(originals) {
+		loaded, err := snapshot.LoadBatch(ctx, r.cfg.Unsealed, batch)
 		if err != nil {
 			return fmt.Errorf("load originals: %w", err)
 		}

@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	maxLoaded    = 32               // rooms loaded per call, to limit memory
+	maxRemoved   = 32               // rooms that are copied and deleted in one step
 	maxHolders   = 4096             // cached results of holderAlive
 	defaultGrace = 30 * time.Second // for members of kinds that this program does not serve
 )
@@ -99,7 +99,7 @@ func (r *removal) page(ctx context.Context, page []snapshot.Entry) error {
 			r.kept[keptLive]++
 			continue
 		}
-		if old = append(old, e); len(old) == maxLoaded {
+		if old = append(old, e); len(old) == maxRemoved {
 			if err := r.removeExpired(ctx, old); err != nil {
 				return err
 			}
@@ -111,14 +111,16 @@ func (r *removal) page(ctx context.Context, page []snapshot.Entry) error {
 
 // removeExpired loads rooms that have old claims and no live holder, and deletes those that have expired.
 func (r *removal) removeExpired(ctx context.Context, old []snapshot.Entry) error {
-	if len(old) == 0 {
-		return nil
+	for batch := range snapshot.Batches(old) {
+		if err := r.removeBatch(ctx, batch); err != nil {
+			return err
+		}
 	}
-	ids := make([]wire.RoomID, len(old))
-	for i, e := range old {
-		ids[i] = e.Claim.Room
-	}
-	loaded, err := r.cfg.Store.Load(ctx, ids)
+	return nil
+}
+
+func (r *removal) removeBatch(ctx context.Context, old []snapshot.Entry) error {
+	loaded, err := snapshot.LoadBatch(ctx, r.cfg.Store, old)
 	if err != nil {
 		return err
 	}

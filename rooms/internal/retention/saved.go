@@ -177,7 +177,7 @@ func (s *Service) Get(ctx context.Context, id wire.RoomID) (d api.SavedDetail, e
 		d.Members = append(d.Members, api.SavedMember{ID: m.ID, User: m.User})
 	}
 	d.Kept = s.explain(&d, content.Unfinished)
-	if len(l.Data) > maxStateBytes { // converting it would take seconds
+	if content.MinStateBytes() > maxStateBytes { // converting it would take seconds, and hundreds of MiB
 		d.Error = cmp.Or(d.Error, reason.TextTooLargeToShow)
 		return d, nil
 	}

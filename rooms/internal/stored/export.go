@@ -11,13 +11,14 @@ import (
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // ReadLive returns the state of a room that the host runs, and api.Exported.NotBefore.
-type ReadLive func(context.Context, wire.RoomID) (state any, notBefore time.Time, err error)
+type ReadLive func(context.Context, wire.RoomID, codec.ExportOptions) (state any, notBefore time.Time, err error)
 
 // ExportWith returns the state that an order selects. It calls live if that is the current one.
 func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive) (e api.Exported, err error) {
@@ -43,9 +44,13 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 			return e, badRequest("%s", copies.Brief(err))
 		}
 	}
+	form := copies.AsJSON(field)
+	if isShownWhole(o) {
+		form = copies.AsShown()
+	}
 	var doc any
 	if o.From == "" && o.Backup == nil && o.Copy == "" {
-		if doc, e.NotBefore, err = live(ctx, id); err != nil {
+		if doc, e.NotBefore, err = live(ctx, id, form); err != nil {
 			return e, err
 		}
 	} else {
@@ -53,32 +58,36 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 		if err != nil {
 			return e, err
 		}
-		if err := CheckShown(o, len(l.Data)); err != nil {
+		if err := CheckShown(o, snapshot.StateBytes(l.Data)); err != nil {
 			return e, err
 		}
-		if doc, err = s.cfg.Reader.Read(k, l, &e); err != nil {
+		if doc, err = s.cfg.Reader.Read(k, l, &e, form); copies.IsTooLargeToShow(err) {
+			return e, badRequest("%v", err)
+		} else if err != nil {
 			return e, badRequest("read %s: %s", id, copies.Brief(err))
 		}
 	}
 	if err := copies.FillState(&e, field, doc); err != nil {
 		return e, badRequest("%v", err)
 	}
-	return e, CheckShown(o, len(e.State))
+	return e, nil
 }
 
-// CheckShown refuses to show a whole room whose checkpoint or JSON has the given size, if that is too large. The console asks
-// every few seconds, so callers check the checkpoint before they convert it.
-func CheckShown(o api.ExportOrder, bytes int) error {
-	if o.WithOrder && o.Field == "" && bytes > api.MaxShownBytes {
+// CheckShown refuses to show a whole room if its uncompressed checkpoint is too large for that. The console asks every few
+// seconds, so such a room is not even decoded.
+func CheckShown(o api.ExportOrder, checkpointBytes int) error {
+	if isShownWhole(o) && checkpointBytes > api.MaxShownBytes {
 		return badRequest("%s", reason.TextTooLargeToShow)
 	}
 	return nil
 }
 
-// differenceOf lists the changes in a stored edit. It returns nil if that is invalid, which an undo reports.
+func isShownWhole(o api.ExportOrder) bool { return o.WithOrder && o.Field == "" }
+
+// differenceOf lists the changes in a stored edit. It returns nil if that is invalid or too large, which an undo reports.
 func differenceOf(stored json.RawMessage) *document.Difference {
 	var e document.Edit
-	if json.Unmarshal(stored, &e) != nil {
+	if json.Unmarshal(stored, &e) != nil || copies.AsDocument().Check(parsedBytes(e)) != nil {
 		return nil
 	}
 	before, after, err := e.Parse()

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
+	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -18,6 +19,7 @@ import (
 // Import is an order to replace a room's state, whether the room is live or stored.
 type Import struct {
 	Order api.ImportOrder
+	Form  codec.ExportOptions // for the room's state in CompareWith
 	field document.Path
 	value any // of Order.State
 
@@ -35,8 +37,15 @@ var ErrImportUnknown = &wire.Error{Code: wire.CodeTimeout, Text: "the import was
 
 // NewImport parses an order.
 func NewImport(o api.ImportOrder) (c *Import, err error) {
-	c = &Import{Order: o}
+	c = &Import{Order: o, Form: copies.AsDocument()}
 	if c.field, err = document.ParsePath(o.Field); err != nil {
+		return nil, badRequest("%v", err)
+	}
+	size := document.ParsedBytes(o.State)
+	if o.Edit != nil {
+		size = parsedBytes(*o.Edit)
+	}
+	if err := c.Form.Check(size); err != nil {
 		return nil, badRequest("%v", err)
 	}
 	if o.Edit != nil {
@@ -46,6 +55,11 @@ func NewImport(o api.ImportOrder) (c *Import, err error) {
 		return nil, badRequest("state: %v", err)
 	}
 	return c, nil
+}
+
+// parsedBytes estimates the memory of an edit's larger document.
+func parsedBytes(e document.Edit) int {
+	return max(document.ParsedBytes(e.Before), document.ParsedBytes(e.After))
 }
 
 // CompareWith makes the draft from a room's state, and lists the changes.
@@ -65,7 +79,7 @@ func (c *Import) CompareWith(k *rooms.Kind, old any) error {
 		c.Draft, err = actor.NewDraft(k, next)
 	}
 	if err == nil {
-		next, err = c.Draft.Document()
+		next, err = c.Draft.Document(c.Form)
 	}
 	if err != nil {
 		return badRequest("%s", copies.Brief(err))

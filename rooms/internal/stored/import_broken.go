@@ -30,7 +30,7 @@ func (s *Rooms) Repair(ctx context.Context, o api.ImportOrder) (api.Imported, er
 		if err != nil {
 			return c.Result, err
 		}
-		old, err := s.cfg.Reader.Read(k, l, &api.Exported{Room: o.Room})
+		old, err := s.cfg.Reader.Read(k, l, &api.Exported{Room: o.Room}, c.Form)
 		if err != nil {
 			return c.Result, badRequest("the room is broken, and its state cannot be read: %s", copies.Brief(err))
 		}
