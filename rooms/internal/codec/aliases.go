@@ -14,7 +14,7 @@ import (
 
 const (
 	// maxAliases limits the findings of one search.
-	maxAliases = 4
+	maxAliases = 8
 	// A sample visits at most sampleRows rows of each collection, and sampleValues values in all.
 	sampleRows   = 64
 	sampleValues = 4096
