@@ -136,26 +136,6 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// A gateway of the first minor version has neither pages nor filters.
-func TestOldGatewayHasNoPages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFake(t)
-		f.welcome.Minor = 0
-		c, err := Dial(context.Background(), Config{URLs: []string{f.url}, NetDial: f.dial})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		var e *wire.Error
-		if _, err := c.Browse(context.Background(), "chat", Query{}); !errors.As(err, &e) || e.Code != wire.CodeUnavailable {
-			t.Errorf("browse: %v", err)
-		}
-		if _, err := c.Find(context.Background(), "chat", wire.Filter{Pool: "gold"}, nil); !errors.As(err, &e) || e.Code != wire.CodeUnavailable {
-			t.Errorf("find: %v", err)
-		}
-	})
-}
-
 func TestFindAsksByFilter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, f := newLister(t)

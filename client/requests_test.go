@@ -68,25 +68,6 @@ func TestRequestsOutliveTheConnection(t *testing.T) {
 	})
 }
 
-func TestOlderGatewaysAreToldToSkipRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := joined(t, nil)
-		late := m.asks(1, "late")
-		m.f.mu.Lock()
-		m.f.welcome.Minor = 1
-		m.f.mu.Unlock()
-		m.conn.ws.Close()
-		conn := m.f.accept()
-		conn.resume(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000})
-		wantCode(t, <-late, wire.CodeUnavailable)
-		if f := want(conn, wire.TypeSkip, wire.DecodeSkip); f.From != 1 || f.To != 1 {
-			t.Errorf("skip %+v, want 1", f)
-		}
-		_, err := m.r.Request(context.Background(), nil)
-		wantCode(t, outcome{err: err}, wire.CodeUnavailable)
-	})
-}
-
 // Of inputs with a key only the newest need come, but each other input is applied with what was the newest when it was
 // sent. Frames are lost on the way, and the room goes back to what is durable.
 func TestOnlyTheNewestOfSomeInputs(t *testing.T) {

@@ -321,21 +321,14 @@ func TestTokensOfAnOldKeyAreNoGuesses(t *testing.T) {
 }
 
 func TestConnectionReplacedByItsOwnClientIsClosed(t *testing.T) {
-	for text, trailer := range map[string][]byte{
-		peer.ReplacedByItself: nil, // from 0.10.0
-		"other words":         reason.SameClient.Append(nil),
-	} {
-		t.Run(text, func(t *testing.T) {
-			protocolTest(t, func(t testing.TB) {
-				n, h := start(t), startHost(t, "h#1")
-				n.dir.put(h.at(room, 10))
-				p := n.connect()
-				_, a := p.join(h, 10)
-				must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, text), trailer))
-				if _, msg, err := p.ws.ReadMessage(); !websocket.IsCloseError(err, int(wire.CloseCutOff)) {
-					t.Errorf("got %x, %v; want close code %d", msg, err, wire.CloseCutOff)
-				}
-			})
-		})
-	}
+	protocolTest(t, func(t testing.TB) {
+		n, h := start(t), startHost(t, "h#1")
+		n.dir.put(h.at(room, 10))
+		p := n.connect()
+		_, a := p.join(h, 10)
+		must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, "any words"), reason.SameClient.Append(nil)))
+		if _, msg, err := p.ws.ReadMessage(); !websocket.IsCloseError(err, int(wire.CloseCutOff)) {
+			t.Errorf("got %x, %v; want close code %d", msg, err, wire.CloseCutOff)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -25,7 +26,7 @@ func TestOnlyTheServerMakesARoomWait(t *testing.T) {
 				if unreachable {
 					h1.stop()
 				} else {
-					must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, peer.ReplacedByItself), nil))
+					must(t, a.link.Send(peer.KindLeft, peer.AppendLeft(nil, a.who(1), wire.CodeReplaced, peer.ReplacedByItself), reason.SameClient.Append(nil)))
 				}
 				if code := p.closed(); code != int(wire.CloseCutOff) {
 					t.Errorf("closed with %d, want %d", code, wire.CloseCutOff)

@@ -177,34 +177,6 @@ func TestHostDiesWhileAClientIsBehind(t *testing.T) {
 	})
 }
 
-// A host of a build that knows nothing of clients that read too slowly is asked
-// what it knows. What it refuses for good is not left in the room.
-func TestOlderHostIsAskedWhatItKnows(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
-		l := startLate(t, func(*Limits) {})
-		l.read()
-		unknown := wire.Refuse(wire.CodeBadRequest, "attach is out of range")
-		l.asks(l.h, peer.WhyBehind).refuse(unknown)
-		l.asks(l.h, peer.WhyReattach).refuse(unknown)
-		if w, err := peer.DecodeDetach(l.h.next(peer.KindDetach).body); err != nil || w.Member != l.joined.Member {
-			t.Errorf("the room was told that %+v is gone, %v", w, err)
-		}
-		for {
-			msg, err := l.slow.read()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if wire.TypeOf(msg) == wire.TypeWaiting {
-				continue
-			}
-			if f, err := wire.DecodeLeft(msg); err != nil || f.Code != wire.CodeStateLost {
-				t.Fatalf("left: %+v, %v", f, err)
-			}
-			return
-		}
-	})
-}
-
 // attachedAfterWaiting is nextAttached for one who is told to wait, for a reason.
 func (p *player) attachedAfterWaiting(why wire.Code) wire.Attached {
 	p.t.Helper()

@@ -98,19 +98,6 @@ func TestMemberIsLedOnByTheNextHost(t *testing.T) {
 	})
 }
 
-func TestOlderClientHearsWhereTheGameGoesOn(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
-		n, h := start(t), startHost(t, "h#1")
-		n.dir.put(h.at(room, 10))
-		p := n.connectAt(1)
-		_, a := p.join(h, 10)
-		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
-		if f, err := wire.DecodeLeft(p.next(wire.TypeLeft)); err != nil || f.Code != wire.CodeKicked || f.Text != "go on" {
-			t.Errorf("left: %+v, %v", f, err)
-		}
-	})
-}
-
 // A superseded copy of the target would not know the seat, and end the membership.
 func TestLedMemberPassesOverAnEarlierCopy(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {

@@ -25,7 +25,8 @@ var mayMatchTexts = []string{
 	"internal/ops/admin/route.go",    // encoding/json
 	"snapshot/redisstore/...",        // Redis
 
-	"cmd/limpet/internal/vet/vet.go", // the text is a comment's
+	"cmd/limpet/internal/dev/childlog.go", // it compares with a list of package reason's constants
+	"cmd/limpet/internal/vet/vet.go",      // the text is a comment's
 }
 
 var (

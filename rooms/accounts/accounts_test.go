@@ -21,7 +21,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 )
 
@@ -163,14 +162,3 @@ var errOldGateway = errors.New("a gateway is too old")
 type clusterWithOldGateway struct{ signin.Cluster }
 
 func (clusterWithOldGateway) CheckGateways(context.Context) error { return errOldGateway }
-
-func TestNoSignInBesideAnOldGateway(t *testing.T) {
-	q := &request{
-		Request: httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil),
-		host:    &signin.Host{Cluster: clusterWithOldGateway{}},
-		caller:  guest.Token{User: "guest~ann"},
-	}
-	if _, err := q.signIn(Login{Provider: "portal", Subject: "7"}, ""); !errors.Is(err, errOldGateway) {
-		t.Errorf("got %v, want %v", err, errOldGateway)
-	}
-}

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
@@ -24,9 +23,7 @@ func TestClientAsksTheNextNode(t *testing.T) {
 			<-r.Context().Done()
 		}))
 		defer hung.Close()
-		gateway := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			opshttp.WriteError(w, http.StatusBadRequest, reason.Refuse(reason.AskAHost).Error())
-		}))
+		gateway := localnet.NewServer(t, jsonHandler(func(*http.Request) (any, error) { return nil, reason.Refuse(reason.AskAHost) }))
 		defer gateway.Close()
 		answers := func(status int, text string) string {
 			s := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

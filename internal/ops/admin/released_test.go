@@ -50,10 +50,10 @@ func newReleasedHost(t *testing.T) *releasedHost {
 	h := &releasedHost{answers: map[string]json.RawMessage{}}
 	for op, what := range map[string]string{
 		"move": "POST /v1/move answer", "drain": "POST /v1/drain answer", "drain_cancel": "GET /v1/drain answer",
-		"drain_state": "GET /v1/drain answer", "room": "host room answer", "close": "POST /v1/close request",
+		"drain_state": "GET /v1/drain answer", "room": "host room answer", "close_recorded": "POST /v1/close request",
 		"kick": "POST /v1/close request", "history": "host history answer", "rebalance": "host rebalance answer",
 		"restart": "GET /v1/restart answer", "restart_state": "GET /v1/restart answer", "confirm": "POST /v1/confirm answer",
-		"close_stored": "POST /v1/close request", "set_aside": "POST /v1/set-aside answer", "put_back": "POST /v1/set-aside answer",
+		"close_stored_recorded": "POST /v1/close request", "set_aside": "POST /v1/set-aside answer", "put_back": "POST /v1/set-aside answer",
 		"asides": "host asides answer", "forget": "host forget answer",
 	} {
 		if h.answers[op] = shapes[what]; h.answers[op] == nil {

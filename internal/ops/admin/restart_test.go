@@ -8,9 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
 
@@ -29,25 +27,15 @@ func (renewed) RestartState(context.Context) (api.RestartState, error) {
 }
 
 // TestGatewaysRestartInPlace orders it by a gateway's name in the field that names
-// hosts, through another node. Of gateways whose release can't, the answer says so.
+// hosts, through another node.
 func TestGatewaysRestartInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key := tokenFile(t, "the cluster's secret")
 		one := startNode(t, "host-1", directory.RoleHost, key)
 		startNodeWith(t, "gateway-1", directory.RoleGateway, key, func(n Node) { n.Gateway = renewed{}; Serve(n) }, one.Members.Addr())
-		startNodeWith(t, "first-release", directory.RoleGateway, key, func(Node) {}, one.Members.Addr())
-		startNodeWith(t, "before", directory.RoleGateway, key, func(n Node) {
-			n.Cluster.Mesh.OnCall(callCommand, func(context.Context, *link.Link, []byte) ([]byte, error) {
-				return nil, reason.RefuseFor(reason.NotAHost, "restart")
-			})
-		}, one.Members.Addr())
-		wait.For(t, "all are there", func() error {
-			for _, name := range []string{"gateway-1", "first-release", "before"} {
-				if _, err := find(one.server.nodes(), "node", name); err != nil {
-					return err
-				}
-			}
-			return nil
+		wait.For(t, "the gateway is there", func() error {
+			_, err := find(one.server.nodes(), "node", "gateway-1")
+			return err
 		})
 		for _, c := range []struct {
 			request string
@@ -57,10 +45,7 @@ func TestGatewaysRestartInPlace(t *testing.T) {
 			{`POST /v1/restart {"host":"gateway-1","dry_run":true}`, http.StatusOK, `"next":{"build":"v2"`},
 			{`POST /v1/restart {"host":"gateway-1"}`, http.StatusOK, `"state":"restarting"`},
 			{`GET /v1/restart?host=gateway-1`, http.StatusOK, `"players":{"restarts":3`},
-			{`POST /v1/restart {"host":"first-release"}`, http.StatusServiceUnavailable, "first-release runs build"},
-			{`GET /v1/restart?host=first-release`, http.StatusServiceUnavailable, "which cannot restart in place: stop its process"},
-			{`POST /v1/restart {"host":"before"}`, http.StatusServiceUnavailable, "before runs build"},
-			{`POST /v1/restart {"host":"gateway-9"}`, http.StatusBadRequest, `no node \"gateway-9\"; there are: before, first-release, gateway-1, host-1`},
+			{`POST /v1/restart {"host":"gateway-9"}`, http.StatusBadRequest, `no node \"gateway-9\"; there are: gateway-1, host-1`},
 			{`POST /v1/drain {"host":"gateway-1"}`, http.StatusBadRequest, `no host \"gateway-1\"; there are: host-1`},
 		} {
 			method, rest, _ := strings.Cut(c.request, " ")

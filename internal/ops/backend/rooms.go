@@ -85,8 +85,7 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 	if err != nil {
 		return a, err
 	}
-	isUnnamed := q.Name == ""
-	if isUnnamed {
+	if q.Name == "" {
 		q.Name = roomName(id)
 	}
 	opshttp.AuditAbout(r.Context(), q.Kind+"/"+q.Name)
@@ -118,7 +117,7 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 		}
 	}
 	if !first.Found {
-		if err := s.create(ctx, room, directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id, RandomName: isUnnamed}); err != nil {
+		if err := s.create(ctx, room, directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id}); err != nil {
 			return a, err
 		}
 	}
