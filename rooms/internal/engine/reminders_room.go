@@ -109,7 +109,8 @@ func (r *room) endReminder() {
 }
 
 // unloadedReminder returns the reminder of an unloading room, for its next work or the given alarm, which may be zero. A
-// room with members is expected to start elsewhere before that.
+// room with members is expected to start elsewhere before that. If none of them returns, the reminder starts it, so that their
+// grace periods end.
 func (r *room) unloadedReminder(alarm time.Time) snapshot.Reminder {
 	least := remindAhead
 	if r.actor.Len() == 0 {
@@ -120,6 +121,9 @@ func (r *room) unloadedReminder(alarm time.Time) snapshot.Reminder {
 	if n := r.actor.Needs(); n.Due {
 		rem.At = earliest(rem.At, later(soonest, n.ResumeAt))
 	}
+	if r.actor.Len() > 0 {
+		rem.At = soonest
+	}
 	if !rem.At.IsZero() {
 		rem.At = later(rem.At, soonest)
 	}
@@ -128,7 +132,7 @@ func (r *room) unloadedReminder(alarm time.Time) snapshot.Reminder {
 
 // remindLater schedules the reminder of an unloading room, ahead of its last save.
 func (r *room) remindLater() {
-	if _, needed := startAt(r.actor.Needs()); !needed || !r.needsReminders() {
+	if _, needed := startAt(r.actor.Needs()); !needed && r.actor.Len() == 0 || !r.needsReminders() {
 		return
 	}
 	write := r.host.reminders.writer.put(r.unloadedReminder(r.actor.Needs().StoredAlarm))

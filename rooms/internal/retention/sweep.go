@@ -33,8 +33,8 @@ import (
 
 const (
 	sweepInterval = 10 * time.Minute
-	firstSweep    = time.Minute // after the start, which gives players of crashed hosts time to reconnect
-	dutyDivisor   = 10          // a sweep keeps the store busy for 1/dutyDivisor of the time
+	firstSweep    = 10 * time.Second // after the start, so that the rooms whose players return start first
+	dutyDivisor   = 10               // a sweep keeps the store busy for 1/dutyDivisor of the time
 	pageTimeout   = time.Minute
 	pageSize      = 1000 // rooms per List call
 
@@ -100,7 +100,7 @@ type Service struct {
 
 	// Owned by Run.
 	hosts  map[directory.NodeID]bool // see hostHasGone
-	folded map[remains]bool          // found without journals
+	folded map[remains]bool          // found without interrupted rooms
 }
 
 // New returns a Service. Its methods are safe for concurrent use.

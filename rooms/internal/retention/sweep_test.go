@@ -120,7 +120,7 @@ func TestSweepDeletesOnlyExpiredRooms(t *testing.T) {
 			t.Errorf("expired room remains: %v", err)
 		}
 		slices.Sort(w.calls)
-		if want := []string{"receipts hour/expired", "release hour/crashed", "resume hour/busy"}; !slices.Equal(w.calls, want) {
+		if want := []string{"receipts hour/expired", "release hour/crashed", "resume hour/busy", "start hour/crashed"}; !slices.Equal(w.calls, want) {
 			t.Errorf("calls %q, want %q", w.calls, want)
 		}
 		if page, err := w.List(t.Context(), api.SavedQuery{}); err != nil || len(page.Rooms) != 7 {

@@ -9,15 +9,16 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// A sweep starts the rooms that a crashed host has left with a journal, and that nobody has asked for since. They then
-// write checkpoints, while the build that can run their reserved ticks and callbacks is most likely still deployed.
+// A sweep starts the rooms that a crashed host has left with members or a journal, and that nobody has asked for since.
+// The grace periods of those members then end, and a checkpoint replaces the journal.
 
 // peerPoll is the interval at which a Service looks for hosts that have gone.
-const peerPoll = 30 * time.Second
+const peerPoll = 5 * time.Second
 
 // awaitSweep waits for d, or until some time after a host has gone. It returns false if ctx is done.
 func (s *Service) awaitSweep(ctx context.Context, d time.Duration) bool {
@@ -32,7 +33,7 @@ func (s *Service) awaitSweep(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
-// hostHasGone reports whether a host that may have had journals has left since the last call.
+// hostHasGone reports whether a host that may have had saved rooms has left since the last call.
 func (s *Service) hostHasGone() bool {
 	if s.cfg.Peers == nil {
 		return false
@@ -40,7 +41,7 @@ func (s *Service) hostHasGone() bool {
 	before := s.hosts
 	s.hosts = map[directory.NodeID]bool{}
 	for _, n := range s.cfg.Peers() {
-		if slices.ContainsFunc(n.Kinds, s.isJournaled) {
+		if slices.ContainsFunc(n.Kinds, s.isSaved) {
 			s.hosts[n.ID] = true
 		}
 		delete(before, n.ID)
@@ -48,9 +49,9 @@ func (s *Service) hostHasGone() bool {
 	return len(before) > 0
 }
 
-func (s *Service) isJournaled(kind string) bool {
+func (s *Service) isSaved(kind string) bool {
 	k := s.cfg.Kinds[kind]
-	return k != nil && k.Durability.Journaled()
+	return k != nil && k.Durability != rooms.None()
 }
 
 // remains stands for the rooms of a kind that a holder has left.
@@ -59,21 +60,21 @@ type remains struct {
 	kind   string
 }
 
-// folding is the part of a sweep that looks for journals.
+// folding is the part of a sweep that looks for interrupted rooms.
 type folding struct {
 	*removal
 	mine func(kind string) bool
-	seen map[remains]bool // true unless one of its rooms had a journal
+	seen map[remains]bool // true unless one of its rooms was interrupted
 	busy bool             // the host starts no more rooms in this sweep
 }
 
-// page starts the rooms with journals in one page of a listing.
+// page starts the interrupted rooms in one page of a listing.
 func (f *folding) page(ctx context.Context, page []snapshot.Entry) error {
 	var unknown []snapshot.Entry
 	for _, e := range page {
 		id := e.Claim.Room
 		held := !e.Closed && !lease.IsReleased(e.Holder) && !snapshot.IsAside(id)
-		if !held || !f.service.isJournaled(id.Kind()) || !f.mine(id.Kind()) {
+		if !held || !f.service.isSaved(id.Kind()) || !f.mine(id.Kind()) {
 			continue
 		}
 		alive, err := f.holderAlive(ctx, e.Holder)
@@ -98,7 +99,7 @@ func (f *folding) page(ctx context.Context, page []snapshot.Entry) error {
 		}
 		for _, l := range loaded {
 			of := remains{l.Holder, l.Claim.Room.Kind()}
-			if _, left := f.seen[of]; left && len(l.Journal.Entries) > 0 {
+			if _, left := f.seen[of]; left && f.isInterrupted(l) {
 				f.seen[of] = false
 				f.busy = f.busy || !f.cfg.Host.StartInTurn(ctx, l.Claim.Room)
 			}
@@ -107,7 +108,16 @@ func (f *folding) page(ctx context.Context, page []snapshot.Entry) error {
 	return nil
 }
 
-// end ends a complete sweep. Later ones need not load the rooms of holders that have left no journal.
+// isInterrupted reports whether a stored room has a journal or members.
+func (f *folding) isInterrupted(l snapshot.LoadResult) bool {
+	if len(l.Journal.Entries) > 0 {
+		return true
+	}
+	content, _, err := f.cfg.Host.Inspect(l)
+	return err == nil && len(content.Members) > 0 // a room that is unreadable would not start either
+}
+
+// end ends a complete sweep. Later ones need not load the rooms of holders that have left none that was interrupted.
 func (f *folding) end() {
 	maps.DeleteFunc(f.seen, func(_ remains, clean bool) bool { return !clean })
 	f.service.folded = f.seen
