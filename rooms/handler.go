@@ -26,7 +26,7 @@
 // goroutines, and should return within milliseconds; a call times out after one second.
 // Everything that must survive a crash, a migration or a deployment belongs in the value
 // that State returns. Rebuild the rest in Start. Take time, timers and random numbers from
-// the Room, so that tests and replays can control them. "limpet vet" checks these rules.
+// the Room, so that tests can control them. "limpet vet" checks these rules.
 //
 // # Further callbacks
 //
@@ -239,7 +239,7 @@ type Measured interface {
 // Start describes why a room is starting.
 type Start struct {
 	Why StartReason
-	Age time.Duration // age of the checkpoint, if Why is Restored
+	Age time.Duration // time since the room was last saved, if Why is Restored
 }
 
 // StartReason is the reason why a room starts.
@@ -248,10 +248,10 @@ type StartReason uint8
 // Values of [Start.Why].
 const (
 	Created  StartReason = iota // the room is new
-	Restored                    // restored from a checkpoint, after a crash or after being unloaded
-	// Replayed means that a journaled room is being recovered from its journal.
-	// Start should only rebuild what the state does not hold: messages, changes
-	// to the Room and use of Rand have no effect.
+	Restored                    // loaded from the store, after a crash or after being unloaded
+	// Replayed means that recorded events are about to be handled again: by "limpet
+	// replay", or because a release before 0.11.0 has stored them without their results.
+	// Start should only rebuild what the state does not hold, and has no other effect.
 	Replayed
 	Moved // migrated live from another host, with its members and without loss
 )

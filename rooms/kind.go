@@ -36,7 +36,7 @@ type Kind struct {
 
 	TickRate   int        // calls of Ticker.Tick per second: 1 to 128; default 20
 	MaxMembers int        // 1 to 100,000; default 50
-	Durability Durability // default Checkpoint(time.Second)
+	Durability Durability // default Journal(), or Checkpoint(time.Second) if the handler is a Ticker
 
 	// --- Changing a live game ---
 
@@ -186,7 +186,9 @@ const (
 const ForEver time.Duration = math.MaxInt64
 
 // Durability determines which failures a kind's rooms survive. Create one with
-// [None], [Checkpoint] or [Journal].
+// [None], [Checkpoint] or [Journal]. Most kinds need none: by default, a room that
+// does not tick saves each change before anybody sees it, and a room that ticks
+// saves every second, and before each response.
 type Durability struct {
 	none     bool
 	interval time.Duration
@@ -199,8 +201,8 @@ func None() Durability { return Durability{none: true} }
 
 // Checkpoint saves a changed room at most once per interval, which must be
 // between 100 ms and 1 h. After a crash the room is rewound by at most that
-// interval, and clients resend the lost inputs. A large room saves only what has
-// changed.
+// interval, and clients resend the lost inputs. The room also saves before each
+// response, so no response is undone. A large room saves only what has changed.
 func Checkpoint(interval time.Duration) Durability { return Durability{interval: interval} }
 
 // JournalCheckpoints is the interval at which a journaled room replaces its
@@ -208,24 +210,16 @@ func Checkpoint(interval time.Duration) Durability { return Durability{interval:
 // host lengthens it for rooms without ticks.
 const JournalCheckpoints = 5 * time.Second
 
-// Journal writes every event to the store before its effects are sent to
-// clients. After a crash the room continues where it was, and no member sees a
-// rewind. The cost is that output waits for about one round trip to the store.
+// Journal saves each change before anybody sees it. After a crash the room
+// continues where it was, and no member sees a rewind. The cost is that output
+// waits for one write to the store, in a room with ticks for one per tick.
 //
-// The handler must be deterministic: given the same calls in the same order,
-// with the same Now and Rand, it must change and send the same things. It must
-// not depend on map iteration order, the system clock or files. Package
-// roomtest detects handlers that are not deterministic.
-//
-// Checkpoints include the messages kept for reconnects, so they grow large if
-// inputs cause more than a few kilobytes of output each.
+// An input that changes nothing, such as one that the handler only relays with
+// Latest or Ephemeral, waits for no write. After a crash, the handler may get
+// the last second of such inputs again.
 //
 // During a store outage the room pauses and queues its inputs; see
 // [Durability.Degrading].
-//
-// Hosts on amd64 and arm64 can round x*y + z differently, so write float64(x*y) +
-// z. math.Sin and math.Exp can differ too, although math.Sqrt cannot. Use
-// integers, or only one architecture.
 func Journal() Durability { return Durability{interval: JournalCheckpoints, journal: true} }
 
 // Degrading returns a copy of d whose rooms keep running during a store outage.
@@ -285,7 +279,7 @@ func (k Kind) Checked() (Kind, error) {
 		return k, fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	if k.Durability == (Durability{}) {
-		k.Durability = Checkpoint(time.Second)
+		k.Durability = k.defaultDurability()
 	}
 	if k.Mailbox == 0 && k.MaxMembers > 4096 {
 		k.Mailbox = k.MaxMembers
@@ -337,6 +331,16 @@ func (k Kind) Checked() (Kind, error) {
 		return k, fmt.Errorf("kind %s: checkpoint interval is %s, want 100ms to 1h", k.Name, d.interval)
 	}
 	return k, nil
+}
+
+// defaultDurability returns the durability of a kind that chooses none.
+func (k *Kind) defaultDurability() (d Durability) {
+	d = Journal()
+	defer func() { _ = recover() }() // a panic in New is reported when a room starts
+	if _, ticks := k.New().(Ticker); ticks {
+		d = Checkpoint(time.Second)
+	}
+	return d
 }
 
 // takeAdmit moves the function of an OnAdmit route to k.Admit.

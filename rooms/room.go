@@ -17,7 +17,7 @@ type Room interface {
 	// even across changes of the system clock, migrations and restores.
 	//
 	// If the state holds deadlines, implement [Recoverer], which stops this clock
-	// during an outage. For other handlers, see docs/reference/older-kinds.md.
+	// during an outage.
 	Now() time.Time
 	// Rand returns the room's random number generator. Its state is saved with
 	// the room.
@@ -53,24 +53,17 @@ type Room interface {
 	// StopTimer cancels the named timer or alarm, if it is set.
 	StopTimer(name string)
 
-	// Durable calls f, like any other callback, once everything up to now is
-	// durable. Use it for confirmations such as "your trade is saved". With
-	// Journal, f is called when the current event is stored; with Checkpoint,
-	// after a checkpoint that is taken immediately; with None, after the current
-	// call.
+	// Durable calls f, like any other callback, so that nothing that f sends or changes
+	// is seen before everything up to now is durable. Use it in a room with ticks, for
+	// messages such as "your trade is saved". A response needs no such call.
 	//
-	// f is not called if the room ends first or if a checkpointed room crashes. A
-	// journaled room calls f again after a crash, unless the store has lost the
-	// journal. Durable panics if more than [MaxBarriers] functions would be
-	// pending.
+	// With Checkpoint, f is called after a checkpoint that is taken immediately. It is
+	// not called if the room crashes first, and can be lost around a store outage. With
+	// Journal, all output waits for the store, so f is called right after the current
+	// event, and saved together with it. With None, f is called then too.
 	//
-	// A room calls f before it migrates, unloads or stops. But f can be lost although
-	// the state is not: if the room stops or crashes around a store outage, or
-	// recovers on a build that would have handled the event differently.
-	//
-	// Do not call Durable in every event of a journaled room. It cannot take a
-	// checkpoint while a function is pending, so its journal can grow to 65,536
-	// entries, and recovery becomes slow.
+	// A room calls f before it migrates, unloads or stops, but not if it ends first.
+	// Durable panics if more than [MaxBarriers] functions would be pending.
 	Durable(f func())
 
 	// Labels returns a copy of the labels that matchmaking and room lists use. A

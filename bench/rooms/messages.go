@@ -18,8 +18,8 @@ func Messages() []api.Kind {
 	tasks := map[string]api.TaskFunc{"call": call}
 	return []api.Kind{
 		{Name: "journaled", New: relays, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour},
-		{Name: "checkpointed", New: relays, EmptyAfter: time.Hour},
-		{Name: "large", New: largeRelay, EmptyAfter: time.Hour},
+		{Name: "checkpointed", New: relays, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour},
+		{Name: "large", New: largeRelay, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour},
 		{Name: "sender", New: func() api.Handler { return new(sender) }, Durability: api.None()},
 	}
 }

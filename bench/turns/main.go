@@ -6,6 +6,7 @@ package main
 
 import (
 	"slices"
+	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
@@ -20,7 +21,7 @@ func main() {
 func inEachDurability(k rooms.Kind) []rooms.Kind {
 	none, checkpoint, journal := k, k, k
 	none.Name, none.Durability = k.Name+"-none", rooms.None()
-	checkpoint.Name = k.Name + "-checkpoint"
+	checkpoint.Name, checkpoint.Durability = k.Name+"-checkpoint", rooms.Checkpoint(time.Second)
 	journal.Name, journal.Durability = k.Name+"-journal", rooms.Journal()
 	return []rooms.Kind{none, checkpoint, journal}
 }

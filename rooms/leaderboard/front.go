@@ -76,11 +76,9 @@ func (b *Board) topSize() int {
 
 // Start reads the top if the stored one may be wrong. A room that an operator has edited or restored starts as Moved.
 func (f *front) Start(r rooms.Room, why rooms.Start) {
-	switch why.Why {
-	case rooms.Replayed: // it cannot set a timer, so the next join or query does
-	case rooms.Moved:
+	if why.Why == rooms.Moved {
 		r.SetTimer(seasonTimer, 0)
-	default:
+	} else {
 		f.followConfig(r)
 	}
 }

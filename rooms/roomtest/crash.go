@@ -12,14 +12,12 @@ import (
 // Crash simulates a crash of the room's host, followed by a failover. The
 // result depends on the kind's Durability:
 //
-//   - With Checkpoint, the room is restored from its last checkpoint, or
+//   - With Checkpoint, the default with ticks, the room is restored from its last checkpoint, or
 //     created again if there is none. Connected players stay connected and
 //     resend the inputs that were not durable, before overdue timers run. Their
 //     unread messages are discarded, as in a real client after a rewind. The ticks since
 //     the checkpoint run again, with each input in its place.
-//   - With Journal, the room continues where it was and players notice nothing.
-//     If the replay diverges, the test fails and names the first event with a
-//     different outcome.
+//   - With Journal, the default without ticks, the room continues where it was and players notice nothing.
 //   - With None, all memberships end and a new room is created.
 func (rt *Room) Crash() {
 	rt.t.Helper()
@@ -39,9 +37,7 @@ func (rt *Room) CrashFor(d time.Duration, during func()) {
 	rt.t.Helper()
 	rt.load()
 	rt.catchUp()
-	if rt.kind.Durability.Journaled() {
-		rt.noteCrash()
-	}
+	rt.saveJournal()
 	rt.crashedAt, rt.down = rt.w.now, true
 	rt.w.net.paused++
 	if during != nil {

@@ -75,12 +75,12 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 		kind rooms.Kind
 		want string
 	}{
-		{rooms.Kind{New: plain}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: plain, Durability: rooms.Checkpoint(time.Second)}, "start:3 move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: ticking}, "start:3 move:3 -cyd:2 timer:2"},
 		{rooms.Kind{New: pausing}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: plain, Durability: journal}, "move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: ticking, Durability: journal}, "move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: pausing, Durability: journal}, "move:3 40s:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: plain, Durability: journal}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: ticking, Durability: journal}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: pausing, Durability: journal}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
 	} {
 		tc.kind.Name = "witness"
 		rt := roomtest.New(t, tc.kind)
@@ -147,7 +147,7 @@ func TestTurnThatAResentInputBeginsHasItsFullTime(t *testing.T) {
 			rt.Checkpoint()
 		}
 		rt.Advance(8 * time.Second)
-		if calls := strings.Join(roomtest.State[testimony](rt).Calls, " "); calls != "move:1 move:1 move:1 timer:1" {
+		if calls := strings.Join(roomtest.State[testimony](rt).Calls, " "); calls != "start:1 move:1 start:1 move:1 start:1 move:1 timer:1" {
 			t.Errorf("%s: %s", how, calls)
 		}
 	}

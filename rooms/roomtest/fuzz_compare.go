@@ -77,8 +77,6 @@ func afterFailover(rt *Room, without, with []view) []change {
 	case len(direct) == 0:
 	case recovers:
 		return nil
-	case rt.kind.Durability.Journaled(): // nothing else may change it
-		return direct
 	case rt.actor.Ticks(): // Start may stop what moves
 		return slices.DeleteFunc(direct, func(c change) bool { return !c.decides() })
 	default:

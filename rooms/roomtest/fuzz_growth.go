@@ -33,7 +33,6 @@ const (
 // flood repeats an input for as long as the world's state grows. Growth is a finding only once a room has exceeded maxGrowth,
 // so any lower cap passes.
 func (r *run) flood(s step, p *Player) {
-	resume := r.pauseTraces()
 	name := checkGrowth.in(p.rt.kind.Name)
 	batch := max(1, min(floodBatch, floodBatchBytes/(len(s.data)+1)))
 	lasts := r.canRepeat(s, p)
@@ -53,7 +52,7 @@ func (r *run) flood(s step, p *Player) {
 		}
 		before, measureAt = after, 2*sent
 	}
-	resume()
+	r.endRepeats()
 }
 
 // stream is like flood, but time passes, and only the player's room counts. It finds a log whose turns are limited,
@@ -64,13 +63,12 @@ func (r *run) stream(s step, p *Player) {
 	if r.ignores(name) {
 		return
 	}
-	resume := r.pauseTraces()
 	r.endBots()
 	before := r.checks.measure(rt).last
 	for period := time.Second / 2; r.failure == nil; period = r.w.now.Sub(began) {
 		for range period / streamPause {
 			if !lasts() {
-				resume()
+				r.endRepeats()
 				return
 			}
 			r.repeat(s, p, streamBatch)
@@ -85,7 +83,7 @@ func (r *run) stream(s step, p *Player) {
 			r.found(name, growsForEver)
 		}
 	}
-	resume()
+	r.endRepeats()
 }
 
 func (s step) streams() bool { return strings.HasPrefix(s.action, "stream-") }
@@ -120,19 +118,12 @@ func (r *run) sendBatch(s step, p *Player, n int, input func(i int) []byte) {
 	r.work += n / 4
 }
 
-// pauseTraces stops recording events for the comparison with their replay, which is slow.
-func (r *run) pauseTraces() (resume func()) {
-	traced := slices.Clone(r.w.rooms)
-	for _, rt := range traced {
-		rt.journal.untraced = true
-	}
-	return func() {
-		r.check("", nil)
-		for _, rt := range traced {
-			rt.journal.untraced = r.hurries
-			if rt.running() && rt.kind.Durability.Interval() > 0 {
-				rt.Checkpoint()
-			}
+// endRepeats checks and saves the rooms, which the repeated steps have not done.
+func (r *run) endRepeats() {
+	r.check("", nil)
+	for _, rt := range slices.Clone(r.w.rooms) {
+		if rt.running() && rt.kind.Durability.Interval() > 0 {
+			rt.Checkpoint()
 		}
 	}
 }

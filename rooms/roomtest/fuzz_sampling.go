@@ -33,7 +33,7 @@ func (c *checks) sample(rt *Room) {
 		c.run.large[rt.kind.Name], rt.updates.sampled, rt.size.bytes = s.first, true, s.last
 	}
 	if c.run.hurries {
-		rt.updates.sampled, rt.journal.untraced = true, true
+		rt.updates.sampled = true
 	}
 }
 

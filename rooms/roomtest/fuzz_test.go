@@ -86,8 +86,6 @@ func (g *auction) sell(r rooms.Room, _ rooms.Member, _ Sell) error {
 	switch s.Sold++; g.bug {
 	case "lost":
 		s.Hidden++
-	case "clock":
-		s.Sold = time.Now().Nanosecond()
 	case "outcome":
 		return rooms.Send(r, "market/office", Invoice{})
 	case "told":
@@ -177,7 +175,7 @@ func fuzz(t *testing.T, g roomtest.Game) (failure string) {
 
 func TestFuzzFindsBugs(t *testing.T) {
 	bugs := map[string]string{
-		"panic": "divide by zero", "nan": "State.Average of market/1 is NaN", "lost": "loses State.Hidden", "clock": "not deterministic",
+		"panic": "divide by zero", "nan": "State.Average of market/1 is NaN", "lost": "loses State.Hidden",
 		"negative": "Always: a bid has made", "growth": "grows without a limit", "outcome": "does not handle an outcome",
 		"told": "unsupported value", "cut": "is cut inside a character", "forgets": "never responds to a request",
 		"reset": "resets State.Sold", "stuck": "Eventually, after 10s: the market is paused",

@@ -3,6 +3,7 @@ package roomtest_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,43 +83,17 @@ func (f *failing) Fatalf(format string, args ...any) {
 	panic(f)
 }
 
-func TestNondeterminismIsNamed(t *testing.T) {
-	for name, play := range map[string]func(*roomtest.Room, *roomtest.Player){
-		"in the middle": func(rt *roomtest.Room, ann *roomtest.Player) {
-			for _, in := range []string{"apple", "apple", "luck", "apple"} {
-				ann.Input(in)
-				rt.Advance(time.Second)
-			}
-		},
-		"last": func(_ *roomtest.Room, ann *roomtest.Player) {
-			for _, in := range []string{"apple", "apple", "luck alone"} {
-				ann.Input(in)
-			}
-		},
-		"last, after a crash": func(rt *roomtest.Room, ann *roomtest.Player) {
-			ann.Input("apple")
-			rt.Crash()
-			ann.Input("apple")
-			rt.Crash()
-			ann.Input("luck alone")
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			n := 0
-			f := &failing{T: t}
-			defer func() {
-				if v := recover(); v != f {
-					panic(v)
-				}
-				if !strings.Contains(f.why, "input 3 of member 1") {
-					t.Errorf("failed with %q, want it to name input 3 of member 1", f.why)
-				}
-			}()
-			rt := roomtest.New(f, marketKind(func() string { n++; return strings.Repeat("!", n) }))
-			play(rt, rt.Join("ann", nil))
-			rt.Crash()
-			t.Error("the crash did not find that the kind is not deterministic")
-		})
+func TestJournalNeedsNoDeterministicHandler(t *testing.T) {
+	n := 0
+	rt := roomtest.New(t, marketKind(func() string { n++; return strings.Repeat("!", n) }))
+	ann := rt.Join("ann", nil)
+	for _, in := range []string{"luck", "apple", "luck alone"} {
+		ann.Input(in)
+		before := slices.Clone(rt.Handler().(*market).book.Sold)
+		rt.Crash()
+		if after := rt.Handler().(*market).book.Sold; !slices.Equal(after, before) || ann.Resyncs() > 0 {
+			t.Errorf("a crash has made %q of %q, with %d rewinds", after, before, ann.Resyncs())
+		}
 	}
 }
 
@@ -140,8 +115,8 @@ func (k *till) Input(r rooms.Room, m rooms.Member, _ []byte) {
 	})
 }
 
-// A checkpoint cannot contain a function of Durable, so it waits for it, as on a host.
-func TestUrgentCheckpointWaitsForDurable(t *testing.T) {
+// A checkpoint cannot contain a function of Durable, so that must run first.
+func TestUrgentCheckpointLosesNoFunctionOfDurable(t *testing.T) {
 	for name, also := range map[string]func(rooms.Room){
 		"first task after a replay": func(r rooms.Room) { _ = rooms.RunTask(r, "post", nil) },
 		"first alarm":               func(r rooms.Room) { _ = rooms.SetAlarm(r, "restock", r.Now().Add(time.Hour)) },

@@ -103,8 +103,8 @@ func TestLimitsOfAHost(t *testing.T) {
 	} {
 		kind := muralKind(rooms.Checkpoint(time.Second))
 		got := record(t, func(t roomtest.T) { c.play(roomtest.New(t, kind)) })
-		if got.failure != "" || !strings.Contains(got.log, c.want) || (got.log == "") != (c.want == "") {
-			t.Errorf("%s: the failure is %q and the log %q, want the warning %q", name, got.failure, got.log, c.want)
+		if (got.failure == "") != (c.want == nearLimit) || !strings.Contains(got.failure+got.log, c.want) {
+			t.Errorf("%s: the failure is %q and the log %q, want %q", name, got.failure, got.log, c.want)
 		}
 	}
 	kind := muralKind(rooms.Checkpoint(time.Second))
@@ -143,21 +143,5 @@ func TestGrowingListTakesLinearTime(t *testing.T) {
 			t.Errorf("ann sees %d strokes, and bob %d", len(annSees.Strokes), len(bobSees.Strokes))
 		}
 		rt.Crash()
-	}
-}
-
-func TestReplayOfALargeStateIsChecked(t *testing.T) {
-	got := record(t, func(t roomtest.T) {
-		rt := roomtest.New(t, muralKind(rooms.Journal()))
-		ann := rt.Join("ann", nil)
-		ann.Input(Spray{20_000, 2})
-		for i := range 100 {
-			ann.Input(Stroke{i})
-		}
-		ann.Input(Stroke{-1})
-		rt.Crash()
-	})
-	if !strings.Contains(got.failure, "not deterministic") {
-		t.Errorf("got %q", got.failure)
 	}
 }

@@ -65,7 +65,6 @@ type Room struct {
 	players      []*Player
 	saved        []byte
 	savedAt      time.Time
-	journal      journal // of a journaled kind
 	size         stateSize
 	updates      updates
 	commands     byte // number of commands sent
@@ -158,7 +157,6 @@ func (rt *Room) create() {
 func (rt *Room) begin() {
 	rt.incarnation = wire.Incarnation(rt.epoch + 1)
 	rt.saved, rt.poisoned = nil, nil
-	rt.journal = journal{seen: map[moment]uint64{}}
 }
 
 // startInstance starts an instance of the room from its saved state.
@@ -186,11 +184,6 @@ func (rt *Room) startWith(settings []byte) error {
 	if !rt.w.lone() {
 		cfg.Log = cfg.Log.With("in", rt.id())
 	}
-	if rt.kind.Durability.Journaled() {
-		cfg.Journal, cfg.JournalBase, cfg.Trace = rt.journal.entries, rt.journal.base, rt.trace
-		rt.journal.replaying = len(rt.journal.entries) > 0
-		rt.journal.before, rt.journal.differs, rt.journal.atEnd = "the start", "", false
-	}
 	cfg.HidesOutages, cfg.DownSince = !rt.w.exposesCrashes, rt.crashedAt
 	cfg.StateVersion = rt.kind.StateVersion
 	cfg.Kind.Routes = slices.Clone(rt.kind.Routes) // an instance runs one build, even if the test prepares the next
@@ -206,7 +199,6 @@ func (rt *Room) startWith(settings []byte) error {
 		return err
 	}
 	rt.actor, rt.unloaded = room, false
-	rt.checkReplay()
 	rt.w.observer.started(rt)
 	rt.endEvent()
 	return nil
@@ -295,11 +287,6 @@ func (rt *Room) Checkpoint() {
 
 func (rt *Room) save() {
 	rt.t.Helper()
-	if rt.actor.JournalAwaitsDurable() {
-		rt.actor.Appended(rt.w.now, rt.actor.Recorded())
-		rt.check()
-		rt.storeEntries()
-	}
 	rt.checkRestorable(rt.actor.CheckAliases)
 	body, cut, err := rt.actor.Encode()
 	if err != nil {
@@ -313,8 +300,6 @@ func (rt *Room) save() {
 	}
 	rt.checkCheckpoint(body)
 	rt.saved, rt.savedAt = body, rt.w.now
-	rt.journal.base, rt.journal.entries = cut.Journal(), nil
-	clear(rt.journal.seen) // no replay starts before this point
 	rt.actor.Saved(rt.w.now, cut)
 }
 
@@ -338,6 +323,9 @@ func (rt *Room) flush() {
 	for ran := 0; ; {
 		rt.check()
 		rt.applyStall()
+		if rt.actor.Journaled() { // calls the functions of Durable, which no checkpoint can contain
+			rt.actor.Flush(rt.w.now)
+		}
 		if rt.actor.Urgent() {
 			rt.save()
 		}

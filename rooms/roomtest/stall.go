@@ -38,7 +38,13 @@ func (*stall) Returned(actor.Handler, string, error) {}
 // If d is one second or more, the call times out, as on a host. The room then
 // recovers as after [Room.Crash], but skips the input or call that timed out. A
 // host handles a panic in the same way; in a test, a panic fails the test.
-func (rt *Room) Stall(d time.Duration) { rt.stall.next = d }
+func (rt *Room) Stall(d time.Duration) {
+	rt.t.Helper()
+	if d >= callTimeout {
+		rt.saveJournal()
+	}
+	rt.stall.next = d
+}
 
 // applyStall advances the clock by the duration of stalled calls, and restores
 // the room if a call timed out.
@@ -52,6 +58,5 @@ func (rt *Room) applyStall() {
 	if p, blamed := rt.actor.Poisoned(); blamed {
 		rt.poisoned = append(rt.poisoned, p)
 	}
-	rt.journal.ended = rt.journal.last // the effects of the call are discarded
 	rt.restore()
 }

@@ -56,7 +56,8 @@ func (w *changedFormats) kinds(p *process) []rooms.Kind {
 		return &wharf{w: w, process: p, format: format, books: wharfBooks{Open: map[string]int{}, Last: map[string]int{}}}
 	}}
 	journaled := k
-	journaled.Name, journaled.Durability = "journaled-wharf", rooms.Journal()
+	k.Durability = rooms.Checkpoint(time.Second)
+	journaled.Name = "journaled-wharf"
 	return []rooms.Kind{k, journaled}
 }
 

@@ -40,7 +40,8 @@ func (w *parties) kinds(*process) []rooms.Kind {
 	}
 	k.Admit = admitHiker
 	journaled := k
-	journaled.Name, journaled.Durability = "journaled-camp", rooms.Journal()
+	k.Durability = rooms.Checkpoint(time.Second)
+	journaled.Name = "journaled-camp"
 	either := []rooms.Kind{k, journaled}
 	tent, field, city := either[w.s.Seed%2], either[w.s.Seed/2%2], either[w.s.Seed/4%2]
 	tent.Name, field.Name, city.Name = tentKind, "field", townKind

@@ -58,7 +58,7 @@ func (w *presence) noteDurable(user string, n int) {
 func (w *presence) kinds(p *process) (all []rooms.Kind) {
 	for i, name := range sentryKinds {
 		newSentry := func() *sentry { return &sentry{w: w, process: p, room: name + "/s1", applied: map[string]int{}} }
-		k := rooms.Kind{Name: name, Grace: longGrace, New: func() rooms.Handler { return newSentry() }}
+		k := rooms.Kind{Name: name, Grace: longGrace, Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler { return newSentry() }}
 		if i%2 == 1 {
 			k.Durability = rooms.Journal()
 		}

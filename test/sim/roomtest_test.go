@@ -100,6 +100,7 @@ func mirrorKinds(note func(room, text string)) []rooms.Kind {
 			rooms.OnReply((*mirror).replied),
 		},
 	}
+	k.Durability = rooms.Checkpoint(time.Second)
 	journaled, global, ofRooms, ofBackend := k, k, k, k
 	journaled.Name, journaled.Durability = "journaled", rooms.Journal()
 	global.Name, global.Names = "global", []string{"a"}

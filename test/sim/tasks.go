@@ -97,6 +97,7 @@ func (w *tasks) kinds(p *process) []rooms.Kind {
 		}},
 	}
 	journaled := k
+	k.Durability = rooms.Checkpoint(time.Second)
 	journaled.Name, journaled.Durability = "journaled-job", rooms.Journal()
 	degrading := k
 	degrading.Name, degrading.Durability, degrading.EmptyAfter = "degrading-job", rooms.Journal().Degrading(), 4*time.Second

@@ -38,6 +38,7 @@ func (w *transfers) kinds(*process) []rooms.Kind {
 	}
 	k.New = func() rooms.Handler { return &zone{zoneView{Bag: rooms.Own[bag]{}}, w.tickTime} }
 	journaled := k
+	k.Durability = rooms.Checkpoint(time.Second)
 	journaled.Name, journaled.Durability = "journaled-zone", rooms.Journal()
 	match := []rooms.Kind{k, journaled}[w.s.Seed%2]
 	match.Name = matchKind

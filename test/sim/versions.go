@@ -76,7 +76,8 @@ func (w *versions) kinds(p *process) []rooms.Kind {
 		return &strongbox{version: version, upgraded: func() { w.s.count("states upgraded", 1) }}
 	}}
 	journaled := k
-	journaled.Name, journaled.Durability = "journaled-strongbox", rooms.Journal()
+	k.Durability = rooms.Checkpoint(time.Second)
+	journaled.Name = "journaled-strongbox"
 	return []rooms.Kind{k, journaled}
 }
 

@@ -82,6 +82,7 @@ var workloadKinds = []workloadKind{
 	{"honest", newHonestDay},
 	{clusterBackupsName, newClusterBackups},
 	{"canvas", newCanvas},
+	{"defaults", newDefaults},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.

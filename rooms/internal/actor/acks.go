@@ -54,10 +54,11 @@ func (r *Room) Flush(now time.Time) {
 	if !r.beginEvent(now) {
 		return
 	}
-	if !r.commit.Checkpointed() && len(r.barriers) > 0 && r.runs() {
-		r.runBarriers(len(r.barriers))
-	}
+	r.flushBarriers()
 	r.eachPart(usedParts, part.flush)
+	if r.gatesOutput() { // parts call the handler too
+		r.flushBarriers()
+	}
 	r.flushAcks()
 }
 

@@ -94,7 +94,7 @@ type saved struct {
 	Live    *savedLive     `cbor:"14,keyasint,omitempty"`
 	Lineage stream.Lineage `cbor:"15,keyasint,omitempty"`
 	Log     []savedLog     `cbor:"16,keyasint,omitempty"`
-	Now     int64          `cbor:"17,keyasint,omitempty"`
+	Now     int64          `cbor:"17,keyasint,omitempty"` // written by appendRuntime
 	Syncs   syncHistory    `cbor:"81,keyasint,omitempty"`
 	Claims  []packedClaims `cbor:"94,keyasint,omitempty"` // of Live.Away
 
@@ -183,7 +183,7 @@ func (r *Room) savedLog(n int) []savedLog {
 // saveLive adds what the next instance of a journaled room needs to continue
 // and to resume its members.
 func (r *Room) saveLive(s *saved) {
-	s.Now, s.Lineage, s.Syncs = r.now.UnixNano(), r.lineage.past, r.syncs
+	s.Lineage, s.Syncs = r.lineage.past, r.syncs
 	if r.stopped {
 		return
 	}

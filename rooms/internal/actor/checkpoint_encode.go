@@ -49,9 +49,6 @@ func (r *Room) EncodeFor(use func(body []byte, c CheckpointMark) error) (c Check
 	}
 	r.commit.Encoded()
 	r.ending.encoded = r.ending.on
-	if r.journal.digest != nil {
-		r.journal.digest.Reset()
-	}
 	return c, nil
 }
 
@@ -114,6 +111,7 @@ const (
 	longMap     = 0xb8
 	membersKey  = 3  // of saved.Members
 	stateKey    = 13 // of saved.State
+	nowKey      = 17 // of saved.Now
 	marksKey    = 21 // of saved.Marks
 )
 
@@ -136,11 +134,12 @@ func countMore(b *bytes.Buffer, n byte) {
 // appendBody encodes a checkpoint. The state, which is most of it, is appended
 // in place after the other fields.
 func (r *Room) appendBody(b *bytes.Buffer, version uint32) (stateBytes int, err error) {
-	if err := r.appendRuntime(b, version, withQueues); err != nil {
+	_, more, err := r.appendRuntime(b, version, withQueues)
+	if err != nil {
 		return 0, err
 	}
 	if r.game.state == nil {
-		countMore(b, 1)
+		countMore(b, more)
 		return 0, nil
 	}
 	b.WriteByte(stateKey)
@@ -154,36 +153,44 @@ func (r *Room) appendBody(b *bytes.Buffer, version uint32) (stateBytes int, err 
 	if err := encMode.MarshalToBuffer(marks, b); err != nil {
 		return 0, fmt.Errorf("encode marks of room %s: %w", r.cfg.Room, err)
 	}
-	countMore(b, 3)
+	countMore(b, more+2)
 	return stateBytes, nil
 }
 
 // The last argument of appendRuntime; see result.Queue.
 const withQueues, withoutQueues = true, false
 
-// appendRuntime begins a body with all fields but the state and its marks. The caller must pass
-// the members and further fields to countMore.
-func (r *Room) appendRuntime(b *bytes.Buffer, version uint32, queues bool) error {
+// appendRuntime begins a body with all fields but the state and its marks. Those that every input changes, the members
+// and the time, follow at the offset counters. The caller must pass their number, more, and that of further fields to
+// countMore.
+func (r *Room) appendRuntime(b *bytes.Buffer, version uint32, queues bool) (counters int, more byte, err error) {
 	newer, err := r.encodeNewer(version)
 	if err != nil {
-		return fmt.Errorf("encode state of room %s: %w", r.cfg.Room, err)
+		return 0, 0, fmt.Errorf("encode state of room %s: %w", r.cfg.Room, err)
 	}
 	s := contents.Get().(*saved)
 	defer s.release()
 	r.fill(s)
 	s.Newer, s.Aliases = newer, r.watchAliases()
+	journaled := r.cfg.Kind.Durability.Journaled()
 	if !queues {
 		s.Commands = nil
-	} else if r.cfg.Kind.Durability.Journaled() {
+	} else if journaled {
 		s.Log = r.savedLog(r.out.log.Len())
 	}
 	b.WriteByte(0) // spare
 	if err := encMode.MarshalToBuffer(s, b); err != nil {
-		return fmt.Errorf("encode room %s: %w", r.cfg.Room, err)
+		return 0, 0, fmt.Errorf("encode room %s: %w", r.cfg.Room, err)
 	}
+	counters = b.Len()
 	b.WriteByte(membersKey)
 	b.Write(r.appendMembers(b.AvailableBuffer()))
-	return nil
+	if !journaled {
+		return counters, 1, nil
+	}
+	b.WriteByte(nowKey)
+	b.Write(codec.AppendUint(b.AvailableBuffer(), uint64(instantOf(r.now))))
+	return counters, 2, nil
 }
 
 // appendGame is like appendState, but also returns the room's failure.

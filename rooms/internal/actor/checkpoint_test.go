@@ -261,7 +261,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte{0xa0})
 	f.Fuzz(func(t *testing.T, body []byte) {
 		s := &script{}
-		kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return s }}.Checked()
+		kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)}.Checked()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -45,11 +45,10 @@ func (r *Room) Clock(now time.Time) time.Time {
 // Slept tells the room that the machine was suspended for at most d, which the
 // monotonic clock does not count, and that the real time is now is. Timers may
 // have expired meanwhile. Grace periods and ticks continue where they were,
-// because no client could reconnect. For a room that is journaling, Slept has
-// no effect until the room restarts.
+// because no client could reconnect.
 func (r *Room) Slept(now time.Time, d time.Duration, is time.Time) {
 	d = min(d, is.Sub(r.Clock(now)))
-	if r.commit.Journaling() || d <= 0 {
+	if d <= 0 {
 		return
 	}
 	r.zero = r.zero.Add(-d)

@@ -35,7 +35,6 @@ type Config struct {
 	StateVersion uint32  // of Saved's state
 	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil
 	WasStored    bool    // the instance that has made MigrationState had checkpoints
-	Edited       bool    // an operator has replaced its state; the host stores a checkpoint before any entry
 	// Writes returns the state version to encode: the kind's, or the previous one
 	// if the handler is a rooms.Downgrader. If Writes is nil, the kind's version
 	// is used.
@@ -46,8 +45,8 @@ type Config struct {
 	// Offline stops at the end of the journal: no new epoch starts, and reserved
 	// ticks do not run.
 	Offline bool
-	// Trace, if set, is called before each entry and tick takes effect, during
-	// and after a replay. With Offline, the whole journal is then replayed, and
+	// Trace, if set, is called before each entry and tick takes effect.
+	// With Offline, the whole journal is then replayed, and
 	// compared with its results.
 	Trace          func(Entry, *Room)
 	MigrationState []byte        // from Room.Pack, in a live migration

@@ -57,6 +57,7 @@ type action struct {
 	player *identity   // nil if a room or a backend has sent it
 	from   wire.RoomID // that room
 	data   []byte
+	typ    string // replaces data in a Cause; see typeOf
 }
 
 func (m *member) action(kind actionKind, n wire.Input, data []byte) action {
@@ -108,8 +109,8 @@ func (r *Room) hashPlayer(id wire.MemberID, who *identity) uint64 {
 // typeOf returns the name of the type of an action's route, or "" if a method or a raw route gets the data.
 func (r *Room) typeOf(a action) string {
 	routes, role := r.cfg.Kind.Routes, actionKinds[a.kind].role
-	if role == route.Join || !route.Has(routes, role) {
-		return ""
+	if a.typ != "" || role == route.Join || !route.Has(routes, role) {
+		return a.typ
 	}
 	to, _ := route.Typed(routes, role, a.data)
 	return to.Name()
@@ -172,6 +173,7 @@ func (r *Room) beginAction(a action) {
 
 func (r *Room) endAction() {
 	if r.failure == nil && r.depth == 0 {
+		r.noteCause()
 		r.cfg.actions.current = action{}
 	}
 }

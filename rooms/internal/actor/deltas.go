@@ -54,7 +54,7 @@ func (r *Room) EncodeDelta(at time.Time, limit int) (d Delta, err error) {
 	}
 	room.Flags = result.Delta // a checkpoint lacks pending callbacks too
 	room.Worth = max(limit, 1)
-	encoded, _ := s.Append(b.AvailableBuffer(), &room)
+	encoded, _ := s.Append(b.AvailableBuffer(), &room.Room)
 	if len(encoded) > limit {
 		return d, nil
 	}
@@ -67,17 +67,14 @@ func (r *Room) EncodeDelta(at time.Time, limit int) (d Delta, err error) {
 }
 
 // EncodeResult is like Encode, for a room that RecordsResults. It brings the journal up to date, and the room is saved once
-// the entries up to the mark are stored. If always is set, there is a new entry even if nothing has changed.
-func (r *Room) EncodeResult(always bool) (CheckpointMark, error) {
+// the entries up to the mark are stored. If force is set, there is a new entry even if nothing has changed.
+func (r *Room) EncodeResult(force bool) (CheckpointMark, error) {
 	if r.failure != nil {
 		return CheckpointMark{}, r.failure
 	}
 	effectPart{r}.endEvent(false)
 	s := r.recorder()
-	if always {
-		s.awaited = max(s.awaited, r.commit.LastEntry()+1)
-	}
-	if err := r.recordResult(s); err != nil {
+	if err := r.recordResult(s, force); err != nil {
 		return CheckpointMark{}, err
 	}
 	return r.markChanges(s.Version()), nil

@@ -58,15 +58,21 @@ func (r *Room) Changed() bool { return r.commit.Modified() || r.mail.changed() }
 // Urgent reports whether the room needs a checkpoint now instead of at the
 // kind's interval, for example to confirm a kick or a close, or to record a
 // poisoned input.
-func (r *Room) Urgent() bool { return r.commit.Urgent() || r.mail.needsCheckpoint() }
+func (r *Room) Urgent() bool { return r.commit.Urgent() || r.messagesNeedCheckpoint() }
 
-// UrgentForMessages reports whether only messages between rooms make the room Urgent.
-func (r *Room) UrgentForMessages() bool {
-	return !r.commit.Urgent() && !r.ending.on && r.mail.needsCheckpoint()
+func (r *Room) messagesNeedCheckpoint() bool {
+	return r.mail.needsCheckpoint() || r.responseNeedsCheckpoint()
 }
 
-// PlayerAwaitsMessages reports whether those messages are part of a transfer, or were sent for a deferred request.
-func (r *Room) PlayerAwaitsMessages() bool { return r.mail != nil && r.mail.box.Awaited() }
+// UrgentForMessages reports whether only messages between rooms, or responses, make the room Urgent.
+func (r *Room) UrgentForMessages() bool {
+	return !r.commit.Urgent() && !r.ending.on && r.messagesNeedCheckpoint()
+}
+
+// PlayerAwaitsMessages reports whether one of those is a response, is part of a transfer, or was sent for a deferred request.
+func (r *Room) PlayerAwaitsMessages() bool {
+	return r.responseNeedsCheckpoint() || r.mail != nil && r.mail.box.Awaited()
+}
 
 // Mark returns the current point without encoding a checkpoint. The host uses
 // it when the store records a close directly.
@@ -116,6 +122,7 @@ func (r *Room) ackSaved(marks []inputMark) {
 // sendHeld sends the held notifications that are now durable, and the redirects
 // of transfers that are now open.
 func (r *Room) sendHeld() {
+	r.sendDurableResponses()
 	r.transfers.out.OpenReady()
 	spectatorPart{r}.follow()
 	if len(r.held) == 0 {
@@ -186,6 +193,7 @@ type barrier struct {
 	f     func()
 	after commit.Promise
 	made  uint64 // identifies the barrier, also in a replay
+	cause *Cause // of the call that has made it, if that is saved together with it
 }
 
 // Durable calls f once everything that has happened up to now is durable.
@@ -196,20 +204,34 @@ func (r *Room) Durable(f func()) {
 	if len(r.barriers) >= rooms.MaxBarriers {
 		panic("too many pending Durable functions")
 	}
-	r.awaitResult()
-	made := uint64(r.now.UnixNano()) + uint64(r.seq) + uint64(len(r.barriers))
-	r.barriers = append(r.barriers, barrier{f, r.commit.Barrier(), made})
+	b := barrier{f: f, made: uint64(r.now.UnixNano()) + uint64(r.seq) + uint64(len(r.barriers))}
+	if !r.gatesOutput() {
+		b.after = r.commit.Barrier()
+	} else if !r.journal.replaying {
+		b.cause = new(r.currentCause())
+	}
+	r.barriers = append(r.barriers, b)
+}
+
+// gatesOutput reports whether the host holds all output until the changes before it are durable, whatever happens.
+func (r *Room) gatesOutput() bool { return r.commit.Journaling() && !r.cfg.Kind.Durability.Degrades() }
+
+// maxBarrierRounds limits how often, in one batch, functions of Durable may pass further ones to it.
+const maxBarrierRounds = 16
+
+// flushBarriers runs the functions that wait for nothing. No write can contain a function, so a journaled room calls them
+// before the write of the event that has made them.
+func (r *Room) flushBarriers() {
+	if !r.commit.Checkpointed() {
+		r.runDueBarriers()
+	}
+	for n := 0; n < maxBarrierRounds && len(r.barriers) > 0 && r.gatesOutput(); n++ {
+		r.runDueBarriers()
+	}
 }
 
 // Waiting returns the number of pending functions of Durable.
 func (r *Room) Waiting() int { return len(r.barriers) }
-
-// JournalAwaitsDurable reports whether a checkpoint must wait until the journal
-// is stored and the pending functions of Durable have run. A checkpoint cannot
-// contain them, so a replay from it would diverge.
-func (r *Room) JournalAwaitsDurable() bool {
-	return r.commit.Journaling() && len(r.barriers) > 0 && !r.stopped
-}
 
 // runBarriers runs the first n pending functions.
 func (r *Room) runBarriers(n int) {

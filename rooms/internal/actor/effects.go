@@ -108,7 +108,6 @@ func (p effectPart) carryOut(e *effect.Effect) (err error) {
 		r.close(string(e.Data))
 		return nil
 	case effect.Group:
-		r.awaitResult() // before the group takes its promise
 		err = source{partRoom{r}}.startGroup(e)
 	case effect.Redirect:
 		p.record(e) // before the effects of Leave
@@ -134,9 +133,6 @@ func (p effectPart) record(e *effect.Effect) {
 	case s.build == "", !r.commit.Journaling(), r.commit.Stopping(), r.inCall(callDrain), r.ending.on && e.Kind == effect.Offer:
 	default:
 		s.Add(e)
-		if e.Kind != effect.Timer || r.cfg.HidesOutages { // see runReserved
-			r.awaitResult()
-		}
 	}
 }
 
@@ -201,7 +197,7 @@ func (p effectPart) holdsWork() bool {
 // markJournal adds the checksum only to entries that are written anyway.
 func (p effectPart) markJournal() {
 	s := p.r.recorder()
-	p.endEvent(s != nil && s.resultIsDue(p.r.commit.LastEntry()))
+	p.endEvent(s != nil && p.r.commit.LastEntry() > s.covered)
 }
 
 func (p effectPart) save(s *saved) {
@@ -230,13 +226,9 @@ func (effectPart) disconnect(Port, *peer.Who)    {}
 func (effectPart) close()                        {}
 func (effectPart) stored(*saved, [][]byte) needs { return needs{} }
 
-// noteOutput adds a reliable message or a response to the checksums of the room's output.
+// noteOutput adds a reliable message or a response to the checksum of the room's output.
 func (r *Room) noteOutput(data []byte) {
 	if r.effects != nil {
 		r.effects.Output(data)
-		r.awaitResult()
-	}
-	if r.journal.trace != nil {
-		_, _ = r.journal.digest.Write(data) // never fails
 	}
 }

@@ -252,7 +252,7 @@ type stage struct {
 func open(t testing.TB, s *script, change func(*Config)) *stage {
 	t.Helper()
 	cfg := Config{
-		Kind: &rooms.Kind{Name: "k", New: func() rooms.Handler { return s }},
+		Kind: &rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)},
 		Room: "k/x", Incarnation: 3, Epoch: 5, Host: "h", Seed: 1,
 	}
 	if change != nil {

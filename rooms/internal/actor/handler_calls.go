@@ -320,7 +320,20 @@ func (r *Room) onTick(dt time.Duration) {
 	_ = r.returned(OnTick, "", nil)
 }
 
-func (r *Room) onDurable(b barrier) { r.call(callOf(callDurable, 0, "", b.made), "", b.f) }
+// onDurable calls a function of Durable. If its failure undoes the call that has made it, it counts as that call's.
+func (r *Room) onDurable(b barrier) {
+	if b.cause == nil || !r.gatesOutput() {
+		r.call(callOf(callDurable, 0, "", b.made), "", b.f)
+		return
+	}
+	r.beginAction(b.cause.action)
+	func() {
+		r.enterFor(b.cause.poison, b.cause.poison != Poison{})
+		defer r.guard()
+		b.f()
+	}()
+	r.endAction()
+}
 
 func (r *Room) onTimer(t timer) {
 	effectPart{r}.record(&effect.Effect{Kind: effect.Timer, To: t.Name, N: uint64(t.Due)})

@@ -22,7 +22,7 @@ type EntryKind uint8
 // and each event that reaches the handler, after the room has validated it.
 const (
 	EntryStart   EntryKind = 1  // u8 why | u64 age | u64 seed | u64 epoch | each: str8 key, str8 value: Start was called
-	EntryEpoch   EntryKind = 2  // u64 epoch: a new instance after a failover; all members were disconnected
+	EntryEpoch   EntryKind = 2  // u64 epoch: like EntryMoved, and all members were disconnected; up to 0.13.0
 	EntryJoin    EntryKind = 3  // u64 member | u32 generation | 16B instance | str8 user | bytes16 data | bytes16 claims [| str8 from]
 	EntryAttach  EntryKind = 4  // u64 member | u32 generation | u32 proved | 16B instance | u8 resync | bytes16 claims
 	EntryInput   EntryKind = 5  // u64 member (with requestMark for a request) | u64 n | rest payload
@@ -59,6 +59,7 @@ const (
 	EntryResult  EntryKind = 53 // a piece of the result of all preceding entries, or nothing; the flag is set if more follow
 	EntryHold    EntryKind = 56 // u8 phase | u64 since | u64 limit: the room's hold has changed; the flag is set if ticks omit the pause
 	EntryPulse   EntryKind = 57 // the room was running
+	EntryResume  EntryKind = 58 // u64 age: Start was called in a new instance; the flag is set after a migration
 	EntrySent    EntryKind = 60 // u64 member | u64 n | u64 time: when the input that follows was sent
 
 	// EntryTick is never stored. A trace receives it for each tick.
@@ -77,6 +78,7 @@ var entryNames = [...]string{
 	EntryResult:   "result",
 	EntryHold:     "wait for members",
 	EntryPulse:    "pulse",
+	EntryResume:   "resume",
 	EntrySent:     "time of an input",
 }
 

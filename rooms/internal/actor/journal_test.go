@@ -317,8 +317,7 @@ func (w *journalWorld) boot() {
 		w.t.Fatal(err)
 	}
 	w.room = r
-	dropsCallbacks := w.mode == byOtherBuilds && strings.HasSuffix(r.Diverged(), "callbacks are dropped")
-	if why := r.Diverged(); why != "" && !dropsCallbacks {
+	if why := r.Diverged(); why != "" {
 		w.t.Fatal(why)
 	}
 	if r.seq < w.v.top {
@@ -417,9 +416,10 @@ func (w *journalWorld) sleep() {
 }
 
 func (w *journalWorld) encode() {
-	if w.cut != nil || w.room.Waiting() > 0 {
+	if w.cut != nil {
 		return
 	}
+	w.room.Flush(w.now) // as at the end of a host's step
 	body, cut, err := w.room.Encode()
 	if err != nil {
 		w.t.Fatal(err)
@@ -483,7 +483,7 @@ func (w *journalWorld) move() {
 		m.asks = false
 	}
 	w.room, w.pend = r, nil
-	if r.seq != seq || r.Connected() != here {
+	if r.seq != seq+1 || r.Connected() != here { // Start says one thing
 		w.t.Fatalf("a move went from message %d with %d connected to %d with %d", seq, here, r.seq, r.Connected())
 	}
 	w.end()
@@ -552,4 +552,10 @@ func TestJournalReplaysEverythingThatWasHeard(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Entries takes all of the room's new entries.
+func (r *Room) Entries() (first uint64, entries [][]byte) {
+	w, _ := r.TakeWrite(true) // tests of the error call TakeWrite
+	return w.First, w.Entries
 }

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ func openStadium(t testing.TB, n int, change func(*rooms.Kind)) *stadium {
 	if change != nil {
 		change(&kind)
 	}
+	kind.Durability = cmp.Or(kind.Durability, rooms.Checkpoint(time.Second))
 	kind, err := kind.Checked()
 	if err != nil {
 		t.Fatal(err)

@@ -72,7 +72,7 @@ func (r *Room) noteDeparted(id wire.MemberID, code wire.Code) {
 
 // leave ends a membership in response to the member's input n.
 func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
-	r.out.sendLeft(m, wire.CodeLeft, "")
+	r.sendRemoval(m, wire.CodeLeft, "", r.responses.lastHeld(m.id))
 	r.removeMember(m)
 	r.noteDeparted(m.id, wire.CodeLeft)
 	r.transfers.in.Remember(m.id, m.gen)

@@ -199,28 +199,17 @@ func (r *Room) restoreClaims(list []packedClaims) {
 func (r *Room) continueMoved(now time.Time) error {
 	r.commit.SetJournaling(r.cfg.Kind.Durability.Journaled()) // this build may have removed the journal
 	r.startClock(now)
-	if !r.from.Edited {
-		if err := r.startReplayed(); err != nil {
-			return err
-		}
-	}
 	if r.startsPaused() {
 		r.continuePaused()
+		r.resume(rooms.Start{Why: rooms.Moved})
+		r.beginWait()
 		return r.failure
 	}
 	r.record(Entry{Kind: EntryMoved, Epoch: r.cfg.Epoch})
 	r.succeedEpoch(r.cfg.Epoch)
 	r.awaitFollowers()
-	r.startIfEdited()
+	r.resume(rooms.Start{Why: rooms.Moved})
 	return r.failure
-}
-
-// startIfEdited calls Start with all its effects, so that a journaled room can tell others about an operator's edit. No
-// replay has to repeat that call, because the journal continues only from a later checkpoint.
-func (r *Room) startIfEdited() {
-	if r.from.Edited {
-		r.onStart(rooms.Start{Why: rooms.Moved})
-	}
 }
 
 // awaitFollowers starts the followTimeout. Until members follow the migration,
@@ -268,10 +257,10 @@ func (r *Room) ReadyToMove(now time.Time, left time.Duration) (ready bool) {
 	return ready
 }
 
-// AwaitsCheckpoint reports whether a kick, a close or a function of Durable is
+// AwaitsCheckpoint reports whether a kick, a close, a response or a function of Durable is
 // waiting for a checkpoint. Pack does not include that pending work.
 func (r *Room) AwaitsCheckpoint() bool {
-	return r.commit.Checkpointed() && (r.commit.Urgent() || len(r.held) > 0 || len(r.barriers) > 0)
+	return r.commit.Checkpointed() && (r.commit.Urgent() || len(r.held)+len(r.barriers)+r.responses.waiting() > 0)
 }
 
 // Touch marks the room dirty. The host calls it when the result of Encode was

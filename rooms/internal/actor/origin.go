@@ -52,3 +52,6 @@ func (o origin) hasCheckpoint() bool { return o != created && o != createdThenJo
 
 // followsCleanStop reports whether the checkpoint was the end of its epoch, so that nothing in that epoch was undone.
 func (o origin) followsCleanStop() bool { return o == reloaded || o == reloadedThenJournaled }
+
+// ReloadedWithMembers reports whether the room had members when its previous instance was stopped and saved.
+func (r *Room) ReloadedWithMembers() bool { return r.origin.followsCleanStop() && len(r.members) > 0 }

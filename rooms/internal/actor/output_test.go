@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -183,7 +184,8 @@ func (p *nullPort) Send(_ peer.Kind, head, tail []byte) {
 
 // crowd is a room with n members behind each of some gateways.
 func crowd(t testing.TB, gateways, n int) (*Room, []*nullPort) {
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: gateways * n}.Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: gateways * n,
+		Durability: rooms.Checkpoint(time.Second)}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -249,11 +251,12 @@ func (j *journaled) replayed(offline bool) (next *stage, sum uint64) {
 		j.t.Fatalf("the replay went another way: %s (%v)", why, next.Failure())
 	}
 	next.setClock(j.now, j.now)
-	sum, err := next.Digest()
+	state, err := next.encodeState()
 	if err != nil {
 		j.t.Fatal(err)
 	}
-	return next, sum
+	random, _ := next.source.MarshalBinary()
+	return next, xxhash.Sum64(append(state.cbor, random...))
 }
 
 // TestLostCallsDoNotSettle fails on ever new occasions, because the store never gets what led to them.

@@ -84,7 +84,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	r.respond(m, n, code, data)
 	if m.gone && asker != nil && (r.ending.on || r.transfers.out.Has(m.id)) { // after a kick, the kick replaces the response
 		w := peer.Who{Handle: asker.Handle, Member: m.id, Generation: m.gen}
-		r.sendResponseTo(asker.Port, w, &response{N: n, Code: code, Data: data})
+		r.sendResponseTo(asker.Port, w, &response{N: n, Code: code, Data: bytes.Clone(data), saved: r.promiseResponse()})
 	}
 }
 
@@ -125,16 +125,20 @@ func (r *Room) respond(m *member, n wire.Input, code wire.Code, data []byte) {
 	if m.gone && !r.transfers.out.Has(m.id) { // it cannot reconnect to ask for the response
 		return
 	}
-	k := response{Member: m.id, N: n, Code: code, Data: bytes.Clone(data), At: r.now.UnixNano()}
+	k := response{Member: m.id, N: n, Code: code, Data: bytes.Clone(data), At: r.now.UnixNano(), saved: r.promiseResponse()}
 	r.keepResponse(k)
 	r.sendResponse(m, &k)
 }
 
 func (r *Room) keepResponse(k response) {
+	r.ownResponses().add(k)
+}
+
+func (r *Room) ownResponses() *responseCache {
 	if r.responses == nil {
 		r.responses = new(responseCache)
 	}
-	r.responses.add(k)
+	return r.responses
 }
 
 // restoreResponses loads the responses of a checkpoint. Members and transfers
@@ -142,13 +146,16 @@ func (r *Room) keepResponse(k response) {
 func (r *Room) restoreResponses(list []response) {
 	for _, k := range list {
 		if (r.members[k.Member] != nil || r.transfers.out.Has(k.Member)) && len(k.Data) <= wire.MaxPayload {
+			if r.origin == moved { // a handover may have come before the save
+				k.saved = r.commit.NextCheckpoint()
+			}
 			r.keepResponse(k)
 		}
 	}
 }
 
 func (r *Room) sendResponse(m *member, k *response) {
-	if m.port == nil {
+	if m.port == nil || r.holdsResponse(m.port.Port, m.who(), k) {
 		return
 	}
 	r.share.NoteOutput()
@@ -158,6 +165,9 @@ func (r *Room) sendResponse(m *member, k *response) {
 // sendResponseTo is like sendResponse, for a connection whose member has been
 // removed.
 func (r *Room) sendResponseTo(p Port, w peer.Who, k *response) {
+	if r.holdsResponse(p, w, k) {
+		return
+	}
 	r.share.NoteOutput()
 	p.Send(peer.KindTell, peer.AppendTell(r.out.Head[:0], w), k.appendFrame(r.out.scratch[:0], w.Handle))
 }

@@ -53,7 +53,14 @@ func (st *stage) succeeds(body []byte, change func(*Config)) *stage {
 	})
 }
 
+// request sends a request, and makes the checkpoint that its response needs.
 func (st *stage) request(n, answered wire.Input, text string) {
+	if st.asks(n, answered, text); st.responseNeedsCheckpoint() {
+		st.saves()
+	}
+}
+
+func (st *stage) asks(n, answered wire.Input, text string) {
 	m := st.members[1]
 	st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: m.gen}, n, answered, []byte(text))
 }
@@ -175,5 +182,56 @@ func TestRequestsAreReplayed(t *testing.T) {
 	older := st.again(body, &script{}, func(c *Config) { c.Journal, c.JournalBase = entries, base })
 	if got := older.members[1]; got == nil || got.applied != 2 {
 		t.Errorf("a build without requests has member %+v", got)
+	}
+}
+
+func TestResponseWaitsForItsCheckpoint(t *testing.T) {
+	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Hour), rooms.Journal().Degrading()} {
+		st := openTeller(t, d)
+		st.joins(st.a, 1)
+		st.Degrade(st.now)
+		_, earlier, _ := st.Encode()
+		st.asks(1, 0, "say hello")
+		st.asks(1, 0, "say hello") // a duplicate must not get ahead
+		st.Leave(st.now, st.a, st.members[1].who(), 2)
+		st.Saved(st.now, earlier)
+		st.want(st.a, "all=1:hello")
+		if !st.Urgent() || !st.PlayerAwaitsMessages() || !st.AwaitsCheckpoint() {
+			t.Error("nothing asks for a checkpoint")
+		}
+		st.saves()
+		if got := st.a.took(); !strings.HasPrefix(got, "tell:1.1=answer1:none:say hello!") || !strings.Contains(got, " left:") {
+			t.Errorf("after the checkpoint, the member gets %q; want the response, and then the end", got)
+		}
+	}
+}
+
+func TestResponseOfAHandoverWaitsForACheckpoint(t *testing.T) {
+	st := openTeller(t, rooms.Checkpoint(time.Hour))
+	st.joins(st.a, 1)
+	st.asks(1, 0, "buy")
+	body, _, _ := st.Encode()
+	packed, err := st.Pack(st.now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := st.succeeds(body, func(c *Config) { c.MigrationState = packed })
+	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{})
+	next.a.took()
+	next.asks(1, 0, "buy")
+	next.want(next.a, "")
+	next.saves()
+	next.want(next.a, "all=answer1:none:buy!")
+}
+
+func TestHeldResponsesAreBounded(t *testing.T) {
+	st := openTeller(t, rooms.Checkpoint(time.Second))
+	st.joins(st.a, 1)
+	long := strings.Repeat("x", 16_000)
+	for n := range wire.Input(2 * maxHeldResponseBytes / len(long)) {
+		st.asks(n+1, 0, long)
+	}
+	if c := st.responses; c.heldBytes > maxHeldResponseBytes || c.heldBytes != len(c.held)*(len(long)+1) {
+		t.Errorf("%d responses with %d bytes are held", len(c.held), c.heldBytes)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -27,6 +28,8 @@ type response struct {
 	Code   wire.Code
 	Data   []byte
 	At     int64 // room time in Unix nanoseconds
+
+	saved commit.Promise // must be durable before it is sent
 }
 
 // appendFrame appends the client frame for the response.
@@ -39,6 +42,9 @@ func (k *response) appendFrame(b []byte, h wire.Handle) []byte {
 type responseCache struct {
 	kept  []response // oldest first
 	bytes int
+
+	held      []heldResponse // oldest first
+	heldBytes int
 }
 
 func (c *responseCache) all() []response {

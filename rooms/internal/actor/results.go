@@ -3,20 +3,23 @@ package actor
 import (
 	"bytes"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/limpet-games/limpet/rooms/internal/result"
 )
 
 // This file records a journaled room's results. results_recover.go restores a room from them.
 //
-// Invariant: the entries that Entries returns end with a result, unless the state cannot be encoded or Stop has been
-// called. The store takes all of them or none. So whatever waits for one of those entries also waits for its result.
+// Invariant: each Write ends with a result, unless Stop has been called. The store takes all of its entries or none. So
+// whatever waits for one of them also waits for its result.
 
 // recording is the state of a room that records results.
 type recording struct {
 	result.Recorder
 	covered    uint64 // the last entry that has a result, or needs none
-	awaited    uint64 // output depends on this entry, which may not exist yet
 	stateKnown bool   // the handler has not been called since the last result
+	relayed    relayed
+	cause      Cause // of the next Write
 }
 
 // recorder returns the room's results if it is recording them now, or nil.
@@ -58,61 +61,51 @@ func (s *effects) handlerRan() {
 	}
 }
 
-// awaitResult holds further output until the room's current state is a recorded result. Events do so through their
-// entries, but a tick has none, and another build may run it differently.
-func (r *Room) awaitResult() {
-	if s := r.recorder(); s != nil && r.game.ticker != nil && !r.commit.Stopping() {
-		s.awaited = r.commit.LastEntry() + 1
-		r.commit.DependOn(s.awaited)
-	}
-}
-
-// resultIsDue reports whether entries lack a result, or output waits for one.
-func (s *recording) resultIsDue(lastEntry uint64) bool { return max(lastEntry, s.awaited) > s.covered }
-
 // endWrite adds the result to the entries that are about to be stored.
-func (r *Room) endWrite() {
+func (r *Room) endWrite() error {
 	s := r.recorder()
-	if s == nil || r.failure != nil || !s.resultIsDue(r.commit.LastEntry()) {
-		return
+	if s == nil || r.failure != nil || r.commit.Stopping() || s.covered == r.commit.LastEntry() {
+		return nil
 	}
-	if !r.commit.Stopping() {
-		if err := r.recordResult(s); err != nil {
-			r.commit.Unjournaled() // the checkpoint fails too, which the host reports to members and operators
-		}
-	}
-	if s.awaited > r.commit.LastEntry() {
-		r.appendEntry(&Entry{Kind: EntryResult})
-	}
-	s.covered = r.commit.LastEntry()
+	return r.recordResult(s, false)
 }
 
 // endResults records the last result, before Stop. The host may not have taken the entries of a closed room yet.
 func (r *Room) endResults() {
 	if r.ending.on {
 		effectPart{r}.endEvent(false)
-		r.endWrite()
+		_ = r.endWrite() // the checkpoint of the close fails too, which the host reports
 	}
 }
 
-// recordResult appends a result to the journal, if one is due or the room has changed.
-func (r *Room) recordResult(s *recording) error {
+// recordResult appends a result to the journal. Unless force is set, it does so only if entries lack one or the room has changed.
+func (r *Room) recordResult(s *recording, force bool) error {
 	b := bodies.Get().(*bytes.Buffer)
 	defer release(b)
 	room, err := r.describe(b, s)
-	if err != nil {
-		return err
+	if err == nil {
+		r.appendResult(b, s, &room, force)
 	}
-	encoded, changed := s.Append(b.AvailableBuffer(), &room)
-	if changed || s.resultIsDue(r.commit.LastEntry()) {
+	return err
+}
+
+// appendResult is the second half of recordResult. It uses the free space of b.
+func (r *Room) appendResult(b *bytes.Buffer, s *recording, room *description, force bool) {
+	encoded, changed := s.Append(b.AvailableBuffer(), &room.Room)
+	if force || changed || s.covered < r.commit.LastEntry() {
 		r.appendPieces(EntryResult, encoded)
 	}
-	s.covered, s.stateKnown = r.commit.LastEntry(), true
-	return nil
+	s.covered, s.stateKnown, s.relayed.fields = r.commit.LastEntry(), true, room.fields
+}
+
+// description is a room that is encoded for a result.
+type description struct {
+	result.Room
+	fields uint64 // a hash of the runtime section, without its counters; see appendRuntime
 }
 
 // describe encodes the room for a result, into b.
-func (r *Room) describe(b *bytes.Buffer, s *recording) (room result.Room, err error) {
+func (r *Room) describe(b *bytes.Buffer, s *recording) (room description, err error) {
 	room.Version = r.writtenVersion()
 	if len(r.barriers) > 0 {
 		room.Flags |= result.Callbacks
@@ -120,10 +113,12 @@ func (r *Room) describe(b *bytes.Buffer, s *recording) (room result.Room, err er
 	if r.ending.on && !r.ending.encoded { // Stop precedes the first checkpoint of a close
 		room.Flags |= result.Closing
 	}
-	if err := r.appendRuntime(b, room.Version, withoutQueues); err != nil {
+	counters, more, err := r.appendRuntime(b, room.Version, withoutQueues)
+	if err != nil {
 		return room, err
 	}
-	countMore(b, 1)
+	room.fields = xxhash.Sum64(b.Bytes()[:counters])
+	countMore(b, more)
 	stateAt, marksAt := b.Len(), b.Len()
 	unchanged := s.stateKnown && s.Version() == room.Version
 	if r.game.state != nil && !unchanged {
@@ -176,7 +171,7 @@ func (r *Room) appendQueues(b *bytes.Buffer, messages, receipts int) (log, comma
 // store needs that entry only if more follow before it has the checkpoint.
 func (r *Room) appendRecordedBody(b *bytes.Buffer, s *recording) (version uint32, err error) {
 	s.stateKnown = false // a marshaler may read anything
-	if err := r.recordResult(s); err != nil {
+	if err := r.recordResult(s, false); err != nil {
 		return 0, err
 	}
 	queues := bodies.Get().(*bytes.Buffer)

@@ -1,10 +1,7 @@
 package actor
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/result"
 )
@@ -62,7 +59,7 @@ func (c *Config) fold(results []recorded) error {
 	}
 	n := results[len(results)-1].end
 	c.Saved, c.StateVersion, c.Journal, c.JournalBase = body, chain.Version, c.Journal[n:], c.JournalBase+uint64(n)
-	c.folded, c.closing = true, chain.Flags&result.Closing != 0
+	c.folded, c.closing, c.callbacks = true, chain.Flags&result.Closing != 0, chain.Flags&result.Callbacks != 0
 	return nil
 }
 
@@ -112,35 +109,17 @@ func Amend(body []byte, journal [][]byte, edit func(body []byte) ([]byte, error)
 
 // recovery is how a room starts from its journal.
 type recovery struct {
-	folded  bool  // Saved is made of results
-	closing bool  // see result.Closing
-	unfit   error // why the results cannot be used
-	// fallback is the room at its last result, if that has pending callbacks. Only a replay of the events that have made
-	// them can bring them back, and it counts only if it reaches the same result.
-	fallback *Config
+	folded    bool  // Saved is made of results
+	closing   bool  // see result.Closing
+	unfit     error // why the results cannot be used
+	callbacks bool  // see result.Callbacks
 }
 
-// planRecovery applies as many results as the room's start may skip.
+// planRecovery applies the journal's results, unless the caller wants to see its events.
 func (c *Config) planRecovery() {
-	results := resultsIn(c.Journal)
-	showsEvents := c.Offline && c.Trace != nil
-	if len(results) == 0 || showsEvents {
-		return
+	if showsEvents := c.Offline && c.Trace != nil; !showsEvents {
+		c.unfit = c.fold(resultsIn(c.Journal))
 	}
-	last := *c
-	if c.unfit = last.fold(results); c.unfit != nil {
-		return
-	}
-	settled := len(results)
-	for settled > 0 && results[settled-1].has(result.Callbacks) && !c.Offline {
-		settled--
-	}
-	if settled == len(results) {
-		*c = last
-		return
-	}
-	c.fallback = &last
-	_ = c.fold(results[:settled]) // after an error, the replay starts earlier
 }
 
 // resumeRecording continues the results of a room that was just loaded.
@@ -152,23 +131,14 @@ func (r *Room) resumeRecording() error {
 	if c.unfit != nil {
 		r.effects.diverge(false, "from its start: the recorded results are unusable: %v", c.unfit)
 	}
-	skipsResults := c.unfit != nil || c.fallback != nil
+	if c.callbacks {
+		r.log.Warn("pending Durable callbacks dropped: the room's previous host has crashed before it called them")
+	}
 	maybeUnsaved := r.origin == moved // a build without a journal has handed it over
-	return r.openResults(!skipsResults && !maybeUnsaved)
+	return r.openResults(c.unfit == nil && !maybeUnsaved)
 }
 
-// recoverJournal brings the room to the end of its journal.
-func (r *Room) recoverJournal(now time.Time) error {
-	err := r.replay()
-	last := r.from.fallback
-	if last == nil || err == nil && r.effects.diverged == "" {
-		return err
-	}
-	why, epoch := cmp.Or(r.effects.diverged, fmt.Sprint("with an error: ", err)), r.cfg.Epoch
-	if err := r.prepare(last, now); err != nil {
-		return err
-	}
-	r.cfg.Epoch, r.out.Epoch = epoch, epoch
-	r.effects.diverge(false, "%s; the room has its recorded state, but its pending Durable callbacks are dropped", why)
-	return r.replay()
+// needsReplay reports whether the handler must handle recorded events or ticks again, because they have no result.
+func (r *Room) needsReplay() bool {
+	return len(r.from.Journal) > 0 || r.journal.reserved > r.ticks.run
 }

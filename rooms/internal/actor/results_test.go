@@ -59,6 +59,7 @@ func runBy(h rooms.Handler) func(*Config) {
 // buy gives a command, and stores its entries without telling the room.
 func (j *journaled) buy(key byte) {
 	j.Command(j.now, Command{ID: wire.Instance{key}, Keyed: true})
+	j.Flush(j.now)
 	_, more := j.Entries()
 	j.entries = append(j.entries, more...)
 }
@@ -105,32 +106,24 @@ func TestAnotherBuildRecoversStateAndResponses(t *testing.T) {
 	}
 }
 
-func TestPendingCallbacksNeedTheSameResult(t *testing.T) {
-	ship := func(s *till, r rooms.Room) { r.Durable(func() { s.state.Shipped++ }) }
-	for name, tc := range map[string]struct {
-		build   func() rooms.Handler
-		shipped int
-	}{
-		"same rules":  {priced(80, ship), 2},
-		"other price": {priced(120, ship), 1},
-		"other draws": {priced(80, func(s *till, r rooms.Room) { ship(s, r); r.Rand().Int() }), 1},
-		"panic":       {priced(80, func(*till, rooms.Room) { panic("bug") }), 1},
-	} {
-		j := openJournaled(t, new(script), runBy(&till{price: 80, then: ship}))
-		j.buy(1)
-		j.keep()
-		j.keep()
-		j.buy(2)
-		j.stage = j.crash(tc.build, nil)
-		if dropped := strings.Contains(j.Diverged(), "callbacks are dropped"); dropped != (tc.shipped == 1) {
-			t.Errorf("%s: diverged %q", name, j.Diverged())
-		}
-		j.keep()
-		j.keep()
-		last := j.crash(priced(1, nil), nil)
-		if got := last.Handler().(*till).state; got.Spent != 160 || got.Shipped != tc.shipped || last.Diverged() != "" {
-			t.Errorf("%s: %+v; diverged %q", name, got, last.Diverged())
-		}
+func TestFunctionOfDurableIsSavedWithItsEvent(t *testing.T) {
+	ship := func(s *till, r rooms.Room) { r.Durable(func() { r.Durable(func() { s.state.Shipped++ }) }) }
+	j := openJournaled(t, new(script), runBy(&till{price: 80, then: ship}))
+	j.buy(1)
+	j.buy(2)
+	last := j.crash(priced(1, nil), nil)
+	if got := last.Handler().(*till).state; got.Spent != 160 || got.Shipped != 2 || last.Diverged() != "" {
+		t.Errorf("%+v; diverged %q", got, last.Diverged())
+	}
+}
+
+func TestPanicInAFunctionOfDurableCostsItsAction(t *testing.T) {
+	j := openJournaled(t, new(script), runBy(&till{then: func(_ *till, r rooms.Room) { r.Durable(func() { panic("bug") }) }}))
+	j.Command(j.now, Command{ID: wire.Instance{1}, Keyed: true})
+	command, _ := j.Poisoned()
+	j.Flush(j.now)
+	if p, blamed := j.Poisoned(); j.Failure() == nil || !blamed || p != command || !j.InAction() {
+		t.Errorf("the failure %v is blamed on %v, want %v", j.Failure(), p, command)
 	}
 }
 
@@ -149,7 +142,7 @@ func TestRecoveredCloseStillCallsStop(t *testing.T) {
 	}
 }
 
-func TestOnlyTicksThatConfirmSomethingWaitForAResult(t *testing.T) {
+func TestTicksWaitForTheirResult(t *testing.T) {
 	for name, then := range map[string]func(*till, rooms.Room){
 		"":         func(_ *till, r rooms.Room) { r.All().Latest(1, nil) },
 		"message":  func(_ *till, r rooms.Room) { r.All().Send(nil) },
@@ -165,20 +158,20 @@ func TestOnlyTicksThatConfirmSomethingWaitForAResult(t *testing.T) {
 			j.now, _ = j.NextTick()
 			j.Tick(j.now)
 		}
-		tick() // reserves the next ones
+		tick()
 		j.keep()
 		stored := j.Recorded()
 		s.then = then
 		tick()
-		if waits := j.Depends() > stored; waits != (name != "") {
-			t.Errorf("%q: output waits: %t", name, waits)
+		if j.Depends() <= stored {
+			t.Errorf("%q: output does not wait", name)
 		}
 		if out := j.requests(j.now); len(out.seats)+len(out.targets) > 0 {
 			t.Errorf("%q: another room is asked before the result is stored", name)
 		}
 		j.keep()
 		next := j.crash(func() rooms.Handler { return tickingTill{new(till)} }, nil)
-		if got := next.Handler().(tickingTill).state.Spent; name != "" && got != 2 {
+		if got := next.Handler().(tickingTill).state.Spent; got != 2 {
 			t.Errorf("%q: %d of 2 ticks count", name, got)
 		}
 	}

@@ -194,6 +194,7 @@ func (g *game) noRequests(payload []byte) string {
 // rejectInput reports the error of input n to the member's connection. Unlike a
 // response, the report is not sent again after a reconnect.
 func (r *Room) rejectInput(m *member, n wire.Input, err error) {
+	r.mustStore() // or a crash could make it succeed after all
 	f := wire.Failed{N: n, Code: wire.CodeRefused, Text: reason.TextInputFailed}
 	if refusal, ok := errors.AsType[*rooms.Refusal](err); ok {
 		f.Text = clip(refusal.Text)

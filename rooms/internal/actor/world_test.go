@@ -80,7 +80,7 @@ func newWorld(t fataler) *world {
 			s.book.Applied = map[string][]uint64{}
 			return s
 		},
-		MaxMembers: 5, Grace: 5 * time.Second, ResumeMessages: 12, ResumeBytes: 1 << 10,
+		MaxMembers: 5, Grace: 5 * time.Second, ResumeMessages: 12, ResumeBytes: 1 << 10, Durability: rooms.Checkpoint(time.Second),
 	}.Checked()
 	w.must(err)
 	w.kind = kind

@@ -93,10 +93,13 @@ func (l *Log) Barrier() Promise {
 
 // Hurry requests a checkpoint if p needs one, and none that was made covers it.
 func (l *Log) Hurry(p Promise) {
-	if p.entry == 0 && p.checkpoint > l.checkpoint {
+	if l.NeedsCheckpoint(p) {
 		l.Unjournaled()
 	}
 }
+
+// NeedsCheckpoint reports whether only a checkpoint that is yet to be made can fulfill p.
+func (l *Log) NeedsCheckpoint(p Promise) bool { return p.entry == 0 && p.checkpoint > l.checkpoint }
 
 // Current returns the promise for the changes of the current event, without
 // requesting a checkpoint.

@@ -93,7 +93,6 @@ func (r *room) noteEncoded(now time.Time, body []byte, cut actor.CheckpointMark)
 	r.save.cut, r.save.form = cut, asCheckpoint
 	r.save.Encoded(now, len(body), r.saveInterval())
 	r.journal.entries, r.journal.bytes = 0, 0
-	r.journal.partial = r.actor.Journaled() && r.actor.Waiting() > 0
 }
 
 // encode creates the next checkpoint under the given claim.
@@ -197,8 +196,8 @@ func (r *room) storeFirst(req snapshot.SaveRequest) error {
 	return nil
 }
 
-// checkpointRefused makes the room behave as in a store outage: it keeps running, durable acks pause, and members and
-// operators are notified.
+// checkpointRefused makes the room behave as in a store outage: it confirms nothing more, and members and operators are
+// notified.
 func (r *room) checkpointRefused(now time.Time, err error) {
 	if !r.save.IsRejected() {
 		countFailure(r.host.Calls, r.id, "could not be saved", err)
@@ -208,5 +207,6 @@ func (r *room) checkpointRefused(now time.Time, err error) {
 	}
 	r.metrics.checkpointRefused.Inc()
 	r.save.Rejected(now, r.kind.Durability.Interval())
+	r.stopConfirming(err)
 	r.updateStoreState(now)
 }

@@ -25,8 +25,6 @@ import (
 
 const one wire.RoomID = "tally/one"
 
-func peerOf012() []*directory.Node { return []*directory.Node{{ID: "old#1", Kinds: []string{"tally"}}} }
-
 // saver is a host with one room, whose player waits until each move is durable.
 type saver struct {
 	*testing.T
@@ -55,7 +53,7 @@ func inSaver(t *testing.T, k rooms.Kind, change func(*Config), f func(s *saver))
 }
 
 func largeKind() rooms.Kind {
-	k, _ := paddedKind(10_000)
+	k, _ := paddedKind(10_000, 10_000)
 	return k
 }
 
@@ -138,10 +136,9 @@ func TestWhichSavesAreWhole(t *testing.T) {
 		change func(*Config)
 		wholes int
 	}{
-		"large":         {largeKind(), nil, 0},
-		"small":         {tallyKind(), nil, 10},
-		"beside 0.12.0": {largeKind(), func(c *Config) { c.Peers = peerOf012 }, 10},
-		"at the limit":  {largeKind(), func(c *Config) { c.CheckpointBytes = 10_200 }, 10},
+		"large":        {largeKind(), nil, 0},
+		"small":        {tallyKind(), nil, 10},
+		"at the limit": {largeKind(), func(c *Config) { c.CheckpointBytes = 10_200 }, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSaver(t, c.kind, c.change, func(s *saver) {
@@ -354,7 +351,7 @@ func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var last *canvas
-		k := rooms.Kind{Name: "canvas", New: func() rooms.Handler { last = new(canvas); return last }}
+		k := rooms.Kind{Name: "canvas", New: func() rooms.Handler { last = new(canvas); return last }, Durability: rooms.Checkpoint(time.Second)}
 		const room wire.RoomID = "canvas/one"
 		mem := newMemStore()
 		var want canvasState

@@ -31,7 +31,7 @@ func (r *room) saveFacts() (f saving.Facts, wanted bool) {
 }
 
 // saveIsBlocked reports whether a response from the store must precede the next checkpoint.
-func (r *room) saveIsBlocked() bool { return !r.holdsClaim() || r.holdsCut() || r.awaitsReminder() }
+func (r *room) saveIsBlocked() bool { return !r.holdsClaim() || r.awaitsReminder() }
 
 func (r *room) changes() saving.Changes {
 	switch {
@@ -59,7 +59,7 @@ func (r *room) journalNeed() saving.JournalNeed {
 	switch {
 	case !r.wantsCut():
 		return saving.NotNeeded
-	case r.owes():
+	case r.journal.overflow != nil:
 		return saving.NeededNow
 	}
 	return saving.NeededSoon

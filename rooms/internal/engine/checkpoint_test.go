@@ -18,9 +18,9 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// paddedKind is tallyKind with a state of 10,000 bytes, of which the given number are random.
-func paddedKind(random int) (k rooms.Kind, pad []byte) {
-	k, pad = tallyKind(), make([]byte, 10_000)
+// paddedKind is tallyKind with a state of the given size, of which so many bytes are random.
+func paddedKind(size, random int) (k rooms.Kind, pad []byte) {
+	k, pad = tallyKind(), make([]byte, size)
 	rand.Read(pad[:random])
 	k.New = func() rooms.Handler { return &tally{state: tallyState{Pad: bytes.Clone(pad)}} }
 	return k, pad
@@ -29,17 +29,17 @@ func paddedKind(random int) (k rooms.Kind, pad []byte) {
 func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
 	const saves = skipCompressions + 10
 	for name, c := range map[string]struct{ random, limit, compressed int }{
-		"compression saves 30%":  {7000, 0, 2},
-		"compression saves 70%":  {3000, 0, saves},
-		"near the store's limit": {7000, 9000, saves},
+		"compression saves 30%":  {2310, 0, 2},
+		"compression saves 70%":  {990, 0, saves},
+		"near the store's limit": {2310, 3000, saves},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k, pad := paddedKind(c.random)
+				k, pad := paddedKind(3300, c.random) // too small for deltas
 				mem := newMemStore()
 				v := newView(mem)
 				cfg := testConfig(v, "a#1", []rooms.Kind{k})
-				cfg.CheckpointBytes, cfg.Peers = c.limit, peerOf012 // so that all checkpoints are whole
+				cfg.CheckpointBytes = c.limit
 				h := startWith(t, v, cfg)
 				isCompressed := func() bool {
 					data := mem.saved("tally/one").Data
@@ -70,7 +70,7 @@ func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
 
 func TestSavedRoomNeedsNoStoreToStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, _ := paddedKind(7000)
+		k, _ := paddedKind(10_000, 7000)
 		var log bytes.Buffer
 		v := newView(newMemStore())
 		cfg := testConfig(v, "a#1", []rooms.Kind{k})

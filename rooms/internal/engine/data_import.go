@@ -176,7 +176,7 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 
 // start creates the instance with the new state. It returns nil, and responds, if the handler fails or hangs.
 func (c *stateImport) start(r *room, g grant, from startState, body []byte) *room {
-	from.body, from.edited = body, true
+	from.body = body
 	r.host.Supervisor.quarantine.forgetCooldowns(r.id) // the old state may have caused them
 	p, err := r.host.prepare(*r.kind, g.Claim, from, time.Now())
 	if err == nil {

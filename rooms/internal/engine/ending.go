@@ -223,10 +223,13 @@ func (r *room) stop() bool {
 // callbackSaveTimeout is the timeout of each save by runCallbacks in a stopping room. A shutdown allows 1 s for all.
 const callbackSaveTimeout = 400 * time.Millisecond
 
+// callbackRounds is the number of saves by runCallbacks. The second covers the callbacks that those of the first have added.
+const callbackRounds = 2
+
 // runCallbacks saves the room under a claim and runs its pending Durable callbacks, if there are any. They belong to
 // this instance's handler, so the next instance cannot run them.
 func (r *room) runCallbacks(under snapshot.ClaimResult, timeout time.Duration) {
-	for round := 0; round < maxOwed && r.durable() && r.actor.Waiting() > 0 && r.failed() == nil; round++ {
+	for round := 0; round < callbackRounds && r.durable() && r.actor.Waiting() > 0 && r.failed() == nil; round++ {
 		req, err := r.encode(time.Now(), under.Claim)
 		if err == nil {
 			req.Journal = max(req.Journal, under.Journal.Last()) // skip a superseded instance's entries

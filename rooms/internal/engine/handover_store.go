@@ -52,26 +52,20 @@ func (ho *Handover) checkStore(ctx context.Context, s handover.Store) error {
 	if !sameAddress {
 		return errOtherStore
 	}
-	store, mayBeImported := snapshot.Unsealed(ho.cfg.Store).(importable)
-	if !mayBeImported {
-		return nil
-	}
-	if imported, err := ho.isImported(ctx, store); err != nil {
+	if imported, err := ho.isStoreImported(ctx); !imported {
 		return err
-	} else if !imported {
-		ho.health.loss.replaced(s.ID)
-		return nil
 	}
 	return errRestoredStore
 }
 
-// importable is a store that copy-store can fill.
-type importable interface {
-	Imported(context.Context) (bool, error)
-}
-
-// isImported reports whether copy-store has filled the host's store. It retries until the store responds.
-func (ho *Handover) isImported(ctx context.Context, store importable) (bool, error) {
+// isStoreImported reports whether copy-store has filled the host's store. It retries until the store responds.
+func (ho *Handover) isStoreImported(ctx context.Context) (bool, error) {
+	store, ok := snapshot.Unsealed(ho.cfg.Store).(interface {
+		Imported(context.Context) (bool, error)
+	})
+	if !ok {
+		return false, nil
+	}
 	for range storeBackoff.Attempts(ctx) {
 		imported, err := store.Imported(ctx)
 		if err == nil {

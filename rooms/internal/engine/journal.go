@@ -23,6 +23,9 @@ const (
 	// A longer journal is truncated by an early checkpoint, unless the last checkpoint has more bytes.
 	cutEntries = 8 << 10
 	cutBytes   = 1 << 20
+	// Inputs that have changed nothing are written after this time, or in this number, so that their clients can drop them.
+	relayedFor = time.Second
+	maxRelayed = 4 << 10
 )
 
 // journalState is the state of a room's journal. The loop owns it.
@@ -30,13 +33,14 @@ type journalState struct {
 	tail            *batch.Tail
 	seen            uint64 // last durable entry that the actor knows of
 	needsCheckpoint bool   // the store accepts no entries before a checkpoint
-	partial         bool   // the last checkpoint omits pending Durable callbacks
 	frozen          bool
-	owing           int32 // consecutive stored checkpoints that were partial
-	entries         int   // recorded since the last whole checkpoint, also as deltas
+	entries         int // recorded since the last whole checkpoint, also as deltas
 	bytes           int
 	wakeAt          time.Time // when to freeze, degrade or write
 	writes          saving.Writes
+	relayedAt       time.Duration // since the instance began: when the oldest input that has changed nothing must be written
+	size            int           // of the room in the store, checkpoint and entries, once that has all entries
+	overflow        *overflow     // nil unless the entries must wait for a checkpoint of the room as it is now
 }
 
 func (r *room) journaled() bool { return r.journal.tail != nil }
@@ -81,10 +85,13 @@ func (r *room) checkJournalLag(now time.Time) {
 	if asked, writing := r.reminded.WritingSince(); writing && !r.reminded.write.done() && r.awaitsReminder() {
 		since = earliest(since, r.began.Add(asked))
 	}
+	if j.overflow != nil {
+		since = earliest(since, j.overflow.since)
+	}
 	if !r.actor.Journaled() { // nothing waits for the store
 		since = time.Time{}
 	}
-	frozen := n > maxLagEntries || bytes > maxLagBytes || len(r.out.bytes) > maxGated || r.owes()
+	frozen := n > maxLagEntries || bytes > maxLagBytes || len(r.out.bytes) > maxGated
 	if !since.IsZero() {
 		late := now.Sub(since)
 		frozen = frozen || late >= freezeAfter
@@ -120,47 +127,68 @@ func (r *room) degrade(now time.Time) {
 	r.journal.tail.PauseAndDiscard()
 	r.actor.Degrade(now)
 	r.out.open()
-	r.journal.needsCheckpoint, r.journal.owing = false, 0
+	r.journal.needsCheckpoint, r.journal.overflow = false, nil
 	r.save.SetDue(now)
 }
 
-// writeJournalInTurn is like writeJournal, but lets a room rest after an expensive result.
+// writeJournalInTurn is like writeJournal, but lets a room rest after an expensive result, and lets inputs wait that have
+// changed nothing.
 func (r *room) writeJournalInTurn() {
 	j := &r.journal
 	if j.tail == nil {
 		return
 	}
-	began, before := time.Since(r.began), j.entries
+	began, relayed := time.Since(r.began), r.actor.Relayed()
 	if next := j.writes.Next(); began < next {
 		j.wakeAt = earliest(j.wakeAt, r.began.Add(next))
 		return
 	}
-	r.writeJournal()
-	if j.entries > before {
+	due := relayed > 0 && began >= j.relayedAt || relayed >= maxRelayed
+	if r.writeEntries(due) || r.actor.Relayed() > relayed {
 		j.writes.Made(began, time.Since(r.began))
 	}
+	if r.actor.Relayed() > 0 && !r.awaitsReminder() {
+		if relayed == 0 {
+			j.relayedAt = began + relayedFor
+		}
+		j.wakeAt = earliest(j.wakeAt, r.began.Add(j.relayedAt))
+	}
 }
 
-// writeJournal queues the room's new entries for the store.
-func (r *room) writeJournal() {
+// writeJournal queues all of the room's new entries for the store.
+func (r *room) writeJournal() { r.writeEntries(true) }
+
+// writeEntries queues the result of actor.Room.TakeWrite for the store, and reports whether there were entries.
+func (r *room) writeEntries(all bool) bool {
 	j := &r.journal
 	if j.tail == nil || r.awaitsReminder() {
-		return
+		return false
 	}
-	first, entries := r.actor.Entries()
-	for _, e := range entries {
-		j.bytes += len(e)
+	w, err := r.actor.TakeWrite(all)
+	if err != nil { // the checkpoint fails in the same way, which is reported
+		r.holdEntries(w.Cause, r.actor.Recorded())
+		return false
 	}
-	j.entries += len(entries)
-	j.tail.Add(first, entries)
+	bytes := 0
+	for i, e := range w.Entries {
+		if bytes += len(e); w.First+uint64(i) > r.save.cut.Journal() || r.save.form == asResult {
+			j.bytes += len(e)
+		}
+	}
+	j.entries += len(w.Entries)
+	if j.size += bytes; bytes > 0 && (j.size > r.checkpointLimit() || j.overflow != nil) {
+		r.holdEntries(w.Cause, w.First)
+	}
+	j.tail.Add(w.First, w.Entries)
+	return bytes > 0
 }
 
-// storedEntry returns the last durable entry. Output that depends on later ones must wait.
-func (r *room) storedEntry() uint64 {
+// releasedEntry returns the last entry that output need not wait for.
+func (r *room) releasedEntry() uint64 {
 	if r.journal.tail == nil {
 		return 0
 	}
-	return r.journal.tail.Stored()
+	return r.actor.Releases(r.journal.tail.Stored())
 }
 
 // wantsCut reports whether the journal needs a checkpoint.
@@ -169,15 +197,9 @@ func (r *room) wantsCut() bool {
 	return j.tail != nil && (j.needsCheckpoint || j.entries > cutEntries || j.bytes > max(cutBytes, r.save.base.Bytes()))
 }
 
-// holdsCut reports whether a checkpoint must wait for pending Durable callbacks, which it cannot contain and which run
-// within a round trip. A checkpoint that the store needs does not wait, because nothing is stored without it.
-func (r *room) holdsCut() bool {
-	return r.journaled() && r.actor.JournalAwaitsDurable() && !r.journal.needsCheckpoint
-}
-
 // rejournal ends degraded mode with the next checkpoint. Later entries are sent once that is stored.
 func (r *room) rejournal() {
-	if !r.journaled() || r.actor.Journaled() || r.storeDown() {
+	if !r.journaled() || r.actor.Journaled() || r.storeDown() || r.save.IsRejected() {
 		return
 	}
 	if r.actor.Rejournal() {
@@ -222,26 +244,18 @@ func (r *room) awaitJournal() (stays, over error) {
 	}
 }
 
-// maxOwed is the maximum number of consecutive partial checkpoints after which the room pauses for another. The second
-// covers callbacks added while the first was in flight. A room that still has some then adds new ones as they run.
-const maxOwed = 2
-
-// owes reports whether the room is paused until a complete checkpoint is stored.
-func (r *room) owes() bool { return r.journal.owing > 0 && r.journal.owing <= maxOwed }
-
-// checkpointStored records that a checkpoint with the entries up to n is durable. If it omits pending Durable
-// callbacks, a replay from it could not run them, so later entries and their output wait for the next checkpoint.
+// checkpointStored records that a checkpoint with the entries up to n is durable.
 func (r *room) checkpointStored(n uint64) {
 	j := &r.journal
 	if !r.journaled() || !r.actor.Journaled() {
 		return
 	}
-	if j.partial {
-		j.needsCheckpoint = true
-		j.owing++
+	j.size = int(r.calls.cost.stored.Load()) + j.bytes
+	if j.overflow != nil && j.bytes > 0 && j.size > r.checkpointLimit() { // later entries do not fit either
+		j.overflow.saved(n)
 		j.tail.PauseAfter(n)
 		return
 	}
-	j.needsCheckpoint, j.owing = false, 0
+	j.needsCheckpoint, j.overflow = false, nil
 	j.tail.ResumeAfter(n)
 }

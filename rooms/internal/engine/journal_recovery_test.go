@@ -39,8 +39,8 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 			for range 100 {
 				a.Command(time.Now(), actor.Command{})
 			}
-			first, entries := a.Entries()
-			if err := must(store.Append(t.Context(), []snapshot.AppendRequest{{Claim: c, First: first, Entries: entries}}))[0]; err != nil {
+			w := must(a.TakeWrite(true))
+			if err := must(store.Append(t.Context(), []snapshot.AppendRequest{{Claim: c, First: w.First, Entries: w.Entries}}))[0]; err != nil {
 				t.Fatal(err)
 			}
 			k.TickRate = 0
@@ -71,8 +71,13 @@ func (*heavyState) UnmarshalBinary([]byte) error { return nil }
 
 type heavyRoom struct {
 	rooms.Base
-	state struct{ Heavy heavyState }
+	state struct {
+		Heavy heavyState
+		Moves int
+	}
 }
+
+func (h *heavyRoom) Input(rooms.Room, rooms.Member, []byte) { h.state.Moves++ }
 
 func (h *heavyRoom) State() any { return &h.state }
 

@@ -247,8 +247,7 @@ func TestJournalThatLostItsTailIsMendedByACheckpoint(t *testing.T) {
 	})
 }
 
-// A checkpoint that is saved in a journal's place does not hold the functions
-// that wait: what they say must be in the next one before it is heard.
+// What a function of Durable says is heard only once it is stored, also if a checkpoint takes the journal's place.
 func TestWaitingFunctionsOutliveTheJournalsReplacement(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -289,7 +288,8 @@ func TestWaitingFunctionsOutliveTheJournalsReplacement(t *testing.T) {
 				}
 				q.input(6, "move 6")
 				q.waitAck(t, 6, 6)
-				if got := link.messages(9); !slices.Equal(got, []string{"move 6"}) {
+				got := slices.DeleteFunc(link.messages(9), func(m string) bool { return m == "link" }) // stored, but not heard yet
+				if !slices.Equal(got, []string{"move 6"}) {
 					t.Errorf("messages after the crash: %q", got)
 				}
 			})

@@ -122,7 +122,7 @@ func (r *room) share(now time.Time) {
 // emit waits for a valid lease, and then sends the output whose journal entries are durable. After an error the
 // instance ends. The output stays in the outbox, because a room that is stopped may send more, which builds on it.
 func (r *room) emit(ctx context.Context) error {
-	n := r.out.sendable(r.storedEntry())
+	n := r.out.sendable(r.releasedEntry())
 	if n == 0 {
 		return nil
 	}

@@ -84,6 +84,9 @@ func newQuarantine(build string) *quarantine {
 func (f *quarantine) record(id wire.RoomID, now time.Time, endangersHost bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if known := f.roomLocked(id).failures; len(known) > 0 { // its time identifies a failure
+		now = later(now, known[len(known)-1].at.Add(time.Millisecond))
+	}
 	f.learnFailuresLocked(id, []failureTime{{now, f.build}}, 0)
 	r, _ := f.rooms.Get(id)
 	if n, _ := r.of(f.build); !endangersHost || n < maxFailures {

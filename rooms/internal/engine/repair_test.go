@@ -74,7 +74,10 @@ func TestDamagedJournalIsCut(t *testing.T) {
 		dropCopy(t, h, id)
 		cut := uint64(0)
 		mem.Edit(id, func(r *memstore.Room) {
-			at := len(r.Journal.Entries) - 3
+			at := len(r.Journal.Entries) - 1
+			for len(r.Journal.Entries[at]) != len(r.Journal.Entries[at-1]) { // they are sealed, but the moves have one size
+				at--
+			}
 			cut = r.Journal.Base + 1 + uint64(at)
 			r.Journal.Entries = slices.Clone(r.Journal.Entries)
 			r.Journal.Entries[at] = flipped(r.Journal.Entries[at])

@@ -92,6 +92,6 @@ func (p *replays) firstTime(id wire.RoomID) bool {
 func (p *replays) report(id wire.RoomID, writer, where string) {
 	writer, build := cmp.Or(writer, "unknown"), p.quarantine.build
 	p.cfg.Log.Error().Str("room", string(id)).Str("at", where).Str("journal_build", writer).Str("build", build).
-		Msg("journal replay diverged: the room's code is not deterministic, or is from a different build")
+		Msg("journal replay diverged: an earlier release has stored events without results, and this build handles them differently")
 	p.cfg.recordEvent(history.RoomFailed, id, fmt.Sprintf("the replay of %s by build %s diverged from build %s %s", id, build, writer, where))
 }

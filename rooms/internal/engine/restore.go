@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -61,7 +62,6 @@ type startState struct {
 	version        uint32        // of its state
 	migrationState []byte        // of the live instance that it replaces
 	successor      bool          // that instance ran in this process
-	edited         bool          // an operator has replaced its state
 	maxTransit     time.Duration // maximum time that migrationState can have been in flight; 0 if unknown
 	journal        snapshot.Journal
 	progress       *progress      // of the recovery from journal; may be nil
@@ -140,7 +140,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Cooldowns: h.Supervisor.quarantine.cooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
 		Rewind: h.Supervisor.quarantine.rewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
-		Edited: from.edited, WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
+		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
 	if err == nil {
 		p.writer = p.actor.JournalBuild()
@@ -192,7 +192,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if a.WaitingTasks() > 0 || len(k.Tasks) > 0 {
 		r.tasks = new(taskState)
 	}
-	if r.tasks != nil || a.Needs().Unsettled { // a previous instance may have left a reminder
+	if r.tasks != nil || a.Needs().Unsettled || a.ReloadedWithMembers() { // a previous instance may have left a reminder
 		r.reminded.stale.Store(!g.Created || from.body != nil)
 	}
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
@@ -209,7 +209,10 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if k.Durability.Journaled() {
 		r.journal.tail = h.appender.NewTail(r.claim, from.journal.Last(), r.box.wake)
 		r.status.durable = new(durableListing)
-		r.journal.entries = len(from.journal.Entries)
+		r.journal.entries, r.journal.size = len(from.journal.Entries), cmp.Or(len(g.Data), len(from.body))
+		for _, e := range from.journal.Entries {
+			r.journal.size += len(e)
+		}
 	}
 	r.timer.Timer = h.cfg.Alarms.NewFunc(r.ring) // the first step arms it
 	return r, nil

@@ -290,7 +290,7 @@ func (r *room) commandDone(o *roomCommand) (bool, error) {
 	case commandBackend:
 		return r.actor.IsDurable(o.kept) && !r.closesSoon(), nil
 	case commandShow, commandSync, commandLookup, commandExport:
-		if !r.actor.Journaled() || o.entry <= r.storedEntry() {
+		if !r.actor.Journaled() || o.entry <= r.releasedEntry() {
 			return true, nil
 		}
 		return r.journal.frozen, errWaitsForStore

@@ -89,7 +89,7 @@ func (r *room) withoutUnstoredLocked(l actor.Listing) actor.Listing {
 		return l
 	}
 	d := r.status.durable
-	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.storedEntry())
+	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.releasedEntry())
 	l.Labels, l.Open = d.labels, d.open && l.Open
 	return l
 }

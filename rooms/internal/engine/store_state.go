@@ -28,7 +28,6 @@ type StoreHealth struct {
 	lease *lease.Lease
 	split *lease.SplitDetector
 	fill  *fillMonitor
-	loss  *storeLoss
 
 	stalls history.Stalls // of this process, which the watchdog notices
 

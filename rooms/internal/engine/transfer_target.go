@@ -23,8 +23,7 @@ func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at dir
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	made := &directory.Made{Labels: q.Labels, Settings: q.Settings, ID: q.ID, RandomName: q.Unnamed}
-	req := directory.Request{Room: q.Room, Mode: wire.ModeJoinOrCreate, Make: made}
+	req := directory.Request{Room: q.Room, Mode: wire.ModeJoinOrCreate, Make: &directory.Made{Labels: q.Labels, Settings: q.Settings, ID: q.ID}}
 	if q.Existing || (q.Probe && !q.Find) {
 		req.Mode, req.Make = wire.ModeJoin, nil
 	}

@@ -65,7 +65,6 @@ func (s *stage) restored(t *testing.T, cold string) {
 	if err := r.Leave(ctx); err != nil {
 		t.Error(err)
 	}
-	s.coldRoom(ctx, t, "new-after-the-restore")
 	s.caughtUp(ctx, t)
 }
 

@@ -19,14 +19,14 @@ var (
 // KindsWith returns all kinds, with the given handlers. Empty rooms unload after the given time.
 func KindsWith(emptyAfter time.Duration, purses, tickingPurses, pots func() rooms.Handler) []rooms.Kind {
 	kinds := []rooms.Kind{
-		{Name: "purse", New: purses},
-		{Name: "journaled-purse", New: purses, Durability: rooms.Journal()},
+		{Name: "purse", New: purses, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "journaled-purse", New: purses},
 		{Name: "slow-purse", New: purses, Durability: rooms.Checkpoint(time.Minute)},
 		{Name: "degrading-purse", New: purses, Durability: rooms.Journal().Degrading()},
 		{Name: "ticking-purse", New: tickingPurses, Durability: rooms.Journal(), TickRate: 4},
-		{Name: "pot", New: pots},
-		{Name: "journaled-pot", New: pots, Durability: rooms.Journal()},
-		{Name: "vault", New: pots},
+		{Name: "pot", New: pots, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "journaled-pot", New: pots},
+		{Name: "vault", New: pots, Durability: rooms.Checkpoint(time.Second)},
 		{Name: "volatile-pot", New: pots, Durability: rooms.None()},
 	}
 	for i := range kinds {

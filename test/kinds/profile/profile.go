@@ -57,7 +57,7 @@ func Kinds() []rooms.Kind {
 	set := rooms.OnCommand((*profile).set)
 	return []rooms.Kind{
 		{Name: "profile", New: build, PerUser: true, Durability: rooms.Journal(), Routes: []rooms.Route{set}},
-		{Name: "stash", New: build, Routes: []rooms.Route{set}},
+		{Name: "stash", New: build, Durability: rooms.Checkpoint(time.Second), Routes: []rooms.Route{set}},
 		{Name: "scores", New: build, Names: []string{"all"}, Durability: rooms.Journal(),
 			Routes: []rooms.Route{set, rooms.OnCommand((*profile).forget), rooms.OnCommand((*profile).export)}},
 	}

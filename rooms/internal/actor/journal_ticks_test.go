@@ -35,7 +35,7 @@ func newMetronome(t *testing.T) *journalWorld {
 	w.v.heard = map[wire.Seq]string{}
 	var err error
 	w.kind, err = rooms.Kind{
-		Name: "k", Durability: rooms.Journal(), Grace: time.Minute, TickRate: 40, // blocks of ten
+		Name: "k", Durability: rooms.Journal(), Grace: time.Minute, TickRate: 40,
 		New: func() rooms.Handler { return &metronome{} },
 	}.Checked()
 	if err != nil {
@@ -66,7 +66,7 @@ func (w *journalWorld) tick() {
 	w.end()
 }
 
-// blocks are the ticks up to which the store's entries promise them.
+// blocks are the ticks that the store's entries record.
 func (w *journalWorld) blocks() (all []uint64) {
 	for i, raw := range w.v.entries {
 		e, err := DecodeEntry(w.v.base+uint64(i)+1, raw)
@@ -76,7 +76,7 @@ func (w *journalWorld) blocks() (all []uint64) {
 		if e.Kind != EntryReserve {
 			continue
 		}
-		if e.Count != e.Tick+10 || len(all) > 0 && (e.Count <= all[len(all)-1] || e.Tick > all[len(all)-1]) {
+		if e.Count != e.Tick+1 || len(all) > 0 && (e.Count <= all[len(all)-1] || e.Tick > all[len(all)-1]) {
 			w.t.Fatalf("at tick %d ticks up to %d are promised, after %v", e.Tick, e.Count, all)
 		}
 		all = append(all, e.Count)
@@ -102,12 +102,11 @@ func (w *journalWorld) heardTicks() int {
 	return last
 }
 
-// TestTicksOfABlockRunOnce crashes a room at each tick of its first blocks, with
-// all stored and with the last entries under way, with a checkpoint in the middle
-// of a block and without one: whoever takes it over has run exactly the ticks that
-// the store had promised, and goes on behind them. Nobody hears a tick twice, or
-// misses one, or sees time go back.
-func TestTicksOfABlockRunOnce(t *testing.T) {
+// TestRecordedTicksRunOnce crashes a room at each of its first ticks, with all stored
+// and with the last entries under way, with a checkpoint and without one: whoever takes
+// it over has run exactly the ticks that the store has, and goes on behind them. Nobody
+// hears a tick twice, or misses one, or sees time go back.
+func TestRecordedTicksRunOnce(t *testing.T) {
 	for ticks := range 25 {
 		for _, lag := range []int{0, 1, 3, 7} {
 			for _, cutAt := range []int{-1, 0, 4, 9} {

@@ -1,0 +1,94 @@
+package actor
+
+import (
+	"slices"
+
+	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/wire/peer"
+)
+
+// A response leaves only once the state that gave it is durable. A journal sees to that for all output. Any other room holds
+// just the response and asks for a checkpoint, so that its ticks and messages go on meanwhile.
+
+// Limits of the held responses, which only a store outage reaches. Beyond them the oldest is dropped, and its request times out.
+const (
+	maxHeldResponses     = 64 << 10
+	maxHeldResponseBytes = 16 << 20
+)
+
+// heldResponse is a response for one connection. If that ends, the client asks again on its next.
+type heldResponse struct {
+	port Port
+	who  peer.Who
+	response
+}
+
+// promiseResponse returns the promise for a response that the current event gives.
+func (r *Room) promiseResponse() commit.Promise {
+	if r.gatesOutput() || r.journal.replaying {
+		return commit.Promise{}
+	}
+	r.commit.Changed()
+	return r.commit.Current()
+}
+
+// holdsResponse queues a response that is not durable yet, and reports whether it has.
+func (r *Room) holdsResponse(p Port, w peer.Who, k *response) bool {
+	if r.commit.Durable(k.saved) {
+		return false
+	}
+	r.commit.Changed()
+	c := r.ownResponses()
+	c.held, c.heldBytes = append(c.held, heldResponse{p, w, *k}), c.heldBytes+len(k.Data)
+	for len(c.held) > maxHeldResponses || c.heldBytes > maxHeldResponseBytes {
+		c.heldBytes -= len(c.held[0].Data)
+		c.held[0], c.held = heldResponse{}, c.held[1:]
+	}
+	return true
+}
+
+// waiting returns the number of held responses.
+func (c *responseCache) waiting() int {
+	if c == nil {
+		return 0
+	}
+	return len(c.held)
+}
+
+// lastHeld returns the promise of a member's last held response, or the zero Promise.
+func (c *responseCache) lastHeld(id wire.MemberID) commit.Promise {
+	for i := c.waiting() - 1; i >= 0; i-- {
+		if c.held[i].who.Member == id {
+			return c.held[i].saved
+		}
+	}
+	return commit.Promise{}
+}
+
+// responseNeedsCheckpoint reports whether a response waits for a checkpoint that is yet to be made.
+func (r *Room) responseNeedsCheckpoint() bool {
+	n := r.responses.waiting()
+	return n > 0 && r.commit.NeedsCheckpoint(r.responses.held[n-1].saved)
+}
+
+// sendDurableResponses sends the held responses that have become durable.
+func (r *Room) sendDurableResponses() {
+	c := r.responses
+	if c.waiting() == 0 {
+		return
+	}
+	c.held = slices.DeleteFunc(c.held, func(h heldResponse) bool {
+		if !r.commit.Durable(h.saved) {
+			return false
+		}
+		c.heldBytes -= len(h.Data)
+		switch m := r.members[h.who.Member]; {
+		case m.heldBy(h.port, h.who):
+			r.sendResponse(m, &h.response)
+		case m == nil && r.out.port(h.port) != nil: // its connection learns of the removal afterward
+			r.sendResponseTo(h.port, h.who, &h.response)
+		}
+		return true
+	})
+}

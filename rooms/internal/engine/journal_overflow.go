@@ -1,0 +1,52 @@
+package engine
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor"
+)
+
+// A room's checkpoint and its journal together stay within the store's limit on a checkpoint. So whatever a journal has
+// confirmed loads quickly, and can be saved again. Entries that would exceed the limit, or whose result cannot be encoded,
+// wait for a checkpoint to replace them. If the store rejects that, the action that has led to them fails.
+
+// overflow describes entries that wait for a checkpoint.
+type overflow struct {
+	since time.Time
+	cause actor.Cause
+	entry uint64 // one of the write that has the cause
+}
+
+// saved records that a checkpoint has replaced the entries up to number n, and others still wait.
+func (o *overflow) saved(n uint64) {
+	if o.since = time.Now(); n >= o.entry {
+		o.cause = actor.Cause{}
+	}
+}
+
+// holdEntries keeps further entries from the store until it has taken a checkpoint.
+func (r *room) holdEntries(cause actor.Cause, entry uint64) {
+	j := &r.journal
+	if j.overflow == nil {
+		j.overflow, j.needsCheckpoint = &overflow{since: time.Now()}, true
+		j.wakeAt = earliest(j.wakeAt, j.overflow.since.Add(freezeAfter))
+		j.tail.Pause()
+	}
+	if j.overflow.cause.IsZero() {
+		j.overflow.cause, j.overflow.entry = cause, entry
+	}
+}
+
+// stopConfirming handles a rejected checkpoint of a journaled room. Unless an action is the cause, the room then stands still
+// as in a store outage.
+func (r *room) stopConfirming(why error) {
+	if !r.journaled() || !r.actor.Journaled() {
+		return
+	}
+	if o := r.journal.overflow; o != nil && !o.cause.IsZero() {
+		r.actor.Fail(o.cause, fmt.Errorf("the room cannot be saved after this action: %w", why))
+		return
+	}
+	r.holdEntries(actor.Cause{}, 0)
+}
