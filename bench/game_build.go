@@ -43,12 +43,12 @@ func (g *gameRun) build(ctx context.Context) (err error) {
 		return err
 	}
 	g.progress.line("building the template")
-	g.game, err = g.buildTemplate(ctx, ".")
+	g.game, err = g.buildTemplate(ctx, ".", "world")
 	return err
 }
 
-// buildTemplate builds the template of a checkout of Limpet, and returns the executable.
-func (g *gameRun) buildTemplate(ctx context.Context, checkout string) (string, error) {
+// buildTemplate builds a template of a checkout of Limpet, and returns the executable.
+func (g *gameRun) buildTemplate(ctx context.Context, checkout, template string) (string, error) {
 	dir, err := os.MkdirTemp(g.dir, "template-")
 	if err != nil {
 		return "", err
@@ -57,10 +57,10 @@ func (g *gameRun) buildTemplate(ctx context.Context, checkout string) (string, e
 	if _, err := cluster.Output(ctx, checkout, "go", "build", "-buildvcs=false", "-o", limpet, "./cmd/limpet"); err != nil {
 		return "", err
 	}
-	if _, err := cluster.Output(ctx, checkout, limpet, "new", "--template", "world", "--checkout", ".", source); err != nil {
+	if _, err := cluster.Output(ctx, checkout, limpet, "new", "--template", template, "--checkout", ".", source); err != nil {
 		return "", err
 	}
-	_, err = cluster.Output(ctx, source, limpet, "build")
+	_, err = cluster.Output(ctx, source, limpet, "build", "--pages", "none")
 	return filepath.Join(source, "mygame"), err
 }
 
@@ -73,20 +73,26 @@ func (g *gameRun) buildBaseline(ctx context.Context) (name string, err error) {
 		g.baseline, err = g.buildWithout(ctx, g.without)
 		return "without " + g.without, err
 	}
-	list, err := os.ReadFile("test/released/releases.txt")
-	if err != nil {
-		return "", fmt.Errorf("run this in the repository's root: %w", err)
-	}
-	name, commit := findRelease(string(list), g.release)
-	g.progress.line("building the template of %s", name)
-	checkout, err := system.Checkout(ctx, g.programs, commit)
+	name, checkout, err := g.checkOutRelease(ctx, g.release)
 	if err == nil {
 		err = closeDuels(checkout)
 	}
 	if err == nil {
-		g.baseline, err = g.buildTemplate(ctx, checkout)
+		g.baseline, err = g.buildTemplate(ctx, checkout, "world")
 	}
 	return name, err
+}
+
+// checkOutRelease returns the name of a release, as for findRelease, and a directory with its sources.
+func (r *runner) checkOutRelease(ctx context.Context, version string) (name, checkout string, err error) {
+	list, err := os.ReadFile("test/released/releases.txt")
+	if err != nil {
+		return "", "", fmt.Errorf("run this in the repository's root: %w", err)
+	}
+	name, commit := findRelease(string(list), version)
+	r.progress.line("checking out %s", name)
+	checkout, err = system.Checkout(ctx, r.programs, commit)
+	return name, checkout, err
 }
 
 // findRelease looks a version up in the list of releases. The empty one is the last, and any other is taken as a commit.
@@ -113,7 +119,7 @@ func (g *gameRun) buildWithout(ctx context.Context, names ...string) (string, er
 			return "", err
 		}
 	}
-	return g.buildTemplate(ctx, checkout)
+	return g.buildTemplate(ctx, checkout, "world")
 }
 
 // closeDuels makes the template of a release close its finished duels as today's does, so that both do the same work.
