@@ -214,9 +214,9 @@ const JournalCheckpoints = 5 * time.Second
 // continues where it was, and no member sees a rewind. The cost is that output
 // waits for one write to the store, in a room with ticks for one per tick.
 //
-// An input that changes nothing, such as one that the handler only relays with
-// Latest or Ephemeral, waits for no write. After a crash, the handler may get
-// the last second of such inputs again.
+// Inputs that change nothing, such as those that the handler only relays with
+// Latest or Ephemeral, share one write per 100 ms, for which few of them wait.
+// After a crash, the handler may get those of the last 100 ms again.
 //
 // During a store outage the room pauses and queues its inputs; see
 // [Durability.Degrading].

@@ -118,8 +118,16 @@ func (w defaults) use(ctx context.Context, r random, room string) {
 func (w defaults) play(ctx context.Context, r random, p *player, room string, d *draws) {
 	showsOnlyWhatIsSaved := !strings.HasPrefix(room, tickingLotteryKind)
 	t, err := p.open(room, nil, nil, func(_ *client.Room, e client.Event) {
-		if m, is := e.(*client.Message); is && showsOnlyWhatIsSaved {
-			d.see(string(m.Payload), false)
+		if !showsOnlyWhatIsSaved {
+			return
+		}
+		switch e := e.(type) {
+		case *client.Message:
+			d.see(string(e.Payload), false)
+		case *client.Rewound:
+			if w.s.rollbacks.noneSince(w.s.history.start) {
+				w.s.failf(room, "%s is rewound", p.name)
+			}
 		}
 	})
 	if err != nil {

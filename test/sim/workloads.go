@@ -136,5 +136,5 @@ var expectedCounts = []string{
 	"sign-ins", "sign-outs", "deleted accounts", "moved logins", "lost responses of sign-ins",
 	"client versions", "paths replaced in time",
 	"lobbies", "followed rematches", "refused lobbies",
-	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits",
+	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits", "prizes",
 }

@@ -99,6 +99,7 @@ func (r *Room) countAll() {
 }
 
 func (r *Room) sendAcks() {
+	r.mustStore() // a client takes an acknowledged input that a crash undoes for a rewind
 	for _, q := range r.out.portList {
 		q.acks = q.acks[:0]
 	}

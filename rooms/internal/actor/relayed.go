@@ -7,8 +7,8 @@ import (
 )
 
 // A journal saves each change before anybody sees it. An input that leaves the room as it is, such as a cursor that the
-// handler only relays, is no change, so its output waits for no write. Its entry waits in the room for the next one, and its
-// client keeps it until then. After a crash, it is handled again, in the state in which it had no effect.
+// handler only relays, is no change, and needs no write of its own: its output leaves at once, and its entry waits for the
+// write that precedes its ack, which is due within ackEvery. If a crash comes first, its client sends it again.
 
 // relayed is what a room knows about the entries that it has not passed to its host.
 type relayed struct {

@@ -99,13 +99,12 @@ func TestOnlyChangesWaitForTheStore(t *testing.T) {
 		writes.Store(0)
 		for n := range wire.Input(200) {
 			p.input(n+1, "cursor "+strings.Repeat(".", 1000))
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(5 * time.Millisecond)
 		}
-		last := time.Now()
 		p.waitAck(t, 200, 200)
 		size := len(slices.Concat(mem.saved(easelRoom).Journal.Entries...))
-		if n, late := writes.Load(), time.Since(last); n > 5 || late > 2*relayedFor || size > 20_000 {
-			t.Errorf("200 cursors take %d writes of %d bytes, and the last is durable after %s", n, size, late)
+		if n := writes.Load(); n > 15 || size > 40_000 {
+			t.Errorf("a second of 200 cursors takes %d writes of %d bytes", n, size)
 		}
 
 		resume := v.hang()
@@ -117,6 +116,10 @@ func TestOnlyChangesWaitForTheStore(t *testing.T) {
 		synctest.Wait()
 		if before, stroke, after := p.shown("cursor before"), p.shown("stroke"), p.shown("cursor after"); before != 1 || stroke+after > 0 {
 			t.Errorf("without the store, members see a cursor %d times, a stroke %d times, and the next cursor %d times", before, stroke, after)
+		}
+		time.Sleep(200 * time.Millisecond)
+		if slices.ContainsFunc(p.list(), func(h heard) bool { return h.ack.Applied > 200 }) {
+			t.Error("an input that the store lacks is acknowledged")
 		}
 		resume()
 		p.waitAck(t, 203, 203)

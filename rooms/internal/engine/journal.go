@@ -23,9 +23,6 @@ const (
 	// A longer journal is truncated by an early checkpoint, unless the last checkpoint has more bytes.
 	cutEntries = 8 << 10
 	cutBytes   = 1 << 20
-	// Inputs that have changed nothing are written after this time, or in this number, so that their clients can drop them.
-	relayedFor = time.Second
-	maxRelayed = 4 << 10
 )
 
 // journalState is the state of a room's journal. The loop owns it.
@@ -38,9 +35,8 @@ type journalState struct {
 	bytes           int
 	wakeAt          time.Time // when to freeze, degrade or write
 	writes          saving.Writes
-	relayedAt       time.Duration // since the instance began: when the oldest input that has changed nothing must be written
-	size            int           // of the room in the store, checkpoint and entries, once that has all entries
-	overflow        *overflow     // nil unless the entries must wait for a checkpoint of the room as it is now
+	size            int       // of the room in the store, checkpoint and entries, once that has all entries
+	overflow        *overflow // nil unless the entries must wait for a checkpoint of the room as it is now
 }
 
 func (r *room) journaled() bool { return r.journal.tail != nil }
@@ -143,15 +139,8 @@ func (r *room) writeJournalInTurn() {
 		j.wakeAt = earliest(j.wakeAt, r.began.Add(next))
 		return
 	}
-	due := relayed > 0 && began >= j.relayedAt || relayed >= maxRelayed
-	if r.writeEntries(due) || r.actor.Relayed() > relayed {
+	if r.writeEntries(false) || r.actor.Relayed() > relayed {
 		j.writes.Made(began, time.Since(r.began))
-	}
-	if r.actor.Relayed() > 0 && !r.awaitsReminder() {
-		if relayed == 0 {
-			j.relayedAt = began + relayedFor
-		}
-		j.wakeAt = earliest(j.wakeAt, r.began.Add(j.relayedAt))
 	}
 }
 
