@@ -63,11 +63,16 @@ func (d *duel) Input(r rooms.Room, m rooms.Member, data []byte) {
 		panic(err)
 	}
 	got, rtt := r.Now().Sub(rooms.ViewTime(m)), rooms.RTT(m)
-	want := max(0, min(r.Now().Sub(claim), rtt+duelAllowance, duelRewind))
-	if claim.IsZero() {
-		want = 0
+	rewindAt := func(at time.Time) time.Duration {
+		if claim.IsZero() {
+			return 0
+		}
+		return max(0, min(at.Sub(claim), rtt+duelAllowance, duelRewind))
 	}
-	if got != want || rtt > time.Second {
+	// An input that an outage has delayed may keep the rewind that it would have had. View times are whole milliseconds.
+	want, sent := rewindAt(r.Now()), rooms.SentTime(m)
+	keepsItsTime := !sent.Equal(r.Now()) && (got-rewindAt(sent)).Abs() <= time.Millisecond
+	if got != want && !keepsItsTime || rtt > time.Second {
 		d.s.failf(r.Kind(), "rewinds by %v for a claim of %v and a round trip of %v, want %v", got, r.Now().Sub(claim), rtt, want)
 	}
 	before, after, fraction := d.state.Past.At(rooms.ViewTime(m))

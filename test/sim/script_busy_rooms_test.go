@@ -67,7 +67,7 @@ func TestScriptedFullMailboxLosesNoInput(t *testing.T) {
 // Quick match keeps seats for a player's friends, also during an outage, and gives them to others once they expire.
 func TestScriptedSeatsForFriends(t *testing.T) {
 	runScript(t, 2, func(s *script) {
-		s.serve(rooms.Kind{Name: "table", MaxMembers: 3, New: newTurnstile})
+		s.serve(rooms.Kind{Name: "table", MaxMembers: 3, New: newTurnstile, Durability: rooms.Checkpoint(time.Second)})
 		ctx, cancel := context.WithTimeout(context.Background(), retryFor)
 		defer cancel()
 		clients := map[string]*client.Client{}

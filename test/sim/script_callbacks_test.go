@@ -98,7 +98,7 @@ func meddle(c cue) []error {
 	return []error{err, rooms.Transfer(c.Room, to, m), rooms.Send(c.Room, "pad/other", []byte("meddled")), rooms.Respond(c.Room, "1", nil, nil)}
 }
 
-// Measure, and the Start of a replay, are not in the journal. If they had an effect, a replay would differ.
+// Measure is not in the journal, so nothing would save its effects before members see them.
 func TestScriptedReadOnlyCallsChangeNothing(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const room = "pad/p"
@@ -113,12 +113,6 @@ func TestScriptedReadOnlyCallsChangeNothing(t *testing.T) {
 		s.serve(puppetKind("pad", rooms.Journal(), cues{
 			"set":     func(c cue) { c.SetTimer("kept", 15*time.Second) },
 			"Measure": func(c cue) { try("Measure", c) },
-			"Start": func(c cue) {
-				if c.Len() > 0 {
-					try("Start", c)
-					c.notef("meddled")
-				}
-			},
 		}))
 		ann := s.joinAs("ann", room)
 		ann.do("set")
@@ -133,7 +127,7 @@ func TestScriptedReadOnlyCallsChangeNothing(t *testing.T) {
 		if err != nil || len(page.Rooms) != 1 || len(page.Rooms[0].Labels) > 0 {
 			s.t.Errorf("the open rooms are %+v (%v)", page.Rooms, err)
 		}
-		if s.counted("Measure") == 0 || s.counted("Start") == 0 {
+		if s.counted("Measure") == 0 {
 			s.t.Error("a read-only callback was not called")
 		}
 	})

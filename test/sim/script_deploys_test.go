@@ -48,29 +48,6 @@ func TestScriptedTimerOfASlowerBuild(t *testing.T) {
 	})
 }
 
-func TestScriptedReplayPrefersItsBuild(t *testing.T) {
-	runScript(t, 4, func(s *script) {
-		s.servePayments(0, 1, 1, 0, 1)
-		for n := range 8 { // some of them would start on the other build
-			room := fmt.Sprint("payer/q", n)
-			s.createRoom(room)
-			if s.hostOf(room) != s.hosts[1] {
-				s.request(http.MethodPost, "/v1/move", fmt.Sprintf(`{"room":%q,"to":%q}`, room, s.hosts[1].name))
-			}
-		}
-		for n := range 8 {
-			s.command(fmt.Sprint("payer/q", n), "list")
-		}
-		s.replace(s.hosts[1])
-		for n := range 8 {
-			room := fmt.Sprint("payer/q", n)
-			if s.command(room, "list"); s.current(s.hostOf(room)).build != 1 {
-				t.Errorf("%s runs on %s, with another build", room, s.hostOf(room).name)
-			}
-		}
-	})
-}
-
 func TestScriptedOperatorHandlesFailedCalls(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		w := newBugs(s.simulation, s.r).(*bugs)

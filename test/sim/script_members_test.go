@@ -105,7 +105,7 @@ func TestScriptedKickedMembersHearNothingDuringAnOutage(t *testing.T) {
 		}
 		s.store.outages.Add(1)
 		time.Sleep(propagationTime)
-		owner.do("clear")
+		owner.send("clear")
 		time.Sleep(time.Second)
 		owner.wantEvents("secret", 1)
 		s.must(guests[0].over())
@@ -159,7 +159,8 @@ func TestScriptedStoredRoomShowsWhatWasConfirmed(t *testing.T) {
 		s.serve(puppetKind("pad", rooms.Checkpoint(time.Minute), nil))
 		ann := s.joinAs("ann", room)
 		s.command(room, "confirmed")
-		ann.do("unsaved")
+		ann.send("unsaved")
+		time.Sleep(time.Second)
 		s.current(s.hostOf(room)).kill()
 		ann.Close()
 		time.Sleep(propagationTime)

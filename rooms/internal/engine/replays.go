@@ -5,52 +5,30 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
-)
-
-const (
-	// passOnEvery is how long a host replays a room itself after it has passed that on. The other host may have crashed
-	// together with the room, which gossip does not show at once.
-	passOnEvery = time.Minute
-	maxPassedOn = 32 << 10 // rooms remembered
 )
 
 // errNotPassedOn keeps a room from starting whose claim may have been released.
 var errNotPassedOn = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "failed to release the room to another host"}
 
-// replays decides which host replays a journal, and reports the replays that differ. Its methods are safe for
-// concurrent use.
+// replays passes rooms on to the builds that can read them, and reports the replays that differ. Its methods are safe
+// for concurrent use.
 type replays struct {
 	cfg        *Config
 	quarantine *quarantine
 	clock      *clock.Clock
 	table      *roomTable
 	claims     *claimer
-
-	mu     sync.Mutex
-	passed recent.Map[wire.RoomID, time.Time] // guarded by mu
 }
 
 func newReplays(cfg *Config, q *quarantine, clock *clock.Clock, table *roomTable, claims *claimer) *replays {
-	return &replays{cfg: cfg, quarantine: q, clock: clock, table: table, claims: claims, passed: recent.NewMap[wire.RoomID, time.Time](maxPassedOn)}
-}
-
-// passOn releases a claimed room to a host of the build that has written its journal, and returns a
-// *directory.HeldElsewhere or errNotPassedOn. It returns nil if this host should replay the journal.
-func (p *replays) passOn(c snapshot.Claim, writer string) error {
-	to := p.hostOf(c, writer)
-	if to == nil || !p.firstTime(c.Room) {
-		return nil
-	}
-	return p.release(c, to)
+	return &replays{cfg: cfg, quarantine: q, clock: clock, table: table, claims: claims}
 }
 
 // hostOf returns a host of another build for a room, or nil.
@@ -74,18 +52,8 @@ func (p *replays) release(c snapshot.Claim, to *directory.Node) error {
 		return errNotPassedOn
 	}
 	p.cfg.Log.Info().Str("room", string(c.Room)).Str("to", string(to.ID)).Str("build", to.Build).
-		Msg("room released to a host with a build that has written it, or reads all of it")
+		Msg("room released to a host with a build that reads all of it")
 	return &directory.HeldElsewhere{Node: to.ID, Epoch: c.Epoch}
-}
-
-func (p *replays) firstTime(id wire.RoomID) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if at, ok := p.passed.Get(id); ok && time.Since(at) < passOnEvery {
-		return false
-	}
-	p.passed.Put(id, time.Now())
-	return true
 }
 
 // report reports a replay that has diverged from what the build writer had done.

@@ -82,9 +82,6 @@ func (h *Host) newRoom(k rooms.Kind, g grant, from startState) (*room, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := h.Supervisor.replays.passOn(g.Claim, p.writer); err != nil {
-		return nil, err
-	}
 	return h.begin(k, g, p, from, now)
 }
 
