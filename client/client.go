@@ -195,7 +195,6 @@ type Client struct {
 	tries       int
 	lastErr     error  // error of the last connection attempt
 	user, guest string // from the last Welcome
-	hasMinor5   bool   // the last Welcome was from a gateway of minor version 5 or higher
 	endCause    error  // set when the client has stopped
 }
 

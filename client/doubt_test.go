@@ -13,7 +13,7 @@ import (
 
 // test/conformance has the connection states that all clients share. These tests cover what only the Go client has.
 
-// watched returns a member whose connection is watched, as that to an older gateway is from its first pong on.
+// watched returns a member whose connection is watched, and has had a pong.
 func watched(t *testing.T, change func(*Config)) *member {
 	t.Helper()
 	m := joined(t, change)

@@ -33,6 +33,8 @@ func TestResumeTakesUpWhereItWas(t *testing.T) {
 		if conn.hello.Instance != m.conn.hello.Instance {
 			t.Error("another instance after the reconnect")
 		}
+		const away = 100 * time.Millisecond
+		time.Sleep(away)
 		at := wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000, Seq: 5, Count: 1, Applied: 2, Durable: 1}
 		f := conn.resume(at)
 		if string(f.Token) != "token-1" || f.At != (wire.Position{Epoch: 1000, Seq: 5}) || string(f.Data) != "data" {
@@ -41,7 +43,7 @@ func TestResumeTakesUpWhereItWas(t *testing.T) {
 		conn.send(wire.Message{Type: wire.TypeMessage, Handle: 8, Seq: 6, Payload: []byte("b")})
 		conn.wantInput(3, "3")
 		conn.wantInput(4, "4")
-		if e := next[*Resumed](t, m.log); e.Gateway != "fake" || e.Away <= 0 {
+		if e := next[*Resumed](t, m.log); e.Gateway != "fake" || e.Away < away {
 			t.Errorf("resumed %+v", e)
 		}
 		if e := next[*Message](t, m.log); e.Seq != 6 {
@@ -257,42 +259,25 @@ func TestResumeIsTriedAgain(t *testing.T) {
 	})
 }
 
-func TestUnansweredCreateIsNotAskedAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFake(t)
-		c := dial(t, Config{URLs: []string{f.url}, NetDial: f.dial})
-		conn := f.accept()
-		answered := make(chan error, 1)
-		go func() {
-			_, err := c.Join(context.Background(), wire.ModeCreate, "arena", "lobby", nil)
-			answered <- err
-		}()
-		want(conn, wire.TypeJoin, wire.DecodeJoin)
-		conn.ws.Close()
-		var e *wire.Error
-		if err := <-answered; !errors.As(err, &e) || e.Code != wire.CodeTimeout {
-			t.Errorf("error %v, want %s", err, wire.CodeTimeout)
-		}
-	})
-}
-
 func TestUnansweredJoinIsAskedAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFake(t)
-		c := dial(t, Config{URLs: []string{f.url}, NetDial: f.dial})
-		conn := f.accept()
-		answered := make(chan error, 1)
-		go func() {
-			_, err := c.Join(context.Background(), wire.ModeJoinOrCreate, "arena", "lobby", nil)
-			answered <- err
-		}()
-		want(conn, wire.TypeJoin, wire.DecodeJoin)
-		conn.ws.Close()
-		f.accept().admit(atStart)
-		if err := <-answered; err != nil {
-			t.Error(err)
-		}
-	})
+	for _, mode := range []wire.Mode{wire.ModeJoinOrCreate, wire.ModeCreate} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake(t)
+			c := dial(t, Config{URLs: []string{f.url}, NetDial: f.dial})
+			conn := f.accept()
+			answered := make(chan error, 1)
+			go func() {
+				_, err := c.Join(context.Background(), mode, "arena", "lobby", nil)
+				answered <- err
+			}()
+			want(conn, wire.TypeJoin, wire.DecodeJoin)
+			conn.ws.Close()
+			f.accept().admit(atStart)
+			if err := <-answered; err != nil {
+				t.Error(err)
+			}
+		})
+	}
 }
 
 // Every promise that the other end can break is told when it does.

@@ -154,16 +154,14 @@ func (c *Client) welcomed(n *conn, f wire.Welcome, msg []byte) {
 	c.mu.Lock()
 	now := n.age()
 	c.heard(n, msg, now)
-	n.welcome, n.welcomedAt, n.hasMinor5 = f, now, wire.SupportedMinor(msg) >= 5
+	n.welcome, n.welcomedAt = f, now
 	n.pace, n.spoke, n.deadline = newPace(f.FrameRate, f.ByteRate), false, time.Time{}
 	n.beats.Reset(n.heartbeat() / 2)
-	if n.hasMinor5 {
-		n.live.answered(now, 0)
-	}
+	n.live.answered(now, 0)
 	if n.live.wokeAt != 0 {
 		n.ping()
 	}
-	c.conn, c.hasMinor5, c.lastErr = n, n.hasMinor5, nil
+	c.conn, c.lastErr = n, nil
 	c.user, c.guest = f.User, cmp.Or(f.Guest, c.guest)
 	c.greeted = false
 	c.schedule.reached()

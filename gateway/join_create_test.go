@@ -20,7 +20,7 @@ func TestRepeatedCreationIsTheSameMember(t *testing.T) {
 			}
 			p.send(createJoin)
 			a := h.nextAttach()
-			a.refuse(wire.Refuse(wire.CodeBadRequest, "attach is out of range")) // as a host of 0.10.0 does
+			a.refuse(wire.Refuse(wire.CodeRoomExists, "room exists"))
 			p.nextError(wire.CodeRoomExists)
 			return a.Attach
 		}

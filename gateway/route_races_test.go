@@ -20,7 +20,10 @@ func (p *player) wantCutOff() {
 	}
 }
 
-func (a attachment) refuseAsOwnClient() { a.refuse(wire.CodeOf(reason.Refuse(reason.SameClient))) }
+func (a attachment) refuseAsOwnClient() {
+	refusal := peer.AppendRefused(nil, a.who(a.Generation), wire.CodeOf(reason.Refuse(reason.SameClient)))
+	_ = a.link.Send(peer.KindRefused, refusal, reason.SameClient.Append(nil)) // the test then misses its effect
+}
 
 // A host has restarted in place. The gateway redials it and reattaches, and then learns of the room's new epoch over a
 // second link. If it attached there too, the room could handle the first attach last, and dismiss the second.

@@ -51,28 +51,3 @@ func TestSpectatorsGetOnlyTheirOwnOutput(t *testing.T) {
 		}
 	})
 }
-
-// Hosts of 9263de48 reject a member ID that is out of range with CodeBadRequest.
-func TestSpectatorsWaitForANewerHost(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
-		n, h := start(t), startHost(t, "h#1")
-		n.dir.put(h.at(room, 10))
-		old := n.connect()
-		old.send(spectate)
-		old.nextError(wire.CodeBadRequest)
-
-		fan, outOfRange := n.connectCurrent(), wire.Refuse(wire.CodeBadRequest, "attach is out of range")
-		fan.send(spectate)
-		h.nextAttach().refuse(outOfRange)
-		fan.nextError(wire.CodeUnavailable)
-
-		fan.send(spectate)
-		a := h.nextAttach()
-		a.accept(1, 10, wire.HowJoined, 0)
-		fan.nextJoined()
-		a.say(11, 1, "from a new instance")
-		h.nextAttach().refuse(outOfRange)
-		h.nextAttach().accept(1, 11, wire.HowGap, 0)
-		fan.attachedAfterWaiting(wire.CodeUnavailable)
-	})
-}

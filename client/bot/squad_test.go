@@ -67,6 +67,9 @@ func answerTo(msg []byte) []byte {
 	case wire.TypeInput:
 		f, _ := wire.DecodeInput(msg)
 		return wire.Ack{Handle: 7, Applied: f.N, Durable: f.N}.Append(nil)
+	case wire.TypePing:
+		echo, _ := wire.DecodePing(msg)
+		return wire.AppendPing(nil, wire.TypePong, echo)
 	case wire.TypeLeave:
 		return wire.Left{Handle: 7}.Append(nil)
 	}

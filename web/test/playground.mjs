@@ -26,16 +26,14 @@ export async function playsInPlayground(browser, base, shot) {
   assert.equal(await page.locator('.user h2').first().innerText(), 'Ann <i>'); // by a token
   assert.match(await ann.locator('.tree').innerText(), /"Ann <i>"/);
 
-  // A player draws a card in its turn, and is told that it can't in the other's: by a message, if the input names no type.
+  // A player draws a card in its turn, which passes the turn on. So its second input fails.
   assert.equal(await ann.getByLabel('Input', { exact: true }).inputValue(), '{"type":"Draw"}');
   for (const player of [ann, bob]) {
-    await player.getByLabel('Input', { exact: true }).fill('{"do":"draw"}');
     await player.locator('.composer .strong').click();
-    await player.locator('.sent li', { hasText: /"do":"draw".*applied .* durable /s }).waitFor();
+    await player.locator('.sent li', { hasText: /"type":"Draw".*(applied .* durable |not your turn)/s }).waitFor();
     await player.locator('.sent button[title="Send again"]').click();
-    await player.locator('.sent li', { hasText: /2 × .*durable /s }).waitFor();
+    await player.locator('.sent li', { hasText: /2 × .*failed: it is not your turn/s }).waitFor();
   }
-  await page.locator('.heard [data-event=message]', { hasText: 'not your turn' }).first().waitFor();
   await page.locator('.tree li', { hasText: /^hand\s*[6-9]/ }).first().waitFor();
   await bob.getByText('Request', { exact: true }).click();
   await bob.locator('.heard [data-event=error]', { hasText: 'do not accept requests' }).waitFor();

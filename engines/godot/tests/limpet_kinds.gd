@@ -4,7 +4,6 @@ extends LimpetTypes
 ## Each kind's shared state, inputs, requests, messages and constants, derived from the game's Go types.
 ##
 ## Regenerate this file with "limpet types"; "limpet dev" does so automatically.
-## Values have the types of Limpet 0.12.0 and later.
 
 @warning_ignore_start("shadowed_global_identifier", "unused_parameter")
 

@@ -22,16 +22,12 @@ func TestProgramIsRunAgainWithItsWords(t *testing.T) {
 }
 
 func TestRefusedProgramIsExplainedInALine(t *testing.T) {
-	for said, want := range map[string]string{
-		"no key":                         "failed to describe itself: exit status 2: no key",
-		`unexpected argument "describe"`: "is from an older release, which cannot restart in place",
-	} {
-		path := filepath.Join(t.TempDir(), "program")
-		if err := os.WriteFile(path, []byte("#!/bin/sh\necho '"+said+"' >&2\nexit 2\n"), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := describe(t.Context(), path); err == nil || err.Error() != want {
-			t.Errorf("%v, want %s", err, want)
-		}
+	path := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(path, []byte("#!/bin/sh\necho 'no key' >&2\nexit 2\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	const want = "failed to describe itself: exit status 2: no key"
+	if _, err := describe(t.Context(), path); err == nil || err.Error() != want {
+		t.Errorf("%v, want %s", err, want)
 	}
 }

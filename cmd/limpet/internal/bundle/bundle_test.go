@@ -41,8 +41,6 @@ func TestABuildScriptSelectsTheBundler(t *testing.T) {
 		{tree{"package.json": `{"scripts": {"build": "vite build"}, "limpet": {"bundler": "limpet"}}`}, Auto, BuiltIn},
 		{tree{"package.json": `{"limpet": {"bundler": "vite"}}`}, Auto, ""},
 		{tree{"package.json": `{"scripts"`}, Auto, ""},
-		{tree{"package.json": vite, "client/limpet.js": ""}, Auto, BuiltIn}, // created by 0.9.0
-		{tree{"package.json": vite, "client/limpet.js": "", "../node_modules/vite/package.json": ""}, Auto, NPM},
 	} {
 		write(t, c.files)
 		if got, _, err := (Project{Dir: "my web", Bundler: c.flag}).Choose(); got != c.want || (err != nil) != (c.want == "") {

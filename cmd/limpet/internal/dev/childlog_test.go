@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/reason"
 )
 
 func TestChildLogShowsWarningsWithRestraint(t *testing.T) {
@@ -44,8 +46,7 @@ func TestChildLogShowsWarningsWithRestraint(t *testing.T) {
 // Each Ctrl-C and each new build brings these about, and no room loses anything, or it is told otherwise.
 func TestChildLogKeepsQuietOfWhatRestartsBringAbout(t *testing.T) {
 	for _, message := range []string{
-		"room not moved: it goes on here", "host lost: looking up its rooms",
-		"room does not go on from shared memory: it is taken from the store", "can't take up a room of the previous process",
+		reason.LogMigrationFailed, reason.LogHostLost, reason.LogAdoptionFailed, reason.LogAdopted,
 	} {
 		if text, shown := warning([]byte(`{"level":"warn","room":"tug/one","message":"` + message + `"}`)); shown {
 			t.Errorf("terminal shows %q", text)

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -21,9 +20,9 @@ type Output struct{ Path, Text string }
 func Outputs(d *schema.Program, path string) []Output {
 	switch first := generated + d.Path + doNotEdit + "\n"; LanguageOf(path) {
 	case CSharp:
-		return []Output{{path, first + enginetypes.CSharp(d, namesOf(d.Structs), previous(path))}}
+		return []Output{{path, first + enginetypes.CSharp(d, namesOf(d.Structs))}}
 	case GDScript:
-		return []Output{{path, "#" + strings.TrimPrefix(first, "//") + enginetypes.GDScript(d, namesOf(d.Structs), previous(path))}}
+		return []Output{{path, "#" + strings.TrimPrefix(first, "//") + enginetypes.GDScript(d, namesOf(d.Structs))}}
 	}
 	all := []Output{{path, Declaration(d)}}
 	module, constants := ModuleOf(path), constantsOf(d)
@@ -111,10 +110,4 @@ func typeOf(v any, indent string) string {
 		return "readonly (" + strings.Join(parts, " | ") + ")[]"
 	}
 	return "null"
-}
-
-// previous returns the text of a file that is being generated again, or "".
-func previous(path string) string {
-	text, _ := os.ReadFile(path) // Update and Current report a file that cannot be read
-	return string(text)
 }
