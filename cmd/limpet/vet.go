@@ -37,15 +37,12 @@ func vetGame(ctx context.Context, patterns []string, s cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	findings, notes, err := vet.LinesAndNotes(packages)
+	findings, err := vet.Lines(packages)
 	if err != nil {
 		return err
 	}
 	for _, line := range findings {
 		_, _ = fmt.Fprintln(s.Out, line) // the exit status tells the result
-	}
-	for _, line := range notes {
-		_, _ = fmt.Fprintln(s.Err, line) // there is nowhere else to report it
 	}
 	hosts, err := vet.Hosts(packages)
 	for _, dir := range hosts {

@@ -15,7 +15,6 @@ type notice struct {
 	Rooms  string `json:"rooms"`        // which rooms can't run, and why
 	Leaks  string `json:"leaks"`        // which shared fields lack a tag, a line for each
 	Vet    string `json:"vet"`          // the findings of limpet vet, a line for each
-	Notes  string `json:"-"`            // its notes, which only the terminal shows
 	Pages  uint64 `json:"pages,string"` // changes with the files of the pages
 	Resets int    `json:"anew"`         // number of room resets
 }

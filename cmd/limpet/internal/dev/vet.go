@@ -15,15 +15,15 @@ func (c *Cluster) vet(ctx context.Context) {
 	if c.cfg.Roomd == "" || isProgram(c.cfg.Roomd) {
 		return
 	}
-	var findings, notes []string
+	var findings []string
 	packages, err := List(goCommand(ctx, c.cfg.Roomd, "list", "-deps", "-json="+vet.ListFields))
 	if err == nil {
-		findings, notes, err = vet.LinesAndNotes(packages)
+		findings, err = vet.Lines(packages)
 	}
 	if err != nil && ctx.Err() == nil {
 		c.out.Event("dev", "vet: %v", err)
 	}
-	c.news.change(func(n *notice) { n.Vet, n.Notes = strings.Join(findings, "\n"), strings.Join(notes, "\n") })
+	c.news.change(func(n *notice) { n.Vet = strings.Join(findings, "\n") })
 }
 
 // List returns the output of a "go list" command.

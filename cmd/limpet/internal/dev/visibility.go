@@ -55,9 +55,6 @@ func (c *Cluster) checkVisibility(ctx context.Context, program []string) {
 // printFindings prints what checkVisibility and vet have found.
 func (c *Cluster) printFindings() {
 	now, _ := c.news.read()
-	for note := range strings.Lines(now.Notes) {
-		c.out.Event("vet", "%s", strings.TrimSpace(note))
-	}
 	for finding := range strings.Lines(now.Vet) {
 		c.out.Event("vet", "%s", strings.TrimSpace(finding))
 	}

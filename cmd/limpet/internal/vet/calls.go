@@ -13,16 +13,16 @@ import (
 // This file finds the calls and statements that do not belong in a room.
 
 const (
-	useNow    = "reads the system clock, which tests and replays cannot control: use r.Now()"
+	useNow    = "reads the system clock, which tests cannot control, and which runs on in an outage: use r.Now()"
 	useTimer  = "waits on the system clock, and does not survive a restart: use r.SetTimer"
-	useRand   = "draws numbers that tests and replays cannot repeat: use r.Rand()"
+	useRand   = "draws numbers that tests cannot repeat: use r.Rand()"
 	useTask   = "blocks the room, and its effect may be repeated after a crash: use rooms.RunTask, or rooms.OnAdmit before a join"
 	useNamed  = "depends on the host's time zone: use time.LoadLocation outside of the room, and Time.In"
 	noProcess = "ends the host with all of its rooms: return an error, or call r.Close"
 )
 
 // forbidden returns what is wrong with a function in a room, or "".
-func forbidden(name string, journaled bool) string {
+func forbidden(name string) string {
 	switch pkg, function, _ := strings.Cut(name, "."); {
 	case name == "time.Now", name == "time.Since", name == "time.Until":
 		return useNow
@@ -30,15 +30,13 @@ func forbidden(name string, journaled bool) string {
 		return useTimer
 	case name == "time.Time.Local":
 		return useNamed
-	case (pkg == "math/rand" || pkg == "math/rand/v2") && !strings.Contains(function, ".") && !strings.HasPrefix(function, "New"),
-		pkg == "crypto/rand" && journaled:
+	case (pkg == "math/rand" || pkg == "math/rand/v2") && !strings.Contains(function, ".") && !strings.HasPrefix(function, "New"):
 		return useRand
 	case name == "os.Exit", pkg == "log" && strings.HasPrefix(function, "Fatal"):
 		return noProcess
 	case pkg == "net/http" && slices.Contains([]string{"Get", "Post", "PostForm", "Head", "Do"}, strings.TrimPrefix(function, "Client.")),
 		pkg == "net" && strings.HasPrefix(function, "Dial"), name == "os/exec.Command", name == "os.WriteFile", name == "os.Create",
-		pkg == "database/sql" && (strings.Contains(function, ".Query") || strings.Contains(function, ".Exec")),
-		journaled && (name == "os.ReadFile" || name == "os.Open"):
+		pkg == "database/sql" && (strings.Contains(function, ".Query") || strings.Contains(function, ".Exec")):
 		return useTask
 	}
 	return ""
@@ -52,7 +50,7 @@ func (g *game) checkCalls(h *handler) {
 				g.report(n.Pos(), "a goroutine in a room races with its handler, and is lost when the room moves: use rooms.RunTask or r.SetTimer")
 			case *ast.Ident:
 				name := qualified(g.object(n))
-				if why := forbidden(name, h.journaled()); why != "" {
+				if why := forbidden(name); why != "" {
 					g.report(n.Pos(), "%s.%s %s", g.object(n).Pkg().Name(), name[strings.Index(name, ".")+1:], why)
 				}
 			case *ast.CallExpr:

@@ -11,8 +11,7 @@ type kind struct {
 	literal  *ast.CompositeLit // nil if it is unknown
 	fields   map[string][]ast.Expr
 	handlers []*handler // none if they cannot be traced
-	// durability is "rooms.None", "rooms.Checkpoint" or "rooms.Journal", or "" if it is computed.
-	durability string
+	saved    bool       // it is certain that its durability is not None
 }
 
 // findKinds collects the kinds. Assignments to a kind whose literal is unknown, such as a parameter, make up another one.
@@ -64,14 +63,14 @@ func (g *game) trace(k *kind) {
 	}
 	switch set := k.fields["Durability"]; len(set) {
 	case 0:
-		k.durability = "rooms.Checkpoint"
+		k.saved = true
 	case 1:
 		if _, conditional := enclosing[*ast.IfStmt](g, set[0]); conditional {
 			break
 		}
 		for call := range nodes[*ast.CallExpr](set[0]) {
-			if name := g.called(call); name == "rooms.None" || name == "rooms.Checkpoint" || name == "rooms.Journal" {
-				k.durability = name
+			if name := g.called(call); name == "rooms.Checkpoint" || name == "rooms.Journal" {
+				k.saved = true
 			}
 		}
 	}
@@ -116,11 +115,7 @@ func (g *game) neverSets(h *handler, field string) bool {
 // durable reports whether it is certain that a handler's rooms are saved.
 func (g *game) durable(h *handler) bool {
 	kinds := g.mayApply(h)
-	return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return k.durability == "" || k.durability == "rooms.None" })
-}
-
-func (h *handler) journaled() bool {
-	return slices.ContainsFunc(h.kinds, func(k *kind) bool { return k.durability == "rooms.Journal" })
+	return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return !k.saved })
 }
 
 // checkNew reports a function for Kind.New that returns one handler for all rooms. body may be nil.

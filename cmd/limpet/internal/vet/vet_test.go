@@ -56,18 +56,3 @@ func TestCorrectGamesHaveNoFindings(t *testing.T) {
 		}
 	}
 }
-
-func TestKindWithoutSeamlessGetsOnlyANote(t *testing.T) {
-	mistakes, notes, err := LinesAndNotes(list(t, "./testdata/notes"))
-	if err != nil || len(mistakes) > 0 || len(notes) != 1 || !strings.Contains(notes[0], "notes.go:8:13: note: ") {
-		t.Errorf("mistakes %q, notes %q, error %v; want one note, for Unset", mistakes, notes, err)
-	}
-}
-
-func TestSeamlessGamesGetNoNotes(t *testing.T) {
-	for _, patterns := range [][]string{{"./testdata/wrapped"}, {"../starter/.../game", limpetPath + "/games/..."}} {
-		if _, notes, err := LinesAndNotes(list(t, patterns...)); err != nil || len(notes) > 0 {
-			t.Errorf("%s: notes %q, error %v", patterns, notes, err)
-		}
-	}
-}

@@ -4,8 +4,6 @@ package right
 import (
 	"context"
 	"crypto/rand"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -64,7 +62,7 @@ type table struct {
 	state struct {
 		Scores map[rooms.MemberID]int
 		Order  []rooms.MemberID
-		Winner rooms.MemberID
+		Code   string
 		Effect int            `cbor:"-"`
 		index  map[string]int `cbor:"-"`
 	}
@@ -112,53 +110,9 @@ func (t *table) OnPlay(r rooms.Room, m rooms.Member, _ Play) error {
 	if t.cache == nil {
 		t.cache = map[int]int{}
 	}
-	total, best, alive := 0, 0, 0
-	var gone []rooms.MemberID
-	for id, score := range s.Scores {
-		s.Scores[id], total = score+1, total+score
-		if score > best {
-			best = score
-		}
-		if score > 0 {
-			alive, s.Winner = alive+1, id
-		} else {
-			gone = append(gone, id)
-		}
-		if id == m.ID() {
-			rooms.Tell(r, m, Won{score})
-		}
-	}
-	for _, id := range gone {
-		delete(s.Scores, id)
-	}
-	for id, score := range s.Scores {
-		if score > best || score == best && id < s.Winner {
-			best, s.Winner = score, id
-		}
-	}
-	for id := range s.Scores {
-		s.Order = append(s.Order, id)
-	}
-	slices.Sort(s.Order)
-	ranked := slices.DeleteFunc(slices.Collect(maps.Keys(s.Scores)), func(id rooms.MemberID) bool { return id == 0 })
-	slices.Sort(ranked)
-	s.Order = ranked
-	for _, id := range slices.Sorted(maps.Keys(s.Scores)) {
-		r.Member(id).Send(nil)
-	}
-	for id, score := range s.Scores {
-		if score == total {
-			r.Kick(r.Member(id), "")
-			break
-		}
-	}
-	for _, score := range s.Scores {
-		if score > 10 {
-			return rooms.Refuse("the game is over")
-		}
-	}
-	for range s.Scores {
-		s.Order = s.Order[1:]
+	for id := range s.Scores { // neither the order of a map nor numbers that cannot be repeated harm a journal
+		s.Order, s.Code = append(s.Order, id), rand.Text()
+		rooms.Tell(r, m, Won{s.Scores[id]})
 	}
 	t.nearby = append(t.nearby[:0], m)
 	_ = rooms.RunTask(r, "clock", nil)

@@ -3,10 +3,8 @@ package wrong
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -38,11 +36,8 @@ func journaled(name string, create func() rooms.Handler, routes ...rooms.Route) 
 }
 
 type State struct {
-	N      int
-	Scores map[rooms.MemberID]int
-	List   []rooms.MemberID
-	Raw    []byte
-	Total  float64
+	N   int
+	Raw []byte
 }
 
 type saved struct {
@@ -185,62 +180,4 @@ func (l *ledger) Timer(r rooms.Room, name string) {
 	}
 }
 
-func (l *ledger) greet(r rooms.Room, id rooms.MemberID) { r.Member(id).Send(nil) }
-
-func (l *ledger) play(r rooms.Room, _ rooms.Member, _ Pay) error {
-	s := &l.state
-	for id := range s.Scores { // want the call of greet
-		l.greet(r, id)
-	}
-	for id := range s.Scores { // want the call of IntN
-		s.Scores[id] = r.Rand().IntN(6)
-	}
-	for id := range s.Scores { // want the list
-		s.List = append(s.List, id)
-	}
-	s.List = slices.Collect(maps.Keys(s.Scores)) // want the list
-
-	s.List = slices.DeleteFunc(slices.Collect(maps.Keys(s.Scores)), func(id rooms.MemberID) bool { return id == 0 }) // want the list
-	best := 0
-	for id, score := range s.Scores { // want the winner of a tie
-		if score > best {
-			best, s.N = score, int(id)
-		}
-	}
-	for _, score := range s.Scores { // want the sum
-		s.Total += float64(score) / 3
-	}
-	for id := range s.Scores { // want the number
-		s.Scores[id] = best
-		best++
-	}
-	for id := range s.Scores { // want the choice
-		s.N = int(id)
-		break
-	}
-	for id := range s.Scores { // want the dealing
-		s.Scores[id], s.Raw = int(s.Raw[0]), s.Raw[1:]
-	}
-	for id := range s.Scores { // want the result of draw
-		s.Scores[id] += l.draw()
-	}
-	for _, id := range l.losers() {
-		r.Kick(r.Member(id), "")
-	}
-	return nil
-}
-
-func (l *ledger) losers() (ids []rooms.MemberID) {
-	for id, score := range l.state.Scores { // want the call of Kick
-		if score == 0 {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-func (l *ledger) draw() int {
-	card := l.state.Raw[0]
-	l.state.Raw = l.state.Raw[1:]
-	return int(card)
-}
+func (l *ledger) play(rooms.Room, rooms.Member, Pay) error { return nil }
