@@ -51,8 +51,7 @@ const maxRewind = time.Second
 
 // History keeps the values of the last second, to rewind to a [ViewTime]. The zero value is empty.
 //
-// Put it in the state to keep it across migrations and restores, which a journaled room must do. The fields are
-// exported only for that purpose.
+// Put it in the state to keep it across migrations and restores. The fields are exported only for that purpose.
 type History[T any] struct {
 	Times  []int64 `share:"-"` // in Unix milliseconds, like the versions of shared state; ascending
 	Values []T     `share:"-"`

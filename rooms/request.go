@@ -4,8 +4,8 @@ package rooms
 // whose sender waits for a response.
 //
 // Request is called like Input: exactly once per request, in order with the
-// member's other inputs, and again if the room is rewound to an earlier
-// checkpoint. data is valid only during the call.
+// member's other inputs. The response leaves only when the room is saved with
+// the request, so no crash undoes it. data is valid only during the call.
 //
 // The member receives the response, at most 64 KiB, after all messages sent to
 // it earlier and after the matching shared state. An error rejects the request

@@ -8,5 +8,5 @@ import (
 )
 
 func TestFuzz(t *testing.T) {
-	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{Kind()}, Words: []string{"♠", "♥", `{"do":"draw"}`}})
+	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{Kind()}, Words: []string{"♠", "♥"}})
 }

@@ -90,7 +90,7 @@ func Kinds() []rooms.Kind {
 	kinds := []rooms.Kind{accountKind(), loginKind()}
 	for i := range kinds {
 		k := &kinds[i]
-		k.Durability, k.KeepFor, k.EmptyAfter = rooms.Journal(), rooms.ForEver, 10*time.Second
+		k.KeepFor, k.EmptyAfter = rooms.ForEver, 10*time.Second
 	}
 	return kinds
 }

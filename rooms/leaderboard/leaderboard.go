@@ -146,7 +146,6 @@ func (b *Board) Kinds() []rooms.Kind {
 		Name:          b.config.Name,
 		Names:         []string{"main"},
 		New:           func() rooms.Handler { return &front{board: b} },
-		Durability:    rooms.Journal(),
 		MaxMembers:    maxMembers,
 		MaxSpectators: 100_000,
 		Grace:         5 * time.Second,
@@ -162,7 +161,6 @@ func (b *Board) Kinds() []rooms.Kind {
 		Name:       b.shardKind(),
 		Names:      numbers,
 		New:        func() rooms.Handler { return &shard{board: b} },
-		Durability: rooms.Journal(),
 		EmptyAfter: idleFor,
 		Routes: []rooms.Route{
 			rooms.OnMessage((*shard).score), rooms.OnMessage((*shard).rename),

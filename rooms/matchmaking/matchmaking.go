@@ -141,7 +141,6 @@ func Kind(c Config) rooms.Kind {
 		Name:       c.Name,
 		New:        func() rooms.Handler { return newQueue(c.Match, rules, partyWait) },
 		MaxMembers: maxTickets,
-		Durability: rooms.Journal(),
 		KeepFor:    time.Hour, // an empty queue holds nothing
 		ShareRate:  2,
 		Routes:     []rooms.Route{rooms.OnMessage((*queue).backfill)},

@@ -19,8 +19,7 @@ const (
 	rest          = 3 * time.Second // longest pause after a failed transfer; it doubles with each rejection
 )
 
-// queue is the handler of a queue. It is journaled, so it iterates over the
-// room's members and never over its maps.
+// queue is the handler of a queue.
 type queue struct {
 	rooms.Base
 	match     string

@@ -10,7 +10,7 @@ import (
 // Kinds returns a profile that keeps the tables up to date, and a global room that removes deleted users from them.
 func Kinds(db DB) []rooms.Kind {
 	return []rooms.Kind{{
-		Name: "profile", New: func() rooms.Handler { return new(profile) }, PerUser: true, Durability: rooms.Journal(),
+		Name: "profile", New: func() rooms.Handler { return new(profile) }, PerUser: true,
 		Routes: []rooms.Route{rooms.OnRequest((*profile).win)},
 		Tasks:  map[string]rooms.TaskFunc{"save": db.save, "record": db.record},
 	}, {

@@ -11,7 +11,7 @@ import (
 // AnalysisKind is a board on which all members can try moves.
 func AnalysisKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "analysis", Durability: rooms.Journal(),
+		Name:   "analysis",
 		New:    func() rooms.Handler { return &analysis{} },
 		Routes: []rooms.Route{rooms.OnInput((*analysis).move), rooms.OnInput((*analysis).takeBack)},
 	}

@@ -11,7 +11,7 @@ const startTime, increment = 3 * time.Minute, 2 * time.Second
 
 func BlitzKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "blitz", Durability: rooms.Journal(),
+		Name:   "blitz",
 		New:    func() rooms.Handler { return &blitz{state: Blitz{Left: [2]time.Duration{startTime, startTime}}} },
 		Routes: []rooms.Route{rooms.OnJoin((*blitz).join), rooms.OnInput((*blitz).endTurn)},
 	}

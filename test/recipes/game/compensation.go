@@ -8,7 +8,7 @@ import (
 )
 
 func WalletKind() rooms.Kind {
-	return rooms.Kind{Name: "wallet", PerUser: true, Durability: rooms.Journal(),
+	return rooms.Kind{Name: "wallet", PerUser: true,
 		New:    func() rooms.Handler { return &wallet{} },
 		Routes: []rooms.Route{rooms.OnJoin((*wallet).join)}}
 }

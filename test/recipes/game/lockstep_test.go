@@ -174,7 +174,7 @@ func (d *diary) write(r rooms.Room, _ rooms.Member, in Line) error {
 
 func TestLogOutgrowsARoom(t *testing.T) {
 	w := roomtest.NewWorld(t, LogKind(), rooms.Kind{
-		Name: "diary", Durability: rooms.Journal(), New: func() rooms.Handler { return &diary{} },
+		Name: "diary", New: func() rooms.Handler { return &diary{} },
 		Routes: []rooms.Route{rooms.OnInput((*diary).write)},
 	})
 	w.SetLatency(time.Second)

@@ -17,7 +17,7 @@ const maxOffers, offersPerUser, listedFor = 2000, 10, 7 * 24 * time.Hour
 // each game mode.
 func OffersKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "offers", Names: []string{"all"}, MaxMembers: 1000, Durability: rooms.Journal(),
+		Name: "offers", Names: []string{"all"}, MaxMembers: 1000,
 		New: func() rooms.Handler { return &offers{Offers: map[string]*Offer{}} },
 		Routes: []rooms.Route{
 			rooms.OnInput((*offers).post), rooms.OnInput((*offers).withdraw),
@@ -116,7 +116,7 @@ func (o *offers) created(r rooms.Room, to string, sent Offer, _ any, err error) 
 // PostalKind is the match. Add your rules to it.
 func PostalKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "postal", CreatedBy: rooms.Rooms, Durability: rooms.Journal(),
+		Name: "postal", CreatedBy: rooms.Rooms,
 		New:    func() rooms.Handler { return &postal{} },
 		Routes: []rooms.Route{rooms.OnMessage((*postal).begin), rooms.OnJoin((*postal).join)},
 	}

@@ -15,7 +15,7 @@ var (
 
 func kinds() []rooms.Kind {
 	return []rooms.Kind{QuestsKind(), {
-		Name: "profile", PerUser: true, Durability: rooms.Journal(),
+		Name: "profile", PerUser: true,
 		New: func() rooms.Handler { return &profile{state: Profile{Gold: 100, Friends: map[string]bool{}}} },
 		Routes: []rooms.Route{
 			rooms.OnJoin((*profile).join), rooms.OnMessage((*profile).result), rooms.OnMessage((*profile).entered),
@@ -26,7 +26,7 @@ func kinds() []rooms.Kind {
 		},
 		Tells: []any{Heard{}},
 	}, {
-		Name: "auction", CreatedBy: rooms.Backend, Durability: rooms.Journal(),
+		Name: "auction", CreatedBy: rooms.Backend,
 		New: func() rooms.Handler { return &auction{} }, Routes: []rooms.Route{rooms.OnMessage((*auction).hold)},
 	}, {
 		Name: "name", CreatedBy: rooms.Rooms, KeepFor: rooms.ForEver,

@@ -31,7 +31,7 @@ func Kind() rooms.Kind {
 	}
 }
 
-// State is the game state. It is checkpointed and synced to the players.
+// State is the game state. It is saved, and synced to the players.
 type State struct {
 	Players map[rooms.MemberID]*Player
 	Coin    Point

@@ -14,13 +14,12 @@ func Kind() rooms.Kind {
 		Name:       "mygame",
 		New:        func() rooms.Handler { return &game{} },
 		MaxMembers: 2,
-		Durability: rooms.Journal(),                                                        // a crash never rolls back a move that a player has seen
 		Routes:     []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).move)}, // add one for each type of input
 
 	}
 }
 
-// State is the game state. It is checkpointed and synced to the players.
+// State is the game state. It is saved, and synced to the players.
 type State struct {
 	Players []Player          // the first player is X
 	Cells   [9]rooms.MemberID // owner of each cell; 0 if empty

@@ -18,10 +18,9 @@ const (
 
 func profileKind() rooms.Kind {
 	return rooms.Kind{
-		Name:       "profile",
-		New:        func() rooms.Handler { return &profile{state: Profile{Offers: map[rooms.ResponseID]Offer{}}} },
-		PerUser:    true,            // each user has one, which no other user can join
-		Durability: rooms.Journal(), // a crash never rolls back an item that a player has seen
+		Name:    "profile",
+		New:     func() rooms.Handler { return &profile{state: Profile{Offers: map[rooms.ResponseID]Offer{}}} },
+		PerUser: true, // each user has one, which no other user can join
 		Routes: []rooms.Route{
 			// From the player.
 			rooms.OnJoin((*profile).join),
