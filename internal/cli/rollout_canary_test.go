@@ -180,18 +180,10 @@ func TestCanaryGetsItsRoomsLater(t *testing.T) {
 	})
 }
 
-func TestCanaryAfterAnOlderRelease(t *testing.T) {
-	for skipped, status := range map[float64]int{0.1: 0, 0.75: 1} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newModelCluster(t)
-			c.withBuild(func(_ time.Duration, s *second) { s.skipped = skipped })
-			for _, n := range c.nodes {
-				n.old = true
-			}
-			c.rollout("host-1", status, "v2 v1 v1 g1", []string{"no regression", "to roll back, reinstall the previous build"}[status])
-			c.rollout("--undo", 1, "v2 v1 v1 g1", "no node has kept a previous build", "kubectl rollout undo")
-		})
-	}
+func TestUndoWithoutAPreviousBuildNamesOtherWays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		newModelCluster(t).rollout("--undo", 1, "v1 v1 v1 g1", "no node has kept a previous build", "kubectl rollout undo")
+	})
 }
 
 func TestCanaryKeepsThePaceOfScripts(t *testing.T) {

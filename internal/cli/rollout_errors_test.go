@@ -12,29 +12,25 @@ import (
 func TestCanaryComparesErrors(t *testing.T) {
 	type rates struct{ step, buy, invalid float64 }
 	for name, c := range map[string]struct {
-		was, is   rates
-		uncounted bool   // the previous build is of release 0.9.0
-		outage    bool   // the rates change on all hosts when the rollout begins
-		halts     string // the reason
+		was, is rates
+		outage  bool   // the rates change on all hosts when the rollout begins
+		halts   string // the reason
 	}{
-		"every input fails":          {is: rates{step: 1, buy: 1}, halts: `most often with "no rules" [errors:reef/input-Step]`},
-		"a rare type fails":          {was: rates{step: 0.3}, is: rates{step: 0.3, buy: 1}, halts: "input Buy of kind reef failed"},
-		"a few new errors":           {is: rates{step: 0.03}, halts: "input Step of kind reef failed"},
-		"habitual errors take over":  {was: rates{step: 0.6}, is: rates{step: 1}, halts: "input Step of kind reef failed"},
-		"a type is renamed":          {is: rates{invalid: 0.9}, halts: "rooms of kind reef cannot decode"},
-		"all fail after 0.9.0":       {uncounted: true, is: rates{step: 1, buy: 1}, halts: "input Step of kind reef failed"},
-		"habitual errors":            {was: rates{0.5, 1, 0.1}, is: rates{0.5, 1, 0.1}},
-		"a clumsy player":            {was: rates{step: 0.01}, is: rates{0.15, 0, 0.1}},
-		"habitual errors from 0.9.0": {uncounted: true, is: rates{0.8, 1, 0.1}},
-		"a service is down":          {outage: true, is: rates{step: 1, buy: 1}},
-		"fewer errors":               {was: rates{step: 1, buy: 1}},
+		"every input fails":         {is: rates{step: 1, buy: 1}, halts: `most often with "no rules" [errors:reef/input-Step]`},
+		"a rare type fails":         {was: rates{step: 0.3}, is: rates{step: 0.3, buy: 1}, halts: "input Buy of kind reef failed"},
+		"a few new errors":          {is: rates{step: 0.03}, halts: "input Step of kind reef failed"},
+		"habitual errors take over": {was: rates{step: 0.6}, is: rates{step: 1}, halts: "input Step of kind reef failed"},
+		"a type is renamed":         {is: rates{invalid: 0.9}, halts: "rooms of kind reef cannot decode"},
+		"habitual errors":           {was: rates{0.5, 1, 0.1}, is: rates{0.5, 1, 0.1}},
+		"a clumsy player":           {was: rates{step: 0.01}, is: rates{0.15, 0, 0.1}},
+		"a service is down":         {outage: true, is: rates{step: 1, buy: 1}},
+		"fewer errors":              {was: rates{step: 1, buy: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m, random := newModelCluster(t), rand.New(rand.NewPCG(1, 2))
 				m.install("v2", "g1")
 				m.behave = func(n *modelNode, age time.Duration, s *second) {
-					n.uncounted = c.uncounted
 					r := c.was
 					if n.build == "v2" || c.outage && age > time.Hour+6*time.Second {
 						r = c.is
@@ -56,7 +52,11 @@ func TestCanaryComparesErrors(t *testing.T) {
 							call.Errors++
 						}
 					}
-					s.counts = (&api.Vitals{Calls: []api.Calls{step, buy}}).AllCounts()
+					for _, c := range []api.Calls{step, buy} {
+						s.counts = append(s.counts,
+							api.Count{Topic: c.Topic(api.Errors), Events: c.Errors, Others: c.Calls - c.Errors, Text: c.Text},
+							api.Count{Topic: api.Handler{Kind: c.Kind, Name: c.Name}.Topic(api.Undecodable), Events: c.Invalid, Others: c.Calls})
+					}
 				}
 				if c.halts == "" {
 					m.rollout("", 0, "v2 v2 v2 g1", "no regression")

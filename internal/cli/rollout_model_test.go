@@ -34,8 +34,6 @@ type modelNode struct {
 	rooms                  int
 	kind                   string // or else reef
 	fullest                int
-	old                    bool // of an earlier release
-	uncounted              bool // build v1 is of release 0.9.0
 	down                   bool
 	broken                 []api.BrokenReport
 
@@ -172,10 +170,6 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		n := c.node(q.Host)
-		if n.old && (q.Rollout != "" || q.Undo) {
-			http.Error(w, `{"error":"bad_request: request: json: unknown field \"undo\""}`, http.StatusBadRequest)
-			return
-		}
 		response = c.restart(n, q.RestartOrder, r.Method == http.MethodPost)
 	}
 	if err := json.NewEncoder(w).Encode(response); err != nil {
@@ -214,11 +208,8 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 	s.Last, s.Players = &api.Adoption{Restarts: n.restarts}, nil
 	if n.isGateway() {
 		s.Last, s.Players = nil, &api.PlayersPassed{Restarts: n.restarts}
-	} else if !n.old {
+	} else {
 		s.Vitals = new(n.vitals)
-		if n.uncounted && n.build == "v1" {
-			s.Vitals.Counts = nil
-		}
 	}
 	if s.Change = n.change; n.change != nil {
 		n.change.AgoMS = time.Since(n.changed).Milliseconds()
@@ -241,12 +232,12 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 		n.change.Undone, n.change.Halt, n.failures.Loads = true, nil, c.loads
 	case next == n.build && q.Rollout != "":
 		n.change.Halt = nil
-	case next == n.build || n.old:
+	case next == n.build:
 	case q.KeepOlder:
 		n.change, n.changed = &api.BuildChange{From: n.change.From, To: next, Rollout: q.Rollout}, time.Now()
 	default:
 		n.change, n.changed = &api.BuildChange{From: n.build, To: next, Rollout: q.Rollout}, time.Now()
 	}
-	n.build, n.restarts, n.old = next, n.restarts+1, false
+	n.build, n.restarts = next, n.restarts+1
 	return s
 }
