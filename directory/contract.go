@@ -102,6 +102,8 @@ type Made struct {
 	Author uint64 `cbor:"8,keyasint,omitempty"`
 
 	Creator Creator `cbor:"9,keyasint,omitzero"` // set if Settings come from a client
+
+	RandomName bool `cbor:"10,keyasint,omitempty"` // the name was drawn for this room, so no earlier room has had it
 }
 
 // Creator is a player who creates a room with settings.

@@ -3,8 +3,10 @@
 package serve
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
@@ -16,6 +18,7 @@ func TestSecondServerOnOneRedisIsReported(t *testing.T) {
 	t.Cleanup(func() { must(t, redis.Stop()) })
 	both := []*machine{newMachine(t, variant{Version: "v1"}), newMachine(t, variant{Version: "v1"})}
 	for _, m := range both {
+		m.env = append(m.env, flags.ClusterKeyVariable+"="+strings.Repeat("secret", 8)) // as when two deploys overlap
 		m.serve("--hosts", "1", "--redis", "redis://"+ip+":6379")
 	}
 	for _, m := range both {

@@ -21,7 +21,7 @@ import (
 
 func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
 	ctx, dir := wait.Context(t), datadir.Dir(t.TempDir())
-	url, redis := storetest.StartRedis(t)
+	url, redis := storetest.StartRedis(t, "--appendonly", "yes")
 	expect := func(when, url, refusal string) {
 		t.Helper()
 		s, err := newSettings("serve", "")
@@ -77,7 +77,7 @@ func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
 
 func TestInstallCopiesOnlyToARedisThatHostsHaveNotFilled(t *testing.T) {
 	ctx, dir := wait.Context(t), usedDirectory(t, datadir.State{}, "profile/ann")
-	url, _ := storetest.StartRedis(t)
+	url, _ := storetest.StartRedis(t, "--appendonly", "yes")
 	args := "--redis " + url + " --data " + string(dir)
 	for range 2 { // the second time, Redis has a trial copy
 		mv := expectMove(t, dir, args, "")

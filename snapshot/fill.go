@@ -13,9 +13,6 @@ type Fill struct {
 	Part  string
 	Used  int64 // bytes
 	Limit int64 // bytes at which writes are rejected; 0 if unknown
-	// AsyncReplicas is the number of the part's replicas if writes wait for none of them, in which case a failover can
-	// lose acknowledged writes. It is 0 if the store was opened with a setting that accepts that risk.
-	AsyncReplicas int
 }
 
 // MeasuredOf returns s as a Measured, or nil if s cannot report its space usage.

@@ -87,6 +87,17 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "the store lost data ({{ $labels.lost }}); live rooms were saved again"
+      - alert: LimpetStoreVolatile
+        expr: max by (cluster, namespace, release) (limpet_problems{problem="store_volatile"}) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "Redis has neither a replica nor an append-only file: its crash would lose confirmed data"
+      - alert: LimpetStoreAwaitsRestore
+        expr: max by (cluster, namespace, release) (limpet_problems{problem="store_awaits_restore"}) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "the store has lost its data: rooms that are not live wait for a restore, or for limpet accept-loss"
       - alert: LimpetStoreFills
         expr: max by (cluster, namespace, release, store) (limpet_store_used_bytes / (limpet_store_limit_bytes > 0)) > 0.85
         for: 5m
@@ -118,7 +129,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} will lose its data with its container"
       - alert: LimpetSecondServer
-        expr: limpet_problems{problem="second_server"} > 0
+        expr: limpet_problems{problem=~"second_server|store_shared"} > 0
         for: 1m
         labels: { severity: ticket }
         annotations:
@@ -128,7 +139,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "Redis replication is asynchronous: a failover can lose acknowledged state and tasks"
+          summary: "writes do not wait for a Redis replica: a failover can lose confirmed data"
       - alert: LimpetStoresDiffer
         expr: limpet_host_other_stores_hosts > 0
         labels: { severity: page }

@@ -99,6 +99,11 @@ func (o commands) Confirm(ctx context.Context) (api.Confirmed, error) {
 	return api.Confirmed{Confirmed: append([]string{}, kinds...)}, err
 }
 
+func (o commands) AcceptLoss(ctx context.Context) (api.LossAccepted, error) {
+	accepted, err := o.host.Health.AcceptLoss(ctx)
+	return api.LossAccepted{Accepted: accepted}, err
+}
+
 func (o commands) Room(ctx context.Context, q api.RoomOrder) (api.RoomDetail, error) {
 	return o.host.Commands.Detail(ctx, wire.RoomID(q.Room))
 }

@@ -61,6 +61,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 				l.Wrong(health.KindsDown, isolated.ready())
 			}
 			checkHealth(l, h)
+			s.store.inspection.check(l)
 			restart.checkBuild(l)
 			checkRoutes(l, h, s.failures)
 			health.CheckBackups(l, s.backupStatus())

@@ -29,8 +29,9 @@ type storeFlags struct {
 	lostKeys      []string
 	seal          snapshot.SealOptions
 
-	local    *sqlitestore.Store // set by open; nil with Redis
-	unsealed snapshot.Store     // set by open
+	local      *sqlitestore.Store // set by open; nil with Redis
+	inspection *inspection        // set by open; nil with SQLite
+	unsealed   snapshot.Store     // set by open
 }
 
 const syncAlways = "always"
@@ -166,12 +167,16 @@ func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 		s.local = store
 		return store, nil
 	}
-	store, err := s.openRedis(certs.Watch{Log: p.Log, Metrics: p.Metrics, What: "redis"}, s.allowEviction)
+	// A host that restarts in place has been running on this store, and must start even if that is down.
+	store, err := s.openRedis(certs.Watch{Log: p.Log, Metrics: p.Metrics, What: "redis"}, redisstore.Config{
+		AllowEviction: s.allowEviction || underDev(), AssumeDurable: underDev(), AwaitAdmission: p.Inherited == nil,
+	})
 	if err != nil {
 		return nil, daemon.BadSetting(err)
 	}
 	p.Defer(store.Shut)
 	i := &inspection{store: store, log: p.Log}
+	s.inspection = i
 	p.Parts.Add("store inspection", i.run)
 	p.Ops.Ready("store", i.ready)
 	return store, nil

@@ -78,6 +78,7 @@ func wired(t *testing.T, s storeFlags) (w *daemon.Wiring, readyz func() (status 
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.inspection.joins(&daemon.Cluster{Label: "game"})
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -111,8 +112,8 @@ func wired(t *testing.T, s storeFlags) (w *daemon.Wiring, readyz func() (status 
 
 func TestReadyOnceTheStoreIsInspected(t *testing.T) {
 	t.Parallel()
-	evicts, _ := storetest.StartRedis(t, "--maxmemory-policy", "allkeys-lru")
-	fine, _ := storetest.StartRedis(t)
+	evicts, _ := storetest.StartRedis(t, "--appendonly", "yes", "--maxmemory-policy", "allkeys-lru")
+	fine, _ := storetest.StartRedis(t, "--appendonly", "yes")
 	for name, tt := range map[string]struct {
 		flags storeFlags
 		takes bool
@@ -145,10 +146,46 @@ func TestReadyOnceTheStoreIsInspected(t *testing.T) {
 	}
 }
 
+func TestHostWaitsForItsRedisToKeepData(t *testing.T) {
+	t.Parallel()
+	url, server := storetest.StartRedis(t)
+	w, readyz := wired(t, storeFlags{redis: url})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- w.Parts.Run(ctx) }()
+	wait.Until(t, "readiness names the cause", func() bool { _, why := readyz(); return strings.Contains(why["store"], "appendonly") })
+	c := redis.NewClient(&redis.Options{Addr: server.Addr, ReadTimeout: -1})
+	defer func() { _ = c.Close() }()
+	if err := c.ConfigSet(ctx, "appendonly", "yes").Err(); err != nil {
+		t.Fatal(err)
+	}
+	wait.Until(t, "the process is ready", func() bool { status, _ := readyz(); return status == http.StatusOK })
+	cancel()
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestDevTakesAnyRedis(t *testing.T) {
+	t.Setenv(flags.DevNodeVariable, "1")
+	url, _ := storetest.StartRedis(t, "--maxmemory-policy", "allkeys-lru")
+	w, readyz := wired(t, storeFlags{redis: url})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- w.Parts.Run(ctx) }()
+	wait.Until(t, "the process is ready", func() bool { status, _ := readyz(); return status == http.StatusOK })
+	cancel()
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
+}
+
 // A Redis that is a replica may be the primary soon: the host waits for it.
 func TestHostWaitsForAReplicaToBePromoted(t *testing.T) {
 	t.Parallel()
-	url, replica := storetest.StartRedis(t, "--replicaof", "127.0.0.1 1")
+	url, replica := storetest.StartRedis(t, "--appendonly", "yes", "--replicaof", "127.0.0.1 1")
 	w, readyz := wired(t, storeFlags{redis: url})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"os"
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
@@ -9,13 +10,17 @@ import (
 )
 
 // openRedis creates a client without connecting.
-func (s *storeFlags) openRedis(w certs.Watch, allowEviction bool) (*redisstore.Store, error) {
+func (s *storeFlags) openRedis(w certs.Watch, cfg redisstore.Config) (*redisstore.Store, error) {
 	settings, err := s.redisTLS.Open(w)
 	if err != nil {
 		return nil, err
 	}
-	return redisstore.New(s.redis, redisstore.Config{MaxBytes: s.maxBytes, AllowEviction: allowEviction, TLS: settings})
+	cfg.MaxBytes, cfg.TLS = s.maxBytes, settings
+	return redisstore.New(s.redis, cfg)
 }
+
+// underDev reports whether limpet dev has started this process.
+func underDev() bool { return os.Getenv(flags.DevNodeVariable) != "" }
 
 // dangers returns the security warnings for a Redis that is not on loopback.
 func (s *storeFlags) dangers() (lines []string) {

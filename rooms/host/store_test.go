@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
@@ -34,7 +35,7 @@ func TestInspectionOutlivesAStoreThatIsAway(t *testing.T) {
 	defer store.Shut()
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	i := &inspection{store: store, log: zerolog.Nop()}
+	i := &inspection{store: store, cluster: new(daemon.Cluster), log: zerolog.Nop()}
 	if err := i.run(ctx); err != nil {
 		t.Errorf("a store that can't be reached ends the host: %v", err)
 	}

@@ -82,7 +82,7 @@ func (c *call) first() any {
 	return word
 }
 
-// confirms reports whether the call makes data durable, and so must wait for WaitReplicas replicas.
+// confirms reports whether the call makes data durable, and so must wait for replicas.
 func (c *call) confirms() bool {
 	switch c.script {
 	case saveScript, appendScript, handOffScript, closeScript, noteScript, addReceiptsScript, remindScript, changeTableScript,
@@ -92,14 +92,10 @@ func (c *call) confirms() bool {
 	return false
 }
 
-// unconfirm replaces an OK reply with an error, because too few replicas have the write. The caller must retry.
-func (c *call) unconfirm(why error) {
-	if !c.confirms() || c.cmd.Err() != nil {
-		return
-	}
-	if word := c.first(); word == "OK" || word == int64(1) {
-		c.cmd.SetErr(why)
-	}
+// succeeded reports whether the reply is OK.
+func (c *call) succeeded() bool {
+	word := c.first()
+	return c.cmd.Err() == nil && (word == "OK" || word == int64(1))
 }
 
 const (

@@ -84,6 +84,7 @@ func (s *Store) claimBatch(ctx context.Context, reqs []snapshot.ClaimRequest, le
 		}
 	}
 	s.runClaims(ctx, calls)
+	s.completeJournals(ctx, calls)
 	var held []attempt
 	for i, t := range left {
 		s.slots.observe(calls[i])

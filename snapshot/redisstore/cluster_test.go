@@ -97,8 +97,8 @@ func freePort(t *testing.T) string {
 func TestCluster(t *testing.T) {
 	url, nodes := startCluster(t)
 	s, warnings, err := Open(wait.Context(t), url, Config{})
-	if err != nil || len(warnings) != 3 {
-		t.Fatalf("warnings %q, %v; want one a node", warnings, err)
+	if err != nil || len(warnings) != 0 {
+		t.Fatalf("warnings %q, %v", warnings, err)
 	}
 	if err := s.Shut(); err != nil {
 		t.Fatal(err)

@@ -44,13 +44,6 @@ func TestFailover(t *testing.T) {
 		return promoted.client.Get(wait.Context(t), beatKey("{"+s.cfg.Prefix+"}", "n#1")).Err()
 	})
 
-	for query, want := range map[string]int{"": 1, "?wait_replicas=1": 0, "?wait_replicas=0": 0} {
-		parts, err := dialed(t, url+query).Fill(wait.Context(t))
-		if err != nil || parts[0].AsyncReplicas != want {
-			t.Errorf("%q: %+v, %v, want %d replicas that writes do not wait for", query, parts, err, want)
-		}
-	}
-
 	if err := promoted.client.Do(wait.Context(t), "REPLICAOF", "NO", "ONE").Err(); err != nil {
 		t.Fatal(err)
 	}

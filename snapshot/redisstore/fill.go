@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -35,23 +33,10 @@ func (s *Store) Fill(ctx context.Context) ([]snapshot.Fill, error) {
 			n, _ := strconv.ParseInt(info[name], 10, 64) // 0 if a managed Redis omits the field
 			return n
 		}
-		replicas, err := s.asyncReplicas(ctx, nodes[addr])
-		if err != nil {
-			return nil, fmt.Errorf("count redis replicas: %w", explained(err))
-		}
 		all = append(all, snapshot.Fill{
 			Part: cmp.Or(addr, "redis"), Used: number("used_memory"),
-			Limit: cmp.Or(number("maxmemory"), number("total_system_memory")), AsyncReplicas: replicas,
+			Limit: cmp.Or(number("maxmemory"), number("total_system_memory")),
 		})
 	}
 	return all, nil
-}
-
-func (s *Store) asyncReplicas(ctx context.Context, node redis.UniversalClient) (int, error) {
-	if s.cfg.WaitReplicas > 0 || s.noWait {
-		return 0, nil
-	}
-	text, err := node.Info(ctx, "replication").Result()
-	n, _ := strconv.Atoi(parseInfo(text)["connected_slaves"]) // 0 if a managed Redis omits the field
-	return n, err
 }

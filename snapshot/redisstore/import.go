@@ -34,6 +34,9 @@ func Import(ctx context.Context, rawURL string, cfg Config, from storedump.Sourc
 	if warnings, err = s.inspectServers(ctx); err != nil {
 		return copied, nil, err
 	}
+	if err := s.checkNewStore(ctx); err != nil {
+		return copied, warnings, explained(err)
+	}
 	if err := s.beginImport(ctx, from.ID()); err != nil {
 		return copied, warnings, explained(err)
 	}

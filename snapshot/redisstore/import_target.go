@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ const (
 	dataKey
 	leaseKey
 	takenKey // the marker of a lease
-	hostKey  // the store ID or a heartbeat
+	hostKey  // the store ID, its owner or a heartbeat
 )
 
 func (s *Store) classOf(key string) keyClass {
@@ -65,7 +66,7 @@ func (s *Store) classOf(key string) keyClass {
 		return dataKey
 	case tag != own && (!s.cluster || !slices.Contains(clusterTags(s.cfg.Prefix), tag+"}")):
 		return otherKey
-	case rest == ":mark" || strings.HasPrefix(rest, ":beat:"):
+	case rest == ":mark" || rest == ":owner" || strings.HasPrefix(rest, ":beat:"):
 		return hostKey
 	case tag != own || rest == ":copy" || rest == ":redirect":
 		return otherKey
@@ -210,6 +211,9 @@ func (s *Store) awaitReplicas(ctx context.Context) error {
 	if s.cfg.WaitReplicas == 0 {
 		return nil
 	}
+	if s.cluster { // a pipeline's WAIT would go to any one node
+		return s.awaitShards(ctx)
+	}
 	p := s.client.Pipeline()
 	p.HSet(ctx, s.guardKey(), "incomplete", "replication") // WAIT covers what precedes the connection's last write
 	replicas := p.Do(ctx, "WAIT", s.cfg.WaitReplicas, importReplicaTimeout.Milliseconds())
@@ -220,6 +224,17 @@ func (s *Store) awaitReplicas(ctx context.Context) error {
 		return fmt.Errorf("%w: acknowledged by %d", errNotReplicated, n)
 	}
 	return nil
+}
+
+// awaitShards is awaitReplicas on a Cluster.
+func (s *Store) awaitShards(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, importReplicaTimeout)
+	defer cancel()
+	nodes, err := s.masters(ctx)
+	for addr := range nodes {
+		err = cmp.Or(err, reread(ctx, func() error { return s.replicationAt(addr).confirm(ctx, "") }))
+	}
+	return cmp.Or(err, s.remove(ctx, hostKey)) // the probes must not look like a host's use of the copy
 }
 
 // importReplicaTimeout is how long an import waits for replicas at its end. It must be below importTimeout.

@@ -160,6 +160,7 @@ func importFrom(ctx context.Context, dir, url string, cfg Config, progress func(
 		progress = func(storedump.Progress) {}
 	}
 	err = sqlitestore.Export(ctx, dir, func(from storedump.Source) (err error) {
+		cfg.AssumeDurable = true
 		got, _, err = Import(ctx, url, cfg, from, progress)
 		return err
 	})
@@ -225,7 +226,7 @@ func TestImportedStoreBehavesLikeItsSource(t *testing.T) {
 			for key, expires := range map[string]bool{
 				copied.roomKey("k/closed"): true, copied.roomKey("k/mended") + asideOf: true, copied.receiptsKey("k/big"): true,
 				copied.roomKey("k/big"): false, copied.roomKey("k/big") + ":blob:copy:last": false, copied.tableKeys("access")[0]: false,
-				copied.reminders.keysOf("k/a")[0]: false, copied.reminders.keysOf("k/a")[1]: true,
+				copied.reminders.keysOf("k/closed")[0]: false, copied.reminders.keysOf("k/closed")[1]: true,
 			} {
 				if left, err := copied.client.Do(ctx, "PTTL", key).Int64(); err != nil || left == -2 || (left > 0) != expires {
 					t.Errorf("%s expires in %d ms, %v", key, left, err)

@@ -27,12 +27,21 @@ var ErrReplica = fmt.Errorf("%w: it is a replica: use the primary's address, or 
 // that risk data in a crash produce warnings, each a single line with the fix. If a server rejects writes, in general
 // or from this user, the error wraps a [Trouble].
 func (s *Store) Inspect(ctx context.Context) ([]string, error) {
-	ctx, cancel := snapshot.WithDeadline(ctx)
-	defer cancel()
 	warnings, err := s.inspectServers(ctx)
 	if err != nil {
 		return nil, err
 	}
+	more, err := s.inspectWrites(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return append(warnings, more...), nil
+}
+
+// inspectWrites is the part of Inspect that writes.
+func (s *Store) inspectWrites(ctx context.Context) (warnings []string, err error) {
+	ctx, cancel := snapshot.WithDeadline(ctx)
+	defer cancel()
 	if _, err := s.Beat(ctx, "inspection", uint64(time.Now().UnixMilli())); err != nil {
 		if strings.Contains(err.Error(), "WRONGTYPE") { // see guardKey
 			return nil, errIncompleteCopy
@@ -58,10 +67,7 @@ func (s *Store) inspectServers(ctx context.Context) ([]string, error) {
 	var warnings []string
 	for _, addr := range slices.Sorted(maps.Keys(nodes)) {
 		w, err := s.inspectNode(ctx, nodes[addr])
-		name := "redis"
-		if addr != "" {
-			name = "redis " + addr
-		}
+		name := nodeName(addr)
 		if err != nil {
 			return nil, fmt.Errorf("inspect %s: %w", name, s.diagnosed(ctx, err))
 		}
@@ -161,18 +167,13 @@ func crashWarnings(info map[string]string, wait int, conf func(name string) stri
 	if p := info["maxmemory_policy"]; p != "" && p != "noeviction" {
 		warn("evicts keys (maxmemory-policy %s), which allow_eviction permits: rooms may be lost; fix: %s", p, remedy(conf, "maxmemory-policy", "noeviction"))
 	}
-	switch {
-	case info["aof_enabled"] == "1":
+	if info["aof_enabled"] == "1" {
 		if conf("appendfsync") == "no" {
 			warn("leaves syncing to the kernel (appendfsync no): a power failure loses up to 30 s; fix: CONFIG SET appendfsync everysec")
 		}
 		if info["aof_last_write_status"] == "err" {
 			warn("fails to write its append-only file: check its log and disk")
 		}
-	case conf("save") != "":
-		warn("keeps only snapshots: a crash loses minutes of confirmed checkpoints; fix: CONFIG SET appendonly yes")
-	default:
-		warn("reports no persistence: a restart loses every room; fix: %s", remedy(conf, "appendonly", "yes"))
 	}
 	if have, _ := strconv.Atoi(info["connected_slaves"]); have < wait {
 		warn("has %d replicas and wait_replicas is %d: nothing becomes durable until more connect", have, wait)

@@ -21,19 +21,18 @@ func TestInspect(t *testing.T) {
 		refused string
 		warned  []string
 	}{
-		{name: "nothing on disk", warned: []string{"CONFIG SET appendonly yes"}},
+		{name: "nothing on disk"}, // which is for Admit to judge
 		{name: "append-only", args: []string{"--appendonly", "yes"}},
 		{name: "append-only without sync", args: []string{"--appendonly", "yes", "--appendfsync", "no"}, warned: []string{"appendfsync everysec"}},
-		{name: "snapshots alone", args: []string{"--save", "60 1"}, warned: []string{"loses minutes"}},
 		{name: "evicting", args: []string{"--maxmemory-policy", "allkeys-lru"}, refused: "CONFIG SET maxmemory-policy noeviction"},
 		{name: "evicting what expires", args: []string{"--maxmemory-policy", "volatile-ttl"}, refused: "volatile-ttl"},
 		{name: "evicting, allowed", args: []string{"--maxmemory-policy", "allkeys-lru"}, query: "?allow_eviction=true",
-			warned: []string{"rooms may be lost", "appendonly yes"}},
+			warned: []string{"rooms may be lost"}},
 		{name: "without CONFIG", args: []string{"--rename-command", "CONFIG", "", "--appendonly", "yes"}},
 		{name: "without CONFIG, evicting", args: []string{"--rename-command", "CONFIG", "", "--maxmemory-policy", "allkeys-random"}, refused: "allkeys-random"},
 		{name: "as managed ones begin", args: []string{"--rename-command", "CONFIG", "", "--maxmemory-policy", "volatile-lru"},
 			refused: "set maxmemory-policy to noeviction in the server's configuration, or in the provider's settings"},
-		{name: "without CONFIG, nothing on disk", args: []string{"--rename-command", "CONFIG", ""}, warned: []string{"provider's settings"}},
+		{name: "without CONFIG, nothing on disk", args: []string{"--rename-command", "CONFIG", ""}},
 		{name: "without INFO", args: []string{"--user", "default", "on", "nopass", "~*", "&*", "+@all", "-info"}, warned: []string{"ACL SETUSER"}},
 		{name: "a replica", args: []string{"--replicaof", host, port}, refused: "replica"},
 	} {

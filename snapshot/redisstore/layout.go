@@ -15,8 +15,10 @@ package redisstore
 //	{limpet:lease:HOLDER}              string  a lease; expires with its TTL
 //	{limpet:lease:HOLDER}:taken        string  records that the lease existed; expires after 7 days
 //	{limpet}:mark                      string  the store ID, chosen at random on first use
+//	{limpet}:owner                     string  the cluster that owns the store, see ownerRecord
 //	{limpet}:copy                      string  the ID of the store that was imported; until that is complete, the mark is a hash
 //	{limpet}:beat:PROCESS              string  a process's last heartbeat; expires after a day
+//	{limpet}:beat:replicas             string  the write that replicas confirm; expires after a second
 //	{limpet}:redirect                  string  on a replaced primary, its successor's epoch and address; expires after a minute
 //	{limpet}:due:KIND                  zset    reminders, KIND/NAME@INCARNATION, by due time in milliseconds
 //	{limpet}:due:KIND:data             hash    the pending work of closed rooms
@@ -26,7 +28,7 @@ package redisstore
 //
 // The data of a kind's reminders expires 7 days after the last reminder. A Cluster has 16 copies of the mark and of
 // each heartbeat, under tags {limpet.N} with evenly spread slots, and one under {limpet:slot:N} on each shard that has
-// none of those. With spread_reminders=true, the keys of reminders are under 64 tags {limpet:slot:N}: see spreadLayout.
+// none of those. There the keys of reminders are under 64 tags {limpet:slot:N}: see spreadLayout.
 //
 // The fields of a room's hash are:
 //

@@ -8,7 +8,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Load implements [snapshot.Store] in one round trip.
+// Load implements [snapshot.Store] in one round trip, unless a journal is long.
 func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadResult, error) {
 	ctx, cancel := snapshot.WithDeadline(ctx)
 	defer cancel()
@@ -21,6 +21,7 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 			calls = append(calls, &call{script: loadScript, keys: s.roomKeys(r)})
 		}
 		s.pipeline(ctx, calls)
+		s.completeJournals(ctx, calls)
 		for k, c := range calls {
 			s.loaded(rooms[from+k], c, &out[from+k], o, from+k)
 		}

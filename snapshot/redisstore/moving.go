@@ -146,21 +146,16 @@ func (s *Store) readBeside(ctx context.Context, room string, c *call) (whole boo
 		}
 	}
 	if all[base] != last {
-		list, err := s.client.LRange(ctx, room+journalOf, 0, -1).Result()
-		if err != nil {
-			return false, fmt.Errorf("read journal: %w", err)
-		}
 		from, err1 := parse(fmt.Sprint(all[base]))
 		to, err2 := parse(fmt.Sprint(last))
 		if err := errors.Join(err1, err2); err != nil {
 			return false, err
 		}
-		whole = whole && uint64(len(list)) == to-from
-		some := make([]any, len(list))
-		for i, e := range list {
-			some[i] = e
+		list, err := s.readEntries(ctx, room, int64(to-from))
+		if err != nil {
+			return false, err
 		}
-		all[entries] = some
+		whole, all[entries] = whole && uint64(len(list)) == to-from, list
 	}
 	c.cmd.SetVal(all[:len(all)-2])
 	return whole, nil

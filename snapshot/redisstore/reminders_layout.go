@@ -15,7 +15,7 @@ type reminderLayout struct {
 	tags   []string
 }
 
-// centralLayout has one bucket. It is the only layout that releases up to 0.10.0 read.
+// centralLayout has one bucket. On a Cluster, only releases up to 0.13.0 write it.
 func centralLayout(prefix string) reminderLayout {
 	return reminderLayout{prefix, []string{"{" + prefix + "}"}}
 }

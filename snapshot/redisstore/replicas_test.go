@@ -5,7 +5,10 @@ package redisstore
 import (
 	"errors"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -77,4 +80,96 @@ func TestRefusalsWaitForNobody(t *testing.T) {
 func trySave(t *testing.T, s *Store, c snapshot.Claim, seq uint64, data []byte) error {
 	errs, err := s.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: c, Seq: seq, Data: data}})
 	return errors.Join(append(errs, err)...)
+}
+
+// awaitReplica waits until the writes to a room wait for a replica.
+func awaitReplica(t *testing.T, s *Store, room wire.RoomID) {
+	t.Helper()
+	wait.Until(t, "a replica counts", func() bool {
+		_, waits := s.replicationAt(s.primaryOf(wait.Context(t), s.roomKey(room))).before()
+		return waits
+	})
+}
+
+// With no setting, a write that is confirmed is on the replica, unless the store has said that it goes on without that.
+func TestWritesWaitForAWorkingReplica(t *testing.T) {
+	for name, start := range map[string]func(*testing.T) (url string, replica *storetest.Redis){
+		"one server": func(t *testing.T) (string, *storetest.Redis) {
+			url, _, replica := startReplicated(t)
+			return url, replica
+		},
+		"Sentinel": func(t *testing.T) (string, *storetest.Redis) {
+			_, primary, replica := startReplicated(t)
+			conf := filepath.Join(t.TempDir(), "sentinel.conf")
+			noError(t, os.WriteFile(conf, []byte("sentinel monitor main 127.0.0.1 "+port(primary.Addr)+" 1\n"), 0o600))
+			return storetest.StartSentinel(t, conf).URL() + "?master_name=main", replica
+		},
+		"Cluster": startClusterWithReplica,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url, replica := start(t)
+			who := tenant("game", "a")
+			s, err := admit(t, url, who)
+			noError(t, err)
+			keepWatching(t, s, who)
+			awaitReplica(t, s, "k/a")
+			c := made(t, s, "k/a", 7)
+			noError(t, s.TakeLease(wait.Context(t), "n#2/1", time.Hour))
+			wait.For(t, "a save that the replica confirms", func() error { return trySave(t, s, c, 1, big) })
+
+			noError(t, replica.Pause())
+			var saves sync.WaitGroup
+			for range 4 * s.cfg.PoolSize {
+				saves.Go(func() {
+					for trySave(t, s, c, 2, []byte("last")) != nil && t.Context().Err() == nil && !t.Failed() {
+					}
+					if s.replicationProblem() == nil {
+						t.Error("a save is confirmed without the replica, and that is not reported")
+					}
+				})
+			}
+			noError(t, s.RenewLease(wait.Context(t), "n#2/1", time.Hour))
+			saves.Wait()
+			wait.Until(t, "the risk is reported", func() bool { return s.Risks().Unreplicated != nil })
+
+			noError(t, replica.Resume())
+			wait.Until(t, "the replica counts again", func() bool { return s.Risks().Unreplicated == nil })
+		})
+	}
+}
+
+// startClusterWithReplica starts a Cluster in which the shard of the room k/a has a replica.
+func startClusterWithReplica(t *testing.T) (url string, replica *storetest.Redis) {
+	url, _ = startShards(t, 2)
+	s, ctx := dialed(t, url), wait.Context(t)
+	primary, err := s.topology.client.MasterForKey(ctx, s.roomKey("k/a"))
+	noError(t, errors.Join(err, primary.ConfigSet(ctx, "repl-diskless-sync-delay", "0").Err()))
+	_, replica = storetest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-node-timeout", "120000", "--cluster-port", freePort(t))
+	c, addr := dialed(t, replica.URL()).client, primary.Options().Addr
+	noError(t, c.Do(ctx, "cluster", "meet", "127.0.0.1", port(addr), clusterPort(t, addr)).Err())
+	wait.For(t, "the replica follows", func() error { return c.ClusterReplicate(ctx, primary.ClusterMyID(ctx).Val()).Err() })
+	return url + "&assume_durable=true", replica
+}
+
+func TestWritesGoOnWhereWaitIsForbidden(t *testing.T) {
+	url, _, _ := startReplicated(t, "--rename-command", "WAIT", "")
+	who := tenant("game", "a")
+	s, err := admit(t, url, who)
+	noError(t, errors.Join(err, s.Watch(wait.Context(t), who)))
+	noError(t, trySave(t, s, made(t, s, "k/a", 7), 1, big))
+	if err := s.Risks().Unreplicated; !errors.Is(err, errWaitRejected) {
+		t.Errorf("the risk is %v", err)
+	}
+}
+
+func TestRedisWithoutReplicasGetsNoWait(t *testing.T) {
+	url, _ := storetest.StartRedis(t, "--appendonly", "yes")
+	who := tenant("game", "a")
+	s, err := admit(t, url, who)
+	noError(t, errors.Join(err, s.Watch(wait.Context(t), who)))
+	noError(t, trySave(t, s, made(t, s, "k/a", 7), 1, big))
+	if stats := s.client.Info(wait.Context(t), "commandstats").Val(); !strings.Contains(stats, "cmdstat_eval") || strings.Contains(stats, "cmdstat_wait") {
+		t.Error(stats)
+	}
 }

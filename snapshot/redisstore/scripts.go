@@ -3,10 +3,6 @@ package redisstore
 import (
 	"context"
 	_ "embed" // the scripts
-	"errors"
-	"fmt"
-	"slices"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -76,8 +72,9 @@ var (
 
 // pipeline runs calls in one round trip per node, in order if they share a slot. Each call holds its own outcome. A
 // node that does not have a script, for example after a restart or a failover, receives its source in a second round
-// trip.
+// trip. Writes then wait for a replica, if there is one.
 func (s *Store) pipeline(ctx context.Context, calls []*call) {
+	writes := s.awaiting(ctx, calls)
 	s.run(ctx, calls)
 	for _, c := range calls {
 		if c.moving() {
@@ -87,6 +84,7 @@ func (s *Store) pipeline(ctx context.Context, calls []*call) {
 			c.cmd.SetErr(explained(err))
 		}
 	}
+	confirmAll(ctx, writes)
 }
 
 func (s *Store) run(ctx context.Context, calls []*call) {
@@ -113,10 +111,6 @@ func (s *Store) runOnce(ctx context.Context, calls []*call, eval evaluate) {
 		}
 		c.cmd = eval(c.script, ctx, p, c.keys, c.args...)
 	}
-	var replicas *redis.Cmd
-	if s.cfg.WaitReplicas > 0 && slices.ContainsFunc(calls, (*call).confirms) {
-		replicas = p.Do(ctx, "WAIT", s.cfg.WaitReplicas, replicaTimeout.Milliseconds())
-	}
 	if _, err := p.Exec(ctx); err != nil {
 		for _, c := range calls {
 			if c.cmd.Err() == nil && c.cmd.Val() == nil {
@@ -124,24 +118,4 @@ func (s *Store) runOnce(ctx context.Context, calls []*call, eval evaluate) {
 			}
 		}
 	}
-	if replicas == nil {
-		return
-	}
-	n, err := replicas.Int64()
-	switch {
-	case err != nil:
-		err = fmt.Errorf("%w: WAIT: %w", errNotReplicated, err)
-	case n < int64(s.cfg.WaitReplicas):
-		err = fmt.Errorf("%w: acknowledged by %d", errNotReplicated, n)
-	default:
-		return
-	}
-	for _, c := range calls {
-		c.unconfirm(err)
-	}
 }
-
-// replicaTimeout is how long a write waits for replicas. It must be below ioTimeout.
-const replicaTimeout = 500 * time.Millisecond
-
-var errNotReplicated = errors.New("too few replicas acknowledged the write")

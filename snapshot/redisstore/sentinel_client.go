@@ -17,7 +17,7 @@ const maxReplicaLag = 3
 // newSentinelGroup returns a client that sends every command to the group's current primary. The caller must close both
 // results. The library's own failover client is not used, because it listens to a single Sentinel and does not notice
 // when that Sentinel hangs.
-func newSentinelGroup(o *redis.UniversalOptions, prefix string) (*redis.Client, *follower) {
+func newSentinelGroup(o *redis.UniversalOptions, prefix string, first redis.Hook) (*redis.Client, *follower) {
 	f := newFollower(o.Addrs, func(addr string) sentinelClient {
 		opts := o.Simple()
 		opts.Addr, opts.DB, opts.Username, opts.Password = addr, 0, o.SentinelUsername, o.SentinelPassword
@@ -29,6 +29,7 @@ func newSentinelGroup(o *redis.UniversalOptions, prefix string) (*redis.Client, 
 		return redisServer{redis.NewClient(opts), "{" + prefix + "}:redirect"}
 	})
 	front := redis.NewClient(o.Simple()) // it never connects
+	front.AddHook(first)
 	front.AddHook(toPrimary{f})
 	return front, f
 }

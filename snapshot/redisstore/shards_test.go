@@ -19,8 +19,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-const spread = "&spread_reminders=true"
-
 func TestShards(t *testing.T) {
 	url, nodes := startCluster(t)
 	t.Run("spread reminders", func(t *testing.T) { testSpreadReminders(t, url) })
@@ -28,16 +26,16 @@ func TestShards(t *testing.T) {
 	t.Run("crossing moves", func(t *testing.T) { testCrossingMoves(t, dialed(t, url)) })
 	t.Run("suspension", func(t *testing.T) { testSuspension(t, dialed(t, url), nodes) })
 	if !testing.Short() {
-		storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url+spread) })
+		storetest.Run(t, func(t *testing.T) snapshot.Store { return dial(t, url) })
 	}
-	t.Run("rollback after a move", func(t *testing.T) { testRollbackAfterMove(t, dialed(t, url+spread)) })
-	t.Run("slow shard", func(t *testing.T) { testSlowShard(t, dialed(t, url+spread), nodes[1].Addr) })
+	t.Run("rollback after a move", func(t *testing.T) { testRollbackAfterMove(t, dialed(t, url)) })
+	t.Run("slow shard", func(t *testing.T) { testSlowShard(t, dialed(t, url), nodes[1].Addr) })
 	t.Run("silent shard", func(t *testing.T) { testSilentShard(t, dialed(t, url), nodes) })
 	t.Run("rollback after resharding", func(t *testing.T) { testRollbackAfterResharding(t, dialed(t, url), nodes) })
 }
 
 func testSpreadReminders(t *testing.T, url string) {
-	s, ctx, now := dialed(t, url+spread), wait.Context(t), time.Now()
+	s, ctx, now := dialed(t, url), wait.Context(t), time.Now()
 	var all []snapshot.Reminder
 	for i := range 600 {
 		all = append(all, snapshot.Reminder{Room: wire.Room("k", fmt.Sprint(i)), Incarnation: 1, Version: 1<<42 + 1,
@@ -69,7 +67,9 @@ func testSpreadReminders(t *testing.T, url string) {
 
 // Hosts that disagree on the layout have written the same reminder. Each of them takes the same, and only once.
 func testBothLayouts(t *testing.T, url string) {
-	stores := []*Store{dialed(t, url), dialed(t, url+spread)}
+	released := dialed(t, url) // as 0.13.0 is by default
+	released.reminders, released.otherReminders = released.otherReminders, released.reminders
+	stores := []*Store{released, dialed(t, url)}
 	ctx, now, kinds := wait.Context(t), time.Now(), 0
 	later, tasks := now.Add(time.Hour), []byte("tasks")
 	type rem = snapshot.Reminder

@@ -44,9 +44,13 @@ type Config struct {
 	// TLS returns the configuration for each new connection to a rediss:// URL, which allows certificate rotation. The
 	// default uses the system's CAs and no client certificate.
 	TLS func() *tls.Config
-	// WaitReplicas is the number of replicas that must acknowledge a write before it succeeds. It is not supported with
-	// a Cluster.
+	// WaitReplicas is the number of replicas without which no write succeeds. With 0, a write waits for one replica while
+	// there is one that answers; see [Store.Watch].
 	WaitReplicas int
+	// AssumeDurable accepts a Redis that reports neither a replica nor an append-only file.
+	AssumeDurable bool
+	// AwaitAdmission makes all calls fail until [Store.Admit] has accepted the Redis.
+	AwaitAdmission bool
 }
 
 // Store implements [snapshot.Store] on Redis. It checks for cancellation only before a call, but honors the deadline
@@ -59,12 +63,15 @@ type Store struct {
 	ended  endedHolders
 
 	cluster bool // client is a Cluster client
-	noWait  bool // as in Settings
 	beats   beats
 	slots   slotProbe
 
+	admission *admission
+	primaries primaries
+	watch     watchState
+
 	reminders      reminderLayout // in which this process writes
-	otherReminders reminderLayout // in which others may write; only on a Cluster
+	otherReminders reminderLayout // in which earlier releases have written; only on a Cluster
 	moved          moveLog        // from otherReminders to reminders
 
 	topology *topology // nil without a Cluster
@@ -101,6 +108,7 @@ func newStore(rawURL string, cfg Config, timeout time.Duration) (*Store, error) 
 		cfg.Prefix = set.Prefix
 	}
 	cfg.AllowEviction = cfg.AllowEviction || set.AllowEviction
+	cfg.AssumeDurable = cfg.AssumeDurable || set.AssumeDurable
 	cfg.WaitReplicas = max(cfg.WaitReplicas, set.WaitReplicas)
 	if cfg.Prefix == "" {
 		cfg.Prefix = "limpet"
@@ -124,19 +132,19 @@ func newStore(rawURL string, cfg Config, timeout time.Duration) (*Store, error) 
 	} else if cfg.TLS != nil {
 		return nil, errors.New("redis URL: certificates require TLS: want rediss://")
 	}
-	s := &Store{cfg: cfg, addrs: opts.Addrs, secure: secure, noWait: set.NoWait}
+	s := &Store{cfg: cfg, addrs: opts.Addrs, secure: secure, admission: newAdmission(cfg.AwaitAdmission)}
+	s.primaries.all = map[string]*replication{}
 	if opts = tune(opts, cfg.PoolSize, timeout); opts.MasterName != "" {
-		s.client, s.follower = newSentinelGroup(opts, cfg.Prefix)
+		s.client, s.follower = newSentinelGroup(opts, cfg.Prefix, s.admission)
 	} else {
 		s.client = redis.NewUniversalClient(opts)
+		s.client.AddHook(s.admission)
 	}
 	s.beats.byProcess = recent.NewMap[string, *witnesses](maxBeating)
 	s.reminders = centralLayout(cfg.Prefix)
 	if client, ok := s.client.(*redis.ClusterClient); ok {
-		s.cluster, s.topology, s.otherReminders = true, newTopology(client), spreadLayout(cfg.Prefix)
-	}
-	if set.SpreadReminders {
-		s.reminders, s.otherReminders = s.otherReminders, s.reminders
+		s.cluster, s.topology = true, newTopology(client)
+		s.reminders, s.otherReminders = spreadLayout(cfg.Prefix), centralLayout(cfg.Prefix)
 	}
 	return s, nil
 }

@@ -18,9 +18,7 @@ type Settings struct {
 	Prefix        string
 	AllowEviction bool
 	WaitReplicas  int
-	NoWait        bool // wait_replicas=0 is explicit: the operator accepts that a failover can lose writes
-
-	SpreadReminders bool // reminders are written to all shards of a Cluster, where releases up to 0.10.0 do not find them
+	AssumeDurable bool
 }
 
 // ParseURL parses a URL of the form
@@ -30,7 +28,7 @@ type Settings struct {
 // Use rediss for TLS. A single host is a standalone server. With master_name=NAME, the hosts are the Sentinels that
 // monitor NAME (default port 26379), and sentinel_username and sentinel_password authenticate to them. With
 // cluster=true, the hosts are any nodes of a Cluster, and DB must be 0. The other parameters are prefix=TEXT, which
-// prefixes all keys, allow_eviction=true, wait_replicas=N and spread_reminders=true. White space around the URL and
+// prefixes all keys, allow_eviction=true, assume_durable=true and wait_replicas=N. White space around the URL and
 // around each host is ignored.
 //
 // Errors never quote the URL, because any part of a malformed URL may belong to a password.
@@ -170,14 +168,14 @@ func parameters(o *redis.UniversalOptions, query string) (Settings, error) {
 			o.IsClusterMode, err = truth(name, v)
 		case "allow_eviction":
 			set.AllowEviction, err = truth(name, v)
-		case "spread_reminders":
-			set.SpreadReminders, err = truth(name, v)
+		case "assume_durable":
+			set.AssumeDurable, err = truth(name, v)
+		case spreadParameter:
 		case "wait_replicas":
 			set.WaitReplicas, err = replicas(name, v)
-			set.NoWait = set.WaitReplicas == 0
 		default:
-			err = errors.New("unknown parameter: want master_name, sentinel_username, sentinel_password, cluster, spread_reminders, " +
-				"prefix, allow_eviction or wait_replicas")
+			err = errors.New("unknown parameter: want master_name, sentinel_username, sentinel_password, cluster, prefix, " +
+				"allow_eviction, assume_durable or wait_replicas")
 		}
 		if err != nil {
 			return Settings{}, err
@@ -185,12 +183,6 @@ func parameters(o *redis.UniversalOptions, query string) (Settings, error) {
 	}
 	if o.IsClusterMode && o.MasterName != "" {
 		return Settings{}, errors.New("cluster and master_name are mutually exclusive")
-	}
-	if set.SpreadReminders && !o.IsClusterMode {
-		return Settings{}, errors.New("spread_reminders requires cluster=true")
-	}
-	if o.IsClusterMode && set.WaitReplicas > 0 { // a pipeline's WAIT would go to an arbitrary node
-		return Settings{}, errors.New("cluster and wait_replicas are mutually exclusive: use min-replicas-to-write in a Cluster")
 	}
 	return set, nil
 }

@@ -123,7 +123,7 @@ func TestEverythingInRedisIsCopied(t *testing.T) {
 			for !strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") {
 				time.Sleep(50 * time.Millisecond)
 			}
-			return open(t, "redis://limpet:secret@"+admin.Options().Addr+"?cluster=true&spread_reminders=true"), "Redis Cluster"
+			return open(t, "redis://limpet:secret@"+admin.Options().Addr+"?cluster=true"), "Redis Cluster"
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestEverythingInRedisIsCopied(t *testing.T) {
 			wantKinds(t, contents(t, m), map[string]int{"room": 6, "entry": 2, "reminder": 2, "receipts": 1, "copy": 1, "row": 601, "lease": 1})
 			wantSame(t, contents(t, m), store)
 
-			url, _ := storetest.StartRedis(t)
+			url, _ := storetest.StartRedis(t, "--appendonly", "yes")
 			m.Close()
 			must(t, sqlitestore.Export(t.Context(), m.cfg.Dir, func(from storedump.Source) error {
 				_, _, err := redisstore.Import(t.Context(), url, redisstore.Config{}, from, func(storedump.Progress) {})

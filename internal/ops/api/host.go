@@ -66,6 +66,9 @@ type Host interface {
 	LastIncarnation(context.Context, RoomOrder) (Incarnation, error)
 	RemoveSaved(context.Context, SavedRemoval) (SavedRemoved, error)
 
+	// AcceptLoss gives up the rooms that the store has lost, for all hosts.
+	AcceptLoss(context.Context) (LossAccepted, error)
+
 	// Forget clears the host's record of a broken room so that it is retried, and reports whether there was one.
 	Forget(context.Context, RoomOrder) (bool, error)
 }

@@ -85,7 +85,8 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 	if err != nil {
 		return a, err
 	}
-	if q.Name == "" {
+	isUnnamed := q.Name == ""
+	if isUnnamed {
 		q.Name = roomName(id)
 	}
 	opshttp.AuditAbout(r.Context(), q.Kind+"/"+q.Name)
@@ -117,7 +118,7 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 		}
 	}
 	if !first.Found {
-		if err := s.create(ctx, room, directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id}); err != nil {
+		if err := s.create(ctx, room, directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id, RandomName: isUnnamed}); err != nil {
 			return a, err
 		}
 	}

@@ -152,9 +152,21 @@ var (
 		Title: "Hosts use different stores: a room can run twice (split brain)", Runbook: "LimpetStoresDiffer",
 		Status: "other store",
 		Do:     "Compare the hosts' --redis or --data, and what those names resolve to. Restart the misconfigured hosts."})
+	StoreAwaitsRestore = condition(byHosts, api.Critical, "store_awaits_restore", Condition{
+		Title: "The store has lost its data: live rooms play on, and all others wait for a restore", Runbook: "LimpetStoreAwaitsRestore",
+		Do: "Restore a backup: Redis's own while the hosts run, or Limpet's with limpet restore and limpet copy-store. " +
+			"If there is none, run limpet accept-loss, and players start anew.",
+		doLocal: "Stop the server or its hosts, and run limpet restore. If there is no backup, run limpet accept-loss, and players start anew."})
+	StoreShared = condition(byHosts, api.Critical, "store_shared", Condition{
+		Title: "Another cluster uses the same store: each changes the other's rooms", Runbook: "LimpetSecondServer",
+		Do: "Stop the cluster to which the data does not belong, and add another prefix=NAME to its --redis URL."})
+	StoreVolatile = condition(byHosts, api.Critical, "store_volatile", Condition{
+		Title: "Redis has neither a replica nor an append-only file: its crash would lose confirmed data", Runbook: "LimpetStoreVolatile",
+		Do: "Run redis-cli config set appendonly yes and add that to its configuration, or give it a replica. If it is durable " +
+			"in another way, add assume_durable=true to the hosts' --redis URL."})
 	StoreLostData = condition(byHosts, api.Critical, "store_lost_data", Condition{
 		Title: "The store lost data: live rooms are saved again, others may have rolled back", Runbook: "LimpetStoreLostData",
-		Counts: "times",
+		Counts: "times", causes: []*Condition{StoreAwaitsRestore},
 		Do: "Check that Redis persistence is on, and why it restarted or failed over. Rooms that were not live are as " +
 			"in its last snapshot.",
 		doLocal: "Find out what has replaced limpet.db. Rooms that were not live are as in the new file."})
@@ -310,9 +322,9 @@ var (
 		Do:      "Use limpet saved to see what fills it and to remove long-unused rooms, or give it more memory.",
 		doLocal: "Free space on the disk of the data directory. limpet saved shows what fills the store, and removes long-unused rooms."})
 	ReplicationAsync = condition(byHosts, api.Warning, "replication_async", Condition{
-		Title:   "Writes do not wait for Redis replicas: a Redis failover can lose confirmed state and tasks",
-		Runbook: "LimpetReplicationAsync",
-		Do:      "Add wait_replicas=1 to the hosts' --redis URL. To accept the risk, or in a Redis Cluster, add wait_replicas=0."})
+		Title:   "Writes do not wait for a Redis replica: a Redis failover can lose confirmed data",
+		Runbook: "LimpetReplicationAsync", causes: []*Condition{StoreVolatile},
+		Do: "Check the replica and its link (redis-cli info replication). Writes wait for it again as soon as it answers WAIT."})
 	StoreRolledBack = condition(byHosts, api.Warning, "store_rolled_back", Condition{
 		Title: "The store rolled back by a few seconds: hosts have repeated their writes", Runbook: "LimpetStoreLostData",
 		Counts: "times", causes: []*Condition{StoreLostData},

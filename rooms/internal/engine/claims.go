@@ -52,6 +52,7 @@ type claimer struct {
 	loads    *batch.Batcher[wire.RoomID, snapshot.LoadResult]
 
 	gate         claimGate
+	loss         *storeLoss
 	monitor      *claimMonitor
 	recentWrites *recentWrites
 	strays       *strayClaims
@@ -126,7 +127,7 @@ func (cl *claimer) claim(ctx context.Context, req snapshot.ClaimRequest) (grant,
 		case err == nil: // the lease was replaced: claim again under the new one
 		case errors.As(err, &held) && lease.NodeOf(held.Holder) == cl.cfg.Node:
 			cl.endOldLease(ctx, held.Holder)
-		case errors.As(err, &held), answered(err):
+		case errors.As(err, &held), answered(err), errors.Is(err, errAwaitsRestore):
 			return grant{}, err
 		}
 	}
@@ -148,6 +149,9 @@ func (cl *claimer) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (sn
 		}
 		if err := cl.recentWrites.ensure(ctx, req.Room); err != nil {
 			return snapshot.ClaimResult{}, fmt.Errorf("%w: %s", errRecovering, err.Error()) // not wrapped: it is not the claim's result
+		}
+		if err := cl.checkNotLost(ctx, req.Room); err != nil { // after the gate, whose guard fails if the store is lost from now on
+			return snapshot.ClaimResult{}, err
 		}
 		guard.Epoch, guard.Unseen = req.Guard.Epoch, req.Guard.Unseen
 		req.Guard = guard
@@ -257,6 +261,9 @@ func (cl *claimer) claimStored(ctx context.Context, req snapshot.ClaimRequest) (
 		}
 	}
 	req.Guard.Epoch = 0
+	if cl.loss.isGivenUp(req.Floor) {
+		req.Floor = 0
+	}
 	return cl.claim(ctx, req)
 }
 
@@ -296,6 +303,8 @@ func refusal(err error) error {
 		return wire.Refuse(wire.CodeStateLost, "the store has lost the room's state")
 	case errors.Is(err, snapshot.ErrBadRequest):
 		return wire.Refuse(wire.CodeBadRequest, err.Error())
+	case errors.Is(err, errAwaitsRestore): // like a broken room, it needs an operator, and no other host or retry helps before
+		return &wire.Error{Code: wire.CodeRoomBroken, RetryMS: uint32(brokenRetry.Milliseconds()), Text: errAwaitsRestore.Error()}
 	case errors.Is(err, errLeftToNeighbor):
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "room is waiting for its host to start"}
 	}

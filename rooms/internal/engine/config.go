@@ -52,6 +52,8 @@ type Config struct {
 	CopyEvery time.Duration
 	// Patient disables the watchdog for room code, so that a debugger can pause it.
 	Patient bool
+	// Disposable is set if the store's data is of no value, as in development. Its loss then holds no room up.
+	Disposable bool
 	// Seal wraps another store with the keys of Store, for reading backups. It may be nil if Store is not sealed.
 	Seal func(snapshot.Store) (snapshot.Store, error)
 	// CheckpointBytes is the store's limit on the size of a checkpoint; default snapshot.DefaultMaxBytes.

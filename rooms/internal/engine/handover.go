@@ -43,6 +43,8 @@ type HandoverState struct {
 	Listed   Tally `json:"listed,omitzero"`
 	Unlisted Tally `json:"unlisted,omitzero"`
 	Moved    int   `json:"moved,omitempty"`
+	// WholeStore is the ID under which the store last had its data, or 0. It may lose that during the handover.
+	WholeStore uint32 `json:"whole_store,omitempty"`
 	// Failed is the reason why no room is in shared memory, or "".
 	Failed string `json:"failed,omitempty"`
 }
@@ -83,7 +85,7 @@ type HandOverOptions struct {
 // Start leaves all rooms to the next process, and returns the state that it needs to adopt them. After an error the
 // host continues as before, unless over is true: then the rooms have left this process.
 func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverState, over bool, err error) {
-	l = &HandoverState{Began: time.Now(), Marks: 1}
+	l = &HandoverState{Began: time.Now(), Marks: 1, WholeStore: ho.health.loss.lastWhole()}
 	if in := ho.cfg.Inherited; in != nil {
 		l.Marks = in.Marks + 1
 	}

@@ -52,20 +52,26 @@ func (ho *Handover) checkStore(ctx context.Context, s handover.Store) error {
 	if !sameAddress {
 		return errOtherStore
 	}
-	if imported, err := ho.isStoreImported(ctx); !imported {
+	store, mayBeImported := snapshot.Unsealed(ho.cfg.Store).(importable)
+	if !mayBeImported {
+		return nil
+	}
+	if imported, err := ho.isImported(ctx, store); err != nil {
 		return err
+	} else if !imported {
+		ho.health.loss.replaced(s.ID)
+		return nil
 	}
 	return errRestoredStore
 }
 
-// isStoreImported reports whether copy-store has filled the host's store. It retries until the store responds.
-func (ho *Handover) isStoreImported(ctx context.Context) (bool, error) {
-	store, ok := snapshot.Unsealed(ho.cfg.Store).(interface {
-		Imported(context.Context) (bool, error)
-	})
-	if !ok {
-		return false, nil
-	}
+// importable is a store that copy-store can fill.
+type importable interface {
+	Imported(context.Context) (bool, error)
+}
+
+// isImported reports whether copy-store has filled the host's store. It retries until the store responds.
+func (ho *Handover) isImported(ctx context.Context, store importable) (bool, error) {
 	for range storeBackoff.Attempts(ctx) {
 		imported, err := store.Imported(ctx)
 		if err == nil {

@@ -131,7 +131,7 @@ func New(cfg Config) (*Host, error) {
 // initStore creates the parts that write to the store.
 func (h *Host) initStore() {
 	cfg := &h.cfg
-	health := &StoreHealth{cfg: cfg, log: h.log, table: h.table, fill: newFillMonitor(cfg)}
+	health := &StoreHealth{cfg: cfg, log: h.log, table: h.table, fill: newFillMonitor(cfg), loss: newStoreLoss(cfg)}
 	lc := lease.Config{
 		Node: cfg.Node, Store: cfg.Store, TTL: cfg.LeaseTTL, Log: h.log, Metrics: cfg.Metrics,
 		SyncClock: func(ctx context.Context) error {
@@ -150,6 +150,7 @@ func (h *Host) initStore() {
 	h.rewrites = rewrite.New(cfg.beatInterval(), h.log)
 	h.checkpoints = registerCheckpoints(cfg, h.rewrites, h.table)
 	h.claims = newClaimer(cfg, h.lease, h.table, health.shards.Load, h.rewrites)
+	h.claims.loss = health.loss
 	h.claims.strays = newStrayClaims(h.claims, health, h.clock)
 	h.budget = newSaveBudget(cfg)
 	h.heartbeat = &storeHeartbeat{cfg: cfg, log: h.log, clock: h.clock, metrics: h.metrics, table: h.table, health: health,
@@ -224,7 +225,7 @@ func (h *Host) Run(ctx context.Context) error {
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
 		h.Supervisor.sweepTroubles, h.gateways.rollCalls.Run,
-		h.heartbeat.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
+		h.heartbeat.run, h.Health.loss.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()
 	h.table.open(roomsCtx)

@@ -176,7 +176,7 @@ func (m *reminders) resume(ctx context.Context, rem snapshot.Reminder) (over boo
 	}
 	switch {
 	case errors.Is(stored.Err, snapshot.ErrNoRoom):
-		return true
+		return !m.health.loss.isLost() // a restore of its shard may bring the room back
 	case stored.Claim.Incarnation == 0: // the store returned no result for this room
 		return false
 	case stored.Closed, stored.Claim.Incarnation != rem.Incarnation:

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,14 +14,13 @@ import (
 
 const fillInterval = 10 * time.Second
 
-// fillMonitor polls the store's capacity and replication mode.
+// fillMonitor polls the store's capacity.
 type fillMonitor struct {
-	store       snapshot.Measured // nil if the store cannot report them
+	store       snapshot.Measured // nil if the store cannot report it
 	log         zerolog.Logger
 	used, limit *prometheus.GaugeVec
 
 	fullest atomic.Pointer[snapshot.Fill] // nil until known
-	async   atomic.Bool                   // the store has replicas that writes do not wait for
 }
 
 func newFillMonitor(cfg *Config) *fillMonitor {
@@ -63,5 +61,4 @@ func (m *fillMonitor) measure(ctx context.Context) {
 		}
 	}
 	m.fullest.Store(fullest)
-	m.async.Store(slices.ContainsFunc(all, func(f snapshot.Fill) bool { return f.AsyncReplicas > 0 }))
 }

@@ -132,6 +132,7 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 		lost = lostUnknown
 	}
 	if got.Mark != b.mark {
+		b.health.loss.observe(markSum(got.Mark))
 		b.sum.Store(markSum(got.Mark))
 	}
 	if lost == "last_writes" && got.Last > 0 && b.rewrites.Covers(b.acked-got.Last) {

@@ -28,6 +28,7 @@ type StoreHealth struct {
 	lease *lease.Lease
 	split *lease.SplitDetector
 	fill  *fillMonitor
+	loss  *storeLoss
 
 	stalls history.Stalls // of this process, which the watchdog notices
 

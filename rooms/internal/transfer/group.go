@@ -46,6 +46,7 @@ type Group struct {
 	Spectators bool `cbor:"15,keyasint,omitempty"` // as in rooms.To
 
 	search  targetSearch
+	unnamed bool          // the handler has not named Room
 	refused wire.MemberID // for TransferDone, in the event that fails the group
 }
 
@@ -118,7 +119,7 @@ func (g *Group) Result(err error) rooms.TransferResult {
 // NewGroup returns a group of plan's members, which have the given users and claims.
 func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
-	g.Spectators = to.Spectators
+	g.Spectators, g.unnamed = to.Spectators, to.Name == ""
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members {
 		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + stay.Slack, User: users[i], Seat: x.Seat, Data: x.Data})

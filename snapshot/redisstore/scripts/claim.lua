@@ -31,8 +31,10 @@ if apart(blob, r[11]) then return {'APART'} end
 local function fetch()
 	if alone then return ARGV[7] ~= 'lost' end
 	if blob then data = redis.call('GET', blob) end
-	if last ~= base then entries = redis.call('LRANGE', journal, 0, -1) end
-	return (data or not blob) and #entries == tonumber(last) - tonumber(base)
+	local count = tonumber(last) - tonumber(base)
+	local length = count > 0 and redis.call('LLEN', journal) or 0
+	entries = short(length)
+	return (data or not blob) and length == count
 end
 
 -- The same claim again: its first answer was lost.

@@ -20,6 +20,19 @@ local function whole(base, last)
 	return last == base or redis.pcall('LLEN', journal) == last - base
 end
 
+-- short returns the entries of the journal, or their number if they take more than
+-- about a MiB: the caller then reads them in pages, between which Redis serves others.
+local function short(count)
+	local entries, bytes = {}, 0
+	for from = 0, count - 1, 32 do
+		if bytes > 1048576 then return count end
+		for _, entry in ipairs(redis.call('LRANGE', journal, from, from + 31)) do
+			entries[#entries + 1], bytes = entry, bytes + #entry
+		end
+	end
+	return entries
+end
+
 -- drop removes a key, if it is here.
 local function drop(key)
 	if key then redis.pcall('UNLINK', key) end

@@ -10,8 +10,9 @@ local lost = r[11] == '1' and last == '0' and not data and not blob and not r[5]
 if apart(blob) then return {'APART'} end
 if not alone then
 	if blob then data = redis.call('GET', blob) end
-	if last ~= base then entries = redis.call('LRANGE', journal, 0, -1) end
-	lost = lost or blob and not data or #entries ~= tonumber(last) - tonumber(base)
+	local count = tonumber(last) - tonumber(base)
+	lost = lost or blob and not data or count > 0 and redis.call('LLEN', journal) ~= count
+	if not lost then entries = short(count) end
 end
 if lost then return {'LOST', r[1], r[2], r[3], r[4], '0', '0', {}, '', false} end
 local answer = {'OK', r[1], r[2], r[3], r[4], r[5] and '1' or '0', base, entries, r[10] or '', data}

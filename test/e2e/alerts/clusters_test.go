@@ -239,7 +239,7 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 		fires: []string{"LimpetDrainLasts ticket", "LimpetRoomsFail ticket", "LimpetLeaseLost ticket", "LimpetStoreLostData page"},
 		// The broken room goes with the store, sooner or later.
 		may: strings.Replace(slow, "LimpetLeaseLost|", "", 1) +
-			"|LimpetNotReady|LimpetJoinsFail|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom",
+			"|LimpetNotReady|LimpetJoinsFail|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom|LimpetStoreAwaitsRestore",
 	}}
 }
 

@@ -31,6 +31,8 @@ var made = []struct {
 	{"LimpetHostWithoutLease page", []string{`limpet_host_lease -1x300`}},
 	{"LimpetLeaseLost ticket", []string{`limpet_host_leases_lost_total 0x40 1x260`}},
 	{"LimpetStoreLostData page", []string{`limpet_host_store_losses_total{lost="everything"} 0x40 1x260`}},
+	{"LimpetStoreVolatile page", []string{`limpet_problems{problem="store_volatile",severity="critical"} 1x300`}},
+	{"LimpetStoreAwaitsRestore page", []string{`limpet_problems{problem="store_awaits_restore",severity="critical"} 1x300`}},
 	{"LimpetStoresDiffer page", []string{`limpet_host_other_stores_hosts 1x300`}},
 	{"LimpetUnsavedChangesOld page", []string{`limpet_checkpoint_unsaved_seconds{kind="chat"} 0+15x300`}},
 	{"LimpetCheckpointsRefused ticket", []string{`limpet_checkpoint_refused_total{kind="chat"} 0x40 1x260`}},

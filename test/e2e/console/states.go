@@ -222,7 +222,7 @@ func splitStore(ctx context.Context, st *stage) error {
 		return err
 	}
 	go other.Wait()
-	return restart(ctx, lastHost(st), "", "--redis", fmt.Sprintf("redis://127.0.0.1:%d/0", port))
+	return restart(ctx, lastHost(st), "", "--redis", fmt.Sprintf("redis://127.0.0.1:%d/0?assume_durable=true", port))
 }
 
 // turnClock has a host come back on a machine whose clock is an hour behind.

@@ -55,6 +55,7 @@ func TestLostRedis(t *testing.T) {
 	backingUp := append([]string{"--backup-every", every.String(), "--backup-dir", dir}, bucket...)
 
 	oldRedis, server := storetest.StartRedis(t)
+	oldRedis += "?assume_durable=true"
 	old := start("old", oldRedis, backingUp...)
 	ops := old.AsServer().OpsURL
 	ps, err := world.Play(ctx, old.URLs()[0], *players)
@@ -79,11 +80,12 @@ func TestLostRedis(t *testing.T) {
 	server.Kill()
 	must(t, server.Restart()) // without its data
 	awaitBackups(t, others[0], func(b api.RemoteBackups) bool { return b.OtherServer })
+	run("accept-loss", "ps", "--ops", ops)
 	others[0].Signal(syscall.SIGKILL)
 	_ = ps.Stop()
 
 	data := filepath.Join(dir, "restored")
-	newRedis, _ := storetest.StartRedis(t)
+	newRedis, _ := storetest.StartRedis(t, "--appendonly", "yes")
 	if out := run("copy-store", "restore", bucket[1], bucket[2], bucket[3], "--data", data); strings.Contains(out, "not of one instant") {
 		t.Error(out)
 	}

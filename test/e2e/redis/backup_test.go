@@ -65,6 +65,7 @@ func (s *stage) restored(t *testing.T, cold string) {
 	if err := r.Leave(ctx); err != nil {
 		t.Error(err)
 	}
+	s.coldRoom(ctx, t, "new-after-the-restore")
 	s.caughtUp(ctx, t)
 }
 

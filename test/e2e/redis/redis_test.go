@@ -9,6 +9,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -183,8 +184,8 @@ func (s *stage) flushed(t *testing.T) {
 		}
 	}
 	_, err := s.guest.Join(ctx, wire.ModeJoinOrCreate, "ledger-brief", "cold-for-long", nil)
-	if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.CodeStateLost {
-		t.Errorf("a room that the store lost: %v, want %v", err, wire.CodeStateLost)
+	if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.CodeRoomBroken || !strings.Contains(e.Text, "lost data") {
+		t.Errorf("a room that the store lost: %v, want to wait for the restore", err)
 	}
 	r, err := s.guest.Join(ctx, wire.ModeJoin, "ledger-brief", "cold-just-now", nil)
 	if err != nil {

@@ -99,7 +99,7 @@ func start(t *testing.T) *stage {
 	t.Cleanup(s.shards.Stop)
 	cfg := cluster.Config{Dir: dir, Roomd: tower, Gatewayd: gatewayd, Hosts: *hostCount, Gateways: 1,
 		Edge: []string{"--max-cpu", "0"}, Host: []string{"--lease", lease.String()},
-		NoRedis: true, RedisURL: s.shards.URL() + "&spread_reminders=true"}
+		NoRedis: true, RedisURL: s.shards.URL() + "&assume_durable=true"}
 	if *machines {
 		cfg.Prefix = []string{"unshare", "--map-root-user", "--uts", "sh", "-c", `hostname "machine-$$" && exec "$@"`, "sh"}
 		cfg.Env = []string{"GOMAXPROCS=1", "LIMPET_LOCAL_LINKS=off"}

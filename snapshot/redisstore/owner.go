@@ -1,0 +1,151 @@
+package redisstore
+
+import (
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// A store belongs to one cluster, which it knows by its name and its secrets. A host that differs in either is refused while
+// the owner's hosts run. Once they have stopped, one of the two may change, but not both.
+//
+// No backup by Limpet includes the record, so a store that copy-store has filled belongs to the first cluster that uses it. So
+// does a store of a release that kept no record.
+
+// Owner identifies a cluster.
+type Owner struct {
+	Name    string   `json:"name"`
+	Secrets []string `json:"secrets,omitempty"` // the IDs of all that it accepts
+}
+
+func (o Owner) sharesSecret(other Owner) bool {
+	if len(o.Secrets) == 0 && len(other.Secrets) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(o.Secrets, func(id string) bool { return slices.Contains(other.Secrets, id) })
+}
+
+func (o Owner) is(other Owner) bool { return o.Name == other.Name && o.sharesSecret(other) }
+
+// mayBecome reports whether other may be this cluster after a change of its name or of its secret.
+func (o Owner) mayBecome(other Owner) bool {
+	return o.Name == other.Name || len(o.Secrets) > 0 && o.sharesSecret(other)
+}
+
+// ownerRecord is a stored format.
+type ownerRecord struct {
+	Owner
+	Renewal string `json:"renewal"` // differs with each write, and so shows that the owner's hosts run
+}
+
+// ownerSilence is how long a record must stay unchanged until its owner counts as stopped.
+const ownerSilence = 4 * WatchInterval
+
+//go:embed scripts/own.lua
+var ownSource string
+
+func (s *Store) ownerKey() string { return "{" + s.cfg.Prefix + "}:owner" }
+
+// readOwner returns the text of the record, which is empty if there is none.
+func (s *Store) readOwner(ctx context.Context) (string, error) {
+	ctx, cancel := snapshot.WithDeadline(ctx)
+	defer cancel()
+	text, err := s.client.Get(ctx, s.ownerKey()).Result()
+	if errors.Is(err, redis.Nil) {
+		return "", nil
+	}
+	return text, err
+}
+
+// writeOwner replaces the record, and returns the previous one. If expected is set, it replaces only that record.
+func (s *Store) writeOwner(ctx context.Context, o Owner, expected *string) (string, error) {
+	ctx, cancel := snapshot.WithDeadline(ctx)
+	defer cancel()
+	text, err := json.Marshal(ownerRecord{o, rand.Text()})
+	if err != nil {
+		return "", err
+	}
+	args := []any{text, expected != nil, ""}
+	if expected != nil {
+		args[2] = *expected
+	}
+	return s.client.Eval(ctx, ownSource, []string{s.ownerKey()}, args...).Text()
+}
+
+// otherOwner returns the cluster that a record names, unless that is self. A record that cannot be read names nobody.
+func otherOwner(record string, self Owner) (other Owner, found bool) {
+	var r ownerRecord
+	if json.Unmarshal([]byte(record), &r) != nil {
+		return Owner{}, false
+	}
+	return r.Owner, !r.is(self)
+}
+
+// checkOwner returns the store's record if self may use the store, and otherwise an ErrUnsuitable.
+func (s *Store) checkOwner(ctx context.Context, self Owner) (record string, err error) {
+	if record, err = s.readOwner(ctx); err != nil {
+		return "", err
+	}
+	other, found := otherOwner(record, self)
+	if !found {
+		return record, nil
+	}
+	if !other.mayBecome(self) {
+		return "", fmt.Errorf("%w; if the data is meant for this cluster, stop the other one and delete the key %s",
+			s.errOtherCluster(other, self), s.ownerKey())
+	}
+	for began := time.Now(); time.Since(began) < ownerSilence; {
+		if !retry.Sleep(ctx, WatchInterval/4) {
+			return "", context.Cause(ctx)
+		}
+		now, err := s.readOwner(ctx)
+		if err != nil {
+			return "", err
+		}
+		if now == record {
+			continue
+		}
+		if other, found := otherOwner(now, self); found {
+			return "", fmt.Errorf("%w; to change a cluster's name or replace its secret, first stop all its hosts", s.errOtherCluster(other, self))
+		}
+		return now, nil // another host of this cluster has taken the store over
+	}
+	return record, nil
+}
+
+func (s *Store) errOtherCluster(other, self Owner) error {
+	return fmt.Errorf("%w: it holds the store of %s, under the prefix %s: add another prefix=NAME to the URL, or use another Redis",
+		ErrUnsuitable, other.describe(self), s.cfg.Prefix)
+}
+
+// describe says how o differs from self.
+func (o Owner) describe(self Owner) string {
+	if o.Name == self.Name {
+		return fmt.Sprintf("a cluster that is also named %q, but has another secret", o.Name)
+	}
+	return fmt.Sprintf("the cluster %q", o.Name)
+}
+
+// takeOwnership is checkOwner, and then records self as the owner.
+func (s *Store) takeOwnership(ctx context.Context, self Owner) error {
+	for {
+		record, err := s.checkOwner(ctx, self)
+		if err != nil {
+			return err
+		}
+		was, err := s.writeOwner(ctx, self, &record)
+		if _, contested := otherOwner(was, self); err != nil || was == record || was != "" && !contested {
+			return err
+		}
+	}
+}
