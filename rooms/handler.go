@@ -251,6 +251,7 @@ const (
 	Restored                    // loaded from the store, after a crash or after being unloaded
 	// Replayed means that recorded events are about to be handled again: by "limpet
 	// replay", or because a release before 0.11.0 has stored them without their results.
+	// A journaled room that has crashed while it closed also gets it, before Stop.
 	// Start should only rebuild what the state does not hold, and has no other effect.
 	Replayed
 	Moved // migrated live from another host, with its members and without loss

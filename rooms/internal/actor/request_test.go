@@ -234,4 +234,7 @@ func TestHeldResponsesAreBounded(t *testing.T) {
 	if c := st.responses; c.heldBytes > maxHeldResponseBytes || c.heldBytes != len(c.held)*(len(long)+1) {
 		t.Errorf("%d responses with %d bytes are held", len(c.held), c.heldBytes)
 	}
+	if got := st.a.took(); !strings.HasPrefix(got, "all=answer1:answer_lost") || strings.Contains(got, ":none:") {
+		t.Errorf("the member gets %.100q, want errors for the oldest requests", got)
+	}
 }

@@ -11,7 +11,7 @@ import (
 // A response leaves only once the state that gave it is durable. A journal sees to that for all output. Any other room holds
 // just the response and asks for a checkpoint, so that its ticks and messages go on meanwhile.
 
-// Limits of the held responses, which only a store outage reaches. Beyond them the oldest is dropped, and its request times out.
+// Limits of the held responses, which only a store outage reaches. Beyond them the oldest is answered as lost.
 const (
 	maxHeldResponses     = 64 << 10
 	maxHeldResponseBytes = 16 << 20
@@ -42,8 +42,10 @@ func (r *Room) holdsResponse(p Port, w peer.Who, k *response) bool {
 	c := r.ownResponses()
 	c.held, c.heldBytes = append(c.held, heldResponse{p, w, *k}), c.heldBytes+len(k.Data)
 	for len(c.held) > maxHeldResponses || c.heldBytes > maxHeldResponseBytes {
-		c.heldBytes -= len(c.held[0].Data)
-		c.held[0], c.held = heldResponse{}, c.held[1:]
+		oldest := c.held[0]
+		c.held[0], c.held, c.heldBytes = heldResponse{}, c.held[1:], c.heldBytes-len(oldest.Data)
+		oldest.response = response{N: oldest.N, Code: wire.CodeAnswerLost, Data: []byte("the room cannot be saved now")}
+		r.sendHeldResponse(&oldest)
 	}
 	return true
 }
@@ -83,12 +85,16 @@ func (r *Room) sendDurableResponses() {
 			return false
 		}
 		c.heldBytes -= len(h.Data)
-		switch m := r.members[h.who.Member]; {
-		case m.heldBy(h.port, h.who):
-			r.sendResponse(m, &h.response)
-		case m == nil && r.out.port(h.port) != nil: // its connection learns of the removal afterward
-			r.sendResponseTo(h.port, h.who, &h.response)
-		}
+		r.sendHeldResponse(&h)
 		return true
 	})
+}
+
+func (r *Room) sendHeldResponse(h *heldResponse) {
+	switch m := r.members[h.who.Member]; {
+	case m.heldBy(h.port, h.who):
+		r.sendResponse(m, &h.response)
+	case m == nil && r.out.port(h.port) != nil: // its connection learns of the removal afterward
+		r.sendResponseTo(h.port, h.who, &h.response)
+	}
 }
