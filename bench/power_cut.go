@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/harness/cluster"
@@ -25,8 +24,7 @@ const (
 	powerCutSeconds = 4
 )
 
-// powerCut measures how much confirmed play a power cut can take, and what --sync always costs. It calls the store directly.
-// The loss is measured on a simulated disk, which knows what is durable, and whose syncs take as long as the real one's slowest.
+// powerCut measures what it costs that no power cut takes a confirmed write. It calls the store directly.
 func (r *runner) powerCut(ctx context.Context) error {
 	syncTime, syncCPU, err := timeSyncs(r.dir)
 	if err != nil {
@@ -34,54 +32,22 @@ func (r *runner) powerCut(ctx context.Context) error {
 	}
 	r.add("a sync of 1 MiB: slowest, ms", ms(syncTime))
 	r.add("- its CPU time: ms", ms(syncCPU))
-	for _, mode := range []string{"second", "always"} {
-		cfg := sqlitestore.Config{SyncAlways: mode == "always"}
-		lost, err := r.worstLoss(ctx, cfg, syncTime)
-		if err != nil {
-			return err
-		}
-		dir, err := os.MkdirTemp(r.dir, "store-")
-		if err != nil {
-			return err
-		}
-		waits, cpu, err := appendSteadily(ctx, dir, cfg, func() {})
-		if err != nil {
-			return err
-		}
-		r.add("confirmed play lost in a power cut, --sync "+mode+": at worst, s", lost.Seconds())
-		r.add("- a journal write, --sync "+mode+": p99, ms", ms(percentile(waits, 99)))
-		r.add("- the store's CPU time, --sync "+mode+": % of a core", 100*cpu.Seconds()/powerCutSeconds)
+	dir, err := os.MkdirTemp(r.dir, "store-")
+	if err != nil {
+		return err
 	}
+	waits, cpu, err := appendSteadily(ctx, dir)
+	if err != nil {
+		return err
+	}
+	r.add("a journal write: p99, ms", ms(percentile(waits, 99)))
+	r.add("- the store's CPU time: % of a core", 100*cpu.Seconds()/powerCutSeconds)
 	return nil
 }
 
-// worstLoss returns the longest span of confirmed writes that were not durable at any one time.
-func (r *runner) worstLoss(ctx context.Context, cfg sqlitestore.Config, syncTime time.Duration) (worst time.Duration, err error) {
-	dir, err := os.MkdirTemp(r.dir, "store-")
-	if err != nil {
-		return 0, err
-	}
-	disk, err := simdisk.Mount(dir, 1)
-	if err != nil {
-		return 0, err
-	}
-	defer disk.Unmount()
-	defer disk.Inject(simdisk.Fault{SyncTime: syncTime})()
-	confirmed := map[simdisk.Position]time.Time{}
-	_, _, err = appendSteadily(ctx, disk.Dir(), cfg, func() {
-		confirmed[disk.Position()] = time.Now()
-		for position, at := range confirmed {
-			if position > disk.Synced(sqlitestore.FileName+"-wal") {
-				worst = max(worst, time.Since(at)+time.Second/powerCutBatches) // a batch holds the play since the last
-			}
-		}
-	})
-	return worst, err
-}
-
 // appendSteadily puts the load on a new store. It returns how long each batch took to be confirmed, and the CPU time of all.
-func appendSteadily(ctx context.Context, dir string, cfg sqlitestore.Config, confirmed func()) (waits []time.Duration, cpu time.Duration, err error) {
-	store, err := sqlitestore.Open(ctx, dir, cfg)
+func appendSteadily(ctx context.Context, dir string) (waits []time.Duration, cpu time.Duration, err error) {
+	store, err := sqlitestore.Open(ctx, dir, sqlitestore.Config{})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -110,7 +76,6 @@ func appendSteadily(ctx context.Context, dir string, cfg sqlitestore.Config, con
 			return nil, 0, err
 		}
 		waits = append(waits, time.Since(due))
-		confirmed()
 	}
 	return waits, ownCPUTime() - cpuBefore, nil
 }

@@ -67,7 +67,6 @@ type recoverySetup struct {
 	name     string
 	factor   int // of the stored profiles
 	remote   bool
-	args     []string
 	duration time.Duration // of the measurement
 }
 
@@ -85,7 +84,6 @@ type recoveryCost struct {
 func (g *recoveryRun) compare(ctx context.Context) error {
 	untilBackup := remote.Interval - time.Duration(g.from)*time.Second/joinsPerSecond
 	setups := []recoverySetup{
-		{name: "strict", factor: 1, args: []string{"--sync", "always"}, duration: 12 * time.Second},
 		{name: "plain", factor: 1, duration: 20 * time.Second},
 		{name: "remote", factor: 1, remote: true, duration: remote.Interval},
 		{name: "large", factor: 10, remote: true, duration: untilBackup},
@@ -100,15 +98,14 @@ func (g *recoveryRun) compare(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", setup.name, err)
 		}
 	}
-	strict, plain, small, large := costs[0], costs[1], costs[2], costs[3]
-	g.addCost("--sync always", strict, plain)
+	plain, small, large := costs[0], costs[1], costs[2]
 	g.add("lost with the machine at worst, s", small.exposure.Seconds())
 	g.addCost("remote backups", small, plain)
 	name, fewer := fmt.Sprintf("a minute's backup with %d profiles: ", 10*g.rooms), fmt.Sprint(g.rooms, " profiles")
 	g.add(name+"ms", float64(large.backup.LastTookMS)).by(fewer, float64(small.backup.LastTookMS))
 	g.add(name+"CPU, ms", ms(large.backupCPU)).by(fewer, ms(small.backupCPU))
 	g.add(name+"KiB", float64(large.backup.LastBytes)/1024).by(fewer, float64(small.backup.LastBytes)/1024)
-	return g.restore(ctx, setups[2])
+	return g.restore(ctx, setups[1])
 }
 
 func (g *recoveryRun) addCost(name string, with, without recoveryCost) {
@@ -123,7 +120,7 @@ func (g *recoveryRun) dirOf(name string) string { return filepath.Join(g.dir, "s
 
 func (g *recoveryRun) play(ctx context.Context, setup recoverySetup, c *recoveryCost) (err error) {
 	g.progress.line("playing on the server %q", setup.name)
-	args := append([]string{"--backup-every", "0"}, setup.args...)
+	args := []string{"--backup-every", "0"}
 	if setup.remote {
 		args = append(args, "--backup-to", g.storage.URL(setup.name))
 	}

@@ -21,7 +21,6 @@ import (
 // storeFlags select the store and its protection.
 type storeFlags struct {
 	redis, dir    string
-	sync          string
 	redisTLS      daemon.RedisTLS
 	maxBytes      int
 	allowEviction bool
@@ -34,8 +33,6 @@ type storeFlags struct {
 	unsealed   snapshot.Store     // set by open
 }
 
-const syncAlways = "always"
-
 func (s *storeFlags) register(f *flags.Set) {
 	f.String(&s.redis, "redis", "", "URL",
 		"Redis store: redis://[USER:PASSWORD@]HOST:PORT/DB, rediss:// for TLS; add ?master_name=NAME for Sentinel"+
@@ -47,9 +44,7 @@ func (s *storeFlags) register(f *flags.Set) {
 	s.redisTLS.Register(f)
 	f.String(&s.dir, "data", "", "DIR",
 		"SQLite store directory on a local disk; hosts on one machine can share it")
-	f.Choice(&s.sync, "sync", "second", "WHEN",
-		"when SQLite syncs to disk: every second, so that a power cut loses at most 2 s, or always, before it confirms a write",
-		"second", syncAlways)
+	f.IgnoreSync()
 	f.Int(&s.maxBytes, "checkpoint-bytes", snapshot.HostMaxBytes, 4<<10, 16<<20,
 		"maximum checkpoint size after compression, up to 16 MiB; larger ones are rejected and reported")
 	s.registerKeys(f)
@@ -115,9 +110,6 @@ func (s *storeFlags) check() error {
 	if (s.redis == "") == (s.dir == "") {
 		return errors.New("specify exactly one of --redis URL and --data DIR as the store")
 	}
-	if s.redis != "" && s.sync == syncAlways {
-		return errors.New("--sync always applies only to SQLite: in Redis, set appendfsync always")
-	}
 	return s.redisTLS.Check(s.redis)
 }
 
@@ -155,7 +147,7 @@ func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 		defer cancel()
-		store, err := sqlitestore.Open(ctx, s.dir, sqlitestore.Config{MaxBytes: s.maxBytes, SyncAlways: s.sync == syncAlways})
+		store, err := sqlitestore.Open(ctx, s.dir, sqlitestore.Config{MaxBytes: s.maxBytes})
 		if errors.Is(err, context.DeadlineExceeded) { // no setting is wrong, so a supervisor should try again
 			return nil, fmt.Errorf("%w: the machine is overloaded, or another process has locked the database", err)
 		}

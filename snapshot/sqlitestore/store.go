@@ -3,8 +3,6 @@
 //
 // # Special cases
 //
-//   - After a power cut, a journaled room's members get rewound only if it has undone one of their reliable messages or
-//     acknowledged inputs.
 //   - If the clock jumps forward, a host may have to take a new lease.
 //   - If the file has another schema version, a host rejects it and leaves it unchanged.
 //   - If a game's go.mod selects an untested version of modernc.org/libc, its hosts warn, and print the command that
@@ -73,8 +71,6 @@ const (
 // Config configures a Store. Zero fields use the defaults.
 type Config struct {
 	MaxBytes int // maximum size of a checkpoint; default snapshot.DefaultMaxBytes
-	// SyncAlways confirms a write only once it is synced to the disk. Otherwise a power cut can lose those of two seconds.
-	SyncAlways bool
 }
 
 // Store implements [snapshot.Store] on SQLite. Several processes may open the same directory, which must be on a local
@@ -86,9 +82,10 @@ type Store struct {
 	path  string
 	file  os.FileInfo // the file at the time it was opened
 
-	syncer *syncer  // nil if read-only
-	log    *pool    // the syncer's
-	noted  progress // the syncer's last note
+	syncer  *syncer   // nil if read-only
+	log     *pool     // the syncer's
+	noted   progress  // the syncer's last note
+	notedAt time.Time // when the syncer has last read the progress
 
 	damage   damageLog
 	nextMend chan time.Time // when the shared tables may be checked again; empty while they are
@@ -129,10 +126,7 @@ func open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.syncer = newSyncer(maxUnsynced, s.syncLog)
-	if cfg.SyncAlways {
-		s.syncer.lag = 0
-	}
+	s.syncer = newSyncer(s.syncLog)
 	s.write = &writer{turn: make(chan struct{}, 1), spool: newSpool(func() int64 { return s.clock() }, &s.damage), syncer: s.syncer}
 	if s.write.pool, err = connect(s.path, 0, 1); err != nil { // SQLite allows one writer at a time
 		return nil, err
@@ -212,7 +206,7 @@ func usable(dir, path string) error {
 
 // connect prepares a connection pool. The write-ahead log lets readers run concurrently with the writer. With
 // synchronous=NORMAL, a commit survives a process crash immediately, and a power failure after the log's next sync,
-// which is the syncer's job. Neither corrupts the file.
+// which is the syncer's job. FULL would sync under the write lock, and could not repair the log after a failed sync.
 func connect(path string, busyTimeout time.Duration, conns int) (*pool, error) {
 	q := url.Values{
 		"_txlock": {"immediate"},

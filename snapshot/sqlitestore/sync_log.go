@@ -9,10 +9,17 @@ import (
 	"time"
 )
 
+// noteInterval is the least time between two notes of the progress, which would otherwise add a query to every sync.
+const noteInterval = 500 * time.Millisecond
+
 // syncLog syncs the write-ahead log, on a connection of its own.
 func (s *Store) syncLog(afterFailure bool) error {
 	err := s.log.use(context.Background(), func(c *conn) error {
-		reached, unreadable := readProgress(c)
+		reached, unreadable := s.noted, error(nil)
+		if afterFailure || time.Since(s.notedAt) >= noteInterval { // the connection's first read also opens the log
+			reached, unreadable = readProgress(c)
+			s.notedAt = time.Now()
+		}
 		log, err := c.Log()
 		if err != nil {
 			return errors.Join(unreadable, err)

@@ -8,38 +8,33 @@ import (
 )
 
 const (
-	// syncInterval is the time between the beginnings of two syncs, while there are commits and nobody waits for one.
-	syncInterval = 750 * time.Millisecond
-	// maxUnsynced is the longest span of confirmed writes that a power cut can take.
-	maxUnsynced = 2 * time.Second
+	// syncRetry is the time from the beginning of a failed sync to the next, which writes the whole log again.
+	syncRetry = 750 * time.Millisecond
 	// syncFailureShown is how long SyncFailure reports a failure.
 	syncFailureShown = time.Hour
 )
 
-// syncer makes commits durable in the background, and decides when they may be confirmed. It is safe for concurrent use.
+// syncer makes commits durable. It is safe for concurrent use.
 //
-// A commit is confirmed only if it is durable, or if all commits up to less than lag ago are, those of other processes
-// included. So a slow or failing disk delays confirmations, and never adds to what a power cut takes.
+// A sync begins as soon as there is a commit, and covers all that precede it, those of other processes included. It holds
+// no lock, so a slow disk delays confirmations, but neither leases nor other processes.
 type syncer struct {
-	lag  time.Duration
 	sync func(afterFailure bool) error // never called concurrently
 
-	mu        sync.Mutex
-	timer     *time.Timer   // set while a sync is scheduled or running
-	ended     chan struct{} // closed and replaced when a sync ends
-	commits   uint64        // so far
-	awaited   uint64        // the last commit for which a caller has had to wait
-	durable   uint64        // the commits before durableAt
-	durableAt time.Time     // when the last successful sync began
-	began     time.Time     // when the last sync began
-	err       error         // its result
-	failure   error         // the last that was not nil
-	failedAt  time.Time
-	closed    bool
+	mu       sync.Mutex
+	timer    *time.Timer   // set while a sync is scheduled or running
+	ended    chan struct{} // closed and replaced when a sync ends
+	commits  uint64        // so far
+	durable  uint64        // the commits before the last successful sync
+	began    time.Time     // when the last sync began
+	err      error         // its result
+	failure  error         // the last that was not nil
+	failedAt time.Time
+	closed   bool
 }
 
-func newSyncer(lag time.Duration, sync func(afterFailure bool) error) *syncer {
-	return &syncer{lag: lag, sync: sync, ended: make(chan struct{})}
+func newSyncer(sync func(afterFailure bool) error) *syncer {
+	return &syncer{sync: sync, ended: make(chan struct{})}
 }
 
 // committed records a commit, and returns its number.
@@ -51,10 +46,10 @@ func (s *syncer) committed() uint64 {
 	return s.commits
 }
 
-// await returns nil once the commit with that number may be confirmed. It fails while syncs do.
+// await returns nil once the commit with that number is durable. It fails while syncs do.
 func (s *syncer) await(ctx context.Context, commit uint64) error {
 	for {
-		ended, err := s.request(commit)
+		ended, err := s.outcome(commit)
 		if ended == nil {
 			return err
 		}
@@ -66,8 +61,8 @@ func (s *syncer) await(ctx context.Context, commit uint64) error {
 	}
 }
 
-// request returns the result of await, or else hastens the next sync and returns a channel to wait for.
-func (s *syncer) request(commit uint64) (<-chan struct{}, error) {
+// outcome returns the result of await, or else a channel to wait for.
+func (s *syncer) outcome(commit uint64) (<-chan struct{}, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -77,12 +72,7 @@ func (s *syncer) request(commit uint64) (<-chan struct{}, error) {
 		return nil, s.err
 	case s.closed:
 		return nil, errClosed
-	case time.Since(s.durableAt) < s.lag:
-		return nil, nil
 	}
-	s.awaited = max(s.awaited, commit)
-	s.cancelLocked()
-	s.scheduleLocked()
 	return s.ended, nil
 }
 
@@ -91,18 +81,11 @@ func (s *syncer) scheduleLocked() {
 	if s.timer != nil || s.closed || s.durable == s.commits {
 		return
 	}
-	delay := time.Until(s.began.Add(syncInterval))
-	if s.awaited > s.durable && s.err == nil {
-		delay = 0
+	var delay time.Duration
+	if s.err != nil {
+		delay = max(0, time.Until(s.began.Add(syncRetry)))
 	}
-	s.timer = time.AfterFunc(max(0, delay), s.run)
-}
-
-// cancelLocked cancels a sync that is not running yet.
-func (s *syncer) cancelLocked() {
-	if s.timer != nil && s.timer.Stop() {
-		s.timer = nil
-	}
+	s.timer = time.AfterFunc(delay, s.run)
 }
 
 func (s *syncer) run() {
@@ -116,7 +99,7 @@ func (s *syncer) run() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil {
-		s.durable, s.durableAt = covered, s.began
+		s.durable = covered
 	} else {
 		s.failure, s.failedAt = err, time.Now()
 	}
@@ -128,7 +111,9 @@ func (s *syncer) run() {
 // close waits for a running sync, and then syncs what is left. Later calls do nothing.
 func (s *syncer) close() error {
 	s.mu.Lock()
-	s.cancelLocked()
+	if s.timer != nil && s.timer.Stop() {
+		s.timer = nil
+	}
 	wasClosed, running, ended, clean := s.closed, s.timer != nil, s.ended, s.durable == s.commits
 	s.closed = true
 	s.mu.Unlock()

@@ -23,15 +23,14 @@ type diskRoom struct {
 	claims []snapshot.Claim
 }
 
-func newDiskRoom(t *testing.T, cfg Config) diskRoom {
+func newDiskRoom(t *testing.T) diskRoom {
 	disk, err := simdisk.Mount(t.TempDir(), 1)
 	must(t, err)
-	s, err := Open(t.Context(), disk.Dir(), cfg)
+	s, err := Open(t.Context(), disk.Dir(), Config{})
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Shut()); disk.Unmount() })
 	res, err := s.Claim(t.Context(), []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
 	must(t, err)
-	synctest.Wait() // for a sync that the claim has hastened
 	return diskRoom{t, disk, s, []snapshot.Claim{res[0].Claim}}
 }
 
@@ -54,57 +53,53 @@ func (r diskRoom) afterPowerCut() int {
 	return oldest
 }
 
-func TestPowerCutLosesABoundedSpan(t *testing.T) {
-	for name, c := range map[string]struct {
-		cfg            Config
-		syncTime, span time.Duration
-		waits          bool
-	}{
-		"fast disk":      {span: time.Second},
-		"slow disk":      {syncTime: 900 * time.Millisecond, span: 2 * time.Second},
-		"very slow disk": {syncTime: 2400 * time.Millisecond, span: 2 * time.Second, waits: true},
-		"always":         {cfg: Config{SyncAlways: true}, syncTime: 10 * time.Millisecond, waits: true},
-	} {
+func TestPowerCutLosesNoConfirmedWrite(t *testing.T) {
+	for _, syncTime := range []time.Duration{0, 10 * time.Millisecond, 2400 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newDiskRoom(t, c.cfg)
-			r.disk.Inject(simdisk.Fault{SyncTime: c.syncTime})
-			confirmed, waited := map[simdisk.Position]time.Time{}, false
-			for seq := 1; seq <= 60; seq++ {
-				time.Sleep(100 * time.Millisecond)
+			r := newDiskRoom(t)
+			r.disk.Inject(simdisk.Fault{SyncTime: syncTime})
+			for seq := 1; seq <= 10; seq++ {
 				began := time.Now()
 				must(t, r.store.EndLease(t.Context(), "x#1/1"))
 				if time.Since(began) > 0 {
-					t.Fatalf("%s: a lease has waited for the disk", name)
+					t.Fatal("a lease has waited for the disk")
 				}
 				must(t, r.save(seq))
-				confirmed[r.disk.Position()], waited = time.Now(), waited || time.Since(began) > 0
-				for position, at := range confirmed {
-					if time.Since(at) >= c.span && position > r.disk.Synced(FileName+"-wal") {
-						t.Fatalf("%s: a write is confirmed while one of %v ago is not synced", name, time.Since(at))
-					}
+				if kept := r.afterPowerCut(); kept != seq {
+					t.Fatalf("with syncs of %v, checkpoint %d is confirmed, and a power cut leaves %d", syncTime, seq, kept)
 				}
-			}
-			time.Sleep(time.Second + 2*c.syncTime)
-			if kept := r.afterPowerCut(); kept != 60 || waited != c.waits {
-				t.Errorf("%s: checkpoint %d is kept; writes have waited: %t", name, kept, waited)
 			}
 		})
 	}
 }
 
+func TestLoneRoomWaitsForOneSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const syncTime = 3 * time.Millisecond
+		r := newDiskRoom(t)
+		r.disk.Inject(simdisk.Fault{SyncTime: syncTime})
+		for seq := 1; seq <= 200; seq++ {
+			began := time.Now()
+			must(t, r.save(seq))
+			if took := time.Since(began); took != syncTime {
+				t.Fatalf("checkpoint %d has taken %v, want %v", seq, took, syncTime)
+			}
+		}
+	})
+}
+
 func TestFailedSyncLeavesNoHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newDiskRoom(t, Config{})
+		r := newDiskRoom(t)
 		end := r.disk.Inject(simdisk.Fault{FailSyncsOf: FileName + "-wal"})
-		must(t, errors.Join(r.save(1), r.store.SyncFailure()))
-		time.Sleep(time.Second)
-		if err := r.save(2); err == nil {
-			t.Error("a write is confirmed while syncs fail")
+		for seq := 1; seq <= 2; seq++ {
+			if err := r.save(seq); err == nil {
+				t.Error("a write is confirmed while syncs fail")
+			}
 		}
 		end()
 		time.Sleep(time.Second)
 		must(t, r.save(3))
-		time.Sleep(time.Second)
 		if kept := r.afterPowerCut(); kept != 3 || r.store.SyncFailure() == nil {
 			t.Errorf("checkpoint %d is kept; reported: %v", kept, r.store.SyncFailure())
 		}

@@ -19,7 +19,7 @@ var diskFaults = []faultKind{
 	{"full-disk", losesHost, delays, (*simulation).fillDisk},
 	{"torn-writes", losesHost, delays, (*simulation).tearWrites},
 	{"slow-syncs", losesHost, delays, (*simulation).slowSyncs},
-	{"power-loss", losesHost, disrupts, func(s *simulation, r random) { s.losePower(r, keepConfirmed) }},
+	{"power-loss", losesHost, disrupts, (*simulation).losePower},
 	{"backup", harmless, unnoticed, (*simulation).backUp},
 }
 
@@ -71,20 +71,8 @@ func (s *simulation) provokeSync() {
 	}
 }
 
-// A survival says which of the outcomes of a power loss the cluster restarts with.
-type survival int
-
-const (
-	// keepSynced may lose any write since the last sync, and with it commits that were confirmed.
-	keepSynced survival = iota
-	// keepConfirmed has the kernel write back the log as far as hosts have learned of it, so that all guarantees hold. The
-	// commit in progress and the writes to the database itself are still dropped or torn. Strict hosts get no such help.
-	keepConfirmed
-)
-
-// losePower cuts the power of the disk, mostly during a write, and of the nodes. Then it restarts them. It checks an outcome
-// of the kind keepSynced even if the cluster continues with another.
-func (s *simulation) losePower(r random, keep survival) {
+// losePower cuts the power of the disk, mostly during a write, and of the nodes. Then it restarts them from what is left.
+func (s *simulation) losePower(r random) {
 	for _, n := range s.nodes {
 		for !s.claim(n) {
 			time.Sleep(100 * time.Millisecond)
@@ -105,13 +93,7 @@ func (s *simulation) losePower(r random, keep survival) {
 	}
 	s.faultf("the power fails at write %d; the log is synced up to %d", old.disk.Position(), old.disk.Synced(walName))
 
-	dir := s.verifiedImage(old, old.promised())
-	if keep == keepConfirmed && !old.strict {
-		mustWork(os.RemoveAll(dir))
-		old.disk.WriteBack(walName, old.lastAnswered())
-		dir = s.verifiedImage(old, old.lastAnswered())
-	}
-	if err := s.sqlite.boot(dir); err != nil {
+	if err := s.sqlite.boot(s.verifiedImage(old)); err != nil {
 		s.failf(sqlitestore.FileName, "after a power loss: %v", err)
 	}
 	for _, n := range s.nodes {
@@ -120,24 +102,14 @@ func (s *simulation) losePower(r random, keep survival) {
 	}
 }
 
-// promised returns the position up to which confirmed writes must survive a power loss: all but those of the last two seconds
-// in which any were confirmed, however slow the disk is.
-func (b *boot) promised() simdisk.Position {
-	mayLose := 2 * time.Second
-	if b.strict {
-		mayLose = 0
-	}
-	return max(b.disk.Synced(walName), b.writes.confirmedBefore(mayLose))
-}
-
 // verifiedImage returns a directory with an outcome of a power loss. It checks a copy, because reading recovers the files.
-func (s *simulation) verifiedImage(b *boot, durable simdisk.Position) string {
+func (s *simulation) verifiedImage(b *boot) string {
 	dir, duplicate := s.sqlite.newDir(), s.sqlite.newDir()
 	lost, err := b.disk.Image(dir)
 	mustWork(err)
 	s.count("disk writes lost with the power", lost)
 	mustWork(os.CopyFS(duplicate, os.DirFS(dir)))
-	s.count("confirmed writes lost with the power", s.verifyFiles("after a power loss", duplicate, b.writes, durable))
+	s.verifyFiles("after a power loss", duplicate, b.writes, max(b.disk.Synced(walName), b.writes.lastConfirmed()))
 	mustWork(os.RemoveAll(duplicate))
 	return dir
 }

@@ -19,8 +19,8 @@ import (
 )
 
 // verifyFiles checks a copy of the SQLite store. It must be intact, and have the checkpoints and journals of one moment that
-// is not before durable. The result is the number of confirmed writes that came after that moment.
-func (s *simulation) verifyFiles(where, dir string, log *writeLog, durable simdisk.Position) (lost int) {
+// is not before durable.
+func (s *simulation) verifyFiles(where, dir string, log *writeLog, durable simdisk.Position) {
 	writes := log.list()
 	stored, err := exportRooms(dir)
 	if err == nil {
@@ -28,7 +28,7 @@ func (s *simulation) verifyFiles(where, dir string, log *writeLog, durable simdi
 	}
 	if err != nil {
 		s.failf(sqlitestore.FileName, "%s: %v", where, err)
-		return 0
+		return
 	}
 	moment := max(durable, latestSave(stored, writes))
 	for _, w := range writes {
@@ -41,11 +41,8 @@ func (s *simulation) verifyFiles(where, dir string, log *writeLog, durable simdi
 		case room.includes(w):
 		case w.ended <= moment:
 			s.failf(string(w.claim.Room), "%s, it lacks the write %+v, but must have all up to %d", where, w, moment)
-		default:
-			lost++
 		}
 	}
-	return lost
 }
 
 // latestSave returns a position that the files have provably passed: where the first attempt began to write the newest of

@@ -37,7 +37,6 @@ type sqliteBackend struct {
 // and the shared memory of killed processes behind.
 type boot struct {
 	disk     *simdisk.Disk
-	strict   bool // its hosts run with --sync always
 	writes   *writeLog
 	observer *sqlitestore.Store // the checkers'
 
@@ -79,7 +78,7 @@ func (b *sqliteBackend) boot(dir string) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.boots = append(b.boots, &boot{disk: disk, strict: b.s.Seed%4 == 0, writes: &writeLog{disk: disk}, observer: observer})
+	b.boots = append(b.boots, &boot{disk: disk, writes: &writeLog{disk: disk}, observer: observer})
 	return nil
 }
 
@@ -175,7 +174,7 @@ func (c *sqliteConnection) open(ctx context.Context) (*sqlitestore.Store, error)
 	if c.store != nil {
 		return c.store, nil
 	}
-	s, err := sqlitestore.Open(ctx, c.boot.disk.Dir(), sqlitestore.Config{MaxBytes: snapshot.HostMaxBytes, SyncAlways: c.boot.strict})
+	s, err := sqlitestore.Open(ctx, c.boot.disk.Dir(), sqlitestore.Config{MaxBytes: snapshot.HostMaxBytes})
 	if err != nil {
 		return nil, errors.Unwrap(err) // without the directory's name, which differs between runs
 	}

@@ -6,7 +6,7 @@ import "testing"
 func TestSQLite(t *testing.T) {
 	for _, c := range []struct{ faults, effects []string }{
 		{[]string{"full-disk", "torn-writes", "slow-syncs"}, []string{"writes to a full disk", "torn writes", "slow syncs"}},
-		{[]string{"power-loss", "backup"}, []string{"disk writes lost with the power", "confirmed writes lost with the power", "backups", "remote backups"}},
+		{[]string{"power-loss", "backup"}, []string{"disk writes lost with the power", "backups", "remote backups"}},
 	} {
 		t.Run(c.faults[0], func(t *testing.T) {
 			o := run(t, scenario{Seed: 1, Hosts: 2, Workloads: []string{"registers", "deploys"}, Faults: c.faults})
@@ -16,13 +16,5 @@ func TestSQLite(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// With --sync always, all guarantees hold on whatever a power loss leaves.
-func TestStrictSyncs(t *testing.T) {
-	o := run(t, scenario{Seed: 4, Hosts: 2, Workloads: []string{"registers"}, Faults: []string{"power-loss"}})
-	if o.Counts["disk writes lost with the power"] == 0 || o.Counts["confirmed writes lost with the power"] > 0 {
-		t.Errorf("counts: %v", o.Counts)
 	}
 }

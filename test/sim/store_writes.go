@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -21,7 +20,6 @@ type storeWrite struct {
 	// If this attempt is what committed the write, it did so after began. If it is confirmed, the write was committed by ended.
 	began, ended simdisk.Position
 	confirmed    bool
-	confirmedAt  time.Time
 }
 
 // writeLog records the hosts' writes by the clock of the disk, in the order in which they began.
@@ -46,7 +44,7 @@ func (l *writeLog) begin(writes ...storeWrite) (confirm func()) {
 		defer l.mu.Unlock()
 		for i := range writes {
 			w := &l.all[first+i]
-			w.ended, w.confirmed, w.confirmedAt = l.disk.Position(), true, time.Now()
+			w.ended, w.confirmed = l.disk.Position(), true
 		}
 	}
 }
@@ -57,20 +55,12 @@ func (l *writeLog) list() []storeWrite {
 	return slices.Clone(l.all)
 }
 
-// confirmedBefore returns the position of the last write that was confirmed at least span before the last of all.
-func (l *writeLog) confirmedBefore(span time.Duration) (position simdisk.Position) {
+// lastConfirmed returns the position by which all confirmed writes were committed.
+func (l *writeLog) lastConfirmed() (position simdisk.Position) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var last time.Time
 	for _, w := range l.all {
-		if w.confirmedAt.After(last) {
-			last = w.confirmedAt
-		}
-	}
-	for _, w := range l.all {
-		if w.confirmed && last.Sub(w.confirmedAt) >= span {
-			position = max(position, w.ended)
-		}
+		position = max(position, w.ended)
 	}
 	return position
 }
