@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
@@ -102,26 +103,51 @@ func adviseOnVolume(err error) error {
 	return err
 }
 
-// checkVolume returns and logs what will be lost with the container, if anything.
-func (s *settings) checkVolume(dir datadir.Dir, log zerolog.Logger) string {
-	needsNoVolume := s.redis != "" && s.keyIsGiven
+// temporaryStorage describes where a directory is if the next deploy discards it, and otherwise returns "".
+var temporaryStorage = container.Temporary
+
+// checkVolume returns what will be lost with the container, if anything. It fails for a new server whose players would lose
+// that for good. A server that has run in the directory before starts, because a refusal would save nothing.
+func (s *settings) checkVolume(dir datadir.Dir, log zerolog.Logger) (problem string, err error) {
+	needsNoVolume := s.redis != "" && hasGivenClusterKey(dir)
 	if !s.hosting.container || needsNoVolume {
-		return ""
+		return "", nil
 	}
-	storage, err := container.Temporary(string(dir))
+	storage, err := temporaryStorage(string(dir))
 	if err != nil {
 		log.Warn().Err(err).Msg("cannot tell whether the data directory is on a volume")
 	}
 	if storage == "" {
-		return ""
+		return "", nil
 	}
-	loss := "all rooms"
+	loss, remedy := "all rooms", "set --backup-to to a bucket"
 	if s.redis != "" {
-		loss = "the cluster secret, and with it all seats, unless you set " + flags.ClusterKeyVariable
+		loss, remedy = "the cluster secret, and with it all seats", "set "+flags.ClusterKeyVariable
 	}
-	problem := fmt.Sprintf("%s is on %s, so the next deploy loses %s", dir, storage, loss)
-	log.Warn().Msg(problem)
-	return problem
+	problem = fmt.Sprintf("%s is on %s, so the next deploy loses %s", dir, storage, loss)
+	last, err := dir.ReadState()
+	hasRun := err == nil && !last.Unused
+	switch {
+	case s.backupsOutliveContainer():
+		return problem + " until you restore a remote backup, whose key you must have kept", nil
+	case s.trial, s.testCopy, hasRun:
+		return problem, nil
+	}
+	return "", fmt.Errorf("%s\nmount a named volume there or above it, or %s; if this is only a trial, set --trial or %s",
+		problem, remedy, setting("trial", "true"))
+}
+
+// backupsOutliveContainer reports whether there are remote backups, in a bucket or on a volume.
+func (s *settings) backupsOutliveContainer() bool {
+	if !s.backupTo.IsDir() {
+		return s.backupTo != ""
+	}
+	dir := string(s.backupTo)
+	for absent(dir) { // the first backup creates it
+		dir = filepath.Dir(dir)
+	}
+	storage, err := temporaryStorage(dir)
+	return err == nil && storage == ""
 }
 
 func (srv *server) addRivalWatch(parts *daemon.Parts) {

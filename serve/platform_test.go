@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -54,6 +55,59 @@ func TestVolumeThatCannotBeWrittenGetsAdvice(t *testing.T) {
 	for err, want := range map[error]string{syscall.EACCES: "RAILWAY_RUN_UID=0", syscall.EROFS: "writable volume"} {
 		if got := adviseOnVolume(err); !strings.Contains(got.Error(), want) {
 			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+}
+
+func TestNewServerRefusesADiskThatTheNextDeployDiscards(t *testing.T) {
+	volume := t.TempDir()
+	defer func(real func(string) (string, error)) { temporaryStorage = real }(temporaryStorage)
+	temporaryStorage = func(dir string) (string, error) {
+		if strings.HasPrefix(dir, volume) {
+			return "", nil
+		}
+		return "a temporary disk", nil
+	}
+	const redis = "redis://127.0.0.1:1"
+	for name, c := range map[string]struct {
+		settings
+		key              string
+		onVolume, hasRun bool
+		advice, problem  string
+	}{
+		"no setting":              {advice: "--backup-to"},
+		"a volume":                {onVolume: true},
+		"a trial":                 {settings: settings{trial: true}, problem: "loses all rooms"},
+		"a test copy":             {settings: settings{restoredState: restoredState{testCopy: true}}, problem: "loses all rooms"},
+		"a restart":               {hasRun: true, problem: "loses all rooms"},
+		"a bucket":                {settings: settings{backupTo: "s3://bucket/game"}, problem: "restore"},
+		"backups on a volume":     {settings: settings{backupTo: offsite.Destination(volume + "/new/folder")}, problem: "restore"},
+		"backups beside the data": {settings: settings{backupTo: offsite.Destination(t.TempDir())}, advice: "--backup-to"},
+		"Redis":                   {settings: settings{redis: redis}, advice: flags.ClusterKeyVariable},
+		"Redis and a secret":      {settings: settings{redis: redis}, key: strings.Repeat("ab", 32)},
+	} {
+		t.Setenv(flags.ClusterKeyVariable, c.key)
+		dir := datadir.Dir(t.TempDir())
+		if c.onVolume {
+			dir = datadir.Dir(volume)
+		}
+		if c.hasRun {
+			if err := dir.WriteState(datadir.State{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.hosting.container = true
+		problem, err := c.checkVolume(dir, zerolog.Nop())
+		if (problem == "") != (c.problem == "") || !strings.Contains(problem, c.problem) {
+			t.Errorf("%s: the problem is %q, want %q in it", name, problem, c.problem)
+		}
+		if (err == nil) != (c.advice == "") {
+			t.Errorf("%s: got %v", name, err)
+		}
+		for _, remedy := range []string{"volume", "--trial", c.advice} {
+			if err != nil && !strings.Contains(err.Error(), remedy) {
+				t.Errorf("%s: %q does not name %s", name, err, remedy)
+			}
 		}
 	}
 }

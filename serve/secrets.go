@@ -31,7 +31,7 @@ func (s *settings) prepareSecrets(dir datadir.Dir, log zerolog.Logger) error {
 			log.Warn().Msgf("serve does not use %s", flags.EnvName(name))
 		}
 	}
-	if err := s.takeClusterKey(dir.Path(datadir.ClusterKey), log); err != nil {
+	if err := takeClusterKey(dir.Path(datadir.ClusterKey), log); err != nil {
 		return fmt.Errorf("%s or %s: %w", flags.ClusterKeyVariable, flags.EnvName("cluster-key-file"), err)
 	}
 	if err := ensureSecrets(dir); err != nil {
@@ -65,7 +65,13 @@ func isSameFile(path, own string) bool {
 	return abs == own || os.SameFile(a, b)
 }
 
-func (s *settings) takeClusterKey(path string, log zerolog.Logger) error {
+// hasGivenClusterKey reports whether the environment has the cluster secret. prepareSecrets reports a file that it cannot use.
+func hasGivenClusterKey(dir datadir.Dir) bool {
+	given, _ := givenLines(flags.ClusterKeyVariable, "cluster-key-file", dir.Path(datadir.ClusterKey))
+	return given != ""
+}
+
+func takeClusterKey(path string, log zerolog.Logger) error {
 	given, err := givenLines(flags.ClusterKeyVariable, "cluster-key-file", path)
 	if err != nil && absent(path) {
 		return err
@@ -76,7 +82,6 @@ func (s *settings) takeClusterKey(path string, log zerolog.Logger) error {
 	if given == "" {
 		return nil
 	}
-	s.keyIsGiven = true
 	others, err := keyring.Adopt(path, given)
 	if len(others) > 0 {
 		log.Warn().Strs("ids", others).Msg("the cluster secret is that of the environment; earlier ones stay valid until limpet keys drop")

@@ -33,6 +33,7 @@ type settings struct {
 	noGuests     bool
 	confirmAfter time.Duration
 	acceptBuild  string // only serve has the flag
+	trial        bool   // likewise
 	backups      schedule.Settings
 	backupTo     offsite.Destination
 	inherited    bool        // from a restored backup
@@ -43,9 +44,8 @@ type settings struct {
 	doubts     []string // see doubts.go
 	hasStarted bool     // serve has, so an error is not that of a start
 
-	hosting    hosting
-	noTLS      bool // the gateway's --insecure-no-tls
-	keyIsGiven bool // the environment has the cluster secret
+	hosting hosting
+	noTLS   bool // the gateway's --insecure-no-tls
 }
 
 // gatewayFlags are the flags of gatewayd that serve offers too. The others are available as variables.
@@ -74,8 +74,7 @@ func newSettings(command, about string) (*settings, error) {
 	f.Bool(&s.noGuests, "no-guests", "admit only players with a token of your own; turns accounts off")
 	f.Int(&s.hosts, "hosts", 2, 1, 16, "room hosts; a new server with a single CPU has one")
 	f.String(&s.redis, "redis", "", "URL", "Redis store, in place of the embedded one")
-	f.Choice(new(string), "sync", "second", "WHEN", "when the embedded store syncs to disk: every second, so that a power cut loses at "+
-		"most 2 s, or always, before it confirms a write", "second", "always")
+	f.IgnoreSync()
 	f.String(&s.ops, "ops", "", "HOST:PORT", "operations listener of the gateway; defaults to that of the last run, at first "+
 		defaultOps+" if that is free", flags.OptionalAddr)
 	f.Duration(&s.confirmAfter, "confirm-after", 10*time.Minute, 0, 365*24*time.Hour,
@@ -202,7 +201,7 @@ var managed = []string{
 }
 
 // withheld lists the variables that children do not inherit.
-var withheld = slices.Concat(managed, []string{"backup-to", "backup-key", "accept-build"})
+var withheld = slices.Concat(managed, []string{"backup-to", "backup-key", "accept-build", "trial"})
 
 // setting returns the environment entry for a flag. Of several entries for one variable, the last counts.
 func setting(flag, value string) string { return flags.EnvName(flag) + "=" + value }

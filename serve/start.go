@@ -36,6 +36,7 @@ func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int 
 	}
 	s.flags.String(&s.acceptBuild, "accept-build", "", "ID", "start this build even if stored rooms do not load or lose data; a start "+
 		"that rejects a build names its ID")
+	s.flags.Bool(&s.trial, "trial", "start in a container although its next deploy discards the data directory")
 	s.hosting = a.hosting()
 	if status, ok := a.parseServe(s, args, std); !ok {
 		if status != 0 {
@@ -88,6 +89,10 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 	if err := errors.Join(initData(dir), a.checkOwner(dir), s.checkStore(dir)); err != nil {
 		return err
 	}
+	dataTemporary, err := s.checkVolume(dir, log)
+	if err != nil {
+		return err
+	}
 	reserve := dir.Path(reserveFile)
 	if spent, err := spendReserve(reserve, handover.Free(string(dir))); spent || err != nil {
 		log.Warn().Err(err).Msg("the disk is full, so the server starts on its reserve: free some space soon")
@@ -127,7 +132,10 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 		log.Warn().Msg(notDeployed)
 		srv.notDeployed.Store(&notDeployed)
 	}
-	srv.dataTemporary = s.checkVolume(dir, log)
+	if dataTemporary != "" {
+		log.Warn().Msg(dataTemporary)
+		srv.dataTemporary = dataTemporary
+	}
 	srv.recordBuilds(current.id == own.id)
 	return srv.run(ctx)
 }

@@ -72,6 +72,7 @@ func saved(env []string) (all []string) {
 	delete(values, flags.EnvName("settings-file"))
 	delete(values, flags.EnvName("accept"))
 	delete(values, flags.EnvName("accept-build"))
+	delete(values, flags.EnvName("trial")) // a restore must not pass it on
 	for variable, value := range values {
 		all = append(all, variable+"="+value)
 	}

@@ -97,14 +97,17 @@ func (r *reader) followDockerfile() {
 	r.sh(r.game, `sed -n '/^RUN /{s///; s|/out/|`+out+`/|gp}' Dockerfile | sh -e && `+out+`/server help | grep '^mygame is'`)
 }
 
-// reportsMistakes starts the image with a volume that it cannot write, and without any volume or setting.
+// reportsMistakes starts the image with a volume that it cannot write, and without any volume.
 func (i *image) reportsMistakes() {
 	locked := i.t.TempDir()
 	must(i.t, os.Chmod(locked, 0o500))
 	if said := i.output(locked, nil, i.Config.Cmd...); !strings.Contains(said, "chown -R 65532:65532") {
 		i.t.Errorf("there is no advice in %s", said)
 	}
-	bare := i.start("", nil, "serving http")
+	if said := i.output("", nil, i.Config.Cmd...); !strings.Contains(said, "the next deploy loses all rooms") || !strings.Contains(said, "LIMPET_TRIAL=true") {
+		i.t.Errorf("there is no refusal with advice in %s", said)
+	}
+	bare := i.start("", []string{"LIMPET_TRIAL=true"}, "serving http")
 	if ports := fmt.Sprint(publicPorts(i.t)); ports != "[8080]" {
 		i.t.Errorf("the public ports are %s", ports)
 	}
