@@ -73,7 +73,7 @@ func (l *listeners) join(ctx context.Context, url string, i int) error {
 	defer ws.Close()
 	instance := wire.Instance{byte(i), byte(i >> 8), byte(i >> 16), 1}
 	err = errors.Join(
-		ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: instance}.Append(nil)),
+		ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Minor: wire.Minor, Instance: instance}.Append(nil)),
 		ws.WriteMessage(websocket.BinaryMessage, wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: l.kind.Name, Name: fmt.Sprint("room-", i/listenersPerRoom)}.Append(nil)))
 	for err == nil {
 		var b []byte

@@ -40,7 +40,7 @@ func TestWhoComesHasNoGoroutine(t *testing.T) {
 		t.Errorf("%d goroutines", got)
 	}
 	for _, c := range all {
-		c.write(clientFrame(0x82, wire.Hello{Instance: wire.Instance{1}}.Append(nil)), 0)
+		c.write(clientFrame(0x82, wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}}.Append(nil)), 0)
 		if got := c.next(); got != "frame 0x81" {
 			t.Fatal(got)
 		}
@@ -74,14 +74,14 @@ func TestAnAuthenticationDoesNotHoldUpTheLoop(t *testing.T) {
 	for _, verdict := range []error{nil, errors.New("no")} {
 		slow := n.request(goodHandshake + "\r\n")
 		slow.response()
-		slow.write(clientFrame(0x82, wire.Hello{Token: []byte("slow")}.Append(nil)), 0)
+		slow.write(clientFrame(0x82, wire.Hello{Minor: wire.Minor, Token: []byte("slow")}.Append(nil)), 0)
 		slow.write(clientFrame(0x82, echo(3)), 0) // without waiting for the welcome
 		if got := <-asked; got != "slow" {
 			t.Fatal(got)
 		}
 		quick := n.request(goodHandshake + "\r\n")
 		quick.response()
-		quick.write(clientFrame(0x82, wire.Hello{Token: []byte("quick")}.Append(nil)), 0)
+		quick.write(clientFrame(0x82, wire.Hello{Minor: wire.Minor, Token: []byte("quick")}.Append(nil)), 0)
 		if got := quick.next(); got != "frame 0x81" {
 			t.Fatal(got)
 		}

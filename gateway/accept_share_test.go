@@ -110,7 +110,7 @@ func (v *venue) greetAfter(p *phone, roundTrip time.Duration) bool {
 		return false
 	}
 	time.Sleep(roundTrip)
-	p.send(wire.Hello{Instance: p.instance})
+	p.send(wire.Hello{Minor: wire.Minor, Instance: p.instance})
 	msg, err := p.read()
 	return err == nil && wire.TypeOf(msg) == wire.TypeWelcome
 }

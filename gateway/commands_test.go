@@ -8,15 +8,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// connectMinor connects as a user, with a client that speaks a minor version.
-func (n *node) connectMinor(user string, minor uint8) *player {
-	n.t.Helper()
-	p := n.dial()
-	p.send(wire.Hello{Minor: minor, Instance: wire.Instance{1}, Token: []byte(user)})
-	p.next(wire.TypeWelcome)
-	return p
-}
-
 func TestBannedUsersAreTurnedAway(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		ban := &wire.Error{Code: wire.CloseBanned, RetryMS: 7_200_000, Text: "banned until noon: " + strings.Repeat("é", 100)}
@@ -35,7 +26,7 @@ func TestBannedUsersAreTurnedAway(t *testing.T) {
 			t.Errorf("%d connections closed, want ann's two", closed)
 		}
 		again := n.dial()
-		again.send(wire.Hello{Token: []byte("ann")})
+		again.send(wire.Hello{Minor: wire.Minor, Token: []byte("ann")})
 		for _, p := range []*player{ann, annToo, again} {
 			if f := p.nextError(wire.CloseBanned); f.Text != ban.Text || f.RetryMS != ban.RetryMS {
 				t.Errorf("told %q, %d", f.Text, f.RetryMS)
@@ -45,7 +36,7 @@ func TestBannedUsersAreTurnedAway(t *testing.T) {
 			}
 		}
 		bob.nothingMore()
-		unknown.send(wire.Hello{Token: []byte("carl")})
+		unknown.send(wire.Hello{Minor: wire.Minor, Token: []byte("carl")})
 		unknown.next(wire.TypeWelcome)
 	})
 }
@@ -88,7 +79,7 @@ func TestNotices(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, h := start(t, named), startHost(t, "h#1")
 		n.dir.put(h.at(room, 10))
-		member, outsider, old := n.connectMinor("ann", 2), n.connectMinor("bob", 2), n.connectMinor("carl", 1)
+		member, outsider := n.connectAs("ann"), n.connectAs("bob")
 		joined, _ := member.join(h, 10)
 		heard := func(p *player, want wire.Notice) {
 			t.Helper()
@@ -106,7 +97,6 @@ func TestNotices(t *testing.T) {
 		}
 		heard(member, wire.Notice{Handle: joined.Handle, Text: "to the room"})
 		outsider.nothingMore()
-		old.nothingMore()
 	})
 }
 

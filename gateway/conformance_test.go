@@ -58,7 +58,7 @@ func (n *node) greeted() *rawClient {
 	if resp := c.response(); resp.StatusCode != http.StatusSwitchingProtocols {
 		n.t.Fatalf("handshake: %s", resp.Status)
 	}
-	c.write(clientFrame(0x82, wire.Hello{Instance: wire.Instance{1}}.Append(nil)), 0)
+	c.write(clientFrame(0x82, wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}}.Append(nil)), 0)
 	if got := c.next(); got != "frame 0x81" {
 		n.t.Fatalf("welcome: %s", got)
 	}
@@ -557,7 +557,7 @@ func (n *node) answerTo(request string, at int) (*http.Response, string) {
 func TestBytesAheadOfTheHandshakesAnswer(t *testing.T) {
 	socketTest(t, func(t testing.TB) {
 		n := start(t, conformant)
-		r := n.request(goodHandshake + "\r\n" + string(clientFrame(finBinary, wire.Hello{}.Append(nil))))
+		r := n.request(goodHandshake + "\r\n" + string(clientFrame(finBinary, wire.Hello{Minor: wire.Minor}.Append(nil))))
 		for {
 			if got := r.next(); got == "end" || strings.HasPrefix(got, "broken") {
 				break

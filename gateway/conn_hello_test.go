@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -44,7 +46,7 @@ func testFramesBehindHello(t *testing.T, secure bool, auth string, oneWrite bool
 	connect := func(result error, requests ...encoder) *player {
 		p, err := n.dialTLS(ca.pool(), nil)
 		must(t, err)
-		frames := [][]byte{clientFrame(0x82, wire.Hello{Token: []byte("token")}.Append(nil))}
+		frames := [][]byte{clientFrame(0x82, wire.Hello{Minor: wire.Minor, Token: []byte("token")}.Append(nil))}
 		for _, f := range requests {
 			frames = append(frames, clientFrame(0x82, f.Append(nil)))
 		}
@@ -90,4 +92,19 @@ func testFramesBehindHello(t *testing.T, secure bool, auth string, oneWrite bool
 	if !slices.Equal(refs, []uint32{1, 2, 3}) {
 		t.Errorf("joined %v", refs)
 	}
+}
+
+func TestHelloBelowTheLowestMinorVersionIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		for minor := range uint8(wire.MinMinor) {
+			p := n.dial()
+			p.send(wire.Hello{Minor: minor, Instance: wire.Instance{1}})
+			if e := p.nextError(wire.CloseBadVersion); !strings.Contains(e.Text, "update the game") {
+				t.Errorf("minor %d is told %q", minor, e.Text)
+			}
+			p.closedWith(wire.CloseBadVersion)
+		}
+		n.speak(wire.MinMinor)
+	})
 }

@@ -129,7 +129,7 @@ func startOver(t *testing.T, secure bool) (*node, func() *player) {
 		}
 		t.Cleanup(func() { _ = dialled.Close() })
 		p := &player{t, dialled}
-		p.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
+		p.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Agent: "test"})
 		p.next(wire.TypeWelcome)
 		return p
 	}

@@ -25,7 +25,7 @@ type raw []byte
 
 func (r raw) Append(b []byte) []byte { return append(b, r...) }
 
-func hello() wire.Hello { return wire.Hello{Instance: wire.Instance{1}} }
+func hello() wire.Hello { return wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}} }
 
 // findOf is a find with a filter as it is.
 func findOf(filter string) []byte {
@@ -254,13 +254,13 @@ func TestAuthentication(t *testing.T) {
 		n.dir.put(h.at(room, 10))
 		for word, want := range map[string]wire.Code{"please": wire.CloseUnauthorized, "soon": wire.CloseNotYet} {
 			p := n.dial()
-			p.send(wire.Hello{Token: []byte(word)})
+			p.send(wire.Hello{Minor: wire.Minor, Token: []byte(word)})
 			if code := p.closed(); code != int(want) {
 				t.Errorf("%s: closed with %d, want %d", word, code, want)
 			}
 		}
 		q := n.dial()
-		q.send(wire.Hello{Token: []byte("let me in")})
+		q.send(wire.Hello{Minor: wire.Minor, Token: []byte("let me in")})
 		q.next(wire.TypeWelcome)
 		q.send(wire.Join{Ref: 1, Mode: wire.ModeJoin, Kind: "chat", Name: "r1"})
 		if a := h.nextAttach(); a.User != "ann" || string(a.Claims) != `{"sub":"ann"}` {

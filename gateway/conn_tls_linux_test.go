@@ -29,7 +29,7 @@ func TestIdlePlayersOverTLS(t *testing.T) {
 	}
 	until(t, "loops wait for all hellos", func() bool { return n.watched() == 1+len(players) && n.expected() == len(players) && readers() == 0 })
 	for _, p := range players {
-		p.send(wire.Hello{Instance: wire.Instance{2}, Agent: "test"})
+		p.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{2}, Agent: "test"})
 		p.next(wire.TypeWelcome)
 	}
 	until(t, "no goroutine for any of 30 players", func() bool { return runtime.NumGoroutine() < before+len(players) })

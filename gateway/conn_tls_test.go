@@ -101,7 +101,7 @@ func (n *node) connectTLS(a *authority) (*player, wire.Joined, attachment) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	p.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
+	p.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Agent: "test"})
 	p.next(wire.TypeWelcome)
 	j, at := p.join(h, 5)
 	return p, j, at

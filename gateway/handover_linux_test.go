@@ -128,7 +128,7 @@ func TestConnectionsPassToTheNextProcess(t *testing.T) {
 	half.next(wire.TypePong)
 	idle.sendBytes(echo(8))
 	idle.next(wire.TypePong)
-	silent.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
+	silent.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Agent: "test"})
 	silent.next(wire.TypeWelcome)
 	fmt.Fprintf(fresh, "GET / HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"+
 		"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: limpet.v1\r\n\r\n", g.addr)
@@ -453,7 +453,7 @@ func TestPlayersOverTLSAreToldToResume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
+	back.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Agent: "test"})
 	back.next(wire.TypeWelcome)
 }
 

@@ -402,7 +402,7 @@ func (n *node) dial() *player {
 func (n *node) connect() *player {
 	n.t.Helper()
 	p := n.dial()
-	p.send(wire.Hello{Instance: wire.Instance{1}, Agent: "test"})
+	p.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Agent: "test"})
 	if f, err := wire.DecodeWelcome(p.next(wire.TypeWelcome)); err != nil || f.Gateway != "gw#1" {
 		n.t.Fatalf("welcome: %+v, %v", f, err)
 	}

@@ -58,7 +58,7 @@ func TestEveryDisconnectHasItsReason(t *testing.T) {
 			s.n.Disconnect(func(string) *wire.Error { return wire.Refuse(wire.CloseBanned, "cheating") })
 		},
 			closed + "cheating (banned)"},
-		"second hello": {func(s scene) { s.p.send(wire.Hello{}) }, closed + "second hello (protocol_error)"},
+		"second hello": {func(s scene) { s.p.send(wire.Hello{Minor: wire.Minor}) }, closed + "second hello (protocol_error)"},
 		"too big": {func(s scene) { _ = s.p.ws.WriteMessage(websocket.BinaryMessage, make([]byte, maxMessage+1)) },
 			closed + "message is longer than 16384 bytes (message_too_big)"},
 		"flood": {func(s scene) {

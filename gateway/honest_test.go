@@ -246,7 +246,7 @@ func TestHonestClassBesideAPupilWhoMisbehaves(t *testing.T) {
 		},
 		"forges resume tokens": func(v *venue, pupil *phone) {
 			if v.open(pupil) {
-				pupil.send(wire.Hello{Instance: pupil.instance})
+				pupil.send(wire.Hello{Minor: wire.Minor, Instance: pupil.instance})
 				pupil.send(wire.Resume{Ref: 1, Token: []byte("forged")})
 			}
 		},

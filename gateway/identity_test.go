@@ -36,7 +36,7 @@ func named(c *Config) {
 
 func (n *node) connectAs(token string) *player {
 	p := n.dial()
-	p.send(wire.Hello{Instance: wire.Instance{1}, Token: []byte(token)})
+	p.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Token: []byte(token)})
 	p.next(wire.TypeWelcome)
 	return p
 }
@@ -60,7 +60,7 @@ func TestTokenInTheSubprotocol(t *testing.T) {
 			t.Errorf("the answer chooses %q: the token must not come back", got)
 		}
 		p := &player{t, ws}
-		p.send(wire.Hello{})
+		p.send(wire.Hello{Minor: wire.Minor})
 		p.next(wire.TypeWelcome)
 		p.send(wire.Join{Ref: 1, Mode: wire.ModeJoin, Kind: "chat", Name: "r1"})
 		if a := h.nextAttach(); a.User != "ann" {
@@ -85,7 +85,7 @@ func TestNoTokenNoWelcome(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n := start(t, named)
 		p := n.dial()
-		p.send(wire.Hello{})
+		p.send(wire.Hello{Minor: wire.Minor})
 		p.nextError(wire.CodeUnauthorized)
 		_, err := p.read()
 		var c *websocket.CloseError

@@ -72,7 +72,7 @@ func (l *listener) play(pongAfter, d time.Duration) {
 }
 
 func TestRoundTripsAndLagOfEveryMinorVersion(t *testing.T) {
-	for minor := range uint8(wire.Minor + 1) {
+	for minor := uint8(wire.MinMinor); minor <= wire.Minor; minor++ {
 		t.Run(fmt.Sprint(minor), func(t *testing.T) {
 			simulate(t, func(t testing.TB) {
 				n, l := listenIn(t, minor)

@@ -50,7 +50,7 @@ func TestTicket(t *testing.T) {
 			"of another key": issue("test", [][]byte{[]byte("fedcba9876543210")}, time.Hour), "cut off": good[:20], "empty": ticket.Prefix,
 		} {
 			p := n.dial()
-			p.send(wire.Hello{Instance: wire.Instance{1}, Token: []byte(token)})
+			p.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}, Token: []byte(token)})
 			if code := p.closed(); code != int(wire.CloseUnauthorized) {
 				t.Errorf("a ticket that is %s: closed with %d", what, code)
 			}

@@ -40,7 +40,7 @@ func TestLedMemberFollows(t *testing.T) {
 		n1, n2, h := start(t, lobbyOnly), start(t, lobbyOnly), startHost(t, "h#1")
 		n1.dir.put(h.at(room, 10))
 		n2.dir.put(h.at(next.Room, 20))
-		p, q := n1.connectAt(2), n2.connectAt(2)
+		p, q := n1.connectAt(wire.MinMinor), n2.connectAt(wire.MinMinor)
 		j, a := p.join(h, 10)
 		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
 		led := p.nextLed()
@@ -57,7 +57,7 @@ func TestLedMemberFollows(t *testing.T) {
 			b.accept(gen+1, 20, wire.HowJoined, 0)
 			token = q.nextJoined().Token
 			q.ws.Close()
-			q = n2.connectAt(2)
+			q = n2.connectAt(wire.MinMinor)
 		}
 	})
 }
@@ -66,10 +66,10 @@ func TestLedMemberComesBackToTheFirstRoom(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, h := start(t), startHost(t, "h#1")
 		n.dir.put(h.at(room, 10))
-		p := n.connectAt(2)
+		p := n.connectAt(wire.MinMinor)
 		j, _ := p.join(h, 10)
 		p.ws.Close()
-		q := n.connectAt(2)
+		q := n.connectAt(wire.MinMinor)
 		q.send(wire.Resume{Ref: 5, Token: j.Token, Data: []byte("hi")})
 		a := h.nextAttach()
 		refused := peer.AppendRefused(nil, a.who(a.Generation), wire.Refuse(wire.CodeKicked, "go on"))
@@ -85,7 +85,7 @@ func TestMemberIsLedOnByTheNextHost(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, h1, h2 := start(t), startHost(t, "h#1"), startHost(t, "h#2")
 		n.dir.put(h1.at(room, 10))
-		p := n.connectAt(2)
+		p := n.connectAt(wire.MinMinor)
 		j, _ := p.join(h1, 10)
 		n.dir.put(h2.at(room, 11))
 		h1.stop()
@@ -104,7 +104,7 @@ func TestLedMemberPassesOverAnEarlierCopy(t *testing.T) {
 		n, h := start(t), startHost(t, "h#1")
 		n.dir.put(h.at(room, 10))
 		n.dir.put(h.at(next.Room, next.Epoch-1))
-		p := n.connectAt(2)
+		p := n.connectAt(wire.MinMinor)
 		_, a := p.join(h, 10)
 		must(t, a.link.Send(peer.KindLeft, next.Append(peer.AppendLeft(nil, a.who(1), wire.CodeKicked, "go on")), nil))
 		p.send(wire.Resume{Ref: 5, Token: p.nextLed().Token, Data: []byte("hi")})
@@ -116,10 +116,10 @@ func TestSessionOfADepartedMemberPrecedesItsNextStay(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, other, h1, h2 := start(t), start(t), startHost(t, "h#1"), startHost(t, "h#2")
 		n.dir.put(h1.at(room, 10))
-		p := n.connectAt(2)
+		p := n.connectAt(wire.MinMinor)
 		j, _ := p.join(h1, 10)
 		must(t, p.ws.Close())
-		q := n.connectAt(2)
+		q := n.connectAt(wire.MinMinor)
 		q.send(wire.Resume{Ref: 5, Token: j.Token, Data: []byte("hi")})
 		a := h1.nextAttach()
 		must(t, a.link.Send(peer.KindAttached, peer.AppendAttachedDeparted(nil, a.who(300), j.Attach), nil))
@@ -131,7 +131,7 @@ func TestSessionOfADepartedMemberPrecedesItsNextStay(t *testing.T) {
 		if a := h2.nextAttach(); a.TokenEpoch != departedEpoch {
 			t.Errorf("reattach: %+v", a.Attach)
 		}
-		other.connectAt(2).send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
+		other.connectAt(wire.MinMinor).send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
 		if a := h2.nextAttach(); a.Generation != departedGeneration {
 			t.Errorf("resume: %+v", a.Attach)
 		}

@@ -19,6 +19,9 @@ const Subprotocol = "limpet.v1"
 // use the lower one.
 const Minor = 5
 
+// MinMinor is the lowest minor protocol version that gateways accept in a hello.
+const MinMinor = 3
+
 // Limits of the client protocol, in bytes.
 const (
 	MaxPayload     = 64 << 10 // a message from a room

@@ -205,7 +205,7 @@ func TestCertificatesAreRenewedWhilePlayersStay(t *testing.T) {
 		return err
 	})
 	defer func() { s.must(player.Close()) }()
-	s.must(player.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: wire.Instance{1}}.Append(nil)))
+	s.must(player.WriteMessage(websocket.BinaryMessage, wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}}.Append(nil)))
 	s.awaitPage("https", "renew.test", s.https, player.NetConn().(*tls.Conn).ConnectionState().PeerCertificates[0])
 	pong := errors.New("pong")
 	player.SetPongHandler(func(string) error { return pong })

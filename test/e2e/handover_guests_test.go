@@ -278,7 +278,7 @@ func greet(t *testing.T, ws *websocket.Conn, what string) {
 	if ws == nil {
 		return
 	}
-	err := ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: wire.Instance{1}}.Append(nil))
+	err := ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}}.Append(nil))
 	if err != nil {
 		t.Errorf("%s: %v", what, err)
 		return

@@ -180,7 +180,7 @@ func dialSpeaker(ctx context.Context, t *testing.T, url, hello, handshake string
 	t.Cleanup(func() { ws.Close() })
 	ws.SetReadDeadline(time.Now().Add(30 * time.Second))
 	s := &speaker{ws}
-	s.say(wire.Hello{Instance: wire.Instance{byte(len(hello)), byte(len(handshake)), 9}, Token: []byte(hello)}.Append(nil))
+	s.say(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{byte(len(hello)), byte(len(handshake)), 9}, Token: []byte(hello)}.Append(nil))
 	return s
 }
 

@@ -64,7 +64,7 @@ func (x *target) in(t testing.TB) *attacker {
 	if status, err := a.handshake(""); status != http.StatusSwitchingProtocols {
 		t.Fatalf("handshake: %d, %v", status, err)
 	}
-	a.send(wire.Hello{Instance: wire.Instance([]byte(rand.Text()))}.Append(nil))
+	a.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance([]byte(rand.Text()))}.Append(nil))
 	if p, code, err := a.read(); wire.TypeOf(p) != wire.TypeWelcome {
 		t.Fatalf("welcome: % x, %d, %v", p, code, err)
 	}

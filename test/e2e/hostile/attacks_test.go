@@ -105,7 +105,7 @@ func slowHeaders(t *testing.T, x *target) {
 }
 
 func oneByteASecond(t *testing.T, x *target) {
-	hello := frame(0x82, wire.Hello{}.Append(nil))
+	hello := frame(0x82, wire.Hello{Minor: wire.Minor}.Append(nil))
 	each(20, func(i int) {
 		a := x.dial(t)
 		began := time.Now()
@@ -158,7 +158,7 @@ func bomb(t *testing.T, x *target) {
 			return
 		}
 		began := time.Now()
-		a.send(wire.Hello{}.Append(nil))
+		a.send(wire.Hello{Minor: wire.Minor}.Append(nil))
 		a.nc.Write(frame(0xc2, zeros.Bytes()))
 		a.mustCut(t, began, 1002)
 	})
@@ -225,7 +225,7 @@ func brokenFrames(t *testing.T, x *target) {
 		{frame(0x82, nil), wire.CloseBadFrame},
 		{frame(0x82, []byte{0x02}), wire.CloseBadFrame},
 		{frame(0x82, []byte{0x04, 0, 0}), wire.CloseBadFrame},
-		{frame(0x82, wire.Hello{}.Append(nil)), wire.CloseBadFrame}, // a second one
+		{frame(0x82, wire.Hello{Minor: wire.Minor}.Append(nil)), wire.CloseBadFrame}, // a second one
 	} {
 		each(10, func(int) {
 			a := x.in(t)
@@ -248,7 +248,7 @@ func resets(t *testing.T, x *target) {
 				a.handshake("")
 			case 3:
 				a.handshake("")
-				a.send(wire.Hello{}.Append(nil))
+				a.send(wire.Hello{Minor: wire.Minor}.Append(nil))
 				a.send(wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: "ledger", Name: "resets"}.Append(nil))
 			}
 			a.nc.Close()
@@ -309,7 +309,7 @@ func nonReaders(t *testing.T, x *target) {
 		if status, err := a.handshake(""); status != http.StatusSwitchingProtocols {
 			t.Fatalf("handshake: %d, %v", status, err)
 		}
-		a.send(wire.Hello{Instance: wire.Instance{byte(rand.Int()), byte(rand.Int())}}.Append(nil))
+		a.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{byte(rand.Int()), byte(rand.Int())}}.Append(nil))
 		a.send(wire.Join{Ref: 1, Mode: wire.ModeJoinOrCreate, Kind: "ledger", Name: "loud"}.Append(nil))
 		deaf = append(deaf, a)
 	}

@@ -152,7 +152,7 @@ func crowd(ctx context.Context, t *testing.T, name, url string, trust *x509.Cert
 			NetDialContext: (&net.Dialer{LocalAddr: from}).DialContext, TLSClientConfig: &tls.Config{RootCAs: trust}}
 		ws, resp, err := d.DialContext(ctx, url, nil)
 		if err == nil {
-			err = ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Instance: wire.Instance{1, byte(i)}}.Append(nil))
+			err = ws.WriteMessage(websocket.BinaryMessage, wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1, byte(i)}}.Append(nil))
 		}
 		if err != nil {
 			t.Errorf("%s: player %d does not get in: %v, %+v", name, i, err, resp)
