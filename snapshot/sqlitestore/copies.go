@@ -62,7 +62,7 @@ func putCopy(tx *conn, c snapshot.Copy) error {
 // ListCopies implements [snapshot.Copies].
 func (s *Store) ListCopies(ctx context.Context, rooms []wire.RoomID) ([][]snapshot.Copy, error) {
 	all := make([][]snapshot.Copy, len(rooms))
-	err := s.view(ctx, func(c *conn) (err error) {
+	err := s.viewTable(ctx, "_room_copy", func(c *conn) (err error) {
 		for i := 0; i < len(rooms) && err == nil; i++ {
 			all[i], err = s.listCopies(c, rooms[i])
 		}

@@ -53,6 +53,21 @@ func (s *Store) attachReadOnly(ctx context.Context) (err error) {
 	return err
 }
 
+// viewTable is like view, for a table that early releases lack. Hosts create it when they open the store, but a reader
+// cannot, so for that reader it is empty, and f is not called.
+func (s *Store) viewTable(ctx context.Context, table string, f func(*conn) error) error {
+	return s.view(ctx, func(c *conn) error {
+		const predates = "SELECT NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name IN (?, '_witness'))"
+		if s.write == nil {
+			var isEmpty bool
+			if err := c.QueryRow(predates, table).Scan(&isEmpty); isEmpty || err != nil {
+				return err
+			}
+		}
+		return f(c)
+	})
+}
+
 // isNotWritable reports whether SQLite could not create its files next to the database.
 func isNotWritable(err error) bool {
 	return hasCode(err, sqlite3.SQLITE_CANTOPEN) || hasCode(err, sqlite3.SQLITE_READONLY)

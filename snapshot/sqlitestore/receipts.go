@@ -44,7 +44,7 @@ func (s *Store) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.Re
 
 // LoadReceipts implements [snapshot.Receipts]. It lists the batches first, and reads only those that are not skipped.
 func (s *Store) LoadReceipts(ctx context.Context, room wire.RoomID, skip func(uint64) bool) (all []snapshot.ReceiptBatch, err error) {
-	err = s.view(ctx, func(c *conn) error {
+	err = s.viewTable(ctx, "receipt_batch", func(c *conn) error {
 		all = nil
 		listed, err := s.listReceipts(c, room)
 		if err != nil {

@@ -38,7 +38,7 @@ func (s *Store) Table(ctx context.Context, name string, known uint64) (t snapsho
 	if err := snapshot.CheckTable(name, nil); err != nil {
 		return t, err
 	}
-	err = s.view(ctx, func(c *conn) (err error) {
+	err = s.viewTable(ctx, "shared_row", func(c *conn) (err error) {
 		if t.Revision, err = revisionOf(c, name); err == nil && t.Revision != known {
 			t, err = readTable(c, name)
 		}
