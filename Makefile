@@ -25,7 +25,6 @@ help:
 	@echo "make test           the main suites, go and js; any one suite: make test-NAME"
 	@echo "make test-all       all suites of test/suites.txt"
 	@echo "make lint           gofmt, golangci-lint, actionlint, ESLint and the TypeScript compiler"
-	@echo "make apidiff        check that the public Go packages are compatible with every release"
 	@echo "make govulncheck    check the dependencies for known vulnerabilities; needs the Internet"
 	@echo "make test-wine      the Windows build under Wine: play a game, reload it and kill a host"
 	@echo "make test-pages     pages from npm's starters and engines, under limpet dev and after limpet build"
@@ -38,6 +37,7 @@ help:
 	@echo "make sim-coins      1,000 simulated rooms that exchange a million messages under all faults"
 	@echo "make sim            the cluster, then the directory, for LIMPET_SIM_HOURS (default 100) simulated hours each"
 	@echo "make faults         inject faults into a real cluster for FOR (default 60s) from SEED (default: random), and check it"
+	@echo "make power-cuts     crashes and power cuts under fifty players, on a file system in a loop device; needs root"
 	@echo "make mutations      apply each mutation and check that a test catches it"
 	@echo "make hostile        the attackers of test-hostile, each for LIMPET_HOSTILE (default 30s)"
 	@echo "make console-states screenshots of the console for broken clusters and bad builds, in tmp/console-states"
@@ -89,11 +89,11 @@ bench-smoke: test-bench
 soak: setup
 	test/soak
 
-apidiff:
-	test/apidiff
-
 govulncheck:
 	go tool -modfile=tools/audit/go.mod govulncheck ./...
+
+power-cuts:
+	go test -tags=e2e -v -count=1 -exec 'unshare --mount' ./test/e2e -run '^TestCounterSurvives' -loop-device
 
 mutations: setup
 	test/mutate

@@ -7,7 +7,6 @@
 #                     links, nginx and HAProxy, the ACME server Pebble, the checkers of Prometheus
 #                     and systemd, and two Python WebSocket clients
 #   setup.sh s3       for make test-e2e: rclone, as an S3 server
-#   setup.sh jq       for make test-releases: jq
 #   setup.sh valkey   for make test-valkey: Valkey
 #   setup.sh wine     for make test-wine: Wine, and a linker for Windows
 #   setup.sh csharp   for make test-csharp: the .NET 8 SDK and Mono, with micromamba
@@ -27,7 +26,7 @@ die() {
 has() { command -v "$1" >/dev/null; }
 
 level=${1:-all}
-[[ $level =~ ^(quick|browser|all|s3|jq|valkey|wine|csharp|godot)$ ]] || die "usage: setup.sh [quick|browser|s3|jq|valkey|wine|csharp|godot]"
+[[ $level =~ ^(quick|browser|all|s3|valkey|wine|csharp|godot)$ ]] || die "usage: setup.sh [quick|browser|s3|valkey|wine|csharp|godot]"
 for program in go node npm; do
   has "$program" || die "$program is missing: install it first"
 done
@@ -172,7 +171,6 @@ case $level in
   quick) redis ;;
   browser) redis && browser ;;
   s3) serves_s3 rclone || serves_s3 "$cache/bin/rclone" || from_conda rclone rclone || unpack_rclone || missing+=("rclone 1.65 or later (rclone), or micromamba") ;;
-  jq) tool jq jq ;;
   valkey) has valkey-server || from_conda valkey-server valkey-server || server valkey-server "valkey-server valkey-tools" ;;
   wine)
     system wine wine wine64

@@ -84,7 +84,7 @@ func failoverCommand(r *runner, f *flags) action {
 
 // compare fails a host of the working tree and one of a release in each round. They take turns to be first.
 func (m *failoverRun) compare(ctx context.Context, release string) error {
-	list, err := os.ReadFile("test/released/releases.txt")
+	list, err := os.ReadFile("test/releases.txt")
 	if err != nil {
 		return fmt.Errorf("run this in the repository's root: %w", err)
 	}

@@ -85,7 +85,7 @@ func (g *gameRun) buildBaseline(ctx context.Context) (name string, err error) {
 
 // checkOutRelease returns the name of a release, as for findRelease, and a directory with its sources.
 func (r *runner) checkOutRelease(ctx context.Context, version string) (name, checkout string, err error) {
-	list, err := os.ReadFile("test/released/releases.txt")
+	list, err := os.ReadFile("test/releases.txt")
 	if err != nil {
 		return "", "", fmt.Errorf("run this in the repository's root: %w", err)
 	}

@@ -50,7 +50,7 @@ func networkCommand(r *runner, f *flags) action {
 
 // buildWithClients builds a game for systems, as -systems names them.
 func (r *runner) buildWithClients(ctx context.Context, gamePackage string, names ...string) (all []network.System, err error) {
-	releases, err := os.ReadFile("test/released/releases.txt")
+	releases, err := os.ReadFile("test/releases.txt")
 	if err != nil {
 		return nil, fmt.Errorf("run this in the repository's root: %w", err)
 	}

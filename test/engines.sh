@@ -1,4 +1,4 @@
-# Sourced by test/engines and test/released/engines, which run in the repository's root and set $work.
+# Sourced by test/engines, which runs in the repository's root and sets $work.
 # shellcheck shell=bash disable=SC2154
 
 export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 DOTNET_CLI_TELEMETRY_OPTOUT=1

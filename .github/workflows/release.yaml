@@ -55,7 +55,7 @@ jobs:
         run: |
           pages="$GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME"
           gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --title "Limpet ${GITHUB_REF_NAME#v}" \
-            --notes "See the [changelog]($pages/CHANGELOG.md), the [upgrade notes]($pages/docs/operations/upgrade-notes.md) and [how to install]($pages/deploy/README.md)."
+            --notes "See the [changelog]($pages/CHANGELOG.md) and [how to install]($pages/deploy/README.md)."
         env:
           GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}

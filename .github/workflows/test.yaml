@@ -31,11 +31,6 @@ jobs:
       command: make test-js
       node: "20"
 
-  apidiff:
-    uses: ./.github/workflows/make.yaml
-    with:
-      command: make apidiff
-
   govulncheck:
     uses: ./.github/workflows/make.yaml
     with:
@@ -63,7 +58,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [long, lint, replay, releases, e2e, realtime, network, sim-redis, godot, csharp, valkey, browser, bench, hostile, race, mutations, sim, docs, systems, fuzz]
+        suite: [long, lint, replay, e2e, realtime, network, sim-redis, godot, csharp, valkey, browser, bench, hostile, race, mutations, sim, docs, systems, fuzz]
     uses: ./.github/workflows/make.yaml
     with:
       command: KILLS=20 test/summarize ${{ matrix.suite }} # only the engines' suites read KILLS

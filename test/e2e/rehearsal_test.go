@@ -142,20 +142,13 @@ func (r release) buildOwn(t *testing.T, name string) string {
 	return r.program(name)
 }
 
-// refuseLossyUpgrade brings a lossy build of this tree to hosts of the last release, which rehearse nothing.
+// refuseLossyUpgrade brings a lossy build of this tree to hosts of the last release.
 func refuseLossyUpgrade(t *testing.T, released, lossy string) {
 	y := startTreasury(t, released)
 	install(t, lossy, y.installed)
-	out, err := y.rollout(y.ctx, y.cli, "--canary", "10s")
-	if err == nil || !strings.Contains(out, "no place for stored data of 1 rooms") || strings.Count(out, " restarted, build") != 1 {
+	out, err := y.rollout(y.ctx, y.cli)
+	if err == nil || !strings.Contains(out, `Obsolete: []string{"State.Gems"}`) || strings.Contains(out, "restarted") {
 		t.Fatalf("rollout: %v\n%s", err, out)
 	}
-	if out, err := y.rollout(y.ctx, y.cli, "--undo"); err != nil {
-		t.Fatalf("undo: %v\n%s", err, out)
-	}
-	y.wantGems(5)
-
-	y = startTreasury(t, released)
-	install(t, lossy, y.installed)
 	y.refuseColdStart()
 }

@@ -6,13 +6,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
@@ -54,12 +52,7 @@ func keepCanvas(t *testing.T, released, data string) {
 		{"a rollback", func() { deploy(released) }},
 		{"an upgrade", func() { deploy(own) }},
 		{"a crash and a rollback", func() {
-			script := filepath.Join(t.TempDir(), "released") // a new process of the release has a lower default
-			text := fmt.Sprintf("#!/bin/sh\nexec '%s' --checkpoint-bytes %d \"$@\"\n", released, snapshot.HostMaxBytes)
-			if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			install(t, script, roomd)
+			install(t, released, roomd)
 			crash()
 		}},
 	} {

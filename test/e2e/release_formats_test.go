@@ -22,8 +22,7 @@ import (
 // earlierPearls builds the earlier build of test/programs/pearls with the last release.
 func earlierPearls(t *testing.T) string {
 	t.Helper()
-	commits := releaseCommits(t)
-	r := sourcesOf(t, commits[len(commits)-1])
+	r := lastRelease(t)
 	if err := os.CopyFS(filepath.Join(r.dir, "pearls"), os.DirFS("../programs/pearls")); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ import (
 // rollSpreadReminders takes a Redis Cluster from the release to this build and back, without and with spread_reminders.
 // Each host is killed, and the next fires the alarms that it has set.
 func (r release) rollSpreadReminders(t *testing.T) {
-	old, next, limpet := r.program("tower"), program(t, "test/programs/tower"), program(t, "cmd/limpet")
+	old, next := r.program("tower"), program(t, "test/programs/tower")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	must := func(err error) {
@@ -33,7 +33,7 @@ func (r release) rollSpreadReminders(t *testing.T) {
 	must(err)
 	t.Cleanup(shards.Stop)
 	const spread = "&spread_reminders=true"
-	steps := []struct{ program, query string }{{next, ""}, {old, ""}, {next, spread}, {old, ""}}
+	steps := []struct{ program, query string }{{next, ""}, {old, ""}, {next, spread}, {old, spread}, {next, spread}}
 	var logs []string
 	for i, step := range steps {
 		dir := t.TempDir()
@@ -52,9 +52,5 @@ func (r release) rollSpreadReminders(t *testing.T) {
 		room := fmt.Sprint("tower/bell-", i)
 		must(errors.Join(cl.Create(ctx, room), cl.Command(ctx, room, 4000, nil)))
 		cl.Hosts[0].Signal(syscall.SIGKILL)
-		if step.query == spread {
-			_, err := cluster.Output(ctx, dir, limpet, "unspread", "--redis", shards.URL())
-			must(err)
-		}
 	}
 }

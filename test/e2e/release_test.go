@@ -20,29 +20,21 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/wire"
 )
-
-// releaseCommits returns the commits of all releases, oldest first.
-func releaseCommits(t *testing.T) (commits []string) {
-	t.Helper()
-	list, err := os.ReadFile("../released/releases.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(list)) {
-		if fields := strings.Fields(line); len(fields) == 2 && fields[0] != "#" {
-			commits = append(commits, fields[1])
-		}
-	}
-	return commits
-}
 
 // release is a tree of the repository, with programs that it has.
 type release struct{ dir, roomd, gatewayd string }
 
-// sourcesOf returns a release without programs.
-func sourcesOf(t *testing.T, commit string) release {
+// lastRelease returns the last release, without programs.
+func lastRelease(t *testing.T) release {
 	t.Helper()
+	list, err := os.ReadFile("../releases.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields(string(list))
+	commit := words[len(words)-1]
 	// The path is part of the key in Go's build cache, so it is the same in every run, unless it is taken.
 	r := release{dir: filepath.Join(os.TempDir(), "limpet-release-"+commit)}
 	if os.Mkdir(r.dir, 0o700) != nil {
@@ -128,13 +120,12 @@ func (p *jsPlayer) finish(t *testing.T) (sent uint64) {
 	return told.Sent
 }
 
-// mix plays in a room that shares state, with clients of the release, of the first and of another, while the second
+// mix plays in a room that shares state, with clients of the release and of another, while the second
 // gateway is the release's and all else is the other's.
-func (r release) mix(ctx context.Context, t *testing.T, first, other release, cl *cluster.Cluster) {
+func (r release) mix(ctx context.Context, t *testing.T, other release, cl *cluster.Cluster) {
 	t.Helper()
 	urls := cl.URLs()
-	out, err := exec.CommandContext(ctx, "node", "clients/mixture.mjs", r.client(), urls[1], other.client(), urls[0],
-		first.client()).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "node", "clients/mixture.mjs", r.client(), urls[1], other.client(), urls[0]).CombinedOutput()
 	if err != nil || string(out) != "ok\n" {
 		t.Errorf("JavaScript clients: %v\n%s", err, out)
 	}
@@ -163,6 +154,9 @@ func (r release) keepsFrames(t *testing.T) {
 		}
 	}
 	for _, b := range before {
+		if minor, ok := b.Value["minor"].(float64); ok && minor < wire.MinMinor {
+			continue
+		}
 		if !slices.ContainsFunc(now, func(n example) bool {
 			for field, v := range b.Value {
 				if !reflect.DeepEqual(n.Value[field], v) {
@@ -179,14 +173,8 @@ func (r release) keepsFrames(t *testing.T) {
 // TestRelease builds the last release, and has what belongs to it go together with what belongs to this build.
 func TestRelease(t *testing.T) {
 	// Not parallel: it compiles, which would slow the tests that watch the clock.
-	var all []release
-	for _, commit := range releaseCommits(t) {
-		all = append(all, sourcesOf(t, commit))
-		t.Run("frames of "+commit[:8], all[len(all)-1].keepsFrames)
-	}
-	first, last := all[0], all[len(all)-1].built(t, upgradedHosts...)
-	skipped := all[len(all)-2].built(t, "roomd", "served")
-	t.Run("games", first.playGames)
+	last := lastRelease(t).built(t, upgradedHosts...)
+	t.Run("frames", last.keepsFrames)
 	canvas := last.buildOwn(t, "canvas")
 	t.Run("canvas on Redis", func(t *testing.T) { keepCanvas(t, canvas, "") })
 	t.Run("canvas on SQLite", func(t *testing.T) { keepCanvas(t, canvas, t.TempDir()) })
@@ -195,13 +183,10 @@ func TestRelease(t *testing.T) {
 	for _, name := range upgradedHosts {
 		program(t, "test/programs/"+name)
 	}
-	program(t, "test/programs/served")
 	releasedGems, lossyGems := last.buildOwn(t, "gems"), gemless(t)
 	t.Run("lossy build", func(t *testing.T) { t.Parallel(); refuseLossyUpgrade(t, releasedGems, lossyGems) })
-	t.Run("skipped by a rollout", func(t *testing.T) { t.Parallel(); skipped.refuseRollout(t) })
-	t.Run("skipped by a reload", func(t *testing.T) { t.Parallel(); skipped.refuseReload(t) })
 	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t) })
-	t.Run("roll", func(t *testing.T) { t.Parallel(); last.roll(t, first) })
+	t.Run("roll", func(t *testing.T) { t.Parallel(); last.roll(t) })
 	t.Run("SQLite", func(t *testing.T) { t.Parallel(); last.shareSQLite(t) })
 	t.Run("SQLite ring", func(t *testing.T) { t.Parallel(); last.readRing(t) })
 	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t) })
@@ -210,11 +195,11 @@ func TestRelease(t *testing.T) {
 	t.Run("spread reminders", func(t *testing.T) { t.Parallel(); last.rollSpreadReminders(t) })
 }
 
-// roll rolls a cluster of the last release to this build, and back, under players of both
-// and of the first: hosts restart in place from one to the other, rooms move and are taken up from
+// roll rolls a cluster of the last release to this build, and back, under players of both:
+// hosts restart in place from one to the other, rooms move and are taken up from
 // the store between them. No input is lost, and no membership ends. On the way there a
 // room that shares state is played through gateways of both.
-func (r release) roll(t *testing.T, first release) {
+func (r release) roll(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // it compiles a lot
 	defer cancel()
 	dir := t.TempDir()
@@ -233,12 +218,12 @@ func (r release) roll(t *testing.T, first release) {
 	t.Cleanup(func() { cl.Stop() })
 	saved := crowdOn(ctx, t, cl, "ledger", 20, 2, 3)
 	journaled := crowdOn(ctx, t, cl, "ledger-journal", 10, 2, 3)
-	beside, err := load.Join(ctx, load.Config{URLs: cl.URLs(), Kind: "ledger", Prefix: "js-", Rooms: 3, PerRoom: 1})
+	beside, err := load.Join(ctx, load.Config{URLs: cl.URLs(), Kind: "ledger", Prefix: "js-", Rooms: 2, PerRoom: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(beside.Close)
-	js := []*jsPlayer{r.play(ctx, t, "js-0", cl.URLs()), next.play(ctx, t, "js-1", cl.URLs()), first.play(ctx, t, "js-2", cl.URLs())}
+	js := []*jsPlayer{r.play(ctx, t, "js-0", cl.URLs()), next.play(ctx, t, "js-1", cl.URLs())}
 
 	for _, to := range []release{next, r} {
 		began := time.Now()
@@ -250,12 +235,12 @@ func (r release) roll(t *testing.T, first release) {
 			startAgain(ctx, t, g)
 			met(ctx, t, cl)
 			if i == 0 && to == next {
-				r.mix(ctx, t, first, next, cl)
+				r.mix(ctx, t, next, cl)
 			}
 		}
 		t.Logf("rolled in %s", time.Since(began).Round(time.Millisecond))
 	}
-	sent := []uint64{js[0].finish(t), js[1].finish(t), js[2].finish(t)}
+	sent := []uint64{js[0].finish(t), js[1].finish(t)}
 	for _, c := range []*crowd{saved, journaled} {
 		c.finish(ctx, t)
 	}

@@ -1,15 +1,11 @@
-// govulncheck and apidiff, in a module of their own so that they do not constrain the linter's dependencies.
+// govulncheck, in a module of its own so that it does not constrain the linter's dependencies.
 module github.com/limpet-games/limpet/tools/audit
 
 go 1.26.8
 
-tool (
-	golang.org/x/exp/cmd/apidiff
-	golang.org/x/vuln/cmd/govulncheck
-)
+tool golang.org/x/vuln/cmd/govulncheck
 
 require (
-	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f // indirect
 	golang.org/x/mod v0.44.0 // indirect
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect

@@ -7,10 +7,10 @@
 //  3. Tag the commit with "v" and the number.
 //  4. Run make release in a clone, and publish the files in dist.
 //
-// The first commit after a release raises the number, here, in Current and in the places that this package's test checks, and
-// adds the release to test/released/releases.txt.
+// The first commit after a release raises the number, here, in Current and in the places that this package's test checks. It
+// adds the release to test/releases.txt, freezes its data with test/frozen/freeze, and deletes the files named release_0NN.go.
 package version
 
 // Limpet is the release number of these sources: the current or next tag, without its "v". It differs from a program's
 // build version, which hosts exchange; see [Program].
-const Limpet = "0.13.0"
+const Limpet = "0.14.0"

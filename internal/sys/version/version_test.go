@@ -42,7 +42,7 @@ func TestEveryEarlierReleaseIsListed(t *testing.T) {
 	}
 	want := find("../../../CHANGELOG.md", `(?m)^## ([0-9.]+)`)[1:]
 	slices.Reverse(want)
-	if got := find("../../../test/released/releases.txt", `(?m)^([0-9.]+) [0-9a-f]{40}$`); !slices.Equal(got, want) {
+	if got := find("../../../test/releases.txt", `(?m)^([0-9.]+) [0-9a-f]{40}$`); !slices.Equal(got, want) {
 		t.Errorf("releases.txt lists %q, want %q", got, want)
 	}
 }

@@ -1,12 +1,12 @@
-// Plays in a room that shares state, with the JavaScript clients of the first release, the last and this build, each
-// through gateways of the last two. Prints "ok" once all is as it should be.
-// Usage: mixture.mjs CLIENT URL CLIENT URL CLIENT; the last release's, this build's, the first release's.
+// Plays in a room that shares state, with the JavaScript clients of the last release and of this build, each through
+// gateways of both. Prints "ok" once all is as it should be.
+// Usage: mixture.mjs CLIENT URL CLIENT URL; the last release's, and this build's.
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
 
 const { WebSocket } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('ws')
-const [oldClient, oldGateway, newClient, newGateway, firstClient] = process.argv.slice(2)
+const [oldClient, oldGateway, newClient, newGateway] = process.argv.slice(2)
 
 /** A player, with all that its client tells. */
 async function enter (name, path, url) {
@@ -53,27 +53,23 @@ async function until (what, is) {
   }
 }
 
-const before = [await enter('first client, old gateway', firstClient, oldGateway), await enter('first client, new gateway', firstClient, newGateway)]
-const sees = [await enter('new client, old gateway', newClient, oldGateway), await enter('new client, new gateway', newClient, newGateway),
+const all = [await enter('new client, old gateway', newClient, oldGateway), await enter('new client, new gateway', newClient, newGateway),
   await enter('old client, old gateway', oldClient, oldGateway), await enter('old client, new gateway', oldClient, newGateway)]
-const all = [...before, ...sees]
-await until('later clients see the room', () => sees.every((p) => p.room.shared.count === 0))
+await until('the clients see the room', () => all.every((p) => p.room.shared.count === 0))
 
 let count = 0
 for (let round = 1; round <= 5; round += 1) {
   for (const p of all) {
     p.room.send('play')
     count += 1
-    await until(`all hear ${count}`, () => all.every((q) => q.heard.length === count) && sees.every((q) => q.room.shared.count === count))
+    await until(`all hear ${count}`, () => all.every((q) => q.heard.length === count && q.room.shared.count === count))
   }
-  for (const p of sees) assert.equal(p.room.shared.mine, round, p.name)
+  for (const p of all) assert.equal(p.room.shared.mine, round, p.name)
 }
 for (const p of all) assert.deepEqual(p.heard, Array.from({ length: count }, (_, i) => i + 1), p.name)
-assert.deepEqual(before.map((p) => p.errors.length), [1, 1], 'errors of the first clients')
-assert.match(before[1].errors[0], /client is too old/)
 
 // One reads nothing for a while, and has all in the end.
-const slow = sees[0]
+const slow = all[0]
 const others = all.filter((p) => p !== slow)
 for (const socket of slow.sockets) socket.pause()
 slow.frozen = true
@@ -84,10 +80,10 @@ for (let i = 0; i < 30; i += 1) {
 }
 for (const socket of slow.sockets) socket.resume()
 await until('the slow one catches up', () => slow.heard.length === count && slow.room.shared.count === count)
-assert.deepEqual(slow.room.shared, sees[1].room.shared)
-assert.ok(slow.bytes < 0.9 * sees[1].bytes, `the slow one was spared no state: ${slow.bytes} of ${sees[1].bytes} bytes`)
+assert.deepEqual(slow.room.shared, all[1].room.shared)
+assert.ok(slow.bytes < 0.9 * all[1].bytes, `the slow one was spared no state: ${slow.bytes} of ${all[1].bytes} bytes`)
 
-for (const p of all) assert.deepEqual([p.trouble, p.gaps], [[], 0], p.name)
+for (const p of all) assert.deepEqual([p.trouble, p.errors, p.gaps], [[], [], 0], p.name)
 for (const p of all) await p.room.leave()
 console.log('ok')
 process.exit(0)

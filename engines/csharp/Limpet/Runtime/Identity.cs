@@ -10,7 +10,7 @@ namespace Limpet
     {
         public const int Minor = 3; // the oldest that it works with
         const int VersionsSince = 4;
-        const string Agent = "limpet-csharp/0.13.0";
+        const string Agent = "limpet-csharp/0.14.0";
 
         readonly ClientOptions options;
         readonly string[] keys; // one per gateway's address, so that no other cluster gets the guest token

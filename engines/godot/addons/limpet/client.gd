@@ -46,7 +46,7 @@ const _Connector := preload("connector.gd")
 
 const _MINOR := 3 # the oldest that it works with
 const _VERSIONS_SINCE := 4
-const _AGENT := "limpet-godot/0.13.0"
+const _AGENT := "limpet-godot/0.14.0"
 
 ## Gateways of one cluster, such as wss://play.example. The default is the server of the page in a web export, and
 ## otherwise that of [code]limpet dev[/code].
