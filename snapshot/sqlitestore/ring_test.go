@@ -128,7 +128,7 @@ func TestSmallCommitsWriteFewPages(t *testing.T) {
 		{"a slow room", 1, time.Second, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g, commits := newBoardGames(t, t.TempDir(), c.rooms), int(4*flushAfter/c.pause)
+			g, commits := newBoardGames(t, fastDir(t), c.rooms), int(4*flushAfter/c.pause)
 			for range busyWrites {
 				g.move(10, rand.Perm(c.rooms)...)
 			}

@@ -153,7 +153,7 @@ func (w *twins) dump(file int, statement string) (rows string) {
 func TestSpoolChangesNoResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seed := rand.Uint64()
-		w, dirs := &twins{T: t, random: rand.New(rand.NewPCG(seed, 0))}, [2]string{t.TempDir(), t.TempDir()}
+		w, dirs := &twins{T: t, random: rand.New(rand.NewPCG(seed, 0))}, [2]string{fastDir(t), fastDir(t)}
 		t.Log("seed", seed)
 		for file, dir := range dirs {
 			for process := range 2 {

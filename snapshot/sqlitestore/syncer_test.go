@@ -15,6 +15,14 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
+// fastDir returns a directory whose syncs cost nothing, for tests with thousands of commits.
+func fastDir(t *testing.T) string {
+	disk, err := simdisk.Mount(t.TempDir(), 1)
+	must(t, err)
+	t.Cleanup(disk.Unmount)
+	return disk.Dir()
+}
+
 // diskRoom is one room in a store on a simulated disk.
 type diskRoom struct {
 	*testing.T

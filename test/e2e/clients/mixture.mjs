@@ -74,7 +74,7 @@ const others = all.filter((p) => p !== slow)
 for (const socket of slow.sockets) socket.pause()
 slow.frozen = true
 for (let i = 0; i < 30; i += 1) {
-  others[0].room.send('bulk')
+  others.at(-1).room.send('bulk')
   count += 1
   await until(`the others hear ${count}`, () => others.every((p) => p.heard.length === count))
 }
