@@ -11,7 +11,7 @@ linters:
   exclusions:
     presets: [std-error-handling]
     rules:
-      - { path: '(^test/|_test\.go$)', text: '^SA1019: .*(rooms\.Lead|host\.New) ' } # deprecated functions keep their tests
+      - { path: '(^test/|_test\.go$)', text: '^SA1019: .*rooms\.Lead ' } # deprecated functions keep their tests
 
 issues:
   new-from-rev: 9263de48

@@ -138,19 +138,6 @@ func (s *sealedStore) Load(ctx context.Context, rooms []wire.RoomID) ([]LoadResu
 	return res, err
 }
 
-// seal reverses open.
-func (s *sealedStore) seal(c Claim, data []byte, j Journal) (_ []byte, _ Journal, err error) {
-	if data != nil {
-		data, err = s.checkpoint(c, 1, data)
-	}
-	out := Journal{Base: j.Base, Entries: make([][]byte, len(j.Entries))}
-	for i := 0; i < len(j.Entries) && err == nil; i++ {
-		is := sealed{room: c.Room, incarnation: c.Incarnation, epoch: c.Epoch, entry: true, number: j.Base + 1 + uint64(i)}
-		out.Entries[i], err = s.keys.seal(is, j.Entries[i])
-	}
-	return data, out, err
-}
-
 // open unseals a room's checkpoint and journal.
 func (s *sealedStore) open(c Claim, data []byte, j Journal) ([]byte, Journal, error) {
 	if data != nil {

@@ -3,10 +3,8 @@ package accounts
 // The routes are tested on a cluster: in internal/site/routes, test/sim and web/test/accounts.mjs.
 
 import (
-	"context"
 	"crypto/ed25519"
 	"encoding/base64"
-	"errors"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -156,9 +154,3 @@ func TestSpaceAroundCredentialsIsIgnored(t *testing.T) {
 		t.Errorf("%v, %v", h.providers, err)
 	}
 }
-
-var errOldGateway = errors.New("a gateway is too old")
-
-type clusterWithOldGateway struct{ signin.Cluster }
-
-func (clusterWithOldGateway) CheckGateways(context.Context) error { return errOldGateway }

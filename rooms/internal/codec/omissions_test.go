@@ -37,7 +37,7 @@ func TestOmissions(t *testing.T) {
 	}{
 		"at any depth":    {&struct{ Rows map[string][]*purse }{}, "State.Rows.gold"},
 		"in a key":        {&struct{ Rows map[purse]bool }{}, "State.Rows.gold"},
-		"embedded":        {&struct{ *purse }{}, "State.purse.gold"},
+		"embedded":        {&struct{ *purse }{&purse{gold: 1}}, "State.purse.gold"},
 		"embedded map":    {&struct{ bag }{}, "State.bag"},
 		"in an interface": {&struct{ Pets []any }{[]any{map[string]*purse{}, &purse{}}}, "State.(codec.purse).gold"},
 		"of a library":    {&struct{ Dice *rand.Rand }{}, "State.Dice.src"},
