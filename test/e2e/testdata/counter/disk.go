@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 )
@@ -21,6 +22,7 @@ func init() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	disk.Inject(simdisk.Fault{SyncTime: 150 * time.Millisecond}) // so that a state which did not wait for its sync would overtake it
 	cut := make(chan os.Signal, 1)
 	signal.Notify(cut, syscall.SIGUSR1)
 	go func() {
