@@ -186,7 +186,7 @@ func TestTrailingBytesAreIgnored(t *testing.T) {
 			continue // what follows is payload
 		}
 		for _, e := range examplesOf(t, k) {
-			if e.values["minor"] == uint64(3) && e.values["supported"] == uint64(0) {
+			if lacksGuest := k.name == "hello" && e.values["guest"] == ""; lacksGuest || e.values["supported"] == uint64(0) {
 				continue // the next byte is that field
 			}
 			decoded, err := k.decode(append(bytes.Clone(e.msg), 9, 8, 7))
