@@ -17,7 +17,6 @@ import (
 // mayMatchTexts lists the packages and files that may branch on the text of an error.
 var mayMatchTexts = []string{
 	"test/...", "bench/...", "internal/testkit/...", "snapshot/storetest/...",
-	"internal/reason/released.go",
 
 	// These read the errors of other programs and libraries.
 	"cmd/limpet/internal/bundle/...", // esbuild

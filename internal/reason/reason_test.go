@@ -28,8 +28,8 @@ func TestReleasedErrors(t *testing.T) {
 		{"same_client", "", "replaced: another connection of the same client holds the membership"},
 		{"room_closed", "", "no_room: the room has closed"},
 	}
-	if len(released) != len(releasedForms) {
-		t.Errorf("the test has %d of %d forms", len(released), len(releasedForms))
+	if len(released) != len(forms) {
+		t.Errorf("the test has %d of %d forms", len(released), len(forms))
 	}
 	for _, r := range released {
 		err := fmt.Errorf("wrapped: %w", RefuseFor(r.code, r.subject))
@@ -48,7 +48,7 @@ func TestCodesFromHostToGateway(t *testing.T) {
 		want    Code
 		invalid bool
 	}{
-		{"from 0.10.0", confirm, nil, ConfirmResume, false},
+		{"the text alone does not count", confirm, nil, None, false},
 		{"reworded", wire.Refuse(wire.CodeBusy, "other words"), ConfirmResume.Append(nil), ConfirmResume, false},
 		{"transfer", wire.Refuse(wire.CodeKicked, ""), peer.Led{Room: "confirm_resume/a"}.Append(nil), None, false},
 		{"truncated", confirm, []byte{9, 'c'}, None, true},

@@ -182,7 +182,7 @@ func (l *Link) handleError(p []byte) error {
 	id := r.U64("id")
 	e := &wire.Error{Code: wire.Code(r.U16("code")), RetryMS: r.U32("retry")}
 	e.Text = r.Str16("text", wire.MaxReasonLen)
-	why := reason.Read(&r, e)
+	why := reason.Read(&r)
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("error frame: %w", err)
 	}

@@ -14,7 +14,6 @@ func TestErrorFrameCarriesAReason(t *testing.T) {
 		name, text, trailer string
 		want                reason.Code
 	}{
-		{"from 0.10.0", released, "", reason.AnswerDropped},
 		{"reworded", "other words", "\x0eanswer_dropped", reason.AnswerDropped},
 		{"the text alone does not count", released, "\x00", reason.None},
 		{"from a later release", released, "\x05later and more fields", "later"},

@@ -8,15 +8,14 @@ import (
 // subjectMark stands for the variable part of a text.
 const subjectMark = "*"
 
-// A form is how an error looks to a node that knows no codes.
+// A form is the wire code and the text of an error.
 type form struct {
 	code wire.Code
 	text string
 }
 
-// releasedForms are the errors that nodes and commands up to 0.10.0 send without a code, and recognize by their text.
-// They must not change while 0.10.0 may run in the same cluster. No error matches two of them.
-var releasedForms = map[Code]form{
+// forms are the errors of the codes that [RefuseFor] knows.
+var forms = map[Code]form{
 	NoSuchCall:    {wire.CodeBadRequest, "no call of kind * here"},
 	NoSuchCommand: {wire.CodeBadRequest, "unknown request *"},
 	AnswerDropped: {wire.CodeBusy, "the answer does not fit the link"},
