@@ -168,6 +168,21 @@ func TestFuzzComparesCrashes(t *testing.T) {
 	}
 }
 
+// A room holds back what it tells a player until that is durable.
+func TestFuzzSeesRefusalsThatAreHeldBack(t *testing.T) {
+	for _, d := range []rooms.Durability{everySecond, rooms.Journal()} {
+		g := blitzWith("counts tries", d)
+		wantFinding(t, fuzzAfter(t, "", g), `"refusal blitz Punch State.Tries"`)
+
+		g = blitzWith("", d)
+		g.Kinds[0].Routes = []rooms.Route{rooms.OnRequest(func(g *blitz, _ rooms.Room, _ rooms.Member, _ EnPrise) (any, error) {
+			g.state.Tries++
+			return nil, rooms.Refuse("illegal")
+		})}
+		wantFinding(t, fuzzAfter(t, "", g), `"refusal blitz EnPrise State.Tries"`)
+	}
+}
+
 func TestFuzzFindingsFailUnlessIgnored(t *testing.T) {
 	const refusal, unreached = `"refusal blitz Punch State.Tries"`, `"unreached blitz EnPrise": refused`
 	g := blitzWith("counts tries", everySecond)

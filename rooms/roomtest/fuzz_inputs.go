@@ -62,6 +62,9 @@ func (c *checks) sent(p *Player, data []byte) {
 	id := routeID{kind: rt.kind.Name, role: route.Input}
 	if p.requests[p.sent] {
 		id.role = route.Request
+		if p.answer == nil && rt.actor.Urgent() { // the response waits for a checkpoint
+			rt.save()
+		}
 	}
 	to, err := route.Find(rt.kind.Routes, id.role, data)
 	if err != nil && route.Has(rt.kind.Routes, id.role) {
