@@ -36,11 +36,16 @@ func TestScriptedCallbackThatAlwaysPanicsIsSkipped(t *testing.T) {
 					time.Sleep(propagationTime)
 				}
 				s.must(bob.room.Leave(s.t.Context()))
+				before := s.counted("callback panics")
+				if before < 1 || before > 2 {
+					s.t.Errorf("%s has panicked %d times, want once or twice", callback, before)
+				}
 				s.crashHostOf(room)
 				ann.do("4")
 				s.wantNotes(room, "0", "1", "2", "3", "4")
-				if n := s.counted("callback panics"); n < 1 || n > 2 {
-					s.t.Errorf("%s has panicked %d times, want once or twice", callback, n)
+				// A checkpointed room may have lost the leave, and another build gets a try of its own.
+				if n := s.counted("callback panics") - before; n > 1 || n > 0 && d.Journaled() {
+					s.t.Errorf("%s has panicked %d times after the crash", callback, n)
 				}
 			})
 		})
