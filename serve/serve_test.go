@@ -162,7 +162,9 @@ func readsBackups(m *machine, backup string) {
 	if _, err := admin.ExportState.Call(t.Context(), gateway, api.ExportOrder{Room: "count/one", From: "7d"}); !strings.Contains(fmt.Sprint(err), "no backup is that old") {
 		t.Errorf("reading last week's backup: %v", err)
 	}
-	m.run(1, "no scheduled backups of this cluster", "data", "export", "count/one", "--from", "1ms", "--ops", "http://"+m.listen)
+	elsewhere := strings.Replace(gateway.URLs[0], "127.0.0.1", "localhost", 1) // the command takes it for another cluster
+	m.run(1, "no scheduled backups of this cluster", "data", "export", "count/one", "--from", "1ms", "--ops", elsewhere,
+		"--ops-token-file", m.data.Path(datadir.OpsTokens))
 
 	compressed, err := os.ReadFile(backup)
 	must(t, err)

@@ -36,6 +36,11 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 			return err
 		}
 	}
+	if getsNewSecret := !dir.Has(datadir.ClusterKey) && !hasGivenClusterKey(dir); startsAloneOnRedis && !ran && getsNewSecret && !s.trial {
+		if err := s.checkRedisIsUnowned(); err != nil {
+			return err
+		}
+	}
 	switch {
 	case s.redis == "" && awaitsRedis:
 		return fmt.Errorf("the restored server kept its rooms in Redis: set --redis, or remove %s to start without them", dir.Path(datadir.RoomsInRedis))
@@ -59,6 +64,15 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 		})
 	}
 	return s.checkCopy(dir, ran)
+}
+
+// checkRedisIsUnowned keeps a new server out of the store of a stopped one, which usually has the same cluster name.
+func (s *settings) checkRedisIsUnowned() error {
+	err := s.withRedis(func(ctx context.Context, store *redisstore.Store) error { return store.CheckUnowned(ctx) })
+	if errors.Is(err, redisstore.ErrUnsuitable) {
+		return err
+	}
+	return nil // the hosts wait for a Redis that is down, and report it
 }
 
 // checkOtherDirectory keeps install from replacing the world in the last data directory with an empty one.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
@@ -73,6 +74,27 @@ func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
 	redis.Kill()
 	expect("the same Redis, which is down", url+"/0", "")
 	expect("another Redis, which is down", url+"/1", "cannot move")
+}
+
+func TestNewServerKeepsOutOfAStoppedOnesStore(t *testing.T) {
+	url, redis := storetest.StartRedis(t, "--appendonly", "yes")
+	dir, s := datadir.Dir(t.TempDir()), parsed(t, "--redis", url)
+	must(t, s.checkStore(dir))
+	store, err := redisstore.New(url, redisstore.Config{AwaitAdmission: true})
+	must(t, err)
+	owner := redisstore.Owner{Name: "limpet", Secrets: []string{"a"}}
+	_, err = store.Admit(wait.Context(t), redisstore.Tenant{Owner: func() redisstore.Owner { return owner }})
+	must(t, errors.Join(err, store.Shut()))
+	if err := s.checkStore(dir); !errors.Is(err, redisstore.ErrUnsuitable) || !strings.Contains(err.Error(), "prefix=NAME") {
+		t.Errorf("with a secret that is yet to be generated: %v", err)
+	}
+	must(t, parsed(t, "--redis", url+"?prefix=staging").checkStore(dir))
+
+	t.Setenv(flags.ClusterKeyVariable, strings.Repeat("ab", 32)) // it may replace the owner's
+	must(t, s.checkStore(dir))
+	t.Setenv(flags.ClusterKeyVariable, "")
+	redis.Kill()
+	must(t, s.checkStore(dir))
 }
 
 func TestInstallCopiesOnlyToARedisThatHostsHaveNotFilled(t *testing.T) {

@@ -16,6 +16,11 @@ import (
 
 // checkHealth reports the problems that a room host's metrics do not show, and the operations that it rejects.
 func checkHealth(l *health.Findings, h *engine.Host) {
+	if errors.Is(h.Health.Err(), redisstore.ErrVolatile) { // the host has refused a new store, so it has no rooms
+		l.Found(health.StoreVolatile, "no store is begun on it")
+		l.Status = statusOf(h, l)
+		return
+	}
 	if !h.Health.Starved() {
 		checkStore(l, h.Health.Err())
 	}

@@ -51,7 +51,7 @@ func (i *inspection) owner() redisstore.Owner {
 
 // run blocks until ctx is done. Unsafe settings, or the store of another cluster, end the process.
 func (i *inspection) run(ctx context.Context) error {
-	host := redisstore.Tenant{Owner: i.owner, Visitor: underDev()}
+	host := redisstore.Tenant{Owner: i.owner, Visitor: underDev(), IfEmpty: adviceIfEmpty()}
 	for {
 		if err := i.admit(ctx, host); err != nil {
 			return err

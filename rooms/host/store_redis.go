@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
@@ -21,6 +22,18 @@ func (s *storeFlags) openRedis(w certs.Watch, cfg redisstore.Config) (*redisstor
 
 // underDev reports whether limpet dev has started this process.
 func underDev() bool { return os.Getenv(flags.DevNodeVariable) != "" }
+
+// adviceIfEmpty returns how to do without the rooms that the serve above this host has stored in Redis, or "" if there are none.
+func adviceIfEmpty() string {
+	dir := datadir.Dir(os.Getenv(flags.ServeDataVariable))
+	if dir == "" {
+		return ""
+	}
+	if state, _ := dir.ReadState(); !state.RedisUsed { // serve has just written it, or failed
+		return ""
+	}
+	return "to start without those rooms, stop the server and remove " + dir.Path(datadir.StateFile)
+}
 
 // dangers returns the security warnings for a Redis that is not on loopback.
 func (s *storeFlags) dangers() (lines []string) {

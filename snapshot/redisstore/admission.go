@@ -17,13 +17,15 @@ type Tenant struct {
 	Owner func() Owner
 	// Visitor is set for a development host. It keeps out of another cluster's store, but makes no store its own.
 	Visitor bool
+	// IfEmpty is set if the host knows that the store has had data. An empty one is then refused with this advice.
+	IfEmpty string
 }
 
 // ErrVolatile means that Redis would lose confirmed writes in a crash. It is returned wrapped.
 var ErrVolatile = errors.New("reports neither a replica nor an append-only file")
 
-// volatileRemedy is for a Redis with ErrVolatile.
-const volatileRemedy = "turn on appendonly (redis-cli config set appendonly yes, and in its configuration), or give it a replica; " +
+// volatileRemedy is for a new store with ErrVolatile. CONFIG SET would overwrite a file that Redis has not loaded.
+const volatileRemedy = "restart it with appendonly yes in its configuration, or give it a replica; " +
 	"if it is durable in another way, or the data may be lost, add assume_durable=true to the URL"
 
 // isVolatile reports whether a server's own INFO says that a crash loses writes. Silence proves nothing: managed services
@@ -41,22 +43,43 @@ func (s *Store) checkNewStore(ctx context.Context) error {
 	if err != nil || volatile == nil {
 		return err
 	}
-	for _, key := range []string{s.guardKey(), s.sourceKey()} {
-		if n, err := s.client.Exists(ctx, key).Result(); n > 0 || err != nil {
-			return err
-		}
-	}
-	if s.cluster { // the shard with those keys may be the one that has lost its data
-		if found, err := s.survey(ctx); found.used || found.data != "" || err != nil {
-			return err
-		}
+	if empty, err := s.isEmpty(ctx); !empty || err != nil {
+		return err
 	}
 	return &Trouble{"a crash of this Redis would lose confirmed data, so no store is begun on it: " + volatileRemedy, volatile}
 }
 
-// Admit is Inspect for a host. It also returns ErrUnsuitable for the store of another cluster, and a [Trouble] with
-// ErrVolatile for a new store on a Redis that would lose it. It lets the calls pass that [Config.AwaitAdmission] holds back,
-// even if it then fails to write: an operator may need the host to make room in a full Redis.
+// isEmpty reports whether neither a host nor an import has written to the store.
+func (s *Store) isEmpty(ctx context.Context) (bool, error) {
+	for _, key := range []string{s.guardKey(), s.sourceKey()} {
+		if n, err := s.client.Exists(ctx, key).Result(); n > 0 || err != nil {
+			return false, err
+		}
+	}
+	if !s.cluster {
+		return true, nil
+	}
+	found, err := s.survey(ctx) // the shard with those keys may be the one that has lost its data
+	return !found.used && found.data == "", err
+}
+
+// checkNotLost returns an ErrUnsuitable if the store is empty, although t knows that it has had data.
+func (s *Store) checkNotLost(ctx context.Context, t Tenant) error {
+	if t.IfEmpty == "" {
+		return nil
+	}
+	ctx, cancel := snapshot.WithDeadline(ctx)
+	defer cancel()
+	if empty, err := s.isEmpty(ctx); !empty || err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: it has lost the rooms of this server: if it has an append-only file, restart it with appendonly yes "+
+		"(CONFIG SET would overwrite that), or else restore a backup; %s", ErrUnsuitable, t.IfEmpty)
+}
+
+// Admit is Inspect for a host. It also returns ErrUnsuitable for a lost store and for that of another cluster, and a
+// [Trouble] with ErrVolatile for a new store on a Redis that would lose it. It lets the calls pass that [Config.AwaitAdmission]
+// holds back, even if it then fails to write: an operator may need the host to make room in a full Redis.
 func (s *Store) Admit(ctx context.Context, t Tenant) (warnings []string, err error) {
 	ctx = admitted(ctx)
 	if warnings, err = s.inspectServers(ctx); err == nil {
@@ -76,7 +99,10 @@ func (s *Store) checkTenant(ctx context.Context, t Tenant) (err error) {
 	if s.admission.isGranted() {
 		return s.findReplicas(ctx)
 	}
-	if err = s.checkNewStore(ctx); err != nil {
+	if err = s.checkNotLost(ctx, t); err == nil {
+		err = s.checkNewStore(ctx)
+	}
+	if err != nil {
 		return explained(err)
 	}
 	if t.Visitor {

@@ -123,6 +123,22 @@ func TestSharedStoreIsReported(t *testing.T) {
 	})
 }
 
+func TestHostThatKnowsOfDataRefusesAnEmptyStore(t *testing.T) {
+	url, _ := storetest.StartRedis(t, "--appendonly", "yes")
+	first, err := admit(t, url, tenant("game", "a"))
+	noError(t, err)
+	returning := tenant("game", "a")
+	returning.IfEmpty = "or forget it"
+	_, err = admit(t, url, returning)
+	noError(t, errors.Join(err, first.client.FlushAll(t.Context()).Err()))
+	noError(t, first.client.ConfigSet(t.Context(), "appendonly", "no").Err()) // the remedy for that would overwrite the file
+	for range 2 {
+		if _, err = admit(t, url, returning); !errors.Is(err, ErrUnsuitable) || !strings.Contains(err.Error(), returning.IfEmpty) {
+			t.Errorf("on the emptied store: %v", err)
+		}
+	}
+}
+
 func TestNoNewStoreOnAVolatileRedis(t *testing.T) {
 	url, _ := storetest.StartRedis(t, "--save", "3600 1")
 	who, ctx, plain := tenant("game", "a"), wait.Context(t), dialed(t, url)

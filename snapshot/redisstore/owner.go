@@ -101,8 +101,7 @@ func (s *Store) checkOwner(ctx context.Context, self Owner) (record string, err 
 		return record, nil
 	}
 	if !other.mayBecome(self) {
-		return "", fmt.Errorf("%w; if the data is meant for this cluster, stop the other one and delete the key %s",
-			s.errOtherCluster(other, self), s.ownerKey())
+		return "", s.errStranger(other, self)
 	}
 	for began := time.Now(); time.Since(began) < ownerSilence; {
 		if !retry.Sleep(ctx, WatchInterval/4) {
@@ -121,6 +120,21 @@ func (s *Store) checkOwner(ctx context.Context, self Owner) (record string, err 
 		return now, nil // another host of this cluster has taken the store over
 	}
 	return record, nil
+}
+
+// CheckUnowned returns an ErrUnsuitable if the store belongs to a cluster. It is for one that is about to get its first
+// secret, which its hosts could not tell from a replaced one.
+func (s *Store) CheckUnowned(ctx context.Context) error {
+	record, err := s.readOwner(ctx)
+	if other, found := otherOwner(record, Owner{}); found {
+		return s.errStranger(other, Owner{})
+	}
+	return err
+}
+
+func (s *Store) errStranger(other, self Owner) error {
+	return fmt.Errorf("%w; if the data is meant for this cluster, stop the other one and delete the key %s",
+		s.errOtherCluster(other, self), s.ownerKey())
 }
 
 func (s *Store) errOtherCluster(other, self Owner) error {

@@ -162,8 +162,8 @@ var (
 		Do: "Stop the cluster to which the data does not belong, and add another prefix=NAME to its --redis URL."})
 	StoreVolatile = condition(byHosts, api.Critical, "store_volatile", Condition{
 		Title: "Redis has neither a replica nor an append-only file: its crash would lose confirmed data", Runbook: "LimpetStoreVolatile",
-		Do: "Run redis-cli config set appendonly yes and add that to its configuration, or give it a replica. If it is durable " +
-			"in another way, add assume_durable=true to the hosts' --redis URL."})
+		Do: "Give it a replica, or add appendonly yes to its configuration: then restart it if it is empty, and otherwise run " +
+			"redis-cli config set appendonly yes. If it is durable in another way, add assume_durable=true to the hosts' --redis URL."})
 	StoreLostData = condition(byHosts, api.Critical, "store_lost_data", Condition{
 		Title: "The store lost data: live rooms are saved again, others may have rolled back", Runbook: "LimpetStoreLostData",
 		Counts: "times", causes: []*Condition{StoreAwaitsRestore},
@@ -256,7 +256,7 @@ const lagLasts = 15
 // Problems that players notice.
 var (
 	RoomsFailing = condition(byHosts, api.Warning, "rooms_failing", Condition{
-		Title: "The game's code has panicked or hung in the last two minutes", Runbook: "LimpetRoomsFail", Counts: "times",
+		Title: "The game's code has panicked, hung or overfilled a room in the last two minutes", Runbook: "LimpetRoomsFail", Counts: "times",
 		Status: "rooms fail", diagnosed: true, byBuild: true,
 		Do: "limpet history names the rooms, the panics and their senders, and the hosts' logs have the stacks. If somebody " +
 			"causes them on purpose, run limpet ban USER."})

@@ -55,6 +55,8 @@ type State struct {
 	Nodes   []Node `json:"nodes"` // under serve the gateway, then the hosts
 	// RedisAt says which Redis that is, without credentials. Releases before 0.11.0 leave it empty.
 	RedisAt string `json:"redis_at,omitempty"`
+	// RedisUsed is set once a host has reached Redis. From then on, hosts refuse an empty one.
+	RedisUsed bool `json:"redis_used,omitempty"`
 	// Unused is set until a host has reached the store. Until then, the server may still choose another.
 	Unused bool `json:"unused,omitempty"`
 	// Joined is set if the nodes belong to a cluster, and systemd runs them in place of serve.

@@ -202,8 +202,7 @@ func (r *room) checkpointRefused(now time.Time, err error) {
 	if !r.save.IsRejected() {
 		countFailure(r.host.Calls, r.id, "could not be saved", err)
 		r.host.Supervisor.failures.refused.Add(1)
-		r.log().Error().Err(err).Msg("checkpoint rejected: durable acks pause, and a crash would roll the room back to " +
-			"its last checkpoint")
+		r.log().Error().Err(err).Msg("checkpoint rejected: the room confirms nothing that it cannot save")
 	}
 	r.metrics.checkpointRefused.Inc()
 	r.save.Rejected(now, r.kind.Durability.Interval())

@@ -232,7 +232,7 @@ func (s *StoreHealth) CheckLoss() error {
 	if !l.isLostLocked() {
 		return nil
 	}
-	return fmt.Errorf("since %s", l.since.UTC().Format(time.RFC3339))
+	return fmt.Errorf("lost at %s", l.since.UTC().Format(time.RFC3339))
 }
 
 // AcceptLoss lets all hosts create rooms again that the store has lost. It reports whether there was a loss to accept.
