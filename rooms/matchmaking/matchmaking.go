@@ -85,8 +85,8 @@ type Match struct {
 type Seat struct {
 	Team   int // from 0
 	Rating int
-	Party  string `json:",omitempty"` // of its ticket
-	Data   any    `json:",omitempty"` // of its ticket
+	Party  string `json:",omitempty"`                      // of its ticket
+	Data   any    `json:",omitempty" limpet:"placeholder"` // of its ticket
 }
 
 // Backfill is a message with which a running match asks its queue for more

@@ -32,6 +32,9 @@ func (r release) rollSpreadReminders(t *testing.T) {
 	shards, err := cluster.LaunchShards(ctx, t.TempDir(), 3)
 	must(err)
 	t.Cleanup(shards.Stop)
+	for _, s := range shards {
+		must(s.Client.ConfigSet(ctx, "appendonly", "yes").Err())
+	}
 	const spread = "&spread_reminders=true"
 	steps := []struct{ program, query string }{{next, ""}, {old, ""}, {next, spread}, {old, spread}, {next, spread}}
 	var logs []string

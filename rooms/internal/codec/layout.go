@@ -69,7 +69,9 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 			l.fields, hidden = append(l.fields, all[0]), hidden[1:]
 		}
 		for _, f := range hidden {
-			l.omit(t, f.index, fmt.Sprintf("has the same saved name as another field, %q: give it another in a cbor tag", f.name))
+			if !isPlaceholder(t.FieldByIndex(f.index)) {
+				l.omit(t, f.index, fmt.Sprintf("has the same saved name as another field, %q: give it another in a cbor tag", f.name))
+			}
 		}
 		all = all[n:]
 	}

@@ -74,6 +74,9 @@ func MayBeLost(owner reflect.Type, f reflect.StructField) bool {
 	return tagOf(f) == "-" || f.Name == "_" || f.Type.Size() == 0 || isLock(owner) || isLock(f.Type) || isProtobufInternal(owner, f)
 }
 
+// isPlaceholder reports whether a field of Limpet's is meant to be hidden by a game's own, which then receives its value.
+func isPlaceholder(f reflect.StructField) bool { return f.Tag.Get("limpet") == "placeholder" }
+
 func isLock(t reflect.Type) bool {
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
