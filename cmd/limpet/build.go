@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/build"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/cmd/limpet/internal/starter"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
@@ -18,8 +17,7 @@ import (
 )
 
 func runBuild(ctx context.Context, args []string, s cli.Streams) int {
-	cfg := build.Config{Log: s.Err, Limpet: starter.Own}
-	var checkout string
+	cfg := build.Config{Log: s.Err}
 	f := flags.New("limpet build", "Builds a game's rooms, its web client and a gateway into one static executable. DIR holds "+
 		"the main package, and defaults to the current directory.")
 	f.Out, f.Err = s.Out, s.Err
@@ -31,8 +29,6 @@ func runBuild(ctx context.Context, args []string, s cli.Streams) int {
 	f.String(&cfg.Version, "tag", "", "VERSION", "the build's version and the image's tag; defaults to the Git tag or commit", build.CheckVersion)
 	f.String(&cfg.Pages, "pages", "", "DIR", "web client, or none; defaults to the game's web directory")
 	bundlerFlag(f, &cfg.Bundler)
-	f.String(&checkout, "checkout", "", "DIR", "Limpet checkout for a game whose Limpet predates this command; defaults to this "+
-		"program's source")
 	if status, ok := f.Parse(args); !ok {
 		return status
 	}
@@ -41,9 +37,6 @@ func runBuild(ctx context.Context, args []string, s cli.Streams) int {
 	}
 	if len(f.Args()) > 0 {
 		cfg.Package = f.Args()[0]
-	}
-	if checkout != "" {
-		cfg.Limpet = func() (starter.Source, error) { return starter.Checkout(checkout) }
 	}
 	ctx, stop := daemon.Signals(ctx, func() { os.Exit(1) })
 	defer stop()

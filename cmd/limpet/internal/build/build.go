@@ -17,7 +17,6 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/cmd/limpet/internal/starter"
 	"github.com/limpet-games/limpet/internal/ship/image"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
@@ -32,8 +31,7 @@ type Config struct {
 	Platforms []string // OS/ARCH; only an image can have several
 	Image     bool
 
-	Limpet func() (starter.Source, error) // replaces a game's version of Limpet that predates package serve
-	Log    io.Writer                      // receives progress and warnings
+	Log io.Writer // receives progress and warnings
 }
 
 // Result describes what was built.

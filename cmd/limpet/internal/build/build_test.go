@@ -15,17 +15,17 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/cmd/limpet/internal/starter"
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
 // Most tests build against a small stand-in for Limpet, which links in a fraction of a second. Its serve.Main prints
 // what it was given.
 var (
-	oldLimpet = tree{
+	hostStandIn = tree{
 		"go.mod": "module " + limpet + "\n\ngo 1.26\n", "LICENSE": "Limpet's license",
 		"rooms/host/host.go": "package host\n\nfunc Main() {}\n",
 	}
@@ -56,7 +56,7 @@ const (
 	gameMain = "package main\n\nimport \"" + limpet + "/rooms/host\"\n\nvar _ = func() int { println(\"main's variables\"); return 0 }()\n\nfunc main() { host.Main() }\n"
 )
 
-// project creates a game next to the stand-ins "limpet" and "old", and enters its directory.
+// project creates a game next to the stand-in "limpet", and enters its directory.
 func project(t *testing.T, files tree) Config {
 	t.Helper()
 	if flags := os.Getenv("GOFLAGS"); !strings.Contains(flags, "-trimpath") { // as this test was compiled
@@ -66,13 +66,12 @@ func project(t *testing.T, files tree) Config {
 	t.Setenv("GOWORK", "")
 	t.Setenv("CGO_ENABLED", "0")
 	top := filepath.Join(t.TempDir(), "my gämes")
-	write(t, filepath.Join(top, "old"), oldLimpet)
-	write(t, filepath.Join(top, "limpet"), oldLimpet)
+	write(t, filepath.Join(top, "limpet"), hostStandIn)
 	write(t, filepath.Join(top, "limpet"), serveStandIn)
 	write(t, filepath.Join(top, "game"), tree{"go.mod": gameMod})
 	write(t, filepath.Join(top, "game"), files)
 	t.Chdir(filepath.Join(top, "game"))
-	return Config{Log: &bytes.Buffer{}, Limpet: func() (starter.Source, error) { return starter.Checkout(filepath.Join(top, "limpet")) }}
+	return Config{Log: &bytes.Buffer{}}
 }
 
 func output(t *testing.T, program string, args ...string) string {
@@ -161,23 +160,22 @@ func TestBuildIsReproducibleAndStamped(t *testing.T) {
 
 func TestBuildUsesTheGamesWorkspace(t *testing.T) {
 	c := project(t, tree{
-		"go.mod":             strings.Replace(gameMod, "../limpet", "../old", 1) + "\nrequire example.com/patched v1.0.0\n",
+		"go.mod":             gameMod + "\nrequire example.com/patched v1.0.0\n",
 		"cmd/server/main.go": gameMain, "cmd/server/more.go": "package main\n\nimport (_ \"example.com/rules\"; _ \"example.com/patched\")\n",
 		"bots/main.go":    "package main\n\nfunc main() {}\n",
-		"../go.work":      "go 1.26\n\nuse (\n./game\n./rules\n./old\n)\n\nreplace example.com/patched => ./patched\n",
+		"../go.work":      "go 1.26\n\nuse (\n./game\n./rules\n)\n\nreplace example.com/patched => ./patched\n",
 		"../rules/go.mod": "module example.com/rules\n\ngo 1.26\n", "../rules/a.go": "package rules\n",
 		"../patched/go.mod": "module example.com/patched\n\ngo 1.26\n", "../patched/a.go": "package patched\n", "../patched/NOTICE": "patched's notice",
 		"../patched/c.go": "package patched\n\nimport \"C\"\n",
 	})
-	run(t, c, nil, "name server version devel page false", "predates limpet build", "patched's notice", "example.com/patched uses cgo")
+	run(t, c, nil, "name server version devel page false", "patched's notice", "example.com/patched uses cgo")
 }
 
-// A limpet from go install upgrades the game to its own published version.
-func TestBuildDownloadsItsOwnLimpet(t *testing.T) {
-	c := project(t, tree{"go.mod": strings.Replace(gameMod, "../limpet", "../old", 1), "main.go": gameMain})
+func TestBuildDownloadsTheGamesLimpet(t *testing.T) {
+	c := project(t, tree{"go.mod": "module example.com/tug\n\ngo 1.26\n\nrequire " + limpet + " v0.9.0\n", "main.go": gameMain})
 	var packed bytes.Buffer
 	w := zip.NewWriter(&packed)
-	for _, files := range []tree{oldLimpet, serveStandIn} {
+	for _, files := range []tree{hostStandIn, serveStandIn} {
 		for name, text := range files {
 			f, err := w.Create(limpet + "@v0.9.0/" + name)
 			if err == nil {
@@ -193,19 +191,12 @@ func TestBuildDownloadsItsOwnLimpet(t *testing.T) {
 	}
 	proxy := t.TempDir()
 	write(t, filepath.Join(proxy, limpet, "@v"), tree{
-		"v0.9.0.zip": packed.String(), "v0.9.0.mod": oldLimpet["go.mod"], "v0.9.0.info": `{"Version": "v0.9.0"}`,
+		"v0.9.0.zip": packed.String(), "v0.9.0.mod": hostStandIn["go.mod"], "v0.9.0.info": `{"Version": "v0.9.0"}`,
 	})
 	t.Setenv("GOPROXY", "file://"+proxy)
 	t.Setenv("GOSUMDB", "off")
 	t.Setenv("GOMODCACHE", t.TempDir())
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -modcacherw")
-	c.Limpet = func() (starter.Source, error) { return starter.Source{Version: "v0.9.0"}, nil }
-	run(t, c, nil, "predates limpet build", "go mod download "+limpet+"@v0.9.0")
-
-	// A game that requires a recent Limpet keeps it, even if that has yet to be downloaded.
-	t.Setenv("GOMODCACHE", t.TempDir())
-	write(t, ".", tree{"go.mod": "module example.com/tug\n\ngo 1.26\n\nrequire " + limpet + " v0.9.0\n"})
-	c.Limpet = func() (starter.Source, error) { return starter.Source{}, starter.ErrNoCheckout }
 	run(t, c, nil, "go mod download "+limpet+"@v0.9.0")
 }
 
@@ -313,15 +304,15 @@ func TestOutdatedConstantsAreNotShipped(t *testing.T) {
 }
 
 // The game's go.mod has none of the dependencies of package serve, and it has no go.sum.
-func TestGameOfAnEarlierReleaseBuildsWithThisOne(t *testing.T) {
-	checkout, err := starter.Checkout("../../../..")
+func TestGameBuildsWithTheRealLimpet(t *testing.T) {
+	checkout, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
 	// The build is offline, and a workspace needs more go.mod files than compiling this module has downloaded.
 	output(t, "go", "mod", "graph")
-	c := project(t, tree{"go.mod": strings.Replace(gameMod, "../limpet", "../old", 1), "main.go": gameMain})
-	c.Version, c.Limpet = "v3", func() (starter.Source, error) { return checkout, nil }
+	c := project(t, tree{"go.mod": strings.Replace(gameMod, "../limpet", strconv.Quote(checkout), 1), "main.go": gameMain})
+	c.Version = "v3"
 	run(t, c, []string{"licenses"}, "go mod download github.com/hashicorp/memberlist@", "Mozilla Public License", "The Prometheus Authors")
 	if got := output(t, "./tug", "roomd", "--version"); !strings.Contains(got, "build v3\n") {
 		t.Errorf("version: %s", got)
