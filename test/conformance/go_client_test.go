@@ -26,8 +26,10 @@ import (
 
 func TestGoClient(t *testing.T) {
 	s := readSuite(t)
+	s.pipelines = true
 	for _, x := range s.scripts {
-		if strings.HasPrefix(x.Name, "types/") || strings.HasPrefix(x.Name, "clock/") { // Go has neither generated types nor a room's clock
+		// Go has neither generated types nor a room's clock, and takes every gateway to have minor 5.
+		if strings.HasPrefix(x.Name, "types/") || strings.HasPrefix(x.Name, "clock/") || strings.Contains(x.Name, "an older gateway") {
 			continue
 		}
 		t.Run(x.Name, func(t *testing.T) {

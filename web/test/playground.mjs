@@ -35,6 +35,7 @@ export async function playsInPlayground(browser, base, shot) {
     await player.locator('.sent li', { hasText: /2 × .*failed: it is not your turn/s }).waitFor();
   }
   await page.locator('.tree li', { hasText: /^hand\s*[6-9]/ }).first().waitFor();
+  await bob.getByLabel('Input', { exact: true }).fill('{}');
   await bob.getByText('Request', { exact: true }).click();
   await bob.locator('.heard [data-event=error]', { hasText: 'do not accept requests' }).waitFor();
   await shot(page, 'playground');
