@@ -19,7 +19,7 @@ func (x *target) enter(t *testing.T, from, room string) *attacker {
 	if status != http.StatusSwitchingProtocols {
 		return nil
 	}
-	var hello wire.Hello
+	hello := wire.Hello{Minor: wire.Minor}
 	rand.Read(hello.Instance[:])
 	if err == nil {
 		err = a.send(hello.Append(nil))

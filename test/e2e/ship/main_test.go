@@ -62,7 +62,8 @@ func enter(m *testing.M) (status int, err error) {
 		return 0, cmd.Run()
 	}
 	err = errors.Join(
-		shadow("/etc", "hosts", "passwd", "group", "systemd", "sysusers.d"), shadow("/run", "systemd"), shadow("/var/lib"), shadow("/usr/local/bin"))
+		shadow("/etc", "hosts", "passwd", "group", "systemd", "sysusers.d"), shadow("/run", "systemd"), shadow("/var/lib"), shadow("/usr/local/bin"),
+		syscall.Mount("tmpfs", "/dev/shm", "tmpfs", 0, "mode=1777")) // install would find the rooms of other tests' hosts
 	if err != nil {
 		return 1, err
 	}
