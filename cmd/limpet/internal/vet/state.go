@@ -182,7 +182,7 @@ func (g *game) checkUnsaved(h *handler, state types.Type, saved []*types.Var) {
 			}
 			switch {
 			case tag.Get("cbor") == "-":
-			case !f.Exported() && !(f.Embedded() && isStruct(f.Type())) && !mayBeLost(s, i):
+			case !f.Exported() && (!f.Embedded() || !isStruct(f.Type())) && !mayBeLost(s, i):
 				g.report(f.Pos(), "%s is not saved, because it is unexported: export it and hide it with share:\"-\", "+
 					"or tag it cbor:\"-\" if it may be lost", f.Name())
 			case isCode(f.Type()) && !mayBeLost(s, i):
