@@ -35,7 +35,7 @@ func TestGoClient(t *testing.T) {
 		t.Run(x.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := &goDriver{stop: func() {}}
-				d.reclaims = slices.ContainsFunc(x.Steps, func(step object) bool { return step["reclaim"] == true })
+				d.reclaims = !slices.ContainsFunc(x.Steps, func(step object) bool { return step["reclaim"] == false })
 				defer func() { d.stop() }()
 				if err := s.play(x, d.drive); err != nil {
 					t.Error(err)

@@ -13,11 +13,12 @@ import { getGlobal, newInstance, platformEnv, watchPage } from './globals.js';
 import { Guest } from './guest.js';
 import { callGateway, fetchAs } from './http.js';
 import { abortReason } from './joins.js';
-import { memo } from './persist.js';
 import { Room } from './room.js';
+import { ownMemo, tabMemo } from './seats.js';
 import { clusterNames, warner } from './storage.js';
 import { TokenSource } from './token.js';
 import { Updates } from './updates.js';
+import { decodeUTF8 } from './utf8.js';
 import { VERSION } from './version.js';
 import { filterBytes, roomList, Watch } from './watch.js';
 
@@ -82,6 +83,9 @@ export class Client extends Emitter {
   // Vue does not proxy an object with a custom tag.
   get [Symbol.toStringTag]() { return 'LimpetClient'; }
 
+  // A listener may close the client while it still has events to report.
+  _isSilent(event) { return this.#closeError !== null && event !== 'closed' && event !== 'update'; }
+
   get connectionState() { return this.#connector.state; }
   get state() {
     if (!this.#connection) return this.connectionState;
@@ -112,6 +116,7 @@ export class Client extends Emitter {
     const same = [...this.#rooms].find((r) => r._shares(room));
     if (same) return same._join({ signal, timeout });
     this.#rooms.add(room);
+    room._memo?.hold();
     const joining = room._join({ signal, timeout });
     this.#request(room);
     return joining;
@@ -120,17 +125,19 @@ export class Client extends Emitter {
   /** Creates a room with settings and joins it, or rejects with a LimpetError. */
   create(kind, settings = null, { name, ...options } = {}) { return this.join(kind, name, { ...options, settings }); }
 
-  #newRoom(kind, name, { data, settings, mode = defaultMode(name, settings), filter, persist = false, reclaim = false, position = 'fresh', limits }) {
+  #newRoom(kind, name, { data, settings, mode = defaultMode(name, settings), filter, persist = true, reclaim = true, position = 'fresh', limits }) {
     if (!(mode in Mode)) throw new TypeError(`mode ${mode}: want ${Object.keys(Mode).join(', ')}`);
     if (filter && mode !== 'any') throw new TypeError(`a filter requires mode any, not ${mode}`);
     const creation = settings === undefined ? null : new Creation(settings);
     if (creation && mode !== 'create') throw new TypeError(`settings require mode create, not ${mode}`);
     const storage = persist === true ? getGlobal('sessionStorage') : persist;
-    const memoFor = (key) => (storage ? memo(storage, `limpet:${kind}/${key}${mode === 'spectate' ? ':spectate' : ''}`, this.#names, this.#warn) : null);
+    const filtered = filterBytes(filter), memo = storage === getGlobal('sessionStorage') ? tabMemo : ownMemo;
+    const wish = { kind, spectates: mode === 'spectate', filter: decodeUTF8(filtered) };
+    const memoFor = (room) => (storage ? memo(storage, { ...wish, name: room }, this.#names, this.#warn) : null);
     const saves = creation && !name ? null : memoFor(name); // a created room is saved under the name that it gets
     const saved = saves?.load() ?? null;
     if (saved && position !== 'kept') saved.at = null;
-    return new Room(this.#link(), { kind, name, mode, filter: filterBytes(filter), data, creation, reclaim, memo: saves, memoFor, saved, limits });
+    return new Room(this.#link(), { kind, name, mode, filter: filtered, data, creation, reclaim, memo: saves, memoFor, saved, limits });
   }
 
   /** Lists joinable rooms of a kind by name, and reports how complete the list is. */
@@ -295,7 +302,11 @@ export class Client extends Emitter {
       queue: (room) => client.#connection?.queue(room),
       request: (room) => client.#request(room),
       reconnect: (why) => client.#connector.reconnect(why),
-      forget: (room) => { client.#rooms.delete(room); client.#sendQueuedJoins(); },
+      forget: (room) => {
+        room._memo?.release();
+        client.#rooms.delete(room);
+        client.#sendQueuedJoins();
+      },
       full: (event) => client.emit('full', event),
       settled: () => client.#sendQueuedJoins(),
       get why() { return client.#waitReason; },
@@ -349,6 +360,7 @@ export class Client extends Emitter {
 
   // Ends a membership for this page. A reload can still resume it.
   #endMembership(room, err) {
+    room._memo?.release();
     room._memo = null;
     room._end(err.code, err.text);
   }

@@ -20,8 +20,10 @@ export class Emitter {
   }
   listens(event) { return this.#listeners.get(event).size > 0; }
   emit(event, value) {
-    for (const fn of [...this.#listeners.get(event)]) attempt(() => fn(value));
+    for (const fn of [...this.#listeners.get(event)]) if (!this._isSilent(event)) attempt(() => fn(value));
   }
+  /** Reports whether an event is no longer delivered. @type {(event: string) => boolean} */
+  _isSilent() { return false; }
 }
 
 /**

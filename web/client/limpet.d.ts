@@ -171,13 +171,13 @@ export interface JoinOptions<D = Data> {
   /** With mode 'any', the rooms that matchmaking considers. */
   filter?: Filter;
   /**
-   * Stores the resume token and join data in sessionStorage, or in the given storage, so that the membership survives
-   * a reload.
+   * Where the membership is stored, so that it survives a reload: by default in sessionStorage, with false nowhere, or
+   * in the given storage, which must be synchronous.
    */
   persist?: boolean | Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>;
   /**
-   * Takes back a seat that the room holds for this user, such as that of a closed tab. With mode 'any' it looks in all
-   * rooms of the kind that matchmaking would consider. It needs a lasting identity: the option `guest` or `token`.
+   * By default a join takes back a seat that the room holds for this user, such as that of a closed tab. With mode 'any'
+   * it looks in all rooms of the kind that matchmaking would consider. With false it does not.
    */
   reclaim?: boolean;
   /** After a reload, 'fresh' (default) receives the full state again, and 'kept' continues from the last message. */
@@ -353,7 +353,7 @@ export interface Room<K extends string = string> {
   request(data: Request<K> | RequestAsShared<K>, options?: RequestOptions): Promise<Payload<Answer<K>>>;
   /** Ends the membership. Resolves when the room has confirmed it. */
   leave(): Promise<unknown>;
-  /** With `persist`, saves the resume data now. The client also saves it automatically. */
+  /** Saves what a reload needs now. The client also saves it automatically. */
   save(): void;
   /**
    * Adds a listener and returns a function that removes it. Messages, the newest value of each key and the `left`
@@ -504,7 +504,7 @@ export interface Client {
   join<K extends string>(kind: string extends K ? K : never, name?: string, options?: JoinOptions): Promise<Room>;
   /**
    * Creates a room with settings for its kind's `rooms.OnCreate`, at most 64 KiB, and joins it. If the game refuses, it
-   * rejects with a LimpetError, and no room remains. With `persist`, a join of the room's name resumes the membership.
+   * rejects with a LimpetError, and no room remains. After a reload, a join of the room's name resumes the membership.
    */
   create<K extends KindName>(kind: K, settings: Settings<K>, options?: CreateOptions<JoinData<K>>): Promise<Room<K>>;
   create<K extends string>(kind: string extends K ? K : never, settings: Data, options?: CreateOptions): Promise<Room>;

@@ -297,7 +297,7 @@ export class Room extends View {
     this.state = 'dropped';
     this._droppedAt = this._link.env.now();
     this._updateStatus();
-    this.emit('dropped', end);
+    if (this.state === 'dropped') this.emit('dropped', end); // unless a listener has closed the client
   }
 
   _joined(f, gateway) {
@@ -308,7 +308,10 @@ export class Room extends View {
       Object.assign(this, { epoch: 0, incarnation: 0, _next: { kind, name } });
     }
     if (this._isStale(f) || this._resyncIfUndone(f)) return;
-    if (this._creation) this._memo ??= this._memoFor(name);
+    if (this._creation && !this._memo) {
+      this._memo = this._memoFor(name);
+      this._memo?.hold();
+    }
     if (this._next && !first) this._next = { kind, name, member };
     else Object.assign(this, { kind, name, member, _next: null });
     Object.assign(this, { state: 'joined', _handle: f.handle, _ref: 0, _creation: null, _takenBack: false });
@@ -462,7 +465,8 @@ export class Room extends View {
     if (!this._token || this._leaving) return;
     const { first } = this._unheard;
     const at = first ? { epoch: first.epoch, seq: first.seq - 1 } : this._at;
-    this._memo?.save({ token: this._token, data: this._data, name: this.name, at });
+    const { kind, name } = this._next ?? this;
+    this._memo?.save({ token: this._token, data: this._data, name: this.name, room: `${kind}/${name}`, at });
   }
 
   // Handles the rejection of a join or a resume.

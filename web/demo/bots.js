@@ -37,7 +37,7 @@ export function keepCompany(room, connect, failed) {
  */
 function startBot(client, pool, data, failed) {
   let timer = 0;
-  const joining = client.join(pool.kind, pool.name, { mode: 'join', data }).then((room) => {
+  const joining = client.join(pool.kind, pool.name, { mode: 'join', data, persist: false }).then((room) => {
     timer = setInterval(() => act(room), STEP_MS);
     room.on('left', () => {
       clearInterval(timer);

@@ -80,7 +80,7 @@ sealed class Driver
                 Settle(c["id"], async () =>
                 {
                     var options = new JoinOptions { Mode = Enum.Parse<JoinMode>(Text("mode"), true), Data = Text("data"), Filter = filter };
-                    options.Reclaim = c.ContainsKey("reclaim");
+                    if (c.ContainsKey("reclaim")) options.Reclaim = false;
                     var kind = new Kind<StateObject>(Text("kind"), types);
                     room = await (c.ContainsKey("settings") ? client.Create(kind, Text("settings"), Text("name"), new JoinOptions { Data = Text("data") })
                         : client.Join(kind, Text("name"), options));

@@ -58,12 +58,14 @@ test('a guest of 0.9.0 stays, and is withheld from other domains once its cluste
 test("a seat in sessionStorage is not presented to another game's server", async (t) => {
   inPage(t);
   const first = await harness({ urls: 'wss://a.example' });
-  await first.join({}, { persist: true });
+  await first.join();
+  first.client.close();
   for (const [urls, resumes] of [['wss://b.example', 0], ['wss://a.example', 1]]) {
     const h = await harness({ urls });
-    h.client.join('arena', 'lobby', { persist: true }).catch(() => {});
+    h.client.join('arena', 'lobby').catch(() => {});
     h.socket.up();
     assert.equal(h.socket.all('resume').length, resumes, urls);
+    h.client.close();
   }
 });
 

@@ -66,7 +66,7 @@ namespace Limpet
         public Filter Filter;
 
         /// <summary>Takes back the seat that a room still holds for this user, as after a restart of the game, instead of a new one.</summary>
-        public bool Reclaim;
+        public bool Reclaim = true;
 
         /// <summary>How long to wait for a response. Waiting for a place in a full cluster, or for the first state, does not count.</summary>
         public double TimeoutMs = 20_000;

@@ -148,7 +148,7 @@ func open() -> void:
 ## [code]data[/code]: what the room's Join receives, encoded like an input.[br]
 ## [code]mode[/code]: a [enum Mode]; the default is JOIN_OR_CREATE with a name, and ANY without one.[br]
 ## [code]filter[/code]: a dictionary with any of pool, labels, seats and build, for matchmaking with the mode ANY.[br]
-## [code]reclaim[/code]: takes back the seat that a room still holds for this user, as after a restart of the game.[br]
+## [code]reclaim[/code]: false asks for a new seat, even if a room still holds one for this user, as after a restart of the game.[br]
 ## [code]timeout[/code]: seconds to wait for a response, by default 20. Waiting for a place in a full cluster does not count.
 func join(kind: String, room_name: String = "", options: Dictionary = {}) -> LimpetRoom:
 	var room := _enter(kind, room_name, options, null)

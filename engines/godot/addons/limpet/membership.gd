@@ -77,7 +77,7 @@ func _init(client: LimpetClient, room: LimpetRoom, options: Dictionary, settings
 	_mode = options.get("mode", LimpetClient.Mode.JOIN_OR_CREATE if _name else LimpetClient.Mode.ANY)
 	_data = data.bytes
 	_filter = filter.bytes
-	_join_flags = Frames.RECLAIM if options.get("reclaim") else 0
+	_join_flags = Frames.RECLAIM if options.get("reclaim", true) else 0
 	_timeout_ms = 1_000.0 * options.get("timeout", 20)
 	inputs = Inputs.new(client.max_inputs, client.max_input_bytes)
 	if settings:

@@ -17,7 +17,7 @@ func _ready() -> void:
 	client.disconnected.connect(func(why: LimpetError) -> void: $Status.text = "Connecting… %s" % why.text)
 	client.update_available.connect(func(version: String) -> void: hint = "Version %s is available." % version)
 	while not room or room.error.code in [LimpetError.Code.GRACE_OVER, LimpetError.Code.ENDED]: # again after a long pause
-		room = await client.join("mygame", "one", {reclaim = true}) # a restarted game gets its seat back
+		room = await client.join("mygame", "one")
 		if not room.error:
 			await room.left
 

@@ -8,9 +8,9 @@ const { size, radius, stride } = constants['mygame']; // from game/game.go
 const zoom = Math.ceil($('stage').clientWidth * devicePixelRatio / size); // sharp on any screen
 const { Clamp } = Phaser.Math;
 
-// A guest has a lasting identity without signing in. persist keeps your seat across reloads, and reclaim gets it back in a new tab.
+// A guest has a lasting identity without signing in.
 const client = connect({ guest: true, types });
-const room = await showConnection(client, client.join('mygame', 'one', { persist: true, reclaim: true }));
+const room = await showConnection(client, client.join('mygame', 'one'));
 const { players } = room.shared; // State from game/game.go, updated in place
 
 // Called now and after each change.

@@ -6,9 +6,8 @@ import { types } from './limpet-kinds.js';
 import { explain, interruptions, look, retrying } from './players.js';
 
 function Game() {
-  // Without a room name, matchmaking finds a free seat or creates a room. Unmounting the component leaves the room;
-  // reloading does not, and a new tab gets the seat of a closed one.
-  const { status, room, error, rejoin, full, refusal } = useRoom('mygame', '', { persist: true, reclaim: true });
+  // Without a room name, matchmaking finds a free seat or creates a room. Unmounting the component leaves the room.
+  const { status, room, error, rejoin, full, refusal } = useRoom('mygame');
   const connecting = refusal ? retrying(refusal) : 'Connecting…';
   const joining = full ? 'The server is full. You will get in when a place is free…' : connecting;
   return (

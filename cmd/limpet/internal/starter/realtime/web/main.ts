@@ -5,9 +5,9 @@ import { look } from './players.js';
 
 const { size, radius } = constants['mygame']; // from game/game.go
 
-// A guest has a lasting identity without signing in. persist keeps your seat across reloads, and reclaim gets it back in a new tab.
+// A guest has a lasting identity without signing in.
 const client = connect({ guest: true, types });
-const room = await showConnection(client, client.join('mygame', 'one', { persist: true, reclaim: true }));
+const room = await showConnection(client, client.join('mygame', 'one'));
 
 // Called with the shared state (State in game/game.go) now and after each change.
 room.follow(({ players, winner }) => {

@@ -5,10 +5,9 @@ import { look } from './players.js';
 
 const buttons = Array.from({ length: 9 }, () => $('board').appendChild(document.createElement('button')));
 
-// A guest has a lasting identity without signing in. Without a room name, matchmaking finds a free seat or creates a
-// room. persist keeps your seat across reloads, and reclaim gets it back in a new tab.
+// A guest has a lasting identity without signing in. Without a room name, matchmaking finds a free seat or creates a room.
 const client = connect({ guest: true, types });
-const room = await showConnection(client, client.join('mygame', '', { persist: true, reclaim: true }));
+const room = await showConnection(client, client.join('mygame'));
 
 // Called with the shared state (State in game/game.go) now and after each change.
 room.follow(({ players, cells, line, turn, winner }) => {

@@ -12,7 +12,7 @@ const client = connect({ guest: location.search === '?new' ? sessionStorage : tr
 client.on('user', () => location.reload()); // after a sign-out, perhaps in another tab
 
 // The player is in two rooms: its own profile, and a place.
-const profile = await showConnection(client, client.join('profile', '', { persist: true }));
+const profile = await showConnection(client, client.join('profile'));
 const meet = showProfile(profile);
 offerNames(profile);
 void showAccount(client);
@@ -24,13 +24,6 @@ profile.on('left', () => { // another window has taken over, unless the whole cl
 client.join('ranks', 'main', { mode: 'spectate' })
   .then((board) => showRanks(profile, board), () => { $('rank').textContent = 'Not available'; });
 
-// A reload resumes the player's seat. It is stored under one key, whichever room it is in.
-const persist = {
-  getItem: () => sessionStorage.getItem('place'),
-  setItem: (_: string, seat: string) => sessionStorage.setItem('place', seat),
-  removeItem: () => sessionStorage.removeItem('place'),
-};
-
 let place: AnyRoom | undefined; // comparing its kind narrows its type
 showField(() => place, meet);
 await enter(profile.shared.card.place); // where this user is playing, perhaps in another tab
@@ -40,8 +33,7 @@ async function enter(id = '') {
   if (profile.state === 'left') return;
   const [kind, name] = id.split('/');
   try {
-    const options = { persist, reclaim: true };
-    const joined = await (id ? client.join(kind, name, { mode: 'join', ...options }) : client.join<string>('harbor', '', options));
+    const joined = await (id ? client.join(kind, name, { mode: 'join' }) : client.join<string>('harbor'));
     const room = place = joined as AnyRoom;
     showStatus(joined);
     room.follow(() => show(room));
