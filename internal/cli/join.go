@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -28,7 +29,8 @@ import (
 const joinAbout = `Joins a room, sends each line of standard input as an input, and prints each
 event as a JSON line. Reconnects automatically. At end of input, waits until
 all inputs are durable and leaves; an interrupt also leaves. Exits with status
-1 if rejected or if that wait times out.
+1 if the join or any request is rejected, or if that wait times out. An event
+that rejects a line has that line's number.
 
 Events: joined, message, latest, ephemeral, state, answer, ack, attached,
 rewound, gap, dropped, resumed, waiting, store, failed, gave_up, skipped, led,
@@ -73,7 +75,7 @@ func runJoin(ctx context.Context, args []string, std Streams) int {
 	f.String(&s.name, "name", "", "NAME", "sets \"name\" in the join data; ignores LIMPET_NAME")
 	f.String(&s.file, "token", "", "FILE", "player token, reread for each connection")
 	f.Bool(&s.stay, "stay", "stay after end of input")
-	f.Bool(&s.request, "request", "send lines as requests, one at a time, and print the responses")
+	f.Bool(&s.request, "request", "send lines as requests, one at a time, and print the responses; skips blank lines")
 	f.Duration(&s.wait, "wait", 10*time.Second, 0, time.Hour,
 		"timeout for connecting, joining and durability")
 	s.filter.Register(f)
@@ -90,7 +92,7 @@ func runJoin(ctx context.Context, args []string, std Streams) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	j := &joiner{set: s, out: json.NewEncoder(terminalJSON{std.Out}), errOut: std.Err, name: std.program.rename("limpet join"),
-		ended: make(chan wire.Code, 1), state: map[string]any{}}
+		ended: make(chan wire.Code, 1), state: map[string]any{}, lines: map[wire.Input]int{}}
 	j.out.SetEscapeHTML(false)
 	return std.Status("join", j.run(ctx, std.In))
 }
@@ -174,8 +176,11 @@ type joiner struct {
 
 	state any // the member's view of the shared state; used only by event callbacks
 
-	mu  sync.Mutex
-	out *json.Encoder // guarded by mu
+	requests, rejected int // with --request; used only by run
+
+	mu    sync.Mutex
+	out   *json.Encoder      // guarded by mu
+	lines map[wire.Input]int // guarded by mu; the line of each input that is not durable yet
 }
 
 func (j *joiner) run(ctx context.Context, in io.Reader) error {
@@ -193,7 +198,10 @@ func (j *joiner) run(ctx context.Context, in io.Reader) error {
 	if err := j.feed(ctx, r, in); err != nil {
 		return err
 	}
-	return j.finish(ctx, r)
+	if err := j.finish(ctx, r); err != nil || j.rejected == 0 {
+		return err
+	}
+	return fmt.Errorf("%d of %d requests were rejected", j.rejected, j.requests)
 }
 
 // slowDial is the longest time before an unresponsive gateway is reported.
@@ -304,8 +312,14 @@ func (j *joiner) feed(ctx context.Context, r *client.Room, in io.Reader) error {
 
 // send waits for the rate limit and for buffer space, so that no line is lost.
 func (j *joiner) send(ctx context.Context, r *client.Room, l line, pace *pacer) error {
+	if j.set.request {
+		if l.err == nil && len(bytes.TrimSpace(l.text)) == 0 {
+			return nil
+		}
+		j.requests++
+	}
 	if l.err != nil {
-		j.complain(l.err)
+		j.reject(l, l.err)
 		return nil
 	}
 	if err := pace.wait(ctx); err != nil {
@@ -321,14 +335,41 @@ func (j *joiner) send(ctx context.Context, r *client.Room, l line, pace *pacer) 
 			j.print(answerLine{"answer", payload(answer)})
 		}
 	} else {
+		j.noteLine(r.Status().Sent+1, l.number) // first, because the room may reject it before Send returns
 		_, err = r.Send(l.text)
 	}
 	var told *wire.Error
 	if errors.As(err, &told) && r.Status().Over == nil { // only this input was rejected
-		j.complain(told)
+		j.reject(l, told)
 		return nil
 	}
 	return err
+}
+
+// reject reports why a line had no effect.
+func (j *joiner) reject(l line, why *wire.Error) {
+	j.print(errorLine{"error", why.Code.String(), why.Text, why.RetryMS, l.number})
+	if j.set.request {
+		j.rejected++
+	}
+}
+
+func (j *joiner) noteLine(n wire.Input, line int) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.lines[n] = line
+}
+
+func (j *joiner) lineOf(n wire.Input) int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.lines[n]
+}
+
+func (j *joiner) forgetLines(durable wire.Input) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	maps.DeleteFunc(j.lines, func(n wire.Input, _ int) bool { return n <= durable })
 }
 
 // pacer is a rate limiter that allows one event per gap, with bursts of up to one second's worth.
@@ -351,8 +392,9 @@ func (p *pacer) wait(ctx context.Context) error {
 
 // line is a line of standard input, or the reason it was rejected.
 type line struct {
-	text []byte
-	err  *wire.Error
+	number int // from 1
+	text   []byte
+	err    *wire.Error
 }
 
 // readLines sends the lines of in, without line endings, and then closes lines. Lines over the input size limit are
@@ -365,7 +407,7 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- line) {
 		if n == 1 {
 			text = bytes.TrimPrefix(text, []byte(textfile.Mark)) // as Windows PowerShell writes
 		}
-		l := line{text: bytes.TrimSuffix(bytes.TrimSuffix(bytes.Clone(text), []byte("\n")), []byte("\r"))}
+		l := line{number: n, text: bytes.TrimSuffix(bytes.TrimSuffix(bytes.Clone(text), []byte("\n")), []byte("\r"))}
 		for errors.Is(err, bufio.ErrBufferFull) {
 			l.err = wire.Refuse(wire.CodeTooBig, fmt.Sprintf("line %d exceeds the maximum input size", n))
 			_, err = b.ReadSlice('\n')

@@ -59,6 +59,7 @@ type (
 		N     wire.Input `json:"n"`
 		Code  string     `json:"code"`
 		Text  string     `json:"text"`
+		Line  int        `json:"line,omitempty"`
 	}
 	rangeLine struct {
 		Event string     `json:"event"` // gave_up, skipped
@@ -85,6 +86,7 @@ type (
 		Code    string `json:"code"`
 		Text    string `json:"text"`
 		RetryMS uint32 `json:"retry_ms"`
+		Line    int    `json:"line,omitempty"`
 	}
 	base64Line struct { // in place of bytes
 		Base64 []byte `json:"base64"`
@@ -112,12 +114,13 @@ func (j *joiner) event(r *client.Room, e client.Event) {
 		j.printState(r, e)
 	case *client.Ack:
 		j.print(ackLine{"ack", e.Applied, e.Durable})
+		j.forgetLines(e.Durable)
 	case *client.Waiting:
 		j.print(waitingLine{"waiting", e.Code.String(), e.For.Milliseconds()})
 	case *client.Store:
 		j.print(storeLine{"store", e.Running})
 	case *client.Failed:
-		j.print(failedLine{"failed", e.N, e.Code.String(), e.Text})
+		j.print(failedLine{"failed", e.N, e.Code.String(), e.Text, j.lineOf(e.N)})
 	case *client.GaveUp:
 		j.print(rangeLine{"gave_up", e.From, e.To})
 	case *client.Skipped:
@@ -146,7 +149,7 @@ func (j *joiner) print(line any) {
 }
 
 func (j *joiner) complain(e *wire.Error) {
-	j.print(errorLine{"error", e.Code.String(), e.Text, e.RetryMS})
+	j.print(errorLine{"error", e.Code.String(), e.Text, e.RetryMS, 0})
 }
 
 func place(event string, r *client.Room, f client.Facts) placeLine {

@@ -385,16 +385,19 @@ func TestPacerKeepsItsRate(t *testing.T) {
 func TestJoinPrintsAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newEchoGateway(t)
-		status, events, errOut := join(t, strings.NewReader("{\"gold\":3}\nno\nyes\n"), "--gateway", g.url, "--request", "arena/lobby")
+		status, events, errOut := join(t, strings.NewReader("{\"gold\":3}\n\n \nno\nyes\n"), "--gateway", g.url, "--request", "arena/lobby")
 		var got []any
 		for _, e := range events {
 			if e["event"] == "answer" || e["event"] == "error" {
-				got = append(got, e["data"], e["code"])
+				got = append(got, e["data"], e["code"], e["line"])
 			}
 		}
-		want := []any{map[string]any{"gold": 3.0}, nil, nil, "refused", "yes", nil}
-		if status != 0 || errOut != "" || !reflect.DeepEqual(got, want) {
+		want := []any{map[string]any{"gold": 3.0}, nil, nil, nil, "refused", 4.0, "yes", nil, nil}
+		if status != 1 || !strings.Contains(errOut, "1 of 3 requests") || !reflect.DeepEqual(got, want) {
 			t.Errorf("status %d, %v, %s", status, got, errOut)
+		}
+		if status, _, errOut := join(t, strings.NewReader("yes\n\n"), "--gateway", g.url, "--request", "arena/lobby"); status != 0 {
+			t.Errorf("without a rejection: status %d, %s", status, errOut)
 		}
 	})
 }
