@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math/bits"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -13,7 +14,7 @@ import (
 
 // Ticks use up the work of a random script within seconds, long before a match ends. An ending is a script that repeats
 // the beginning of a random one, hurries (fuzz_sampling.go), waits, and lets the players act once more. Fuzz plays one for each
-// timer that has never fired, and then a long one for each kind that ticks, whose match may have rounds or end in Tick.
+// timer that has never fired, or only after a far shorter time, and then a long one for each kind that ticks, whose match may have rounds or end in Tick.
 
 const (
 	// endingsWork is the limit for all endings. It pays for about 20 minutes of a small room with 60 ticks a second.
@@ -27,34 +28,48 @@ const (
 	maxNamedTimers = 10
 )
 
-// timerID identifies the timers of a kind whose names differ only in numbers and users.
-type timerID struct{ kind, name string }
+// timerName identifies the timers of a kind whose names differ only in numbers and users.
+type timerName struct{ kind, name string }
 
-func (id timerID) finding() finding { return checkUnreached.in(id.kind, "timer", id.name) }
+// timerID tells apart the uses of a name by their lengths, because a game may time all its phases with one timer.
+type timerID struct {
+	timerName
+	scale int // the bits of the length in seconds
+}
+
+// pendingTimer is a timer of a room in a run.
+type pendingTimer struct {
+	rt   *Room
+	name string
+	due  int64 // in Unix nanoseconds
+}
+
+func (id timerName) finding() finding { return checkUnreached.in(id.kind, "timer", id.name) }
 
 var variableWord = regexp.MustCompile(`\b(` + strings.Join(users, "|") + `)\b|[0-9].*`)
 
-func timerOf(rt *Room, name string) timerID {
-	return timerID{rt.kind.Name, variableWord.ReplaceAllString(name, "*")}
+func timerOf(rt *Room, name string) timerName {
+	return timerName{rt.kind.Name, variableWord.ReplaceAllString(name, "*")}
 }
 
 // ending is the plan for such a script.
 type ending struct {
 	steps   script
 	wait    time.Duration
-	members int // of the room
-	work    int // estimated
+	length  time.Duration // of the timer, from when the script first saw it
+	members int           // of the room
+	work    int           // estimated
 }
 
 // endings is what Fuzz knows about a game's timers.
 type endings struct {
-	fired   map[timerID]bool
-	timed   map[timerID]ending // the cheapest for each timer
-	untimed map[string]ending  // by kind
+	fired   map[timerName]time.Duration // the greatest length
+	timed   map[timerID]ending          // the cheapest for each timer
+	untimed map[string]ending           // by kind
 }
 
 func newEndings() endings {
-	return endings{fired: map[timerID]bool{}, timed: map[timerID]ending{}, untimed: map[string]ending{}}
+	return endings{fired: map[timerName]time.Duration{}, timed: map[timerID]ending{}, untimed: map[string]ending{}}
 }
 
 func (c *checks) waking(rt *Room) {
@@ -62,8 +77,24 @@ func (c *checks) waking(rt *Room) {
 		if due.After(rt.w.now) {
 			return
 		}
-		c.run.endings.fired[timerOf(rt, name)] = true
+		fired, id := c.run.endings.fired, timerOf(rt, name)
+		fired[id] = max(fired[id], c.run.timerLengths[pendingTimer{rt, name, due.UnixNano()}])
 	}
+}
+
+// tested reports whether a timer of that name has fired after about as long a time, or a longer one.
+func (e endings) tested(id timerID) bool {
+	length, fired := e.fired[id.timerName]
+	return fired && e.timed[id].length <= 2*length+time.Second
+}
+
+// lengthOf returns how far away a timer was when the run first saw it.
+func (r *run) lengthOf(t pendingTimer) time.Duration {
+	if r.timerLengths == nil {
+		r.timerLengths = map[pendingTimer]time.Duration{}
+	}
+	r.timerLengths[t] = max(r.timerLengths[t], time.Unix(0, t.due).Sub(r.w.now))
+	return r.timerLengths[t]
 }
 
 // noteEndings records the endings that could follow the last step. Those with players in the room are preferred, up to two.
@@ -78,8 +109,8 @@ func (r *run) noteEndings() {
 		}
 		e := ending{steps: slices.Clip(r.script), members: min(rt.Len(), 2)}
 		for name, due := range rt.actor.Timers {
-			id := timerOf(rt, name)
-			e.wait = max(0, due.Sub(r.w.now))
+			e.wait, e.length = max(0, due.Sub(r.w.now)), r.lengthOf(pendingTimer{rt, name, due.UnixNano()})
+			id := timerID{timerOf(rt, name), bits.Len64(uint64(e.length / time.Second))}
 			e.work = r.work + int(e.wait.Seconds()*float64(perSecond))
 			if known, ok := r.endings.timed[id]; !ok || cmp.Or(known.members-e.members, e.work-known.work) < 0 {
 				r.endings.timed[id] = e
@@ -103,13 +134,13 @@ func (r *run) secondCost() (work int) {
 	return work
 }
 
-// unfired returns the timers that were set but have never fired, the cheapest first.
+// unfired returns the timers that were set but are not tested, the cheapest first.
 func (g *fuzzer) unfired() []timerID {
 	timed := g.endings.timed
 	all := slices.SortedFunc(maps.Keys(timed), func(a, b timerID) int {
-		return cmp.Or(timed[a].work-timed[b].work, cmp.Compare(a.finding(), b.finding()))
+		return cmp.Or(timed[a].work-timed[b].work, cmp.Compare(a.finding(), b.finding()), a.scale-b.scale)
 	})
-	return slices.DeleteFunc(all, func(id timerID) bool { return g.endings.fired[id] || g.ignores(id.finding()) })
+	return slices.DeleteFunc(all, func(id timerID) bool { return g.endings.tested(id) || g.ignores(id.finding()) })
 }
 
 // playEndings plays endings within a limit of work. An ending may set further timers. It returns false if Fuzz must end.
@@ -178,7 +209,11 @@ func (g *fuzzer) playEnding(e ending, maxWork int) *run {
 // warnOfTimers names the timers that have never fired. It fails no test, because a game may always stop a timer in time.
 func (g *fuzzer) warnOfTimers() {
 	g.t.Helper()
-	unfired := g.unfired()
+	named := map[timerName]bool{}
+	unfired := slices.DeleteFunc(g.unfired(), func(id timerID) (repeated bool) {
+		repeated, named[id.timerName] = named[id.timerName], true
+		return repeated
+	})
 	if len(unfired) == 0 {
 		return
 	}

@@ -1,6 +1,7 @@
 package roomtest_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,8 +15,9 @@ import (
 type derby struct {
 	rooms.Base
 	half   time.Duration
-	byTick bool // it sets no timer
-	rounds int  // if not 0, it has these instead of halves, and panics on an input after them
+	warmUp time.Duration // if not 0, it has this and one half, under one timer's name
+	byTick bool          // it sets no timer
+	rounds int           // if not 0, it has these instead of halves, and panics on an input after them
 	state  struct {
 		Ends   time.Time
 		Played int
@@ -28,7 +30,7 @@ func (d *derby) Join(r rooms.Room, _ rooms.Member, _ []byte) error {
 	if r.Len() == 2 && d.state.Ends.IsZero() {
 		d.state.Ends = r.Now().Add(2 * d.half)
 		if !d.byTick {
-			r.SetTimer("half-time", d.half)
+			r.SetTimer("half-time", cmp.Or(d.warmUp, d.half))
 		}
 	}
 	return nil
@@ -44,7 +46,9 @@ func (d *derby) Timer(r rooms.Room, name string) {
 	switch d.state.Played++; {
 	case d.rounds > 0:
 		r.SetTimer(name, d.half)
-	case name == "half-time":
+	case d.warmUp > 0 && d.state.Played == 1:
+		r.SetTimer(name, d.half)
+	case d.warmUp == 0 && name == "half-time":
 		r.SetTimer("end", d.half)
 	case r.Len() > 0:
 		panic("no reward")
@@ -66,6 +70,7 @@ func derbyGame(rate int, rules derby) roomtest.Game {
 func TestFuzzReachesTheEndOfAMatch(t *testing.T) {
 	for _, g := range []roomtest.Game{
 		derbyGame(60, derby{half: 5 * time.Minute}),
+		derbyGame(60, derby{warmUp: 20 * time.Second, half: 5 * time.Minute}),
 		derbyGame(120, derby{half: 90 * time.Second, rounds: 5}),
 		derbyGame(60, derby{half: 2 * time.Minute, byTick: true}),
 	} {
@@ -85,12 +90,14 @@ func (l *logged) Logf(format string, args ...any) { fmt.Fprintf(l, format, args.
 func TestFuzzNamesTimersThatNeverFired(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const finding = "unreached derby timer half-time"
-	g := derbyGame(60, derby{half: 24 * time.Hour})
-	for _, ignore := range []map[string]string{nil, {finding: "another test has it"}} {
-		log := &logged{T: t}
-		g.Ignore = ignore
-		if roomtest.Fuzz(log, g); strings.Contains(log.String(), finding) != (ignore == nil) {
-			t.Errorf("with Ignore %v, the log is: %s", ignore, log.String())
+	for _, c := range []struct {
+		warmUp time.Duration
+		ignore map[string]string
+	}{{}, {warmUp: 20 * time.Second}, {ignore: map[string]string{finding: "another test has it"}}} {
+		log, g := &logged{T: t}, derbyGame(60, derby{warmUp: c.warmUp, half: 24 * time.Hour})
+		g.Ignore = c.ignore
+		if roomtest.Fuzz(log, g); strings.Contains(log.String(), finding) != (c.ignore == nil) {
+			t.Errorf("with %+v, the log is: %s", c, log.String())
 		}
 	}
 }

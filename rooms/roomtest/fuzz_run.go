@@ -41,6 +41,8 @@ type run struct {
 	trial     trial
 	openings  map[probeID][]opening // nil unless the script is random
 
+	timerLengths map[pendingTimer]time.Duration // see lengthOf
+
 	unsettled struct { // the result of Eventually; text is "" for nil
 		text  string
 		since time.Time
