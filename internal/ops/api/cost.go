@@ -22,7 +22,7 @@ type Cost struct {
 	Skipped float64 `json:"skipped_percent"`
 	// StateBytes is the uncompressed size of the last checkpoint. It is 0 for kinds without durability.
 	StateBytes int64 `json:"state_bytes"`
-	// Sent is the output to gateways, in bytes per second. A broadcast counts once per gateway.
+	// Sent is the output to clients, in bytes per second. A broadcast counts for each recipient.
 	Sent float64 `json:"sent_bytes_per_second"`
 }
 

@@ -19,8 +19,7 @@ type roomCost struct {
 	entered        time.Duration // start of the current call
 	code           time.Duration // spent in calls since the last step ended
 	late           time.Duration // of the timer that caused this step
-	sent           uint64        // outbox.sent at the end of the last step
-	ticks, skipped uint32        // the same of roomStats, modulo 2^32
+	ticks, skipped uint32        // those of roomStats at the end of the last step, modulo 2^32
 	holds          uint32        // Lease.Holds at that time
 	blocked        bool          // this step has waited for another host
 	inInputs       bool          // consecutive inputs are being timed as one call
@@ -94,9 +93,9 @@ func (r *room) account(began time.Time) {
 	} else if overtaken && late > 0 { // the timer of a room that is always behind never gets its turn
 		r.recordLateness(began, late)
 	}
-	code, sent := c.code, r.out.sent-min(c.sent, r.out.sent)
+	code, sent := c.code, r.out.delivered
 	busy := max(took, code) // Start runs before the first step
-	c.code, c.late, c.sent, c.blocked = 0, 0, r.out.sent, false
+	c.code, c.late, r.out.delivered, c.blocked = 0, 0, 0, false
 	r.metrics.cost.add(busy, code, sent)
 	r.calls.counts.flush()
 

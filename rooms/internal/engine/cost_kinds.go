@@ -39,7 +39,7 @@ var (
 		"Elapsed time that rooms spent in the game's code and on encoding and sending, by kind.", []string{"kind"}, nil)
 	descCode = prometheus.NewDesc("limpet_room_code_seconds_total",
 		"Elapsed time that rooms spent in the game's code, by kind.", []string{"kind"}, nil)
-	descSent = prometheus.NewDesc("limpet_room_sent_bytes_total", "Bytes that rooms sent to gateways, by kind.",
+	descSent = prometheus.NewDesc("limpet_room_sent_bytes_total", "Bytes that rooms sent to clients, by kind. A broadcast counts for each recipient.",
 		[]string{"kind"}, nil)
 	descStateSize = prometheus.NewDesc("limpet_room_state_size_bytes",
 		"Uncompressed size of the last checkpoints of all live rooms, by kind.", []string{"kind"}, nil)

@@ -18,7 +18,9 @@ type outbox struct {
 	ahead []outItem // shared state, to be inserted at begun
 	begun int       // index of the batch's first item
 	first int       // offset of the batch's first byte
-	sent  uint64    // total bytes sent
+	sent  uint64    // total bytes sent to gateways
+
+	delivered uint64 // bytes for clients since the last step ended
 }
 
 type outItem struct {
@@ -71,7 +73,7 @@ func (o *outbox) reset() {
 // shrink frees the buffers if they are empty.
 func (o *outbox) shrink() {
 	if len(o.items)+len(o.ahead) == 0 {
-		*o = outbox{sent: o.sent}
+		*o = outbox{sent: o.sent, delivered: o.delivered}
 	}
 }
 
@@ -154,6 +156,7 @@ func (r *room) flushSome(n int) {
 	for _, it := range r.out.items[:n] {
 		if !it.port.down {
 			r.send(it.port, it.kind, r.out.bytes[it.at:it.end], it.port.link == own)
+			r.out.delivered += uint64(r.actor.ClientBytes(it.port, it.kind, r.out.bytes[it.at:it.end]))
 		}
 		if it.kind == peer.KindOutput {
 			outputs++

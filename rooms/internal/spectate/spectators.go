@@ -81,6 +81,14 @@ func (f *Feed) Len() int {
 	return len(f.seats)
 }
 
+// LenAt returns the number of spectators that are connected through p. A nil Feed has none.
+func (f *Feed) LenAt(p stream.Port) int {
+	if f == nil {
+		return 0
+	}
+	return f.ports[p]
+}
+
 // Lingers reports whether the room is closed, and its spectators have yet to see
 // the end or to follow its members. A nil Feed does not.
 func (f *Feed) Lingers() bool {
