@@ -125,7 +125,7 @@ var only = map[string][]string{
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task", "rooms/internal/backlog",
 		"rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
-		"internal/cluster/rollcall", "internal/sys/process", "internal/sys/textfile", "internal/reason", "snapshot", "wire/...",
+		"internal/state/document", "internal/cluster/rollcall", "internal/sys/process", "internal/sys/textfile", "internal/reason", "snapshot", "wire/...",
 	},
 	"games/...":              {"rooms", "games/..."},
 	"client":                 {"wire", "internal/clientversion", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", otherModules},

@@ -25,8 +25,8 @@
 // Kind.Admit runs there too, before the join returns. Its lookups reach the other rooms
 // of a [World]; for a room from New, they fail with [rooms.ErrNoRoom].
 //
-// [New] runs one room, and [NewWorld] several that work together. [Fuzz] plays a game
-// at random, and finds its bugs.
+// [New] runs one room, and [NewWorld] several that work together. [Load] and [LoadWorld]
+// continue saved rooms. [Fuzz] plays a game at random, and finds its bugs.
 //
 // A Room and its players must be used only from the test's goroutine.
 package roomtest

@@ -56,6 +56,12 @@ func NewWorld(t T, kinds ...rooms.Kind) *World {
 
 // serve adds kinds to a new world.
 func (w *World) serve(kinds []rooms.Kind) {
+	w.t.Helper()
+	w.addKinds(kinds)
+	w.openGlobalRooms(kinds)
+}
+
+func (w *World) addKinds(kinds []rooms.Kind) {
 	t := w.t
 	t.Helper()
 	w.kinds = map[string]rooms.Kind{}
@@ -65,6 +71,10 @@ func (w *World) serve(kinds []rooms.Kind) {
 		}
 		w.kinds[k.Name] = checkKind(t, k, kinds...)
 	}
+}
+
+func (w *World) openGlobalRooms(kinds []rooms.Kind) {
+	w.t.Helper()
 	for _, k := range kinds {
 		for _, name := range k.Names {
 			w.Room(k.Name + "/" + name)

@@ -81,6 +81,7 @@ type Exported struct {
 	Lost      []string        `json:"lost,omitempty"`      // stored data that the build has no place for
 	Found     string          `json:"found,omitempty"`     // in a search, the values that the conditions have met
 	Edit      json.RawMessage `json:"edit,omitempty"`      // with ExportOrder.WithEdit, the document.Edit that followed
+	Runtime   json.RawMessage `json:"runtime,omitempty"`   // with a whole state, the room's members and timers, for roomtest.Load
 	State     json.RawMessage `json:"state,omitempty"`
 
 	Edited *document.Difference `json:"edited,omitempty"` // the changes in Edit

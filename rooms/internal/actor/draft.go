@@ -13,7 +13,10 @@ import (
 var ErrNoState = errors.New("rooms of this kind have no state")
 
 // Draft is a state in a handler that has not been started.
-type Draft struct{ game game }
+type Draft struct {
+	game game
+	from *saved // set by ReadDraft
+}
 
 // NewDraft returns the state that a room would have after it has imported a document and has been restored.
 func NewDraft(k *rooms.Kind, doc any) (_ *Draft, err error) {
@@ -32,7 +35,7 @@ func NewDraft(k *rooms.Kind, doc any) (_ *Draft, err error) {
 	if err != nil {
 		return nil, err
 	}
-	d, lost, err := draftOf(k, savedState{b, &marks}, k.StateVersion)
+	d, lost, err := draftOf(k, savedState{cbor: b, marks: &marks}, k.StateVersion)
 	if len(lost) > 0 {
 		return nil, lost
 	}
@@ -59,6 +62,9 @@ func ReadDraft(k *rooms.Kind, body []byte, version uint32, lost *Losses) (*Draft
 	state, version, missed := s.stateFor(k.StateVersion, version)
 	d, unread, err := draftOf(k, state, version)
 	lost.add(k, append(missed, unread...)...)
+	if d != nil {
+		d.from = s
+	}
 	return d, err
 }
 

@@ -16,7 +16,13 @@ import (
 type savedState struct {
 	cbor  rawState
 	marks *codec.Marks // nil from older builds, which omitted zero values
+
+	document any // in place of cbor, from an export
 }
+
+func (s savedState) missing() bool { return len(s.cbor) == 0 && s.document == nil }
+
+func (s savedState) hasData() bool { return codec.HasData(s.cbor) || codec.DocumentHasData(s.document) }
 
 // rawState is a state encoded as CBOR. After decoding, it aliases the input.
 type rawState []byte
@@ -36,7 +42,7 @@ func (r *Room) encodeState() (s savedState, err error) {
 	}
 	defer catch(&err)
 	b, marks, err := r.game.form.Append(nil, r.game.state)
-	return savedState{b, &marks}, err
+	return savedState{cbor: b, marks: &marks}, err
 }
 
 // restoreState fills in the handler's state. Fields that are missing from the
@@ -45,7 +51,7 @@ func (r *Room) restoreState(s savedState) error { return r.game.readState(s, nil
 
 // readState is like restoreState, for a state of any build. Its errors are those of gamedata.Decode.
 func (g *game) readState(s savedState, obsolete []string) (err error) {
-	if g.state == nil || len(s.cbor) == 0 {
+	if g.state == nil || s.missing() {
 		return nil
 	}
 	defer catch(&err)
@@ -67,11 +73,16 @@ type stateSource struct {
 // DecodeInto implements gamedata.Source.
 func (s stateSource) DecodeInto(v any) (unread []string, err error) {
 	seen := map[string]bool{}
-	err = s.form.Restore(s.cbor, s.marks, v, func(path string) {
+	lost := func(path string) {
 		if !seen[path] {
 			seen[path], unread = true, append(unread, strings.TrimPrefix(path, stateName))
 		}
-	})
+	}
+	if s.document != nil {
+		err = s.form.RestoreDocument(s.document, v, lost)
+	} else {
+		err = s.form.Restore(s.cbor, s.marks, v, lost)
+	}
 	return unread, err
 }
 
@@ -107,7 +118,7 @@ func CheckState(kind rooms.Kind, body []byte) error {
 	if err := r.game.make(kind); err != nil {
 		return err
 	}
-	if err := r.restoreState(savedState{s.State, s.Marks}); err != nil {
+	if err := r.restoreState(savedState{cbor: s.State, marks: s.Marks}); err != nil {
 		return fmt.Errorf("restore state: %w", err)
 	}
 	again, err := r.encodeState()

@@ -66,9 +66,9 @@ func (r *Room) upgraded(older savedState, version uint32) (savedState, error) {
 func (s *saved) stateFor(have, stored uint32) (_ savedState, version uint32, missed []string) {
 	if n := s.Newer; n != nil {
 		if n.Version <= have {
-			return savedState{n.State, n.Marks}, n.Version, nil
+			return savedState{cbor: n.State, marks: n.Marks}, n.Version, nil
 		}
 		missed = n.Only
 	}
-	return savedState{s.State, s.Marks}, stored, missed
+	return savedState{cbor: s.State, marks: s.Marks}, stored, missed
 }

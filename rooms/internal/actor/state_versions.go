@@ -23,7 +23,7 @@ func (r *Room) encodeOlder(version uint32) (s savedState, err error) {
 	}
 	v := reflect.ValueOf(old)
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() { // the previous build starts from the result of its New
-		return savedState{rawState{0xf6}, &codec.Marks{}}, nil
+		return savedState{cbor: rawState{0xf6}, marks: &codec.Marks{}}, nil
 	}
 	if v.Kind() != reflect.Pointer {
 		p := reflect.New(v.Type())
@@ -31,7 +31,7 @@ func (r *Room) encodeOlder(version uint32) (s savedState, err error) {
 		old = p.Interface()
 	}
 	b, marks, err := codec.FormOf(old).Append(nil, old)
-	return savedState{b, &marks}, err
+	return savedState{cbor: b, marks: &marks}, err
 }
 
 // Downgrades reports whether a kind can encode its state in the previous state
@@ -71,13 +71,13 @@ func (g *game) upgradeState(k *rooms.Kind, s savedState, from uint32) (lost game
 		return nil, fmt.Errorf("state version %d is newer than this build's %d", from, have)
 	}
 	u, ok := g.handler.(rooms.Upgrader)
-	if from == have || !ok || g.state == nil || len(s.cbor) == 0 {
+	if from == have || !ok || g.state == nil || s.missing() {
 		lost, err = gamedata.Split(g.readState(s, k.Obsolete))
 		return lost, explainDecodeError(err, from, have)
 	}
 	defer catch(&err)
 	older := olderState{savedState: s, obsolete: k.Obsolete}
-	if codec.HasData(s.cbor) {
+	if s.hasData() {
 		older.unread.Add(stateName, k.Obsolete)
 	}
 	if err := u.Upgrade(from, older.decode); err != nil {

@@ -18,8 +18,10 @@ import (
 
 // Import decodes a document into the state that v points to. Fields of structs that the document lacks are unchanged.
 // A value that the state has no place for is an error, which names its path.
-func (f Form) Import(doc, v any) error {
-	m := importer{root: doc, names: f.types, shared: map[string]bool{}, made: map[sharedPointer]reflect.Value{}}
+func (f Form) Import(doc, v any) error { return f.importWith(doc, v, nil) }
+
+func (f Form) importWith(doc, v any, older *decoder) error {
+	m := importer{older: older, root: doc, names: f.types, shared: map[string]bool{}, made: map[sharedPointer]reflect.Value{}}
 	m.findShared(doc)
 	return m.value(nil, doc, reflect.ValueOf(v).Elem(), f.node)
 }
@@ -29,6 +31,7 @@ type importer struct {
 	names  names
 	shared map[string]bool // the paths that references name
 	made   map[sharedPointer]reflect.Value
+	older  *decoder // reports losses; nil except in RestoreDocument
 }
 
 type sharedPointer struct {
@@ -91,7 +94,11 @@ func (m *importer) value(at *step, doc any, v reflect.Value, n *node) error {
 			return failAt(at, "not a %s: %w", n.t, err)
 		}
 	default:
-		if !importScalar(doc, v, n) {
+		read := importScalar
+		if m.older != nil {
+			read = m.olderScalar
+		}
+		if !read(doc, v, n) {
 			return mismatch(at, doc, n)
 		}
 	}
@@ -254,6 +261,8 @@ func (m *importer) list(at *step, doc any, v reflect.Value, n *node) error {
 		return mismatch(at, doc, n)
 	case v.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(n.t, len(list), len(list)))
+	case m.older != nil:
+		list = m.olderList(list, v)
 	case len(list) != v.Len():
 		return failAt(at, "has %d elements: want %d", len(list), v.Len())
 	}
@@ -315,6 +324,9 @@ func (m *importer) record(at *step, doc any, v reflect.Value, n *node) error {
 		if p, ok := valueAt(v, n.embedded[i].index); ok {
 			settable(p).SetZero()
 		}
+	}
+	if m.older != nil {
+		return m.olderRecord(at, object, v, n)
 	}
 	var known []string
 	for i := range n.fields {

@@ -48,6 +48,9 @@ func FillState(s *api.Exported, field document.Path, doc any) error {
 	if err != nil {
 		return err
 	}
+	if len(field) > 0 {
+		s.Runtime = nil
+	}
 	if s.Field, s.State = field.String(), document.Encode(part); sentSize(s.State) > api.MaxStateBytes {
 		return errTooMuchJSON
 	}
@@ -63,7 +66,7 @@ func sentSize(text []byte) int {
 
 var errNeverSaved = errors.New("room has not been saved yet")
 
-// Read returns the state of a stored room, and sets the time and the losses of s.
+// Read returns the state of a stored room, and sets the time, the runtime and the losses of s.
 func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o codec.ExportOptions) (any, error) {
 	lost := (*actor.Losses)(&s.Lost)
 	c, err := Open(k.Name, l.Data, l.Journal)
@@ -75,7 +78,7 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o c
 		if err != nil {
 			return nil, err
 		}
-		s.Saved = a.Now()
+		s.Saved, s.Runtime = a.Now(), a.ExportRuntime()
 		return a.Document(o)
 	}
 	if l.Data == nil {
@@ -86,6 +89,7 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o c
 	if err != nil {
 		return nil, err
 	}
+	s.Runtime = draft.ExportRuntime(c.At)
 	return draft.Document(o)
 }
 

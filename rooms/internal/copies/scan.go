@@ -137,7 +137,7 @@ func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
 			s.bytes += 6*len(Brief(err)) + len(id) + 30 // JSON may escape each byte
 		case ok:
 			s.page.Rooms = append(s.page.Rooms, found)
-			s.bytes += sentSize(found.State) + 6*len(found.Found) + len(id) + 150
+			s.bytes += sentSize(found.State) + len(found.Runtime) + 6*len(found.Found) + len(id) + 150
 		}
 	}
 	return err
@@ -163,6 +163,8 @@ func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exp
 	}
 	if found.Found, ok = s.filter.Match(found.Room, doc); ok && s.order.States {
 		found.Found, err = "", FillState(&found, s.field, doc)
+	} else {
+		found.Runtime = nil
 	}
 	return found, ok, err
 }

@@ -51,12 +51,14 @@ func (r *room) timeFor(do commandKind) time.Duration {
 }
 
 // readLive is a stored.ReadLive.
-func (d *Data) readLive(ctx context.Context, id wire.RoomID, form codec.ExportOptions) (any, time.Time, error) {
+func (d *Data) readLive(ctx context.Context, e *api.Exported, form codec.ExportOptions) (any, error) {
+	id := wire.RoomID(e.Room)
 	c, notBefore := &roomCommand{do: commandExport, form: form}, d.notBefore(id)
 	if _, err := d.commands.command(ctx, id, c); err != nil {
-		return nil, time.Time{}, err // the room may still write to c
+		return nil, err // the room may still write to c
 	}
-	return c.exported, notBefore, nil
+	e.NotBefore, e.Runtime = notBefore, c.runtime
+	return c.exported, nil
 }
 
 // notBefore returns api.Exported.NotBefore for a live room that deletions of users concern.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"encoding/json"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -20,6 +22,25 @@ func TestExportWithoutStateHasItsReason(t *testing.T) {
 		activate(t, h.Host, "tally/one", wire.ModeCreate, 0)
 		if _, err := h.Data.Export(t.Context(), api.ExportOrder{Room: "tally/one"}); reason.Of(err) != reason.NoState {
 			t.Errorf("got %v with the reason %q, want %q", err, reason.Of(err), reason.NoState)
+		}
+	})
+}
+
+// roomtest.Load continues a room from this part of an export.
+func TestExportHasTheRuntime(t *testing.T) {
+	k := largeKind()
+	inSaver(t, k, nil, func(s *saver) {
+		s.play(3, time.Minute)
+		for _, o := range []api.ExportOrder{{}, {From: api.FromStore}} {
+			o.Room = string(one)
+			e, err := s.Data.Export(s.Context(), o)
+			var got actor.Runtime
+			if err == nil {
+				err = json.Unmarshal(e.Runtime, &got)
+			}
+			if err != nil || len(got.Members) != 1 || time.Since(got.Time) > 2*time.Minute {
+				s.Errorf("%+v: the runtime is %s: %v", o, e.Runtime, err)
+			}
 		}
 	})
 }

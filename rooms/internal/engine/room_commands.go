@@ -82,6 +82,7 @@ type roomCommand struct {
 	calls  *callsCommand
 
 	exported any                 // result of commandExport
+	runtime  []byte              // likewise
 	form     codec.ExportOptions // of exported
 	imported *stateImport
 	copied   *api.StoredCopy // receives the result of commandCopy
@@ -214,7 +215,7 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 			o.answer <- commandAnswer{err: exportError(errors.Join(err, r.failed()))}
 			return
 		}
-		o.entry = r.actor.Depends()
+		o.runtime, o.entry = r.actor.ExportRuntime(), r.actor.Depends()
 	case commandImport:
 		o.answer <- commandAnswer{err: o.imported.begin(now, r)}
 		return

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/reason"
@@ -17,8 +16,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// ReadLive returns the state of a room that the host runs, and api.Exported.NotBefore.
-type ReadLive func(context.Context, wire.RoomID, codec.ExportOptions) (state any, notBefore time.Time, err error)
+// ReadLive returns the state of a room that the host runs, and sets NotBefore and Runtime of its export.
+type ReadLive func(context.Context, *api.Exported, codec.ExportOptions) (state any, err error)
 
 // ExportWith returns the state that an order selects. It calls live if that is the current one.
 func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive) (e api.Exported, err error) {
@@ -50,7 +49,7 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 	}
 	var doc any
 	if o.From == "" && o.Backup == nil && o.Copy == "" {
-		if doc, e.NotBefore, err = live(ctx, id, form); err != nil {
+		if doc, err = live(ctx, &e, form); err != nil {
 			return e, err
 		}
 	} else {
