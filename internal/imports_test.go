@@ -30,7 +30,8 @@ var tiers = [][]string{
 	{"internal/cluster/..."},
 	{"internal/state/..."},
 	{"internal/sys/...", "internal/matching"},
-	{"wire/...", "rooms", "rooms/internal/redact", "rooms/internal/route", "rooms/internal/gamedata", "internal/userroom", "internal/reason", "internal/clientversion", "web", "engines", "docs", "."},
+	{"wire/...", "rooms", "rooms/internal/redact", "rooms/internal/route", "rooms/internal/gamedata", "internal/userroom", "internal/reason", "internal/clientversion",
+		"internal/state/schema", "web", "engines", "docs", "."},
 }
 
 // otherModules stands for every third-party package in only.
@@ -48,9 +49,10 @@ var only = map[string][]string{
 	"docs":                   {},
 	"rooms":                  {"rooms/internal/redact", "rooms/internal/route", "internal/userroom"},
 	"internal/userroom":      {},
-	"rooms/internal/route":   {"rooms/internal/gamedata"},
+	"rooms/internal/route":   {"rooms/internal/gamedata", "internal/state/schema"},
+	"internal/state/schema":  {"internal/clientversion"},
 	"rooms/internal/redact":  {},
-	"rooms/internal/codec":   {"wire", "internal/state/mirror", "internal/state/document", otherModules},
+	"rooms/internal/codec":   {"wire", "internal/state/mirror", "internal/state/document", "internal/state/schema", otherModules},
 	"rooms/internal/phase":   {},
 	"rooms/internal/commit":  {},
 	"rooms/internal/claim":   {},

@@ -53,7 +53,11 @@ func Respond(r Room, id ResponseID, response any, err error) error {
 	if err != nil {
 		return d.Respond(id, nil, err)
 	}
-	data, err := route.EncodeResult(response)
+	encode := route.EncodeResult
+	if w, ok := r.(interface{ IsRequest(ResponseID) bool }); ok && w.IsRequest(id) {
+		encode = route.EncodeResponse
+	}
+	data, err := encode(response)
 	if err == nil {
 		return d.Respond(id, data, nil)
 	}

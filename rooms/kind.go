@@ -60,7 +60,8 @@ type Kind struct {
 	// Hosts reject the data of a client or a backend if it has a value in a field
 	// that only a later build declares, or that looks renamed, because one deploy has
 	// removed it and added another. The field's name here, such as "Sell.Price",
-	// makes them ignore that value instead.
+	// makes them ignore that value instead. A deploy that takes a field of the shared
+	// state from open pages needs its name too, such as "shared.players.gold".
 	Obsolete []string
 
 	// --- Creating and joining rooms ---

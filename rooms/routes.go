@@ -59,7 +59,7 @@ func OnRequest[H Handler, In, Out any](f func(h H, r Room, m Member, in In) (Out
 		if err != nil {
 			return nil, err
 		}
-		return route.Result(f(e.Handler.(H), e.Room.(Room), e.Member.(Member), in))
+		return route.Response(f(e.Handler.(H), e.Room.(Room), e.Member.(Member), in))
 	}))
 }
 
@@ -177,12 +177,13 @@ func settingsRoute[H Handler, In any](role route.Role, f func(h H, r Room, setti
 }
 
 // Tell sends players a reliable message, encoded as by [Encode]. List its type in
-// [Kind.Tells], so that clients get it too. A message that cannot be encoded is
-// dropped, and an error is logged.
+// [Kind.Tells], so that clients get it too. A message is dropped, and an error is
+// logged, if it cannot be encoded, or if it has an [Own], a [Near] or a field tagged
+// share:"-" that is not within a field tagged share:"reveal".
 //
 //	rooms.Tell(r, r.All(), Won{Score: 10})
 func Tell(r Room, to Audience, msg any) {
-	data, err := Encode(msg)
+	data, err := route.EncodeTold(msg)
 	if err != nil {
 		r.Log().Error("message to players dropped", "err", err)
 		return

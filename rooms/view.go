@@ -17,6 +17,7 @@ package rooms
 //	key       the field identifies the rows of a slice
 //	text      a 64-bit integer is sent as a string (JavaScript is exact only to 2^53)
 //	textkeys  the same for the keys of a map
+//	bytes     a list of a type defined from uint8 is sent as bytes, as a []byte is
 //	sparse    nil rows of a keyed slice are null at their index
 //	compact   nil rows of a keyed slice or array are skipped
 //	marked    only the rows marked with [Changed] or [ChangedAt] are compared
@@ -27,18 +28,20 @@ package rooms
 //
 // The tag share:"-" hides a field. The tags "own", "near", "applied" and
 // "connected" make a field behave as an [Own], [Near], [Applied] or
-// [Connected]. A type defined from one of these needs the tag; without it, all
-// members see a plain value. Hosts log a warning for fields that look private,
-// unless they are tagged share:"all".
+// [Connected], and a type defined from one of these needs its tag. A host refuses
+// a kind with a shared field that only looks hidden, such as one tagged json:"-" or
+// a named map by MemberID, until a share tag says who sees it. share:"all" shows it
+// to all members, but does not cover the fields within it.
+//
+// To rename a field without breaking stored rooms or open pages, give it its old
+// name in a tag such as `json:"Gold,renamed"`.
 //
 // Shared must be read-only, apart from filling the value that it returns:
 // messages and changes to the Room have no effect, and other changes may be
 // lost. Shared is also called on a new handler, before Start.
 //
 // The tag "own" works on any map keyed by MemberID, and "near" on any map whose
-// values have At. A field looks private if it is a named map of such a shape, has
-// a tag such as json:"-", or has Secret, Password, Private or Hidden in its name.
-// share:"all" does not cover the fields within a field.
+// values have At.
 type Sharer interface{ Shared() View }
 
 // View is the result type of [Sharer.Shared]. It is a distinct type so that an

@@ -115,6 +115,17 @@ func TestASmallKindHardlyProlongsARollout(t *testing.T) {
 	})
 }
 
+func TestSharedFieldsOfOpenPagesAreProtected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModelCluster(t)
+		m.install("v2", "g1")
+		m.rejections = []api.Rejection{{Handler: api.Handler{Kind: "reef", Name: api.SharedState}, Obsolete: "shared.gold"}}
+		m.rollout("", 1, "v1 v1 v1 g1", `json:"OLD,renamed"`, `Obsolete: []string{"shared.gold"}`)
+		m.rejections[0].Kind = "deserted"
+		m.rollout("", 0, "v2 v2 v2 g1")
+	})
+}
+
 func TestOnlyTypesInUseAreProtected(t *testing.T) {
 	sell := api.Handler{Kind: "reef", Name: "request", Type: "Sell"}
 	renamed, removed := api.Rejection{Handler: sell, Obsolete: "Sell.Price"}, api.Rejection{Handler: sell, TypeRemoved: true}

@@ -69,6 +69,33 @@ func TestWhatOpenPagesLose(t *testing.T) {
 	if !slices.Equal(says, want) || refusal(&s) != nil {
 		t.Errorf("got  %q\nwant %q", says, want)
 	}
+	refused := func(next rooms.Kind) (names []string) {
+		for _, x := range rejections("arena", now, describe(next)) {
+			names = append(names, x.Obsolete)
+		}
+		return names
+	}
+	obsolete := sharing("arena", &struct{ Players map[int]*next }{})
+	obsolete.Obsolete = []string{"shared.players.hp"}
+	type renamed struct {
+		Life float64 `json:"HP,renamed"` //nolint:staticcheck // renamed is Limpet's option
+		Name *string
+		New  bool
+	}
+	for want, kinds := range map[string][]rooms.Kind{
+		"":               {obsolete, sharing("arena", &struct{ Players map[int]renamed }{})},
+		"shared":         {sharing("arena", nil)},
+		"shared.players": {sharing("arena", &struct{ Players []player }{})},
+		"shared.players.hp": {sharing("arena", &struct{ Players *map[int]next }{}), sharing("arena", &struct {
+			Players map[int]struct{ HP, Name string }
+		}{})},
+	} {
+		for i, k := range kinds {
+			if got := strings.Join(refused(k), " "); got != want {
+				t.Errorf("deploy %d is refused for %q, want %q", i, got, want)
+			}
+		}
+	}
 }
 
 // sharer is a game that shows its members what it holds.

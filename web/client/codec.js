@@ -2,6 +2,7 @@
 // fields are plain numbers, because the protocol's counters stay below 2^53. Larger values are rejected.
 
 import * as Type from './frame-types.js';
+import { parseJSON } from './json.js';
 import { payloadOf } from './payload.js';
 import { decodeText, encodeText } from './utf8.js';
 
@@ -82,7 +83,7 @@ export const fromBytes = (b) => decodeText(b).replace(/^\ufeff/, '');
 export class Payload {
   constructor(bytes, fields) { this.bytes = bytes; Object.assign(this, fields); }
   get text() { return fromBytes(this.bytes); }
-  get json() { return JSON.parse(this.text); }
+  get json() { return parseJSON(this.text); }
 }
 
 // Frames that a client sends.

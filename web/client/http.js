@@ -1,6 +1,7 @@
 import { socketURL } from './addresses.js';
 import { LimpetError } from './codes.js';
 import { getGlobal } from './globals.js';
+import { parseJSON } from './json.js';
 
 /** @param {string | URL} url @param {string} [base] @returns {URL} */
 const parse = (url, base) => new (getGlobal('URL'))(url, base);
@@ -67,7 +68,8 @@ export async function fetchAs(client, guest, path, init, isRepeatable = /^(GET|H
   if (token && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${token}`);
   const guestToken = await guest?.token(Boolean(token));
   if (guestToken) headers.set('Limpet-Guest', guestToken);
-  return send(client, url, { ...init, ...(guestToken ? stayAt(base, init) : {}), headers }, isRepeatable);
+  const response = await send(client, url, { ...init, ...(guestToken ? stayAt(base, init) : {}), headers }, isRepeatable);
+  return Object.assign(response, { json: async () => parseJSON(await response.text()) });
 }
 
 /**

@@ -4,7 +4,8 @@ const HINTS = new Map([['Blob', 'its bytes: await blob.arrayBuffer()'], ['File',
 
 /**
  * Encodes a value into a new buffer: bytes unchanged, strings as UTF-8, everything else as JSON. Throws a TypeError
- * that names anything that JSON would silently drop, or turn into null.
+ * that names anything that JSON would silently drop, or turn into null. A BigInt beyond 2^53 becomes a decimal string,
+ * which rooms read as an integer.
  * @param {any} data
  * @returns {Uint8Array}
  */
@@ -13,6 +14,8 @@ export function payloadOf(data) {
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice();
   if (isBytes(data)) return new Uint8Array(data).slice();
   const text = JSON.stringify(data, (key, value) => {
+    if (typeof value === 'bigint' && key !== '') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+    if (ArrayBuffer.isView(value) && className(value) === 'Uint8Array') return [.../** @type {Uint8Array} */ (value)]; // as read from the shared state
     if (typeof value === 'bigint' || typeof value === 'number' && !Number.isFinite(value) || isLost(value)) throw unsendable(value, key);
     return value;
   });

@@ -10,7 +10,7 @@ extends LimpetTypes
 const VERSION := "1.4.0"
 
 const CONSTANTS := {
-	"board": {"board": "a \"b\"\n\u003c/c\u003e", "exact": 1152921504606846977, "far": 1099511627776, "huge": 10000000000000000000.0, "items": {"oar": {"Item": "wood", "JSON": false}}, "masks": [1, 1099511627776, 9223372036854775808.0], "mixed": [1, "a", {"Item": "", "JSON": false}], "none": null, "pace": {"Run": [3.0]}, "round": 60000, "size": 600, "speed": 1.5, "steps": [1.0, 2.5], "whole": 250.0},
+	"board": {"board": "a \"b\"\n\u003c/c\u003e", "exact": 1152921504606846977, "far": 1099511627776, "huge": 10000000000000000000.0, "items": {"oar": {"Item": "wood", "JSON": false}}, "masks": [1, 1099511627776, -9223372036854775808], "mixed": [1, "a", {"Item": "", "JSON": false}], "none": null, "pace": {"Run": [3.0]}, "round": 60000, "size": 600, "speed": 1.5, "steps": [1.0, 2.5], "whole": 250.0},
 }
 
 

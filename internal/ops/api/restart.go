@@ -113,13 +113,17 @@ type RestartState struct {
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 }
 
-// Rejection is a change by which a program rejects what clients or backends send to a handler.
+// Rejection is a change by which a program rejects what clients or backends send to a handler, or takes a field of the shared
+// state from them.
 type Rejection struct {
 	Handler
 	Text        string `json:"text"`
 	TypeRemoved bool   `json:"type_removed,omitempty"`
-	Obsolete    string `json:"obsolete,omitempty"` // of a field that looks renamed, its name for Kind.Obsolete
+	Obsolete    string `json:"obsolete,omitempty"` // of a shared field or one that looks renamed, its name for Kind.Obsolete
 }
+
+// SharedState stands for the handler's name in a Rejection that concerns the shared state.
+const SharedState = "shared"
 
 // BuildChange describes a node's last handover to another build.
 type BuildChange struct {

@@ -14,9 +14,10 @@ import (
 const silentFor = 10 * time.Second
 
 // clientsAdvice follows findings about data that a build rejects. To accept them would only stop the players' games.
-const clientsAdvice = `open pages would stop working: keep what they send until they have updated (see "Clients" in the guide "Changing a live game")`
+const clientsAdvice = `open pages would stop working: keep what they send and read until they have updated (see "Clients" in the guide "Changing a live game")`
 
-// rejections returns a finding for each change by which the next build would reject a type that clients use.
+// rejections returns a finding for each change by which the next build would reject a type that clients use, or take a shared
+// field from clients that are in a room.
 func (r *run) rejections(ctx context.Context, hosts []api.NodeReport) (found []judge.Finding) {
 	if r.undo { // nothing must delay the way back
 		return nil
@@ -27,7 +28,11 @@ func (r *run) rejections(ctx context.Context, hosts []api.NodeReport) (found []j
 		for _, x := range plan.Rejections {
 			f := judge.Finding{Topic: api.Topic{Kind: x.Kind, Event: api.Undecodable, Of: x.Name}, Text: describeRejection(x)}
 			calls := callsOf(plan.Vitals, x.Handler)
-			if calls == 0 || r.Accept.Has(f.Topic) || slices.Contains(found, f) {
+			inUse := calls > 0
+			if x.Name == api.SharedState {
+				inUse = hasMembers(plan.Vitals, x.Kind)
+			}
+			if !inUse || r.Accept.Has(f.Topic) || slices.Contains(found, f) {
 				continue
 			}
 			// The last deploy may have retired the type in the clients, which went on sending it until they had updated.
@@ -51,14 +56,24 @@ func callsOf(v *api.Vitals, h api.Handler) int64 {
 	return c.Events + c.Others
 }
 
+// hasMembers reports whether a host's rooms of a kind have members. v may be nil.
+func hasMembers(v *api.Vitals, kind string) bool {
+	return v != nil && slices.ContainsFunc(v.Kinds, func(k api.KindVitals) bool { return k.Kind == kind && k.Members > 0 })
+}
+
+// keepName says how a renamed field stays the same for the store and for clients.
+const keepName = `If it is renamed, give it its old name in the tag json:"OLD,renamed"`
+
 func describeRejection(x api.Rejection) string {
 	switch {
+	case x.Name == api.SharedState:
+		return fmt.Sprintf("%s. %s. If no client reads it, add to the kind: Obsolete: []string{%q}", x.Text, keepName, x.Obsolete)
 	case x.TypeRemoved:
 		return x.Text + ". Clients still send it, so keep its route"
 	case x.Obsolete == "":
 		return x.Text + ". Keep the field as it is, and add another"
 	}
-	return fmt.Sprintf("%s. If it is renamed, keep its old name in a json tag. If it is not, add to the kind: Obsolete: []string{%q}", x.Text, x.Obsolete)
+	return fmt.Sprintf("%s. %s. If it is not, add to the kind: Obsolete: []string{%q}", x.Text, keepName, x.Obsolete)
 }
 
 // checkFindings returns an error with the findings that the operator has not accepted, or nil.

@@ -74,7 +74,7 @@ func (t *Tally) Advice() string {
 	for n := range t.names {
 		byKind[n.kind] = append(byKind[n.kind], n.data)
 	}
-	lines := []string{"Keep the old name (a field's in a tag such as `cbor:\"Old\"`), or increase Kind.StateVersion and implement " +
+	lines := []string{"Keep the old name (a field's in a tag such as `json:\"Old,renamed\"`), or increase Kind.StateVersion and implement " +
 		"Upgrade. If the loss is intended, add the name to Kind.Obsolete:"}
 	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
 		slices.Sort(byKind[kind])

@@ -100,9 +100,7 @@ func (c *comparison) breaks(name string, a, b Type, obsolete []string) (all []Br
 	added := Lacks(Paths(a, c.now), Paths(b, c.next))
 	for _, change := range changes {
 		x, names := Break{Type: name}, c.obsoleteNames(name, b, change.Field)
-		isObsolete := slices.ContainsFunc(obsolete, func(outer string) bool {
-			return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name+".", outer+".") })
-		})
+		isObsolete := slices.ContainsFunc(names, func(name string) bool { return covers(obsolete, name) })
 		ifRemoved, ifChanged := "what old clients send in it is ignored", "what old clients send may be rejected or misread"
 		switch {
 		case c.flow == received:

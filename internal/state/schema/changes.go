@@ -21,6 +21,26 @@ const maxChanges = 100
 // changes, which could break clients written for p. Added fields are compatible
 // and are not listed.
 func (p *Program) SharedChanges(kind string, next *Program) []Change {
+	return p.sharedChanges(kind, next, shared)
+}
+
+// SharedLosses returns those of SharedChanges by which clients no longer get a field, or get a value of another form. It
+// leaves out the fields that next lists as obsolete.
+func (p *Program) SharedLosses(kind string, next *Program) []Change {
+	return slices.DeleteFunc(p.sharedChanges(kind, next, sharedForms), func(c Change) bool {
+		return next.Data[kind] == nil || covers(next.Data[kind].Obsolete, c.SharedName())
+	})
+}
+
+// SharedName returns the name that a changed field of the shared state has in rooms.Kind.Obsolete.
+func (c Change) SharedName() string { return strings.TrimSuffix("shared."+c.Field, ".") }
+
+// covers reports whether name is one of names, or lies within one.
+func covers(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(outer string) bool { return strings.HasPrefix(name+".", outer+".") })
+}
+
+func (p *Program) sharedChanges(kind string, next *Program, f flow) []Change {
 	now, then := p.shared(kind), next.shared(kind)
 	switch {
 	case now == nil:
@@ -28,7 +48,7 @@ func (p *Program) SharedChanges(kind string, next *Program) []Change {
 	case then == nil:
 		return []Change{{Was: now.String()}}
 	}
-	return newComparison(p.Structs, next.Structs, shared).compare(*now, *then)
+	return newComparison(p.Structs, next.Structs, f).compare(*now, *then)
 }
 
 func (p *Program) shared(kind string) *Type {
@@ -42,9 +62,10 @@ func (p *Program) shared(kind string) *Type {
 type flow int
 
 const (
-	shared   flow = iota // state, to clients
-	received             // JSON, to clients
-	sent                 // JSON, from clients
+	shared      flow = iota // state, to clients
+	sharedForms             // the same, whether or not a value may be null or have a fraction
+	received                // JSON, to clients
+	sent                    // JSON, from clients
 )
 
 func newComparison(now, next map[string]*Struct, f flow) *comparison {
@@ -65,7 +86,7 @@ func (c *comparison) compare(a, b Type) []Change {
 			b = *b.Of
 		}
 	}
-	if c.flow == sent && b.Form == Optional {
+	if (c.flow == sent || c.flow == sharedForms) && b.Form == Optional {
 		b = *b.Of
 	}
 	writer, reader := b, a
@@ -80,7 +101,7 @@ func (c *comparison) compare(a, b Type) []Change {
 	}
 	losesFractions := reader.Integer && !writer.Integer
 	otherUnit := c.flow != shared && a.Note != b.Note // the notes of shared state also say who sees it
-	if losesFractions || otherUnit {
+	if (losesFractions || otherUnit) && c.flow != sharedForms {
 		return []Change{{Was: a.detailed(), Is: b.detailed()}}
 	}
 	if c.flow == sent && b.narrows(a) { // clients have one type for all integers that they read

@@ -23,7 +23,7 @@ func (s *Structs) JSON(v any) (Type, error) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	described, err := s.json(t, t.String())
+	described, err := s.json(t, t.String(), "")
 	if err != nil || described.Form != Object || value.Kind() != reflect.Struct {
 		return described, err
 	}
@@ -32,7 +32,7 @@ func (s *Structs) JSON(v any) (Type, error) {
 }
 
 // JSONType describes the JSON encoding of type t.
-func (s *Structs) JSONType(t reflect.Type) (Type, error) { return s.json(t, t.String()) }
+func (s *Structs) JSONType(t reflect.Type) (Type, error) { return s.json(t, t.String(), "") }
 
 // textsOf returns the non-empty string fields of a struct.
 func textsOf(v reflect.Value) map[string]string {
@@ -66,8 +66,8 @@ func marshalsText(t reflect.Type) bool {
 }
 func marshals(t reflect.Type) bool { return marshalsJSON(t) || marshalsText(t) }
 
-// json describes type t. path is its location, for errors.
-func (s *Structs) json(t reflect.Type, path string) (Type, error) {
+// json describes type t, in a field with a tag. path is its location, for errors.
+func (s *Structs) json(t reflect.Type, path string, tag ShareTag) (Type, error) {
 	switch {
 	case t == timeType:
 		return Type{Form: Text, Parsed: true, Note: "a time, as in RFC 3339"}, nil
@@ -76,7 +76,7 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	case t == numberType:
 		return Type{Form: Number}, nil
 	case t.Kind() == reflect.Pointer:
-		of, err := s.json(t.Elem(), path)
+		of, err := s.json(t.Elem(), path, tag)
 		return optional(of), err
 	case marshalsJSON(t):
 		return Type{Form: Unknown}, nil
@@ -87,9 +87,9 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	case reflect.Bool:
 		return Type{Form: Boolean}, nil
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return Type{Form: Number, Integer: true, Bits: t.Bits()}, nil
+		return Type{Form: Number, Integer: true, Bits: t.Bits(), Digits: tag.Has("text")}, nil
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return Type{Form: Number, Integer: true, Bits: t.Bits(), Unsigned: true}, nil
+		return Type{Form: Number, Integer: true, Bits: t.Bits(), Unsigned: true, Digits: tag.Has("text")}, nil
 	case reflect.Float32, reflect.Float64:
 		return Type{Form: Number}, nil
 	case reflect.String:
@@ -97,19 +97,19 @@ func (s *Structs) json(t reflect.Type, path string) (Type, error) {
 	case reflect.Interface:
 		return Type{Form: Unknown}, nil
 	case reflect.Slice:
-		if e := t.Elem(); e.Kind() == reflect.Uint8 && !marshals(e) {
+		if IsBytes(t, tag.Has("bytes")) && !marshals(t.Elem()) {
 			return optional(Type{Form: Text, Note: "bytes, in base64"}), nil
 		}
-		of, err := s.json(t.Elem(), path)
+		of, err := s.json(t.Elem(), path, tag)
 		return optional(Type{Form: List, Of: &of}), err
 	case reflect.Array:
-		of, err := s.json(t.Elem(), path)
+		of, err := s.json(t.Elem(), path, tag)
 		return Type{Form: List, Of: &of}, err
 	case reflect.Map:
 		if k := t.Key(); !marshalsText(k) && k.Kind() != reflect.String && !isInteger(k) {
 			return Type{}, fmt.Errorf(`%s has keys of type %v, which JSON cannot encode: use string or integer keys, or tag it json:"-"`, path, k)
 		}
-		of, err := s.json(t.Elem(), path)
+		of, err := s.json(t.Elem(), path, tag)
 		return optional(Type{Form: Record, Of: &of}), err
 	case reflect.Struct:
 		return s.Object(t, true, func() ([]Field, error) { return s.jsonObject(t, path) })
@@ -132,7 +132,7 @@ func optional(of Type) Type {
 func (s *Structs) jsonObject(t reflect.Type, path string) ([]Field, error) {
 	list := []Field{}
 	for _, f := range jsonFields(t) {
-		of, err := s.json(f.of, path+"."+f.goName)
+		of, err := s.json(f.of, path+"."+f.goName, f.share)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ type jsonField struct {
 	name, goName string
 	of           reflect.Type
 	index        []int
+	share        ShareTag
 	tagged       bool // its name comes from a tag
 	lent         bool // promoted through an embedded pointer, and missing if that is nil
 	omitEmpty    bool
@@ -56,7 +57,7 @@ func collect(t reflect.Type, in jsonField, within []reflect.Type, all *[]jsonFie
 			collect(inner, jsonField{index: at, lent: in.lent || g.Type.Kind() == reflect.Pointer}, within, all)
 			continue
 		}
-		f := jsonField{name: name, goName: g.Name, of: g.Type, index: at, lent: in.lent, tagged: name != ""}
+		f := jsonField{name: name, goName: g.Name, of: g.Type, index: at, lent: in.lent, tagged: name != "", share: ShareTag(g.Tag.Get("share"))}
 		if name == "" {
 			f.name = g.Name
 		}

@@ -87,6 +87,8 @@ type Type struct {
 	Unsigned bool `json:"unsigned,omitempty"`
 	// Wide is set if numbers beyond 2^53 are strings in JavaScript.
 	Wide bool `json:"wide,omitempty"`
+	// Digits is set if an integer in JSON is always a string in JavaScript.
+	Digits bool `json:"digits,omitempty"`
 	// Parsed is set if a text stands for another value, such as a time, so that "" may be invalid.
 	Parsed bool `json:"parsed,omitempty"`
 	// Texts holds the fields with constant string values, which distinguish this

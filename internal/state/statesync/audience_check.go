@@ -1,6 +1,8 @@
 package statesync
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -10,38 +12,42 @@ import (
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
-// Exposed returns a warning, with a suggested fix, for each field that looks
-// private but is shared with all members.
+// checkAudience returns an error for each field that Go code declares hidden, but that members would receive. Sharing
+// such a field could give away a secret, and hiding it could break a page, so its author must choose with a tag.
+func checkAudience(view reflect.Type) error {
+	var errs []error
+	walkShared(view, func(f sharedField) {
+		if why := f.looksHidden(); why != "" {
+			errs = append(errs, fmt.Errorf("%s %s", f.path, why))
+		}
+	})
+	return errors.Join(errs...)
+}
+
+// Exposed returns a warning, with a suggested fix, for each field that is shared with all members although it has the
+// name of a secret or is not saved.
 func (p *Plan) Exposed() (warnings []string) {
 	walkShared(p.view, func(f sharedField) {
 		if f.ownerOnly || f.tagged("all") {
 			return
 		}
 		if why := f.looksPrivate(); why != "" {
-			warnings = append(warnings, fmt.Sprintf(`%s %s, or share:"all" if all members may see it`, f.path, why))
+			warnings = append(warnings, f.path+" "+why+": "+hideOrShow)
 		}
 	})
 	return warnings
 }
 
-// Defined lists the field types that may be defined from rooms.Own, Near,
-// Applied or Connected, except where a tag declares the intent. Reflection
-// cannot determine that; it takes the source code.
+// Defined lists the field types that may be defined from rooms.Applied or
+// Connected, except where a tag declares the intent. Reflection cannot determine
+// that; it takes the source code.
 func (p *Plan) Defined() (all []schema.Defined) {
 	walkShared(p.view, func(f sharedField) {
-		for i, t := range f.types {
-			var declared bool
-			switch {
-			case !isDefined(t):
-				continue
-			case byMember(t) || located(t):
-				declared = f.tagged("all") || i == 0 && (f.tagged("own") || f.tagged("near"))
-			case t.Kind() == reflect.Bool || t.Kind() == reflect.Uint64:
-				declared = f.tagged("connected") || f.tagged("applied")
-			default:
-				continue
-			}
-			if !declared {
+		if f.tagged("connected") || f.tagged("applied") {
+			return
+		}
+		for _, t := range f.types {
+			if isDefined(t) && (t.Kind() == reflect.Bool || t.Kind() == reflect.Uint64) {
 				all = append(all, schema.Defined{Field: f.path, Package: t.PkgPath(), Name: baseName(t)})
 			}
 		}
@@ -55,6 +61,7 @@ type sharedField struct {
 	path      string
 	types     []reflect.Type // its type, followed by its element types
 	ownerOnly bool           // it is an Own, or is inside one
+	view      reflect.Type   // the struct that Shared returns, if this is one of its own fields
 }
 
 func (f *sharedField) tagged(word string) bool {
@@ -82,6 +89,9 @@ func walkShared(view reflect.Type, visit func(sharedField)) {
 				continue
 			}
 			f.ownerOnly = u.ownerOnly || special(g.Type) == "Own" || f.tagged("own")
+			if u.of == view.Elem() {
+				f.view = u.of
+			}
 			visit(f)
 			walk(use{inner, f.ownerOnly}, f.path)
 		}
@@ -111,33 +121,86 @@ func baseName(t reflect.Type) string {
 
 var (
 	// hidingTag matches tags that hide a field from an encoder or a logger, such
-	// as json:"-", and share options under the wrong key.
-	hidingTag = regexp.MustCompile(`(?i)\S+:"(-|own|near|private|secret|hidden)"|\b(private|secret|sensitive|hidden|redact):"(true)?"`)
+	// as json:"-", and share options under a misspelt key.
+	hidingTag = regexp.MustCompile(`(?i)\S+:"-"|\bshar\w*:"(own|near)"|\b(private|secret|sensitive|hidden|redact):"(true)?"`)
 	// privateName matches identifiers that suggest a private value.
 	privateName = regexp.MustCompile(`(^(secret|password|private|hidden)|Secret|Password|Private|Hidden)s?($|[^a-z])`)
 )
 
-// looksPrivate returns why a field looks private and how to hide it, or "".
-func (f *sharedField) looksPrivate() string {
-	const hide = `: tag it share:"-"`
-	for _, tag := range hidingTag.FindAllString(string(f.Tag), -1) {
-		if !strings.HasPrefix(tag, "share:") {
-			return "has the tag " + tag + ", which does not hide it from members" + hide
-		}
+const (
+	hideOrShow = `tag it share:"-", or share:"all" if players may see it`
+	unsavedTag = `cbor:"-"`
+)
+
+// looksHidden returns why a field looks hidden and how to settle that, or "".
+func (f *sharedField) looksHidden() string {
+	if f.Anonymous && !f.IsExported() && f.Type.Kind() == reflect.Pointer && hasExported(f.Type.Elem()) {
+		return `is an unexported embedded pointer, whose fields cannot be shared: embed it by value, name it, or tag it share:"-"`
+	}
+	if f.tagged("all") {
+		return ""
 	}
 	for i, t := range f.types {
+		declared := i == 0 && (f.tagged("own") || f.tagged("near"))
 		switch {
-		case !isDefined(t), i == 0 && f.tagged("near"):
+		case !isDefined(t) || declared:
+		case hasOwnJSON(t):
+			return fmt.Sprintf("is a %v, whose MarshalJSON hides nothing in shared state: tag its secret fields share:\"-\", and this one share:\"all\"", t)
+		case f.ownerOnly:
 		case byMember(t):
-			return fmt.Sprintf(`is a %v, which is not a rooms.Own even if it is defined from one: tag it share:"own"`, t)
+			return fmt.Sprintf(`is a %v, which is not a rooms.Own even if it is defined from one: tag it share:"own", or share:"all" if all players may see all entries`, t)
 		case located(t):
-			return fmt.Sprintf(`is a %v, which is not a rooms.Near even if it is defined from one: tag it share:"near"`, t)
-		case t.Kind() != reflect.Bool && privateName.MatchString(baseName(t)):
-			return fmt.Sprintf("is a %v", t) + hide
+			return fmt.Sprintf(`is a %v, which is not a rooms.Near even if it is defined from one: tag it share:"near", or share:"all" if all players may see all entries`, t)
+		}
+	}
+	if f.declaresSharing() {
+		return ""
+	}
+	if f.view != nil && hasOwnJSON(f.view) {
+		return fmt.Sprintf("is shared whatever %v.MarshalJSON does: %s", f.view, hideOrShow)
+	}
+	for _, tag := range hidingTag.FindAllString(string(f.Tag), -1) {
+		switch {
+		case tag == unsavedTag:
+		case tag == `json:"-"` && f.Tag.Get("cbor") == "":
+			return `has the tag json:"-", which keeps it from being saved, but not from players: ` +
+				`replace the tag with share:"-", or add share:"all" if players may see it`
+		default:
+			return "has the tag " + tag + ", which does not hide it from players: " + hideOrShow
+		}
+	}
+	return ""
+}
+
+// declaresSharing reports whether a field's tag or type says that it is meant for clients.
+func (f *sharedField) declaresSharing() bool {
+	isProtobufInternal := strings.HasPrefix(f.Name, "XXX_") // a game cannot tag those
+	name := special(f.Type)
+	return f.Tag.Get("share") != "" || name != "" && name != "MemberID" || isProtobufInternal
+}
+
+// hasOwnJSON reports whether t is a struct with a MarshalJSON method that may leave out some of its fields.
+func hasOwnJSON(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || !hasExported(t) || !reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+		return false
+	}
+	f, _ := t.FieldByName("Time")
+	embedsTime := f.Anonymous && f.Type == timeType
+	return !embedsTime
+}
+
+// looksPrivate returns why a field may be meant to be private, or "".
+func (f *sharedField) looksPrivate() string {
+	if f.Tag.Get("cbor") == "-" {
+		return "has the tag " + unsavedTag + ", which does not hide it from players"
+	}
+	for _, t := range f.types {
+		if isDefined(t) && t.Kind() != reflect.Bool && privateName.MatchString(baseName(t)) {
+			return fmt.Sprintf("is a %v", t)
 		}
 	}
 	if f.Type.Kind() != reflect.Bool && privateName.MatchString(f.Name) {
-		return "has a name that suggests a secret" + hide
+		return "has a name that suggests a secret"
 	}
 	return ""
 }

@@ -103,15 +103,15 @@ func (x *value) fill(wire, f *form, v reflect.Value) error {
 		v.SetFloat(n)
 	case wire.kind == kindNumber && f.digits:
 		x.fillNumber(wire, f, v)
-	case f.kind != wire.kind && !(f.isList() && wire.isList()):
-		return mismatch(f)
-	case f.kind == kindText:
-		v.SetString(x.text)
-	case f.kind == kindBytes:
+	case wire.kind == kindBytes && (f.kind == kindBytes || f.kind == kindList && v.Type().Elem().Kind() == reflect.Uint8):
 		if f.length < 0 {
 			v.Set(reflect.MakeSlice(v.Type(), len(x.text), len(x.text)))
 		}
 		copy(v.Bytes(), x.text) // also works for named byte types
+	case f.kind != wire.kind && !(f.isList() && wire.isList()):
+		return mismatch(f)
+	case f.kind == kindText:
+		v.SetString(x.text)
 	case f.kind == kindStruct:
 		return x.fillFields(wire, f, v.Addr().UnsafePointer())
 	default:

@@ -18,7 +18,7 @@ func (c *Client) Complete(to any) error {
 	if t == reflect.TypeFor[*map[string]any]() {
 		return nil // a map can hold nil
 	}
-	p, err := PlanOf(t, true)
+	p, err := decodingPlan(t)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
 // Plan describes how values of one type are shared with clients. It is
@@ -34,7 +36,16 @@ type sight struct {
 
 // NewPlan compiles the plan for the type that a handler's Shared returns. looks
 // reports whether the handler has an Eye method.
-func NewPlan(view reflect.Type, looks bool) (*Plan, error) { return newPlan(view, looks, nil) }
+func NewPlan(view reflect.Type, looks bool) (*Plan, error) {
+	p, err := newPlan(view, looks, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkAudience(view); err != nil {
+		return nil, inShared(err)
+	}
+	return p, nil
+}
 
 func newPlan(view reflect.Type, looks bool, adaptations []adaptation) (*Plan, error) {
 	if view == nil || view.Kind() != reflect.Pointer || view.Elem().Kind() != reflect.Struct {
@@ -238,7 +249,7 @@ func (c *compiler) list(f *form, t reflect.Type, tag tag) (*form, error) {
 	if t.Kind() == reflect.Array {
 		f.length = t.Len()
 	}
-	if t.Elem().Kind() == reflect.Uint8 {
+	if schema.IsBytes(t, tag.bytes) {
 		f.kind = kindBytes
 		return f, tag.check(f)
 	}

@@ -29,15 +29,10 @@ func (c *compiler) ascend() { c.within = c.within[:len(c.within)-1] }
 // expects, each with a suggested fix.
 func (p *Plan) Warnings() []string { return p.warnings }
 
-// warnEmbedded warns about an embedded field that Go promotes but clients do
-// not receive. It is not an error, because existing games have such fields, and
-// sharing them now could expose hidden data.
+// warnEmbedded warns about an embedded struct of which clients receive nothing.
 func (c *compiler) warnEmbedded(g reflect.StructField, path string) {
 	t := g.Type
-	switch {
-	case t.Kind() == reflect.Pointer && !g.IsExported() && t.Elem().Kind() == reflect.Struct && hasExported(t.Elem()):
-		c.warn(`%s is an unexported embedded pointer, whose fields are not shared: embed it by value, name it, or tag it share:"-"`, path)
-	case t.Kind() == reflect.Struct && g.IsExported() && t != timeType && t.NumField() > 0 && !hasExported(t) && t.PkgPath() != "sync":
+	if t.Kind() == reflect.Struct && g.IsExported() && t != timeType && t.NumField() > 0 && !hasExported(t) && t.PkgPath() != "sync" {
 		c.warn(`%s is a %v, which has no exported fields and is not shared: share its value in a plain field, or tag it share:"-"`, path, t)
 	}
 }

@@ -79,7 +79,7 @@ func (c *compiler) fields(f *form, t reflect.Type, offset uintptr, path string, 
 		if err := tag.checkRows(x); err != nil {
 			return err
 		}
-		x.name, x.offset, x.marks = nameInClients(g.Name), offset+g.Offset, x.marks|tag.marks
+		x.name, x.offset, x.marks = sharedName(g), offset+g.Offset, x.marks|tag.marks
 		for _, other := range f.fields {
 			if other.name == x.name {
 				return fmt.Errorf("%s and %s are both %q in JavaScript: rename one, or tag it share:\"-\"", other.path, at, x.name)

@@ -2,7 +2,6 @@ package statesync
 
 import (
 	"image/color"
-	"math/big"
 	"reflect"
 	"slices"
 	"strings"
@@ -42,6 +41,7 @@ func TestWrongUse(t *testing.T) {
 		`Shared: Table.Deep is nested more than 49 levels deep: flatten it, or tag it share:"-"`:                           deep(60),
 		`Shared: Table.Big has 1048577 rows, and the limit is 1048576: make it smaller, or tag it share:"-"`:               &struct{ Big *[maxRows + 1]bool }{},
 		`Shared: Table.M has keys of type rooms.Applied, which the room fills in: choose another type`:                     &struct{ M map[Applied]int }{},
+		`Shared: Table.Seed is tagged bytes, which is for lists of a type that is defined from uint8: drop bytes`:          tagged(`share:"bytes"`),
 		`Shared: Table.Seed is tagged textkeys, which is for maps with integer keys: drop textkeys`:                        tagged(`share:"textkeys"`),
 		`Shared: Table.Seed is tagged sparse or compact, which are for lists of pointers to rows with a key: drop the tag`: tagged(`share:"sparse"`),
 		`Shared: Table.V cannot be smooth, because only numbers are interpolated: drop smooth`: &struct {
@@ -55,7 +55,7 @@ func TestWrongUse(t *testing.T) {
 		`Shared: Table.Team.Hand is a nested rooms.Own: make it a top-level field of Table`:                                             &struct{ Team struct{ Hand Own[int] } }{},
 		`Shared: Table.Crabs is a nested rooms.Near: make it a top-level field of Table`:                                                &struct{ Crabs []Near[int, place] }{},
 		`Shared: Table.Rows.X is smooth, but the rows of Table.Rows have no key: tag one of their fields share:"key", or make it a map`: &struct{ Rows []smooth }{},
-		`Shared: Table.X has the tag share:"1/32,smoth", with the unknown option "smoth": the options are 1/N, smooth, key, text, textkeys, sparse, compact, marked, all, own, near, applied and connected, or a single -`: &struct {
+		`Shared: Table.X has the tag share:"1/32,smoth", with the unknown option "smoth": the options are 1/N, smooth, key, text, textkeys, bytes, sparse, compact, marked, all, own, near, applied and connected, or a single -`: &struct {
 			X float64 `share:"1/32,smoth"`
 		}{},
 		`Shared: Table.X has the precision "1/0": write 1/N, with N from 1 to 1073741824`: &struct {
@@ -131,15 +131,13 @@ func TestWarnings(t *testing.T) {
 		ID int `share:"key"`
 	}
 	type Table struct {
-		*place
-		big.Int
+		strings.Builder
 		sync.Mutex
 		*spot2 `share:"-"`
 		Rows   []struct{ *Entity }
 	}
 	want := []string{
-		`Table.place is an unexported embedded pointer, whose fields are not shared: embed it by value, name it, or tag it share:"-"`,
-		`Table.Int is a big.Int, which has no exported fields and is not shared: share its value in a plain field, or tag it share:"-"`,
+		`Table.Builder is a strings.Builder, which has no exported fields and is not shared: share its value in a plain field, or tag it share:"-"`,
 		`Table.Rows.Entity.ID is not the key of Table.Rows, because it is behind a pointer: embed its struct by value`,
 	}
 	if got := planOf[Table](t).Warnings(); !slices.Equal(got, want) {
@@ -226,5 +224,40 @@ func TestWhatTheRoomSaysOfMembers(t *testing.T) {
 	}}}
 	if got := c.Tree(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %v\nwant %v", got, want)
+	}
+}
+
+func TestRenamedFieldsKeepTheirNames(t *testing.T) {
+	type before struct{ Gold, PlayerID, MaxHP, Level int }
+	//nolint:staticcheck // renamed is Limpet's option
+	type after struct {
+		Coins int `json:"Gold,renamed"`
+		Owner int `json:"playerId,omitempty,renamed"`
+		Life  int `json:"hp,renamed=MaxHP"`
+		Level int `json:"lvl"`
+	}
+	if got, want := planOf[after](t).all.describe(nil), planOf[before](t).all.describe(nil); string(got) != string(want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+func TestOnlyBytesAreBytes(t *testing.T) {
+	type card uint8
+	type state struct {
+		Hand  []card
+		Tiles [][2]card `share:"bytes"`
+		Blob  []uint8
+	}
+	sent := &state{[]card{1, 200}, [][2]card{{3, 4}}, []byte{5}}
+	s, c := NewShadow(planOf[state](t), nil), Client{}
+	compare(t, s, sent)
+	take(t, &c, s.Whole())
+	want := map[string]any{"hand": []any{1.0, 200.0}, "tiles": []any{[]byte{3, 4}}, "blob": []byte{5}}
+	if got := c.Tree(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	var untagged struct{ Tiles [][2]card }
+	if err := c.Into(&untagged, 1); err != nil || !reflect.DeepEqual(untagged.Tiles, sent.Tiles) {
+		t.Errorf("got %v, %v", untagged, err)
 	}
 }

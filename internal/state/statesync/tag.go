@@ -12,6 +12,7 @@ import (
 type tag struct {
 	per   float64 // quantization steps per unit; 0 if unset
 	text  bool
+	bytes bool // a list of a named uint8 is sent as bytes
 	marks byte
 
 	textKeys        bool // integer map keys are sent as strings
@@ -57,6 +58,8 @@ func parseTag(text, path string) (tag, error) {
 			t.marks |= markKey
 		case word == "text":
 			t.text = true
+		case word == "bytes":
+			t.bytes = true
 		case word == "textkeys":
 			t.textKeys = true
 		case word == "sparse":
@@ -71,7 +74,7 @@ func parseTag(text, path string) (tag, error) {
 			}
 		default:
 			return t, fmt.Errorf("%s has the tag share:%q, with the unknown option %q: "+
-				"the options are 1/N, smooth, key, text, textkeys, sparse, compact, marked, all, own, near, applied and connected, or a single -", path, text, word)
+				"the options are 1/N, smooth, key, text, textkeys, bytes, sparse, compact, marked, all, own, near, applied and connected, or a single -", path, text, word)
 		}
 	}
 	return t, nil

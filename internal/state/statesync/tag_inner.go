@@ -90,6 +90,8 @@ func (t tag) checkRows(f *form) error {
 	switch {
 	case t.textKeys && !keys:
 		return fmt.Errorf("%s is tagged textkeys, which is for maps with integer keys: drop textkeys", f.path)
+	case t.bytes && f.innermost().kind != kindBytes:
+		return fmt.Errorf("%s is tagged bytes, which is for lists of a type that is defined from uint8: drop bytes", f.path)
 	case t.sparse && t.compact:
 		return fmt.Errorf("%s is tagged both sparse and compact: keep one", f.path)
 	case (t.sparse || t.compact) && !nils:

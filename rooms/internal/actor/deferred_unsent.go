@@ -18,6 +18,12 @@ type unsent struct {
 	err error
 }
 
+// IsRequest tells rooms.Respond whether a deferred response goes to a player.
+func (r *Room) IsRequest(id rooms.ResponseID) bool {
+	n, err := strconv.ParseUint(string(id), 36, 64)
+	return err == nil && r.mail != nil && r.members[r.mail.deferred.byID[n].Member] != nil
+}
+
 // FailResponse implements rooms.Respond for a response that cannot be sent, and returns its error.
 func (r *Room) FailResponse(id rooms.ResponseID, cause error) error {
 	n, err := strconv.ParseUint(string(id), 36, 64)

@@ -34,8 +34,8 @@ var wellFormed = must(func() (cbor.DecMode, error) {
 }())
 
 // Read decodes a state into the value that v points to. Fields that are missing
-// from the state are unchanged; maps and slices are replaced, not merged. m is
-// nil for a state without Marks.
+// from the state are unchanged. Maps and slices are replaced, not merged, but a row
+// keeps such fields of the row that it replaces. m is nil for a state without Marks.
 func (f Form) Read(b []byte, m *Marks, v any) error { return f.Restore(b, m, v, nil) }
 
 // Restore is like Read. It also calls lost, unless that is nil, for each value
@@ -129,7 +129,10 @@ func (d *decoder) mark() string {
 
 // value decodes the next item into v. If the item's type does not match, the
 // library converts it or reports the error.
-func (d *decoder) value(v reflect.Value, n *node) error {
+func (d *decoder) value(v reflect.Value, n *node) error { return d.like(v, reflect.Value{}, n) }
+
+// like is value for a part of a row. model is the same part of the row's model, or invalid.
+func (d *decoder) like(v, model reflect.Value, n *node) error {
 	kind := d.b[d.off] &^ 0x1f
 	switch {
 	case n.reads == always || n.reads == fromBytes && kind == isBytes:
@@ -137,7 +140,7 @@ func (d *decoder) value(v reflect.Value, n *node) error {
 	case n.class == dynamic:
 		return d.dynamic(v)
 	case n.class == pointer:
-		return d.pointer(v, n)
+		return d.pointer(v, model, n)
 	case d.isNull():
 		return d.null(v, n)
 	case n.class == signed && (kind == isUnsigned || kind == isNegative):
@@ -178,15 +181,16 @@ func (d *decoder) value(v reflect.Value, n *node) error {
 	case n.class == complexes && kind == isArray:
 		return d.complex(v)
 	case n.class == list && kind == isArray:
-		return d.list(v, n)
+		return d.list(v, modelsOf(v, model), n)
 	case n.class == table && kind == isMap:
 		_, entries := d.head()
+		models := modelsOf(v, model)
 		v.Set(reflect.MakeMapWithSize(n.t, int(entries)))
-		return d.entries(v, n, entries)
+		return d.entries(v, models, n, entries)
 	case n.class == record && n.array && kind == isArray:
 		return d.array(v, n)
 	case n.class == record && !n.array && kind == isMap:
-		return d.record(v, n)
+		return d.record(v, model, n)
 	default:
 		return d.theirs(v)
 	}
@@ -201,7 +205,7 @@ func (d *decoder) theirs(v reflect.Value) error {
 }
 
 // pointer decodes a pointer, restoring aliasing between pointers.
-func (d *decoder) pointer(v reflect.Value, n *node) error {
+func (d *decoder) pointer(v, model reflect.Value, n *node) error {
 	same := ""
 	if number, ok := strings.CutPrefix(d.peek(), sameAs(n)); ok && !strings.HasPrefix(number, "=") {
 		same = d.mark()
@@ -233,7 +237,7 @@ func (d *decoder) pointer(v reflect.Value, n *node) error {
 		}
 		d.same[same] = v.Elem().Addr()
 	}
-	return d.value(v.Elem(), n.elem)
+	return d.like(v.Elem(), reflect.Indirect(model), n.elem)
 }
 
 func (d *decoder) null(v reflect.Value, n *node) error {
@@ -270,14 +274,18 @@ func (d *decoder) float() float64 {
 
 func (d *decoder) complex(v reflect.Value) error {
 	var parts [2]float64
-	if err := d.list(reflect.ValueOf(&parts).Elem(), nodeOf(reflect.TypeFor[[2]float64]())); err != nil {
+	if err := d.list(reflect.ValueOf(&parts).Elem(), reflect.Value{}, nodeOf(reflect.TypeFor[[2]float64]())); err != nil {
 		return err
 	}
 	v.SetComplex(complex(parts[0], parts[1]))
 	return nil
 }
 
-func (d *decoder) list(v reflect.Value, n *node) error {
+func (d *decoder) list(v, models reflect.Value, n *node) error {
+	modelOf := func(int) reflect.Value { return reflect.Value{} }
+	if models.IsValid() {
+		modelOf = d.rowModels(models, n.elem)
+	}
 	_, length := d.head()
 	if v.Kind() == reflect.Slice {
 		v.Set(reflect.MakeSlice(n.t, int(length), int(length)))
@@ -289,7 +297,7 @@ func (d *decoder) list(v reflect.Value, n *node) error {
 			}
 			continue
 		}
-		if err := d.value(v.Index(i), n.elem); err != nil {
+		if err := d.like(v.Index(i), modelOf(i), n.elem); err != nil {
 			return within(fmt.Sprintf("[%d]", i), err)
 		}
 	}
@@ -300,7 +308,7 @@ func (d *decoder) list(v reflect.Value, n *node) error {
 }
 
 // entries decodes the entries of a map.
-func (d *decoder) entries(v reflect.Value, n *node, entries uint64) error {
+func (d *decoder) entries(v, models reflect.Value, n *node, entries uint64) error {
 	here := n.entries.Get().(*entry)
 	for range entries {
 		here.key.SetZero()
@@ -311,7 +319,11 @@ func (d *decoder) entries(v reflect.Value, n *node, entries uint64) error {
 		if !here.key.Comparable() {
 			return errors.New("map key is not comparable")
 		}
-		if err := d.value(here.elem, n.elem); err != nil {
+		var model reflect.Value
+		if models.IsValid() {
+			model = models.MapIndex(here.key)
+		}
+		if err := d.like(here.elem, model, n.elem); err != nil {
 			return within(keyStep(here.key), err)
 		}
 		v.SetMapIndex(here.key, here.elem)
@@ -328,7 +340,7 @@ const maxTold = 256
 
 // record decodes a struct. An exact name match takes precedence over a
 // case-insensitive one.
-func (d *decoder) record(v reflect.Value, n *node) error {
+func (d *decoder) record(v, model reflect.Value, n *node) error {
 	d.dropEmbedded(v, n)
 	var exact [maxTold]bool
 	var inexact map[int]int // the offset of the key, by field
@@ -350,17 +362,20 @@ func (d *decoder) record(v reflect.Value, n *node) error {
 		} else {
 			inexact[i] = key
 		}
-		if err := d.field(v, n, &n.fields[i]); err != nil {
+		if err := d.field(v, model, n, &n.fields[i]); err != nil {
 			return err
 		}
+	}
+	if model.IsValid() {
+		inherit(v, model, n, func(i int) bool { return exact[i%maxTold] || inexact[i] > 0 })
 	}
 	return nil
 }
 
 // field decodes a field of the struct v.
-func (d *decoder) field(v reflect.Value, n *node, f *field) error {
+func (d *decoder) field(v, model reflect.Value, n *node, f *field) error {
 	d.path = append(d.path, f)
-	if err := d.value(target(v, f.index), f.node); err != nil {
+	if err := d.like(target(v, f.index), fieldModel(model, f), f.node); err != nil {
 		return within("."+n.t.FieldByIndex(f.index).Name, err)
 	}
 	d.path = d.path[:len(d.path)-1]
@@ -409,7 +424,7 @@ func (d *decoder) array(v reflect.Value, n *node) error {
 			d.off++ // a field of a nil embedded struct
 			continue
 		}
-		if err := d.field(v, n, f); err != nil {
+		if err := d.field(v, reflect.Value{}, n, f); err != nil {
 			return err
 		}
 	}

@@ -88,6 +88,6 @@ func (d *decoder) any() (any, error) {
 		return list, nil
 	} else {
 		m := make(map[any]any, n)
-		return m, d.entries(reflect.ValueOf(m), nodeOf(reflect.TypeFor[map[any]any]()), n)
+		return m, d.entries(reflect.ValueOf(m), reflect.Value{}, nodeOf(reflect.TypeFor[map[any]any]()), n)
 	}
 }

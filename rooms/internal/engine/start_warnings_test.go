@@ -9,12 +9,10 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-type hands rooms.Own[string]
-
-// leaky takes settings, and shows every hand to all.
+// leaky takes settings, and shows a password to all.
 type leaky struct {
 	hall
-	table struct{ Hands hands }
+	table struct{ Password string }
 }
 
 func (l *leaky) Shared() rooms.View { return &l.table }
@@ -28,7 +26,7 @@ func TestWarningsAtStart(t *testing.T) {
 		if _, err := New(cfg); err != nil {
 			t.Fatal(err)
 		}
-		if got := log.String(); !strings.Contains(got, "looks private: struct.Hands") || strings.Contains(got, "Kind.CreatedBy") != warns {
+		if got := log.String(); !strings.Contains(got, "looks private: struct.Password") || strings.Contains(got, "Kind.CreatedBy") != warns {
 			t.Errorf("CreatedBy %d: %s", creator, got)
 		}
 	}

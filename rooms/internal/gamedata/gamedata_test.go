@@ -31,7 +31,6 @@ func TestLossIsAnError(t *testing.T) {
 // allowed has the functions that may decode into a game's types or pass data to a route, and why each drops nothing.
 var allowed = map[string]string{
 	"gamedata.Decode":  "the one function",
-	"route.DecodeInto": "a Source",
 	"route.unmarshal":  "a part of a Source",
 	"actor.DecodeInto": "a Source",
 	"actor.NewDraft":   "an import fails on an unknown field",

@@ -97,8 +97,11 @@ func EncodeResult(v any) ([]byte, error) {
 	case []byte:
 		return v, nil
 	}
-	return json.Marshal(v)
+	return marshal(v)
 }
+
+// EncodeResponse is EncodeResult for a response to a player, which must not show her what is hidden.
+func EncodeResponse(v any) ([]byte, error) { return forPlayers(EncodeResult, v) }
 
 // EncodeData is EncodeResult for the data of a transfer, which must not have any field that JSON omits.
 func EncodeData(v any) ([]byte, error) {
@@ -117,11 +120,16 @@ type LostResult struct{ Err error }
 func (e LostResult) Error() string { return "its result cannot be sent: " + e.Err.Error() }
 
 // Result returns what a route's function has returned as the result of its call.
-func Result(out any, err error) ([]byte, error) {
+func Result(out any, err error) ([]byte, error) { return result(EncodeResult, out, err) }
+
+// Response is Result for a player's request.
+func Response(out any, err error) ([]byte, error) { return result(EncodeResponse, out, err) }
+
+func result(encode func(any) ([]byte, error), out any, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := EncodeResult(out)
+	data, err := encode(out)
 	if err != nil {
 		return nil, LostResult{err}
 	}

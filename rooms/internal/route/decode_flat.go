@@ -29,7 +29,7 @@ func namesOf(t reflect.Type) (names [][]byte) {
 			name = f.Name
 		}
 		if !f.IsExported() || f.Anonymous || encodesItself(f.Type) || f.Type == reflect.TypeFor[json.Number]() ||
-			options != "" && options != "omitempty" && options != "omitzero" ||
+			options != "" && options != "omitempty" && options != "omitzero" && options != "renamed" ||
 			strings.Trim(strings.ToUpper(name), "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") != "" ||
 			fieldNamed(names, []byte(name)) >= 0 {
 			return nil

@@ -2,7 +2,6 @@ package route
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -28,7 +27,7 @@ func Encode(v any) ([]byte, error) {
 	if err := checkType(t); err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(v)
+	body, err := marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("encode %v: %w", t, err)
 	}
@@ -44,9 +43,23 @@ func Encode(v any) ([]byte, error) {
 	return append(b, fields...), nil
 }
 
+// EncodeTold is Encode for a message to players, which must not show them what is hidden.
+func EncodeTold(v any) ([]byte, error) { return forPlayers(Encode, v) }
+
+func forPlayers(encode func(any) ([]byte, error), v any) ([]byte, error) {
+	data, err := encode(v)
+	if err == nil {
+		err = checkShown(reflect.ValueOf(v))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
 // CheckTold returns an error if v cannot stand for a type of message to players.
 func CheckTold(v any) error {
-	_, err := Encode(v)
+	_, err := EncodeTold(v)
 	if err == nil && reflect.Indirect(reflect.ValueOf(v)).Kind() != reflect.Struct {
 		err = fmt.Errorf("%T: want a named struct type", v)
 	}

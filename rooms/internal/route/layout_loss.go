@@ -160,6 +160,9 @@ func (p place) accepts(v any) bool {
 	case boolForm:
 		return v == true || v == false
 	case intForm, uintForm, floatForm:
+		if p.Form != floatForm && isWide(text) { // as a page has it
+			return quotedInteger.MatchString(`"`+text+`"`) && p.acceptsNumber(text)
+		}
 		number, _ := v.(json.Number)
 		return p.acceptsNumber(string(number))
 	case stringForm:

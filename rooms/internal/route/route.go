@@ -114,6 +114,11 @@ func Check[R Any](routes []R) error {
 		if err := checkFields(r.out, r.admit == nil, map[reflect.Type]bool{}); err != nil {
 			return fmt.Errorf("result type of %s %v: %w", r.role, r.in, err)
 		}
+		if r.role == Request {
+			if err := traitsOf(r.out).hidden; err != nil {
+				return fmt.Errorf("response to %v: %w", r.in, err)
+			}
+		}
 		for _, earlier := range routes[:i] {
 			if e := Route(earlier); e.role == r.role && e.name == r.name {
 				return fmt.Errorf("%s types %v and %v have the same name", r.role, e.in, r.in)

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"encoding/json"
 	"fmt"
 	"reflect"
 )
@@ -30,7 +29,7 @@ func (j Trial) unmarshal(v any) (err error) {
 			err = fmt.Errorf("panic: %v", p)
 		}
 	}()
-	return json.Unmarshal(j.Data, v)
+	return unmarshal(j.Data, v)
 }
 
 // LossIn describes what a type would not read. If t is nil, that is everything.
@@ -69,7 +68,7 @@ func (j Trial) LossIn(t reflect.Type) (l Loss) {
 type Screened []byte
 
 // DecodeInto implements gamedata.Source.
-func (j Screened) DecodeInto(v any) (unread []string, err error) { return nil, json.Unmarshal(j, v) }
+func (j Screened) DecodeInto(v any) (unread []string, err error) { return nil, unmarshal(j, v) }
 
 // argument is like Screened, for a route. It is decoded into a zero value, and its errors are meant for its sender.
 type argument []byte
@@ -81,7 +80,7 @@ func (j argument) DecodeInto(into any) (unread []string, err error) {
 		return nil, nil
 	}
 	v.SetZero()
-	if err := json.Unmarshal(j, into); err != nil {
+	if err := unmarshal(j, into); err != nil {
 		return nil, explain(v.Type().Name(), err)
 	}
 	if hasTimes(v.Type()) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
+import { parseJSON } from '../../client/json.js';
 import { payloadOf } from '../../client/payload.js';
 import { harness, say } from './gateway.mjs';
 
@@ -10,7 +11,7 @@ test('what JSON takes goes as JSON, null and its like too', () => {
   for (const v of [null, 0, false, true, -1.5, { a: null }, [1, [2]], { at: new Date(0) }, Object(5), Object.create(null), {}, []]) {
     assert.equal(text(v), JSON.stringify(v));
   }
-  assert.equal(text({ n: new Uint8Array([7]) }), '{"n":{"0":7}}');
+  assert.equal(text({ n: new Uint8Array([7]) }), '{"n":[7]}');
   assert.equal(text(''), '');
   assert.equal(text('grüße 🐚'), 'grüße 🐚');
 });
@@ -36,9 +37,20 @@ test('what JSON would leave out without a word is refused by name', () => {
   for (const [data, message] of [
     [undefined, /^undefined can't be sent/], [() => {}, /^a function can't be sent/], [Symbol('x'), /^a symbol can't be sent/], [5n, /^a bigint can't be sent/],
     [new Blob(['x']), /^a Blob can't be sent: want its bytes: await blob\.arrayBuffer\(\)/], [{ photo: new Blob(['x']) }, /^a Blob can't be sent \(photo\)/],
-    [{ a: [{ id: 5n }] }, /bigint.*\(id\)/], [new Map([[1, 2]]), /^a Map/], [{ seen: new Set() }, /^a Set.*\(seen\)/], [Promise.resolve(1), /^a Promise can't be sent: want its result/],
+    [new Map([[1, 2]]), /^a Map/], [{ seen: new Set() }, /^a Set.*\(seen\)/], [Promise.resolve(1), /^a Promise can't be sent: want its result/],
     [new Error('x'), /^an Error/], [{ raw: new ArrayBuffer(1) }, /^an ArrayBuffer.*\(raw\)/], [new Event('click'), /^an Event/], [cyclic, /circular/],
   ]) assert.throws(() => payloadOf(data), (err) => err instanceof TypeError && message.test(err.message), String(message));
+});
+
+test('no integer is rounded, in either direction', () => {
+  const sent = payloadOf({ ids: [5n, -(2n ** 53n), 2n ** 64n - 1n], bytes: Uint8Array.of(1, 2) });
+  assert.equal(Buffer.from(sent).toString(), '{"ids":[5,"-9007199254740992","18446744073709551615"],"bytes":[1,2]}');
+  for (const [text, want] of [
+    ['76561198000000001', '76561198000000001'], ['[-9007199254740993,9007199254740991]', ['-9007199254740993', 9007199254740991]],
+    ['{"id":76561198000000000\t,"seed":5\t,"gold":76561198000000000}', { id: '76561198000000000', seed: '5', gold: 76561198000000000 }],
+    ['[0.30000000000000004,12345678901234567e3,1.5\t,123456789012345678901234]', [0.30000000000000004, 1.2345678901234567e19, 1.5, 1.2345678901234568e23]],
+    ['{"76561198000000001":"\\" 76561198000000001 \\\\","n":76561198000000001}', { '76561198000000001': '" 76561198000000001 \\', n: '76561198000000001' }],
+  ]) assert.deepEqual(parseJSON(text), want, text);
 });
 
 test('an input that is refused takes no number; an empty one is none that was forgotten', async () => {

@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
-// VisibilityFaults reports the shared fields whose types are defined from rooms.Own or a similar type. It reports
+// VisibilityFaults reports the shared fields whose types are defined from rooms.Applied or Connected. It reports
 // none if roomd is a binary instead of a package.
 func VisibilityFaults(ctx context.Context, roomd string, d *schema.Program) ([]string, error) {
 	var types []schema.Defined

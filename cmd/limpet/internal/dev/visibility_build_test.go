@@ -11,7 +11,7 @@ import (
 
 func TestLeakIsShownUntilItIsFixed(t *testing.T) {
 	for _, build := range []struct{ defined, want string }{
-		{`{"field":"Table.Hands","package":"main","name":"Hands"}`, "main.go:6:6: Table.Hands"},
+		{`{"field":"Table.Here","package":"main","name":"Here"}`, "main.go:6:6: Table.Here"},
 		{},
 	} {
 		game := filepath.Join(t.TempDir(), "game")

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -69,6 +70,9 @@ func valueOf(v any, indent string) string {
 	case nil:
 		return "null"
 	case json.Number:
+		if isWide(v) {
+			return quoted(string(v))
+		}
 		if n, err := v.Float64(); err == nil { // otherwise JavaScript reads it as Infinity
 			return fmt.Sprint(n)
 		}
@@ -86,12 +90,23 @@ func valueOf(v any, indent string) string {
 	return fmt.Sprint(v)
 }
 
+// isWide reports whether a constant is an integer that JavaScript would round.
+func isWide(n json.Number) bool {
+	f, _ := n.Float64() // infinite if it is out of range
+	return schema.AsFloat(n) != n && math.Abs(f) >= 1<<53
+}
+
 // typeOf writes the type of a decoded JSON value.
 func typeOf(v any, indent string) string {
 	switch v := v.(type) {
 	case bool:
 		return "boolean"
-	case float64, json.Number:
+	case json.Number:
+		if isWide(v) {
+			return "string"
+		}
+		return "number"
+	case float64:
 		return "number"
 	case string:
 		return "string"

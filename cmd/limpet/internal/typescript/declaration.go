@@ -165,6 +165,9 @@ func (w *writer) expression(t schema.Type) string {
 	}
 	switch t.Form {
 	case schema.Boolean, schema.Number:
+		if t.Digits {
+			return "string"
+		}
 		if t.Wide {
 			return "number | string"
 		}

@@ -1,4 +1,4 @@
-// Package visibility finds types in a game's source that are defined from rooms.Own, Near, Applied or Connected. Such
+// Package visibility finds types in a game's source that are defined from rooms.Applied or Connected. Such
 // a type loses the original's meaning, and reflection cannot detect its origin.
 //
 // The game's program reports which types it shares, so following their declarations is enough: nothing is
@@ -23,8 +23,6 @@ const roomsPath = "github.com/limpet-games/limpet/rooms"
 
 // consequences says, for each type of package rooms, what defining a type from it does and how to correct that.
 var consequences = map[string]string{
-	"Own":       `every member sees all entries: tag the field share:"own", or share:"all" if that is intended`,
-	"Near":      `every member sees all entries: tag the field share:"near", or share:"all" if that is intended`,
 	"Applied":   `the room does not set it: tag the field share:"applied"`,
 	"Connected": `the room does not set it: tag the field share:"connected"`,
 }

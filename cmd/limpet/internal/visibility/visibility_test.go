@@ -17,33 +17,30 @@ import (
 	r "github.com/limpet-games/limpet/rooms"
 )
 
-type Hands r.Own[[]string]
+type Here r.Connected
 type (
-	Again       Hands
-	alias       = r.Own[int]
+	Again       Here
+	alias       = r.Connected
 	OfAlias     (alias)
-	Generic[T any] r.Own[T]
+	Generic[T any] r.Connected
 	Instance    Generic[int]
-	Crabs       r.Near[int, *crab]
-	Here        r.Connected
 	Step        r.Applied
-	Imported    cards.Hands
-	Scores      map[r.MemberID]int
+	Imported    cards.Here
 	Ready       bool
 	ID          r.MemberID
-	Own         map[r.MemberID]int
-	Namesake    Own
+	Connected   bool
+	Namesake    Connected
 	Loop        Loop
 )
 
-func main() { type Local r.Own[int] }
+func main() { type Local r.Connected }
 `
 
 const library = `package cards
 
 import . "github.com/limpet-games/limpet/rooms"
 
-type Hands Own[string]
+type Here Connected
 `
 
 func TestCheck(t *testing.T) {
@@ -63,10 +60,10 @@ func TestCheck(t *testing.T) {
 		list = append(list, entry...)
 	}
 	for name, want := range map[string]string{
-		"Hands": "main.go:8:6: Table.F has the type Hands, which is defined from rooms.Own but is not one, so every member sees",
-		"Again": "rooms.Own", "OfAlias": "rooms.Own", "Generic": "rooms.Own", "Instance": "rooms.Own", "Imported": "rooms.Own",
-		"Local": "rooms.Own", "Crabs": `share:"near"`, "Here": `share:"connected"`, "Step": `share:"applied"`,
-		"Scores": "", "Ready": "", "ID": "", "Namesake": "", "Loop": "", "Missing": "",
+		"Here":  "main.go:8:6: Table.F has the type Here, which is defined from rooms.Connected but is not one, so the room does not",
+		"Again": "rooms.Connected", "OfAlias": "rooms.Connected", "Generic": "rooms.Connected", "Instance": "rooms.Connected",
+		"Imported": "rooms.Connected", "Local": `share:"connected"`, "Step": `share:"applied"`,
+		"Ready": "", "ID": "", "Namesake": "", "Loop": "", "Missing": "",
 	} {
 		d := schema.Defined{Field: "Table.F", Package: "main", Name: name}
 		faults, err := Check(list, []schema.Defined{d, d})

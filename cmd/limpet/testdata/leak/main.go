@@ -1,8 +1,8 @@
-// This game shows every hand to all players.
+// This game shows all players as absent.
 package main
 
 import "github.com/limpet-games/limpet/rooms"
 
-type Hands rooms.Own[[]string]
+type Here rooms.Connected
 
 func main() {}

@@ -35,6 +35,8 @@ static func to_float(json: Variant) -> float:
 static func to_int(json: Variant) -> int:
 	if json is _ExactJson.Unsigned:
 		return json.bits
+	if json is String and json.length() >= 19 and json.is_valid_int(): # a uint64 that was parsed without its class
+		return _ExactJson.bits_of(json)
 	return json if json is int else int(to_float(json))
 
 

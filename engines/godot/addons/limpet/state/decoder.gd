@@ -2,6 +2,7 @@ extends "reader.gd"
 ## Applies states to a game's objects, in place. The functions that read a value take and return the decoder's copy of
 ## it, which for a number is in steps, and which the game cannot change.
 
+const _ExactJson := preload("../exact_json.gd")
 const Form := preload("form.gd")
 const ListMatcher := preload("list_matcher.gd")
 const Mismatches := preload("mismatches.gd")
@@ -106,8 +107,8 @@ func _whole(f: Form, had: Variant) -> Variant:
 			x = real(8 if f.kind == Form.FLOAT else 4)
 		Form.TEXT:
 			x = text()
-			if f.wide and str(_integer(x)) == x: # beyond 2^63 it stays a text
-				x = _integer(x)
+			if f.wide:
+				x = _integer(x, f.place.shape is int and f.place.shape == TYPE_INT)
 		Form.BYTES:
 			x = take(unsigned())
 		Form.OPTIONAL:
@@ -125,9 +126,12 @@ func _whole(f: Form, had: Variant) -> Variant:
 	return x
 
 
-static func _integer(digits: String) -> int:
-	var fits := digits.trim_prefix("-").length() < 19 or digits.trim_prefix("-").length() == 19 and digits.trim_prefix("-") <= "9223372036854775807"
-	return digits.to_int() if fits else 0
+## Converts a wide text. Beyond 2^63 it stays a text, unless the game expects an int, which then gets the bits of the uint64.
+static func _integer(digits: String, expects_int: bool) -> Variant:
+	var bits := _ExactJson.bits_of(digits)
+	if str(bits) == digits or expects_int and String.num_uint64(bits) == digits:
+		return bits
+	return digits
 
 
 func _delta(f: Form, x: Variant) -> Variant:
