@@ -209,3 +209,15 @@ func TestTypedInputs(t *testing.T) {
 		t.Errorf("got %+v", s)
 	}
 }
+
+// The file is what limpet data export printed in the middle of a round.
+func TestSavedRoundContinues(t *testing.T) {
+	rt := roomtest.Load(t, Kind(), "testdata/export.json")
+	if s := roomtest.State[State](rt); s.Phase != "playing" || s.Drops != 1 || len(s.Names) != 2 {
+		t.Fatalf("the table is %+v", s)
+	}
+	rt.Advance(TurnTime)
+	if s := roomtest.State[State](rt); s.Why != "time" {
+		t.Errorf("the turn has not run out: %+v", s)
+	}
+}

@@ -16,6 +16,7 @@ type vineyardState struct {
 	Plots  [3]int
 	Rows   []struct{ Kind string }
 	Season string
+	Owners map[rooms.MemberID]string
 }
 
 // vineyard is in its second state version. The first counted Copper.
@@ -65,8 +66,9 @@ func TestLoadContinuesARoom(t *testing.T) {
 	rt := roomtest.Load(t, vineyardKind(), exportFile(t, "\ufeff"+`{"room": "vineyard/north", "state_version": 1,
 		"runtime": {"time": "2027-03-01T12:00:00Z", "members": {"9007199254740": "ann"}, "labels": {"mode": "calm"},
 			"timers": {"water": "2027-03-01T12:00:10Z"}, "alarms": {"harvest": "2027-03-02T00:00:00Z"}},
-		"state": {"gold": "76561198000000001", "Plots": [1, 2], "Rows": [{"Kind": "pear", "Age": 0}], "Unused": ""}}`))
-	want := vineyardState{Gold: 76561198000000001, Plots: [3]int{1, 2}, Rows: []struct{ Kind string }{{"pear"}}, Season: "spring"}
+		"state": {"gold": "76561198000000001", "Plots": [1, 2], "Rows": [{"Kind": "pear", "Age": 0}], "Owners": {"7": "ann"}, "Unused": ""}}`))
+	want := vineyardState{Gold: 76561198000000001, Plots: [3]int{1, 2}, Rows: []struct{ Kind string }{{"pear"}}, Season: "spring",
+		Owners: map[rooms.MemberID]string{7: "ann"}}
 	if got := roomtest.State[vineyardState](rt); !reflect.DeepEqual(*got, want) {
 		t.Errorf("the state is %+v", got)
 	}

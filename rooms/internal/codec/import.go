@@ -278,7 +278,11 @@ func (m *importer) table(at *step, doc any, v reflect.Value, n *node) error {
 	v.Set(reflect.MakeMap(n.t))
 	add := func(keyAt, elemAt *step, keyDoc, elemDoc any) error {
 		key, elem := reflect.New(n.key.t).Elem(), reflect.New(n.elem.t).Elem()
-		switch err := m.value(keyAt, keyDoc, key, n.key); {
+		keys := *m
+		if keyAt == elemAt { // the key of an object is a string, whatever its type
+			keys.older = nil
+		}
+		switch err := keys.value(keyAt, keyDoc, key, n.key); {
 		case err != nil:
 			return err
 		case !key.Comparable():
