@@ -170,7 +170,11 @@ func (g *Gateway) Identify(r *http.Request) (Caller, *wire.Error) {
 		who = identified{}
 	}
 	address := g.addressHash(c.from)
-	if e := g.ban(who.User, c.from); e != nil {
+	bannable := who.User
+	if who.guestToken != "" && g.cfg.Sessions != nil && g.cfg.Sessions.IsExit(r) {
+		bannable = ""
+	}
+	if e := g.ban(bannable, c.from); e != nil {
 		return Caller{Address: address}, e
 	}
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/internal/sys/version"
@@ -77,7 +78,7 @@ func newApp(game Game, typed string) *app {
 
 func (a *app) runGatewayd(_ context.Context, args []string, s cli.Streams) int {
 	outliveLogReader()
-	return gatewayd.CommandWithPages(args, s.Out, s.Err, a.game.Pages)
+	return gatewayd.CommandOf(args, s.Out, s.Err, gatewayd.Game{Pages: a.game.Pages, HasAccounts: signin.InProgram})
 }
 
 func (a *app) runLicenses(_ context.Context, args []string, s cli.Streams) int {

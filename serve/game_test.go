@@ -15,6 +15,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )
@@ -30,6 +31,7 @@ type variant struct {
 	OneWay       bool   `json:",omitempty"`
 	Renames      bool   `json:",omitempty"` // a sale has an Ask instead of a Price
 	Forgets      bool   `json:",omitempty"` // it has no place for the count
+	Accounts     bool   `json:",omitempty"` // it passes for a game with accounts
 	Plain        *int   `json:",omitempty"` // it serves plainGame instead, after that many edits
 
 	KeepFor time.Duration `json:",omitempty"`
@@ -63,6 +65,7 @@ func (v variant) run() {
 		probePeriod = period
 	}
 	signalCanary = 0
+	signin.InProgram = v.Accounts
 	if !slices.Contains(os.Args, "-") && !slices.Contains(os.Args, "ps") {
 		fmt.Println("the banner of a library")
 	}

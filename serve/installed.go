@@ -131,8 +131,16 @@ func settingsOfNodes(host, gateway variables) variables {
 		all.remove("memory")
 	}
 	defaults := map[string]string{
-		"guests": "true", "history-dir": data.Path(datadir.History), "acme-data": data.Path(datadir.Certificates),
+		"history-dir": data.Path(datadir.History), "acme-data": data.Path(datadir.Certificates),
 		"copy-every": time.Hour.String(), "ops": defaultOps, "backup-dir": data.Path(backupMirror),
+	}
+	switch hasKeys := all.get("auth-keys")+all.get("auth-jwks") != ""; { // see guestDefaults
+	case all.get("no-guests") == "true" && !hasKeys:
+		defaults["guests"], defaults["auth-tickets"] = "false", "true"
+	case all.get("no-guests") == "true":
+		defaults["guests"] = "false"
+	case !hasKeys && all.get("auth-tickets") != "true":
+		defaults["guests"] = "true"
 	}
 	if gateway == nil {
 		defaults["ops"] = defaultHostOps

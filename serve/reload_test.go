@@ -280,6 +280,35 @@ func TestNoGuestsNeedsNoKeys(t *testing.T) {
 	}
 }
 
+func TestALoginKeepsGuestsOut(t *testing.T) {
+	t.Parallel()
+	key := filepath.Join(t.TempDir(), "login.key")
+	must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
+	for name, c := range map[string]struct {
+		game   variant
+		args   []string
+		admits bool
+	}{
+		"by default":          {},
+		"--guests":            {args: []string{"--guests"}, admits: true},
+		"accounts":            {game: variant{Accounts: true}, admits: true},
+		"accounts turned off": {game: variant{Accounts: true}, args: []string{"--no-guests"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.game.Version = "v1"
+			m := newMachine(t, c.game)
+			m.serve(append(c.args, "--hosts", "1", "--auth-keys", "HS256:"+key)...)
+			visitor, err := client.Dial(wait.Context(t), client.Config{URLs: []string{"ws://" + m.listen}, Guest: client.NewGuest})
+			if err == nil {
+				visitor.Close()
+			}
+			if c.admits != (err == nil) {
+				t.Errorf("a guest gets %v; want her admitted: %v", err, c.admits)
+			}
+		})
+	}
+}
+
 func TestServeSaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, variant{Version: "v1"})

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,6 +31,7 @@ type settings struct {
 	listen, ops  string
 	redis        string
 	hosts        int
+	guests       bool
 	noGuests     bool
 	confirmAfter time.Duration
 	acceptBuild  string // only serve has the flag
@@ -71,6 +73,7 @@ func newSettings(command, about string) (*settings, error) {
 	if err := s.registerGateway(); err != nil {
 		return nil, err
 	}
+	f.Bool(&s.guests, "guests", "admit guests beside the players of --auth-keys, --auth-jwks or --auth-tickets; a game with accounts does so anyway")
 	f.Bool(&s.noGuests, "no-guests", "admit only players with a token of your own; turns accounts off")
 	f.Int(&s.hosts, "hosts", 2, 1, 16, "room hosts; a new server with a single CPU has one")
 	f.String(&s.redis, "redis", "", "URL", "Redis store, in place of the embedded one")
@@ -126,6 +129,9 @@ func (s *settings) parse(args []string, std cli.Streams) (status int, ok bool) {
 		if name := flagName(arg); slices.Contains(managed, name) {
 			return s.flags.Bad(fmt.Errorf("--%s cannot follow --: serve sets it for each host", name)), false
 		}
+	}
+	if s.guests && s.noGuests {
+		return s.flags.Bad(errors.New("--guests and --no-guests are mutually exclusive")), false
 	}
 	if err := checkSystem(); err != nil {
 		return s.flags.Bad(err), false
@@ -218,11 +224,7 @@ func (s *settings) environment(defaults ...string) []string {
 func (s *settings) gatewayEnv(dir datadir.Dir) []string {
 	// There is no other gateway to which players could move.
 	defaults := []string{setting("drain-spread", "0s"), setting("pages", dir.Path(pagesLink)), memoryShare(gatewayMemory), historyIn(dir)}
-	if !s.noGuests {
-		defaults = append(defaults, setting("guests", "true"))
-	} else if s.given("auth-keys")+s.given("auth-jwks")+s.given("auth-issuer")+s.given("auth-audience")+variable("insecure-anonymous") == "" {
-		defaults = append(defaults, setting("auth-tickets", "true")) // the game's own routes sign players in
-	}
+	defaults = append(defaults, s.guestDefaults()...)
 	if s.given("domain") != "" {
 		defaults = append(defaults, setting("acme-data", dir.Path(datadir.Certificates)))
 	}
@@ -234,6 +236,22 @@ func (s *settings) gatewayEnv(dir datadir.Dir) []string {
 		env = append(env, setting("insecure-no-tls", fmt.Sprint(s.noTLS)))
 	}
 	return append(env, setting("listen", s.listen), setting("cluster-key-file", dir.Path(datadir.ClusterKey)))
+}
+
+// guestDefaults returns the gateway's settings for players without a token. With a login there are none: the gateway then
+// admits guests only if it is told to, or if its build has accounts.
+func (s *settings) guestDefaults() []string {
+	hasKeys := s.given("auth-keys")+s.given("auth-jwks") != ""
+	onlyTickets, _ := strconv.ParseBool(s.given("auth-tickets")) // false if it is not given
+	switch {
+	case s.noGuests && !hasKeys && s.given("auth-issuer")+s.given("auth-audience")+variable("insecure-anonymous") == "":
+		return []string{setting("guests", "false"), setting("auth-tickets", "true")} // the game's own routes sign players in
+	case s.noGuests:
+		return []string{setting("guests", "false")}
+	case hasKeys, onlyTickets:
+		return nil
+	}
+	return []string{setting("guests", "true")}
 }
 
 // hostEnv returns the hosts' variables, except for their addresses in the cluster.

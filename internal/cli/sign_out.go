@@ -12,7 +12,7 @@ import (
 
 func runSignOut(ctx context.Context, args []string, std Streams) int {
 	var o opsFlags
-	f := flags.New("limpet sign-out", "Signs a user out on all devices. The user keeps the account, and can sign in again. Returns once durable.")
+	f := flags.New("limpet sign-out", "Signs a user out on all devices. The user keeps the account, and can sign in again if it has a login. Returns once durable.")
 	f.Operands("USER", 1, 1)
 	o.register(f)
 	if status, ok := o.parse(f, args, std); !ok {
@@ -22,7 +22,11 @@ func runSignOut(ctx context.Context, args []string, std Streams) int {
 	a, err := admin.SignOut.Call(ctx, &o.Client, api.UserOrder{User: user})
 	if err == nil {
 		err = o.say(std.Out, a, func() error {
-			_, err := fmt.Fprintf(std.Out, "%s is signed out everywhere\n", display.Printable(user))
+			text := display.Printable(user) + " is signed out everywhere"
+			if len(a.Logins) == 0 {
+				text += ", and has no login to come back with: restoring the room limpet.account/USER undoes this"
+			}
+			_, err := fmt.Fprintln(std.Out, text)
 			return err
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/site/canonical"
 	"github.com/limpet-games/limpet/internal/site/fallback"
 	"github.com/limpet-games/limpet/internal/site/guestcode"
+	"github.com/limpet-games/limpet/internal/site/guestcookie"
 	"github.com/limpet-games/limpet/internal/site/pages"
 	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/wire"
@@ -76,6 +77,14 @@ func checkCanonicalHost(s string) error {
 		return fmt.Errorf("%q: want a domain name such as play.example, or off", s)
 	}
 	return nil
+}
+
+// offerGuestCookie adds the route with which a page keeps its guest. Pages ask before they know whether guests are admitted.
+func (t *site) offerGuestCookie(g *gateway.Gateway) {
+	t.own.Handle(guestcookie.Pattern, guestcookie.Handler(func(r *http.Request) bool {
+		c, err := g.Identify(r)
+		return err == nil && c.User != ""
+	}))
 }
 
 // offerGuestCodes adds the routes with which guests move to another device.

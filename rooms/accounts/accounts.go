@@ -20,6 +20,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
+func init() { signin.InProgram = true }
+
 // Config configures the handler of [New].
 type Config struct {
 	// Providers are those that players may choose. One with neither a client ID nor a secret is left out, so that the
@@ -51,7 +53,9 @@ func New(cfg Config) http.Handler {
 	mux.Handle("POST /auth/finish", endpoint(finish))
 	mux.Handle("POST /auth/sign-out", endpoint(signOut))
 	mux.Handle("POST /auth/remove-login", endpoint(removeLogin))
-	mux.HandleFunc("POST /auth/cookie", serveCookie)
+	mux.Handle("POST /auth/move-login", endpoint(moveLogin))
+	mux.Handle("POST /auth/dismiss", endpoint(dismiss))
+	addCookie(mux)
 	for _, name := range h.names { // so that a provider that fails is reported although the others work
 		mux.HandleFunc("GET /auth/callback/"+name, h.callback)
 	}
@@ -109,5 +113,5 @@ type Login struct {
 // SignIn signs the caller in with a login that the game has verified itself, such as a portal's token, and writes the
 // response. Call it from a POST route of host.Handle, which the client requests with its method signInWith.
 func SignIn(w http.ResponseWriter, r *http.Request, login Login) {
-	endpoint(func(q *request) (any, error) { return q.signIn(login, "") }).ServeHTTP(w, r)
+	endpoint(func(q *request) (any, error) { return q.signIn(login, proof{Settles: r.URL.Query().Has("unplayed")}) }).ServeHTTP(w, r)
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/oauth2"
 
+	"github.com/limpet-games/limpet/internal/site/guestcookie"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -29,12 +30,14 @@ type flow struct {
 	Hash            string // the page's fragment
 	Key             string // of the guest token
 	Verifier, Nonce string
+	Unplayed        bool // the client says that its guest is new, and has not played
 }
 
-// proof says that the holder of a guest token has a login.
+// proof says that the holder of a guest token has a login. One with an ID opens only one session.
 type proof struct {
 	ID, Key string
 	Login   Login
+	Settles bool // the new session gets guest.Token.Settled
 }
 
 // redirectURL differs for each provider, so that none can pass for another.
@@ -42,7 +45,7 @@ func (f *flow) redirectURL() string { return f.Base + "auth/callback/" + f.Provi
 
 // cookie marks the browser that has started the flow. Each tab's flow has its own.
 func (f *flow) cookie() *http.Cookie {
-	c := newCookie(parseURL(f.Base), f.Verifier, sealLife)
+	c := guestcookie.New(parseURL(f.Base), f.Verifier, sealLife)
 	c.Value = "1"
 	return c
 }
@@ -82,7 +85,10 @@ func (h *handler) checkURLs(r *http.Request, f *flow) (own bool, err error) {
 }
 
 func (h *handler) start(q *request) (any, error) {
-	var in struct{ Provider, Base, Page string }
+	var in struct {
+		Provider, Base, Page string
+		Unplayed             bool
+	}
 	if err := q.decode(&in); err != nil {
 		return nil, err
 	}
@@ -93,7 +99,7 @@ func (h *handler) start(q *request) (any, error) {
 	if p == nil {
 		return nil, &failure{http.StatusBadRequest, fmt.Sprintf("This server has no provider %.40q, or lacks its client ID.", in.Provider)}
 	}
-	f := &flow{Provider: in.Provider, Base: in.Base, Key: q.caller.Key(), Verifier: oauth2.GenerateVerifier(), Nonce: rand.Text()}
+	f := &flow{Provider: in.Provider, Base: in.Base, Key: q.caller.Key(), Verifier: oauth2.GenerateVerifier(), Nonce: rand.Text(), Unplayed: in.Unplayed}
 	if f.Page, f.Hash, _ = strings.Cut(in.Page, "#"); len(f.Hash) > maxURL {
 		f.Hash = ""
 	}
@@ -161,7 +167,7 @@ func (h *handler) returnWithProof(q *request, f *flow) error {
 		return fmt.Errorf("provider %s: %w", f.Provider, err)
 	}
 	login.Name = wire.Clip(login.Name, maxName)
-	text, err := q.seal("proof", proof{f.Nonce, f.Key, login})
+	text, err := q.seal("proof", proof{f.Nonce, f.Key, login, f.Unplayed})
 	if err == nil { // in the fragment, which reaches no server's log
 		q.deleteCookie(f)
 		http.Redirect(q.w, q.Request, f.Page+"#limpet-sign-in="+text+"&"+f.Hash, http.StatusSeeOther)
@@ -181,5 +187,5 @@ func finish(q *request) (any, error) {
 	if p.Key != q.caller.Key() {
 		return nil, errExpired
 	}
-	return q.signIn(p.Login, p.ID)
+	return q.signIn(p.Login, p)
 }

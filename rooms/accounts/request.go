@@ -37,8 +37,9 @@ type failure struct {
 func (f *failure) Error() string { return f.text }
 
 var (
-	errSignedOut = &failure{http.StatusUnauthorized, signedOutText}
-	errExpired   = &failure{http.StatusGone, expiredText}
+	errSignedOut   = &failure{http.StatusUnauthorized, signedOutText}
+	errBadProvider = &failure{http.StatusBadRequest, "The provider's name is invalid."}
+	errExpired     = &failure{http.StatusGone, expiredText}
 )
 
 // request is an HTTP request in progress.

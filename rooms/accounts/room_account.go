@@ -36,6 +36,7 @@ type (
 		Created time.Time // of the account
 		Key     string
 		Login   signin.Login
+		From    string `json:",omitempty"` // see claimLogin
 	}
 	// openSession adds a session for a player who has proved a login that is this user's.
 	openSession struct {
@@ -66,6 +67,7 @@ func accountKind() rooms.Kind {
 			rooms.OnCommand((*accountRoom).read), rooms.OnCommand((*accountRoom).link), rooms.OnReply((*accountRoom).claimed),
 			rooms.OnCommand((*accountRoom).open), rooms.OnCommand((*accountRoom).end), rooms.OnCommand((*accountRoom).deleted),
 			rooms.OnCommand((*accountRoom).marked), rooms.OnCommand((*accountRoom).confirm), rooms.OnCommand((*accountRoom).unlink),
+			rooms.OnMessage((*accountRoom).moved),
 		},
 	}
 }
@@ -105,7 +107,7 @@ func (a *accountRoom) link(r rooms.Room, in linkLogin) (any, error) {
 	case len(account.Logins) >= maxLogins:
 		return nil, rooms.Refuse("This account has too many logins.")
 	}
-	if err := rooms.Send(r, signin.LoginRoom(in.Login.Provider, in.Login.Subject), claimLogin{}); err != nil {
+	if err := rooms.Send(r, signin.LoginRoom(in.Login.Provider, in.Login.Subject), claimLogin{in.From}); err != nil {
 		return nil, err
 	}
 	account.Linking = &in.Login
@@ -144,17 +146,32 @@ func (a *accountRoom) unlink(r rooms.Room, in unlinkLogin) (out unlinkedLogin, e
 		if err := rooms.Send(r, roomOf(*login), releaseLogin{}); err != nil {
 			return out, err
 		}
-		a.state.Removed = recent.Append(a.state.Removed, roomOf(*login), maxLogins)
-		*login = signin.Login{}
-		if account.HasLogin() { // otherwise the blank entry stays
-			account.Logins = account.Linked()
-		}
+		a.drop(login)
 	}
 	if n := len(a.state.Removed); n > 0 {
 		out.Room = a.state.Removed[n-1]
 	}
 	out.HasLogin = account.HasLogin()
 	return out, nil
+}
+
+// moved drops a login that its room has given to another user. Like unlink, it ends no session.
+func (a *accountRoom) moved(_ rooms.Room, from string, _ loginMoved) (any, error) {
+	logins := a.state.Account.Logins
+	if i := slices.IndexFunc(logins, func(l signin.Login) bool { return roomOf(l) == from }); i >= 0 {
+		a.drop(&logins[i])
+	}
+	return nil, nil
+}
+
+// drop removes one of the account's logins.
+func (a *accountRoom) drop(login *signin.Login) {
+	account := &a.state.Account
+	a.state.Removed = recent.Append(a.state.Removed, roomOf(*login), maxLogins)
+	*login = signin.Login{}
+	if account.HasLogin() { // otherwise the blank entry stays
+		account.Logins = account.Linked()
+	}
 }
 
 // keep records a login whose room names this user.
@@ -233,10 +250,15 @@ func (a *accountRoom) marked(rooms.Room, noteMark) (any, error) {
 
 func (a *accountRoom) end(_ rooms.Room, in signin.EndSessions) (signin.Account, error) {
 	account := &a.state.Account
-	if !account.HasLogin() {
+	ends := func(s signin.Session) bool { return in.Key == "" || s.Key == in.Key }
+	switch {
+	case account.HasLogin():
+	case !in.WithoutLogin, in.Spare != "" && account.Session(in.Spare) == nil:
 		return *account, nil
+	default:
+		ends = func(s signin.Session) bool { return s.Key != in.Spare }
 	}
-	account.Sessions = slices.DeleteFunc(account.Sessions, func(s signin.Session) bool { return in.Key == "" || s.Key == in.Key })
+	account.Sessions = slices.DeleteFunc(account.Sessions, ends)
 	return *account, nil
 }
 

@@ -13,7 +13,7 @@ func (closedRoom) Join(rooms.Room, rooms.Member, []byte) error {
 	return rooms.Refuse("players cannot join this room")
 }
 
-// loginRoom decides whose a login is: the first account that claims it keeps it until its user removes it or is deleted.
+// loginRoom decides whose a login is: the first account that claims it keeps it until its user removes or moves it, or is deleted.
 type loginRoom struct {
 	closedRoom
 	state struct{ User string }
@@ -21,10 +21,16 @@ type loginRoom struct {
 
 // Its messages. The first two come from an account's room, which is named after its user.
 type (
-	claimLogin   struct{} // the reply is the owner
+	// claimLogin takes a login that is free, or that belongs to the user From. The reply is the owner.
+	claimLogin struct {
+		From string `json:",omitempty"`
+	}
 	releaseLogin struct{}
 	readOwner    struct{}
 )
+
+// loginMoved tells an account's room that the sender now names another user.
+type loginMoved struct{}
 
 func loginKind() rooms.Kind {
 	return rooms.Kind{
@@ -37,10 +43,17 @@ func loginKind() rooms.Kind {
 
 func (l *loginRoom) State() any { return &l.state }
 
-func (l *loginRoom) claim(_ rooms.Room, from string, _ claimLogin) (string, error) {
-	if l.state.User == "" {
-		l.state.User = wire.RoomID(from).Name()
+func (l *loginRoom) claim(r rooms.Room, from string, in claimLogin) (string, error) {
+	switch l.state.User {
+	case "":
+	case in.From:
+		if err := rooms.Send(r, signin.Room(in.From), loginMoved{}); err != nil {
+			return "", err
+		}
+	default:
+		return l.state.User, nil
 	}
+	l.state.User = wire.RoomID(from).Name()
 	return l.state.User, nil
 }
 

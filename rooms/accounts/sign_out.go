@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/signin"
@@ -16,7 +15,8 @@ import (
 const guestLookupTimeout = 2 * time.Second
 
 // signOut returns the caller to the player that her device has set aside, or makes her a new guest. A player without a
-// login is never left behind: she is set aside in turn, or stays if there is no other.
+// login is never left behind: she is set aside in turn, or stays if there is no other. Her other devices still lose her if
+// she signs out everywhere.
 func signOut(q *request) (any, error) {
 	everywhere := q.URL.Query().Has("everywhere")
 	switch {
@@ -24,30 +24,39 @@ func signOut(q *request) (any, error) {
 		return nil, errSignedOut
 	case q.caller.User == "":
 		return q.signOutAgain(everywhere)
-	case !q.caller.IsSession() && !q.guestHasLogin():
+	case !q.caller.IsSession() && !q.guestHasSignedIn():
 		return outcome{Guest: q.caller.Rotate()}, nil
 	}
-	var end signin.EndSessions
-	if !everywhere {
-		end.Key = q.caller.Key()
+	end := signin.EndSessions{Key: q.caller.Key()}
+	if everywhere {
+		end = signin.EndSessions{WithoutLogin: true, Spare: q.caller.Key()}
 	}
 	var a signin.Account
 	if err := host.Call(q.Request, signin.Room(q.caller.User), end, &a); err != nil && !errors.Is(err, rooms.ErrNoRoom) {
 		return nil, err
 	}
-	if !a.HasLogin() {
+	next := q.caller.Next()
+	switch {
+	case a.HasLogin():
+	case !everywhere:
 		return outcome{Guest: q.caller.Rotate()}, nil
+	case !a.Admits(q.caller.Key()): // another device was faster
+		return nil, errSignedOut
+	case len(a.Sessions) > 1:
+		return nil, errors.New("the account's host has not ended the other sessions")
+	default:
+		next = q.caller.Rotate()
 	}
 	// If the mark fails, gateways still accept her token, so she can repeat the request.
-	return outcome{Guest: q.caller.Next()}, q.host.Mark(q.Context(), q.caller.User)
+	return outcome{Guest: next}, q.host.Mark(q.Context(), q.caller.User)
 }
 
-// guestHasLogin reports whether the caller is known to have signed in, although she has never received her session.
-func (q *request) guestHasLogin() bool {
+// guestHasSignedIn reports whether the caller is known to have signed in, although she has never received her session.
+func (q *request) guestHasSignedIn() bool {
 	ctx, cancel := context.WithTimeout(q.Context(), guestLookupTimeout)
 	defer cancel()
 	a, err := q.host.Account(ctx, q.caller.User)
-	return err == nil && a.HasLogin()
+	return err == nil && len(a.Logins) > 0
 }
 
 // signOutAgain responds to a token that has ended, perhaps by a request whose response was lost. It can end no other
@@ -76,7 +85,7 @@ func removeLogin(q *request) (any, error) {
 	provider := q.URL.Query().Get("provider")
 	switch {
 	case !validName.MatchString(provider):
-		return nil, &failure{http.StatusBadRequest, "The provider's name is invalid."}
+		return nil, errBadProvider
 	case q.caller.User == "":
 		return nil, errSignedOut
 	case !q.caller.IsSession(): // others may hold a guest's secret

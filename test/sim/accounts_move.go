@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/guest"
@@ -32,18 +33,17 @@ func (m *loginMove) play() error {
 	old, young := guest.NewToken(), guest.NewToken()
 	computer, phone := &moveDevice{old.Secret, old.User}, &moveDevice{young.Secret, young.User}
 	signIn := "/as/red/" + m.subject + "?switch"
-	for i, step := range []struct {
+	type step struct {
 		device     *moveDevice
 		path, want string
-	}{
-		{phone, signIn, young.User},
-		{computer, signIn, young.User},
-		{computer, "/auth/remove-login?provider=red", young.User},
-		{computer, signOutPath, old.User},
-		{computer, signIn, old.User},
-		{phone, signIn, old.User},
-		{phone, signOutPath, young.User},
-	} {
+	}
+	move := pick(m.r, [][]step{
+		{{computer, "/auth/move-login?provider=red", old.User}},
+		{{computer, "/auth/remove-login?provider=red", young.User}, {computer, signOutPath, old.User}, {computer, signIn, old.User}},
+	})
+	before := []step{{phone, signIn, young.User}, {computer, signIn, young.User}}
+	after := []step{{phone, signIn, old.User}, {phone, signOutPath, young.User}}
+	for i, step := range slices.Concat(before, move, after) {
 		if err := m.step(step.device, step.path, step.want); err != nil {
 			return fmt.Errorf("step %d, %s: %w", i+1, step.path, err)
 		}

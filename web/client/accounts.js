@@ -1,7 +1,6 @@
 import { LimpetError } from './codes.js';
 import { deadline } from './deadline.js';
-import { getGlobal } from './globals.js';
-import { secretOf } from './guest-store.js';
+import { getGlobal, isFramed } from './globals.js';
 import { baseOf, fetchAs } from './http.js';
 import { warner } from './storage.js';
 
@@ -23,9 +22,6 @@ async function read(response) {
 /** @param {string} name */
 const askPlayer = (name) => getGlobal('confirm')?.(`${name} already has a player in this game. Switch to it? Nothing is merged, and you can come back to your current player.`);
 
-/** Providers refuse to show their pages in a frame. */
-const isFramed = () => Boolean(getGlobal('top')) && getGlobal('top') !== getGlobal('self');
-
 /** Returns the proof with which the page has come back from a provider, or '', and removes it from the address. */
 function takeProof() {
   const location = getGlobal('location'), history = getGlobal('history'), [, proof = '', hash] = RETURNED.exec(location?.hash ?? '') ?? [];
@@ -37,23 +33,21 @@ function takeProof() {
 export class Accounts {
   #proof = takeProof();
   #failure = ''; // of the sign-in that the proof belongs to
-  #prepared = false;
-  #inCookie = ''; // a secret
   /** @type {Promise<unknown>} the last step that may replace the token */
   #busy = Promise.resolve();
   #warn = warner();
-  #usesCookie;
   #client;
   #guest;
+  #cookie;
 
-  /** @param {import('./http.js').Gateways & {options: any, env: import('./deadline.js').Env}} client @param {import('./guest.js').Guest} guest */
-  constructor(client, guest) {
-    const { guest: storage, token } = client.options;
-    if (token) throw new TypeError('connect: the options accounts and token exclude each other');
-    const usesLocalStorage = typeof storage !== 'object' || storage === getGlobal('localStorage');
-    this.#usesCookie = usesLocalStorage && Boolean(getGlobal('document'));
+  /**
+   * @param {import('./http.js').Gateways & {options: any, env: import('./deadline.js').Env}} client
+   * @param {import('./guest.js').Guest} guest @param {?import('./guest-cookie.js').GuestCookie} cookie
+   */
+  constructor(client, guest, cookie) {
     this.#client = client;
     this.#guest = guest;
+    this.#cookie = cookie;
   }
 
   /** Resolves when the guest token is the one to present. It makes requests only without a stored guest, or after a sign-in. */
@@ -67,46 +61,13 @@ export class Accounts {
   }
 
   async #prepare() {
-    if (this.#prepared) return;
-    if (this.#usesCookie && !await this.#guest.token(true)) await this.#restore();
-    this.#prepared = true;
-    if (!this.#proof) return;
-    await this.#exchange('/auth/finish', { body: JSON.stringify({ proof: this.#proof }) }).catch((err) => {
+    await this.#cookie?.restore();
+    const proof = this.#proof;
+    if (!proof) return;
+    this.#proof = '';
+    await this.#exchange('/auth/finish', { body: JSON.stringify({ proof }) }).catch((err) => {
       this.#failure = err.text ?? err.message;
       this.#warn('the sign-in has failed', err);
-    });
-  }
-
-  /** Takes the guest from the cookie. It rejects while that is unknown, because a new guest would overwrite the cookie. */
-  async #restore() {
-    const hasNoRoute = (/** @type {Response} */ r) => r.status === 404 || r.status === 405;
-    const response = await this.#callCookie({}).catch(async (err) => { // CORS hides a gateway's own responses from such a request
-      const plain = await this.#callCookie({ credentials: 'omit' });
-      if (hasNoRoute(plain)) return plain;
-      throw err;
-    });
-    if (hasNoRoute(response)) return;
-    const { guest } = await read(response);
-    if (secretOf(guest)) await this.#guest.replace(guest);
-  }
-
-  /** @param {RequestInit} init @returns {Promise<Response>} */
-  async #callCookie(init) {
-    const signal = inTime(), base = await baseOf(this.#client, signal);
-    const url = `${base}auth/cookie?base=${encodeURIComponent(base)}`;
-    const /** @type {RequestInit} */ request = { method: 'POST', credentials: 'include', redirect: 'error', signal, ...init };
-    // Nobody waits for a write, and repeating one could overwrite the cookie of a later sign-in.
-    return init.keepalive ? getGlobal('fetch')(url, request) : this.#client._calls.fetch(url, request);
-  }
-
-  /** Copies the token of a welcome to the cookie, once per page and in the background. @param {string} token */
-  welcomed(token) {
-    const secret = secretOf(token);
-    if (!this.#usesCookie || !secret || secret === this.#inCookie) return;
-    this.#inCookie = secret;
-    this.#callCookie({ headers: { 'Limpet-Guest': token }, keepalive: true }).then(read).catch((err) => {
-      this.#inCookie = ''; // the next welcome tries again
-      if (err.retryable === false) this.#warn('cannot keep the player in a cookie', err);
     });
   }
 
@@ -135,7 +96,7 @@ export class Accounts {
     let outcome = await this.#post(path, init);
     if (outcome.switch) {
       if (!await (this.#client.options.confirmSwitch ?? askPlayer)(outcome.switch)) return 'declined';
-      outcome = await this.#post(`${path}${path.includes('?') ? '&' : '?'}switch`, init);
+      outcome = await this.#post(`${path}${path.includes('?') ? '&' : '?'}switch${this.#guest.isUnplayed ? '&unplayed' : ''}`, init);
     }
     if (!outcome.guest) return 'kept';
     await this.#guest.replace(outcome.guest);
@@ -150,8 +111,10 @@ export class Accounts {
     await this.ready();
     const location = getGlobal('location');
     if (!location) throw new TypeError('signIn needs a web page: use signInWith');
-    if (isFramed()) throw new LimpetError(111, "Signing in is not possible in a frame. Open the game's own site.");
-    const { url } = await this.#post('/auth/start', { body: JSON.stringify({ provider, base: await baseOf(this.#client), page: location.href }) });
+    if (isFramed()) throw new LimpetError(111, "Signing in is not possible in a frame. Open the game's own site."); // providers refuse that
+    await this.#guest.token(false);
+    const flow = { provider, base: await baseOf(this.#client), page: location.href, unplayed: this.#guest.isUnplayed };
+    const { url } = await this.#post('/auth/start', { body: JSON.stringify(flow) });
     location.assign(url);
   }
 

@@ -9,8 +9,9 @@ import { Connector } from './connector.js';
 import { bindMembers } from './containers.js';
 import { Creation } from './creation.js';
 import { Emitter } from './emitter.js';
-import { getGlobal, newInstance, platformEnv, watchPage } from './globals.js';
+import { getGlobal, isBrowser, newInstance, platformEnv, watchPage } from './globals.js';
 import { Guest } from './guest.js';
+import { GuestCookie, hasCookies } from './guest-cookie.js';
 import { callGateway, fetchAs } from './http.js';
 import { abortReason } from './joins.js';
 import { Room } from './room.js';
@@ -43,7 +44,9 @@ export class Client extends Emitter {
   #connector;
   #token;
   #guest;
+  #cookie;
   #accounts;
+  #isStandIn = false; // the last hello named no guest, because the cookie could not be read
   #presented = ''; // the guest token of the last hello
   #names; // of the cluster, in storage
   #warn = warner();
@@ -67,12 +70,15 @@ export class Client extends Emitter {
     this.#updates = new Updates(options, this.env, (update) => this.emit('update', update), this.#warn);
     this.#token = new TokenSource(options.token, this.env);
     this.#names = clusterNames(this.urls, options.cluster);
-    this.#guest = options.guest || options.accounts ? new Guest(options.guest || true, this.#names, this.env) : null;
+    if (options.accounts && options.token) throw new TypeError('connect: the options accounts and token exclude each other');
+    const guest = (options.guest ?? (isBrowser() && !options.token)) || Boolean(options.accounts);
+    this.#guest = guest ? new Guest(guest, this.#names, this.env) : null;
+    this.#cookie = guest && hasCookies(guest) ? new GuestCookie(this, this.#guest, this.#warn) : null;
     this._calls = new Calls(this.env, {
       watch: () => this.#connection?.watchPath(),
       isSuspect: () => ['connecting', 'waiting', 'in doubt'].includes(this.connectionState),
     });
-    this.#accounts = options.accounts ? new Accounts(this, this.#guest) : null;
+    this.#accounts = guest && !options.token ? new Accounts(this, this.#guest, this.#cookie) : null;
     this.#connector = new Connector(this, this.#owner());
     this.gateway = this.user = '';
     this.#unwatch = watchPage(() => this.wake(), () => this.#saveAll(), (e) => this.#guest?.follow(e.oldValue) && this.#followTab(),
@@ -184,9 +190,12 @@ export class Client extends Emitter {
 
   /** Requests one of the game's HTTP routes as this player. */
   async fetch(path, init) {
-    if (this.#accounts) await this.#accounts.ready();
+    if (this.#guest) await this.#guestReady();
+    this.#guest?.played();
     return fetchAs(this, this.#guest, path, init);
   }
+
+  #guestReady() { return this.#accounts?.ready() ?? this.#cookie?.restore(); }
 
   /** Returns the server's providers, and this player's logins. */
   async account() { return this.#needAccounts().describe(); }
@@ -210,19 +219,33 @@ export class Client extends Emitter {
   /** Removes this player's login at a provider. She stays on her devices. */
   async removeLogin(provider) { await this.#needAccounts().change(`/auth/remove-login?provider=${encodeURIComponent(provider)}`); }
 
+  /** Gives this player's login at a provider to the player who was set aside last, and continues as her. A failure changes nothing. */
+  async moveLogin(provider) {
+    await this.#needAccounts().change(`/auth/move-login?provider=${encodeURIComponent(provider)}`);
+    if (this.state !== 'closed') await this.#presentNewToken();
+  }
+
+  /** Makes account report no players as set aside, until there is another. The device still keeps them. */
+  async dismissSetAside() {
+    await this.#needAccounts().change('/auth/dismiss');
+    if (this.state !== 'closed') await this.#presentNewToken();
+  }
+
   #presentNewToken() {
     this.#connector.reconnect(ACCOUNT_CHANGED);
     return this.#reopened();
   }
 
   #needAccounts() {
-    if (!this.#accounts) throw new TypeError('signing in needs the option accounts');
+    if (!this.#accounts) throw new TypeError('signing in needs the option guest, and excludes the option token');
     return this.#accounts;
   }
 
   /** Returns a short-lived code with which another device becomes this guest. */
   async createGuestCode() {
     if (!this.#guest) throw new TypeError('createGuestCode needs the option guest');
+    await this.#guestReady();
+    this.#guest.played(); // perhaps on the other device
     // It is not repeated, because a second request would end the code of the first.
     const { code, seconds } = await callGateway(this, '/limpet/guest/code', { headers: { 'Limpet-Guest': await this.#guest.token(true) } });
     return { code, expiresInMs: seconds * 1000 };
@@ -252,7 +275,7 @@ export class Client extends Emitter {
 
   get guestStored() { return this.#guest?.stored ?? false; }
 
-  // Another tab has replaced the token. With accounts, only the welcome tells whether it is another user's.
+  // Another tab has replaced the token. After a sign-in, only the welcome tells whether it is another user's.
   #followTab() {
     if (this.#accounts) this.#connector.reconnect(ACCOUNT_CHANGED);
     else this.#changeGuest();
@@ -299,6 +322,7 @@ export class Client extends Emitter {
       get exceeded() { return client.#connection?.exceeded ?? ''; },
       get inputLimit() { return client.#connection?.welcome?.inputLimit || client.inputLimit || MAX_INPUT; },
       send: (frame) => client.#connection?.send(frame),
+      played: () => client.#guest?.played(),
       queue: (room) => client.#connection?.queue(room),
       request: (room) => client.#request(room),
       reconnect: (why) => client.#connector.reconnect(why),
@@ -342,10 +366,21 @@ export class Client extends Emitter {
   async #hello() {
     const { agent = `limpet-js/${VERSION}`, tokenMs = TOKEN_MS } = this.options;
     const token = toBytes(await this.#token.get(tokenMs));
-    if (this.#accounts) await this.#accounts.ready();
+    this.#isStandIn = Boolean(this.#guest) && !await this.#findsGuest();
     if (this.state === 'closed') throw this.#closeError;
-    const guest = this.#presented = this.#guest ? await this.#guest.token(token.length > 0) : '';
+    const guest = this.#presented = this.#guest && !this.#isStandIn ? await this.#guest.token(token.length > 0) : '';
     return encode.hello({ instance: this.instance, token, guest, ...this.#updates.hello(agent) });
+  }
+
+  // Returns false if the cookie cannot be read. A connection then shows whether the server is there; see GuestCookie.
+  async #findsGuest() {
+    try {
+      await this.#guestReady();
+      return true;
+    } catch (err) {
+      if (err instanceof LimpetError || !this.#cookie) throw err;
+      return false;
+    }
   }
 
   // Fails all requests that wait for a connection, if every gateway rejects this page.
@@ -368,6 +403,11 @@ export class Client extends Emitter {
   get #rejection() { return new LimpetError(108, this.#rejections.why(this.url)); }
 
   #accepts(welcome) {
+    this.#cookie?.reached();
+    if (this.#isStandIn) {
+      this.#connector.reconnect("the guest's cookie is not known yet");
+      return false;
+    }
     if (this.#guest?.welcomed(welcome.guest, this.#presented) !== false) return true;
     this.#connector.reconnect('another tab has become the guest first');
     return false;
@@ -379,7 +419,7 @@ export class Client extends Emitter {
     this.gateway = welcome.gateway;
     this.inputLimit = welcome.inputLimit;
     this.#updates.welcomed();
-    this.#accounts?.welcomed(welcome.guest);
+    if (welcome.guest && this.#guest) Promise.resolve(this.#cookie?.write(welcome.guest)).then(() => this.#guest.warnIfTemporary());
     if (this.#accounts && previous && previous !== this.user) this.#userChanged();
     this.emit('open', { gateway: welcome.gateway, url: this.url });
     if (this.state !== 'open') return;
@@ -416,7 +456,7 @@ export class Client extends Emitter {
 
   // An older gateway would give a second seat if the welcome were lost, and may lack the modes create and spectate.
   #mayPrecedeWelcome(room) {
-    if (!this.#connection || this.#guest?.isCertain(this.#presented) === false) return false;
+    if (!this.#connection || this.#isStandIn || this.#guest?.isCertain(this.#presented) === false) return false;
     return this.#connector.hasMinor5 ?? (room._mode !== 'create' && room._mode !== 'spectate');
   }
 

@@ -42,6 +42,12 @@ export function newInstance() {
   return crypto?.getRandomValues ? crypto.getRandomValues(bytes) : bytes.map(() => Math.random() * 256);
 }
 
+/** Reports whether this is a page or a worker of a browser. */
+export const isBrowser = () => Boolean(getGlobal('document') ?? getGlobal('WorkerGlobalScope'));
+
+/** Reports whether this is a page inside another. */
+export const isFramed = () => Boolean(getGlobal('top')) && getGlobal('top') !== getGlobal('self');
+
 /** Reports whether this is a page that nobody can see. */
 export const isHidden = () => getGlobal('document')?.visibilityState === 'hidden';
 

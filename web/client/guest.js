@@ -31,7 +31,8 @@ export class Guest {
   #closed = false;
   #stopRetry = () => {};
   #shared;
-  #lasts;
+  #created = ''; // the secret that this client has drawn, until its guest plays
+  hasStorage;
   /** Whether the storage is known to have the guest. */
   stored = false;
   /** @type {Promise<unknown>} the last call of token */
@@ -44,10 +45,9 @@ export class Guest {
   constructor(given, names, env) {
     // Outside a page, a localStorage would make all clients of a process one player.
     const inPage = getGlobal('document'), storage = given === true ? inPage && getGlobal('localStorage') : given;
-    if (!storage && inPage) this.#warn(UNSAVED, 'localStorage is blocked');
     this.#store = storage ? guestStore(storage, names) : { read: () => null, write: () => {} };
     this.#shared = isShared(storage);
-    this.#lasts = Boolean(storage);
+    this.hasStorage = Boolean(storage);
     this.#env = env;
   }
 
@@ -72,7 +72,7 @@ export class Guest {
     // Storing the secret before connecting lets other tabs find it. Without secure random numbers, the gateway generates one.
     const bytes = getGlobal('crypto')?.getRandomValues?.(new Uint8Array(16));
     if (!bytes) return 'new';
-    this.#token = Array.from(bytes, (/** @type {number} */ b) => b.toString(16).padStart(2, '0')).join('');
+    this.#token = this.#created = Array.from(bytes, (/** @type {number} */ b) => b.toString(16).padStart(2, '0')).join('');
     const saving = stored === '' && this.#save();
     if (saving) { // another client may have written meanwhile
       const last = await saving.then(() => this.#load());
@@ -142,7 +142,7 @@ export class Guest {
     await this.#save();
     this.#stopRetry();
     this.#moved = !this.stored;
-    if (this.#moved && this.#lasts && !this.#closed) this.#stopRetry = deadline(this.#env, RETRY_MS, () => this.#saveMoved());
+    if (this.#moved && this.hasStorage && !this.#closed) this.#stopRetry = deadline(this.#env, RETRY_MS, () => this.#saveMoved());
   }
 
   /**
@@ -155,6 +155,19 @@ export class Guest {
     this.#token = held;
     this.stored = true;
     return true;
+  }
+
+  /** Whether this client has created the guest, and has sent nothing for her. */
+  get isUnplayed() { return this.#created === secretOf(this.#token); }
+
+  played() { this.#created = ''; }
+
+  /** Notes that something other than the storage has a token. @param {string} token */
+  keptElsewhere(token) { if (secretOf(token) === secretOf(this.#token)) this.stored = true; }
+
+  /** Tells the developer if nothing keeps the guest. A storage that fails is reported when it does. */
+  warnIfTemporary() {
+    if (!this.hasStorage && !this.stored) this.#warn(UNSAVED, 'there is neither localStorage nor a cookie: pass a storage as the option guest');
   }
 
   close() {
@@ -178,7 +191,7 @@ export class Guest {
 
   /** @returns {Promise<void> | undefined} a promise if the storage is asynchronous */
   #save() {
-    const token = this.#token, saved = () => { if (this.#lasts && secretOf(token) === secretOf(this.#token)) this.stored = true; };
+    const token = this.#token, saved = () => { if (this.hasStorage && secretOf(token) === secretOf(this.#token)) this.stored = true; };
     try {
       const result = this.#store.write(token);
       if (isPromise(result)) return this.#inTime(result).then(saved, (err) => this.#warn(UNSAVED, err));

@@ -53,8 +53,9 @@ export interface ClientOptions {
   /** The player's authentication token. A function is called before every connection attempt. */
   token?: string | Uint8Array | (() => string | Uint8Array | Promise<string | Uint8Array>);
   /**
-   * Plays as a guest with a lasting identity, kept in localStorage or in the given storage. With a token, it proves the
-   * earlier guest ID to rooms. It has an effect only on gateways that admit guests.
+   * Plays as a guest with a lasting identity, kept in localStorage and a cookie, or in the given storage. That is the
+   * default in a browser, unless there is a token. With one, it proves the earlier guest ID to rooms. With false, as for a
+   * bot, the guest lasts as long as the client. It has an effect only on gateways that admit guests.
    *
    * With sessionStorage, each tab is its own guest. Use a storage of your own for only one cluster. If it cannot be read, its
    * guest is never overwritten: the client retries after a rejected promise, and is a temporary guest if getItem throws.
@@ -63,7 +64,7 @@ export interface ClientOptions {
     getItem(key: string): string | null | undefined | PromiseLike<string | null | undefined>;
     setItem(key: string, value: string): unknown;
   };
-  /** Lets the guest sign in, and keeps her in a cookie too. It needs the Go package accounts, implies `guest`, and excludes `token`. */
+  /** Implies `guest`, and excludes `token`. A page needs neither option to sign its guest in. */
   accounts?: boolean;
   /**
    * Asks whether to leave the current player for the one who already has the named login. The default is the browser's
@@ -445,7 +446,10 @@ export interface Account {
   logins: { provider: string; subject: string; name: string; since: string }[];
   /** For the player: why the sign-in from which this page has just returned has failed, or ''. */
   failure: string;
-  /** The number of players without a login that this browser has left for another. signOut returns to the latest. */
+  /**
+   * The number of players without a login that this browser has left for another, and that the page should offer. It is 0
+   * if the only one had not played, and after moveLogin or dismissSetAside. signOut returns to the latest in any case.
+   */
   setAside?: number;
   /** In a frame, where signIn rejects: the server's own address, to which the page can link. Otherwise ''. */
   signInAt?: string;
@@ -466,7 +470,7 @@ export interface Client {
    * If the network changes before the response, GET and HEAD are sent again.
    */
   fetch(url: string | URL, init?: RequestInit): Promise<Response>;
-  /** Returns the server's providers and this player's logins. It needs the option `accounts`, as do the next four methods. */
+  /** Returns the server's providers and this player's logins. It needs the Go package accounts, as do the next six methods. */
   account(): Promise<Account>;
   /** Sends the browser to a provider, from which it returns to this page. A player who is signed in adds that login. In a frame it rejects with refused. */
   signIn(provider: string): Promise<void>;
@@ -477,11 +481,15 @@ export interface Client {
   signInWith(path: string, init?: RequestInit): Promise<boolean>;
   /**
    * Ends this browser's session, or all of the player's, and reconnects as the player who was set aside, or as a new guest.
-   * A player without a login is set aside in turn, or stays if there is no other.
+   * A player without a login is set aside in turn, or stays if there is no other. Her other devices still lose her.
    */
   signOut(options?: { everywhere?: boolean }): Promise<void>;
   /** Removes this player's login at a provider, so that another player can take it. She stays on her devices, even without a login. */
   removeLogin(provider: string): Promise<void>;
+  /** Gives this player's login at a provider to the player who was set aside last, and reconnects as her. If the server refuses, nothing has changed. */
+  moveLogin(provider: string): Promise<void>;
+  /** Makes `setAside` 0 until another player is set aside. The device still keeps the players. */
+  dismissSetAside(): Promise<void>;
   /** Returns a code, such as K7QM-2X9D-4TWB, with which one other device or browser becomes this guest. */
   createGuestCode(): Promise<{ code: string; expiresInMs: number }>;
   /**
@@ -490,7 +498,7 @@ export interface Client {
    * guest is so far only in this client, which keeps trying to store it.
    */
   redeemGuestCode(code: string): Promise<{ stored: boolean }>;
-  /** Whether the storage has this client's guest. If not, the guest ends with the client. */
+  /** Whether the storage, or without one a cookie, has this client's guest. If not, the guest ends with the client. */
   readonly guestStored: boolean;
   readonly rtt: number | null;
   readonly stats: Stats;
@@ -529,7 +537,7 @@ export interface Client {
   on(event: 'full', fn: (value: { text: string; ms: number }) => void): () => void;
   /** The game has another version. With `reload`, reloading the page brings it; that may also follow `closed` with the reason outdated. */
   on(event: 'update', fn: (value: { version: string; reload: boolean }) => void): () => void;
-  /** With `accounts`: the client has become another user, as after a sign-out in any tab. All memberships have ended. */
+  /** The client has become another user, as after a sign-out in any tab. All memberships have ended. */
   on(event: 'user', fn: (value: { user: string }) => void): () => void;
   once<E extends keyof ClientEvents>(event: E, fn: (value: ClientEvents[E]) => void): () => void;
   off<E extends keyof ClientEvents>(event: E, fn: (value: ClientEvents[E]) => void): void;

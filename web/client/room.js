@@ -132,6 +132,7 @@ export class Room extends View {
     if (this.state === 'left' || this._leaving) throw new LimpetError(300, 'the membership has ended');
     if (this._mode === 'spectate') throw new LimpetError(108, 'spectators cannot send');
     const payload = payloadOf(data);
+    this._link.played();
     if (payload.length > max) throw new RangeError(`input of ${payload.length} bytes: want at most ${max}`);
     return payload;
   }

@@ -16,16 +16,17 @@ export async function showLogins(user) {
   const { logins, sessions, failure } = await get('/v1/player/logins', { user })
     .catch((err) => ({ logins: [], failure: err.status === 403 ? '' : `The logins are unknown: ${err.message}` }));
   if (location.hash !== here) return;
-  card.hidden = !failure && logins.length === 0;
+  card.hidden = !failure && logins.length === 0 && !sessions;
   card.replaceChildren(h('h2', {}, 'Logins'), ...(failure ? [h('p', { class: 'soft' }, failure)] : [
     table(['provider', 'name', 'ID at the provider', 'since'], logins.map((l) => [visible(l.provider), visible(l.name || '–'), visible(l.subject), clock(l.since)])),
-    h('p', {}, `Signed in on ${some(sessions, 'device')}. `, order('Sign out everywhere', 'player/sign-out', '', () => signOut(user), 'bad')),
+    h('p', {}, `Signed in on ${some(sessions, 'device')}. `, order('Sign out everywhere', 'player/sign-out', '', () => signOut(user, logins.length > 0), 'bad')),
   ]));
   applyRules();
 }
 
-/** @param {string} user */
-async function signOut(user) {
-  const confirmed = await ask({ title: `Sign ${quoted(user)} out on all devices?`, text: 'The player keeps the account, and can sign in again.', ok: 'Sign out', bad: true });
+/** @param {string} user @param {boolean} hasLogin */
+async function signOut(user, hasLogin) {
+  const text = hasLogin ? 'The player keeps the account, and can sign in again.' : 'The player has no login, and so cannot sign in again.';
+  const confirmed = await ask({ title: `Sign ${quoted(user)} out on all devices?`, text, ok: 'Sign out', bad: true });
   if (confirmed && await act(`${quoted(user)} is signed out`, () => post('/v1/player/sign-out', { user }))) await showLogins(user);
 }

@@ -135,7 +135,7 @@ async function phoneFirst() {
   await ask(computer, { type: 'SetName', name: 'Bea' });
   await operate('data', 'set', `profile/${old}`, 'Items.shells', '400', '--yes', '--force');
   for (const page of [computer, phone]) {
-    await page.route(/auth\/(start|finish|sign-out|remove-login)/, async (route) => {
+    await page.route(/auth\/(start|finish|sign-out|move-login)/, async (route) => {
       const step = route.request().url() + route.request().headers()['limpet-guest'];
       if (lost.has(step)) return route.continue();
       lost.add(step);
@@ -149,7 +149,8 @@ async function phoneFirst() {
   await shows(computer, 'Missing your progress?');
   await shoot(computer, 'switched');
   computer.once('dialog', (dialog) => dialog.accept());
-  assert.equal(await signIn(computer, 'Move my Discord login to it', 'honeybee'), old);
+  await press(computer, 'Move my Discord login to it');
+  await computer.waitForFunction((user) => globalThis.client?.user === user, old);
   await shows(computer, 'Signed in with Discord (honeybee)');
   await hasShells(computer, 400);
   await shoot(computer, 'moved');
@@ -241,7 +242,7 @@ async function operatorsSeeLogins(id, ann, bob) {
 /** On another origin, one tab signs in and out while a second is in a room. */
 async function tabsFollow() {
   const connect = (page) => page.evaluate(async (server) => {
-    globalThis.client = (await import('/client/limpet.js')).connect(server, { accounts: true });
+    globalThis.client = (await import('/client/limpet.js')).connect(server);
     globalThis.room = await globalThis.client.join('ranks', 'main', { mode: 'spectate' });
   }, url);
   const first = await open(`${sites.cdn.url}/?a#b`), second = await open(sites.cdn.url, first.context());

@@ -8,6 +8,7 @@ func _initialize() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	var seen := {}
 	var client := LimpetClient.new()
+	client.guest = false
 	client.urls = [arguments[0]]
 	if arguments[1] == "overflow":
 		client._open_socket = func(url: String) -> RefCounted:

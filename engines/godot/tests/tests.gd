@@ -424,6 +424,15 @@ func test_a_guest_goes_only_to_its_cluster() -> void:
 	equal(seen, ["", "secret"])
 
 
+func test_a_guest_knows_whether_it_is_stored() -> void:
+	var directory := DirAccess.create_temp("limpet")
+	for token: String in ["first", "second"]: # the file of the first is not overwritten
+		var guest := LimpetClient.Guest.new(directory.get_current_dir(), ["wss://a.example"])
+		guest.keep(token)
+		seen.append(guest.stored)
+	equal(seen, [true, false])
+
+
 func test_frames_match_vectors() -> void:
 	for v: Dictionary in read_json("wire/testdata/frames.json"):
 		var layout: Dictionary = Frames._layouts.get(int(v.type), {})

@@ -67,7 +67,7 @@ func (t Token) Next() string {
 	if t.Aside.Len() == 0 {
 		return NewSecret()
 	}
-	return t.Aside.first().unsigned()
+	return t.Aside.First().unsigned()
 }
 
 // Rotate is like Next for a token that stays valid, and sets its player aside behind the others. It returns "" if there
@@ -76,13 +76,13 @@ func (t Token) Rotate() string {
 	if t.Aside.Len() == 0 {
 		return ""
 	}
-	next := t.Aside.first()
+	next := t.Aside.First()
 	next.Aside[next.Aside.Len()] = t.entry()
 	return next.unsigned()
 }
 
-// first returns the token of the first player, which carries the others.
-func (a Aside) first() Token {
+// First returns the unsigned token of the first player, which carries the others. The list must not be empty.
+func (a Aside) First() Token {
 	t := Token{Secret: a[0][:secretLen], User: idPrefix + a[0][secretLen:]}
 	copy(t.Aside[:], a[1:])
 	return t

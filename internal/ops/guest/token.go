@@ -15,6 +15,7 @@ type Token struct {
 	Signed  bool   // by this cluster; otherwise User is only a claim
 	NoLogin bool   // the session's user had removed her last login at Checked
 	Aside   Aside
+	Settled bool // the page need not offer the players in Aside, because they are empty or the player has declined them
 }
 
 // NewToken returns the token of a new guest.
@@ -45,6 +46,7 @@ func (k *Keys) Parse(token string) Token {
 		t.Aside = parseAside(aside)
 		if t.Signed {
 			checked, t.NoLogin = strings.CutSuffix(checked, noLoginSuffix)
+			checked, t.Settled = strings.CutSuffix(checked, settledSuffix)
 			t.Checked, _ = strconv.ParseUint(checked, 10, 64) // Format has written it
 		}
 	}
@@ -59,12 +61,18 @@ func (k *Keys) Format(t Token) string {
 	return k.all[0].token(t.text())
 }
 
-const noLoginSuffix = "g"
+const (
+	noLoginSuffix = "g"
+	settledSuffix = "s"
+)
 
 // text returns the token up to its signature. The optional fields extend CHECKED, because nodes of 0.12.0 recognize a
 // session by its four parts. They read such a token as checked at revision 0.
 func (t Token) text() string {
 	text := t.Secret + "." + t.User + "." + strconv.FormatUint(t.Checked, 10)
+	if t.Settled && t.Aside.Len() > 0 {
+		text += settledSuffix
+	}
 	if t.NoLogin {
 		text += noLoginSuffix
 	}

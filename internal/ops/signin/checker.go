@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -89,6 +90,14 @@ func (c *Checker) Trust(t guest.Token) (guest.Token, bool) {
 
 // Overtaken reports whether a token's user has been marked since Trust or Ask returned it.
 func (c *Checker) Overtaken(t guest.Token) bool { return t.Checked < c.rules.Marks(t.User).Own }
+
+// exits are the routes of package accounts with which a device becomes another player.
+var exits = []string{"/auth/account", "/auth/start", "/auth/finish", "/auth/sign-out"}
+
+// IsExit reports whether a banned user may make a request, so that her ban does not lock others out of her device.
+func (c *Checker) IsExit(r *http.Request) bool {
+	return r.Method == http.MethodPost && slices.Contains(exits, r.URL.EscapedPath()) && c.hasAccounts()
+}
 
 func (c *Checker) hasAccounts() bool {
 	return slices.ContainsFunc(c.view().Hosts, func(n *directory.Node) bool { return n.Serves(AccountKind) })

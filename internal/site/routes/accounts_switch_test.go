@@ -74,7 +74,7 @@ func TestALoginMovesToTheGuestThatWasSetAside(t *testing.T) {
 		computer.become(young, removeLogin)
 		c.expect("GET /who", "200 "+young+" false", asGuest(phone.token))
 		c.expect("GET /who", nobody, asGuest(ended))
-		phone.become(young, signOut+"?everywhere")
+		phone.become(young, signOut)
 		computer.become(old, signOut)
 		computer.become(old, asBea)
 		phone.become(old, asBea)
@@ -117,7 +117,7 @@ func TestAnInventedPlayerCannotBeSetAside(t *testing.T) {
 
 func TestNoOrderOfStepsLosesAPlayer(t *testing.T) {
 	logins := []string{asBea, "/as/portal/ann?switch", "/as/club/bea?switch"}
-	steps := append([]string{removeLogin, removeLogin, "/auth/remove-login?provider=club", signOut, signOut + "?everywhere"}, logins...)
+	steps := append([]string{removeLogin, moveLogin, moveLogin, "/auth/remove-login?provider=club", signOut, signOut + "?everywhere"}, logins...)
 	for seed := range uint64(4) {
 		simulate(t, func(c *cluster) {
 			c.startAccounts(new(atomic.Bool))

@@ -252,7 +252,7 @@ func TestASignInStaysInItsBrowser(t *testing.T) {
 
 func TestEachOriginHasItsOwnCookie(t *testing.T) {
 	simulate(t, func(c *cluster) {
-		c.startAccounts(new(atomic.Bool))
+		c.startHost(handlers{"/who": who}) // without accounts
 		const line, own = "POST /auth/cookie?base=https://play.example/", "Origin: https://play.example"
 		secret := guest.NewSecret()
 		resp, err := c.send(player, line, nil, own, asGuest(secret))
@@ -264,6 +264,14 @@ func TestEachOriginHasItsOwnCookie(t *testing.T) {
 		c.expect(line, `200 {"guest":""}`, "Origin: https://a.portal.example", cookie)
 		c.expect(line, `200 {"guest":""}`, "Origin: null", cookie)
 		c.expect("GET /who", nobody, own, cookie)
+
+		for _, embedded := range [][2]string{{"&framed", "Sec-Fetch-Site: same-origin"}, {"", "Sec-Fetch-Site: cross-site"}} {
+			resp, err := c.send(player, line+embedded[0], nil, own, embedded[1], asGuest(secret))
+			if got := text(resp, err); len(resp.Cookies()) != 1 || !resp.Cookies()[0].Partitioned || resp.Cookies()[0].SameSite != http.SameSiteNoneMode {
+				t.Fatal(got, resp.Header)
+			}
+			c.expect(line+embedded[0], `200 {"guest":"`+secret, own, embedded[1], "Cookie: "+resp.Cookies()[0].Name+"="+secret)
+		}
 	})
 }
 

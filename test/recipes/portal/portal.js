@@ -2,7 +2,7 @@ import { connect } from './client/limpet.js';
 
 /** Connects as the portal's user, or as a guest if there is no token. */
 export async function connectInPortal(url, token) {
-  const client = connect(url, { accounts: true, confirmSwitch: () => true }); // the portal has said who is playing
+  const client = connect(url, { confirmSwitch: () => true }); // the portal has said who is playing
   const signIn = () => client.signInWith('/portal', { body: token });
   if (!token) await client.signOut();
   else {

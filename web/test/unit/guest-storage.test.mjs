@@ -156,9 +156,8 @@ test('a tab follows the guest that another tab has redeemed', async (t) => {
   changed(null); // the storage was cleared, and that tab is a new guest
   assert.equal(room.state, 'joined');
   changed(`${own}.signed`);
-  assert.equal(room.state, 'left');
   while (h.sockets.length === 1) await h.clock.pass(100);
-  assert.equal(admit(h), OTHER);
+  assert.deepEqual([admit(h), room.state], [OTHER, 'left']);
 });
 
 test('a client that is closed, as after the deletion of its user, can sign out', async (t) => {

@@ -23,6 +23,13 @@ namespace Limpet
         public Identity(ClientOptions options, string[] urls)
         {
             if (options.LoadGuest == null != (options.SaveGuest == null)) throw new ArgumentException("set both LoadGuest and SaveGuest, or neither");
+#if UNITY_2021_3_OR_NEWER
+            if (options.LoadGuest == null && options.Token == null && options.GetToken == null)
+            {
+                options.LoadGuest = key => UnityEngine.PlayerPrefs.GetString(key);
+                options.SaveGuest = (key, value) => { UnityEngine.PlayerPrefs.SetString(key, value); UnityEngine.PlayerPrefs.Save(); };
+            }
+#endif
             if (options.Version is string v && (v.Length > 64 || !v.All(IsInVersion)))
                 throw new ArgumentException($"version {v}: want up to 64 letters, digits and characters of ._+-/");
             this.options = options;
@@ -44,13 +51,17 @@ namespace Limpet
         /// <summary>The guest token, or null.</summary>
         public string Guest => guest;
 
+        /// <summary>Whether the storage is known to have the guest.</summary>
+        public bool IsStored { get; private set; }
+
         public Task<string> FreshToken() => options.GetToken?.Invoke() ?? Task.FromResult(options.Token);
 
         /// <summary>Becomes another guest, and overwrites the stored one. It throws what SaveGuest throws.</summary>
         public void Replace(string signed)
         {
-            guest = signed;
+            (guest, IsStored) = (signed, false);
             foreach (string key in keys) options.SaveGuest(key, signed);
+            IsStored = true;
         }
 
         static bool IsInVersion(char c) => c < 128 && (char.IsLetterOrDigit(c) || "._+-/".Contains(c));
@@ -82,7 +93,9 @@ namespace Limpet
                 events.Post(() =>
                 {
                     string saved = options.LoadGuest(key) ?? ""; // another guest there is not overwritten
-                    if (saved != signed && (saved == "" || saved == offered)) options.SaveGuest(key, signed);
+                    if (saved != signed && saved != "" && saved != offered) return;
+                    if (saved != signed) options.SaveGuest(key, signed);
+                    IsStored = true;
                 });
             }
         }

@@ -196,6 +196,12 @@ namespace Limpet
         /// <summary>Removes the player's login at a provider, so that another player can take it. She stays on her devices.</summary>
         public Task RemoveLogin(string provider) => SignInWith("/auth/remove-login?provider=" + Uri.EscapeDataString(provider), null);
 
+        /// <summary>Gives the player's login at a provider to the player who was set aside last, and continues as her. A refusal changes nothing.</summary>
+        public Task MoveLogin(string provider) => SignInWith("/auth/move-login?provider=" + Uri.EscapeDataString(provider), null);
+
+        /// <summary>Whether SaveGuest has stored this client's guest. If not, the guest ends with the client.</summary>
+        public bool GuestStored => identity.IsStored;
+
         static string GuestIn(object json) =>
             Json.Field(json, "guest") as string ?? throw new LimpetException(Code.Unavailable, "the response has no guest token");
 

@@ -16,7 +16,8 @@ namespace Limpet
 
         /// <summary>
         /// Makes the player a guest with a lasting identity. It returns the value that <see cref="SaveGuest"/> has stored
-        /// under a key, or null or "" if there is none. If it throws, the client tries again later.
+        /// under a key, or null or "" if there is none. If it throws, the client tries again later. In Unity, a client
+        /// without a token uses PlayerPrefs by default.
         /// </summary>
         public Func<string, string> LoadGuest;
 

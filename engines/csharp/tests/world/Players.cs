@@ -61,6 +61,7 @@ sealed class Player
         profile = await client.Join(Kinds.Profile, options: patient);
         zone = await client.Join(Kinds.Harbor, options: patient);
         if ((first, unasked, asked, client.User) != (true, false, true, guest)) faults.Add($"sign-ins: {first}, {unasked}, {asked}, as {client.User}");
+        if (!client.GuestStored) faults.Add("the guest is not stored");
         foreach (Room room in new Room[] { profile, zone }) room.Left += e => faults.Add($"{room.Id}: {e.Message}");
         client.Disconnected += _ => drops++;
         zone.Transferred += _ => transfers++;

@@ -51,8 +51,8 @@ const _AGENT := "limpet-godot/0.14.0"
 ## Gateways of one cluster, such as wss://play.example. The default is the server of the page in a web export, and
 ## otherwise that of [code]limpet dev[/code].
 @export var urls := PackedStringArray()
-## Makes the player a guest with a lasting identity, whose secret is kept in [member guest_directory].
-@export var guest := false
+## Makes the player a guest with a lasting identity, whose secret is kept in [member guest_directory]. Turn it off for bots.
+@export var guest := true
 @export var guest_directory := "user://limpet"
 ## The limits of the inputs that a room buffers until they are durable. Beyond them the oldest are dropped.
 @export var max_inputs := 4096
@@ -77,6 +77,10 @@ var user := ""
 var guest_token: String:
 	get:
 		return _guest.token if _guest else ""
+## Whether the guest outlasts this client. If it cannot be stored, the client also pushes a warning.
+var guest_stored: bool:
+	get:
+		return _guest != null and _guest.stored
 ## Why the client has stopped for good, or null.
 var error: LimpetError
 ## The state of the connection, for logs and debug displays. [member LimpetRoom.status] has what to tell a player.
@@ -242,6 +246,12 @@ func sign_out(everywhere: bool = false) -> LimpetMessage:
 ## have an error.
 func remove_login(provider: String) -> LimpetMessage:
 	return await sign_in_with("/auth/remove-login?provider=" + provider.uri_encode(), "")
+
+
+## Gives the player's login at a provider to the player who was set aside last, and continues as her. The result may have an
+## error. A refusal changes nothing.
+func move_login(provider: String) -> LimpetMessage:
+	return await sign_in_with("/auth/move-login?provider=" + provider.uri_encode(), "")
 
 
 func is_open() -> bool:

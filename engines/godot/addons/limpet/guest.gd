@@ -4,6 +4,8 @@ extends RefCounted
 var token := ""
 ## What a new guest presents instead of a token, so that it stays the same user if a welcome is lost after a join.
 var secret := Crypto.new().generate_random_bytes(16).hex_encode()
+## Whether a file is known to keep the guest.
+var stored := false
 
 var _directory: String
 var _files := PackedStringArray()
@@ -31,24 +33,29 @@ func keep(signed: String) -> void:
 	var offered := token
 	token = signed
 	for path in _files:
-		if FileAccess.file_exists(path) and (offered == signed or FileAccess.get_file_as_string(path).strip_edges() != offered):
-			continue # it is current, or holds another guest
-		_write(path)
+		var exists := FileAccess.file_exists(path)
+		var held := FileAccess.get_file_as_string(path).strip_edges() if exists else ""
+		if held == signed:
+			stored = true
+		elif not exists or held == offered: # otherwise it holds another guest
+			stored = _write(path) or stored
 
 
 ## Becomes another guest, overwrites the stored one, and returns whether that has worked.
 func replace(signed: String) -> bool:
 	token = signed
-	return not false in Array(_files).map(_write)
+	stored = not false in Array(_files).map(_write)
+	return stored
 
 
 func _write(path: String) -> bool:
 	DirAccess.make_dir_recursive_absolute(_directory)
 	var file := FileAccess.open(path + ".new", FileAccess.WRITE)
-	var stored := file != null and file.store_string(token)
+	var written := file != null and file.store_string(token)
 	if file:
 		file.close()
-	if stored and DirAccess.rename_absolute(path + ".new", path) == OK:
+	# A browser may deny a web export its storage, and files are then only in memory.
+	if written and DirAccess.rename_absolute(path + ".new", path) == OK and OS.is_userfs_persistent():
 		return true
 	push_warning("limpet: cannot write %s, so the guest lasts only as long as this client" % path)
 	return false

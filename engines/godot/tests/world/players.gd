@@ -12,7 +12,6 @@ class Player:
 
 	func join(urls: PackedStringArray) -> void:
 		client.urls = urls
-		client.guest = true
 		client.guest_directory = storage.get_current_dir()
 		client.types = LimpetKinds.new()
 		await client.join("profile", "", {timeout = 120})

@@ -43,6 +43,17 @@ function cover(text: string, final = false) {
   $('again').hidden = !final;
 }
 
+/** Makes a double tap act once: it ignores further calls until act has finished, and for at least half a second. */
+export function once<Args extends unknown[]>(act: (...args: Args) => unknown) {
+  let busy = false;
+  return (...args: Args) => {
+    if (busy) return;
+    const done = act(...args);
+    busy = true;
+    void Promise.allSettled([done, new Promise((resolve) => setTimeout(resolve, 500))]).then(() => { busy = false; });
+  };
+}
+
 let flashing = 0;
 
 /** Shows a text at the bottom of the page for a while. */

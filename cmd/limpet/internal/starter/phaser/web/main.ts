@@ -8,8 +8,7 @@ const { size, radius, stride } = constants['mygame']; // from game/game.go
 const zoom = Math.ceil($('stage').clientWidth * devicePixelRatio / size); // sharp on any screen
 const { Clamp } = Phaser.Math;
 
-// A guest has a lasting identity without signing in.
-const client = connect({ guest: true, types });
+const client = connect({ types });
 const room = await showConnection(client, client.join('mygame', 'one'));
 const { players } = room.shared; // State from game/game.go, updated in place
 

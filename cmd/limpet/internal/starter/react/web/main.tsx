@@ -75,9 +75,8 @@ function Notice({ room }: Props) {
   return <p id="notice" role="status">{notice.text}</p>;
 }
 
-// A guest has a lasting identity without signing in.
 function start() {
-  const client = connect({ guest: true, types });
+  const client = connect({ types });
   client.on('update', ({ reload }) => { if (reload) location.reload(); }); // after a deploy; the player keeps the seat
   return client;
 }

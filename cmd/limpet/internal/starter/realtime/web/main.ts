@@ -5,8 +5,7 @@ import { look } from './players.js';
 
 const { size, radius } = constants['mygame']; // from game/game.go
 
-// A guest has a lasting identity without signing in.
-const client = connect({ guest: true, types });
+const client = connect({ types });
 const room = await showConnection(client, client.join('mygame', 'one'));
 
 // Called with the shared state (State in game/game.go) now and after each change.

@@ -5,9 +5,8 @@ import { look } from './players.js';
 
 const buttons = Array.from({ length: 9 }, () => $('board').appendChild(document.createElement('button')));
 
-// A guest has a lasting identity without signing in. Without a room name, matchmaking finds a free seat or creates a room.
-const client = connect({ guest: true, types });
-const room = await showConnection(client, client.join('mygame'));
+const client = connect({ types });
+const room = await showConnection(client, client.join('mygame')); // matchmaking finds a free seat, or creates a room
 
 // Called with the shared state (State in game/game.go) now and after each change.
 room.follow(({ players, cells, line, turn, winner }) => {

@@ -1,35 +1,25 @@
 // Signing in and out. The player keeps the same ID, so the rooms need not know.
 import type { Client, LimpetError } from './client/limpet.js';
-import { $, flash } from './hud.js';
+import { $, flash, once } from './hud.js';
 
 const title = (provider: string) => provider[0].toUpperCase() + provider.slice(1);
 
 const report = (err: LimpetError) => flash(err.text || 'The server does not respond.', 6);
 
 const button = (textContent: string, act: () => Promise<unknown>) => Object.assign(document.createElement('button'), {
-  textContent, onclick: () => act().catch(report),
+  textContent, onclick: once(() => act().catch(report)),
 });
-
-const MOVING = 'moving-login'; // in sessionStorage, because the page reloads when the player changes
 
 export const confirmSwitch = (name: string) => confirm(`${name} already has a player in this game. Switch to it?
 
 Your current player is kept. Under Account, you can then go back to it, or move your login to it.`);
 
-async function signOut(client: Client, everywhere = false) {
-  await client.signOut({ everywhere });
-  if (client.state === 'closed') location.reload(); // another device has taken over, so no event will do that
-}
+/** Waits for a change of player. A client that has stopped, as after a ban, has no event that would reload the page. */
+const become = (client: Client, change: Promise<void>) => change.then(() => { if (client.state === 'closed') location.reload(); });
 
 /** Gives a login to the player who is set aside. That helps somebody who has signed in on her new device first. */
 async function moveLogin(client: Client, provider: string) {
-  if (!confirm(`Take your ${title(provider)} login from this player, and sign in with it as your other player? Both players are kept.`)) return;
-  await client.removeLogin(provider);
-  sessionStorage.setItem(MOVING, provider);
-  await signOut(client).catch((err) => {
-    sessionStorage.removeItem(MOVING);
-    throw err;
-  });
+  if (confirm(`Give your ${title(provider)} login to your other player? Both players are kept.`)) await become(client, client.moveLogin(provider));
 }
 
 async function removeLogin(client: Client, provider: string) {
@@ -47,10 +37,8 @@ export async function showAccount(client: Client) {
   }
   const { providers, logins, failure, setAside, signInAt } = account, signedIn = logins.length > 0;
   if (failure) flash(failure, 10);
-  const moving = sessionStorage.getItem(MOVING);
-  sessionStorage.removeItem(MOVING);
-  if (moving) client.signIn(moving).catch(report);
 
+  const signOut = () => become(client, client.signOut());
   const linked = logins.map(({ provider }) => provider), others = providers.filter((provider) => !linked.includes(provider));
   $('account').hidden = !signedIn && !setAside && others.length === 0;
   const invitation = signInAt ? 'You cannot sign in here. Your progress stays on this site.' : 'Keep your progress on any device. Sign in first where you have played.';
@@ -62,13 +50,13 @@ export async function showAccount(client: Client) {
       ? [Object.assign(document.createElement('a'), { href: signInAt, target: '_blank', textContent: "Open the game's own site" })]
       : others.map((provider) => button(`${signedIn ? 'Add' : 'Sign in with'} ${title(provider)}`, () => client.signIn(provider)))),
     ...linked.map((provider) => button(`Remove ${title(provider)}`, () => removeLogin(client, provider))),
-    ...(signedIn ? [button('Sign out', () => signOut(client)), button('Sign out everywhere', () => signOut(client, true))] : []),
+    button('No, hide this', () => client.dismissSetAside().then(() => showAccount(client))),
+    ...(signedIn ? [button('Sign out', signOut), button('Sign out everywhere', () => become(client, client.signOut({ everywhere: true })))] : []),
   );
 
-  const movable = signInAt ? [] : linked.filter((provider) => providers.includes(provider));
   $('other').hidden = !setAside;
   $('ways').replaceChildren(
-    button('Go back to it', () => signOut(client)),
-    ...movable.map((provider) => button(`Move my ${title(provider)} login to it`, () => moveLogin(client, provider))),
+    button('Go back to it', signOut),
+    ...linked.map((provider) => button(`Move my ${title(provider)} login to it`, () => moveLogin(client, provider))),
   );
 }

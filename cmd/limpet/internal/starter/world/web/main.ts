@@ -1,21 +1,21 @@
 import { confirmSwitch, showAccount } from './account.js';
 import { connect, type AnyRoom, type LimpetError } from './client/limpet.js';
 import { showField } from './field.js';
-import { $, flash, showConnection, showStatus } from './hud.js';
+import { $, flash, once, showConnection, showStatus } from './hud.js';
 import { constants, types } from './limpet-kinds.js';
 import { explain } from './players.js';
 import { showProfile } from './profile.js';
 import { offerNames, showRanks } from './ranks.js';
 
-// A guest has a lasting identity without signing in. With ?new, this tab is a guest of its own.
-const client = connect({ guest: location.search === '?new' ? sessionStorage : true, accounts: true, confirmSwitch, types });
+// With ?new, this tab is a guest of its own.
+const client = connect({ guest: location.search === '?new' ? sessionStorage : true, confirmSwitch, types });
 client.on('user', () => location.reload()); // after a sign-out, perhaps in another tab
+void showAccount(client); // also for a banned player, who may share the device with another
 
 // The player is in two rooms: its own profile, and a place.
 const profile = await showConnection(client, client.join('profile'));
 const meet = showProfile(profile);
 offerNames(profile);
-void showAccount(client);
 profile.on('left', () => { // another window has taken over, unless the whole client has stopped
   if (client.state !== 'closed') void place?.leave().finally(() => client.close());
 });
@@ -77,9 +77,9 @@ function write(id: string, text: string) {
 
 setInterval(() => { if (place?.state === 'joined') show(place); }, 250); // for the countdowns
 
-const act = (type: 'Travel' | 'Play') => () => {
+const act = (type: 'Travel' | 'Play') => once(() => {
   if (place?.state === 'joined' && (place.kind === 'harbor' || place.kind === 'reef')) place.send({ type });
-};
+});
 $('travel').onclick = act('Travel');
 $('play').onclick = act('Play');
 $('cancel').onclick = () => place?.leave();

@@ -1,7 +1,7 @@
 // The panels that show the player's profile: items, offers, other players and messages.
 import type { LimpetError, Room } from './client/limpet.js';
 import { colorOf } from './field.js';
-import { $, flash } from './hud.js';
+import { $, flash, once } from './hud.js';
 import { constants, type Card, type Items } from './limpet-kinds.js';
 
 /** Creates an element. Strings become text, so that players cannot inject HTML. */
@@ -57,10 +57,10 @@ export function showProfile(profile: Room<'profile'>) {
     $('log').replaceChildren(...log.map(({ from, text }) => element('li', { className: from ? 'whisper' : '' }, from ? chip(from) : '', text)).reverse());
   });
 
+  // All offers share it, because the next one moves under the finger.
+  const decide = once((offer: string, accept: boolean) => profile.request({ type: 'Decide', offer, accept }).catch(refused));
   profile.each(profile.shared.offers, ({ from, give, want, expires }, offer) => {
-    const button = (label: string, accept: boolean) => element('button', {
-      className: accept ? 'gold' : '', onclick: () => profile.request({ type: 'Decide', offer, accept }).catch(refused),
-    }, label);
+    const button = (label: string, accept: boolean) => element('button', { className: accept ? 'gold' : '', onclick: () => decide(offer, accept) }, label);
     const row = element('li', { style: `--left: ${expires - profile.now()}ms` },
       element('p', {}, chip(from), `offers ${list(give)} for ${list(want)}`), button('Accept', true), button('Decline', false));
     $('offers').append(row);
@@ -74,12 +74,12 @@ export function showProfile(profile: Room<'profile'>) {
     profile.request({ type: 'Whisper', to: chosen!.user, text: input.value }).catch(refused);
     input.value = '';
   };
-  $('trade').onsubmit = (e) => {
-    e.preventDefault();
+  const propose = once(() => {
     const shells = { shells: 2, pearls: 0 }, pearl = { shells: 0, pearls: 1 };
     const [give, want] = ($('deal') as HTMLSelectElement).value === 'shells' ? [shells, pearl] : [pearl, shells];
-    profile.request({ type: 'Propose', to: chosen!.user, give, want }).catch(refused);
-  };
+    return profile.request({ type: 'Propose', to: chosen!.user, give, want }).catch(refused);
+  });
+  $('trade').onsubmit = (e) => { e.preventDefault(); propose(); };
 
   return (others: Card[]) => {
     if (summary(others) === summary(nearby)) return;

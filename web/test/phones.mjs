@@ -1,0 +1,198 @@
+// Plays the world template on phones with a slow network, with reloads and double taps: phones.mjs LIMPET [DIRECTORY FOR SCREENSHOTS]
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { drawSlowly, launch } from './chromium.mjs';
+import { listen } from './providers.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+const [limpet, shots] = process.argv.slice(2), root = fileURLToPath(new URL('../..', import.meta.url));
+const work = mkdtempSync(join(tmpdir(), 'limpet-phones-')), game = join(work, 'game'), data = join(work, 'data');
+const run = promisify(execFile), portal = await listen();
+let url, ops, browser, dev;
+
+const operate = async (...args) => (await run(limpet, [...args, '--ops', new URL(ops).host])).stdout;
+
+async function until(what, holds) {
+  for (const end = Date.now() + 600_000; !await holds(); await sleep(100)) assert.ok(Date.now() < end && dev.exitCode === null, what);
+}
+
+/** Runs the template. Its page gets globals, and nobody finds a shell by chance. */
+async function startGame() {
+  await run(limpet, ['new', 'game', '--template', 'world', '--checkout', root], { cwd: work });
+  const edit = (file, change) => writeFileSync(join(game, file), change(readFileSync(join(game, file), 'utf8')));
+  edit('web/main.ts', (code) => `${code}Object.assign(globalThis, { client, profile, place });`);
+  edit('game/game.go', (code) => code.replace('{Shells: 1}', '{Pearls: 1}'));
+  writeFileSync(join(game, 'web/blank.html'), '<!doctype html><title>blank</title>');
+  dev = spawn(limpet, ['dev', '--port', '0', '--hosts', '1', '--latency', '200ms', '--data', data], { cwd: game, stdio: ['ignore', 'ignore', 'inherit'] });
+  const state = () => existsSync(join(data, 'dev.json')) && JSON.parse(readFileSync(join(data, 'dev.json'), 'utf8'));
+  await until('limpet dev gets ready', () => state().ready);
+  [url, ops] = [state().demo, state().gateways[0].ops];
+}
+
+/** Opens a page, by default on a new phone. @returns {Promise<Page>} */
+async function open(address = url, context = undefined) {
+  const page = await (context ?? await browser.newContext({ viewport: { width: 390, height: 760 }, hasTouch: true, isMobile: true })).newPage();
+  page.setDefaultTimeout(120_000);
+  page.on('dialog', (dialog) => dialog.accept());
+  await page.goto(address);
+  return page;
+}
+
+const button = (page, name) => page.getByRole('button', { name, exact: true });
+const shows = (page, text) => page.getByText(text).first().waitFor();
+const shoot = (page, name) => shots && page.screenshot({ path: join(shots, `${name}.png`), fullPage: true });
+const seatOf = async (page) => (await page.waitForFunction(() => globalThis.place && [globalThis.client.user, globalThis.place.id, globalThis.place.member])).jsonValue();
+const becomes = (page, user) => page.waitForFunction((want) => globalThis.place && globalThis.client.user === want, user);
+const hasCookie = (page) => until('the cookie is set', async () => (await page.context().cookies()).some((c) => c.httpOnly));
+
+/** Taps twice, 150 ms apart by the page's clock, however slow the machine is. */
+const doubleTap = (page, name) => button(page, name).first().evaluate(async (/** @type {HTMLElement} */ b) => {
+  const pause = new Promise((resolve) => { setTimeout(resolve, 150); });
+  b.click();
+  await pause;
+  b.click();
+});
+
+async function reloadsKeepTheSeat(ann, bob) {
+  const seat = await seatOf(ann);
+  await seatOf(bob);
+  for (let i = 0; i < 3; i++) {
+    await ann.reload();
+    if (i > 0) await ann.reload(); // before it has joined
+    assert.deepEqual(await seatOf(ann), seat);
+  }
+  assert.equal(await ann.evaluate(() => globalThis.place.shared.walkers.size), 2, 'a ghost');
+
+  await hasCookie(ann);
+  await ann.evaluate(() => { globalThis.client.close(); localStorage.clear(); sessionStorage.clear(); });
+  await ann.reload();
+  assert.deepEqual(await seatOf(ann), seat, 'after the storage was cleared');
+}
+
+async function doubleTapsActOnce(ann, bob) {
+  await doubleTap(ann, 'Offer');
+  await button(bob, 'Accept').first().waitFor();
+  await ann.evaluate(() => globalThis.profile.request({ type: 'GetRank' })); // it follows any second offer
+  assert.equal(await ann.innerText('#shells'), '3');
+  await shoot(bob, 'offer');
+
+  await doubleTap(bob, 'Decline');
+  await shows(ann, 'it was declined');
+  assert.doesNotMatch(await bob.innerText('#notice'), /Sorry/);
+
+  await doubleTap(ann, 'To the reef');
+  await shows(ann, 'To the harbor');
+  const seat = await seatOf(ann);
+  await ann.reload();
+  assert.deepEqual(await seatOf(ann), seat, 'after a transfer');
+}
+
+/** Joins a harbor without any option. @param {Page | import('playwright-core').Frame} frame */
+const visit = (frame) => frame.evaluate(async (server) => {
+  const client = (await import(`${server}client/limpet.js`)).connect(server), room = await client.join('harbor', 'frames');
+  return { user: client.user, member: room.member };
+}, url);
+
+/** Opens a page with frames of the game's origin. The name localhost makes it another site. */
+async function framed(count) {
+  portal.handle = (_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(`<iframe src="${url}blank.html"></iframe>`.repeat(count));
+  return open(portal.url.replace('127.0.0.1', 'localhost'));
+}
+
+async function aFrameKeepsItsGuest() {
+  const page = await framed(1), first = await visit(page.frames()[1]);
+  await hasCookie(page);
+  await page.frames()[1].evaluate(() => localStorage.clear());
+  await page.reload();
+  assert.deepEqual(await visit(page.frames()[1]), first);
+  await page.context().close();
+}
+
+async function framesDoNotShareASeat() {
+  const page = await framed(2), [, left, right] = page.frames();
+  const watch = (frame) => frame.evaluate(async () => (await (await import('/client/limpet.js')).connect().join('ranks', 'main', { mode: 'spectate' })).member);
+  assert.notEqual(await watch(left), await watch(right));
+  await page.context().close();
+}
+
+async function aWorkerKeepsItsGuest() {
+  const page = await open(`${url}blank.html`);
+  const code = `const client = (await import('${url}client/limpet.js')).connect('${url}');
+    setInterval(() => client.guestStored && postMessage(client.user), 50);`;
+  const user = () => page.evaluate((text) => new Promise((resolve) => {
+    const worker = new Worker(URL.createObjectURL(new Blob([text], { type: 'text/javascript' })), { type: 'module' });
+    worker.onmessage = (e) => { worker.terminate(); resolve(e.data); };
+  }), code);
+  assert.equal(await user(), await user());
+  await page.context().close();
+}
+
+async function signIn(page, name) {
+  await doubleTap(page, 'Sign in with Pretend').catch(() => {}); // the page may be gone before the second tap
+  await page.getByLabel('Name', { exact: true }).fill(name);
+  await button(page, 'Sign in').tap();
+  await shows(page, `Signed in with Pretend (${name})`);
+  return (await seatOf(page))[0];
+}
+
+async function bansAndMoves() {
+  const phone = await open(), owner = await signIn(phone, 'bea');
+  await phone.context().close();
+  const tablet = await open(), [guest] = await seatOf(tablet);
+  await tablet.evaluate(() => globalThis.profile.request({ type: 'SetName', name: 'Bea' }));
+  assert.equal(await signIn(tablet, 'bea'), owner);
+
+  await operate('ban', guest, '--for', '1h');
+  await button(tablet, 'Move my Pretend login to it').tap();
+  await shows(tablet, 'banned');
+  await shoot(tablet, 'move-refused');
+  await tablet.reload();
+  await shows(tablet, 'Signed in with Pretend (bea)');
+  await operate('unban', guest);
+
+  await operate('ban', owner, '--for', '1h');
+  await tablet.reload();
+  await shows(tablet, 'banned');
+  await button(tablet, 'Go back to it').waitFor();
+  await shoot(tablet, 'banned');
+  await button(tablet, 'Go back to it').tap();
+  await becomes(tablet, guest);
+  await operate('unban', owner);
+
+  assert.equal(await signIn(tablet, 'bea'), owner);
+  await button(tablet, 'No, hide this').tap();
+  await tablet.getByText('Missing your progress?').waitFor({ state: 'hidden' });
+  await tablet.reload();
+  await shows(tablet, 'Signed in with Pretend (bea)');
+  assert.equal(await tablet.getByText('Missing your progress?').isVisible(), false);
+}
+
+try {
+  await startGame();
+  browser = drawSlowly(await launch(), shots ? 1 : 0.25);
+  const ann = await open(), bob = await open();
+  await reloadsKeepTheSeat(ann, bob);
+  await doubleTapsActOnce(ann, bob);
+  await Promise.all([ann.context().close(), bob.context().close()]);
+  await aFrameKeepsItsGuest();
+  await framesDoNotShareASeat();
+  await aWorkerKeepsItsGuest();
+  await bansAndMoves();
+  console.log('--- PASS: phones');
+} catch (err) {
+  for (const page of browser?.contexts().flatMap((c) => c.pages()) ?? []) console.log(page.url(), JSON.stringify(await page.innerText('body')));
+  console.log('--- FAIL: phones');
+  throw err;
+} finally {
+  await browser?.close();
+  if (dev?.kill('SIGINT')) await once(dev, 'exit');
+  rmSync(work, { recursive: true, force: true });
+}
