@@ -28,7 +28,7 @@ async function until(what, holds) {
 async function startGame() {
   await run(limpet, ['new', 'game', '--template', 'world', '--checkout', root], { cwd: work });
   const edit = (file, change) => writeFileSync(join(game, file), change(readFileSync(join(game, file), 'utf8')));
-  edit('web/main.ts', (code) => `${code}Object.assign(globalThis, { client, profile, place });`);
+  edit('web/main.ts', (code) => `${code}Object.assign(globalThis, { client, profile, zone: place });`);
   edit('game/game.go', (code) => code.replace('{Shells: 1}', '{Pearls: 1}'));
   writeFileSync(join(game, 'web/blank.html'), '<!doctype html><title>blank</title>');
   dev = spawn(limpet, ['dev', '--port', '0', '--hosts', '1', '--latency', '200ms', '--data', data], { cwd: game, stdio: ['ignore', 'ignore', 'inherit'] });
@@ -49,8 +49,8 @@ async function open(address = url, context = undefined) {
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 const shows = (page, text) => page.getByText(text).first().waitFor();
 const shoot = (page, name) => shots && page.screenshot({ path: join(shots, `${name}.png`), fullPage: true });
-const seatOf = async (page) => (await page.waitForFunction(() => globalThis.place && [globalThis.client.user, globalThis.place.id, globalThis.place.member])).jsonValue();
-const becomes = (page, user) => page.waitForFunction((want) => globalThis.place && globalThis.client.user === want, user);
+const seatOf = async (page) => (await page.waitForFunction(() => globalThis.zone && [globalThis.client.user, globalThis.zone.id, globalThis.zone.member])).jsonValue();
+const becomes = (page, user) => page.waitForFunction((want) => globalThis.zone && globalThis.client.user === want, user);
 const hasCookie = (page) => until('the cookie is set', async () => (await page.context().cookies()).some((c) => c.httpOnly));
 
 /** Taps twice, 150 ms apart by the page's clock, however slow the machine is. */
@@ -69,7 +69,7 @@ async function reloadsKeepTheSeat(ann, bob) {
     if (i > 0) await ann.reload(); // before it has joined
     assert.deepEqual(await seatOf(ann), seat);
   }
-  assert.equal(await ann.evaluate(() => globalThis.place.shared.walkers.size), 2, 'a ghost');
+  assert.equal(await ann.evaluate(() => globalThis.zone.shared.walkers.size), 2, 'a ghost');
 
   await hasCookie(ann);
   await ann.evaluate(() => { globalThis.client.close(); localStorage.clear(); sessionStorage.clear(); });
@@ -104,7 +104,7 @@ const visit = (frame) => frame.evaluate(async (server) => {
 /** Opens a page with frames of the game's origin. The name localhost makes it another site. */
 async function framed(count) {
   portal.handle = (_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(`<iframe src="${url}blank.html"></iframe>`.repeat(count));
-  return open(portal.url.replace('127.0.0.1', 'localhost'));
+  return open(portal.url);
 }
 
 async function aFrameKeepsItsGuest() {

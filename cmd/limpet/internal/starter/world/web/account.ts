@@ -50,7 +50,6 @@ export async function showAccount(client: Client) {
       ? [Object.assign(document.createElement('a'), { href: signInAt, target: '_blank', textContent: "Open the game's own site" })]
       : others.map((provider) => button(`${signedIn ? 'Add' : 'Sign in with'} ${title(provider)}`, () => client.signIn(provider)))),
     ...linked.map((provider) => button(`Remove ${title(provider)}`, () => removeLogin(client, provider))),
-    button('No, hide this', () => client.dismissSetAside().then(() => showAccount(client))),
     ...(signedIn ? [button('Sign out', signOut), button('Sign out everywhere', () => become(client, client.signOut({ everywhere: true })))] : []),
   );
 
@@ -58,5 +57,6 @@ export async function showAccount(client: Client) {
   $('ways').replaceChildren(
     button('Go back to it', signOut),
     ...linked.map((provider) => button(`Move my ${title(provider)} login to it`, () => moveLogin(client, provider))),
+    button('No, hide this', () => client.dismissSetAside().then(() => showAccount(client))),
   );
 }
