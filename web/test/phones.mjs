@@ -95,9 +95,9 @@ async function doubleTapsActOnce(ann, bob) {
   assert.deepEqual(await seatOf(ann), seat, 'after a transfer');
 }
 
-/** Joins a harbor without any option. @param {Page | import('playwright-core').Frame} frame */
+/** Joins the profile without any option. @param {Page | import('playwright-core').Frame} frame */
 const visit = (frame) => frame.evaluate(async (server) => {
-  const client = (await import(`${server}client/limpet.js`)).connect(server), room = await client.join('harbor', 'frames');
+  const client = (await import(`${server}client/limpet.js`)).connect(server), room = await client.join('profile');
   return { user: client.user, member: room.member };
 }, url);
 
