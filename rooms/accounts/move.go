@@ -37,6 +37,9 @@ func moveLogin(q *request) (any, error) {
 		return nil, err
 	}
 	if err := heir.takeLogin(login, from.User); err != nil {
+		if ban, ok := errors.AsType[*failure](err); ok {
+			return nil, &failure{ban.status, "Your other player cannot take the login: " + ban.text}
+		}
 		return nil, err
 	}
 	left, err := q.accountWithout(login)

@@ -12,7 +12,7 @@ const SHELTERS = ROCKS.map(([x, y]) => ({ x, y }));
 
 /**
  * Keeps bots in the visitor's room for as long as no other person is there.
- * @param {Room} room @param {() => Client} connect @param {(err: Error) => void} failed called for a bot that cannot join
+ * @param {Room} room @param {(options: {guest: boolean}) => Client} connect @param {(err: Error) => void} failed called for a bot that cannot join
  */
 export function keepCompany(room, connect, failed) {
   /** @type {(() => void)[]} */
@@ -21,7 +21,7 @@ export function keepCompany(room, connect, failed) {
   const isAlone = () => [...room.shared.players].every(([id, p]) => id === room.member || p.away || HUES.has(p.name));
   const stop = room.listen(isAlone, (alone) => {
     dismiss();
-    if (alone) dismissals = [...HUES].map(([name, hue]) => startBot(connect(), room, { name, hue }, failed));
+    if (alone) dismissals = [...HUES].map(([name, hue]) => startBot(connect({ guest: false }), room, { name, hue }, failed));
   });
   addEventListener('pagehide', dismiss);
   room.on('left', () => {

@@ -15,7 +15,7 @@ const TRIES = 4; // joins that are refused for now
 
 const query = new URLSearchParams(location.search);
 const given = query.getAll('gateway'); // ?gateway=ws://... may repeat
-const newClient = () => connect(given.length > 0 ? given : undefined);
+const newClient = (options) => connect(given.length > 0 ? given : undefined, options);
 const client = newClient();
 const view = new View($('pool'));
 const hud = new Hud();

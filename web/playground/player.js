@@ -69,7 +69,7 @@ export class Player {
   }
 
   #connect() {
-    const { user } = this.seat, client = connect('/', user ? { token: () => token(user) } : {});
+    const { user } = this.seat, client = connect('/', user ? { token: () => token(user) } : { guest: false });
     client.on('waiting', ({ why }) => { if (!this.#room) say(this.#notice, why); });
     return client;
   }
