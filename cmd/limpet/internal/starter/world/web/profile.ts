@@ -60,7 +60,7 @@ export function showProfile(profile: Room<'profile'>) {
   // All offers share it, because the next one moves under the finger.
   const decide = once((offer: string, accept: boolean) => profile.request({ type: 'Decide', offer, accept }).catch(refused));
   profile.each(profile.shared.offers, ({ from, give, want, expires }, offer) => {
-    const button = (label: string, accept: boolean) => element('button', { className: accept ? 'gold' : '', onclick: () => decide(offer, accept) }, label);
+    const button = (label: string, accept: boolean) => element('button', { className: accept ? 'gold' : '', onclick: () => decide(String(offer), accept) }, label);
     const row = element('li', { style: `--left: ${expires - profile.now()}ms` },
       element('p', {}, chip(from), `offers ${list(give)} for ${list(want)}`), button('Accept', true), button('Decline', false));
     $('offers').append(row);
