@@ -136,6 +136,6 @@ var changes = []change{
 	{"removal", "", []edit{
 		{"profile.go", "Log    []Line", ""},
 		{"profile.go", "p.state.Log = append(p.state.Log[max(0, len(p.state.Log)+1-maxLines):], Line{from, text})", ""},
-		{"profile.go", "PerUser: ", `Obsolete: []string{"State.Log"},` + "\nPerUser: "},
+		{"profile.go", "PerUser: ", `Obsolete: []string{"State.Log", "shared.log"},` + "\nPerUser: "},
 	}},
 }

@@ -107,10 +107,11 @@ test('a guest over the limit of its address waits as long as the gateway asks', 
 });
 
 test('fetch sends the credentials to gateways only', async (t) => {
-  const guest = storage(), fetched = t.mock.method(globalThis, 'fetch', async () => 'response');
+  const guest = storage(), fetched = t.mock.method(globalThis, 'fetch', async () => new Response('[76561198000000001]'));
   admit(await harness({ guest }));
   const h = await harness({ urls: 'wss://game.example/ws', guest, token: async () => 'jwt' });
-  assert.equal(await h.client.fetch('/scores?top=3', { method: 'POST', headers: { Accept: 'text/plain' } }), 'response');
+  const response = await h.client.fetch('/scores?top=3', { method: 'POST', headers: { Accept: 'text/plain' } });
+  assert.deepEqual(await response.json(), ['76561198000000001']);
   const [url, { method, headers }] = fetched.mock.calls[0].arguments;
   assert.deepEqual([url, method], ['https://game.example/scores?top=3', 'POST']);
   assert.deepEqual(Object.fromEntries(headers), { accept: 'text/plain', authorization: 'Bearer jwt', 'limpet-guest': guest.getItem(KEY) });
