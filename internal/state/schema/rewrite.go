@@ -100,10 +100,11 @@ func (s Slot) index(i int) Slot {
 	if k := s.Type.Kind(); k != reflect.Slice && k != reflect.Array {
 		return Slot{}
 	}
-	if s.Type = s.Type.Elem(); s.Value.IsValid() {
-		s.Value = s.Value.Index(i)
+	element := Slot{Type: s.Type.Elem(), Tag: s.Tag}
+	if s.Value.IsValid() && i < s.Value.Len() { // keys with invalid UTF-8 can lead to another entry's value
+		element.Value = s.Value.Index(i)
 	}
-	return s
+	return element
 }
 
 // members returns a function that finds the slots of a JSON object by their keys.

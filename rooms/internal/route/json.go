@@ -33,14 +33,17 @@ func marshal(v any) ([]byte, error) {
 		case isInteger(s.Type) && (s.Tag.Has("text") || isWide(string(literal))):
 			return append(literal, wideMark)
 		case literal[0] == '"' && s.Type.Kind() == reflect.Slice && !schema.IsBytes(s.Type, s.Tag.Has("bytes")):
-			return appendNumbers(nil, s.Value.Bytes())
+			return asArray(literal)
 		}
 		return nil
 	})
 }
 
-func appendNumbers(b, numbers []byte) []byte {
-	b = append(b, '[')
+// asArray converts bytes from a JSON string in base64 to an array of numbers.
+func asArray(literal []byte) []byte {
+	var numbers []byte
+	_ = json.Unmarshal(literal, &numbers) // json.Marshal has written it
+	b := []byte{'['}
 	for i, n := range numbers {
 		if i > 0 {
 			b = append(b, ',')

@@ -55,3 +55,10 @@ func TestIntegersAreReadFromStrings(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysThatJSONChanges(t *testing.T) {
+	got, err := EncodeResult(map[string][][]card{"\xff": {{1}, {2}}, "\ufffd": {}, "a\xff": {{3}}})
+	if err != nil || !strings.Contains(string(got), ":[[1],[2]]") || !strings.Contains(string(got), ":[[3]]") {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
