@@ -86,6 +86,39 @@ func TestLoadContinuesARoom(t *testing.T) {
 	}
 }
 
+// A host gives a row's new field the value that New gives the same row.
+func TestLoadFillsInNewFields(t *testing.T) {
+	type press struct {
+		Name  string `share:"key"`
+		Used  int
+		Price int
+	}
+	type cellar struct {
+		Coins   int `json:"Gold,renamed"`
+		Presses []press
+		Vats    map[string]*press
+		Spare   *press
+	}
+	k := rooms.Kind{Name: "cellar", New: func() rooms.Handler {
+		return &stateOnly[cellar]{state: cellar{
+			Presses: []press{{"old", 0, 5}, {"new", 0, 9}}, Vats: map[string]*press{"oak": {Price: 3}}, Spare: &press{Price: 4},
+		}}
+	}}
+	rt := roomtest.Load(t, k, exportFile(t, `{"room": "cellar/a", "state_version": 0, "state": {"Gold": 8,
+		"Presses": [{"Name": "new", "Used": 1}, {"Name": "own"}], "Vats": {"oak": {"Used": 2}}, "Spare": {"Used": 6}}}`))
+	want := cellar{8, []press{{"new", 1, 9}, {"own", 0, 0}}, map[string]*press{"oak": {"", 2, 3}}, &press{"", 6, 4}}
+	if got := roomtest.State[cellar](rt); !reflect.DeepEqual(*got, want) {
+		t.Errorf("the state is %+v", got)
+	}
+}
+
+type stateOnly[T any] struct {
+	rooms.Base
+	state T
+}
+
+func (s *stateOnly[T]) State() any { return &s.state }
+
 func TestLoadWorldUpgradesEachRoom(t *testing.T) {
 	w := roomtest.LoadWorld(t, exportFile(t, `
 {"room":"vineyard/old","state_version":0,"saved":"2027-03-01T04:00:00Z","state":{"Copper":700}}

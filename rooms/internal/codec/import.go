@@ -31,7 +31,8 @@ type importer struct {
 	names  names
 	shared map[string]bool // the paths that references name
 	made   map[sharedPointer]reflect.Value
-	older  *decoder // reports losses; nil except in RestoreDocument
+	older  *decoder      // reports losses; nil except in RestoreDocument
+	model  reflect.Value // in RestoreDocument, that of the next value; see modelsOf
 }
 
 type sharedPointer struct {
@@ -71,6 +72,7 @@ func mismatch(at *step, doc any, n *node) error {
 }
 
 func (m *importer) value(at *step, doc any, v reflect.Value, n *node) error {
+	model := m.takeModel(v)
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
 		if doc == nil {
@@ -82,13 +84,14 @@ func (m *importer) value(at *step, doc any, v reflect.Value, n *node) error {
 	case dynamic:
 		return m.dynamic(at, doc, v, n)
 	case pointer:
+		m.model = reflect.Indirect(model)
 		return m.pointer(at, doc, v, n)
 	case list:
-		return m.list(at, doc, v, n)
+		return m.list(at, doc, v, model, n)
 	case table:
-		return m.table(at, doc, v, n)
+		return m.table(at, doc, v, model, n)
 	case record:
-		return m.record(at, doc, v, n)
+		return m.record(at, doc, v, model, n)
 	case custom:
 		if err := importCustom(doc, v); err != nil {
 			return failAt(at, "not a %s: %w", n.t, err)
@@ -241,6 +244,7 @@ func (m *importer) pointer(at *step, doc any, v reflect.Value, n *node) error {
 	if len(m.shared) > 0 {
 		if here := (sharedPointer{at.path().String(), n.t}); m.made[here].IsValid() {
 			v.Set(m.made[here])
+			m.model = reflect.Value{}
 			return nil
 		} else if m.shared[here.path] {
 			m.made[here] = v.Elem().Addr().Convert(n.t)
@@ -254,7 +258,7 @@ func (m *importer) pointer(at *step, doc any, v reflect.Value, n *node) error {
 	return m.value(at, doc, v.Elem(), n.elem)
 }
 
-func (m *importer) list(at *step, doc any, v reflect.Value, n *node) error {
+func (m *importer) list(at *step, doc any, v, models reflect.Value, n *node) error {
 	list, ok := doc.([]any)
 	switch {
 	case !ok:
@@ -266,7 +270,9 @@ func (m *importer) list(at *step, doc any, v reflect.Value, n *node) error {
 	case len(list) != v.Len():
 		return failAt(at, "has %d elements: want %d", len(list), v.Len())
 	}
+	modelOf := m.rowModels(models, n.elem)
 	for i, elem := range list {
+		m.model = modelOf(i, elem)
 		if err := m.value(&step{parent: at, name: strconv.Itoa(i)}, elem, v.Index(i), n.elem); err != nil {
 			return err
 		}
@@ -274,7 +280,7 @@ func (m *importer) list(at *step, doc any, v reflect.Value, n *node) error {
 	return nil
 }
 
-func (m *importer) table(at *step, doc any, v reflect.Value, n *node) error {
+func (m *importer) table(at *step, doc any, v, models reflect.Value, n *node) error {
 	v.Set(reflect.MakeMap(n.t))
 	add := func(keyAt, elemAt *step, keyDoc, elemDoc any) error {
 		key, elem := reflect.New(n.key.t).Elem(), reflect.New(n.elem.t).Elem()
@@ -289,6 +295,9 @@ func (m *importer) table(at *step, doc any, v reflect.Value, n *node) error {
 			return failAt(keyAt, "key is not comparable")
 		case v.MapIndex(key).IsValid():
 			return failAt(keyAt, "key is repeated")
+		}
+		if models.IsValid() {
+			m.model = models.MapIndex(key)
 		}
 		err := m.value(elemAt, elemDoc, elem, n.elem)
 		v.SetMapIndex(key, elem)
@@ -319,7 +328,7 @@ func (m *importer) table(at *step, doc any, v reflect.Value, n *node) error {
 	return nil
 }
 
-func (m *importer) record(at *step, doc any, v reflect.Value, n *node) error {
+func (m *importer) record(at *step, doc any, v, model reflect.Value, n *node) error {
 	object, ok := doc.(map[string]any)
 	if !ok {
 		return mismatch(at, doc, n)
@@ -330,7 +339,7 @@ func (m *importer) record(at *step, doc any, v reflect.Value, n *node) error {
 		}
 	}
 	if m.older != nil {
-		return m.olderRecord(at, object, v, n)
+		return m.olderRecord(at, object, v, model, n)
 	}
 	var known []string
 	for i := range n.fields {

@@ -45,7 +45,8 @@ func DocumentHasData(doc any) bool {
 }
 
 // olderRecord reads a struct's fields by the rules of a checkpoint.
-func (m *importer) olderRecord(at *step, object map[string]any, v reflect.Value, n *node) error {
+func (m *importer) olderRecord(at *step, object map[string]any, v, model reflect.Value, n *node) error {
+	stored := make([]bool, len(n.fields))
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		i, exact := n.fieldNamed(name)
 		if i >= 0 && !exact {
@@ -60,13 +61,53 @@ func (m *importer) olderRecord(at *step, object map[string]any, v reflect.Value,
 			continue
 		}
 		f := &n.fields[i]
+		stored[i], m.model = true, fieldModel(model, f)
 		m.older.path = append(m.older.path, f)
 		if err := m.value(&step{parent: at, name: name}, object[name], target(v, f.index), f.node); err != nil {
 			return err
 		}
 		m.older.path = m.older.path[:len(m.older.path)-1]
 	}
+	if model.IsValid() {
+		inherit(v, model, n, func(i int) bool { return stored[i] })
+	}
 	return nil
+}
+
+// takeModel returns the model of v. What New has made is the model of a value that is about to be replaced.
+func (m *importer) takeModel(v reflect.Value) (model reflect.Value) {
+	model, m.model = m.model, reflect.Value{}
+	if m.older == nil || model.IsValid() {
+		return model
+	}
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Array:
+		if !v.IsZero() {
+			return v.Convert(v.Type()) // a copy
+		}
+	}
+	return model
+}
+
+// rowModels is like decoder.rowModels, which it lets read each row's key.
+func (m *importer) rowModels(models reflect.Value, row *node) func(i int, doc any) reflect.Value {
+	if !models.IsValid() {
+		return func(int, any) reflect.Value { return reflect.Value{} }
+	}
+	var d decoder
+	modelOf := d.rowModels(models, row)
+	return func(i int, doc any) reflect.Value {
+		trial, v := *m, reflect.New(row.t)
+		trial.older, trial.shared = &decoder{}, nil
+		err := trial.value(nil, doc, v.Elem(), row)
+		if err == nil {
+			d.b, _, err = FormOf(v.Interface()).Append(nil, v.Interface())
+		}
+		if err != nil { // the row's own import reports it
+			return reflect.Value{}
+		}
+		return modelOf(i)
+	}
 }
 
 // fieldNamed is like decoder.fieldOf, for a key in a document.
