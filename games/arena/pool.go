@@ -48,11 +48,10 @@ func (g *pool) join(r rooms.Room, m rooms.Member, f Profile) error {
 		return rooms.Refuse("this pool is full")
 	}
 	hue := uint16(r.Rand().IntN(360))
-	if f.Hue != nil {
-		hue = *f.Hue % 360
-	}
 	x, y := openWater(r.Rand())
-	g.state.Pool.Players[m.ID()] = &Player{Name: cleanName(f.Name), Hue: hue, X: x, Y: y, Budget: stepBudget}
+	p := &Player{Hue: hue, X: x, Y: y, Budget: stepBudget}
+	p.wear(f)
+	g.state.Pool.Players[m.ID()] = p
 	g.relabel(r)
 	return nil
 }

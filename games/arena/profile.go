@@ -1,8 +1,10 @@
 package arena
 
 import (
-	"strings"
-	"unicode"
+	"cmp"
+
+	"github.com/limpet-games/limpet/games/internal/text"
+	"github.com/limpet-games/limpet/rooms"
 )
 
 // maxName is the maximum length of a name, in characters.
@@ -14,21 +16,20 @@ type Profile struct {
 	Hue  *uint16 `json:"hue,omitempty"`
 }
 
-// cleanName returns a short, printable, single-line version of s.
-func cleanName(s string) string {
-	var b strings.Builder
-	n := 0
-	for _, c := range strings.Join(strings.Fields(s), " ") {
-		if n == maxName {
-			break
-		}
-		if unicode.IsPrint(c) && c != unicode.ReplacementChar {
-			b.WriteRune(c)
-			n++
-		}
+// Rename is an input: the player takes another profile.
+type Rename Profile
+
+// wear gives a player a profile. Without a hue, it keeps its own.
+func (p *Player) wear(f Profile) {
+	p.Name = cmp.Or(text.Name(f.Name, maxName), "limpet")
+	if f.Hue != nil {
+		p.Hue = *f.Hue % 360
 	}
-	if name := strings.TrimSpace(b.String()); name != "" {
-		return name
+}
+
+func (g *pool) rename(_ rooms.Room, m rooms.Member, in Rename) error {
+	if p := g.state.Pool.Players[m.ID()]; p != nil {
+		p.wear(Profile(in))
 	}
-	return "limpet"
+	return nil
 }

@@ -185,7 +185,7 @@ func TestNamesAreCut(t *testing.T) {
 	rt := roomtest.New(t, Kind())
 	long, _ := json.Marshal(map[string]string{"name": strings.Repeat("é", 40)})
 	p := rt.Join("", long)
-	if got := sees(p).Names[p.ID()]; got != strings.Repeat("é", maxName/2) {
+	if got := sees(p).Names[p.ID()]; got != strings.Repeat("é", maxName) {
 		t.Errorf("name %q", got)
 	}
 	q := rt.Join("", `{"name":"  "}`)

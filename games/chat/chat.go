@@ -8,21 +8,21 @@
 package chat
 
 import (
+	"cmp"
 	"encoding/json"
 	"strconv"
-	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
+	"github.com/limpet-games/limpet/games/internal/text"
 	"github.com/limpet-games/limpet/rooms"
 )
 
 // Limits of a chat room.
 const (
 	MaxLines = 200 // length of the history
-	MaxText  = 500 // bytes per line
-	MaxName  = 24  // bytes per name
+	MaxText  = 500 // characters per line
+	MaxName  = 24  // characters per name
 
 	// Burst and Pace define the rate limit: a member may send Burst lines
 	// immediately, and one more line every Pace.
@@ -43,7 +43,7 @@ func Kind() rooms.Kind {
 		Durability: rooms.Checkpoint(time.Second),
 		Routes: []rooms.Route{
 			rooms.OnInput((*chat).talk), rooms.OnConfigure((*chat).configure), rooms.OnCommand((*chat).post),
-			rooms.OnInput((*chat).talkText), rooms.OnCommand((*chat).postText),
+			rooms.OnInput((*chat).talkText), rooms.OnCommand((*chat).postText), rooms.OnInput((*chat).rename),
 		},
 	}
 }
@@ -83,6 +83,10 @@ type (
 	Posted struct {
 		Said uint64 `json:"said"` // total number of lines
 	}
+	// Rename is an input: a member takes another name.
+	Rename struct {
+		Name string `json:"name"`
+	}
 	// Settings configures a room that a backend creates.
 	Settings struct {
 		Welcome string `json:"welcome"` // the first line
@@ -107,22 +111,26 @@ func (c *chat) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	if len(data) > 0 && json.Unmarshal(data, &in) != nil {
 		return rooms.Refuse("join data must be a JSON object with name")
 	}
-	name := clean(in.Name, MaxName)
-	if name == "" {
-		name = clean(m.User(), MaxName)
-	}
-	if name == "" || name == Host {
-		name = "guest"
-	}
-	c.state.Members[m.ID()] = &Talker{Name: c.unused(name), Left: Burst, Since: r.Now()}
+	c.state.Members[m.ID()] = &Talker{Name: c.nameFor(m, in.Name), Left: Burst, Since: r.Now()}
 	return nil
 }
 
-// unused returns name, with a number appended if it is already taken.
-func (c *chat) unused(name string) string {
+func (c *chat) rename(_ rooms.Room, m rooms.Member, in Rename) error {
+	c.state.Members[m.ID()].Name = c.nameFor(m, in.Name)
+	return nil
+}
+
+// nameFor returns the name of a member who has chosen one, or none. It appends a number if another member has that name.
+func (c *chat) nameFor(m rooms.Member, chosen string) string {
+	name := cmp.Or(text.Name(chosen, MaxName), text.Name(m.User(), MaxName))
+	if name == "" || name == Host {
+		name = "guest"
+	}
 	taken := map[string]bool{}
-	for _, t := range c.state.Members {
-		taken[t.Name] = true
+	for id, t := range c.state.Members {
+		if id != m.ID() {
+			taken[t.Name] = true
+		}
 	}
 	try := name
 	for n := 2; taken[try]; n++ {
@@ -134,33 +142,34 @@ func (c *chat) unused(name string) string {
 func (c *chat) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(c.state.Members, m.ID()) }
 
 func (c *chat) talk(r rooms.Room, m rooms.Member, in Say) error {
-	text, talker := clean(in.Text, MaxText), c.state.Members[m.ID()]
-	if text == "" {
-		return rooms.Refuse("the message is empty")
+	said, err := line(in.Text)
+	if err != nil {
+		return err
 	}
+	talker := c.state.Members[m.ID()]
 	if !talker.allow(r.Now()) {
 		return rooms.Refuse("slow down: your message was not sent")
 	}
-	c.say(r, talker.Name, text)
+	c.say(r, talker.Name, said)
 	return nil
 }
 
 // configure posts the backend's welcome line.
 func (c *chat) configure(r rooms.Room, in Settings) error {
-	if clean(in.Welcome, MaxText) == "" {
+	if text.Line(in.Welcome) == "" {
 		return rooms.Refuse("settings must be a JSON object with welcome")
 	}
-	c.say(r, Host, clean(in.Welcome, MaxText))
-	return nil
+	_, err := c.post(r, Say{in.Welcome})
+	return err
 }
 
 // post posts a line from the backend.
 func (c *chat) post(r rooms.Room, in Say) (Posted, error) {
-	text := clean(in.Text, MaxText)
-	if text == "" {
-		return Posted{}, rooms.Refuse("the message is empty")
+	said, err := line(in.Text)
+	if err != nil {
+		return Posted{}, err
 	}
-	c.say(r, Host, text)
+	c.say(r, Host, said)
 	return Posted{c.state.Said}, nil
 }
 
@@ -185,24 +194,14 @@ func (t *Talker) allow(now time.Time) bool {
 	return true
 }
 
-// clean returns s as a single line of at most limit bytes, without control
-// characters.
-func clean(s string, limit int) string {
-	s = strings.Map(func(r rune) rune {
-		switch {
-		case r == utf8.RuneError:
-			return -1
-		case unicode.IsSpace(r):
-			return ' '
-		case unicode.IsControl(r):
-			return -1
-		}
-		return r
-	}, s)
-	s = strings.TrimSpace(s)
-	for len(s) > limit {
-		_, n := utf8.DecodeLastRuneInString(s)
-		s = s[:len(s)-n]
+// line returns a message as one line, or refuses it.
+func line(message string) (string, error) {
+	switch s := text.Line(message); {
+	case s == "":
+		return "", rooms.Refuse("the message is empty")
+	case utf8.RuneCountInString(s) > MaxText:
+		return "", rooms.Refuse("the message has more than " + strconv.Itoa(MaxText) + " characters")
+	default:
+		return s, nil
 	}
-	return strings.TrimSpace(s)
 }

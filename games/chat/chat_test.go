@@ -89,13 +89,16 @@ func TestHistoryIsBounded(t *testing.T) {
 	rt := roomtest.New(t, Kind())
 	ann := rt.Join("ann", nil)
 	for range MaxLines + 5 {
-		ann.Input(strings.Repeat("<", MaxText+100))
+		ann.Input(strings.Repeat("語", MaxText))
 		rt.Advance(Pace)
 	}
 	var s State
 	rt.Join("bob", nil).Sees(&s)
-	if first := s.Lines[0]; len(s.Lines) != MaxLines || first.N != 6 || len(first.Text) != MaxText {
+	if first := s.Lines[0]; len(s.Lines) != MaxLines || first.N != 6 || first.Text != strings.Repeat("語", MaxText) {
 		t.Errorf("%d lines, from %d of %d bytes", len(s.Lines), first.N, len(first.Text))
+	}
+	if ann.Input(Say{strings.Repeat("a", MaxText+1)}); ann.Failed() == nil {
+		t.Error("a line that is too long was not refused")
 	}
 }
 

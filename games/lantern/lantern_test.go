@@ -76,8 +76,8 @@ func TestBadInputMovesNobodyAway(t *testing.T) {
 	if p := beachOf(rt).Players[ann.ID()]; !(p.X >= 0 && p.X <= size && p.Y >= 0 && p.Y <= size) {
 		t.Errorf("Ann is at %v", p.Place)
 	}
-	if _, err := rt.TryJoin("", make([]byte, 33)); err == nil {
-		t.Error("a name of 33 bytes got in")
+	if bob := rt.Join("", "abcdefghijklmnopq"); len(beachOf(rt).Players[bob.ID()].Name) != maxName {
+		t.Error("a long name was not cut")
 	}
 }
 

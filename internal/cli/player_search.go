@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -35,6 +36,9 @@ func (o *opsFlags) suggestPlayers(ctx context.Context, std Streams, text string)
 	w := tabwriter.NewWriter(std.Out, 0, 4, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "The best matches by name or ID:\nUSER\tROOM\tLAST USED\tNAME")
 	for _, p := range found {
+		if p.Login != "" {
+			p.Name = strings.TrimSpace(p.Name + " (login " + p.Login + ")")
+		}
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", display.Printable(cmp.Or(p.User, "-")), p.Room, localTime(p.Used), display.Printable(p.Name))
 	}
 	_ = w.Flush()

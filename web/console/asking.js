@@ -1,17 +1,17 @@
 // Dialogs and short messages for the operator.
 import { Refused } from './api.js';
-import { $, h, sayOrHide } from './dom.js';
+import { $, h, limitBytes, sayOrHide } from './dom.js';
 import { installation } from './installation.js';
 import { message } from './text.js';
 
 for (const d of document.querySelectorAll('dialog')) d.querySelector('[data-close]')?.addEventListener('click', () => d.close());
 
-/** @typedef {{label: string, value?: string, secret?: boolean, most?: number, choices?: [string, string][]}} Field choices are values with their texts */
+/** @typedef {{label: string, value?: string, secret?: boolean, most?: number, choices?: [string, string][]}} Field most is in bytes, and choices are values with their texts */
 
 /** @param {Field} field */
-function inputOf({ value = '', secret = false, most, choices }) {
+function inputOf({ value = '', secret = false, most = Infinity, choices }) {
   if (choices) return h('select', {}, ...choices.map(([v, text]) => h('option', { value: v, selected: v === value }, text)));
-  return h('input', { type: secret ? 'password' : 'text', value, maxlength: most, autocomplete: 'off', spellcheck: 'false' });
+  return limitBytes(h('input', { type: secret ? 'password' : 'text', value, autocomplete: 'off', spellcheck: 'false' }), most);
 }
 
 /**
@@ -21,6 +21,7 @@ function inputOf({ value = '', secret = false, most, choices }) {
  */
 export function ask({ title, text, detail, fields = [], ok = 'OK', bad = false, wide = false }) {
   const d = $('ask'), form = $('ask-form'), button = $('ask-ok'), inputs = fields.map(inputOf);
+  if (d.open) return Promise.resolve(null); // one answer must not confirm two questions
   $('ask-title').textContent = title;
   sayOrHide($('ask-cluster'), $('cluster').textContent && `${installation.served ? 'Game' : 'Cluster'}: ${$('cluster').textContent}`);
   sayOrHide($('ask-text'), text);

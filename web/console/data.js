@@ -4,6 +4,7 @@ import { act, ask } from './asking.js';
 import { $, h, say, table } from './dom.js';
 import { download, editButton, formatted } from './editor.js';
 import { userLink } from './events.js';
+import { described, learnName } from './names.js';
 import { command } from './installation.js';
 import { applyRules, order } from './orders.js';
 import { repairDeploy } from './restore.js';
@@ -108,7 +109,8 @@ export const userButtons = (user, deleted) => [
     download(`${user}.json`, [formatted(data)]);
   })),
   order('Delete data', 'delete-user', '', async () => {
-    if (!await ask({ title: `Delete the data of ${quoted(user)}?`, ok: 'Delete', bad: true,
+    const who = await described(user);
+    if (!await ask({ title: `Delete the data of ${who}?`, ok: 'Delete', bad: true,
       text: 'The player\'s rooms, entries in global rooms and history are deleted permanently. The player is banned for an hour.' })) return;
     await act('', async () => {
       const d = await post('/v1/delete-user', { user });
@@ -116,6 +118,7 @@ export const userButtons = (user, deleted) => [
       if (!d.done) return visible(`The deletion is recorded, and hosts will finish it. It waits for ${d.waiting}`);
       deleted();
       scan({ mentions: user });
-      return `${quoted(user)} was deleted, with ${some(d.erased.length, 'room')}`;
+      learnName(user, '');
+      return `${who} was deleted, with ${some(d.erased.length, 'room')}`;
     });
   }, 'bad')];

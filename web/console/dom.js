@@ -34,6 +34,18 @@ export function svg(tag, attributes, ...children) {
   return element;
 }
 
+/**
+ * Makes a field invalid while its text exceeds a limit of the server, which counts bytes.
+ * @template {HTMLInputElement | HTMLTextAreaElement} F @param {F} field @param {number} most
+ */
+export function limitBytes(field, most) {
+  field.addEventListener('input', () => {
+    const bytes = new TextEncoder().encode(field.value).length, fitting = Math.floor(field.value.length * most / bytes);
+    field.setCustomValidity(bytes > most ? `This is too long. About ${fitting} of these characters fit.` : '');
+  });
+  return field;
+}
+
 /** Sets text only if it changed, so that a selection stays. @param {Element} element @param {string} text */
 export function say(element, text) { if (element.textContent !== text) element.textContent = text; }
 

@@ -1,6 +1,7 @@
 // The dialog that edits a room's state, or restores an earlier one.
 import { post, postJSON, Refused } from './api.js';
 import { act, ask } from './asking.js';
+import { oneAtATime } from './common/buttons.js';
 import { $, h, say, sayOrHide, table } from './dom.js';
 import { command } from './installation.js';
 import { applyRules, order } from './orders.js';
@@ -63,7 +64,7 @@ export function edit(room, backup) {
 /** @param {string} label @param {() => unknown} click */
 function button(label, click) {
   const b = h('button', { type: 'button' }, label);
-  b.addEventListener('click', click);
+  b.addEventListener('click', oneAtATime(click));
   return b;
 }
 

@@ -1,6 +1,7 @@
 // What happened, as a list that reads from the newest event to the oldest.
 import { h, renew } from './dom.js';
 import { isModerator } from './identity.js';
+import { userName } from './names.js';
 import { open } from './room.js';
 import { clock, few, visible, zone } from './text.js';
 
@@ -18,7 +19,7 @@ export function roomLink(room) {
 }
 
 /** @param {string} user @param {string} [name] */
-export const userLink = (user, name) => h('a', { href: `#players?user=${encodeURIComponent(user)}` }, h('bdi', {}, visible(name || user)));
+export const userLink = (user, name) => h('a', { href: `#players?user=${encodeURIComponent(user)}` }, name ? h('bdi', {}, visible(name)) : userName(user));
 
 /** @param {string} name */
 export const nodeLink = (name) => h('a', { class: 'node', href: `#node?name=${encodeURIComponent(name)}` }, visible(name));

@@ -1,6 +1,7 @@
 // A room's state as a form. It follows the game until a field is edited, and saves only what was edited.
 import { post, Refused } from './api.js';
 import { ask, toast } from './asking.js';
+import { oneAtATime } from './common/buttons.js';
 import { h, sayOrHide } from './dom.js';
 import { changeTable, editButton, formatted } from './editor.js';
 import { order } from './orders.js';
@@ -48,9 +49,10 @@ export class Fields {
       h('div', { class: 'line' }, h('h2', {}, visible(room.split('/')[0])), h('div', { class: 'buttons' },
         order('Add an entry', 'data/import', '', () => this.#add()), editButton(room, 'JSON and copies'))),
       h('p', { class: 'why', 'data-why': true, hidden: true }), this.note, this.#body, this.#actions);
+    const submit = oneAtATime(() => this.#save().catch((err) => sayOrHide(this.#error, visible(message(err)))));
     this.element.addEventListener('submit', (e) => {
       e.preventDefault();
-      this.#save().catch((err) => sayOrHide(this.#error, visible(message(err))));
+      submit();
     });
   }
 

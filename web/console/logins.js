@@ -3,8 +3,9 @@ import { get, post } from './api.js';
 import { act, ask } from './asking.js';
 import { $, h, table } from './dom.js';
 import { whyDenied } from './identity.js';
+import { described } from './names.js';
 import { applyRules, order } from './orders.js';
-import { clock, quoted, some, visible } from './text.js';
+import { clock, some, visible } from './text.js';
 
 /** @typedef {{provider: string, subject: string, name: string, since: string}} Login */
 
@@ -27,6 +28,7 @@ export async function showLogins(user) {
 /** @param {string} user @param {boolean} hasLogin */
 async function signOut(user, hasLogin) {
   const text = hasLogin ? 'The player keeps the account, and can sign in again.' : 'The player has no login, and so cannot sign in again.';
-  const confirmed = await ask({ title: `Sign ${quoted(user)} out on all devices?`, text, ok: 'Sign out', bad: true });
-  if (confirmed && await act(`${quoted(user)} is signed out`, () => post('/v1/player/sign-out', { user }))) await showLogins(user);
+  const who = await described(user);
+  const confirmed = await ask({ title: `Sign ${who} out on all devices?`, text, ok: 'Sign out', bad: true });
+  if (confirmed && await act(`${who} is signed out`, () => post('/v1/player/sign-out', { user }))) await showLogins(user);
 }

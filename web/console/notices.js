@@ -1,15 +1,16 @@
 // The page from which players are told something, and from which games end for maintenance.
 import { get, post } from './api.js';
 import { act, ask } from './asking.js';
-import { $, h, renew, say, table } from './dom.js';
+import { $, h, limitBytes, renew, say, table } from './dom.js';
 import { applyRules, order } from './orders.js';
 import { clock, some, visible } from './text.js';
 
 /** @typedef {{kind: string, message: string, by?: string, since: string, until?: string}} Maintenance kind '': all; until: when players are told to come back */
 
 const form = /** @type {HTMLFormElement} */ ($('notice-form'));
-const send = order('Send notice', 'notice', '', () => { if (form.reportValidity()) tell(); }, 'strong');
+const send = order('Send notice', 'notice', '', () => form.reportValidity() && tell(), 'strong');
 form.addEventListener('submit', (e) => { e.preventDefault(); send.click(); }); // which may be off
+limitBytes(form.text, 500);
 $('notice-orders').append(send);
 $('maintenance-orders').append(order('Start maintenance', 'maintenance', '', begin, 'bad'));
 

@@ -1,5 +1,6 @@
 // Buttons that give orders. Those that the token's role does not allow, or that would do harm now, are off and say why.
 import { toast } from './asking.js';
+import { oneAtATime } from './common/buttons.js';
 import { h, sayOrHide } from './dom.js';
 import { whyDenied } from './identity.js';
 
@@ -11,11 +12,11 @@ let known = [];
 /**
  * Makes a button for an order.
  * @param {string} text @param {string} action as the verdict names it @param {string} node that carries it out, or ''
- * @param {() => void} click @param {string} [look]
+ * @param {() => unknown} click the button waits for its promise @param {string} [look]
  */
 export function order(text, action, node, click, look) {
   const button = h('button', { type: 'button', class: look, 'data-order': action, 'data-node': node }, text);
-  button.addEventListener('click', click);
+  button.addEventListener('click', oneAtATime(click));
   mark(button);
   return button;
 }

@@ -8,11 +8,12 @@ import { isModerator } from './identity.js';
 import { showLag } from './lag.js';
 import { showLeaderboards } from './leaderboards.js';
 import { showLogins } from './logins.js';
+import { described } from './names.js';
 import { applyRules, order } from './orders.js';
 import { fill, go, opened } from './pages.js';
 import { clearProfile, showProfile } from './profile.js';
 import { search } from './search.js';
-import { clock, ms, quoted, some, time, visible } from './text.js';
+import { clock, ms, some, time, visible } from './text.js';
 
 /**
  * @typedef {{room: string, host: string, member: number, connected: boolean, away?: number, gateway?: string, conn?: string, address?: string}} Place
@@ -118,26 +119,29 @@ async function showBans(only) {
 
 /** @param {string} user */
 async function kick(user) {
-  const answer = await ask({ title: `Kick ${quoted(user)} from all rooms?`, text: 'The player loses their seat in every room, but can rejoin.', ok: 'Kick', bad: true,
+  const who = await described(user);
+  const answer = await ask({ title: `Kick ${who} from all rooms?`, text: 'The player loses their seat in every room, but can rejoin.', ok: 'Kick', bad: true,
     fields: [{ label: 'reason, shown to the player', value: 'removed by the operators', most: 256 }] });
   if (answer && await act('', async () => {
     const done = await post('/v1/player/kick', { user, reason: answer[0] });
-    return `${quoted(user)} was removed from ${some(done.rooms.length, 'room')}; ${some(done.connections, 'connection')} closed`;
+    return `${who} was removed from ${some(done.rooms.length, 'room')}; ${some(done.connections, 'connection')} closed`;
   })) refresh(null, opened().question);
 }
 
 /** @param {string} user */
 async function ban(user) {
   const warning = `${nobody(user)}, so the ban affects nobody so far. A ban takes an ID, not a display name.`;
-  const answer = await ask({ title: `Ban ${quoted(user)}?`, text: unknown ? warning : 'The player is kicked from all rooms and cannot connect until the ban expires.', ok: 'Ban', bad: true,
+  const who = await described(user);
+  const answer = await ask({ title: `Ban ${who}?`, text: unknown ? warning : 'The player is kicked from all rooms and cannot connect until the ban expires.', ok: 'Ban', bad: true,
     fields: [{ label: 'duration', choices: TIMES, value: `${24 * HOUR}` }, { label: 'reason, shown to the player', value: 'banned by the operators', most: 200 }] });
   if (answer && await act('', async () => {
     const done = await post('/v1/ban', { user, for: Number(answer[0]), reason: answer[1] });
-    return done.unknown ? warning : `${quoted(user)} is banned`;
+    return done.unknown ? warning : `${who} is banned`;
   })) refresh(null, opened().question);
 }
 
 /** @param {string} user */
 async function unban(user) {
-  if (await ask({ title: `Unban ${quoted(user)}?`, ok: 'Unban' }) && await act(`${quoted(user)} is no longer banned`, () => post('/v1/unban', { user }))) showBans(opened().question.user);
+  const who = await described(user);
+  if (await ask({ title: `Unban ${who}?`, ok: 'Unban' }) && await act(`${who} is no longer banned`, () => post('/v1/unban', { user }))) showBans(opened().question.user);
 }

@@ -3,6 +3,7 @@ import { get, post } from './api.js';
 import { $, h, say } from './dom.js';
 import { Fields } from './fields.js';
 import { isModerator, whyDenied } from './identity.js';
+import { learnName } from './names.js';
 import { visible } from './text.js';
 
 const EVERY = 3000; // milliseconds between reads, each of which is in the audit log
@@ -32,6 +33,7 @@ export async function showProfile({ user, room = '' }) {
   due = Date.now() + EVERY;
   profiles.sort((a, b) => Number(!a.name) - Number(!b.name) || a.room.localeCompare(b.room));
   const name = profiles[0]?.name;
+  if (user) learnName(user, name ?? '');
   say($('player-name'), visible(name || user || room));
   say($('player-id'), visible(name ? user ?? '' : ''));
   if (isModerator()) return;

@@ -2,9 +2,10 @@
 import { get, post } from './api.js';
 import { act, ask, toast } from './asking.js';
 import { $, fact, h, renew, table } from './dom.js';
-import { nodeLink } from './events.js';
+import { nodeLink, userLink } from './events.js';
 import { editButton } from './editor.js';
 import { command } from './installation.js';
+import { described } from './names.js';
 import { applyRules, order } from './orders.js';
 import { showState } from './state.js';
 import { bytes, clock, count, message, ms, percent, quoted, some, time, traffic, visible } from './text.js';
@@ -88,7 +89,7 @@ function live(r) {
     ...failedCalls(r, host),
     h('h3', {}, r.roll.length < r.members ? `Members (first ${r.roll.length} of ${r.members})` : 'Members'),
     table(['member', 'user', 'applied', 'durable', 'connection', ''], r.roll.map((m) => [
-      String(m.id), m.user ? h('a', { href: `#players?user=${encodeURIComponent(m.user)}` }, visible(m.user)) : '–', count(m.applied), count(m.durable),
+      String(m.id), m.user ? userLink(m.user) : '–', count(m.applied), count(m.durable),
       m.connected ? 'open' : `lost ${time(m.away)} ago`, order('Kick', 'kick', host, () => kick(r, m), 'bad')])),
     ...(r.backlogs?.length ? [h('h3', {}, 'Waiting for other rooms'), table(['room', 'pending', 'deferred', 'stalled', 'why'], r.backlogs.map((b) => [
       visible(b.room), count(b.pending), count(b.deferred), time(b.stalled), h('div', { class: 'wrap' }, visible(b.why))]))] : []),
@@ -165,10 +166,10 @@ const setAside = ({ room }) => orderWithReason(`${room} was archived`, '/v1/set-
 });
 
 /** @param {Live} r @param {Member} m */
-function kick(r, m) {
-  const who = m.user ? quoted(m.user) : `member ${m.id}`;
+async function kick(r, m) {
+  const who = m.user ? await described(m.user) : `member ${m.id}`;
   return orderWithReason(`${who} was removed`, '/v1/kick', { room: r.room, member: m.id }, {
     title: `Kick ${who}?`, text: `The member loses their seat in ${r.room}.`, ok: 'Kick', bad: true,
-    fields: [{ label: 'reason, shown to the player', value: 'removed by the operators' }],
+    fields: [{ label: 'reason, shown to the player', value: 'removed by the operators', most: 256 }],
   });
 }

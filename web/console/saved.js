@@ -4,6 +4,7 @@ import { act, ask } from './asking.js';
 import { $, Rows, blank, cells, h, say, table } from './dom.js';
 import { editButton } from './editor.js';
 import { reworded } from './installation.js';
+import { userName } from './names.js';
 import { applyRules, order } from './orders.js';
 import { go } from './pages.js';
 import { open } from './room.js';
@@ -85,8 +86,9 @@ async function inspect(room) {
     body.replaceChildren(...[
       `${bytes(r.bytes)}${r.saved ? `, saved ${clock(r.saved)}` : ''}, state version ${r.state_version}`, reworded(r.kept.charAt(0).toUpperCase() + r.kept.slice(1)),
       r.error && `Unreadable: ${r.error}`, r.tasks ? `${some(r.tasks, 'task')} pending` : '',
-      r.members.length ? `Members: ${r.members.map((/** @type {{id: number, user: string}} */ m) => m.user || m.id).join(', ')}` : 'No members.',
     ].filter(Boolean).map((text) => h('p', {}, visible(text))),
+    h('p', {}, r.members.length ? 'Members: ' : 'No members.',
+      ...r.members.flatMap((/** @type {{id: number, user: string}} */ m, /** @type {number} */ i) => [i ? ', ' : '', m.user ? userName(m.user) : String(m.id)])),
     h('pre', { tabindex: 0 }, r.state == null ? '' : visible(JSON.stringify(r.state, null, 2))),
     h('div', { class: 'line end' }, r.aside ? order('Unarchive', 'put-back', '', () => putBack(room)) : editButton(room), order('Remove', 'remove-saved', '', () => remove(room), 'bad')));
   } catch (err) {

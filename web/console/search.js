@@ -3,10 +3,11 @@ import { get, post } from './api.js';
 import { $, h, renew, say } from './dom.js';
 import { userLink } from './events.js';
 import { whyDenied } from './identity.js';
+import { userName } from './names.js';
 import { go, opened } from './pages.js';
 import { clock, count, message, quoted, some, visible } from './text.js';
 
-/** @typedef {{room: string, user: string, name: string, used: string, live: boolean, match: number, error?: string}} Profile */
+/** @typedef {{room: string, user: string, name: string, login?: string, used: string, live: boolean, match: number, error?: string}} Profile */
 
 const MOST = 50;
 const RECENT = 10; // players who are listed without a search
@@ -82,7 +83,7 @@ function merge(profiles) {
   for (const p of profiles) {
     const user = p.user || profiles.find((other) => other.user && owner(other) === owner(p))?.user || '';
     const was = people.get(user || owner(p)) ?? p;
-    people.set(user || owner(p), { ...was, user, name: was.name || p.name, live: was.live || p.live, match: Math.max(was.match, p.match) });
+    people.set(user || owner(p), { ...was, user, name: was.name || p.name, login: was.login || p.login, live: was.live || p.live, match: Math.max(was.match, p.match) });
   }
   const used = (/** @type {Profile} */ p) => Date.parse(p.used) || 0;
   return [...people.values()].sort((a, b) => b.match - a.match || Number(b.live) - Number(a.live) || used(b) - used(a));
@@ -91,7 +92,7 @@ function merge(profiles) {
 /** @param {Profile[]} profiles */
 function show(profiles) {
   renew($('results'), ...profiles.map((p) => h('li', {},
-    h('a', { href: `#players?${new URLSearchParams(p.user ? { user: p.user } : { room: p.room })}` }, h('bdi', {}, visible(p.name || p.user || p.room))),
-    h('code', { class: 'soft' }, visible(p.name && (p.user || p.room))),
+    h('a', { href: `#players?${new URLSearchParams(p.user ? { user: p.user } : { room: p.room })}` }, p.user && !p.name ? userName(p.user) : h('bdi', {}, visible(p.name || p.room))),
+    h('code', { class: 'soft' }, visible(p.name && (p.user || p.room)), p.login ? h('div', {}, `login ${quoted(p.login)}`) : ''),
     h('span', { class: 'soft small' }, p.live ? 'active now' : p.used && `active ${clock(p.used)}`))));
 }

@@ -1,7 +1,8 @@
 // Four in a row (games/board): a page that draws the table, and sends what players ask for.
-import { $, add, enter, note } from './enter.js';
+import { $, add, enter, mover, note } from './enter.js';
 
-enter('board', (room) => {
+enter('board', { nameIn: (room) => room.shared.names.get(room.member), filter: { labels: { seat: 'free' } } }, (room) => {
+  const move = mover(room);
   /** @type {HTMLButtonElement[]} */
   const squares = [];
   room.follow(({ cells, names, seats, away, phase, turn, rematch }) => {
@@ -11,7 +12,7 @@ enter('board', (room) => {
       square.className = ['', 'first', 'second'][disc];
       square.disabled = !plays;
       square.ariaLabel = `column ${x + 1}`;
-      square.onclick = () => room.send({ type: 'Drop', column: x });
+      square.onclick = () => move({ type: 'Drop', column: x });
     }));
     $('seats').replaceChildren();
     seats.forEach((id, seat) => {
@@ -23,7 +24,7 @@ enter('board', (room) => {
     $('rematch').hidden = mine < 0 || phase !== 'over' || seats.includes(0) || rematch[mine];
     note('');
   });
-  for (const type of /** @type {const} */ (['Sit', 'Resign', 'Rematch'])) $(type.toLowerCase()).onclick = () => room.send({ type });
+  for (const type of /** @type {const} */ (['Sit', 'Resign', 'Rematch'])) $(type.toLowerCase()).onclick = () => move({ type });
   setInterval(() => { $('turn').textContent = says(room); }, 200);
 });
 
@@ -33,5 +34,6 @@ function says(room) {
   if (phase === 'waiting') return 'Waiting for another player';
   if (phase === 'over') return winner < 0 ? 'Draw' : `${names.get(seats[winner]) ?? 'A player who left'} wins (${why})`;
   const left = Math.max(0, Math.ceil((ends - room.now()) / 1000));
-  return `${seats[turn] === room.member ? 'Your turn' : `${names.get(seats[turn])} is thinking`}: ${left} s`;
+  const watching = seats.includes(room.member) ? '' : 'You are watching. ';
+  return `${watching}${seats[turn] === room.member ? 'Your turn' : `${names.get(seats[turn])} is thinking`}: ${left} s`;
 }

@@ -1,7 +1,8 @@
 // Crazy eights (games/cards): a page that draws what the room shares, and sends moves.
-import { $, add, enter, note } from './enter.js';
+import { $, add, enter, mover, note } from './enter.js';
 
-enter('cards', (room) => {
+enter('cards', { nameIn: (room) => room.shared.seats.find((seat) => seat.player === room.member)?.name }, (room) => {
+  const move = mover(room);
   // A line for each player, for as long as it has its seat.
   room.each(room.shared.seats, (seat) => {
     const line = add($('seats'), 'li');
@@ -20,11 +21,11 @@ enter('cards', (room) => {
     for (const card of hand ?? []) {
       const button = show(add($('hand'), 'button'), card);
       button.disabled = turn !== room.member;
-      button.onclick = () => room.send({ type: 'Play', card, suit: $('suit').value });
+      button.onclick = () => move({ type: 'Play', card, suit: $('suit').value });
     }
     note('');
   });
-  $('draw').onclick = () => room.send({ type: 'Draw' });
+  $('draw').onclick = () => move({ type: 'Draw' });
   setInterval(() => { $('turn').textContent = says(room); }, 200);
 });
 

@@ -1,9 +1,10 @@
 // The chat (games/chat): lines and names come and go on the page as they do in the room.
 import { $, add, enter, note } from './enter.js';
 
-enter('chat', (room) => {
-  room.each(room.shared.members, ({ name }) => {
-    const item = add($('members'), 'li', name);
+enter('chat', { nameIn: (room) => room.shared.members.get(room.member)?.name }, (room) => {
+  room.each(room.shared.members, (member) => {
+    const item = add($('members'), 'li');
+    room.follow(() => { item.textContent = member.name; });
     return () => item.remove();
   });
   room.each(room.shared.lines, ({ name, text }) => {

@@ -11,6 +11,7 @@ const round = (v) => Math.round(v * 100) / 100; // 8 bytes fewer in each step
 
 export class Controls {
   constructor(canvas, { ownPlace }) {
+    this.canvas = canvas;
     this.ownPlace = ownPlace; // where the own limpet is on the screen
     this.keys = new Set();
     this.pointer = null; // {id, kind, x, y, startX, startY}
@@ -60,6 +61,7 @@ export class Controls {
       if (down && !e.repeat) this.dash();
       e.preventDefault();
     } else if (KEYS[e.code]) {
+      if (down) this.canvas.focus(); // so that Space dashes, and presses no button
       if (down) this.keys.add(e.code); else this.keys.delete(e.code);
       e.preventDefault();
     }

@@ -20,6 +20,11 @@ export class Hud {
     this.#scores(players, me);
   }
 
+  /** How many pixels of the pool may be covered, at its top and at its bottom. */
+  get covered() {
+    return { top: $('toast').offsetTop + $('toast').offsetHeight, bottom: $('game').offsetHeight - $('dash').offsetTop };
+  }
+
   #scores(players, me) {
     const all = players.toSorted((a, b) => b.score - a.score || a.id - b.id);
     const shown = all.slice(0, SHOWN);

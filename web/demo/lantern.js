@@ -2,6 +2,7 @@
 /// <reference path="limpet-kinds.d.ts" />
 import { connect } from './client/limpet.js';
 import { Controls } from './controls.js';
+import { linkedRoom, savedName, sitDown } from './seat.js';
 import { INTERRUPTIONS } from './status.js';
 
 const SIZE = 4000, LIGHT = 320; // of the beach, and how far a lantern shines
@@ -21,12 +22,13 @@ const tell = (text) => { /** @type {HTMLElement} */ (document.getElementById('to
 
 const beach = canvas('beach'), map = canvas('map'), g = brush(beach);
 const controls = new Controls(beach, { ownPlace: () => ({ x: innerWidth / 2, y: innerHeight / 2 }) });
-const name = localStorage.getItem('limpet.name') ?? 'limpet';
-connect().join('lantern', location.hash.slice(1) || 'beach', { data: name, persist: true }).then(play, (err) => tell(err.message));
+const name = savedName() || 'limpet';
+connect().join('lantern', linkedRoom() || 'beach', { data: name }).then(play, (err) => tell(err.message));
 
 /** @param {import('./client/limpet.js').Room<'lantern'>} room */
 function play(room) {
   const { players, crabs } = room.shared;
+  sitDown(room, { name }, players.get(room.member));
   Object.assign(window, { room }); // for the curious, and tests
 
   let way = '';

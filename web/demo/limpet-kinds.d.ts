@@ -20,11 +20,20 @@ export interface ArenaPlayer {
   string: number;
 }
 
+export interface ArenaRename {
+  name?: string;
+  hue?: number;
+}
+
 export interface Beach {
   /** the entries in your area of interest */
   players: Map<number, LanternPlayer>;
   /** the entries in your area of interest */
   crabs: Map<number, Crab>;
+}
+
+export interface BoardRename {
+  name: string;
 }
 
 export interface BoardState {
@@ -39,6 +48,14 @@ export interface BoardState {
   winner: number;
   why: string;
   rematch: boolean[];
+}
+
+export interface CardsRename {
+  name: string;
+}
+
+export interface ChatRename {
+  name: string;
 }
 
 export interface ChatState {
@@ -64,6 +81,10 @@ export interface LanternPlayer {
   y: number;
   name: string;
   found: number;
+}
+
+export interface LanternRename {
+  name: string;
 }
 
 export interface Line {
@@ -163,7 +184,9 @@ declare global {
     arena: {
       shared: Pool;
       join: Profile;
-      inputs: (Step & { type: 'Step' });
+      inputs:
+        | (Step & { type: 'Step' })
+        | (ArenaRename & { type: 'Rename' });
       messages: (Ram & { type: 'Ram' });
     };
     board: {
@@ -172,21 +195,29 @@ declare global {
         | (Drop & { type: 'Drop' })
         | (Resign & { type: 'Resign' })
         | (Rematch & { type: 'Rematch' })
-        | (Sit & { type: 'Sit' });
+        | (Sit & { type: 'Sit' })
+        | (BoardRename & { type: 'Rename' });
     };
     cards: {
       shared: Table;
       inputs:
         | (Draw & { type: 'Draw' })
-        | (Play & { type: 'Play' });
+        | (Play & { type: 'Play' })
+        | (CardsRename & { type: 'Rename' });
     };
     chat: {
       shared: ChatState;
-      inputs: (Say & { type: 'Say' });
+      inputs:
+        | (Say & { type: 'Say' })
+        | (ChatRename & { type: 'Rename' });
     };
     lantern: {
       shared: Beach;
-      inputs: (Way & { type: 'Way' });
+      inputs:
+        | (Way & { type: 'Way' })
+        | (LanternRename & { type: 'Rename' });
     };
   }
 }
+
+export declare const types: { readonly version: string; readonly shared: object };

@@ -1,4 +1,5 @@
 // Who you are and where to play.
+import { linkedRoom, savedName, saveName } from './seat.js';
 
 const HUES = [18, 44, 96, 158, 196, 226, 276, 334];
 const WORDS = [['amber', 'coral', 'misty', 'silver', 'quiet', 'sunny', 'windy', 'pearl', 'salty', 'golden'],
@@ -9,12 +10,6 @@ const pick = (list) => list[Math.floor(Math.random() * list.length)];
 
 export const newPoolName = () => `${pick(WORDS[0])}-${pick(WORDS[1])}-${10 + Math.floor(Math.random() * 90)}`;
 
-/** A pool's name from a link, or ''. */
-export function poolFromHash(hash) {
-  const name = decodeURIComponent(hash.replace(/^#/, ''));
-  return /^[A-Za-z0-9._~-]{1,64}$/.test(name) ? name : '';
-}
-
 const PAGE = 6; // pools of one page
 
 export class Lobby {
@@ -23,9 +18,9 @@ export class Lobby {
     this.enter = enter; // (pool, mode, filter)
     this.pages = ['']; // where those up to this one begin
     this.rows = new Map(); // by room
-    this.hue = Number(localStorage.getItem('limpet.hue') ?? NaN);
+    this.hue = Number(sessionStorage.getItem('limpet.hue') ?? localStorage.getItem('limpet.hue') ?? NaN);
     if (!HUES.includes(this.hue)) this.hue = pick(HUES);
-    $('name').value = localStorage.getItem('limpet.name') ?? '';
+    $('name').value = savedName();
     this.#swatches();
     $('enter').addEventListener('submit', (e) => {
       e.preventDefault();
@@ -45,7 +40,7 @@ export class Lobby {
   show(notice = '') {
     document.body.dataset.screen = 'lobby';
     $('notice').textContent = notice;
-    this.linked = poolFromHash(location.hash);
+    this.linked = linkedRoom();
     $('play').textContent = this.linked ? `Play in ${this.linked}` : 'Play';
     if (matchMedia('(hover: hover)').matches) $('name').focus();
     this.#look();
@@ -114,8 +109,8 @@ export class Lobby {
 
   #go(pool, mode) {
     if (!$('enter').reportValidity()) return;
-    localStorage.setItem('limpet.name', this.profile.name);
-    localStorage.setItem('limpet.hue', String(this.hue));
+    saveName(this.profile.name);
+    for (const storage of [sessionStorage, localStorage]) storage.setItem('limpet.hue', String(this.hue));
     this.enter(pool, mode, mode === 'any' ? this.filter : undefined);
   }
 }

@@ -1,10 +1,12 @@
 import { keepCompany } from './bots.js';
 import { connect } from './client/limpet.js';
+import { oneAtATime } from './common/buttons.js';
 import { Controls } from './controls.js';
 import { Dev, nameOf } from './dev.js';
 import { Hud } from './hud.js';
-import { Lobby, poolFromHash } from './lobby.js';
+import { Lobby } from './lobby.js';
 import { Panel } from './panel.js';
+import { heldRoom, sitDown } from './seat.js';
 import { isResting, RADIUS, ROCKS, step, STEP_MS } from './step.js';
 import { View } from './view.js';
 
@@ -22,12 +24,13 @@ const hud = new Hud();
 const panel = new Panel(client);
 const ownPlace = () => (scene?.me ? view.screen(scene.me.x, scene.me.y) : null);
 const controls = new Controls($('pool'), { ownPlace });
+const enter = oneAtATime(enterPool);
 const lobby = new Lobby({ watch: (options, show, failed) => client.watch(KIND, options, show, failed), enter });
-const dev = new Dev({ client, host: () => room?.host ?? '', said: (text) => panel.log('break', text) });
+const dev = new Dev({ client, room: () => room, said: (text) => panel.log('break', text) });
 let room = null;
 let scene = null; // what is drawn: {tide, shells, players, me}
 
-async function enter(pool, mode, filter) {
+async function enterPool(pool, mode, filter) {
   lobby.busy(true);
   try {
     play(await joined(pool, mode, filter));
@@ -40,7 +43,7 @@ async function enter(pool, mode, filter) {
 async function joined(pool, mode, filter) {
   for (let tries = 1; ; tries++) {
     try {
-      return await client.join(KIND, pool, { mode, filter, data: lobby.profile, persist: true });
+      return await client.join(KIND, pool, { mode, filter, data: lobby.profile });
     } catch (err) {
       if (!err.retryable || err.reason === 'room_full' || tries === TRIES) throw err;
       await new Promise((resolve) => { setTimeout(resolve, Math.max(err.retryMs, 300) * (0.5 + Math.random())); });
@@ -50,7 +53,7 @@ async function joined(pool, mode, filter) {
 
 function play(joinedRoom) {
   room = joinedRoom;
-  history.replaceState(null, '', `#${room.name}`);
+  sitDown(room, lobby.profile, room.shared.players.get(room.member));
   $('room-name').textContent = room.name;
   document.title = `${room.name} · Limpet`;
   lobby.hide();
@@ -62,7 +65,7 @@ function play(joinedRoom) {
 
 function listen(r) {
   const { players, shells } = r.shared;
-  r.predict(() => players.get(r.member), step);
+  r.predict(() => players.get(r.member), (me, input) => { if (input.type === 'Step') step(me, input); });
   r.each(shells, (shell) => () => gathered(shell));
   let playing = false;
   r.each(players, (p) => { if (playing) hud.toast(`${p.name} joined`); });
@@ -129,7 +132,7 @@ function frame(now) {
   view.draw(now, dt, scene);
   drawStick();
   slow += dt;
-  if (slow > 120 && room) { slow = 0; hud.update(scene); panel.update(); }
+  if (slow > 120 && room) { slow = 0; hud.update(scene); view.covered = hud.covered; panel.update(); }
   requestAnimationFrame(frame);
 }
 
@@ -174,13 +177,6 @@ window.limpetDemo = {
   get dev() { return dev.on ? dev.nodes : null; },
 };
 
-function found() {
-  try { return JSON.parse(sessionStorage.getItem(`limpet:${KIND}/`))?.name ?? ''; } catch { return ''; }
-}
-
-const pool = poolFromHash(location.hash);
 lobby.show();
-// A reload: on with it. Who was given a pool asks for any again, and gets it back.
-if (pool && sessionStorage.getItem(`limpet:${KIND}/${pool}`)) enter(pool, 'joinOrCreate');
-else if (pool && found() === pool) enter('', 'any');
+if (heldRoom(KIND)) enter(heldRoom(KIND), 'joinOrCreate'); // after a reload
 requestAnimationFrame(frame);

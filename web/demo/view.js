@@ -13,6 +13,7 @@ export class View {
     this.canvas = canvas;
     this.g = canvas.getContext('2d', { alpha: false });
     this.camera = { x: WIDTH / 2, y: HEIGHT / 2, scale: 1 };
+    this.covered = { top: 0, bottom: 0 }; // in pixels; the camera keeps the own limpet out of there
     this.sand = paintSand(WIDTH, HEIGHT);
     this.caustics = [paintCaustics(256, 3), paintCaustics(256, 11)].map((c) => this.g.createPattern(c, 'repeat'));
     this.shellSprites = paintShells();
@@ -88,7 +89,9 @@ export class View {
     camera.scale = Math.max(fit, SMALLEST, Math.min(cover, LARGEST));
     const wide = width / camera.scale, high = height / camera.scale;
     const aimX = wide >= WIDTH ? WIDTH / 2 : Math.min(Math.max(me?.x ?? WIDTH / 2, wide / 2 - 40), WIDTH - wide / 2 + 40);
-    const aimY = high >= HEIGHT ? HEIGHT / 2 : Math.min(Math.max(me?.y ?? HEIGHT / 2, high / 2 - 90), HEIGHT - high / 2 + 90);
+    const top = this.covered.top / camera.scale, bottom = this.covered.bottom / camera.scale;
+    const showsAll = wide >= WIDTH && high >= HEIGHT;
+    const aimY = showsAll || !me ? HEIGHT / 2 : Math.min(Math.max(me.y - (top - bottom) / 2, high / 2 - top), HEIGHT - high / 2 + bottom);
     const k = 1 - Math.exp(-dt / 140);
     camera.x += (aimX - camera.x) * k;
     camera.y += (aimY - camera.y) * k;

@@ -22,6 +22,7 @@ function chip({ name, role }) {
 
 /** @param {Parameters<typeof order>[0]} what @param {string} node */
 async function tell(what, node) {
+  if (what !== 'drain') for (const b of shown.get(node)?.element.querySelectorAll('button') ?? []) b.disabled = true; // until it is up again
   try {
     const { moved } = await order(what, node);
     say($('note'), moved === undefined ? '' : `${node}: ${moved} rooms migrated`);
@@ -41,6 +42,7 @@ export async function watchCluster(players) {
       const one = shown.get(p.name) ?? chip(p);
       shown.set(p.name, one);
       one.element.dataset.state = p.state;
+      for (const b of one.element.querySelectorAll('button')) b.disabled = p.state !== 'up';
       one.element.title = `${p.role}, ${p.state}, PID ${p.pid}`;
       const hues = here.filter((x) => x.host === p.name).map((x) => String(x.user.hue));
       if (one.players.children.length !== hues.length) one.players.replaceChildren(...hues.map(() => h('i', { className: 'dot' })));

@@ -2,7 +2,8 @@
 
 /** @typedef {{form: string, of?: Type, key?: Type, struct?: string, fields?: Field[], note?: string, texts?: Record<string, string>}} Type */
 /** @typedef {{name: string, type: Type, omitted?: boolean}} Field */
-/** @typedef {{shared?: Type, inputs?: Type[], requests?: Type[], per_user?: boolean}} Kind */
+/** @typedef {{shared?: Type, inputs?: Type[], requests?: Type[], messages?: Type[], create?: Type, per_user?: boolean,
+ *   names?: string[], created_by?: string}} Kind */
 /** @typedef {{name: string, role: 'host' | 'gateway', pid: number, state: 'up' | 'down', for_ms: number, ops: string}} Process */
 /** @typedef {{n: number, step: string, room: string, type: string}} MessageStep */
 /** @typedef {{room: string, pending: number, deferred: number, why: string}} Backlog */

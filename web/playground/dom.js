@@ -1,4 +1,5 @@
 // Makes elements. Nothing here takes HTML: text stays text.
+import { oneAtATime } from './common/buttons.js';
 
 /** @param {string} id @returns {any} */
 export const $ = (id) => document.getElementById(id);
@@ -14,8 +15,14 @@ export function h(tag, set = {}, ...children) {
   return element;
 }
 
-/** @param {string} label @param {string} title @param {() => void} onclick */
-export const button = (label, title, onclick) => h('button', { type: 'button', textContent: label, title, onclick });
+/** @param {string} label @param {string} title @param {() => unknown} onclick the button waits for its promise */
+export const button = (label, title, onclick) => h('button', { type: 'button', textContent: label, title, onclick: oneAtATime(onclick) });
+
+/** Lets each tap of a double tap count. @param {HTMLButtonElement} button */
+export function repeating(button) {
+  button.dataset.repeats = '';
+  return button;
+}
 
 /** Sets text only if it changed, so that a selection stays. @param {Element} element @param {string} text */
 export function say(element, text) { if (element.textContent !== text) element.textContent = text; }

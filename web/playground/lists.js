@@ -1,5 +1,5 @@
 // The two lists of a player: what it sent, and what it heard.
-import { button, duration, h, say, visible } from './dom.js';
+import { button, duration, h, repeating, say, visible } from './dom.js';
 
 const MOST = 100; // lines that are kept
 const LONGEST = 2000; // characters of one
@@ -13,30 +13,76 @@ function add(list, line) {
   if (list.children.length > MOST) list.lastElementChild?.remove();
 }
 
+/** One input or request. It absorbs the line before it if both have the same text and the same outcome. */
+class Line {
+  note = h('small', { textContent: 'sent' });
+  applied = '';
+  #began = performance.now();
+  #outcome = ''; // until it has one
+  #times = 1;
+  #text = '';
+  #code;
+  /** The line before, while it has the same text. @type {Line | undefined} */
+  #previous;
+
+  /** @param {string} text @param {() => void} again @param {() => void} edit @param {Line} [previous] */
+  constructor(text, again, edit, previous) {
+    this.#text = short(text) || '(empty)';
+    this.#code = Object.assign(button(this.#text, 'Copy to the form', edit), { className: 'code' });
+    this.element = h('li', {}, repeating(button('↻', 'Send again', again)), this.#code, this.note);
+    if (previous && previous.#text === this.#text) this.#previous = previous;
+  }
+
+  took() { return duration(performance.now() - this.#began); }
+
+  /** @param {string} why */
+  fail(why) {
+    this.note.className = 'bad';
+    this.end(why, why);
+  }
+
+  /** @param {string} note @param {string} outcome is the same for lines that ended alike */
+  end(note, outcome) {
+    const previous = this.#previous;
+    [this.#outcome, this.#previous] = [outcome, undefined];
+    say(this.note, short(note));
+    if (!previous || previous.#outcome !== outcome) return;
+    this.#times += previous.#times;
+    previous.element.remove();
+    say(this.#code, `${this.#times} × ${this.#text}`);
+  }
+}
+
 /** What was sent, with what became of it. */
 export class Sent {
   element = h('ol', { className: 'sent' });
-  /** Inputs that are not stored yet, by number. @type {Map<number, {began: number, note: HTMLElement, applied: string}>} */
+  /** Inputs that are not stored yet, by number. @type {Map<number, Line>} */
   #open = new Map();
 
-  /** @type {{text: string, times: number, line: HTMLElement} | undefined} */
+  /** @type {Line | undefined} */
   #last;
 
   /** @param {(text: string) => void} edit */
   constructor(edit) { this.edit = edit; }
 
-  /** @param {number} n @param {string} text @param {() => void} again sends the same */
+  /** Adds an input. @param {number} n @param {string} text @param {() => void} again sends the same */
   add(n, text, again) {
-    const note = h('small', { textContent: 'sent' }), line = h('li', {}, button('↻', 'Send again', again));
-    const times = this.#last?.text === text ? this.#last.times + 1 : 1;
-    const code = button(`${times > 1 ? `${times} × ` : ''}${short(text) || '(empty)'}`, 'Copy to the form', () => this.edit(text));
-    code.className = 'code';
-    line.append(code, note);
-    if (times > 1) this.#last?.line.replaceWith(line);
-    else add(this.element, line);
-    this.#last = { text, times, line };
-    this.#open.set(n, { began: performance.now(), note, applied: '' });
+    this.#open.set(n, this.#addLine(text, again));
     if (this.#open.size > MOST) this.#open.delete(/** @type {number} */ (this.#open.keys().next().value));
+  }
+
+  /** Adds a request, which its response completes. @param {string} text @param {Promise<string>} response @param {() => void} again */
+  addRequest(text, response, again) {
+    const line = this.#addLine(text, again);
+    response.then((answer) => line.end(`answered ${line.took()}`, `answer ${answer}`),
+      (err) => line.fail(`${err.reason ?? 'failed'}: ${err.text || err.message}`));
+  }
+
+  /** @param {string} text @param {() => void} again */
+  #addLine(text, again) {
+    const line = new Line(text, again, () => this.edit(text), this.#last);
+    add(this.element, line.element);
+    return this.#last = line;
   }
 
   /** Inputs count from 1 again. */
@@ -44,21 +90,19 @@ export class Sent {
 
   /** @param {{applied: number, durable: number}} ack */
   ack({ applied, durable }) {
-    for (const [n, input] of this.#open) {
-      const took = duration(performance.now() - input.began);
-      if (n <= applied && !input.applied) say(input.note, input.applied = `applied ${took}`);
+    for (const [n, line] of this.#open) {
+      if (n <= applied && !line.applied) say(line.note, line.applied = `applied ${line.took()}`);
       if (n > durable) continue;
-      say(input.note, `${input.applied} · durable ${took}`);
+      line.end(`${line.applied} · durable ${line.took()}`, 'durable');
       this.#open.delete(n);
     }
   }
 
   /** Inputs that will not be applied. @param {number} from @param {number} to @param {string} why */
   lost(from, to, why) {
-    for (const [n, { note }] of this.#open) {
+    for (const [n, line] of this.#open) {
       if (n < from || n > to) continue;
-      say(note, why);
-      note.className = 'bad';
+      line.fail(why);
       this.#open.delete(n);
     }
   }

@@ -8,7 +8,8 @@ import { Heard, Sent } from './lists.js';
 import { State } from './state.js';
 
 /** @typedef {import('./dev.js').Kind} Kind */
-/** Who joins what. @typedef {{id: number, kind: string, room: string, user: string, data: string, spectates?: boolean}} Seat */
+/** Who joins what. @typedef {{id: number, kind: string, room: string, user: string, data: string, spectates?: boolean,
+ *   settings?: string}} Seat with settings, it creates a room */
 
 const EVENTS = /** @type {const} */ (['dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store', 'error']);
 const SAID = /** @type {const} */ (['message', 'latest', 'ephemeral']);
@@ -54,7 +55,8 @@ export class Player {
       h('h3', { textContent: 'Messages and events' }), this.#heard.element);
     document.adoptedStyleSheets.push(this.#colour);
     this.learn();
-    this.#join();
+    /** Resolves when the first join has succeeded or failed. */
+    this.joined = this.#join();
   }
 
   get host() { return nameOf(this.#room?.host ?? ''); }
@@ -82,7 +84,7 @@ export class Player {
   }
 
   async #join() {
-    const { kind, room: name, data, id, spectates } = this.seat;
+    const { kind, room: name, data, id, spectates, settings } = this.seat;
     this.#again.hidden = true;
     say(this.#notice, '');
     if (this.#client.state === 'closed') this.#client = this.#connect(); // a gateway had its last word, on a token, say
@@ -91,7 +93,8 @@ export class Player {
       getItem: (key) => memory.get(`${id}:${key}`), setItem: (key, value) => memory.set(`${id}:${key}`, value), removeItem: (key) => memory.set(`${id}:${key}`, null),
     };
     try {
-      const room = await this.#client.join(kind, name, spectates ? { data, mode: 'spectate' } : { data, persist });
+      const room = await this.#client.join(kind, name, spectates ? { data, mode: 'spectate' } : { data, persist, settings: settings || undefined });
+      if (settings) Object.assign(this.seat, { room: room.name, settings: '' });
       this.#room = room;
       say(this.#notice, '');
       this.#listen(room);
@@ -146,9 +149,11 @@ export class Player {
   /** @param {string} text */
   #ask(text) {
     if (!this.#room) return;
-    const n = this.#room.nextInput;
-    this.#room.request(text).then((answer) => this.#heard.add('answer', textOf(answer)), (err) => this.#heard.add('error', err.message));
-    if (this.#room.nextInput > n) this.#sent.add(n, text, () => this.#ask(text));
+    const response = this.#room.request(text).then((answer) => {
+      this.#heard.add('answer', textOf(answer));
+      return textOf(answer);
+    });
+    this.#sent.addRequest(text, response, () => this.#ask(text));
   }
 
   /** Shows how the connection and the room are. */

@@ -9,6 +9,7 @@ import { WebSocket } from 'ws';
 import { connect } from '../client/limpet.js';
 import { tradesInPlayground } from './playground.mjs';
 import { breakable, fitsAPhone, reconnects, tap } from './starter.mjs';
+import { consoleNamesPlayers, playgroundProposesJoins } from './world-tools.mjs';
 import { checkTypes, meet } from './world.mjs';
 
 const [url, game, begun] = process.argv.slice(2);
@@ -34,6 +35,8 @@ try {
     await meet(page, (err) => errors.push(err.stack ?? String(err)));
     if (begun) checkTypes();
     if (begun) await page.goto(new URL('playground/', url).href).then(() => tradesInPlayground(page));
+    if (begun) await playgroundProposesJoins(browser, url, errors);
+    if (begun) await consoleNamesPlayers(browser, url, errors);
   } else if (existsSync('web/node_modules/phaser')) {
     await step(page);
   } else if (await page.$('canvas')) {

@@ -32,12 +32,12 @@ export async function playsInPlayground(browser, base, shot) {
     await player.locator('.composer .strong').click();
     await player.locator('.sent li', { hasText: /"type":"Draw".*(applied .* durable |not your turn)/s }).waitFor();
     await player.locator('.sent button[title="Send again"]').click();
-    await player.locator('.sent li', { hasText: /2 × .*failed: it is not your turn/s }).waitFor();
+    await player.locator('.sent li', { hasText: /failed: it is not your turn/ }).first().waitFor();
   }
   await page.locator('.tree li', { hasText: /^hand\s*[6-9]/ }).first().waitFor();
   await bob.getByLabel('Input', { exact: true }).fill('{}');
   await bob.getByText('Request', { exact: true }).click();
-  await bob.locator('.heard [data-event=error]', { hasText: 'do not accept requests' }).waitFor();
+  await bob.locator('.sent .bad', { hasText: 'do not accept requests' }).waitFor();
   await shot(page, 'playground');
 
   // This kind takes no spectators.

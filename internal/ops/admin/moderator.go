@@ -93,7 +93,7 @@ func maskTree(tree any) any {
 			switch name {
 			case "address", "address_hash":
 				delete(v, name)
-			case "user", "similar", "name", "room", "next": // she needs these for her next request, even if they resemble an address
+			case "user", "similar", "name", "login", "room", "next": // she needs these for her next request, even if they resemble an address
 			default:
 				v[name] = maskTree(field)
 			}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/opshttp"
@@ -26,7 +27,7 @@ var (
 var hostProfiles = dataCall("find_profiles", api.Data.Profiles)
 
 func (s *server) findProfiles(ctx context.Context, o api.ProfilesOrder) (api.ProfilesPage, error) {
-	opshttp.AuditAbout(ctx, o.User+o.Text)
+	opshttp.AuditAbout(ctx, o.User+o.Text+strings.Join(o.Users, " "))
 	return unwrap(hostProfiles.atAny(ctx, s, o))
 }
 

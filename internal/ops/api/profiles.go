@@ -12,9 +12,10 @@ const MaxProfiles = 50
 // ProfilesOrder selects the rooms that belong to users: those of User, or else those whose user's ID or display name
 // contains Text.
 type ProfilesOrder struct {
-	User  string `json:"user,omitempty"`
-	Text  string `json:"text,omitempty"`
-	After string `json:"after,omitempty"` // Next of the previous page
+	User  string   `json:"user,omitempty"`
+	Users []string `json:"users,omitempty"` // instead, one room with a name for each of at most MaxProfiles users
+	Text  string   `json:"text,omitempty"`
+	After string   `json:"after,omitempty"` // Next of the previous page
 }
 
 // ProfilesPage has the best matches in a part of the store, the best first. A room may occur in several pages.
@@ -39,9 +40,10 @@ const (
 // Profile describes a room of a kind with one room per user.
 type Profile struct {
 	Room  string    `json:"room"`
-	User  string    `json:"user"` // empty if the room's name is a hash, and its state does not have the ID
-	Name  string    `json:"name"` // the display name, if its state has one
-	Used  time.Time `json:"used"` // when it was last loaded or unloaded
+	User  string    `json:"user"`            // empty if the room's name is a hash, and its state does not have the ID
+	Name  string    `json:"name"`            // the user's display name, if it has one
+	Login string    `json:"login,omitempty"` // if the room is an account, the name of its first login
+	Used  time.Time `json:"used"`            // when it was last loaded or unloaded
 	Live  bool      `json:"live"`
 	Match Match     `json:"match"`
 	Error string    `json:"error,omitempty"` // why its state cannot be read

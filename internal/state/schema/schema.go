@@ -40,6 +40,8 @@ type Kind struct {
 	Constants Values          `json:"constants,omitempty"`
 	NoInputs  bool            `json:"no_inputs,omitempty"` // rooms reject all inputs
 	PerUser   bool            `json:"per_user,omitempty"`
+	Names     []string        `json:"names,omitempty"`      // of the kind's global rooms
+	CreatedBy string          `json:"created_by,omitempty"` // "backend" or "rooms", if a join creates no room
 
 	Commands map[string]Command `json:"commands,omitempty"` // typed ones, by name
 	Obsolete []string           `json:"obsolete,omitempty"` // as in rooms.Kind

@@ -101,6 +101,11 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 		finds("friend", "")
 		finds("user", "") // only the hashed name of a room has that
 
+		named := page(api.ProfilesOrder{Users: []string{"nobody", "Zoe@example.com"}}).Profiles
+		if len(named) != 1 || named[0].User != "Zoe@example.com" || named[0].Name != "Zoë  Straße" {
+			t.Errorf("the names of two users are %+v", named)
+		}
+
 		reads.Store(0)
 		finds("gull 209", "u209: Salty Gull 209")
 		if first := page(api.ProfilesOrder{Text: "gull 209"}); len(first.Profiles) != 1 || reads.Load() > crowd/10 {

@@ -65,6 +65,8 @@ func (f *Finder) Find(ctx context.Context, reader *copies.Reader, o api.Profiles
 	defer s.pace.Timer.Stop()
 	switch {
 	case len(s.roomsOf(o.User)) == 0 && !s.reader.Kinds[userroom.AccountKind].PerUser: // users have no rooms in this game
+	case len(o.Users) > 0:
+		err = s.addNamesOf(ctx, o.Users)
 	case o.User != "":
 		err = s.addRoomsOf(ctx, o.User)
 	case o.After == "":
@@ -74,6 +76,9 @@ func (f *Finder) Find(ctx context.Context, reader *copies.Reader, o api.Profiles
 	}
 	if err == nil {
 		err = s.addBest(ctx)
+	}
+	if err == nil {
+		err = s.nameAccounts(ctx)
 	}
 	return s.page, err
 }

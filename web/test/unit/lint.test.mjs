@@ -45,7 +45,7 @@ test('new JavaScript sources have types that fit', () => {
     allowJs: true, checkJs: true, strict: true, noEmit: true, skipLibCheck: true, types: [],
     target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext, moduleResolution: ts.ModuleResolutionKind.NodeNext,
     lib: ['lib.es2022.d.ts', 'lib.dom.d.ts', 'lib.dom.iterable.d.ts'],
-    rootDirs: [join(root, 'web/demo'), join(root, 'web/playground'), join(root, 'web')], // these pages find the client in ./client
+    rootDirs: [join(root, 'web/demo'), join(root, 'web/playground'), join(root, 'web/console'), join(root, 'web')], // these pages find ./client and ./common
     paths: { react: [join(root, 'web/test/node_modules/@types/react/index.d.ts')] }, // the client's folder has none
   });
   const found = sources.flatMap((name) => ts.getPreEmitDiagnostics(program, program.getSourceFile(name)))
