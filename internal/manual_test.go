@@ -56,7 +56,7 @@ func TestIndexLinksEveryPage(t *testing.T) {
 // The pages for users state their facts. The only Go files that they link are samples to read or copy.
 func TestGuidesDoNotSendReadersToTheSource(t *testing.T) {
 	forUsers := regexp.MustCompile(`^docs/(tutorial|guides|operations)/`)
-	source, sample := regexp.MustCompile(`\.go$`), regexp.MustCompile(`^\.\./\.\./(games|test/recipes|cmd/limpet/internal/starter)/`)
+	source, sample := regexp.MustCompile(`\.go$`), regexp.MustCompile(`^\.\./\.\./(games|test/recipes|test/sqlguide|cmd/limpet/internal/starter)/`)
 	for name, text := range manualPages(t) {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if forUsers.MatchString(name) && source.MatchString(m[2]) && !sample.MatchString(m[2]) {
@@ -66,7 +66,7 @@ func TestGuidesDoNotSendReadersToTheSource(t *testing.T) {
 	}
 }
 
-// Readers find a topic by its standard term, so each must be in a heading, the glossary or a question of the FAQ.
+// Readers find a topic by its standard term, so each must be in a heading or the glossary.
 func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 	pages := manualPages(t)
 	var entries []string
@@ -77,7 +77,6 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 	}
 	_, glossary, _ := strings.Cut(pages[indexPage], "\n## Glossary\n")
 	entries = append(entries, regexp.MustCompile(`\*\*[^*]+\*\*`).FindAllString(glossary, -1)...)
-	entries = append(entries, regexp.MustCompile(`\*\*[^*]+\?\*\*`).FindAllString(pages["docs/guides/faq.md"], -1)...)
 	all := strings.Join(entries, "\n")
 	for _, term := range []string{
 		"area of interest", "authentication", "backpressure", "cheating", "delta", "failover", "fencing", "fog of war", "glossary",
@@ -87,7 +86,7 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 		"chess clock", "lockstep", "owner leaves", "replay", "settings", "third-party",
 	} {
 		if !regexp.MustCompile(`(?i)\b` + term + `s?\b`).MatchString(all) {
-			t.Errorf("%q is in no heading, glossary entry or question", term)
+			t.Errorf("%q is in no heading or glossary entry", term)
 		}
 	}
 }

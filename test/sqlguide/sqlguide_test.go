@@ -123,10 +123,10 @@ func TestGuideShowsThisCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{"db.go", "profile.go"} {
-		source, err := os.ReadFile(file)
-		if _, code, _ := strings.Cut(string(source), "\n)\n\n"); err != nil || code == "" || !strings.Contains(string(guide), code) {
-			t.Errorf("the guide does not show %s: %v", file, err)
-		}
+	_, statement, _ := strings.Cut(string(guide), "```sql\n")
+	statement, _, _ = strings.Cut(statement, "\n```")
+	source, err := os.ReadFile("db.go")
+	if err != nil || statement == "" || !strings.Contains(strings.ReplaceAll(string(source), "\t", ""), statement) {
+		t.Errorf("db.go lacks the guide's statement %q: %v", statement, err)
 	}
 }

@@ -21,14 +21,14 @@ for (const [query, answer] of [
   ['analytics', /other-services.*#analytics/],
   ['push notifications', /#push-notifications/],
   ['Is it ready for production?', /#status-is-it-ready/],
-  ['digital ocean', /#where-can-i-host/], // one word in the manual
+  ['digital ocean', /platforms\.html/], // one word in the manual
   ['leaderbord', /leaderboards\.html/],
   ['matchmakng', /matchmaking\.html/],
   ['testing', /guides\/testing\.html/], // also a heading on several other pages
-  ['gameloop', /#how-do-i-write-a-game-loop/], // two words in the manual
+  ['tickrate', /#tick-rate/], // two words in the manual
   ['rooms.Own', /#private-state/], // its parts are everywhere
-  ['nodemon', /#how-do-i-reload-my-code/], // only in the example queries
-  ['aarch64', /#what-hardware/], // the manual says arm64
+  ['nodemon', /#hot-reload/], // only in the example queries
+  ['aarch64', /#capacity-planning/], // the manual says arm64
 ]) {
   test(`the first three results answer "${query}"`, () => {
     assert.match(index.search(query).slice(0, 3).map(({ id }) => id).join('\n'), answer);

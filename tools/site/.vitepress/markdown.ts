@@ -24,10 +24,6 @@ function resolve(page: string, href: string): string {
 export function fromGitHub(md: MarkdownRenderer) {
   // Vue would drop a line break between two elements, and so join their words.
   md.renderer.rules.softbreak = () => ' ';
-  // As a heading, each question of the FAQ has an address, and is a search result of its own.
-  md.core.ruler.after('normalize', 'questions', (state) => {
-    if (state.env.relativePath === 'docs/guides/faq.md') state.src = state.src.replace(/^- \*\*(.+?)\*\*\s+/gm, '\n### $1\n\n');
-  });
   md.core.ruler.push('links and languages', ({ tokens, env }) => {
     for (const token of tokens.flatMap((block) => block.children ?? block)) {
       if (token.type === 'link_open') {
