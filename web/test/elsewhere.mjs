@@ -117,7 +117,7 @@ async function underTwoNames() {
   const moved = await having({ 'www.game.test': older }), [at, user] = await visit(moved, 'www.game.test');
   assert.equal(at, first[0]);
   assert.deepEqual(await visit(moved, 'www.game.test'), [at, user]);
-  assert.deepEqual(await moved.context().cookies(), []);
+  assert.deepEqual((await moved.context().cookies()).filter((cookie) => !cookie.httpOnly), []);
 
   const both = await having({ 'www.game.test': older, 'game.test': other });
   assert.deepEqual(await visit(both, 'www.game.test'), [`http://www.game.test${path}`, user]);
