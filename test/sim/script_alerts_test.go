@@ -105,6 +105,61 @@ func TestScriptedAlertsOfAStoreOutage(t *testing.T) {
 	})
 }
 
+func TestScriptedAlertsOfASenderThatStopsInAnOutage(t *testing.T) {
+	runScript(t, 1, func(s *script) {
+		s.hostFlags = append(s.hostFlags, "--drain-deadline", "3m")
+		w, sender := &pager{s: s.simulation}, s.hosts[0]
+		defer w.listen()()
+		s.workloads = []workload{w}
+		s.start(sender)
+		time.Sleep(15 * time.Second) // it is alone in its first round
+		for _, n := range s.gateways {
+			s.start(n)
+		}
+		s.awaitReady()
+		time.Sleep(propagationTime)
+		s.createRoom("paged/unsaved")
+		if test := s.request(http.MethodPost, "/v1/test-alert", "{}"); !strings.Contains(test, `"`+sender.name+`"`) {
+			t.Fatalf("%s is not the sender: %s", sender.name, test)
+		}
+		p := s.current(sender)
+		s.duringOutage(func() {
+			s.store.outages.Add(1)
+			defer s.store.outages.Add(-1)
+			time.Sleep(3 * time.Second)
+			p.stop()
+			time.Sleep(80 * time.Second)
+			if p.Dead() || len(w.received("CRITICAL")) == 0 {
+				t.Errorf("the host has exited: %t; the alerts are %q", p.Dead(), w.received(""))
+			}
+		})
+		<-p.ended
+		s.start(sender)
+		s.awaitReady()
+	})
+}
+
+func TestScriptedCrashesAndDeploysWakeNobody(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w, stop := s.playWithPager()
+		defer stop()
+		for i := range 10 {
+			s.mu.Lock()
+			s.nextBuild = func() int { return 1 + i%2 }
+			s.mu.Unlock()
+			s.inject(s.r, rollout)
+		}
+		s.wantAlerts(w)
+		s.duringOutage(func() {
+			s.current(s.hosts[0]).kill()
+			time.Sleep(3 * time.Minute)
+			s.start(s.hosts[0])
+			s.awaitReady()
+		})
+		s.wantAlerts(w, "WARNING: Nodes crashed")
+	})
+}
+
 func TestScriptedAlertsOfAFullDisk(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		s.sqlite = newSQLiteBackend(s.simulation)

@@ -82,8 +82,9 @@ func New(cfg Config) *Agent {
 // now has no monotonic reading, so that it compares alike on all nodes.
 func (a *Agent) now() time.Time { return a.cfg.Clock(time.Now()).Round(0) }
 
-// Run runs the agent until ctx is done.
+// Run runs the agent until ctx is done, and then leaves the sending to another node.
 func (a *Agent) Run(ctx context.Context) error {
+	defer a.resign()
 	file := ledgerFile{path: a.cfg.File}
 	if earlier, err := file.load(); err != nil {
 		a.cfg.Log.Warn().Err(err).Msg("cannot read which alerts were sent: some may be repeated")

@@ -41,6 +41,7 @@ func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f
 // world is a cluster of agents and their receiver, in virtual time.
 type world struct {
 	t     *testing.T
+	hook  string // the fragment of the webhook's URL
 	dir   string // of the ledgers, if they are kept
 	stops map[string]func()
 
@@ -72,7 +73,7 @@ func (w *world) locked(f func()) {
 }
 
 func (w *world) start(node string) {
-	urls, err := parseFlags("--alert-url", "http://127.0.0.1/topic", "--heartbeat-url", "http://127.0.0.1/beat")
+	urls, err := parseFlags("--alert-url", "http://127.0.0.1/topic#"+w.hook, "--heartbeat-url", "http://127.0.0.1/beat")
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -175,11 +176,12 @@ func (w *world) sender() string {
 
 var (
 	storeDown   = health.StoreSilent.On("host", "connection refused")
+	clockOff    = health.ClockOff.On("gateway", "by 5s")
 	backupsFail = health.BackupsFail.On("gateway", "no space left on device")
 )
 
 func TestOneMessageAtTheBeginningAndOneAtTheEnd(t *testing.T) {
-	for _, p := range []api.Problem{storeDown, backupsFail, health.StoreFull.On("host", "disk is full")} {
+	for _, p := range []api.Problem{storeDown, clockOff, health.StoreFull.On("host", "disk is full")} {
 		inWorld(t, 3, func(w *world) {
 			w.has(time.Minute, p)
 			w.want(fmt.Sprintf("%s: %s\nSince Jan 1 00:00:10 UTC, on %s: %s\nNext: %s", strings.ToUpper(string(p.Severity)), p.Title, p.Nodes[0], p.Detail, p.Do))
@@ -197,7 +199,7 @@ func TestALastingProblemIsRepeatedDaily(t *testing.T) {
 		w.has(time.Hour, backupsFail)
 		w.stops[w.sender()]()
 		w.has(22*time.Hour, backupsFail)
-		w.want("runbook.md#limpetbackupsfail")
+		w.want("WARNING", "runbook.md#limpetbackupsfail")
 		w.has(26*time.Hour, health.BackupsFail.On("gateway", "read-only file system"))
 		w.has(2 * time.Minute)
 		w.want(stillOpen+"Since Jan 1 00:00:10 UTC, on gateway: read-only", stillOpen, "lasted about 49h0m0s.\n")
@@ -235,8 +237,8 @@ func TestSymptomsHaveNoMessages(t *testing.T) {
 		w.has(5*time.Minute, storeDown, explained)
 		w.has(health.Aftermath, alone)
 		w.want("CRITICAL: The store", "RESOLVED: The store")
-		w.has(time.Minute, alone)
-		w.want("CRITICAL: Players cannot join")
+		w.has(3*time.Minute, alone)
+		w.want("WARNING: Players cannot join", "CRITICAL: Players cannot join")
 	})
 }
 
@@ -263,13 +265,60 @@ func TestAProblemThatGetsWorseIsNotResolved(t *testing.T) {
 		w.want("WARNING: The store is nearly full", "Still open: The store is nearly full", "CRITICAL: No room host")
 	})
 	inWorld(t, 1, func(w *world) {
-		p := health.CodeSlow.On("other-host", "")
+		p := health.HandlersFail.On("other-host", "")
 		for _, p.Severity = range []api.Severity{api.Warning, api.Critical, api.Warning, api.Critical} {
 			w.has(5*time.Minute, p)
 		}
 		w.has(2 * time.Minute)
 		w.want("WARNING", "CRITICAL", "now runs without other-host")
 	})
+}
+
+func TestOnlyAlarmsWake(t *testing.T) {
+	with := func(p api.Problem, causes ...string) api.Problem {
+		p.Severity, p.Causes = api.Critical, causes
+		return p
+	}
+	lagOf := func(players int) api.Problem {
+		p := with(health.RoomsLate.On("host", ""), health.CodeSlow.Code)
+		p.Count, p.Of = players, 100
+		return p
+	}
+	died, slowCode := health.NodeDied.On("other-host", ""), with(health.CodeSlow.On("host", ""))
+	for _, c := range []struct {
+		name     string
+		lasts    time.Duration
+		problems []api.Problem
+		wakes    bool
+	}{
+		{"a crash", time.Hour, []api.Problem{died}, false},
+		{"a node that hangs", time.Hour, []api.Problem{health.NodeSilent.On("other-host", "")}, false},
+		{"joins that failed in a crash", health.Aftermath, []api.Problem{with(died), with(health.JoinsFail.On("gateway", ""), died.Code)}, false},
+		{"a crash that leaves players waiting", time.Minute, []api.Problem{with(died), with(health.PlayersWithoutRoom.On("gateway", ""), died.Code)}, true},
+		{"lag of a few", time.Hour, []api.Problem{slowCode, lagOf(50)}, false},
+		{"brief lag of most", 4 * time.Minute, []api.Problem{slowCode, lagOf(51)}, false},
+		{"lasting lag of most", 6 * time.Minute, []api.Problem{slowCode, lagOf(51)}, true},
+		{"a backup that fails once", 5 * time.Minute, []api.Problem{backupsFail}, false},
+		{"backups that keep failing", 11 * time.Minute, []api.Problem{backupsFail}, true},
+		{"a store that fills", 6 * time.Minute, []api.Problem{health.StoreFilling.On("host", "")}, true},
+	} {
+		for _, service := range []string{"ntfy", "slack"} {
+			inWorld(t, 0, func(w *world) {
+				w.hook = service
+				w.start("only")
+				woken := false
+				w.receiver(func(_ string, _ http.ResponseWriter, r *http.Request) error {
+					woken = woken || r.Header.Get("X-Priority") != "low"
+					return nil
+				})
+				w.has(c.lasts, c.problems...)
+				w.has(time.Hour)
+				if woken != c.wakes {
+					t.Errorf("%s through %s: woken is %t, by %q", c.name, service, woken, w.take())
+				}
+			})
+		}
+	}
 }
 
 func TestFlapping(t *testing.T) {
@@ -329,6 +378,18 @@ func TestASuccessorContinues(t *testing.T) {
 		w.stops[w.sender()]()
 		w.has(2 * time.Minute)
 		w.want("RESOLVED")
+	})
+}
+
+func TestASenderThatStopsHandsOverWhileItStillResponds(t *testing.T) {
+	inWorld(t, 2, func(w *world) {
+		w.has(time.Minute)
+		sender := w.sender()
+		stopping := w.agents[sender]
+		w.stops[sender]()
+		w.locked(func() { w.agents[sender] = stopping })
+		w.has(80*time.Second, storeDown)
+		w.want("CRITICAL")
 	})
 }
 

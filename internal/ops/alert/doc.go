@@ -1,5 +1,5 @@
 // Package alert tells the outside world about a cluster's health: it posts to a webhook when problems begin and end, sends
-// heartbeats, and answers uptime monitors. What counts as a problem is decided by package health.
+// heartbeats, and answers uptime monitors. Package health decides what is a problem, and which problems wake somebody.
 //
 // Every node that has the URLs runs an [Agent], and one of them is the sender. Every ten seconds the sender computes the
 // verdict, and exchanges a [State] with all nodes. That keeps the others on standby, and gives them its [Ledger] of what has

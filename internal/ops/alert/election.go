@@ -69,7 +69,15 @@ func (a *Agent) claim() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.self.sending() && time.Since(a.yielded) >= takeOverAfter {
-		a.self.Since, a.observer, a.nextBeat = a.now(), newObserver(), 0
+		a.self.Since, a.observer, a.nextBeat = a.now(), newObserver(a.cfg.URLs.canWhisper()), 0
 	}
 	return a.self.sending()
+}
+
+// resign ends this node's turn as the sender. A node that stops may respond for minutes yet, as while it waits for the store,
+// and the others would stand by for all that time.
+func (a *Agent) resign() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.self.Since = time.Time{}
 }

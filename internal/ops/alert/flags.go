@@ -33,6 +33,9 @@ func (o *Flags) Register(f *flags.Set) {
 // IsSet reports whether there is a URL.
 func (o Flags) IsSet() bool { return o.webhook != nil || o.heartbeat != nil }
 
+// canWhisper reports whether the webhook takes messages that notify nobody. Slack does not.
+func (o Flags) canWhisper() bool { return o.webhook != nil && serviceOf(o.webhook) != "slack" }
+
 // group identifies the URLs without revealing them. Nodes with other URLs have their own sender and ledger.
 func (o Flags) group() string {
 	sum := sha256.Sum256(fmt.Appendln(nil, o.webhook, o.heartbeat))

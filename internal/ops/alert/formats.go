@@ -19,18 +19,23 @@ var (
 	slackPath   = regexp.MustCompile(`^/services/[^/]+/[^/]+/[^/]+`)
 )
 
-// formatOf returns the format that a URL's fragment names, or nil for an unknown name. Without a fragment it goes by the
-// path, which stays the same behind a proxy.
+// formatOf returns the format of a URL's service, or nil for an unknown one.
 func formatOf(u *url.URL) format {
+	return map[string]format{"slack": slack, "discord": discord, "ntfy": ntfy}[serviceOf(u)]
+}
+
+// serviceOf returns the service that a URL's fragment names. Without a fragment it goes by the path, which stays the same
+// behind a proxy.
+func serviceOf(u *url.URL) string {
 	switch {
 	case u.Fragment != "":
-		return map[string]format{"slack": slack, "discord": discord, "ntfy": ntfy}[u.Fragment]
+		return u.Fragment
 	case discordPath.MatchString(u.Path):
-		return discord
+		return "discord"
 	case slackPath.MatchString(u.Path), u.Hostname() == "hooks.slack.com":
-		return slack
+		return "slack"
 	}
-	return ntfy
+	return "ntfy"
 }
 
 type object = map[string]any
@@ -53,7 +58,11 @@ func slack(m message, _ *url.URL, h http.Header) ([]byte, error) {
 
 // discord has no plain text, so all that may come from players goes into a code block.
 func discord(m message, u *url.URL, h http.Header) ([]byte, error) {
-	const suppressEmbeds = 1 << 2
+	const suppressEmbeds, suppressNotifications = 1 << 2, 1 << 12
+	flags := suppressEmbeds
+	if !m.urgent {
+		flags |= suppressNotifications
+	}
 	query := u.Query()
 	query.Set("wait", "true") // otherwise Discord reports success for a message that it then drops
 	u.RawQuery, u.Path = query.Encode(), strings.TrimSuffix(u.Path, "/slack")
@@ -66,7 +75,7 @@ func discord(m message, u *url.URL, h http.Header) ([]byte, error) {
 	text, links := m.splitLinks()
 	headline, rest, _ := strings.Cut(text, "\n")
 	return json.Marshal(object{
-		"content": m.from + ": " + headline + "\n```\n" + rest + "\n```" + links, "flags": suppressEmbeds,
+		"content": m.from + ": " + headline + "\n```\n" + rest + "\n```" + links, "flags": flags,
 		"allowed_mentions": object{"parse": []string{}},
 	})
 }
@@ -75,6 +84,7 @@ func discord(m message, u *url.URL, h http.Header) ([]byte, error) {
 func ntfy(m message, _ *url.URL, h http.Header) ([]byte, error) {
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("X-Title", mime.BEncoding.Encode("UTF-8", m.from))
+	h.Set("X-Priority", "low") // without sound or vibration
 	if m.urgent {
 		h.Set("X-Priority", "high")
 	}

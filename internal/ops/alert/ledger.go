@@ -25,7 +25,7 @@ func (r revision) next(now time.Time) revision { return max(r+1, revision(now.Un
 type incident struct {
 	Revision revision     `json:"revision"`
 	Title    string       `json:"title"`
-	Severity api.Severity `json:"severity"` // the highest so far
+	Severity api.Severity `json:"severity"` // critical once it has woken somebody
 	Nodes    []string     `json:"nodes,omitempty"`
 	Began    time.Time    `json:"began"`
 	Ended    time.Time    `json:"ended,omitzero"`

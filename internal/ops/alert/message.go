@@ -28,9 +28,9 @@ const (
 
 // message is what a webhook is sent.
 type message struct {
-	from   string // the cluster's name
-	text   string // several lines, of which the first has nothing from players
-	urgent bool
+	from   string            // the cluster's name
+	text   string            // several lines, of which the first has nothing from players
+	urgent bool              // it should wake somebody; any other is silent
 	tells  map[string]string // the status of each incident in it, by code
 }
 
@@ -84,7 +84,7 @@ func (m message) splitLinks() (text, links string) {
 }
 
 func testMessage(from string, verdict *api.Health) message {
-	return message{from: from, text: "TEST: Alerts arrive here\n" + clip(verdict.Summary, maxVerdict)}
+	return message{from: from, text: "TEST: Alerts arrive here\n" + clip(verdict.Summary, maxVerdict), urgent: true}
 }
 
 // paragraph describes an incident.

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -25,15 +26,20 @@ var endsAfter = retry.Backoff{Initial: time.Minute, Max: time.Hour}
 // observer turns the verdicts that one sender computes into incidents. It measures time in rounds, so a pause of the process
 // is no evidence.
 type observer struct {
+	warns     bool // problems that wake nobody become incidents too
 	elapsed   time.Duration
 	sightings map[subject]sighting
-	// By problem code, the value of elapsed when the problem was last present or may have been, and when it last had a cause.
-	present, explained map[string]time.Duration
+	// The value of elapsed when a problem was last present or may have been, by code, and when it last had a cause.
+	present   map[string]time.Duration
+	explained map[subject]time.Duration
 }
 
 // subject is a problem of one node, or of the cluster if node is empty. A rollout disturbs each node briefly, which must not
-// add up.
-type subject struct{ code, node string }
+// add up. The time for which the problem has been a reason to wake somebody is a subject of its own.
+type subject struct {
+	code, node string
+	waking     bool
+}
 
 type sighting struct {
 	count int
@@ -41,8 +47,8 @@ type sighting struct {
 	first time.Time
 }
 
-func newObserver() *observer {
-	return &observer{sightings: map[subject]sighting{}, present: map[string]time.Duration{}, explained: map[string]time.Duration{}}
+func newObserver(warns bool) *observer {
+	return &observer{warns: warns, sightings: map[subject]sighting{}, present: map[string]time.Duration{}, explained: map[subject]time.Duration{}}
 }
 
 // observe records in the ledger which incidents begin, become critical or end with a verdict.
@@ -51,11 +57,15 @@ func (o *observer) observe(l *Ledger, verdict *api.Health, now time.Time) {
 	maps.DeleteFunc(o.sightings, func(_ subject, s sighting) bool { return o.elapsed-s.last > forgetAfter })
 	for _, p := range verdict.Problems {
 		o.present[p.Code] = o.elapsed
-		if p.Code == health.AlertsFail.Code || o.isSymptom(p) {
-			continue
-		}
-		if since, lasts := o.sight(p, now); lasts {
-			raise(l, p, since, now)
+		warningSince, isWarning := o.warning(p, now)
+		alarmSince, isAlarm := o.alarm(verdict, p, now)
+		switch {
+		case isAlarm:
+			p.Severity = api.Critical
+			raise(l, p, alarmSince, now)
+		case isWarning:
+			p.Severity = api.Warning
+			raise(l, p, warningSince, now)
 		}
 	}
 	for code, i := range l.Incidents {
@@ -72,29 +82,53 @@ func (o *observer) observe(l *Ledger, verdict *api.Health, now time.Time) {
 	}
 }
 
-// isSymptom reports whether another problem explains p, or did so when the events happened that p still counts.
-func (o *observer) isSymptom(p api.Problem) bool {
-	if len(p.Causes) > 0 {
-		o.explained[p.Code] = o.elapsed
+// warning reports whether a problem deserves a silent message, and since when it has lasted.
+func (o *observer) warning(p api.Problem, now time.Time) (since time.Time, due bool) {
+	about := subject{code: p.Code}
+	if !o.warns || p.Code == health.AlertsFail.Code || o.isSymptom(about, len(p.Causes) > 0) {
+		return since, false
 	}
-	at, ever := o.explained[p.Code]
+	return o.sight(about, p, sightingsNeeded(p), now)
+}
+
+// alarm reports whether it is time to wake somebody for a problem, and since when it has lasted. A cause takes the place of
+// its symptom only if it wakes somebody as soon.
+func (o *observer) alarm(verdict *api.Health, p api.Problem, now time.Time) (since time.Time, due bool) {
+	after, wakes := health.Wakes(verdict, p)
+	takesItsPlace := func(cause api.Problem) bool {
+		causeAfter, causeWakes := health.Wakes(verdict, cause)
+		return slices.Contains(p.Causes, cause.Code) && causeWakes && causeAfter <= after
+	}
+	about := subject{code: p.Code, waking: true}
+	if !wakes || o.isSymptom(about, slices.ContainsFunc(verdict.Problems, takesItsPlace)) {
+		return since, false
+	}
+	return o.sight(about, p, 1+int(after/roundInterval), now)
+}
+
+// isSymptom reports whether a problem has a cause, or had one when the events happened that it still counts.
+func (o *observer) isSymptom(about subject, hasCause bool) bool {
+	if hasCause {
+		o.explained[about] = o.elapsed
+	}
+	at, ever := o.explained[about]
 	return ever && o.elapsed-at <= health.Aftermath
 }
 
-// sight counts a problem, and reports whether it has lasted, and since when.
-func (o *observer) sight(p api.Problem, now time.Time) (since time.Time, lasts bool) {
+// sight counts a problem, and reports whether one node has had it in enough verdicts, and since when.
+func (o *observer) sight(about subject, p api.Problem, enough int, now time.Time) (since time.Time, lasts bool) {
 	nodes := p.Nodes
 	if len(nodes) == 0 {
 		nodes = []string{""}
 	}
-	for _, node := range nodes {
-		s, again := o.sightings[subject{p.Code, node}]
+	for _, about.node = range nodes {
+		s, again := o.sightings[about]
 		if !again {
 			s.first = now
 		}
 		s.count, s.last = s.count+1, o.elapsed
-		o.sightings[subject{p.Code, node}] = s
-		if s.count >= sightingsNeeded(p) {
+		o.sightings[about] = s
+		if s.count >= enough {
 			since, lasts = s.first, true
 		}
 	}

@@ -13,7 +13,7 @@ type Condition struct {
 	Status   string // status of a node that has it; an enumerated value of the API
 	Title    string
 	Do       string // recommended action, in one or two sentences
-	Runbook  string // a heading in docs/operations/runbook.md
+	Runbook  string // a heading in docs/operations/runbook.md, and the name of a rule in Prometheus
 	Counts   string // what Problem.Count counts
 
 	// doLocal replaces Do on a host whose store is a file.
@@ -105,7 +105,7 @@ var (
 		Do:       "Start the room hosts. The last lines of their logs show why they exited.",
 		doServed: serveRestarts})
 	NoGateway = condition(byView, api.Critical, "no_gateway", Condition{
-		Title: "No gateway is up: players cannot connect", Runbook: "LimpetNodeDown",
+		Title: "No gateway is up: players cannot connect", Runbook: "LimpetNoHost",
 		Do:       "Start the gateways. The last lines of their logs show why they exited.",
 		doServed: serveRestarts})
 	StoreFull = condition(byHosts, api.Critical, "store_full", Condition{
@@ -190,7 +190,7 @@ var (
 		Title: "Gateways cannot obtain or renew certificates", Runbook: "LimpetCertificateExpires", Status: "certificate",
 		Do: "Fix the cause in the details. The gateways retry with growing delays, and immediately when they start."})
 	CertificateExpired = condition(byAll, api.Critical, "certificate_expired", Condition{
-		Title: "Certificates have expired: connections are rejected", Runbook: "LimpetCertificateExpires",
+		Title: "Certificates have expired: connections are rejected", Runbook: "LimpetCertificateExpired",
 		Status: "certificate",
 		Do:     "Replace the files. The nodes reload them automatically."})
 	GoroutinesLeak = condition(byAll, api.Warning, "goroutines_leak", Condition{
@@ -370,7 +370,7 @@ var (
 		Do: "limpet drain HOST --watch resumes it and shows what blocks it; --cancel cancels it."})
 	DrainLasts = condition(byHosts, api.Warning, "drain_lasts", Condition{
 		Title: "A drain was left on: the host accepts no new rooms", Runbook: "LimpetDrainLasts",
-		lasts: 15 * 60, // the same wait as the alert's
+		lasts: 15 * 60,
 		Do:    "Return the host to service with limpet drain HOST --cancel, or stop it."})
 	StateGrowing = condition(byHosts, api.Warning, "state_growing", Condition{
 		Title: "Rooms' state keeps growing toward the size limit, at which saving stops", Runbook: "LimpetCheckpointsRefused",

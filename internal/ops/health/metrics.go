@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 )
 
-// This file derives problems from the same metrics that the alerts use.
+// This file derives problems from the node's metrics.
 
 const (
 	sampleInterval = 3 * time.Second // gathering visits every room and connection

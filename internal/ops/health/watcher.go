@@ -118,6 +118,7 @@ type Watcher struct {
 	diagnosis diagnosis
 	reported  []api.Problem // by the last check, with its hints; owned by Run
 	gauge     *prometheus.GaugeVec
+	lagging   prometheus.Gauge
 	seen      map[string]sighting // by condition code; owned by Run
 	lagCauses lagCauses           // owned by Run
 	shown     []api.Problem       // what the gauge shows; owned by Run
@@ -128,7 +129,7 @@ type Watcher struct {
 	accepted judge.Accepted
 }
 
-// NewWatcher returns a Watcher and registers the metric limpet_problems.
+// NewWatcher returns a Watcher and registers its metrics.
 func NewWatcher(cfg Config) *Watcher {
 	if cfg.Calls == nil {
 		cfg.Calls = new(callstats.Stats)
@@ -139,8 +140,10 @@ func NewWatcher(cfg Config) *Watcher {
 		last:      api.NodeHealth{Status: api.StatusStarting, Problems: []api.Problem{}},
 		gauge: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "limpet_problems",
 			Help: "1 if this node has the problem or sees it in the cluster, else 0; by code and severity."},
-			[]string{"problem", "severity"})}
-	cfg.Metrics.MustRegister(w.gauge)
+			[]string{"problem", "severity"}),
+		lagging: prometheus.NewGauge(prometheus.GaugeOpts{Name: "limpet_players_lagging",
+			Help: "Players in this node's rooms that lag, while it has the problem rooms_late."})}
+	cfg.Metrics.MustRegister(w.gauge, w.lagging)
 	by := byGateways
 	if cfg.Role == directory.RoleHost {
 		by = byHosts
@@ -268,9 +271,14 @@ func (w *Watcher) show(found []api.Problem) {
 			w.gauge.WithLabelValues(p.Code, string(p.Severity)).Set(0)
 		}
 	}
+	lagging := 0
 	for _, p := range found {
 		w.gauge.WithLabelValues(p.Code, string(p.Severity)).Set(1)
+		if p.Code == RoomsLate.Code {
+			lagging += p.Count
+		}
 	}
+	w.lagging.Set(float64(lagging))
 	w.shown = found
 }
 

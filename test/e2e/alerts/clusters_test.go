@@ -98,9 +98,11 @@ func until(ctx context.Context, t *testing.T, c *cluster.Cluster, metrics []stri
 func deployed(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
 	play(ctx, t, connect(ctx, t, c), "ledger")
-	all := []scrape{look(ctx, c, metrics)}
+	all := []scrape{until(ctx, t, c, metrics, scrape.isComplete)}
 	snap := func() { // not in the moment in which a room moves: that would be stretched to half a minute
-		all = append(all, until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_gateway_sessions_waiting") == 0 }))
+		all = append(all, until(ctx, t, c, metrics, func(s scrape) bool {
+			return !s.has("players_without_room") && (s.sum("up") < 3 || s.isComplete())
+		}))
 	}
 	again := func(p *cluster.Process) {
 		p.Signal(syscall.SIGTERM)
@@ -129,10 +131,10 @@ func deployed(ctx context.Context, t *testing.T, metrics []string) []trial {
 func withoutStore(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, nil)
 	rooms := append(play(ctx, t, connect(ctx, t, c), "ledger"), play(ctx, t, connect(ctx, t, c), "ledger-journal")...)
-	before := look(ctx, c, metrics)
+	before := until(ctx, t, c, metrics, scrape.isComplete)
 	_, err := rooms[0].Send([]byte(ledger.Poison))
 	must(t, err)
-	failed := until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_room_endings_total", `"failed"`) > 0 })
+	failed := until(ctx, t, c, metrics, func(s scrape) bool { return s.has("rooms_failing") })
 	c.Redis.Signal(syscall.SIGKILL)
 	for _, r := range rooms {
 		_, err := r.Send([]byte(`{"c":"c","n":1}`))
@@ -157,15 +159,12 @@ func withoutStore(ctx context.Context, t *testing.T, metrics []string) []trial {
 		})
 	}
 	broken := until(ctx, t, c, metrics, func(s scrape) bool {
-		failed := s.sum("limpet_gateway_joins_total") - s.sum("limpet_gateway_joins_total", `"ok"`)
-		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_journal_frozen_rooms") > 0 && s.sum("limpet_host_lease") < 1 &&
-			s.sum("limpet_problems", `"store_`) > 0 && s.sum("limpet_checkpoint_unsaved_seconds") > 0 && failed > 7
+		return s.has("store_silent", "players_without_room", "joins_fail")
 	})
 	must(t, cluster.Sleep(ctx, 2*time.Second))
 	return []trial{{name: "no store, and a host less", step: step, series: stretch(t, true, before, failed, broken, look(ctx, c, metrics)),
-		fires: []string{"LimpetNodeDown page", "LimpetStoreDoesNotAnswer page", "LimpetHostWithoutLease page", "LimpetUnsavedChangesOld page",
-			"LimpetJournalFrozen page", "LimpetPlayersWithoutRoom page", "LimpetJoinsFail page", "LimpetRoomsFail ticket"},
-		may: slow + "|LimpetViewsDisagree|LimpetLinksBreak|LimpetNotReady"}}
+		fires: []string{"LimpetNodeDown ticket", "LimpetStoreDoesNotAnswer page", "LimpetPlayersWithoutRoom page", "LimpetJoinsFail page"},
+		may:   slow + "|LimpetViewsDisagree|LimpetLinksBreak|LimpetNotReady|LimpetRoomsFail"}}
 }
 
 // withoutKeys has players come with tokens that the gateway refuses, spoils its key file, and kills the only host.
@@ -173,7 +172,7 @@ func withoutKeys(ctx context.Context, t *testing.T, metrics []string) []trial {
 	keys := filepath.Join(t.TempDir(), "players.key")
 	must(t, os.WriteFile(keys, []byte(strings.Repeat("k", 40)), 0o600))
 	c := start(ctx, t, 1, func(cfg *cluster.Config) { cfg.Edge = []string{"--auth-keys", "HS256:" + keys, "--auth-refresh", "1s"} })
-	before := look(ctx, c, metrics)
+	before := until(ctx, t, c, metrics, scrape.isComplete)
 	for range 6 {
 		if p, err := client.Dial(ctx, client.Config{URLs: c.URLs(), Token: []byte("of another game")}); err == nil {
 			p.Close()
@@ -187,19 +186,19 @@ func withoutKeys(ctx context.Context, t *testing.T, metrics []string) []trial {
 	}
 	c.Hosts[0].Signal(syscall.SIGKILL)
 	broken := until(ctx, t, c, metrics, func(s scrape) bool {
-		return s.sum("limpet_keys_current", `"players"`) == 0 && s.sum("limpet_members_hosts") == 0
+		return s.has("logins_refused", "keys_old", "no_host")
 	})
 	return []trial{{name: "no keys, and no host", step: step, series: stretch(t, false, before, broken),
-		fires: []string{"LimpetLoginsRefused page", "LimpetKeysNotLoaded ticket", "LimpetNodeDown page", "LimpetNoHost page"},
+		fires: []string{"LimpetLoginsRefused page", "LimpetKeysNotLoaded ticket", "LimpetNodeDown ticket", "LimpetNoHost page"},
 		may:   slow + "|LimpetNotReady"}}
 }
 
-// wornOut drains a host and forgets it, so that the other one is full. There it has a room fail until it is broken, stops
+// wornOut drains a host, so that the other one is full. There it has a room fail until it is broken, stops
 // the process for longer than its lease, and empties Redis.
 func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 2, func(cfg *cluster.Config) { cfg.Host = []string{"--max-rooms", "6"} })
 	rooms := play(ctx, t, connect(ctx, t, c), "ledger")
-	before := look(ctx, c, metrics)
+	before := until(ctx, t, c, metrics, scrape.isComplete)
 	if s, err := cluster.Drain(ctx, c.Gateways[0], c.Hosts[0].Name, nil); err != nil || s.State != "drained" {
 		t.Fatalf("drain: %+v, %v", s, err)
 	}
@@ -208,15 +207,14 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	_, err := rooms[0].Send([]byte(ledger.Doom))
 	must(t, err)
-	until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_rooms_broken") > 0 })
+	until(ctx, t, c, metrics, func(s scrape) bool { return s.has("rooms_broken") })
 	late := connect(ctx, t, c)
 	wait.For(t, "the gateway to learn of the free place", func() error {
 		_, err := late.Join(ctx, wire.ModeJoinOrCreate, "ledger", "in-its-place", nil)
 		return err
 	})
 	worn := until(ctx, t, c, metrics, func(s scrape) bool {
-		return s.sum("limpet_gateway_sessions_waiting") > 0 && s.sum("limpet_capacity_used_ratio", `"rooms"`) >= 1 &&
-			s.sum("limpet_members_kind_hosts", `kind="ledger"`) == 0 && s.sum("limpet_host_lease") == 2 && s.viewsAgree()
+		return s.has("players_without_room", "hosts_full", "kind_without_host", "rooms_broken") && s.sum("limpet_host_lease") == 2 && s.viewsAgree()
 	})
 	other := c.Hosts[1]
 	must(t, other.Pause(ctx))
@@ -227,19 +225,19 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	askRedis(ctx, t, c, "flushall")
 	lost := until(ctx, t, c, metrics, func(s scrape) bool { // the leases went with the store, for a moment
-		return s.sum("limpet_host_store_losses_total") > 0 && s.sum("limpet_host_lease") == 2 && s.viewsAgree()
+		return s.has("store_awaits_restore") && s.sum("limpet_host_lease") == 2 && s.viewsAgree()
 	})
 	return []trial{{
-		name: "a forgotten drain, a full host, a broken room", step: step, series: stretch(t, false, before, worn),
-		fires: []string{"LimpetDrainLasts ticket", "LimpetNodeFull ticket", "LimpetNoHost page", "LimpetRoomsFail ticket",
+		name: "a full host, a broken room", step: step, series: stretch(t, false, before, worn),
+		fires: []string{"LimpetNodeFull ticket", "LimpetNoHost page", "LimpetRoomsFail ticket",
 			"LimpetRoomsBroken page", "LimpetPlayersWithoutRoom page"},
 		may: slow + "|LimpetNotReady|LimpetJoinsFail", // until the host tells that it has a place again
 	}, {
 		name: "then a lost lease, and a lost store", step: step, series: stretch(t, false, before, lost),
-		fires: []string{"LimpetDrainLasts ticket", "LimpetRoomsFail ticket", "LimpetLeaseLost ticket", "LimpetStoreLostData page"},
+		fires: []string{"LimpetRoomsFail ticket", "LimpetLeaseLost ticket", "LimpetStoreAwaitsRestore page"},
 		// The broken room goes with the store, sooner or later.
 		may: strings.Replace(slow, "LimpetLeaseLost|", "", 1) +
-			"|LimpetNotReady|LimpetJoinsFail|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom|LimpetStoreAwaitsRestore",
+			"|LimpetNotReady|LimpetJoinsFail|LimpetNodeFull|LimpetNoHost|LimpetRoomsBroken|LimpetPlayersWithoutRoom|LimpetStoreLostData",
 	}}
 }
 
@@ -248,7 +246,7 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 1, nil)
 	player := connect(ctx, t, c)
 	play(ctx, t, player, "ledger")
-	before := look(ctx, c, metrics)
+	before := until(ctx, t, c, metrics, scrape.isComplete)
 	const record = "{limpet:ledger/room-0}"
 	until(ctx, t, c, metrics, func(scrape) bool { return askRedis(ctx, t, c, "hexists", record, "data") == "1" })
 	host, gateway := c.Hosts[0], c.Gateways[0]
@@ -256,13 +254,13 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	askRedis(ctx, t, c, "eval", `local whole = redis.call("hget", KEYS[1], "data")
 		redis.call("hset", KEYS[1], "pdata", whole, "data", whole:sub(1, -5) .. "torn")`, "1", record)
 	must(t, host.Start())
-	until(ctx, t, c, metrics, func(s scrape) bool { return s.sum("limpet_store_set_aside_total") > 0 })
+	until(ctx, t, c, metrics, func(s scrape) bool { return s.has("checkpoints_damaged") })
 	player.Close() // the next gateway would refuse its resumes, before or after the last scrape
 	gateway.Signal(syscall.SIGKILL)
 	gateway.Change("", "--memory", "4")
 	must(t, gateway.Start())
 	broken := until(ctx, t, c, metrics, func(s scrape) bool {
-		return s.sum("up") == 2 && s.sum("limpet_pressure_level") > 0 && s.sum("limpet_members_hosts") == 2 && s.sum("limpet_host_lease") == 1
+		return s.sum("up") == 2 && s.has("short_of_resources") && s.isComplete() && s.sum("limpet_members_hosts") == 2 && s.sum("limpet_host_lease") == 1
 	})
 	return []trial{{name: "a damaged checkpoint, and no memory", step: step, series: stretch(t, false, before, broken),
 		fires: []string{"LimpetCheckpointsDamaged ticket", "LimpetShortOfResources page"},

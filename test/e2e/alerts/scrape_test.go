@@ -26,14 +26,14 @@ type scrape struct {
 
 var metricName = regexp.MustCompile(`\b(limpet|process)_[a-z0-9_]+`)
 
-// used are the metrics in the shipped rules.
+// used are the metrics in the shipped rules, and those that the tests wait for.
 func used(t *testing.T) []string {
 	t.Helper()
 	raw, err := os.ReadFile(shipped)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return metricName.FindAllString(string(raw), -1)
+	return append(metricName.FindAllString(string(raw), -1), "limpet_host_lease", "limpet_members_kind_hosts")
 }
 
 func look(ctx context.Context, c *cluster.Cluster, metrics []string) scrape {
@@ -73,6 +73,16 @@ func (s scrape) sum(metric string, parts ...string) (sum float64) {
 	return sum
 }
 
+// has reports whether each of the problems is reported by some node.
+func (s scrape) has(codes ...string) bool {
+	return !slices.ContainsFunc(codes, func(code string) bool { return s.sum("limpet_problems", `"`+code+`"`) == 0 })
+}
+
+// isComplete reports whether no node misses another. One that has just started does so until its next check.
+func (s scrape) isComplete() bool {
+	return !s.has("no_host") && !s.has("no_gateway") && !s.has("kind_without_host") && !s.has("not_ready")
+}
+
 // viewsAgree reports whether all nodes see the same number of hosts. After a pause they differ for a moment, which stretch
 // would make last for good.
 func (s scrape) viewsAgree() bool {
@@ -94,7 +104,8 @@ func stretch(t *testing.T, goesOn bool, all ...scrape) map[string]string {
 	series := map[string]string{}
 	for _, s := range all {
 		for name, v := range s.values {
-			if v != 0 || !grows(name) || !strings.Contains(name, "kind=") { // most kinds have no rooms
+			mostlyZero := grows(name) && strings.Contains(name, "kind=") || strings.HasPrefix(name, "limpet_problems") // most kinds have no rooms
+			if v != 0 || !mostlyZero {
 				series[name] = ""
 			}
 		}
@@ -129,10 +140,10 @@ func stretch(t *testing.T, goesOn bool, all ...scrape) map[string]string {
 	return series
 }
 
-// grows reports whether a series is a counter or an age.
+// grows reports whether a series is a counter.
 func grows(series string) bool {
 	name, _, _ := strings.Cut(series, "{")
-	return name == "limpet_checkpoint_unsaved_seconds" || strings.HasSuffix(name, "_total") || strings.HasSuffix(name, "_bucket")
+	return strings.HasSuffix(name, "_total")
 }
 
 func decimal(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }

@@ -14,6 +14,7 @@ import (
 func TestClustersAreJudgedApart(t *testing.T) {
 	t.Parallel()
 	const up, hosts = "up{} 1x70", "limpet_members_hosts{} 3x70"
+	const noHost = `limpet_problems{problem="no_host",severity="critical",} `
 	var trials []trial
 	for i, c := range []struct {
 		one, other []string
@@ -21,9 +22,10 @@ func TestClustersAreJudgedApart(t *testing.T) {
 	}{
 		{[]string{up, hosts}, []string{up, "limpet_members_hosts{} 5x70"}, ""},
 		{[]string{up, `limpet_build_info{program="roomd",version="1",} 1x70`}, []string{up, `limpet_build_info{program="roomd",version="2",} 1x70`}, ""},
-		{[]string{up, hosts}, []string{up, "limpet_members_hosts{} 0x70"}, "LimpetNoHost page"},
-		{[]string{up, hosts, `limpet_members_kind_hosts{kind="chat",} 3x70`}, []string{up, hosts, `limpet_members_kind_hosts{kind="chat",} 0x70`}, "LimpetNoHost page"},
-		{[]string{up, `limpet_task_runs_total{result="ok",} 0+1x70`}, []string{up, `limpet_task_runs_total{result="again",} 0+1x70`}, "LimpetTasksDoNotWork ticket"},
+		{[]string{up, noHost + "0x70"}, []string{up, noHost + "1x70"}, "LimpetNoHost page"},
+		{[]string{up, "limpet_gateway_connections{} 900x70"}, []string{up, "limpet_gateway_connections{} 100x70", "limpet_players_lagging{} 60x70",
+			`limpet_problems{problem="host_busy",severity="critical",} 1x70`}, "LimpetHostBusy page, LimpetDegrading ticket"},
+		{[]string{up}, []string{"up{} 0x70"}, "LimpetNotWatched page, LimpetNodeDown ticket"},
 		{[]string{up}, []string{"up{} 1x10"}, "LimpetNotWatched page"},
 	} {
 		for _, label := range []string{"cluster", "namespace", "release"} {
@@ -37,7 +39,7 @@ func TestClustersAreJudgedApart(t *testing.T) {
 					x.series[fmt.Sprintf(`%sjob="limpet-hosts",instance="a",%s=%q}`, name, label, value)] = values
 				}
 			}
-			x.fires = slices.DeleteFunc([]string{c.fires}, func(s string) bool { return s == "" })
+			x.fires = slices.DeleteFunc(strings.Split(c.fires, ", "), func(s string) bool { return s == "" })
 			trials = append(trials, x)
 		}
 	}
