@@ -109,6 +109,10 @@ func planService(game string, s *settings, m *membership, k *keeper) (service, e
 		v.notes = append(v.notes, "warning: this machine gets only the cluster's secret: for the game's variables, the alerts and "+
 			"the backups, use --settings-file in place of --cluster-key-file")
 	}
+	if err != nil {
+		return v, err
+	}
+	err = v.repairGameEnv(v.gameEnv())
 	return v, err
 }
 

@@ -130,6 +130,9 @@ func (k *keeper) importFile(game string, args []string) (cleanUp func() error, e
 // their contents, so a running service keeps its own if this install fails.
 func importSettings(game, path, dir string) (*imported, error) {
 	text, err := os.ReadFile(path)
+	if err == nil {
+		text, err = asText(text)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -4,12 +4,16 @@ package serve
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -33,6 +37,19 @@ func printed(t *testing.T, args string) string {
 	must(t, os.WriteFile(file, append([]byte("a package of the game prints\n"), text...), 0o600))
 	must(t, os.RemoveAll(home))
 	return file
+}
+
+func TestSettingsAreReadAsShellsSaveThem(t *testing.T) {
+	path := printed(t, "--redis redis://db")
+	text, err := os.ReadFile(path)
+	must(t, err)
+	for _, saved := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM)} {
+		raw, err := saved.NewEncoder().Bytes(append(text, "\r\n"...))
+		must(t, errors.Join(err, os.WriteFile(path, raw, 0o600)))
+		if _, err := importSettings("mygame", path, t.TempDir()); err != nil {
+			t.Errorf("%v: %v", saved, err)
+		}
+	}
 }
 
 func TestNewMachineGetsTheGamesSettings(t *testing.T) {
