@@ -56,7 +56,7 @@ help:
 	@echo "make setup          provide the programs that make test-all needs"
 
 build:
-	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
+	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/limpet ./cmd/gatewayd ./cmd/roomd
 
 SITE_PACKAGES = tools/site/node_modules/.package-lock.json
 $(SITE_PACKAGES): tools/site/package-lock.json

@@ -15,6 +15,9 @@ import (
 // shipped are the files that go with the programs: what README.md leads operators to.
 var shipped = []string{"LICENSE", "README.md", "CHANGELOG.md", "deploy", "docs"}
 
+// programs are the packages of a release. The other programs below cmd are those of the templates.
+var programs = []string{"./cmd/limpet", "./cmd/gatewayd", "./cmd/roomd"}
+
 // stage lays out what the archive of a platform has, programs in bin/, and returns its top directory.
 func (r release) stage(system, arch, dir string) (string, error) {
 	top := filepath.Join(dir, "limpet-"+r.Version)
@@ -38,14 +41,14 @@ func (r release) build(system, arch, dir string) error {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
-	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", dir+"/", "./cmd/...")
+	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", dir + "/"}, programs...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = r.Dir, os.Stderr, os.Stderr
 	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=go"+string(version[1]), "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off",
 		"CGO_ENABLED=0", "GOAMD64=v1", "GOARM64=v8.0", "GOOS="+system, "GOARCH="+arch)
 	if err := cmd.Run(); err != nil {
 		return err
 	}
-	notices, err := image.Notices(r.Dir, system, arch, "./cmd/limpet", "./cmd/gatewayd", "./cmd/roomd")
+	notices, err := image.Notices(r.Dir, system, arch, programs...)
 	if err != nil {
 		return err
 	}
