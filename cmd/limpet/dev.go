@@ -28,6 +28,7 @@ func runDev(ctx context.Context, args []string, s cli.Streams) int {
 	f := flags.New("limpet dev", "Runs a development cluster as child processes on loopback.")
 	f.Out, f.Err = s.Out, s.Err
 	f.Int(&cfg.Port, "port", 8080, 0, 65535-64, "first gateway's port; other gateways count up from it; 0 picks free ports")
+	f.Int(&cfg.OpsPort, "ops-port", 0, 0, 65535, "port of the console and the backend API; 0 picks 7412 or, if that is taken, a free port")
 	f.Int(&cfg.Hosts, "hosts", 3, 1, 32, "number of room hosts")
 	f.Int(&cfg.Gateways, "gateways", 1, 1, 16, "number of gateways")
 	f.String(&cfg.Data, "data", "", "DIR", "persistent directory for rooms, logs and keys; defaults to limpet-dev in your cache "+

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -18,6 +19,10 @@ const backendPort = "127.0.0.1:7412"
 func (c *Cluster) plan(roomd []string) error {
 	var ports supervisor.Ports
 	players, err := c.playerPorts(&ports)
+	if err != nil {
+		return err
+	}
+	ops, err := c.opsAddress(&ports)
 	if err != nil {
 		return err
 	}
@@ -40,9 +45,7 @@ func (c *Cluster) plan(roomd []string) error {
 			return err
 		}
 	}
-	if c.cfg.Port != 0 && ports.Take(backendPort) == nil {
-		gateways[0].ops = backendPort
-	}
+	gateways[0].ops = cmp.Or(ops, gateways[0].ops)
 	c.hosts = c.newHosts(c.slots[:c.cfg.Hosts], roomd)
 	for i, p := range gateways {
 		p.players = players[i]
@@ -108,6 +111,21 @@ func (c *Cluster) common(name string, p nodePorts) []string {
 		"--gossip", p.gossip, "--link", p.link, "--ops", p.ops, "--join", strings.Join(seeds, ","),
 		"--log-format", "json", "--log-level", c.cfg.LogLevel,
 	}
+}
+
+// opsAddress returns the address of the console and the backend API, or "" if any will do.
+func (c *Cluster) opsAddress(ports *supervisor.Ports) (string, error) {
+	if c.cfg.OpsPort == 0 {
+		if c.cfg.Port != 0 && ports.Take(backendPort) == nil {
+			return backendPort, nil
+		}
+		return "", nil
+	}
+	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(c.cfg.OpsPort))
+	if err := ports.Take(addr); err != nil {
+		return "", setup("port %d is unavailable (%v): free it, or choose another with --ops-port", c.cfg.OpsPort, err)
+	}
+	return addr, nil
 }
 
 // playerPorts returns the gateways' public addresses: consecutive ports from the configured one, or free ports.

@@ -322,6 +322,7 @@ func TestOpenSaysWhatIsWrong(t *testing.T) {
 		change func(*Config)
 	}{
 		{fmt.Sprintf("port %d is unavailable", port), func(c *Config) { c.Port = port }},
+		{"choose another with --ops-port", func(c *Config) { c.OpsPort = port }},
 		{"data directory " + file, func(c *Config) { c.Data = file }},
 		{"another limpet dev", func(c *Config) { c.Data = used.Data }},
 		{"does not build", func(c *Config) { c.Roomd = broken }},
