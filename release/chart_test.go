@@ -14,6 +14,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -44,7 +45,7 @@ func valuesOf(t *testing.T, text string) map[string]any {
 const own = `
 image: registry.example/limpet:1
 secret: {clusterKey: a, opsTokens: read b c, redisURL: "redis://r/0", playersPEM: "-----BEGIN"}
-gateways: {origins: "https://game.example", maxReplicas: 9}
+gateways: {trustedProxies: 10.1.0.0/24, admitFrom: [{podSelector: {matchLabels: {app: proxy}}}], origins: "https://game.example", maxReplicas: 9}
 hosts: {maxReplicas: 9, env: {LIMPET_MAX_ROOMS: 7}}
 podMonitor: {tokenSecret: prometheus, labels: {release: prometheus}}
 `
@@ -108,6 +109,10 @@ func TestKubernetesReadsTheChart(t *testing.T) {
 			} else if port := "ops"; ok && (m.Spec.PodMetricsEndpoints[0].Port == nil || *m.Spec.PodMetricsEndpoints[0].Port != port) {
 				t.Errorf("Prometheus asks %+v, not the port %s", m.Spec.PodMetricsEndpoints[0], port)
 			}
+			rules := found["NetworkPolicy networkpolicy.yaml"].(*networkingv1.NetworkPolicy).Spec.Ingress
+			if toPlayers := rules[len(rules)-1]; (len(toPlayers.From) > 0) != (values == own) {
+				t.Errorf("the port for players admits %+v", toPlayers)
+			}
 			if _, made := found["Secret secret.yaml"]; made != (name != "the example") {
 				t.Errorf("a secret is made: %v", made)
 			}
@@ -147,11 +152,11 @@ gateways: {origins: "null", trustedProxies: "fd00::", env: {LIMPET_MANY: 1000000
 
 // Helm deletes the keys that a values file leaves blank.
 func TestChartAcceptsBlankVariables(t *testing.T) {
-	objects(t, "image: a\nsecret: {existing: b}\nhosts:\n  env:\ngateways:\n  env:\n")
+	objects(t, "image: a\nsecret: {existing: b}\nhosts:\n  env:\ngateways:\n  trustedProxies: ''\n  env:\n")
 }
 
 func TestChartNamesWhatItLacks(t *testing.T) {
-	const enough = "image: a\nsecret: {existing: b}\ningress: {host: game.example, tlsSecret: c}\n"
+	const enough = "image: a\nsecret: {existing: b}\ningress: {host: game.example, tlsSecret: c}\ngateways: {trustedProxies: 10.1.0.0/24}\n"
 	if _, err := render(load(t), valuesOf(t, enough)); err != nil {
 		t.Fatal(err)
 	}
@@ -163,6 +168,8 @@ func TestChartNamesWhatItLacks(t *testing.T) {
 		`ingress: {host: game.example}`:                      "ingress.tlsSecret",
 		`secret: {clusterKey: a}`:                            "secret.opsTokens",
 		`secret: {clusterkey: a}`:                            "clusterkey",
+		`gateways: {guests: true}`:                           "gateways.trustedProxies",
+		`hosts: {env: {DISCORD_ID: 1234567890123456789}}`:    "DISCORD_ID in quotes",
 		`hosts: {replicas: three}`:                           "/hosts/replicas",
 		`gateways: {env: {MAX ROOMS: 1}}`:                    "MAX ROOMS",
 	} {

@@ -5,6 +5,8 @@ secret:
 hosts:
   env:
     LIMPET_MAX_ROOMS: "20000"
+gateways:
+  trustedProxies: 192.0.2.0/24 # replace it with the network of the ingress controller's pods
 ingress:
   host: game.example
   tlsSecret: game-example-tls

@@ -60,7 +60,10 @@ gateways:
   # Algorithm and key for player tokens, or "" for none. The file is the Secret's players.pem.
   authKeys: ES256:/etc/limpet/players.pem
   origins: "" # allowed web origins, if the page is served elsewhere
-  trustedProxies: 10.0.0.0/8 # the network of the ingress controller's or Gateway's pods
+  # Required: the network of the ingress controller's or Gateway's pods, or "" without a proxy. They may name a player's address.
+  # trustedProxies: 10.244.0.0/16
+  # If other pods share that network, admit only the proxy's to the players' port. These are the peers of a NetworkPolicy.
+  admitFrom: [] # such as [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: gateway } } }]
   resources:
     requests: { cpu: "1", memory: 1Gi }
     limits: { memory: 2Gi }

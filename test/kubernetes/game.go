@@ -40,6 +40,7 @@ hosts:
   env: { LIMPET_MAX_CPU: 0, LIMPET_BACKUP_EVERY: 5s }
 gateways:
   guests: true
+  trustedProxies: 10.0.0.0/8
   drainSpread: 3
   resources: { requests: { cpu: 100m, memory: 256Mi } }
   env: { LIMPET_MAX_CPU: 0 }

@@ -100,6 +100,8 @@ env:
   - name: {{ $name | quote }}
     {{- if kindIs "map" $value }}
     {{- toYaml $value | nindent 4 }}
+    {{- else if and (kindIs "float64" $value) (or (ge (float64 $value) 1e15) (le (float64 $value) -1e15)) }}
+    {{- fail (print "put the value of " $name " in quotes: Helm rounds numbers of more than 15 digits") }}
     {{- else }}
     value: {{ include "limpet.value" $value }}
     {{- end }}
@@ -143,8 +145,13 @@ envFrom:
 
 {{- define "limpet.gatewayEnv" -}}
 {{ include "limpet.env" . }}
+{{- if kindIs "invalid" .Values.gateways.trustedProxies }}
+{{- fail "gateways.trustedProxies is required: the network of the proxy in front of the gateways, or \"\" if there is none" }}
+{{- end }}
+{{- with .Values.gateways.trustedProxies }}
 - name: LIMPET_TRUSTED_PROXIES
-  value: {{ .Values.gateways.trustedProxies | quote }}
+  value: {{ quote . }}
+{{- end }}
 {{- $host := .Values.ingress.host | default (.Values.route | default dict).host }}
 {{- with .Values.gateways.origins | default (and $host (print "https://" $host)) }}
 - name: LIMPET_ORIGINS

@@ -12,5 +12,9 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from: [{ podSelector: *cluster }]
-    - ports: [{ port: players }, { port: ops }]
+    - ports: [{ port: ops }]
+    - ports: [{ port: players }]
+      {{- with .Values.gateways.admitFrom }}
+      from: {{ toJson . }}
+      {{- end }}
 {{- end }}
