@@ -59,7 +59,7 @@ spec:
             - name: LIMPET_LOG_FORMAT
               value: json
             - name: LIMPET_TRUSTED_PROXIES
-              value: 10.0.0.0/8
+              value: 192.0.2.0/24
             - name: LIMPET_ORIGINS
               value: https://game.example
             - name: LIMPET_AUTH_KEYS

@@ -12,4 +12,5 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from: [{ podSelector: *cluster }]
-    - ports: [{ port: players }, { port: ops }]
+    - ports: [{ port: ops }]
+    - ports: [{ port: players }]
