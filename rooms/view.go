@@ -21,6 +21,7 @@ package rooms
 //	sparse    nil rows of a keyed slice are null at their index
 //	compact   nil rows of a keyed slice or array are skipped
 //	marked    only the rows marked with [Changed] or [ChangedAt] are compared
+//	every=1s  a top-level field is sent at most that often, regardless of messages
 //
 // If a value cannot be encoded as declared, members receive an error that names
 // its field, and other values are unaffected. docs/reference/state-types.md
@@ -56,6 +57,9 @@ type Own[T any] map[MemberID]T
 // Near is a field of the shared state in which each member sees only the
 // entries within its area of interest. The handler must implement [Looker].
 // An entry is the point that At returns, unless it has an [Extent].
+//
+// A member sees at most 20,000 entries of a field, and 1.5 MiB of all such fields.
+// Beyond that it gets the nearest ones and an error, which also fails a test.
 type Near[K comparable, V interface{ At() (x, y float64) }] map[K]V
 
 // Extent is the size of an entry of a [Near] field that covers an area, such as

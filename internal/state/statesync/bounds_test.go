@@ -100,9 +100,9 @@ func TestCrowd(t *testing.T) {
 		name  string
 		sees  int
 		about string
-	}{{"many", MaxNear, ""}, {"long", MaxAlone / 1040, strings.Repeat("x", 1000)}} {
+	}{{"many", MaxNear, ""}, {"long", MaxView / 1040, strings.Repeat("x", 1000)}} {
 		p := &pool{Players: Near[MemberID, *body]{}}
-		for i := range 3000 {
+		for i := range c.sees * 3 / 2 {
 			p.Players[MemberID(i+1)] = &body{X: float64(i % 7 * 500), Y: float64(i) / 100, Name: c.about}
 		}
 		s, client, m := NewShadow(planOf[pool](t), nil), Client{}, Member{ID: 1}
@@ -111,6 +111,9 @@ func TestCrowd(t *testing.T) {
 		rows := client.Tree()["players"].(map[string]any)
 		if len(rows) < c.sees || len(rows) > c.sees*11/10 {
 			t.Errorf("%s: sees %d rows, want %d", c.name, len(rows), c.sees)
+		}
+		if f, _ := m.Crowded(); f != (Fault{"pool.Players", Crowded}) {
+			t.Errorf("%s: the member has the fault %v", c.name, f)
 		}
 		furthest := 0.0
 		for _, r := range rows {

@@ -30,10 +30,11 @@ const (
 	LongList                      // clients below minor version 3 cannot read the state
 	NoState                       // Shared failed: clients keep the last state
 	NoEye                         // Eye failed: the member keeps its area of interest
+	Crowded                       // the farthest rows of a Near are omitted for one member
 )
 
 var causes = [...]string{
-	TooLarge: fmt.Sprintf("is too large, and is sent as null: the limits are %d bytes for all members, %d per Own entry and %d per Near view",
+	TooLarge: fmt.Sprintf("is too large, and is sent as null: the limits are %d bytes for all members, %d per Own entry and %d per Near row",
 		MaxAll, MaxOwn, MaxAlone),
 	TooManyRows:  fmt.Sprintf("has more than %d rows, and is omitted", maxRows),
 	BigInteger:   `has an integer beyond 2^53, which JavaScript receives as a string: tag the field share:"text"`,
@@ -45,7 +46,9 @@ var causes = [...]string{
 	NoPosition:   "has a row whose At or Extent panicked: that row is omitted",
 	LongList:     fmt.Sprintf("has more than %d rows: a client needs minor version 3 of the protocol to read the state", shortRows),
 	NoState:      "failed, and the state is not updated: see the host's log",
-	NoEye:        "panicked, and this member's area of interest is not updated: see the host's log",
+	Crowded: fmt.Sprintf("has too much within reach, and only the nearest rows are sent: the limits are %d rows, and %d bytes for all Near fields",
+		MaxNear, MaxView),
+	NoEye: "panicked, and this member's area of interest is not updated: see the host's log",
 }
 
 // Error returns the field and the cause. It contains no state values, so it is

@@ -10,6 +10,7 @@ type Member struct {
 	ID     uint64
 	number uint64 // the comparison whose state it has
 	has    []part
+	view   budget
 }
 
 // part tracks what a member has of one Own or Near.
@@ -21,6 +22,9 @@ type part struct {
 // Forget records that the client has lost its state, so that it gets a full one
 // next.
 func (m *Member) Forget() { m.number = 0 }
+
+// Crowded returns the fault of a Near whose rows have not all fit into the member's last private part, if there is one.
+func (m *Member) Crowded() (Fault, bool) { return m.view.exceeded, m.view.exceeded != Fault{} }
 
 // AppendAlone appends a member's private part as of the last comparison: a
 // delta, or the full part if the member does not have the previous state. It
@@ -34,7 +38,7 @@ func (s *Shadow) AppendAlone(b []byte, m *Member, e Eye) []byte {
 		return b
 	}
 	whole := s.renewed || m.number == 0 || m.number+1 != s.number
-	m.number = s.number
+	m.number, m.view = s.number, budget{left: MaxView}
 	if m.has == nil {
 		m.has = make([]part, len(s.sights))
 	}
@@ -78,7 +82,7 @@ func (v *sightRows) tell(b []byte, s *Shadow, m *Member, p *part, e Eye, whole b
 			v.grid.build(v.points, v.halves, v.t.sides[s.side].live)
 			v.indexed = true
 		}
-		return v.tellNear(b, s.side, p, e, whole)
+		return v.tellNear(b, s.side, p, e, &m.view, whole)
 	}
 	had := p.entry
 	p.entry = v.slotOf(s.side, m.ID) + 1
@@ -102,7 +106,7 @@ func (v *sightRows) tell(b []byte, s *Shadow, m *Member, p *part, e Eye, whole b
 
 // tellNear assembles the delta of a member's area of interest from rows that
 // are already encoded.
-func (v *sightRows) tellNear(b []byte, side int, p *part, e Eye, whole bool) ([]byte, bool) {
+func (v *sightRows) tellNear(b []byte, side int, p *part, e Eye, view *budget, whole bool) ([]byte, bool) {
 	for len(v.numbers) < len(v.t.taken) {
 		v.numbers = append(v.numbers, 0)
 	}
@@ -114,7 +118,7 @@ func (v *sightRows) tellNear(b []byte, side int, p *part, e Eye, whole bool) ([]
 			v.numbers[slot-1] = int32(i) + 1
 		}
 	}
-	in := v.around(e, v.numbers)
+	in := v.around(e, v.numbers, view)
 	come := in[:0]
 	for _, x := range in {
 		if n := v.numbers[x.slot]; n != 0 {

@@ -22,7 +22,8 @@ type Plan struct {
 	walks []*form  // all maps
 	looks bool     // the handler has an Eye method
 
-	marked   bool // a field is tagged marked
+	marked   bool                     // a field is tagged marked
+	rare     map[string]time.Duration // the intervals of rare fields, by path
 	warnings []string
 	scales   scales
 }

@@ -76,6 +76,9 @@ func (c *compiler) fields(f *form, t reflect.Type, offset uintptr, path string, 
 		if err := tag.checkMarks(x); err != nil {
 			return err
 		}
+		if err := c.setEvery(at, tag, top); err != nil {
+			return err
+		}
 		if err := tag.checkRows(x); err != nil {
 			return err
 		}

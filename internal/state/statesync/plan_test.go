@@ -55,7 +55,7 @@ func TestWrongUse(t *testing.T) {
 		`Shared: Table.Team.Hand is a nested rooms.Own: make it a top-level field of Table`:                                             &struct{ Team struct{ Hand Own[int] } }{},
 		`Shared: Table.Crabs is a nested rooms.Near: make it a top-level field of Table`:                                                &struct{ Crabs []Near[int, place] }{},
 		`Shared: Table.Rows.X is smooth, but the rows of Table.Rows have no key: tag one of their fields share:"key", or make it a map`: &struct{ Rows []smooth }{},
-		`Shared: Table.X has the tag share:"1/32,smoth", with the unknown option "smoth": the options are 1/N, smooth, key, text, textkeys, bytes, sparse, compact, marked, all, own, near, applied and connected, or a single -`: &struct {
+		`Shared: Table.X has the tag share:"1/32,smoth", with the unknown option "smoth": the options are 1/N, smooth, key, text, textkeys, bytes, sparse, compact, marked, every=INTERVAL, all, own, near, applied and connected, or a single -`: &struct {
 			X float64 `share:"1/32,smoth"`
 		}{},
 		`Shared: Table.X has the precision "1/0": write 1/N, with N from 1 to 1073741824`: &struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 	"unsafe"
 )
 
@@ -11,7 +12,8 @@ import (
 const (
 	MaxAll   = 2 << 20   // the common part
 	MaxOwn   = 128 << 10 // a member's entry of an Own
-	MaxAlone = 64 << 10  // a member's view of a Near
+	MaxAlone = 64 << 10  // a row of a Near
+	MaxView  = 3 << 19   // a member's view of all Nears. With the others, it must fit into the 4 MiB that clients accept.
 )
 
 // Shadow holds a room's shared state as its clients have it. It is not safe for
@@ -27,6 +29,11 @@ type Shadow struct {
 	number      uint64 // of the last comparison
 	renewed     bool   // the last comparison produced a full state
 	blank       bool   // clients may have received Blank
+
+	now        time.Time // see SetTime, as for holds
+	holds      bool
+	rare       map[string]rareField // by path
+	lastFaults []Fault              // of the previous comparison
 
 	changes []byte
 	whole   []byte // encoded on demand
@@ -54,6 +61,9 @@ func (s *Shadow) reset(p *Plan) {
 	s.plan, s.reader, s.all, s.sights, s.renewed = p, newReader(p), newTable(nil, &p.rows), nil, true
 	s.reader.members, s.reader.thresholds, s.reader.marks = members, thresholds, &s.marks
 	s.all.grow(1)
+	if p.rare != nil {
+		s.rare = map[string]rareField{}
+	}
 	for _, x := range p.sight {
 		s.sights = append(s.sights, newSightRows(x))
 	}
@@ -104,12 +114,25 @@ func (s *Shadow) Compare(view any) error {
 
 func (s *Shadow) read(p unsafe.Pointer) {
 	r := &s.reader
-	r.side, r.number, r.faults, r.panicked = 1-s.side, s.number, r.faults[:0], nil
+	s.lastFaults, r.faults = r.faults, s.lastFaults[:0]
+	r.side, r.number, r.panicked = 1-s.side, s.number, nil
 	r.recent.reset()
-	to := s.all.row(r.side, 0)
-	r.read(s.plan.all, p, &to)
+	was, to := s.all.row(s.side, 0), s.all.row(r.side, 0)
+	for _, f := range s.plan.all.fields {
+		if s.hold(f.path) {
+			to.keep(f, &was)
+			continue
+		}
+		r.read(f, unsafe.Add(p, f.offset), &to)
+		s.noteRead(f.path, func() bool { return f.differs(&was, &to) })
+	}
 	for _, x := range s.sights {
+		if s.hold(x.rows.path) {
+			x.keep(r.side)
+			continue
+		}
 		x.read(r, unsafe.Add(p, x.rows.offset))
+		s.noteRead(x.rows.path, x.changed)
 	}
 }
 

@@ -227,9 +227,9 @@ func (v *sightRows) whole(side, i int) []byte {
 // of the reach, so that rows at the edge do not flicker.
 const far = 1.1
 
-// MaxNear is the maximum number of rows of a Near that a member sees. It sees
-// the nearest ones, and fewer if their total size exceeds MaxAlone.
-const MaxNear = 1000
+// MaxNear is the maximum number of rows of a Near that a member sees. Beyond that
+// or MaxView, it sees the nearest ones, and has the fault Crowded.
+const MaxNear = 20_000
 
 // sighted is a row within an area of interest.
 type sighted struct {
@@ -238,8 +238,8 @@ type sighted struct {
 }
 
 // around lists the rows in an area of interest. seen holds the member's row
-// numbers, by slot.
-func (v *sightRows) around(e Eye, seen []int32) []sighted {
+// numbers, by slot. The rows' sizes are taken from view.
+func (v *sightRows) around(e Eye, seen []int32, view *budget) []sighted {
 	v.inSight = v.inSight[:0]
 	if !(e.Reach > 0) {
 		return v.inSight
@@ -263,9 +263,11 @@ func (v *sightRows) around(e Eye, seen []int32) []sighted {
 		}
 	}
 	v.inSight = visible
-	if len(v.inSight) > MaxNear || size > MaxAlone {
-		v.crowd()
+	if len(v.inSight) > MaxNear || size > view.left {
+		size = v.crowd(view.left)
+		view.exceeded = cmp.Or(view.exceeded, Fault{v.rows.path, Crowded})
 	}
+	view.left -= size
 	return v.inSight
 }
 
@@ -293,16 +295,24 @@ func oneIf(condition bool) int {
 	return 0
 }
 
-// crowd keeps only the nearest rows, up to the limits.
-func (v *sightRows) crowd() {
+// budget is what is left of MaxView while a member's private part is encoded.
+type budget struct {
+	left     int
+	exceeded Fault // for the first field that has lost rows
+}
+
+// crowd keeps only the nearest rows, up to MaxNear and the given size, and returns their size.
+func (v *sightRows) crowd(limit int) (size int) {
 	slices.SortFunc(v.inSight, func(a, b sighted) int {
 		return cmp.Or(cmp.Compare(a.away, b.away), cmp.Compare(a.slot, b.slot))
 	})
-	size := 0
 	for i, x := range v.inSight {
-		if size += int(v.done[x.slot].size); i == MaxNear || size > MaxAlone {
+		next := size + int(v.done[x.slot].size)
+		if i == MaxNear || next > limit {
 			v.inSight = v.inSight[:i]
 			break
 		}
+		size = next
 	}
+	return size
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // tag is a parsed "share" struct tag.
@@ -14,6 +15,7 @@ type tag struct {
 	text  bool
 	bytes bool // a list of a named uint8 is sent as bytes
 	marks byte
+	every time.Duration // between the updates of a rare field; 0 if unset
 
 	textKeys        bool // integer map keys are sent as strings
 	sparse, compact bool // nil rows of a keyed list are null, or are skipped
@@ -52,6 +54,11 @@ func parseTag(text, path string) (tag, error) {
 				return t, fmt.Errorf("%s has the precision %q: write 1/N, with N from 1 to %d", path, word, maxPer)
 			}
 			t.per = float64(n)
+		case strings.HasPrefix(word, "every="):
+			var err error
+			if t.every, err = parseEvery(word[len("every="):], path); err != nil {
+				return t, err
+			}
 		case word == "smooth":
 			t.marks |= markSmooth
 		case word == "key":
@@ -74,7 +81,7 @@ func parseTag(text, path string) (tag, error) {
 			}
 		default:
 			return t, fmt.Errorf("%s has the tag share:%q, with the unknown option %q: "+
-				"the options are 1/N, smooth, key, text, textkeys, bytes, sparse, compact, marked, all, own, near, applied and connected, or a single -", path, text, word)
+				"the options are 1/N, smooth, key, text, textkeys, bytes, sparse, compact, marked, every=INTERVAL, all, own, near, applied and connected, or a single -", path, text, word)
 		}
 	}
 	return t, nil

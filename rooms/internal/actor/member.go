@@ -71,6 +71,7 @@ func (m *member) durableInput() wire.Input {
 
 // addMember adds m to the members.
 func (r *Room) addMember(m *member) {
+	r.share.NoteJoin()
 	r.members[m.id] = m
 	r.order = append(r.order, m)
 	r.listingChanged()

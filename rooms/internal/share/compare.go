@@ -17,7 +17,8 @@ func (s *Sync) compareState() bool {
 	if s.shadow == nil {
 		s.shadow = statesync.NewShadow(s.plan, s.room)
 	}
-	s.stale, s.hasOutput = false, false
+	s.shadow.SetTime(s.room.Wall(), s.hurried)
+	s.stale, s.hasOutput, s.hurried, s.faults.crowded = false, false, false, nil
 	if s.failure = s.room.CallReadOnly(s.compareFunc); s.failure != nil {
 		s.countOmission(func() error { return s.failure })
 		s.noteFaults(noState)
@@ -97,7 +98,7 @@ func (s *Sync) Pending() bool { return s.Outdated() && s.viewers() > 0 }
 
 // Fault returns what kept the last comparison from sharing the state as declared, or nil.
 func (s *Sync) Fault() error {
-	err := errors.Join(s.faultError(), s.faults.unmarked)
+	err := errors.Join(s.faultError(), s.faults.unmarked, s.faults.crowded)
 	if err == nil && s.faults.eyeFailed {
 		return noEye
 	}

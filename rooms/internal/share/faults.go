@@ -18,12 +18,14 @@ type faults struct {
 	told        map[statesync.Fault]time.Time // when each fault was last reported
 	eyeFailed   bool                          // Eye panicked in the last comparison
 	unmarked    error                         // the marks that it found missing
+	crowded     error                         // of a view that it could not send in full
 	comparisons uint64                        // total count
 }
 
 // ownFaults tracks the faults that affect only one member.
 type ownFaults struct {
 	eyeFailed, eyeReported bool      // its Eye panicked in the last comparison; that has been reported
+	crowded                bool      // its last private part lacked rows
 	comparison             uint64    // the last comparison with a reported fault in its Own entry
 	toldAt                 time.Time // when that fault was reported
 }
@@ -96,6 +98,26 @@ func (s *Sync) announceOwnFaults(g *Gateway, v *view) {
 			}
 		}
 	}
+}
+
+// noteCrowd reports a view that lacks rows of a Near to the game's developer and to the operator.
+func (s *Sync) noteCrowd(f statesync.Fault) {
+	if s.faults.crowded == nil {
+		s.faults.crowded = f
+		s.countOmission(func() error { return f })
+	}
+}
+
+// announceCrowd tells a member whose private part is about to be sent if that newly lacks rows.
+func (s *Sync) announceCrowd(g *Gateway, v *view, send func(kind peer.Kind, head, tail []byte)) {
+	f, crowded := v.Crowded()
+	if crowded {
+		s.noteCrowd(f)
+	}
+	if crowded && (!v.crowded || v.owed) {
+		s.tellFault(g, v, f, send)
+	}
+	v.crowded = crowded
 }
 
 // eachViewer calls do for each connected member that is not owed a full state.

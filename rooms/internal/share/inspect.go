@@ -40,7 +40,9 @@ func (s *Sync) weigh(part []byte, times int) {
 // Outdated reports whether the shadow may differ from the handler's state. It
 // is missing while no member is connected, and otherwise lags by up to
 // 1/ShareRate.
-func (s *Sync) Outdated() bool { return s.shadow == nil || s.stale || s.hasOutput }
+func (s *Sync) Outdated() bool {
+	return s.shadow == nil || s.stale || s.hasOutput || !s.heldUntil().IsZero()
+}
 
 // Snapshot encodes the full state as a member with the given eye receives it, or only the common
 // part if id is 0. With refresh, it reads the handler's state into a temporary shadow,

@@ -24,6 +24,9 @@ func (s *Sync) sendChanges() {
 	}
 	if s.recorder != nil {
 		s.recorder.AddState(s.shadow, s.version, compared)
+		if f, crowded := s.recorder.Crowded(); crowded && compared {
+			s.noteCrowd(f)
+		}
 	}
 	if s.announceFaults(); !compared {
 		return
@@ -33,15 +36,23 @@ func (s *Sync) sendChanges() {
 	}
 	all := s.shadow.Changes()
 	if s.plan.HasAlone() {
+		most := s.shown.Bytes + maxServed
 		for _, g := range s.gateways {
 			for i := range g.views {
-				if v := &g.views[i]; !v.owed {
+				v := &g.views[i]
+				if v.owed {
+					continue
+				}
+				if s.encodePrivate(v); len(s.alone) > statesync.MaxOwn && s.shown.Bytes >= most {
+					s.postpone(g, i)
+				} else {
 					s.sendPrivate(g, v, 0, len(all) > 0)
 				}
 			}
 		}
 		for i := range s.detached {
 			p := &s.detached[i]
+			s.encodePrivate(&p.view)
 			s.sendPrivate(p.gateway, &p.view, 0, len(all) > 0)
 		}
 	}
@@ -71,13 +82,19 @@ const maxRenewed = maxServed / statesync.MaxOwn
 func (s *Sync) oweAll() {
 	for _, g := range s.gateways {
 		for i := range g.views {
-			if v := &g.views[i]; !v.owed {
-				head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
-				g.Port.SendAhead(peer.KindTell, head, wire.Owed{Handle: g.Handle}.Append(s.out.Frame[:0]))
-				g.Owe(i, v.gen)
+			if !g.views[i].owed {
+				s.postpone(g, i)
 			}
 		}
 	}
+}
+
+// postpone schedules a full state for a member in place of a delta, and notifies its client.
+func (s *Sync) postpone(g *Gateway, slot int) {
+	v := &g.views[slot]
+	head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
+	g.Port.SendAhead(peer.KindTell, head, wire.Owed{Handle: g.Handle}.Append(s.out.Frame[:0]))
+	g.Owe(slot, v.gen)
 }
 
 // catchUp sends a full state to the members that are owed one, sharing the
@@ -153,10 +170,16 @@ func (s *Sync) flags() (f wire.StateFlags) {
 	return f
 }
 
-// sendPrivate sends the part of the state that only one member sees. more is
-// set if the common part follows.
+// encodePrivate puts the part of the state that only one member sees into s.alone.
+func (s *Sync) encodePrivate(v *view) { s.alone = s.shadow.AppendAlone(s.alone[:0], &v.Member, v.eye) }
+
+// sendPrivate sends the result of encodePrivate. more is set if the common part follows.
 func (s *Sync) sendPrivate(g *Gateway, v *view, flags wire.StateFlags, more bool) {
-	if s.alone = s.shadow.AppendAlone(s.alone[:0], &v.Member, v.eye); len(s.alone) == 0 {
+	send := g.Port.SendAhead
+	if flags&wire.StateCatchesUp != 0 {
+		send = g.Port.Send
+	}
+	if s.announceCrowd(g, v, send); len(s.alone) == 0 {
 		return
 	}
 	s.weigh(s.alone, 1)
@@ -164,11 +187,7 @@ func (s *Sync) sendPrivate(g *Gateway, v *view, flags wire.StateFlags, more bool
 		binary.BigEndian.PutUint32(frame[1:], uint32(g.Handle))
 		head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
 		s.count(frame)
-		if flags&wire.StateCatchesUp != 0 {
-			g.Port.Send(peer.KindTell, head, frame)
-		} else {
-			g.Port.SendAhead(peer.KindTell, head, frame)
-		}
+		send(peer.KindTell, head, frame)
 	}
 }
 

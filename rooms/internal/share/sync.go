@@ -48,6 +48,8 @@ type Recorder interface {
 	Records() bool
 	NeedsKeyframe() bool
 	AddState(s *statesync.Shadow, version wire.Version, compared bool)
+	// Crowded is statesync.Member.Crowded for the last state that was added.
+	Crowded() (statesync.Fault, bool)
 }
 
 // Sync replicates the shared state of one room. It is not safe for concurrent use.
@@ -70,6 +72,7 @@ type Sync struct {
 	version   wire.Version      // of the last update
 	stale     bool              // the state may have changed since the last comparison
 	hasOutput bool              // the room has sent messages since the last comparison
+	hurried   bool              // the next comparison reads the rare fields too
 	at        time.Time         // when the last periodic update was due
 	tick      uint64            // the tick count at that time
 	auditAt   time.Time         // when to compare the rows that were not marked; zero if there is no need
@@ -182,6 +185,7 @@ func (s *Sync) Update(last bool) {
 		return
 	}
 	s.requestAudit(last)
+	s.releaseHeld(last)
 	serves := s.owed > 0 && (last || s.room.Wall().Sub(s.servedAt) >= s.every)
 	due := s.stale && s.stateDue()
 	keyframe := s.recorder != nil && s.recorder.NeedsKeyframe()
@@ -219,5 +223,5 @@ func (s *Sync) Next() time.Time {
 	if s.stale && s.shadow != nil && !s.room.Paced() {
 		next = deadline.Earlier(next, s.at.Add(s.every))
 	}
-	return deadline.Earlier(next, s.auditAt)
+	return deadline.Earlier(next, deadline.Earlier(s.auditAt, s.nextRare()))
 }

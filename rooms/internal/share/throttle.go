@@ -20,6 +20,7 @@ func (s *Sync) serveOwed(g *Gateway, most uint64, last bool) (picked bool) {
 		s.tellFaults(g, v)
 		before := s.shown.Bytes
 		if s.plan.HasAlone() {
+			s.encodePrivate(v)
 			s.sendPrivate(g, v, stream.CatchUp, true)
 		}
 		bytes := int(s.shown.Bytes - before)

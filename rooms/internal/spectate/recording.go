@@ -153,6 +153,9 @@ func (f *Feed) Records() bool { return f.rec.records() }
 // NeedsKeyframe reports whether the feed needs a call of AddState, even if nothing has changed.
 func (f *Feed) NeedsKeyframe() bool { return f.rec.needsKeyframe() }
 
+// Crowded returns the fault of a Near whose rows have not all fit into the last state that was added, if there is one.
+func (f *Feed) Crowded() (statesync.Fault, bool) { return f.rec.view.Crowded() }
+
 // AddState records the result of a comparison, which may have failed.
 func (f *Feed) AddState(s *statesync.Shadow, version wire.Version, compared bool) {
 	f.rec.addState(s, version, compared)
