@@ -104,6 +104,12 @@ type Made struct {
 	Creator Creator `cbor:"9,keyasint,omitzero"` // set if Settings come from a client
 
 	RandomName bool `cbor:"10,keyasint,omitempty"` // the name was drawn for this room, so no earlier room has had it
+
+	// Lists and quick play offer a backend's room if it is Public, and a transfer's unless it is Private.
+	Public  bool `cbor:"11,keyasint,omitempty"`
+	Private bool `cbor:"12,keyasint,omitempty"`
+
+	ForRestore bool `cbor:"13,keyasint,omitempty"` // an operator will give the room its state, so it needs no settings
 }
 
 // Creator is a player who creates a room with settings.
@@ -118,7 +124,7 @@ func (m *Made) ByPlayer() bool { return m != nil && m.Creator.Member != 0 }
 
 // Lasting reports whether m holds data that the room must not lose. Such a room is saved before its creation is
 // reported.
-func (m *Made) Lasting() bool { return len(m.Labels) > 0 || m.configures() }
+func (m *Made) Lasting() bool { return len(m.Labels) > 0 || m.After != 0 || m.configures() }
 
 // configures reports whether m holds settings, or identifies who has sent none.
 func (m *Made) configures() bool {

@@ -11,7 +11,7 @@ type Applicant struct {
 	Address string // as [Address] returns it
 	Data    []byte // the join data
 	From    string // the room that transfers the player, and that wrote Data; "" if Data comes from the client
-	// Spectator is set if the player asks to watch; see [Kind.MaxSpectators]. Admit's result is then discarded.
+	// Spectator is set if the player asks to watch; see [Kind.MaxSpectators].
 	Spectator bool
 
 	// Lookup sends msg to the room with the ID to, encoded as for [Send], and

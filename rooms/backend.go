@@ -5,7 +5,7 @@ package rooms
 // backend through the HTTP API.
 //
 // Configure is called once in the life of a room, right after Start and before
-// the first Join. It is not called if the room is created without settings.
+// the first Join. See [Kind.OptionalSettings] for rooms without settings.
 // settings holds at most 64 KiB, is JSON if it comes from a backend, and is
 // valid only during the call. Changes to the state are saved before the room is
 // announced.

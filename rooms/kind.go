@@ -68,9 +68,12 @@ type Kind struct {
 
 	// Placement selects the host for each new room. The default is [LeastLoaded].
 	Placement Placement
-	// CreatedBy specifies who may create rooms: [Clients] (the default), other
-	// [Rooms] or the [Backend].
+	// CreatedBy specifies who may create rooms; see [Creator].
 	CreatedBy Creator
+	// OptionalSettings says that the defaults from New will do. Otherwise a kind that
+	// takes settings, with [OnCreate] or [OnConfigure], is never created without them.
+	// It is implied if CreatedBy has Clients or Rooms, which bring none.
+	OptionalSettings bool
 	// Names makes the kind's rooms global, like a bank or an auction house. The
 	// rooms with these names, at most 256, always exist: hosts create them when they
 	// start, and again when one that has closed is used. No other room of the kind
@@ -98,8 +101,14 @@ type Kind struct {
 
 	// --- Lifetimes and buffers ---
 
-	Grace      time.Duration // how long a disconnected member keeps its seat: at least 1 ms; default 30 s
-	EmptyAfter time.Duration // how long an empty room stays in memory: at least 1 ms; default 30 s
+	Grace time.Duration // how long a disconnected member keeps its seat: at least 1 ms; default 30 s
+	// EmptyAfter is how long a room runs without members before it is unloaded: at
+	// least 1 ms; default 30 s. A message from another room starts that time anew.
+	//
+	// With [ForEver], rooms always run: hosts start them again after a crash or a
+	// restart. So they do until its end if it is over 5 minutes and the handler is a
+	// [Ticker]. "limpet stop" stops such a room until the next player joins.
+	EmptyAfter time.Duration
 	// KeepFor is how long an empty room is kept in the store, at least 1 s. After
 	// that the room ends, and a join creates a new room with the same name. The
 	// default is the host's --keep-rooms flag, whose default is [ForEver]. A room
@@ -140,8 +149,8 @@ type Kind struct {
 	// MaxSpectators is the number of spectators that a room accepts: at most
 	// 100,000; default 0. Spectators take no seat, may enter a locked room, and
 	// cannot send. They receive the shared state without its [Own] entries, and the
-	// messages sent to All or AllBut. They are not members, and the handler is not
-	// called for them; use Admit to reject them.
+	// messages sent to All or AllBut. They are not members, but must pass the
+	// checks of the join; see [OnSpectate].
 	//
 	// Watching loads a room and keeps it loaded, but never creates one. A spectator's
 	// join fails with "refused" if MaxSpectators is 0, and with "room_full" at the
@@ -183,7 +192,8 @@ const (
 )
 
 // ForEver, as the value of [Kind.KeepFor], keeps rooms until they are closed,
-// regardless of the host's --keep-rooms flag.
+// regardless of the host's --keep-rooms flag. As that of [Kind.EmptyAfter], it
+// keeps them running.
 const ForEver time.Duration = math.MaxInt64
 
 // Durability determines which failures a kind's rooms survive. Create one with
@@ -267,7 +277,7 @@ func (k Kind) Checked() (Kind, error) {
 	if err := k.Placement.check(); err != nil {
 		return k, fmt.Errorf("kind %s: %w", k.Name, err)
 	}
-	if k.CreatedBy > Rooms {
+	if k.CreatedBy > Clients|Backend|Rooms {
 		return k, fmt.Errorf("kind %s: CreatedBy is %d, want rooms.Clients or rooms.Backend or rooms.Rooms", k.Name, k.CreatedBy)
 	}
 	if len(k.Names) > maxNames || len(k.Names) > 0 && k.PerUser {

@@ -14,9 +14,9 @@ import (
 // joins. The creator joins first, even if f has locked the room. If f or that join
 // returns an error, the room is deleted; use [Refuse] to give the player a reason.
 //
-// Rooms that are created in any other way do not call f. If [Kind.CreatedBy]
-// excludes clients, they can create rooms only through f, and cannot choose their
-// names.
+// The room is private: to offer it in lists and to quick play, call
+// r.SetPrivate(false). Rooms that are created in any other way do not call f. If
+// [Kind.CreatedBy] excludes clients, they cannot choose the room's name.
 func OnCreate[H Handler, In any](f func(h H, r Room, settings In) error) Route {
 	return settingsRoute(route.Create, f)
 }

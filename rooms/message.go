@@ -12,8 +12,9 @@ import (
 // Messages from one room to another are handled exactly once and in order,
 // despite crashes and migrations. A message leaves when the state that sent it
 // is durable, and waits for as long as the target is unreachable, even if the
-// sender closes. It starts a target that is only in the store. It creates a
-// missing target, unless [Kind.CreatedBy], [Kind.Names] or [Kind.PerUser] forbid that.
+// sender closes. It starts a target that is only in the store. If the target
+// has ended or has never existed, the message fails with [ErrNoRoom], unless
+// [Kind.CreatedBy] lets [Rooms] create it.
 //
 // Every message has exactly one outcome, a reply or an error, which the sender
 // receives later with [OnReply]. So to move an item, remove it when Send succeeds,
@@ -26,10 +27,9 @@ import (
 // A fake Room in a test can support Send by implementing the method
 // SendMessage(to string, data []byte) error.
 //
-// A message to a room that has just closed fails with [ErrNoRoom]. Once that
-// room's last messages are settled, it counts as missing. A message also fails so
-// if no host has served the target's kind for 10 s, unless the target is in the
-// store. If the store has lost the target, the message waits.
+// A message also fails with ErrNoRoom if no host has served the target's kind for
+// 10 s, unless the target is in the store. If the store has lost the target, the
+// message waits.
 //
 // Until a room's messages are delivered, it stays in memory, and its name stays
 // taken even if it has closed. If a room with [None] crashes, its unsent messages

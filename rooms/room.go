@@ -80,7 +80,11 @@ type Room interface {
 	// can still resume.
 	SetLocked(locked bool)
 	// SetPrivate sets whether the room is hidden from matchmaking and room lists.
-	// A private room can still be joined by name.
+	// A private room can still be joined by name, unless the backend has created it
+	// and issued a ticket for it.
+	//
+	// A new room is private, unless quick play or a join by name has created it, or
+	// a [Transfer] with To.Find or To.Name.
 	SetPrivate(private bool)
 	// Kick removes a member and calls Leave for it. The player receives at most
 	// 256 bytes of reason.

@@ -123,7 +123,11 @@ func OnCommand[H Handler, In, Out any](f func(h H, r Room, in In) (Out, error)) 
 // none. The data comes from the client unless [LedFrom] names a room. A
 // transfer whose data has none of the fields of In is rejected; struct{} ignores it.
 func OnJoin[H Handler, In any](f func(h H, r Room, m Member, data In) error) Route {
-	return Route(route.New[H, In, any](route.Join, func(e route.Event) ([]byte, error) {
+	return memberRoute(route.Join, f)
+}
+
+func memberRoute[H Handler, In any](role route.Role, f func(h H, r Room, m Member, data In) error) Route {
+	return Route(route.New[H, In, any](role, func(e route.Event) ([]byte, error) {
 		data, err := route.DecodeResult[In](e.Data)
 		if err != nil {
 			return nil, err

@@ -15,7 +15,7 @@ import (
 func Alarms() []api.Kind {
 	return []api.Kind{
 		{Name: "driver", New: func() api.Handler { return new(driver) }, EmptyAfter: time.Hour},
-		{Name: "clock", New: func() api.Handler { return new(clock) }, EmptyAfter: time.Second},
+		{Name: "clock", New: func() api.Handler { return new(clock) }, EmptyAfter: time.Second, CreatedBy: api.Rooms},
 	}
 }
 

@@ -15,11 +15,12 @@ import (
 // Messages returns the kinds of the benchmark of messages between rooms.
 func Messages() []api.Kind {
 	relays := func() api.Handler { return new(relay) }
+	const anybody = api.Clients | api.Rooms
 	tasks := map[string]api.TaskFunc{"call": call}
 	return []api.Kind{
-		{Name: "journaled", New: relays, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour},
-		{Name: "checkpointed", New: relays, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour},
-		{Name: "large", New: largeRelay, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour},
+		{Name: "journaled", New: relays, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour, CreatedBy: anybody},
+		{Name: "checkpointed", New: relays, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
+		{Name: "large", New: largeRelay, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
 		{Name: "sender", New: func() api.Handler { return new(sender) }, Durability: api.None()},
 	}
 }

@@ -23,11 +23,9 @@ func (b *bank) State() any { return b }
 
 func TestVetPrintsTheWarningsOfAHost(t *testing.T) {
 	handler, only := func() rooms.Handler { return &bank{} }, &bank{}
-	configure := rooms.OnConfigure(func(*bank, rooms.Room, int) error { return nil })
 	var out, said bytes.Buffer
 	host.OfflineCommand("game", []string{"describe"}, &out, &said,
 		rooms.Kind{Name: "plain", New: handler},
-		rooms.Kind{Name: "match", New: handler, Routes: []rooms.Route{configure}},
 		rooms.Kind{Name: "bank", New: func() rooms.Handler { return only }})
 	var d schema.Program
 	if err := json.Unmarshal(out.Bytes(), &d); err != nil {
@@ -36,7 +34,7 @@ func TestVetPrintsTheWarningsOfAHost(t *testing.T) {
 	if err := checkKinds(t.Context(), os.Args[0], &d, cli.Streams{Out: io.Discard, Err: &said}); err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]bool{"kind match: any client can create": true, "kind bank: likely mistake": true, "kind plain": false} {
+	for text, want := range map[string]bool{"kind bank: likely mistake": true, "kind plain": false} {
 		if strings.Contains(said.String(), text) != want {
 			t.Errorf("want %q: %t, got:\n%s", text, want, &said)
 		}

@@ -91,6 +91,14 @@ func runClose(ctx context.Context, args []string, std Streams) int {
 		})
 }
 
+func runStop(ctx context.Context, args []string, std Streams) int {
+	return roomCommand(ctx, args, std, "stop", "KIND/ROOM", "Stops a room that runs without members. It keeps its state, and runs again when a player joins.",
+		func(*flags.Set) {},
+		func(ctx context.Context, o *opsFlags, given []string) error {
+			return o.act(ctx, std.Out, admin.Stop, api.RoomOrder{Room: given[0]}, given[0]+" is stopped")
+		})
+}
+
 func registerReason(reason *string) func(*flags.Set) {
 	return func(f *flags.Set) { f.String(reason, "reason", *reason, "TEXT", "message for the players") }
 }
@@ -146,6 +154,9 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 			fmt.Fprintf(w, "num.%s\t%g\n", display.Printable(k), r.Numbers[k])
 		}
 		printCost(w, r.Cost)
+		if r.Lasting {
+			fmt.Fprintln(w, "lasting\truns without members, also after a crash")
+		}
 		printAlarm(w, r.Alarm)
 		if len(r.Failed) > 0 {
 			fmt.Fprintf(w, "failed calls\tsince %s; see %s\n", r.Failed[0].Since.Local().Format(time.DateTime), o.program.reword("limpet failed"))

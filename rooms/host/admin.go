@@ -116,6 +116,14 @@ func (o commands) Close(ctx context.Context, q api.RoomOrder) error {
 	return o.host.Commands.CloseRoom(ctx, wire.RoomID(q.Room), q.Reason)
 }
 
+func (o commands) Stop(ctx context.Context, q api.RoomOrder) error {
+	return o.host.Commands.StopRoom(ctx, wire.RoomID(q.Room))
+}
+
+func (o commands) TicketIssued(ctx context.Context, q api.RoomOrder) error {
+	return o.host.Commands.TicketIssued(ctx, wire.RoomID(q.Room))
+}
+
 func (o commands) Kick(ctx context.Context, q api.RoomOrder) error {
 	return o.host.Commands.Kick(ctx, wire.RoomID(q.Room), wire.MemberID(q.Member), q.Reason)
 }

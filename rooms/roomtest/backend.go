@@ -3,6 +3,7 @@ package roomtest
 import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -14,6 +15,7 @@ import (
 func Create(t T, kind rooms.Kind, settings any) (*Room, error) {
 	t.Helper()
 	rt := newWorld(t).add(checkKind(t, kind), "test")
+	rt.access = maker.AwaitsTickets
 	if err := rt.createWith(payload(t, settings)); err != nil {
 		return nil, err
 	}

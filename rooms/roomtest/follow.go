@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -22,7 +23,7 @@ func (w *World) reserveSeats(from wire.RoomID, o transfer.SeatRequest) (transfer
 		if w.kinds[o.Room.Kind()].PerUser && !o.ForOwner && !o.Joined {
 			return transfer.SeatResponse{}, actor.ErrStrangers
 		}
-		create = &creation{labels: o.Labels, settings: o.Settings, request: o.ID}
+		create = &creation{Request: maker.Request{By: maker.Transfer, Settings: o.Settings, Public: true}, labels: o.Labels, request: o.ID}
 	}
 	target, err := w.open(o.Room, create)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/mistake"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 )
@@ -264,7 +265,7 @@ func (g *Game) prepare() error {
 				g.Join = append(g.Join, k.Name+"/"+name)
 			}
 		}
-		playersCreate := k.CreatedBy < rooms.Backend || route.Has(k.Routes, route.Create)
+		playersCreate := maker.RuleOf(&k).Check(maker.Request{By: maker.QuickPlay}) == nil || route.Has(k.Routes, route.Create)
 		if !given && len(k.Names) == 0 && playersCreate {
 			g.Join = append(g.Join, k.Name)
 		}

@@ -284,7 +284,7 @@ func (g *breeder) Input(r rooms.Room, m rooms.Member, data []byte) {
 }
 
 func TestFloodThatCreatesRoomsEnds(t *testing.T) {
-	kind := rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }}
+	kind := rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }, CreatedBy: rooms.Clients | rooms.Rooms}
 	count := func(w *roomtest.World) error { return fmt.Errorf("%d rooms", len(w.Rooms("breeder"))) }
 	for input, want := range map[string]string{"rematch": "AtRest: 2 rooms", "send": "AtRest: 33 rooms"} {
 		wantFinding(t, fuzzAfter(t, "ann join breeder\nann flood-input breeder "+input, roomtest.Game{Kinds: []rooms.Kind{kind}, AtRest: count}), want)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -14,10 +15,11 @@ import (
 
 // creation describes a room that is created if it does not exist.
 type creation struct {
-	labels   map[string]string
-	settings []byte
-	request  wire.Instance
-	creator  actor.Creator
+	maker.Request
+	labels  map[string]string
+	request wire.Instance
+	creator actor.Creator
+	byTest  bool // the test itself wants the room, whatever its kind allows
 }
 
 // open returns the running room with the given ID. It loads the room or, unless
@@ -44,12 +46,16 @@ func (w *World) open(id wire.RoomID, create *creation) (*Room, error) {
 	if create == nil {
 		return nil, wire.Refuse(wire.CodeNoRoom, "no such room")
 	}
+	if e := w.makers[kind.Name].Check(create.Request); e != nil && !create.byTest {
+		return nil, e
+	}
 	rt := w.add(kind, id.Name())
-	rt.labels, rt.request, rt.creator = create.labels, create.request, create.creator
+	rt.labels, rt.request, rt.creator, rt.access = create.labels, create.request, create.creator, create.Access()
+	rt.wanted = create.By == maker.Backend || len(kind.Names) > 0
 	if last != nil {
 		rt.epoch = last.epoch
 	}
-	if err := rt.createWith(create.settings); err != nil {
+	if err := rt.createWith(create.Settings); err != nil {
 		w.remove(rt)
 		return nil, err
 	}
@@ -112,22 +118,36 @@ func (rt *Room) ended() bool {
 	return closed && !rt.actor.Needs().Open || rt.unloaded && rt.kind.Durability.Interval() == 0
 }
 
-// noteIdle schedules the unloading of a room that has become idle.
+// noteIdle schedules the unloading of a room that is empty. From then on, it rests until it is idle.
 func (rt *Room) noteIdle() {
+	if rt.w.lone() {
+		return
+	}
+	if rt.wanted || rt.actor.Admitted() || rt.actor.UsedByMessages() {
+		rt.actor.Used()
+	}
 	_, closed := rt.Closed()
-	if rt.w.lone() || closed || !rt.idle() {
+	switch received := rt.actor.TakeReceived(); {
+	case closed || rt.actor.Needs().InUse:
 		rt.unloadAt = time.Time{}
-	} else if rt.unused && rt.actor.RejectedCreator() {
+	case rt.unused && rt.actor.RejectedCreator() && rt.idle():
 		rt.unloadAt = rt.w.now
-	} else if rt.unloadAt.IsZero() {
+	case received || rt.unloadAt.IsZero():
 		rt.unloadAt = rt.w.now.Add(rt.actor.EmptyAfter(rt.unused))
 	}
+	rt.actor.Rest(rt.w.now, rt.overdue())
 }
+
+// overdue reports whether the room's EmptyAfter is over.
+func (rt *Room) overdue() bool { return !rt.unloadAt.IsZero() && !rt.unloadAt.After(rt.w.now) }
 
 // next returns when wake is due, or zero.
 func (rt *Room) next() time.Time {
 	if rt.unloaded {
 		return rt.actor.Needs().Alarm
+	}
+	if rt.actor.Rests() && !rt.idle() {
+		return rt.actor.Next()
 	}
 	return earlier(rt.actor.Next(), rt.unloadAt)
 }
@@ -140,7 +160,7 @@ func (rt *Room) wake() {
 	rt.actor.Tick(rt.w.now)
 	rt.endEvent()
 	rt.shareIfOverdue()
-	if !rt.unloadAt.IsZero() && !rt.unloadAt.After(rt.w.now) {
+	if rt.overdue() && rt.idle() {
 		rt.unload()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -19,17 +20,18 @@ func (w *World) CreateAs(user, room string, settings, data any) (*Player, error)
 	if !named {
 		id = w.newID(room)
 	}
-	create := &creation{settings: payload(w.t, settings), creator: actor.Creator{Member: wire.MemberID(w.players + 1), Player: user}}
-	if n := len(create.settings); n > wire.MaxPayload {
+	create := &creation{
+		Request: maker.Request{By: maker.Player, Settings: payload(w.t, settings), Named: named},
+		creator: actor.Creator{Member: wire.MemberID(w.players + 1), Player: user},
+	}
+	if n := len(create.Settings); n > wire.MaxPayload {
 		return nil, wire.Refuse(wire.CodeTooBig, fmt.Sprintf("settings of %d bytes: want at most %d", n, wire.MaxPayload))
 	}
 	if last := w.byID[id]; last != nil && !last.ended() {
 		return nil, wire.Refuse(wire.CodeRoomExists, "room exists")
 	}
-	if k, known := w.kinds[id.Kind()]; known {
-		if err := actor.CheckCreator(&k, named); err != nil {
-			return nil, err
-		}
+	if e := w.makers[id.Kind()].Check(create.Request); e != nil && w.kinds[id.Kind()].New != nil {
+		return nil, e
 	}
 	return w.enter(id, create, user, data, nil)
 }
@@ -39,7 +41,7 @@ func (rt *Room) MaxMembers() int { return rt.actor.MaxMembers() }
 
 // quickPlay adds a player to the oldest open room of a kind that accepts it, or to a
 // new room.
-func (w *World) quickPlay(kind string, create *creation, user string, data, claims any) (*Player, error) {
+func (w *World) quickPlay(kind string, user string, data, claims any) (*Player, error) {
 	w.t.Helper()
 	var refusal error
 	for _, rt := range w.Rooms(kind) {
@@ -55,7 +57,8 @@ func (w *World) quickPlay(kind string, create *creation, user string, data, clai
 		}
 		refusal = err
 	}
-	if refusal != nil && create == nil {
+	create := &creation{Request: maker.Request{By: maker.QuickPlay}}
+	if refusal != nil && w.makers[kind].Check(create.Request) != nil {
 		return nil, refusal
 	}
 	return w.enter(w.newID(kind), create, user, data, claims)

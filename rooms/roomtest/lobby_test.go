@@ -59,7 +59,7 @@ func (d *den) decamp(r rooms.Room, _ rooms.Member, in Decamp) (err error) {
 
 func denKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "den", New: func() rooms.Handler { return &den{} }, MaxMembers: 8, MaxSpectators: 5,
+		Name: "den", New: func() rooms.Handler { return &den{} }, MaxMembers: 8, MaxSpectators: 5, CreatedBy: rooms.Clients,
 		Routes: []rooms.Route{rooms.OnCreate((*den).create), rooms.OnInput((*den).decamp)},
 	}
 }

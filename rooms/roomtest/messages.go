@@ -1,9 +1,9 @@
 package roomtest
 
 import (
-	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -39,8 +39,8 @@ func (w *World) carry(p *mail.Packet, late bool) {
 		return
 	}
 	var create *creation
-	if k := w.kinds[id.Kind()]; p.Creates() && k.CreatedBy != rooms.Backend && !k.PerUser {
-		create = &creation{}
+	if k := w.kinds[id.Kind()]; p.Creates() && (maker.ByMessage(&k) || len(k.Names) > 0) {
+		create = &creation{Request: maker.Request{By: maker.Message}}
 	}
 	if late && (create != nil || before != nil && !before.ended()) {
 		return

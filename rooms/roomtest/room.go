@@ -39,6 +39,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/mistake"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -74,6 +75,8 @@ type Room struct {
 	labels       map[string]string // of a new room
 	request      wire.Instance     // that created the room
 	creator      actor.Creator
+	access       maker.Access
+	wanted       bool // it stays even if it rejects its first player
 	unloaded     bool
 	down         bool                      // within CrashFor
 	crashedAt    time.Time                 // zero once the room is restored
@@ -175,7 +178,7 @@ func (rt *Room) startWith(settings []byte) error {
 		rt.gateways[i] = &gateway{rt: rt, handle: wire.Handle(i + 1)}
 	}
 	cfg := actor.Config{
-		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator,
+		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator, Access: rt.access,
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
 		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },

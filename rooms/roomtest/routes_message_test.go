@@ -43,7 +43,7 @@ func (c *courier) bought(_ rooms.Room, _ string, _ Buy, _ any, err error) {
 }
 
 func TestRoutesForMessagesAndReplies(t *testing.T) {
-	w := roomtest.NewWorld(t, rooms.Kind{Name: "courier", New: func() rooms.Handler { return &courier{} }, Durability: rooms.Journal(),
+	w := roomtest.NewWorld(t, rooms.Kind{Name: "courier", New: func() rooms.Handler { return &courier{} }, Durability: rooms.Journal(), CreatedBy: rooms.Clients | rooms.Rooms,
 		Routes: []rooms.Route{
 			rooms.OnInput((*courier).send), rooms.OnMessage((*courier).weigh), rooms.OnReply((*courier).weighed), rooms.OnReply((*courier).bought),
 		}})

@@ -6,7 +6,7 @@ import (
 
 // Spectate adds a spectator; see [rooms.Kind.MaxSpectators]. It receives messages
 // and state as the clock passes the kind's SpectatorDelay, and can leave and
-// reconnect, but not send. data reaches only Admit. The test fails if the room
+// reconnect, but not send. data is its join data. The test fails if the room
 // rejects the spectator.
 func (rt *Room) Spectate(user string, data any) *Player {
 	rt.t.Helper()

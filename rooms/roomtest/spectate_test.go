@@ -48,6 +48,7 @@ func finalKind(d rooms.Durability, delay time.Duration) rooms.Kind {
 	return rooms.Kind{
 		Name: "final", New: func() rooms.Handler { return new(cupFinal) }, Durability: d, MaxMembers: 1,
 		MaxSpectators: 2, SpectatorDelay: delay, SpectatorReach: math.Inf(1),
+		Routes: []rooms.Route{rooms.OnSpectate(func(*cupFinal, rooms.Room, rooms.Member, []byte) error { return nil })},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -50,7 +51,7 @@ func (rt *Room) findTarget(q transfer.TargetRequest) (wire.RoomID, error) {
 	before := w.byID[q.Room]
 	var create *creation
 	if !q.Existing {
-		create = &creation{labels: q.Labels, settings: q.Settings, request: q.ID}
+		create = &creation{Request: maker.Request{By: maker.Transfer, Settings: q.Settings, Public: !q.Private}, labels: q.Labels, request: q.ID}
 	}
 	target, err := w.open(q.Room, create)
 	if err != nil {

@@ -140,7 +140,7 @@ const portGrace = 10 * time.Second
 
 func portKind(name string, d rooms.Durability) rooms.Kind {
 	return rooms.Kind{
-		Name: name, Durability: d, MaxMembers: 3, Grace: portGrace, EmptyAfter: time.Hour,
+		Name: name, Durability: d, MaxMembers: 3, Grace: portGrace, EmptyAfter: time.Hour, OptionalSettings: true,
 		New: func() rooms.Handler { return &port{Cargo: map[string]string{}} },
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -23,12 +24,13 @@ import (
 //
 // A World must be used only from the test's goroutine.
 type World struct {
-	t     T
-	kinds map[string]rooms.Kind // nil in the world of a lone room, from New
-	now   time.Time
-	rooms []*Room // in order of creation; closed ones stay
-	byID  map[wire.RoomID]*Room
-	net   network
+	t      T
+	kinds  map[string]rooms.Kind // nil in the world of a lone room, from New
+	makers map[string]maker.Rule // by kind
+	now    time.Time
+	rooms  []*Room // in order of creation; closed ones stay
+	byID   map[wire.RoomID]*Room
+	net    network
 
 	observer       observer
 	exposesCrashes bool // rooms do not wait for their players after a crash; for tests of Fuzz
@@ -64,12 +66,13 @@ func (w *World) serve(kinds []rooms.Kind) {
 func (w *World) addKinds(kinds []rooms.Kind) {
 	t := w.t
 	t.Helper()
-	w.kinds = map[string]rooms.Kind{}
+	w.kinds, w.makers = map[string]rooms.Kind{}, map[string]maker.Rule{}
 	for _, k := range kinds {
 		if _, twice := w.kinds[k.Name]; twice {
 			t.Fatalf("two kinds are named %s", k.Name)
 		}
 		w.kinds[k.Name] = checkKind(t, k, kinds...)
+		w.makers[k.Name] = maker.RuleOf(&k)
 	}
 }
 
@@ -95,13 +98,14 @@ func (w *World) Advance(d time.Duration) {
 }
 
 // Room returns the latest room with the given ID (KIND/NAME), even if it is
-// closed or unloaded. If there has been none, it creates one, as a backend does.
+// closed or unloaded. If there has been none, it creates one without settings,
+// as a backend does with "public".
 func (w *World) Room(id string) *Room {
 	w.t.Helper()
 	if rt := w.byID[wire.RoomID(id)]; rt != nil {
 		return rt
 	}
-	rt, err := w.open(wire.RoomID(id), &creation{})
+	rt, err := w.open(wire.RoomID(id), &creation{Request: maker.Request{By: maker.Backend, Public: true}, byTest: true})
 	if err != nil {
 		w.t.Fatalf("create room %s: %v", id, err)
 	}
@@ -147,16 +151,12 @@ func (w *World) TryJoinAs(room string, id Identity, data any) (*Player, error) {
 func (w *World) join(room, user string, data, claims any) (*Player, error) {
 	w.t.Helper()
 	kind, _, named := strings.Cut(room, "/")
-	var create *creation
-	if w.kinds[kind].CreatedBy < rooms.Backend {
-		create = &creation{}
-	}
 	if w.kinds[room].PerUser {
 		room = rooms.UserRoom(kind, user)
 	} else if !named {
-		return w.quickPlay(kind, create, user, data, claims)
+		return w.quickPlay(kind, user, data, claims)
 	}
-	return w.enter(wire.RoomID(room), create, user, data, claims)
+	return w.enter(wire.RoomID(room), &creation{}, user, data, claims)
 }
 
 // enter adds a player to a room, which it opens. A room that it creates is deleted if it

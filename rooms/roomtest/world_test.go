@@ -109,7 +109,7 @@ func TestWorldUnloadsEmptyRooms(t *testing.T) {
 		durability rooms.Durability
 		inputs     int
 	}{{rooms.Journal(), 1}, {rooms.Checkpoint(time.Hour), 1}, {rooms.None(), 0}} {
-		w := roomtest.NewWorld(t, rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: c.durability})
+		w := roomtest.NewWorld(t, rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: c.durability, CreatedBy: rooms.Clients})
 		ann := w.Join("duel/a", "ann", nil)
 		ann.Input("hit")
 		ann.Leave()

@@ -267,7 +267,7 @@ func newDockBuild[Crate any](c *customs) dockBuild {
 	return dockBuild{
 		kind: rooms.Kind{
 			New: func() rooms.Handler { return &dock[Crate]{customs: c} }, Routes: routes, Tasks: map[string]rooms.TaskFunc{"ship": ship},
-			CreatedBy: rooms.Clients, Grace: 2 * time.Second,
+			CreatedBy: rooms.Clients | rooms.Rooms, Grace: 2 * time.Second,
 		},
 		pack: func(id string) any { return packCrate[Crate](id) },
 		serve: func(r *http.Request, e Errand) (err error) {

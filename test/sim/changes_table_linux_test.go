@@ -114,6 +114,7 @@ var kindOptions = []kindOption{
 	{"ResumeBytes", func(k *rooms.Kind) { k.ResumeBytes = 1 << 10 }, true},
 	{"Mailbox", func(k *rooms.Kind) { k.Mailbox = 16 }, true},
 	{"MaxRewind", func(k *rooms.Kind) { k.MaxRewind = 400 * time.Millisecond }, true},
+	{"OptionalSettings", func(k *rooms.Kind) { k.OptionalSettings = true }, false},
 	{"MaxSpectators", func(k *rooms.Kind) { k.MaxSpectators = 1 }, true},
 	{"SpectatorDelay", func(k *rooms.Kind) { k.MaxSpectators, k.SpectatorDelay = 1, time.Second }, true},
 	{"SpectatorReach", func(k *rooms.Kind) { k.MaxSpectators, k.SpectatorReach = 1, 10 }, true},

@@ -37,7 +37,7 @@ type puppet struct {
 }
 
 func puppetKind(name string, d rooms.Durability, c cues) rooms.Kind {
-	return rooms.Kind{Name: name, Durability: d, Grace: longGrace, New: func() rooms.Handler { return &puppet{cues: c} }}
+	return rooms.Kind{Name: name, Durability: d, Grace: longGrace, CreatedBy: rooms.Clients | rooms.Rooms, New: func() rooms.Handler { return &puppet{cues: c} }}
 }
 
 func (p *puppet) call(name string, r rooms.Room, m rooms.Member) {

@@ -83,6 +83,7 @@ var workloadKinds = []workloadKind{
 	{clusterBackupsName, newClusterBackups},
 	{"canvas", newCanvas},
 	{"defaults", newDefaults},
+	{"worlds", newWorlds},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
@@ -136,5 +137,5 @@ var expectedCounts = []string{
 	"sign-ins", "sign-outs", "deleted accounts", "moved logins", "lost responses of sign-ins",
 	"client versions", "paths replaced in time",
 	"lobbies", "followed rematches", "refused lobbies",
-	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits", "prizes",
+	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits", "prizes", "worlds",
 }

@@ -508,7 +508,7 @@ export interface Client {
    * resolves.
    */
   join<K extends KindWithoutJoinType>(kind: K, name?: string, options?: JoinOptions): Promise<Room<K>>;
-  join<K extends KindName>(kind: K, name?: string, options?: JoinOptions<JoinData<K>>): Promise<Room<K>>;
+  join<K extends KindName>(kind: K, name?: string, options?: JoinOptions<JoinData<K>> | (JoinOptions & { mode: 'spectate' })): Promise<Room<K>>;
   join<K extends string>(kind: string extends K ? K : never, name?: string, options?: JoinOptions): Promise<Room>;
   /**
    * Creates a room with settings for its kind's `rooms.OnCreate`, at most 64 KiB, and joins it. If the game refuses, it

@@ -23,6 +23,7 @@ var (
 	hostCommand         = hostCall(backendCallPrefix+"command", api.Host.Command)
 	hostRecall          = hostCall(backendCallPrefix+"recall", api.Host.Recall)
 	hostMadeBy          = hostCall(backendCallPrefix+"made_by", api.Host.MadeBy)
+	hostTicketIssued    = hostCall(backendCallPrefix+"ticket_issued", done(api.Host.TicketIssued))
 	hostLastIncarnation = hostCall(backendCallPrefix+"last_incarnation", api.Host.LastIncarnation)
 	hostListRooms       = hostCall(backendCallPrefix+"list", listHere)
 )
@@ -61,6 +62,11 @@ func (b backendHosts) Command(ctx context.Context, id directory.NodeID, o api.Co
 
 func (b backendHosts) MadeBy(ctx context.Context, id directory.NodeID, o api.MadeByOrder) (bool, error) {
 	return hostMadeBy.atID(ctx, b.s, id, o)
+}
+
+func (b backendHosts) TicketIssued(ctx context.Context, id directory.NodeID, o api.RoomOrder) error {
+	_, err := hostTicketIssued.atID(ctx, b.s, id, o)
+	return err
 }
 
 func (b backendHosts) Room(ctx context.Context, id directory.NodeID, o api.RoomOrder) (api.RoomDetail, error) {

@@ -62,7 +62,7 @@ func (s *server) bringBack(ctx context.Context, o api.BringBackOrder) (a api.Imp
 			err = s.putIntoService(ctx, hosts, o)
 			s.forget(ctx, api.RoomOrder{Room: o.Room})
 		default:
-			var made directory.Made
+			made := directory.Made{ForRestore: true}
 			_, _ = rand.Read(made.ID[:]) // it never fails
 			_, err = s.Rooms.Resolve(ctx, directory.Request{Room: id, Mode: wire.ModeCreate, Make: &made})
 		}

@@ -25,6 +25,8 @@ type Host interface {
 	// ShownState returns a room's shared state as all members see it or, if Member is set, as that member does.
 	ShownState(context.Context, RoomOrder) (ShownState, error)
 	Close(context.Context, RoomOrder) error
+	// Stop has a room without members unloaded, even if it is a lasting one.
+	Stop(context.Context, RoomOrder) error
 	Kick(context.Context, RoomOrder) error
 	// FailedCalls returns the selected calls. So do RetryCalls, which makes them due, and DiscardCalls.
 	FailedCalls(context.Context, CallsOrder) (FailedCalls, error)
@@ -49,6 +51,8 @@ type Host interface {
 	Recall(context.Context, CommandOrder) (Recalled, error)
 	// MadeBy reports whether a given request created a live room.
 	MadeBy(context.Context, MadeByOrder) (bool, error)
+	// TicketIssued closes a live room that the backend has made to those without a ticket.
+	TicketIssued(context.Context, RoomOrder) error
 	// Rooms lists the live rooms by name. Journaled rooms are listed in their durable state.
 	Rooms(context.Context) ([]RoomInfo, error)
 

@@ -63,6 +63,7 @@ type RoomInfo struct {
 	Connected   int               `json:"connected"`
 	Spectators  int               `json:"spectators,omitempty"`
 	Open        bool              `json:"open"`
+	Lasting     bool              `json:"lasting,omitempty"` // it runs without members, and again after a crash
 	Labels      map[string]string `json:"labels,omitempty"`
 	Age         float64           `json:"age"`     // of this instance
 	Saves       uint64            `json:"saves"`   // checkpoints of all instances

@@ -42,6 +42,7 @@ type Finder interface {
 type Hosts interface {
 	Command(context.Context, directory.NodeID, api.CommandOrder) ([]byte, error)
 	MadeBy(context.Context, directory.NodeID, api.MadeByOrder) (bool, error)
+	TicketIssued(context.Context, directory.NodeID, api.RoomOrder) error
 	Room(context.Context, directory.NodeID, api.RoomOrder) (api.RoomDetail, error)
 	ShownState(context.Context, directory.NodeID, api.RoomOrder) (api.ShownState, error)
 

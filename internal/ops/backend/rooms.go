@@ -28,6 +28,7 @@ type NewRoom struct {
 	Name     string            `json:"name,omitempty"` // random if empty
 	Labels   map[string]string `json:"labels,omitempty"`
 	Settings json.RawMessage   `json:"settings,omitempty"` // for the handler's Configure
+	Public   bool              `json:"public,omitempty"`   // lists and quick play offer the room
 }
 
 // Room summarizes a room.
@@ -118,7 +119,8 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 		}
 	}
 	if !first.Found {
-		if err := s.create(ctx, room, directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id, RandomName: isUnnamed}); err != nil {
+		made := directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id, RandomName: isUnnamed, Public: q.Public}
+		if err := s.create(ctx, room, made); err != nil {
 			return a, err
 		}
 	}

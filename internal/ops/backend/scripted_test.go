@@ -80,6 +80,8 @@ func (s *scripted) MadeBy(context.Context, directory.NodeID, api.MadeByOrder) (b
 	return true, next(&s.answers)
 }
 
+func (s *scripted) TicketIssued(context.Context, directory.NodeID, api.RoomOrder) error { return nil }
+
 func (s *scripted) Room(context.Context, directory.NodeID, api.RoomOrder) (d api.RoomDetail, _ error) {
 	d.Room, d.Epoch, d.Incarnation = "chat/x", next(&s.epochs), 5
 	d.Members = int(d.Epoch)

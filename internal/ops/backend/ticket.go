@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
@@ -64,8 +65,23 @@ func (s *server) issueTicket(r *http.Request, q NewTicket) (t Ticket, err error)
 	claims := ticket.Claims{User: q.User, Expires: t.Expires.Unix(), Data: q.Data,
 		Limpet: ticket.Grant{Rooms: []string{string(room)}, Seat: q.Seat}}
 	claims.Limpet.Incarnation, claims.Limpet.After = s.ticketIncarnation(r.Context(), room)
-	t.Ticket, err = s.SignTicket(claims)
+	if t.Ticket, err = s.SignTicket(claims); err == nil && claims.Limpet.Incarnation != 0 {
+		err = s.tellRoom(r.Context(), room)
+	}
 	return t, err
+}
+
+// tellRoom closes a room to those without a ticket, before anybody can learn its name from one.
+func (s *server) tellRoom(ctx context.Context, room wire.RoomID) error {
+	tell := func(ctx context.Context, at directory.NodeID, o api.RoomOrder) (Nothing, error) {
+		return Nothing{}, ignoreOldHost(s.Hosts.TicketIssued(ctx, at, o))
+	}
+	find := directory.Request{Room: room, Mode: wire.ModeJoin}
+	_, err := atRoom(ctx, s.Rooms, find, tell, api.RoomOrder{Room: string(room)}, true, new(dispatch.Delivery))
+	if err == nil || dispatch.IsNoRoom(err) { // the ticket has ended with its room
+		return nil
+	}
+	return noEffect(err)
 }
 
 // ticketIncarnation returns the Incarnation and After of a ticket.Grant. If the cluster does not respond, the ticket is

@@ -1,6 +1,9 @@
 package query
 
-import "strings"
+import (
+	"strconv"
+	"strings"
+)
 
 // Room is a snapshot of one live room, as its host last observed it.
 type Room struct {
@@ -9,6 +12,7 @@ type Room struct {
 	Labels  map[string]string // must not be modified
 	Numbers []Number          // reported by the room's code
 	Open    bool              // accepts new members
+	Lasting bool              // runs without members
 
 	Members, Max, Connected int
 
@@ -68,12 +72,8 @@ var columns = []column{
 	{name: "name", text: func(r *Room) string { return r.Name }},
 	{name: "host", text: func(r *Room) string { return r.Host }},
 	{name: "build", text: func(r *Room) string { return r.Build }},
-	{name: "open", text: func(r *Room) string {
-		if r.Open {
-			return "true"
-		}
-		return "false"
-	}},
+	{name: "open", text: func(r *Room) string { return strconv.FormatBool(r.Open) }},
+	{name: "lasting", text: func(r *Room) string { return strconv.FormatBool(r.Lasting) }},
 	{name: "user", users: true},
 	{name: "members", number: always(func(r *Room) float64 { return float64(r.Members) })},
 	{name: "max", number: always(func(r *Room) float64 { return float64(r.Max) })},

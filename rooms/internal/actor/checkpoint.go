@@ -76,6 +76,8 @@ type saved struct {
 	Seating savedSeating     `cbor:"130,keyasint,omitzero"`
 	Sequel  *spectate.Sequel `cbor:"131,keyasint,omitempty"`
 
+	RunsUntil instant `cbor:"132,keyasint,omitempty"` // see empty.go
+
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
 	Failed   *failed.Saved `cbor:"92,keyasint,omitempty"`

@@ -15,7 +15,7 @@ import (
 type CheckpointSummary struct {
 	Members []SavedMember
 	// Tasks is the number of pending tasks. Unfinished is set if the room has
-	// pending tasks, transfers or messages, and so has work to do even without members.
+	// pending tasks, transfers or messages or is lasting, and so has work to do even without members.
 	Tasks      int
 	Unfinished bool
 	Outbox     int       // messages that their targets have not acknowledged

@@ -120,12 +120,6 @@ func (r *Room) commandRefusal(err error) *wire.Error {
 	return wire.Refuse(wire.CodeRefused, "the room rejected the command or settings")
 }
 
-// TakesSettings reports whether a kind's rooms accept settings.
-func TakesSettings(k rooms.Kind) bool {
-	var g game
-	return g.make(k) == nil && g.configurer(&k) != nil
-}
-
 // configure applies the settings of a new room, and records the request that
 // created it.
 func (r *Room) configure(request wire.Instance, settings []byte) error {

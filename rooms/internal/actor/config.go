@@ -7,6 +7,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -23,6 +24,7 @@ type Config struct {
 	Labels      map[string]string // for a new room
 	Settings    []byte            // for a new room
 	Creator     Creator           // set if Settings are a player's
+	Access      maker.Access      // for a new room
 	Request     wire.Instance     // ID of the request that created the room, for Room.HasReceipt; may be zero
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
@@ -20,18 +19,6 @@ import (
 type Creator struct {
 	Member wire.MemberID // as which it will join; 0 if there is no such player
 	Player string        // see Player.PlayerKey
-}
-
-// CheckCreator returns an error unless a player may create a room of kind k with
-// settings. named is set if the player has chosen its name.
-func CheckCreator(k *rooms.Kind, named bool) error {
-	switch {
-	case !route.Has(k.Routes, route.Create):
-		return wire.Refuse(wire.CodeUnauthorized, "players cannot create rooms of this kind with settings: it has no rooms.OnCreate")
-	case len(k.Names) > 0, named && k.CreatedBy >= rooms.Backend:
-		return wire.Refuse(wire.CodeUnauthorized, "players cannot choose the name of a room of this kind")
-	}
-	return nil
 }
 
 // create applies a player's settings to a new room. Any failure is that player's
@@ -67,7 +54,7 @@ func (r *Room) applyCreation(e *Entry) error {
 	s.Creator, s.FirstUntil = wire.MemberID(binary.BigEndian.Uint64(e.Instance[:])), instantOf(r.now.Add(creatorWait))
 	r.enter(nil, 0)
 	defer r.guard()
-	to, _ := route.First(r.cfg.Kind.Routes, route.Create) // see CheckCreator
+	to, _ := route.First(r.cfg.Kind.Routes, route.Create) // see maker.Rule
 	_, err := to.Call(route.Event{Handler: r.game.handler, Room: r, Data: e.Data})
 	return err
 }

@@ -111,7 +111,7 @@ func Check(k rooms.Kind) error {
 		return fmt.Errorf("kind %s: TickRate is %d, but handler %T has no method Tick(rooms.Room, time.Duration)",
 			k.Name, k.TickRate, g.handler)
 	}
-	if err := g.checkSaved(k); err != nil {
+	if err := errors.Join(g.checkSaved(k), g.checkSpectators(&k)); err != nil {
 		return fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	return nil

@@ -227,6 +227,7 @@ func (m *messaging) apply() {
 // receive passes a message to its service, and stores the outcome.
 func (m *messaging) receive(e *mail.Event) {
 	r := m.room
+	r.received = r.received || e.Peer.Room != r.cfg.Room
 	var data []byte
 	var err error
 	switch {

@@ -63,7 +63,7 @@ func (r *Room) Announce() {
 type messagePart struct{ r *Room }
 
 func (p messagePart) needs() needs {
-	busy := (needInUse | needUndecided | needOpen | needUnsettled).when(p.r.HasMessages())
+	busy := (needRunning | needUndecided | needOpen | needUnsettled).when(p.r.HasMessages())
 	return needs{flags: busy | needDue.when(p.r.mail.box.Owes() || p.r.transfers.out.Groups() > 0)}
 }
 

@@ -1,27 +1,12 @@
 package actor
 
 import (
-	"encoding/json"
-
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // namedSeat returns the seat that a token's claims name, or "".
-func namedSeat(claims []byte) string {
-	if len(claims) == 0 {
-		return ""
-	}
-	var c struct {
-		Limpet struct {
-			Seat string `json:"seat"`
-		} `json:"limpet"`
-	}
-	if json.Unmarshal(claims, &c) != nil {
-		return "" // cannot happen for claims that a gateway has verified
-	}
-	return c.Limpet.Seat
-}
+func namedSeat(claims []byte) string { return grantIn(claims).Seat }
 
 var errSeatTaken = wire.Refuse(wire.CodeRoomFull, "the seat named in the token is taken")
 

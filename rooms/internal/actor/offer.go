@@ -115,17 +115,6 @@ func (r *Room) RejectedCreator() bool {
 	return r.mail != nil && r.mail.counts.Rejected > 0 && transfer.IsGroupID(r.transfers.in.CreatedBy) && r.tasks.Len() == 0
 }
 
-// offerWait is how long a room waits for the offer of the transfer that created it.
-const offerWait = 10 * time.Second
-
-// EmptyAfter returns how long the room stays loaded without members.
-func (r *Room) EmptyAfter(unused bool) time.Duration {
-	if unused && transfer.IsGroupID(r.transfers.in.CreatedBy) {
-		return max(r.cfg.Kind.EmptyAfter, offerWait)
-	}
-	return r.cfg.Kind.EmptyAfter
-}
-
 // joiningGroup holds the members of an offer while Join is called for them.
 type joiningGroup struct {
 	from    wire.RoomID

@@ -79,6 +79,9 @@ func (r *Room) eachPart(all bool, f func(part)) {
 	if all || r.receipts != nil {
 		f(receiptPart{r})
 	}
+	if all || r.runsUntil != 0 {
+		f(lastingPart{r})
+	}
 }
 
 // The first argument of eachPart.

@@ -63,6 +63,7 @@ func (k *resultCheck) compare(r *Room) (differs string, err error) {
 		is := r.receipts.find(id)
 		return is == nil || is.Refused != was.Refused || !bytes.Equal(is.Answer, was.Answer)
 	}
+	knowsAccess := r.from.Saved != nil // no entry says whom a new room is for
 	switch {
 	case !same:
 		return "another state", err
@@ -72,7 +73,7 @@ func (k *resultCheck) compare(r *Room) (differs string, err error) {
 		return "other random numbers", nil
 	case !slices.Equal(s.Timers, r.timers):
 		return "other timers", nil
-	case !maps.Equal(s.Labels, r.labels), s.Locked != r.locked, s.Private != r.private, s.Seating.Max != r.seating.get().Max:
+	case !maps.Equal(s.Labels, r.labels), s.Locked != r.locked, knowsAccess && s.Private != r.private, s.Seating.Max != r.seating.get().Max:
 		return "another listing", nil
 	case slices.ContainsFunc(s.Commands, otherResponse):
 		return "other responses to commands", nil

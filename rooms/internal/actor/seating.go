@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -12,6 +14,7 @@ type seating struct {
 	savedSeating
 	named      map[string]wire.MemberID   // index of named seats; nil until needed; see seatHolder
 	rejoinFrom instant                    // see yieldsToCreator
+	ticketed   commit.Promise             // covers the change of Access
 	reclaims   map[wire.MemberID]*reclaim // of current members; see reclaim.go
 }
 
@@ -20,7 +23,8 @@ type savedSeating struct {
 	Max     int           `cbor:"1,keyasint,omitempty"` // 0 for the kind's MaxMembers
 	Creator wire.MemberID `cbor:"2,keyasint,omitempty"` // the player who has created the room with settings
 	// FirstUntil is the time until which only Creator may join. It is 0 once anybody has.
-	FirstUntil instant `cbor:"3,keyasint,omitempty"`
+	FirstUntil instant      `cbor:"3,keyasint,omitempty"`
+	Access     maker.Access `cbor:"4,keyasint,omitempty"` // only if it is about tickets
 }
 
 // get returns the saved part of s, which may be nil.

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/admit"
@@ -32,7 +33,12 @@ func (s spectatorPart) attach(p Port, a peer.Attach, v *admit.Verdict) {
 		return
 	}
 	if spectate.IsNew(&a) {
-		if _, ok := s.r.screen(p, a, "", a.Data, v); !ok {
+		admitted, ok := s.r.screen(p, a, "", a.Data, v)
+		if !ok {
+			return
+		}
+		if e := s.askHandler(&a, admitted); e != nil {
+			stream.Refuse(p, a, e)
 			return
 		}
 	}
@@ -57,6 +63,9 @@ func (s spectatorPart) check(a peer.Attach) *wire.Error {
 		return e
 	case !r.feed.HasSeat(a.Member):
 		return &wire.Error{Code: wire.CodeRoomFull, RetryMS: 1000, Text: "the room has its maximum of spectators"}
+	}
+	if a.Why == peer.WhyJoin {
+		return cmp.Or(r.checkOwner(a.User), r.checkTicket(&a))
 	}
 	return r.checkOwner(a.User)
 }

@@ -23,6 +23,7 @@ func watched(t *testing.T, d rooms.Durability) *stage {
 	st.joins(st.a, 1)
 	st.attach(st.b, fanID, 1, peer.WhyJoin, wire.Position{})
 	st.b.took()
+	st.s.took() // the copy on which the spectator's join was tried has the same script
 	return st
 }
 

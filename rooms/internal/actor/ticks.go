@@ -60,7 +60,9 @@ func (r *Room) Paced() bool {
 }
 
 // ticksRun reports whether the room has ticks, and is running them.
-func (r *Room) ticksRun() bool { return r.game.ticker != nil && r.runs() && !r.holdsTicks() }
+func (r *Room) ticksRun() bool {
+	return r.game.ticker != nil && r.runs() && !r.holdsTicks() && !r.rests
+}
 
 // Ticks reports whether the handler has ticks.
 func (r *Room) Ticks() bool { return r.game.ticker != nil }
@@ -90,7 +92,10 @@ func (r *Room) Tick(now time.Time) {
 	r.advanceWait()
 	r.dropUnfollowed()
 	r.eachPart(usedParts, part.tick)
-	if r.holdsTicks() {
+	if r.rests && r.alarmDue() {
+		r.Rest(now, false)
+	}
+	if r.holdsTicks() || r.rests {
 		return
 	}
 	r.advanceCooldowns()
@@ -148,4 +153,11 @@ func (r *Room) passTicks(n uint64) {
 	r.ticks.due = r.ticks.due.Add(time.Duration(n) * r.ticks.every)
 	r.ticks.left += int64(n)
 	r.ticks.skipped += n
+}
+
+// omitTicks drops the ticks that are overdue, without adding them to the next one's dt.
+func (r *Room) omitTicks() {
+	if late := r.now.Sub(r.ticks.due); late > 0 {
+		r.ticks.due = r.ticks.due.Add(late.Truncate(r.ticks.every))
+	}
 }

@@ -88,10 +88,20 @@ func (h *Host) Create(ctx context.Context, id wire.RoomID, floor wire.Epoch, mad
 
 func (h *Host) activate(ctx context.Context, id wire.RoomID, mode wire.Mode, floor wire.Epoch,
 	made *directory.Made) (directory.Location, error) {
-	mode, err := allowedMode(h.kinds[id.Kind()], id, mode, made)
+	mode, missing, err := h.allowedMode(id, mode, made)
 	if err != nil {
 		return directory.Location{}, err
 	}
+	at, err := h.activateAs(ctx, id, mode, floor, made)
+	if missing != nil && err != nil && wire.CodeOf(err).Code == wire.CodeNoRoom {
+		return at, missing
+	}
+	return at, err
+}
+
+// activateAs is activate for a mode that is allowed.
+func (h *Host) activateAs(ctx context.Context, id wire.RoomID, mode wire.Mode, floor wire.Epoch,
+	made *directory.Made) (directory.Location, error) {
 	for ctx.Err() == nil {
 		r, f, started, err := h.findOrStart(id, mode, floor, made)
 		switch {
@@ -244,7 +254,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		return directory.Location{}, refusal(err)
 	}
 	fault.Point("claim.granted")
-	if err := h.claims.closeHalfCreated(ctx, f, g); err != nil {
+	if err := h.closeHalfCreated(ctx, f, g); err != nil {
 		return directory.Location{}, refusal(err)
 	}
 	if _, incomplete := snapshot.ReadOrigin(g.Note); incomplete {
@@ -257,7 +267,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		return directory.Location{}, h.Supervisor.markBroken(g.Claim, keepsFailing, errQuarantined, wait)
 	}
 	if f.made != nil {
-		g.made = *f.made
+		g.made, g.access = *f.made, requestOf(f.made).Access()
 	}
 	var first snapshot.SaveRequest
 	g.progress = new(progress)

@@ -78,7 +78,7 @@ func forBouncers(t *testing.T, change func(*rooms.Kind), test func(*testing.T, *
 			synctest.Test(t, func(t *testing.T) {
 				b := &bouncer{t: t, release: make(chan struct{})}
 				defer close(b.release)
-				k := rooms.Kind{Name: "bouncer", New: func() rooms.Handler { return &bouncerRoom{b: b} }, Admit: b.admit, Durability: d}
+				k := rooms.Kind{Name: "bouncer", New: func() rooms.Handler { return &bouncerRoom{b: b} }, Admit: b.admit, Durability: d, CreatedBy: rooms.Clients}
 				if change != nil {
 					change(&k)
 				}

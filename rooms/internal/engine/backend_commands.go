@@ -53,6 +53,17 @@ func (r *room) loadArchive(ctx context.Context, a *receiptArchive) error {
 	return r.host.archives.load(ctx, a, r.began)
 }
 
+// TicketIssued closes a live room that awaits tickets to everybody else, and returns once that is durable.
+func (cs *Commands) TicketIssued(ctx context.Context, id wire.RoomID) error {
+	free, err := cs.backendSlots.acquire()
+	if err != nil {
+		return err
+	}
+	defer free()
+	_, err = cs.table.find(id).give(ctx, &roomCommand{do: commandTicket})
+	return err
+}
+
 // MadeBy reports whether the given request created a live room, as long as its receipt is retained.
 func (cs *Commands) MadeBy(ctx context.Context, id wire.RoomID, request wire.Instance) (bool, error) {
 	receipt, err := cs.receiptOf(ctx, id, request)

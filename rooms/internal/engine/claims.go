@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/batch"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -97,6 +98,7 @@ type grant struct {
 	snapshot.ClaimResult
 	holder snapshot.Holder
 	made   directory.Made // labels and settings, if the claim creates the room
+	access maker.Access   // of a room that is created
 
 	imported *stateImport // if the claim is for an import
 	progress *progress    // of the room's start; may be nil

@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/stored"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/snapshot"
@@ -17,50 +18,57 @@ import (
 
 // This file decides who may create a room. That is up to hosts, because gateways do not know the kinds.
 
-// byClient reports whether a room would be created for a client: by name, by matchmaking or with a ticket. The backend
-// and other rooms always send a Made.
-func byClient(made *directory.Made) bool {
+// requestOf tells who asks for a room. The backend and other rooms always send a Made.
+func requestOf(made *directory.Made) maker.Request {
 	if made == nil {
-		return true
+		return maker.Request{By: maker.Join}
 	}
-	byMatchmaking, withTicket := made.By != "" && !byTransfer(made), made.After != 0
-	return byMatchmaking || withTicket || made.ByPlayer()
-}
-
-// byTransfer reports whether a room would be created for a rooms.Transfer.
-func byTransfer(made *directory.Made) bool { return made != nil && transfer.IsGroupID(made.ID) }
-
-// byMessage reports whether a room would be created for a rooms.Send, by a host that knows its kind to allow that.
-func byMessage(made *directory.Made) bool { return made != nil && made.ByMessage }
-
-// forbids reports whether a kind's CreatedBy excludes the origin of a request.
-func forbids(k *rooms.Kind, made *directory.Made) bool {
-	if made.ByPlayer() { // see actor.CheckCreator
-		return false
-	}
-	return len(k.Names) == 0 && (k.CreatedBy == rooms.Backend && byMessage(made) || k.CreatedBy >= rooms.Backend && byClient(made))
-}
-
-const backendCreates = "only the game's backend creates rooms of this kind"
-
-// allowedMode returns the effective mode of a request. For some kinds, clients may only join.
-func allowedMode(k *rooms.Kind, id wire.RoomID, mode wire.Mode, made *directory.Made) (wire.Mode, error) {
+	q := maker.Request{By: maker.Backend, Settings: made.Settings, Public: made.Public, HasState: made.ForRestore}
 	switch {
-	case k != nil && made.ByPlayer():
-		return mode, actor.CheckCreator(k, made.Creator.Named)
-	case k != nil && len(k.Names) > 0:
-		return globalMode(k, id, mode)
-	case k != nil && k.PerUser && made != nil && made.By != "":
-		return mode, errNoMatchmaking
-	case k == nil || !forbids(k, made):
-	case made != nil && made.By != "":
-		return mode, wire.Refuse(wire.CodeNoRoom, "no room is open, and "+backendCreates)
-	case mode == wire.ModeCreate:
-		return mode, wire.Refuse(wire.CodeUnauthorized, backendCreates)
-	case mode == wire.ModeJoinOrCreate:
-		return wire.ModeJoin, nil
+	case made.ByPlayer():
+		q.By, q.Named = maker.Player, made.Creator.Named
+	case transfer.IsRequestID(made.ID):
+		q.By, q.Public = maker.Transfer, !made.Private
+	case made.By != "":
+		q.By = maker.QuickPlay
+	case made.After != 0:
+		q.By = maker.Ticket
+	case made.ByMessage:
+		q.By = maker.Message
 	}
-	return mode, nil
+	return q
+}
+
+// allowedMode returns the effective mode of a request. If it may only join, missing is the error for a room that does
+// not exist.
+func (h *Host) allowedMode(id wire.RoomID, mode wire.Mode, made *directory.Made) (_ wire.Mode, missing *wire.Error, err error) {
+	k, q := h.kinds[id.Kind()], requestOf(made)
+	if k == nil {
+		return mode, nil, nil
+	}
+	forbidden, matchmade := h.makers[k.Name].Check(q), made != nil && made.By != ""
+	switch {
+	case q.By == maker.Player && forbidden != nil:
+		return mode, nil, forbidden
+	case len(k.Names) > 0:
+		mode, err = globalMode(k, id, mode)
+		return mode, nil, err
+	case k.PerUser && matchmade:
+		return mode, nil, errNoMatchmaking
+	case forbidden == nil, mode == wire.ModeJoin:
+		return mode, nil, nil
+	case matchmade, mode == wire.ModeCreate && q.By == maker.Backend:
+		return mode, nil, forbidden
+	case mode == wire.ModeCreate:
+		return mode, nil, wire.Refuse(wire.CodeUnauthorized, strings.TrimPrefix(forbidden.Text, "no such room, and "))
+	}
+	return wire.ModeJoin, forbidden, nil
+}
+
+// mayComplete reports whether a request may start a room whose record has no state.
+func (h *Host) mayComplete(f *pendingActivation) bool {
+	rule := h.makers[f.kind.Name]
+	return rule.Check(requestOf(f.made)) == nil || rule.Check(maker.Request{By: maker.Join}) == nil
 }
 
 // globalMode is allowedMode for a kind with Names. Rooms that an earlier build has created under other names can still be joined.
@@ -76,14 +84,14 @@ func globalMode(k *rooms.Kind, id wire.RoomID, mode wire.Mode) (wire.Mode, error
 	return wire.ModeJoin, nil
 }
 
-// closeHalfCreated deletes the record of a room that only the backend creates, if its host crashed between the claim and
+// closeHalfCreated deletes the record of a room that no join may create, if its host crashed between the claim and
 // the first save, and returns snapshot.ErrNoRoom. Otherwise a join would start the room without its settings. A request
 // that may create the room keeps the record, and completes the creation.
-func (cl *claimer) closeHalfCreated(ctx context.Context, f *pendingActivation, g grant) error {
-	if !forbids(&f.kind, f.made) || g.Data != nil || g.Damage != nil || len(g.Journal.Entries) > 0 {
+func (h *Host) closeHalfCreated(ctx context.Context, f *pendingActivation, g grant) error {
+	if h.mayComplete(f) || g.Data != nil || g.Damage != nil || len(g.Journal.Entries) > 0 {
 		return nil
 	}
-	if err := cl.tombstone(ctx, g.Claim); err != nil {
+	if err := h.claims.tombstone(ctx, g.Claim); err != nil {
 		return err
 	}
 	return snapshot.ErrNoRoom

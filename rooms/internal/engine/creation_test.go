@@ -48,7 +48,7 @@ func knock(t *testing.T, h *node, id wire.MemberID, user string) heard {
 	t.Helper()
 	l := newPipe(h.Host)
 	p := newPlayer(l, l.ear, doorRoom, 1, id)
-	p.user = user
+	p.user, p.claims = user, []byte(`{"limpet":{"rooms":["`+doorRoom+`"]}}`) // for rooms that a ticket has created
 	return p.attach(t, peer.WhyJoin, wire.Attach{})
 }
 

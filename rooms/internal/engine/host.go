@@ -24,6 +24,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/declared"
 	"github.com/limpet-games/limpet/rooms/internal/drain"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
@@ -54,6 +55,7 @@ type Host struct {
 	cfg     Config // the parts point to it
 	log     zerolog.Logger
 	kinds   map[string]*rooms.Kind
+	makers  map[string]maker.Rule // by kind
 	metrics *metrics
 	clock   *clock.Clock
 	seed    maphash.Seed // for spread
@@ -93,6 +95,10 @@ func New(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, seed: maphash.MakeSeed(), table: newRoomTable(cfg.Alarms)}
+	h.makers = make(map[string]maker.Rule, len(kinds))
+	for name, k := range kinds {
+		h.makers[name] = maker.RuleOf(k)
+	}
 	if h.Versions, err = newVersions(&h.cfg, kinds, h.table); err != nil {
 		return nil, err
 	}

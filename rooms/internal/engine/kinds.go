@@ -35,10 +35,6 @@ func KindWarnings(given, k rooms.Kind, all []rooms.Kind) (texts []string) {
 	for _, field := range actor.Exposed(k) {
 		texts = append(texts, "a shared field looks private: "+field)
 	}
-	if k.CreatedBy == 0 && actor.TakesSettings(k) {
-		texts = append(texts, "any client can create rooms of this kind, without a call to Configure: set "+
-			"Kind.CreatedBy to rooms.Backend, or to rooms.Clients if that is intended")
-	}
 	if plan, _ := actor.SharedPlan(k); plan != nil { // Check has reported any error
 		for _, warning := range plan.Warnings() {
 			texts = append(texts, "a shared field may not arrive as expected: "+warning)

@@ -100,6 +100,9 @@ func (r *room) step(ctx context.Context) error {
 	if err := r.advance(ctx, now); err != nil { // events, then time
 		return err
 	}
+	if r.usage == used {
+		r.actor.Used()
+	}
 	r.remind(now)
 	r.writeJournalInTurn()             // before the output that depends on it
 	if err := r.failed(); err != nil { // encoding its result runs user code
@@ -353,11 +356,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 		r.reminded.joined = true
 		r.host.reminders.background.remove(r)
 	}
-	if ended || r.reserved.taken() > 0 || r.actor.Needs().InUse {
-		r.emptySince = time.Time{}
-	} else if r.emptySince.IsZero() {
-		r.emptySince = now
-	}
+	r.noteEmpty(now, ended)
 	if due := r.idleAt(); !due.IsZero() && !r.journal.frozen && !now.Before(due) && r.box.closeIfEmpty() {
 		if r.usage != used {
 			return errUnused
@@ -367,30 +366,11 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	return nil
 }
 
-// idleAt returns when an empty room is unloaded, or zero. A room that cannot be stored now or owes a response stays
-// loaded, so that nothing is lost.
-func (r *room) idleAt() time.Time {
-	canBeStored := !r.acksPaused && r.holdsClaim()
-	if r.emptySince.IsZero() || len(r.commands) > 0 || !canBeStored {
-		return time.Time{}
-	}
-	n := r.actor.Needs()
-	cannotBeResumed := n.Due && r.host.reminders.store == nil
-	if n.Running || cannotBeResumed || r.staysForAlarm(n.Alarm, r.emptySince.Add(r.kind.EmptyAfter)) {
-		return time.Time{}
-	}
-	at := r.emptySince.Add(r.actor.EmptyAfter(r.usage != used))
-	if r.host.reminders.background.unloadsEarly(r, at) {
-		return r.emptySince
-	}
-	return at
-}
-
 // arm sets the timer to the next deadline, which may be that of the next checkpoint.
 func (r *room) arm(now, saveAt time.Time) {
 	due := earliest(saveAt, r.journal.wakeAt)
 	if !r.journal.frozen {
-		due = earliest(due, r.reserved.next, r.actor.Next(), r.idleAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
+		due = earliest(due, r.reserved.next, r.actor.Next(), r.emptyAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
 			r.announceAt(), r.remindAt(now))
 	}
 	if !due.IsZero() && due.Before(now) { // a deadline that had passed before this step must not count as lag

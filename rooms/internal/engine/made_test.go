@@ -39,7 +39,7 @@ func (a *hall) Command(r rooms.Room, data []byte) ([]byte, error) {
 }
 
 func askedKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "asked", New: func() rooms.Handler { return &hall{} }, Durability: d}
+	return rooms.Kind{Name: "asked", New: func() rooms.Handler { return &hall{} }, Durability: d, CreatedBy: rooms.Clients}
 }
 
 // TestSettingsAreStoredFirst: whoever hears of a room can rely on its settings, whatever becomes of its host. A refused

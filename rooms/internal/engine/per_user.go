@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,15 +27,14 @@ func (c *Config) kindInfo(kind string) (served, perUser bool) {
 	return served, perUser
 }
 
-// locateTarget finds the target of a message, which it does not create if that is a user's room.
+// locateTarget finds the target of a message, and creates it if its kind says so.
 func (c *Config) locateTarget(ctx context.Context, q directory.Request) (directory.Location, error) {
 	served, perUser := c.kindInfo(q.Room.Kind())
-	allows := func(k rooms.Kind) bool { return k.Name == q.Room.Kind() && k.CreatedBy == rooms.Rooms && !k.PerUser }
-	if q.Mode == wire.ModeJoinOrCreate && (slices.ContainsFunc(c.Kinds, allows) || slices.ContainsFunc(c.Served, allows)) {
-		q.Make = &directory.Made{ByMessage: true}
+	if q.Mode == wire.ModeJoin {
 		return c.Locate(ctx, q)
 	}
-	if q.Mode == wire.ModeJoin || served && !perUser {
+	if served && !perUser && c.mayBeCreatedByMessage(q.Room.Kind()) {
+		q.Make = &directory.Made{ByMessage: true}
 		return c.Locate(ctx, q)
 	}
 	q.Mode = wire.ModeJoin
@@ -43,6 +43,16 @@ func (c *Config) locateTarget(ctx context.Context, q directory.Request) (directo
 		err = wire.Refuse(wire.CodeUnavailable, "this host does not know the hosts of its kind yet")
 	}
 	return at, err
+}
+
+// mayBeCreatedByMessage leaves the decision about a kind that this program lacks to the target's host.
+func (c *Config) mayBeCreatedByMessage(kind string) bool {
+	for _, kinds := range [][]rooms.Kind{c.Kinds, c.Served} {
+		if i := slices.IndexFunc(kinds, func(k rooms.Kind) bool { return k.Name == kind }); i >= 0 {
+			return maker.ByMessage(&kinds[i])
+		}
+	}
+	return true
 }
 
 // errNoMatchmaking is for a directory owner that does not know that a kind has one room per user.

@@ -67,7 +67,7 @@ func forDurableKinds(t *testing.T, test func(*testing.T, *taskCluster)) {
 func newTaskCluster(t *testing.T, d rooms.Durability) *taskCluster {
 	service := &backend{taken: map[string]string{}}
 	return &taskCluster{t: t, store: memstore.New(), service: service, kind: rooms.Kind{
-		Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d,
+		Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms,
 		Grace: 100 * time.Millisecond, EmptyAfter: 100 * time.Millisecond, Tasks: map[string]rooms.TaskFunc{"report": service.take},
 	}}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -38,7 +39,7 @@ func (h *Host) storedState(k rooms.Kind, g grant) (startState, error) {
 		return startState{}, g.Damage
 	}
 	if g.Data == nil {
-		return startState{journal: g.Journal, progress: g.progress, made: g.made}, nil
+		return startState{journal: g.Journal, progress: g.progress, made: g.made, access: g.access}, nil
 	}
 	c, err := copies.Open(k.Name, g.Data, g.Journal)
 	if err != nil {
@@ -66,6 +67,7 @@ type startState struct {
 	journal        snapshot.Journal
 	progress       *progress      // of the recovery from journal; may be nil
 	made           directory.Made // of a room that is created
+	access         maker.Access   // likewise
 }
 
 // newRoom creates an instance without running its loop. It decodes the state and calls the handler's Start.
@@ -127,7 +129,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
-		Settings: from.made.Settings, Request: from.made.ID,
+		Settings: from.made.Settings, Request: from.made.ID, Access: from.access,
 		Creator: actor.Creator{Member: from.made.Creator.Member, Player: from.made.Creator.Player},
 		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}, p.calls))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
@@ -189,7 +191,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if a.WaitingTasks() > 0 || len(k.Tasks) > 0 {
 		r.tasks = new(taskState)
 	}
-	if r.tasks != nil || a.Needs().Unsettled || a.ReloadedWithMembers() { // a previous instance may have left a reminder
+	if r.tasks != nil || a.Needs().Unsettled || a.Lasting() || a.ReloadedWithMembers() { // a previous instance may have left a reminder
 		r.reminded.stale.Store(!g.Created || from.body != nil)
 	}
 	r.suspended = time.Duration(h.heartbeat.slept.Load())

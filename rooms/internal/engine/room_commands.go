@@ -110,6 +110,8 @@ const (
 	commandImport
 	commandSave // waits for a checkpoint
 	commandCopy
+	commandStop
+	commandTicket
 )
 
 type commandAnswer struct {
@@ -226,6 +228,13 @@ func (r *room) runCommand(now time.Time, o *roomCommand) {
 		return
 	case commandSave:
 		o.kept = r.actor.AdminSave()
+	case commandTicket:
+		o.kept = r.actor.TicketIssued(now)
+	case commandStop:
+		if e := r.stopForOperator(now, o); e != nil {
+			o.answer <- commandAnswer{err: e}
+			return
+		}
 	case commandMade:
 		o.made = r.actor.Receipt(o.tell.ID)
 		o.answer <- commandAnswer{}

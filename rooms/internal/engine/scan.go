@@ -50,6 +50,7 @@ func (r *room) observe(now time.Time, to *query.Room) {
 	to.Max = cmp.Or(s.listing.Max, r.kind.MaxMembers)
 	to.Labels, to.Open, to.Members, to.Connected = s.listing.Labels, s.listing.Open, s.listing.Members, int(s.connected)
 	to.Saves, to.Inputs, to.Ticks, to.Skipped, to.Tasks = s.saves, s.inputs, s.ticks, s.skipped, int(s.tasks)
+	to.Lasting = s.lasting
 	s.messages.observe(now, to)
 	c, _ := r.costLocked(now)
 	c = c.Rounded()

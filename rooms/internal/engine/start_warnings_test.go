@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-// leaky takes settings, and shows a password to all.
+// leaky shows a password to all.
 type leaky struct {
 	hall
 	table struct{ Password string }
@@ -18,16 +18,14 @@ type leaky struct {
 func (l *leaky) Shared() rooms.View { return &l.table }
 
 func TestWarningsAtStart(t *testing.T) {
-	for creator, warns := range map[rooms.Creator]bool{0: true, rooms.Clients: false, rooms.Backend: false} {
-		var log strings.Builder
-		k := rooms.Kind{Name: "leaky", New: func() rooms.Handler { return &leaky{} }, CreatedBy: creator}
-		cfg := testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k})
-		cfg.Log = zerolog.New(&log)
-		if _, err := New(cfg); err != nil {
-			t.Fatal(err)
-		}
-		if got := log.String(); !strings.Contains(got, "looks private: struct.Password") || strings.Contains(got, "Kind.CreatedBy") != warns {
-			t.Errorf("CreatedBy %d: %s", creator, got)
-		}
+	var log strings.Builder
+	k := rooms.Kind{Name: "leaky", New: func() rooms.Handler { return &leaky{} }}
+	cfg := testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k})
+	cfg.Log = zerolog.New(&log)
+	if _, err := New(cfg); err != nil {
+		t.Fatal(err)
+	}
+	if got := log.String(); !strings.Contains(got, "looks private: struct.Password") {
+		t.Errorf("the log is %s", got)
 	}
 }

@@ -26,7 +26,8 @@ type status struct {
 	connected int32
 	watching  int32 // spectators
 	saves     uint64
-	changed   time.Time      // time of the oldest unsaved change
+	changed   time.Time // time of the oldest unsaved change
+	lasting   bool
 	refused   bool           // its checkpoint was rejected
 	tasks     int32          // awaiting a result
 	bytes     int            // of its last checkpoint, uncompressed
@@ -62,7 +63,7 @@ func (r *room) publish() {
 	r.rev++
 	s.reserved, s.rev = r.reserved.taken()+listing.Expected, r.rev
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.seq, r.save.changed
-	s.watching = int32(r.actor.Spectators())
+	s.watching, s.lasting = int32(r.actor.Spectators()), r.actor.Lasting()
 	s.refused, s.bytes = r.save.IsRejected(), r.save.Bytes()
 	tasks := r.actor.WaitingTasks()
 	s.tasks = int32(tasks)
@@ -132,7 +133,7 @@ func (r *room) info(now time.Time) api.RoomInfo {
 	i := api.RoomInfo{
 		Room: r.id, Host: r.host.cfg.Node, Epoch: r.claim.Epoch, Incarnation: r.claim.Incarnation,
 		Members: s.listing.Members, Max: cmp.Or(s.listing.Max, r.kind.MaxMembers), Connected: int(s.connected), Spectators: int(s.watching),
-		Open: s.listing.Open, Labels: s.listing.Labels,
+		Open: s.listing.Open, Lasting: s.lasting, Labels: s.listing.Labels,
 		Age: now.Sub(r.began).Seconds(), Saves: s.saves,
 	}
 	if !s.changed.IsZero() {

@@ -23,7 +23,7 @@ func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at dir
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	made := &directory.Made{Labels: q.Labels, Settings: q.Settings, ID: q.ID, RandomName: q.Unnamed}
+	made := &directory.Made{Labels: q.Labels, Settings: q.Settings, ID: q.ID, RandomName: q.Unnamed, Private: q.Private}
 	req := directory.Request{Room: q.Room, Mode: wire.ModeJoinOrCreate, Make: made}
 	if q.Existing || (q.Probe && !q.Find) {
 		req.Mode, req.Make = wire.ModeJoin, nil

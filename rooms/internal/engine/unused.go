@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
+	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
@@ -26,7 +28,10 @@ var errUnused = fmt.Errorf("%w and was never used", errIdle)
 
 // usageOf returns the initial usage of an activation's instance.
 func usageOf(f *pendingActivation, g *grant) usage {
-	if g.Created && len(f.kind.Names) == 0 && (byClient(f.made) || byTransfer(f.made) || byMessage(f.made)) || f.unusedUnder == g.holder {
+	by := requestOf(f.made).By
+	byLead := by == maker.Transfer && !transfer.IsGroupID(f.made.ID)
+	isProvisional := g.Created && len(f.kind.Names) == 0 && by != maker.Backend && !byLead
+	if isProvisional || f.unusedUnder == g.holder {
 		return unused
 	}
 	return used

@@ -40,6 +40,7 @@ var allowed = map[string]string{
 	"actor.Command":       "screened by Room.checkFields",
 	"actor.applyCreation": "screened by Room.checkFields",
 	"actor.join":          "screened by Room.checkFields, ScreenMessage or Room.checkSeat",
+	"actor.onSpectate":    "it only checks the data, and keeps nothing",
 	"actor.Configure":     "screened by Host.checkSettings",
 	"actor.Receive":       "screened by ScreenMessage, or roomLookups.deliver",
 	"actor.Reply":         "screened by Room.checkReply",

@@ -45,7 +45,7 @@ func misnamed(h rooms.Handler) (texts []string) {
 		room   = rooms.Room
 		member = rooms.Member
 	)
-	joins, leaves := !inherits(h, methodJoin), !inherits(h, methodLeave)
+	joins, leaves := !InheritsJoin(h), !inherits(h, methodLeave)
 	for _, c := range []struct {
 		has, hasRight bool
 		name, right   string
@@ -94,6 +94,9 @@ func replaced(k rooms.Kind, h rooms.Handler) (texts []string) {
 func methodJoin(t reflect.Type) (reflect.Method, bool)  { return t.MethodByName("Join") }
 func methodInput(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("Input") }
 func methodLeave(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("Leave") }
+
+// InheritsJoin reports whether h's Join is that of rooms.Base.
+func InheritsJoin(h rooms.Handler) bool { return inherits(h, methodJoin) }
 
 // inherits reports whether h has a method from rooms.Base.
 func inherits(h rooms.Handler, method func(reflect.Type) (reflect.Method, bool)) bool {

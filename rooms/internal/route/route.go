@@ -23,12 +23,13 @@ const (
 
 	// A kind has at most one route of each of these roles. Their data does not name its type.
 	Join      Role = "join"
+	Spectate  Role = "spectate"
 	Configure Role = "configure"
 	Create    Role = "create"
 )
 
 // Single reports whether a kind has at most one route of the role.
-func (r Role) Single() bool { return r == Join || r == Configure || r == Create }
+func (r Role) Single() bool { return r == Join || r == Spectate || r == Configure || r == Create }
 
 // Event holds the arguments of a route's function. The fields of type any hold
 // types of package rooms, which imports this package.

@@ -44,6 +44,7 @@ type Group struct {
 	Author    compat.ID         `cbor:"14,keyasint,omitempty"` // of Settings and the members' data
 
 	Spectators bool `cbor:"15,keyasint,omitempty"` // as in rooms.To
+	Private    bool `cbor:"16,keyasint,omitempty"` // Room is a new one for these members
 
 	search  targetSearch
 	unnamed bool          // the handler has not named Room
@@ -120,6 +121,7 @@ func (g *Group) Result(err error) rooms.TransferResult {
 func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
 	g.Spectators, g.unnamed = to.Spectators, to.Name == ""
+	g.Private = g.unnamed && !to.Find
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members {
 		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + stay.Slack, User: users[i], Seat: x.Seat, Data: x.Data})

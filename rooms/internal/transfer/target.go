@@ -23,6 +23,7 @@ type TargetRequest struct {
 	Find     bool              // look for an open room of Room's kind that has Labels, and seats for Members
 	Existing bool              // never create Room
 	Unnamed  bool              // the handler has not named Room
+	Private  bool              // as in Group
 	Probe    bool              // create no room yet, because a crash may still undo the transfer
 	Skip     []wire.RoomID     // rooms that Find must not return
 	ID       wire.Instance     // ID, Labels and Settings apply if Room is created
@@ -100,7 +101,7 @@ func (d *Outgoing) ask(g *Group) TargetRequest {
 	return TargetRequest{
 		Room: g.Room, Find: g.Find && len(g.Tried) < maxFoundRooms && !slices.Contains(g.Tried, g.Room),
 		Skip: append(slices.Clone(g.Tried), d.source.Room), ID: g.Request, Labels: g.Labels, Settings: g.Settings,
-		Existing: g.Existing, Unnamed: g.unnamed, Members: g.Members, Author: g.Author, group: g,
+		Existing: g.Existing, Unnamed: g.unnamed, Private: g.Private, Members: g.Members, Author: g.Author, group: g,
 	}
 }
 

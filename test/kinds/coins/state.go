@@ -30,7 +30,7 @@ func KindsWith(emptyAfter time.Duration, purses, tickingPurses, pots func() room
 		{Name: "volatile-pot", New: pots, Durability: rooms.None()},
 	}
 	for i := range kinds {
-		kinds[i].EmptyAfter = emptyAfter
+		kinds[i].EmptyAfter, kinds[i].CreatedBy = emptyAfter, rooms.Clients|rooms.Rooms
 	}
 	return kinds
 }

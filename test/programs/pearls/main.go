@@ -90,6 +90,7 @@ func serve[Give any](gift Give) {
 	}
 	host.Main(rooms.Kind{
 		Name: "oyster", New: func() rooms.Handler { return &oyster[Give]{gift: gift} }, Durability: rooms.Journal(), EmptyAfter: time.Hour,
+		CreatedBy: rooms.Clients,
 		Routes: []rooms.Route{
 			rooms.OnMessage((*oyster[Give]).hello), rooms.OnMessage((*oyster[Give]).give), rooms.OnReply((*oyster[Give]).gave),
 			rooms.OnAdmit(admit, (*oyster[Give]).join), rooms.OnConfigure((*oyster[Give]).configure),

@@ -22,7 +22,6 @@ func Kind() rooms.Kind {
 		New: func() rooms.Handler {
 			return &game{state: State{map[rooms.MemberID]*Player{}, Point{size / 2, size / 2}, 0}}
 		},
-		TickRate:  20,
 		Routes:    []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).walk)}, // add one for each type of input
 		Constants: map[string]any{"size": size, "radius": radius},                         // for the page
 

@@ -21,9 +21,8 @@ const (
 
 func duelKind() rooms.Kind {
 	return rooms.Kind{
-		Name:      "duel",
-		New:       func() rooms.Handler { return &duel{newField()} },
-		CreatedBy: rooms.Backend, // clients cannot create one; the queue can
+		Name: "duel",
+		New:  func() rooms.Handler { return &duel{newField()} },
 		Routes: []rooms.Route{
 			rooms.OnConfigure((*duel).configure), rooms.OnAdmit(lookUp, (*duel).join),
 			rooms.OnInput((*duel).walk), rooms.OnMessage((*duel).evict), rooms.OnMessage((*duel).rename),
@@ -44,7 +43,6 @@ func (d *duel) configure(r rooms.Room, match matchmaking.Match) error {
 	}
 	d.state.Finds = []Point{{size / 2, size / 2}}
 	d.state.Starts, d.state.Ends = r.Now().Add(countdown), r.Now().Add(countdown+duelFor)
-	r.SetPrivate(true)
 	return d.setAlarms(r)
 }
 

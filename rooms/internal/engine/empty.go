@@ -1,0 +1,77 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// This file unloads empty rooms; see empty.go in package actor.
+
+// noteEmpty starts or ends the room's EmptyAfter, and lets the room rest once that is over.
+func (r *room) noteEmpty(now time.Time, ended bool) {
+	switch received := r.actor.TakeReceived(); {
+	case ended || r.reserved.taken() > 0 || r.actor.Needs().InUse:
+		r.emptySince = time.Time{}
+	case received || r.emptySince.IsZero():
+		r.emptySince = now
+	}
+	at := r.restAt()
+	r.actor.Rest(now, !at.IsZero() && !now.Before(at))
+}
+
+// restAt returns when the room's EmptyAfter is over, or zero if it is in use or stays for an alarm.
+func (r *room) restAt() time.Time {
+	if r.emptySince.IsZero() {
+		return time.Time{}
+	}
+	at := r.emptySince.Add(r.actor.EmptyAfter(r.usage != used))
+	if r.staysForAlarm(r.actor.Needs().Alarm, at) {
+		return time.Time{}
+	}
+	return at
+}
+
+// idleAt returns when an empty room is unloaded, or zero. A room that cannot be stored now or owes a response stays
+// loaded, so that nothing is lost.
+func (r *room) idleAt() time.Time {
+	at := r.restAt()
+	canBeStored := !r.acksPaused && r.holdsClaim()
+	if at.IsZero() || len(r.commands) > 0 || !canBeStored {
+		return time.Time{}
+	}
+	n := r.actor.Needs()
+	cannotBeResumed := n.Due && r.host.reminders.store == nil
+	switch {
+	case n.Running, cannotBeResumed:
+		return time.Time{}
+	case r.host.reminders.background.unloadsEarly(r, at):
+		return r.emptySince
+	}
+	return at
+}
+
+// emptyAt returns when the room is next due to rest or to be unloaded, or zero.
+func (r *room) emptyAt() time.Time {
+	if r.actor.Rests() {
+		return r.idleAt()
+	}
+	return earliest(r.restAt(), r.idleAt())
+}
+
+// StopRoom has a room without members unloaded, and ends its run if it is a lasting one. It returns once that is durable.
+func (cs *Commands) StopRoom(ctx context.Context, id wire.RoomID) error {
+	_, err := cs.command(ctx, id, &roomCommand{do: commandStop})
+	return err
+}
+
+// stopForOperator executes commandStop.
+func (r *room) stopForOperator(now time.Time, o *roomCommand) *wire.Error {
+	kept, e := r.actor.AdminStop(now)
+	if e == nil {
+		o.kept, r.emptySince = kept, now.Add(-r.actor.EmptyAfter(r.usage != used))
+		r.log().Info().Msg("operator stopped the room")
+	}
+	return e
+}
