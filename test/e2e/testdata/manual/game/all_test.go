@@ -12,7 +12,7 @@ import (
 func TestFuzzExamples(t *testing.T) {
 	roomtest.Fuzz(t, roomtest.Game{Words: []string{"oar"}, Kinds: []rooms.Kind{
 		ChatKind(), BoardKind(), DiceKind(), ShowKind(), SketchKind(), ShopKind(), CardsKind(), DuelKind(), PadKind(), RaceKind(), QuizKind(),
-		LobbyKind(), MatchKind(), ProfileKind(), ZoneKind(), MineKind(), RankedKind(), ArenaKind(),
+		LobbyKind(), MatchKind(), ProfileKind(), ZoneKind(), MineKind(), RankedKind(), ArenaKind(), FactoryKind(),
 	}})
 }
 
