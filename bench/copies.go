@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/wire"
@@ -30,7 +29,7 @@ func (r *runner) copyRoom(ctx context.Context, store *sqlitestore.Store, model w
 		r.progress.line("storing room %d of %d", from, count)
 		var claims []snapshot.ClaimRequest
 		for n := from; n < min(from+batch, count); n++ {
-			claims = append(claims, snapshot.ClaimRequest{Room: wire.Room(kind, copyName(n)), Holder: explain.Nobody, Nonce: 1, Mode: wire.ModeCreate})
+			claims = append(claims, snapshot.ClaimRequest{Room: wire.Room(kind, copyName(n)), Holder: "nobody/nobody", Nonce: 1, Mode: wire.ModeCreate})
 		}
 		err = storeCopies(ctx, store, claims, state, due)
 	}

@@ -92,7 +92,7 @@ var only = map[string][]string{
 	"rooms/internal/reseal":   {"snapshot", "wire", "internal/ops/deletion", "internal/sys/retry", otherModules},
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
-	"rooms/internal/lease":    {"directory", "snapshot", "internal/ops/explain", "internal/sys/...", "internal/reason", otherModules},
+	"rooms/internal/lease":    {"directory", "snapshot", "internal/sys/...", "internal/reason", otherModules},
 	"rooms/internal/profiles": {
 		"rooms", "rooms/internal/actor", "rooms/internal/lease", "rooms/internal/copies", "snapshot", "wire",
 		"internal/ops/api", "internal/state/document", "internal/sys/pace", "internal/userroom", otherModules,
@@ -139,13 +139,12 @@ var only = map[string][]string{
 	"gateway/internal/lobby": {"directory", "wire", otherModules},
 	"internal/state/...":     {"internal/state/...", "internal/clientversion", "internal/sys/prefetch", "rooms"},
 	"internal/ops/api": {
-		"directory", "snapshot", "wire", "internal/ops/explain", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
+		"directory", "snapshot", "wire", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
 		"internal/state/document", "internal/clientversion", "internal/sys/textfile",
 	},
-	"internal/ops/explain": {},
-	"internal/ops/judge":   {"internal/ops/api"},
-	"internal/ops/query":   {"internal/state/document", "internal/node/flags", otherModules},
-	"internal/ops/ticket":  {"wire/...", "internal/ops/guest"},
+	"internal/ops/judge":  {"internal/ops/api"},
+	"internal/ops/query":  {"internal/state/document", "internal/node/flags", otherModules},
+	"internal/ops/ticket": {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {
 		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "rooms/accounts", "client/bot", "web", "engines",
 	},

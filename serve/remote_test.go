@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
@@ -169,7 +168,7 @@ func TestRemoteBackupsOfRedis(t *testing.T) {
 	_, err = deletion.Export(t.Context(), forgetful{store})
 	must(t, err)
 	_, err = store.Claim(t.Context(), []snapshot.ClaimRequest{{
-		Room: "count/lost", Holder: explain.Nobody, Nonce: 1, Mode: wire.ModeJoin, Restore: true, Incarnation: 1, Floor: 1,
+		Room: "count/lost", Holder: "nobody/nobody", Nonce: 1, Mode: wire.ModeJoin, Restore: true, Incarnation: 1, Floor: 1,
 	}})
 	must(t, err)
 	for range 3 { // until a copy has begun and ended

@@ -31,5 +31,5 @@ body:
     id: logs
     attributes:
       label: Logs
-      description: Relevant log lines, and the output of limpet ps or limpet explain. Remove tokens and secrets.
+      description: Relevant log lines, and the output of limpet ps or limpet room. Remove tokens and secrets.
       render: text

@@ -73,7 +73,6 @@ func TestWrongCommandLinesAreOneLineAndStatusTwo(t *testing.T) {
 		{"room", "arena"},
 		{"kick", "arena/reef", "ann"},
 		{"move", "arena", "host-1"},
-		{"explain", "Arena/reef"},
 		{"roomd"},
 		{"roomd", "--redis", "redis://127.0.0.1:1", "--data", "x"},
 		{"roomd", "--data", file},

@@ -78,10 +78,10 @@ func TestNoCommandPrintsEscapeSequences(t *testing.T) {
 			if fails {
 				w.WriteHeader(http.StatusBadRequest)
 			}
-			answer := `{"error":TEXT,"summary":TEXT,"findings":[{"what":TEXT,"ends":TEXT}],"nodes":[{"copy":{"state":TEXT}}]}`
+			answer := `{"error":TEXT,"why":TEXT}`
 			_, _ = w.Write([]byte(strings.ReplaceAll(answer, "TEXT", text)))
 		}))
-		for _, command := range []string{"explain chat/a", "explain chat/a", "move chat/a host-1", "close chat/a", "drain host-1", "put-back chat/a"} {
+		for _, command := range []string{"room chat/a", "room chat/a", "move chat/a host-1", "close chat/a", "drain host-1", "put-back chat/a"} {
 			_, out, errOut := say(append(strings.Fields(command), "--ops", ops.URL)...)
 			if out += errOut; strings.ContainsAny(out, obeyed) || !strings.Contains(out, "panic: Zoë") {
 				t.Errorf("limpet %s prints %q", command, out)

@@ -17,7 +17,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -207,7 +206,7 @@ func (r *rangeFlags) describeCoverage(c api.Coverage) (lines string) {
 }
 
 // printUnanswered lists the nodes that did not respond.
-func printUnanswered(out io.Writer, missing []explain.Missing) error {
+func printUnanswered(out io.Writer, missing []api.Unreached) error {
 	for _, m := range missing {
 		if _, err := fmt.Fprintf(out, "missing: %s: %s\n", m.Node, m.Why); err != nil {
 			return err

@@ -65,7 +65,7 @@ func checkMember(s string) error {
 func runRoom(ctx context.Context, args []string, std Streams) int {
 	var state bool
 	var member string
-	return roomCommand(ctx, args, std, "room", "KIND/ROOM", "Shows a live room's host, members, statistics and previous hosts.",
+	return roomCommand(ctx, args, std, "room", "KIND/ROOM", "Shows where a room is and why, and its members, statistics and previous hosts.",
 		func(f *flags.Set) {
 			f.Bool(&state, "state", "show the shared state and its traffic by field")
 			f.String(&member, "member", "", "MEMBER", "show this member's view of the state; needs the drain role", checkMember)
@@ -172,6 +172,9 @@ func (o *opsFlags) printRoom(out io.Writer, name string, d api.RoomAnswer) error
 		}
 	} else {
 		fmt.Fprintf(w, "%s\tnot running on any host\n", name)
+	}
+	if d.Why != "" {
+		fmt.Fprintf(w, "why\t%s\n", display.Printable(d.Why))
 	}
 	if b := d.Broken; b != nil {
 		fmt.Fprintf(w, "broken\t%s, since %s on %s: %s\n", b.Why, b.Since.Local().Format("15:04:05"), b.Host, display.Printable(b.Cause))

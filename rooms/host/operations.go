@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -11,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
@@ -72,12 +70,12 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			r.Broken = brokenReports(h, cluster.ID.Name())
 			r.Backups = s.backupStatus()
 		},
-		Believe: func(ctx context.Context, room wire.RoomID, b *explain.Belief) {
-			if loc, ok := service.Entry(room); ok {
-				at := api.PlaceOf(loc)
-				b.Entry = &at
+		Locate: func(ctx context.Context, room wire.RoomID) api.Whereabouts {
+			w := h.Whereabouts(ctx, room)
+			if at, ok := service.Entry(room); ok {
+				w.Entry = &api.Location{Node: at.Node, Epoch: at.Epoch}
 			}
-			h.Explain(ctx, room, slices.Contains(b.Owners, b.Node), b)
+			return w
 		},
 	})
 	p.Ops.HandleJSON("GET /v1/rooms", func(*http.Request) (any, error) {

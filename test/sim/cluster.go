@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -162,10 +160,10 @@ func (s *simulation) compareRooms(patience time.Duration) (subject, disagreement
 			return n.name, err.Error()
 		}
 		for _, r := range live {
-			disagreement := s.compareRoom(n, r.Room)
+			disagreement := s.compareRoom(r.Room)
 			if disagreement != "" && patience > 0 {
 				eventually(patience, func() bool {
-					disagreement = s.compareRoom(n, r.Room)
+					disagreement = s.compareRoom(r.Room)
 					return disagreement == ""
 				})
 			}
@@ -175,21 +173,4 @@ func (s *simulation) compareRooms(patience time.Duration) (subject, disagreement
 		}
 	}
 	return "", ""
-}
-
-// compareRoom asks a host whether the nodes disagree about a room.
-func (s *simulation) compareRoom(n *node, room string) (disagreement string) {
-	var e explain.Explanation
-	if err := s.get(n, "/v1/explain?room="+room, &e); err != nil {
-		return err.Error()
-	}
-	for _, d := range e.Findings {
-		// Caches, and the entries of hosts that don't own the partition, are corrected only when they are used.
-		isHint := strings.Contains(d.What, " has cached ") ||
-			strings.Contains(d.What, " has an entry for ") && !slices.Contains(e.Nodes[0].Owners, d.Nodes[0])
-		if !isHint {
-			return "nodes disagree: " + d.What
-		}
-	}
-	return ""
 }

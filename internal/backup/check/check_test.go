@@ -20,7 +20,6 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -74,7 +73,7 @@ func (s *server) saveRoom() {
 	defer func() { must(t, plain.Shut()) }()
 	keys, err := snapshot.ParseKeyring(s.checkpointKeys, snapshot.SealOptions{})
 	must(t, err)
-	claimed, err := plain.Claim(ctx, []snapshot.ClaimRequest{{Room: "profile/ann", Holder: explain.Nobody, Nonce: 1, Mode: wire.ModeJoinOrCreate}})
+	claimed, err := plain.Claim(ctx, []snapshot.ClaimRequest{{Room: "profile/ann", Holder: "nobody/nobody", Nonce: 1, Mode: wire.ModeJoinOrCreate}})
 	must(t, err)
 	data, err := snapshot.Encode(snapshot.Header{Kind: "profile"}, []byte("gold"))
 	must(t, err)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/testkit/membucket"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -103,7 +102,7 @@ func (m *machine) play(first, n int) {
 	defer func() { must(m.t, s.Shut()) }()
 	var claims []snapshot.ClaimRequest
 	for i := range n {
-		claims = append(claims, snapshot.ClaimRequest{Room: room(first + i), Holder: explain.Nobody, Nonce: snapshot.Nonce(nonces.Add(1)), Mode: wire.ModeJoinOrCreate})
+		claims = append(claims, snapshot.ClaimRequest{Room: room(first + i), Holder: "nobody/nobody", Nonce: snapshot.Nonce(nonces.Add(1)), Mode: wire.ModeJoinOrCreate})
 	}
 	claimed, err := s.Claim(ctx, claims)
 	must(m.t, err)

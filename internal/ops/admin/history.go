@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -126,7 +125,7 @@ func (s *server) playerEvents(ctx context.Context, o api.EventsOrder, p *api.Pla
 func (s *server) askForEvents(ctx context.Context, o api.EventsOrder, now time.Time) (all api.Events, responded []*directory.Node) {
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
-	all.Missing = []explain.Missing{}
+	all.Missing = []api.Unreached{}
 	for _, got := range nodeEvents.atAll(ctx, s, s.nodes(), o) {
 		all.Asked++
 		if got.Err != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,7 +25,7 @@ const expelTimeout = 10 * time.Second
 
 // reached counts the nodes that responded, and calls add with each response.
 func reached[T any](all []dispatch.Result[T], add func(*T)) api.Reached {
-	r := api.Reached{Asked: len(all), Missing: []explain.Missing{}}
+	r := api.Reached{Asked: len(all), Missing: []api.Unreached{}}
 	for i := range all {
 		if a := &all[i]; a.Err != nil {
 			m := a.Missing()

@@ -59,7 +59,7 @@ func startNodeWith(t *testing.T, name string, role directory.Role, key string, s
 	}
 	n := &node{Cluster: c, ops: ln.Addr().String()}
 	var parts daemon.Parts
-	process := Node{Cluster: c, Ops: ops, Parts: &parts, Metrics: metric.NewRegistry(), Believe: believeOf(name), Rooms: &fakeFinder{c: c}}
+	process := Node{Cluster: c, Ops: ops, Parts: &parts, Metrics: metric.NewRegistry(), Rooms: &fakeFinder{c: c}}
 	process.Report = func(r *api.NodeReport) { r.TokensUntil = c.Keys.TokensUntil(time.Hour) }
 	if role == directory.RoleHost {
 		ops.Warn("clock", func() error { return errors.New("an hour behind") })

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -58,7 +57,7 @@ func (s *server) player(ctx context.Context, q api.PlayerQuery) (p api.Player, e
 func (s *server) findPlayer(ctx context.Context, nodes []*directory.Node, user string) api.Player {
 	ctx, cancel := context.WithTimeout(ctx, playerTimeout)
 	defer cancel()
-	p := api.Player{User: user, Connections: []api.Connection{}, Places: []api.Place{}, Missing: []explain.Missing{}}
+	p := api.Player{User: user, Connections: []api.Connection{}, Places: []api.Place{}, Missing: []api.Unreached{}}
 	for _, got := range nodePlayer.atAll(ctx, s, nodes, api.PlayerName{User: user}) {
 		p.Asked++
 		if got.Err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,7 +29,7 @@ func (s *server) rebalance(ctx context.Context, o api.BalanceOrder) (all api.Bal
 	}
 	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
-	all.Hosts, all.Missing = []api.Relayed[api.BalanceStatus]{}, []explain.Missing{}
+	all.Hosts, all.Missing = []api.Relayed[api.BalanceStatus]{}, []api.Unreached{}
 	for _, got := range hostRebalance.atAll(ctx, s, s.hosts(), o) {
 		all.Asked++
 		if got.Err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
@@ -53,12 +52,12 @@ func (s *server) handleSecrets() {
 
 func (s *server) secrets(ctx context.Context) api.SecretsAnswer {
 	o := s.overview(ctx, 1)
-	a := api.SecretsAnswer{Nodes: []api.NodeSecrets{}, Asked: o.Asked, Answered: o.Answered, Missing: []explain.Missing{}}
+	a := api.SecretsAnswer{Nodes: []api.NodeSecrets{}, Asked: o.Asked, Answered: o.Answered, Missing: []api.Unreached{}}
 	for _, n := range slices.Concat(o.Hosts, o.Gateways) {
 		a.Nodes = append(a.Nodes, api.NodeSecrets{Node: n.Node, Role: n.Role, Secrets: n.Secrets})
 	}
 	for _, m := range o.Missing {
-		a.Missing = append(a.Missing, explain.Missing{Node: m.Node, Role: m.Role, Why: m.Error})
+		a.Missing = append(a.Missing, api.Unreached{Node: m.Node, Role: m.Role, Why: m.Error})
 	}
 	return a
 }
@@ -90,7 +89,7 @@ func (s *server) changeSecrets(ctx context.Context, o api.SecretsOrder) (a api.S
 	}
 	ctx, cancel := context.WithTimeout(ctx, secretsTimeout)
 	defer cancel()
-	a = api.SecretsAnswer{ID: step.ID, Nodes: []api.NodeSecrets{}, Asked: len(nodes), Missing: []explain.Missing{}}
+	a = api.SecretsAnswer{ID: step.ID, Nodes: []api.NodeSecrets{}, Asked: len(nodes), Missing: []api.Unreached{}}
 	for _, got := range dispatch.All(ctx, nodes, func(n *directory.Node) ([]string, error) { return s.step(ctx, n, step) }) {
 		if got.Err != nil {
 			a.Missing = append(a.Missing, got.Missing())

@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/backend"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/ops/trend"
@@ -47,8 +46,8 @@ type Node struct {
 	Check func(*health.Findings)
 	// Report adds the role-specific fields to the node's report.
 	Report func(*api.NodeReport)
-	// Believe adds the role-specific fields to the node's view of a room. It must return when ctx is done.
-	Believe func(ctx context.Context, room wire.RoomID, b *explain.Belief)
+	// Locate returns the role-specific fields of what the node knows of a room. It must return when ctx is done.
+	Locate func(context.Context, wire.RoomID) api.Whereabouts
 	// Rooms locates rooms for the backend API.
 	Rooms backend.Finder
 	// Access holds the bans and the maintenance state.
@@ -127,7 +126,6 @@ func Serve(n Node) signin.Cluster {
 	s.serveAllMetrics()
 	s.handleCommands()
 	s.handleReports()
-	s.handleExplain()
 	s.handleSecrets()
 	if n.Host != nil {
 		s.handleQueries()

@@ -1,7 +1,5 @@
 package api
 
-import "github.com/limpet-games/limpet/internal/ops/explain"
-
 // BanOrder bans a user.
 type BanOrder struct {
 	User   string  `json:"user"`
@@ -29,7 +27,7 @@ type Expelled struct {
 
 // Reached reports how many nodes executed a command.
 type Reached struct {
-	Asked    int               `json:"asked"`
-	Answered int               `json:"answered"`
-	Missing  []explain.Missing `json:"missing"`
+	Asked    int         `json:"asked"`
+	Answered int         `json:"answered"`
+	Missing  []Unreached `json:"missing"`
 }

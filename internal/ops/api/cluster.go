@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 )
 
 // HostName is a request that only names a host.
@@ -197,7 +195,9 @@ type FleetNode struct {
 	Error  string                `json:"error,omitempty"`  // why the node did not respond
 }
 
-// PlaceOf converts a directory location to the form that package explain uses.
-func PlaceOf(l directory.Location) explain.Place {
-	return explain.Place{Node: string(l.Node), Addr: l.Addr, Epoch: uint64(l.Epoch), Incarnation: uint64(l.Incarnation)}
+// Unreached is a node that a command has not reached.
+type Unreached struct {
+	Node string `json:"node"`
+	Role string `json:"role,omitempty"`
+	Why  string `json:"why"`
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 )
 
 // MergeWindow is the maximum time between two nodes' records of the same event.
@@ -35,9 +34,9 @@ type EventsOrder struct {
 type Events struct {
 	Events []Event `json:"events"` // oldest first
 	Coverage
-	Asked    int               `json:"asked"`
-	Answered int               `json:"answered"`
-	Missing  []explain.Missing `json:"missing"`
+	Asked    int         `json:"asked"`
+	Answered int         `json:"answered"`
+	Missing  []Unreached `json:"missing"`
 }
 
 // Coverage states what a response lacks of the requested period.

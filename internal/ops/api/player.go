@@ -3,7 +3,6 @@ package api
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -25,10 +24,10 @@ type Player struct {
 	Places      []Place      `json:"places"`      // by room
 	Events      []Event      `json:"events"`      // oldest first
 	Coverage
-	Similar  []string          `json:"similar,omitempty"` // if the user was not found: some users whose names contain the name
-	Asked    int               `json:"asked"`
-	Answered int               `json:"answered"`
-	Missing  []explain.Missing `json:"missing"`
+	Similar  []string    `json:"similar,omitempty"` // if the user was not found: some users whose names contain the name
+	Asked    int         `json:"asked"`
+	Answered int         `json:"answered"`
+	Missing  []Unreached `json:"missing"`
 }
 
 // Place is a membership in a room. The gateway's fields are empty while the player is disconnected.

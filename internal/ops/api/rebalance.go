@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -18,7 +17,7 @@ type BalanceAnswer struct {
 	Hosts    []Relayed[BalanceStatus] `json:"hosts"`
 	Asked    int                      `json:"asked"`
 	Answered int                      `json:"answered"`
-	Missing  []explain.Missing        `json:"missing"`
+	Missing  []Unreached              `json:"missing"`
 }
 
 // The states of rebalancing.

@@ -50,6 +50,7 @@ type RoomAnswer struct {
 	Broken      *BrokenReport        `json:"broken,omitempty"` // why it cannot run
 	Activations []Activation         `json:"tenures"`          // newest first
 	Hosts       Completeness         `json:"hosts"`            // the hosts that reported activations
+	Why         string               `json:"why,omitempty"`    // a sentence on why the room is where it is
 }
 
 // RoomInfo summarizes a live room. Ages are in seconds.

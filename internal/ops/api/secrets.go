@@ -1,7 +1,5 @@
 package api
 
-import "github.com/limpet-games/limpet/internal/ops/explain"
-
 // SecretsOrder runs one step of a key rotation on all nodes. Do is keyring.StepAdd, StepUse or StepDrop.
 type SecretsOrder struct {
 	Do string `json:"do"`
@@ -13,11 +11,11 @@ type SecretsOrder struct {
 // SecretsAnswer reports which secrets the nodes hold, after the step if there was one. If nodes are missing, the step
 // can be repeated.
 type SecretsAnswer struct {
-	ID       string            `json:"id"` // the secret that the step applied to
-	Nodes    []NodeSecrets     `json:"nodes"`
-	Asked    int               `json:"asked"`
-	Answered int               `json:"answered"`
-	Missing  []explain.Missing `json:"missing"`
+	ID       string        `json:"id"` // the secret that the step applied to
+	Nodes    []NodeSecrets `json:"nodes"`
+	Asked    int           `json:"asked"`
+	Answered int           `json:"answered"`
+	Missing  []Unreached   `json:"missing"`
 }
 
 // NodeSecrets lists the IDs of the secrets that a node accepts, the active one first.

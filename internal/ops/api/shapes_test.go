@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -19,7 +18,6 @@ func TestJSONStaysAsReleased(t *testing.T) {
 		"GET /v1/status answer":      Status{},
 		"GET /v1/cluster answer":     Overview{},
 		"GET /v1/fleet answer":       Fleet{},
-		"GET /v1/explain answer":     explain.Explanation{},
 		"POST /v1/query request":     QueryRequest{},
 		"POST /v1/query answer":      QueryAnswer{},
 		"POST /v1/move answer":       MoveResult{},

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/explain"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -24,8 +24,8 @@ type Result[T any] struct {
 }
 
 // Missing describes a node whose call failed.
-func (a *Result[T]) Missing() explain.Missing {
-	return explain.Missing{Node: string(a.Node.ID), Role: a.Node.Role.String(), Why: Reason(a.Err)}
+func (a *Result[T]) Missing() api.Unreached {
+	return api.Unreached{Node: string(a.Node.ID), Role: a.Node.Role.String(), Why: Reason(a.Err)}
 }
 
 // All calls ask concurrently for each node, and returns the results in the order of nodes. ask must return when ctx is

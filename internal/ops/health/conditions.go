@@ -481,7 +481,7 @@ var (
 	PlayersWithoutRoom = condition(byGateways, api.Critical, "players_without_room", Condition{
 		Title: "Players are waiting for their room", Runbook: "LimpetPlayersWithoutRoom", Counts: "players",
 		symptomOf: keepPlayersOut,
-		Do:        "Fix any problems listed above this one. Otherwise, limpet explain KIND/ROOM shows why no host runs a room."})
+		Do:        "Fix any problems listed above this one. Otherwise, limpet room KIND/ROOM shows why no host runs a room."})
 	JoinsFail = condition(byGateways, api.Critical, "joins_fail", Condition{
 		Title: "Players cannot join rooms", Runbook: "LimpetJoinsFail", Counts: "joins",
 		symptomOf: keepPlayersOut,

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/explain"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -26,7 +25,7 @@ func Released(node directory.NodeID) snapshot.Holder {
 
 // Idle is the holder of empty rooms that were unloaded. It never has a lease, so any host can claim them. The epoch of
 // such a claim is the time at which the room became idle.
-const Idle snapshot.Holder = explain.Nobody
+const Idle snapshot.Holder = "nobody/nobody"
 
 // IsReleased reports whether h is Idle or a result of Released.
 func IsReleased(h snapshot.Holder) bool { return strings.HasSuffix(string(h), "/nobody") }
