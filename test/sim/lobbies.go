@@ -44,6 +44,7 @@ func (g *parlor) create(r rooms.Room, s parlorSettings) error {
 	if s.Words == "panic" {
 		panic("bad words")
 	}
+	r.SetPrivate(false)
 	return g.configure(r, s)
 }
 

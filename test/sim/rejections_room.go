@@ -45,7 +45,7 @@ func clerkKind(d rooms.Durability) rooms.Kind {
 		return err
 	}
 	return rooms.Kind{
-		Name: "clerk", Durability: d, Grace: longGrace, EmptyAfter: 5 * time.Second, CreatedBy: rooms.Backend,
+		Name: "clerk", Durability: d, Grace: longGrace, EmptyAfter: 5 * time.Second, CreatedBy: rooms.Backend, OptionalSettings: true,
 		New: func() rooms.Handler {
 			c := new(clerk)
 			c.state.Handled, c.state.Referred = map[string]int{}, map[string]rooms.ResponseID{}

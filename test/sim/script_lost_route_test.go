@@ -42,7 +42,7 @@ func (loans) kinds(p *process) []rooms.Kind {
 	return []rooms.Kind{
 		{Name: "borrower", New: newBorrower, Routes: routes, EmptyAfter: 20 * time.Second},
 		{Name: "journaled-borrower", New: newBorrower, Routes: routes, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
-		{Name: "lender", New: func() rooms.Handler { return new(lender) }, Routes: []rooms.Route{rooms.OnMessage((*lender).receive)}},
+		{Name: "lender", New: func() rooms.Handler { return new(lender) }, CreatedBy: rooms.Rooms, Routes: []rooms.Route{rooms.OnMessage((*lender).receive)}},
 	}
 }
 

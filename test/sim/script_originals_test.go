@@ -32,7 +32,7 @@ func (w *purses) kinds(*process) []rooms.Kind {
 	}
 	return []rooms.Kind{
 		{Name: "purse", New: saved, EmptyAfter: 20 * time.Second},
-		{Name: "journaled-purse", New: journaled, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
+		{Name: "journaled-purse", New: journaled, CreatedBy: rooms.Clients | rooms.Rooms, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
 		{Name: "logged-purse", New: saved, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
 	}
 }

@@ -37,7 +37,7 @@ func runRunbook(t *testing.T, harm func(s *script, broken *atomic.Bool, create f
 		kinds := []rooms.Kind{libraryKind(&broken)}
 		for _, rep := range repairs {
 			k := libraryKind(&broken)
-			k.Name, k.EmptyAfter = rep.name+"-any", 100*time.Millisecond
+			k.Name, k.EmptyAfter, k.CreatedBy = rep.name+"-any", 100*time.Millisecond, rooms.Clients|rooms.Rooms
 			backend, perUser := k, k
 			backend.Name, backend.CreatedBy = rep.name+"-backend", rooms.Backend
 			perUser.Name, perUser.PerUser = rep.name+"-user", true

@@ -343,7 +343,7 @@ func TestScriptedSeatBesideAnAbsentPlayer(t *testing.T) {
 		"no other room":  func(k *rooms.Kind) { k.CreatedBy = rooms.Backend },
 	} {
 		runSeatScript(t, name, change, func(s *seatScript) {
-			s.createRoom("cabin/reef")
+			s.request(http.MethodPost, "/api/v1/rooms", `{"kind":"cabin","name":"reef","public":true}`)
 			s.sit(s.newCall("ann", wire.ModeJoin, "", 0), 0, 0).close()
 			time.Sleep(5 * time.Second)
 			bob := s.sit(s.newPlayer("bob").newJoinCall(wire.Join{Ref: 1, Mode: wire.ModeAny, Kind: "cabin"}, 0), 0, 0)

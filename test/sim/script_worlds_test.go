@@ -68,7 +68,7 @@ func TestScriptedWorldsKeepRunning(t *testing.T) {
 			s.wantRunning(w, "after "+event.name, true, all...)
 		}
 
-		listed := s.request(http.MethodPost, "/v1/query", `{"query":"select room where lasting = 'true'"}`)
+		listed := s.request(http.MethodPost, "/v1/query", `{"query":"room where lasting = 'true'"}`)
 		for _, room := range all {
 			if !strings.Contains(listed, `"`+room+`"`) || strings.Contains(listed, "throne") {
 				t.Errorf("the lasting rooms are %s, want %s", listed, all)

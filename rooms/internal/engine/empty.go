@@ -17,6 +17,11 @@ func (r *room) noteEmpty(now time.Time, ended bool) {
 	case received || r.emptySince.IsZero():
 		r.emptySince = now
 	}
+	if s := r.messages; s != nil {
+		if busy := r.actor.HasMessages(); busy || s.busy {
+			s.busy, s.busyAt = busy, now
+		}
+	}
 	at := r.restAt()
 	r.actor.Rest(now, !at.IsZero() && !now.Before(at))
 }
@@ -48,9 +53,14 @@ func (r *room) idleAt() time.Time {
 		return time.Time{}
 	case r.host.reminders.background.unloadsEarly(r, at):
 		return r.emptySince
+	case r.messages != nil:
+		return later(at, r.messages.busyAt.Add(min(r.kind.EmptyAfter, answerWait)))
 	}
 	return at
 }
+
+// answerWait is how long a room stays after its last exchange, because a packet that returns does not load it.
+const answerWait = time.Second
 
 // emptyAt returns when the room is next due to rest or to be unloaded, or zero.
 func (r *room) emptyAt() time.Time {

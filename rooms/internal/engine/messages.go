@@ -77,6 +77,8 @@ func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 type messageState struct {
 	counted  actor.MessageCounts // what the metrics include
 	closedAt time.Time           // when the room was first found closed with messages in progress
+	busyAt   time.Time           // the last step that has begun or ended with messages in progress
+	busy     bool                // it has ended so
 	overdue  bool                // those have outlasted closeGrace
 	authors  []uint64            // the other builds for whose messages the room has been copied
 }
