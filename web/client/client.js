@@ -81,7 +81,7 @@ export class Client extends Emitter {
     this.#accounts = guest && !options.token ? new Accounts(this, this.#guest, this.#cookie) : null;
     this.#connector = new Connector(this, this.#owner());
     this.gateway = this.user = '';
-    this.#unwatch = watchPage(() => this.wake(), () => this.#saveAll(), (e) => this.#guest?.follow(e.oldValue) && this.#followTab(),
+    this.#unwatch = watchPage(() => this.wake(), () => this.#pageHidden(), (e) => this.#guest?.follow(e.oldValue) && this.#followTab(),
       () => this.#pageRestored());
     this.#connector.dial();
   }
@@ -141,7 +141,7 @@ export class Client extends Emitter {
     const wish = { kind, spectates: mode === 'spectate', filter: decodeUTF8(filtered) };
     const memoFor = (room) => (storage ? memo(storage, { ...wish, name: room }, this.#names, this.#warn) : null);
     const saves = creation && !name ? null : memoFor(name); // a created room is saved under the name that it gets
-    const saved = saves?.load() ?? null;
+    const saved = saves?.findResumable() ?? null;
     if (saved && position !== 'kept') saved.at = null;
     return new Room(this.#link(), { kind, name, mode, filter: filtered, data, creation, reclaim, memo: saves, memoFor, saved, limits });
   }
@@ -301,9 +301,16 @@ export class Client extends Emitter {
   /** Reconnects immediately, or checks the connection. Called when the page becomes visible or the network returns. */
   wake() { this.#connector.wake(); }
 
+  // The page unloads, or enters the browser's cache. The tab's next page may resume its memberships.
+  #pageHidden() {
+    this.#saveAll();
+    for (const room of this.#rooms) room._memo?.setPlaying(false);
+  }
+
   // The back button has brought this page out of the browser's cache. Other pages may have used its memberships.
   #pageRestored() {
     const taken = [...this.#rooms].filter((room) => room._takeBack());
+    for (const room of this.#rooms) room._memo?.setPlaying(true);
     if (taken.length > 0) this.#connector.reconnect('the page was restored');
     this.wake();
   }

@@ -37,6 +37,10 @@ export function memo(storage, key, names, warn) {
         mine = token;
       });
     },
+    amend(fields) {
+      const v = read();
+      if (v && v.token === mine) attempt(() => now(storage.setItem(key, JSON.stringify({ ...v, ...fields }))));
+    },
     clear() { if (!taken()) attempt(() => now(storage.removeItem(key))); },
   };
 }

@@ -1,5 +1,6 @@
 // Chooses the key under which a membership is stored for a reload. All clients and frames of a tab share its
-// sessionStorage, and none may resume a membership that another is still playing.
+// sessionStorage, and none may resume a membership that another is still playing. Neither may a copy of the tab, which
+// inherits the storage. So an entry is marked as playing until its page is hidden or its client is closed.
 import { getGlobal } from './globals.js';
 import { memo } from './persist.js';
 
@@ -19,6 +20,9 @@ function keyPrefix() {
   return place > 0 ? `limpet@${place}:` : 'limpet:';
 }
 
+/** Reports whether an entry's page may still be open. A discarded tab gets no pagehide. @param {{playing?: boolean}} saved */
+const isPlaying = (saved) => Boolean(saved.playing) && !getGlobal('document')?.wasDiscarded;
+
 /**
  * What a join asks for.
  * @typedef {{kind: string, name: string, spectates: boolean, filter: string}} Wish
@@ -29,7 +33,8 @@ function keyPrefix() {
  * @param {Storage} storage @param {Wish} wish @param {string[]} names of the cluster @param {(problem: string) => void} warn
  */
 export function ownMemo(storage, { kind, name, spectates }, names, warn) {
-  return { ...memo(storage, `limpet:${kind}/${name}${spectates ? ':spectate' : ''}`, names, warn), hold() {}, release() {} };
+  const own = memo(storage, `limpet:${kind}/${name}${spectates ? ':spectate' : ''}`, names, warn);
+  return { ...own, findResumable: own.load, setPlaying() {}, hold() {}, release() {} };
 }
 
 /**
@@ -44,13 +49,20 @@ export function tabMemo(storage, { kind, name, spectates, filter }, names, warn)
   let key = first;
   for (let n = 2; used.has(key); n++) key = `${first}#${n}`;
   const own = memo(storage, key, names, warn);
+  let playing = false;
+
+  /** @param {boolean} is */
+  function setPlaying(is) {
+    playing = is;
+    own.amend({ playing });
+  }
 
   // The join may have had another number, or name the room to which matchmaking or a transfer has led.
   function takeOver() {
     const isFree = (/** @type {string} */ other) => other.startsWith(prefix) && !used.has(other) && other.includes(':spectate') === spectates;
     for (const other of Object.keys(storage).filter(isFree)) {
       const found = memo(storage, other, names, warn), saved = found.load();
-      if (!saved || (!other.startsWith(`${first}#`) && saved.room !== `${kind}/${name}`)) continue;
+      if (!saved || isPlaying(saved) || (!other.startsWith(`${first}#`) && saved.room !== `${kind}/${name}`)) continue;
       found.clear();
       own.save(saved);
       return saved;
@@ -60,8 +72,21 @@ export function tabMemo(storage, { kind, name, spectates, filter }, names, warn)
 
   return {
     ...own,
-    load: () => own.load() ?? takeOver(),
-    hold() { used.add(key); },
-    release() { used.delete(key); },
+    findResumable() {
+      const saved = own.load();
+      if (saved && !isPlaying(saved)) return saved;
+      if (saved) own.clear(); // this tab's copy of it
+      return takeOver();
+    },
+    save: (/** @type {object} */ membership) => own.save({ ...membership, playing }),
+    setPlaying,
+    hold() {
+      used.add(key);
+      setPlaying(true);
+    },
+    release() {
+      used.delete(key);
+      setPlaying(false);
+    },
   };
 }

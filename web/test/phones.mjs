@@ -123,6 +123,23 @@ async function framesDoNotShareASeat() {
   await page.context().close();
 }
 
+/** It uses spectators, who cannot reclaim a seat, so only the storage can keep one. */
+async function aCopyOfATabLeavesTheSeat() {
+  const watch = (page) => page.evaluate(async () => {
+    globalThis.board = await (await import('/client/limpet.js')).connect().join('ranks', 'main', { mode: 'spectate' });
+    return globalThis.board.member;
+  });
+  const page = await open(`${url}blank.html`), member = await watch(page);
+  const [copy] = await Promise.all([page.waitForEvent('popup'), page.evaluate(() => { globalThis.open(location.href); })]);
+  await copy.waitForURL(page.url());
+  assert.notEqual(await copy.evaluate(() => sessionStorage.length), 0, 'the copy inherits the storage');
+  assert.notEqual(await watch(copy), member);
+  assert.equal(await page.evaluate(() => globalThis.board.state), 'joined');
+  await page.reload();
+  assert.equal(await watch(page), member);
+  await page.context().close();
+}
+
 async function aWorkerKeepsItsGuest() {
   const page = await open(`${url}blank.html`);
   const code = `const client = (await import('${url}client/limpet.js')).connect('${url}');
@@ -184,6 +201,7 @@ try {
   await Promise.all([ann.context().close(), bob.context().close()]);
   await aFrameKeepsItsGuest();
   await framesDoNotShareASeat();
+  await aCopyOfATabLeavesTheSeat();
   await aWorkerKeepsItsGuest();
   await bansAndMoves();
   console.log('--- PASS: phones');

@@ -77,6 +77,67 @@ test('a reload finds the seat by the name of a room that quick play or a transfe
   assert.equal((await visit('last', 'match', 'x7')).resumed, 'led');
 });
 
+/** Like visit, in a page that gets the events of its window from the method fire. */
+async function visitInPage(...args) {
+  const page = new EventTarget();
+  globalThis.addEventListener = page.addEventListener.bind(page);
+  const h = await visit(...args);
+  delete globalThis.addEventListener;
+  return Object.assign(h, { fire: (event) => page.dispatchEvent(Object.assign(new Event(event), { persisted: true })) });
+}
+
+/** Runs fn in a new page that has a copy of the tab's storage. */
+async function inCopy(fn) {
+  const original = globalThis.sessionStorage;
+  globalThis.sessionStorage = Object.assign(Object.create(Object.getPrototypeOf(original)), original);
+  try { return await fn(); } finally { globalThis.sessionStorage = original; }
+}
+
+const nextPageResumes = (name = '') => inCopy(async () => (await visit('next', 'arena', name)).resumed);
+
+test('a copy of a tab resumes nothing, but the page after it does', async (t) => {
+  inTab(t);
+  const h = await visitInPage('first', 'arena');
+  assert.deepEqual([await nextPageResumes(), await nextPageResumes('lobby')], [undefined, undefined]);
+  h.fire('pagehide');
+  h.room.save(); // as when a frame arrives late
+  assert.deepEqual([await nextPageResumes(), await nextPageResumes('lobby')], ['first', 'first']);
+  h.fire('pageshow');
+  assert.equal(await nextPageResumes(), undefined, 'the back button has restored the page');
+});
+
+test('a page that is still resuming has its seat to itself', async (t) => {
+  inTab(t);
+  close(await visit('first', 'arena'));
+  (await harness()).client.join('arena');
+  assert.equal(await nextPageResumes(), undefined);
+});
+
+test("a copy that is reloaded before it has joined does not get the original's seat", async (t) => {
+  inTab(t);
+  await visit('first', 'arena');
+  await inCopy(async () => {
+    const copy = await harness();
+    copy.client.join('arena').catch(() => {});
+    close(copy);
+    assert.equal(await nextPageResumes(), undefined);
+  });
+});
+
+test('a tab that the browser has discarded resumes its seat', async (t) => {
+  inTab(t);
+  await visit('first', 'arena');
+  globalThis.document = { wasDiscarded: true };
+  t.after(() => { delete globalThis.document; });
+  const h = await inCopy(async () => {
+    const next = await harness({ guest: false });
+    next.client.join('arena');
+    return next;
+  });
+  h.socket.up({ minor: 3 });
+  assert.equal(h.socket.last('resume').token, 'first');
+});
+
 for (const event of ['waiting', 'dropped']) {
   test(`a client that a listener of ${event} closes reports nothing more`, async () => {
     const h = await harness(), seen = [];
