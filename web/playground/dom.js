@@ -1,4 +1,5 @@
 // Makes elements. Nothing here takes HTML: text stays text.
+import { parseJSON } from './client/json.js';
 import { oneAtATime } from './common/buttons.js';
 
 /** @param {string} id @returns {any} */
@@ -33,9 +34,9 @@ export const visible = (text) => text.replace(/[^\P{C}\n]/gu, (c) => `\\u{${c.co
 /** @param {number} ms */
 export const duration = (ms) => (ms < 9.95 ? `${ms.toFixed(1)} ms` : ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`);
 
-/** Reads JSON, and returns undefined for other text. @param {string} text @returns {any} */
+/** Reads JSON without rounding integers, and returns undefined for other text. @param {string} text @returns {any} */
 export function parsed(text) {
-  try { return JSON.parse(text); } catch { return undefined; }
+  try { return parseJSON(text); } catch { return undefined; }
 }
 
 /** Keeps values for the page in this tab, or as long as the browser does. Goes on without if there is no storage. */

@@ -28,7 +28,7 @@ function checkbox() {
 
 function number() {
   const element = h('input', { type: 'number', step: 'any', placeholder: '0' });
-  return { element, read: () => element.valueAsNumber || 0, write: (/** @type {any} */ v) => { element.value = v ? String(v) : ''; } };
+  return { element, read: () => parsed(element.value) ?? (element.valueAsNumber || 0), write: (/** @type {any} */ v) => { element.value = v ? String(v) : ''; } };
 }
 
 function text(note = '') {
