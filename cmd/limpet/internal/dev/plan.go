@@ -2,6 +2,7 @@ package dev
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -16,7 +17,7 @@ import (
 const backendPort = "127.0.0.1:7412"
 
 // plan gives every child its name, ports and command line.
-func (c *Cluster) plan(roomd []string) error {
+func (c *Cluster) plan(ctx context.Context, roomd []string) error {
 	var ports supervisor.Ports
 	players, err := c.playerPorts(&ports)
 	if err != nil {
@@ -47,6 +48,7 @@ func (c *Cluster) plan(roomd []string) error {
 	}
 	gateways[0].ops = cmp.Or(ops, gateways[0].ops)
 	c.hosts = c.newHosts(c.slots[:c.cfg.Hosts], roomd)
+	authFlags := append(c.cfg.Auth.flags(c.path(tokenKey)), c.guestFlags(ctx, roomd)...)
 	for i, p := range gateways {
 		p.players = players[i]
 		listen, err := c.listenAddress(p.players, &ports)
@@ -56,7 +58,7 @@ func (c *Cluster) plan(roomd []string) error {
 		args := append(c.common(fmt.Sprintf("gateway-%d", i+1), p),
 			"--listen", listen, "--drain-spread", "0s", "--max-cpu", "0", "--dev-control",
 			"http://"+c.control.Addr().String())
-		args = append(args, c.cfg.Auth.flags(c.path(tokenKey), c.cfg.Roomd == "")...)
+		args = append(args, authFlags...)
 		if c.cfg.Pages == "" && c.cfg.Roomd == "" {
 			args = append(args, "--demo") // for the sample games
 		}

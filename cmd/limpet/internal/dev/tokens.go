@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -8,9 +9,11 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/gateway/auth"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/userroom"
 )
 
 // Auth configures player authentication, like the gatewayd flags of the same names. Without Keys and JWKS, tokens are
@@ -20,19 +23,14 @@ type Auth struct {
 	JWKS, Issuer, Audience string
 }
 
-// flags returns the gateway's flags, which also accept tokens signed with the secret file. Players without a token are
-// guests, as under serve. Those of the samples are anonymous unless they ask to be guests.
-func (a *Auth) flags(secret string, samples bool) []string {
+// flags returns the gateway's flags, which also accept tokens signed with the secret file.
+func (a *Auth) flags(secret string) []string {
 	flags := []string{"--auth-keys", auth.HS256 + ":" + secret}
 	for _, k := range a.Keys {
 		flags = append(flags, "--auth-keys", k)
 	}
 	if a.JWKS != "" {
 		flags = append(flags, "--auth-jwks", a.JWKS)
-	} else if len(a.Keys) == 0 {
-		if flags = append(flags, "--guests"); samples {
-			flags = append(flags, "--insecure-anonymous")
-		}
 	}
 	if a.Issuer != "" {
 		flags = append(flags, "--auth-issuer", a.Issuer)
@@ -41,6 +39,27 @@ func (a *Auth) flags(secret string, samples bool) []string {
 		flags = append(flags, "--auth-audience", a.Audience)
 	}
 	return flags
+}
+
+// guestFlags returns the gateway's flags for players without a token. As under serve, they are guests, unless the game
+// has a login and no accounts. Those of the samples are anonymous unless they ask to be guests.
+func (c *Cluster) guestFlags(ctx context.Context, program []string) []string {
+	hasLogin, isSamples := len(c.cfg.Auth.Keys) > 0 || c.cfg.Auth.JWKS != "", c.cfg.Roomd == ""
+	switch {
+	case hasLogin && (isSamples || !c.hasAccounts(ctx, program)):
+		return nil
+	case isSamples:
+		return []string{"--guests", "--insecure-anonymous"}
+	}
+	return []string{"--guests"}
+}
+
+func (c *Cluster) hasAccounts(ctx context.Context, program []string) bool {
+	has, err := typescript.Serves(ctx, userroom.AccountKind, program...)
+	if err != nil {
+		c.out.Event("dev", "admitting no guests, since it is unknown whether the game has accounts: %v", err)
+	}
+	return has
 }
 
 // tokenFor is the lifetime of a development token.

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/auth"
 	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/userroom"
 )
 
 // TestTokensForTrying: gateways take them, beside those of the game's own keys.
@@ -37,12 +39,23 @@ func TestTokensForTrying(t *testing.T) {
 			t.Errorf("%v: %d %s", bad, w.Code, w.Body)
 		}
 	}
-	for _, a := range []struct {
-		Auth
+}
+
+func TestALoginKeepsGuestsOutOfAGameWithoutAccounts(t *testing.T) {
+	keys, jwks := Auth{Keys: []string{"ES256:x.pem"}}, Auth{JWKS: "https://x.example"}
+	for _, c := range []struct {
+		auth   Auth
+		kind   string
 		guests bool
-	}{{Auth{}, true}, {Auth{Issuer: "me"}, true}, {Auth{Keys: []string{"ES256:x.pem"}}, false}, {Auth{JWKS: "https://x.example"}, false}} {
-		if flags := a.flags("f", false); slices.Contains(flags, "--guests") != a.guests || slices.Contains(flags, "--insecure-anonymous") || !slices.Contains(flags, "HS256:f") {
-			t.Errorf("%+v: %q", a.Auth, flags)
+	}{
+		{Auth{}, "tug", true}, {Auth{Issuer: "me"}, "tug", true}, {keys, "tug", false}, {jwks, "tug", false},
+		{keys, userroom.AccountKind, true}, {jwks, userroom.AccountKind, true},
+	} {
+		game := []string{"sh", "-c", `echo '{"build":"v1","kinds":[{"kind":"` + c.kind + `"}],"data":{}}'`}
+		cluster := &Cluster{cfg: Config{Roomd: "game", Auth: c.auth}, out: NewTerminal(io.Discard)}
+		flags := append(c.auth.flags("f"), cluster.guestFlags(t.Context(), game)...)
+		if slices.Contains(flags, "--guests") != c.guests || slices.Contains(flags, "--insecure-anonymous") || !slices.Contains(flags, "HS256:f") {
+			t.Errorf("%+v: %q", c, flags)
 		}
 	}
 }

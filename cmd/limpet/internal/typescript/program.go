@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/schema"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
@@ -31,6 +33,30 @@ func (e InvalidError) Unwrap() error { return e.RefusedError }
 // Describe runs a room host program, given with its leading arguments, and returns its kinds. If the program would
 // not start, the error is or wraps a RefusedError.
 func Describe(ctx context.Context, program ...string) (*schema.Program, error) {
+	d, err := runDescribe(ctx, program)
+	if err != nil {
+		return nil, err
+	}
+	return &d.Program, nil
+}
+
+// Serves reports whether a room host program has a kind, which may be one without types. It fails like Describe.
+func Serves(ctx context.Context, kind string, program ...string) (bool, error) {
+	d, err := runDescribe(ctx, program)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(d.Kinds, func(k api.KindDescription) bool { return k.Kind == kind }), nil
+}
+
+// description is the output of a program's describe command.
+type description struct {
+	schema.Program
+	Build string                `json:"build"`
+	Kinds []api.KindDescription `json:"kinds"`
+}
+
+func runDescribe(ctx context.Context, program []string) (*description, error) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program[0], append(program[1:], "describe")...)
@@ -43,10 +69,7 @@ func Describe(ctx context.Context, program ...string) (*schema.Program, error) {
 		}
 		return nil, refused
 	}
-	var d struct {
-		schema.Program
-		Build string `json:"build"`
-	}
+	var d description
 	if err == nil {
 		err = json.Unmarshal(textfile.FindJSON(raw, `{"build":`), &d)
 	}
@@ -60,5 +83,5 @@ func Describe(ctx context.Context, program ...string) (*schema.Program, error) {
 	if clientversion.Tag(d.Build) != "" {              // otherwise SetVersion asks Git
 		d.Clients = d.Clients.OfBuild(d.Build)
 	}
-	return &d.Program, nil
+	return &d, nil
 }
