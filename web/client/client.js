@@ -191,7 +191,7 @@ export class Client extends Emitter {
   /** Requests one of the game's HTTP routes as this player. */
   async fetch(path, init) {
     if (this.#guest) await this.#guestReady();
-    this.#guest?.played();
+    this.#guest?.requested();
     return fetchAs(this, this.#guest, path, init);
   }
 
@@ -330,6 +330,7 @@ export class Client extends Emitter {
       get inputLimit() { return client.#connection?.welcome?.inputLimit || client.inputLimit || MAX_INPUT; },
       send: (frame) => client.#connection?.send(frame),
       played: () => client.#guest?.played(),
+      requested: () => client.#guest?.requested(),
       queue: (room) => client.#connection?.queue(room),
       request: (room) => client.#request(room),
       reconnect: (why) => client.#connector.reconnect(why),

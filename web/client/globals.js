@@ -73,12 +73,15 @@ export function watchPage(wake, save, stored, restored) {
   return () => { for (const stop of stops) stop(); };
 }
 
-/** @param {any} target @param {string} event @param {(event: any) => void} fn */
-function listen(target, event, fn) {
+/**
+ * Adds a listener if the target has events, and returns a function that removes it.
+ * @param {any} target @param {string} event @param {(event: any) => void} fn @param {EventListenerOptions} [options]
+ */
+export function listen(target, event, fn, options) {
   try {
-    target.addEventListener(event, fn);
+    target.addEventListener(event, fn, options);
   } catch {
     return () => {};
   }
-  return () => target.removeEventListener?.(event, fn);
+  return () => target.removeEventListener?.(event, fn, options);
 }

@@ -1,4 +1,5 @@
 import { deadline } from './deadline.js';
+import { FirstVisit } from './first-visit.js';
 import { getGlobal } from './globals.js';
 import { guestStore, secretOf } from './guest-store.js';
 import { isPromise, isShared, warner } from './storage.js';
@@ -31,7 +32,7 @@ export class Guest {
   #closed = false;
   #stopRetry = () => {};
   #shared;
-  #created = ''; // the secret that this client has drawn, until its guest plays
+  #visit;
   hasStorage;
   /** Whether the storage is known to have the guest. */
   stored = false;
@@ -47,6 +48,7 @@ export class Guest {
     const inPage = getGlobal('document'), storage = given === true ? inPage && getGlobal('localStorage') : given;
     this.#store = storage ? guestStore(storage, names) : { read: () => null, write: () => {} };
     this.#shared = isShared(storage);
+    this.#visit = new FirstVisit(this.#shared ? storage : null);
     this.hasStorage = Boolean(storage);
     this.#env = env;
   }
@@ -68,11 +70,13 @@ export class Guest {
     if (this.#settled) return this.#token;
     this.#token = stored || this.#token;
     this.stored = Boolean(stored);
+    if (stored) this.#visit.found(secretOf(stored) ?? '');
     if (this.#token || signedIn) return this.#token;
     // Storing the secret before connecting lets other tabs find it. Without secure random numbers, the gateway generates one.
     const bytes = getGlobal('crypto')?.getRandomValues?.(new Uint8Array(16));
     if (!bytes) return 'new';
-    this.#token = this.#created = Array.from(bytes, (/** @type {number} */ b) => b.toString(16).padStart(2, '0')).join('');
+    this.#token = Array.from(bytes, (/** @type {number} */ b) => b.toString(16).padStart(2, '0')).join('');
+    this.#visit.begin(this.#token);
     const saving = stored === '' && this.#save();
     if (saving) { // another client may have written meanwhile
       const last = await saving.then(() => this.#load());
@@ -157,10 +161,12 @@ export class Guest {
     return true;
   }
 
-  /** Whether this client has created the guest, and has sent nothing for her. */
-  get isUnplayed() { return this.#created === secretOf(this.#token); }
+  /** Whether this client has created the guest, who has not played yet. */
+  get isUnplayed() { return this.#visit.isUnplayed(secretOf(this.#token)); }
 
-  played() { this.#created = ''; }
+  played() { this.#visit.end(); }
+
+  requested() { this.#visit.requested(); }
 
   /** Notes that something other than the storage has a token. @param {string} token */
   keptElsewhere(token) { if (secretOf(token) === secretOf(this.#token)) this.stored = true; }
@@ -172,6 +178,7 @@ export class Guest {
 
   close() {
     this.#closed = true;
+    this.#visit.close();
     this.#stopRetry();
   }
 

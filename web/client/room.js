@@ -99,6 +99,7 @@ export class Room extends View {
   send(data, { latest, viewTime } = {}) {
     const view = this._viewTime(viewTime);
     const payload = this._payload(arguments.length === 0 ? '' : data, this._link.inputLimit - (view ? VIEW_BYTES : 0));
+    this._link.played();
     if (this._next) return 0; // it is meant for the room that the page still shows
     const n = this._inputs.push(payload, { latest, view, at: this._link.env.now(), offline: this._handle === null });
     this._predict(n, data, payload);
@@ -112,6 +113,7 @@ export class Room extends View {
     return new Promise((resolve, reject) => {
       const view = this._viewTime(viewTime);
       const payload = this._payload(data, this._link.inputLimit - 8 - (view ? VIEW_BYTES : 0));
+      this._link.requested();
       if (this._next) throw new LimpetError(401, TRANSFERRED);
       this._inputs.requests.add(this._inputs.push(payload, { request: true, view, at: this._link.env.now() }), resolve, reject);
       this._pump();
@@ -132,7 +134,6 @@ export class Room extends View {
     if (this.state === 'left' || this._leaving) throw new LimpetError(300, 'the membership has ended');
     if (this._mode === 'spectate') throw new LimpetError(108, 'spectators cannot send');
     const payload = payloadOf(data);
-    this._link.played();
     if (payload.length > max) throw new RangeError(`input of ${payload.length} bytes: want at most ${max}`);
     return payload;
   }

@@ -65,7 +65,12 @@ async function open(address = url, context = undefined) {
 }
 
 const userOf = async (page) => (await page.waitForFunction(() => globalThis.client?.user)).jsonValue();
-const ask = async (page, request) => await userOf(page) && page.evaluate((r) => globalThis.profile.request(r).then(() => {}), request);
+async function ask(page, request) {
+  await userOf(page);
+  await page.keyboard.press('Shift'); // without any action, it would be the page's own request
+  await page.evaluate((r) => globalThis.profile.request(r).then(() => {}), request);
+}
+
 const press = (page, name) => page.getByRole('button', { name, exact: true }).click();
 const shows = (page, text) => page.getByText(text).first().waitFor();
 const hasShells = (page, n) => page.locator('#shells').getByText(String(n), { exact: true }).waitFor();

@@ -160,11 +160,24 @@ async function signIn(page, name) {
   return (await seatOf(page))[0];
 }
 
+async function anEmptyGuestIsNotOffered(login, owner) {
+  const page = await open();
+  await seatOf(page);
+  await page.evaluate(() => globalThis.profile.request({ type: 'GetRank' })); // as the page does by itself
+  assert.equal(await signIn(page, login), owner);
+  assert.equal(await page.getByText('Missing your progress?').isVisible(), false);
+  await page.context().close();
+}
+
 async function bansAndMoves() {
   const phone = await open(), owner = await signIn(phone, 'bea');
   await phone.context().close();
+  await anEmptyGuestIsNotOffered('bea', owner);
   const tablet = await open(), [guest] = await seatOf(tablet);
-  await tablet.evaluate(() => globalThis.profile.request({ type: 'SetName', name: 'Bea' }));
+  await tablet.locator('#name').tap();
+  await tablet.fill('#wanted', 'Bea');
+  await tablet.press('#wanted', 'Enter');
+  await tablet.locator('#name').getByText('Bea', { exact: true }).waitFor();
   assert.equal(await signIn(tablet, 'bea'), owner);
 
   await operate('ban', guest, '--for', '1h');
