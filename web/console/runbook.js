@@ -5,10 +5,10 @@ import { h } from './dom.js';
 const DOCS = 'https://github.com/limpet-games/limpet/blob/main/docs/operations/';
 const book = fetch('runbook.md').then((res) => (res.ok ? res.text() : ''), () => '');
 
-/** @param {string} text Markdown @param {string} name a heading */
+/** Headings that follow each other share an entry. @param {string} text Markdown @param {string} name a heading */
 export function entryOf(text, name) {
-  const part = text.split(/^### /m).find((p) => p.startsWith(`${name}\n`));
-  return part?.slice(name.length).split(/^## /m)[0].trim();
+  const rest = text.split(`\n### ${name}\n`)[1];
+  return rest?.replace(/^(### .*\n)*/, '').split(/^###? /m)[0].trim();
 }
 
 /** Makes elements of a line's code, emphasis and links. @param {string} text @returns {(Node | string)[]} */
