@@ -123,7 +123,7 @@ func (rt *Room) noteIdle() {
 	if rt.w.lone() {
 		return
 	}
-	if rt.wanted || rt.actor.Admitted() || rt.actor.UsedByMessages() {
+	if rt.wanted = rt.wanted || rt.actor.Admitted() || rt.actor.UsedByMessages(); rt.wanted {
 		rt.actor.Used()
 	}
 	_, closed := rt.Closed()

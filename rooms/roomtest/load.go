@@ -84,6 +84,7 @@ func (w *World) addExported(kind rooms.Kind, e export) *Room {
 		w.t.Fatalf("%s: kind %s loads no rooms: its durability is None", e.file, kind.Name)
 	}
 	rt := w.add(kind, e.id.Name())
+	rt.wanted = true
 	rt.begin()
 	body, lost, err := e.Checkpoint(&kind, rt.seed())
 	if err != nil {

@@ -154,3 +154,11 @@ func TestLoadRefusesWhatAHostWould(t *testing.T) {
 		wantFinding(t, record(t, func(t roomtest.T) { roomtest.Load(t, vineyardKind("State.Pests"), file) }), want)
 	}
 }
+
+func TestLoadKeepsSeatsAndDoor(t *testing.T) {
+	rt := roomtest.Load(t, vineyardKind(), exportFile(t, `{"room": "vineyard/final", "state_version": 1,
+		"runtime": {"private": true, "seats": 2, "tickets": true}, "state": {}}`))
+	if _, err := rt.TryJoin("stranger", nil); err == nil || rt.MaxMembers() != 2 {
+		t.Errorf("the room has %d seats, and answers a stranger with %v", rt.MaxMembers(), err)
+	}
+}

@@ -83,6 +83,10 @@ func TestLastingRoomRunsWithoutPlayers(t *testing.T) {
 	if w.Advance(2 * time.Minute); m.state.Ran.Round(time.Second) != 2*time.Minute {
 		t.Errorf("the room has run for %v", m.state.Ran)
 	}
+	w.Crash()
+	if w.Advance(time.Minute); !w.Room("mill/a").Loaded() {
+		t.Error("the room has stopped after a crash")
+	}
 }
 
 func TestNearIsWholeOrFailsTheTest(t *testing.T) {

@@ -227,6 +227,10 @@ func TestScriptedDoorsOpenForTheirPeople(t *testing.T) {
 				t.Errorf("in mode %d, the password does not decide whether the ticket's holder gets in", mode)
 			}
 		}
+		_, err := ann.Join(s.t.Context(), wire.ModeJoin, "club", "final", []byte(`{"Password":"tide"}`))
+		s.must(err)
+		_, err = s.dialAs("ann", s.ticketFor("club/final")).Join(s.t.Context(), wire.ModeJoin, "club", "final", []byte(`{"Password":"tide"}`))
+		s.wantCode("her second tab", err, wire.CodeRoomFull)
 	})
 }
 

@@ -86,6 +86,7 @@ func TestScriptedWorldsKeepRunning(t *testing.T) {
 			t.Errorf("the order to stop a room with a member was answered %s", res)
 		}
 		s.must(ann.room.Leave(s.t.Context()))
+		time.Sleep(2 * time.Second) // or the crash would undo her visit
 		s.restartEverything()
 		time.Sleep(time.Minute)
 		s.wantRunning(w, "after another visit", true, "always/a")

@@ -57,12 +57,27 @@ var errNoTicket = wire.Refuse(wire.CodeUnauthorized, "the room admits only playe
 // checkTicket returns an error if a player or a spectator lacks the ticket that the room requires. A token of the game's
 // own that names the room counts as one.
 func (r *Room) checkTicket(a *peer.Attach) *wire.Error {
-	required := r.private && r.seating.get().Access == maker.Ticketed
-	if required && !slices.Contains(grantIn(a.Claims).Rooms, r.cfg.Room) {
+	if r.needsTickets() && !slices.Contains(grantIn(a.Claims).Rooms, r.cfg.Room) {
 		return errNoTicket
 	}
 	return nil
 }
+
+var errTicketInUse = wire.Refuse(wire.CodeRoomFull, "the ticket's player is in the room already")
+
+// checkTicketFree keeps a ticket holder's second tab from taking the seat that another holder needs. A ticket that names a
+// seat has its own check.
+func (r *Room) checkTicketFree(a *peer.Attach) *wire.Error {
+	plays := func(m *member) bool {
+		return !m.gone && m.port != nil && m.identity.user == a.User && m.instance != a.Instance
+	}
+	if r.needsTickets() && namedSeat(a.Claims) == "" && slices.ContainsFunc(r.order, plays) {
+		return errTicketInUse
+	}
+	return nil
+}
+
+func (r *Room) needsTickets() bool { return r.private && r.seating.get().Access == maker.Ticketed }
 
 // grant is the claim "limpet" of a token.
 type grant struct {

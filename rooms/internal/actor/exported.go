@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -22,11 +23,13 @@ type Runtime struct {
 	Labels  map[string]string        `json:"labels,omitempty"`
 	Locked  bool                     `json:"locked,omitempty"`
 	Private bool                     `json:"private,omitempty"`
+	Seats   int                      `json:"seats,omitempty"`   // 0 for those of the kind
+	Tickets bool                     `json:"tickets,omitempty"` // it is for ticket holders
 }
 
 // ExportRuntime returns the room's Runtime as JSON.
 func (r *Room) ExportRuntime() json.RawMessage {
-	s := saved{Timers: r.timers, Labels: r.labels, Locked: r.locked, Private: r.private}
+	s := saved{Timers: r.timers, Labels: r.labels, Locked: r.locked, Private: r.private, Seating: r.seating.get()}
 	for _, m := range r.order {
 		if !m.gone {
 			s.Members = append(s.Members, savedMember{ID: m.id, User: m.identity.user})
@@ -41,6 +44,7 @@ func (d *Draft) ExportRuntime(at time.Time) json.RawMessage { return d.from.expo
 func (s *saved) exportRuntime(at time.Time) json.RawMessage {
 	x := Runtime{
 		Time: at.UTC(), Labels: s.Labels, Locked: s.Locked, Private: s.Private,
+		Seats: s.Seating.Max, Tickets: s.Seating.Access == maker.Ticketed,
 		Members: map[wire.MemberID]string{}, Timers: map[string]time.Time{}, Alarms: map[string]time.Time{},
 	}
 	for _, m := range s.Members {
@@ -90,6 +94,9 @@ func (e Export) Checkpoint(k *rooms.Kind, seed uint64) (body []byte, lost Losses
 
 func (x Runtime) saved() *saved {
 	s := &saved{Format: extendedFormat, Stopped: true, Labels: x.Labels, Locked: x.Locked, Private: x.Private}
+	if s.Seating.Max = x.Seats; x.Tickets {
+		s.Seating.Access = maker.Ticketed
+	}
 	for _, id := range slices.Sorted(maps.Keys(x.Members)) {
 		s.Members = append(s.Members, savedMember{ID: id, User: x.Members[id], Gen: 1, Instance: make([]byte, len(wire.Instance{}))})
 	}

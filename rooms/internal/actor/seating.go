@@ -14,6 +14,7 @@ type seating struct {
 	savedSeating
 	named      map[string]wire.MemberID   // index of named seats; nil until needed; see seatHolder
 	rejoinFrom instant                    // see yieldsToCreator
+	hinted     bool                       // see hintAtRoute
 	ticketed   commit.Promise             // covers the change of Access
 	reclaims   map[wire.MemberID]*reclaim // of current members; see reclaim.go
 }

@@ -43,12 +43,22 @@ func (s spectatorPart) askHandler(a *peer.Attach, admitted []byte) *wire.Error {
 		err = r.onSpectate(to, m, a.Data)
 	} else if !followsTransfer && r.game.triesJoins(r.cfg.Kind) {
 		err = r.tryJoin(m, a.Data, admitted)
+		s.hintAtRoute(err)
 	}
 	if p, ok := errors.AsType[*Panic](err); ok {
 		r.log.Error("the handler panicked on a spectator, who is rejected: see rooms.OnSpectate", "err", p, "stack", string(p.Stack))
 		return errJoinFailed
 	}
 	return r.joinRefusal(m, cmp.Or(r.failure, err))
+}
+
+// hintAtRoute tells the game's developer, once for each instance, of a join that may refuse spectators for lack of a place.
+func (s spectatorPart) hintAtRoute(err error) {
+	r := s.r
+	if _, refused := errors.AsType[*rooms.Refusal](err); refused && r.checkOpen() != nil && !r.ownSeating().hinted {
+		r.seating.hinted = true
+		r.log.Warn("the join of a full or locked room has refused a spectator: to check spectators differently, add rooms.OnSpectate", "err", err)
+	}
 }
 
 // onSpectate calls the function of rooms.OnSpectate. It changes nothing, so its panic costs only the spectator.

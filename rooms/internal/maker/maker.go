@@ -94,7 +94,7 @@ func (r Rule) excludesClients() bool { return r.createdBy != 0 && r.createdBy&ro
 
 const (
 	backendCreates = "only the game's backend creates rooms of this kind"
-	settingsNeeded = "rooms of this kind are created only with settings, unless it has OptionalSettings"
+	settingsNeeded = "rooms of this kind are created only with settings"
 )
 
 // Check returns nil if q may create a room. Otherwise it returns the error for the case that the room does not exist.
@@ -115,7 +115,7 @@ func (r Rule) Check(q Request) *wire.Error {
 	case byClient:
 		return missing(q, settingsNeeded)
 	}
-	return wire.Refuse(wire.CodeRefused, settingsNeeded)
+	return wire.Refuse(wire.CodeRefused, settingsNeeded+", unless it has OptionalSettings")
 }
 
 func (r Rule) checkPlayer(q Request) *wire.Error {
