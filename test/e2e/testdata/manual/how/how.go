@@ -119,4 +119,3 @@ func (g *match) move(r rooms.Room, m rooms.Member, in Move) error {
 	return nil
 }
 
-type lobby struct{ rooms.Base }

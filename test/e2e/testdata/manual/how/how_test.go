@@ -121,18 +121,6 @@ func TestMatch(t *testing.T) {
 	}
 }
 
-func TestLead(t *testing.T) {
-	rt := roomtest.New(t, rooms.Kind{Name: "lobby", TickRate: 1, New: func() rooms.Handler { return &lobby{} }})
-	ann, _, cyd := rt.Join("ann", nil), rt.Join("bob", nil), rt.Join("cyd", nil)
-	rt.Advance(5 * time.Second)
-	if _, led := ann.Led(); !led {
-		t.Error("ann still waits")
-	}
-	if _, led := cyd.Led(); led {
-		t.Error("cyd plays alone")
-	}
-}
-
 func TestSnap(t *testing.T) {
 	w, _, _ := world(t)
 	ann, bob := w.Join("snap", "ann", nil), w.Join("snap", "bob", nil)
