@@ -136,6 +136,16 @@ func TestScriptedSeatInAFullRoom(t *testing.T) {
 	}
 }
 
+// A restarted room waits long for the clients that it had, but not if their players are back with new ones.
+func TestScriptedSeatAfterARestartOfEverything(t *testing.T) {
+	runSeatScript(t, "by name", nil, func(s *seatScript) {
+		first := s.sit(s.newCall("ann", wire.ModeJoinOrCreate, "", wire.JoinReclaim), 0, 0)
+		time.Sleep(2 * time.Second)
+		s.restartEverythingAfter(time.Second)
+		s.wantOneSeat(first, s.sit(s.newCall("ann", wire.ModeJoinOrCreate, "", wire.JoinReclaim), 0, 0), "back")
+	})
+}
+
 func TestScriptedSeatInARelabeledRoom(t *testing.T) {
 	for _, name := range []string{"silent", "silent migration", "all hosts replaced"} {
 		runSeatScript(t, name, nil, func(s *seatScript) {

@@ -36,11 +36,13 @@ func (s *script) wantRunning(w *worlds, when string, want bool, all ...string) {
 	}
 }
 
-func (s *script) restartEverything() {
+func (s *script) restartEverything() { s.restartEverythingAfter(time.Minute) }
+
+func (s *script) restartEverythingAfter(down time.Duration) {
 	for _, n := range s.nodes {
 		s.current(n).kill()
 	}
-	time.Sleep(time.Minute)
+	time.Sleep(down)
 	for _, n := range s.nodes {
 		s.start(n)
 	}

@@ -122,8 +122,6 @@ func (r *Room) availabilityOf(m *member, a *peer.Attach) availability {
 			return takenBefore
 		}
 		return unavailable // the client plays as m, and wants another seat
-	case m.isFollower(): // the room will soon have its client back, or drop it
-		return inDoubt
 	case m.port == nil && !r.IsNewcomer(m.id):
 		return abandoned
 	}
@@ -131,13 +129,13 @@ func (r *Room) availabilityOf(m *member, a *peer.Attach) availability {
 }
 
 // checkClient starts or continues the check of a member that is connected, or whose
-// client has yet to follow a transfer.
+// client has yet to return after an outage or to follow a transfer.
 func (r *Room) checkClient(m *member) availability {
 	c := &r.ownReclaim(m).check
 	outdated := c.gen != m.gen || r.wall.Sub(c.polled) > maxPollGap || r.wall.Sub(c.began) > 2*silentAfter
 	if outdated {
 		*c = clientCheck{gen: m.gen, applied: m.applied, began: r.wall}
-		if m.port != nil {
+		if m.port != nil && !m.isFollower() {
 			nonce := rand.Uint32() | 1 // not resendProbe
 			r.out.tell(m, wire.Probe{Handle: m.port.Handle, Nonce: nonce}.Append(r.out.scratch[:0]))
 		}
