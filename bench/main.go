@@ -65,7 +65,7 @@ var commands = []command{
 	{"failover", 3, failoverCommand, "kills or suspends a host, or kills a gateway, and measures the recovery (needs Redis)"},
 	{"storm", 0, stormCommand, "kills a gateway with thousands of TLS clients, and measures their reconnection (needs Redis)"},
 	{"drain", 0, drainCommand, "drains, restarts and replaces nodes under load, and checks the clients' history (needs Redis)"},
-	{"restart", 5, restartCommand, "measures the handover of a host with a large state, or of a gateway (needs Redis)"},
+	{"restart", 5, restartCommand, "measures the handover of a host with a large state (needs Redis)"},
 	{"serve", 0, serveCommand, "measures a game's serve command without players: bench serve [flags] EXECUTABLE [flags of serve]"},
 	{"targets", 0, targetsCommand, "runs the main benchmarks, and prints their figures in one table (about 25 minutes)"},
 }

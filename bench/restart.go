@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,23 +17,13 @@ import (
 
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
-	"github.com/limpet-games/limpet/test/kinds/beat"
 )
 
-// restartCommand compares a host's handover with a restart from Redis, or measures a gateway's handover.
+// restartCommand compares a host's handover with a restart from Redis.
 func restartCommand(r *runner, f *flags) action {
-	var rooms, clients int
+	var rooms int
 	f.intVar(&rooms, "rooms", 4000, 1, "rooms with 256 KiB of incompressible state each")
-	gateway := f.Bool("gateway", false, "restart a gateway in each round, instead of a host once")
-	f.intVar(&clients, "clients", 5000, 1, "number of clients, with -gateway")
-	tick := f.Int("tick", 20, "states per second, with -gateway: 10 or 20")
-	f.require("tick", "10 or 20", func() bool { return *tick == 10 || *tick == 20 })
-	return func(ctx context.Context) error {
-		if *gateway {
-			return r.restartGateway(ctx, clients, *tick)
-		}
-		return r.restartHost(ctx, rooms)
-	}
+	return func(ctx context.Context) error { return r.restartHost(ctx, rooms) }
 }
 
 func (r *runner) restartHost(ctx context.Context, rooms int) error {
@@ -127,41 +116,4 @@ func watchMemory(p pid, dir string) (stop func() (before, peak int64, err error)
 		watching.Wait()
 		return before, peak, err
 	}
-}
-
-// restartGateway hands a gateway over once per round, and measures how long its clients receive nothing.
-func (r *runner) restartGateway(ctx context.Context, clients, tick int) error {
-	const settle = 2 * time.Second
-	c, err := r.startCluster(ctx, "e2e", cluster.Config{Hosts: 1, Gateways: 1, Edge: []string{"--accepts", "3000"}})
-	if err != nil {
-		return err
-	}
-	l, err := listen(ctx, c.URLs()[0], beat.Kind(tick), clients)
-	if err != nil {
-		return err
-	}
-	defer l.end()
-	via, name := c.Hosts[0], c.Gateways[0].Name
-	return r.eachRound(func(int) error {
-		var quiet []time.Duration
-		for range 2 { // the first period lets the gateway settle
-			if err := cluster.Sleep(ctx, settle); err != nil {
-				return err
-			}
-			quiet = l.takePauses()
-		}
-		s, err := cluster.RestartInPlace(ctx, via, name, func() error { return via.Admin(ctx, "/v1/restart", map[string]any{"host": name}, nil) })
-		if err := cmp.Or(err, cluster.Sleep(ctx, settle)); err != nil {
-			return err
-		}
-		if n := l.closed.Load(); n > 0 || s.Players == nil {
-			return fmt.Errorf("the handover failed, and closed %d sockets: %+v", n, s)
-		}
-		pauses := l.takePauses()
-		for _, p := range []int{50, 99, 100} {
-			r.add(fmt.Sprintf("clients' pause: p%d, ms", p), ms(percentile(pauses, p))).by("no restart", ms(percentile(quiet, p)))
-		}
-		r.add("pause that the gateway reports, ms", s.Players.PauseMS)
-		return nil
-	})
 }

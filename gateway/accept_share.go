@@ -185,7 +185,7 @@ func (g *Gateway) listCrowds(surplus map[netip.Addr]ratelimit.Surplus) (all []*c
 // it acts only in a slow sweep.
 func (g *Gateway) reclaimPlaces(slowSweep bool) {
 	load := g.load()
-	if (load.Open < load.Limit && !slowSweep) || g.handover.begun() {
+	if load.Open < load.Limit && !slowSweep {
 		return
 	}
 	needed, surplus := g.addresses.Shortage(load)

@@ -25,9 +25,6 @@ func (c *conn) start(q *request) {
 	if !q.hasPlace() {
 		return // the client repeats the request on its next connection
 	}
-	if e == nil && c.g.handover.begun() {
-		e = restartingBusy()
-	}
 	if e == nil {
 		e = q.bar(q.limitUnderPressure())
 	}

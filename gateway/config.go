@@ -55,6 +55,8 @@ type Config struct {
 	// this process accepts its tokens.
 	Cluster string
 	Keys    [][]byte
+	// OwnKey is the result of Gateway.OwnKey in the process before a restart in place, or nil.
+	OwnKey []byte
 
 	// Origins lists the allowed web origins as scheme://host[:port]. The origin null matches local files and sandboxed
 	// frames. A host such as *.game.example matches all subdomains. The gateway's own host and clients that send no
@@ -106,9 +108,6 @@ type Config struct {
 	Gate *overload.Gate
 
 	History *history.Log // records player events; may be nil
-
-	// Legacy is the result of HandOver in the previous process, or nil on a fresh start.
-	Legacy *HandoverState
 
 	Limits  Limits
 	Log     zerolog.Logger

@@ -103,15 +103,3 @@ func (o *outbox) delivered() uint64 {
 func setSendBuffer(fd, bytes int) {
 	_ = socket.SetOption(uintptr(fd), unix.SOL_SOCKET, unix.SO_SNDBUF, bytes)
 }
-
-// setCloseOnExec sets whether an exec closes a descriptor, and reports whether that worked.
-func setCloseOnExec(fd int, closes bool) bool {
-	flags := 0
-	if closes {
-		flags = unix.FD_CLOEXEC
-	}
-	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETFD, flags)
-	return err == nil
-}
-
-func closeDescriptor(fd int) { _ = unix.Close(fd) }

@@ -19,7 +19,3 @@ func (*outbox) limitUnsent() {}
 func (*outbox) delivered() uint64 { return 0 }
 
 func setSendBuffer(int, int) {}
-
-func setCloseOnExec(int, bool) bool { return false }
-
-func closeDescriptor(int) {}

@@ -18,7 +18,7 @@ func (c *conn) Admit(op ws.Opcode, n int) error {
 		if c.out.countPong() {
 			return nil
 		}
-		op = ws.Binary // it may answer one of many marks from before a handover, so it counts as a message
+		op = ws.Binary // an unexpected one counts as a message
 	}
 	if op == ws.Ping || op == ws.Pong {
 		asked := op == ws.Pong && (c.answersPathCheck(n) || c.g.lag.ponged(c) || c.idle() > c.g.limits.quietAfter())

@@ -25,8 +25,7 @@ type loopPool struct {
 	running  sync.WaitGroup // the loops' goroutines, which outlive the connections
 	assigned atomic.Uint64  // connections so far
 
-	accepting sync.Mutex // held from an accept until a loop has the connection, and while the pool is paused
-	paused    bool       // pauseAccepting holds accepting; owned by the handover
+	accepting sync.Mutex // held from an accept until a loop has the connection, and from Gateway.Vacate on
 }
 
 // open creates one loop for every two CPUs, or none on systems without epoll.
@@ -67,48 +66,6 @@ func (p *loopPool) assign() uint8 {
 		return 0
 	}
 	return uint8(1 + p.assigned.Add(1)%uint64(len(p.all)))
-}
-
-// watched returns the connections that the loops watch.
-func (p *loopPool) watched() (all []*conn) {
-	for _, l := range p.all {
-		all = append(all, l.Watched()...)
-	}
-	return all
-}
-
-// pauseAccepting leaves new connections in the listener's queue. It may be repeated.
-func (p *loopPool) pauseAccepting() {
-	if !p.paused {
-		p.accepting.Lock()
-		p.paused = true
-	}
-}
-
-// resumeAccepting undoes pauseAccepting, if that was called.
-func (p *loopPool) resumeAccepting() {
-	if p.paused {
-		p.paused = false
-		p.accepting.Unlock()
-	}
-}
-
-// pause stops accepting and reading, and returns when the loops have stopped.
-func (p *loopPool) pause() {
-	p.pauseAccepting()
-	for _, l := range p.all {
-		l.Pause()
-	}
-	p.running.Wait()
-}
-
-// resume undoes pause.
-func (p *loopPool) resume() {
-	for _, l := range p.all {
-		l.Resume()
-	}
-	p.run()
-	p.resumeAccepting()
 }
 
 // close stops the loops permanently and frees them.

@@ -17,7 +17,6 @@ type outbox struct {
 	dead     bool // the socket is broken or closed
 	direct   bool // fd is the socket's descriptor; static
 	owned    bool // fd belongs to the outbox, which closes it
-	frozen   bool // writes are suspended for a handover
 	asks     bool // deltas were dropped: request the state once the queue is empty
 	*backlog      // nil while the queue is empty
 
@@ -241,7 +240,7 @@ func (o *outbox) flush() {
 }
 
 // mayWriteLocked reports whether there is data that the caller should write.
-func (o *outbox) mayWriteLocked() bool { return !o.writing && !o.frozen && o.unsentLocked() }
+func (o *outbox) mayWriteLocked() bool { return !o.writing && o.unsentLocked() }
 
 func (o *outbox) writeLocked() {
 	if !o.mayWriteLocked() {

@@ -16,8 +16,8 @@ func TestBatchDoesNotFillAnOutbox(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer closeDescriptor(fds[0])
-	defer closeDescriptor(fds[1])
+	defer syscall.Close(fds[0])
+	defer syscall.Close(fds[1])
 	for _, l := range []Limits{{OutboxFrames: 16}, {OutboxBytes: 1000}} {
 		o := still(l)
 		o.writing = false
@@ -34,7 +34,7 @@ func TestBatchDoesNotFillAnOutbox(t *testing.T) {
 // too: an ack that counts the message would tell the client that it was lost.
 func TestNothingFollowsWhatWasPassedOver(t *testing.T) {
 	p := newPath(t, 2, limits(func(l *Limits) { l.OutboxFrames = 16 }))
-	p.conns[0].out.freeze() // its socket takes nothing
+	p.conns[0].out.block()
 	out := p.output(32)
 	for range 14 {
 		p.g.onOutput(p.link, out)

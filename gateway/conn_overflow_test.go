@@ -61,7 +61,7 @@ func TestSyncThatJustFitsLeavesSpaceBehindIt(t *testing.T) {
 	f := frameOf(wire.Message{Type: wire.TypeMessage, Payload: make([]byte, 8)}.Append(nil))
 	defer f.release()
 	o, limit := &p.conns[0].out, p.g.limits.OutboxFrames
-	o.freeze()
+	o.block()
 	for i := range 2 * limit {
 		if _, over := o.offerOutput(f, i < limit*3/4); over {
 			t.Fatalf("frame %d does not fit", i)
@@ -74,7 +74,7 @@ func TestOverflowIsBounded(t *testing.T) {
 	f := frameOf(wire.Message{Type: wire.TypeMessage, Payload: make([]byte, 60<<10)}.Append(nil))
 	defer f.release()
 	fill := func(o *outbox) int {
-		o.freeze()
+		o.block()
 		for over := false; !over; {
 			_, over = o.offerOutput(f, true)
 		}
@@ -91,4 +91,11 @@ func TestOverflowIsBounded(t *testing.T) {
 	if got := fill(&p.conns[1].out); got > p.g.limits.OutboxBytes {
 		t.Errorf("%d bytes wait although the gateway has no space", got)
 	}
+}
+
+// block makes the outbox keep its frames, as if its socket were full.
+func (o *outbox) block() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.writing = true
 }

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"errors"
-	"os"
 	"slices"
 	"time"
 
@@ -71,11 +70,7 @@ func (c *conn) ownLoop() *loop { return c.g.loops.all[c.loop-1] }
 
 // run serves the connection until a loop takes over, or it ends.
 func (c *conn) run() {
-	switch err := c.serve(); err {
-	case errOnLoop:
-	case errParked:
-		c.g.handover.park(c)
-	default:
+	if err := c.serve(); !errors.Is(err, errOnLoop) {
 		c.finish(err)
 	}
 }
@@ -85,9 +80,6 @@ func (c *conn) serve() error {
 	if w.in == nil {
 		w.in = new(ws.Reader)
 		w.in.Open(nil, maxMessage, c)
-	}
-	if c.g.handover.halted() {
-		return errParked
 	}
 	if c.pending != nil && c.pending.hello != nil {
 		if err := c.answerHello(c.pending.hello); err != nil {
@@ -100,9 +92,6 @@ func (c *conn) serve() error {
 		}
 		if c.out.closing() {
 			return errStop
-		}
-		if c.g.handover.halted() {
-			return errParked
 		}
 		if c.loop != 0 && c.pending == nil && w.in.Rest() {
 			if c.enterLoop() {
@@ -119,9 +108,6 @@ func (c *conn) serve() error {
 		w.in.Attach(nc)
 		msg, err := w.in.Next()
 		if err != nil {
-			if c.g.handover.halted() && errors.Is(err, os.ErrDeadlineExceeded) {
-				return errParked
-			}
 			return err
 		}
 		c.touch(time.Now())
@@ -216,7 +202,7 @@ func (c *conn) leaveLoop() bool {
 // longAgo is a deadline that wakes a reader immediately.
 var longAgo = time.Unix(1, 0)
 
-// wake interrupts the reader, so that it notices a close or a handover.
+// wake interrupts the reader, so that it notices a close.
 func (c *conn) wake() {
 	if nc := c.waiter.Load().conn(); nc != nil {
 		nc.SetReadDeadline(longAgo)
@@ -245,8 +231,6 @@ func (c *conn) payDebt() error {
 	c.ensureExtra().debt = 0
 	select {
 	case <-t.C:
-	case <-c.g.handover.haltSignal():
-		return errParked
 	case <-c.g.group.ctx.Done():
 		return errStop
 	}

@@ -15,7 +15,6 @@ import (
 //  1. Only the first frame of a queue can be staged, and only its outbox refers to it.
 //  2. It is written regardless of the window, which has counted it already.
 //  3. It is never dropped, because it may begin with the rest of a partly written frame.
-//  4. The queue continues the WebSocket stream at all times, so a handover passes it on like any other.
 
 // maxStaged is the size of a staged frame from which no more frames overtake the queue.
 const maxStaged = 2 * maxGather

@@ -51,23 +51,13 @@ func (t *connTable) add(c *conn) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.reserved--
-	if !t.closed {
-		t.addLocked(c)
+	if t.closed {
+		return false
 	}
-	return !t.closed
-}
-
-// adopt adds a connection of the previous process, regardless of the limit.
-func (t *connTable) adopt(c *conn) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.addLocked(c)
-}
-
-func (t *connTable) addLocked(c *conn) {
 	c.index = int32(len(t.open))
 	t.open, t.users = append(t.open, c), append(t.users, 0)
 	t.gauge.Inc()
+	return true
 }
 
 func (t *connTable) remove(c *conn) {

@@ -60,9 +60,6 @@ func (o *outbox) cipher() *cipherConn {
 func (o *outbox) writable(fd uintptr) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.frozen {
-		return true
-	}
 	blocked, wrote := o.writeSomeLocked(fd)
 	return !blocked || wrote
 }
@@ -189,11 +186,6 @@ func (o *outbox) writeAll() (stalled bool) {
 		}
 		o.c.ensureExtra().stall.writes.Add(1)
 		o.mu.Lock()
-		if o.frozen {
-			o.writing = false
-			o.mu.Unlock()
-			return false
-		}
 		asks, more := o.takeAsksLocked(), o.unsentLocked()
 		o.writing = more
 		o.mu.Unlock()

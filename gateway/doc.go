@@ -10,7 +10,6 @@
 //     conn_outbox.go and conn_write.go write to its socket. conn_read_buffer.go and conn_write_batch.go batch socket I/O.
 //   - route_*: the rooms with members on this gateway, and the links to their hosts. route.go has the type,
 //     route_from_host.go handles the hosts' messages, and route_recover.go finds rooms that lost their host.
-//   - handover_*: restarting in place without closing connections.
 //
 // join.go follows a join from its frame through the directory lookup to the room's response. A resume starts in
 // resume.go and continues there. list.go handles room lists.

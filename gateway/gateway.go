@@ -24,8 +24,7 @@ type Gateway struct {
 	origins    origin.Policy
 	metrics    *metrics
 	sampledLog zerolog.Logger // for events that clients can trigger
-	began      time.Time      // start of this process
-	start      time.Time      // start of the first process, before any handover; connections' times count from it
+	start      time.Time      // of this process; connections' times count from it
 
 	// Each part has its own synchronization. No part calls another while it holds a lock, except group.
 	group     runGroup
@@ -40,8 +39,6 @@ type Gateway struct {
 	conns     connTable
 	routes    routeTable
 	hosts     hostTable
-	handover  handoverState // to the next process
-	inherited inheritance   // from the previous process
 	warnings  setupWarnings
 	auth      authState
 	lag       lagWatch
@@ -56,6 +53,9 @@ func New(cfg Config) (*Gateway, error) {
 	cfg.Limits.setDefaults()
 	cfg.timeouts = cmp.Or(cfg.timeouts, defaultTimeouts)
 	tokens, err := resumetoken.NewSigner(cfg.Cluster, cfg.Keys)
+	if err == nil && len(cfg.Keys) == 0 && len(cfg.OwnKey) > 0 {
+		err = tokens.UseOwnKey(cfg.OwnKey)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func New(cfg Config) (*Gateway, error) {
 	m := newMetrics(cfg.Metrics)
 	g := &Gateway{
 		cfg: cfg, limits: cfg.Limits, origins: origins, metrics: m, sampledLog: quiet.Log(cfg.Log, 5, time.Second),
-		began: time.Now(), start: time.Now(), tokens: tokens,
+		start: time.Now(), tokens: tokens,
 		accepts: newAcceptPacer(&cfg), admission: admission{Admission: ratelimit.NewAdmission(cfg.Limits.Admits, cfg.Limits.Joins)},
 	}
 	g.warnings.log = cfg.Log.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Hour})
@@ -97,9 +97,6 @@ func New(cfg Config) (*Gateway, error) {
 	}
 	g.loops.open(cfg.Batcher, cfg.Alarms, cfg.Log)
 	g.registerHandlers(cfg.Mesh)
-	if cfg.Legacy != nil {
-		return g, g.inherit(cfg.Legacy)
-	}
 	return g, nil
 }
 

@@ -165,9 +165,6 @@ type fakeHost struct {
 	addr string
 	stop func()
 	got  chan message
-
-	keeps  bool   // what it says while a gateway restarts; set before the first link, as is goesOn
-	goesOn func() // called before it says what it has kept; may be nil
 }
 
 func startHost(t testing.TB, id string) *fakeHost {
@@ -182,21 +179,8 @@ func (h *fakeHost) open(addr string) {
 	h.t.Helper()
 	m := newMesh(h.t, h.id)
 	for k := peer.KindAttach; k <= peer.KindEcho; k++ {
-		if k == peer.KindHold || k == peer.KindGoOn {
-			continue
-		}
 		m.OnMessage(k, func(from *link.Link, body []byte) {
 			h.got <- message{from, k, append([]byte(nil), body...)}
-		})
-	}
-	if h.keeps {
-		m.OnMessage(peer.KindHold, func(from *link.Link, _ []byte) { from.Send(peer.KindHeld, nil, nil) })
-		m.OnMessage(peer.KindGoOn, func(from *link.Link, _ []byte) {
-			if h.goesOn != nil {
-				h.goesOn()
-			}
-			from.Send(peer.KindWentOn, []byte{1}, nil)
-			h.got <- message{from, peer.KindGoOn, nil}
 		})
 	}
 	ln, err := networkOf(h.t).listen(addr, 0)
@@ -441,7 +425,7 @@ func (p *player) next(want wire.Type) []byte {
 	msg, err := p.read()
 	showsStall := func(t wire.Type) bool { return t != want && (t == wire.TypeWaiting || t == typeAlive) }
 	for err == nil && showsStall(wire.TypeOf(msg)) && !virtual(p.t) {
-		msg, err = p.read() // the machine has stalled while a room was being found, or during a handover
+		msg, err = p.read() // the machine has stalled while a room was being found
 	}
 	if err != nil {
 		p.t.Fatalf("waiting for a frame %#x: %v", want, err)

@@ -31,7 +31,7 @@ func (w *lagWatch) tick(now time.Time, next time.Duration, slow bool) {
 		return
 	}
 	w.beat(now, next)
-	if w.hearsNoHost(now) || w.g.handover.halted() {
+	if w.hearsNoHost(now) {
 		w.mu.Lock()
 		w.deafUntil = now.Add(next)
 		w.mu.Unlock()
@@ -47,10 +47,4 @@ func (w *lagWatch) tick(now time.Time, next time.Duration, slow bool) {
 // beat records a stall of the process. The sweep also calls it before it waits, so that its own work does not count.
 func (w *lagWatch) beat(now time.Time, next time.Duration) {
 	w.log.Delay(history.Lagger{Cause: history.CauseGateway}, w.stalls.Beat(now, next), now, "its process was stopped or got no CPU")
-}
-
-// handedOver records the pause of a handover that has just ended.
-func (w *lagWatch) handedOver(pause time.Duration) {
-	now := time.Now()
-	w.log.Delay(history.Lagger{Cause: history.CauseGateway}, now.Add(-pause), now, "it restarted in place")
 }

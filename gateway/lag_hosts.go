@@ -141,8 +141,7 @@ type outage struct {
 
 // beginOutageLocked notes that the members wait for the room. brokenLink is nil unless a link has just broken.
 func (r *route) beginOutageLocked(since time.Time, brokenLink *hostLink) {
-	// Members that come from a handover wait because of that.
-	if r.outage == nil && r.g.lag.round.Load() > 0 && !r.g.handover.halted() {
+	if r.outage == nil {
 		r.outage = &outage{since: since}
 		if brokenLink != nil {
 			r.outage.node, r.outage.epoch = brokenLink.node, r.at.Epoch
@@ -160,13 +159,9 @@ func (r *route) noteCutOffLocked() {
 	}
 }
 
-// checkOutageLocked notes an outage that has outlasted a handover, and records one that goes on for long.
+// checkOutageLocked records an outage that goes on for long.
 func (r *route) checkOutageLocked(now time.Time) {
-	if r.hostLost == 0 {
-		return
-	}
-	r.beginOutageLocked(now, nil)
-	if r.outage != nil && now.Sub(r.hostLostSince) >= longOutage {
+	if r.hostLost > 0 && now.Sub(r.hostLostSince) >= longOutage {
 		r.recordOutageLocked(now, false)
 	}
 }

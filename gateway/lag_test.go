@@ -168,7 +168,7 @@ func TestAStalledGatewayBlamesItselfOnce(t *testing.T) {
 	})
 }
 
-// The new process of a handover inherits members whose room is missing, before it measures anything.
+// A room can lose its host before the gateway has measured anything.
 func TestOutageFromTheStartIsRecorded(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n, h := start(t, withHistory), startHost(t, "host-1#1")

@@ -77,9 +77,7 @@ func (c *conn) RejectList(ref uint32, e *wire.Error) {
 
 // answerList queries the hosts and sends the result, as converted by answer.
 func (c *conn) answerList(ref uint32, q directory.Query, answer func(wire.Page) encoder) {
-	c.g.handover.lists.Add(1)
-	defer c.g.handover.lists.Add(-1)
-	p, err := c.g.lobby.List(c.g.handover.listContext(c.g.group.ctx), q)
+	p, err := c.g.lobby.List(c.g.group.ctx, q)
 	if err != nil {
 		c.RejectList(ref, wire.CodeOf(err))
 		return

@@ -138,8 +138,7 @@ func (l loopback) configure(c *Config) {
 		KindsWithin: never, Linger: never, CutOff: never, FindFor: never,
 	}
 	c.timeouts = timeouts{
-		header: never, httpIdle: never, redial: never, closeTLS: never, joins: never, joinsCanceled: never, lists: never,
-		listsCanceled: never, reads: never, hold: never, hosts: never, continuation: never,
+		header: never, httpIdle: never, redial: never, vacate: never,
 		pathCheck: 0, // the tests' players answer pings only while they read
 	}
 	c.Batcher, _ = socket.NewBatcher(2) // nil where the system has no io_uring

@@ -93,9 +93,6 @@ func (c *conn) party() overload.Party {
 	return overload.Anybody
 }
 
-// waitsForPlaceLocked reports whether the request is in the gate's line. The connection's mutex must be held.
-func (q *request) waitsForPlaceLocked() bool { return q.waits && q.c.state == connNew }
-
 func (g *Gateway) countInLine() float64 {
 	if g.cfg.Gate == nil {
 		return 0

@@ -58,6 +58,6 @@ func TestClosedConnTableRejectsReservedConnections(t *testing.T) {
 		t.Error("a closed table accepts a connection")
 	}
 	if table.setDraining(false); table.reserve() {
-		t.Error("a failed handover reopens a closed table")
+		t.Error("a failed restart reopens a closed table")
 	}
 }

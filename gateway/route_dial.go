@@ -10,9 +10,6 @@ import (
 // lookups ask for a higher one, so only the host can confirm it. While the cluster considers the host alive, every
 // sweep dials it, one dial at a time.
 func (g *Gateway) redialLost() {
-	if g.inherited.waiting() { // a handover is finishing: binding rooms now would reattach all their members
-		return
-	}
 	for node, at := range g.routes.lost() {
 		g.hosts.redial(node, func() { g.redial(at) })
 	}

@@ -25,7 +25,7 @@ func (f failover) start(routes []*route) {
 	g, h := f.g, f.last
 	planned := g.hosts.restarting(h.node)
 	dir, batches := g.cfg.Directory.(relocator)
-	batches = batches && len(routes) > 1 && !g.handover.halted() && !planned
+	batches = batches && len(routes) > 1 && !planned
 	var lost []*route
 	for _, r := range routes {
 		r.mu.Lock()

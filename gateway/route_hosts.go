@@ -3,8 +3,6 @@ package gateway
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // hostTable holds the links to room hosts, and dials hosts.
@@ -62,12 +59,6 @@ func (t *hostTable) remove(l *link.Link) *hostLink {
 	h := t.links[l]
 	delete(t.links, l)
 	return h
-}
-
-func (t *hostTable) all() []*hostLink {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return slices.Collect(maps.Values(t.links))
 }
 
 // onBatch flushes the frames that a link's batch has queued, with one write per socket.
@@ -142,17 +133,6 @@ func (t *hostTable) suspect(node directory.NodeID) {
 func (t *hostTable) redial(node directory.NodeID, f func()) {
 	if t.directory.Up(node) {
 		t.redials.start(t.group, node, f)
-	}
-}
-
-// release asks the hosts that are holding their output to send it.
-func (t *hostTable) release() {
-	for _, h := range t.all() {
-		if h.held.Swap(false) {
-			if err := h.link.Send(peer.KindGoOn, nil, nil); err != nil {
-				h.link.Close(err)
-			}
-		}
 	}
 }
 

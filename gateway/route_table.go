@@ -59,7 +59,8 @@ func (t *routeTable) findOrCreate(room wire.RoomID) (*route, error) {
 		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 5000, Text: reason.TextGatewayRooms}
 	}
 	r := t.newRoute(room, t.freeHandleLocked())
-	t.addLocked(r)
+	t.rooms[room], t.handles[r.handle] = r, r
+	t.metrics.routes.Inc()
 	return r, nil
 }
 
@@ -80,11 +81,6 @@ func (t *routeTable) freeHandleLocked() wire.Handle {
 	}
 }
 
-func (t *routeTable) addLocked(r *route) {
-	t.rooms[r.room], t.handles[r.handle] = r, r
-	t.metrics.routes.Inc()
-}
-
 func (t *routeTable) remove(r *route) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,32 +88,6 @@ func (t *routeTable) remove(r *route) {
 	delete(t.handles, r.handle)
 	delete(t.detached, r)
 	t.metrics.routes.Dec()
-}
-
-// save records the routes for the next process.
-func (t *routeTable) save(to *savedGateway) {
-	t.mu.RLock()
-	to.LastHandle = t.lastHandle
-	t.mu.RUnlock()
-	for _, r := range t.all() {
-		r.mu.RLock()
-		l := savedRoom{r.handle, r.at, r.passed, r.host != nil}
-		r.mu.RUnlock()
-		l.At.Room = r.room
-		to.Rooms = append(to.Rooms, l)
-	}
-}
-
-// restore adds the routes that the previous process saved, regardless of the limit.
-func (t *routeTable) restore(from *savedGateway) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.lastHandle = from.LastHandle
-	for _, l := range from.Rooms {
-		r := t.newRoute(l.At.Room, l.Handle)
-		r.at, r.passed = l.At, l.Passed
-		t.addLocked(r)
-	}
 }
 
 // byRoom returns the route of a room, or nil.
@@ -190,15 +160,6 @@ func (t *routeTable) lost() map[directory.NodeID]directory.Location {
 		r.mu.RUnlock()
 	}
 	return lost
-}
-
-// allAttached reports whether every route that has a host has reattached its members.
-func (t *routeTable) allAttached() bool {
-	return each(t.reattaching(), func(r *route) bool {
-		r.mu.RLock()
-		defer r.mu.RUnlock()
-		return r.host == nil || r.hostLost == 0
-	})
 }
 
 // beginLookup waits until fewer than Limits.Finds recoveries are querying the directory. Unless it returns an error,

@@ -39,10 +39,6 @@ func (g *Gateway) Run(ctx context.Context, ln net.Listener) error {
 	if len(g.cfg.Proxies) > 0 {
 		srv.IdleTimeout = max(srv.IdleTimeout, proxyIdleTimeout)
 	}
-	if g.cfg.Legacy != nil {
-		g.loops.start()
-	}
-	g.continueInherited()
 	defer g.loops.close()
 	sweeping, stop := context.WithCancel(g.group.ctx)
 	defer stop()

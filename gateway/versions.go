@@ -13,7 +13,7 @@ import (
 )
 
 // versionState tracks the policy that the open connections have been checked against. Connections have no state for it:
-// a client's version is part of its agent, and the first sweep after a handover checks all clients again.
+// a client's version is part of its agent.
 type versionState struct {
 	// mu is held for reading during a welcome. So a sweep either finds a connection welcomed, or precedes its check.
 	mu    sync.RWMutex
@@ -42,9 +42,6 @@ func (g *Gateway) endWelcome() { g.versions.mu.RUnlock() }
 
 // sweepVersions applies a changed policy to the clients that are connected.
 func (g *Gateway) sweepVersions() {
-	if g.handover.begun() { // the next process does it
-		return
-	}
 	v := &g.versions
 	v.mu.Lock()
 	before, policy := v.swept, g.versionPolicy()

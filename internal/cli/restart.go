@@ -18,8 +18,8 @@ type restartFlags struct {
 }
 
 func (o *restartFlags) flags() *flags.Set {
-	f := flags.New("limpet restart", "Restarts a node in place (handover), loading the current binary. Players stay connected, "+
-		"except where the gateway terminates TLS: those reconnect automatically.")
+	f := flags.New("limpet restart", "Restarts a node in place (handover), loading the current binary. A host's players stay connected, "+
+		"and a gateway's reconnect automatically.")
 	f.Operands("NODE", 1, 1)
 	o.register(f)
 	f.Bool(&o.dryRun, "dry-run", "print the new build and the kinds it drops")

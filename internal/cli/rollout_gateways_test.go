@@ -15,7 +15,7 @@ import (
 
 // gateways answers for two, of which the second is of a release that can't restart in
 // place. After is what the first one says of itself once it has restarted.
-func gateways(t *testing.T, after string, connections int) *httptest.Server {
+func gateways(t *testing.T, after string) *httptest.Server {
 	var restarted atomic.Bool
 	return localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var q struct {
@@ -29,7 +29,7 @@ func gateways(t *testing.T, after string, connections int) *httptest.Server {
 		}
 		switch {
 		case r.URL.Path == "/v1/cluster":
-			fmt.Fprintf(w, `{"gateways":[{"name":"gateway-1","connections":%d},{"name":"gateway-2"}]}`, connections)
+			fmt.Fprint(w, `{"gateways":[{"name":"gateway-1"},{"name":"gateway-2"}]}`)
 		case q.Host+r.FormValue("host") == "gateway-2":
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprint(w, `{"error":"gateway-2 runs build v1, which can't restart in place"}`)
@@ -47,25 +47,21 @@ func gateways(t *testing.T, after string, connections int) *httptest.Server {
 }
 
 // A rollout goes over the gateways that can restart in place, says which can't, and
-// halts at one that loses its players.
+// halts at one that fails.
 func TestRolloutOfGatewaysInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const passed = `"players":{"restarts":1,"connections":4000,"resumed":7,"pause_ms":85}`
+		const passed = `"players":{"restarts":1,"resumed":4000,"pause_ms":85}`
 		for name, c := range map[string]struct {
-			after       string
-			connections int // that it has in the end
-			status      int
-			said        string
+			after  string
+			status int
+			said   string
 		}{
-			"nothing lost":        {passed, 3900, 0, "4000 connections handed over with a pause of 85 ms, 7 asked to resume"},
-			"players leave":       {strings.Replace(passed, "}", `,"closed":3000}`, 1), 900, 0, "rolled out: gateway-1"},
-			"it drops players":    {passed, 2900, 1, "halted at gateway-1, after 0 of 1 nodes: gateway lost 1100 of 4000 connections"},
-			"it takes no players": {passed + `,"not_ready":"keys: none"`, 4000, 1, "gateway-1 is not ready: keys: none"},
-			"the process died":    {`"node":"gateway-1#2"`, 0, 1, "the process exited during the handover"},
-			"the sockets closed":  {`"players":{"restarts":1,"error":"no file"}`, 0, 1, "clients reconnect automatically: no file"},
-			"it did not restart":  {`"failed":"no memory"`, 4000, 1, "gateway-1 did not restart and is still running: no memory"},
+			"nothing lost":        {passed, 0, "4000 connections asked to resume, and none accepted for 85 ms"},
+			"it takes no players": {passed + `,"not_ready":"keys: none"`, 1, "gateway-1 is not ready: keys: none"},
+			"the process died":    {`"node":"gateway-1#2"`, 1, "the process exited during the handover"},
+			"it did not restart":  {`"failed":"no memory"`, 1, "gateway-1 did not restart and is still running: no memory"},
 		} {
-			ops := gateways(t, c.after, c.connections)
+			ops := gateways(t, c.after)
 			defer ops.Close()
 			status, out, errOut := say("rollout", "--ops", ops.URL, "--watch-for", "0s", "--within", "1s")
 			if status != c.status || !strings.Contains(out+errOut, c.said) {
@@ -80,7 +76,7 @@ func TestRolloutOfGatewaysInPlace(t *testing.T) {
 
 func TestRestartOfAGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ops := gateways(t, `"players":{"restarts":1,"connections":1,"pause_ms":3}`, 1)
+		ops := gateways(t, `"players":{"restarts":1,"resumed":1,"pause_ms":3}`)
 		defer ops.Close()
 		for _, c := range []struct {
 			args   string
@@ -88,7 +84,7 @@ func TestRestartOfAGateway(t *testing.T) {
 			said   string
 		}{
 			{"gateway-1 --dry-run", 0, "gateway-1 runs build v2 and would run v3"},
-			{"gateway-1", 0, "gateway-1 restarted, build v3\n1 connection handed over with a pause of 3 ms, 0 asked to resume\n"},
+			{"gateway-1", 0, "gateway-1 restarted, build v3\n1 connection asked to resume, and none accepted for 3 ms\n"},
 			{"gateway-2", 1, "limpet restart: gateway-2 runs build v1, which can't restart in place"},
 		} {
 			status, out, errOut := say(append(append([]string{"restart"}, strings.Fields(c.args)...), "--ops", ops.URL)...)

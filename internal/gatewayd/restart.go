@@ -12,40 +12,45 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway"
+	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// restarter performs a handover on a signal or an operator's command: the process execs its binary again and keeps the
-// players' connections.
+// restarter performs a handover on a signal or an operator's command: the process execs its binary again and keeps its
+// listener. The players resume.
 type restarter struct {
 	gateway  *gateway.Gateway
 	site     *site
 	wiring   *daemon.Wiring
 	cluster  *daemon.Cluster
 	detector *directory.FailureDetector
-	listener net.Listener        // for players
-	spread   time.Duration       // over which TLS clients move to other gateways
-	closes   prometheus.Gatherer // of limpet_gateway_closes_total
-	previous *handover           // from the previous process; nil on a fresh start
+	listener net.Listener  // for players
+	spread   time.Duration // over which clients move to other gateways
+	previous *handover     // from the previous process; nil on a fresh start
 
 	commands chan daemon.Target // capacity 1
 	running  atomic.Bool
 	failed   atomic.Value // RestartState.Failed
+	pause    atomic.Int64 // a time.Duration, from previous.Since until this process accepted players; 0 until then
 }
 
 // handover is the state that a process passes to the next one.
 type handover struct {
-	Build    string                 `json:"build"`
-	Listener int                    `json:"listener"`
-	Players  *gateway.HandoverState `json:"players"`
+	Build       string    `json:"build"`
+	Listener    int       `json:"listener"`
+	Restarts    int       `json:"restarts"`    // including this one
+	Connections int       `json:"connections"` // that were closed for it
+	Since       time.Time `json:"since"`       // when the process stopped accepting players
+	OwnKey      []byte    `json:"own_key"`     // see gateway.Config
+
+	Sockets *socketsFile `json:"players"` // see release_013.go
 }
 
 const (
@@ -91,37 +96,59 @@ func (r *restarter) execNext(ctx context.Context, t daemon.Target) error {
 	if err != nil {
 		return err
 	}
+	next := handover{Build: version.Program(), Restarts: 1, Connections: r.gateway.Connections(), OwnKey: r.gateway.OwnKey()}
+	if r.previous != nil {
+		next.Restarts += r.previous.Restarts
+	}
+	if next.Listener, err = daemon.KeepOpen(r.listener); err != nil {
+		return err
+	}
+	defer daemon.CloseKept(next.Listener) // like the deferred calls below, reached only if the exec fails
+
+	if r.spread > 0 && r.othersAcceptPlayers() {
+		r.gateway.DrainForRestart(ctx, r.spread)
+	}
 	r.site.finish(ctx.Done())
+	fault.Point("pass.begun")
+	next.Since = r.gateway.Vacate(ctx)
+	defer r.gateway.Reopen()
 	tell, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	r.detector.TellRestarting(tell, r.cluster.ID, restartTimeout)
 	defer r.detector.TellBack(r.cluster.ID, restartTimeout)
-	players, err := r.gateway.HandOver(ctx, r.drainSpread())
-	if err != nil {
+	fault.Point("pass.halted")
+
+	if err := next.writeSocketsFile(); err != nil {
 		return err
 	}
-	defer r.gateway.TakeBack()
-	fd, err := daemon.KeepOpen(r.listener)
-	if err != nil {
-		return err
-	}
-	defer daemon.CloseKept(fd) // reached only if the exec failed
+	defer daemon.CloseKept(next.Sockets.FD)
 	undo, told := r.wiring.ResetStopSignals()
 	defer undo()
 	if told || ctx.Err() != nil {
 		return errors.New("shutdown requested during the handover")
 	}
-	return r.wiring.Exec(path, r.cluster, handover{Build: version.Program(), Listener: fd, Players: players})
+	return r.wiring.Exec(path, r.cluster, next)
 }
 
-// drainSpread returns the time over which TLS clients move to other gateways, or 0 if no other gateway accepts them.
-func (r *restarter) drainSpread() time.Duration {
-	if slices.ContainsFunc(r.cluster.Members.View().Nodes, func(n *directory.Node) bool {
-		return n.Role == directory.RoleGateway && n.ID != r.cluster.ID && !n.Draining && !n.Load.Full
-	}) {
-		return r.spread
+// serve runs the gateway. After a handover, it first records how long no process has accepted players.
+func (r *restarter) serve(ctx context.Context) error {
+	if r.previous != nil {
+		fault.Point("pass.inherited")
+		pause := max(1, time.Since(r.previous.Since))
+		r.pause.Store(int64(pause))
+		if r.previous.Connections > 0 {
+			r.cluster.History.Delay(history.Lagger{Cause: history.CauseGateway}, r.previous.Since, time.Now(), "it restarted in place")
+		}
+		r.wiring.Log.Info().Int("connections", r.previous.Connections).Dur("pause_ms", pause).Msg("handover complete")
 	}
-	return 0
+	return r.gateway.Run(ctx, r.listener)
+}
+
+// othersAcceptPlayers reports whether clients can move to another gateway.
+func (r *restarter) othersAcceptPlayers() bool {
+	return slices.ContainsFunc(r.cluster.Members.View().Nodes, func(n *directory.Node) bool {
+		return n.Role == directory.RoleGateway && n.ID != r.cluster.ID && !n.Draining && !n.Load.Full
+	})
 }
 
 // Restart implements api.Gateway. The handover starts shortly after it returns.
@@ -165,27 +192,14 @@ func (r *restarter) RestartState(context.Context) (api.RestartState, error) {
 	if r.previous == nil {
 		return s, nil
 	}
-	h := r.gateway.HandoverStats()
-	if h.Pause == 0 {
+	pause := time.Duration(r.pause.Load())
+	if pause == 0 {
 		s.State = "starting"
 	}
-	s.Players = &api.PlayersPassed{Restarts: h.Restarts, Build: r.previous.Build, Connections: h.Connections, Resumed: h.Parted,
-		PauseMS: float64(h.Pause.Microseconds()) / 1000, Closed: r.closedByPlayers()}
-	return s, nil
-}
-
-// closedByPlayers returns the number of connections that have ended with a client's close frame, or because the client
-// is outdated. A minimum version may take effect with this restart, and a rollout must not take that for a failure.
-func (r *restarter) closedByPlayers() (closed int) {
-	families, _ := r.closes.Gather() // the health checks report an error
-	for _, f := range families {
-		for _, m := range f.GetMetric() {
-			if code := m.GetLabel()[0].GetValue(); code == "1000" || code == wire.CloseOutdated.String() {
-				closed += int(m.GetCounter().GetValue())
-			}
-		}
+	s.Players = &api.PlayersPassed{
+		Restarts: r.previous.Restarts, Build: r.previous.Build, Resumed: r.previous.Connections, PauseMS: float64(pause.Microseconds()) / 1000,
 	}
-	return closed
+	return s, nil
 }
 
 // inherited returns the previous process's handover, or nil on a fresh start.
@@ -193,11 +207,11 @@ func inherited(p *daemon.Wiring) (*handover, error) {
 	if p.Inherited == nil {
 		return nil, nil
 	}
-	var l handover
-	if err := json.Unmarshal(p.Inherited.Parts, &l); err != nil || l.Players == nil {
-		return nil, fmt.Errorf("read handover from the previous process: %w", errors.Join(err, errors.New("no players")))
+	var h handover
+	if err := json.Unmarshal(p.Inherited.Parts, &h); err != nil {
+		return nil, fmt.Errorf("read handover from the previous process: %w", err)
 	}
-	return &l, nil
+	return &h, h.readSocketsFile()
 }
 
 // listener returns the listener for clients, inherited from the previous process if there was one.

@@ -196,7 +196,7 @@ func TestRelease(t *testing.T) {
 }
 
 // roll rolls a cluster of the last release to this build, and back, under players of both:
-// hosts restart in place from one to the other, rooms move and are taken up from
+// hosts and a gateway restart in place from one to the other, rooms move and are taken up from
 // the store between them. No input is lost, and no membership ends. On the way there a
 // room that shares state is played through gateways of both.
 func (r release) roll(t *testing.T) {
@@ -231,8 +231,12 @@ func (r release) roll(t *testing.T) {
 		install(t, to.gatewayd, gatewayd)
 		rollHosts(ctx, t, saved)
 		for i, g := range cl.Gateways {
-			g.Signal(syscall.SIGTERM)
-			startAgain(ctx, t, g)
+			if i == 0 {
+				restartGatewayInPlace(ctx, t, g)
+			} else {
+				g.Signal(syscall.SIGTERM)
+				startAgain(ctx, t, g)
+			}
 			met(ctx, t, cl)
 			if i == 0 && to == next {
 				r.mix(ctx, t, next, cl)
@@ -253,6 +257,15 @@ func (r release) roll(t *testing.T) {
 		if err := inOrderOnce(books[room].Applied["js"].Numbers(), n); err != nil || n == 0 {
 			t.Errorf("inputs of the JavaScript client in %s: %v", room, err)
 		}
+	}
+}
+
+// restartGatewayInPlace brings a gateway that has players to the program that is installed.
+func restartGatewayInPlace(ctx context.Context, t *testing.T, g *cluster.Process) {
+	t.Helper()
+	s, err := cluster.RestartInPlace(ctx, g, g.Name, func() error { g.Signal(syscall.SIGUSR2); return nil })
+	if err != nil || s.Players == nil || s.Players.Resumed == 0 {
+		t.Fatalf("restart of %s in place: %+v, %v", g.Name, s.Players, err)
 	}
 }
 

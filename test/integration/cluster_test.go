@@ -11,12 +11,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
@@ -62,16 +60,15 @@ func TestHostPassesRoomsThroughSharedMemory(t *testing.T) {
 	}
 }
 
-// TestGatewayKeepsSocketsAcrossExec restarts a gateway in place.
-func TestGatewayKeepsSocketsAcrossExec(t *testing.T) {
+// TestGatewayKeepsItsListenerAcrossExec restarts a gateway in place. Its players resume and lose nothing.
+func TestGatewayKeepsItsListenerAcrossExec(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
 	g := startGame(ctx, t, cluster.Config{}, nil)
-	retry(ctx, t, "keep all sockets", func() error {
-		before := g.drops.Load()
+	retry(ctx, t, "restart in place", func() error {
 		s, err := g.restart(ctx, t, g.gateway)
-		if err == nil && g.drops.Load() != before {
-			err = fmt.Errorf("%d reconnects; the gateway reports %+v", g.drops.Load()-before, s.Players)
+		if err == nil && (s.Players == nil || s.Players.Resumed == 0) {
+			err = fmt.Errorf("the gateway reports %+v", s.Players)
 		}
 		return err
 	})
@@ -101,7 +98,6 @@ func TestIsolatedKindSurvivesItsProcess(t *testing.T) {
 type game struct {
 	host, gateway *cluster.Process
 	fleet         *load.Fleet
-	drops         atomic.Int64 // of the players' connections
 }
 
 // startGame returns once the players' first inputs are durable. They use TLS if trust is not nil.
@@ -124,7 +120,7 @@ func startGame(ctx context.Context, t *testing.T, cfg cluster.Config, trust *tls
 	}
 	g := &game{host: c.Hosts[0], gateway: c.Gateways[0]}
 	retry(ctx, t, "join", func() (err error) {
-		g.fleet, err = load.Join(ctx, load.Config{URLs: []string{url}, TLS: trust, Kind: kind, Rooms: 3, PerRoom: 2, OnEvent: g.countDrops})
+		g.fleet, err = load.Join(ctx, load.Config{URLs: []string{url}, TLS: trust, Kind: kind, Rooms: 3, PerRoom: 2})
 		return err
 	})
 	t.Cleanup(g.fleet.Close)
@@ -172,12 +168,6 @@ func (g *game) linksLocally(ctx context.Context, t *testing.T) (local bool) {
 		return err
 	})
 	return local
-}
-
-func (g *game) countDrops(_ *load.Player, e client.Event) {
-	if _, ok := e.(*client.Dropped); ok {
-		g.drops.Add(1)
-	}
 }
 
 // verify checks that the rooms have applied every input exactly once, in order.

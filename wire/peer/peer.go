@@ -18,7 +18,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Kind selects a frame. This package owns the link kinds 0x40 to 0x5f.
+// Kind selects a frame. This package owns the link kinds 0x40 to 0x5f. Nodes of 0.13.0 have other uses for 0x48,
+// 0x49, 0x58 and 0x59.
 type Kind = uint8
 
 // From gateways to hosts.
@@ -31,8 +32,6 @@ const (
 	KindRelease Kind = 0x45 // u32 handle
 	KindBehind  Kind = 0x46 // u32 handle | u64 member | u32 generation | u64 state epoch | u64 version: see AppendBehind
 	KindRequest Kind = 0x47 // u32 handle | u64 member | u32 generation | u64 n | u64 answered | rest payload: see AnswersRequests
-	KindHold    Kind = 0x48 // the gateway is starting a handover: reply with KindHeld, then buffer all output
-	KindGoOn    Kind = 0x49 // ends a KindHold; sent by the gateway's new process, or by the old one if the handover failed
 
 	KindTimedInput   Kind = 0x4a // like KindInput, with u64 view time before the payload: see AcceptsViews
 	KindTimedRequest Kind = 0x4b // like KindRequest, in the same way
@@ -50,8 +49,6 @@ const (
 	KindTell     Kind = 0x54 // u32 handle | u64 member | u32 generation | rest client frame, for that member only
 	KindLeft     Kind = 0x55 // u32 handle | u64 member | u32 generation | u16 code | str16 text: the membership ended
 	KindGone     Kind = 0x56 // u32 handle | u64 epoch | u16 code | str16 text: see Gone
-	KindHeld     Kind = 0x58 // further output is buffered until KindGoOn
-	KindWentOn   Kind = 0x59 // u8 1: the buffered output follows, and all members remain attached; 0: they must be reattached [| u8 accepts views]
 	KindMoved    Kind = 0x57 // u32 handle | u64 epoch | u64 next epoch | u64 incarnation | str8 node | str8 address: see Moved
 	KindSync     Kind = 0x5a // u32 handle | u64 member | u32 generation | u8 begins: see AppendSync
 	KindDeadline Kind = 0x5b // u32 handle | u64 epoch | u64 at | u32 every, both in nanoseconds: see Deadline

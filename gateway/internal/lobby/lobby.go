@@ -150,20 +150,6 @@ func (l *Lobby) QuitAll(c Client) {
 	}
 }
 
-// Watched returns the queries that a client watches, by ref, or nil if there are none.
-func (l *Lobby) Watched(c Client) map[uint32]directory.Query {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.clients[c] == nil {
-		return nil
-	}
-	all := map[uint32]directory.Query{}
-	for ref, w := range l.clients[c] {
-		all[ref] = w.feed.query
-	}
-	return all
-}
-
 func (l *Lobby) removeLocked(w *watch) {
 	delete(w.feed.watches, w)
 	delete(l.clients[w.client], w.ref)

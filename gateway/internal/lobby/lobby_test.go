@@ -139,9 +139,6 @@ func TestWatchersShareAQueryAndReceiveChanges(t *testing.T) {
 		f.next(l, nil)
 		first.received(t)
 		second.received(t, "7 update=true")
-		if got := f.Watched(second); len(got) != 1 || got[7].Kind != "chat" || f.Watched(first) != nil {
-			t.Errorf("watched: %v and %v", f.Watched(first), got)
-		}
 
 		f.QuitAll(second)
 		f.next(l, nil)

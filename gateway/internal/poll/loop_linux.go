@@ -2,7 +2,6 @@ package poll
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -24,7 +23,6 @@ type Loop[T comparable] struct {
 	woken  []T     // named by Wake, for the loop to report
 	again  []int32 // descriptors named by Again
 	n      int     // watched
-	paused bool    // Run must return, and the sockets stay watched
 	closed bool
 }
 
@@ -168,9 +166,6 @@ func (l *Loop[T]) resolve(events []unix.EpollEvent, ready []Event[T], calls []T)
 		if fd == l.event {
 			var b [8]byte
 			unix.Read(fd, b[:])
-			if l.paused {
-				continue // Resume wakes them
-			}
 			calls = append(calls, l.woken...)
 			clear(l.woken)
 			l.woken = l.woken[:0]
@@ -178,37 +173,7 @@ func (l *Loop[T]) resolve(events []unix.EpollEvent, ready []Event[T], calls []T)
 			ready = append(ready, Event[T]{Socket: l.by[fd], Ended: ev.Events&hangup != 0})
 		}
 	}
-	return ready, calls, l.closed || l.paused
-}
-
-// Pause makes Run return, without waiting for it. The sockets stay watched for Resume.
-func (l *Loop[T]) Pause() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.paused = true
-	l.kick()
-}
-
-// Resume allows another call of Run after Pause. That call reports every socket, because data may have arrived.
-func (l *Loop[T]) Resume() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.paused = false
-	var none T
-	for fd, it := range l.by {
-		if it != none {
-			l.again = append(l.again, int32(fd))
-		}
-	}
-	l.kick()
-}
-
-// Watched returns the watched sockets.
-func (l *Loop[T]) Watched() []T {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var none T
-	return slices.DeleteFunc(slices.Clone(l.by), func(it T) bool { return it == none })
+	return ready, calls, l.closed
 }
 
 // Close makes Run return, without waiting for it. No more sockets can be added.

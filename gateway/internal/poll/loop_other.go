@@ -24,8 +24,5 @@ func (*Loop[T]) Hurry(int) bool                      { return false }
 func (*Loop[T]) NeverDefer(int)                      {}
 func (*Loop[T]) Len() int                            { return 0 }
 func (*Loop[T]) Run(*timer.Clock, Handlers[T]) error { return nil }
-func (*Loop[T]) Pause()                              {}
-func (*Loop[T]) Resume()                             {}
-func (*Loop[T]) Watched() []T                        { return nil }
 func (*Loop[T]) Close()                              {}
 func (*Loop[T]) Free()                               {}

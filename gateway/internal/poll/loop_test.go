@@ -151,43 +151,6 @@ func TestLoopHandsOverWhomItWatches(t *testing.T) {
 	}
 }
 
-func TestLoopGoesOnAfterAPause(t *testing.T) {
-	l, err := New[*socket]()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Free()
-	s := sockets(t, 2)
-	var wg sync.WaitGroup
-	run := func() {
-		wg.Go(func() {
-			l.Run(nil, each(func(s *socket, _ bool) {
-				var b [64]byte
-				n, _ := unix.Read(s.near, b[:])
-				s.got <- string(b[:max(0, n)])
-			}, func(s *socket) { s.roused <- struct{}{} }))
-		})
-	}
-	run()
-	l.Add(s[0].near, s[0])
-	l.Pause()
-	wg.Wait()
-	l.Add(s[1].near, s[1])
-	unix.Write(s[0].far, []byte("meanwhile"))
-	l.Wake(s[1].near, s[1])
-	if got := l.Watched(); len(got) != 2 || got[0] == got[1] {
-		t.Errorf("watches %v", got)
-	}
-	l.Resume()
-	run()
-	defer wg.Wait()
-	defer l.Close()
-	for got := ""; got != "meanwhile"; {
-		got = await(t, s[0].got)
-	}
-	await(t, s[1].roused)
-}
-
 func TestClosedLoopTakesNothing(t *testing.T) {
 	l := run(t)
 	l.Close()

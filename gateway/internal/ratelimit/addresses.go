@@ -175,11 +175,6 @@ func (t *Addresses) countArrivalLocked(n *addressUse) {
 	t.unplaced++
 }
 
-// KeepWebSocket counts a WebSocket that is already open as Arriving, even if its address is at the limit.
-func (t *Addresses) KeepWebSocket(a netip.Addr) {
-	t.admit(a, "connections", func(n *addressUse) bool { t.countArrivalLocked(n); return true })
-}
-
 // RemoveWebSocket stops counting a WebSocket that has ended in the given stage.
 func (t *Addresses) RemoveWebSocket(a netip.Addr, s Stage) {
 	t.update(a, func(n *addressUse) { t.removeLocked(n, s) })

@@ -82,7 +82,7 @@ func TestRejectionsAreReported(t *testing.T) {
 	cfg.Warn = func(netip.Addr, string) bool { warnings++; return warnings == 2 }
 	table, a := NewAddresses(cfg), netip.MustParseAddr("192.0.2.1")
 	for range 3 {
-		table.KeepWebSocket(a)
+		table.forceWebSocket(a)
 		table.AddHTTP(a, 0)
 	}
 	if table.admits(a) || table.MayAddHTTP(a, 0) {
@@ -94,4 +94,9 @@ func TestRejectionsAreReported(t *testing.T) {
 	if !slices.Equal(rejected, []string{"http", "connections", "http"}) || warnings != 2 {
 		t.Errorf("rejections %q, %d warnings", rejected, warnings)
 	}
+}
+
+// forceWebSocket counts a WebSocket as Arriving, even if its address is at the limit.
+func (t *Addresses) forceWebSocket(a netip.Addr) {
+	t.admit(a, "connections", func(n *addressUse) bool { t.countArrivalLocked(n); return true })
 }

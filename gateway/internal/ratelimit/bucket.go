@@ -31,15 +31,8 @@ func (b *Bucket) Allow(now time.Duration, rate int) bool {
 
 // left returns the available tokens, as the time it takes to earn them.
 func (b *Bucket) left(now time.Duration) time.Duration {
-	return burstWindow - b.RefillTime(now)
+	return burstWindow - max(0, time.Duration(*b)-now)
 }
 
 // full reports whether no tokens are missing.
 func (b *Bucket) full(now time.Duration) bool { return b.left(now) >= burstWindow }
-
-// RefillTime returns how long the bucket takes to fill up. Unlike the bucket's value, it is independent of the caller's
-// start time.
-func (b *Bucket) RefillTime(now time.Duration) time.Duration { return max(0, time.Duration(*b)-now) }
-
-// Restore returns a bucket whose RefillTime is refill.
-func Restore(now, refill time.Duration) Bucket { return Bucket(now + refill) }

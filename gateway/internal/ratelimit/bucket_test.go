@@ -24,12 +24,3 @@ func TestBucket(t *testing.T) {
 		t.Errorf("debt of %v, want 3s", wait)
 	}
 }
-
-func TestRestoredBucketKeepsItsDebt(t *testing.T) {
-	var b Bucket
-	b.Spend(time.Hour, 10, 50)
-	restored := Restore(time.Minute, b.RefillTime(time.Hour+time.Second))
-	if wait := restored.Spend(time.Minute, 10, 0); wait != 2*time.Second {
-		t.Errorf("debt of %v, want 2s", wait)
-	}
-}

@@ -34,7 +34,7 @@ func TestThoseWhoMissTheLastSlotWaitForACrowdToYield(t *testing.T) {
 	for range 100 {
 		table, s := sharedTable(), &slots{Open: 199, Limit: 200}
 		for range s.Open {
-			table.KeepWebSocket(hall)
+			table.forceWebSocket(hall)
 			table.Place(hall, Holder, Load{})
 		}
 		verdicts := make([]Verdict, 4)
@@ -82,7 +82,7 @@ func TestConnectionsWithoutAHelloLeaveTheReserve(t *testing.T) {
 func TestCrowdLeavesJoinsForOthersAndForItsResumes(t *testing.T) {
 	table, now := sharedTable(), time.Now()
 	for range FewConnections {
-		table.KeepWebSocket(hall)
+		table.forceWebSocket(hall)
 		table.Place(hall, Holder, Load{})
 	}
 	gateway := NewAdmission(table.cfg.Admits, 1)
@@ -101,7 +101,7 @@ func TestConnectionsThatBreakAtOnceAllKeepTheirPlaces(t *testing.T) {
 	const workers, each = 4, 5000
 	table, now := sharedTable(), time.Now()
 	for range workers * each {
-		table.KeepWebSocket(hall)
+		table.forceWebSocket(hall)
 		table.Place(hall, Holder, Load{})
 	}
 	var wg sync.WaitGroup

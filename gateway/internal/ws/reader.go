@@ -28,7 +28,6 @@ type Reader struct {
 	conn  net.Conn // nil if only Arrived is used
 	limit int      // of a message with all its fragments, in bytes
 	src   *source  // nil while idle
-	ahead []byte   // what src is to read before the connection
 
 	buf  *[Chunk]byte // nil while nothing is buffered
 	r, w int          // buf[r:w] is still to be handled
@@ -120,7 +119,7 @@ var ErrWait = errors.New("ws: incomplete message")
 // Rest releases the last message, and reports whether the reader is idle, so that Arrived may be used.
 func (r *Reader) Rest() bool {
 	r.dropMessage()
-	if r.r < r.w || r.open || len(r.unreadAhead()) > 0 {
+	if r.r < r.w || r.open {
 		return false
 	}
 	r.dropChunk()
@@ -132,7 +131,6 @@ func (r *Reader) Rest() bool {
 func (r *Reader) source() *source {
 	if r.src == nil {
 		r.src = newSource(r.conn, r.owner)
-		r.src.ahead, r.ahead = r.ahead, nil
 	}
 	return r.src
 }

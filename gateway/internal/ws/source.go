@@ -20,7 +20,6 @@ type source struct {
 	raw   syscall.RawConn // nil unless conn is TCP and socket.Raw is true
 	try   func(fd uintptr) bool
 	owner Owner
-	ahead []byte // what comes before all that is still to be read
 
 	// The current read.
 	buf *[Chunk]byte // from chunks, once there is something to read
@@ -53,9 +52,6 @@ func (s *source) first() (*[Chunk]byte, int, error) {
 
 // read reads into p, or into buf if p is nil.
 func (s *source) read(p []byte) (int, error) {
-	if len(s.ahead) > 0 {
-		return s.readAhead(p), nil
-	}
 	if s.raw == nil {
 		return s.block(p)
 	}
@@ -68,16 +64,6 @@ func (s *source) read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	return s.n, s.err
-}
-
-func (s *source) readAhead(p []byte) int {
-	if p == nil {
-		s.buf = chunks.Get().(*[Chunk]byte)
-		p = s.buf[:]
-	}
-	n := copy(p, s.ahead)
-	s.ahead = s.ahead[n:]
-	return n
 }
 
 // attempt reads without blocking. It returns false if no data is available.

@@ -200,15 +200,12 @@ type Adoption struct {
 	Error    string  `json:"error,omitempty"`
 }
 
-// PlayersPassed describes how a gateway adopted its predecessor's connections in a handover.
+// PlayersPassed describes how a gateway's handover affected its players.
 type PlayersPassed struct {
-	Restarts    int     `json:"restarts"` // handovers of this process so far
-	Build       string  `json:"build"`    // of the predecessor
-	Connections int     `json:"connections"`
-	Resumed     int     `json:"resumed"`  // could not be handed over, as with TLS, and were asked to resume
-	PauseMS     float64 `json:"pause_ms"` // from the predecessor's last write until all were back in their rooms
-	Error       string  `json:"error,omitempty"`
-	Closed      int     `json:"closed,omitempty"` // connections that players have closed normally since
+	Restarts int     `json:"restarts"` // handovers of this process so far
+	Build    string  `json:"build"`    // of the predecessor
+	Resumed  int     `json:"resumed"`  // connections whose clients had to resume
+	PauseMS  float64 `json:"pause_ms"` // for which new connections waited
 }
 
 // Description is the output of a program's describe command.

@@ -12,7 +12,7 @@ import (
 )
 
 // planGateways reports what each gateway would run and returns the gateways to restart. Without --restart, those are
-// the ones that support a handover, which excludes upgrades from and rollbacks to the first release.
+// the ones that support a handover.
 func (r *run) planGateways(ctx context.Context, gateways []api.NodeReport) []api.NodeReport {
 	if r.restartGateway != nil {
 		return gateways
@@ -39,34 +39,8 @@ func (r *run) rollGateway(ctx context.Context, n api.NodeReport) error {
 	if err != nil {
 		return err
 	}
-	s, err := r.rollInPlace(ctx, n.Name, before.NotReady) // a full gateway stays full
-	if err != nil {
-		return err
-	}
-	all, err := admin.GetCluster.Call(ctx, r.client, api.ClusterRequest{Rooms: 1})
-	if err != nil {
-		return fmt.Errorf("count players: %w", err)
-	}
-	for _, g := range all.Gateways {
-		if g.Name == n.Name {
-			closed := s.Players.Closed
-			if later, err := r.state(ctx, n.Name); err == nil && later.Players != nil { // as recent as the count
-				closed = later.Players.Closed
-			}
-			return disconnects(s.Players.Connections, g.Connections+closed)
-		}
-	}
-	return fmt.Errorf("%s is unreachable", n.Name)
-}
-
-// disconnects returns an error if a gateway has lost more of the handed-over connections than normal churn explains:
-// more than 10, and more than 25%. left includes those that their players have closed.
-func disconnects(passed, left int) error {
-	const some = 10
-	if lost := passed - left; lost > some && lost > passed/4 {
-		return fmt.Errorf("gateway lost %d of %d connections since its restart", lost, passed)
-	}
-	return nil
+	_, err = r.rollInPlace(ctx, n.Name, before.NotReady) // a full gateway stays full
+	return err
 }
 
 // restartByCommand runs the --restart command and waits until a new process has the gateway's name.

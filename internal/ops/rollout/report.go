@@ -30,8 +30,7 @@ func (report Report) Restart(name string, s api.RestartState) {
 	}
 	report.linef("%s restarted, build %s", name, s.Build)
 	if p := s.Players; p != nil {
-		report.linef("%s handed over with a pause of %.0f ms, %d asked to resume", counted(p.Connections, "connection"),
-			p.PauseMS, p.Resumed)
+		report.linef("%s asked to resume, and none accepted for %.0f ms", counted(p.Resumed, "connection"), p.PauseMS)
 	}
 	l := s.Last
 	if l == nil {

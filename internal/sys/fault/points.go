@@ -47,5 +47,5 @@ var Points = map[string]Where{
 	"handover.announced": Adopt, "handover.written": Adopt, "handover.committed": Adopt,
 	"adopt.found": Adopt, "adopt.taken": Adopt, "adopt.claimed": Adopt, "adopt.resumed": Adopt,
 
-	"pass.begun": Pass, "pass.halted": Pass, "pass.written": Pass, "pass.inherited": Pass, "pass.attached": Pass,
+	"pass.begun": Pass, "pass.halted": Pass, "pass.inherited": Pass,
 }

@@ -29,12 +29,11 @@ type gatewayLinks struct {
 
 	mu    sync.RWMutex
 	links map[conn]*gatewayLink // guarded by mu
-	held  map[string]*heldLink  // links of gateways in a handover, by process; guarded by mu
 }
 
 func newGatewayLinks(cfg *Config, m *metrics, table *roomTable) *gatewayLinks {
 	return &gatewayLinks{cfg: cfg, log: cfg.Log, metrics: m, table: table, redirects: newRedirects(), rollCalls: newRollCaller(cfg),
-		links: map[conn]*gatewayLink{}, held: map[string]*heldLink{}}
+		links: map[conn]*gatewayLink{}}
 }
 
 // gatewayLink is the host's end of one link. It maps the gateway's handles to rooms. The link's reader owns its fields.
@@ -59,8 +58,6 @@ func (gs *gatewayLinks) register(m *link.Mesh) {
 	for kind := range gatewayMessages {
 		m.OnMessage(kind, func(from *link.Link, body []byte) { gs.onMessage(from, kind, body) })
 	}
-	m.OnMessage(peer.KindHold, func(from *link.Link, _ []byte) { gs.hold(from) })
-	m.OnMessage(peer.KindGoOn, func(from *link.Link, _ []byte) { gs.resume(from) })
 	m.OnBatch(func(from *link.Link) { gs.onBatch(from) })
 	m.OnDown(func(l *link.Link, _ error) { gs.linkDown(l) })
 }
@@ -100,7 +97,7 @@ func (gs *gatewayLinks) onBatch(from conn) {
 	}
 }
 
-// linkDown notifies all rooms that use a link. If the gateway is in a handover, its players stay connected.
+// linkDown notifies all rooms that use a link. If the gateway restarts in place, its players are expected back.
 func (gs *gatewayLinks) linkDown(l conn) {
 	g := gs.gateway(l, false)
 	if g == nil {
@@ -109,10 +106,6 @@ func (gs *gatewayLinks) linkDown(l conn) {
 	gs.mu.Lock()
 	delete(gs.links, l)
 	gs.mu.Unlock()
-	if g.link.isHeld() {
-		gs.awaitGateway(l.Peer(), g)
-		return
-	}
 	why := evPortDown
 	if restarting := gs.cfg.Restarting; restarting != nil && restarting(directory.NodeID(l.Peer())) {
 		why = evPortAway

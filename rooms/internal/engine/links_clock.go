@@ -62,13 +62,6 @@ func (c *gatewayClock) sendBy(now, due time.Time) (time.Duration, bool) {
 	return due.Sub(c.zero), !c.staleLocked(now) && !c.debtEnd.After(now.Add(lateTolerance))
 }
 
-// forget discards what is known of the gateway's clock.
-func (c *gatewayClock) forget() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.windowEnd = time.Time{}
-}
-
 // clock handles a message of peer.KindClock.
 func (g *gatewayLink) clock(body []byte) error {
 	sent, err := peer.DecodeClock(body)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -27,6 +28,15 @@ const (
 
 var errCongested = &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "link to the gateway is congested"}
 
+// line is a gateway's link as rooms see it.
+type line struct {
+	conn
+	clock gatewayClock
+
+	backlogMu sync.Mutex
+	reserves  []linkReserve // guarded by backlogMu
+}
+
 // linkReserve is output for a link that is still in a room's outbox.
 type linkReserve struct {
 	port  *port
@@ -37,12 +47,9 @@ type linkReserve struct {
 
 // Queued returns the link's backlog in bytes, including reserves.
 func (l *line) Queued() int {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
 	n := l.conn.Queued()
 	l.backlogMu.Lock()
 	defer l.backlogMu.Unlock()
-	n += l.size
 	if len(l.reserves) == 0 {
 		return n
 	}

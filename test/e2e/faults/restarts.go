@@ -28,7 +28,7 @@ func passOn(ctx context.Context, r *campaign, hit hitting) (string, error) {
 	if err != nil {
 		return g.Name, err
 	}
-	return fmt.Sprintf("%s, %d connections, paused for %.0f ms", g.Name, s.Players.Connections, s.Players.PauseMS), nil
+	return fmt.Sprintf("%s, %d connections, paused for %.0f ms", g.Name, s.Players.Resumed, s.Players.PauseMS), nil
 }
 
 func killInPassing(ctx context.Context, r *campaign, hit hitting) (string, error) {

@@ -16,11 +16,10 @@ type RestartStatus struct {
 	Players *Passed   // of a gateway
 }
 
-// Passed tells how players' connections went through a gateway's restart in place.
+// Passed tells how a gateway's restart in place affected its players.
 type Passed struct {
-	Restarts, Connections, Resumed int
-	PauseMS                        float64 `json:"pause_ms"`
-	Error                          string
+	Restarts, Resumed int
+	PauseMS           float64 `json:"pause_ms"`
 }
 
 // Adoption tells how a restart in place went.

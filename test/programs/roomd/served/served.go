@@ -6,7 +6,6 @@ import (
 
 	"github.com/limpet-games/limpet/games/chat"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/kinds/beat"
 	"github.com/limpet-games/limpet/test/kinds/faulty"
 	"github.com/limpet-games/limpet/test/kinds/hall"
 	"github.com/limpet-games/limpet/test/kinds/hourglass"
@@ -40,7 +39,6 @@ func Kinds() []rooms.Kind {
 		ledger.Shown(ledger.FleetingKind("shown-none")),
 		pace.Kind("pace", rooms.Checkpoint(time.Second)),
 		pace.Kind("pace-none", rooms.None()),
-		beat.Kind(10), beat.Kind(20),
 		ledger.TableKind("table"),
 		tally.Kind(),
 		match.Kind("match", rooms.Checkpoint(time.Second)), match.Kind("match-journal", rooms.Journal()),
