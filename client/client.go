@@ -188,7 +188,6 @@ type Client struct {
 	connector
 	conn        *conn // connector.socket from its Welcome on, or nil
 	rooms       []*Room
-	lists       []*listing
 	browses     []*browse
 	lastRef     uint32
 	scratch     []byte

@@ -38,5 +38,5 @@ func (r *Room) appendCreation(frames [][]byte, ref uint32) [][]byte {
 		part := settings[at:min(at+settingsPart, len(settings))]
 		frames = append(frames, wire.Settings{Ref: ref, ID: r.creation.id, Name: r.name, Part: part}.Append(nil))
 	}
-	return append(frames, r.appendKey(wire.Join{Ref: ref, Mode: wire.ModeCreate, Kind: r.kind, Data: r.data}.Append(nil)))
+	return append(frames, wire.Join{Ref: ref, Mode: wire.ModeCreate, Kind: r.kind, Data: r.data, JoinKey: r.key}.Append(nil))
 }

@@ -31,9 +31,9 @@ func TestFinalCloseCodeEndsTheClient(t *testing.T) {
 			t.Errorf("settle: %v", err)
 		}
 		for what, err := range map[string]error{
-			"Err":  m.c.Err(),
-			"Join": second(m.c.Join(context.Background(), wire.ModeJoin, "arena", "x", nil)),
-			"List": second(m.c.List(context.Background(), "arena", 1)),
+			"Err":    m.c.Err(),
+			"Join":   second(m.c.Join(context.Background(), wire.ModeJoin, "arena", "x", nil)),
+			"Browse": second(m.c.Browse(context.Background(), "arena", Query{})),
 		} {
 			if wire.CodeOf(err).Code != wire.CloseFlood {
 				t.Errorf("%s: %v, want %s", what, err, wire.CloseFlood)

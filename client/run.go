@@ -71,7 +71,7 @@ func (c *Client) greet(n *conn) {
 		}
 	}
 	c.greeted = true
-	hello := wire.Hello{Minor: c.cfg.minor(), Instance: c.cfg.Instance, Token: n.token, Agent: c.cfg.Agent, Guest: c.guest}
+	hello := wire.Hello{Minor: wire.Minor, Instance: c.cfg.Instance, Token: n.token, Agent: c.cfg.Agent, Guest: c.guest}
 	n.out, n.token = append(n.out, hello.Append(nil)), nil
 	c.requestRooms()
 	n.wakeWriter()
@@ -169,9 +169,6 @@ func (c *Client) welcomed(n *conn, f wire.Welcome, msg []byte) {
 		close(c.opens)
 	}
 	c.requestRooms()
-	for _, l := range c.lists {
-		n.out = append(n.out, l.frame)
-	}
 	for _, b := range c.browses {
 		b.ask(c)
 	}
@@ -234,10 +231,6 @@ func (c *Client) finish(cause error) {
 			r.ended(e.Code, e.Text, cause)
 		}
 	}
-	for _, l := range c.lists {
-		l.answer(nil, cause)
-	}
-	c.lists = nil
 	for _, b := range c.browses {
 		b.fail(cause)
 	}

@@ -287,39 +287,3 @@ func TestNoticesBecomeEvents(t *testing.T) {
 		}
 	})
 }
-
-func TestListRooms(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFake(t)
-		c := dial(t, Config{URLs: []string{f.url}, NetDial: f.dial})
-		conn := f.accept()
-		type answer struct {
-			rooms wire.Rooms
-			err   error
-		}
-		ask := func(ctx context.Context) chan answer {
-			ch := make(chan answer, 1)
-			go func() { r, err := c.List(ctx, "arena", 5); ch <- answer{r, err} }()
-			return ch
-		}
-		first := ask(context.Background())
-		l := want(conn, wire.TypeList, wire.DecodeList)
-		conn.send(wire.Rooms{Ref: l.Ref, Asked: 3, Answered: 2, JSON: []byte("[]")})
-		if a := <-first; a.err != nil || a.rooms.Asked != 3 || string(a.rooms.JSON) != "[]" {
-			t.Errorf("answer %+v", a)
-		}
-		second := ask(context.Background())
-		l = want(conn, wire.TypeList, wire.DecodeList)
-		conn.send(wire.ErrorFrame{Ref: l.Ref, Error: wire.Error{Code: wire.CodeRateLimited}})
-		if a := <-second; wire.CodeOf(a.err).Code != wire.CodeRateLimited {
-			t.Errorf("answer %+v", a)
-		}
-		ctx, cancel := context.WithCancel(context.Background())
-		third := ask(ctx)
-		conn.next()
-		cancel()
-		if a := <-third; !errors.Is(a.err, context.Canceled) {
-			t.Errorf("answer %+v", a)
-		}
-	})
-}

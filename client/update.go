@@ -1,17 +1,5 @@
 package client
 
-// versionsSince is the first minor version with game versions.
-const versionsSince = 4
-
-// minor returns the minor version for a hello. A client without a version needs nothing of versionsSince, and
-// later minor versions need not be announced.
-func (c *Config) minor() uint8 {
-	if c.Version == "" {
-		return versionsSince - 1
-	}
-	return versionsSince
-}
-
 // updates reports a newer version once, although every connection announces it.
 type updates struct {
 	announced string // by the last Update frame

@@ -21,7 +21,7 @@ func TestPathDoesNotAllocate(t *testing.T) {
 	state := wire.State{Handle: p.route.handle, Version: 1, Body: make([]byte, 256)}
 	shown := state.Append(peer.AppendOutputHead(nil, p.route.handle, 10, peer.ToAll, nil))
 	for _, s := range p.route.live {
-		s.synced, s.conn.minor = new(clientState), 3
+		s.synced = new(clientState)
 	}
 	p.route.deadline = peer.Deadline{Epoch: 10, Every: peer.MaxDeadlineInterval}
 	move := wire.InputFrame{Handle: p.route.handle, N: 1, Payload: make([]byte, 32)}.Append(nil)

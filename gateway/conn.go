@@ -27,9 +27,8 @@ type conn struct {
 	loop     uint8         // number in loopPool, from 1; 0 if a goroutine always reads; static
 	onLoop   bool          // the loop is reading, so nothing may block; owned by the reader
 	state    connState     // guarded by mu
-	minor    uint8         // the client's minor protocol version; static after the hello
 	lastRead atomic.Uint32 // time of the last message, in ms since Gateway.start
-	greeted  atomic.Uint32 // time of the hello, in seconds since Gateway.start plus 1, or 0; id and minor are static once it is set
+	greeted  atomic.Uint32 // time of the hello, in seconds since Gateway.start plus 1, or 0; id is static once it is set
 	index    int32         // in connTable.open; guarded by connTable.mu
 
 	extra atomic.Pointer[connExtra] // allocated on first use
@@ -87,7 +86,6 @@ type connExtra struct {
 	owed      time.Duration // when the client was last throttled, since Gateway.start
 	controls  ratelimit.Bucket
 	lists     ratelimit.Bucket
-	listing   atomic.Bool      // a list request is in flight; its goroutine resets this
 	errors    ratelimit.Bucket // errors that the client can trigger at will
 	badTokens uint8            // invalid resume tokens
 	settings  *sentSettings    // nil unless settings await their join

@@ -71,8 +71,8 @@ func (c *conn) slowDown(wait time.Duration) error {
 	return c.payDebt()
 }
 
-// Size of a client's buffer, per room, for inputs that are not durable yet. Clients below minor version 2 do not know
-// their rate limits, and resend the whole buffer in one burst when they reconnect.
+// Size of a client's buffer, per room, for inputs that are not durable yet. A client that does not pace itself
+// resends the whole buffer in one burst when it reconnects.
 const (
 	keptInputs = 1024
 	keptBytes  = 1 << 20

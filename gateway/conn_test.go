@@ -56,17 +56,18 @@ func TestBadInput(t *testing.T) {
 		"leave 0":              {[]encoder{hello(), wire.Leave{Handle: 1}}, 0, wire.CloseBadFrame},
 		"truncated ping":       {[]encoder{hello(), raw{byte(wire.TypePing), 1}}, 0, wire.CloseBadFrame},
 		"truncated resume":     {[]encoder{hello(), raw{byte(wire.TypeResume), 1, 2, 3, 4, 5}}, 0, wire.CloseBadFrame},
-		"truncated list":       {[]encoder{hello(), raw{byte(wire.TypeList), 1, 2}}, 0, wire.CloseBadFrame},
+		"truncated browse":     {[]encoder{hello(), raw{byte(wire.TypeBrowse), 1, 2}}, 0, wire.CloseBadFrame},
 		"bad kind":             {[]encoder{hello(), wire.Join{Ref: 3, Kind: "No Such", Name: "x"}}, wire.CodeBadRequest, 0},
 		"bad name":             {[]encoder{hello(), wire.Join{Ref: 3, Kind: "chat", Name: "a{b}"}}, wire.CodeBadRequest, 0},
 		"any with a name":      {[]encoder{hello(), wire.Join{Ref: 3, Mode: wire.ModeAny, Kind: "chat", Name: "x"}}, wire.CodeBadRequest, 0},
 		"unknown mode":         {[]encoder{hello(), wire.Join{Ref: 3, Mode: 9, Kind: "chat", Name: "x"}}, wire.CodeBadRequest, 0},
 		"too much data":        {[]encoder{hello(), wire.Join{Ref: 3, Kind: "chat", Name: "x", Data: make([]byte, wire.MaxJoinData+1)}}, wire.CodeTooBig, 0},
 		"too long a token":     {[]encoder{hello(), wire.Resume{Ref: 3, Token: make([]byte, wire.MaxToken+1)}}, wire.CodeBadRequest, 0},
-		"bad kind of a list":   {[]encoder{hello(), wire.List{Ref: 3, Kind: "?"}}, wire.CodeBadRequest, 0},
+		"bad kind of a list":   {[]encoder{hello(), wire.Browse{Ref: 3, Kind: "?"}}, wire.CodeBadRequest, 0},
 		"no ref of a join":     {[]encoder{hello(), wire.Join{Kind: "chat", Name: "r1"}}, wire.CodeBadRequest, 0},
 		"no ref of a resume":   {[]encoder{hello(), wire.Resume{}}, wire.CodeBadRequest, 0},
-		"no ref of a list":     {[]encoder{hello(), wire.List{Kind: "chat"}}, wire.CodeBadRequest, 0},
+		"list of 0.13.0":       {[]encoder{hello(), raw{byte(typeList), 0, 0, 0, 1, 1, 'a', 0, 0}}, wire.CodeBadRequest, 0},
+		"no ref of a list":     {[]encoder{hello(), wire.Browse{Kind: "chat"}}, wire.CodeBadRequest, 0},
 		"no ref of a find":     {[]encoder{hello(), wire.Find{Kind: "chat"}}, wire.CodeBadRequest, 0},
 		"no ref of a browse":   {[]encoder{hello(), wire.Browse{Kind: "chat"}}, wire.CodeBadRequest, 0},
 		"find of no seats":     {[]encoder{hello(), raw(findOf(`{"seats":0}`))}, wire.CodeBadRequest, 0},
@@ -333,8 +334,8 @@ func TestList(t *testing.T) {
 		n.dir.open = []directory.OpenRoom{{Room: room, Members: 2, Max: 50, Labels: map[string]string{"map": "sea"}}}
 		n.dir.mu.Unlock()
 		p := n.connect()
-		p.send(wire.List{Ref: 4, Kind: "chat", Most: 1})
-		f, err := wire.DecodeRooms(p.next(wire.TypeRooms))
+		p.send(wire.Browse{Ref: 4, Kind: "chat", Most: 1})
+		f, err := wire.DecodePage(p.next(wire.TypePage))
 		want := `[{"room":"chat/r1","members":2,"max":50,"labels":{"map":"sea"},"name":"r1","open":true}]`
 		if err != nil || f.Ref != 4 || f.Asked != 3 || f.Answered != 2 || string(f.JSON) != want {
 			t.Errorf("rooms: %+v %s, %v", f, f.JSON, err)
@@ -343,7 +344,7 @@ func TestList(t *testing.T) {
 			t.Errorf("the directory was asked for %+v", q)
 		}
 		for range 5 {
-			p.send(wire.List{Ref: 5, Kind: "chat"})
+			p.send(wire.Browse{Ref: 5, Kind: "chat"})
 		}
 		limited := 0
 		for range 5 {

@@ -22,7 +22,7 @@ const (
 // pathCheckPayload tells the check's pong from a late one of the gateway's other pings, which are empty.
 const pathCheckPayload = "?"
 
-// pathCheck is a WebSocket ping, which clients of every version answer, even in a background tab.
+// pathCheck is a WebSocket ping, which all clients answer, even in a background tab.
 var pathCheck = func() *frame {
 	f := newFrame(0)
 	f.b = append(ws.AppendHeader(f.b, ws.Ping, len(pathCheckPayload)), pathCheckPayload...)

@@ -22,7 +22,7 @@ const typeAlive = 0xff
 
 // ping is sent to an idle client once per second until it responds. It has two parts. Browsers answer the WebSocket
 // ping automatically, even in a background tab whose timers run once a minute. Scripts cannot see pings, so the
-// keepalive frame keeps older clients from mistaking a throttled timer for a dead connection.
+// keepalive frame keeps them from mistaking a throttled timer for a dead connection.
 var ping = func() *frame {
 	f := newFrame(0)
 	f.b = append(ws.AppendHeader(ws.AppendHeader(f.b, ws.Ping, 0), ws.Binary, 1), typeAlive)

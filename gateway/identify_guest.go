@@ -16,7 +16,7 @@ import (
 var errWouldBlock = errors.New("the guest's account must be looked up")
 
 // admitGuest identifies a client without an authentication token by its guest token. A hello whose token has ended gets
-// the player that it has set aside, or a new guest, so that clients of all releases recover from a sign-out.
+// the player that it has set aside, or a new guest, so that every client recovers from a sign-out.
 func (g *Gateway) admitGuest(ctx context.Context, c credentials) (who identified, err error) {
 	if c.guest == "" {
 		id := guest.TemporaryID(*c.instance)

@@ -18,7 +18,7 @@ import (
 // Invariant: the member's ID is a function of the client's request, so a room recognizes every attempt, through any gateway.
 
 const (
-	// repeatedGeneration is above that of a first attempt, so that even an older host tells their connections apart.
+	// repeatedGeneration is above that of a first attempt, so that the host tells their connections apart.
 	repeatedGeneration wire.Generation = 2
 	// barredSearchRate limits the searches for joins that may not have a new seat, per second.
 	barredSearchRate = 50

@@ -8,7 +8,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/history"
 )
 
-// Round trips to clients are measured with WebSocket pings, which clients of every version answer. A ping shares the
+// Round trips to clients are measured with WebSocket pings, which all clients answer. A ping shares the
 // write of a room's output, and waits behind it. So a connection without output costs nothing.
 const (
 	probeRounds     = 2   // seconds between two pings of a connection

@@ -6,7 +6,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -20,10 +19,9 @@ const (
 
 // linkProbe is the state of a link's measurement. It is guarded by lagWatch.mu.
 type linkProbe struct {
-	used     time.Time // when the link last carried output, roughly
-	sent     time.Time // of the call in flight, or zero
-	outages  []pastOutage
-	outdated bool // the host does not support the call
+	used    time.Time // when the link last carried output, roughly
+	sent    time.Time // of the call in flight, or zero
+	outages []pastOutage
 }
 
 // pastOutage is a time in which a room ran without its link. The host's next response tells which end was at fault.
@@ -52,8 +50,7 @@ func (w *lagWatch) probeLinks(now time.Time) {
 		switch {
 		case now.Sub(p.used) > probeLinkFor:
 			delete(w.links, h)
-		case !p.sent.IsZero():
-		case !p.outdated || len(p.outages) > 0:
+		case p.sent.IsZero():
 			outages := p.outages
 			p.sent, p.outages = now, nil
 			w.g.group.spawn(func() { w.probeLink(h, p, now, outages) })
@@ -64,7 +61,7 @@ func (w *lagWatch) probeLinks(now time.Time) {
 func (w *lagWatch) probeLink(h *hostLink, p *linkProbe, sent time.Time, outages []pastOutage) {
 	ctx, cancel := context.WithTimeout(w.g.group.ctx, linkProbeTimeout)
 	defer cancel()
-	reply, err := h.link.Call(ctx, history.CallStalls, nil)
+	reply, _ := h.link.Call(ctx, history.CallStalls, nil) // an error leaves no reply to decode
 	now := time.Now()
 	hostPause, hostStall, ok := history.DecodeEnds(reply, now)
 	for _, o := range outages {
@@ -80,7 +77,7 @@ func (w *lagWatch) probeLink(h *hostLink, p *linkProbe, sent time.Time, outages 
 	default:
 	}
 	w.mu.Lock()
-	p.sent, p.outdated = time.Time{}, link.NoSuchCall(err)
+	p.sent = time.Time{}
 	w.mu.Unlock()
 	if !ok {
 		return

@@ -8,30 +8,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// handleList handles the list request of minor version 0. A connection may have only one in flight.
-func (c *conn) handleList(msg []byte) error {
-	f, err := wire.DecodeList(msg)
-	if err != nil {
-		return c.rejectRequest(msg, err)
-	}
-	e, own := c.id.mayList(f.Kind), c.ensureExtra()
-	if e == nil && (!own.lists.Allow(c.since(time.Now()), c.g.limits.Lists) || !own.listing.CompareAndSwap(false, true)) {
-		e = &wire.Error{Code: wire.CodeRateLimited, RetryMS: 250, Text: "list rate limit exceeded, or another list is in flight"}
-	}
-	if e == nil && !c.g.group.spawn(func() {
-		defer own.listing.Store(false)
-		c.answerList(f.Ref, directory.Query{Kind: f.Kind, Most: lobby.PageSize(f.Most)}, func(p wire.Page) encoder {
-			return wire.Rooms{Ref: p.Ref, Asked: p.Asked, Answered: p.Answered, JSON: p.JSON}
-		})
-	}) {
-		e = lobby.ErrShutdown
-	}
-	if e != nil {
-		c.RejectList(f.Ref, e)
-	}
-	return nil
-}
-
 // handleBrowse responds with a page of open rooms, once or on every change.
 func (c *conn) handleBrowse(msg []byte) error {
 	f, err := wire.DecodeBrowse(msg)
@@ -47,7 +23,7 @@ func (c *conn) handleBrowse(msg []byte) error {
 	case e != nil:
 	case f.Watch:
 		e = c.g.lobby.Watch(c, f.Ref, q)
-	case !c.g.group.spawn(func() { c.answerList(f.Ref, q, func(p wire.Page) encoder { return p }) }):
+	case !c.g.group.spawn(func() { c.answerList(f.Ref, q) }):
 		e = lobby.ErrShutdown
 	}
 	if e != nil {
@@ -68,15 +44,15 @@ func (c *conn) handleQuit(msg []byte) error {
 // SendPage implements lobby.Client.
 func (c *conn) SendPage(p wire.Page) { c.sendNow(encode(p)) }
 
-// RejectList responds to a list or browse request with an error. It implements lobby.Client.
+// RejectList responds to a browse request with an error. It implements lobby.Client.
 func (c *conn) RejectList(ref uint32, e *wire.Error) {
 	e = c.g.unlessStarting(e)
 	c.g.metrics.lists.WithLabelValues(e.Code.String()).Inc()
 	c.sendError(ref, 0, e)
 }
 
-// answerList queries the hosts and sends the result, as converted by answer.
-func (c *conn) answerList(ref uint32, q directory.Query, answer func(wire.Page) encoder) {
+// answerList queries the hosts and sends the result.
+func (c *conn) answerList(ref uint32, q directory.Query) {
 	p, err := c.g.lobby.List(c.g.group.ctx, q)
 	if err != nil {
 		c.RejectList(ref, wire.CodeOf(err))
@@ -84,5 +60,5 @@ func (c *conn) answerList(ref uint32, q directory.Query, answer func(wire.Page) 
 	}
 	c.g.metrics.lists.WithLabelValues("ok").Inc()
 	p.Ref = ref
-	c.sendNow(encode(answer(p)))
+	c.sendNow(encode(p))
 }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -259,10 +260,6 @@ func TestClosingGatewayListsNothing(t *testing.T) {
 		}
 		closed(true)
 		defer closed(false)
-		p.send(wire.List{Ref: 4, Kind: "chat"})
-		if e := p.nextError(wire.CodeUnavailable); e.Ref != 4 || e.RetryMS == 0 {
-			t.Errorf("list: %+v", e)
-		}
 		for ref, watch := range map[uint32]bool{5: false, 6: true} {
 			p.send(wire.Browse{Ref: ref, Watch: watch, Kind: "chat"})
 			if e := p.nextError(wire.CodeUnavailable); e.Ref != ref || e.RetryMS == 0 {
@@ -277,14 +274,17 @@ func TestClosingGatewayListsNothing(t *testing.T) {
 
 // Frames are counted under their names.
 func TestFramesHaveNames(t *testing.T) {
-	for typ := wire.TypeHello; typ <= wire.TypeQuit; typ++ {
-		if typeLabel(typ, clientTypes) == "other" {
-			t.Errorf("frame %#x of clients has no name", typ)
-		}
+	var examples []struct {
+		Frame, From string
+		Type        wire.Type
 	}
-	for typ := wire.TypeWelcome; typ <= wire.TypePage; typ++ {
-		if typeLabel(typ, gatewayTypes) == "other" {
-			t.Errorf("frame %#x of gateways has no name", typ)
+	text, err := os.ReadFile("../wire/testdata/frames.json")
+	must(t, err)
+	must(t, json.Unmarshal(text, &examples))
+	names := map[string]map[wire.Type]string{"client": clientTypes, "gateway": gatewayTypes}
+	for _, e := range examples {
+		if got := typeLabel(e.Type, names[e.From]); got != strings.ReplaceAll(e.Frame, " ", "_") {
+			t.Errorf("the frame %s is counted as %s", e.Frame, got)
 		}
 	}
 }

@@ -169,7 +169,7 @@ func (m *metrics) resolve(frames *prometheus.CounterVec) {
 var (
 	clientTypes = map[wire.Type]string{
 		wire.TypeHello: "hello", wire.TypeJoin: "join", wire.TypeResume: "resume", wire.TypeInput: "input",
-		wire.TypeSkip: "skip", wire.TypeLeave: "leave", wire.TypePing: "ping", wire.TypeList: "list",
+		wire.TypeSkip: "skip", wire.TypeLeave: "leave", wire.TypePing: "ping",
 		wire.TypeFind: "find", wire.TypeBrowse: "browse", wire.TypeQuit: "quit", wire.TypeRequest: "request",
 		wire.TypeTimed: "timed", wire.TypeEcho: "echo", wire.TypeSettings: "settings", wire.TypeAges: "ages",
 	}
@@ -179,7 +179,7 @@ var (
 		wire.TypeExpect: "expect", wire.TypeAttached: "attached", wire.TypeWaiting: "waiting",
 		wire.TypeFailed: "failed", wire.TypeSkipped: "skipped", wire.TypeStore: "store",
 		wire.TypeLeft: "left", wire.TypeError: "error", wire.TypePong: "pong",
-		wire.TypeGoAway: "go_away", wire.TypeRooms: "rooms", wire.TypePage: "page",
+		wire.TypeGoAway: "go_away", wire.TypePage: "page",
 		wire.TypeState: "state", wire.TypeOwed: "owed", wire.TypeAnswer: "answer", wire.TypeLed: "led", wire.TypeNotice: "notice",
 		wire.TypeProbe: "probe", wire.TypeUpdate: "update", wire.TypePaused: "paused", wire.TypeTiming: "timing",
 	}

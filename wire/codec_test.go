@@ -117,17 +117,21 @@ func TestFramesComeBackAsTheyWere(t *testing.T) {
 }
 
 // fixed is how many bytes of a frame stand before what may be missing: the
-// whole frame, unless it ends in a rest or in fields of a later minor version.
+// whole frame, unless it ends in a rest or in optional fields.
 func fixed(k frameKind, msg []byte) int {
 	switch k.name {
 	case "hello":
 		if f, err := DecodeHello(msg); err == nil && f.Guest != "" {
 			return len(msg) - 1 - len(f.Guest)
 		}
-	case "join", "find":
-		return len(msg) - len(JoinKeyOf(msg).Append(nil))
-	case "welcome":
-		return 1 + 1 + 4 + 4 + 1 + int(msg[10])
+	case "join":
+		if f, err := DecodeJoin(msg); err == nil {
+			return len(msg) - len(f.JoinKey.Append(nil))
+		}
+	case "find":
+		if f, err := DecodeFind(msg); err == nil {
+			return len(msg) - len(f.JoinKey.Append(nil))
+		}
 	case "resume":
 		if f, err := DecodeResume(msg); err == nil && f.State != (StatePosition{}) {
 			return len(msg) - 8 - 8
@@ -222,7 +226,7 @@ func TestFramesBeyondLimitsAreErrors(t *testing.T) {
 		{"skip from", Skip{From: 0, To: 1}.Append(nil), failing(DecodeSkip)},
 		{"skip to", Skip{From: 2, To: 1}.Append(nil), failing(DecodeSkip)},
 		{"leave number", Leave{N: 0}.Append(nil), failing(DecodeLeave)},
-		{"list kind", List{Kind: ""}.Append(nil), failing(DecodeList)},
+		{"browse kind", Browse{Kind: ""}.Append(nil), failing(DecodeBrowse)},
 		{"joined kind", Joined{Kind: strings.Repeat("k", MaxKindLen+1)}.Append(nil), failing(DecodeJoined)},
 		{"joined token", Joined{Token: long(MaxToken + 1)}.Append(nil), failing(DecodeJoined)},
 		{"attached token", Attached{Token: long(MaxToken + 1)}.Append(nil), failing(DecodeAttached)},

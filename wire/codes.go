@@ -28,7 +28,7 @@ const (
 	CodeAlreadyMember Code = 112 // this connection is already a member of the room
 	CodeTooManyLists  Code = 113 // the connection watches the maximum number of room lists
 	CodeBadState      Code = 114 // part of the shared state cannot be synced as declared; the text names the field
-	CodeOldClient     Code = 115 // the shared state requires a newer client; the text names the field
+	CodeOldClient     Code = 115 // reported by clients whose generated types do not fit the shared state
 
 	// The same request may succeed after RetryMS.
 	CodeRoomFull        Code = 200 // no open seat

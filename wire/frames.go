@@ -7,29 +7,28 @@ type Type uint8
 
 // Frames from clients.
 const (
-	TypeHello  Type = 0x01 // u8 minor | 16B instance | bytes16 token | str8 agent [| str8 guest]; the last since minor 3
+	TypeHello  Type = 0x01 // u8 minor | 16B instance | bytes16 token | str8 agent [| str8 guest]
 	TypeJoin   Type = 0x02 // u32 ref | u8 mode | str8 kind | str8 name | bytes16 data [| JoinKey]
-	TypeResume Type = 0x03 // u32 ref | bytes16 token | u64 epoch | u64 seq | bytes16 join data [| u64 state epoch | u64 version]; the last two since minor 2
+	TypeResume Type = 0x03 // u32 ref | bytes16 token | u64 epoch | u64 seq | bytes16 join data [| u64 state epoch | u64 version]
 	TypeInput  Type = 0x04 // u32 handle | u64 n | rest payload
 	TypeSkip   Type = 0x05 // u32 handle | u64 from | u64 to
 	TypeLeave  Type = 0x06 // u32 handle | u64 n (a leave is its instance's last input)
 	TypePing   Type = 0x07 // u64 echo
-	TypeList   Type = 0x08 // u32 ref | str8 kind | u16 most
-	TypeFind   Type = 0x09 // u32 ref | str8 kind | bytes16 filter | bytes16 data [| JoinKey]; since minor 1, like the next two
+	TypeFind   Type = 0x09 // u32 ref | str8 kind | bytes16 filter | bytes16 data [| JoinKey]
 	TypeBrowse Type = 0x0A // u32 ref | u8 watch | u16 most | str8 kind | str8 after | bytes16 filter
 	TypeQuit   Type = 0x0B // u32 ref of a browse
 
-	TypeRequest Type = 0x0C // u32 handle | u64 n | u64 answered | rest payload: an input that expects a response; since minor 2
-	TypeTimed   Type = 0x0D // u64 view time | rest input or request frame; since minor 3, like the next
+	TypeRequest Type = 0x0C // u32 handle | u64 n | u64 answered | rest payload: an input that expects a response
+	TypeTimed   Type = 0x0D // u64 view time | rest input or request frame
 	TypeEcho    Type = 0x0E // u32 handle | u32 nonce of a probe
 
-	TypeSettings Type = 0x0F // u32 ref | 16B id | str8 name | rest part; since minor 4
-	TypeAges     Type = 0x10 // u32 handle | each: u64 n, u32 age in ms; since minor 5
+	TypeSettings Type = 0x0F // u32 ref | 16B id | str8 name | rest part
+	TypeAges     Type = 0x10 // u32 handle | each: u64 n, u32 age in ms
 )
 
 // Frames from gateways.
 const (
-	TypeWelcome   Type = 0x81 // u8 minor | u32 heartbeat ms | u32 input limit | str8 gateway | u32 frame rate | u32 byte rate [| str8 user | str8 guest [| u8 supported]]; rates since minor 2, user and guest since 3, the last since 5
+	TypeWelcome   Type = 0x81 // u8 minor | u32 heartbeat ms | u32 input limit | str8 gateway | u32 frame rate | u32 byte rate | str8 user | str8 guest | u8 supported
 	TypeJoined    Type = 0x82 // see Joined
 	TypeMessage   Type = 0x83 // u32 handle | u64 seq | rest payload
 	TypeLatest    Type = 0x84 // u32 handle | u32 key | rest payload
@@ -45,16 +44,15 @@ const (
 	TypeError     Type = 0x8E // u32 ref (0: the connection) | u32 handle (0: none) | u16 code | u32 retry ms | str16 text
 	TypePong      Type = 0x8F // u64 echo
 	TypeGoAway    Type = 0x90 // u32 reconnect after ms | u32 spread over ms
-	TypeRooms     Type = 0x91 // u32 ref | u16 hosts asked | u16 hosts answered | rest JSON
-	TypePage      Type = 0x92 // u32 ref | u8 update | u16 asked | u16 answered | u16 covered | str8 next | rest JSON; since minor 1
-	TypeState     Type = 0x93 // see State; since minor 2, like the next
+	TypePage      Type = 0x92 // u32 ref | u8 update | u16 asked | u16 answered | u16 covered | str8 next | rest JSON
+	TypeState     Type = 0x93 // see State
 	TypeOwed      Type = 0x94 // u32 handle: state updates were dropped here
-	TypeAnswer    Type = 0x95 // u32 handle | u64 n | u16 code | rest payload, or text if there is a code; since minor 2
-	TypeLed       Type = 0x96 // u32 ref | u32 handle | str8 kind | str8 name | bytes16 token; since minor 2
-	TypeNotice    Type = 0x97 // u32 handle (0: all players) | str16 text; since minor 2
-	TypeProbe     Type = 0x98 // u32 handle | u32 nonce; since minor 3
-	TypeUpdate    Type = 0x99 // str8 current | str8 page; since minor 4
-	TypePaused    Type = 0x9A // u32 handle | u8 1 = the room waits for other players; since minor 5, like the next
+	TypeAnswer    Type = 0x95 // u32 handle | u64 n | u16 code | rest payload, or text if there is a code
+	TypeLed       Type = 0x96 // u32 ref | u32 handle | str8 kind | str8 name | bytes16 token
+	TypeNotice    Type = 0x97 // u32 handle (0: all players) | str16 text
+	TypeProbe     Type = 0x98 // u32 handle | u32 nonce
+	TypeUpdate    Type = 0x99 // str8 current | str8 page
+	TypePaused    Type = 0x9A // u32 handle | u8 1 = the room waits for other players
 	TypeTiming    Type = 0x9B // u32 handle | u8 ticks | u8 asks
 )
 
@@ -67,7 +65,7 @@ const (
 	ModeCreate       Mode = 1 // the room must not exist
 	ModeJoinOrCreate Mode = 2
 	ModeAny          Mode = 3 // any open room of the kind, or a new one; the name is empty
-	ModeSpectate     Mode = 4 // watch an existing room without being a member; since minor 3
+	ModeSpectate     Mode = 4 // watch an existing room without being a member
 )
 
 // How describes how a client was attached to its membership.
@@ -98,6 +96,7 @@ type Join struct {
 	Kind string
 	Name string
 	Data []byte
+	JoinKey
 }
 
 // Resume resumes a membership. At is the last reliable message that the client handled. Data is the original join data,
@@ -141,18 +140,11 @@ type Leave struct {
 	N      Input
 }
 
-// List requests up to Most open rooms of a kind.
-type List struct {
-	Ref  uint32
-	Kind string
-	Most uint16
-}
-
 // Welcome is the response to a Hello. The client must send a message at least every Heartbeat milliseconds, and should
 // close the connection if it receives nothing for twice that time. InputLimit is the maximum size of an input in bytes.
 //
 // FrameRate and ByteRate are the gateway's rate limits in messages and bytes per second, with bursts of up to twice
-// that. Both are 0 if the gateway's minor version is below 2.
+// that.
 type Welcome struct {
 	Minor      uint8
 	Heartbeat  uint32
@@ -160,8 +152,9 @@ type Welcome struct {
 	Gateway    string
 	FrameRate  uint32
 	ByteRate   uint32
-	User       string // the client's user name; empty if it is anonymous, and below minor version 3
+	User       string // the client's user name; empty if it is anonymous
 	Guest      string // if not empty, the guest token for later hellos
+	Supported  uint8  // the gateway's own minor version; Minor is the lower of both sides'
 }
 
 // Attach holds the fields that Joined and Attached share: the room's host, the message after which its output

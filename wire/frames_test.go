@@ -83,51 +83,15 @@ func decodeFleeting(msg []byte) (fleeting, error) {
 	return fleeting{m.Handle, m.Payload}, err
 }
 
-// The frames that have fields of minor 5 behind those of their types.
-type (
-	keyedJoin struct {
-		Join
-		JoinKey
-	}
-	keyedFind struct {
-		Find
-		JoinKey
-	}
-	fullWelcome struct {
-		Welcome
-		Supported uint8
-	}
-)
-
-func (f keyedJoin) Append(b []byte) []byte   { return f.JoinKey.Append(f.Join.Append(b)) }
-func (f keyedFind) Append(b []byte) []byte   { return f.JoinKey.Append(f.Find.Append(b)) }
-func (f fullWelcome) Append(b []byte) []byte { return f.AppendSupported(b, f.Supported) }
-
-func decodeKeyedJoin(msg []byte) (keyedJoin, error) {
-	f, err := DecodeJoin(msg)
-	return keyedJoin{f, JoinKeyOf(msg)}, err
-}
-
-func decodeKeyedFind(msg []byte) (keyedFind, error) {
-	f, err := DecodeFind(msg)
-	return keyedFind{f, JoinKeyOf(msg)}, err
-}
-
-func decodeFullWelcome(msg []byte) (fullWelcome, error) {
-	f, err := DecodeWelcome(msg)
-	return fullWelcome{f, SupportedMinor(msg)}, err
-}
-
 var clientFrames = []frameKind{
 	kindOf("hello", TypeHello, DecodeHello),
-	kindOf("join", TypeJoin, decodeKeyedJoin),
+	kindOf("join", TypeJoin, DecodeJoin),
 	kindOf("resume", TypeResume, DecodeResume),
 	kindOf("input", TypeInput, DecodeInput),
 	kindOf("skip", TypeSkip, DecodeSkip),
 	kindOf("leave", TypeLeave, DecodeLeave),
 	echoKind("ping", TypePing),
-	kindOf("list", TypeList, DecodeList),
-	kindOf("find", TypeFind, decodeKeyedFind),
+	kindOf("find", TypeFind, DecodeFind),
 	kindOf("browse", TypeBrowse, DecodeBrowse),
 	kindOf("quit", TypeQuit, DecodeQuit),
 	kindOf("request", TypeRequest, DecodeRequest),
@@ -138,7 +102,7 @@ var clientFrames = []frameKind{
 }
 
 var gatewayFrames = []frameKind{
-	kindOf("welcome", TypeWelcome, decodeFullWelcome),
+	kindOf("welcome", TypeWelcome, DecodeWelcome),
 	kindOf("joined", TypeJoined, DecodeJoined),
 	kindOf("message", TypeMessage, decodeReliable),
 	kindOf("latest", TypeLatest, decodeNewest),
@@ -154,7 +118,6 @@ var gatewayFrames = []frameKind{
 	kindOf("error", TypeError, DecodeError),
 	echoKind("pong", TypePong),
 	kindOf("go away", TypeGoAway, DecodeGoAway),
-	kindOf("rooms", TypeRooms, DecodeRooms),
 	kindOf("page", TypePage, DecodePage),
 	kindOf("state", TypeState, DecodeState),
 	kindOf("owed", TypeOwed, DecodeOwed),

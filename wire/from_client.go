@@ -45,7 +45,7 @@ func DecodeHello(msg []byte) (Hello, error) {
 	copy(f.Instance[:], r.take(len(f.Instance), "instance"))
 	f.Token = r.Bytes16("token", MaxToken)
 	f.Agent = r.Str8("agent", 255)
-	if f.Minor >= 3 && r.Len() > 0 {
+	if r.Len() > 0 {
 		f.Guest = r.Str8("guest", 255)
 	}
 	return done(f, &r, "hello")
@@ -58,7 +58,7 @@ func (f Join) Append(b []byte) []byte {
 	b = append(b, byte(f.Mode))
 	b = AppendStr8(b, f.Kind)
 	b = AppendStr8(b, f.Name)
-	return AppendBytes16(b, f.Data)
+	return f.JoinKey.Append(AppendBytes16(b, f.Data))
 }
 
 // DecodeJoin decodes a message of TypeJoin. The name must be empty with ModeAny, and may be with ModeCreate; see
@@ -69,6 +69,7 @@ func DecodeJoin(msg []byte) (Join, error) {
 	f.Kind = r.Str8("kind", MaxKindLen)
 	f.Name = r.Str8("name", MaxRoomNameLen)
 	f.Data = r.joinData()
+	f.JoinKey = r.joinKey()
 	if r.err == nil {
 		r.Fail(f.check())
 	}
@@ -206,22 +207,4 @@ func AppendPing(b []byte, t Type, echo uint64) []byte {
 func DecodePing(msg []byte) (echo uint64, err error) {
 	r := body(msg)
 	return done(r.U64("echo"), &r, "ping")
-}
-
-// Append encodes the frame onto b.
-func (f List) Append(b []byte) []byte {
-	b = append(b, byte(TypeList))
-	b = be.AppendUint32(b, f.Ref)
-	b = AppendStr8(b, f.Kind)
-	return be.AppendUint16(b, f.Most)
-}
-
-// DecodeList decodes a message of TypeList.
-func DecodeList(msg []byte) (List, error) {
-	r := body(msg)
-	f := List{Ref: r.U32("ref"), Kind: r.Str8("kind", MaxKindLen), Most: r.U16("most")}
-	if r.err == nil {
-		r.Fail(CheckKind(f.Kind))
-	}
-	return done(f, &r, "list")
 }

@@ -1,54 +1,25 @@
 package wire
 
-// Append encodes the frame onto b. It omits the rates if both are 0.
-func (f Welcome) Append(b []byte) []byte { return f.AppendSupported(b, 0) }
-
-// AppendSupported is like Append, but also reports the gateway's own minor version, unless that is 0. f.Minor must then
-// be at least 3.
-func (f Welcome) AppendSupported(b []byte, supported uint8) []byte {
+// Append encodes the frame onto b.
+func (f Welcome) Append(b []byte) []byte {
 	b = append(b, byte(TypeWelcome), f.Minor)
 	b = be.AppendUint32(b, f.Heartbeat)
 	b = be.AppendUint32(b, f.InputLimit)
 	b = AppendStr8(b, f.Gateway)
-	hasNames := f.User != "" || f.Guest != "" || supported != 0
-	if f.FrameRate != 0 || f.ByteRate != 0 || hasNames {
-		b = be.AppendUint32(be.AppendUint32(b, f.FrameRate), f.ByteRate)
-	}
-	if hasNames {
-		b = AppendStr8(AppendStr8(b, f.User), f.Guest)
-	}
-	if supported != 0 {
-		b = append(b, supported)
-	}
-	return b
+	b = be.AppendUint32(be.AppendUint32(b, f.FrameRate), f.ByteRate)
+	b = AppendStr8(AppendStr8(b, f.User), f.Guest)
+	return append(b, f.Supported)
 }
 
 // DecodeWelcome decodes a message of TypeWelcome.
 func DecodeWelcome(msg []byte) (Welcome, error) {
 	r := body(msg)
-	return done(r.welcome(), &r, "welcome")
-}
-
-// SupportedMinor returns the gateway's own minor version from a message that [DecodeWelcome] has accepted. It returns 0
-// for a gateway below minor 5, which does not report it.
-func SupportedMinor(welcome []byte) uint8 {
-	r := body(welcome)
-	if f := r.welcome(); f.Minor < 3 || r.Len() == 0 {
-		return 0
-	}
-	return r.U8("supported")
-}
-
-func (r *Reader) welcome() Welcome {
 	f := Welcome{Minor: r.U8("minor"), Heartbeat: r.U32("heartbeat"), InputLimit: r.U32("input limit")}
 	f.Gateway = r.Str8("gateway", 255)
-	if r.Len() >= 4+4 {
-		f.FrameRate, f.ByteRate = r.U32("frame rate"), r.U32("byte rate")
-		if f.Minor >= 3 && r.Len() > 0 {
-			f.User, f.Guest = r.Str8("user", MaxUserLen), r.Str8("guest", 255)
-		}
-	}
-	return f
+	f.FrameRate, f.ByteRate = r.U32("frame rate"), r.U32("byte rate")
+	f.User, f.Guest = r.Str8("user", MaxUserLen), r.Str8("guest", 255)
+	f.Supported = r.U8("supported")
+	return done(f, &r, "welcome")
 }
 
 // Append encodes a onto b, without Shares: see AppendShares.
@@ -415,28 +386,4 @@ func DecodeNotice(msg []byte) (Notice, error) {
 	r := body(msg)
 	f := Notice{Handle: Handle(r.U32("handle")), Text: r.Str16("text", MaxNoticeLen)}
 	return done(f, &r, "notice")
-}
-
-// Rooms is the response to a List. JSON is an array of objects with the keys room, members, max, open and labels. Asked
-// and Answered count hosts: if they differ, rooms may be missing.
-type Rooms struct {
-	Ref             uint32
-	Asked, Answered uint16
-	JSON            []byte
-}
-
-// Append encodes the frame onto b.
-func (f Rooms) Append(b []byte) []byte {
-	b = be.AppendUint32(append(b, byte(TypeRooms)), f.Ref)
-	b = be.AppendUint16(b, f.Asked)
-	b = be.AppendUint16(b, f.Answered)
-	return append(b, f.JSON...)
-}
-
-// DecodeRooms decodes a message of TypeRooms.
-func DecodeRooms(msg []byte) (Rooms, error) {
-	r := body(msg)
-	f := Rooms{Ref: r.U32("ref"), Asked: r.U16("asked"), Answered: r.U16("answered")}
-	f.JSON = r.Rest("rooms", MaxPayload)
-	return done(f, &r, "rooms")
 }

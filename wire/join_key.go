@@ -1,6 +1,6 @@
 package wire
 
-// JoinKey identifies a join across connections. Since minor 5 it may follow the fields of a [Join] or a [Find].
+// JoinKey identifies a join across connections. It is the optional end of a [Join] or a [Find].
 type JoinKey struct {
 	ID    Instance // random; a client that sends the join again keeps it
 	Flags JoinFlags
@@ -23,19 +23,8 @@ func (k JoinKey) Append(b []byte) []byte {
 	return append(append(b, k.ID[:]...), byte(k.Flags))
 }
 
-// JoinKeyOf returns the key in a message that [DecodeJoin] or [DecodeFind] has accepted, or the zero JoinKey if it has none.
-func JoinKeyOf(msg []byte) (k JoinKey) {
-	r := body(msg)
-	r.U32("ref")
-	if TypeOf(msg) == TypeFind {
-		r.Bytes8("kind", MaxKindLen)
-		r.Bytes16("filter", MaxFilter)
-	} else {
-		r.U8("mode")
-		r.Bytes8("kind", MaxKindLen)
-		r.Bytes8("name", MaxRoomNameLen)
-	}
-	r.joinData()
+// joinKey reads the end of a Join or a Find. It returns the zero JoinKey if the frame has none.
+func (r *Reader) joinKey() (k JoinKey) {
 	if r.Len() > len(k.ID) {
 		copy(k.ID[:], r.Fixed("id", len(k.ID)))
 		k.Flags = JoinFlags(r.U8("flags"))

@@ -12,6 +12,7 @@ type Find struct {
 	Kind   string
 	Filter Filter
 	Data   []byte
+	JoinKey
 }
 
 // Browse requests up to Most open rooms of a kind, sorted by name, starting after the name After. If Watch is set,
@@ -44,7 +45,7 @@ func (f Find) Append(b []byte) []byte {
 	b = be.AppendUint32(append(b, byte(TypeFind)), f.Ref)
 	b = AppendStr8(b, f.Kind)
 	b = AppendBytes16(b, f.Filter.JSON())
-	return AppendBytes16(b, f.Data)
+	return f.JoinKey.Append(AppendBytes16(b, f.Data))
 }
 
 // DecodeFind decodes a message of TypeFind.
@@ -53,6 +54,7 @@ func DecodeFind(msg []byte) (Find, error) {
 	f := Find{Ref: r.U32("ref"), Kind: r.Str8("kind", MaxKindLen)}
 	filter := r.Bytes16("filter", MaxFilter)
 	f.Data = r.joinData()
+	f.JoinKey = r.joinKey()
 	f.Filter = r.filter(f.Kind, filter)
 	return done(f, &r, "find")
 }

@@ -35,7 +35,6 @@ const (
 	StateMore      StateFlags = 1 << iota // more pieces follow; the state is applied when the last arrives
 	StateWhole                            // a full state, which replaces the client's
 	StateCatchesUp                        // a delta from the position last reported for the client, not from the previous state
-	StateLong                             // contains a list or map of more than 65,536 rows; since minor 3
 )
 
 // State is a piece of a room's shared state:

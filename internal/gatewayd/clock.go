@@ -9,7 +9,7 @@ import (
 
 const (
 	clockRetryInterval = time.Second // for a host to report the time once it is linked
-	maxClockHosts      = 8           // older builds do not report the time
+	maxClockHosts      = 8           // some may not respond
 )
 
 // syncClock links to one host after another until one has reported the cluster time. That time, not the system clock,

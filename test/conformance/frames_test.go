@@ -210,7 +210,7 @@ func TestFramesMatchVectors(t *testing.T) {
 			}
 		}
 		b, err := p.encode(v.Frame, v.Value)
-		// Vectors omit the fields of later minor versions, if they are zero.
+		// Vectors omit optional fields, if they are zero.
 		if rest, ok := strings.CutPrefix(hex.EncodeToString(b), v.Hex); err != nil || !ok || strings.Trim(rest, "0") != "" {
 			t.Errorf("%s is encoded as %x (%v), want %s", v.Frame, b, err, v.Hex)
 		}

@@ -26,10 +26,9 @@ import (
 
 func TestGoClient(t *testing.T) {
 	s := readSuite(t)
-	s.pipelines = true
 	for _, x := range s.scripts {
-		// Go has neither generated types nor a room's clock, and takes every gateway to have minor 5.
-		if strings.HasPrefix(x.Name, "types/") || strings.HasPrefix(x.Name, "clock/") || strings.Contains(x.Name, "an older gateway") {
+		// Go has neither generated types nor a room's clock.
+		if strings.HasPrefix(x.Name, "types/") || strings.HasPrefix(x.Name, "clock/") {
 			continue
 		}
 		t.Run(x.Name, func(t *testing.T) {

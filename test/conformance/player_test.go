@@ -94,7 +94,7 @@ func (p *player) step(step object) error {
 	// A backoff may be 0, so a client may already be connecting during a call that follows a close.
 	connects := len(p.pending["expect"]) == 1 && p.pending["expect"][0]["expect"] == "connect" && step["call"] != nil
 	// A client may send frames right behind its hello.
-	followsHello := step["receive"] == "welcome" && p.pipelines
+	followsHello := step["receive"] == "welcome"
 	if step["call"] != "look" && !connects && !followsHello {
 		if err := p.silent(); err != nil {
 			return err

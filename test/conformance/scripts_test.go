@@ -19,8 +19,6 @@ type suite struct {
 	protocol protocol
 	scripts  []script
 
-	pipelines bool // the client never waits for a welcome
-
 	Defaults  map[string]object   // of the frames that the client receives, and of calls
 	Sequences map[string][]object // for the step "run"
 }

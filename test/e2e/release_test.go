@@ -154,7 +154,9 @@ func (r release) keepsFrames(t *testing.T) {
 		}
 	}
 	for _, b := range before {
-		if minor, ok := b.Value["minor"].(float64); ok && minor < wire.MinMinor {
+		minor, hasMinor := b.Value["minor"].(float64)
+		isOfOlderPeer := (hasMinor && minor < wire.MinMinor) || b.Value["supported"] == 0.0
+		if isOfOlderPeer || b.Frame == "list" || b.Frame == "rooms" { // see the changelog
 			continue
 		}
 		if !slices.ContainsFunc(now, func(n example) bool {

@@ -155,7 +155,7 @@ export class Client extends Emitter {
       encode.browse(query); // an invalid query throws here, before anything waits
       const timer = this.env.setTimeout(() => this.#finishList(ref, null, new LimpetError(204, this.#waitReason)), REQUEST_MS);
       this.#lists.set(ref, { resolve, reject, timer, query });
-      if (this.state === 'open') this.#requestList(query);
+      if (this.state === 'open') this.#connection.send(encode.browse(query));
     });
   }
 
@@ -168,7 +168,6 @@ export class Client extends Emitter {
     const client = this;
     const w = new Watch({
       env: this.env,
-      get minor() { return client.#minor; },
       send: (bytes) => client.#connection?.send(bytes),
       nextRef: () => client.#nextRef(),
       forget: (watch) => client.#watches.delete(watch),
@@ -176,16 +175,6 @@ export class Client extends Emitter {
     this.#watches.add(w);
     if (this.state === 'open') w.subscribe();
     return () => w.stop();
-  }
-
-  // Until its welcome, a gateway is taken to be up to date.
-  get #minor() { return this.#connection?.welcome?.minor ?? MINOR; }
-
-  // Gateways of minor version 0 support neither pages nor filters.
-  #requestList(query) {
-    if (this.#minor >= 1) this.#connection.send(encode.browse(query));
-    else if (query.filter.length === 0 && query.after === '') this.#connection.send(encode.list(query));
-    else this.#finishList(query.ref, null, new LimpetError(203, "the gateway's version does not support filters"));
   }
 
   /** Requests one of the game's HTTP routes as this player. */
@@ -321,9 +310,7 @@ export class Client extends Emitter {
     return {
       env: this.env,
       types: this.options.types,
-      get minor() { return client.#minor; },
       get rtt() { return client.rtt; },
-      get hasMinor5() { return client.#connector.hasMinor5; },
       get doubted() { return client.#connection?.doubted ?? false; },
       get sentAfter() { return client.#connection?.sentAfter ?? -Infinity; },
       get exceeded() { return client.#connection?.exceeded ?? ''; },
@@ -377,7 +364,7 @@ export class Client extends Emitter {
     this.#isStandIn = Boolean(this.#guest) && !await this.#findsGuest();
     if (this.state === 'closed') throw this.#closeError;
     const guest = this.#presented = this.#guest && !this.#isStandIn ? await this.#guest.token(token.length > 0) : '';
-    return encode.hello({ instance: this.instance, token, guest, ...this.#updates.hello(agent) });
+    return encode.hello({ instance: this.instance, token, guest, agent: this.#updates.agent(agent) });
   }
 
   // Returns false if the cookie cannot be read. A connection then shows whether the server is there; see GuestCookie.
@@ -411,6 +398,10 @@ export class Client extends Emitter {
   get #rejection() { return new LimpetError(108, this.#rejections.why(this.url)); }
 
   #accepts(welcome) {
+    if (welcome.minor < MINOR) {
+      this.#finish(new LimpetError(4501, `the gateway at ${this.url} is too old for this client: upgrade it`));
+      return false;
+    }
     this.#cookie?.reached();
     if (this.#isStandIn) {
       this.#connector.reconnect("the guest's cookie is not known yet");
@@ -432,7 +423,7 @@ export class Client extends Emitter {
     this.emit('open', { gateway: welcome.gateway, url: this.url });
     if (this.state !== 'open') return;
     this.#requestAll();
-    for (const { query } of [...this.#lists.values()]) this.#requestList(query);
+    for (const { query } of [...this.#lists.values()]) this.#connection.send(encode.browse(query));
     for (const w of this.#watches) w.subscribe();
   }
 
@@ -445,28 +436,23 @@ export class Client extends Emitter {
   #requestAll() {
     for (const resumes of [true, false]) {
       for (const room of this.#rooms) {
-        const isUnsent = room._ref === 0 || room._lacksFind;
-        if (isUnsent && Boolean(room._token) === resumes) this.#request(room);
+        if (room._ref === 0 && Boolean(room._token) === resumes) this.#request(room);
       }
     }
   }
 
   // Sends a room's request, unless the same room is still being joined or left.
   #request(room) {
-    if (this.state !== 'open' && !this.#mayPrecedeWelcome(room)) return;
+    if (this.state !== 'open' && !this.#mayPrecedeWelcome) return;
     const all = [...this.#rooms], earlier = all.slice(0, all.indexOf(room));
     room._queued = earlier.some((r) => r._blocks(room));
     room._overlaps = earlier.some((r) => r.kind === room.kind && r._unsettled && (room._mode === 'any' || r.name === ''));
     if (room._queued) return;
-    const bytes = room._request(this.#nextRef());
-    if (bytes) this.#connection.send(bytes);
+    this.#connection.send(room._request(this.#nextRef()));
   }
 
-  // An older gateway would give a second seat if the welcome were lost, and may lack the modes create and spectate.
-  #mayPrecedeWelcome(room) {
-    if (!this.#connection || this.#isStandIn || this.#guest?.isCertain(this.#presented) === false) return false;
-    return this.#connector.hasMinor5 ?? (room._mode !== 'create' && room._mode !== 'spectate');
-  }
+  // A join may follow the hello at once, unless the welcome may change the user.
+  get #mayPrecedeWelcome() { return Boolean(this.#connection) && !this.#isStandIn && this.#guest?.isCertain(this.#presented) !== false; }
 
   #sendQueuedJoins() { for (const room of this.#rooms) if (room._queued) this.#request(room); }
 
@@ -495,7 +481,6 @@ export class Client extends Emitter {
     switch (f.type) {
       case Type.Joined: this.#byRef(f.ref)?._joined(f, this.gateway); break;
       case Type.Led: (this.#byRef(f.ref) ?? this.#byHandle(f.handle))?._transfer(f); break;
-      case Type.Rooms: this.#finishList(f.ref, f); break;
       case Type.Page: this.#handlePage(f); break;
       case Type.Notice: this.#notice(f); break;
       case Type.Update: this.#updates.announce(f); break;

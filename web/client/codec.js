@@ -108,7 +108,6 @@ export const encode = {
   skip: ({ handle, from, to }) => new Writer(Type.Skip).u32(handle).u64(from).u64(to).bytes,
   leave: ({ handle, n }) => new Writer(Type.Leave).u32(handle).u64(n).bytes,
   ping: ({ echo }) => new Writer(Type.Ping).u64(echo).bytes,
-  list: ({ ref, kind, most }) => new Writer(Type.List).u32(ref).str8(kind).u16(most).bytes,
   find: ({ ref, kind, filter = NONE, data = NONE, id = NONE, flags = 0 }) =>
     new Writer(Type.Find, filter.length + data.length).u32(ref).str8(kind).bytes16(filter).bytes16(data).joinKey(id, flags).bytes,
   browse: ({ ref, watch = 0, most = 0, kind, after = '', filter = NONE }) =>
@@ -131,15 +130,12 @@ function attach(r) {
   };
 }
 
-const shares = (r) => r.left > 0 && r.u8() === 1; // since minor 2
+const shares = (r) => r.left > 0 && r.u8() === 1;
 
 const decoders = {
-  [Type.Welcome](r) {
-    const f = { minor: r.u8(), heartbeat: r.u32(), inputLimit: r.u32(), gateway: r.str8(), frameRate: 0, byteRate: 0, user: '', guest: '', supported: 0 };
-    if (r.left < 8) return f;
-    Object.assign(f, { frameRate: r.u32(), byteRate: r.u32() }); // since minor 2
-    return f.minor >= 3 && r.left > 0 ? { ...f, user: r.str8(), guest: r.str8(), supported: r.left > 0 ? r.u8() : 0 } : f;
-  },
+  [Type.Welcome]: (r) => ({
+    minor: r.u8(), heartbeat: r.u32(), inputLimit: r.u32(), gateway: r.str8(), frameRate: r.u32(), byteRate: r.u32(), user: r.str8(), guest: r.str8(),
+  }),
   [Type.Joined]: (r) => ({
     ref: r.u32(), handle: r.u32(), kind: r.str8(), name: r.str8(), member: r.u64(), ...attach(r), token: r.bytes16(),
     shares: shares(r),
@@ -173,7 +169,6 @@ const decoders = {
   [Type.Update]: (r) => ({ current: r.str8(), page: r.str8() }),
   [Type.Paused]: (r) => ({ handle: r.u32(), paused: r.u8() !== 0 }),
   [Type.Timing]: (r) => ({ handle: r.u32(), ticks: r.u8() !== 0, asks: r.u8() !== 0 }),
-  [Type.Rooms]: (r) => ({ ref: r.u32(), asked: r.u16(), answered: r.u16(), json: r.rest() }),
 };
 
 /**

@@ -12,11 +12,9 @@ const CLOSE_MS = 1_000; // from an error to the close that should follow
 const NO_WELCOME = 'timeout waiting for the welcome frame';
 const WELCOME_MS = 5_000; // gateways allow 3 s for authentication
 const PING_MS = 2_000;
-const GATEWAY_PINGS_SINCE = 3; // the minor version
 const MIN_IDLE_HEARTBEAT = 5_000; // gateways check for idle clients only once per second
 const CHECK_MS = 2_000;
 const TLS_RECORD = 16 << 10; // a proxy may join a state's fragments up to this size
-const OLD_FRAGMENT = 64 << 10; // before minor version 5
 
 /** Describes an attempt that has not opened. @param {number} ms */
 export const noAnswerWithin = (ms) => `${NO_ANSWER} within ${Math.round(ms / 100) / 10} s`;
@@ -48,7 +46,7 @@ export class Connection {
     this.#liveness = new Liveness(env, rtt, {
       matters: () => this.#isWatched,
       isSeen: () => this.welcome !== null && !isHidden(),
-      expected: () => (awaitsState() ? this.#largestFragment : 0),
+      expected: () => (awaitsState() ? TLS_RECORD : 0),
       ping: () => this.#ping(),
       changed: onDoubt,
     });
@@ -82,15 +80,9 @@ export class Connection {
   /** The round-trip time without outliers, or null. */
   get usualRtt() { return this.#liveness.rtt; }
   get doubted() { return this.#liveness.doubted; }
-  get hasMinor5() { return this.welcome?.supported >= 5; }
 
   // Whether silence raises a doubt.
-  get #isWatched() {
-    const awaitsFirstPong = this.welcome && !this.hasMinor5 && this.#rtt === null; // of an older gateway
-    return this.isNeeded() && !awaitsFirstPong && !this.#out.isBehind;
-  }
-
-  get #largestFragment() { return this.welcome && !this.hasMinor5 ? OLD_FRAGMENT : TLS_RECORD; }
+  get #isWatched() { return this.isNeeded() && !this.#out.isBehind; }
 
   /** Sends the hello. Authentication takes time, so a late welcome raises a doubt only if the path is suspected already. */
   greet(hello, suspected) {
@@ -197,7 +189,7 @@ export class Connection {
     this.welcome = frame;
     this.#deadlines.get('welcome')();
     this.#out.learn(frame);
-    if (this.hasMinor5) this.#liveness.answered(this.sentAfter);
+    this.#liveness.answered(this.sentAfter);
     this.heartbeat = Math.max(frame.heartbeat, 200);
     this.#checkedAt = this.env.now();
     this.onWelcome(frame);
@@ -234,7 +226,7 @@ export class Connection {
    * @param {number} now
    */
   #idle(now) {
-    return this.pingMs === undefined && this.welcome?.minor >= GATEWAY_PINGS_SINCE && this.heartbeat >= MIN_IDLE_HEARTBEAT &&
+    return this.pingMs === undefined && Boolean(this.welcome) && this.heartbeat >= MIN_IDLE_HEARTBEAT &&
       !this.#used && now - this.#usedAt >= this.heartbeat;
   }
 

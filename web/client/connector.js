@@ -45,8 +45,6 @@ export class Connector {
   isWelcomed = false;
   /** @type {?Connection} */
   connection = null;
-  /** Whether the last gateway was of minor version 5 or higher; null before the first welcome. @type {?boolean} */
-  hasMinor5 = null;
   attempts = 0;
   /** @type {?string} */
   lastFailure = null;
@@ -147,10 +145,6 @@ export class Connector {
     this.#env.clearTimeout(this.#goAwayTimer);
     this.#goAwayTimer = this.#env.setTimeout(() => {
       this.#moving = true;
-      if (!this.hasMinor5) { // it allows no time for an overlap
-        this.connection?.end(SHUTTING_DOWN, SHUTDOWN);
-        return;
-      }
       this.#schedule.restarting();
       if (!this.#attempt) this.dial();
     }, ms);
@@ -234,7 +228,6 @@ export class Connector {
     if (!this.#owner.accepts(welcome)) return;
     this.isWelcomed = true;
     this.#greeted = false;
-    this.hasMinor5 = connection.hasMinor5;
     this.#welcomedAt = this.#env.now();
     this.#schedule.reached();
     this.rejections.admitted(connection.url);
@@ -315,12 +308,12 @@ export class Connector {
     this.#rtt = connection.usualRtt;
     this.#env.clearTimeout(this.#goAwayTimer);
     if (wasOpen) this.#schedule.ended(this.#env.now() - connection.beganAt, connection.receivedAt - this.#welcomedAt);
-    if (connection.hasMinor5 && end.code === SHUTDOWN) this.#schedule.restarting();
+    if (connection.welcome && end.code === SHUTDOWN) this.#schedule.restarting();
     this.#refusedUntil = this.#env.now() + (told?.retryMs ?? 0);
     if (told?.retryMs) {
       this.#cancelLate();
       this.#retry(end, this.#config.backoff.after(told.retryMs));
-    } else if (!this.#attempt) this.#retry(end, wasMoving ? 0 : this.#schedule.delay(connection.hasMinor5 ? 'lost' : 'failed'));
+    } else if (!this.#attempt) this.#retry(end, wasMoving ? 0 : this.#schedule.delay(connection.welcome ? 'lost' : 'failed'));
     this.#owner.lost(end, wasOpen);
   }
 

@@ -8,7 +8,6 @@ export const Input = 0x04;
 export const Skip = 0x05;
 export const Leave = 0x06;
 export const Ping = 0x07;
-export const List = 0x08;
 export const Find = 0x09;
 export const Browse = 0x0a;
 export const Quit = 0x0b;
@@ -36,7 +35,6 @@ const error = 0x8e;
 export { error as Error }; // a constant of that name would hide JavaScript's own
 export const Pong = 0x8f;
 export const GoAway = 0x90;
-export const Rooms = 0x91;
 export const Page = 0x92;
 export const State = 0x93;
 export const Owed = 0x94;

@@ -30,7 +30,7 @@ export async function baseOf(client, signal, gateway = client.url ?? client.urls
   const response = await client._calls.fetch(`${origin}/${segments.join('/')}/?limpet-origin=`, { cache: 'no-store', signal });
   const answer = await response.json().catch(() => null);
   if (response.status >= 429) throw new LimpetError(203, `${gateway} responds with status ${response.status}`);
-  if (!Number.isInteger(answer?.depth)) return `${origin}/`; // an older gateway, or a proxy that passes only the WebSocket here
+  if (!Number.isInteger(answer?.depth)) return `${origin}/`; // a proxy that passes only the WebSocket here
   const base = [origin, ...segments.slice(0, Math.max(0, segments.length - answer.depth)), ''].join('/');
   bases.set(client, known.set(gateway, base));
   return base;

@@ -81,12 +81,6 @@ export class Inputs {
   /** Removes the input at index i of the buffer. */
   drop(i) { this.bytes -= this.kept.splice(i, 1)[0].payload.length; }
 
-  /** Removes the input with number n. */
-  forget(n) {
-    const i = this.kept.findIndex((input) => input.n === n);
-    if (i >= 0) this.drop(i);
-  }
-
   /** Applies an ack. Neither counter decreases within an epoch. */
   acknowledge(applied, durable) {
     this.applied = Math.max(this.applied, applied);

@@ -23,8 +23,8 @@ class TokenBucket {
  * transit, because it may arrive together with the next second's. Times are in milliseconds.
  */
 export class Pace {
-  #frames = new TokenBucket(100); // the gateways' default limits, less a margin,
-  #bytes = new TokenBucket(48 << 10); // for those before minor version 2, which do not announce theirs
+  #frames = new TokenBucket(100); // until the welcome, as is the next
+  #bytes = new TokenBucket(48 << 10);
   #sent = { frames: 0, bytes: 0 };
   /** @type {?{frames: number, bytes: number}} what had been sent before the last ping that was answered */
   #arrived = null;

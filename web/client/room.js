@@ -2,7 +2,6 @@ import { encode, Mode, Payload, toBytes, listAges } from './codec.js';
 import * as Type from './frame-types.js';
 import { codeName, FULL, LimpetError, isRetryable } from './codes.js';
 import { bindMembers } from './containers.js';
-import { deadline } from './deadline.js';
 import { getGlobal, newInstance } from './globals.js';
 import { Inputs, VIEW_BYTES } from './inputs.js';
 import { PendingJoins } from './joins.js';
@@ -14,16 +13,12 @@ import { EventBuffer } from './event-buffer.js';
 import { View } from './view.js';
 
 const MAX_JOIN_DATA = 4 << 10;
-const FIRST_STATE_MS = 100; // timeout for the first state, if the gateway does not report whether the room shares any
-const STATE_MS = 1_000; // the same, after the join has resolved
 const ACK_TIMEOUT_MS = 5_000; // without an ack, inputs are resent after this time
 const EVENTS = ['message', 'latest', 'ephemeral', 'ack', 'dropped', 'resumed', 'moved', 'rewound', 'gap', 'waiting', 'store',
   'failed', 'skipped', 'throttled', 'led', 'notice', 'mismatch', 'status', 'left', 'error'];
 const RESYNC_INTERVAL_MS = 10_000; // ms between requests for full state after missed messages
 const THROTTLED_INTERVAL_MS = 10_000; // ms between reports that inputs exceed the rate limit
 const TRANSFERRED = 'the member was transferred before the room responded';
-const SHARES_SINCE = 2; // the minor version that added shared state and requests
-const TIMED_SINCE = 3, SPECTATORS_SINCE = 3;
 const REPEATED = 1, RECLAIM = 2; // flags of a join
 
 const equal = (a, b) => a.length === b.length && a.every((v, i) => v === b[i]);
@@ -239,28 +234,18 @@ export class Room extends View {
     this._diverge(true);
   }
 
-  // Returns the request that joins or resumes this membership, or null if the gateway does not support it.
+  // Returns the request that joins or resumes this membership.
   _request(ref) {
     const { _data: data, kind, name } = this;
     this._ref = ref;
-    if (this._mode === 'spectate' && this._link.minor < SPECTATORS_SINCE) { // it would reject a token permanently
-      this._rejected(203, "the gateway's version does not support spectators", 0, () => ACK_TIMEOUT_MS);
-      return null;
-    }
     if (this._token) return encode.resume({ ref, token: this._token, ...this._at, data, ...this._sharing.at });
-    const key = this._link.hasMinor5 === false ? {} : this._key;
     if (this._creation) {
       for (const frame of this._creation.frames(ref, name)) this._link.send(frame);
-      return encode.join({ ref, mode: Mode.create, kind, data, ...key });
+      return encode.join({ ref, mode: Mode.create, kind, data, ...this._key });
     }
-    if (this._filter.length === 0) return encode.join({ ref, mode: Mode[this._mode], kind, name, data, ...key });
-    if (!this._lacksFind) return encode.find({ ref, kind, filter: this._filter, data, ...key });
-    this._end(203, "the gateway's version does not support filters");
-    return null;
+    if (this._filter.length === 0) return encode.join({ ref, mode: Mode[this._mode], kind, name, data, ...this._key });
+    return encode.find({ ref, kind, filter: this._filter, data, ...this._key });
   }
-
-  // Whether the join needs the frame find, which gateways of minor version 0 ignore.
-  get _lacksFind() { return !this._token && this._filter.length > 0 && this._link.minor < 1; }
 
   get _awaitsState() { return this._ref !== 0 || this._sharing.owed || this._sharing.incomplete; }
 
@@ -285,11 +270,7 @@ export class Room extends View {
 
   // Handles the loss of the connection.
   _dropped(end) {
-    if (this._ref !== 0 && !this._token) { // the join may have succeeded
-      this._key.flags |= REPEATED;
-      const mayRepeat = this._mode !== 'create' || this._creation || this._link.hasMinor5;
-      if (!mayRepeat) this._end(204, 'the connection was lost before the response arrived');
-    }
+    if (this._ref !== 0 && !this._token) this._key.flags |= REPEATED; // the join may have succeeded
     this._handle = null;
     this._ref = 0;
     this._stopTimers();
@@ -401,20 +382,16 @@ export class Room extends View {
     if (lost || notify && (how === 'rewound' || how === 'gap')) {
       this.emit(lost ? 'gap' : how, { from: f.from, to: f.to, epoch: f.epoch, host: f.host, applied: f.applied });
     }
-    this._share(f.shares || this._link.minor < SHARES_SINCE && (this._sharing.shares || !this._begun), f.how === 'resumed');
+    this._share(f.shares, f.how === 'resumed');
     this._pump();
   }
 
-  // Waits for the state that follows, if the room shares any. Gateways before minor version 2 do not report that.
+  // Waits for the state that follows, if the room shares any.
   _share(shares, resumed) {
     const ends = this._sharing.attached(shares, resumed);
     if (!shares) this._enterNextRoom();
     if (ends) this._notify();
-    this._cancelStateWait?.();
     if (!shares) this._releaseHeld();
-    else if (this._link.minor < SHARES_SINCE) {
-      this._cancelStateWait = deadline(this._link.env, this._begun ? STATE_MS : FIRST_STATE_MS, () => { if (this._sharing.owed) this._share(false, true); });
-    }
   }
 
   _state(f) {
@@ -520,7 +497,6 @@ export class Room extends View {
   }
 
   _stopTimers() {
-    this._cancelStateWait?.();
     for (const t of [this._retry, this._pauseTimer, this._ackTimer]) this._link.env.clearTimeout(t);
     this._pauseTimer = this._ackTimer = null;
   }
@@ -565,13 +541,10 @@ export class Room extends View {
     const handle = this._handle;
     if (skip) return encode.skip({ handle, from: skip[0], to: skip[1] });
     const { n, payload, leave, request, view } = input;
-    const timed = (frame) => (view && this._link.minor >= TIMED_SINCE ? encode.timed({ view, input: frame }) : frame);
+    const timed = (frame) => (view ? encode.timed({ view, input: frame }) : frame);
     if (leave) return encode.leave({ handle, n });
     if (!request) return timed(encode.input({ handle, n, payload }));
-    if (this._link.minor >= SHARES_SINCE) return timed(encode.request({ handle, n, answered: this._inputs.requests.answered(n), payload }));
-    this._inputs.forget(n);
-    this._inputs.requests.fail(new LimpetError(203, "the gateway's version does not support requests"), n, n);
-    return encode.skip({ handle, from: n, to: n });
+    return timed(encode.request({ handle, n, answered: this._inputs.requests.answered(n), payload }));
   }
 
   _frame(f) {

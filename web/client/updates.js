@@ -1,7 +1,6 @@
 import { getGlobal } from './globals.js';
 import { difference, fetchPage, identify, isServedPage, Reloads } from './page.js';
 
-const VERSIONS_SINCE = 4; // the minor version; later ones need not be announced
 const FIRST_CHECK_MS = 3_000; // spreads the requests and reloads of all players
 const MAX_CHECK_MS = 120_000;
 const ACCEPTED = '(accepted)'; // the goal of a page that is below the minimum
@@ -39,11 +38,11 @@ export class Updates {
     this.#warn = warn;
   }
 
-  /** Returns the fields of a hello. @param {string} agent */
-  hello(agent) {
-    if (!this.version) return { minor: VERSIONS_SINCE - 1, agent };
+  /** Adds the versions to the agent of a hello. @param {string} agent */
+  agent(agent) {
+    if (!this.version) return agent;
     const words = ` game-version/${this.version}${this.#reloads && this.#own.page ? ` game-page/${this.#own.page}` : ''}`;
-    return { minor: VERSIONS_SINCE, agent: agent.replace(/[^ -~]/g, '?').slice(0, 255 - words.length) + words };
+    return agent.replace(/[^ -~]/g, '?').slice(0, 255 - words.length) + words;
   }
 
   /** Notes that a gateway has accepted this version. */

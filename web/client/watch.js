@@ -1,6 +1,5 @@
 import { encode, fromBytes, toBytes } from './codec.js';
-import { isRetryable, LimpetError } from './codes.js';
-import { soon } from './globals.js';
+import { isRetryable } from './codes.js';
 
 const MIN_RETRY_MS = 500;
 
@@ -9,26 +8,15 @@ export function filterBytes(filter) {
   return filter && Object.keys(filter).length > 0 ? toBytes(filter) : new Uint8Array(0);
 }
 
-/** Adds the name that gateways before 0.13.0 omit. It is not enumerable, so that an entry always equals what the gateway has sent. */
-function withName(entry) {
-  if ('name' in entry) return entry;
-  return Object.defineProperty(entry, 'name', {
-    configurable: true,
-    get: () => entry.room.slice(entry.room.indexOf('/') + 1),
-    set(value) { Object.defineProperty(this, 'name', { value, writable: true, enumerable: true }); }, // a page's own name is an ordinary field
-  });
-}
-
-/** Decodes a page or a list of rooms. */
+/** Decodes a page of rooms. */
 export function roomList(f) {
   const rooms = f.json.length ? JSON.parse(fromBytes(f.json)) ?? [] : [];
-  const list = { rooms: rooms.map(withName), asked: f.asked, answered: f.answered };
-  return f.covered === undefined ? list : { ...list, covered: f.covered / 1000, next: f.next };
+  return { rooms, asked: f.asked, answered: f.answered, covered: f.covered / 1000, next: f.next };
 }
 
 /** Keeps a page of rooms up to date, across reconnects. It is private to the client. */
 export class Watch {
-  #link; // {env, send, minor, nextRef, forget}
+  #link; // {env, send, nextRef, forget}
   #query;
   #rooms = new Map();
   #retry = null;
@@ -46,15 +34,7 @@ export class Watch {
   subscribe() {
     this.#link.env.clearTimeout(this.#retry);
     this.ref = this.#link.nextRef();
-    if (this.#link.minor < 1) this.#rejectLater(this.ref);
-    else this.#link.send(encode.browse({ ref: this.ref, ...this.#query }));
-  }
-
-  // The caller must receive the function that stops the watch before any failure is reported.
-  #rejectLater(ref) {
-    soon(() => {
-      if (this.ref === ref) this.refused(new LimpetError(203, "the gateway's version does not support paged room lists"));
-    });
+    this.#link.send(encode.browse({ ref: this.ref, ...this.#query }));
   }
 
   page(f) {
@@ -62,7 +42,7 @@ export class Watch {
     if (!f.update) this.#rooms.clear();
     for (const { gone, ...room } of rooms) {
       if (gone) this.#rooms.delete(room.room);
-      else this.#rooms.set(room.room, withName(room));
+      else this.#rooms.set(room.room, room);
     }
     this.show({ rooms: [...this.#rooms.values()].sort((a, b) => (a.room < b.room ? -1 : 1)), ...page });
   }
@@ -81,7 +61,7 @@ export class Watch {
   }
 
   stop() {
-    if (this.ref !== 0 && this.#link.minor >= 1) this.#link.send(encode.quit({ ref: this.ref }));
+    if (this.ref !== 0) this.#link.send(encode.quit({ ref: this.ref }));
     this.dropped();
     this.#link.forget(this);
   }

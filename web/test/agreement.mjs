@@ -85,7 +85,7 @@ const positive = (x) => (isStruct(x) ? Object.fromEntries(Object.entries(x).map(
 async function play({ steps }) {
   const h = await harness(), root = createRoot({ ...nowhere }), bytes = (step) => Uint8Array.from(Buffer.from(step.bytes, 'hex'));
   const joining = h.client.join('arena', 'lobby');
-  h.socket.up({ minor: 3, heartbeat: 600_000 });
+  h.socket.up({ heartbeat: 600_000 });
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, shares: true }), say.state(6, h.clock.time, bytes(steps[0])));
   const room = await joining, eaches = new Eaches(room), snapshots = [];
   let followed, rendered, before = new Map();

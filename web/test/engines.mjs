@@ -59,7 +59,7 @@ function scripted(socket, request) {
   socket.on('error', () => {}).on('message', (bytes) => {
     const f = heard(bytes);
     lastFrame = f.is;
-    if (f.is === 'hello') socket.send(Uint8Array.of(...say.welcome({ minor: 3, frameRate: 1000, byteRate: 1 << 24, user: 'ann' }), 5));
+    if (f.is === 'hello') socket.send(say.welcome({ frameRate: 1000, byteRate: 1 << 24, user: 'ann' }));
     if (f.is === 'join') {
       socket.send(say.joined({ ref: f.ref, shares: true }));
       pings = sendLargeState(socket);

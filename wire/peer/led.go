@@ -7,8 +7,7 @@ import "github.com/limpet-games/limpet/wire"
 //
 //	str8 kind | str8 name | u64 incarnation | u64 epoch | u32 generation
 //
-// The member resumes in that room with a token of that generation. Older gateways and clients treat the transfer as a
-// kick, and show the text.
+// The member resumes in that room with a token of that generation.
 type Led struct {
 	Room        wire.RoomID
 	Incarnation wire.Incarnation

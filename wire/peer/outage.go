@@ -21,7 +21,7 @@ func (m InputMark) After(n wire.Input) bool {
 }
 
 // AppendDisplaced encodes a body of KindDetach for a client that the gateway has sent elsewhere, and that is expected to
-// resume. Hosts before 0.11.0 take it for an ordinary one.
+// resume.
 func AppendDisplaced(b []byte, w Who) []byte { return append(AppendDetach(b, w), 1) }
 
 // IsDisplaced reports whether a body of KindDetach is from AppendDisplaced.
@@ -31,8 +31,7 @@ func IsDisplaced(p []byte) bool {
 	return r.Len() > 0 && r.U8("displaced") == 1
 }
 
-// AppendSilent is like AppendDisplaced, for a client that had stopped responding before. Hosts of 0.11.0 do not tell the
-// two apart.
+// AppendSilent is like AppendDisplaced, for a client that had stopped responding before.
 func AppendSilent(b []byte, w Who) []byte { return append(AppendDisplaced(b, w), 1) }
 
 // IsSilent reports whether a body of KindDetach is from AppendSilent.

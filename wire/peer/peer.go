@@ -62,9 +62,9 @@ const (
 	WhyJoin     Why = 0 // a new membership, with an ID that the gateway picked
 	WhyResume   Why = 1 // a client reconnected with a token; Generation is the token's
 	WhyReattach Why = 2 // the gateway lost the room's host or was redirected; the client stayed connected
-	WhyBehind   Why = 3 // like WhyReattach, for a slow client, which gets the full state; older hosts reply wire.CodeBadRequest
+	WhyBehind   Why = 3 // like WhyReattach, for a slow client, which gets the full state
 
-	whyCreate   Why = 4 // the encoding of Attach.Creates; older hosts reply wire.CodeBadRequest
+	whyCreate   Why = 4 // the encoding of Attach.Creates
 	whyExisting Why = 5 // the encoding of WhyJoin with SeatExisting, for the same purpose
 )
 
@@ -80,8 +80,7 @@ const (
 //
 // At is the last reliable message written to the client. Incarnation is 0 for a new membership; a room with a different
 // incarnation replies wire.CodeEnded. Claims is a JSON object, omitted if the user's token had no claims. State is the
-// last shared state written or queued for the client, omitted if there is none and TokenEpoch and the fields after it are 0. Older gateways
-// omit Conn and the fields after it, and older hosts ignore them.
+// last shared state written or queued for the client, omitted if there is none and TokenEpoch and the fields after it are 0.
 type Attach struct {
 	Handle      wire.Handle
 	Member      wire.MemberID
@@ -113,7 +112,7 @@ const ConfirmResume = "another client has resumed the membership"
 
 // ReplacedByItself is the text sent with CodeReplaced when both connections belong to the same client instance, so that
 // either may be the live one: a resume on a broken connection can arrive after the resume on its successor. The gateway
-// then closes the connection instead of ending the membership, and the client resumes. Older gateways ignore the text.
+// then closes the connection instead of ending the membership, and the client resumes.
 const ReplacedByItself = "another connection of the same client holds the membership"
 
 // ConnID identifies a client connection in logs and operator commands. Clients never see it.

@@ -2,8 +2,7 @@ package peer
 
 import "github.com/limpet-games/limpet/wire"
 
-// SeatFlags tell a room how an attach with WhyJoin relates to a seat that its player may have already. Hosts before
-// 0.12.0 reply wire.CodeBadRequest to SeatExisting, and ignore the others.
+// SeatFlags tell a room how an attach with WhyJoin relates to a seat that its player may have already.
 type SeatFlags uint8
 
 // The flags of a join.

@@ -2,8 +2,7 @@ package peer
 
 import "github.com/limpet-games/limpet/wire"
 
-// SpectatorBit is set in the member ID of a spectator. That puts the ID out of range for older builds, which therefore
-// reject its attaches and resume tokens instead of taking it for a player. Clients get the ID without the bit.
+// SpectatorBit is set in the member ID of a spectator. That puts the ID out of the range of members. Clients get the ID without the bit.
 const SpectatorBit = wire.MaxMemberID + 1
 
 // IsSpectator reports whether id is a valid ID of a spectator.

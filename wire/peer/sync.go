@@ -9,7 +9,7 @@ const (
 )
 
 // AppendSync encodes a body of KindSync, which marks the start (begins is true) or the end of a member's Sync. The
-// gateway queues the output between the two beyond its usual limits. Older gateways ignore the message.
+// gateway queues the output between the two beyond its usual limits.
 func AppendSync(b []byte, w Who, begins bool) []byte {
 	if begins {
 		return append(appendWho(b, w), 1)

@@ -22,7 +22,7 @@ sealed class Tests
     FakeSocket socket;
     double now;
     long version = 1_000_000;
-    string welcome = "81 03 00002710 00003ff3 0167";
+    const string WelcomeFrame = "81 05 00002710 00003ff3 0167 00000000 00000000 00 00 05";
 
     static int Main(string[] args)
     {
@@ -305,8 +305,10 @@ sealed class Tests
     {
         Room room = Join();
         room.Dropped += _ => log.Add("dropped");
+        FakeSocket first = socket;
         Pass(3_600_000, 3_600_000);
         Pass(1_000);
+        socket = first; // the client has made another attempt meanwhile
         Receive("ff");
         Pass(10_000);
         Equal(log, new string[0]);
@@ -451,7 +453,7 @@ sealed class Tests
         Start();
         Task<Room<StateObject>> join = client.Join("board");
         socket.Opened = true;
-        Receive("81 02 00002710 00003ff3 0167");
+        Receive("81 04 00002710 00003ff3 0167 00000000 00000000 00 00");
         Check(Failure(join).Code == Code.BadVersion && Failure(join).Text.Contains("too old"), "the error");
     }
 
@@ -481,10 +483,11 @@ sealed class Tests
         var renamed = new Dictionary<string, string> { ["for_ms"] = "ms", ["retry_ms"] = "ms", ["after_ms"] = "ms", ["json"] = "payload", ["body"] = "payload", ["nonce"] = "echo" };
         foreach (object v in (List<object>)Json.Parse(File.ReadAllText("wire/testdata/frames.json")))
         {
-            if (Json.Field(v, "from") is "client" || Json.Field(v, "frame") is "rooms") continue; // the client lists with browse
+            if (Json.Field(v, "from") is "client") continue;
             var frame = new Frame(FakeSocket.Unhex((string)Json.Field(v, "hex")));
             foreach (var (name, want) in (Dictionary<string, object>)Json.Field(v, "value"))
             {
+                if (name == "supported") continue; // the client announces the highest version
                 string field = name == "next" && want is long ? "n" : renamed.GetValueOrDefault(name, name).Replace("_", "");
                 object got = typeof(Frame).GetFields().Single(f => f.Name.ToLowerInvariant() == field).GetValue(frame);
                 Equal(got is ArraySegment<byte> bytes ? FakeSocket.Hex(bytes) : got is Enum ? Convert.ToInt64(got) : got is bool yes ? yes ? 1 : 0 : got, want);
@@ -557,7 +560,7 @@ sealed class Tests
     {
         socket.Opened = true;
         client.Poll();
-        Receive(welcome);
+        Receive(WelcomeFrame);
     }
 
     void Reconnect()
@@ -583,10 +586,9 @@ sealed class Tests
         return join.Result;
     }
 
-    /// <summary>Joins through a current gateway, and logs the room's status.</summary>
+    /// <summary>Joins, and logs the room's status.</summary>
     Room JoinAndWatch()
     {
-        welcome += "00000000 00000000 00 00 05";
         Room room = Join();
         Pong();
         room.StatusChanged += status => log.Add(status.ToString());

@@ -8,8 +8,7 @@ const Decoder := preload("res://addons/limpet/state/decoder.gd")
 const FakeSocket := preload("fake_socket.gd")
 const Frames := preload("res://addons/limpet/frames.gd")
 
-const WELCOME_3 := "81 03 00002710 00003ff3 0167"
-const WELCOME_5 := WELCOME_3 + "00000000 00000000 00 00 05"
+const WELCOME := "81 05 00002710 00003ff3 0167 00000000 00000000 00 00 05"
 
 var states: Dictionary = read_json("engines/testdata/board.json")
 var failures := 0
@@ -240,8 +239,10 @@ func test_messages_wait_for_a_connection() -> void:
 func test_a_paused_game_keeps_a_live_connection_and_replaces_a_dead_one() -> void:
 	join()
 	room.dropped.connect(func(_why: LimpetError) -> void: seen.append("dropped"))
+	var first := socket
 	advance(3_600_000, 3_600_000)
 	advance(1_000)
+	socket = first # the client has made another attempt meanwhile
 	receive("ff")
 	advance(10_000)
 	equal(seen, [])
@@ -364,7 +365,7 @@ func test_joins_always_end() -> void:
 	receive("8d 00000007 012c 0000")
 	equal(sent[-1][0], Frames.Type.JOIN)
 	client.close()
-	equal(seen, ["timeout: connection_lost: no gateway answers", "kicked", "bad_request: unknown option tiemout: want data, mode, filter or timeout",
+	equal(seen, ["timeout: connection_lost: no gateway answers", "kicked", "bad_request: unknown option tiemout: want data, mode, filter, timeout or reclaim",
 		"timeout: connected, but no response", "left: the client was closed"])
 
 
@@ -396,7 +397,7 @@ func test_a_transfer_may_lead_to_another_type_of_state() -> void:
 func test_an_older_gateway_is_named() -> void:
 	start()
 	socket.opened = true
-	receive("81 02 00002710 00003ff3 0167")
+	receive("81 04 00002710 00003ff3 0167 00000000 00000000 00 00")
 	equal([client.error.code, "too old" in client.error.text], [LimpetError.Code.BAD_VERSION, true])
 
 
@@ -440,8 +441,6 @@ func test_frames_match_vectors() -> void:
 		for name: StringName in layout:
 			var value: Variant = v.value[name]
 			fields[name] = value.hex_decode() if layout[name] in [Frames.REST, Frames.BYTES16] else int(value) if value is float else value
-		if v.value.get("supported"):
-			fields[&"supported"] = int(v.value.supported)
 		if v.frame in ["join", "find"] and v.value.id != "0".repeat(32):
 			fields.merge({id = v.value.id.hex_decode(), flags = int(v.value.flags)})
 		if layout and v.from == "gateway":
@@ -519,11 +518,11 @@ func start(guest_directory: String = "") -> void:
 	client.poll()
 
 
-func connect_client(welcome: String = WELCOME_3) -> void:
+func connect_client() -> void:
 	start()
 	socket.opened = true
 	client.poll()
-	receive(welcome)
+	receive(WELCOME)
 
 
 func joined(kind: String = "board") -> void:
@@ -532,8 +531,8 @@ func joined(kind: String = "board") -> void:
 	receive("82 %s 00000007 %02x%s 0161 %016x 00 0168 %016x%016x%096x 000174 01" % [ref, kind.length(), hex(kind), 1, 9, 9, 0])
 
 
-func join(welcome: String = WELCOME_3) -> void:
-	connect_client(welcome)
+func join() -> void:
+	connect_client()
 	var enter := func() -> void:
 		room = await client.join("board", "a")
 		room.mismatch.connect(func(_fields: PackedStringArray) -> void: pass) # the states have only some of the fields
@@ -543,9 +542,9 @@ func join(welcome: String = WELCOME_3) -> void:
 	board = room.state
 
 
-## Joins through a current gateway, and records the room's status.
+## Joins, and records the room's status.
 func join_and_watch() -> void:
-	join(WELCOME_5)
+	join()
 	pong()
 	room.status_changed.connect(func(status: int) -> void: seen.append(LimpetRoom.Status.find_key(status)))
 

@@ -27,7 +27,6 @@ const (
 	KeysCollide                   // the map's rows with those keys are omitted
 	NilRow                        // sent as null
 	NoPosition                    // the row of a Near is omitted
-	LongList                      // clients below minor version 3 cannot read the state
 	NoState                       // Shared failed: clients keep the last state
 	NoEye                         // Eye failed: the member keeps its area of interest
 	Crowded                       // the farthest rows of a Near are omitted for one member
@@ -44,7 +43,6 @@ var causes = [...]string{
 	KeysCollide:  "has keys that are equal once encoded, such as invalid UTF-8: their rows are omitted",
 	NilRow:       `has a nil row, which JavaScript receives as null: tag it share:"sparse" to declare that, or share:"compact" to skip it`,
 	NoPosition:   "has a row whose At or Extent panicked: that row is omitted",
-	LongList:     fmt.Sprintf("has more than %d rows: a client needs minor version 3 of the protocol to read the state", shortRows),
 	NoState:      "failed, and the state is not updated: see the host's log",
 	Crowded: fmt.Sprintf("has too much within reach, and only the nearest rows are sent: the limits are %d rows, and %d bytes for all Near fields",
 		MaxNear, MaxView),
@@ -55,9 +53,9 @@ var causes = [...]string{
 // safe to send to any member.
 func (f Fault) Error() string { return f.Field + " " + causes[f.Cause] }
 
-// Harmless reports whether current clients still receive the exact value, so
+// Harmless reports whether clients still receive the exact value, so
 // that the fault matters only to the game's developer.
-func (f Fault) Harmless() bool { return f.Cause == BigKey || f.Cause == NilRow || f.Cause == LongList }
+func (f Fault) Harmless() bool { return f.Cause == BigKey || f.Cause == NilRow }
 
 // Omits reports whether the fault causes a value to be omitted.
 func (f Fault) Omits() bool {
@@ -98,9 +96,3 @@ func (s *Shadow) Affects(member uint64) bool {
 // Panicked returns the value with which At panicked in the last comparison, or
 // nil. It must not be sent to clients.
 func (s *Shadow) Panicked() any { return s.reader.panicked }
-
-// Long reports whether the state has a list or map that is too long for clients
-// below minor version 3.
-func (s *Shadow) Long() bool {
-	return slices.ContainsFunc(s.reader.faults, func(f Fault) bool { return f.Cause == LongList })
-}

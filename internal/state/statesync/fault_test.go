@@ -206,7 +206,9 @@ func TestFaultsInAnOwnArePrivate(t *testing.T) {
 	}
 }
 
-// TestLongList: it is shown, and is flagged for as long as older clients can't read it. Then they get a whole state.
+// longRows is more rows than two bytes can number.
+const longRows = 1<<16 + 1
+
 func TestLongList(t *testing.T) {
 	type World struct {
 		Tiles []int
@@ -214,18 +216,14 @@ func TestLongList(t *testing.T) {
 	}
 	state := &World{Fog: Own[[300][300]bool]{1: {299: {299: true}}}}
 	a := watch(t, state)
-	if fog := a.look()["fog"].([]any); fog[299].([]any)[299] != true || a.Long() {
-		t.Errorf("the fog is lost, or long: %t", a.Long())
+	if fog := a.look()["fog"].([]any); fog[299].([]any)[299] != true {
+		t.Error("the fog is lost")
 	}
 	state.Fog, state.Tiles = nil, make([]int, 300*300)
-	a.look(Fault{"World.Tiles", LongList})
+	a.look()
 	state.Tiles[89_999] = 7
-	if tiles := a.look(Fault{"World.Tiles", LongList})["tiles"].([]any); tiles[89_999] != 7.0 || !a.Long() || len(a.Changes()) > 10 {
-		t.Errorf("the last tile is %v after %d bytes, long %t", tiles[89_999], len(a.Changes()), a.Long())
-	}
-	state.Tiles = state.Tiles[:shortRows]
-	if a.look(); a.Long() || !a.Renewed() {
-		t.Errorf("long %t, whole %t", a.Long(), a.Renewed())
+	if tiles := a.look()["tiles"].([]any); tiles[89_999] != 7.0 || len(a.Changes()) > 10 {
+		t.Errorf("the last tile is %v after %d bytes", tiles[89_999], len(a.Changes()))
 	}
 }
 

@@ -24,9 +24,6 @@ func (r *reader) patch(f *form, p unsafe.Pointer, t *table, near *sightRows) boo
 	if !k.current[1-r.side] || n > maxRows {
 		return false
 	}
-	if n > shortRows {
-		r.tooMany(f, n)
-	}
 	changes, marks, trusted := r.candidates(f, p, k)
 	if !r.marks.trusts(f) {
 		if k.debt = max(0, k.debt+len(changes)-n/calm); k.debt > n+calm {

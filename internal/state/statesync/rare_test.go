@@ -73,7 +73,7 @@ func TestRareFieldIsHeldAfterAChange(t *testing.T) {
 		Cursor int
 		Growth []int `share:"every=1s"`
 	}
-	s, v, state := NewShadow(planOf[farm](t), nil), new(viewer), &farm{Growth: make([]int, shortRows+1)}
+	s, v, state := NewShadow(planOf[farm](t), nil), new(viewer), &farm{Growth: make([]int, longRows)}
 	for _, step := range []struct{ ms, growth, want int }{{0, 0, 0}, {100, 1, 1}, {200, 2, 1}, {1099, 3, 1}, {1100, 3, 3}, {2100, 3, 3}, {2200, 4, 4}} {
 		state.Cursor, state.Growth[0] = step.ms, step.growth
 		s.SetTime(time.UnixMilli(int64(step.ms)), false)
@@ -86,8 +86,8 @@ func TestRareFieldIsHeldAfterAChange(t *testing.T) {
 		if seen.Cursor != step.ms || seen.Growth[0] != step.want {
 			t.Errorf("after %d ms, the client has the cursor %d and the growth %d, want %d", step.ms, seen.Cursor, seen.Growth[0], step.want)
 		}
-		if !s.Long() || s.Renewed() != (step.ms == 0) {
-			t.Errorf("after %d ms, the field has lost its fault, or is sent in full", step.ms)
+		if s.Renewed() != (step.ms == 0) {
+			t.Errorf("after %d ms, the field is sent in full", step.ms)
 		}
 	}
 }

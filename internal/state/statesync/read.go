@@ -31,7 +31,6 @@ func (s source) unsigned() bool { return s >= source(reflect.Uint) && s <= sourc
 const (
 	maxNumber = 1<<53 - 1 // the largest safe integer in JavaScript
 	maxRows   = 1 << 20   // per map or list
-	shortRows = 1 << 16   // maxRows for clients below minor version 3
 )
 
 // reader copies the game's state into one side of the shadow.
@@ -297,7 +296,8 @@ func (r *reader) list(f *form, p unsafe.Pointer, t *table) {
 		})(p)
 		first, n = h.data, h.len
 	}
-	if n > shortRows && r.tooMany(f, n) {
+	if n > maxRows {
+		r.omitRows(f)
 		return
 	}
 	size := f.goType.Elem().Size()
@@ -318,21 +318,14 @@ func (r *reader) list(f *form, p unsafe.Pointer, t *table) {
 	b.flush()
 }
 
-// tooMany handles a list or map with more than shortRows rows, and reports
-// whether it is omitted.
-func (r *reader) tooMany(f *form, n int) bool {
+// omitRows handles a list or map with more than maxRows rows.
+func (r *reader) omitRows(f *form) {
 	isSight := f.id == 0 // each member sees only a few of its rows
 	switch {
-	case n <= maxRows:
-		if !isSight {
-			r.report(f, LongList)
-		}
-		return false
 	case f.omissible:
 		r.omit = true
 	case !isSight:
 		r.want(f, toOptional)
 	}
 	r.report(f, TooManyRows)
-	return true
 }

@@ -12,7 +12,8 @@ import (
 func (r *reader) mapOf(f *form, p unsafe.Pointer, t *table, found func(slot int32, p unsafe.Pointer)) {
 	m := reflect.NewAt(f.goType, p).Elem()
 	t.begin(r.side)
-	if m.Len() > shortRows && r.tooMany(f, m.Len()) {
+	if m.Len() > maxRows {
+		r.omitRows(f)
 		return
 	}
 	outer := r.member

@@ -84,25 +84,20 @@ func (s *Shadow) Compare(view any) error {
 	}
 	s.marks.begin()
 	defer s.marks.end()
-	wasLong := s.Long()
 	s.renewed = s.number == 1
 	for { // terminates: each form has few adaptations, and none is requested twice
 		if s.read(p.UnsafePointer()); len(s.reader.wanted) == 0 {
 			s.write()
 		}
-		if len(s.reader.wanted) > 0 {
-			s.adaptations = append(s.adaptations, s.reader.wanted...)
-			adapted, err := newPlan(s.plan.view, s.plan.looks, s.adaptations)
-			if err != nil {
-				return err
-			}
-			s.reset(adapted)
-		} else if wasLong && !s.Long() { // older clients have missed deltas, and cannot read high slot numbers
-			s.reset(s.plan)
-		} else {
+		if len(s.reader.wanted) == 0 {
 			break
 		}
-		wasLong = false
+		s.adaptations = append(s.adaptations, s.reader.wanted...)
+		adapted, err := newPlan(s.plan.view, s.plan.looks, s.adaptations)
+		if err != nil {
+			return err
+		}
+		s.reset(adapted)
 	}
 	if s.renewed && (s.number > 1 || s.blank) {
 		s.changes = append(s.changes[:0], s.whole...)

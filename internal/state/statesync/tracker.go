@@ -112,9 +112,6 @@ func (r *reader) track(f *form, p unsafe.Pointer, t *table, near *sightRows, rep
 		return
 	}
 	_, n := f.shape.Locate(p)
-	if n > shortRows && f.id != 0 {
-		reports-- // LongList, which patch reports too
-	}
 	marked := r.marks.trusts(f)
 	if reports > 0 || n > maxRows || f.kind == kindKeyed && t.sides[r.side].count != n || !marked && t.differsInMore(r.side, n/calm) {
 		k.pause()

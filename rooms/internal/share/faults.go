@@ -144,10 +144,7 @@ func (s *Sync) tellFaults(g *Gateway, v *view) {
 
 // tellFault sends the error for a fault to a member, if it affects that member.
 func (s *Sync) tellFault(g *Gateway, v *view, f statesync.Fault, send func(kind peer.Kind, head, tail []byte)) {
-	code := wire.CodeBadState
 	switch {
-	case f.Cause == statesync.LongList:
-		code = wire.CodeOldClient // gateways forward this code only to old clients
 	case f.Harmless():
 		return
 	case s.shadow.Private(f):
@@ -156,7 +153,7 @@ func (s *Sync) tellFault(g *Gateway, v *view, f statesync.Fault, send func(kind 
 		}
 		v.comparison, v.toldAt = s.faults.comparisons, s.room.Wall()
 	}
-	frame := wire.ErrorFrame{Handle: g.Handle, Error: wire.Error{Code: code, Text: f.Error()}}
+	frame := wire.ErrorFrame{Handle: g.Handle, Error: wire.Error{Code: wire.CodeBadState, Text: f.Error()}}
 	head := peer.AppendTell(s.out.Head[:0], peer.Who{Handle: g.Handle, Member: v.id(), Generation: v.gen})
 	send(peer.KindTell, head, frame.Append(nil))
 }

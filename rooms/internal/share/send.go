@@ -164,9 +164,6 @@ func (s *Sync) flags() (f wire.StateFlags) {
 	if s.shadow.Renewed() {
 		f |= wire.StateWhole
 	}
-	if s.shadow.Long() {
-		f |= wire.StateLong
-	}
 	return f
 }
 

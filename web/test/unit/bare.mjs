@@ -27,14 +27,13 @@ assert.equal(h.socket.url, 'wss://game.example:8443/?a=1');
 h.socket.die();
 while (h.sockets.length < 2) await settle();
 const joining = h.client.join('chat', 'lobby', { data: 'Zoë 🦀', persist: true });
-h.socket.up({ minor: 0 });
+h.socket.up();
 assert.ok(new Set(h.socket.last('hello').instance).size > 1);
 assert.equal(h.socket.last('join').data, 'Zoë 🦀');
 h.socket.deliver(say.joined({ ref: h.socket.last('join').ref }), say.state(6, 5_000, new Shown(struct({ name: text() })).whole({ name: '東京' })));
 const room = await joining;
 assert.equal(room.shared.name, '東京');
 assert.ok(room.now() >= 5_000);
-assert.equal((await new Promise((resolve) => { h.client.watch('chat', {}, () => {}, resolve); })).reason, 'unavailable');
 await assert.rejects(h.client.join('chat', 'other', { signal: { aborted: true } }), { name: 'AbortError' });
 h.client.close();
 

@@ -14,7 +14,7 @@ test('the back-off is jittered, doubles, and starts anew after a stable time', a
   h.socket.deliver(say.pong(0));
   await h.clock.pass(4_000);
   h.socket.die();
-  assert.equal(waits.at(-1), 125);
+  assert.equal(waits.at(-1), 0);
 });
 
 test('addresses take turns', async () => {
@@ -41,6 +41,7 @@ test('wake tries at once, and probes a connection that may be dead', async () =>
 test('go away: at a moment of its own, then elsewhere without a further wait', async () => {
   const h = await harness({ urls: ['ws://a/', 'ws://b/'] });
   await h.join();
+  h.answerPings();
   h.socket.deliver(say.goAway(1000, 2000));
   await h.clock.pass(1_900);
   assert.equal(h.sockets.length, 1);

@@ -21,7 +21,7 @@ async function draw(t, hz, size) {
   const pong = ({ echo }) => h.clock.env.setTimeout(() => h.socket.deliver(say.pong(echo)), 100);
   let arrived = 0, behind = 0;
   h.socket.tap = (f) => { if (f.is === 'ping') pong(f); else if (f.is === 'input') arrived = f.n; };
-  h.socket.up({ minor: 3, frameRate: 600, byteRate: 64 << 10 });
+  h.socket.up({ frameRate: 600, byteRate: 64 << 10 });
   const room = await h.join();
   for (let n = 1; n < 5 * hz; n++) {
     room.send('x'.repeat(size));

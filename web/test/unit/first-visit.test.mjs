@@ -19,7 +19,7 @@ function inPage(t, { hasBeenActive = false, activeElement } = {}) {
     const h = await harness({ confirmSwitch: () => true });
     while (!h.socket) await h.clock.pass(100);
     h.socket.open();
-    h.socket.deliver(say.welcome({ minor: 3, user: 'guest~a', guest: `${h.socket.last('hello').guest.slice(0, 32)}.signed` }));
+    h.socket.deliver(say.welcome({ user: 'guest~a', guest: `${h.socket.last('hello').guest.slice(0, 32)}.signed` }));
     return { client: h.client, room: await h.join(), isUnplayed: () => h.client.signInWith('/portal').then(() => unplayed) };
   };
 }

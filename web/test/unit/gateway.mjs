@@ -31,8 +31,8 @@ function attach(a) {
 const shares = (f) => (f.shares === undefined ? [] : [u8(f.shares ? 1 : 0)]);
 
 export const say = {
-  welcome: (f = {}) => frame(Type.Welcome, u8(f.minor ?? 2), u32(f.heartbeat ?? 10_000), u32(f.inputLimit ?? 16384), ['str8', f.gateway ?? 'g1'],
-    ...(f.frameRate || f.byteRate || f.user ? [u32(f.frameRate ?? 0), u32(f.byteRate ?? 0)] : []), ...(f.user ? [['str8', f.user], ['str8', f.guest ?? '']] : [])),
+  welcome: (f = {}) => frame(Type.Welcome, u8(f.minor ?? 5), u32(f.heartbeat ?? 10_000), u32(f.inputLimit ?? 16384), ['str8', f.gateway ?? 'g1'],
+    u32(f.frameRate ?? 0), u32(f.byteRate ?? 0), ['str8', f.user ?? ''], ['str8', f.guest ?? ''], u8(5)),
   joined: (f) => frame(Type.Joined, u32(f.ref), u32(f.handle ?? 5), ['str8', f.kind ?? 'arena'], ['str8', f.name ?? 'lobby'],
     u64(f.member ?? 42), ...attach(f), ['bytes16', f.token ?? 'tok1'], ...shares(f)),
   attached: (f) => frame(Type.Attached, u32(f.handle ?? 5), ...attach(f), ['bytes16', f.token ?? ''], ...shares(f)),
@@ -56,7 +56,6 @@ export const say = {
   probe: (nonce, handle = 5) => frame(Type.Probe, u32(handle), u32(nonce)),
   pong: (echo) => frame(Type.Pong, u64(echo)),
   goAway: (after, spread) => frame(Type.GoAway, u32(after), u32(spread)),
-  rooms: (ref, list, asked = 3, answered = 3) => frame(Type.Rooms, u32(ref), u16(asked), u16(answered), ['rest', JSON.stringify(list)]),
   page: (ref, list, f = {}) => frame(Type.Page, u32(ref), u8(f.update ? 1 : 0), u16(f.asked ?? 3), u16(f.answered ?? 3),
     u16(f.covered ?? 1000), ['str8', f.next ?? ''], ['rest', JSON.stringify(list)]),
 };
@@ -82,7 +81,6 @@ export function heard(bytes) {
     case Type.Skip: return { is: 'skip', handle: u.u32(), from: u.u64(), to: u.u64() };
     case Type.Leave: return { is: 'leave', handle: u.u32(), n: u.u64() };
     case Type.Ping: return { is: 'ping', echo: u.u64() };
-    case Type.List: return { is: 'list', ref: u.u32(), kind: str(u.u8()), most: u.u16() };
     case Type.Find: return { is: 'find', ref: u.u32(), kind: str(u.u8()), filter: str(u.u16()), data: str(u.u16()) };
     case Type.Browse: return { is: 'browse', ref: u.u32(), watch: u.u8(), most: u.u16(), kind: str(u.u8()), after: str(u.u8()), filter: str(u.u16()) };
     case Type.Settings: return { is: 'settings', ref: u.u32(), id: take(16), name: str(u.u8()), part: str(bytes.length - at) };
@@ -153,6 +151,11 @@ export async function harness({ clock = new Clock(), ...options } = {}) {
     h.events = record(room);
     await clock.pass(0);
     return room;
+  };
+  /** Lets the newest socket answer pings, so that the client does not doubt it. */
+  h.answerPings = () => {
+    const { socket } = h;
+    socket.tap = (f) => { if (f.is === 'ping') clock.env.setTimeout(() => socket.deliver(say.pong(f.echo)), 1); };
   };
   /** Breaks the connection and lets the client come back up to its hello. */
   h.comeBack = async (welcome) => {

@@ -23,7 +23,7 @@ async function admit(h) {
   while (!h.socket || h.socket.readyState !== 0) await h.clock.pass(100);
   h.socket.open();
   const { guest } = h.socket.last('hello'), secret = guest?.slice(0, 32);
-  h.socket.deliver(say.welcome({ minor: 3, user: `guest~${secret}`, guest: secret && `${secret}.signed` }));
+  h.socket.deliver(say.welcome({ user: `guest~${secret}`, guest: secret && `${secret}.signed` }));
   for (let i = 0; i < 5; i++) await settle();
   return guest;
 }

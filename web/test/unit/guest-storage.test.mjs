@@ -8,7 +8,7 @@ const KEY = 'limpet:guest', OLD = 'a'.repeat(32), OTHER = 'b'.repeat(32);
 function admit(h, signature = 'signed') {
   h.socket.open();
   const secret = h.socket.last('hello').guest.split('.')[0];
-  h.socket.deliver(say.welcome({ minor: 3, user: `guest~${secret}`, guest: `${secret}.${signature}` }));
+  h.socket.deliver(say.welcome({ user: `guest~${secret}`, guest: `${secret}.${signature}` }));
   return secret;
 }
 

@@ -11,7 +11,7 @@ const presented = (h) => h.socket.last('hello').guest;
 function admit(h, signature = 'signed') {
   h.socket.open();
   const secret = presented(h).split('.')[0];
-  h.socket.deliver(say.welcome({ minor: 3, user: `guest~${secret}`, guest: `${secret}.${signature}` }));
+  h.socket.deliver(say.welcome({ user: `guest~${secret}`, guest: `${secret}.${signature}` }));
 }
 
 async function comeBack(h, signature) {
@@ -84,11 +84,11 @@ test('with blocked storage or an invalid stored token, a new guest lasts across 
 
 test('a signed-in player proves an earlier guest, and creates none', async () => {
   const guest = storage(), fresh = await harness({ guest, token: 'jwt' });
-  fresh.socket.up({ minor: 3, user: 'ann' });
+  fresh.socket.up({ user: 'ann' });
   assert.deepEqual([presented(fresh), guest.size(), fresh.client.user], [undefined, 0, 'ann']);
   admit(await harness({ guest }));
   const token = guest.getItem(KEY), h = await harness({ guest, token: 'jwt' });
-  h.socket.up({ minor: 3, user: 'ann' });
+  h.socket.up({ user: 'ann' });
   assert.deepEqual([presented(h), guest.getItem(KEY)], [token, token]);
 });
 

@@ -34,11 +34,11 @@ function answer(h, { socket } = h) {
 test('a hidden page keeps its connection, and lets the gateway hear of it', async () => {
   const h = await harness({ clock: hidden() });
   const times = answer(h);
-  h.socket.up({ heartbeat: 10_000 });
+  h.socket.up({ heartbeat: 4_000 }); // too short to leave to the gateway
   await h.clock.pass(30 * MINUTE);
   assert.equal(h.client.state, 'open');
   const silence = Math.max(...times.slice(1).map((t, i) => t - times[i]));
-  assert.ok(silence <= 10_000, `silent for ${silence} ms`);
+  assert.ok(silence <= 4_000, `silent for ${silence} ms`);
 });
 
 test('timers that come a minute late are no silence', async () => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { frame, harness, say } from './gateway.mjs';
 
 /** A member of a room in which nothing has happened for 30 s, behind a gateway that pings as the real one does. */
-async function idle({ welcome = { minor: 3 }, pongs = true, ...options } = {}) {
+async function idle({ welcome, pongs = true, ...options } = {}) {
   const h = await harness(options), { socket, clock } = h;
   let heardAt = clock.time;
   h.alive = true;
@@ -57,8 +57,7 @@ for (const [what, use] of Object.entries({
 
 for (const [what, options] of Object.entries({
   'pingMs is set': { pingMs: 2_000 },
-  'the gateway is older': { welcome: { minor: 2 } },
-  'the heartbeat is short': { welcome: { minor: 3, heartbeat: 4_000 } },
+  'the heartbeat is short': { welcome: { heartbeat: 4_000 } },
 })) {
   test(`an idle client keeps pinging if ${what}`, async () => {
     assert.ok(await (await idle(options)).pings(21) >= 10);

@@ -278,6 +278,7 @@ test('a join waits for a place in a full server, until it is canceled', async ()
   h.client.on('full', (event) => told.push(event));
   const joining = h.client.join('arena', 'lobby');
   h.socket.up();
+  h.answerPings();
   const full = async () => {
     const { ref } = h.socket.last('join');
     h.socket.deliver(say.error({ ref, code: 209, retry: 2000, text: 'the server is full' }));

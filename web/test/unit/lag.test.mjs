@@ -6,9 +6,9 @@ import { number, Shown, struct } from './states.mjs';
 const START = 1_700_000_000_000;
 
 /** Joins a room whose ball has moved for a second, and is at the room's time. */
-async function playing(minor = 3) {
+async function playing() {
   const h = await harness(), host = new Shown(struct({ ball: struct({ x: number(32, 1) }) }));
-  h.socket.up({ minor });
+  h.socket.up();
   const joining = h.client.join('arena', 'lobby');
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, shares: true }), say.state(6, START, host.whole({ ball: { x: 0 } })));
   const room = await joining;
@@ -31,7 +31,7 @@ test('the view time is that of the last frame, and is resent unchanged', async (
   const want = [START + Math.round(x), undefined, START + Math.round(x)];
   assert.ok(x < 1_000);
   assert.deepEqual(views(), want);
-  await h.comeBack({ minor: 3 });
+  await h.comeBack();
   h.socket.deliver(say.joined({ ref: h.socket.last('resume').ref, how: 'resumed' }));
   assert.deepEqual(views(), want);
 });
@@ -53,12 +53,6 @@ test('a game can name the time, and invalid ones throw', async () => {
   for (const viewTime of [NaN, -1, Infinity, '5', null]) assert.throws(() => room.send('shot', { viewTime }), TypeError);
   assert.throws(() => room.send(new Uint8Array(16_384 - 8), { viewTime: true }), RangeError);
   assert.equal(room.nextInput, 2);
-});
-
-test('an older gateway gets the input without it', async () => {
-  const { h, room } = await playing(2);
-  room.send('shot', { viewTime: true });
-  assert.deepEqual(h.socket.last('input'), { is: 'input', handle: 5, n: 1, payload: 'shot' });
 });
 
 test('a probe is echoed', async () => {

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { harness, say, settle } from './gateway.mjs';
 
-const minor = { minor: 2 };
-
 test('a join with a filter is a find', async () => {
   const h = await harness();
   const joining = h.client.join('arena', '', { data: 'hi', filter: { pool: 'gold', seats: 2 } });
-  h.socket.up(minor);
+  h.socket.up();
   const f = h.socket.last('find');
   assert.deepEqual({ ...f, ref: 0 }, { is: 'find', ref: 0, kind: 'arena', filter: '{"pool":"gold","seats":2}', data: 'hi' });
   h.socket.deliver(say.joined({ ref: f.ref, name: 'r7' }));
@@ -16,28 +14,9 @@ test('a join with a filter is a find', async () => {
   h.client.close();
 });
 
-test('an older gateway is not asked what it does not know', async () => {
-  const h = await harness();
-  h.socket.up({ minor: 0 });
-  await assert.rejects(h.client.join('arena', '', { filter: { pool: 'gold' } }), { code: 203 });
-  await assert.rejects(h.client.rooms('arena', { filter: { pool: 'gold' } }), { code: 203 });
-  const errors = [];
-  const stop = h.client.watch('arena', {}, () => {}, (err) => errors.push(err.reason));
-  assert.deepEqual(errors, []); // not before watch() has returned
-  await settle();
-  assert.deepEqual(errors, ['unavailable']);
-  h.client.watch('arena', {}, () => {}, (err) => errors.push(err.reason))();
-  await settle();
-  assert.deepEqual(errors, ['unavailable']); // stopped before it was told
-  assert.deepEqual(h.socket.sent.map((f) => f.is).filter((is) => is !== 'ping'), ['hello']);
-  await h.comeBack();
-  stop();
-  h.client.close();
-});
-
 test('a list is a page', async () => {
   const h = await harness();
-  h.socket.up(minor);
+  h.socket.up();
   const listing = h.client.rooms('arena', { most: 2, after: 'b', filter: { labels: { map: 'sea' } } });
   const f = h.socket.last('browse');
   assert.deepEqual({ ...f, ref: 0 }, { is: 'browse', ref: 0, watch: 0, most: 2, kind: 'arena', after: 'b', filter: '{"labels":{"map":"sea"}}' });
@@ -48,7 +27,7 @@ test('a list is a page', async () => {
 
 test('entries of lists are plain data', async () => {
   const h = await harness(), sent = { room: 'arena/reef', name: 'reef' };
-  h.socket.up(minor);
+  h.socket.up();
   for (const ask of [() => h.client.rooms('arena'), () => new Promise((show) => { h.client.watch('arena', {}, show); })]) {
     const listing = ask();
     h.socket.deliver(say.page(h.socket.last('browse').ref, [sent]));
@@ -58,26 +37,11 @@ test('entries of lists are plain data', async () => {
   h.client.close();
 });
 
-test('entries of lists have the name that join takes', async () => {
-  const h = await harness();
-  h.socket.up(minor);
-  const answer = () => h.socket.deliver(say.page(h.socket.last('browse').ref, [{ room: 'arena/reef' }]));
-  for (const ask of [() => h.client.rooms('arena'), () => new Promise((show) => { h.client.watch('arena', {}, show); })]) {
-    const listing = ask();
-    answer();
-    const [entry] = (await listing).rooms;
-    assert.equal(entry.name, 'reef');
-    entry.name = 'The Reef';
-    assert.deepEqual({ ...entry }, { room: 'arena/reef', name: 'The Reef' });
-  }
-  h.client.close();
-});
-
 test('a watched page follows its updates, and every connection', async () => {
   const h = await harness();
   const seen = [], errors = [];
   const stop = h.client.watch('arena', { most: 5 }, (l) => seen.push(l.rooms.map((r) => `${r.room}:${r.members}`).join(' ')), (e) => errors.push(e.reason));
-  h.socket.up(minor);
+  h.socket.up();
   let f = h.socket.last('browse');
   assert.equal(f.watch, 1);
   h.socket.deliver(say.page(f.ref, [{ room: 'arena/b', members: 1 }, { room: 'arena/d', members: 1 }]));
@@ -85,7 +49,7 @@ test('a watched page follows its updates, and every connection', async () => {
   assert.deepEqual(seen, ['arena/b:1 arena/d:1', 'arena/c:4 arena/d:2']);
   h.socket.die();
   await h.clock.pass(250);
-  h.socket.up(minor);
+  h.socket.up();
   const again = h.socket.last('browse');
   h.socket.deliver(say.page(f.ref, [{ room: 'arena/old', members: 1 }])); // of the connection before
   h.socket.deliver(say.error({ ref: again.ref, code: 202, retry: 700 }));
@@ -105,7 +69,7 @@ test('a watched page follows its updates, and every connection', async () => {
 
 test('a watch that is refused for good is over', async () => {
   const h = await harness();
-  h.socket.up(minor);
+  h.socket.up();
   const errors = [];
   h.client.watch('nope', {}, () => {}, (e) => errors.push(e.reason));
   h.socket.deliver(say.error({ ref: h.socket.last('browse').ref, code: 102 }));
@@ -117,23 +81,13 @@ test('a watch that is refused for good is over', async () => {
 
 test('a watch can be stopped by who hears that it failed', async () => {
   const h = await harness();
-  h.socket.up(minor);
+  h.socket.up();
   const errors = [];
   const stop = h.client.watch('arena', {}, () => {}, (e) => { errors.push(e.reason); stop(); });
   h.socket.deliver(say.error({ ref: h.socket.last('browse').ref, code: 202, retry: 700 }));
   await h.clock.pass(60_000);
   assert.deepEqual(errors, ['busy']);
   assert.equal(h.sockets.flatMap((s) => s.all('browse')).length, 1);
-  h.client.close();
-});
-
-test('an older gateway\'s refusal can stop the watch', async () => {
-  const h = await harness();
-  h.socket.up({ minor: 0 });
-  const errors = [];
-  const stop = h.client.watch('arena', {}, () => {}, (e) => { errors.push(e.reason); stop(); });
-  await h.clock.pass(5_000);
-  assert.deepEqual(errors, ['unavailable']);
   h.client.close();
 });
 
@@ -144,7 +98,7 @@ test('what can\'t be said is told at once, and nothing stays behind', async () =
   const timers = h.clock.timers.size;
   const long = 'x'.repeat(256);
   for (const connected of [false, true]) {
-    if (connected) h.socket.up(minor);
+    if (connected) h.socket.up();
     await assert.rejects(h.client.rooms('arena', { filter: { labels: loop } }), TypeError);
     await assert.rejects(h.client.rooms('arena', { after: long }), RangeError);
     await assert.rejects(h.client.join(long, 'lobby'), RangeError);

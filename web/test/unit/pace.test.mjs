@@ -56,7 +56,7 @@ class Far {
   }
 }
 
-const PACE = { minor: 2, frameRate: 120, byteRate: 64 << 10 };
+const PACE = { frameRate: 120, byteRate: 64 << 10 };
 
 test('a backlog of all inputs that are kept goes at the gateway’s pace, in order, while more come', async () => {
   const h = await harness();
@@ -140,6 +140,7 @@ test('a gateway that does not say its pace gets no more than the least usual one
 test('a gateway that complains is sent no inputs for the time it names, and fewer for a while', async () => {
   const h = await harness();
   const room = await h.join();
+  h.answerPings();
   const errors = [];
   h.client.on('error', (e) => errors.push(e.reason));
   h.socket.deliver(say.error({ code: 206, retry: 700 }));
@@ -173,6 +174,7 @@ test('and none before it has read all that was too fast, and a second more', asy
 test('what the room wants again in the meantime goes in order', async () => {
   const h = await harness();
   const room = await h.join();
+  h.answerPings();
   for (let i = 0; i < 400; i++) room.send('a');
   const seen = record(room);
   await h.clock.pass(1_000);

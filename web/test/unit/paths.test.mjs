@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { connect } from '../../client/limpet.js';
 import { Clock, frame, heard, say, settle } from './gateway.mjs';
 
-const WELCOME = Uint8Array.of(...say.welcome({ minor: 3, user: 'ann' }), 5);
+const WELCOME = say.welcome({ user: 'ann' });
 const SYNS = [0, 1_000, 3_000, 7_000, 15_000]; // the slowest schedule of common systems
 
 /** A client behind a path that can change or be off. Connections that are open when it does never deliver again. */

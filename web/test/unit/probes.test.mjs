@@ -66,9 +66,9 @@ test('so is a page that was loaded during the outage', async (t) => {
   assert.ok(await p.outage(130_000) <= 10_000);
 });
 
-test('a restart costs no request more, and no time', async (t) => {
+test('a restart costs no request more, and little time', async (t) => {
   const p = await page(t);
-  assert.equal(await p.outage(500), 100);
+  assert.equal(await p.outage(500), 500);
   assert.equal(p.requests, 1);
 });
 

@@ -65,19 +65,6 @@ test('a request is rejected when no answer can come', async () => {
   await assert.rejects(room.request('d'), { reason: 'left' });
 });
 
-test('an older gateway is told to skip a request', async () => {
-  const h = await harness(), joining = h.client.join('arena', 'lobby');
-  h.socket.up({ minor: 1 });
-  h.socket.deliver(say.joined({ ref: h.socket.last('join').ref }));
-  await h.clock.pass(200);
-  const room = await joining, asked = outcome(room.request('x'));
-  room.send('y');
-  await settle();
-  assert.deepEqual(asked, ["unavailable: the gateway's version does not support requests"]);
-  assert.deepEqual(h.socket.all('skip').map(({ from, to }) => [from, to]), [[1, 1]]);
-  assert.deepEqual(h.socket.inputs(), [2]);
-});
-
 test('of inputs that steer only the newest are kept, each in its place', async () => {
   const h = await harness(), room = await h.join();
   const steer = (way) => room.send(way, { latest: 'way' });

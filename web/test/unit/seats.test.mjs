@@ -15,7 +15,7 @@ function inTab(t) {
 /** Joins with a new client, which is given a token. Its property resumed is the token that it has presented, if any. */
 async function visit(token, ...args) {
   const h = await harness(), joining = h.client.join(...args);
-  h.socket.up({ minor: 3 });
+  h.socket.up();
   const request = h.socket.last('resume') ?? h.socket.last('join') ?? h.socket.last('find');
   h.socket.deliver(say.joined({ ref: request.ref, token }));
   return Object.assign(h, { room: await joining, resumed: request.token });
@@ -134,7 +134,7 @@ test('a tab that the browser has discarded resumes its seat', async (t) => {
     next.client.join('arena');
     return next;
   });
-  h.socket.up({ minor: 3 });
+  h.socket.up();
   assert.equal(h.socket.last('resume').token, 'first');
 });
 

@@ -7,7 +7,7 @@ test('hello, then join; the welcome names the gateway', async () => {
   assert.equal(h.socket.protocol, 'limpet.v1');
   const joining = h.client.join('arena', 'lobby', { data: { name: 'Ann' }, mode: 'create' });
   h.socket.open();
-  assert.deepEqual(h.socket.sent.map((f) => f.is), ['hello']);
+  assert.deepEqual(h.socket.sent.map((f) => f.is), ['hello', 'join']);
   assert.equal(h.socket.sent[0].token, 'secret');
   assert.equal(h.socket.sent[0].instance.length, 16);
   h.socket.deliver(say.welcome({ gateway: 'g7' }));
@@ -329,28 +329,20 @@ test('drop kills the socket and the room comes back', async () => {
   assert.equal(room.state, 'joined');
 });
 
-test('a create whose answer is lost is not asked twice; a join is', async () => {
-  const h = await harness();
-  const creating = h.client.join('arena', 'new', { mode: 'create' });
-  const joining = h.client.join('arena', 'lobby');
-  const failed = assert.rejects(creating, { reason: 'timeout' });
-  h.socket.up();
-  assert.equal(h.socket.all('join').length, 2);
-  await h.comeBack();
-  await failed;
-  assert.deepEqual(h.socket.all('join').map((f) => f.name), ['lobby']);
-  h.socket.deliver(say.joined({ ref: h.socket.last('join').ref }));
-  assert.equal((await joining).name, 'lobby');
+test('a gateway of a lower minor version is named', async () => {
+  const h = await harness(), joining = h.client.join('arena', 'lobby');
+  h.socket.up({ minor: 4 });
+  await assert.rejects(joining, { reason: 'bad_version', message: /too old/ });
+  assert.equal(h.client.state, 'closed');
 });
 
 test('rooms lists with its completeness, over a break too', async () => {
   const h = await harness();
   const listing = h.client.rooms('arena', { most: 20 });
-  h.socket.up({ minor: 0 });
-  assert.deepEqual({ ...h.socket.last('list'), ref: 0 }, { is: 'list', ref: 0, kind: 'arena', most: 20 });
-  await h.comeBack({ minor: 0 });
-  h.socket.deliver(say.rooms(h.socket.last('list').ref, [{ room: 'arena/a', members: 2 }], 3, 2));
-  assert.deepEqual(await listing, { rooms: [{ room: 'arena/a', members: 2 }], asked: 3, answered: 2 });
+  h.socket.up();
+  await h.comeBack();
+  h.socket.deliver(say.page(h.socket.last('browse').ref, [{ room: 'arena/a', members: 2 }], { answered: 2 }));
+  assert.deepEqual(await listing, { rooms: [{ room: 'arena/a', members: 2 }], asked: 3, answered: 2, covered: 1, next: '' });
 });
 
 test('close keeps the place: no leave, saved for a reload, requests rejected', async () => {
@@ -402,6 +394,7 @@ test('another room of the same name is not taken for it', async () => {
 test('inputs that nobody answers are sent again after a while', async () => {
   const h = await harness();
   const room = await h.join();
+  h.answerPings();
   room.send('a');
   room.send('b');
   await h.clock.pass(2_000);

@@ -27,6 +27,7 @@ test('a join resolves with the first state, and messages come behind it', async 
   let room;
   h.client.join('cards', 'one').then((r) => { room = r; });
   h.socket.up();
+  h.answerPings();
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, shares: true }), say.message(1, 'hello'), say.ack(0, 0, 1));
   await h.clock.pass(5_000);
   assert.equal(room, undefined);
@@ -44,29 +45,9 @@ test('a join resolves with the first state, and messages come behind it', async 
   assert.equal(h.client.state, 'open', 'an ack counts what is kept back');
 });
 
-test('a room that shares nothing is joined at once; behind an older gateway a first state has 100 ms to come', async () => {
+test('a room that shares nothing is joined at once', async () => {
   const h = await harness();
   assert.deepEqual((await h.join({ shares: false })).shared, {});
-  for (const shares of [false, true]) {
-    const old = await harness(), host = table();
-    let room;
-    old.client.join('cards', 'one').then((r) => { room = r; });
-    old.socket.up({ minor: 1 });
-    old.socket.deliver(say.joined({ ref: old.socket.last('join').ref }), say.message(1, 'hello'));
-    await old.clock.pass(90);
-    assert.equal(room, undefined);
-    if (shares) old.socket.deliver(say.state(WHOLE, 100, host.whole({ turn: 1 }, { hand: [] })));
-    await old.clock.pass(shares ? 0 : 20);
-    assert.equal(room.shared.turn, shares ? 1 : undefined);
-    const events = record(room);
-    await old.clock.pass(0);
-    assert.deepEqual(events.names(), ['message']);
-    old.socket.deliver(say.attached({ how: 'resumed' }), say.message(2, 'more'));
-    assert.equal(events.length, shares ? 1 : 2, 'from then on it counts as one that shares');
-    await old.clock.pass(1_000);
-    assert.equal(events.length, 2, 'unless no state comes after all');
-    assert.deepEqual(room.shared, {});
-  }
 });
 
 test('a state is taken up when its last piece is there', async () => {

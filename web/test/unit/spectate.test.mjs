@@ -6,7 +6,7 @@ import { map, number, Shown, struct } from './states.mjs';
 
 async function watching(options) {
   const h = await harness();
-  h.socket.up({ minor: 3 });
+  h.socket.up();
   return { h, room: await h.join({}, { mode: 'spectate', ...options }) };
 }
 
@@ -17,17 +17,6 @@ test('a spectator joins with its own mode, and can only leave', async () => {
   await assert.rejects(room.request('x'), { reason: 'unauthorized' });
   room.leave();
   assert.equal(h.socket.last('leave').n, 1);
-});
-
-test('an older gateway gets neither its join nor its token', async () => {
-  const { h, room } = await watching();
-  await h.comeBack({ minor: 2 });
-  await assert.rejects(h.client.join('arena', 'other', { mode: 'spectate' }), { reason: 'unavailable' });
-  await h.clock.pass(6_000);
-  assert.deepEqual([...h.socket.all('resume'), ...h.socket.all('join')], []);
-  assert.equal(room.state, 'dropped');
-  await h.comeBack({ minor: 3 });
-  assert.equal(h.socket.all('resume').length, 1);
 });
 
 test('a saved membership does not turn a spectator into a player', async () => {

@@ -8,7 +8,7 @@ import { list, map, number, optional, Shown, struct, text } from './states.mjs';
 async function joined(form, state) {
   const h = await harness(), joining = h.client.join('arena', 'lobby');
   let host = new Shown(form);
-  h.socket.up({ minor: 3 });
+  h.socket.up();
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, shares: true }), say.state(6, h.clock.time, host.whole(state)));
   const room = await joining;
   await h.clock.pass(0);

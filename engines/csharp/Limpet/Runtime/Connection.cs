@@ -14,7 +14,6 @@ namespace Limpet
         const double Share = 0.9; // of the rate limit that is used
         const int SendAhead = 256 << 10; // bytes that may wait in the socket
         const int TlsRecord = 16 << 10; // a proxy may join a state's fragments up to this size
-        const int OldFragment = 64 << 10; // before minor version 5
 
         public readonly ISocket Socket;
         public readonly string Url;
@@ -28,7 +27,6 @@ namespace Limpet
         double welcomeBy = WelcomeMs; // an age
         double welcomedAt, receivedAt;
         Internal.Liveness liveness; // from Greet on
-        bool ponged;
         double age, quiet, heartbeat, pingedAt = double.NegativeInfinity;
         double frameRate = 120, byteRate = 64 << 10, framesPaid, bytesPaid; // when what was sent is within the rate
         long restEcho; // the ping whose pong ends a rest, or 0
@@ -48,7 +46,6 @@ namespace Limpet
         public double Rtt { get; private set; }
         public double? UsualRtt => liveness.Rtt;
         public bool Doubted => liveness.Doubted;
-        public bool HasMinor5 { get; private set; }
 
         /// <summary>The error frame that explains the close which follows it.</summary>
         public LimpetException LastError { get; set; }
@@ -62,10 +59,8 @@ namespace Limpet
         /// <summary>Whether the gateway's rate limit holds inputs back.</summary>
         public bool Throttled => restEcho != 0 || Math.Max(framesPaid, bytesPaid) - clock() >= 1_000;
 
-        bool IsOlderGateway => Welcomed && !HasMinor5;
-
         /// <summary>Whether silence raises a doubt.</summary>
-        bool IsWatched => client.NeedsConnection && restEcho == 0 && (ponged || !IsOlderGateway);
+        bool IsWatched => client.NeedsConnection && restEcho == 0;
 
         /// <summary>Sends the hello. Authentication takes time, so a late welcome raises a doubt only if the path is suspected already.</summary>
         public void Greet(bool suspected)
@@ -95,10 +90,10 @@ namespace Limpet
             if (f.Type == FrameType.Pong) Ponged(f.Echo);
             else if (f.IsKnown) liveness.Traffic(size);
             if (f.Type != FrameType.Welcome) return;
-            (Welcomed, welcomedAt, heartbeat, HasMinor5) = (true, clock(), Math.Max(f.Heartbeat, 200), f.Supported >= 5);
+            (Welcomed, welcomedAt, heartbeat) = (true, clock(), Math.Max(f.Heartbeat, 200));
             if (f.FrameRate > 0) frameRate = f.FrameRate;
             if (f.ByteRate > 0) byteRate = f.ByteRate;
-            if (HasMinor5) liveness.Answered(SentAfter);
+            liveness.Answered(SentAfter);
         }
 
         /// <summary>Holds inputs until the gateway has read what exceeded its rate limit.</summary>
@@ -123,8 +118,7 @@ namespace Limpet
         {
             age += loop.Running;
             bool greeted = liveness != null;
-            int fragment = IsOlderGateway ? OldFragment : TlsRecord;
-            if (greeted && IsWatched) liveness.Judge(client.AwaitsState ? fragment : 0);
+            if (greeted && IsWatched) liveness.Judge(client.AwaitsState ? TlsRecord : 0);
             if (!Welcomed) return age > welcomeBy || (!greeted && loop.Listened > openBy) ? NoAnswer : null;
             double interval = liveness.IsActive ? Math.Min(PingMs, heartbeat / 2) : heartbeat / 2;
             bool probes = liveness.WantsPing && IsWatched && !client.InBackground;
@@ -147,7 +141,6 @@ namespace Limpet
 
         void Ponged(long echo)
         {
-            ponged = true;
             double sentAt = echo / 1_000.0;
             liveness.Answered(sentAt);
             double sample = Math.Max(0, clock() - sentAt);

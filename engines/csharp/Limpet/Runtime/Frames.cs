@@ -52,7 +52,7 @@ namespace Limpet
         public How How;
         public Code Code;
         public long Ref, Handle, Member, Epoch, Incarnation, Seq, Count, Applied, Durable, From, To, N, Key, Flags, Version;
-        public long Minor, Supported, Heartbeat, InputLimit, FrameRate, ByteRate, Ms, SpreadMs, Echo, Asked, Answered, Covered;
+        public long Minor, Heartbeat, InputLimit, FrameRate, ByteRate, Ms, SpreadMs, Echo, Asked, Answered, Covered;
         public bool Shares, Running, Update, Paused, Ticks, Asks;
         public string Kind, Name, Host, Gateway, User, Guest, Text, Next, Current, Page;
         public ArraySegment<byte> Token, Payload;
@@ -68,9 +68,7 @@ namespace Limpet
             {
                 case FrameType.Welcome:
                     (Minor, Heartbeat, InputLimit, Gateway) = (Number(1), Number(4), Number(4), Str(1));
-                    if (at < message.Length) (FrameRate, ByteRate) = (Number(4), Number(4));
-                    (User, Guest) = Minor >= 3 && at < message.Length ? (Str(1), Str(1)) : ("", "");
-                    if (Minor >= 3 && at < message.Length) Supported = Number(1);
+                    (FrameRate, ByteRate, User, Guest) = (Number(4), Number(4), Str(1), Str(1));
                     break;
                 case FrameType.Joined:
                     (Ref, Handle, Kind, Name, Member) = (Number(4), Number(4), Str(1), Str(1), Number(8));

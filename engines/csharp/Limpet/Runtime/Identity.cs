@@ -8,8 +8,7 @@ namespace Limpet
     /// <summary>What a client says about itself in hello: its instance, its version, its token and its guest token.</summary>
     sealed class Identity
     {
-        public const int Minor = 3; // the oldest that it works with
-        const int VersionsSince = 4;
+        public const int Minor = 5; // of the protocol
         const string Agent = "limpet-csharp/0.14.0";
 
         readonly ClientOptions options;
@@ -74,8 +73,8 @@ namespace Limpet
             token = null;
             byte[] bytes = Json.Payload(pending.IsCompleted ? pending.GetAwaiter().GetResult() : throw new TimeoutException("GetToken has not returned"));
             if (options.LoadGuest != null) guest ??= keys.Select(options.LoadGuest).FirstOrDefault(saved => !string.IsNullOrEmpty(saved));
-            var (minor, agent) = Version == "" ? (Minor, Agent) : (VersionsSince, $"{Agent} game-version/{Version}");
-            var hello = new FrameWriter(FrameType.Hello).U8(minor).Rest(instance).Bytes16(bytes).Str8(agent);
+            string agent = Version == "" ? Agent : $"{Agent} game-version/{Version}";
+            var hello = new FrameWriter(FrameType.Hello).U8(Minor).Rest(instance).Bytes16(bytes).Str8(agent);
             return hello.Str8(guest ?? (options.LoadGuest != null && bytes.Length == 0 ? newGuest : "")).ToArray();
         }
 

@@ -362,7 +362,7 @@ namespace Limpet
         {
             if (f.Minor < Identity.Minor)
             {
-                Close(new LimpetException(Code.BadVersion, $"the gateway at {Connector.Url} is too old for this client: upgrade it to Limpet 0.9.0 or later"));
+                Close(new LimpetException(Code.BadVersion, $"the gateway at {Connector.Url} is too old for this client: upgrade it"));
                 return;
             }
             (User, InputLimit) = (f.User, f.InputLimit);

@@ -79,9 +79,6 @@ namespace Limpet
             }
         }
 
-        // An older gateway would give a second seat if its welcome were lost, and may lack these two modes.
-        bool MayPrecedeWelcome => client.Connector.HasMinor5 ?? (mode != JoinMode.Create && mode != JoinMode.Spectate);
-
         /// <summary>Sends an input or a request, and returns its number.</summary>
         public long Send(BufferedInput input)
         {
@@ -133,7 +130,7 @@ namespace Limpet
         /// <summary>Sends the join or the resume, if it is due.</summary>
         public void Request()
         {
-            Connection connection = MayPrecedeWelcome ? client.Connector.Current : client.Link;
+            Connection connection = client.Connector.Current;
             bool isDue = Ended == null && Handle == 0 && Ref == 0 && client.Clock() >= retryAt;
             if (connection == null || !isDue || Blocked()) return;
             Ref = client.NextRef();
@@ -143,8 +140,6 @@ namespace Limpet
         /// <summary>Handles the loss of the connection.</summary>
         public void Drop(LimpetException why)
         {
-            bool repeatable = token != null || mode != JoinMode.Create || settings != null || client.Connector.HasMinor5 == true;
-            if (Ref != 0 && !repeatable) End(new LimpetException(Code.Timeout, "the connection was lost before the response arrived"));
             if (Ref != 0) joinFlags |= Repeated;
             reconnecting = true;
             Room.UpdateStatus();
@@ -232,7 +227,7 @@ namespace Limpet
                 : filter.Length > 0 ? new FrameWriter(FrameType.Find).U32(Ref).Str8(kind).Bytes16(filter)
                 : new FrameWriter(FrameType.Join).U32(Ref).U8((int)mode).Str8(kind).Str8(creates ? "" : name);
             frame.Bytes16(data);
-            if (token == null && client.Connector.HasMinor5 != false) frame.Rest(joinId).U8(joinFlags);
+            if (token == null) frame.Rest(joinId).U8(joinFlags);
             frames.Add(frame.ToArray());
             return frames;
         }

@@ -44,8 +44,7 @@ const Payload := preload("payload.gd")
 const Socket := preload("socket.gd")
 const _Connector := preload("connector.gd")
 
-const _MINOR := 3 # the oldest that it works with
-const _VERSIONS_SINCE := 4
+const _MINOR := 5 # of the protocol
 const _AGENT := "limpet-godot/0.14.0"
 
 ## Gateways of one cluster, such as wss://play.example. The default is the server of the page in a web export, and
@@ -389,7 +388,7 @@ func _encode_hello(given: Variant) -> Variant:
 	var as_guest := "" if not _guest else _guest.token if _guest.token or given else _guest.secret
 	var fields := {minor = _MINOR, instance = _instance, token = given.to_utf8_buffer(), agent = _AGENT, guest = as_guest}
 	if game_version:
-		fields.merge({minor = _VERSIONS_SINCE, agent = "%s game-version/%s" % [_AGENT, game_version]}, true)
+		fields.agent += " game-version/" + game_version
 	var hello := Frames.encode(Frames.Type.HELLO, fields)
 	if not hello:
 		return "the token or guest token is too long"
@@ -431,7 +430,7 @@ func _handle(frame: Dictionary) -> void:
 
 func _welcome(frame: Dictionary) -> void:
 	if frame.minor < _MINOR:
-		var why := "the gateway at %s is too old for this client: upgrade it to Limpet 0.9.0 or later" % _connector.url
+		var why := "the gateway at %s is too old for this client: upgrade it" % _connector.url
 		_close(LimpetError.new(LimpetError.Code.BAD_VERSION, why))
 		return
 	user = frame.user

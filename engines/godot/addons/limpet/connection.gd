@@ -16,15 +16,12 @@ const _COOLDOWN_MS := 1_000.0 # after the gateway has read what exceeded its rat
 const _SHARE := 0.9 # of the rate limit that is used
 const _SEND_AHEAD := 256 << 10 # bytes that may wait in the socket
 const _TLS_RECORD := 16 << 10 # a proxy may join a state's fragments up to this size
-const _OLD_FRAGMENT := 64 << 10 # before minor version 5
 
 var socket: RefCounted
 var url: String
 var age: float
 ## Null until [method greet].
 var liveness: _Liveness
-## The gateway's minor version, which is exact from 5 on; 0 before the welcome.
-var minor: int
 var welcomed := false
 var began_at: float
 var welcomed_at: float
@@ -43,7 +40,6 @@ var _welcome_by := _WELCOME_MS # an age
 var _quiet: float
 var _heartbeat: float
 var _pinged_at := -INF
-var _has_ponged := false
 var _frame_rate := 120.0
 var _byte_rate := 65_536.0
 var _frames_paid: float # when what was sent is within the rate
@@ -111,12 +107,10 @@ func received(frame: Dictionary, size: int) -> void:
 	if frame.type == Frames.Type.WELCOME:
 		welcomed = true
 		welcomed_at = _loop.now()
-		minor = maxi(frame.minor, frame.get(&"supported", 0))
 		_heartbeat = maxf(frame.heartbeat, 200)
 		_frame_rate = frame.frame_rate if frame.frame_rate else _frame_rate
 		_byte_rate = frame.byte_rate if frame.byte_rate else _byte_rate
-		if minor >= 5:
-			liveness.answered(sent_after)
+		liveness.answered(sent_after)
 
 
 ## Holds inputs until the gateway has read what exceeded its rate limit.
@@ -140,8 +134,7 @@ func check(is_needed: bool, urgent: bool) -> void:
 func watch(awaits_state: bool, in_background: bool) -> void:
 	if not _answers_promptly():
 		return
-	var fragment := _OLD_FRAGMENT if _is_older_gateway() else _TLS_RECORD
-	liveness.judge(fragment if awaits_state else 0)
+	liveness.judge(_TLS_RECORD if awaits_state else 0)
 	if welcomed and not in_background and liveness.wants_ping():
 		_ping()
 
@@ -162,12 +155,8 @@ func tick() -> String:
 	return SILENT if _quiet > 2 * _heartbeat else ""
 
 
-func _is_older_gateway() -> bool:
-	return welcomed and minor < 5
-
-
 func _answers_promptly() -> bool:
-	return _rest_echo == 0 and (_has_ponged or not _is_older_gateway())
+	return _rest_echo == 0
 
 
 func _expect_sign_of_life() -> void:
@@ -183,7 +172,6 @@ func _ping() -> int:
 
 
 func _ponged(echo: int) -> void:
-	_has_ponged = true
 	var sent_at := echo / 1_000.0
 	liveness.answered(sent_at)
 	var sample := maxf(0, _loop.now() - sent_at)

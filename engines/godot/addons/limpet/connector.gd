@@ -21,8 +21,6 @@ var schedule: _Schedule
 ## The connection, which has sent its hello, or null.
 var current: _Connection
 var doubted := false
-## The minor version of the last gateway, which is exact from 5 on; 0 before the first welcome.
-var gateway_minor: int
 ## The number of attempts that have timed out. It selects the timeout for an address, so one that has worked is kept.
 var timeouts: int
 ## The number of connections that the network has ended, rather than the gateway or the game.
@@ -112,7 +110,6 @@ func reconnect(text: String) -> void:
 
 
 func welcomed() -> void:
-	gateway_minor = current.minor
 	_greeted = false
 	schedule.reached()
 	_untried.clear()
@@ -212,9 +209,6 @@ func _woke(was_told: bool) -> void:
 func _move() -> void:
 	_moving = true
 	_move_at = INF
-	if gateway_minor < 5: # that gateway allows no time for an overlap
-		_lose(LimpetError.new(LimpetError.Code.SHUTDOWN, _SHUTTING_DOWN))
-		return
 	schedule.restarting()
 	if not _attempt:
 		_dial_at = loop.now()
@@ -330,12 +324,12 @@ func _lose(why: LimpetError) -> void:
 	_last_rtt = lost.liveness.rtt
 	if lost.welcomed:
 		schedule.ended(loop.now() - lost.began_at, lost.received_at - lost.welcomed_at)
-	if lost.minor >= 5 and why.code == LimpetError.Code.SHUTDOWN:
+	if lost.welcomed and why.code == LimpetError.Code.SHUTDOWN:
 		schedule.restarting()
 	if was_moving and not _attempt:
 		_dial_at = loop.now()
 	if why.retry_ms > 0 or state() == LimpetClient.LimpetConnectionState.WAITING:
-		_retry(why, _Schedule.LOST if lost.minor >= 5 else _Schedule.BROKEN)
+		_retry(why, _Schedule.LOST if lost.welcomed else _Schedule.BROKEN)
 	_client._disconnect(why)
 
 

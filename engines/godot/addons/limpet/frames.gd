@@ -94,7 +94,7 @@ static func encode(type: int, fields: Dictionary) -> PackedByteArray:
 	return bytes
 
 
-## Returns a frame's fields and its type, or an empty dictionary if it is truncated. A welcome may have the further field supported.
+## Returns a frame's fields and its type, or an empty dictionary if it is truncated.
 static func decode(bytes: PackedByteArray) -> Dictionary:
 	if bytes.is_empty():
 		return {}
@@ -121,8 +121,6 @@ static func decode(bytes: PackedByteArray) -> Dictionary:
 		if field == STR8 or field == STR16:
 			frame[name] = frame[name].get_string_from_utf8()
 		at += number
-	if frame.type == Type.WELCOME and at < bytes.size():
-		frame[&"supported"] = bytes[at]
 	return frame
 
 

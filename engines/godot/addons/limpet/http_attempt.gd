@@ -63,7 +63,7 @@ func _learn_prefix() -> void:
 		_fail("%s responds with status %d" % [_gateway.subject, answer.status])
 		return
 	var depth: Variant = LimpetTypes.field(answer.value, "depth") if answer.text.begins_with("{") else null
-	var prefix := "" # for an older gateway, or a proxy that passes only the WebSocket here
+	var prefix := "" # for a proxy that passes only the WebSocket here
 	if depth is int or depth is float:
 		var segments := _gateway.get_string(3).split("/", false)
 		for i: int in segments.size() - int(depth):

@@ -170,7 +170,7 @@ func tick(running: float) -> void:
 func request() -> void:
 	if ended or handle or ref or _client._clock.call() < _retry_at or _is_blocked():
 		return
-	if _client.is_open() or (_client._connector.current and _may_precede_welcome()):
+	if _client._connector.current:
 		ref = _client._next_ref()
 		for frame in _requests():
 			_client._connector.current.send(frame)
@@ -178,9 +178,6 @@ func request() -> void:
 
 ## Handles the loss of the connection.
 func drop(why: LimpetError) -> void:
-	var repeatable := has_seat() or _mode != LimpetClient.Mode.CREATE or _settings != null or _client._connector.gateway_minor >= 5
-	if ref and not repeatable:
-		end(LimpetError.new(LimpetError.Code.TIMEOUT, "the connection was lost before the response arrived"))
 	if ref:
 		_join_flags |= Frames.REPEATED
 	_reconnecting = true
@@ -272,7 +269,7 @@ func receive(frame: Dictionary) -> void:
 func _check(options: Dictionary) -> String:
 	for option: String in options:
 		if not option in ["data", "mode", "filter", "timeout", "reclaim"]:
-			return "unknown option %s: want data, mode, filter or timeout" % option # tests of earlier releases compare this text
+			return "unknown option %s: want data, mode, filter, timeout or reclaim" % option
 	if _settings and _mode != LimpetClient.Mode.CREATE:
 		return "create takes no mode"
 	if not _settings and (_mode == LimpetClient.Mode.ANY) != _name.is_empty():
@@ -294,19 +291,10 @@ func _requests() -> Array[PackedByteArray]:
 	var type := Frames.Type.RESUME if _token else Frames.Type.FIND if _filter else Frames.Type.JOIN
 	var fields := {
 		ref = ref, mode = _mode, kind = _kind, name = "" if _settings else _name, filter = _filter, data = _data,
-		token = _token, epoch = _position_epoch, seq = _delivered,
+		token = _token, epoch = _position_epoch, seq = _delivered, id = _join_id, flags = _join_flags,
 	}
-	if _client._connector.gateway_minor == 0 or _client._connector.gateway_minor >= 5:
-		fields.merge({id = _join_id, flags = _join_flags})
 	frames.append(Frames.encode(type, fields))
 	return frames
-
-
-# An older gateway would give a second seat if its welcome were lost, and may lack these two modes.
-func _may_precede_welcome() -> bool:
-	if _client._connector.gateway_minor == 0:
-		return _mode != LimpetClient.Mode.CREATE and _mode != LimpetClient.Mode.SPECTATE
-	return _client._connector.gateway_minor >= 5
 
 
 # A connection can be in a room only once, so a join waits while what may be the same room is being left.

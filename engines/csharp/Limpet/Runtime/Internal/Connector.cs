@@ -63,9 +63,6 @@ namespace Limpet.Internal
         /// <summary>The number of connections that the network has ended, rather than the gateway or the game.</summary>
         public int Breaks { get; private set; }
 
-        /// <summary>Whether the last gateway was of minor version 5 or higher; null before the first welcome.</summary>
-        public bool? HasMinor5 { get; private set; }
-
         /// <summary>The gateway of the connection, or else of the last attempt.</summary>
         public string Url => Current?.Url ?? attemptUrl;
 
@@ -103,7 +100,7 @@ namespace Limpet.Internal
 
         public void Welcomed()
         {
-            (HasMinor5, greeted) = (Current.HasMinor5, false);
+            greeted = false;
             Schedule.Reached();
             untried.Clear();
         }
@@ -166,11 +163,6 @@ namespace Limpet.Internal
         void Move()
         {
             (moving, moveAt) = (true, Never);
-            if (HasMinor5 != true) // that gateway allows no time for an overlap
-            {
-                Lose(ShuttingDown);
-                return;
-            }
             Schedule.Restarting();
             if (attempt == null) dialAt = loop.Clock();
         }
@@ -270,9 +262,9 @@ namespace Limpet.Internal
             CloseConnection();
             lastRtt = lost.UsualRtt;
             if (lost.Welcomed) Schedule.Ended(lost.LastedMs, lost.DeliveredMs);
-            if (lost.HasMinor5 && why.Code == Code.Shutdown) Schedule.Restarting();
+            if (lost.Welcomed && why.Code == Code.Shutdown) Schedule.Restarting();
             if (wasMoving && attempt == null) dialAt = loop.Clock();
-            if (why.RetryMs > 0 || State == LimpetConnectionState.Waiting) Retry(why, lost.HasMinor5 ? Outcome.Lost : Outcome.Failed);
+            if (why.RetryMs > 0 || State == LimpetConnectionState.Waiting) Retry(why, lost.Welcomed ? Outcome.Lost : Outcome.Failed);
             client.OnDisconnected(why);
         }
 

@@ -54,7 +54,7 @@ namespace Limpet.Internal
         {
             if (response.Status >= 429) throw new LimpetException(Code.Unavailable, $"{asked} responds with status {response.Status}");
             object answer = response.Text.StartsWith('{') ? response.Json : null;
-            if (Json.Field(answer, "depth") is not long depth) return ""; // an older gateway, or a proxy that passes only the WebSocket here
+            if (Json.Field(answer, "depth") is not long depth) return ""; // a proxy that passes only the WebSocket here
             var segments = asked.AbsolutePath.Split('/', StringSplitOptions.RemoveEmptyEntries).SkipLast((int)depth);
             return client.Prefixes[asked] = string.Concat(segments.Select(segment => "/" + segment));
         }
